@@ -94,6 +94,8 @@ kafka:
   default.replication.factor: 0 # Replicas of each partition of a new topic if the request does not say; 0: the number of nodes, 3 at most.
   min.insync.replicas: 0 # Number of in-sync replicas without which acks=all is refused. 0: 2 if default.replication.factor is 3 or more, else 1.
   auto.create.topics.enable: true # Whether a topic is created when a client asks for it by name.
+  max.request.partition.size.limit: 2000 # Maximum number of partitions in one page of DescribeTopicPartitions.
+  telemetry.max.bytes: 1048576 # Maximum size of the metrics that a client pushes at once, after decompression.
   log.retention.hours: 168 # Age at which records are deleted; -1 is never.
   log.retention.minutes: -2 # The same in minutes. Overrides log.retention.hours.
   log.retention.ms: -2 # The same in milliseconds. Overrides log.retention.minutes and log.retention.hours.
@@ -136,6 +138,7 @@ kafka:
   replica.fetch.max.bytes: 1048576 # Bytes of one partition in an answer to a follower's fetch; a larger batch is sent whole.
   replica.fetch.response.max.bytes: 10485760 # Size of the largest answer to a follower's fetch; a larger batch is sent whole.
   replica.high.watermark.checkpoint.interval.ms: 5000 # Time between two writes of the high watermarks to disk.
+  replica.selector.class: "" # Set it to have consumers read from an in-sync replica whose node/rack is their client.rack. Otherwise they read from the leader.
   unclean.leader.election.enable: false # Whether a replica outside the ISR may become leader when no other can. Records are lost then.
   auto.leader.rebalance.enable: true # Whether partitions are given back to their preferred leader, the first of their replicas, once that is in sync again.
   leader.imbalance.check.interval.seconds: 300 # Time between two checks for partitions that their preferred leader does not lead.

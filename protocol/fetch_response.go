@@ -65,6 +65,8 @@ type FetchedPartition struct {
 	// Aborted is nil for readers of uncommitted records.
 	Aborted []AbortedTransaction
 	Records Records // nil: none
+	// ReadFrom is nil, or the replica that the consumer should read from (v11, KIP-392).
+	ReadFrom *int32
 }
 
 // AbortedTransaction is a transaction whose records a reader of committed ones skips:
@@ -181,7 +183,11 @@ func (e *fetchEncoder) partition(p *FetchedPartition) {
 	}
 	e.aborted(p.Aborted)
 	if e.version >= 11 {
-		e.int32(-1) // preferred read replica
+		readFrom := int32(-1)
+		if p.ReadFrom != nil {
+			readFrom = *p.ReadFrom
+		}
+		e.int32(readFrom)
 	}
 	size := 0
 	if p.Records != nil {

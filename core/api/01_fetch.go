@@ -28,6 +28,7 @@ const maxFetchWait = 5 * time.Minute
 //
 //	v7   sessions (KIP-227); id 0 in the answer is "none", as in Kafka
 //	v10  topics with compression.type zstd (KIP-110)
+//	v11  consumers read from a replica in their rack (KIP-392)
 //	v12  DivergingEpoch for replicas (KIP-595)
 //	v13  topic ids (KIP-516)
 //	v16  the endpoints of leaders (KIP-951)
@@ -53,6 +54,8 @@ func (a *API) fetch(ctx context.Context, kind Kind, listener string, req *protoc
 	f := fetching{api: a, img: img, req: req, topics: topics, resp: &protocol.FetchResponse{}, hints: leaderHints{img: img, listener: listener}}
 	if kind == Cluster {
 		f.reader = &replica.Follower{ID: req.ReplicaID, Epoch: req.ReplicaEpoch}
+	} else {
+		f.nearby = a.nearby(img, req.Rack, listener)
 	}
 	f.plan()
 	f.answer(a.replicas.Fetch(ctx, replica.FetchPlan{
@@ -103,6 +106,7 @@ type fetching struct {
 	req    *protocol.FetchRequest
 	topics []protocol.FetchTopic // that are asked for: of the request, or of its session
 	reader *replica.Follower     // nil: a consumer
+	nearby []int32               // brokers in the consumer's rack
 	resp   *protocol.FetchResponse
 	hints  leaderHints
 	parts  []replica.FetchPart
@@ -174,6 +178,7 @@ func (f *fetching) read(p *protocol.FetchPartition) replica.ReadRequest {
 		PartitionEpoch:     p.PartitionEpoch,
 		LogStart:           p.LogStart,
 		Replica:            f.reader,
+		Nearby:             f.nearby,
 		Isolation:          replica.Isolation(f.req.Isolation),
 	}
 }
@@ -214,6 +219,7 @@ func (f *fetching) fill(t *protocol.FetchedTopic, out *protocol.FetchedPartition
 		}
 	}
 	out.HighWatermark, out.LastStable, out.LogStart = r.HighWatermark, r.LastStable, r.LogStart
+	out.ReadFrom = r.ReadFrom
 	if d := r.Diverging; d != nil {
 		out.DivergingEpoch, out.DivergingEnd = d.Epoch, d.EndOffset
 	}

@@ -129,7 +129,7 @@ func (s *fetchSession) answered(resp *protocol.FetchResponse, whole bool) {
 
 // note tells if an answer is news, and remembers it. After an error everything is.
 func (p *sessionPartition) note(answer *protocol.FetchedPartition) bool {
-	news := answer.Records != nil || answer.ErrorCode != 0 || answer.DivergingEnd != -1 ||
+	news := answer.Records != nil || answer.ErrorCode != 0 || answer.DivergingEnd != -1 || answer.ReadFrom != nil ||
 		answer.HighWatermark != p.mark || answer.LogStart != p.logStart
 	p.mark, p.logStart = answer.HighWatermark, answer.LogStart
 	if answer.ErrorCode != 0 {

@@ -177,7 +177,7 @@ func (f *fetching) read(first bool) (done bool) {
 		if f.plan.Replica && f.limited[i] {
 			f.throttled += res.Records.Size()
 		}
-		done = done || res.Err != nil || res.Diverging != nil || total > 0 && f.cutShort(i)
+		done = done || res.Err != nil || res.Diverging != nil || res.ReadFrom != nil || total > 0 && f.cutShort(i)
 		done = f.compareStart(i, p, first) || done
 		f.compareMark(i, first)
 	}

@@ -77,6 +77,15 @@ func (p *Partition) State() PartitionState {
 // leading returns the leadership if this broker leads, in the epoch that the
 // caller believes in; -1 is any.
 func (p *Partition) leading(currentEpoch int32) (*leadership, error) {
+	l, err := p.inEpoch(currentEpoch)
+	if err == nil && !l.mine {
+		return nil, p.notLeader()
+	}
+	return l, err
+}
+
+// inEpoch returns the leadership if this replica works and is in the caller's epoch; -1 is any.
+func (p *Partition) inEpoch(currentEpoch int32) (*leadership, error) {
 	l := p.leadership.Load()
 	switch {
 	case p.failure.Load() != nil:
@@ -87,8 +96,6 @@ func (p *Partition) leading(currentEpoch int32) (*leadership, error) {
 		return nil, protocol.Errorf(protocol.FencedLeaderEpoch, "leader epoch %d of %s is over, it is %d", currentEpoch, p, l.epoch)
 	case currentEpoch > l.epoch:
 		return nil, protocol.Errorf(protocol.UnknownLeaderEpoch, "leader epoch %d of %s is not known here yet, it is %d", currentEpoch, p, l.epoch)
-	case !l.mine:
-		return nil, p.notLeader()
 	}
 	return l, nil
 }

@@ -24,7 +24,7 @@ func (p *Partition) Read(r ReadRequest) (ReadResult, error) {
 // read is Read; record says if a follower's position counts. It does not when the
 // same request looks again: the follower may have sent a later one since.
 func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
-	l, err := p.leading(r.CurrentLeaderEpoch)
+	l, err := p.serving(&r)
 	if err != nil {
 		return ReadResult{}, err
 	}
@@ -32,6 +32,11 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 		if err := p.checkFollower(l, r.Replica); err != nil {
 			return ReadResult{}, err
 		}
+	}
+	if id := p.redirect(l, &r); id != nil {
+		res := p.result(nil)
+		res.ReadFrom = id
+		return res, nil
 	}
 	// Divergence before the range: a reader beyond the end has records of its own.
 	diverging := p.diverging(r)
@@ -43,7 +48,8 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 		err = p.checkRange(r.Offset)
 	}
 	if diverging != nil || err != nil {
-		// A follower gives up records for that. The log may have been cut, for the next leader.
+		// The reader discards records or its position on this answer, so only a broker that still
+		// leads may give it: any other's log may be behind, or truncated for the next leader.
 		if _, err := p.leading(r.CurrentLeaderEpoch); err != nil {
 			return ReadResult{}, err
 		}

@@ -103,6 +103,8 @@ type ReadRequest struct {
 	// LogStart is the first offset of a follower's log, as it said.
 	LogStart  int64
 	Isolation Isolation
+	// Nearby are the brokers in a consumer's rack, which may serve it as followers (KIP-392).
+	Nearby []int32
 }
 
 // EpochEnd is an epoch and the offset after its last record.
@@ -125,6 +127,8 @@ type ReadResult struct {
 	// Diverging is set if the reader's log is not a prefix of this one: it has to
 	// truncate to what both share. Records is empty then.
 	Diverging *EpochEnd
+	// ReadFrom is set if the consumer should read from that replica. Records is empty then.
+	ReadFrom *int32
 }
 
 // PartitionState is a partition at one moment.

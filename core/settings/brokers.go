@@ -1,5 +1,8 @@
 package settings
 
+// RackAwareSelector is the value of replica.selector.class that turns on reads from followers.
+const RackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
+
 // Brokers is every setting of a broker, in the order of the config file.
 var Brokers = []Setting{
 	{
@@ -15,6 +18,14 @@ var Brokers = []Setting{
 	{
 		Name: "auto.create.topics.enable", Type: Boolean, Default: "true",
 		Doc: "Whether a topic is created when a client asks for it by name.",
+	},
+	{
+		Name: "max.request.partition.size.limit", Type: Int, Default: "2000", valid: atLeast(1),
+		Doc: "Maximum number of partitions in one page of DescribeTopicPartitions.",
+	},
+	{
+		Name: "telemetry.max.bytes", Type: Int, Default: "1048576", valid: within{1, 16 << 20},
+		Doc: "Maximum size of the metrics that a client pushes at once, after decompression.",
 	},
 
 	{
@@ -135,6 +146,10 @@ var Brokers = []Setting{
 	{
 		Name: "replica.high.watermark.checkpoint.interval.ms", Type: Long, Default: "5000", valid: atLeast(1),
 		Doc: "Time between two writes of the high watermarks to disk.",
+	},
+	{
+		Name: "replica.selector.class", Type: String, valid: words{RackAwareSelector}, Dynamic: true,
+		Doc: "Set it to have consumers read from an in-sync replica whose node/rack is their client.rack. Otherwise they read from the leader.",
 	},
 	inherited("unclean.leader.election.enable"),
 	{

@@ -36,6 +36,10 @@ type Options struct {
 	Proxies bool
 	// Env is added to the environment of every node.
 	Env []string
+	// Flags are added to every node's `quorate serve`.
+	Flags []string
+	// Racks puts node N into the rack "rack-N".
+	Racks bool
 }
 
 // Cluster is a set of nodes that know each other.

@@ -43,6 +43,10 @@ func (n *Node) Start() error {
 	}
 	defer log.Close() // the child has its own
 	cmd := exec.Command(cmp.Or(n.Binary, n.cluster.Binary), "serve", "--config", n.ConfigFile())
+	cmd.Args = append(cmd.Args, n.cluster.Flags...)
+	if n.cluster.Racks {
+		cmd.Args = append(cmd.Args, fmt.Sprint("--rack=rack-", n.ID))
+	}
 	cmd.Stdout, cmd.Stderr = log, log
 	if n.Stderr != nil {
 		cmd.Stderr = n.Stderr

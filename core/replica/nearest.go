@@ -1,0 +1,52 @@
+package replica
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/core/metadata"
+)
+
+// serving returns the leadership if this broker may answer a read. Beside the leader, a follower
+// answers the consumers of its rack (KIP-392).
+func (p *Partition) serving(r *ReadRequest) (*leadership, error) {
+	l, err := p.inEpoch(r.CurrentLeaderEpoch)
+	if err != nil {
+		return nil, err
+	}
+	if l.mine || l.leader != metadata.NoLeader && slices.Contains(r.Nearby, p.m.cfg.BrokerID) {
+		return l, nil
+	}
+	return nil, p.notLeader()
+}
+
+// redirect returns the replica that a consumer should read from instead of this one, or nil.
+//
+// A follower that is out of sync or lacks the offset names the leader. It does not answer with an
+// error: some clients would stay with it, and others would reset their position.
+func (p *Partition) redirect(l *leadership, r *ReadRequest) *int32 {
+	switch {
+	case len(r.Nearby) == 0:
+		return nil
+	case l.mine:
+		return p.nearbyFollower(l, r)
+	case l.inISR(p.m.cfg.BrokerID) && p.checkRange(r.Offset) == nil:
+		return nil
+	}
+	return new(l.leader)
+}
+
+// nearbyFollower returns the first in-sync follower in the consumer's rack that has the offset.
+// It is nil if there is none, or if the leader is in that rack too.
+func (p *Partition) nearbyFollower(l *leadership, r *ReadRequest) *int32 {
+	if slices.Contains(r.Nearby, l.leader) {
+		return nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, id := range l.isr {
+		if f := p.followers[id]; f != nil && slices.Contains(r.Nearby, id) && f.start <= r.Offset && r.Offset <= f.end {
+			return new(id)
+		}
+	}
+	return nil
+}
