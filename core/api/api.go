@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/core/group"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/replica"
+	"github.com/quorate/quorate/core/server"
 	"github.com/quorate/quorate/core/txn"
 	"github.com/quorate/quorate/protocol"
 )
@@ -112,44 +113,23 @@ func New(cfg Config, images Images, replicas *replica.Manager, c Controller, gro
 	return a
 }
 
-// Kind is the kind of listener a request came in by.
-type Kind int
+// API implements server.Handler. These are short names for the types in every handler's signature.
+type (
+	// Kind is the kind of listener that a request arrived on.
+	Kind = server.Kind
+	// Session describes the sender of a request.
+	Session = server.Session
+	// Request is a decoded request.
+	Request = server.Request
+	// Answer waits for the response to a request.
+	Answer = server.Answer
+)
 
 // Clients reach Client listeners; only brokers reach the Cluster listener.
 const (
-	Client Kind = iota
-	Cluster
+	Client  = server.Client
+	Cluster = server.Cluster
 )
-
-// Session is the connection a request came in by.
-type Session struct {
-	Kind     Kind
-	Listener string
-	Host     string // of the client
-}
-
-// Request is one request, decoded.
-type Request struct {
-	Key, Version int16
-	ClientID     string
-	Body         kmsg.Request // nil if one of the next two is set
-	// Produce is read in Begin, partition by partition, and not after it.
-	Produce *protocol.ProduceRequest
-	Fetch   *protocol.FetchRequest
-	// Unsupported marks an ApiVersions request of a version that is not known here
-	// (KIP-511); Body is then of version 0.
-	Unsupported bool
-	// Broken is set by Begin if the client sent what no client that works sends. It then
-	// waits before its next request is read.
-	Broken bool
-	// AnswerBytes is set by Begin to about the memory that the answer takes, if that may be much
-	// more than the request's.
-	AnswerBytes int
-}
-
-// Answer waits for a request's response. A nil response means that none is
-// sent; an error that the connection cannot go on.
-type Answer func(ctx context.Context) (protocol.Response, error)
 
 // Versions returns the versions of an API that a kind of listener serves.
 func (a *API) Versions(kind Kind, key int16) (minVersion, maxVersion int16, ok bool) {

@@ -22,7 +22,9 @@ type conn struct {
 	server   *Server
 	socket   net.Conn
 	in       *bufio.Reader // nil while the connection is parked
-	session  *Session
+	kind     Kind
+	remote   netip.AddrPort
+	session  *Session // only the reader uses and replaces it
 
 	// slots bounds the requests between being read and being answered; ring carries
 	// them from the reader to the writer and has room for as many.
@@ -60,9 +62,14 @@ func newConn(l *listener, socket net.Conn, remote netip.AddrPort) *conn {
 		listener: l,
 		server:   s,
 		socket:   socket,
-		session:  &Session{ID: s.lastID.Add(1), Listener: l.cfg.Name, Kind: l.cfg.Kind, Remote: remote},
-		slots:    make(chan struct{}, s.cfg.MaxInflight),
-		ring:     make(chan *exchange, s.cfg.MaxInflight),
+		kind:     l.cfg.Kind,
+		remote:   remote,
+		session: &Session{
+			ID: s.lastID.Add(1), Listener: l.cfg.Name, Kind: l.cfg.Kind,
+			Remote: remote, Host: remote.Addr().String(), Principal: Anonymous,
+		},
+		slots: make(chan struct{}, s.cfg.MaxInflight),
+		ring:  make(chan *exchange, s.cfg.MaxInflight),
 	}
 }
 
@@ -123,8 +130,8 @@ func (c *conn) report(ctx context.Context, err error) {
 	if errors.Is(err, errPeerGone) || errors.Is(err, errIdle) || ctx.Err() != nil {
 		return
 	}
-	if c.session.Kind == Client {
-		c.server.addresses.violated(c.session.Remote.Addr(), time.Now())
+	if c.kind == Client {
+		c.server.addresses.violated(c.remote.Addr(), time.Now())
 	}
 	c.complain(&c.session.ClientID, err)
 }
@@ -132,14 +139,14 @@ func (c *conn) report(ctx context.Context, err error) {
 // complain logs why a connection is closed on a peer. A peer that earns it again and
 // again gets a line now and then.
 func (c *conn) complain(clientID *string, err error) {
-	log, ok := c.server.quiet.allow("closed on " + c.session.Remote.Addr().String())
+	log, ok := c.server.quiet.allow("closed on " + c.remote.Addr().String())
 	if !ok {
 		return
 	}
 	if clientID != nil && *clientID != "" {
 		log = log.With("client_id", *clientID)
 	}
-	log.Warn("connection closed", "listener", c.session.Listener, "remote", c.session.Remote, "error", err)
+	log.Warn("connection closed", "listener", c.listener.cfg.Name, "remote", c.remote, "error", err)
 }
 
 // handshake does the TLS handshake, if the listener has one, and learns who it is.
@@ -155,7 +162,7 @@ func (c *conn) handshake(ctx context.Context) error {
 		return err
 	}
 	if state := secure.ConnectionState(); len(state.VerifiedChains) > 0 {
-		c.session.Principal = state.PeerCertificates[0].Subject.String()
+		c.session.Principal = "User:" + state.PeerCertificates[0].Subject.String()
 	}
 	c.socket = secure
 	return nil

@@ -3,13 +3,14 @@ package server
 import (
 	"context"
 	"net/netip"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/protocol"
 )
 
-// Kind is whom a listener is for. It decides which requests are taken.
+// Kind says whom a listener is for, which decides the requests that it accepts.
 type Kind int
 
 // The kinds of a listener.
@@ -26,44 +27,59 @@ func (k Kind) String() string {
 	return "client"
 }
 
-// Session is what is known of a connection. ID, Listener, Kind and Remote never
-// change. The other fields may be written in Handler.Begin only, which the
-// connection's reader calls; an Answer must not read them but copy what it needs
-// when Begin makes it.
+// Anonymous is the principal of a client on a listener without authentication.
+const Anonymous = "User:ANONYMOUS"
+
+// Session describes the sender of a request. It is immutable, so any goroutine may read it:
+// when a connection authenticates or changes its client id, later requests get a new Session.
 type Session struct {
-	ID       uint64 // unique in this process
+	ID       uint64 // of the connection; unique in this process
 	Listener string
 	Kind     Kind
 	Remote   netip.AddrPort
+	Host     string // Remote's IP address, as ACLs and group members spell it
 
-	ClientID                      string // of the latest request's header
-	SoftwareName, SoftwareVersion string // as ApiVersions v3+ told them (KIP-511)
-	// Principal is the verified name: the subject of the TLS client certificate, or
-	// empty for an anonymous client.
+	// Principal is the authenticated identity, such as "User:alice", or Anonymous.
 	Principal string
+
+	ClientID                      string // from the request's header
+	SoftwareName, SoftwareVersion string // from ApiVersions v3+ (KIP-511)
 }
 
-// Request is a request that was decoded: Produce and Fetch by this project's own
-// codec, all others by kmsg.
+// Request is a decoded request. Produce and Fetch have their own codec; kmsg decodes the rest.
 type Request struct {
-	Header protocol.RequestHeader
-	Body   kmsg.Request // nil if one of the next two is set
+	Key, Version  int16
+	CorrelationID int32
+	ClientID      string
+	Size          int // on the wire, in bytes
+
+	Body kmsg.Request // nil if one of the next two is set
 	// Produce is still arriving: Begin reads it, partition by partition, and an Answer
-	// must not. If the rest does not arrive the connection ends, and what Begin did with
-	// the partitions before stays done.
+	// must not. If the rest does not arrive, the connection ends, and the partitions that
+	// Begin has appended stay appended.
 	Produce *protocol.ProduceRequest
 	Fetch   *protocol.FetchRequest
-	// Unsupported marks an ApiVersions request of a version that nobody here knows.
-	// Its body was not decoded; Header.Version keeps what the client asked, and the
-	// answer goes out as version 0 (KIP-511).
+	// Unsupported marks an ApiVersions request of an unknown version. Its body was not
+	// decoded, and the response is sent as version 0 (KIP-511).
 	Unsupported bool
-	// Broken is set by Begin if the client sent what no client that works sends, although
-	// the request could be decoded. It counts as breaking the protocol, but the connection
-	// stays: it waits for as long as its address would have to with another one.
+	// Broken is set by Begin if the request decoded but violates the protocol. The
+	// connection stays open and is throttled.
 	Broken bool
-	// AnswerBytes is set by Begin to about the memory that the answer takes, if that may be much
-	// more than the request's. Large answers wait for their turn.
+	// AnswerBytes is set by Begin to the estimated memory of a response that may be much
+	// larger than its request. Large responses wait for their turn.
 	AnswerBytes int
+
+	conn *conn // nil unless the server made the request
+}
+
+// Mute stops reading from the request's connection for d, at most 30 s (KIP-219). Any
+// goroutine may call it. A response that implements kmsg.ThrottleResponse mutes the connection
+// by itself; Mute is for the others, and for requests without a response.
+// Connections between brokers are never muted.
+func (r *Request) Mute(d time.Duration) {
+	if r.conn != nil {
+		r.conn.throttle(kmsg.NameForKey(r.Key), d)
+	}
 }
 
 // Answer waits for and returns the response to a request. The connection's writer

@@ -12,16 +12,14 @@ import (
 // maxMute bounds what an answer can make its connection wait.
 const maxMute = 30 * time.Second
 
-// mute makes the connection of a client wait whose answer, sent at once, says that
-// it has to: until then nothing more is read from it, whether the client keeps to
-// it or not (KIP-219). Requests that were read already are answered.
-func (c *conn) mute(x *exchange, resp protocol.Response) {
-	d := throttleOf(resp)
-	if d <= 0 || c.session.Kind != Client {
+// throttle stops reading a client's requests for d, whether or not the client honours
+// throttle_time_ms (KIP-219). Requests that were already read are answered.
+func (c *conn) throttle(api string, d time.Duration) {
+	if d <= 0 || c.kind != Client {
 		return
 	}
 	d = min(d, maxMute)
-	c.server.metrics.throttled.WithLabelValues(x.api).Add(d.Seconds())
+	c.server.metrics.throttled.WithLabelValues(api).Add(d.Seconds())
 	c.muteFor(d)
 }
 
@@ -39,10 +37,10 @@ func (c *conn) muteFor(d time.Duration) {
 // punish lets nothing be read from a client's connection for as long as its address has
 // earned, and returns how long that is.
 func (c *conn) punish(most time.Duration) time.Duration {
-	if c.session.Kind != Client {
+	if c.kind != Client {
 		return 0
 	}
-	d := c.server.addresses.penalty(c.session.Remote.Addr(), time.Now(), most)
+	d := c.server.addresses.penalty(c.remote.Addr(), time.Now(), most)
 	if d > 0 {
 		c.server.metrics.penalties.WithLabelValues(c.listener.cfg.Name).Add(d.Seconds())
 		c.muteFor(d)
@@ -52,10 +50,10 @@ func (c *conn) punish(most time.Duration) time.Duration {
 
 // violated makes the connection wait whose request was broken. Its answer will say so.
 func (c *conn) violated(x *exchange) {
-	if c.session.Kind != Client {
+	if c.kind != Client {
 		return
 	}
-	c.server.addresses.violated(c.session.Remote.Addr(), time.Now())
+	c.server.addresses.violated(c.remote.Addr(), time.Now())
 	x.penalty = c.punish(penaltyMost)
 }
 

@@ -152,12 +152,11 @@ func TestMuteIsBounded(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
 	c := newConn(h.listeners[0], nil, netip.AddrPort{})
-	x := &exchange{api: "Metadata"}
-	c.mute(x, &kmsg.MetadataResponse{ThrottleMillis: 3_600_000})
+	c.throttle("Metadata", time.Hour)
 	if d := c.muted(); d > maxMute || d < maxMute/2 {
 		t.Errorf("muted for %v, want %v", d, maxMute)
 	}
-	c.mute(x, &kmsg.MetadataResponse{ThrottleMillis: 1}) // the longer wait counts
+	(&Request{conn: c}).Mute(time.Millisecond) // the longer wait counts
 	if d := c.muted(); d < maxMute/2 {
 		t.Errorf("muted for %v after a shorter wait", d)
 	}

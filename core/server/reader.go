@@ -115,7 +115,7 @@ func (c *conn) awaitRequest(ctx context.Context) error {
 	begun := time.Now()
 	for {
 		var deadline time.Time
-		if c.session.Kind == Client {
+		if c.kind == Client {
 			deadline = c.idleSince(begun).Add(c.server.cfg.IdleTimeout)
 		}
 		err := c.awaitByte(ctx, deadline)
@@ -126,7 +126,7 @@ func (c *conn) awaitRequest(ctx context.Context) error {
 			return ctx.Err()
 		case !errors.Is(err, os.ErrDeadlineExceeded):
 			return classify(err)
-		case c.session.Kind == Client && !time.Now().Before(c.idleSince(begun).Add(c.server.cfg.IdleTimeout)):
+		case c.kind == Client && !time.Now().Before(c.idleSince(begun).Add(c.server.cfg.IdleTimeout)):
 			return errIdle
 		}
 	}
@@ -156,9 +156,9 @@ func (c *conn) setReadDeadline(ctx context.Context, t time.Time) error {
 // admit judges a request by its first bytes, before anything is allocated for it.
 func (c *conn) admit(x *exchange, key, version int16, size int) error {
 	x.header.Key = key
-	low, high, ok := c.server.handler.Versions(c.session.Kind, key)
+	low, high, ok := c.server.handler.Versions(c.kind, key)
 	if !ok {
-		return fmt.Errorf("unsupported request key %d version %d on a %s listener", key, version, c.session.Kind)
+		return fmt.Errorf("unsupported request key %d version %d on a %s listener", key, version, c.kind)
 	}
 	if x.unsupported = version < low || version > high; x.unsupported && key != protocol.KeyAPIVersions {
 		return fmt.Errorf("unsupported %s version %d, versions %d to %d are", kmsg.NameForKey(key), version, low, high)
@@ -166,7 +166,7 @@ func (c *conn) admit(x *exchange, key, version int16, size int) error {
 	if limit := c.server.cfg.MaxRequestBytes; size > limit {
 		return fmt.Errorf("%s request of %d bytes, socket.request.max.bytes allows %d", kmsg.NameForKey(key), size, limit)
 	}
-	x.from = c.server.memory[c.session.Kind].budgetFor(size)
+	x.from = c.server.memory[c.kind].budgetFor(size)
 	return nil
 }
 
@@ -184,7 +184,8 @@ func (c *conn) takeProduce(ctx context.Context, x *exchange, version int16, size
 	if err != nil {
 		return err
 	}
-	c.begin(ctx, x, &Request{Header: header, Produce: req}, size)
+	x.header = header
+	c.begin(ctx, x, &Request{Produce: req}, size)
 	err = req.Finish()
 	x.records.give()
 	return err
@@ -204,7 +205,7 @@ type arriving struct {
 // peer must send something to hold something, and go on sending to keep it.
 func (a *arriving) Records(n int) ([]byte, error) {
 	c := a.conn
-	m := c.server.memory[c.session.Kind]
+	m := c.server.memory[c.kind]
 	a.x.records.give() // those of the partition before
 	if _, err := c.in.Peek(min(n, c.in.Size())); err != nil {
 		return nil, err
@@ -226,7 +227,7 @@ func (a *arriving) Records(n int) ([]byte, error) {
 
 // Expect says how much Keep will be asked for.
 func (a *arriving) Expect(n int) error {
-	return a.conn.server.memory[a.conn.session.Kind].kept.expect(&a.x.kept, int64(n))
+	return a.conn.server.memory[a.conn.kind].kept.expect(&a.x.kept, int64(n))
 }
 
 // Resume gives what is still to come its time, from now on: the disk took some of it.
@@ -234,7 +235,7 @@ func (a *arriving) Resume() error { return a.conn.allow(a.ctx, a.size) }
 
 // Keep takes memory until the request is answered.
 func (a *arriving) Keep(n int) error {
-	k := a.conn.server.memory[a.conn.session.Kind].kept
+	k := a.conn.server.memory[a.conn.kind].kept
 	if ok, err := k.try(&a.x.kept, int64(n)); ok || err != nil {
 		return err
 	}
@@ -263,7 +264,8 @@ func (c *conn) takeFetch(ctx context.Context, x *exchange, version int16, size i
 	if err := c.settle(ctx, x, int64(req.Memory())); err != nil {
 		return err
 	}
-	c.begin(ctx, x, &Request{Header: header, Fetch: req}, size)
+	x.header = header
+	c.begin(ctx, x, &Request{Fetch: req}, size)
 	return nil
 }
 
@@ -286,7 +288,8 @@ func (c *conn) takeOther(ctx context.Context, x *exchange, version int16, size i
 	if err != nil {
 		return err
 	}
-	req := &Request{Header: header, Unsupported: x.unsupported, Body: &kmsg.ApiVersionsRequest{}}
+	x.header = header
+	req := &Request{Unsupported: x.unsupported, Body: &kmsg.ApiVersionsRequest{}}
 	if x.weight == 0 {
 		if err := c.reserve(ctx, x, protocol.RequestWeight(header.Key, size), size); err != nil {
 			return err
@@ -306,7 +309,7 @@ func (c *conn) complete(ctx context.Context, x *exchange, req *Request, body []b
 	}
 	memory := 0
 	if !x.unsupported {
-		if req.Body, memory, err = c.decode(req.Header, body); err != nil {
+		if req.Body, memory, err = c.decode(x.header, body); err != nil {
 			return err
 		}
 	}
@@ -316,12 +319,12 @@ func (c *conn) complete(ctx context.Context, x *exchange, req *Request, body []b
 // decodeHuge decodes a request that has paid for its frame only. It pays for what that may
 // become, and keeps what it really is.
 func (c *conn) decodeHuge(ctx context.Context, x *exchange, req *Request, body []byte, size int) (err error) {
-	m := c.server.memory[c.session.Kind]
+	m := c.server.memory[c.kind]
 	if x.decoded, err = m.hugeDecoded.take(ctx, protocol.RequestWeight(x.header.Key, size)-int64(size)); err != nil {
 		return err
 	}
 	var memory int
-	if req.Body, memory, err = c.decode(req.Header, body); err != nil {
+	if req.Body, memory, err = c.decode(x.header, body); err != nil {
 		return err
 	}
 	if rest := x.decoded - int64(memory); rest > 0 {
@@ -340,7 +343,7 @@ func (c *conn) decodeHuge(ctx context.Context, x *exchange, req *Request, body [
 func (c *conn) awaitMembers(ctx context.Context, x *exchange, size int) error {
 	waiting, cancel := context.WithTimeout(ctx, c.server.cfg.ReadTimeout) // other huge requests wait meanwhile
 	defer cancel()
-	m := c.server.memory[c.session.Kind]
+	m := c.server.memory[c.kind]
 	if err := c.move(waiting, x, &m.members, int64(size)); err != nil {
 		return fmt.Errorf("too many large %s requests wait for their groups: %w", kmsg.NameForKey(x.header.Key), err)
 	}
@@ -352,7 +355,7 @@ func (c *conn) awaitMembers(ctx context.Context, x *exchange, size int) error {
 // decode decodes a request that is here. Large ones of clients, which may hold a CPU for
 // long, leave one to others.
 func (c *conn) decode(header protocol.RequestHeader, body []byte) (kmsg.Request, int, error) {
-	if len(body) > reserveFirst && c.session.Kind == Client {
+	if len(body) > reserveFirst && c.kind == Client {
 		defer protocol.EnterSlowLane()()
 	}
 	return protocol.ParseRequestSize(header, body)
@@ -411,8 +414,8 @@ func (c *conn) reserve(ctx context.Context, x *exchange, weight int64, size int)
 // settle makes what a request holds what it really weighs, now that it is decoded: a
 // long poll holds it for minutes.
 func (c *conn) settle(ctx context.Context, x *exchange, weight int64) error {
-	to := &c.server.memory[c.session.Kind].requests
-	if x.from == &c.server.memory[c.session.Kind].huge {
+	to := &c.server.memory[c.kind].requests
+	if x.from == &c.server.memory[c.kind].huge {
 		to = x.from
 	}
 	weight = min(weight, to.most)
@@ -446,7 +449,7 @@ func (c *conn) allow(ctx context.Context, size int) error {
 
 // release gives back what was taken for a request.
 func (c *conn) release(x *exchange) {
-	m := c.server.memory[c.session.Kind]
+	m := c.server.memory[c.kind]
 	x.records.give()
 	m.kept.give(&x.kept)
 	if x.decoded > 0 {
@@ -462,10 +465,14 @@ func (c *conn) release(x *exchange) {
 // begin hands a request to the handler.
 func (c *conn) begin(ctx context.Context, x *exchange, req *Request, size int) {
 	x.arrived = time.Now()
-	x.header = req.Header
-	x.api = kmsg.NameForKey(req.Header.Key)
+	x.api = kmsg.NameForKey(x.header.Key)
 	c.server.metrics.requestBytes.WithLabelValues(x.api).Add(float64(size))
-	c.introduce(req.Header, req.Body)
+	req.Key, req.Version, req.CorrelationID = x.header.Key, x.header.Version, x.header.CorrelationID
+	req.Size, req.conn = size, c
+	if id := x.header.ClientID; id != nil {
+		req.ClientID = *id
+	}
+	c.introduce(req)
 	c.server.metrics.spent(x, stageRequestQueue, x.arrived.Sub(x.seen))
 	x.answer = c.server.handler.Begin(ctx, c.session, req)
 	if req.Broken {
@@ -478,14 +485,15 @@ func (c *conn) begin(ctx context.Context, x *exchange, req *Request, size int) {
 	c.server.metrics.spent(x, stageBegin, x.begun.Sub(x.arrived))
 }
 
-// introduce keeps what the client says about itself.
-func (c *conn) introduce(h protocol.RequestHeader, body kmsg.Request) {
-	c.session.ClientID = ""
-	if h.ClientID != nil {
-		c.session.ClientID = *h.ClientID
+// introduce replaces the session if the client says something new about itself.
+func (c *conn) introduce(req *Request) {
+	s := *c.session
+	s.ClientID = req.ClientID
+	if v, ok := req.Body.(*kmsg.ApiVersionsRequest); ok && v.Version >= 3 {
+		s.SoftwareName, s.SoftwareVersion = v.ClientSoftwareName, v.ClientSoftwareVersion
 	}
-	if v, ok := body.(*kmsg.ApiVersionsRequest); ok && v.Version >= 3 {
-		c.session.SoftwareName, c.session.SoftwareVersion = v.ClientSoftwareName, v.ClientSoftwareVersion
+	if s != *c.session {
+		c.session = new(s)
 	}
 }
 

@@ -54,7 +54,7 @@ type sender struct {
 // room makes sure that there is room in out and returns what there is.
 func (s *sender) room() ([]byte, error) {
 	if s.out == nil {
-		if m := s.conn.server.memory[s.conn.session.Kind]; m.tryChunk(&s.held) {
+		if m := s.conn.server.memory[s.conn.kind]; m.tryChunk(&s.held) {
 			s.out = s.held.buffer.b[:0]
 		} else {
 			s.out = make([]byte, 0, scantChunk)

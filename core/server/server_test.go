@@ -78,7 +78,7 @@ func (h *fakeHandler) Begin(_ context.Context, s *Session, r *Request) Answer {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	id := r.Header.CorrelationID
+	id := r.CorrelationID
 	r.Broken, r.AnswerBytes = h.broken[id], h.answerBytes[id]
 	h.begun = append(h.begun, id)
 	hold, fail, quiet, throttle := h.hold[id], h.fail[id], h.quiet[id], h.throttle[id]

@@ -58,7 +58,7 @@ func TestTLS(t *testing.T) {
 	if id, _ := c.answer(); id != 1 {
 		t.Errorf("got answer %d, want 1", id)
 	}
-	if s := <-h.handler.seen; s.Principal != "CN=tester" {
+	if s := <-h.handler.seen; s.Principal != "User:CN=tester" {
 		t.Errorf("got principal %q, want the subject of the certificate", s.Principal)
 	}
 

@@ -53,7 +53,7 @@ func (c *conn) answer(ctx context.Context, x *exchange) error {
 	turn := time.Now()
 	c.server.metrics.spent(x, stageResponseQueue, turn.Sub(x.begun))
 	if x.answerBytes > 0 {
-		m := &c.server.memory[c.session.Kind].hugeAnswers
+		m := &c.server.memory[c.kind].hugeAnswers
 		if taken, err := m.take(ctx, x.answerBytes); err == nil { // else the answer has an ended context
 			defer m.free.Release(taken)
 		}
@@ -68,7 +68,7 @@ func (c *conn) answer(ctx context.Context, x *exchange) error {
 	if resp.SetVersion(x.header.Version); x.unsupported {
 		resp.SetVersion(0)
 	}
-	c.mute(x, resp) // before the send: the client may be quick
+	c.throttle(x.api, throttleOf(resp)) // before the send: the client may be quick
 	tellPenalty(resp, x.penalty)
 	result := resultOf(resp)
 	n, err := c.send(x, resp)
@@ -121,7 +121,7 @@ func (c *conn) sendWhole(p []byte) error {
 	if len(p) <= sendChunk {
 		return c.write(p)
 	}
-	m := c.server.memory[c.session.Kind]
+	m := c.server.memory[c.kind]
 	if taken, ok := m.tryAnswer(len(p)); ok {
 		defer m.answers.Release(taken)
 		return c.write(p)
