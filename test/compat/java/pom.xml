@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The Java client and its console tools, as they come from Maven. Nothing is
-     compiled: the test runs the classes from the copied jars. -->
+<!-- The Java client, its console tools, Streams and Connect, as they come from Maven.
+     Maven compiles nothing: the tests run the classes from the copied jars. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.quorate.test</groupId>
@@ -16,6 +16,16 @@
     <dependency> <!-- org.apache.kafka.tools.DumpLogSegments -->
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka_2.13</artifactId>
+      <version>4.4.0</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-streams</artifactId>
+      <version>4.4.0</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>connect-runtime</artifactId>
       <version>4.4.0</version>
     </dependency>
     <dependency>
