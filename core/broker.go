@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/core/controller"
 	"github.com/quorate/quorate/core/group"
 	"github.com/quorate/quorate/core/interbroker"
+	"github.com/quorate/quorate/core/membership"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/core/server"
@@ -28,21 +29,31 @@ import (
 // clusterListener is the name of the listener for brokers.
 const clusterListener = "cluster"
 
-// maxClusterRequestBytes bounds a request of another broker: a fetch names every
-// partition that it follows here, at about 50 bytes each.
+// maxClusterRequestBytes bounds a request from another broker. A fetch names every partition
+// that it follows here, at about 50 bytes each.
 const maxClusterRequestBytes = 32 << 20
 
-// envelopeBytes is what a client's request grows by when a broker forwards it.
+// envelopeBytes is how much a client's request may grow when a broker forwards it.
 const envelopeBytes = 64 << 10
+
+// MetadataLog is the broker's replica of the metadata log.
+type MetadataLog struct {
+	consensus.Client
+	// ReplicaID identifies the replica. Tests may leave it zero.
+	ReplicaID uint64
+	// Settled is set only for a learner that has just joined. The broker requests its
+	// promotion, and calls Settled to record durably that the replica has its final role.
+	Settled func() error
+}
 
 // Broker is one broker: New builds it, Listen binds its sockets, Run serves.
 type Broker struct {
 	cfg       Config
-	consensus consensus.Client
+	consensus MetadataLog
 	log       *slog.Logger
 	registry  *prometheus.Registry
 
-	members    *members
+	roster     *membership.Roster
 	images     *metadata.Loader
 	pool       *interbroker.Pool
 	replicas   *replica.Manager
@@ -54,35 +65,34 @@ type Broker struct {
 	clients    *server.Server // what clients reach
 	cluster    *server.Server // what brokers reach; nil for a single node
 
-	// registration exists once the sockets are bound: it tells their addresses.
+	// registration is set once the sockets are bound, because it announces their addresses.
 	registration atomic.Pointer[controller.Registration]
 }
 
-// New builds a broker on a consensus backend. Nothing is started or bound.
-func New(cfg Config, client consensus.Client, log *slog.Logger) (*Broker, error) {
-	cfg = cfg.filled()
-	if err := cfg.Validate(); err != nil {
-		return nil, err
-	}
+// New builds a broker. It starts and binds nothing.
+func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error) {
 	limit, err := fileLimit()
 	if err != nil {
 		return nil, err
 	}
-	cfg = cfg.within(limit, log)
+	cfg = cfg.filled().within(limit, log)
 	if cfg.Controller.Incarnation == (metadata.UUID{}) {
 		cfg.Controller.Incarnation = metadata.UUID(uuid.New())
 	}
-	warnUnsynced(log, cfg.DataDir, cfg.Replica.Commit.Dir)
-	b := &Broker{cfg: cfg, consensus: client, log: log, registry: prometheus.NewRegistry()}
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	client := metadataLog.Client
+	b := &Broker{cfg: cfg, consensus: metadataLog, log: log, registry: prometheus.NewRegistry()}
 	if cfg.Admin != nil {
 		b.registry = cfg.Admin.Metrics()
 	}
 	b.registry.MustRegister(consensusMetrics{client})
-	b.members = newMembers(client, log)
+	b.roster = membership.NewRoster(client, log)
 	b.images = metadata.NewLoader(client, consensus.Metadata, metadata.DefaultLoaderConfig(), log)
 	b.pool = interbroker.New(cfg.Interbroker, b.peerAddresses, log)
 	b.controller = controller.New(cfg.Controller, client, b.images, b.pool, log)
-	b.decisions = controller.NewClient(cfg.BrokerID, b.controller, b.pool, b.leader, b.images, log)
+	b.decisions = controller.NewClient(cfg.BrokerID, b.controller, b.pool, b.roster.Leader, b.images, log)
 	b.replicas = replica.NewManager(cfg.Replica, b.images, b.pool, b.decisions, b.brokerEpoch, log, b.registry)
 	b.groups = group.New(cfg.Group, b.images, b.replicas, log)
 	b.markers = txn.NewMarkers(b.images, b.replicas, map[string]txn.Offsets{group.OffsetsTopic: b.groups})
@@ -96,10 +106,10 @@ func New(cfg Config, client consensus.Client, log *slog.Logger) (*Broker, error)
 	return b, nil
 }
 
-// buildServers makes one server for clients and one for brokers: brokers are
-// answered from the start, clients only once this broker is part of the cluster.
+// buildServers creates separate servers for clients and brokers. Brokers are served from the
+// start, clients only once this broker is unfenced.
 func (b *Broker) buildServers() (err error) {
-	apis := api.New(b.cfg.API, b.images, b.replicas, apiController{b.decisions, b.leader}, b.groups, b.txns, b.markers, quorum{b.consensus, b.leader, b.pool}, b.log)
+	apis := api.New(b.cfg.API, b.images, b.replicas, apiController{b.decisions, b.roster.Leader}, b.groups, b.txns, b.markers, quorum{b.consensus.Client, b.roster.Leader, b.pool}, b.log)
 	own := b.cfg.Server
 	for _, l := range b.cfg.Listeners {
 		own.Listeners = append(own.Listeners, server.ListenerConfig{Name: l.Name, Kind: server.Client, Bind: l.Bind, TLS: l.TLS})
@@ -132,11 +142,11 @@ func (b *Broker) Listen() error {
 	if err != nil {
 		return err
 	}
-	b.registration.Store(controller.NewRegistration(who, b.decisions, b.consensus, b.images, b.log))
+	b.registration.Store(controller.NewRegistration(who, b.decisions, b.consensus.Client, b.images, b.log))
 	if b.cfg.Admin != nil {
 		b.cfg.Admin.Attach(b.checks(),
-			admin.WithConsensus(b.cfg.BrokerID, b.consensus, func() uint64 { return b.images.Current().Index }, b.reserveReplica),
-			admin.WithSnapshots(b.cfg.BrokerID, b.consensus, b.images))
+			admin.WithConsensus(b.cfg.BrokerID, b.consensus.Client, func() uint64 { return b.images.Current().Index }, b.reserveReplica),
+			admin.WithSnapshots(b.cfg.BrokerID, b.consensus.Client, b.images))
 	}
 	return nil
 }
@@ -144,9 +154,9 @@ func (b *Broker) Listen() error {
 // Addr returns the address that a listener for clients is bound to, or nil.
 func (b *Broker) Addr(listener string) net.Addr { return b.clients.Addr(listener) }
 
-// identity is what this broker registers as.
+// identity returns what this broker registers with the controller.
 func (b *Broker) identity() (controller.RegistrationConfig, error) {
-	who := controller.RegistrationConfig{Config: b.cfg.Controller, Rack: b.cfg.Rack, Ready: b.replicas.Ready(), Replica: b.cfg.ReplicaID}
+	who := controller.RegistrationConfig{Config: b.cfg.Controller, Rack: b.cfg.Rack, Ready: b.replicas.Ready(), Replica: b.consensus.ReplicaID}
 	for _, l := range b.cfg.Listeners {
 		e := metadata.Endpoint{Name: l.Name, Host: l.Host, Port: l.Port, Security: securityOf(l.TLS != nil)}
 		if e.Port == 0 {
@@ -180,18 +190,8 @@ func securityOf(tls bool) string {
 	return "PLAINTEXT"
 }
 
-// leader returns the broker whose replica leads the metadata log.
-func (b *Broker) leader() (id int32, ok bool) {
-	l, _ := b.consensus.LeaderFor(consensus.Metadata)
-	if l.Leader == consensus.NoLeader {
-		return -1, false
-	}
-	return b.members.broker(l.Leader)
-}
-
-// peerAddresses are where a broker may be: where the operator of this one says, and
-// where it has registered itself. The first is all there is before the metadata is
-// known; the second for a broker that joined later, or moved.
+// peerAddresses returns a broker's configured and registered addresses. Only the first is
+// known before the metadata is loaded; the second finds brokers that joined later or moved.
 func (b *Broker) peerAddresses(id int32) []string {
 	var addresses []string
 	if a := b.cfg.Peers[id]; a != "" {
@@ -214,12 +214,12 @@ func (b *Broker) brokerEpoch() int64 {
 	return -1
 }
 
-// checks are what /readyz asks.
+// checks returns the conditions of /readyz.
 func (b *Broker) checks() []admin.Check {
 	return []admin.Check{{Name: "registered", Func: b.registered}, {Name: "metadata", Func: b.led}, {Name: "partitions", Func: b.opened}, {Name: "consensus", Func: b.stable}}
 }
 
-// registered tells whether the controller has let this broker in.
+// registered fails unless the controller has unfenced this broker.
 func (b *Broker) registered(context.Context) error {
 	r := b.registration.Load()
 	if r != nil && r.Leaving() {
@@ -231,8 +231,7 @@ func (b *Broker) registered(context.Context) error {
 	return nil
 }
 
-// opened tells whether this broker's partitions are open, which takes its time after a
-// crash.
+// opened fails until this broker's partitions are open, which takes a while after a crash.
 func (b *Broker) opened(context.Context) error {
 	select {
 	case <-b.replicas.Ready():
@@ -245,15 +244,15 @@ func (b *Broker) opened(context.Context) error {
 	return errors.New("the logs of this broker's partitions are being opened, and read if it did not stop in order")
 }
 
-// led tells whether this node knows who decides.
+// led fails while this node knows no leader of the metadata log.
 func (b *Broker) led(context.Context) error {
-	if _, ok := b.leader(); !ok {
+	if _, ok := b.roster.Leader(); !ok {
 		return errors.New("the metadata log has no leader that this node knows of")
 	}
 	return nil
 }
 
-// stable tells whether the consensus plugin stays up.
+// stable fails while the consensus plugin is in a crash loop.
 func (b *Broker) stable(context.Context) error {
 	if h := b.consensus.Health(); h.CrashLoop {
 		return fmt.Errorf("the consensus plugin crashes again and again; the last time: %s", h.LastExit)

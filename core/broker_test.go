@@ -56,7 +56,7 @@ func runBroker(t *testing.T, cfg core.Config, fake *consensustest.Fake) string {
 // runBrokerWith is runBroker, and shows the broker before it runs.
 func runBrokerWith(t *testing.T, cfg core.Config, fake *consensustest.Fake, show func(*core.Broker)) string {
 	t.Helper()
-	b, err := core.New(cfg, fake, testLogger(t))
+	b, err := core.New(cfg, core.MetadataLog{Client: fake, ReplicaID: fake.ID()}, testLogger(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -202,7 +202,7 @@ func TestPortInUse(t *testing.T) {
 	fake := consensustest.NewFake()
 	cfg := testConfig(t, int32(fake.ID()))
 	cfg.Listeners[0].Bind = l.Addr().String()
-	b, err := core.New(cfg, fake, testLogger(t))
+	b, err := core.New(cfg, core.MetadataLog{Client: fake, ReplicaID: fake.ID()}, testLogger(t))
 	must(t, err)
 	err = b.Listen()
 	if err == nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/core/controller"
 	"github.com/quorate/quorate/core/group"
 	"github.com/quorate/quorate/core/interbroker"
+	"github.com/quorate/quorate/core/membership"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/core/server"
@@ -47,19 +48,16 @@ type Config struct {
 	// Peers are the brokers' cluster addresses by broker id, as far as they are known
 	// from the start. Brokers that are not among them are found where they registered.
 	Peers map[int32]string
-	// ReplicaID is this broker's replica of the metadata log; 0 in tests without one.
-	ReplicaID uint64
-	// Learner is set for a replica that has joined and is not in its place yet; nil
-	// for all others.
-	Learner *LearnerConfig
+	// ReplicaAddress is where peers dial this node's replica of the metadata log, host:port.
+	ReplicaAddress string
 	// ClusterServerTLS and ClusterClientTLS secure the traffic between brokers; nil: plaintext.
 	ClusterServerTLS, ClusterClientTLS *tls.Config
 	// ClusterClientTLSNow, if it is set, is looked up for every connection, in
 	// ClusterClientTLS's place.
 	ClusterClientTLSNow *atomic.Pointer[tls.Config]
 
-	// Admin is where /metrics, /readyz and the like are; nil: nowhere. The caller
-	// runs it, for longer than the broker.
+	// Admin serves /metrics and /readyz, and may be nil. The caller runs it, because it outlives
+	// the broker.
 	Admin *admin.Server
 	// LeaveTimeout bounds how long a stop waits for leaderships to move away. Default 5 s.
 	LeaveTimeout time.Duration
@@ -75,15 +73,15 @@ type Config struct {
 	mostConnections int // of clients that the process may have open; New fills it in
 }
 
-// LearnerConfig is for a replica that has just joined.
-type LearnerConfig struct {
-	// Address is where its peers dial it, host:port.
-	Address string
-	// Settled is called once it is a voter, or will not be one; it must be durable.
-	Settled func() error
+// Member describes the node to package membership.
+func (c Config) Member() membership.Node {
+	return membership.Node{
+		BrokerID: c.BrokerID, ClusterID: c.ClusterID, Peers: c.Peers,
+		ReplicaAddress: c.ReplicaAddress, Interbroker: c.filled().Interbroker,
+	}
 }
 
-// DefaultConfig returns every room's defaults.
+// DefaultConfig returns the defaults of every component.
 func DefaultConfig() Config {
 	return Config{
 		LeaveTimeout: 5 * time.Second,
@@ -97,7 +95,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// filled returns c with what the rooms share written into each of them.
+// filled returns c with the shared settings copied into each component's configuration.
 func (c Config) filled() Config {
 	c.Interbroker.SelfID, c.Interbroker.TLS = c.BrokerID, c.ClusterClientTLS
 	c.Interbroker.TLSNow = c.ClusterClientTLSNow

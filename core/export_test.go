@@ -11,6 +11,3 @@ func (b *Broker) Replicas() *replica.Manager { return b.replicas }
 
 // Within is Config.within.
 func Within(c Config, limit int, log *slog.Logger) Config { return c.within(limit, log) }
-
-// WarnUnsynced is warnUnsynced.
-func WarnUnsynced(log *slog.Logger, dirs ...string) { warnUnsynced(log, dirs...) }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/membership"
 )
 
 // freeAddress is an address that nobody listens at.
@@ -27,37 +28,37 @@ func TestJoin(t *testing.T) {
 	address := freeAddress(t)
 	b := startBroker(t, func(c *core.Config) {
 		c.ClusterBind, c.ClusterAdvertise, c.Peers = address, address, map[int32]string{1: address}
-		c.ReplicaID, c.API.RequestTimeout = 1, 2*time.Second
+		c.API.RequestTimeout = 2 * time.Second
 	})
 	ctx := within(t, 30*time.Second)
 	log := slog.New(slog.DiscardHandler)
-	newcomer := func(id int32, cluster string) core.Newcomer {
-		return core.Newcomer{BrokerID: id, ClusterID: cluster, Peers: map[int32]string{1: address, 7: freeAddress(t)}, ReplicaAddress: "node:7101"}
+	newcomer := func(id int32, cluster string) membership.Node {
+		return membership.Node{BrokerID: id, ClusterID: cluster, Peers: map[int32]string{1: address, 7: freeAddress(t)}, ReplicaAddress: "node:7101"}
 	}
 	_, err := b.client(t).Request(ctx, kmsg.NewPtrMetadataRequest()) // it serves, so it is registered
 	must(t, err)
 
-	first, err := core.Join(ctx, newcomer(2, "test"), log)
+	first, err := membership.Join(ctx, newcomer(2, "test"), log)
 	must(t, err)
 	if first.Replica != 2 || len(first.Members) != 2 || first.Members[1].Address != "node:7101" {
 		t.Errorf("got %+v, want replica 2", first)
 	}
 	// It never started. Asked again, the node gets another id, in the place of the first.
-	second, err := core.Join(ctx, newcomer(2, "test"), log)
+	second, err := membership.Join(ctx, newcomer(2, "test"), log)
 	must(t, err)
 	if second.Replica != 3 || len(second.Members) != 2 {
 		t.Errorf("got %+v, want replica 3 in the place of 2", second)
 	}
-	for name, n := range map[string]core.Newcomer{
+	for name, n := range map[string]membership.Node{
 		`belongs to cluster "test"`: newcomer(4, "other"),
 	} {
-		if _, err := core.Join(ctx, n, log); err == nil || !strings.Contains(err.Error(), name) {
+		if _, err := membership.Join(ctx, n, log); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("got %v, want %q", err, name)
 		}
 	}
 	impatient, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	if got, err := core.Join(impatient, newcomer(1, "test"), log); err == nil {
+	if got, err := membership.Join(impatient, newcomer(1, "test"), log); err == nil {
 		t.Errorf("a node that is alive was replaced: %+v", got)
 	}
 }
@@ -74,18 +75,18 @@ func TestCheckFirstStart(t *testing.T) {
 	must(t, kerr.ErrorForCode(resp.ErrorCode))
 	tests := []struct {
 		name string
-		self core.Newcomer
+		self membership.Node
 		want string
 	}{
-		{name: "a new node", self: core.Newcomer{BrokerID: 2, ClusterID: "test", Peers: map[int32]string{2: freeAddress(t), 3: address}}},
-		{name: "known", self: core.Newcomer{BrokerID: 1, ClusterID: "test", Peers: map[int32]string{1: freeAddress(t), 3: address}}, want: "set cluster/join: true"},
-		{name: "another cluster", self: core.Newcomer{BrokerID: 2, ClusterID: "prod", Peers: map[int32]string{3: address}}, want: `nodes of cluster "test", but cluster/id is "prod"`},
-		{name: "nobody is there", self: core.Newcomer{BrokerID: 1, ClusterID: "test", Peers: map[int32]string{3: freeAddress(t)}}},
-		{name: "alone", self: core.Newcomer{BrokerID: 1, ClusterID: "test", Peers: map[int32]string{1: address}}},
+		{name: "a new node", self: membership.Node{BrokerID: 2, ClusterID: "test", Peers: map[int32]string{2: freeAddress(t), 3: address}}},
+		{name: "known", self: membership.Node{BrokerID: 1, ClusterID: "test", Peers: map[int32]string{1: freeAddress(t), 3: address}}, want: "set cluster/join: true"},
+		{name: "another cluster", self: membership.Node{BrokerID: 2, ClusterID: "prod", Peers: map[int32]string{3: address}}, want: `nodes of cluster "test", but cluster/id is "prod"`},
+		{name: "nobody is there", self: membership.Node{BrokerID: 1, ClusterID: "test", Peers: map[int32]string{3: freeAddress(t)}}},
+		{name: "alone", self: membership.Node{BrokerID: 1, ClusterID: "test", Peers: map[int32]string{1: address}}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			err := core.CheckFirstStart(ctx, tt.self, slog.New(slog.DiscardHandler))
+			err := membership.CheckFirstStart(ctx, tt.self, slog.New(slog.DiscardHandler))
 			if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("got %v, want %q", err, tt.want)
 			}

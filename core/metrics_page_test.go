@@ -132,7 +132,7 @@ func workedBroker(t *testing.T) *Broker {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := New(cfg, fake, log)
+	b, err := New(cfg, MetadataLog{Client: fake}, log)
 	if err != nil {
 		t.Fatal(err)
 	}

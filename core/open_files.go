@@ -9,11 +9,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A process that may open no more files cannot begin a segment or sync a directory either.
-// That is a failed disk, and stops the node. So what clients can have it open is bounded.
+// A process that runs out of file descriptors cannot create a segment or sync a directory.
+// That counts as a disk failure and stops the node, so the descriptors that clients can use up
+// are limited.
 
-// fileReserve is how many files are left for all else, at most: connections between brokers,
-// the commit log, what is written and closed at once.
+// fileReserve is the maximum number of descriptors kept for connections between brokers, the
+// commit log and short-lived files.
 const fileReserve = 1024
 
 // fileLimit is how many files and connections the process may have open (ulimit -n).
@@ -25,8 +26,8 @@ func fileLimit() (int, error) {
 	return int(min(limit.Cur, math.MaxInt32)), nil
 }
 
-// within returns c with so few files of partitions and client connections open at a time that
-// a reserve of limit remains. It tells log of settings that ask for more.
+// within returns c with open partition files and client connections capped, so that a reserve
+// of limit remains. It warns about settings that ask for more.
 func (c Config) within(limit int, log *slog.Logger) Config {
 	log = log.With("component", "broker", "ulimit", limit)
 	room := limit - min(limit/8, fileReserve)

@@ -55,7 +55,7 @@ func TestBrokerLooksAtItsLimit(t *testing.T) {
 	cfg := testConfig(t, 1)
 	cfg.Server.MaxConnections = int(min(limit.Cur, 1<<31-1))
 	var log strings.Builder
-	if _, err := core.New(cfg, consensustest.NewFake(), slog.New(slog.NewTextHandler(&log, nil))); err != nil {
+	if _, err := core.New(cfg, core.MetadataLog{Client: consensustest.NewFake()}, slog.New(slog.NewTextHandler(&log, nil))); err != nil {
 		t.Fatal(err)
 	}
 	if n := strings.Count(log.String(), "raise ulimit -n"); n != 1 {

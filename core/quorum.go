@@ -18,8 +18,8 @@ type quorum struct {
 	pool   *interbroker.Pool
 }
 
-// reserveReplica has the controller, which is here, take the id of a replica that an
-// operator adds: nobody had it, and nobody gets it again.
+// reserveReplica asks the controller to reserve the id of a replica that an operator adds, so
+// that it is never used twice.
 func (b *Broker) reserveReplica(ctx context.Context, m consensus.Member) error {
 	req := kmsg.NewPtrAddRaftVoterRequest()
 	req.SetVersion(1)

@@ -7,49 +7,49 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/membership"
 )
 
-// Run serves until ctx ends, then leaves the cluster in order: leaderships move
-// away, clients are let go, logs are closed. An error means that the broker
-// could not go on; its data is safe, but it must not be used further without a
-// restart.
+// Run serves until ctx ends and then stops cleanly: it hands over its partitions, disconnects
+// clients and closes the logs. After an error the data is safe, but the broker must be
+// restarted.
 //
-// Listen comes first. ready, which may be nil, is called once clients are served.
+// Call Listen first. ready, which may be nil, is called once clients are served.
 func (b *Broker) Run(ctx context.Context, ready func()) error {
-	// The rooms outlive ctx, so that there is a broker left to leave with.
-	rooms, stop := context.WithCancel(context.WithoutCancel(ctx))
+	// The components outlive ctx, because the handover needs them.
+	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
-	g, rooms := errgroup.WithContext(rooms)
+	g, running := errgroup.WithContext(running)
 	registration := b.registration.Load()
 	run := func(f func(context.Context) error) {
-		g.Go(func() error { return f(rooms) })
+		g.Go(func() error { return f(running) })
 	}
-	run(b.members.Run)
+	run(b.roster.Run)
 	run(b.images.Run)
 	run(b.replicas.Run)
 	run(b.groups.Run)
 	run(b.txns.Run)
 	run(b.controller.Run)
 	run(registration.Run)
-	if b.cluster != nil && b.cfg.ReplicaID != 0 {
-		run(b.outcast().run)
+	if b.cluster != nil && b.consensus.ReplicaID != 0 {
+		run(b.removalWatch().Run)
 	}
-	if b.cfg.Learner != nil {
-		run(b.learner().run)
+	if b.consensus.Settled != nil {
+		run(b.promotion().Run)
 	}
 	if b.cluster != nil {
 		run(b.cluster.Run)
 	}
-	clients, hangUp := context.WithCancel(rooms)
+	clients, hangUp := context.WithCancel(running)
 	defer hangUp()
 	g.Go(func() error { return b.serveClients(clients, ready) })
 	g.Go(func() error {
 		select {
 		case <-ctx.Done():
-			b.leave(rooms)
+			b.leave(running)
 			hangUp()
 			stop()
-		case <-rooms.Done():
+		case <-running.Done():
 		}
 		return nil
 	})
@@ -58,8 +58,8 @@ func (b *Broker) Run(ctx context.Context, ready func()) error {
 	return err
 }
 
-// serveClients takes connections once the controller has let this broker in:
-// before that it would answer from metadata that may be old.
+// serveClients accepts connections once the controller has unfenced this broker. Until then
+// its metadata may be stale.
 func (b *Broker) serveClients(ctx context.Context, ready func()) error {
 	if !b.awaitEntry(ctx) {
 		return nil
@@ -87,27 +87,27 @@ func (b *Broker) awaitEntry(ctx context.Context) bool {
 	return true
 }
 
-func (b *Broker) outcast() *outcast {
-	return &outcast{
-		self:       Newcomer{BrokerID: b.cfg.BrokerID, ClusterID: b.cfg.ClusterID, Peers: b.cfg.Peers, TLS: b.cfg.ClusterClientTLS, TLSNow: b.cfg.ClusterClientTLSNow},
-		replica:    b.cfg.ReplicaID,
-		leadership: func() (consensus.Leadership, <-chan struct{}) { return b.consensus.LeaderFor(consensus.Metadata) },
-		log:        b.log,
+func (b *Broker) removalWatch() *membership.RemovalWatch {
+	return &membership.RemovalWatch{
+		Self:       b.cfg.Member(),
+		Replica:    b.consensus.ReplicaID,
+		Leadership: func() (consensus.Leadership, <-chan struct{}) { return b.consensus.LeaderFor(consensus.Metadata) },
+		Log:        b.log,
 	}
 }
 
-func (b *Broker) learner() *learner {
-	return &learner{
-		self:    consensus.Member{ReplicaID: b.cfg.ReplicaID, BrokerID: b.cfg.BrokerID, Address: b.cfg.Learner.Address},
-		cluster: b.cfg.ClusterID,
-		leads:   quorum{b.consensus, b.leader, b.pool}.AskLeader,
-		fenced:  b.registration.Load().Fenced,
-		settled: b.cfg.Learner.Settled,
-		log:     b.log.With("component", "learner"),
+func (b *Broker) promotion() *membership.Promotion {
+	return &membership.Promotion{
+		Self:      consensus.Member{ReplicaID: b.consensus.ReplicaID, BrokerID: b.cfg.BrokerID, Address: b.cfg.ReplicaAddress},
+		ClusterID: b.cfg.ClusterID,
+		AskLeader: quorum{b.consensus.Client, b.roster.Leader, b.pool}.AskLeader,
+		Fenced:    b.registration.Load().Fenced,
+		Settled:   b.consensus.Settled,
+		Log:       b.log.With("component", "learner"),
 	}
 }
 
-// hasOthers tells whether there is a broker to leave leaderships to.
+// hasOthers reports whether another broker could take over partitions.
 func (b *Broker) hasOthers() bool {
 	for peer := range b.images.Current().Brokers() {
 		if peer.ID != b.cfg.BrokerID {
@@ -117,7 +117,7 @@ func (b *Broker) hasOthers() bool {
 	return false
 }
 
-// leave has this broker's leaderships moved to others, if there are others.
+// leave hands this broker's partitions over to other brokers, if there are any.
 func (b *Broker) leave(ctx context.Context) {
 	if !b.hasOthers() {
 		return

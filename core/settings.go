@@ -12,8 +12,7 @@ import (
 	"github.com/quorate/quorate/core/server"
 )
 
-// configure is a publisher of images: it has the servers go by what operators set at run
-// time. Package replica looks up its own settings.
+// configure applies dynamic settings to the client server. Package replica looks up its own.
 func (b *Broker) configure(_, img *metadata.Image) {
 	b.clients.SetLimits(b.connectionLimits(img.BrokerConfig(b.cfg.BrokerID, b.cfg.Static)))
 }
@@ -34,8 +33,8 @@ func (b *Broker) connectionLimits(k metadata.BrokerConfig) server.Limits {
 	return l
 }
 
-// described returns Static with what Kafka's tools look for under other names than the config
-// file has: the node's id, rack, directory and listeners.
+// described returns Static plus the node's id, rack, directory and listeners, under the names
+// that Kafka's tools expect.
 func (c Config) described() metadata.Static {
 	static := metadata.Static{}
 	maps.Copy(static, c.Static)

@@ -14,11 +14,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/node"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core"
 	"github.com/quorate/quorate/core/admin/archive"
+	"github.com/quorate/quorate/core/datadir"
 	"github.com/quorate/quorate/core/metadata"
 )
 
@@ -47,7 +48,7 @@ func must(err error) {
 // run launches the node's backend, alone, does f with it, and stays a little for
 // the others' sake.
 func (o *offline) run(ctx context.Context, cfg configs.Config, log *slog.Logger, f func(context.Context, consensus.Client) error) error {
-	spec, err := hostSpec(cfg)
+	spec, err := node.HostSpec(cfg)
 	if err != nil {
 		return &exitError{consensus.ExitConfig, err}
 	}
@@ -106,7 +107,7 @@ writes that to the file. Every node writes the same file.`,
 		if err != nil {
 			return err
 		}
-		dir, err := core.OpenOwnDataDir(cfg.Node.DataDir, identity(cfg))
+		dir, err := datadir.OpenExisting(cfg.Node.DataDir, node.Identity(cfg))
 		if err != nil {
 			return &exitError{consensus.ExitConfig, err}
 		}

@@ -11,9 +11,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/node"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/datadir"
 	"github.com/quorate/quorate/core/metadata"
 )
 
@@ -74,16 +75,16 @@ func (o *offline) importInto(ctx context.Context, cfg configs.Config, img *metad
 		return &exitError{consensus.ExitConfig, err}
 	}
 	sum := sha256.Sum256(content)
-	had, err := core.CheckImport(cfg.Node.DataDir, identity(cfg))
+	had, err := datadir.CheckImport(cfg.Node.DataDir, node.Identity(cfg))
 	if err != nil {
 		return &exitError{consensus.ExitConfig, err}
 	}
-	dir, err := core.OpenForImport(cfg.Node.DataDir, identity(cfg), hex.EncodeToString(sum[:]))
+	dir, err := datadir.OpenForImport(cfg.Node.DataDir, node.Identity(cfg), hex.EncodeToString(sum[:]))
 	if err != nil {
 		return &exitError{consensus.ExitConfig, err}
 	}
 	defer dir.Close()
-	spec, err := hostSpec(cfg)
+	spec, err := node.HostSpec(cfg)
 	if err != nil {
 		return &exitError{consensus.ExitConfig, err}
 	}
@@ -101,7 +102,7 @@ func (o *offline) importInto(ctx context.Context, cfg configs.Config, img *metad
 		if err != nil {
 			return fmt.Errorf("import: %w", err)
 		}
-		if err := dir.Adopt(identity(cfg)); err != nil {
+		if err := dir.Adopt(); err != nil {
 			return err
 		}
 		if had == cfg.Consensus.Backend {

@@ -6,9 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/cmd/quorate/node"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/datadir"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/replica"
 )
@@ -49,7 +50,7 @@ func strayLines(strays []replica.Stray, file string) []string {
 
 // wouldImport tells what an import would do.
 func wouldImport(w io.Writer, cfg configs.Config, img *metadata.Image) error {
-	has, err := core.CheckImport(cfg.Node.DataDir, identity(cfg))
+	has, err := datadir.CheckImport(cfg.Node.DataDir, node.Identity(cfg))
 	if err != nil {
 		return &exitError{consensus.ExitConfig, err}
 	}

@@ -14,9 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/node"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/datadir"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/replica"
 )
@@ -94,7 +95,7 @@ func (r *recovery) run(cmd *cobra.Command, cfg configs.Config) error {
 	if err != nil {
 		return &exitError{consensus.ExitConfig, err}
 	}
-	dir, finished, err := core.OpenForRecovery(cfg.Node.DataDir, identity(cfg))
+	dir, finished, err := datadir.OpenForRecovery(cfg.Node.DataDir, node.Identity(cfg))
 	if err != nil {
 		return &exitError{consensus.ExitConfig, err}
 	}
@@ -143,7 +144,7 @@ func (r *recovery) tell(cmd *cobra.Command, report recoveryReport) error {
 }
 
 // recover makes the new log, and then puts it into the place of the old one.
-func (r *recovery) recover(ctx context.Context, cfg configs.Config, dir *core.Recovery, img *metadata.Image, log *slog.Logger, stdout io.Writer) error {
+func (r *recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir.Recovery, img *metadata.Image, log *slog.Logger, stdout io.Writer) error {
 	img, err := img.AheadOfLogs(time.Now())
 	if err != nil {
 		return &exitError{consensus.ExitConfig, err}
@@ -152,7 +153,7 @@ func (r *recovery) recover(ctx context.Context, cfg configs.Config, dir *core.Re
 	if err != nil {
 		return err
 	}
-	spec, err := hostSpec(cfg)
+	spec, err := node.HostSpec(cfg)
 	if err != nil {
 		return &exitError{consensus.ExitConfig, err}
 	}

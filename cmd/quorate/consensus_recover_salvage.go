@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/datadir"
 	"github.com/quorate/quorate/core/metadata"
 )
 
@@ -60,7 +60,7 @@ func salvageAll(s consensus.Salvager, cfg configs.Config, log string, others []s
 	}
 	all := []survivor{own}
 	for _, dir := range others {
-		id, err := core.IdentityOf(dir)
+		id, err := datadir.IdentityOf(dir)
 		switch {
 		case err != nil:
 			return nil, err
@@ -69,7 +69,7 @@ func salvageAll(s consensus.Salvager, cfg configs.Config, log string, others []s
 		case id.NodeID == cfg.Node.ID:
 			return nil, fmt.Errorf("%s is of node %d itself: --survivor takes the data directories of others", dir, id.NodeID)
 		}
-		ours, err := core.IncarnationOf(cfg.Node.DataDir, "")
+		ours, err := datadir.IncarnationOf(cfg.Node.DataDir, "")
 		if err != nil {
 			return nil, err
 		}

@@ -7,16 +7,14 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/certificates"
+	"github.com/quorate/quorate/cmd/quorate/node"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/consensus/peertls"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/datadir"
 )
 
 // reportOptions tells what was found in the settings, in the form of every other problem
@@ -47,12 +45,12 @@ type startChecker interface {
 // diagnoseBuiltIn looks for what would keep a node from starting: certificates, and
 // what a built-in backend, asked in this process, says. The paths are whole keys.
 func diagnoseBuiltIn(cfg configs.Config) ([]consensus.Diagnostic, error) {
-	if problems := append(diagnoseCertificates(cfg), diagnoseCommitLog(cfg)...); len(problems) > 0 {
+	if problems := node.Diagnose(cfg); len(problems) > 0 {
 		return problems, nil
 	}
-	spec, err := hostSpec(cfg)
+	spec, err := node.HostSpec(cfg)
 	if err != nil {
-		return nil, err
+		return nil, nodeError(err)
 	}
 	newBackend, ok := backends[spec.Name]
 	if !ok {
@@ -72,7 +70,7 @@ func diagnoseBuiltIn(cfg configs.Config) ([]consensus.Diagnostic, error) {
 
 // firstMembers are those that the metadata log begins with, if it is yet to begin.
 func firstMembers(cfg configs.Config, spec host.Spec) ([]consensus.Member, error) {
-	replica, err := core.ReplicaOf(cfg.Node.DataDir, identity(cfg))
+	replica, err := datadir.ReplicaOf(cfg.Node.DataDir, node.Identity(cfg))
 	if err != nil || replica.ID != 0 || cfg.Cluster.Join {
 		return nil, err
 	}
@@ -87,54 +85,6 @@ func below(section string, diagnostics []consensus.Diagnostic) []consensus.Diagn
 	return diagnostics
 }
 
-// diagnoseCommitLog reports a place where no directory can be made, in words for people.
-func diagnoseCommitLog(cfg configs.Config) []consensus.Diagnostic {
-	dir, _ := cfg.Kafka.Values().Value("wal.dir")
-	for at := dir; at != ""; at = filepath.Dir(at) {
-		info, err := os.Stat(at)
-		if err == nil && !info.IsDir() {
-			return []consensus.Diagnostic{{Path: "kafka/wal.dir", Message: at + " is not a directory"}}
-		}
-		if err == nil || at == filepath.Dir(at) {
-			break
-		}
-	}
-	return nil
-}
-
-// diagnoseCertificates reads every certificate as a start does.
-func diagnoseCertificates(cfg configs.Config) []consensus.Diagnostic {
-	var problems []consensus.Diagnostic
-	check := func(key string, err error) {
-		if err != nil {
-			problems = append(problems, consensus.Diagnostic{Path: key, Message: err.Error()})
-		}
-	}
-	unwatched := certificates.NewWatcher(certificates.Interval, slog.New(slog.DiscardHandler))
-	listener := func(key string, c configs.ListenerTLS) {
-		if c.Enabled() {
-			_, err := listenerTLS(key, c, unwatched)
-			check(key, err)
-		}
-	}
-	for i, l := range cfg.Listeners {
-		listener("listeners/"+strconv.Itoa(i)+"/tls", l.TLS)
-	}
-	listener("admin/tls", cfg.Admin.TLS)
-	peer := func(key string, c configs.PeerTLS) {
-		identity, err := readPeerTLS(c)
-		if err == nil && identity != nil {
-			_, err = peertls.Server(identity)
-		}
-		check(key, err)
-	}
-	peer("cluster/tls", cfg.Cluster.TLS)
-	if own := cfg.Consensus.Peer.TLS; peerFiles(own) != peerFiles(cfg.Cluster.TLS) {
-		peer("consensus/peer/tls", own)
-	}
-	return problems
-}
-
 // diagnoseExternal asks somebody's backend in a process of its own, which ends
 // with the answer. Nothing is left behind.
 func diagnoseExternal(ctx context.Context, cfg configs.Config) ([]consensus.Diagnostic, error) {
@@ -144,9 +94,9 @@ func diagnoseExternal(ctx context.Context, cfg configs.Config) ([]consensus.Diag
 	}
 	defer os.RemoveAll(dir)
 	cfg.Node.DataDir = dir
-	spec, err := hostSpec(cfg)
+	spec, err := node.HostSpec(cfg)
 	if err != nil {
-		return nil, err
+		return nil, nodeError(err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

@@ -5,20 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"syscall"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/cmd/quorate/certificates"
+	"github.com/quorate/quorate/cmd/quorate/node"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/membership"
 	"github.com/quorate/quorate/core/wal"
 )
 
@@ -49,20 +46,40 @@ func newServe() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			log, err := d.logger(cfg.Log)
-			if err != nil {
-				return err
-			}
-			if err := check(cmd.Context(), cfg, path, d.stderr); err != nil {
-				return err
-			}
-			return serve(cmd.Context(), cfg, d, log, unsafeTruncate, greeting(dev, cfg, d.stdout))
+			return serve(cmd.Context(), cfg, path, d, unsafeTruncate, greeting(dev, cfg, d.stdout))
 		})
 	}
 	return cmd
 }
 
-// loadConfig loads a configuration; what is wrong with it, or may be, is printed as it is.
+// serve runs a node until it fails or ctx ends. ready is called once it serves clients.
+func serve(ctx context.Context, cfg configs.Config, file string, d *daemon, unsafeTruncate bool, ready func()) error {
+	log, err := d.logger(cfg.Log)
+	if err != nil {
+		return err
+	}
+	diagnostics, err := diagnoseBuiltIn(cfg)
+	if err != nil {
+		return err
+	}
+	if err := reportOptions(cfg, file, diagnostics, d.stderr); err != nil {
+		return err
+	}
+	n, err := node.New(cfg, node.Options{
+		Version:         versionString(),
+		UnsafeTruncate:  unsafeTruncate,
+		Hangups:         d.hangups,
+		DroppedLogLines: d.stderr.Lost,
+		Launched:        func(plugin consensus.Description) { warnUncertified(cfg.Consensus, plugin.Backend, log) },
+		Ready:           ready,
+	}, log)
+	if err != nil {
+		return nodeError(err)
+	}
+	return nodeError(n.Run(ctx))
+}
+
+// loadConfig loads a configuration and prints its warnings and problems.
 func loadConfig(src configs.Source, stderr io.Writer) (configs.Config, error) {
 	cfg, err := configs.Load(src)
 	for _, warning := range cfg.Warnings {
@@ -78,7 +95,7 @@ func loadConfig(src configs.Source, stderr io.Writer) (configs.Config, error) {
 	return cfg, err
 }
 
-// greeting is what a developer is told once a --dev node serves.
+// greeting returns a function that prints the first steps once a --dev node is serving.
 func greeting(dev bool, cfg configs.Config, w io.Writer) func() {
 	if !dev {
 		return func() {}
@@ -95,80 +112,11 @@ func greeting(dev bool, cfg configs.Config, w io.Writer) func() {
 	}
 }
 
-// check looks for what would keep the node from running, before anything is
-// started or written.
-func check(ctx context.Context, cfg configs.Config, file string, stderr io.Writer) error {
-	diagnostics, err := diagnoseBuiltIn(cfg)
-	if err != nil {
-		return err
-	}
-	if err := reportOptions(cfg, file, diagnostics, stderr); err != nil {
-		return err
-	}
-	if err := core.CheckDataDir(cfg.Node.DataDir, identity(cfg)); err != nil {
-		return &exitError{consensus.ExitConfig, err}
-	}
-	if cfg.Cluster.Join {
-		if err := core.CheckJoin(cfg.Node.DataDir, identity(cfg)); err != nil {
-			return &exitError{consensus.ExitConfig, err}
-		}
-	}
-	return preflight(ctx, cfg)
-}
-
-func identity(cfg configs.Config) core.Identity {
-	return core.Identity{ClusterID: cfg.Cluster.ID, NodeID: cfg.Node.ID, Backend: cfg.Consensus.Backend, Incarnation: cfg.Consensus.Incarnation}
-}
-
-// serve runs a node until ctx ends or it cannot go on. ready is called once it
-// serves clients.
-func serve(ctx context.Context, cfg configs.Config, d *daemon, log *slog.Logger, unsafeTruncate bool, ready func()) error {
-	dir, err := core.OpenDataDir(cfg.Node.DataDir, identity(cfg))
-	if err != nil {
-		return &exitError{consensus.ExitConfig, err}
-	}
-	defer dir.Close()
-	certs := certificates.NewWatcher(certificates.Interval, log)
-	coreConfig, err := brokerConfig(cfg, certs)
-	if err != nil {
-		return &exitError{consensus.ExitConfig, err}
-	}
-	coreConfig.Replica.Commit.UnsafeTruncate = unsafeTruncate
-	pluginCertificates, err := peerFiles(cfg.Consensus.Peer.TLS).Read()
-	if err != nil {
-		return &exitError{consensus.ExitConfig, fmt.Errorf("consensus/peer/tls: %w", err)}
-	}
-	if coreConfig.Admin, err = adminServer(cfg.Admin, certs, d.stderr.Lost, log); err != nil {
-		return err
-	}
-	log.Info("starting", "version", versionString(), "node", cfg.Node.ID, "cluster", cfg.Cluster.ID,
-		"backend", cfg.Consensus.Backend, "data_dir", cfg.Node.DataDir)
-	err = attended(ctx, coreConfig.Admin, certs, d.hangups, log, func(ctx context.Context) error {
-		backend, err := launch(ctx, cfg, &coreConfig, dir, log)
-		if err != nil {
-			return err
-		}
-		watchPluginTLS(cfg.Consensus.Peer.TLS, pluginCertificates, certs, backend)
-		return run(ctx, coreConfig, backend, log, func() {
-			if err := dir.Reserve(); err != nil {
-				log.Warn("cannot reserve disk space for the next start, which may fail", "error", err)
-			}
-			if ready != nil {
-				ready()
-			}
-		})
-	})
-	if err != nil {
-		return nodeError(err)
-	}
-	log.Info("stopped")
-	return nil
-}
-
 // nodeError gives the error that ended a node its exit code.
 func nodeError(err error) error {
+	_, misconfigured := errors.AsType[*node.ConfigError](err)
 	switch {
-	case core.Outcast(err), isNewer(err), errors.Is(err, wal.ErrDamaged):
+	case misconfigured, membership.Excluded(err), isNewer(err), errors.Is(err, wal.ErrDamaged):
 		return &exitError{consensus.ExitConfig, err} // another start would end in the same way
 	case errors.Is(err, wal.ErrFailed), diskFailed(err):
 		return &exitError{consensus.ExitStorage, err} // whichever part noticed
@@ -193,39 +141,6 @@ func isNewer(err error) bool {
 	return newer
 }
 
-// run runs a broker on a backend that was launched, and stops the backend after
-// the broker: the broker's last act is to hand over.
-func run(ctx context.Context, cfg core.Config, backend *host.Host, log *slog.Logger, ready func()) error {
-	supervised, release := context.WithCancel(context.WithoutCancel(ctx))
-	defer release()
-	serving := make(chan struct{})
-	g, failed := errgroup.WithContext(ctx)
-	g.Go(func() error { return backend.Run(supervised) })
-	g.Go(func() error {
-		defer release()
-		b, err := core.New(cfg, backend, log)
-		if err != nil {
-			return err
-		}
-		if err := b.Listen(); err != nil {
-			return &exitError{exitFailure, err}
-		}
-		return b.Run(failed, func() {
-			close(serving)
-			ready()
-		})
-	})
-	g.Go(func() error {
-		select {
-		case <-serving:
-			debug.FreeOSMemory() // a start reads what is never needed again: half of a large node's heap
-		case <-failed.Done():
-		}
-		return nil
-	})
-	return g.Wait()
-}
-
 // withExitCode gives an error of the backend the exit code that it asks for.
 func withExitCode(err error) error {
 	if e, ok := errors.AsType[*host.ExitError](err); ok {
@@ -240,8 +155,8 @@ func withExitCode(err error) error {
 	return err
 }
 
-// replaceAdvice is the way out if what the metadata log is kept in may be damaged: the
-// backend says which file it is, and only the other nodes have what was in it.
+// replaceAdvice returns the remedy for a damaged metadata log. The backend names the file, and
+// only the other nodes still have its content.
 func replaceAdvice(err error) string {
 	for _, damaged := range []error{consensus.ErrStorageFailed, consensus.ErrSnapshotInvalid, consensus.ErrDataIncompatible} {
 		if errors.Is(err, damaged) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"net"
 	"os"
 	"strconv"
 	"strings"
@@ -14,10 +15,11 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/quorate/quorate/cmd/quorate/certificates"
+	"github.com/quorate/quorate/cmd/quorate/node"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/datadir"
 )
 
 // What config validate accepts must start: every setting is tried with values around
@@ -121,18 +123,19 @@ func startsIfValid(t *testing.T, backend, key, value string) (valid bool) {
 // starting a process.
 func start(ctx context.Context, cfg configs.Config, key string) error {
 	log := slog.New(slog.DiscardHandler)
-	c, err := brokerConfig(cfg, certificates.NewWatcher(time.Hour, log))
+	errBuilt := errors.New("the broker was built")
+	n, err := node.New(cfg, node.Options{Listen: func(string) (net.Listener, error) { return nil, errBuilt }}, log)
 	if err != nil {
 		return err
 	}
-	if _, err := core.New(c, nil, log); err != nil {
+	if err := n.RunBroker(ctx, core.MetadataLog{}); !errors.Is(err, errBuilt) {
 		return err
 	}
 	if strings.HasPrefix(key, "kafka/") {
 		return nil // the rest does not know it
 	}
 	for range 2 { // what the first start writes must be the second one's
-		dir, err := core.OpenDataDir(cfg.Node.DataDir, identity(cfg))
+		dir, err := datadir.Open(cfg.Node.DataDir, node.Identity(cfg))
 		if err != nil {
 			return err
 		}
@@ -140,7 +143,7 @@ func start(ctx context.Context, cfg configs.Config, key string) error {
 			return err
 		}
 	}
-	spec, err := hostSpec(cfg)
+	spec, err := node.HostSpec(cfg)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"log/slog"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/quorate/quorate/cmd/quorate/node"
+	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core"
 )
@@ -20,27 +23,28 @@ func runBroker(t *testing.T) string {
 	t.Helper()
 	fake := consensustest.NewFake()
 	fake.Elect(1)
-	cfg := core.DefaultConfig()
-	cfg.BrokerID, cfg.ClusterID, cfg.DataDir = int32(fake.ID()), "test", t.TempDir()
-	cfg.Listeners = []core.Listener{{Name: "clients", Bind: "127.0.0.1:0", Host: "127.0.0.1"}}
-	cfg.API.Transactions.Partitions, cfg.API.Transactions.ReplicationFactor = 2, 1
-	b, err := core.New(cfg, fake, slog.New(slog.DiscardHandler))
+	socket, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := b.Listen(); err != nil {
+	cfg := configs.Dev()
+	cfg.Node.DataDir, cfg.Listeners[0].Advertise = t.TempDir(), socket.Addr().String()
+	cfg.Kafka["transaction.state.log.num.partitions"] = "2"
+	opts := node.Options{Listen: func(string) (net.Listener, error) { return socket, nil }}
+	n, err := node.New(cfg, opts, slog.New(slog.DiscardHandler))
+	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	go func() { done <- b.Run(ctx, nil) }()
+	go func() { done <- n.RunBroker(ctx, core.MetadataLog{Client: fake}) }()
 	t.Cleanup(func() {
 		stop()
 		if err := <-done; err != nil {
 			t.Error(err)
 		}
 	})
-	return b.Addr("clients").String()
+	return socket.Addr().String()
 }
 
 // An operator ends transactions that hold up consumers: one whose producer is gone, and one that no

@@ -2,8 +2,10 @@ package interbroker
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"errors"
+	"net"
 	"sync/atomic"
 	"time"
 )
@@ -17,6 +19,8 @@ type Config struct {
 	// certificates are renewed while the broker runs.
 	TLSNow *atomic.Pointer[tls.Config]
 
+	// Dial connects to an address; nil means TCP.
+	Dial func(ctx context.Context, address string) (net.Conn, error)
 	// DialTimeout bounds a connection attempt with its TLS handshake. Default 1 s.
 	DialTimeout time.Duration
 	// WriteTimeout is how long the socket may not take a request. Default 10 s.
@@ -55,7 +59,15 @@ func (c Config) withDefaults() Config {
 	c.BackoffMax = max(cmp.Or(c.BackoffMax, d.BackoffMax), c.BackoffMin)
 	c.MaxPending = cmp.Or(c.MaxPending, d.MaxPending)
 	c.MaxResponseBytes = cmp.Or(c.MaxResponseBytes, d.MaxResponseBytes)
+	if c.Dial == nil {
+		c.Dial = dialTCP
+	}
 	return c
+}
+
+func dialTCP(ctx context.Context, address string) (net.Conn, error) {
+	var d net.Dialer
+	return d.DialContext(ctx, "tcp", address)
 }
 
 // Validate says whether New can work with c; zeros stand for defaults.

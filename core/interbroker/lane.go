@@ -177,8 +177,7 @@ func (l *lane) hangUp() {
 func (p *Pool) dial(address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(p.ctx, p.cfg.DialTimeout)
 	defer cancel()
-	var d net.Dialer
-	socket, err := d.DialContext(ctx, "tcp", address)
+	socket, err := p.cfg.Dial(ctx, address)
 	if err != nil || p.cfg.TLS == nil {
 		return socket, err
 	}

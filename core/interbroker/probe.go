@@ -3,7 +3,6 @@ package interbroker
 import (
 	"context"
 	"errors"
-	"net"
 	"syscall"
 )
 
@@ -47,8 +46,7 @@ func (p *Pool) Probe(ctx context.Context, broker int32) ProbeResult {
 func (p *Pool) probe(ctx context.Context, broker int32, address string) ProbeResult {
 	ctx, cancel := context.WithTimeout(ctx, p.cfg.DialTimeout)
 	defer cancel()
-	var d net.Dialer
-	socket, err := d.DialContext(ctx, "tcp", address)
+	socket, err := p.cfg.Dial(ctx, address)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return Refused
 	}

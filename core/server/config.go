@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 )
 
@@ -39,6 +40,8 @@ type Limits struct {
 // Config is the server's settings. DefaultConfig has the defaults.
 type Config struct {
 	Listeners []ListenerConfig
+	// Listen binds an address; nil means TCP.
+	Listen func(address string) (net.Listener, error)
 
 	// MaxRequestBytes bounds a request on the wire. Default 100 MiB.
 	// Kafka: socket.request.max.bytes.

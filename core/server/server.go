@@ -76,7 +76,7 @@ func (s *Server) Listen() error {
 		return errors.New("already listening")
 	}
 	for _, cfg := range s.cfg.Listeners {
-		socket, err := net.Listen("tcp", cfg.Bind)
+		socket, err := s.bind(cfg.Bind)
 		if err != nil {
 			s.closeListenersLocked()
 			return bindError(cfg, err)
@@ -84,6 +84,13 @@ func (s *Server) Listen() error {
 		s.listeners = append(s.listeners, &listener{server: s, cfg: cfg, socket: socket})
 	}
 	return nil
+}
+
+func (s *Server) bind(address string) (net.Listener, error) {
+	if s.cfg.Listen != nil {
+		return s.cfg.Listen(address)
+	}
+	return net.Listen("tcp", address)
 }
 
 // bindError says what an operator has to know.

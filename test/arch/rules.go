@@ -27,9 +27,9 @@ var floors = []struct {
 	{0, []string{"protocol", "protocol/record", "consensus", "consensus/sdk/datadir"}},
 	{0.3, []string{"core/settings"}},
 	{0.5, []string{"core/wal", "core/metadata", "core/quota", "consensus/consensuspb", "consensus/peertls", "consensus/sdk/queue", "consensus/sdk/logqueue", "consensus/sdk/watched", "consensus/sdk/options", "consensus/sdk/faults", "consensus/sdk/detector", "consensus/consensustest/ports", "consensus/consensustest/syncgate", "core/metadata/metadatapb"}},
-	{1, []string{"core/replica", "core/auth", "core/interbroker", "consensus/internal/wire", "consensus/sdk/snapshot"}},
+	{1, []string{"core/datadir", "core/replica", "core/auth", "core/interbroker", "consensus/internal/wire", "consensus/sdk/snapshot"}},
 	{2, []string{"core/coordinator", "core/controller", "consensus/sdk", "consensus/host", "consensus/consensustest"}},
-	{3, []string{"core/group", "core/txn"}},
+	{3, []string{"core/membership", "core/group", "core/txn"}},
 	{3.5, []string{"core/server"}},
 	{4, []string{"core/api", "core/admin"}},
 	{5, []string{"core", "plugins"}},
@@ -47,6 +47,7 @@ var sameFloor = [][2]string{
 	{"consensus/consensustest", "consensus/host"}, // the kit drives backends through the client that the broker uses
 	{"plugins", "plugins/seglog"},
 	{"cmd/quorate/workbench", "cmd/quorate/scratch"}, // the folder that the workbench works in
+	{"cmd/quorate/node", "cmd/quorate/certificates"},
 	{"cmd/quorate/demo", "cmd/quorate/scratch"},
 	{"cmd/quorate/demo", "cmd/quorate/load"},
 	{"cmd/quorate/compare", "cmd/quorate/scratch"},

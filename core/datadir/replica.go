@@ -1,4 +1,4 @@
-package core
+package datadir
 
 import (
 	"cmp"
@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// The keys of metaFile that tell which replica of the metadata log the directory
-// has. directory.id is Kafka's, and says the same in Kafka's way.
+// The keys of metaFile that identify the directory's replica of the metadata log. directory.id
+// holds the same id in Kafka's format.
 const (
 	replicaIDKey     = "quorate.replica.id"
 	replicaOriginKey = "quorate.replica.origin"
@@ -23,8 +23,8 @@ const (
 	directoryKey     = "directory.id"
 )
 
-// Replica is the replica of the metadata log whose data a directory has. Its id
-// names the disk: a node that lost it comes back with another one (rule M1).
+// Replica is a directory's replica of the metadata log. Its id identifies the disk: a node
+// that loses its disk returns with a new id (rule M1).
 type Replica struct {
 	ID     uint64 // 0: not decided yet
 	Origin ReplicaOrigin
@@ -75,9 +75,14 @@ func (r Replica) Opened() Replica {
 	return r
 }
 
-// ReplicaOf returns the replica that a data directory has, without claiming it. In a
-// directory of a time before replicas were noted it is the node's own. The id is 0
-// if none was begun.
+// Settled returns r after it has reached its final role.
+func (r Replica) Settled() Replica {
+	r.State = ReplicaSettled
+	return r
+}
+
+// ReplicaOf returns a data directory's replica, without locking it. If there is a log but no
+// recorded replica, the id is the node's. If there is neither, it is 0.
 func ReplicaOf(path string, id Identity) (Replica, error) {
 	found, err := readProperties(filepath.Join(path, metaFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -111,15 +116,15 @@ func (r Replica) valid() bool {
 	return r.ID != 0 && origin && state
 }
 
-// SetReplica notes the replica, durably.
-func (d *DataDir) SetReplica(id Identity, r Replica) error {
+// SetReplica records the replica durably.
+func (d *Dir) SetReplica(r Replica) error {
 	if !r.valid() {
 		return fmt.Errorf("no possible replica: %+v", r)
 	}
-	return d.stampWith(id, r)
+	return d.stampWith(d.id, r)
 }
 
-// properties are r as metaFile has it; none if it is not decided.
+// properties returns r as lines of metaFile, or nothing if it has no id yet.
 func (r Replica) properties() string {
 	if r.ID == 0 {
 		return ""
@@ -129,8 +134,7 @@ func (r Replica) properties() string {
 		directoryKey, base64.RawURLEncoding.EncodeToString(directory[:]))
 }
 
-// CheckJoin refuses a data directory that is older than the wish to join a cluster
-// with it. One that has joined, or is about to, is fine.
+// CheckJoin refuses cluster/join for the data directory of a founding node.
 func CheckJoin(path string, id Identity) error {
 	r, err := ReplicaOf(path, id)
 	if err != nil || r.Origin != Bootstrapped {

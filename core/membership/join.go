@@ -1,9 +1,8 @@
-package core
+package membership
 
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,7 +10,6 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,53 +23,47 @@ import (
 const (
 	// joinPause is the time between two attempts to be added.
 	joinPause = 250 * time.Millisecond
-	// joinRemind is how often it is said what is waited for.
+	// joinRemind is how often the reason for waiting is logged.
 	joinRemind = 10 * time.Second
 	// joinRequest bounds one request to a node of the cluster.
 	joinRequest = 10 * time.Second
-	// joinReplaced is how long a node whose id is taken by another that is alive
-	// waits for the other's end, which may not have been noticed yet.
+	// joinReplaced is how long to wait while a live broker has this node's id. That broker may be
+	// dead without the controller having noticed.
 	joinReplaced = 15 * time.Second
-	// firstLook bounds the question to the others at a first start.
+	// firstLook bounds CheckFirstStart.
 	firstLook = 2 * time.Second
 
 	// controllerEndpoints is DescribeCluster's endpoint type.
 	controllerEndpoints = 2
 )
 
-// Newcomer is a node without a replica of the metadata log.
-type Newcomer struct {
+// Node describes this node and how it reaches the cluster.
+type Node struct {
 	BrokerID  int32
 	ClusterID string
-	// Peers are cluster listeners of nodes of the cluster, by node. The node's own is
-	// not asked.
+	// Peers are the addresses of cluster listeners by node id. The node's own is ignored.
 	Peers map[int32]string
 	// ReplicaAddress is where its replica will be dialled by the others, host:port.
 	ReplicaAddress string
-	TLS            *tls.Config // towards the cluster listeners; nil: plaintext
-	// TLSNow, if it is set, is looked up for every connection, in TLS's place.
-	TLSNow *atomic.Pointer[tls.Config]
-	// Waiting, if it is set, is called with the reason for every attempt to join that
-	// another one follows.
+	// Interbroker configures the connections to the peers.
+	Interbroker interbroker.Config
+	// Waiting, if set, is called with the reason before each retry of Join.
 	Waiting func(reason error)
 }
 
 // Admission is a replica that the cluster expects.
 type Admission struct {
 	Replica uint64
-	Members []consensus.Member // of the metadata log, as the leader told
+	Members []consensus.Member // of the metadata log, according to the leader
 }
 
-// errRefused marks an error that asking again will not mend.
+// errRefused marks an error that a retry would repeat.
 var errRefused = errors.New("refused")
 
-// Join asks the cluster to add a replica of this node as a learner, under an id that
-// the cluster has never used, and returns when it has. It looks for the leader among
-// the peers, and the nodes that they tell of, until ctx ends. Any other error is a
-// sentence for the operator.
-//
-// Once the replica is started, the broker itself asks for its promotion; see learner.
-func Join(ctx context.Context, n Newcomer, log *slog.Logger) (Admission, error) {
+// Join asks the cluster to add a learner for this node, under a replica id that has never been
+// used. It looks for the leader among the peers and the brokers that they know, and retries
+// until it succeeds, is refused or ctx ends.
+func Join(ctx context.Context, n Node, log *slog.Logger) (Admission, error) {
 	j := newJoiner(n, log)
 	defer j.pool.Close()
 	begun := time.Now()
@@ -102,11 +94,10 @@ func Join(ctx context.Context, n Newcomer, log *slog.Logger) (Admission, error) 
 	}
 }
 
-// CheckFirstStart refuses to begin a replica with the node's own id if the cluster
-// knows the node already: that replica has voted, and without its log it would vote
-// again (rule M1). A cluster that does not answer is taken for one that does not run
-// yet, as when all nodes start for the first time.
-func CheckFirstStart(ctx context.Context, n Newcomer, log *slog.Logger) error {
+// CheckFirstStart refuses to create a replica with the node's own id if the cluster already
+// knows the node. That replica may have voted, and without its log it could vote again (rule
+// M1). A cluster that does not answer is assumed not to be running yet.
+func CheckFirstStart(ctx context.Context, n Node, log *slog.Logger) error {
 	ctx, cancel := context.WithTimeout(ctx, firstLook)
 	defer cancel()
 	j := newJoiner(n, log)
@@ -116,7 +107,7 @@ func CheckFirstStart(ctx context.Context, n Newcomer, log *slog.Logger) error {
 		go func() {
 			cluster, err := j.describe(ctx, id)
 			if err != nil || cluster.ClusterID == "" {
-				found <- nil // it does not run, or nobody has begun
+				found <- nil // not running, or not founded yet
 				return
 			}
 			found <- j.known(cluster)
@@ -129,7 +120,7 @@ func CheckFirstStart(ctx context.Context, n Newcomer, log *slog.Logger) error {
 	return refused
 }
 
-// known returns why this node may not begin in a cluster that runs.
+// known returns an error if this node must not found a replica in the running cluster.
 func (j *joiner) known(cluster *kmsg.DescribeClusterResponse) error {
 	if cluster.ClusterID != j.ClusterID {
 		return fmt.Errorf("cluster/peers has nodes of cluster %q, but cluster/id is %q: correct one of them", cluster.ClusterID, j.ClusterID)
@@ -140,37 +131,34 @@ func (j *joiner) known(cluster *kmsg.DescribeClusterResponse) error {
 	return fmt.Errorf("node %d has no data here, but it is known in cluster %q: its replica of the metadata log may have voted, and must not begin again without its log. If the data is lost, set cluster/join: true to bring the node back with a new replica; if not, set node/data_dir to where it is", j.BrokerID, j.ClusterID)
 }
 
-// joiner is one joining.
+// joiner holds the state of one Join.
 type joiner struct {
-	Newcomer
+	Node
 	pool *interbroker.Pool
 	log  *slog.Logger
 
-	// addresses are what pool dials: seeds, and brokers once they are told of. Only
-	// the goroutine of Join changes it.
+	// addresses are the seeds and the brokers discovered so far. Only the goroutine of Join
+	// changes the map.
 	addresses map[int32]string
 	admission Admission
 }
 
-// seed returns the id of a peer as pool knows it. It is no broker's: which broker is
-// at the address may have changed since the config file was written.
+// seed returns the pool's id for a configured peer. It is not a broker id, because another
+// broker may have taken over the address since the file was written.
 func seed(peer int32) int32 { return -1 - peer }
 
-func newJoiner(n Newcomer, log *slog.Logger) *joiner {
-	j := &joiner{Newcomer: n, log: log.With("component", "join"), addresses: map[int32]string{}}
+func newJoiner(n Node, log *slog.Logger) *joiner {
+	j := &joiner{Node: n, log: log.With("component", "join"), addresses: map[int32]string{}}
 	for id, address := range n.Peers {
 		if id != n.BrokerID {
 			j.addresses[seed(id)] = address
 		}
 	}
-	cfg := interbroker.DefaultConfig()
-	cfg.SelfID, cfg.TLS, cfg.TLSNow = n.BrokerID, n.TLS, n.TLSNow
-	j.pool = interbroker.New(cfg, func(id int32) []string { return []string{j.addresses[id]} }, slog.New(slog.DiscardHandler))
+	j.pool = interbroker.New(n.Interbroker, func(id int32) []string { return []string{j.addresses[id]} }, slog.New(slog.DiscardHandler))
 	return j
 }
 
-// attempt is one look at the cluster, and a request to be added if it has not
-// happened yet.
+// attempt finds the leader, and asks it to add the replica unless it is a member already.
 func (j *joiner) attempt(ctx context.Context) error {
 	leader, err := j.leader(ctx)
 	if err != nil {
@@ -225,8 +213,8 @@ func (j *joiner) describe(ctx context.Context, id int32) (*kmsg.DescribeClusterR
 	return resp, answerError(resp.ErrorCode, resp.ErrorMessage)
 }
 
-// look asks the leader for the members, and notes them. It tells whether the replica
-// that was asked for is among them.
+// look fetches the members from the leader, and reports whether they include the requested
+// replica.
 func (j *joiner) look(ctx context.Context, leader int32) (added bool, err error) {
 	replicas, err := askQuorum(ctx, func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		return joinRoundTrip[kmsg.Response](ctx, j, leader, req)
@@ -254,7 +242,7 @@ func (j *joiner) ask(ctx context.Context, leader int32) error {
 		if err != nil {
 			return fmt.Errorf("%w: %w", errRefused, err)
 		}
-		req.AckWhenCommitted = false // it can not catch up before it runs
+		req.AckWhenCommitted = false // it cannot catch up before it runs
 		resp, err := joinRoundTrip[*kmsg.AddRaftVoterResponse](ctx, j, leader, req)
 		if err != nil {
 			return err

@@ -1,4 +1,4 @@
-package core
+package datadir
 
 import (
 	"errors"
@@ -16,8 +16,8 @@ const (
 	reserveBytes = 2 << 20
 )
 
-// release gives the reserve to the start that follows.
-func (d *DataDir) release() error {
+// release frees the reserved space for the current start.
+func (d *Dir) release() error {
 	err := os.Remove(filepath.Join(d.Path, reserveFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -25,10 +25,10 @@ func (d *DataDir) release() error {
 	return err
 }
 
-// Reserve keeps space for the next start; call it when this one is over. On a full disk it
-// leaves half of what there is to the small files that a running node replaces. The error
-// says why there is no reserve; that a file system cannot allocate ahead is none.
-func (d *DataDir) Reserve() error {
+// Reserve sets space aside for the next start; call it once the node has started. On a full
+// disk it leaves half of the free space for the small files that a running node replaces. It
+// does nothing on a file system that cannot preallocate.
+func (d *Dir) Reserve() error {
 	var disk unix.Statfs_t
 	if err := unix.Statfs(d.Path, &disk); err != nil {
 		return &fs.PathError{Op: "statfs", Path: d.Path, Err: err}

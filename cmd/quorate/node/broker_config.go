@@ -1,7 +1,8 @@
-package main
+package node
 
 import (
 	"fmt"
+	"log/slog"
 	"net"
 	"strconv"
 	"time"
@@ -14,9 +15,9 @@ import (
 	"github.com/quorate/quorate/core/settings"
 )
 
-// brokerConfig turns the config into that of each room of the broker. The files of
-// its certificates are added to certs.
-func brokerConfig(cfg configs.Config, certs *certificates.Watcher) (core.Config, error) {
+// brokerConfig returns the broker's complete, validated configuration, and adds its
+// certificate files to certs.
+func brokerConfig(cfg configs.Config, opts Options, certs *certificates.Watcher, log *slog.Logger) (core.Config, error) {
 	c := core.DefaultConfig()
 	c.BrokerID, c.ClusterID = cfg.Node.ID, cfg.Cluster.ID
 	c.Rack, c.DataDir = cfg.Node.Rack, cfg.Node.DataDir
@@ -32,6 +33,13 @@ func brokerConfig(cfg configs.Config, certs *certificates.Watcher) (core.Config,
 			return c, fmt.Errorf("cluster/tls: %w", err)
 		}
 	}
+	var err error
+	if c.Admin, err = adminServer(cfg.Admin, opts, certs, log); err != nil {
+		return c, err
+	}
+	c.ReplicaAddress = cfg.Consensus.Peer.Advertise
+	c.Server.Listen, c.Interbroker.Dial, c.Replica.FS = opts.Listen, opts.Dial, opts.FS
+	c.Replica.Commit.UnsafeTruncate = opts.UnsafeTruncate
 	c.Static = cfg.Static()
 	applyKafka(&c, cfg.Kafka.Values())
 	return c, c.Validate()
@@ -59,14 +67,14 @@ func joinCluster(c *core.Config, cluster configs.Cluster, certs *certificates.Wa
 	return clusterTLS(c, cluster, certs)
 }
 
-// longest stands for every duration beyond it, so that the sum of two does not overflow.
+// longest caps durations, so that the sum of two does not overflow.
 const longest = 100 * 365 * 24 * time.Hour
 
 func lasting(n int64, unit time.Duration) time.Duration {
 	return time.Duration(min(n, int64(longest/unit))) * unit
 }
 
-// applyKafka carries Kafka's settings into the rooms that they belong to.
+// applyKafka copies Kafka's settings to the components that use them.
 func applyKafka(c *core.Config, k metadata.BrokerConfig) {
 	number := func(name string) int { return int(k.Int64(name)) }
 	millis := func(name string) time.Duration { return lasting(k.Int64(name), time.Millisecond) }

@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"context"
@@ -18,8 +18,8 @@ import (
 // reloadWait bounds one handover of new certificates to the consensus plugin.
 const reloadWait = 10 * time.Second
 
-// listenerTLS is what a listener for clients or operators shows and asks for. Its
-// files are watched: name is what the log calls them.
+// listenerTLS returns the TLS configuration of a client or admin listener, and watches its
+// files. name identifies them in the log.
 func listenerTLS(name string, c configs.ListenerTLS, certs *certificates.Watcher) (*tls.Config, error) {
 	files := certificates.Files{CA: c.CA, Cert: c.Cert, Key: c.Key}
 	m, err := files.Read()
@@ -62,7 +62,7 @@ func serverTLS(c configs.ListenerTLS, m certificates.Material) (*tls.Config, err
 	return out, err
 }
 
-// newest is a server's configuration that is looked up for every connection.
+// newest returns a server configuration that loads current for every connection.
 func newest(current *atomic.Pointer[tls.Config]) *tls.Config {
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS12,
@@ -106,8 +106,12 @@ func clusterTLS(c *core.Config, cluster configs.Cluster, certs *certificates.Wat
 	return nil
 }
 
-// watchPluginTLS hands new certificates to the backend, which had those in m.
-func watchPluginTLS(c configs.PeerTLS, m certificates.Material, certs *certificates.Watcher, backend consensus.Client) {
+// watchPluginTLS passes renewed certificates to a backend that was started with initial.
+func watchPluginTLS(c configs.PeerTLS, initial *consensus.PeerTLS, certs *certificates.Watcher, backend consensus.Client) {
+	if initial == nil {
+		return
+	}
+	m := certificates.Material{CA: initial.CA, Cert: initial.Cert, Key: initial.Key}
 	watchPeers("consensus/peer/tls", c, m, certs, func(ctx context.Context, fresh *consensus.PeerTLS) error {
 		ctx, cancel := context.WithTimeout(ctx, reloadWait)
 		defer cancel()
@@ -148,7 +152,7 @@ func readPeerTLS(c configs.PeerTLS) (*consensus.PeerTLS, error) {
 	return peerTLS(c, m), nil
 }
 
-// peerFiles are none if TLS is off.
+// peerFiles returns no files if TLS is off.
 func peerFiles(c configs.PeerTLS) certificates.Files {
 	if !c.Enabled() {
 		return certificates.Files{}

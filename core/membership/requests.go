@@ -1,4 +1,4 @@
-package core
+package membership
 
 import (
 	"context"
@@ -20,8 +20,8 @@ const (
 	quorumListener = "CONSENSUS"
 )
 
-// askQuorum asks the leader of the metadata log, which request reaches, for the
-// replicas. Only of the newest replica of each node the address is told.
+// askQuorum asks the leader of the metadata log for its members. Only each node's newest
+// replica has an address.
 func askQuorum(ctx context.Context, request func(context.Context, kmsg.Request) (kmsg.Response, error)) ([]consensus.Member, error) {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	topic := kmsg.NewDescribeQuorumRequestTopic()
@@ -105,7 +105,7 @@ func removeVoterRequest(cluster string, m consensus.Member) *kmsg.RemoveRaftVote
 	return req
 }
 
-// answerError is what an answer's code and message say; nil without an error.
+// answerError converts a response's code and message to an error, or nil.
 func answerError(code int16, message *string) error {
 	if code == 0 {
 		return nil

@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"context"
@@ -10,13 +10,14 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/core/datadir"
 )
 
-// pluginEnds is how long the port of the backend is waited for: the plugin of a
-// broker that was killed a moment ago may still hold it.
+// pluginEnds is how long to wait for the backend's port. The plugin of a broker that was just
+// killed may still hold it.
 const pluginEnds = 3 * time.Second
 
-// socket is an address that a node is going to bind, and the setting that says so.
+// socket is an address that the node will bind, with the key that configures it.
 type socket struct {
 	key, bind string
 	patience  time.Duration
@@ -37,9 +38,18 @@ func sockets(cfg configs.Config) []socket {
 	return append(all, socket{key: "admin/bind", bind: cfg.Admin.Bind})
 }
 
-// preflight binds every address for a moment, so that one that is taken is told
-// before anything is started or written. The error is one sentence.
+// preflight checks the data directory and briefly binds every address, so that problems are
+// reported before anything is started or written.
 func preflight(ctx context.Context, cfg configs.Config) error {
+	id := Identity(cfg)
+	if err := datadir.Check(cfg.Node.DataDir, id); err != nil {
+		return configError(err)
+	}
+	if cfg.Cluster.Join {
+		if err := datadir.CheckJoin(cfg.Node.DataDir, id); err != nil {
+			return configError(err)
+		}
+	}
 	for _, s := range sockets(cfg) {
 		if err := s.try(ctx); err != nil {
 			return s.explain(err, cfg.Origins[s.key])
@@ -48,7 +58,7 @@ func preflight(ctx context.Context, cfg configs.Config) error {
 	return nil
 }
 
-// try binds and lets go. An address in use is tried again until patience ends.
+// try binds and releases the address. If it is in use, try retries until patience runs out.
 func (s socket) try(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.patience)
 	defer cancel()
@@ -78,6 +88,17 @@ func (s socket) explain(err error, at configs.Origin) error {
 	case errors.Is(err, syscall.EACCES):
 		return fmt.Errorf("this user may not bind %s: use a port from 1024 in %s, or grant CAP_NET_BIND_SERVICE", s.bind, setting)
 	default:
-		return fmt.Errorf("%s cannot be bound: %s; correct %s", s.bind, reason(err), setting)
+		return fmt.Errorf("%s cannot be bound: %s; correct %s", s.bind, bindReason(err), setting)
 	}
+}
+
+// bindReason returns the cause of a failed bind, without the operation and the address.
+func bindReason(err error) string {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		return errno.Error()
+	}
+	if dns, ok := errors.AsType[*net.DNSError](err); ok {
+		return "no address for " + dns.Name
+	}
+	return err.Error()
 }

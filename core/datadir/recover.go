@@ -1,4 +1,4 @@
-package core
+package datadir
 
 import (
 	"cmp"
@@ -10,14 +10,14 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 )
 
 // incarnationKey is a key of metaFile.
 const incarnationKey = "quorate.incarnation"
 
-// IncarnationOf returns the incarnation of the cluster that the data directory
-// belongs to; otherwise, if it has none. Empty means that of before any recovery.
+// IncarnationOf returns the incarnation of the cluster that a data directory belongs to, or
+// otherwise if it has none. It is empty before the first recovery.
 func IncarnationOf(path, otherwise string) (string, error) {
 	found, err := readProperties(filepath.Join(path, metaFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -26,7 +26,7 @@ func IncarnationOf(path, otherwise string) (string, error) {
 	return cmp.Or(found[incarnationKey], otherwise), nil
 }
 
-// IdentityOf returns whose a data directory is, without claiming it.
+// IdentityOf returns the owner of a data directory, without locking it.
 func IdentityOf(path string) (Identity, error) {
 	found, err := readProperties(filepath.Join(path, metaFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -42,35 +42,33 @@ func IdentityOf(path string) (Identity, error) {
 	return Identity{ClusterID: found["cluster.id"], NodeID: int32(node), Backend: found["quorate.backend"], Incarnation: found[incarnationKey]}, nil
 }
 
-// Recovery is the data directory of a stopped node, the majority of whose cluster
-// is lost for ever. The node's metadata log stays as it is while a new one, of a new
-// incarnation of the cluster, is made beside it:
+// Recovery is the data directory of a stopped node whose cluster has permanently lost its
+// majority. The node's metadata log stays untouched while the log of a new incarnation of the
+// cluster is built next to it:
 //
 //	consensus/BACKEND            the log
 //	consensus/BACKEND.recovery   the new one
 //	consensus/BACKEND.recovered  the new one is complete; holds its incarnation
 //
-// Complete writes the last and then puts the new log into the place of the old one,
-// which is kept under another name. Whatever interrupts that, a node does not start on
-// half of it, and the next recovery finishes it.
+// Complete writes the marker and then replaces the old log, which is kept under another name.
+// If that is interrupted, the node refuses to start until another recovery has finished it.
 type Recovery struct {
-	*DataDir
-	id Identity
+	*Dir
 }
 
 // OpenForRecovery claims the data directory, which must be id's. If an earlier
 // recovery was interrupted after the new log was complete, it is finished first, and
 // its incarnation is returned.
 func OpenForRecovery(path string, id Identity) (r *Recovery, finished string, err error) {
-	d, err := claim(path, os.O_RDWR)
+	d, err := claim(path, id, os.O_RDWR)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, "", fmt.Errorf("data directory %s belongs to no node: set node/data_dir to that of a node that ran before", path)
 	}
 	if err != nil {
 		return nil, "", err
 	}
-	r = &Recovery{DataDir: d, id: id}
-	if err := d.belongs(id); err != nil {
+	r = &Recovery{Dir: d}
+	if err := d.belongs(d.id); err != nil {
 		return nil, "", errors.Join(err, d.Close())
 	}
 	finished, err = r.recovered()
@@ -96,16 +94,16 @@ func (r *Recovery) NewLogDir() (string, error) {
 	return dir, nil
 }
 
-// Complete puts the new log, which is whole and which nobody has open, into the place
-// of the old one. It returns where the old one is now.
+// Complete replaces the old log with the new one, which must be complete and closed. It
+// returns the path at which the old log is kept.
 func (r *Recovery) Complete(incarnation string) (kept string, err error) {
-	if err := datadir.WriteFile(r.marker(), []byte(incarnation+"\n")); err != nil {
+	if err := sdkdir.WriteFile(r.recoveryMarker(), []byte(incarnation+"\n")); err != nil {
 		return "", unusable(r.Path, err)
 	}
 	return r.swap(incarnation)
 }
 
-// swap may have been interrupted anywhere, and be called again.
+// swap is idempotent, so it may be interrupted anywhere.
 func (r *Recovery) swap(incarnation string) (kept string, err error) {
 	built := r.LogDir() + ".recovery"
 	_, err = os.Stat(built)
@@ -118,7 +116,7 @@ func (r *Recovery) swap(incarnation string) (kept string, err error) {
 		err = nil
 	}
 	if err == nil {
-		err = datadir.Sync(filepath.Dir(built))
+		err = sdkdir.Sync(filepath.Dir(built))
 	}
 	if err != nil {
 		return kept, unusable(r.Path, err)
@@ -127,26 +125,23 @@ func (r *Recovery) swap(incarnation string) (kept string, err error) {
 	id.Incarnation = incarnation
 	replica, err := ReplicaOf(r.Path, id)
 	if err == nil {
-		replica.State = ReplicaSettled // a learner, too: it is the only voter now
-		err = r.stampWith(id, replica)
+		err = r.stampWith(id, replica.Settled()) // even a learner: it is the only voter now
 	}
 	if err != nil {
 		return kept, err
 	}
-	if err := os.Remove(r.marker()); err != nil {
+	if err := os.Remove(r.recoveryMarker()); err != nil {
 		return kept, unusable(r.Path, err)
 	}
 	return kept, nil
 }
 
-func (d *DataDir) recoveryMarker(id Identity) string {
-	return filepath.Join(d.Path, "consensus", id.Backend+".recovered")
+func (d *Dir) recoveryMarker() string {
+	return filepath.Join(d.Path, "consensus", d.id.Backend+".recovered")
 }
 
-func (r *Recovery) marker() string { return r.recoveryMarker(r.id) }
-
 func (r *Recovery) recovered() (incarnation string, err error) {
-	content, err := os.ReadFile(r.marker())
+	content, err := os.ReadFile(r.recoveryMarker())
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}
@@ -157,8 +152,8 @@ func (r *Recovery) recovered() (incarnation string, err error) {
 }
 
 // checkRecovered refuses a directory in the middle of a recovery.
-func (d *DataDir) checkRecovered(id Identity) error {
-	_, err := os.Stat(d.recoveryMarker(id))
+func (d *Dir) checkRecovered() error {
+	_, err := os.Stat(d.recoveryMarker())
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package main
+package node
 
 import (
 	"cmp"
@@ -13,16 +13,15 @@ import (
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/datadir"
 )
 
-// snapshotBytes of entries are enough for a snapshot, however few they are.
+// snapshotBytes is the total size of entries that triggers a snapshot, however few they are.
 const snapshotBytes = 16 << 20
 
-// hostSpec turns the config into what the backend's host needs. The replica is that
-// of the node's data directory; a node that has none yet gets its own id. The
-// backend's data directory is not made. Errors have their exit code.
-func hostSpec(cfg configs.Config) (host.Spec, error) {
+// HostSpec describes how to launch the consensus plugin of cfg. The replica id comes from the
+// data directory, and defaults to the node's id. HostSpec creates no directory.
+func HostSpec(cfg configs.Config) (host.Spec, error) {
 	dir, err := filepath.Abs(cfg.Node.DataDir)
 	if err != nil {
 		return host.Spec{}, err
@@ -30,22 +29,22 @@ func hostSpec(cfg configs.Config) (host.Spec, error) {
 	c := cfg.Consensus
 	options, err := json.Marshal(c.Options)
 	if err != nil {
-		return host.Spec{}, &exitError{exitUsage, fmt.Errorf("consensus/options: %w", err)}
+		return host.Spec{}, configError(fmt.Errorf("consensus/options: %w", err))
 	}
 	if len(c.Options) == 0 {
 		options = nil
 	}
-	incarnation, err := core.IncarnationOf(cfg.Node.DataDir, c.Incarnation)
+	incarnation, err := datadir.IncarnationOf(cfg.Node.DataDir, c.Incarnation)
 	if err != nil {
-		return host.Spec{}, &exitError{consensus.ExitConfig, err}
+		return host.Spec{}, configError(err)
 	}
-	replica, err := core.ReplicaOf(cfg.Node.DataDir, identity(cfg))
+	replica, err := datadir.ReplicaOf(cfg.Node.DataDir, Identity(cfg))
 	if err != nil {
-		return host.Spec{}, &exitError{consensus.ExitConfig, err}
+		return host.Spec{}, configError(err)
 	}
 	peerTLS, err := readPeerTLS(c.Peer.TLS)
 	if err != nil {
-		return host.Spec{}, &exitError{exitUsage, fmt.Errorf("consensus/peer/tls: %w", err)}
+		return host.Spec{}, configError(fmt.Errorf("consensus/peer/tls: %w", err))
 	}
 	return host.Spec{
 		Name:   c.Backend,

@@ -1,4 +1,4 @@
-package core_test
+package datadir_test
 
 import (
 	"os"
@@ -6,14 +6,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/datadir"
 )
 
 // recoverable is a data directory with a partition and a log.
-func recoverable(t *testing.T, id core.Identity) string {
+func recoverable(t *testing.T, id datadir.Identity) string {
 	t.Helper()
 	dir := t.TempDir()
-	d, err := core.OpenDataDir(dir, id)
+	d, err := datadir.Open(dir, id)
 	must(t, err)
 	must(t, d.Close())
 	put(t, filepath.Join(dir, "orders-0", "partition.metadata"), "version: 0\ntopic_id: -wIDAAAAAAAAAAAAAAAAAA")
@@ -35,10 +35,10 @@ func content(t *testing.T, path string) string {
 }
 
 func TestRecovery(t *testing.T) {
-	id := core.Identity{ClusterID: "prod", NodeID: 1, Backend: "etcd-raft"}
+	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "etcd-raft"}
 	dir := recoverable(t, id)
 	for _, incarnation := range []string{"one", "two"} { // it may happen again
-		r, finished, err := core.OpenForRecovery(dir, id)
+		r, finished, err := datadir.OpenForRecovery(dir, id)
 		must(t, err)
 		if finished != "" {
 			t.Errorf("an interrupted recovery was found: %q", finished)
@@ -62,13 +62,13 @@ func TestRecovery(t *testing.T) {
 		if _, err := os.Stat(filepath.Join(r.LogDir(), "rubbish")); err == nil {
 			t.Error("what an earlier attempt left is there")
 		}
-		if got, err := core.IncarnationOf(dir, "other"); err != nil || got != incarnation {
+		if got, err := datadir.IncarnationOf(dir, "other"); err != nil || got != incarnation {
 			t.Errorf("incarnation %q, %v", got, err)
 		}
-		must(t, core.CheckDataDir(dir, id))
+		must(t, datadir.Check(dir, id))
 	}
 	id.Incarnation = "one"
-	if err := core.CheckDataDir(dir, id); err == nil || !strings.Contains(err.Error(), `belongs to incarnation "two" of the cluster, but consensus/incarnation is "one"`) {
+	if err := datadir.Check(dir, id); err == nil || !strings.Contains(err.Error(), `belongs to incarnation "two" of the cluster, but consensus/incarnation is "one"`) {
 		t.Errorf("another incarnation: %v", err)
 	}
 }
@@ -76,7 +76,7 @@ func TestRecovery(t *testing.T) {
 // Whatever interrupts a recovery after the new log is complete, a node does not
 // start, and the next recovery finishes it.
 func TestRecoveryInterrupted(t *testing.T) {
-	id := core.Identity{ClusterID: "prod", NodeID: 1, Backend: "etcd-raft"}
+	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "etcd-raft"}
 	steps := []struct {
 		name string
 		do   func(log string) error
@@ -97,31 +97,31 @@ func TestRecoveryInterrupted(t *testing.T) {
 			put(t, log+".recovery/log", "new")
 			put(t, log+".recovered", "abc\n")
 			must(t, tt.do(log))
-			if err := core.CheckDataDir(dir, id); err == nil || !strings.Contains(err.Error(), "in the middle of a recovery") {
+			if err := datadir.Check(dir, id); err == nil || !strings.Contains(err.Error(), "in the middle of a recovery") {
 				t.Errorf("a node would start: %v", err)
 			}
-			r, finished, err := core.OpenForRecovery(dir, id)
+			r, finished, err := datadir.OpenForRecovery(dir, id)
 			must(t, err)
 			must(t, r.Close())
 			if got := content(t, filepath.Join(log, "log")); finished != "abc" || got != "new" {
 				t.Errorf("finished %q, the log is %q", finished, got)
 			}
-			must(t, core.CheckDataDir(dir, id))
+			must(t, datadir.Check(dir, id))
 		})
 	}
 }
 
 // The new log is not complete: nothing has happened yet.
 func TestRecoveryGivenUp(t *testing.T) {
-	id := core.Identity{ClusterID: "prod", NodeID: 1, Backend: "etcd-raft"}
+	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "etcd-raft"}
 	dir := recoverable(t, id)
-	r, _, err := core.OpenForRecovery(dir, id)
+	r, _, err := datadir.OpenForRecovery(dir, id)
 	must(t, err)
 	fresh, err := r.NewLogDir()
 	must(t, err)
 	put(t, filepath.Join(fresh, "log"), "half")
 	must(t, r.Close())
-	d, err := core.OpenDataDir(dir, id)
+	d, err := datadir.Open(dir, id)
 	must(t, err)
 	must(t, d.Close())
 	if got := content(t, filepath.Join(dir, "consensus", id.Backend, "log")); got != "old" {

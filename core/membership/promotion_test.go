@@ -1,4 +1,4 @@
-package core
+package membership
 
 import (
 	"context"
@@ -74,7 +74,7 @@ func voters(ids ...uint64) (out []consensus.Member) {
 	return out
 }
 
-func TestLearner(t *testing.T) {
+func TestPromotion(t *testing.T) {
 	learner7 := consensus.Member{ReplicaID: 7, BrokerID: 1, Role: consensus.LearnerMember}
 	voter7 := learner7
 	voter7.Role = consensus.Voter
@@ -97,14 +97,14 @@ func TestLearner(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				leader := &leaderOf{members: slices.Clone(tt.members), refuse: tt.refuse}
 				settled, fenced := 0, 3
-				l := &learner{
-					self:    consensus.Member{ReplicaID: 7, BrokerID: 1, Address: "node1:7101"},
-					cluster: "test", leads: leader.request,
-					fenced:  func() bool { fenced--; return fenced >= 0 },
-					settled: func() error { settled++; return nil },
-					log:     slog.New(slog.DiscardHandler),
+				l := &Promotion{
+					Self:      consensus.Member{ReplicaID: 7, BrokerID: 1, Address: "node1:7101"},
+					ClusterID: "test", AskLeader: leader.request,
+					Fenced:  func() bool { fenced--; return fenced >= 0 },
+					Settled: func() error { settled++; return nil },
+					Log:     slog.New(slog.DiscardHandler),
 				}
-				if err := l.run(t.Context()); err != nil {
+				if err := l.Run(t.Context()); err != nil {
 					t.Fatal(err)
 				}
 				if !slices.Equal(leader.asked, tt.want) || settled != 1 {
@@ -116,18 +116,18 @@ func TestLearner(t *testing.T) {
 }
 
 // A replica that is no member waits: nobody may take it for settled.
-func TestLearnerWithoutPlace(t *testing.T) {
+func TestPromotionWithoutPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader := &leaderOf{members: voters(2, 3)}
 		ctx, stop := context.WithTimeout(t.Context(), 20*learnerPause)
 		defer stop()
-		l := &learner{
-			self: consensus.Member{ReplicaID: 7, BrokerID: 1, Address: "node1:7101"}, leads: leader.request,
-			fenced:  func() bool { return false },
-			settled: func() error { t.Error("settled"); return nil },
-			log:     slog.New(slog.DiscardHandler),
+		l := &Promotion{
+			Self: consensus.Member{ReplicaID: 7, BrokerID: 1, Address: "node1:7101"}, AskLeader: leader.request,
+			Fenced:  func() bool { return false },
+			Settled: func() error { t.Error("settled"); return nil },
+			Log:     slog.New(slog.DiscardHandler),
 		}
-		if err := l.run(ctx); err != nil || len(leader.asked) > 0 {
+		if err := l.Run(ctx); err != nil || len(leader.asked) > 0 {
 			t.Errorf("got %v, asked for %q", err, leader.asked)
 		}
 	})

@@ -1,4 +1,4 @@
-package core_test
+package datadir_test
 
 import (
 	"errors"
@@ -8,19 +8,19 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/datadir"
 )
 
 // The space that a node keeps is there when it starts again, although everything else of
 // the disk is used.
 func TestReserveOnAFullDisk(t *testing.T) {
-	id := core.Identity{ClusterID: "prod", NodeID: 1, Backend: "solo"}
+	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "solo"}
 	disk := t.TempDir()
 	if err := unix.Mount("tmpfs", disk, "tmpfs", 0, "size=1m"); err != nil {
 		t.Skipf("SKIPPED, and so not tested: a full disk, which needs the right to mount a small one: %v", err)
 	}
 	t.Cleanup(func() { must(t, unix.Unmount(disk, 0)) })
-	d, err := core.OpenDataDir(filepath.Join(disk, "data"), id)
+	d, err := datadir.Open(filepath.Join(disk, "data"), id)
 	must(t, err)
 	must(t, d.Reserve())
 	must(t, d.Close())
@@ -31,7 +31,7 @@ func TestReserveOnAFullDisk(t *testing.T) {
 		t.Fatalf("the disk is not full: %v", err)
 	}
 	for range 3 { // each start leaves room for the next one, and for itself
-		d, err := core.OpenDataDir(filepath.Join(disk, "data"), id)
+		d, err := datadir.Open(filepath.Join(disk, "data"), id)
 		must(t, err)
 		must(t, os.WriteFile(small, make([]byte, 64<<10), 0o600))
 		must(t, d.Reserve())
@@ -58,17 +58,17 @@ func fill(t *testing.T, path string) {
 
 // A node that was killed on a disk with space has its reserve; the next start uses it.
 func TestReserveIsReleased(t *testing.T) {
-	id := core.Identity{ClusterID: "prod", NodeID: 1, Backend: "solo"}
+	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "solo"}
 	dir := t.TempDir()
 	reserve := filepath.Join(dir, ".reserve")
-	d, err := core.OpenDataDir(dir, id)
+	d, err := datadir.Open(dir, id)
 	must(t, err)
 	must(t, d.Reserve())
 	must(t, d.Close())
 	if _, err := os.Stat(reserve); err != nil {
 		t.Skipf("SKIPPED, and so not tested: the reserve, since the file system cannot allocate ahead: %v", err)
 	}
-	d, err = core.OpenDataDir(dir, id)
+	d, err = datadir.Open(dir, id)
 	must(t, err)
 	defer d.Close()
 	if _, err := os.Stat(reserve); !errors.Is(err, os.ErrNotExist) {

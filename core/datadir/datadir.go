@@ -1,4 +1,4 @@
-package core
+package datadir
 
 import (
 	"bufio"
@@ -14,23 +14,24 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 	"github.com/quorate/quorate/core/wal"
 )
 
-// Identity is whom a data directory belongs to.
+// Identity names the owner of a data directory.
 type Identity struct {
 	ClusterID string
 	NodeID    int32
 	Backend   string // that keeps the metadata log
-	// Incarnation is that of a recovered cluster; empty before any recovery. A
+	// Incarnation identifies a recovered cluster, and is empty before the first recovery. A
 	// directory that has one keeps it.
 	Incarnation string
 }
 
-// DataDir is a data directory that this process holds.
-type DataDir struct {
+// Dir is a data directory that this process has locked.
+type Dir struct {
 	Path string
+	id   Identity
 	lock *os.File
 }
 
@@ -40,44 +41,43 @@ const metaFile = "meta.properties"
 // metaVersion is the newest version of metaFile that can be read, and the one written.
 const metaVersion = 1
 
-// CheckDataDir reports what OpenDataDir would, and neither makes nor changes
-// anything: a directory without an owner is fine.
-func CheckDataDir(path string, id Identity) error {
+// Check returns the error that Open would return, without changing anything. A directory
+// without an owner passes.
+func Check(path string, id Identity) error {
 	if _, err := os.Stat(filepath.Join(path, metaFile)); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	d, err := claim(path, os.O_RDWR)
+	d, err := claim(path, id, os.O_RDWR)
 	if errors.Is(err, fs.ErrNotExist) {
-		return (&DataDir{Path: path}).check(id) // restored without its lock
+		return (&Dir{Path: path, id: id}).check() // restored without its lock
 	}
 	if err != nil {
 		return err
 	}
-	return errors.Join(d.check(id), d.Close())
+	return errors.Join(d.check(), d.Close())
 }
 
-// check is everything that must be right with a directory that has an owner.
-func (d *DataDir) check(id Identity) error {
-	if err := d.belongs(id); err != nil {
+// check validates a directory that has an owner.
+func (d *Dir) check() error {
+	if err := d.belongs(d.id); err != nil {
 		return err
 	}
-	return d.whole(id)
+	return d.whole()
 }
 
-// OpenDataDir claims a data directory for this process and checks that it is
-// whose it should be; an empty one is stamped. The error is one sentence for the
-// operator: what is wrong, and the way out.
-func OpenDataDir(path string, id Identity) (*DataDir, error) {
+// Open locks a data directory and checks that it belongs to id. A new directory is created and
+// stamped with id.
+func Open(path string, id Identity) (*Dir, error) {
 	if err := os.MkdirAll(path, 0o750); err != nil {
 		return nil, unusable(path, err)
 	}
-	d, err := claim(path, os.O_CREATE|os.O_RDWR)
+	d, err := claim(path, id, os.O_CREATE|os.O_RDWR)
 	if err != nil {
 		return nil, err
 	}
-	err = d.check(id)
+	err = d.check()
 	if errors.Is(err, fs.ErrNotExist) {
-		err = d.begin(id)
+		err = d.begin()
 	}
 	if err == nil {
 		err = d.release()
@@ -88,33 +88,33 @@ func OpenDataDir(path string, id Identity) (*DataDir, error) {
 	return d, nil
 }
 
-// OpenOwnDataDir claims a data directory that must be id's already: nothing is
-// made or stamped, so that a command given the wrong directory leaves no trace.
-func OpenOwnDataDir(path string, id Identity) (*DataDir, error) {
+// OpenExisting locks a data directory that must already belong to id. It stamps nothing, so a
+// command that is given the wrong directory leaves no trace.
+func OpenExisting(path string, id Identity) (*Dir, error) {
 	if _, err := os.Stat(filepath.Join(path, metaFile)); errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("data directory %s belongs to no node yet: set node/data_dir to that of a node that ran before", path)
 	}
-	d, err := claim(path, os.O_CREATE|os.O_RDWR)
+	d, err := claim(path, id, os.O_CREATE|os.O_RDWR)
 	if err != nil {
 		return nil, err
 	}
-	if err := d.check(id); err != nil {
+	if err := d.check(); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
 	return d, nil
 }
 
 // claim locks a directory for this process.
-func claim(path string, flags int) (*DataDir, error) {
+func claim(path string, id Identity, flags int) (*Dir, error) {
 	lock, err := os.OpenFile(filepath.Join(path, ".lock"), flags, 0o640)
 	if err != nil {
 		return nil, unusable(path, err)
 	}
-	err = datadir.Lock(lock)
+	err = sdkdir.Lock(lock)
 	if err == nil {
-		return &DataDir{Path: path, lock: lock}, nil
+		return &Dir{Path: path, id: id, lock: lock}, nil
 	}
-	if errors.Is(err, datadir.ErrLocked) {
+	if errors.Is(err, sdkdir.ErrLocked) {
 		err = fmt.Errorf("data directory %s is in use by another quorate process: stop that one, or set node/data_dir to another directory", path)
 	} else {
 		err = fmt.Errorf("data directory %s cannot be locked: %w; an NFS server needs its lock service, or set node/data_dir to a directory on a local disk", path, bare(err))
@@ -122,7 +122,7 @@ func claim(path string, flags int) (*DataDir, error) {
 	return nil, errors.Join(err, lock.Close())
 }
 
-// unusable says why a directory cannot be used, and the way out.
+// unusable explains why a directory cannot be used, and what to do.
 func unusable(path string, err error) error {
 	advice := "make it writable for this user"
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
@@ -131,7 +131,7 @@ func unusable(path string, err error) error {
 	return fmt.Errorf("data directory %s cannot be used: %w; %s, or set node/data_dir to another directory", path, bare(err), advice)
 }
 
-// bare returns what the operating system said, without the call and the path.
+// bare returns the operating system's error without the operation and the path.
 func bare(err error) error {
 	if p, ok := errors.AsType[*fs.PathError](err); ok {
 		return p.Err
@@ -139,21 +139,21 @@ func bare(err error) error {
 	return err
 }
 
-// warnUnsynced warns of directories on file systems that cannot sync directories. Empty
+// WarnUnsynced warns of directories on file systems that cannot sync directories. Empty
 // names are ignored.
-func warnUnsynced(log *slog.Logger, dirs ...string) {
+func WarnUnsynced(log *slog.Logger, dirs ...string) {
 	for _, dir := range dirs {
-		if dir != "" && !datadir.CanSync(dir) {
+		if dir != "" && !sdkdir.CanSync(dir) {
 			log.Warn("the file system cannot sync directories: new and renamed files may be lost in a power cut, and acknowledged records with them", "dir", dir)
 		}
 	}
 }
 
-// Close gives the directory up.
-func (d *DataDir) Close() error { return d.lock.Close() }
+// Close releases the lock.
+func (d *Dir) Close() error { return d.lock.Close() }
 
 // belongs compares the stamp with id. The error is fs.ErrNotExist if there is none.
-func (d *DataDir) belongs(id Identity) error {
+func (d *Dir) belongs(id Identity) error {
 	file := filepath.Join(d.Path, metaFile)
 	found, err := readProperties(file)
 	if err != nil {
@@ -177,14 +177,13 @@ func (d *DataDir) belongs(id Identity) error {
 	return nil
 }
 
-// whole refuses partitions without the metadata log that says what they are. A
-// broker that starts with an empty log takes every partition for a deleted one
-// and removes it.
-func (d *DataDir) whole(id Identity) error {
-	if err := d.checkRecovered(id); err != nil {
+// whole refuses partitions without the metadata log that describes them. A broker that starts
+// with an empty log would consider every partition deleted, and remove it.
+func (d *Dir) whole() error {
+	if err := d.checkRecovered(); err != nil {
 		return err
 	}
-	if kept, err := os.ReadDir(filepath.Join(d.Path, "consensus", id.Backend)); len(kept) > 0 {
+	if kept, err := os.ReadDir(filepath.Join(d.Path, "consensus", d.id.Backend)); len(kept) > 0 {
 		return nil
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return unusable(d.Path, err)
@@ -196,32 +195,32 @@ func (d *DataDir) whole(id Identity) error {
 	if !slices.ContainsFunc(entries, d.isPartition) {
 		return nil
 	}
-	return fmt.Errorf("data directory %s has partitions but no metadata log in consensus/%s, without which they would be removed: restore it, or start with an empty data directory", d.Path, id.Backend)
+	return fmt.Errorf("data directory %s has partitions but no metadata log in consensus/%s, without which they would be removed: restore it, or start with an empty data directory", d.Path, d.id.Backend)
 }
 
-func (d *DataDir) isPartition(e fs.DirEntry) bool {
+func (d *Dir) isPartition(e fs.DirEntry) bool {
 	_, ok, err := wal.ReadTopicID(filepath.Join(d.Path, e.Name()))
 	return ok || err != nil && e.IsDir()
 }
 
-// begin gives a directory without an owner its first.
-func (d *DataDir) begin(id Identity) error {
-	if err := d.whole(id); err != nil {
+// begin stamps a directory that has no owner yet.
+func (d *Dir) begin() error {
+	if err := d.whole(); err != nil {
 		return err
 	}
-	return d.stamp(id)
+	return d.stamp()
 }
 
-// stamp writes whose the directory is. The replica that it has stays.
-func (d *DataDir) stamp(id Identity) error {
-	r, err := ReplicaOf(d.Path, id)
+// stamp records the directory's owner, and keeps its replica.
+func (d *Dir) stamp() error {
+	r, err := ReplicaOf(d.Path, d.id)
 	if err != nil {
 		return fmt.Errorf("stamp data directory: %w", err)
 	}
-	return d.stampWith(id, r)
+	return d.stampWith(d.id, r)
 }
 
-func (d *DataDir) stampWith(id Identity, r Replica) error {
+func (d *Dir) stampWith(id Identity, r Replica) error {
 	content := fmt.Sprintf("# Whose data this is. Changing it does not change the data.\nversion=%d\ncluster.id=%s\nnode.id=%d\nquorate.backend=%s\n", metaVersion, id.ClusterID, id.NodeID, id.Backend)
 	own, err := IncarnationOf(d.Path, "")
 	if err != nil {
@@ -235,7 +234,7 @@ func (d *DataDir) stampWith(id Identity, r Replica) error {
 	if now, err := os.ReadFile(path); err == nil && string(now) == content {
 		return nil // a full disk must not keep a node from starting that changes nothing
 	}
-	if err := datadir.WriteFile(path, []byte(content)); err != nil {
+	if err := sdkdir.WriteFile(path, []byte(content)); err != nil {
 		return unusable(d.Path, err)
 	}
 	return nil

@@ -1,0 +1,58 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate/cmd/quorate/certificates"
+	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/core/admin"
+)
+
+// adminServer returns the admin server, not yet bound, and adds its certificate files to
+// certs.
+func adminServer(cfg configs.Admin, opts Options, certs *certificates.Watcher, log *slog.Logger) (*admin.Server, error) {
+	c := admin.DefaultConfig()
+	c.Bind = cfg.Bind
+	if cfg.TLS.Enabled() {
+		var err error
+		if c.TLS, err = listenerTLS("admin/tls", cfg.TLS, certs); err != nil {
+			return nil, fmt.Errorf("admin/tls: %w", err)
+		}
+	}
+	return admin.New(c, admin.NewRegistry(opts.Version, opts.DroppedLogLines), log)
+}
+
+// withAdmin calls run. Meanwhile it serves the admin listener and reloads certificates, every
+// few seconds and on SIGHUP.
+func (n *Node) withAdmin(ctx context.Context, run func(context.Context) error) error {
+	around, release := context.WithCancel(context.WithoutCancel(ctx))
+	defer release()
+	g, failed := errgroup.WithContext(ctx)
+	g.Go(func() error { return n.broker.Admin.Run(around) })
+	g.Go(func() error { return n.certs.Run(around) })
+	g.Go(func() error {
+		for {
+			select {
+			case <-n.opts.Hangups:
+				n.log.Info("SIGHUP: looking for new certificates")
+				n.certs.LookNow()
+			case <-around.Done():
+				return nil
+			}
+		}
+	})
+	g.Go(func() error {
+		defer release()
+		err := run(failed)
+		if errors.Is(err, context.Canceled) && ctx.Err() != nil {
+			return nil // stopped before there was a broker
+		}
+		return err
+	})
+	return g.Wait()
+}

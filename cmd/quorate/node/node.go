@@ -1,0 +1,164 @@
+// Package node turns a configuration into a running node.
+//
+// [New] translates and validates the configuration, which does not change afterwards.
+// [Node.Run] then takes these steps, and undoes them in reverse when it stops:
+//
+//  1. Check the data directory and every address, without writing anything (preflight.go).
+//  2. Lock the data directory and open the admin listener (admin.go).
+//  3. Found or join the cluster if necessary, and launch the consensus plugin (launch.go).
+//  4. Run the broker.
+//
+// Tests that bring their own metadata log start at the last step, [Node.RunBroker].
+package node
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"os"
+	"runtime/debug"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate/cmd/quorate/certificates"
+	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/datadir"
+	"github.com/quorate/quorate/core/wal/disk"
+)
+
+// Options are the inputs of a node that are not in its configuration. All are optional.
+type Options struct {
+	// Version appears in the log and the metrics.
+	Version string
+	// UnsafeTruncate truncates damaged logs at the damage instead of refusing to start.
+	UnsafeTruncate bool
+	// Hangups makes the node look for renewed certificates immediately.
+	Hangups <-chan os.Signal
+	// DroppedLogLines returns how many lines the logger has discarded, for the metrics.
+	DroppedLogLines func() uint64
+
+	// Launched is called once the consensus plugin is running.
+	Launched func(consensus.Description)
+	// Ready is called once the node serves clients.
+	Ready func()
+
+	// Listen, Dial and FS replace the broker's TCP sockets and the file system of its logs.
+	Listen func(address string) (net.Listener, error)
+	Dial   func(ctx context.Context, address string) (net.Conn, error)
+	FS     disk.FS
+}
+
+// ConfigError is a failure that a restart would repeat: the configuration does not match the
+// data directory, the cluster or the files that it names.
+type ConfigError struct{ Err error }
+
+func (e *ConfigError) Error() string { return e.Err.Error() }
+func (e *ConfigError) Unwrap() error { return e.Err }
+
+func configError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &ConfigError{err}
+}
+
+// Node is a broker with its consensus plugin and admin listener. It can be run once.
+type Node struct {
+	cfg    configs.Config
+	opts   Options
+	broker core.Config
+	certs  *certificates.Watcher
+	log    *slog.Logger
+}
+
+// New returns a node for a configuration from configs.Load. It reads certificates, but binds,
+// writes and starts nothing.
+func New(cfg configs.Config, opts Options, log *slog.Logger) (*Node, error) {
+	if opts.DroppedLogLines == nil {
+		opts.DroppedLogLines = func() uint64 { return 0 }
+	}
+	certs := certificates.NewWatcher(certificates.Interval, log)
+	broker, err := brokerConfig(cfg, opts, certs, log)
+	if err != nil {
+		return nil, configError(err)
+	}
+	return &Node{cfg: cfg, opts: opts, broker: broker, certs: certs, log: log}, nil
+}
+
+// Identity returns the owner that cfg expects its data directory to have.
+func Identity(cfg configs.Config) datadir.Identity {
+	return datadir.Identity{ClusterID: cfg.Cluster.ID, NodeID: cfg.Node.ID, Backend: cfg.Consensus.Backend, Incarnation: cfg.Consensus.Incarnation}
+}
+
+// Run runs the node until it fails or ctx ends. It returns nil after a clean stop.
+func (n *Node) Run(ctx context.Context) error {
+	if err := preflight(ctx, n.cfg); err != nil {
+		return err
+	}
+	dir, err := datadir.Open(n.cfg.Node.DataDir, Identity(n.cfg))
+	if err != nil {
+		return configError(err)
+	}
+	defer dir.Close()
+	if err := n.broker.Admin.Listen(); err != nil {
+		return err
+	}
+	n.log.Info("starting", "version", n.opts.Version, "node", n.cfg.Node.ID, "cluster", n.cfg.Cluster.ID,
+		"backend", n.cfg.Consensus.Backend, "data_dir", n.cfg.Node.DataDir)
+	datadir.WarnUnsynced(n.log, dir.Path, n.broker.Replica.Commit.Dir)
+	err = n.withAdmin(ctx, func(ctx context.Context) error {
+		backend, replica, err := n.launch(ctx, dir)
+		if err != nil {
+			return err
+		}
+		return n.serve(ctx, dir, backend, replica)
+	})
+	if err == nil {
+		n.log.Info("stopped")
+	}
+	return err
+}
+
+// serve runs the broker and supervises the backend. The backend stops last, because the broker
+// needs it to hand over its partitions.
+func (n *Node) serve(ctx context.Context, dir *datadir.Dir, backend *host.Host, replica datadir.Replica) error {
+	supervised, stopBackend := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopBackend()
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return backend.Run(supervised) })
+	g.Go(func() error {
+		defer stopBackend()
+		return n.runBroker(ctx, metadataLog(dir, backend, replica), func() {
+			if err := dir.Reserve(); err != nil {
+				n.log.Warn("cannot reserve disk space for the next start, which may fail", "error", err)
+			}
+			g.Go(func() error {
+				debug.FreeOSMemory() // half of a large node's heap is garbage from the start
+				return nil
+			})
+			if n.opts.Ready != nil {
+				n.opts.Ready()
+			}
+		})
+	})
+	return g.Wait()
+}
+
+// RunBroker is like Run, but runs only the broker, on a metadata log that the caller provides.
+func (n *Node) RunBroker(ctx context.Context, metadata core.MetadataLog) error {
+	return n.runBroker(ctx, metadata, n.opts.Ready)
+}
+
+func (n *Node) runBroker(ctx context.Context, metadata core.MetadataLog, ready func()) error {
+	b, err := core.New(n.broker, metadata, n.log)
+	if err != nil {
+		return err
+	}
+	if err := b.Listen(); err != nil {
+		return err
+	}
+	return b.Run(ctx, ready)
+}

@@ -1,0 +1,99 @@
+package datadir
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+)
+
+// OpenForImport locks the data directory of a node whose metadata is about to be imported into
+// id's backend. export is the checksum of the exported metadata. An interrupted import of the
+// same export resumes; any other files of that backend are moved aside.
+//
+// Call Adopt once the import is complete.
+func OpenForImport(path string, id Identity, export string) (*Dir, error) {
+	d, err := claim(path, id, os.O_RDWR)
+	if err != nil {
+		return nil, err
+	}
+	if err := d.prepareImport(export); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	return d, nil
+}
+
+// CheckImport returns the backend that a data directory currently uses, or "unknown" if it is
+// not recorded. It fails unless the directory belongs to id's cluster and node. It changes
+// nothing.
+func CheckImport(path string, id Identity) (backend string, err error) {
+	d := &Dir{Path: path, id: id}
+	return d.importsFrom()
+}
+
+func (d *Dir) importsFrom() (backend string, err error) {
+	found, err := readProperties(filepath.Join(d.Path, metaFile))
+	if err != nil {
+		return "", fmt.Errorf("data directory %s has no owner: an import goes into the data directory of a node that ran before: %w", d.Path, err)
+	}
+	from := cmp.Or(found["quorate.backend"], "unknown")
+	return from, d.belongs(Identity{ClusterID: d.id.ClusterID, NodeID: d.id.NodeID, Backend: from, Incarnation: d.id.Incarnation})
+}
+
+func (d *Dir) prepareImport(export string) error {
+	from, err := d.importsFrom()
+	if err != nil {
+		return err
+	}
+	if from == d.id.Backend {
+		return nil // imported already; it still helps the other nodes to finish
+	}
+	log := filepath.Join(d.Path, "consensus", d.id.Backend)
+	begun, err := os.ReadFile(d.importMarker())
+	switch {
+	case err == nil && strings.TrimSpace(string(begun)) == export:
+		return nil
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return unusable(d.Path, err)
+	}
+	if _, err := moveAside(log); err != nil {
+		return unusable(d.Path, err)
+	}
+	if err := os.MkdirAll(log, 0o700); err != nil {
+		return unusable(d.Path, err)
+	}
+	return sdkdir.WriteFile(d.importMarker(), []byte(export+"\n"))
+}
+
+// moveAside renames a folder, if it is there, and returns its new name.
+func moveAside(path string) (string, error) {
+	to := path + ".before-" + strconv.FormatInt(time.Now().UnixNano(), 10)
+	err := os.Rename(path, to)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	return to, err
+}
+
+func (d *Dir) importMarker() string {
+	return filepath.Join(d.Path, "consensus", d.id.Backend+".import")
+}
+
+// Adopt completes an import by recording the new backend. The former backend's log is kept, so
+// that the change can be undone.
+func (d *Dir) Adopt() error {
+	if err := d.stamp(); err != nil {
+		return err
+	}
+	if err := os.Remove(d.importMarker()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return unusable(d.Path, err)
+	}
+	return nil
+}

@@ -1,0 +1,133 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/consensus"
+)
+
+const (
+	// maxVoters limits the voting replicas; the others stay learners. Every voter takes part in
+	// every decision, and more than five gain nothing.
+	maxVoters = 5
+	// learnerPause is the time between two steps.
+	learnerPause = 500 * time.Millisecond
+	// promotionWait bounds the wait at the leader for this replica to catch up.
+	promotionWait = 30 * time.Second
+)
+
+// Promotion gives a replica that has just joined its final role. The replica becomes a voter
+// once it has caught up, unless there are enough voters, and the node's earlier replicas, whose
+// disks are gone, are removed.
+//
+// The node requests this itself, as a joining Kafka controller does (KIP-853, KIP-1186), and
+// only until it succeeds once: a replica that an operator demotes later stays a learner.
+type Promotion struct {
+	Self      consensus.Member
+	ClusterID string
+	AskLeader func(context.Context, kmsg.Request) (kmsg.Response, error)
+	Fenced    func() bool  // reports whether this broker is fenced
+	Settled   func() error // records durably that the promotion is over
+	Log       *slog.Logger
+}
+
+// Run returns nil when the replica has its final role or ctx ends. It fails only if Settled
+// does.
+func (p *Promotion) Run(ctx context.Context) error {
+	tick := time.NewTicker(learnerPause)
+	defer tick.Stop()
+	for failing := false; ; {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return nil
+		}
+		if p.Fenced() {
+			continue // only a running broker should vote
+		}
+		done, err := p.step(ctx)
+		switch {
+		case done:
+			if err := p.Settled(); err != nil {
+				return fmt.Errorf("note that this node's replica has its place: %w", err)
+			}
+			return nil
+		case err != nil && !failing:
+			p.Log.Warn("this node's replica is not in its place yet, goes on trying", "replica", p.Self.ReplicaID, "error", err)
+		}
+		failing = err != nil
+	}
+}
+
+// step fetches the members and requests the next change. It reports whether none was left.
+func (p *Promotion) step(ctx context.Context) (done bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, promotionWait+joinRequest)
+	defer cancel()
+	members, err := askQuorum(ctx, p.AskLeader)
+	if err != nil {
+		return false, err
+	}
+	role, voters, former := p.place(members)
+	switch {
+	case role == 0:
+		return false, errors.New("it is no member of the metadata log")
+	case role != consensus.Voter && voters < maxVoters:
+		return false, p.promote(ctx)
+	case len(former) > 0:
+		return false, p.remove(ctx, former[0])
+	}
+	p.Log.Info("this node's replica has its place", "replica", p.Self.ReplicaID, "role", role.String())
+	return true, nil
+}
+
+// place returns this replica's role, how many other brokers' replicas vote, and the
+// other replicas of this broker.
+func (p *Promotion) place(members []consensus.Member) (role consensus.MemberRole, voters int, former []consensus.Member) {
+	for _, m := range members {
+		switch {
+		case m.ReplicaID == p.Self.ReplicaID:
+			role = m.Role
+		case m.BrokerID == p.Self.BrokerID:
+			former = append(former, m)
+		case m.Role == consensus.Voter:
+			voters++
+		}
+	}
+	return role, voters, former
+}
+
+func (p *Promotion) promote(ctx context.Context) error {
+	req, err := addVoterRequest(p.ClusterID, p.Self)
+	if err != nil {
+		return err
+	}
+	req.TimeoutMillis = int32(promotionWait.Milliseconds())
+	answer, err := p.AskLeader(ctx, req)
+	if err != nil {
+		return err
+	}
+	resp, ok := answer.(*kmsg.AddRaftVoterResponse)
+	if !ok {
+		return fmt.Errorf("AddRaftVoter was answered with %T", answer)
+	}
+	return answerError(resp.ErrorCode, resp.ErrorMessage)
+}
+
+func (p *Promotion) remove(ctx context.Context, m consensus.Member) error {
+	p.Log.Info("this node's former replica is removed", "replica", m.ReplicaID)
+	answer, err := p.AskLeader(ctx, removeVoterRequest(p.ClusterID, m))
+	if err != nil {
+		return err
+	}
+	resp, ok := answer.(*kmsg.RemoveRaftVoterResponse)
+	if !ok {
+		return fmt.Errorf("RemoveRaftVoter was answered with %T", answer)
+	}
+	return answerError(resp.ErrorCode, resp.ErrorMessage)
+}

@@ -1,0 +1,117 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+)
+
+const (
+	// membersEvery is how often the membership is polled.
+	membersEvery = time.Second
+	// membersRetry is the pause after a failed poll, and the minimum between two polls.
+	membersRetry = 50 * time.Millisecond
+)
+
+// Roster maps replicas of the metadata log to brokers. A replica never changes its broker, so
+// an entry may be missing but is never wrong.
+type Roster struct {
+	client  consensus.Client
+	log     *slog.Logger
+	brokers atomic.Pointer[map[uint64]int32]
+	missing chan struct{} // signals a failed lookup
+}
+
+// NewRoster returns a roster that is empty until it runs.
+func NewRoster(client consensus.Client, log *slog.Logger) *Roster {
+	r := &Roster{client: client, log: log.With("component", "members"), missing: make(chan struct{}, 1)}
+	r.brokers.Store(&map[uint64]int32{})
+	return r
+}
+
+// Leader returns the broker whose replica leads the metadata log.
+func (r *Roster) Leader() (id int32, ok bool) {
+	l, _ := r.client.LeaderFor(consensus.Metadata)
+	if l.Leader == consensus.NoLeader {
+		return -1, false
+	}
+	return r.broker(l.Leader)
+}
+
+// broker returns the broker of a replica.
+func (r *Roster) broker(replica uint64) (id int32, ok bool) {
+	if id, ok = (*r.brokers.Load())[replica]; !ok {
+		select {
+		case r.missing <- struct{}{}:
+		default: // it is being looked for
+		}
+	}
+	return id, ok
+}
+
+// Run keeps the roster current. It returns nil when ctx ends, and ErrRemoved if this node's
+// replica is removed.
+func (r *Roster) Run(ctx context.Context) error {
+	for ctx.Err() == nil {
+		lead, changed := r.client.LeaderFor(consensus.Metadata)
+		if lead.Role == consensus.Removed {
+			return ErrRemoved
+		}
+		pause := membersEvery
+		if err := r.ask(ctx); err != nil {
+			r.log.Debug("membership is not known", "error", err)
+			pause = membersRetry
+		}
+		r.rest(ctx, pause, changed)
+	}
+	return nil
+}
+
+// ErrRemoved is returned when this node's replica is no longer a member.
+var ErrRemoved = errors.New("this node's replica of the metadata log was removed from the cluster: if the node is to come back, empty its data directory and start it with cluster/join: true")
+
+func (r *Roster) ask(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, membersEvery)
+	defer cancel()
+	now, err := r.client.Members(ctx, consensus.Metadata)
+	if err != nil {
+		return fmt.Errorf("ask for the members: %w", err)
+	}
+	old := *r.brokers.Load()
+	next := make(map[uint64]int32, len(old))
+	for _, list := range [][]consensus.Member{now.Members, now.Outgoing} {
+		for _, member := range list {
+			next[member.ReplicaID] = member.BrokerID
+		}
+	}
+	if len(next) > 0 { // a replica that joins knows of none at first
+		r.brokers.Store(&next)
+	}
+	return nil
+}
+
+// rest waits for d or a change of leadership. A failed lookup shortens the wait to
+// membersRetry.
+func (r *Roster) rest(ctx context.Context, d time.Duration, changed <-chan struct{}) {
+	least, most := time.NewTimer(min(d, membersRetry)), time.NewTimer(d)
+	defer least.Stop()
+	defer most.Stop()
+	select {
+	case <-changed:
+		return
+	case <-ctx.Done():
+		return
+	case <-least.C:
+	}
+	select {
+	case <-r.missing:
+	case <-changed:
+	case <-most.C:
+	case <-ctx.Done():
+	}
+}
