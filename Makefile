@@ -64,7 +64,7 @@ crash: build
 
 ## crash-memory: power cuts in memory: the ring, logs on a ring, logs by themselves; CUTS=10000, SEED
 crash-memory:
-	$(GO) test -count=1 -timeout 60m -run Crash ./core/wal ./core/wal/ring -crash.points $(CUTS) -crash.seed $(SEED)
+	$(GO) test -count=1 -timeout 60m -run Crash ./core/log ./core/wal/ring -crash.points $(CUTS) -crash.seed $(SEED)
 
 ## fuzz: every fuzzer; FUZZ=60 seconds for each kind of input that may be damaged
 fuzz:

@@ -3,7 +3,7 @@
 # those that reach what no kept one does go to testdata/fuzz, the smallest first. What is
 # there stays there. After a long run of the fuzzers:
 #
-#   FUZZ=600 test/fuzz.sh ./core/wal && test/fuzz-corpus.sh ./core/wal
+#   FUZZ=600 test/fuzz.sh ./core/log && test/fuzz-corpus.sh ./core/log
 #
 # The fuzzing engine itself judges: GODEBUG=fuzzdebug=1 has it say how much is new in each
 # input that it begins with. Inputs above 8 KiB are left out.

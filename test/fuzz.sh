@@ -3,7 +3,7 @@
 # at a time. FUZZ is how many seconds each kind of file or frame gets that clients or a
 # disk may damage (main, below); each other fuzzer gets a tenth of it, or nothing with -main:
 # to build them takes minutes.
-# `FUZZ=600 test/fuzz.sh ./core/wal` for more of less; test/fuzz-corpus.sh keeps what a
+# `FUZZ=600 test/fuzz.sh ./core/log` for more of less; test/fuzz-corpus.sh keeps what a
 # long run has found.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -21,9 +21,9 @@ if [ "${1:-}" = -main ]; then only=main; shift; fi
 main=(
   "./protocol FuzzParseRequest"         # frames: header and body of every request
   "./protocol/record FuzzBatch"         # record batches
-  "./core/wal FuzzIndex"                # offset and time index
-  "./core/wal FuzzRecovery"             # a partition's log after a crash: any files
-  "./core/wal FuzzDamage"               # and after a clean end: some bytes are others
+  "./core/log FuzzIndex"                # offset and time index
+  "./core/log FuzzRecovery"             # a partition's log after a crash: any files
+  "./core/log FuzzDamage"               # and after a clean end: some bytes are others
   "./core/wal/ring FuzzRing"            # the same of the commit log, with its checkpoint
   "./core/wal/ring FuzzDamage"
   "./core/replica FuzzDecodeCheckpoint" # the checkpoint of high watermarks

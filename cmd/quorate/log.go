@@ -11,8 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/core/log/inspect"
 	"github.com/quorate/quorate/core/replica"
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/wal/disk"
 )
 
 func newLog() *cobra.Command {
@@ -20,7 +21,7 @@ func newLog() *cobra.Command {
 }
 
 func newLogDump() *cobra.Command {
-	var opts wal.DumpOptions
+	var opts inspect.Options
 	var format string
 	cmd := &cobra.Command{
 		Use:   "dump DIR...",
@@ -67,7 +68,7 @@ and byte, and then ends with an error if there was one.`,
 // logDump is a directory and how to print it.
 type logDump struct {
 	dir   string
-	print func(w io.Writer, opts wal.DumpOptions) error
+	print func(w io.Writer, opts inspect.Options) error
 }
 
 var (
@@ -109,9 +110,9 @@ func dumpOf(dir string) (d logDump, ok bool, err error) {
 	}
 	switch {
 	case has(segmentName):
-		return logDump{dir, func(w io.Writer, opts wal.DumpOptions) error { return wal.DumpDir(w, dir, opts) }}, true, nil
+		return logDump{dir, func(w io.Writer, opts inspect.Options) error { return inspect.Partition(disk.OS{}, w, dir, opts) }}, true, nil
 	case has(commitLogName):
-		return logDump{dir, func(w io.Writer, opts wal.DumpOptions) error { return wal.DumpCommitLog(w, dir, opts) }}, true, nil
+		return logDump{dir, func(w io.Writer, opts inspect.Options) error { return inspect.CommitLog(disk.OS{}, w, dir, opts) }}, true, nil
 	}
 	return d, false, nil
 }
@@ -135,7 +136,7 @@ func dumpsWithin(dir string) (dumps []logDump, err error) {
 		}
 	}
 	if len(dumps) > 0 {
-		dumps = append(dumps, logDump{dir, func(w io.Writer, opts wal.DumpOptions) error { return replica.DumpHighWatermarks(w, dir, opts) }})
+		dumps = append(dumps, logDump{dir, func(w io.Writer, opts inspect.Options) error { return replica.DumpHighWatermarks(w, dir, opts) }})
 	}
 	return dumps, nil
 }

@@ -15,6 +15,7 @@ import (
 	"syscall"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/wal"
 )
 
@@ -199,7 +200,7 @@ func (d *Dir) whole() error {
 }
 
 func (d *Dir) isPartition(e fs.DirEntry) bool {
-	_, ok, err := wal.ReadTopicID(filepath.Join(d.Path, e.Name()))
+	_, ok, err := log.ReadTopicID(filepath.Join(d.Path, e.Name()))
 	return ok || err != nil && e.IsDir()
 }
 

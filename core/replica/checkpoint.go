@@ -17,8 +17,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorate/quorate/core/log/inspect"
 	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
@@ -86,7 +86,7 @@ func allCheckpointed(parts map[partitionKey]*Partition) bool {
 
 // writeCheckpoint replaces the file in one step: after a crash there is the old
 // one or the new one.
-func writeCheckpoint(fsys wal.FS, dir string, marks map[checkpointKey]int64) error {
+func writeCheckpoint(fsys disk.FS, dir string, marks map[checkpointKey]int64) error {
 	if err := disk.ReplaceFile(fsys, filepath.Join(dir, checkpointFile), encodeCheckpoint(marks)); err != nil {
 		return fmt.Errorf("write high watermarks: %w", err)
 	}
@@ -111,13 +111,13 @@ func encodeCheckpoint(marks map[checkpointKey]int64) []byte {
 }
 
 // DumpHighWatermarks prints the file of high watermarks in a data directory, for those who
-// look at it offline, as wal.DumpDir prints a log. Without the file it prints nothing.
-func DumpHighWatermarks(w io.Writer, dir string, opts wal.DumpOptions) error {
+// look at it offline, as inspect.Partition prints a log. Without the file it prints nothing.
+func DumpHighWatermarks(w io.Writer, dir string, opts inspect.Options) error {
 	marks, err := readCheckpoint(disk.OS{}, dir)
 	if err == nil && len(marks) == 0 {
 		return nil
 	}
-	return wal.DumpFile(w, filepath.Join(dir, checkpointFile), opts, func(line wal.DumpLine) error {
+	return inspect.File(w, filepath.Join(dir, checkpointFile), opts, func(line inspect.Line) error {
 		for _, k := range sortedMarks(marks) {
 			line("highWatermark", "topic", k.topic, "partition", k.partition, "highWatermark", marks[k], "topicId", base64.RawURLEncoding.EncodeToString(k.id[:]))
 		}
@@ -126,7 +126,7 @@ func DumpHighWatermarks(w io.Writer, dir string, opts wal.DumpOptions) error {
 }
 
 // readCheckpoint returns the high watermarks of the last run, none if there are none.
-func readCheckpoint(fsys wal.FS, dir string) (map[checkpointKey]int64, error) {
+func readCheckpoint(fsys disk.FS, dir string) (map[checkpointKey]int64, error) {
 	path := filepath.Join(dir, checkpointFile)
 	b, err := disk.ReadFile(fsys, path)
 	if errors.Is(err, fs.ErrNotExist) {

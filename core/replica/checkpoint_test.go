@@ -16,8 +16,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/quorate/quorate/core/log/inspect"
 	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/core/wal/disk"
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
@@ -67,12 +67,12 @@ func TestCheckpointOutlivesPowerCuts(t *testing.T) {
 
 func TestDumpHighWatermarks(t *testing.T) {
 	dir := t.TempDir()
-	dump := func(opts wal.DumpOptions) (string, error) {
+	dump := func(opts inspect.Options) (string, error) {
 		var out strings.Builder
 		err := DumpHighWatermarks(&out, dir, opts)
 		return strings.ReplaceAll(out.String(), dir, "data"), err
 	}
-	if text, err := dump(wal.DumpOptions{Verify: true}); text != "" || err != nil {
+	if text, err := dump(inspect.Options{Verify: true}); text != "" || err != nil {
 		t.Errorf("without a file: %q, %v", text, err)
 	}
 	marks := map[checkpointKey]int64{{"orders", 1, metadata.UUID{1}}: 17, {"orders", 0, metadata.UUID{1}}: 4}
@@ -81,12 +81,12 @@ func TestDumpHighWatermarks(t *testing.T) {
 	}
 	const id = "AQAAAAAAAAAAAAAAAAAAAA"
 	for _, tt := range []struct {
-		opts wal.DumpOptions
+		opts inspect.Options
 		want string
 	}{
-		{wal.DumpOptions{Verify: true}, "Dumping data/replication-offset-checkpoint\n" +
+		{inspect.Options{Verify: true}, "Dumping data/replication-offset-checkpoint\n" +
 			"topic: orders partition: 0 highWatermark: 4 topicId: " + id + "\ntopic: orders partition: 1 highWatermark: 17 topicId: " + id + "\n"},
-		{wal.DumpOptions{JSON: true}, `{"file":"data/replication-offset-checkpoint","highWatermark":4,"kind":"highWatermark","partition":0,"topic":"orders","topicId":"` + id + "\"}\n" +
+		{inspect.Options{JSON: true}, `{"file":"data/replication-offset-checkpoint","highWatermark":4,"kind":"highWatermark","partition":0,"topic":"orders","topicId":"` + id + "\"}\n" +
 			`{"file":"data/replication-offset-checkpoint","highWatermark":17,"kind":"highWatermark","partition":1,"topic":"orders","topicId":"` + id + "\"}\n"},
 	} {
 		if got, err := dump(tt.opts); got != tt.want || err != nil {
@@ -102,10 +102,10 @@ func TestDumpHighWatermarks(t *testing.T) {
 	if err := os.WriteFile(path, b, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if text, err := dump(wal.DumpOptions{}); err != nil || !strings.Contains(text, "PROBLEM: damaged file data/replication-offset-checkpoint") {
+	if text, err := dump(inspect.Options{}); err != nil || !strings.Contains(text, "PROBLEM: damaged file data/replication-offset-checkpoint") {
 		t.Errorf("damaged: %s(%v)", text, err)
 	}
-	if text, err := dump(wal.DumpOptions{Verify: true}); err == nil {
+	if text, err := dump(inspect.Options{Verify: true}); err == nil {
 		t.Errorf("damaged, and no error: %s", text)
 	}
 }

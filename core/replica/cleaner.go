@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/wal"
 )
 
 // cleaner compacts the logs of topics with cleanup.policy compact, the dirtiest first.
@@ -140,9 +140,9 @@ func (m *Manager) dirtyLogs() (due []dirtyLog, largest float64) {
 }
 
 // cleanPolicy is what may be compacted: what the high watermark has passed.
-func (p *Partition) cleanPolicy(s *settings) wal.CleanPolicy {
+func (p *Partition) cleanPolicy(s *settings) log.CleanPolicy {
 	cleaner := p.m.cleaner.settings.Load()
-	return wal.CleanPolicy{
+	return log.CleanPolicy{
 		UpTo:            p.highWatermark.Load(),
 		MinDirtyRatio:   s.minDirtyRatio,
 		MinLag:          s.minCompactionLag,
@@ -184,9 +184,9 @@ func (p *Partition) clean(ctx context.Context) (progress bool) {
 // One that found no room on the disk is tried again.
 func (p *Partition) cleanFailed(err error) {
 	switch {
-	case errors.Is(err, wal.ErrClosed):
+	case errors.Is(err, log.ErrClosed):
 		return
-	case errors.Is(err, wal.ErrFailed):
+	case errors.Is(err, log.ErrFailed):
 		_ = p.logError("compact", err) // it is the partition's from here on
 		return
 	}

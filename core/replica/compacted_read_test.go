@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -58,7 +58,7 @@ func TestConsumersOfCompactedLogs(t *testing.T) {
 }
 
 // firstBatch returns the first batch that a consumer of committed records gets at an offset.
-func firstBatch(t *testing.T, p *Partition, offset int64) (record.Batch, []wal.AbortedTransaction) {
+func firstBatch(t *testing.T, p *Partition, offset int64) (record.Batch, []log.AbortedTransaction) {
 	t.Helper()
 	res, err := p.Read(ReadRequest{Offset: offset, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1, MaxBytes: 1, MinOne: true, Isolation: ReadCommitted})
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/core/wal/disk"
@@ -20,7 +21,7 @@ type Config struct {
 	// Log is how logs are opened. Its SegmentBytes, SegmentAge, SegmentJitter,
 	// SegmentIndexBytes, IndexIntervalBytes, LogAppendTime and Sync are ignored: each
 	// topic's configuration has them.
-	Log wal.Config
+	Log log.Config
 
 	// SkipRecordCheck stores what producers send by its header and CRC alone: faster,
 	// but one that is broken can then store a batch that no consumer can read. Default false.
@@ -31,7 +32,7 @@ type Config struct {
 	Commit wal.CommitConfig
 
 	// FS holds the logs; nil: the operating system's. For tests.
-	FS wal.FS
+	FS disk.FS
 
 	// ReplicaLagTimeMax is how long a follower may be behind before it leaves the
 	// ISR. Default 10 s. Kafka: replica.lag.time.max.ms.
@@ -87,7 +88,7 @@ type Config struct {
 // DefaultConfig returns the defaults. BrokerID and DataDir have none.
 func DefaultConfig() Config {
 	return Config{
-		Log:                    wal.DefaultConfig(),
+		Log:                    log.DefaultConfig(),
 		Commit:                 wal.DefaultCommitConfig(),
 		ReplicaLagTimeMax:      10 * time.Second,
 		FetchMaxWait:           500 * time.Millisecond,
@@ -111,7 +112,7 @@ func DefaultConfig() Config {
 func (c Config) silentAfter() time.Duration { return min(c.ReplicaLagTimeMax, 2*c.FetchMaxWait) }
 
 // fs is what logs are opened on.
-func (c Config) fs() wal.FS {
+func (c Config) fs() disk.FS {
 	if c.FS == nil {
 		return disk.OS{}
 	}

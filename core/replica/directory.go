@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/wal"
 )
@@ -45,7 +46,7 @@ func (m *Manager) openCommitter(assigned map[partitionKey]assignment) (err error
 		dir, ok = dirs[o]
 		return dir, ok
 	}
-	m.committer, err = wal.OpenCommitter(m.cfg.commit(), resolve, m.log, wal.WithCommitFS(m.cfg.fs()), wal.WithCommitMetrics(m.registerer))
+	m.committer, err = wal.OpenCommitter(m.cfg.commit(), log.Directories(resolve), m.log, wal.WithCommitFS(m.cfg.fs()), wal.WithCommitMetrics(m.registerer))
 	return err
 }
 
@@ -71,9 +72,9 @@ func (m *Manager) removeStrays(assigned map[partitionKey]assignment) error {
 		return err
 	}
 	for _, s := range strays {
-		to := wal.GoneName(s.Dir)
+		to := log.GoneName(s.Dir)
 		if names[s.Dir] {
-			to = wal.StrayName(s.Dir)
+			to = log.StrayName(s.Dir)
 			m.log.Warn("a partition is another topic's of that name; it is set aside: remove the directory if the topic was deleted and made again",
 				"topic", s.Topic, "partition", s.Partition, "topic_id", s.TopicID, "directory", to)
 		} else {

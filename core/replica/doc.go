@@ -26,7 +26,7 @@
 //
 // Files below Config.DataDir:
 //
-//   - "<topic>-<partition>", a directory for each partition. core/wal writes its files;
+//   - "<topic>-<partition>", a directory for each partition. core/log writes its files;
 //     partition.metadata ties it to a topic id.
 //   - "…-delete", directories that are about to be removed.
 //   - replication-offset-checkpoint, the high watermarks by topic id. It is the only file whose

@@ -3,11 +3,10 @@ package replica
 import (
 	"math"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sys/unix"
 
-	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/quorate/quorate/core/wal/filecache"
+	"github.com/quorate/quorate/core/log/filecache"
 )
 
 // minOpenFiles is what partitions get of a process that may open few files.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/log"
 )
 
 // flushInterval is how often runFlush looks for logs that are due: flush.ms is as
@@ -35,7 +35,7 @@ func (m *Manager) runFlush(ctx context.Context) error {
 // flushDue tells if the log is to be synced now. Only runFlush calls it.
 func (p *Partition) flushDue(now time.Time) bool {
 	l := p.leadership.Load()
-	if l == nil || l.settings.log.Sync == wal.SyncAlways {
+	if l == nil || l.settings.log.Sync == log.SyncAlways {
 		return false
 	}
 	if p.wal.Durable() >= p.wal.End() {
@@ -46,7 +46,7 @@ func (p *Partition) flushDue(now time.Time) bool {
 		p.unflushed.since = now
 	}
 	base := p.wal.ActiveBase()
-	rolled := l.settings.log.Sync == wal.SyncOS && base != p.unflushed.base
+	rolled := l.settings.log.Sync == log.SyncOS && base != p.unflushed.base
 	if !rolled && now.Sub(p.unflushed.since) < l.settings.flushAfter {
 		return false
 	}
@@ -57,7 +57,7 @@ func (p *Partition) flushDue(now time.Time) bool {
 // flushAfterMessages has the log, which was appended to, synced once flush.messages
 // records have come since it last did.
 func (p *Partition) flushAfterMessages(s *settings, end int64) {
-	if s.log.Sync != wal.SyncAlways && end-p.flushed.Load() >= s.flushMessages {
+	if s.log.Sync != log.SyncAlways && end-p.flushed.Load() >= s.flushMessages {
 		p.flushed.Store(end)
 		p.m.syncs.add(p)
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -72,7 +72,7 @@ func (p *Partition) trackReplicas(prev, l *leadership) {
 // safe is how much of the log a follower holds in the way that the topic asks for:
 // on stable storage, or in its page cache.
 func (f *follower) safe(l *leadership) int64 {
-	if l.settings.log.Sync == wal.SyncAlways {
+	if l.settings.log.Sync == log.SyncAlways {
 		return f.durable
 	}
 	return f.end

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -82,7 +82,7 @@ func (c *cluster) mustProduce(p *Partition, acks int16, values ...string) Append
 }
 
 // contentOf reads and releases what a fetch gave.
-func contentOf(s *wal.Span) []byte {
+func contentOf(s *log.Span) []byte {
 	b, err := readAll(s)
 	if err != nil {
 		panic(err)
@@ -91,7 +91,7 @@ func contentOf(s *wal.Span) []byte {
 }
 
 // readAll reads and releases what a fetch gave. It fails if the log was truncated since.
-func readAll(s *wal.Span) ([]byte, error) {
+func readAll(s *log.Span) ([]byte, error) {
 	if s == nil {
 		return nil, nil
 	}

@@ -19,7 +19,7 @@ func (p *Partition) advanceHighWatermark(now time.Time) {
 	moved := mark > p.highWatermark.Load()
 	if moved {
 		p.highWatermark.Store(mark)
-		p.wal.LastStable(mark) // forgets the transactions that it decides
+		p.wal.DecideTransactions(mark)
 	}
 	p.mu.Unlock()
 	if moved {
@@ -81,7 +81,7 @@ func (p *Partition) followMark(leaders int64) (moved int64) {
 		return -1
 	}
 	p.highWatermark.Store(mark)
-	p.wal.LastStable(mark)
+	p.wal.DecideTransactions(mark)
 	return mark
 }
 

@@ -8,9 +8,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/quorate/quorate/core/log/filecache"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/wal"
-	"github.com/quorate/quorate/core/wal/filecache"
 	"github.com/quorate/quorate/protocol"
 )
 

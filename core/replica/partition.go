@@ -7,8 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -21,7 +21,7 @@ type Partition struct {
 	topic string
 	m     *Manager
 	dir   string
-	wal   *wal.Log
+	wal   *log.Log
 	log   *slog.Logger
 	seen  *assignment // that was applied last; of Manager.turn
 
@@ -108,9 +108,9 @@ func (p *Partition) notLeader() error {
 // did not refuse for a reason of the caller's is a failed disk, and final.
 func (p *Partition) logError(doing string, err error) error {
 	switch {
-	case errors.Is(err, wal.ErrOffsetOutOfRange):
+	case errors.Is(err, log.ErrOffsetOutOfRange):
 		return protocol.Errorf(protocol.OffsetOutOfRange, "offset is outside of %s, [%d, %d]", p, p.wal.Start(), p.wal.End())
-	case errors.Is(err, wal.ErrFencedEpoch), errors.Is(err, wal.ErrClosed):
+	case errors.Is(err, log.ErrFencedEpoch), errors.Is(err, log.ErrClosed):
 		return p.notLeader()
 	}
 	if refused, ok := errors.AsType[*protocol.Error](err); ok {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -67,7 +67,7 @@ func (p *Partition) appended(l *leadership, end int64) {
 	p.advanceHighWatermark(time.Now())
 }
 
-func appended(a wal.Appended, epoch int32) Appended {
+func appended(a log.Appended, epoch int32) Appended {
 	return Appended{
 		First: a.First, Last: a.Last, End: a.Last + 1, LeaderEpoch: epoch,
 		LogStart: a.LogStart, MaxTimestamp: a.MaxTimestamp, AppendTime: a.AppendTime, Duplicate: a.Duplicate,
@@ -109,7 +109,7 @@ func (p *Partition) InTransaction(producerID int64, epoch int16) bool {
 
 // Producers returns the idempotent producers that have written here lately. The errors are those
 // of Read.
-func (p *Partition) Producers() ([]wal.Producer, error) {
+func (p *Partition) Producers() ([]log.Producer, error) {
 	if _, err := p.leading(-1); err != nil {
 		return nil, err
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/log"
 )
 
 // apply brings the partition into line with an image. It tells if leadership of
@@ -107,7 +107,7 @@ func (p *Partition) reconfigure(prev, next *leadership) error {
 		return nil
 	}
 	err := p.wal.Reconfigure(next.settings.log)
-	if errors.Is(err, wal.ErrFailed) {
+	if errors.Is(err, log.ErrFailed) {
 		return fmt.Errorf("reconfigure %s: %w", p, err)
 	}
 	if err != nil {

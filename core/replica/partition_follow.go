@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
@@ -16,7 +17,7 @@ import (
 type position struct {
 	leader, epoch int32
 	offset        int64 // the log's end
-	safe          int64 // the part of it that this broker would acknowledge: see wal.Log.Safe
+	safe          int64 // the part of it that this broker would acknowledge: see log.Log.Safe
 	lastEpoch     int32 // of the last record; -1 without one
 	start         int64 // of the log
 	known         int64 // the high watermark that the leader told last; -1: none
@@ -96,7 +97,7 @@ type followed struct {
 var unmoved = followed{-1, -1}
 
 // tryFollow does what needs mu. The records have their room.
-func (p *Partition) tryFollow(pos position, resp *kmsg.FetchResponseTopicPartition, room *wal.Room) (followed, error) {
+func (p *Partition) tryFollow(pos position, resp *kmsg.FetchResponseTopicPartition, room *wal.Reservation) (followed, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.stillAt(pos) {
@@ -111,7 +112,7 @@ func (p *Partition) stillAt(pos position) bool {
 }
 
 // followLocked is tryFollow with mu held.
-func (p *Partition) followLocked(pos position, resp *kmsg.FetchResponseTopicPartition, room *wal.Room) (followed, error) {
+func (p *Partition) followLocked(pos position, resp *kmsg.FetchResponseTopicPartition, room *wal.Reservation) (followed, error) {
 	code := protocol.ErrorCode(resp.ErrorCode)
 	switch {
 	case code == protocol.OffsetOutOfRange:
@@ -133,7 +134,7 @@ func (p *Partition) followLocked(pos position, resp *kmsg.FetchResponseTopicPart
 
 // copyBatches appends what the leader sent. The CRCs are checked again: a leader's
 // disk that rots must not spread.
-func (p *Partition) copyBatches(pos position, batches []byte, room *wal.Room) error {
+func (p *Partition) copyBatches(pos position, batches []byte, room *wal.Reservation) error {
 	if err := record.Validate(batches, record.Limits{AllowControl: true, AllowCompacted: true}); err != nil {
 		return fmt.Errorf("records from broker %d: %w", pos.leader, err)
 	}
@@ -166,7 +167,7 @@ func upToEpoch(batches []byte, epoch int32) []byte {
 // followError keeps what the leader or the network did wrong apart from what the
 // disk did.
 func (p *Partition) followError(err error) error {
-	for _, refused := range []error{errDiverged, wal.ErrNotContiguous, wal.ErrFencedEpoch} {
+	for _, refused := range []error{errDiverged, log.ErrNotContiguous, log.ErrFencedEpoch} {
 		if errors.Is(err, refused) {
 			return err
 		}

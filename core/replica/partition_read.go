@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -103,7 +103,7 @@ func (p *Partition) fetchable(isolation Isolation) int64 {
 	return mark
 }
 
-func (p *Partition) spanUpTo(r ReadRequest, end int64) (*wal.Span, error) {
+func (p *Partition) spanUpTo(r ReadRequest, end int64) (*log.Span, error) {
 	if r.Offset >= end || r.MaxBytes <= 0 && !r.MinOne {
 		return nil, nil
 	}
@@ -126,7 +126,7 @@ func (p *Partition) readUpTo(r ReadRequest, end int64) ([]byte, error) {
 }
 
 // result is records with the offsets as they are now.
-func (p *Partition) result(records *wal.Span) ReadResult {
+func (p *Partition) result(records *log.Span) ReadResult {
 	mark := p.highWatermark.Load()
 	return ReadResult{Records: records, HighWatermark: mark, LastStable: p.wal.LastStable(mark), LogStart: p.wal.Start()}
 }

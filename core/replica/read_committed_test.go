@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -68,7 +68,7 @@ func committed(t *testing.T, p *Partition, maxBytes int) (values []string) {
 			t.Fatal("no list of aborted transactions")
 		}
 		for b := range record.Split(contentOf(res.Records)) {
-			skip := slices.ContainsFunc(res.Aborted, func(a wal.AbortedTransaction) bool {
+			skip := slices.ContainsFunc(res.Aborted, func(a log.AbortedTransaction) bool {
 				return a.ProducerID == b.ProducerID() && a.First <= b.BaseOffset() && b.LastOffset() < a.Last
 			})
 			if !skip && !b.IsControl() {

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/wal"
 )
 
 // OnImage brings the partitions into line with a published image. Call it for
@@ -175,18 +175,18 @@ func (m *Manager) openLog(p *Partition, a assignment) error {
 	if p.topic != filepath.Base(p.topic) || strings.HasPrefix(p.topic, ".") && strings.Trim(p.topic, ".") == "" {
 		return fmt.Errorf("open %s: the topic's name cannot be a directory", p)
 	}
-	opts := []wal.Option{
-		wal.WithTopicID(p.key.topic), wal.WithFS(m.cfg.fs()), wal.WithFiles(m.files),
-		wal.WithCommitter(m.committer, p.key.partition), wal.WithOnDurable(p.committed),
+	opts := []log.Option{
+		log.WithTopicID(p.key.topic), log.WithFS(m.cfg.fs()), log.WithFiles(m.files),
+		log.WithCommitter(m.committer, p.key.partition), log.WithOnDurable(p.committed),
 	}
 	if m.cfg.Commit.UnsafeTruncate {
-		opts = append(opts, wal.WithUnsafeTruncate(a.part.LeaderEpoch))
+		opts = append(opts, log.WithUnsafeTruncate(a.part.LeaderEpoch))
 	}
-	log, err := wal.Open(p.dir, a.settings.log, p.log, opts...)
+	l, err := log.Open(p.dir, a.settings.log, p.log, opts...)
 	if err != nil {
 		return fmt.Errorf("open %s: %w", p, err)
 	}
-	p.wal = log
+	p.wal = l
 	return nil
 }
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/log"
 )
 
 // kickRemoval has the directories removed that wait for it. What a crash or a stop
@@ -25,7 +25,7 @@ func (m *Manager) runRemoval(ctx context.Context) error {
 			return nil
 		case <-m.removal:
 		}
-		if err := wal.RemoveDeleted(ctx, m.cfg.fs(), m.cfg.DataDir); err != nil {
+		if err := log.RemoveDeleted(ctx, m.cfg.fs(), m.cfg.DataDir); err != nil {
 			return fmt.Errorf("remove deleted partitions: %w", err)
 		}
 	}

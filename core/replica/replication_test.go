@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -271,7 +271,7 @@ func TestHistoryIsIgnored(t *testing.T) {
 	if _, err := m.Partition(topic, 0); err == nil {
 		t.Error("a broker without registration leads by an old image")
 	}
-	if _, ok, err := wal.ReadTopicID(filepath.Join(cfg.DataDir, "orders-0")); !ok || err != nil {
+	if _, ok, err := log.ReadTopicID(filepath.Join(cfg.DataDir, "orders-0")); !ok || err != nil {
 		t.Errorf("an old image deleted a log: %v, %v", ok, err)
 	}
 }

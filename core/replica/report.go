@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -36,7 +36,7 @@ func (pos position) reported() reported {
 // after that, or the partition epoch, may have changed.
 func (p *Partition) reportDurable() {
 	l := p.leadership.Load()
-	if l == nil || l.mine || l.settings.log.Sync != wal.SyncAlways && l.inISR(p.m.cfg.BrokerID) {
+	if l == nil || l.mine || l.settings.log.Sync != log.SyncAlways && l.inISR(p.m.cfg.BrokerID) {
 		return
 	}
 	p.raiseMark()

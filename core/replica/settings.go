@@ -4,8 +4,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -25,7 +25,7 @@ type settings struct {
 	flushMessages   int64         // the log is synced after so many records
 	flushAfter      time.Duration // and after so long
 	unclean         bool          // unclean.leader.election.enable
-	log             wal.Config
+	log             log.Config
 
 	sendThrottled, copyThrottled *throttledPartitions // as leader and as follower
 
@@ -34,7 +34,7 @@ type settings struct {
 	deleteRetention                    time.Duration // of tombstones
 }
 
-// millis returns a setting in milliseconds. The longest Duration means no limit to core/wal.
+// millis returns a setting in milliseconds. The longest Duration means no limit to core/log.
 func millis(n int64) time.Duration { return metadata.Duration(n, time.Millisecond) }
 
 // settingsOf returns a topic's settings in an image. The caller has the turn.
@@ -76,7 +76,7 @@ func (m *Manager) settingsOf(img *metadata.Image, topic string) *settings {
 
 // mayLose tells if a leader may lack records that were acknowledged: it had them in its
 // page cache only, or was elected without them.
-func (s *settings) mayLose() bool { return s.unclean || s.log.Sync != wal.SyncAlways }
+func (s *settings) mayLose() bool { return s.unclean || s.log.Sync != log.SyncAlways }
 
 // recordRules is what the records of a producer's batch must be like now. On topics
 // with LogAppendTime their own time is of no account.
@@ -101,20 +101,20 @@ func (s *settings) decompressLimits() record.DecompressLimits {
 
 // syncModeOf returns when appends of a topic may be acknowledged. To flush after
 // every single record is Kafka's way to say always.
-func syncModeOf(c metadata.TopicConfig) wal.SyncMode {
+func syncModeOf(c metadata.TopicConfig) log.SyncMode {
 	switch mode := c.DurabilitySync(); {
 	case c.FlushMessages() == 1 || c.FlushMillis() == 0:
-		return wal.SyncAlways
+		return log.SyncAlways
 	case mode == "os":
-		return wal.SyncOS
+		return log.SyncOS
 	case mode == "interval":
-		return wal.SyncInterval
+		return log.SyncInterval
 	default:
-		return wal.SyncAlways
+		return log.SyncAlways
 	}
 }
 
 // retentionPolicy is what may be deleted: nothing at or above the high watermark.
-func (s *settings) retentionPolicy(highWatermark int64) wal.RetentionPolicy {
-	return wal.RetentionPolicy{MaxAge: s.retention, MaxBytes: s.retentionBytes, UpTo: highWatermark}
+func (s *settings) retentionPolicy(highWatermark int64) log.RetentionPolicy {
+	return log.RetentionPolicy{MaxAge: s.retention, MaxBytes: s.retentionBytes, UpTo: highWatermark}
 }

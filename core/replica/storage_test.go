@@ -6,8 +6,8 @@ import (
 	"os"
 	"testing"
 
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -59,7 +59,7 @@ func TestFailedCommitIsNeverAcknowledged(t *testing.T) {
 	wantCode(t, err, protocol.KafkaStorageError)
 	n := c.nodes[1]
 	n.dead.Store(true)
-	if err := <-n.done; !errors.Is(err, disk) || !errors.Is(err, wal.ErrFailed) {
+	if err := <-n.done; !errors.Is(err, disk) || !errors.Is(err, log.ErrFailed) {
 		t.Errorf("Run: %v, want %v", err, disk)
 	}
 	if p.State().HighWatermark != 1 || p.wal.Durable() != 1 {
@@ -81,7 +81,7 @@ func TestFailedReconfigurationIsFinal(t *testing.T) {
 	r := metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}
 	imgs.replay(t, metadata.ConfigRecord{Resource: r, Name: "durability.sync", Value: new("always")})
 	m.OnImage(old, imgs.img)
-	if err := p.failure.Load(); err == nil || !errors.Is(*err, wal.ErrFailed) {
+	if err := p.failure.Load(); err == nil || !errors.Is(*err, log.ErrFailed) {
 		t.Error("the partition goes on")
 	}
 }

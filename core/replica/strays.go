@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/wal"
 )
 
 // Stray is a partition on disk that an image does not give to the broker whose disk
@@ -85,7 +85,7 @@ func findStrays(dataDir string, given func(id metadata.UUID, topic string, parti
 			continue
 		}
 		dir := filepath.Join(dataDir, e.Name())
-		raw, ok, err := wal.ReadTopicID(dir)
+		raw, ok, err := log.ReadTopicID(dir)
 		if err != nil {
 			return nil, fmt.Errorf("read topic id of %s: %w", dir, err)
 		}

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/wal"
 )
 
 // partitionOnDisk makes a directory as a partition has it, with a few bytes.
@@ -52,7 +52,7 @@ func TestStrays(t *testing.T) {
 	partitionOnDisk(t, dir, "renamed-0", &orders)
 	partitionOnDisk(t, dir, "late-0", &late)
 	partitionOnDisk(t, dir, "foreign-0", nil)
-	partitionOnDisk(t, dir, wal.GoneName("late-1"), &late)
+	partitionOnDisk(t, dir, log.GoneName("late-1"), &late)
 	partitionOnDisk(t, dir, "consensus", nil)
 
 	strays, err := Strays(dir, 1, img)

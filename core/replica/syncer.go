@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/log"
 )
 
 // syncer makes logs durable after appends, a bounded number at a time. A
@@ -95,7 +95,7 @@ func (p *Partition) committed() {
 	if p.leadership.Load() == nil {
 		return // not open yet, or not here any more
 	}
-	if err := p.wal.Err(); err != nil && !errors.Is(err, wal.ErrClosed) {
+	if err := p.wal.Err(); err != nil && !errors.Is(err, log.ErrClosed) {
 		p.fail(fmt.Errorf("commit %s: %w", p, err))
 		return
 	}
@@ -114,7 +114,7 @@ func (p *Partition) syncLog(ctx context.Context) {
 		p.syncs.reached(p.wal.Safe())
 		p.advanceHighWatermark(time.Now())
 		p.reportDurable()
-	case ctx.Err() != nil, errors.Is(err, wal.ErrClosed):
+	case ctx.Err() != nil, errors.Is(err, log.ErrClosed):
 	default:
 		p.fail(fmt.Errorf("sync %s: %w", p, err))
 	}
@@ -128,7 +128,7 @@ func (p *Partition) syncUpToEnd(ctx context.Context) error {
 		if p.wal.Durable() >= end {
 			return nil
 		}
-		if err := p.wal.Sync(ctx, end); !errors.Is(err, wal.ErrOffsetOutOfRange) {
+		if err := p.wal.Sync(ctx, end); !errors.Is(err, log.ErrOffsetOutOfRange) {
 			return err
 		}
 	}

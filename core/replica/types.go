@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/wal"
 )
 
 // Images is where the manager finds the latest metadata; metadata.Loader has it.
@@ -38,9 +38,9 @@ const (
 
 type (
 	// Producer is what a partition's log knows of a producer.
-	Producer = wal.Producer
+	Producer = log.Producer
 	// TransactionGuard decides whether a producer's transaction may write to a partition.
-	TransactionGuard = wal.TransactionGuard
+	TransactionGuard = log.TransactionGuard
 )
 
 // AppendOptions says more about an append.
@@ -53,7 +53,7 @@ type AppendOptions struct {
 	LeaderEpoch *int32
 	// Transaction is set for markers, and if the client writes as a transactional producer.
 	// Without it a client's transactional batches are refused.
-	Transaction *wal.TransactionGuard
+	Transaction *log.TransactionGuard
 }
 
 // Appended is where a produce request landed. It is not acknowledged yet: see
@@ -117,13 +117,13 @@ type EpochEnd struct {
 // OFFSET_OUT_OF_RANGE error.
 type ReadResult struct {
 	// Records is whole batches where they lie, nil if there are none. Release it.
-	Records       *wal.Span
+	Records       *log.Span
 	HighWatermark int64
 	LastStable    int64
 	LogStart      int64
 	// Aborted is, for ReadCommitted, the aborted transactions with something among
 	// Records, in the order of their markers, and not nil; else nil.
-	Aborted []wal.AbortedTransaction
+	Aborted []log.AbortedTransaction
 	// Diverging is set if the reader's log is not a prefix of this one: it has to
 	// truncate to what both share. Records is empty then.
 	Diverging *EpochEnd

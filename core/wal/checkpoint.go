@@ -1,206 +1,153 @@
 package wal
 
 import (
-	"bytes"
-	"encoding/base64"
+	"context"
 	"errors"
-	"fmt"
-	"io/fs"
-	"path/filepath"
-	"strconv"
-	"strings"
+	"maps"
+	"slices"
 
-	"github.com/quorate/quorate/core/wal/disk"
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 )
 
-// checkpoint is what a log remembers besides its records.
-type checkpoint struct {
-	// start is the first offset that is readable; segments below it may be gone.
-	start int64
-	// recoveryPoint is the base of a segment: everything before it is on stable
-	// storage and complete, so damage there was not left by a crash.
-	recoveryPoint int64
-	// gaps says that offsets may be missing between batches: the log was compacted,
-	// here or where it was copied from. Else every batch begins where the one before
-	// it ends, and what does not is damaged.
-	gaps bool
-	// clean is the offset before which a compaction has seen every record: no key has
-	// two there. 0 without gaps.
-	clean int64
-}
-
-// checkpointVersion is the first line of the files that this package invented.
-// Version 0 had no checksum at the end, and is still read.
-const checkpointVersion = 1
-
-// withChecksum is a small file: the version, text, and if the version has one the
-// CRC-32C of both.
-func withChecksum(version int, text string) []byte {
-	b := fmt.Appendf(nil, "%d\n%s", version, text)
-	if version == 0 {
-		return b
+// Checkpoint frees the ring files that are full, if there are any.
+func (c *Committer) Checkpoint() error {
+	full, _ := c.ring.Full()
+	if full == 0 {
+		return nil
 	}
-	return fmt.Appendf(b, "crc %08x\n", checksum(b))
+	return c.checkpoint(full)
 }
 
-// versionOf returns the version of a file of withChecksum. In every version above 0 it is the
-// first line, and the last one is the checksum; ok is false if that does not match.
-func versionOf(b []byte) (version int, ok bool) {
-	const last = len("crc 00000000\n")
-	body := len(b) - last
-	if body < 0 || string(b[body:]) != fmt.Sprintf("crc %08x\n", checksum(b[:body])) {
-		return 0, false
+// checkpoint syncs every log that has frames in files up to through, and frees those
+// files. An error is final: a log that cannot be synced has lost what was written.
+//
+// One at a time: logs that another checkpoint has taken count as clean while it still
+// syncs them, so the one that overtakes it would free their frames too early.
+func (c *Committer) checkpoint(through uint64) error {
+	c.checkpointing <- struct{}{}
+	defer func() { <-c.checkpointing }()
+	if err := c.failed(); err != nil {
+		return err
 	}
-	_, err := fmt.Sscanf(string(b), "%d\n", &version)
-	return version, err == nil
-}
-
-// readsAs tells if b is what encode makes of a version that can be read.
-func readsAs(b []byte, encode func(version int) []byte) bool {
-	for version := range checkpointVersion + 1 {
-		if bytes.Equal(b, encode(version)) {
-			return true
+	if err := c.syncLogs(c.takeDirty(through)); err != nil {
+		return c.fail("checkpoint", err)
+	}
+	if err := c.savePoints(through); err != nil {
+		return c.fail("checkpoint", err)
+	}
+	c.metrics.checkpoints.Inc()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for o, file := range c.owners {
+		if file <= through {
+			delete(c.owners, o)
 		}
 	}
-	return false
+	c.blocked = c.full()
+	c.room.Broadcast()
+	return nil
 }
 
-func (c checkpoint) encode(version int) []byte {
-	text := fmt.Sprintf("start %d\nrecovery-point %d\n", c.start, c.recoveryPoint)
-	if c.gaps {
-		text += fmt.Sprintf("clean %d\n", c.clean)
+// checkpointAll commits what is queued, and frees all files. Nobody may append meanwhile.
+func (c *Committer) CheckpointAll() error {
+	if err := c.Commit(); err != nil {
+		return err
 	}
-	return withChecksum(version, text)
+	return c.checkpoint(c.ring.Current())
 }
 
-// readCheckpoint reads log-checkpoint; without one everything begins at 0.
-func readCheckpoint(fsys FS, dir string) (c checkpoint, err error) {
-	name := filepath.Join(dir, checkpointFile)
-	b, err := disk.ReadFile(fsys, name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return c, nil
-	}
-	if err != nil {
-		return c, err
-	}
-	if version, ok := versionOf(b); ok && version > checkpointVersion {
-		return c, &disk.VersionError{File: name, Version: version, Newest: checkpointVersion}
-	}
-	var version int
-	_, err = fmt.Sscanf(string(b), "%d\nstart %d\nrecovery-point %d\n", &version, &c.start, &c.recoveryPoint)
-	if err == nil {
-		c.gaps, c.clean, err = decodeClean(b)
-	}
-	if err != nil || !readsAs(b, c.encode) || c.start < 0 || c.recoveryPoint < 0 || c.clean < 0 {
-		return c, &CorruptError{File: name, Reason: "it is not a checkpoint of this version, or its checksum does not match"}
-	}
-	return c, nil
-}
+// calmParallel is how many logs a checkpoint that has time syncs at once: what the device
+// has before it is what the commit log's own syncs, and so clients, wait for.
+const calmParallel = 2
 
-// decodeClean reads the line of a checkpoint that only a log with gaps has.
-func decodeClean(b []byte) (gaps bool, clean int64, err error) {
-	lines := strings.Split(string(b), "\n")
-	if len(lines) < 4 || !strings.HasPrefix(lines[3], "clean ") {
-		return false, 0, nil
-	}
-	_, err = fmt.Sscanf(lines[3], "clean %d", &clean)
-	return true, clean, err
-}
-
-// cleanMarker says how a log looked when it was closed. Open believes it only if
-// the log still looks so: a marker whose removal a power cut undid does no harm.
-type cleanMarker struct {
-	end        int64 // offset
-	activeBase int64 // offset
-	activeSize int64 // bytes
-}
-
-func (m cleanMarker) encode(version int) []byte {
-	return withChecksum(version, fmt.Sprintf("end %d\nactive %d %d\n", m.end, m.activeBase, m.activeSize))
-}
-
-// readCleanMarker reads clean-shutdown; ok is false if there is none that can be read.
-func readCleanMarker(fsys FS, dir string) (m cleanMarker, ok bool) {
-	b, err := disk.ReadFile(fsys, filepath.Join(dir, cleanFile))
-	if err != nil {
-		return m, false
-	}
-	var version int
-	_, err = fmt.Sscanf(string(b), "%d\nend %d\nactive %d %d\n", &version, &m.end, &m.activeBase, &m.activeSize)
-	return m, err == nil && readsAs(b, m.encode)
-}
-
-// encodeEpochs is Kafka's leader-epoch-checkpoint: version, count, one line for each.
-func encodeEpochs(epochs []epochStart) []byte {
-	b := fmt.Appendf(nil, "0\n%d\n", len(epochs))
-	for _, e := range epochs {
-		b = fmt.Appendf(b, "%d %d\n", e.epoch, e.start)
-	}
-	return b
-}
-
-// decodeEpochs reads what encodeEpochs writes.
-func decodeEpochs(b []byte) ([]epochStart, error) {
-	lines := strings.Split(strings.TrimSuffix(string(b), "\n"), "\n")
-	if len(lines) < 2 || lines[0] != "0" || lines[1] != strconv.Itoa(len(lines)-2) {
-		return nil, errors.New("version or count is wrong")
-	}
-	epochs := make([]epochStart, 0, len(lines)-2)
-	for i, line := range lines[2:] {
-		var e epochStart
-		if _, err := fmt.Sscanf(line, "%d %d", &e.epoch, &e.start); err != nil {
-			return nil, fmt.Errorf("line %d: %w", i+3, err)
+// syncLogs makes durable what is in the logs' files: few at a time while the ring has
+// room, SyncParallel once a checkpoint is urgent, which may be halfway.
+func (c *Committer) syncLogs(logs []*Participant) error {
+	all := int64(c.cfg.SyncParallel)
+	shares := semaphore.NewWeighted(all)
+	g, ctx := errgroup.WithContext(context.Background())
+	for _, l := range logs {
+		share := int64(1)
+		if !c.urgent() {
+			share = max(1, all/calmParallel)
 		}
-		if e.epoch < 0 || e.start < 0 || i > 0 && (e.epoch <= epochs[i-1].epoch || e.start < epochs[i-1].start) {
-			return nil, fmt.Errorf("line %d: epochs and offsets must grow", i+3)
+		if err := shares.Acquire(ctx, share); err != nil {
+			break // a log could not be synced
 		}
-		epochs = append(epochs, e)
+		g.Go(func() error {
+			defer shares.Release(share)
+			if err := l.hooks.Checkpoint(); err != nil && !errors.Is(err, ErrClosed) {
+				return err
+			}
+			return nil
+		})
 	}
-	return epochs, nil
+	return g.Wait()
 }
 
-// readEpochs reads leader-epoch-checkpoint; no file means no epochs.
-func readEpochs(fsys FS, dir string) ([]epochStart, error) {
-	name := filepath.Join(dir, epochsFile)
-	b, err := disk.ReadFile(fsys, name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	epochs, err := decodeEpochs(b)
-	if err != nil {
-		return nil, &CorruptError{File: name, Reason: err.Error()}
-	}
-	return epochs, nil
+// urgent tells if a checkpoint must free files soon, lest appends wait, or because they do.
+func (c *Committer) urgent() bool {
+	_, size := c.ring.Full()
+	return size >= c.cfg.SizeBytes/2 || c.full()
 }
 
-// encodeTopicID is Kafka's partition.metadata.
-func encodeTopicID(id [16]byte) []byte {
-	return fmt.Appendf(nil, "version: 0\ntopic_id: %s", base64.RawURLEncoding.EncodeToString(id[:]))
+// full tells if appends must wait until a checkpoint has freed files. Without one that it
+// could free they never do: a single round may be larger than SizeBytes, and its file can
+// be freed only once another one is written.
+func (c *Committer) full() bool {
+	full, _ := c.ring.Full()
+	return full != 0 && c.ring.Used() >= c.cfg.SizeBytes
 }
 
-// ReadTopicID reads the topic id from dir's partition.metadata. ok is false if
-// there is none.
-func ReadTopicID(dir string) (id [16]byte, ok bool, err error) { return readTopicID(disk.OS{}, dir) }
+// takeDirty returns the logs with frames in files up to through. From here on they
+// count as clean: a frame that is committed while they are synced makes them dirty.
+func (c *Committer) takeDirty(through uint64) (taken []*Participant) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.dirty = slices.DeleteFunc(c.dirty, func(l *Participant) bool {
+		if l.dirtySince > through {
+			return false
+		}
+		l.dirtySince = 0
+		taken = append(taken, l)
+		return true
+	})
+	return taken
+}
 
-func readTopicID(fsys FS, dir string) (id [16]byte, ok bool, err error) {
-	name := filepath.Join(dir, metadataFile)
-	b, err := disk.ReadFile(fsys, name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return id, false, nil
+// savePoints makes the recovery points durable, and that files up to through are not
+// needed.
+func (c *Committer) savePoints(through uint64) error {
+	c.saving.Lock()
+	defer c.saving.Unlock()
+	c.mu.Lock()
+	state, deleted := encodePoints(c.points), slices.Collect(maps.Keys(c.deleted))
+	c.mu.Unlock()
+	if len(deleted) > 0 { // durably, before their frames go: half a log must not come back
+		if err := c.fsys.SyncDir(c.cfg.DataDir); err != nil {
+			return err
+		}
 	}
-	if err != nil {
-		return id, false, err
+	if err := c.ring.Checkpoint(through, state); err != nil {
+		return err
 	}
-	var text string
-	if _, err := fmt.Sscanf(string(b), "version: 0\ntopic_id: %s", &text); err != nil {
-		return id, false, &CorruptError{File: name, Reason: "it has no topic id"}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, o := range deleted {
+		delete(c.deleted, o)
 	}
-	raw, err := base64.RawURLEncoding.DecodeString(text)
-	if err != nil || len(raw) != len(id) {
-		return id, false, &CorruptError{File: name, Reason: fmt.Sprintf("%q is not a topic id", text)}
+	return nil
+}
+
+// SavePoints makes durable where the recovery of each open log begins. Call it once
+// logs were opened, so that the next start need not read all of their last segments.
+func (c *Committer) SavePoints() error {
+	if err := c.Err(); err != nil {
+		return err
 	}
-	return [16]byte(raw), true, nil
+	if err := c.savePoints(0); err != nil {
+		return c.fail("checkpoint", err)
+	}
+	return nil
 }

@@ -3,80 +3,101 @@ package wal
 import (
 	"errors"
 	"fmt"
-	"math"
 	"time"
 
+	"github.com/quorate/quorate/core/wal/disk"
 	"github.com/quorate/quorate/core/wal/ring"
 )
 
-// Config is what a log is opened with. It may differ from topic to topic.
-type Config struct {
-	// SegmentBytes is the size at which a new segment is begun; one batch that is
-	// larger gets a segment of its own. Default 1 GiB. Kafka: segment.bytes.
+// MaxAppendBytes is the largest payload that Participant.Append accepts.
+const MaxAppendBytes = ring.MaxPayload
+
+// CommitConfig is the settings of a Committer.
+type CommitConfig struct {
+	// Dir is the commit log's directory. On slow disks it may be on one of its own.
+	Dir string
+	// DataDir is where the logs are. It remembers which commit log it needs.
+	DataDir string
+	// SegmentBytes is the size of its largest files. Default 256 MiB.
 	SegmentBytes int64
-	// SegmentAge is the longest time between the timestamps of the first batch of a segment
-	// and of one that is appended; a later one begins a new segment, so that retention can
-	// delete the old one. A segment whose first batch has no timestamp ages by the clock.
-	// Default 7 days; 0 and the longest Duration mean no limit. Kafka: segment.ms.
-	SegmentAge time.Duration
-	// SegmentJitter is by how much at most SegmentAge is shortened, differently for each
-	// segment, so that logs that were made together do not roll together. Default 0.
-	// Kafka: segment.jitter.ms.
-	SegmentJitter time.Duration
-	// SegmentIndexBytes is the size of the offset index at which a new segment is begun.
-	// Default 10 MiB. Kafka: segment.index.bytes.
-	SegmentIndexBytes int
-	// IndexIntervalBytes is how many bytes of batches lie between two entries of the
-	// offset index. Default 4096. Kafka: index.interval.bytes.
-	IndexIntervalBytes int
-	// MaxBatchBytes is the largest batch a log is expected to hold, header included:
-	// recovery takes a longer one for damage. Default 100 MiB, which is far above
-	// max.message.bytes on purpose: that may be lowered while old batches stay.
-	MaxBatchBytes int
-	// ProducerExpiry is how long the state of a producer that writes nothing is kept.
-	// Default 24 hours. Kafka: producer.id.expiration.ms.
-	ProducerExpiry time.Duration
-	// MaxProducers bounds how many producers' state is kept; above it those that wrote
-	// nothing for the longest are forgotten. Default 100000, about 40 MB.
-	MaxProducers int
-	// Sync is when an append may be acknowledged. Default SyncAlways. Changing it to a
-	// stricter mode syncs the log.
-	Sync SyncMode
-	// LogAppendTime gives every batch that is appended as leader the broker's time.
-	// Default false. Kafka: message.timestamp.type.
-	LogAppendTime bool
+	// SizeBytes is what it grows to; when that is used up, appends wait until logs
+	// were synced. It bounds what a start after a crash has to replay. Default 1 GiB.
+	SizeBytes int64
+	// SyncInterval and SyncIntervalBytes are how long and how many bytes logs of
+	// SyncInterval wait for a round. Defaults 100 ms and 16 MiB.
+	SyncInterval      time.Duration
+	SyncIntervalBytes int64
+	// QueueBytes bounds the copies that wait for the disk; appends beyond wait.
+	// Default 64 MiB.
+	QueueBytes int64
+	// CheckpointInterval is the shortest time between two checkpoints, unless half of
+	// SizeBytes is used. Default 5 s. Kafka: log.flush.offset.checkpoint.interval.ms.
+	CheckpointInterval time.Duration
+	// FlushInterval is how often logs of SyncOS are synced if they have grown. It bounds what
+	// they lose, and what a start after a crash writes again. Default 15 s.
+	FlushInterval time.Duration
+	// SyncParallel is how many logs a checkpoint syncs at a time once half of SizeBytes
+	// is used; before, it is two. Default 8.
+	SyncParallel int
+	// OpenFiles is how many partitions a start after a crash writes to at a time. Default 500.
+	OpenFiles int
+	// UnsafeTruncate ends the commit log at a damaged place instead of refusing it, and
+	// redoes its frames without a log's checkpoint if that is damaged; for the rest of
+	// logs there is WithUnsafeTruncate. What was acknowledged behind is then lost, unless other replicas have it.
+	UnsafeTruncate bool
 }
 
-// DefaultConfig returns Kafka's defaults.
-func DefaultConfig() Config {
-	return Config{
-		SegmentBytes:       1 << 30,
-		SegmentAge:         7 * 24 * time.Hour,
-		SegmentIndexBytes:  10 << 20,
-		IndexIntervalBytes: 4096,
-		MaxBatchBytes:      100 << 20,
-		ProducerExpiry:     24 * time.Hour,
-		MaxProducers:       100_000,
+// DefaultCommitConfig returns the defaults; Dir and DataDir have none.
+func DefaultCommitConfig() CommitConfig {
+	r := ring.DefaultConfig()
+	return CommitConfig{
+		SegmentBytes:       r.SegmentBytes,
+		SizeBytes:          r.SizeBytes,
+		SyncInterval:       100 * time.Millisecond,
+		SyncIntervalBytes:  16 << 20,
+		QueueBytes:         64 << 20,
+		CheckpointInterval: 5 * time.Second,
+		FlushInterval:      15 * time.Second,
+		SyncParallel:       8,
+		OpenFiles:          500,
 	}
 }
 
+func (c CommitConfig) ring() ring.Config {
+	return ring.Config{SegmentBytes: c.SegmentBytes, SizeBytes: c.SizeBytes}
+}
+
 // Validate returns every problem of the config at once.
-func (c Config) Validate() error {
-	var errs []error
+func (c CommitConfig) Validate() error {
+	errs := []error{c.ring().Validate()}
 	check := func(ok bool, format string, args ...any) {
 		if !ok {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
-	check(c.SegmentBytes > 0 && c.SegmentBytes <= math.MaxInt32, "segment bytes must be between 1 and %d, not %d", math.MaxInt32, c.SegmentBytes)
-	check(c.SegmentAge >= 0, "segment age must not be negative, not %v", c.SegmentAge)
-	check(c.SegmentJitter >= 0, "segment jitter must not be negative, not %v", c.SegmentJitter)
-	check(c.SegmentIndexBytes > 0, "segment index bytes must be at least 1, not %d", c.SegmentIndexBytes)
-	check(c.IndexIntervalBytes > 0, "index interval must be at least one byte, not %d", c.IndexIntervalBytes)
-	check(c.MaxBatchBytes > 0, "max batch bytes must be at least 1, not %d", c.MaxBatchBytes)
-	check(c.MaxBatchBytes <= ring.MaxPayload, "max batch bytes must be at most %d, not %d", ring.MaxPayload, c.MaxBatchBytes)
-	check(c.Sync <= SyncOS, "sync mode %d is unknown", c.Sync)
-	check(c.ProducerExpiry > 0, "producer expiry must be above 0, not %v", c.ProducerExpiry)
-	check(c.MaxProducers > 0, "max producers must be at least 1, not %d", c.MaxProducers)
+	check(c.Dir != "", "directory of the commit log is empty")
+	check(c.SyncInterval > 0, "sync interval must be above 0, not %v", c.SyncInterval)
+	check(c.SyncIntervalBytes > 0, "sync interval must be at least one byte, not %d", c.SyncIntervalBytes)
+	check(c.QueueBytes > 0, "queue of the commit log must have at least one byte, not %d", c.QueueBytes)
+	check(c.CheckpointInterval > 0, "checkpoint interval must be above 0, not %v", c.CheckpointInterval)
+	check(c.FlushInterval > 0, "flush interval must be above 0, not %v", c.FlushInterval)
+	check(c.SyncParallel > 0, "at least one log must be synced at a time, not %d", c.SyncParallel)
+	check(c.OpenFiles > 0, "at least one file must be open at a time, not %d", c.OpenFiles)
 	return errors.Join(errs...)
 }
+
+// CommitOption changes how OpenCommitter works.
+type CommitOption func(*commitOptions)
+
+type commitOptions struct {
+	fsys    disk.FS
+	metrics *commitMetrics
+	manual  bool
+}
+
+// WithCommitFS replaces the operating system's file system, for tests.
+func WithCommitFS(fsys disk.FS) CommitOption { return func(o *commitOptions) { o.fsys = fsys } }
+
+// WithManualSteps starts no goroutines. The caller runs Commit, Prepare, Checkpoint and FlushLogs
+// itself, which makes crash tests repeatable. Hooks.OnDurable is never called.
+func WithManualSteps() CommitOption { return func(o *commitOptions) { o.manual = true } }

@@ -1,23 +1,19 @@
-// Package wal stores a partition's log on disk, in Kafka's file formats. One goroutine at a time
-// appends; readers take no locks. The package also has the commit log that makes appends of all
-// partitions durable together ([Committer]).
+// Package wal is the node's write-ahead log, also called the commit log. The wal.* settings and the
+// quorate_wal_* metrics refer to it. It makes the appends of all partitions durable together, with one
+// write and one fdatasync per round.
 //
-// [Open] recovers the files after a crash and returns a [Log]. A leader appends with
-// AppendAsLeader, which assigns offsets and checks idempotent producers. A follower appends with
-// AppendAsFollower, which keeps the leader's offsets. An append only writes to the page cache. To
-// acknowledge it, call Sync with the end that the append returned, and wait. With a committer, all
-// logs share one fdatasync; otherwise the callers waiting on one log share it.
+// Order of use:
+//  1. [OpenCommitter] replays committed frames into the partitions' segment files.
+//  2. Each partition log calls [Committer.Join], recovers from its [Point], and calls
+//     [Participant.Attach].
+//  3. For each append, the log obtains a [Reservation] before it takes any lock, writes its own
+//     file, and passes the same bytes to [Participant.Append].
+//  4. Before it changes its files in any other way, the log syncs them and calls
+//     [Participant.Barrier] or [Participant.Floor], so that old frames are never replayed over them.
+//  5. The logs are closed, then the Committer.
 //
-// Guarantees:
-//   - Everything before Durable survives a power cut, in order and once.
-//   - Everything before End survives the death of the process.
-//   - Producer state (the last five batches and the open transaction of every idempotent producer)
-//     and the index of aborted transactions always equal what reading the log would yield.
-//   - A disk error is final. The log then returns [ErrFailed]; the caller closes it and stops
-//     using the directory.
+// A disk error is permanent and fails every participant with [ErrFailed]. All methods are safe for
+// concurrent use unless they say otherwise.
 //
-// The methods of Log are safe for concurrent use. After Close or Delete all others return
-// [ErrClosed]. Reads see everything before End.
-//
-// docs/formats/partition-log.md describes the files, and DESIGN.md how the parts work together.
+// docs/formats/commit-log.md describes the files, and DESIGN.md the invariants.
 package wal

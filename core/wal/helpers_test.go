@@ -1,17 +1,74 @@
-package wal
+package wal_test
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/core/log"
+	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/core/wal/disk"
+	"github.com/quorate/quorate/core/wal/disk/disktest"
 	"github.com/quorate/quorate/protocol/record"
 )
+
+// committed is logs that share a commit log.
+type committed struct {
+	c    *wal.Committer
+	cfg  wal.CommitConfig
+	logs []*log.Log
+}
+
+// openCommitted opens n logs below /data.
+func openCommitted(t testing.TB, fsys disk.FS, n int, change func(*wal.CommitConfig)) *committed {
+	t.Helper()
+	w, err := tryCommitted(fsys, n, change)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return w
+}
+
+func tryCommitted(fsys disk.FS, n int, change func(*wal.CommitConfig)) (*committed, error) {
+	cfg := wal.DefaultCommitConfig()
+	cfg.DataDir = "/data"
+	cfg.Dir, cfg.SegmentBytes, cfg.SizeBytes = "/data/wal", 64<<10, 256<<10
+	if change != nil {
+		change(&cfg)
+	}
+	dir := func(partition int32) string { return fmt.Sprintf("/data/t-%d", partition) }
+	c, err := wal.OpenCommitter(cfg, log.Directories(func(o wal.Owner) (string, bool) { return dir(o.Partition), true }), slog.New(slog.DiscardHandler), wal.WithCommitFS(fsys))
+	if err != nil {
+		return nil, err
+	}
+	w := &committed{c: c, cfg: cfg}
+	for i := range int32(n) {
+		l, err := log.Open(dir(i), log.DefaultConfig(), slog.New(slog.DiscardHandler), log.WithFS(fsys), log.WithTopicID([16]byte{1}), log.WithCommitter(c, i))
+		if err != nil {
+			return nil, errors.Join(err, w.close())
+		}
+		w.logs = append(w.logs, l)
+	}
+	return w, nil
+}
+
+func (w *committed) close() (err error) {
+	for _, l := range w.logs {
+		err = errors.Join(err, l.Close())
+	}
+	return errors.Join(err, w.c.Close())
+}
+
+// die ends a committer and its logs as a crash of the process does. The kernel has what they
+// wrote, unless the power is cut too: then Crash comes next.
+func (w *committed) die(fsys *disktest.FS) {
+	fsys.Cut()
+	_ = w.close() // it has no power
+	fsys.Kill()
+}
 
 // batchOf makes a batch of n records whose values name it.
 func batchOf(n int, name string, timestamp int64) record.Batch {
@@ -22,45 +79,16 @@ func batchOf(n int, name string, timestamp int64) record.Batch {
 	return record.Batch(b.Bytes())
 }
 
-// producerBatchOf is batchOf by an idempotent producer.
-func producerBatchOf(n int, name string, id int64, epoch int16, sequence int32) record.Batch {
-	b := record.NewBuilder()
-	b.SetProducer(id, epoch, sequence)
-	for i := range n {
-		b.Add(1000, nil, fmt.Appendf(nil, "%s/%d", name, i))
-	}
-	return record.Batch(b.Bytes())
-}
-
-// txnBatchOf is producerBatchOf in a transaction.
-func txnBatchOf(n int, name string, id int64, epoch int16, sequence int32) record.Batch {
-	b := record.NewBuilder()
-	b.SetProducer(id, epoch, sequence)
-	b.SetTransactional()
-	for i := range n {
-		b.Add(1000, nil, fmt.Appendf(nil, "%s/%d", name, i))
-	}
-	return record.Batch(b.Bytes())
-}
-
-func smallConfig() Config {
-	cfg := DefaultConfig()
-	cfg.SegmentBytes = 600
-	cfg.IndexIntervalBytes = 100
-	cfg.SegmentAge = 0
-	return cfg
-}
-
-func open(t *testing.T, dir string, cfg Config, opts ...Option) *Log {
+func open(t *testing.T, dir string, cfg log.Config, opts ...log.Option) *log.Log {
 	t.Helper()
-	l, err := Open(dir, cfg, slog.New(slog.DiscardHandler), opts...)
+	l, err := log.Open(dir, cfg, slog.New(slog.DiscardHandler), opts...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return l
 }
 
-func mustAppend(t *testing.T, l *Log, epoch int32, b []byte) Appended {
+func mustAppend(t *testing.T, l *log.Log, epoch int32, b []byte) log.Appended {
 	t.Helper()
 	a, err := l.AppendAsLeader(epoch, b)
 	if err != nil {
@@ -69,7 +97,7 @@ func mustAppend(t *testing.T, l *Log, epoch int32, b []byte) Appended {
 	return a
 }
 
-func mustSync(t *testing.T, l *Log) {
+func mustSync(t *testing.T, l *log.Log) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
@@ -78,51 +106,14 @@ func mustSync(t *testing.T, l *Log) {
 	}
 }
 
-// offsets reads everything from Start and returns the base offset of every batch.
-func offsets(t *testing.T, l *Log) (bases []int64) {
+func must(t *testing.T, err error) {
 	t.Helper()
-	for at := l.Start(); at < l.End(); {
-		b, err := l.Read(at, l.End(), 500, true)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if len(b) == 0 {
-			t.Fatalf("nothing to read at %d, the log ends at %d", at, l.End())
-		}
-		for batch, err := range record.Split(b) {
-			if err != nil || !batch.CheckCRC() {
-				t.Fatalf("batch at %d: error %v, crc %v", at, err, batch.CheckCRC())
-			}
-			bases = append(bases, batch.BaseOffset())
-			at = batch.LastOffset() + 1
-		}
-	}
-	return bases
-}
-
-func textLogger(w io.Writer) *slog.Logger { return slog.New(slog.NewTextHandler(w, nil)) }
-
-func putFile(t *testing.T, fsys FS, name string, b []byte) {
-	t.Helper()
-	if err := disk.WriteFile(fsys, name, b, true); err != nil {
+	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-// keyedAt is keyed with a timestamp.
-func keyedAt(at time.Time, name string, keys ...string) record.Batch {
-	b := record.NewBuilder()
-	for _, k := range keys {
-		b.Add(at.UnixMilli(), []byte(k), []byte(name))
-	}
-	return b.Bytes()
-}
+// nothing is a crash that leaves only what was synced.
+type nothing struct{}
 
-func mustRoll(t *testing.T, l *Log) {
-	t.Helper()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err := errors.Join(l.unmark(), l.roll()); err != nil {
-		t.Fatal(err)
-	}
-}
+func (nothing) IntN(int) int { return 0 }

@@ -3,246 +3,243 @@ package wal
 import (
 	"errors"
 	"fmt"
-	"time"
+	"io/fs"
+	"os"
+	"path/filepath"
 
+	"github.com/quorate/quorate/consensus/sdk/datadir"
 	"github.com/quorate/quorate/core/wal/disk"
+	"github.com/quorate/quorate/core/wal/ring"
+	"github.com/quorate/quorate/protocol/record"
 )
 
-// recover opens the segments that begin at bases and brings the log into a state
-// in which everything is consistent and durable. bases is not empty; what lies before
-// proven is known to be on stable storage.
-func (l *Log) recover(bases []int64, proven place) (err error) {
-	if bases[0] > l.checkpoint.start && !l.unsafe {
-		return &CorruptError{
-			File:   offsetName(l.dir, l.checkpoint.start, logSuffix),
-			Reason: fmt.Sprintf("records from offset %d on should be there, the first file begins at %d", l.checkpoint.start, bases[0]),
-		}
+// Logs locates the files of the partition logs during a replay.
+type Logs interface {
+	// Find returns the directory of a log. If ok is false, the log no longer exists and its frames are
+	// dropped.
+	Find(fsys disk.FS, o Owner) (dir string, ok bool, err error)
+	// Start returns the start offset of the log in dir. salvage is CommitConfig.UnsafeTruncate.
+	Start(fsys disk.FS, dir string, salvage bool) (int64, error)
+	// Segment returns the path of the segment file with the given base offset.
+	Segment(dir string, base int64) string
+}
+
+// recover writes the committed frames into the partition logs, makes those durable,
+// and begins a new run of the ring. Everything may be done twice.
+func (c *Committer) recover(layout Logs) error {
+	points, err := DecodePoints(c.ring.State())
+	if err != nil {
+		return &ring.DamageError{File: filepath.Join(c.cfg.Dir, "checkpoint"), Reason: err.Error()}
 	}
-	segments := make([]*segment, 0, len(bases))
-	defer func() {
-		if err != nil {
-			for _, s := range segments {
-				err = errors.Join(err, s.close())
+	barriers, floors, frames := map[ring.Owner]int{}, map[ring.Owner]floor{}, 0
+	err = c.ring.Replay(c.cfg.UnsafeTruncate, func(f ring.Frame) error {
+		frames++
+		switch {
+		case f.Type == ring.Barrier && f.Base > 0:
+			if f.Base >= floors[f.Owner].base { // a later compaction may have gone less far
+				floors[f.Owner] = floor{frames, f.Base}
 			}
+		case f.Type == ring.Barrier:
+			barriers[f.Owner] = frames
+			delete(floors, f.Owner) // a segment that was compacted may be the active one again
+			delete(points, ownerOf(f.Owner))
 		}
-	}()
-	for _, base := range bases {
-		s := newSegment(l.fsys, l.files, l.dir, base)
-		s.log = l.log
-		segments = append(segments, s)
-		size, err := s.file.Size()
-		if err != nil {
-			return err
-		}
-		s.size.Store(size)
-	}
-	var end int64
-	marker, ok := readCleanMarker(l.fsys, l.dir)
-	active := segments[len(segments)-1]
-	l.marked = ok && !l.unsafe && marker.activeBase == active.base && marker.activeSize == active.size.Load()
-	if l.marked {
-		end, err = l.resumeAll(segments, marker)
-	} else if err = l.rewrite(segments, proven); err == nil {
-		segments, end, err = l.scanAll(segments)
-	}
+		return nil
+	})
 	if err != nil {
 		return err
 	}
-	if (l.checkpoint.gaps || l.unsafe) && end < l.checkpoint.start && end >= l.knownEndBehindStart() {
-		// A truncation or a reset of a log whose start lies in a gap was interrupted:
-		// nothing that can be read is left.
-		gone := segments
-		segments = nil
-		if err := errors.Join(l.removeFiles(gone), closeAll(gone)); err != nil {
-			return err
+	if !c.claim.own {
+		if frames > 0 {
+			return c.claim.foreign()
 		}
-		l.redoTxns = noRedo()
-		return l.create()
+		points = map[Owner]Point{} // of others, or of what these logs were long ago
 	}
-	if known := l.knownEnd(); end < known {
-		return &CorruptError{
-			File: segments[len(segments)-1].name, Offset: segments[len(segments)-1].size.Load(),
-			Reason: fmt.Sprintf("the log ends at offset %d, but had been on stable storage up to %d at least", end, known),
-		}
-	}
-	if err := l.loadTxnIndexes(segments, end); err != nil {
-		return err
-	}
-	for _, s := range segments {
-		if s.newest() < 0 && s.size.Load() > 0 { // nothing tells when its records came
-			s.noteCame(l.now().UnixMilli())
-		}
-	}
-	l.view.Store(&view{segments})
-	l.epochs.truncateEnd(end)
-	l.epochs.truncateStart(l.checkpoint.start)
-	l.publishBounds(max(l.checkpoint.start, segments[0].base), end)
-	if err := l.checkEpochs(); err != nil {
-		return err
-	}
-	if err := l.recoverProducers(end); err != nil {
-		return err
-	}
-	if !l.marked {
-		if err := l.settle(); err != nil {
+	r := &redo{most: c.cfg.OpenFiles, fsys: c.fsys, layout: layout, unsafe: c.cfg.UnsafeTruncate, points: points, logs: map[ring.Owner]*redoLog{}, redone: map[Owner]Place{}}
+	for r.left = true; r.left; {
+		r.left, r.taken = false, 0
+		n := 0
+		err = c.ring.Replay(c.cfg.UnsafeTruncate, func(f ring.Frame) error {
+			n++
+			if f.Type != ring.Batches || n < barriers[f.Owner] || floors[f.Owner].ends(n, f.Base) {
+				return nil
+			}
+			return r.frame(f)
+		})
+		if err = errors.Join(err, r.finish()); err != nil {
 			return err
 		}
 	}
-	// Only now: what lies before the start may have held the only trace of a
-	// producer, if the crash took the snapshot behind it.
-	gone, err := l.removeBefore(l.start.Load())
-	segments = l.view.Load().segments
-	return errors.Join(err, l.unlink(gone))
-}
-
-// resumeAll opens segments that were closed cleanly: it looks at their ends only.
-func (l *Log) resumeAll(segments []*segment, marker cleanMarker) (end int64, err error) {
-	for i, s := range segments {
-		end = marker.end
-		if i < len(segments)-1 {
-			end = segments[i+1].base
-		}
-		if err := l.resume(s, end); err != nil {
-			return 0, err
-		}
-		s.sealedSynced, s.headSynced = i < len(segments)-1, true
+	r.dropGone()
+	c.redone = r.redone
+	if frames > 0 {
+		c.log.Info("replayed commit log", "dir", c.cfg.Dir, "frames", frames, "written", r.written, "logs", len(r.logs))
 	}
-	return end, nil
-}
-
-// knownEnd is the offset before which everything is known to have been durable.
-func (l *Log) knownEnd() int64 {
-	return max(l.checkpoint.start, l.knownEndBehindStart())
-}
-
-// knownEndBehindStart is knownEnd without what a log that was shortened knows: that it
-// begins at its start. Of one that is truncated at its damage nothing is known.
-func (l *Log) knownEndBehindStart() int64 {
-	if l.unsafe {
-		return 0
+	if err := c.ring.Begin(encodePoints(points)); err != nil {
+		return err
 	}
-	return max(l.checkpoint.recoveryPoint, l.point.known)
+	c.points = points
+	return c.claim.bind()
 }
 
-// scanAll reads the segments from the recovery point on; those before it are on
-// stable storage and are opened as after a clean close (by a log without a committer
-// they are read too). What is not in order before
-// an offset that had been durable is damage. What follows may have been torn by the
-// crash: the log ends at the first place that is not in order, and what comes after
-// is dropped, since nobody was told of it.
-func (l *Log) scanAll(segments []*segment) (kept []*segment, end int64, err error) {
-	began := time.Now()
-	end = segments[0].base
-	trusted := max(l.checkpoint.recoveryPoint, l.point.segment)
-	if l.unsafe {
-		trusted = 0
+// floor is a barrier for the segments below a base.
+type floor struct {
+	frame int // which one it is
+	base  int64
+}
+
+// ends tells if the n-th frame, of the segment at base, is not redone.
+func (f floor) ends(n int, base int64) bool { return n < f.frame && base < f.base }
+
+// redo writes frames into segments, of as many logs at a time as files may be open. Each has
+// one open until its last frame, since a sync for every frame would take hours: that the
+// process can open them all must not decide if it can start. For the others the ring is
+// read once more.
+type redo struct {
+	most    int
+	fsys    disk.FS
+	layout  Logs
+	unsafe  bool // go on without a log's checkpoint if that is damaged
+	points  map[Owner]Point
+	redone  map[Owner]Place // where the last frame of each log ends
+	logs    map[ring.Owner]*redoLog
+	order   []ring.Owner // of logs, by their first frame
+	written int          // frames
+	taken   int          // logs that this replay writes to
+	left    bool         // there are others
+}
+
+// redoLog is one log that frames are written to; its dir is empty if there is none, or if
+// an earlier replay has written all of them.
+type redoLog struct {
+	dir     string
+	start   int64 // first offset that can be read
+	point   Point
+	segment int64     // base of the open one
+	file    disk.File // nil: none
+	redone  Place     // end of the last frame
+}
+
+// frame writes the batches of one frame where they were written before. What a
+// checkpoint says to be on stable storage stays as it is.
+func (r *redo) frame(f ring.Frame) error {
+	l, err := r.logOf(f.Owner)
+	if err != nil || l == nil || l.dir == "" {
+		return err
 	}
-	for i, s := range segments {
-		var torn *damage
-		next := end
-		switch {
-		case s.base != end:
-			torn = &damage{0, fmt.Sprintf("the file before ends at offset %d", end)}
-		case l.committer != nil && s.base < trusted && i < len(segments)-1:
-			next = segments[i+1].base
-			if err := l.resume(s, next); err != nil {
-				return segments, 0, err
-			}
-			s.sealedSynced, s.headSynced = true, true
-		default:
-			next, err = l.scanFrom(s, end)
-			if d, ok := errors.AsType[*damage](err); ok {
-				torn = d
-			} else if err != nil {
-				return segments, 0, err
-			}
+	last := int64(-1)
+	for b, err := range record.Split(f.Payload) {
+		if err != nil {
+			return fmt.Errorf("commit log of %s: %w", l.dir, err)
 		}
-		if torn == nil {
-			end = next
+		last = b.LastOffset()
+	}
+	if l.point.Segment > f.Base || l.point.Segment == f.Base && l.point.Position >= int64(f.Position)+int64(len(f.Payload)) {
+		return nil
+	}
+	if err := r.open(l, f, last); err != nil || l.file == nil {
+		return err
+	}
+	if _, err := l.file.WriteAt(f.Payload, int64(f.Position)); err != nil {
+		return fmt.Errorf("redo %s: %w", r.layout.Segment(l.dir, f.Base), err)
+	}
+	l.redone = Place{Segment: f.Base, Position: int64(f.Position) + int64(len(f.Payload))}
+	l.point.Durable = max(l.point.Durable, last+1)
+	r.written++
+	return nil
+}
+
+// logOf returns the log of an owner, and looks for it the first time. It is nil if this
+// replay writes to enough others.
+func (r *redo) logOf(o ring.Owner) (*redoLog, error) {
+	if l := r.logs[o]; l != nil {
+		return l, nil
+	}
+	if r.taken == r.most {
+		r.left = true
+		return nil, nil
+	}
+	l := &redoLog{point: NoPoint}
+	r.logs[o] = l
+	r.order = append(r.order, o)
+	dir, ok, err := r.layout.Find(r.fsys, ownerOf(o))
+	if err != nil || !ok {
+		return l, err
+	}
+	if p, ok := r.points[ownerOf(o)]; ok {
+		l.point = p
+	}
+	l.dir = dir
+	l.start, err = r.layout.Start(r.fsys, dir, r.unsafe)
+	r.taken++
+	return l, err
+}
+
+// open makes the segment of a frame, whose last offset is given, the log's open one. One that is
+// not there is made, unless all of it lies before the start: then it was deleted.
+func (r *redo) open(l *redoLog, frame ring.Frame, last int64) error {
+	base := frame.Base
+	if l.file != nil && l.segment == base {
+		return nil
+	}
+	if err := l.settle(); err != nil {
+		return err
+	}
+	name := r.layout.Segment(l.dir, base)
+	f, err := r.fsys.OpenFile(name, os.O_RDWR)
+	if errors.Is(err, fs.ErrNotExist) {
+		if last < l.start {
+			return nil
+		}
+		f, err = r.fsys.OpenFile(name, os.O_RDWR|os.O_CREATE)
+	}
+	if err != nil {
+		return fmt.Errorf("redo: %w", err)
+	}
+	l.file, l.segment = f, base
+	// To write the frames into pages that an earlier process has failed to sync is not enough:
+	// see datadir.Rewrite. What lies before the first frame is on stable storage.
+	size, err := f.Size()
+	if err != nil {
+		return fmt.Errorf("redo: %w", err)
+	}
+	return datadir.Rewrite(f, int64(frame.Position), size)
+}
+
+// settle makes the open segment durable and closes it.
+func (l *redoLog) settle() error {
+	if l.file == nil {
+		return nil
+	}
+	f := l.file
+	l.file = nil
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// finish makes durable what was written.
+func (r *redo) finish() error {
+	var errs []error
+	for _, o := range r.order {
+		l := r.logs[o]
+		if l.dir == "" {
 			continue
 		}
-		if next < l.knownEnd() && !l.unsafe {
-			return segments, 0, s.corrupt(torn)
-		}
-		if segments, err = l.dropTorn(segments, i, next, torn); err != nil {
-			return segments, 0, err
-		}
-		end = next
-		break
+		// The directory too: a segment that was there may have been made by the process
+		// that died, and never been synced.
+		errs = append(errs, l.settle(), r.fsys.SyncDir(l.dir))
+		r.points[ownerOf(o)] = l.point
+		r.redone[ownerOf(o)] = l.redone
+		l.dir = ""
 	}
-	l.log.Info("scanned log that was not closed cleanly", "dir", l.dir, "end_offset", end, "segments", len(segments), "took", time.Since(began))
-	return segments, end, nil
+	return errors.Join(errs...)
 }
 
-// dropTorn makes the log end within segment i, where torn is, at offset end, and
-// removes the segments after it, the last first. If i does not even begin at end
-// it goes too.
-func (l *Log) dropTorn(segments []*segment, i int, end int64, torn *damage) ([]*segment, error) {
-	s := segments[i]
-	dropped := s.size.Load() - torn.pos
-	for _, later := range segments[i+1:] {
-		dropped += later.size.Load()
-	}
-	log := l.log.With("file", s.name, "position", torn.pos, "reason", torn.reason, "end_offset", end, "dropped_bytes", dropped)
-	if l.unsafe {
-		log.Error("dropping all from the first damage on")
-	} else {
-		log.Error("torn write at the end of the log: dropping what was never acknowledged as durable")
-	}
-	keep := i + 1
-	if s.base != end && torn.pos == 0 {
-		keep = i
-	}
-	for j := len(segments) - 1; j >= keep; j-- {
-		if err := segments[j].close(); err != nil {
-			return segments[:j], err
-		}
-		if err := l.removeSegmentFiles(segments[j].base); err != nil {
-			return segments[:j], err
+// dropGone forgets the points of logs that are not there any more, so that one that
+// is made again in their place begins without.
+func (r *redo) dropGone() {
+	for o := range r.points {
+		if _, ok, err := r.layout.Find(r.fsys, o); err != nil || !ok {
+			delete(r.points, o)
 		}
 	}
-	segments = segments[:keep]
-	if keep <= i {
-		return segments, nil
-	}
-	s.size.Store(torn.pos)
-	if torn.pos == 0 {
-		s.born = time.Time{}
-	}
-	return segments, s.file.Truncate(torn.pos)
-}
-
-// settle makes durable what a recovery found and changed.
-func (l *Log) settle() error {
-	v := l.view.Load()
-	for i, s := range v.segments {
-		if i == len(v.segments)-1 {
-			break
-		}
-		if s.sealedSynced {
-			continue
-		}
-		if err := errors.Join(s.flushIndexes(), s.sync()); err != nil {
-			return err
-		}
-		s.sealedSynced = true
-	}
-	if err := v.active().file.Sync(); err != nil {
-		return err
-	}
-	for _, s := range v.segments {
-		s.headSynced = true // by rewrite, or when it was written
-	}
-	if err := disk.RemoveIfThere(l.fsys, l.path(cleanFile)); err != nil {
-		return err
-	}
-	if err := l.fsys.SyncDir(l.dir); err != nil {
-		return err
-	}
-	if err := l.saveEpochs(); err != nil {
-		return err
-	}
-	c := l.checkpoint
-	c.start, c.recoveryPoint, c.clean = l.start.Load(), v.active().base, min(c.clean, l.end.Load())
-	return l.saveCheckpoint(c)
 }

@@ -40,7 +40,9 @@ func TestFloors(t *testing.T) {
 	}{
 		{"core/replica", "core/wal", false},
 		{"core/wal", "core/replica", true},
-		{"core/wal", "core/metadata", true}, // neighbours do not know each other
+		{"core/wal", "core/log", true},
+		{"core/log/producer", "core/log", true},
+		{"core/log", "core/metadata", true}, // neighbours do not know each other
 		{"core", "core/api", false},
 		{"core/api", "core", true},
 		{"plugins/solo", "consensus/sdk", false},

@@ -26,7 +26,9 @@ var floors = []struct {
 }{
 	{0, []string{"protocol", "protocol/record", "consensus", "consensus/sdk/datadir"}},
 	{0.3, []string{"core/settings"}},
-	{0.5, []string{"core/wal", "core/metadata", "core/quota", "consensus/consensuspb", "consensus/peertls", "consensus/sdk/queue", "consensus/sdk/logqueue", "consensus/sdk/watched", "consensus/sdk/options", "consensus/sdk/faults", "consensus/sdk/detector", "consensus/consensustest/ports", "consensus/consensustest/syncgate", "core/metadata/metadatapb"}},
+	{0.35, []string{"core/wal/disk", "core/log/producer", "core/log/compaction"}},
+	{0.4, []string{"core/wal", "core/log/logfile", "core/log/filecache"}},
+	{0.5, []string{"core/log", "core/metadata", "core/quota", "consensus/consensuspb", "consensus/peertls", "consensus/sdk/queue", "consensus/sdk/logqueue", "consensus/sdk/watched", "consensus/sdk/options", "consensus/sdk/faults", "consensus/sdk/detector", "consensus/consensustest/ports", "consensus/consensustest/syncgate", "core/metadata/metadatapb"}},
 	{1, []string{"core/datadir", "core/replica", "core/auth", "core/interbroker", "consensus/internal/wire", "consensus/sdk/snapshot"}},
 	{2, []string{"core/coordinator", "core/controller", "consensus/sdk", "consensus/host", "consensus/consensustest"}},
 	{3, []string{"core/membership", "core/group", "core/txn"}},
@@ -42,7 +44,7 @@ var floors = []struct {
 var sameFloor = [][2]string{
 	{"protocol/record", "protocol"},
 	{"core/metadata", "core/metadata/metadatapb"},
-	{"core/wal", "core/wal/disk"}, // its parts too: one interface for all that is on disk
+	{"core/wal/disk/disktest", "core/wal/disk"},
 	{"consensus/host", "consensus/sdk"},
 	{"consensus/consensustest", "consensus/host"}, // the kit drives backends through the client that the broker uses
 	{"plugins", "plugins/seglog"},
@@ -96,13 +98,13 @@ var Rules = []Rule{{
 }, {
 	Name:    "handlers go through replica",
 	Because: "leadership, epochs and acknowledgements are decided in replica; a handler that wrote to the log itself would pass them by",
-	Forbids: func(from, to string) bool { return from == "core/api" && to == "core/wal" },
-	Example: [2]string{"core/api", "core/wal"},
+	Forbids: func(from, to string) bool { return from == "core/api" && (to == "core/log" || to == "core/wal") },
+	Example: [2]string{"core/api", "core/log"},
 }, {
 	Name:    "the log knows batches, not requests",
 	Because: "what is on disk and what is decided must not depend on the shape of a request",
 	Forbids: func(from, to string) bool {
-		return (from == "core/wal" || from == "core/metadata") && to == "github.com/twmb/franz-go/pkg/kmsg"
+		return (under(from, "core/log") || from == "core/wal" || from == "core/metadata") && to == "github.com/twmb/franz-go/pkg/kmsg"
 	},
 	Example: [2]string{"core/metadata", "github.com/twmb/franz-go/pkg/kmsg"},
 }, {

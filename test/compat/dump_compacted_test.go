@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -32,22 +32,22 @@ func TestDumpLogSegmentsOfCompactedLogs(t *testing.T) {
 }
 
 func dumpCompacted(ctx context.Context, t *testing.T, jars string, codec record.Codec) {
-	cfg := wal.DefaultConfig()
+	cfg := log.DefaultConfig()
 	cfg.SegmentBytes, cfg.IndexIntervalBytes = 16<<10, 512
 	dir := filepath.Join(t.TempDir(), "state-0")
-	log, err := wal.Open(dir, cfg, slog.New(slog.DiscardHandler), wal.WithTopicID([16]byte{1, 2, 3}))
+	l, err := log.Open(dir, cfg, slog.New(slog.DiscardHandler), log.WithTopicID([16]byte{1, 2, 3}))
 	must(t, err)
-	w := compactedWriter{t: t, log: log, codec: codec, sequences: map[int64]int32{}}
+	w := compactedWriter{t: t, log: l, codec: codec, sequences: map[int64]int32{}}
 	var joined int
 	for range 3 {
 		w.round()
 		before := len(glob(t, dir, "*.log"))
-		_, err := log.Clean(ctx, wal.CleanPolicy{UpTo: log.End(), DeleteRetention: time.Hour, MapBytes: 1 << 20})
+		_, err := l.Clean(ctx, log.CleanPolicy{UpTo: l.End(), DeleteRetention: time.Hour, MapBytes: 1 << 20})
 		must(t, err)
 		joined += before - len(glob(t, dir, "*.log"))
 	}
 	w.data(900, true, "open", "never decided") // stays open
-	must(t, log.Close())
+	must(t, l.Close())
 
 	d := dumped(ctx, t, jars, dir, "--deep-iteration", "--print-data-log")
 	wantGaps(t, dir, d)
@@ -68,7 +68,7 @@ func dumpCompacted(ctx context.Context, t *testing.T, jars string, codec record.
 // compactedWriter writes what a compaction has something to do with.
 type compactedWriter struct {
 	t         *testing.T
-	log       *wal.Log
+	log       *log.Log
 	codec     record.Codec
 	sequences map[int64]int32
 	epoch     int32

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -22,11 +22,11 @@ func TestDumpLogSegmentsOfTransactions(t *testing.T) {
 	jars := javaClient(t)
 	ctx := within(t, 4*time.Minute)
 	dir := filepath.Join(t.TempDir(), "paid-0")
-	log, err := wal.Open(dir, wal.DefaultConfig(), slog.New(slog.DiscardHandler))
+	l, err := log.Open(dir, log.DefaultConfig(), slog.New(slog.DiscardHandler))
 	must(t, err)
 	add := func(b []byte) {
 		t.Helper()
-		_, err := log.AppendAsLeader(0, b)
+		_, err := l.AppendAsLeader(0, b)
 		must(t, err)
 	}
 	data := func(producer int64, sequence int32) []byte {
@@ -46,7 +46,7 @@ func TestDumpLogSegmentsOfTransactions(t *testing.T) {
 	add(mark(record.Commit, 8)) // 4
 	add(mark(record.Abort, 7))  // 5
 	add(data(9, 0))             // 6: stays open
-	must(t, log.Close())
+	must(t, l.Close())
 
 	d := dumped(ctx, t, jars, dir, "--deep-iteration")
 	wantSaneIndexes(ctx, t, jars, dir)

@@ -1,0 +1,124 @@
+package log
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/core/log/compaction"
+)
+
+// CleanStats is what a Clean has done.
+type CleanStats struct {
+	compaction.Stats
+	Segments int           // that were replaced
+	Took     time.Duration // with what Throttle waited
+	Clean    int64         // offset before which everything is compacted now
+}
+
+// errAbandoned says that segments which were being compacted are not there any more.
+var errAbandoned = errors.New("the log was changed meanwhile")
+
+// Clean compacts the sealed segments below the limits of p: of the records of a key
+// only the newest stays, and for a while the tombstone of a deleted one. Offsets and
+// order do not change; readers and appends go on. It writes the new segments beside
+// the old ones, and puts each in the place of those that it was made of, durably and in
+// one step.
+//
+// One Clean runs at a time. Close, Delete and the end of ctx interrupt it, which leaves
+// a log that is compacted in part. An error that is ErrFailed is final, as is that of
+// every disk operation on files of the log; any other leaves the log as it was:
+// *CorruptError, a batch that cannot be read, no space. If segments are deleted or
+// truncated meanwhile it stops without an error.
+func (l *Log) Clean(ctx context.Context, p CleanPolicy) (stats CleanStats, err error) {
+	ctx, leave := l.compaction.enter(ctx)
+	defer leave()
+	began := time.Now()
+	var c *cleaning
+	err = l.maintain(func() (err error) {
+		c, err = l.pruner.beginCleaning(l.reader, p)
+		return err
+	})
+	if err != nil || c == nil {
+		return stats, err
+	}
+	err = l.compact(ctx, c, &stats)
+	switch {
+	case errors.Is(err, errAbandoned), isClosed(err) && l.health.err() == nil:
+		err = nil // the next one compacts what is there now
+	case isClosed(err):
+		err = l.health.err()
+	}
+	stats.Stats, stats.Took = c.pass.Stats(), time.Since(began)
+	return stats, err
+}
+
+// compact runs c without a lock and installs each replacement under mu.
+func (l *Log) compact(ctx context.Context, c *cleaning, stats *CleanStats) error {
+	stats.Clean = c.clean
+	if err := c.collect(ctx); err != nil {
+		return err
+	}
+	for _, g := range c.groups() {
+		r, err := c.replacementFor(ctx, g)
+		if err != nil {
+			return err
+		}
+		if r == nil {
+			continue
+		}
+		err = l.maintain(func() error { return l.pruner.install(c, r) })
+		if err = errors.Join(err, r.close()); err != nil {
+			return err
+		}
+		stats.Segments += len(r.old)
+	}
+	return l.maintain(func() error {
+		if err := l.pruner.finishCleaning(c); err != nil {
+			return err
+		}
+		stats.Clean = l.syncer.checkpoint.Clean
+		return nil
+	})
+}
+
+// compactionSlot admits one compaction at a time and lets Close and Discard interrupt it.
+type compactionSlot struct {
+	occupied sync.Mutex // held for a whole compaction
+
+	mu     sync.Mutex
+	cancel context.CancelCauseFunc // interrupts the running compaction; nil if there is none
+	closed bool
+}
+
+// enter waits for the slot. The returned context is canceled with ErrClosed when the slot is shut.
+func (s *compactionSlot) enter(ctx context.Context) (_ context.Context, leave func()) {
+	s.occupied.Lock()
+	ctx, cancel := context.WithCancelCause(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		cancel(ErrClosed)
+	}
+	s.cancel = cancel
+	return ctx, func() {
+		s.mu.Lock()
+		s.cancel = nil
+		s.mu.Unlock()
+		cancel(nil)
+		s.occupied.Unlock()
+	}
+}
+
+// shut interrupts the running compaction, waits for it, and occupies the slot until leave is called.
+func (s *compactionSlot) shut() (leave func()) {
+	s.mu.Lock()
+	s.closed = true
+	if s.cancel != nil {
+		s.cancel(ErrClosed)
+	}
+	s.mu.Unlock()
+	s.occupied.Lock()
+	return s.occupied.Unlock
+}

@@ -1,0 +1,161 @@
+package log
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/quorate/quorate/core/log/logfile"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// A segmentGroup is a run of adjacent segments that are compacted into one.
+type segmentGroup struct {
+	segments []*segment
+	end      int64 // the base offset of the next segment
+}
+
+// groups splits the segments into groups that each fit into one segment. Segments after the last
+// collected key are left alone.
+func (c *cleaning) groups() (groups []segmentGroup) {
+	var size int64
+	for i, s := range c.segments {
+		if s.base >= c.pass.End() {
+			break
+		}
+		end := segmentEnd(c.segments, i, c.limit)
+		size += s.size.Load()
+		if n := len(groups); n == 0 || size > c.cfg.SegmentBytes || end-1-groups[n-1].segments[0].base > math.MaxInt32 {
+			groups, size = append(groups, segmentGroup{}), s.size.Load()
+		}
+		g := &groups[len(groups)-1]
+		g.segments, g.end = append(g.segments, s), end
+	}
+	return groups
+}
+
+// replacementFor compacts a group. It returns nil if compaction would not change the group.
+func (c *cleaning) replacementFor(ctx context.Context, g segmentGroup) (*replacement, error) {
+	s, changed, err := c.rewrite(ctx, g.segments, g.end)
+	if err == nil && changed {
+		return &replacement{old: g.segments, cleaned: s}, nil
+	}
+	if s != nil {
+		err = errors.Join(err, s.close(), c.dir.removeCleaned(s.base))
+	}
+	return nil, err
+}
+
+// rewrite writes what stays of a group, and makes it durable. changed is false if it
+// is all there was.
+func (c *cleaning) rewrite(ctx context.Context, group []*segment, end int64) (s *segment, changed bool, err error) {
+	if err := c.dir.removeCleaned(group[0].base); err != nil {
+		return nil, false, err
+	}
+	s = c.dir.newSegmentAs(group[0].base, logfile.CleanedSuffix)
+	if err := s.file.Create(); err != nil {
+		return s, false, err
+	}
+	w := cleanWriter{c: c, s: s}
+	last := group[0].base
+	changed = len(group) > 1
+	var out []byte
+	for _, old := range group {
+		if err := c.copyAborted(old, s); err != nil {
+			return s, false, err
+		}
+		err = c.batches(ctx, old, func(b record.Batch) (bool, error) {
+			if b.BaseOffset() < last {
+				return false, &logfile.Damage{Pos: 0, Reason: fmt.Sprintf("a batch begins at offset %d, before %d", b.BaseOffset(), last)}
+			}
+			if epoch := c.epochs.at(b.BaseOffset()); epoch >= 0 && epoch != b.LeaderEpoch() {
+				return false, &logfile.Damage{Pos: 0, Reason: fmt.Sprintf("the batch at offset %d has leader epoch %d, "+logfile.EpochsFile+" says %d", b.BaseOffset(), b.LeaderEpoch(), epoch)}
+			}
+			last = b.LastOffset() + 1
+			out, err = c.pass.Filter(out[:0], b, last == end || c.epochs.beginsWith(b))
+			if err != nil {
+				return false, err
+			}
+			changed = changed || !bytes.Equal(out, b)
+			return true, w.write(ctx, out)
+		})
+		if err != nil {
+			return s, false, err
+		}
+	}
+	if last != end {
+		return s, false, &CorruptError{File: group[len(group)-1].name, Reason: fmt.Sprintf("the file ends with offset %d instead of %d", last, end)}
+	}
+	if !changed {
+		return s, false, nil
+	}
+	if err := errors.Join(w.flush(), s.flushIndexes()); err != nil {
+		return s, false, err
+	}
+	s.sealedSynced, s.snapshotSynced = true, group[0].snapshotSynced
+	s.firstSeen, s.firstTime = group[0].firstSeen, group[0].firstTime
+	s.noteArrival(group[len(group)-1].arrival.Load())
+	return s, true, s.sync()
+}
+
+// copyAborted takes the entries of a transaction index over into that of a new segment:
+// markers stay.
+func (c *cleaning) copyAborted(from, to *segment) error {
+	err := c.reader.stable(func(v *view) error { return c.reader.verifyAborted(v, from, from.base, none) })
+	if err != nil {
+		return c.readError(from, err)
+	}
+	var failed error
+	_, err = from.txns.each(from.base, func(a AbortedTransaction) bool {
+		_, failed = to.txns.append(a)
+		return failed != nil
+	})
+	return cmp.Or(failed, c.readError(from, err))
+}
+
+// cleanChunk is how much of a new segment is written at once, in bytes.
+const cleanChunk = 1 << 20
+
+// cleanWriter writes batches to a new segment, many at once.
+type cleanWriter struct {
+	c   *cleaning
+	s   *segment
+	buf []byte
+}
+
+func (w *cleanWriter) write(ctx context.Context, b record.Batch) error {
+	if len(b) == 0 {
+		return nil
+	}
+	if len(b) > w.c.dir.maxBatch {
+		return fmt.Errorf("what is left of the batch has %d bytes, more than a log takes", len(b))
+	}
+	at := w.s.size.Load() + int64(len(w.buf))
+	if err := w.s.note(b, at, w.c.cfg.IndexIntervalBytes); err != nil {
+		return err
+	}
+	w.buf = append(w.buf, b...)
+	if len(w.buf) < cleanChunk {
+		return nil
+	}
+	if err := w.c.spend(ctx, len(w.buf)); err != nil {
+		return err
+	}
+	return w.flush()
+}
+
+func (w *cleanWriter) flush() error {
+	if len(w.buf) == 0 {
+		return nil
+	}
+	at := w.s.size.Load()
+	if _, err := w.s.file.WriteAt(w.buf, at); err != nil {
+		return fmt.Errorf("write %s: %w", w.s.name, err)
+	}
+	w.s.size.Store(at + int64(len(w.buf)))
+	w.buf = w.buf[:0]
+	return nil
+}

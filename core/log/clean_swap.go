@@ -1,0 +1,187 @@
+package log
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/quorate/quorate/core/log/filecache"
+	"github.com/quorate/quorate/core/log/logfile"
+	"github.com/quorate/quorate/core/wal/disk"
+)
+
+// beginCleaning selects the segments to compact and makes them durable. It returns nil if there is
+// nothing to do.
+func (p *pruner) beginCleaning(r *reader, policy CleanPolicy) (*cleaning, error) {
+	c := &cleaning{dir: p.dir, reader: r, epochs: &p.pub.epochs, policy: policy, clean: p.syncer.checkpoint.Clean, truncations: p.truncations}
+	c.policy.UpTo = p.writer.producers.LastStable(policy.UpTo)
+	c.cfg, c.producers = p.writer.compactionInput(policy.UpTo)
+	segments := p.pub.view.Load().segments
+	if n := c.policy.compactable(segments, p.dir.now()); n == 0 || segments[n].base <= c.clean {
+		return nil, nil
+	}
+	v, err := p.syncer.prepareCompaction()
+	if err != nil {
+		return nil, err
+	}
+	n := c.policy.compactable(v.segments, p.dir.now())
+	c.segments, c.limit = slices.Clone(v.segments[:n]), v.segments[n].base
+	return c, nil
+}
+
+// compactionInput returns the config and each live producer's last offset below the high watermark.
+func (w *writer) compactionInput(highWatermark int64) (Config, map[int64]int64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.producers.Expire(w.dir.now())
+	return w.cfg, w.producers.LastOffsets(highWatermark)
+}
+
+// finishCleaning records how far the log is compacted, unless it was truncated meanwhile.
+func (p *pruner) finishCleaning(c *cleaning) error {
+	if p.truncations != c.truncations {
+		return errAbandoned
+	}
+	cp := p.syncer.checkpoint
+	cp.Clean = max(cp.Clean, c.pass.End())
+	if err := p.syncer.saveCheckpoint(cp); err != nil {
+		return p.health.fail("write checkpoint", err)
+	}
+	return nil
+}
+
+// A replacement is a compacted segment, durable under temporary names, and the segments it replaces.
+type replacement struct {
+	old     []*segment
+	cleaned *segment
+	handles []*filecache.Handle // keep the old files readable while their names are reused
+}
+
+// holdOld keeps the files of the old segments open until close.
+func (r *replacement) holdOld() error {
+	for _, s := range r.old {
+		for _, f := range []*filecache.File{s.file, s.offsets.file, s.times.file, s.txns.file} {
+			if f == nil {
+				continue // a transaction index without a file
+			}
+			h, err := f.Hold()
+			if isNotExist(err) && f != s.file {
+				continue // an index without entries
+			}
+			if err != nil {
+				return err
+			}
+			r.handles = append(r.handles, h)
+		}
+	}
+	return nil
+}
+
+// close releases all files. After a successful install this frees the space of the old segments, which
+// is slow, so the caller must not hold Log.mu.
+func (r *replacement) close() error {
+	for _, h := range r.handles {
+		_ = h.Release() // the files were only read
+	}
+	return r.cleaned.close()
+}
+
+// install replaces segments with their compacted form, atomically and durably.
+func (p *pruner) install(c *cleaning, r *replacement) error {
+	segments := p.pub.view.Load().segments
+	at := slices.Index(segments, r.old[0])
+	if p.truncations != c.truncations || at < 0 || !slices.Equal(segments[at:min(at+len(r.old), len(segments))], r.old) {
+		return errors.Join(errAbandoned, r.cleaned.close(), p.dir.removeCleaned(r.cleaned.base))
+	}
+	if !c.floored { // a replay must neither write into the new segments nor recreate the old ones
+		if err := p.journal.floor(c.limit); err != nil {
+			return err
+		}
+		c.floored = true
+	}
+	if err := r.holdOld(); err != nil {
+		return err
+	}
+	s, err := p.dir.swapFiles(r.old, r.cleaned)
+	if err != nil {
+		return p.health.fail("replace compacted segments", err)
+	}
+	if err := p.writer.replaceSegments(r.old, s); err != nil {
+		return p.health.fail("remove producer snapshots", err)
+	}
+	return closeAll(r.old)
+}
+
+// swapFiles makes the files of s, durably, those of a segment that covers group, and
+// returns that segment; s is closed.
+func (d *directory) swapFiles(group []*segment, s *segment) (*segment, error) {
+	if err := s.close(); err != nil {
+		return nil, err
+	}
+	for _, suffix := range segmentSuffixes {
+		name := d.offsetFile(s.base, suffix)
+		if err := d.fsys.Rename(name+logfile.CleanedSuffix, name+logfile.SwapSuffix); err != nil && (suffix != logfile.TxnIndexSuffix || !isNotExist(err)) {
+			return nil, err
+		}
+	}
+	// The .log.swap is there: from here on there is only the way forward.
+	if err := d.sync(); err != nil {
+		return nil, err
+	}
+	covered := make([]int64, 0, len(group))
+	for _, old := range group[1:] {
+		covered = append(covered, old.base)
+	}
+	if err := d.completeSwap(s.base, covered); err != nil {
+		return nil, err
+	}
+	named := d.newSegment(s.base)
+	named.size.Store(s.size.Load())
+	named.maxTime.Store(s.maxTime.Load())
+	named.arrival.Store(s.arrival.Load())
+	named.maxTimeOffset, named.firstSeen, named.firstTime = s.maxTimeOffset, s.firstSeen, s.firstTime
+	named.sealedSynced, named.snapshotSynced = s.sealedSynced, s.snapshotSynced
+	for to, from := range map[*index]*index{named.offsets: s.offsets, named.times: s.times} {
+		to.tail.Store(&indexTail{flushed: from.count()})
+		to.synced.Store(int64(from.count()))
+	}
+	named.txns.adopt(s.txns)
+	return named, nil
+}
+
+// completeSwap removes the segments that one with .swap behind its names covers beside
+// its own base, and takes the suffix away: that of the .log last, which until then says
+// that all this has to be done. It may be done again.
+func (d *directory) completeSwap(base int64, covered []int64) error {
+	for _, old := range slices.Backward(covered) {
+		if err := d.removeSegment(old); err != nil {
+			return err
+		}
+	}
+	for _, suffix := range segmentSuffixes {
+		name := d.offsetFile(base, suffix)
+		if err := d.fsys.Rename(name+logfile.SwapSuffix, name); err != nil && !isNotExist(err) {
+			return err
+		}
+	}
+	return d.sync()
+}
+
+// removeCleaned removes what a compaction wrote for the segment at base.
+func (d *directory) removeCleaned(base int64) (err error) {
+	for _, suffix := range segmentSuffixes {
+		err = errors.Join(err, disk.RemoveIfThere(d.fsys, d.offsetFile(base, suffix)+logfile.CleanedSuffix))
+	}
+	return err
+}
+
+// publishSwapped lets readers find s, and drops the snapshots within it.
+func (w *writer) replaceSegments(group []*segment, s *segment) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	v := w.pub.view.Load()
+	at := slices.Index(v.segments, group[0])
+	w.pub.view.Store(&view{slices.Concat(v.segments[:at], []*segment{s}, v.segments[at+len(group):])})
+	return w.snapshots.remove(func(offset int64) bool {
+		return slices.ContainsFunc(group[1:], func(old *segment) bool { return old.base == offset })
+	})
+}

@@ -1,0 +1,72 @@
+package log
+
+import (
+	"errors"
+
+	"github.com/quorate/quorate/core/log/logfile"
+	"github.com/quorate/quorate/core/wal/disk"
+)
+
+// Close makes everything durable, leaves a marker that spares the next Open the
+// scan, and closes the files. Of a log that has failed it only closes the files,
+// and returns why it failed. A second call does nothing.
+func (l *Log) Close() error {
+	defer l.compaction.shut()()
+	return l.exclusively(func() error {
+		if l.health.closed.Load() {
+			return nil
+		}
+		err := l.writer.seal(l.syncer.sync)
+		l.health.closed.Store(true)
+		l.journal.detach()
+		return errors.Join(err, closeAll(l.pub.view.Load().segments))
+	})
+}
+
+// seal leaves what a clean Open needs.
+func (w *writer) seal(syncFiles func() error) error {
+	if err := w.health.err(); err != nil {
+		return err
+	}
+	v := w.pub.view.Load()
+	if w.cleanMarker { // nothing changed since Open but epochs without records, which the next leader begins anew
+		if err := v.dropDamagedIndexes(); err != nil {
+			return w.health.fail("close", err)
+		}
+		return nil
+	}
+	// Only snapshots at segment bases stay; saveState adds one at the end.
+	if err := w.snapshots.remove(func(offset int64) bool { return !v.beginsAt(offset) }); err != nil {
+		return w.health.fail("close", err)
+	}
+	w.pub.epochs.truncateEnd(w.pub.end.Load()) // as the next Open does
+	if err := syncFiles(); err != nil {
+		return err
+	}
+	if err := w.saveState(v); err != nil {
+		return w.health.fail("close", err)
+	}
+	if err := w.dir.sync(); err != nil {
+		return w.health.fail("close", err)
+	}
+	if err := v.dropDamagedIndexes(); err != nil {
+		return w.health.fail("close", err)
+	}
+	// It need not be durable: without it, or with half of it, the next Open reads more.
+	m := logfile.CleanMarker{End: w.pub.end.Load(), ActiveBase: v.active().base, ActiveSize: v.active().size.Load()}
+	if err := disk.WriteFile(w.dir.fsys, w.dir.file(logfile.CleanFile), m.Encode(logfile.Version), false); err != nil {
+		return w.health.fail("close", err)
+	}
+	return nil
+}
+
+// snapshotState flushes what a clean close has to leave: indexes and the
+// producers' state at the end, durable.
+func (w *writer) saveState(v *view) error {
+	s := v.active()
+	err := s.flushIndexes()
+	if s.times.count() > 0 {
+		err = errors.Join(err, s.offsets.create()) // Kafka's tools read no .timeindex without an .index
+	}
+	return errors.Join(err, s.offsets.syncDirty(), s.times.syncDirty(), s.txns.sync(), w.snapshots.take(w.producers, w.pub.end.Load(), true))
+}

@@ -1,0 +1,115 @@
+package log
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+)
+
+// Log is one partition's log. Each of its parts owns its state, and none refers back to the Log.
+//
+// The lock order is: the compaction slot, mu, writer.mu, then the committer's locks. Only methods of Log
+// take mu.
+type Log struct {
+	// Shared by all parts, and safe to use without a lock.
+	dir     *directory // file names and file operations
+	health  *health    // whether the log has failed or is closed
+	journal *journal   // the sync mode and the link to the commit log
+	pub     *published // what readers see
+
+	reader *reader // reads and verifies batches; changes only its own caches
+	writer *writer // appends; writer.mu guards the config, the fence, the producers and the active segment
+
+	mu     sync.Mutex // serializes maintenance and guards the next two fields
+	syncer *syncer    // syncs files; owns log-checkpoint and leader-epoch-checkpoint
+	pruner *pruner    // removes records: truncation, retention and installing compacted segments
+
+	syncs      syncGroup      // lets concurrent Sync calls share a round when the commit log is not used
+	compaction compactionSlot // admits one Clean at a time, and lets Close interrupt it
+}
+
+// published is the state that any goroutine may read without a lock. The comments say who changes it.
+type published struct {
+	// Appends extend these three under writer.mu. The pruner cuts them under both mutexes.
+	view   atomic.Pointer[view]
+	end    atomic.Int64
+	epochs epochCache
+
+	start   atomic.Int64 // the pruner, under both mutexes
+	gaps    atomic.Bool  // the syncer or the pruner, under Log.mu; mirrors the checkpoint
+	durable atomic.Int64 // raised by the committer or the syncer; lowered by the pruner, under both mutexes
+}
+
+// maintain runs f under mu, unless the log has failed or is closed. Appends continue meanwhile.
+func (l *Log) maintain(f func() error) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.health.err(); err != nil {
+		return err
+	}
+	return f()
+}
+
+// exclusively runs f under both mutexes, whatever the log's health. Only reads continue meanwhile.
+func (l *Log) exclusively(f func() error) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.writer.mu.Lock()
+	defer l.writer.mu.Unlock()
+	return f()
+}
+
+// Err returns ErrFailed or ErrClosed if the log no longer accepts writes, and nil otherwise.
+func (l *Log) Err() error { return l.health.err() }
+
+// Start is the first offset that can be read.
+func (l *Log) Start() int64 { return l.pub.start.Load() }
+
+// End is the offset that the next record gets.
+func (l *Log) End() int64 { return l.pub.end.Load() }
+
+// Durable is the offset before which everything is on stable storage. It never
+// goes back, except by Truncate and Reset.
+func (l *Log) Durable() int64 { return l.pub.durable.Load() }
+
+// Safe is the offset before which appends may be acknowledged: Durable, or End if
+// the log's sync mode trusts the page cache. It goes back as Durable does.
+func (l *Log) Safe() int64 {
+	if l.journal.syncMode() == SyncAlways {
+		return l.pub.durable.Load()
+	}
+	return l.pub.end.Load()
+}
+
+// Gaps tells if offsets may be missing between records: the log was compacted, here or where
+// it was copied from.
+func (l *Log) Gaps() bool { return l.pub.gaps.Load() }
+
+// Size is the size of all segments, in bytes.
+func (l *Log) Size() int64 {
+	var size int64
+	for _, s := range l.pub.view.Load().segments {
+		size += s.size.Load()
+	}
+	return size
+}
+
+// ActiveBase is the first offset of the segment that is appended to.
+func (l *Log) ActiveBase() int64 { return l.pub.view.Load().active().base }
+
+// Reconfigure changes the config of an open log. MaxBatchBytes stays as opened.
+func (l *Log) Reconfigure(cfg Config) error {
+	if err := cfg.Validate(); err != nil {
+		return fmt.Errorf("log config: %w", err)
+	}
+	return l.exclusively(func() error {
+		if cfg.Sync < l.writer.cfg.Sync {
+			// From here on the commit log has every append; what came before has to be durable.
+			if err := l.syncer.sync(); err != nil {
+				return err
+			}
+		}
+		l.writer.configure(cfg)
+		return nil
+	})
+}

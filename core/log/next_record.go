@@ -1,0 +1,92 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+
+	"github.com/quorate/quorate/core/log/logfile"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// NextRecord returns from, or the base offset of a later batch if there is nothing but
+// batches without records and transaction markers between the two. A consumer that is served
+// from there gets a record: many clients never move past a response without one. Compaction
+// leaves such batches for followers and producers, which read the log without NextRecord.
+//
+// If no record follows before upTo, it returns from. Errors are those of Read.
+func (l *Log) NextRecord(from, upTo int64) (next int64, err error) {
+	if !l.pub.gaps.Load() || from >= upTo {
+		return from, nil
+	}
+	err = l.reader.stable(func(v *view) (err error) {
+		next, err = l.reader.nextRecord(v, from, min(upTo, l.pub.end.Load()))
+		return err
+	})
+	return next, err
+}
+
+func (r *reader) nextRecord(v *view, from, upTo int64) (next int64, err error) {
+	for i := v.covering(from); i < len(v.segments) && v.segments[i].base < upTo; i++ {
+		s := v.segments[i]
+		next, passed, err := s.nextRecord(from, upTo)
+		if err == nil && passed.from < passed.to {
+			// Damage could make a batch look as if it had no records.
+			err = r.verify(s, from, passed.from, passed.to, r.pub.boundOf(v, i))
+		}
+		if err != nil || next >= 0 {
+			return next, s.corrupt(err)
+		}
+	}
+	return from, nil
+}
+
+// nextRecord is Log.NextRecord in one segment: -1 without a record. passed is where the
+// batches are that have none.
+func (s *segment) nextRecord(from, upTo int64) (next int64, passed byteRange, err error) {
+	sc := s.headers(0, s.size.Load())
+	defer sc.Release()
+	b, at, err := s.find(from, sc)
+	for passed.from = at; err == nil && b != nil && b.BaseOffset() < upTo; b, at, err = sc.Next() {
+		passed.to = at
+		has, err := s.hasRecord(b, at, from)
+		if err != nil || has {
+			return max(from, b.BaseOffset()), passed, err
+		}
+	}
+	passed.to = at
+	return -1, passed, err
+}
+
+// hasRecord reports whether the batch at position at, of which b is the header, has a record
+// at offset from or later.
+func (s *segment) hasRecord(b record.Batch, at, from int64) (bool, error) {
+	if b.Count() == 0 || b.IsControl() {
+		return false, nil
+	}
+	if b.BaseOffset() >= from || b.Count() > b.LastOffsetDelta() {
+		return true, nil
+	}
+	whole, err := s.readBatch(b, at)
+	if err != nil {
+		return false, err
+	}
+	_, _, found, err := whole.FirstSince(from, math.MinInt64, record.DefaultDecompressLimits())
+	if errors.Is(err, record.ErrMalformed) {
+		return true, nil // a client wrote it that way, and its readers see it
+	}
+	return found, err
+}
+
+// readBatch reads the batch at position at, of which b is the header.
+func (s *segment) readBatch(b record.Batch, at int64) (record.Batch, error) {
+	whole := make(record.Batch, b.Size())
+	if _, err := io.ReadFull(io.NewSectionReader(s.file, at, int64(len(whole))), whole); err != nil {
+		return nil, fmt.Errorf("read %s: %w", s.name, err)
+	}
+	if !whole.CheckCRC() {
+		return nil, &logfile.Damage{Pos: at, Reason: "CRC does not match"}
+	}
+	return whole, nil
+}

@@ -1,0 +1,98 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/quorate/quorate/core/log/filecache"
+	"github.com/quorate/quorate/core/log/logfile"
+	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/wal/disk"
+)
+
+// Option changes how Open works.
+type Option func(*options)
+
+type options struct {
+	fsys    disk.FS
+	now     func() time.Time
+	topicID *[16]byte
+
+	committer *wal.Committer
+	partition int32
+	onDurable func()
+	files     *filecache.Cache
+	salvage   bool
+	maxEpoch  int32
+}
+
+// WithTopicID makes Open write partition.metadata for a new log, and refuse a
+// directory of another topic id with ErrTopicID.
+func WithTopicID(id [16]byte) Option { return func(o *options) { o.topicID = &id } }
+
+// WithCommitter makes appends durable through c, which recovers the log after a
+// crash too. Only with WithTopicID.
+func WithCommitter(c *wal.Committer, partition int32) Option {
+	return func(o *options) { o.committer, o.partition = c, partition }
+}
+
+// WithOnDurable has f called after Durable has moved through a Committer, or the log
+// has failed with it; soon, not within the round. f may block: that delays the
+// callbacks of others, and no append.
+func WithOnDurable(f func()) Option { return func(o *options) { o.onDurable = f } }
+
+// WithFiles bounds how many files the logs that share c keep open. Without it a log
+// keeps those open that it has used.
+func WithFiles(c *filecache.Cache) Option { return func(o *options) { o.files = c } }
+
+// WithFS replaces the operating system's file system, for tests.
+func WithFS(fsys disk.FS) Option { return func(o *options) { o.fsys = fsys } }
+
+// WithClock replaces time.Now, for tests.
+func WithClock(now func() time.Time) Option { return func(o *options) { o.now = now } }
+
+// ReadTopicID reads the topic id from dir's partition.metadata. ok is false if
+// there is none.
+func ReadTopicID(dir string) (id [16]byte, ok bool, err error) {
+	return logfile.ReadTopicID(disk.OS{}, dir)
+}
+
+// Open opens the log in dir, or creates it there. The directory must be used by
+// nobody else. If the log was not closed cleanly, Open reads all of it, cuts what
+// a crash left unfinished off its end, and makes durable what is there: after Open
+// Durable is End.
+//
+// Errors: *CorruptError if something is damaged that had been on stable storage,
+// with the files unchanged; ErrTopicID; what the disk says.
+func Open(dir string, cfg Config, log *slog.Logger, opts ...Option) (*Log, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, fmt.Errorf("log config: %w", err)
+	}
+	o := options{fsys: disk.OS{}, now: time.Now}
+	for _, opt := range opts {
+		opt(&o)
+	}
+	l, err := recoverLog(dir, cfg, log, o)
+	if err != nil {
+		return nil, fmt.Errorf("open log %s: %w", dir, err)
+	}
+	return l, nil
+}
+
+func recoverLog(dir string, cfg Config, log *slog.Logger, o options) (*Log, error) {
+	j := &journal{}
+	if o.committer != nil {
+		if o.topicID == nil {
+			return nil, errors.New("a log with a committer needs a topic id")
+		}
+		j.participant = o.committer.Join(wal.Owner{TopicID: *o.topicID, Partition: o.partition}, dir)
+	}
+	r := newRecovery(&directory{path: dir, fsys: o.fsys, files: o.files, log: log, now: o.now, maxBatch: cfg.MaxBatchBytes}, j, cfg)
+	r.salvage, r.maxEpoch = o.salvage, o.maxEpoch
+	if err := r.run(o.topicID); err != nil {
+		return nil, err
+	}
+	return r.finish(o.onDurable)
+}

@@ -1,0 +1,69 @@
+package producer
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// Producer is the state of one idempotent producer.
+type Info struct {
+	ID               int64
+	Epoch            int16
+	LastSequence     int32 // -1 if it has written nothing in this epoch
+	LastOffset       int64 // of its last batch, or -1
+	LastTimestamp    int64 // of its last batch, milliseconds
+	CoordinatorEpoch int32 // -1
+	CurrentTxnFirst  int64 // first offset of its open transaction, or -1
+}
+
+// Describe returns all known producers, sorted by ID.
+func (ps *State) Describe() []Info {
+	all := make([]Info, 0, len(ps.known))
+	for _, p := range ps.sorted() {
+		all = append(all, Info{
+			ID: p.id, Epoch: p.epoch, LastSequence: p.lastSequence(), LastOffset: p.lastOffset(),
+			LastTimestamp: p.timestamp, CoordinatorEpoch: p.coordinatorEpoch, CurrentTxnFirst: p.txnFirst,
+		})
+	}
+	return all
+}
+
+// Batches returns the remembered batches of a producer, oldest first.
+func (ps *State) Batches(id int64) []Batch {
+	if p := ps.known[id]; p != nil {
+		return slices.Clone(p.batches[:p.n])
+	}
+	return nil
+}
+
+// InTransaction reports whether a producer has an open transaction in the given epoch.
+func (ps *State) InTransaction(id int64, epoch int16) bool {
+	p := ps.known[id]
+	return p != nil && p.txnFirst >= 0 && p.epoch == epoch
+}
+
+// LastOffsets maps each producer to the last offset of its last batch below the high watermark: -1 if
+// it has no batches, UnknownOffset if all remembered batches are above.
+func (ps *State) LastOffsets(highWatermark int64) map[int64]int64 {
+	last := make(map[int64]int64, len(ps.known))
+	for id, p := range ps.known {
+		last[id] = p.lastBefore(highWatermark)
+	}
+	return last
+}
+
+// sorted is all of them by id.
+func (ps *State) sorted() []*entry {
+	return slices.SortedFunc(maps.Values(ps.known), func(a, b *entry) int { return cmp.Compare(a.id, b.id) })
+}
+
+// openTransactions returns the first offsets of the transactions that are open.
+func (ps *State) openTransactions() (first []int64) {
+	for _, p := range ps.known {
+		if p.txnFirst >= 0 {
+			first = append(first, p.txnFirst)
+		}
+	}
+	return first
+}

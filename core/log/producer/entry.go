@@ -1,0 +1,157 @@
+package producer
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// producerBatches is how many batches of a producer are remembered: as many as a
+// client may have in flight (max.in.flight.requests.per.connection).
+const maxBatches = 5
+
+// producerBatch is one batch of an idempotent producer.
+type Batch struct {
+	lastSequence int32
+	offsetDelta  int32
+	LastOffset   int64
+	Timestamp    int64 // milliseconds
+}
+
+// FirstOffset returns the offset of the batch's first record.
+func (b Batch) FirstOffset() int64 { return b.LastOffset - int64(b.offsetDelta) }
+
+func (b Batch) firstSequence() int32 {
+	if b.lastSequence < b.offsetDelta { // wrapped around
+		return int32(int64(b.lastSequence) - int64(b.offsetDelta) + 1<<31)
+	}
+	return b.lastSequence - b.offsetDelta
+}
+
+// producer is the state of one idempotent producer. It is a value: copies are independent.
+type entry struct {
+	id               int64
+	epoch            int16
+	n                int8 // batches
+	coordinatorEpoch int32
+	txnFirst         int64             // first offset of the open transaction, or -1
+	timestamp        int64             // of the last batch, milliseconds
+	batches          [maxBatches]Batch // the oldest first
+	seen             time.Time         // when this process saw the last batch
+	ended            time.Time         // when this process saw the last marker
+}
+
+// lastSequence is the last sequence number, or record.NoSequence.
+func (p *entry) lastSequence() int32 {
+	if p.n == 0 {
+		return record.NoSequence
+	}
+	return p.batches[p.n-1].lastSequence
+}
+
+func (p *entry) lastOffset() int64 {
+	if p.n == 0 {
+		return -1
+	}
+	return p.batches[p.n-1].LastOffset
+}
+
+// duplicate returns the batch that b repeats, or nil.
+func (p *entry) duplicate(b record.Batch) *Batch {
+	if b.ProducerEpoch() != p.epoch || b.BaseSequence() == record.NoSequence {
+		return nil
+	}
+	first, last := b.BaseSequence(), b.LastSequence()
+	for i := range p.batches[:p.n] {
+		if e := &p.batches[i]; e.lastSequence == last && e.firstSequence() == first {
+			return e
+		}
+	}
+	return nil
+}
+
+// check tells if b may follow. A producer that is not known (p is nil) may begin
+// with any sequence: its state may have expired or been deleted with its records.
+//
+// A marker may begin a later epoch of the producer, which fences it (KIP-890); one of a
+// coordinator that was replaced is refused.
+func (p *entry) check(b record.Batch, m Marker) error {
+	epoch, first := b.ProducerEpoch(), b.BaseSequence()
+	switch {
+	case p == nil:
+		return nil
+	case epoch < p.epoch:
+		return protocol.Errorf(protocol.InvalidProducerEpoch, "producer %d has epoch %d now, not %d", p.id, p.epoch, epoch)
+	case m.ok && m.CoordinatorEpoch < p.coordinatorEpoch:
+		return protocol.Errorf(protocol.TransactionCoordinatorFenced,
+			"marker for producer %d is of coordinator epoch %d, one of epoch %d has written here", p.id, m.CoordinatorEpoch, p.coordinatorEpoch)
+	case b.IsControl():
+		return nil
+	case first == record.NoSequence: // a coordinator's
+		return nil
+	case epoch > p.epoch && first != 0:
+		return protocol.Errorf(protocol.OutOfOrderSequenceNumber,
+			"producer %d begins its epoch %d with sequence %d instead of 0", p.id, epoch, first)
+	case epoch == p.epoch && first != record.AddSequence(p.lastSequence(), 1):
+		return protocol.Errorf(protocol.OutOfOrderSequenceNumber,
+			"producer %d sent sequence %d after %d", p.id, first, p.lastSequence())
+	case p.txnFirst >= 0 && !b.IsTransactional():
+		return protocol.Errorf(protocol.InvalidTxnState, "producer %d has an open transaction", p.id)
+	}
+	return nil
+}
+
+// add notes batch b, whose first record has offset base, and its marker. It checks
+// nothing: what is in the log is true.
+func (p *entry) add(b record.Batch, m Marker, base int64, now time.Time) {
+	p.seen = now
+	if b.IsControl() && !m.ok {
+		return // of another kind, which says nothing of the producer
+	}
+	p.timestamp = b.MaxTimestamp()
+	if b.ProducerEpoch() != p.epoch {
+		p.epoch, p.n = b.ProducerEpoch(), 0
+	}
+	if m.ok { // commit or abort: either ends the transaction
+		p.txnFirst, p.ended = -1, now
+		p.coordinatorEpoch = max(p.coordinatorEpoch, m.CoordinatorEpoch)
+		return
+	}
+	if b.IsTransactional() && p.txnFirst < 0 {
+		p.txnFirst = base
+	}
+	if b.BaseSequence() == record.NoSequence {
+		return
+	}
+	if p.n == maxBatches {
+		copy(p.batches[:], p.batches[1:])
+		p.n--
+	}
+	p.batches[p.n] = Batch{
+		lastSequence: b.LastSequence(),
+		offsetDelta:  b.LastOffsetDelta(),
+		LastOffset:   base + int64(b.LastOffsetDelta()),
+		Timestamp:    b.MaxTimestamp(),
+	}
+	p.n++
+}
+
+// unknownOffset stands for the last offset of a producer of which only batches at or
+// above the high watermark are remembered.
+const UnknownOffset = -2
+
+// lastBefore is the end of the last batch below a high watermark. What lies above may be
+// truncated, and then the one before is the last trace of the producer.
+func (p *entry) lastBefore(committed int64) int64 {
+	for _, b := range slices.Backward(p.batches[:p.n]) {
+		if b.LastOffset < committed {
+			return b.LastOffset
+		}
+	}
+	if p.n == 0 {
+		return -1
+	}
+	return UnknownOffset
+}

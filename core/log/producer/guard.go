@@ -1,0 +1,39 @@
+package producer
+
+import (
+	"time"
+
+	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// TransactionGuard is what the sequence of a producer's batches cannot tell: whether a
+// batch or a marker belongs to the producer's current transaction, or was on its way since
+// an earlier one.
+type TransactionGuard struct {
+	// Verified is when the append's sender began to ask the transaction coordinator, which
+	// confirmed that the partition is part of the transaction. Zero: it did not ask, because the
+	// transaction had records here already. It counts for batches only.
+	Verified time.Time
+	// Bumped is set for markers that begin a new epoch of their producer. Once the producer has
+	// written in that epoch, the marker is a late copy.
+	Bumped bool
+}
+
+// check returns why b, whose marker is m, is too late. p is nil for an unknown producer.
+func (g *TransactionGuard) check(p *entry, b record.Batch, m Marker) error {
+	switch {
+	case g == nil:
+		return nil
+	case m.ok:
+		if g.Bumped && p != nil && p.txnFirst >= 0 && b.ProducerEpoch() <= p.epoch {
+			return protocol.Errorf(protocol.InvalidProducerEpoch, "producer %d has begun another transaction in epoch %d", p.id, p.epoch)
+		}
+		return nil
+	case !b.IsTransactional() || p != nil && p.txnFirst >= 0 && p.epoch == b.ProducerEpoch():
+		return nil
+	case g.Verified.IsZero() || p != nil && !p.ended.Before(g.Verified):
+		return protocol.Errorf(protocol.InvalidTxnState, "the transaction of producer %d has ended", b.ProducerID())
+	}
+	return nil
+}

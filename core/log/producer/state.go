@@ -1,0 +1,169 @@
+package producer
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// Limits bounds how long and how many producers are remembered. Producers with an open transaction
+// are exempt.
+type Limits struct {
+	Max    int
+	Expiry time.Duration
+}
+
+// State is the state of all producers of a partition.
+type State struct {
+	limits  Limits
+	known   map[int64]*entry // nil until the first producer writes
+	pending []entry          // copies changed by the append being validated
+	txns    undecided
+}
+
+// NewState returns a State without producers.
+func NewState(limits Limits) *State {
+	ps := &State{limits: limits}
+	ps.txns.reset(nil)
+	return ps
+}
+
+// SetLimits changes the limits. They take effect at the next append or Expire.
+func (ps *State) SetLimits(limits Limits) { ps.limits = limits }
+
+// Replace takes over the producers and open transactions of from, which must not be used afterwards.
+// Rebuilding into a separate State keeps concurrent callers of LastStable from seeing partial results.
+func (ps *State) Replace(from *State) {
+	ps.known = from.known
+	ps.txns.reset(from.txns.open)
+}
+
+// begin starts an append, or a replay: what a former one left pending is forgotten.
+func (ps *State) Begin() { ps.pending = ps.pending[:0] }
+
+// Check validates b, whose marker is m, against its producer's state and the staged batches. If b is a
+// retry, it returns the original batch, which is valid until the next call. guard may be nil. Errors
+// are of type *protocol.Error.
+func (ps *State) Check(b record.Batch, m Marker, guard *TransactionGuard, now time.Time) (original *Batch, err error) {
+	p := ps.find(b.ProducerID(), now)
+	if p != nil {
+		if original := p.duplicate(b); original != nil {
+			return original, nil
+		}
+	}
+	if err := p.check(b, m); err != nil {
+		return nil, err
+	}
+	return nil, guard.check(p, b, m)
+}
+
+// stage notes batch b as part of the append under way.
+func (ps *State) Stage(b record.Batch, m Marker, base int64, now time.Time) {
+	id := b.ProducerID()
+	p := ps.find(id, now)
+	switch {
+	case p == nil:
+		ps.pending = append(ps.pending, entry{id: id, epoch: b.ProducerEpoch(), coordinatorEpoch: -1, txnFirst: -1})
+		p = &ps.pending[len(ps.pending)-1]
+	case ps.known[id] == p:
+		ps.pending = append(ps.pending, *p)
+		p = &ps.pending[len(ps.pending)-1]
+	}
+	p.add(b, m, base, now)
+}
+
+// note notes a whole batch of a producer: the producer's state, and the transaction that
+// the batch begins or ends. ok tells if it aborted one.
+func (ps *State) Apply(b record.Batch, now time.Time) (aborted AbortedTransaction, ok bool, err error) {
+	m, err := MarkerOf(b)
+	if err != nil {
+		return aborted, false, err
+	}
+	before, after := ps.replay(b, m, now)
+	switch {
+	case before < 0 && after >= 0:
+		ps.txns.begin(after)
+	case before >= 0 && after < 0:
+		aborted = AbortedTransaction{ProducerID: b.ProducerID(), First: before, Last: b.LastOffset(), LastStable: ps.txns.end(before, b.LastOffset())}
+		return aborted, m.Type == record.Abort, nil
+	}
+	return aborted, false, nil
+}
+
+// replay notes a batch of a producer that is in the log. It returns the first offset of
+// the transaction that was open before, and of the one that is now; -1 for none.
+func (ps *State) replay(b record.Batch, m Marker, now time.Time) (before, after int64) {
+	ps.Begin()
+	before = -1
+	if p := ps.known[b.ProducerID()]; p != nil {
+		before = p.txnFirst
+	}
+	ps.Stage(b, m, b.BaseOffset(), now)
+	after = ps.pending[0].txnFirst
+	ps.commit(now)
+	return before, after
+}
+
+// find returns the state of a producer as the append under way would leave it, or nil.
+func (ps *State) find(id int64, now time.Time) *entry {
+	for i := len(ps.pending) - 1; i >= 0; i-- {
+		if ps.pending[i].id == id {
+			return &ps.pending[i]
+		}
+	}
+	p := ps.known[id]
+	if p == nil || ps.expired(p, now) {
+		return nil
+	}
+	return p
+}
+
+// commit makes the staged batches part of the state.
+func (ps *State) commit(now time.Time) {
+	for i := range ps.pending {
+		ps.put(&ps.pending[i], now)
+	}
+	ps.Begin()
+}
+
+// put stores a copy of a producer's state.
+func (ps *State) put(p *entry, now time.Time) {
+	if old := ps.known[p.id]; old != nil {
+		*old = *p
+		return
+	}
+	if len(ps.known) >= ps.limits.Max {
+		ps.evict(now)
+	}
+	fresh := *p
+	if ps.known == nil {
+		ps.known = map[int64]*entry{}
+	}
+	ps.known[p.id] = &fresh
+}
+
+func (ps *State) expired(p *entry, now time.Time) bool {
+	return p.txnFirst < 0 && now.Sub(p.seen) >= ps.limits.Expiry
+}
+
+// expire forgets those that wrote nothing for too long.
+func (ps *State) Expire(now time.Time) {
+	maps.DeleteFunc(ps.known, func(_ int64, p *entry) bool { return ps.expired(p, now) })
+}
+
+// evict makes room: it forgets the expired, or else the sixteenth that wrote
+// nothing for the longest. Those with an open transaction stay, whatever the limit:
+// the last stable offset waits for them.
+func (ps *State) evict(now time.Time) {
+	ps.Expire(now)
+	if len(ps.known) < ps.limits.Max {
+		return
+	}
+	oldest := slices.DeleteFunc(slices.Collect(maps.Values(ps.known)), func(p *entry) bool { return p.txnFirst >= 0 })
+	slices.SortFunc(oldest, func(a, b *entry) int { return a.seen.Compare(b.seen) })
+	for _, p := range oldest[:min(len(oldest), max(1, len(oldest)/16))] {
+		delete(ps.known, p.id)
+	}
+}

@@ -1,0 +1,130 @@
+package log
+
+import (
+	"math"
+
+	"github.com/quorate/quorate/core/log/logfile"
+	"github.com/quorate/quorate/core/log/producer"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+type (
+	// Producer describes one idempotent producer.
+	Producer = producer.Info
+	// TransactionGuard rejects batches and markers that were delayed past the end of their transaction.
+	TransactionGuard = producer.TransactionGuard
+	// AbortedTransaction is a range of one producer's records that read_committed consumers skip.
+	AbortedTransaction = producer.AbortedTransaction
+)
+
+// Producers returns all known producers, sorted by ID.
+func (l *Log) Producers() []Producer { return l.writer.describeProducers() }
+
+// InTransaction reports whether a producer has an open transaction with records in this log.
+func (l *Log) InTransaction(producerID int64, epoch int16) bool {
+	return l.writer.inTransaction(producerID, epoch)
+}
+
+// ExpireProducers forgets producers that have been idle for ProducerExpiry and have no open transaction.
+// Their next batch is treated as coming from a new producer. Appends wait while it runs.
+func (l *Log) ExpireProducers() { l.writer.expireProducers() }
+
+// LastStable is the last stable offset for a high watermark: before it every
+// transaction is decided, so that a reader of committed records may read up to there.
+// It is the first offset of the first transaction that is open, or whose marker the
+// high watermark has not passed yet; else the high watermark itself.
+//
+// The high watermark must have been loaded before the call, and never go back, unless to
+// where the log is truncated next.
+func (l *Log) LastStable(highWatermark int64) int64 {
+	return l.writer.producers.LastStable(highWatermark)
+}
+
+// DecideTransactions frees the state of transactions whose markers are below the high watermark. Call it
+// whenever the high watermark advances.
+func (l *Log) DecideTransactions(highWatermark int64) { l.writer.producers.Decide(highWatermark) }
+
+// OpenTransactions returns the number of transactions that have records but no marker.
+func (l *Log) OpenTransactions() int { return l.writer.producers.OpenTransactions() }
+
+func (w *writer) describeProducers() []Producer {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.producers.Describe()
+}
+
+func (w *writer) inTransaction(producerID int64, epoch int16) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.producers.InTransaction(producerID, epoch)
+}
+
+func (w *writer) expireProducers() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.producers.Expire(w.dir.now())
+}
+
+// none stands for "no such offset" where the lowest of several offsets is wanted.
+const none = math.MaxInt64
+
+// restoreProducers rebuilds the producer state for the current end of the log, from the newest readable
+// snapshot at or before offset latest and the batches after it. It writes a snapshot at the base of each
+// segment that it enters, and calls aborted for each abort marker that it replays.
+func (w *writer) restoreProducers(latest int64, aborted func(*segment, AbortedTransaction)) error {
+	segments, end := w.pub.view.Load().segments, w.pub.end.Load()
+	if err := w.snapshots.removeBeyond(end); err != nil {
+		return err
+	}
+	state := producer.NewState(w.cfg.producerLimits())
+	from, err := w.snapshots.load(state, latest)
+	if err != nil {
+		return err
+	}
+	from = max(from, segments[0].base)
+	for i, s := range segments {
+		if segmentEnd(segments, i, end) <= from {
+			continue
+		}
+		if s.base > from {
+			if err := w.snapshots.take(state, s.base, true); err != nil {
+				return err
+			}
+		}
+		if err := s.replayProducers(state, from, func(a AbortedTransaction) { aborted(s, a) }); err != nil {
+			return s.corrupt(err)
+		}
+	}
+	w.producers.Replace(state)
+	return nil
+}
+
+// replayProducers notes the batches of s from offset from on, and calls aborted for every
+// transaction that was aborted there.
+func (s *segment) replayProducers(ps *producer.State, from int64, aborted func(AbortedTransaction)) error {
+	sc := s.headers(0, s.size.Load())
+	defer sc.Release()
+	now := s.dir.now()
+	b, at, err := s.find(max(from, s.base), sc)
+	for ; b != nil && err == nil; b, at, err = sc.Next() {
+		if b.BaseOffset() < from || !b.HasProducerID() {
+			continue
+		}
+		if b.IsControl() { // the scanner has the header only
+			whole, err := sc.Bytes(at, b.Size())
+			if err != nil {
+				return err
+			}
+			b = record.Batch(whole)
+		}
+		a, ok, err := ps.Apply(b, now)
+		if err != nil { // such a batch was never appended
+			return &logfile.Damage{Pos: at, Reason: err.Error()}
+		}
+		if ok {
+			aborted(a)
+		}
+		ps.Decide(none)
+	}
+	return err
+}

@@ -1,0 +1,54 @@
+package log
+
+import "github.com/quorate/quorate/core/log/logfile"
+
+// pruner removes records from a log: from its end (truncate.go), from its start (retention.go) and from
+// its middle (clean_swap.go). Log.mu guards it.
+//
+// Each operation first records on disk that records may be missing, so that a crash leaves a shorter
+// log rather than a damaged one.
+type pruner struct {
+	dir     *directory
+	health  *health
+	journal *journal
+	pub     *published
+	writer  *writer
+	syncer  *syncer
+
+	truncations int // lets a compaction detect that its input is stale
+}
+
+// uncommit is called before anything but appends changes files that frames name. The
+// files are made durable, then it is made durable that no frame of before is redone:
+// from then on they may change as they did without a commit log. The caller holds
+// roundMu and mu.
+func (p *pruner) uncommit() error {
+	if p.journal.participant == nil {
+		return nil
+	}
+	if err := p.syncer.sync(); err != nil {
+		return err
+	}
+	return p.journal.barrier()
+}
+
+// beginShrink makes it durable that the log may get shorter, before it does.
+func (p *pruner) beginShrink(c logfile.Checkpoint) error {
+	if err := p.writer.removeCleanMarker(); err != nil {
+		return err
+	}
+	if err := p.dir.sync(); err != nil {
+		return err
+	}
+	return p.syncer.saveCheckpoint(c)
+}
+
+// publishShrunk publishes a view that ends earlier. Readers of the old one notice
+// that it is no longer there and begin again, so files are changed after this.
+func (p *pruner) publishShrunk(v *view, end int64) {
+	p.truncations++
+	p.pub.view.Store(v)
+	p.pub.end.Store(end)
+	p.pub.durable.Store(min(p.pub.durable.Load(), end))
+	p.syncer.flushed = min(p.syncer.flushed, end)
+}

@@ -1,0 +1,242 @@
+package log
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/core/log/logfile"
+	"github.com/quorate/quorate/core/log/producer"
+	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/wal/disk"
+)
+
+// recovery builds a Log from a directory. It creates the parts, fills them from the files and is then
+// discarded. No other goroutine can reach the parts before finish, so it needs no locks.
+type recovery struct {
+	dir     *directory
+	health  *health
+	journal *journal
+	pub     *published
+	writer  *writer
+	syncer  *syncer
+	pruner  *pruner
+
+	salvage        bool      // truncate at the first damage instead of failing
+	maxEpoch       int32     // when salvaging, a higher leader epoch counts as damage
+	point          wal.Point // where scanning starts
+	replayed       wal.Place // the end of the last frame replayed from the commit log
+	epochsComplete bool      // the segment being scanned cannot start an unknown epoch
+	txns           txnRebuild
+}
+
+func newRecovery(dir *directory, j *journal, cfg Config) *recovery {
+	h, pub := &health{dir: dir}, &published{}
+	seed := fnv.New64a()
+	_, _ = seed.Write([]byte(dir.path)) // writing to a hash never fails
+	w := &writer{
+		dir: dir, health: h, journal: j, pub: pub, seed: seed.Sum64(),
+		producers: producer.NewState(cfg.producerLimits()), snapshots: snapshots{dir: dir},
+	}
+	w.configure(cfg)
+	y := &syncer{dir: dir, health: h, pub: pub}
+	return &recovery{
+		dir: dir, health: h, journal: j, pub: pub, writer: w, syncer: y,
+		pruner: &pruner{dir: dir, health: h, journal: j, pub: pub, writer: w, syncer: y},
+		point:  wal.NoPoint, txns: txnRebuild{from: none, marker: none},
+	}
+}
+
+// open brings l into being from what is in its directory.
+func (r *recovery) run(topicID *[16]byte) error {
+	if err := r.dir.fsys.MkdirAll(r.dir.path); err != nil {
+		return err
+	}
+	if err := r.checkTopicID(topicID); err != nil {
+		return err
+	}
+	if err := r.recoverSwaps(); err != nil {
+		return err
+	}
+	names, err := r.dir.fsys.ReadDir(r.dir.path)
+	if err != nil {
+		return err
+	}
+	bases, err := r.sweep(names)
+	if err != nil {
+		return err
+	}
+	if r.syncer.checkpoint, err = r.readCheckpoint(bases); err != nil {
+		return err
+	}
+	r.pub.gaps.Store(r.syncer.checkpoint.Gaps)
+	if p := r.journal.participant; p != nil {
+		r.point, r.replayed = p.Recovered()
+	}
+	start, known := r.syncer.checkpoint.Start, max(r.syncer.checkpoint.RecoveryPoint, r.point.Durable)
+	proven := r.provenEnd()
+	if r.salvage {
+		r.point = wal.NoPoint // nothing counts that was not read
+	}
+	epochs, err := r.readEpochs()
+	if err != nil {
+		return err
+	}
+	r.pub.epochs.publish(epochs)
+	r.pub.epochs.dirty.Store(r.salvage)
+	if !r.salvage {
+		r.syncer.savedEpochs = &epochs
+	}
+
+	if len(bases) == 0 {
+		err = r.create()
+	} else {
+		err = r.openSegments(bases, proven)
+	}
+	if err != nil {
+		return err
+	}
+	// An epoch that began at the end and has no records is forgotten now. The next leader may
+	// have those of an earlier one there, and what tells of them is acknowledged before this
+	// file is written again.
+	if err := r.syncer.saveEpochs(); err != nil {
+		return err
+	}
+	return r.reportLoss(start, known)
+}
+
+// finish assembles the recovered parts into a Log and attaches it to the committer.
+func (r *recovery) finish(onDurable func()) (*Log, error) {
+	l := &Log{
+		dir: r.dir, health: r.health, journal: r.journal, pub: r.pub, writer: r.writer, syncer: r.syncer, pruner: r.pruner,
+		reader: &reader{dir: r.dir, health: r.health, pub: r.pub, writer: r.writer},
+	}
+	if l.journal.participant == nil {
+		return l, nil
+	}
+	hooks := wal.Hooks{
+		Committed:  l.pub.raiseDurable,
+		OnDurable:  onDurable,
+		Fail:       l.health.failWith,
+		Checkpoint: l.checkpoint,
+		WriteBack:  func() error { return l.pub.view.Load().active().startWriteBack() },
+		Bypassed:   func(offset int64) bool { return !l.journal.active() && offset < l.End() },
+	}
+	if err := l.journal.participant.Attach(hooks, l.pub.point()); err != nil {
+		return nil, errors.Join(err, closeAll(l.pub.view.Load().segments))
+	}
+	return l, nil
+}
+
+// checkTopicID compares the topic id with the directory's, or writes it.
+func (r *recovery) checkTopicID(want *[16]byte) error {
+	if want == nil {
+		return nil
+	}
+	have, ok, err := logfile.ReadTopicID(r.dir.fsys, r.dir.path)
+	switch {
+	case err != nil:
+		return err
+	case ok && !bytes.Equal(have[:], want[:]):
+		return fmt.Errorf("%w: %x, not %x; move it away", ErrTopicID, have, *want)
+	case ok:
+		return nil
+	}
+	// Frames are replayed only into a directory with partition.metadata. Writing the barrier first keeps
+	// the records of a deleted predecessor out of the new log.
+	if err := r.journal.barrier(); err != nil {
+		return err
+	}
+	return disk.ReplaceFile(r.dir.fsys, r.dir.file(logfile.MetadataFile), logfile.EncodeTopicID(*want))
+}
+
+// sweep removes what was left half done and returns the bases of the segments,
+// ascending. It notes the producer snapshots and the transaction indexes.
+func (r *recovery) sweep(names []string) (bases []int64, err error) {
+	for _, name := range names {
+		if base, ok := logfile.ParseName(name, logfile.LogSuffix); ok {
+			bases = append(bases, base)
+		}
+		if offset, ok := logfile.ParseName(name, logfile.SnapshotSuffix); ok {
+			r.writer.snapshots.offsets = append(r.writer.snapshots.offsets, offset)
+		}
+		if base, ok := logfile.ParseName(name, logfile.TxnIndexSuffix); ok {
+			r.txns.files = append(r.txns.files, base)
+		}
+	}
+	slices.Sort(bases)
+	slices.Sort(r.writer.snapshots.offsets)
+	for _, name := range names {
+		if !leftOver(name, bases) {
+			continue
+		}
+		if err := disk.RemoveIfThere(r.dir.fsys, r.dir.file(name)); err != nil {
+			return nil, err
+		}
+	}
+	return bases, nil
+}
+
+// leftOver tells if a file is of no use: temporary, marked for deletion, of a compaction that did not
+// get far enough (those that did are complete by now), or an
+// index whose segment is gone.
+func leftOver(name string, bases []int64) bool {
+	for _, suffix := range []string{disk.TmpSuffix, logfile.DeletedSuffix, logfile.CleanedSuffix, logfile.SwapSuffix} {
+		if strings.HasSuffix(name, suffix) {
+			return true
+		}
+	}
+	for _, suffix := range []string{logfile.IndexSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix} {
+		if base, ok := logfile.ParseName(name, suffix); ok {
+			_, there := slices.BinarySearch(bases, base)
+			return !there
+		}
+	}
+	return false
+}
+
+// create makes the first segment of an empty log, which begins at its start.
+func (r *recovery) create() error {
+	start := r.syncer.checkpoint.Start
+	if known := r.knownEnd(); known > start {
+		return &CorruptError{
+			File:   r.dir.offsetFile(start, logfile.LogSuffix),
+			Reason: fmt.Sprintf("records up to offset %d were on stable storage and no file is there", known),
+		}
+	}
+	if err := r.writer.forgetProducers(); err != nil {
+		return err
+	}
+	if err := disk.RemoveIfThere(r.dir.fsys, r.dir.file(logfile.CleanFile)); err != nil {
+		return err
+	}
+	s, err := r.dir.createSegment(start)
+	if err != nil {
+		return err
+	}
+	r.pub.view.Store(&view{[]*segment{s}})
+	r.pub.epochs.truncateEnd(start)
+	r.publishBounds(start, start)
+	if r.salvage {
+		c := r.syncer.checkpoint
+		c.RecoveryPoint, c.Clean = start, min(c.Clean, start)
+		if err := errors.Join(r.syncer.saveEpochs(), r.syncer.saveCheckpoint(c)); err != nil {
+			return err
+		}
+	}
+	// The directory's own name, then the segment's in it.
+	return errors.Join(r.dir.fsys.SyncDir(filepath.Dir(r.dir.path)), r.dir.sync())
+}
+
+// publishBounds sets start and end of a log that was just opened: all is durable.
+func (r *recovery) publishBounds(start, end int64) {
+	r.pub.start.Store(start)
+	r.pub.end.Store(end)
+	r.pub.durable.Store(end)
+	r.syncer.flushed = end
+	r.writer.fence = max(r.writer.fence, r.pub.epochs.latest())
+}

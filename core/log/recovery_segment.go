@@ -1,0 +1,216 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/quorate/quorate/core/log/logfile"
+	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// How one segment is read when a log is opened: its end only, or all of it, or from the
+// recovery point on.
+
+// resume opens a segment that is complete on stable storage, and must end at offset
+// end: it looks at its end only, unless an index cannot be used.
+func (r *recovery) resume(s *segment, wantEnd int64) error {
+	usable, err := s.loadIndexes()
+	if err != nil {
+		return err
+	}
+	var end int64
+	if usable {
+		end, err = s.resume(r.dir.now())
+		usable = !errors.Is(err, errIndexDamaged)
+	}
+	if usable {
+		s.trusted.Store(s.size.Load())
+	} else {
+		r.dir.log.Warn("rebuilding index", "dir", r.dir.path, "base_offset", s.base)
+		r.epochsComplete = true // what is complete on stable storage begins no epoch
+		end, err = r.scan(s, s.base)
+		r.epochsComplete = false
+		err = errors.Join(err, s.flushIndexes(), s.offsets.sync(), s.times.sync())
+	}
+	if err != nil {
+		return s.corrupt(err)
+	}
+	if end != wantEnd {
+		return &CorruptError{File: s.name, Offset: s.size.Load(), Reason: fmt.Sprintf("the file ends with offset %d instead of %d, says what comes after it", end, wantEnd)}
+	}
+	return nil
+}
+
+// loadIndexes takes the indexes from their files; usable is false if they cannot
+// belong to the segment and must be made anew.
+func (s *segment) loadIndexes() (usable bool, err error) {
+	for _, x := range []*index{s.offsets, s.times} {
+		size, err := x.size()
+		if err != nil {
+			return false, err
+		}
+		if size%int64(x.width) != 0 {
+			return false, nil
+		}
+		x.tail.Store(&indexTail{flushed: int(size / int64(x.width))})
+		x.synced.Store(size / int64(x.width))
+		e, ok, err := x.lastEntry()
+		if err != nil {
+			return false, err
+		}
+		if ok && (int64(e.Position) >= s.size.Load() || e.Timestamp < 0) {
+			return false, nil
+		}
+	}
+	// A sealed segment with timestamps has a time index; only one that never had a
+	// record, or none with a time, has not. Making it anew costs one reading.
+	return s.times.count() > 0 || s.size.Load() == 0, nil
+}
+
+// scan reads a segment with its CRCs and builds its indexes and the epochs. It
+// returns the offset after the last batch that is in order, with a *damage if
+// that is not the last.
+func (r *recovery) scan(s *segment, end int64) (int64, error) {
+	if err := errors.Join(s.offsets.rewrite(), s.times.rewrite()); err != nil {
+		return end, err
+	}
+	// Nothing that the indexes said counts.
+	s.indexDamaged.Store(false)
+	s.maxTime.Store(record.NoTimestamp)
+	s.maxTimeOffset, s.sinceIndex, s.firstSeen = 0, 0, time.Time{}
+	s.trusted.Store(0)
+	return r.walk(s, &logfile.Scanner{File: s.file, Limit: s.size.Load(), MaxBatch: r.dir.maxBatch, Verify: true}, end)
+}
+
+// walk reads the batches of sc, the first of which must have offset end, and notes them.
+func (r *recovery) walk(s *segment, sc *logfile.Scanner, end int64) (int64, error) {
+	for {
+		b, at, err := sc.Next()
+		if b == nil || err != nil {
+			return end, err
+		}
+		if b.BaseOffset() < end || b.BaseOffset() > end && !r.syncer.checkpoint.Gaps {
+			return end, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch begins at offset %d instead of %d", b.BaseOffset(), end)}
+		}
+		if d := s.outOfRange(b, at); d != nil {
+			return end, d
+		}
+		if known, ok := r.pub.epochs.mustBe(b.BaseOffset(), r.epochsComplete); ok && known != b.LeaderEpoch() {
+			return end, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has leader epoch %d, "+logfile.EpochsFile+" says %d", b.LeaderEpoch(), known)}
+		}
+		if latest := max(0, r.pub.epochs.latest()); r.salvage && (b.LeaderEpoch() < latest || b.LeaderEpoch() > r.maxEpoch) {
+			return end, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has leader epoch %d, which is not from %d to %d", b.LeaderEpoch(), latest, r.maxEpoch)}
+		}
+		if at == 0 {
+			s.noteFirst(b, r.dir.now())
+		}
+		if err := s.note(b, at, r.writer.cfg.IndexIntervalBytes); err != nil {
+			return end, err
+		}
+		if sc.Verify && b.IsControl() && b.BaseOffset() >= r.syncer.checkpoint.Start {
+			r.txns.marker = min(r.txns.marker, b.BaseOffset())
+		}
+		r.pub.epochs.assign(b.LeaderEpoch(), b.BaseOffset())
+		end = b.LastOffset() + 1
+	}
+}
+
+// scanFrom is scan, but reads only headers up to the recovery point.
+func (r *recovery) scanFrom(s *segment, end int64) (int64, error) {
+	p := r.point
+	if p.Segment != s.base || p.Position > s.size.Load() {
+		r.txns.from = min(r.txns.from, s.base)
+		return r.scan(s, end)
+	}
+	usable, err := s.loadIndexPrefix(p)
+	if err != nil || !usable {
+		r.txns.from = min(r.txns.from, s.base)
+		return r.rescan(s, end, err)
+	}
+	r.txns.from = min(r.txns.from, p.Offset)
+	end, from, err := s.resumeAt(p)
+	if errors.Is(err, errIndexDamaged) {
+		return r.rescan(s, s.base, nil)
+	}
+	if err != nil {
+		return end, err
+	}
+	s.trusted.Store(p.Position)
+	if end, err = r.walk(s, &logfile.Scanner{File: s.file, Pos: from, Limit: p.Position, MaxBatch: r.dir.maxBatch}, end); err != nil {
+		return end, err
+	}
+	if s.firstSeen.IsZero() && p.Position > 0 {
+		s.readFirst(r.dir.now())
+	}
+	return r.walk(s, &logfile.Scanner{File: s.file, Pos: p.Position, Limit: s.size.Load(), MaxBatch: r.dir.maxBatch, Verify: true}, end)
+}
+
+// rescan is scan after indexes turned out to be unusable.
+func (r *recovery) rescan(s *segment, end int64, err error) (int64, error) {
+	if err != nil {
+		return end, err
+	}
+	r.dir.log.Warn("rebuilding index", "dir", r.dir.path, "base_offset", s.base)
+	return r.scan(s, end)
+}
+
+// loadIndexPrefix takes from the index files the entries that were on stable storage;
+// usable is false if they are not there.
+func (s *segment) loadIndexPrefix(p wal.Point) (usable bool, err error) {
+	usable, err = s.offsets.loadPrefix(p.OffsetEntries, p.Position)
+	if err != nil || !usable {
+		return false, err
+	}
+	return s.times.loadPrefix(p.TimeEntries, p.Position)
+}
+
+// loadPrefix takes the first n entries from the file, which speak of batches before
+// position.
+func (x *index) loadPrefix(n int, position int64) (usable bool, err error) {
+	size, err := x.size()
+	if err != nil || size < int64(n*x.width) {
+		return false, err
+	}
+	if err := x.file.Truncate(int64(n * x.width)); err != nil {
+		return false, err
+	}
+	x.tail.Store(&indexTail{flushed: n})
+	x.synced.Store(int64(n))
+	e, ok, err := x.lastEntry()
+	return err == nil && (!ok || int64(e.Position) < position && e.Timestamp >= 0), err
+}
+
+// resumeAt goes on behind the last index entries: it returns the place from which
+// batches are to be noted, and the offset there.
+func (s *segment) resumeAt(p wal.Point) (end, from int64, err error) {
+	e, ok, err := s.offsets.lastEntry()
+	if err != nil || !ok {
+		return s.base, 0, errors.Join(err, s.times.rewrite())
+	}
+	t, ok, err := s.times.lastEntry()
+	if err != nil {
+		return s.base, 0, err
+	}
+	if ok {
+		s.maxTime.Store(t.Timestamp)
+		s.maxTimeOffset = s.base + int64(t.Relative)
+	}
+	sc := &logfile.Scanner{File: s.file, Pos: int64(e.Position), Limit: p.Position, MaxBatch: s.dir.maxBatch}
+	b, _, err := sc.Next()
+	if !s.agrees(e, b, err) {
+		return s.base, 0, errIndexDamaged
+	}
+	if err != nil {
+		return s.base, 0, err
+	}
+	if ok && int64(t.Relative) <= int64(e.Relative) {
+		if right, err := s.timeAgrees(t, p.Position); err != nil || !right {
+			return s.base, 0, errors.Join(err, errIndexDamaged)
+		}
+	}
+	s.sinceIndex = int64(b.Size())
+	s.noteMaxTime(b)
+	return b.LastOffset() + 1, sc.Pos, nil
+}

@@ -1,0 +1,127 @@
+package log
+
+import (
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/wal/disk/disktest"
+)
+
+// TestFullQueueHoldsAppendsBack stops the disk and wants appends to wait instead of
+// filling the memory; one that is larger than the queue is let in alone.
+func TestFullQueueHoldsAppendsBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fsys := &gateFS{FS: disktest.New()}
+		w := openCommitted(t, fsys, 3, func(c *wal.CommitConfig) { c.QueueBytes = 1000 })
+		release := fsys.hold()
+		var done atomic.Int64
+		var wg sync.WaitGroup
+		for _, l := range w.logs {
+			wg.Go(func() {
+				for range 20 {
+					mustAppend(t, l, 0, batchOf(1, "r", 1))
+					done.Add(1)
+				}
+			})
+			synctest.Wait()
+		}
+		if bytes := w.queued(); bytes == 0 || bytes > 1000 || done.Load() >= 60 {
+			t.Errorf("%d appends of %d bytes went ahead of a disk that stands", done.Load(), bytes)
+		}
+		release()
+		wg.Wait()
+		big := batchOf(1, strings.Repeat("x", 5000), 1)
+		mustAppend(t, w.logs[0], 0, big)
+		mustSync(t, w.logs[0])
+		if n := w.queued(); n != 0 {
+			t.Errorf("%d bytes are still counted", n)
+		}
+		if err := w.close(); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// copyInto appends as a follower does.
+func copyInto(l *Log, batches []byte) (Appended, error) {
+	room, err := l.Reserve(len(batches), nil)
+	if err != nil {
+		return Appended{}, err
+	}
+	defer room.Release()
+	return l.AppendAsFollower(batches, &room)
+}
+
+// TestReserveWaits: followers find room before they lock anything, and tell others that they wait.
+func TestReserveWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fsys := &gateFS{FS: disktest.New()}
+		w := openCommitted(t, fsys, 1, func(c *wal.CommitConfig) { c.QueueBytes = 1000 })
+		l := w.logs[0]
+		release := fsys.hold()
+		var waits atomic.Bool
+		const batches = 100
+		done := make(chan error, 1)
+		go func() {
+			done <- func() error {
+				for range batches {
+					b := batchOf(1, "r", 1)
+					b.SetBaseOffset(l.End())
+					room, err := l.Reserve(2*len(b), func() { waits.Store(true) }) // too much
+					if err != nil {
+						return err
+					}
+					if _, err := l.AppendAsFollower(b, &room); err != nil {
+						return err
+					}
+					room.Release()
+				}
+				return nil
+			}()
+		}()
+		synctest.Wait()
+		if end := l.End(); end == 0 || end == batches || !waits.Load() {
+			t.Errorf("%d records were taken while the disk stands", end)
+		}
+		release()
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+		mustSync(t, l)
+		room, err := l.Reserve(100, nil)
+		if err != nil || w.queued() != 100 {
+			t.Errorf("%d bytes are counted: %v", w.queued(), err)
+		}
+		room.Release()
+		room.Release()
+		if n := w.queued(); n != 0 {
+			t.Errorf("%d bytes are still counted", n)
+		}
+		if err := w.close(); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// TestRefusedAppendsGiveTheirRoomBack counts what was admitted and never queued.
+func TestRefusedAppendsGiveTheirRoomBack(t *testing.T) {
+	w := openCommitted(t, disktest.New(), 1, nil)
+	l := w.logs[0]
+	b := producerBatchOf(1, "r", 7, 0, 0)
+	mustAppend(t, l, 0, append([]byte(nil), b...))
+	mustAppend(t, l, 0, append([]byte(nil), b...)) // a duplicate
+	if _, err := l.AppendAsLeader(0, producerBatchOf(1, "r", 7, 0, 9)); err == nil {
+		t.Error("a gap in the sequence was taken")
+	}
+	mustSync(t, l)
+	if n := w.queued(); n != 0 {
+		t.Errorf("%d bytes are still counted", n)
+	}
+	if err := w.close(); err != nil {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,185 @@
+package log
+
+import (
+	"errors"
+	"log/slog"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/core/log/logfile"
+	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/wal/disk"
+	"github.com/quorate/quorate/core/wal/disk/disktest"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// TestUnsafeTruncate changes, shortens or removes files of a log that was closed cleanly,
+// and opens what is left at any price: it has the batches before the first damage, all of
+// them if no segment was hit; and opens as any other afterwards.
+func TestUnsafeTruncate(t *testing.T) {
+	names, files, want := damagedLog(t)
+	for seed := range uint64(2000) {
+		rnd := rand.New(rand.NewPCG(seed, 4))
+		fsys := disktest.New()
+		hurt := map[string]bool{}
+		for range 1 + rnd.IntN(3) {
+			hurt[names[rnd.IntN(len(names))]] = true
+		}
+		delete(hurt, logfile.MetadataFile) // whose records these are nothing else tells
+		if hurt[logfile.CheckpointFile] {  // it says if offsets may be missing: without it a damaged one is believed
+			hurt = map[string]bool{logfile.CheckpointFile: true}
+		}
+		lost := seed%50 == 0 // all segments
+		if lost {
+			hurt = map[string]bool{logfile.EpochsFile: true}
+		}
+		whole := record.Batch(want[len(want)-1]).LastOffset() + 1 // before the first segment that was hit
+		for _, name := range names {
+			b := slices.Clone(files[name])
+			if base, ok := logfile.ParseName(name, logfile.LogSuffix); ok && hurt[name] {
+				whole = min(whole, base)
+			}
+			switch {
+			case lost && strings.HasSuffix(name, logfile.LogSuffix):
+				continue
+			case !hurt[name]:
+			case rnd.IntN(4) == 0:
+				continue // removed
+			case rnd.IntN(3) == 0:
+				b = b[:rnd.IntN(len(b)+1)]
+			case len(b) > 0:
+				b[rnd.IntN(len(b))] ^= byte(1 + rnd.IntN(255))
+			}
+			must(t, disk.WriteFile(fsys, "/t/"+name, b, true))
+		}
+		open := func(opts ...Option) (*Log, error) {
+			return Open("/t", smallConfig(), slog.New(slog.DiscardHandler), append(opts, WithFS(fsys), WithTopicID([16]byte{1}))...)
+		}
+		l, err := open(WithUnsafeTruncate(damagedEpoch))
+		if err != nil {
+			t.Fatalf("seed %d, %v: %v", seed, hurt, err)
+		}
+		readAgainst(t, l, want, false, sameButEpoch)
+		if first := slices.Index(names, segmentName(0)); l.Start() == 0 && first >= 0 && !lost && l.End() < whole {
+			t.Errorf("seed %d, %v: the log ends at %d, nothing is wrong before %d", seed, hurt, l.End(), whole)
+		}
+		end := l.End()
+		if seed%4 == 0 { // a crash at once
+			fsys.Kill()
+			if l, err = open(); err != nil || l.End() != end {
+				t.Fatalf("seed %d, %v: after a crash: %v", seed, hurt, err)
+			}
+		}
+		mustAppend(t, l, damagedEpoch+1, batchOf(1, "new", 1))
+		must(t, l.Close())
+		if l, err = open(); err != nil {
+			t.Fatalf("seed %d, %v: opened again: %v", seed, hurt, err)
+		}
+		if l.End() != end+1 {
+			t.Errorf("seed %d: the log ends at %d, it had %d", seed, l.End(), end+1)
+		}
+		must(t, l.Close())
+		if t.Failed() {
+			return
+		}
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func segmentName(base int64) string { return filepath.Base(logfile.Name("", base, logfile.LogSuffix)) }
+
+// TestUnsafeTruncateForgetsFrames damages what a checkpoint has made durable: the log is
+// refused, and says how to go on; then it ends there, and neither its point nor frames of
+// the commit log bring back or demand what is lost.
+func TestUnsafeTruncateForgetsFrames(t *testing.T) {
+	fsys := disktest.New()
+	w := openCommitted(t, fsys, 1, nil)
+	l := w.logs[0]
+	name := l.pub.view.Load().active().name
+	size := int64(len(batchOf(2, "r", 1)))
+	for i := range 4 {
+		mustAppend(t, l, 0, batchOf(2, "r", 1))
+		mustSync(t, l)
+		if i == 2 {
+			must(t, w.c.CheckpointAll())
+		}
+	}
+	w.die(fsys)
+	flipByte(t, fsys, name, size+70)
+	flipByte(t, fsys, name, size+16) // the magic
+	_, err := tryCommitted(fsys, 1, nil)
+	if corrupt, ok := errors.AsType[*CorruptError](err); !ok || corrupt.Offset != size || !strings.Contains(err.Error(), "--unsafe-truncate") {
+		t.Fatalf("got %v", err)
+	}
+	w = openCommitted(t, fsys, 1, nil, WithUnsafeTruncate(0))
+	if got := offsets(t, w.logs[0]); !slices.Equal(got, []int64{0}) {
+		t.Errorf("batches at %v, want the one before the damage", got)
+	}
+	mustAppend(t, w.logs[0], 0, batchOf(1, "s", 1))
+	mustSync(t, w.logs[0])
+	w.die(fsys)
+	w = openCommitted(t, fsys, 1, nil)
+	if got := offsets(t, w.logs[0]); !slices.Equal(got, []int64{0, 2}) {
+		t.Errorf("batches at %v after a crash", got)
+	}
+	b, err := w.logs[0].Read(2, 3, 1<<10, true)
+	if err != nil || record.Batch(b).Count() != 1 {
+		t.Errorf("read what was written since: %d bytes, %v", len(b), err)
+	}
+	must(t, w.close())
+}
+
+// TestUnsafeTruncateWithoutCheckpoint damages the log-checkpoint before frames are redone:
+// the log then begins with its first segment, and those that were deleted stay away.
+func TestUnsafeTruncateWithoutCheckpoint(t *testing.T) {
+	fsys := disktest.New()
+	w := openCommitted(t, fsys, 1, nil)
+	l := w.logs[0]
+	mustAppend(t, l, 0, batchOf(1, "r", 1))
+	l.writer.mu.Lock()
+	err := l.writer.roll()
+	l.writer.mu.Unlock()
+	must(t, errors.Join(err, l.SetStart(1)))
+	mustAppend(t, l, 0, batchOf(1, "r", 1))
+	mustSync(t, l)
+	w.die(fsys)
+	putFile(t, fsys, "/data/t-0/"+logfile.CheckpointFile, []byte("rubbish"))
+	if _, err := tryCommitted(fsys, 1, nil); err == nil || !strings.Contains(err.Error(), "--unsafe-truncate") {
+		t.Fatalf("got %v", err)
+	}
+	w = openCommitted(t, fsys, 1, func(c *wal.CommitConfig) { c.UnsafeTruncate = true }, WithUnsafeTruncate(0))
+	if got := offsets(t, w.logs[0]); !slices.Equal(got, []int64{1}) {
+		t.Errorf("batches at %v, want the one that was not deleted", got)
+	}
+	must(t, w.close())
+}
+
+// TestUnsafeTruncateDropsADamagedSwap has a crash leave a compacted segment that is
+// damaged, beside what it was to replace.
+func TestUnsafeTruncateDropsADamagedSwap(t *testing.T) {
+	fsys := disktest.New()
+	l := open(t, "/t", smallConfig(), WithFS(fsys))
+	mustAppend(t, l, 0, batchOf(2, "r", 1))
+	mustSync(t, l)
+	b, err := disk.ReadFile(fsys, l.pub.view.Load().active().name)
+	must(t, err)
+	b[16] ^= 1 // the magic
+	putFile(t, fsys, logfile.Name("/t", 0, logfile.LogSuffix)+logfile.SwapSuffix, b)
+	if _, err := Open("/t", smallConfig(), slog.New(slog.DiscardHandler), WithFS(fsys)); err == nil || !strings.Contains(err.Error(), "--unsafe-truncate") {
+		t.Fatalf("got %v", err)
+	}
+	l = open(t, "/t", smallConfig(), WithFS(fsys), WithUnsafeTruncate(0))
+	if got := offsets(t, l); !slices.Equal(got, []int64{0}) {
+		t.Errorf("batches at %v, want what was there before the compaction", got)
+	}
+	must(t, l.Close())
+}

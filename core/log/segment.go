@@ -1,0 +1,286 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/core/log/filecache"
+	"github.com/quorate/quorate/core/log/logfile"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// segment is a part of the log: one .log file and its indexes. The last one
+// of a log is active and grows; the others are sealed and never change.
+//
+// What is atomic may be read by anybody; the rest belongs to whoever the comment says.
+type segment struct {
+	dir     *directory
+	base    int64 // first offset
+	name    string
+	file    *filecache.File
+	offsets *index
+	times   *index
+	txns    *txnIndex
+
+	size    atomic.Int64 // bytes that are published
+	trusted atomic.Int64 // position from which on this process wrote the bytes, or read them with their CRCs
+	checked rangeSet     // which of those before were read meanwhile
+	maxTime atomic.Int64 // largest timestamp of a record, or record.NoTimestamp
+	arrival atomic.Int64 // the same of a batch, also one without records; of those without a timestamp, when they came
+
+	indexDamaged atomic.Bool // an entry is wrong: nothing is looked up any more
+
+	// Under the log's mutex.
+	maxTimeOffset int64     // last offset of the batch that has maxTime
+	sinceIndex    int64     // bytes since the last entry of the offset index
+	firstSeen     time.Time // when this process first saw the first batch; zero before
+	firstTime     int64     // largest timestamp of the first batch, or record.NoTimestamp
+
+	writtenBack int64 // the disk was told to write what is before this position; of runWriteBack
+
+	// The sync round's.
+	sealedSynced   bool // sealed, and file and indexes are on stable storage
+	snapshotSynced bool // the producer snapshot at base is on stable storage
+}
+
+// headers returns a pooled scanner over the batch headers between two positions. The caller releases it.
+func (s *segment) headers(pos, limit int64) *logfile.Scanner {
+	return logfile.BorrowScanner(s.file, pos, limit, s.dir.maxBatch)
+}
+
+// note records that batch b lies at position at: indexes and the largest timestamp.
+func (s *segment) note(b record.Batch, at int64, indexInterval int) error {
+	last := b.LastOffset()
+	s.noteMaxTime(b)
+	if s.sinceIndex > int64(indexInterval) {
+		if s.offsets.full() {
+			// Both: recovery goes on behind the last offset in the file, and has the largest
+			// timestamp before it from the times in theirs.
+			if err := errors.Join(s.offsets.flush(), s.times.flush()); err != nil {
+				return err
+			}
+		}
+		if err := s.offsets.appendOffset(last-s.base, at); err != nil {
+			return err
+		}
+		if err := s.noteTime(); err != nil {
+			return err
+		}
+		s.sinceIndex = 0
+	}
+	s.sinceIndex += int64(b.Size())
+	return nil
+}
+
+// noteMaxTime keeps the largest timestamp. A batch that compaction has left empty has
+// a timestamp and no record with it.
+func (s *segment) noteMaxTime(b record.Batch) {
+	t := b.MaxTimestamp()
+	s.noteArrival(t)
+	if t > s.maxTime.Load() && b.Count() > 0 {
+		s.maxTimeOffset = b.LastOffset()
+		s.maxTime.Store(t)
+	}
+}
+
+func (s *segment) noteArrival(millis int64) {
+	if millis > s.arrival.Load() {
+		s.arrival.Store(millis)
+	}
+}
+
+// newest is the time from which on the age of s counts, in milliseconds: the largest
+// timestamp of its records. Where none has any, because their producer gave them none or
+// compaction left none, it is when the last batch came. record.NoTimestamp without one.
+func (s *segment) newest() int64 {
+	if t := s.maxTime.Load(); t >= 0 {
+		return t
+	}
+	return s.arrival.Load()
+}
+
+// noteTime adds the largest timestamp to the time index, if it is not there yet.
+func (s *segment) noteTime() error {
+	t := s.maxTime.Load()
+	if t < 0 {
+		return nil
+	}
+	e, ok, err := s.times.lastEntry()
+	if err != nil || ok && e.Timestamp >= t {
+		return err
+	}
+	return s.times.appendTime(t, s.maxTimeOffset-s.base)
+}
+
+// flushIndexes writes both indexes to their files; the time index then ends with
+// the largest timestamp.
+func (s *segment) flushIndexes() error {
+	if err := s.noteTime(); err != nil {
+		return err
+	}
+	return errors.Join(s.offsets.flush(), s.times.flush())
+}
+
+// sync makes a sealed segment durable.
+func (s *segment) sync() error {
+	return errors.Join(s.file.Sync(), s.offsets.sync(), s.times.sync(), s.txns.sync())
+}
+
+func (s *segment) close() error {
+	return errors.Join(s.file.Close(), s.offsets.close(), s.times.close(), s.txns.close())
+}
+
+// find returns the batch with offset, or the first one after it: its header, valid
+// until the scanner moves, and its position. A nil batch
+// means that the segment ends before offset.
+func (s *segment) find(offset int64, sc *logfile.Scanner) (batch record.Batch, at int64, err error) {
+	e, err := s.lookup(sc.Limit, func(e logfile.IndexEntry) bool { return s.base+int64(e.Relative) > offset })
+	if err != nil {
+		return nil, 0, err
+	}
+	sc.Pos = int64(e.Position)
+	last := s.base - 1
+	for {
+		batch, at, err = sc.Next()
+		if e.Position > 0 && !s.agrees(e, batch, err) {
+			s.distrustIndex()
+			e, sc.Pos = logfile.IndexEntry{}, 0
+			continue
+		}
+		e = logfile.IndexEntry{}
+		if err != nil || batch == nil {
+			return batch, at, err
+		}
+		if there := s.trusted.Load(); at < there && at+int64(batch.Size()) > there {
+			return nil, 0, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has %d bytes and ends within one that was written later", batch.Size())}
+		}
+		if batch.BaseOffset() <= last {
+			return nil, 0, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch begins at offset %d, the one before ends with %d", batch.BaseOffset(), last)}
+		}
+		if last = batch.LastOffset(); last >= offset {
+			return batch, at, nil
+		}
+	}
+}
+
+// truncated returns the segment as if it ended at position size, where offset end
+// would come next. It shares the files with s, which stay as they are until cut.
+func (s *segment) truncated(size, end int64) (*segment, error) {
+	beyond := func(e logfile.IndexEntry) bool { return s.base+int64(e.Relative) >= end }
+	offsets, _, err := s.offsets.search(beyond)
+	if err != nil {
+		return nil, err
+	}
+	times, _, err := s.times.search(beyond)
+	if err != nil {
+		return nil, err
+	}
+	txns, err := s.txns.truncated(end)
+	if err != nil {
+		return nil, err
+	}
+	c := &segment{
+		dir: s.dir, base: s.base, name: s.name, file: s.file, snapshotSynced: s.snapshotSynced, firstSeen: s.firstSeen, firstTime: s.firstTime,
+		offsets: s.offsets.truncated(offsets), times: s.times.truncated(times), txns: txns,
+	}
+	c.size.Store(size)
+	c.trusted.Store(min(s.trusted.Load(), size))
+	c.indexDamaged.Store(s.indexDamaged.Load())
+	c.maxTime.Store(record.NoTimestamp)
+	c.arrival.Store(s.arrival.Load())
+	return c, nil
+}
+
+// cut shortens the files to what the segment says, durably.
+func (s *segment) cut() error {
+	if err := errors.Join(s.file.Truncate(s.size.Load()), s.offsets.cut(), s.times.cut(), s.txns.cut()); err != nil {
+		return err
+	}
+	return s.file.Sync()
+}
+
+// resume reads what lies behind the last index entries, so that appends can go
+// on: the largest timestamp, the bytes since the last entry, the age. It returns
+// the offset after the last batch.
+func (s *segment) resume(now time.Time) (end int64, err error) {
+	e, _, err := s.offsets.lastEntry()
+	if err != nil {
+		return 0, err
+	}
+	t, ok, err := s.times.lastEntry()
+	if err != nil {
+		return 0, err
+	}
+	if ok {
+		s.maxTime.Store(t.Timestamp)
+		s.maxTimeOffset = s.base + int64(t.Relative)
+	}
+	sc := s.headers(int64(e.Position), s.size.Load())
+	defer sc.Release()
+	end = s.base
+	for {
+		b, at, err := sc.Next()
+		if e.Position > 0 && end == s.base && !s.agrees(e, b, err) {
+			return 0, errIndexDamaged
+		}
+		if err != nil {
+			return 0, err
+		}
+		if b != nil && b.BaseOffset() < end {
+			return 0, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch begins at offset %d, the one before ends with %d", b.BaseOffset(), end-1)}
+		}
+		if b == nil {
+			s.sinceIndex = sc.Pos - int64(e.Position)
+			break
+		}
+		if d := s.outOfRange(b, at); d != nil {
+			return 0, d
+		}
+		end = b.LastOffset() + 1
+		s.noteMaxTime(b)
+		if at == 0 {
+			s.noteFirst(b, now)
+		}
+	}
+	if s.firstSeen.IsZero() && s.size.Load() > 0 {
+		s.readFirst(now)
+	}
+	if ok && int64(t.Relative) < end-s.base {
+		right, err := s.timeAgrees(t, s.size.Load())
+		if err == nil && !right {
+			err = errIndexDamaged
+		}
+		return end, err
+	}
+	return end, nil
+}
+
+// outOfRange says that b, at position at, cannot belong into s: no index could name its
+// offset. A batch's checksum does not cover it.
+func (s *segment) outOfRange(b record.Batch, at int64) *logfile.Damage {
+	if b.LastOffset()-s.base <= math.MaxInt32 {
+		return nil
+	}
+	return &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch ends with offset %d, too far behind the %d that the file begins with", b.LastOffset(), s.base)}
+}
+
+// errIndexDamaged says that an index has to be made anew.
+var errIndexDamaged = errors.New("index is damaged")
+
+// bornOfFirst reads the first batch for the age of the segment.
+func (s *segment) readFirst(now time.Time) {
+	s.firstSeen, s.firstTime = now, record.NoTimestamp
+	sc := s.headers(0, s.size.Load())
+	defer sc.Release()
+	if b, _, err := sc.Next(); err == nil && b != nil {
+		s.noteFirst(b, now)
+	}
+}
+
+// setBorn notes the first batch, from which the age of the segment counts.
+func (s *segment) noteFirst(first record.Batch, now time.Time) {
+	s.firstSeen, s.firstTime = now, first.MaxTimestamp()
+}

@@ -1,0 +1,116 @@
+package log
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/quorate/quorate/core/wal"
+)
+
+// Sync returns once everything before offset end is on stable storage: its
+// records, the leader epochs that they need, the segments before them. Callers
+// that meet share one fdatasync.
+//
+// A sync that fails is final: Sync answers ErrFailed for ever after. If ctx ends
+// first its error is returned, and the records may become durable or not. If the
+// log was truncated below end meanwhile, or never had it, ErrOffsetOutOfRange.
+func (l *Log) Sync(ctx context.Context, end int64) error {
+	if l.pub.durable.Load() >= end {
+		return nil
+	}
+	if err := l.health.err(); err != nil {
+		return err
+	}
+	if l.journal.active() {
+		return l.journal.participant.Await(ctx, func() (bool, error) { return l.isDurable(end) })
+	}
+	r := l.syncs.join()
+	select {
+	case <-r.token:
+		l.syncs.run(r, func() error { return l.maintain(l.syncer.sync) })
+	case <-r.done:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if r.err != nil {
+		return r.err
+	}
+	if d := l.pub.durable.Load(); d < end {
+		return fmt.Errorf("%w: sync up to %d, the log ends at %d", ErrOffsetOutOfRange, end, d)
+	}
+	return nil
+}
+
+// isDurable reports whether the records before end are durable. An error means they never will be.
+func (l *Log) isDurable(end int64) (bool, error) {
+	if l.Durable() >= end {
+		return true, nil
+	}
+	if err := l.Err(); err != nil {
+		return false, err
+	}
+	if e := l.End(); e < end {
+		return false, fmt.Errorf("%w: sync up to %d, the log ends at %d", ErrOffsetOutOfRange, end, e)
+	}
+	return false, nil
+}
+
+// checkpoint syncs the log's own files up to the current end and gives the committer the new recovery
+// point. Holding mu keeps a truncation from invalidating the point before it is set.
+func (l *Log) checkpoint() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t, err := l.writer.captureTail()
+	if err != nil {
+		return err
+	}
+	p, err := l.syncer.syncTail(t)
+	if err != nil {
+		return err
+	}
+	l.journal.participant.SetPoint(p)
+	return nil
+}
+
+// A tail is the end of the log at one instant, which can be synced while appends continue.
+type tail struct {
+	view     *view
+	point    wal.Point
+	snapshot bool // there may be a producer snapshot at the point
+}
+
+func (w *writer) captureTail() (tail, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	// A failure takes precedence over ErrClosed: a log that failed was not synced when it was closed.
+	if err := cmp.Or(w.health.failed(), w.health.err()); err != nil {
+		return tail{}, err
+	}
+	v, p := w.pub.view.Load(), w.pub.point()
+	if err := w.snapshots.refresh(w.producers, v, p.Offset); err != nil {
+		return tail{}, w.health.fail("write producer snapshot", err)
+	}
+	s := v.active()
+	p.OffsetEntries, p.TimeEntries = s.offsets.tail.Load().flushed, s.times.tail.Load().flushed
+	return tail{view: v, point: p, snapshot: w.snapshots.mid.offset == p.Offset}, nil
+}
+
+const (
+	// writeBackBytes is the least that is written ahead of a checkpoint, to avoid many small writes.
+	writeBackBytes = 256 << 10
+	// writeBackAlign excludes the last page, which the next append would dirty again.
+	writeBackAlign = 4 << 10
+)
+
+// startWriteBack begins to write what the active segment has grown by, if that is enough.
+// It belongs to runWriteBack.
+func (s *segment) startWriteBack() error {
+	to := s.size.Load() &^ (writeBackAlign - 1)
+	from := s.writtenBack
+	if to-from < writeBackBytes {
+		return nil
+	}
+	s.writtenBack = to
+	return s.file.StartWrite(from, to-from)
+}

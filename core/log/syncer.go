@@ -1,0 +1,185 @@
+package log
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/core/log/logfile"
+	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/wal/disk"
+)
+
+// syncer makes a log's own files durable, in the order that recovery depends on, and tracks what is on
+// disk. Log.mu guards it. It never blocks appends.
+type syncer struct {
+	dir    *directory
+	health *health
+	pub    *published
+
+	checkpoint  logfile.Checkpoint    // the content of log-checkpoint
+	savedEpochs *[]logfile.EpochStart // the content of leader-epoch-checkpoint; nil if unknown
+	// flushed is the offset up to which the files are synced. It trails pub.durable while records are
+	// durable only through the commit log.
+	flushed int64
+}
+
+// syncLocked is syncRound under roundMu. Its order is what recovery stands on: a
+// segment is complete on disk before any record behind it counts, and the
+// recovery point says so before the first of them is acknowledged.
+func (y *syncer) sync() error {
+	if err := y.health.err(); err != nil {
+		return err
+	}
+	end := y.pub.end.Load() // before the view, which then has all of it
+	v := y.pub.view.Load()
+	if end == y.flushed && !y.dir.dirty.Load() && !y.pub.epochs.dirty.Load() {
+		return nil
+	}
+	if err := y.syncBefore(v); err != nil {
+		return err
+	}
+	c := y.checkpoint
+	c.RecoveryPoint = v.active().base
+	if err := y.saveCheckpoint(c); err != nil {
+		return y.health.fail("write checkpoint", err)
+	}
+	if err := v.active().file.Sync(); err != nil {
+		return y.health.fail("sync", err)
+	}
+	y.flushed = end
+	y.pub.raiseDurable(end)
+	return nil
+}
+
+// syncTail syncs everything before t and returns the recovery point that this establishes.
+func (y *syncer) syncTail(t tail) (wal.Point, error) {
+	v, p := t.view, t.point
+	if t.snapshot {
+		if err := y.dir.syncSnapshot(p.Offset); err != nil {
+			return wal.NoPoint, y.health.fail("sync producer snapshot", err)
+		}
+	}
+	if err := y.syncBefore(v); err != nil {
+		return wal.NoPoint, err
+	}
+	active := v.active()
+	if err := active.file.Sync(); err != nil {
+		return wal.NoPoint, y.health.fail("sync", err)
+	}
+	if err := active.txns.sync(); err != nil { // recovery makes anew only what lies behind the point
+		return wal.NoPoint, y.health.fail("sync transaction index", err)
+	}
+	for _, x := range []*index{active.offsets, active.times} {
+		if err := x.syncFlushed(); err != nil {
+			return wal.NoPoint, y.health.fail("sync index", err)
+		}
+	}
+	p.OffsetEntries = min(p.OffsetEntries, int(active.offsets.synced.Load()))
+	p.TimeEntries = min(p.TimeEntries, int(active.times.synced.Load()))
+	y.flushed = p.Offset
+	y.pub.raiseDurable(p.Offset)
+	return p, nil
+}
+
+// syncBefore makes durable what belongs to the log beside its active segment.
+func (y *syncer) syncBefore(v *view) error {
+	if err := y.syncSealed(v); err != nil {
+		return y.health.fail("sync sealed segment", err)
+	}
+	if y.dir.dirty.Swap(false) {
+		if err := y.dir.sync(); err != nil {
+			return y.health.fail("sync directory", err)
+		}
+	}
+	if err := y.saveEpochs(); err != nil {
+		return y.health.fail("write leader epochs", err)
+	}
+	return nil
+}
+
+// syncSealed makes the sealed segments of v durable that are not, the oldest
+// first, each with the producer snapshot that its end has.
+func (y *syncer) syncSealed(v *view) error {
+	first := len(v.segments) - 1
+	for first > 0 && !v.segments[first-1].sealedSynced {
+		first--
+	}
+	for i := first; i < len(v.segments); i++ {
+		s := v.segments[i]
+		if !s.snapshotSynced {
+			if err := y.dir.syncSnapshot(s.base); err != nil {
+				return err
+			}
+			s.snapshotSynced = true
+		}
+		if i == len(v.segments)-1 {
+			break
+		}
+		if err := s.sync(); err != nil {
+			return err
+		}
+		s.sealedSynced = true
+	}
+	return nil
+}
+
+// allowGaps makes it durable that offsets may be missing, before any is: without that
+// recovery takes a gap for damage.
+func (y *syncer) allowGaps() error {
+	c := y.checkpoint
+	c.Gaps = true
+	if err := y.saveCheckpoint(c); err != nil {
+		return y.health.fail("write checkpoint", err)
+	}
+	y.pub.gaps.Store(true)
+	return nil
+}
+
+// saveCheckpoint makes c durable. The caller holds roundMu.
+func (y *syncer) saveCheckpoint(c logfile.Checkpoint) error {
+	if c == y.checkpoint {
+		return nil
+	}
+	if err := disk.ReplaceFile(y.dir.fsys, y.dir.file(logfile.CheckpointFile), c.Encode(logfile.Version)); err != nil {
+		return err
+	}
+	y.checkpoint = c
+	return nil
+}
+
+// saveEpochs makes the epochs durable if they are not. The caller holds roundMu.
+//
+// An epoch that began and ended without a record and without a sync was never in the
+// file. A broker that stops leading thousands of idle partitions has nothing to write.
+func (y *syncer) saveEpochs() error {
+	if !y.pub.epochs.dirty.Swap(false) {
+		return nil
+	}
+	epochs := y.pub.epochs.all()
+	if y.savedEpochs != nil && slices.Equal(*y.savedEpochs, epochs) {
+		return nil
+	}
+	if err := disk.ReplaceFile(y.dir.fsys, y.dir.file(logfile.EpochsFile), logfile.EncodeEpochs(epochs)); err != nil {
+		return err
+	}
+	y.savedEpochs = &epochs
+	return nil
+}
+
+// prepareCompaction syncs the log, moves the recovery point to the active segment and allows gaps. It
+// returns a view whose sealed segments recovery no longer scans, so that they can be replaced.
+func (y *syncer) prepareCompaction() (*view, error) {
+	if err := y.sync(); err != nil {
+		return nil, err
+	}
+	v := y.pub.view.Load()
+	if err := y.syncBefore(v); err != nil { // a segment may have been sealed since
+		return nil, err
+	}
+	c := y.checkpoint
+	c.RecoveryPoint, c.Gaps = v.active().base, true
+	if err := y.saveCheckpoint(c); err != nil {
+		return nil, y.health.fail("write checkpoint", err)
+	}
+	y.pub.gaps.Store(true)
+	return v, nil
+}

@@ -1,0 +1,181 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/core/log/logfile"
+	"github.com/quorate/quorate/core/log/producer"
+)
+
+// Truncate drops everything from offset to on, with the batch that holds to, and
+// every leader epoch that began there; producer state goes back too. It returns
+// when that is durable; End may then be below to, and Start goes back to End if it
+// lay within that batch. An offset at End or beyond only drops epochs. Errors: ErrOffsetOutOfRange before Start, ErrFailed.
+func (l *Log) Truncate(to int64) error {
+	return l.exclusively(func() error {
+		if err := l.health.err(); err != nil {
+			return err
+		}
+		if to < l.pub.start.Load() {
+			return fmt.Errorf("%w: truncate to %d, the log starts at %d", ErrOffsetOutOfRange, to, l.pub.start.Load())
+		}
+		if err := l.pruner.truncate(to); err != nil {
+			return l.health.fail("truncate", err)
+		}
+		return nil
+	})
+}
+
+// Reset drops everything and begins anew at offset start: a follower whose leader
+// has nothing older. It returns when that is durable.
+func (l *Log) Reset(start int64) error {
+	return l.exclusively(func() error {
+		if err := l.health.err(); err != nil {
+			return err
+		}
+		if start < 0 {
+			return fmt.Errorf("%w: reset to %d", ErrOffsetOutOfRange, start)
+		}
+		if err := l.pruner.reset(start); err != nil {
+			return l.health.fail("reset", err)
+		}
+		return nil
+	})
+}
+
+// truncate implements Log.Truncate. The caller holds both mutexes.
+func (p *pruner) truncate(to int64) error {
+	if to >= p.pub.end.Load() {
+		p.pub.epochs.truncateEnd(to)
+		return p.syncer.saveEpochs()
+	}
+	old := p.pub.view.Load()
+	i := old.covering(to)
+	active, begins, end, err := p.cutAt(old.segments[i], to)
+	if err != nil {
+		return err
+	}
+	if start := p.pub.start.Load(); end < start {
+		// Nothing that can be read remains. The start goes back if it lay within the batch
+		// that goes, not if it lay in a gap.
+		if begins <= to {
+			start = min(start, begins)
+		}
+		return p.reset(start)
+	}
+	if err := p.uncommit(); err != nil {
+		return err
+	}
+	c := p.syncer.checkpoint
+	c.RecoveryPoint, c.Clean = min(c.RecoveryPoint, active.base), min(c.Clean, end)
+	if err := p.beginShrink(c); err != nil {
+		return err
+	}
+	from := p.pub.end.Load()
+	p.publishShrunk(&view{append(slices.Clone(old.segments[:i]), active)}, end)
+	if err := errors.Join(p.dir.removeSegments(old.segments[i+1:]), closeAll(old.segments[i+1:])); err != nil {
+		return err
+	}
+	if err := active.cut(); err != nil {
+		return err
+	}
+	if err := p.dir.sync(); err != nil {
+		return err
+	}
+	p.pub.epochs.truncateEnd(end)
+	if err := p.syncer.saveEpochs(); err != nil {
+		return err
+	}
+	p.dir.log.Info("truncated log", "dir", p.dir.path, "from_offset", from, "to_offset", end)
+	return p.writer.restoreProducers(none, func(*segment, AbortedTransaction) {}) // the indexes were cut with the segment
+}
+
+// cutAt returns s ending before the batch that holds to, or the first one after it;
+// the offset where that batch begins; and the end of what remains. In a log with gaps
+// that may be before to.
+func (p *pruner) cutAt(s *segment, to int64) (cut *segment, begins, end int64, err error) {
+	sc := s.headers(0, s.size.Load())
+	defer sc.Release()
+	b, at, err := s.find(to, sc)
+	if err != nil {
+		return nil, 0, 0, s.corrupt(err)
+	}
+	if b == nil {
+		return nil, 0, 0, fmt.Errorf("no batch at offset %d in %s", to, s.name)
+	}
+	begins = b.BaseOffset()
+	cut, err = s.truncated(at, min(begins, to))
+	if err != nil {
+		return nil, 0, 0, err
+	}
+	end, err = cut.resume(p.dir.now())
+	if err == nil && end != begins && (end > begins || !p.syncer.checkpoint.Gaps) {
+		err = fmt.Errorf("batches before offset %d in %s end at %d", begins, s.name, end)
+	}
+	return cut, begins, end, err
+}
+
+// reset implements Log.Reset. The caller holds both mutexes.
+func (p *pruner) reset(start int64) error {
+	// A crash on the way may leave some of it, and what goes first may hold the only
+	// trace of a producer: see moveStart.
+	if err := p.syncer.sync(); err != nil {
+		return err
+	}
+	if err := p.uncommit(); err != nil {
+		return err
+	}
+	old := p.pub.view.Load()
+	from := p.pub.end.Load()
+	// Nothing can be said of what is durable until it is all gone: a crash on the
+	// way leaves a shorter log.
+	c := p.syncer.checkpoint
+	c.RecoveryPoint, c.Clean = 0, 0
+	if err := p.beginShrink(c); err != nil {
+		return err
+	}
+	// What MoveStart has left goes first: without the segment that has the start, those
+	// before it would look like a log that lost its end.
+	first := old.covering(p.syncer.checkpoint.Start)
+	for _, s := range old.segments[:first] {
+		if err := p.dir.removeSegment(s.base); err != nil {
+			return err
+		}
+	}
+	if err := p.dir.removeSegments(old.segments[first:]); err != nil {
+		return err
+	}
+	if err := p.writer.forgetProducers(); err != nil {
+		return err
+	}
+	if err := p.dir.sync(); err != nil {
+		return err
+	}
+	p.pub.epochs.publish(nil)
+	if err := errors.Join(p.syncer.saveEpochs(), p.syncer.saveCheckpoint(logfile.Checkpoint{Start: start, RecoveryPoint: start})); err != nil {
+		return err
+	}
+	s, err := p.dir.createSegment(start)
+	if err != nil {
+		return err
+	}
+	s.snapshotSynced = true
+	p.pub.gaps.Store(false)
+	p.pub.start.Store(start)
+	p.publishShrunk(&view{[]*segment{s}}, start)
+	p.pub.durable.Store(start)
+	p.syncer.flushed = start
+	p.dir.log.Info("reset log", "dir", p.dir.path, "from_offset", from, "start_offset", start)
+	return errors.Join(p.dir.sync(), closeAll(old.segments))
+}
+
+// forgetProducers discards the producer state and all its snapshots.
+func (w *writer) forgetProducers() error {
+	if err := w.snapshots.remove(func(int64) bool { return true }); err != nil {
+		return err
+	}
+	w.producers.Replace(producer.NewState(w.cfg.producerLimits()))
+	return nil
+}

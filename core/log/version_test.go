@@ -1,0 +1,22 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/quorate/quorate/core/log/logfile"
+	"github.com/quorate/quorate/core/wal/disk"
+	"github.com/quorate/quorate/core/wal/disk/disktest"
+)
+
+// TestNewerCheckpointIsNotDamaged opens a log whose checkpoint a later version wrote: going on
+// without it, as after damage, would lose what it says.
+func TestNewerCheckpointIsNotDamaged(t *testing.T) {
+	fsys := disktest.New()
+	putFile(t, fsys, "/data/t-0/"+logfile.CheckpointFile, sealed(fmt.Appendf(nil, "%d\n%scrc ", logfile.Version+1, "start 7\nsomething new\n")))
+	_, err := logfile.ReadCheckpoint(fsys, "/data/t-0")
+	if newer, ok := errors.AsType[*disk.VersionError](err); !ok || newer.Version != logfile.Version+1 {
+		t.Errorf("got %v", err)
+	}
+}

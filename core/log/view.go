@@ -1,0 +1,87 @@
+package log
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"github.com/quorate/quorate/core/wal"
+)
+
+// view is the list of segments, ascending, never empty. It never changes: whoever
+// takes files away or shortens them publishes another one first.
+type view struct{ segments []*segment }
+
+func (v *view) active() *segment { return v.segments[len(v.segments)-1] }
+
+// with returns the view and s behind it.
+func (v *view) with(s *segment) *view {
+	return &view{append(slices.Clip(v.segments), s)}
+}
+
+// covering is the index of the segment where offset lies if it is there.
+func (v *view) covering(offset int64) int {
+	i, found := slices.BinarySearchFunc(v.segments, offset, func(s *segment, o int64) int { return cmp.Compare(s.base, o) })
+	if !found {
+		i--
+	}
+	return max(i, 0)
+}
+
+// beginsAt tells if a segment begins at offset.
+func (v *view) beginsAt(offset int64) bool { return v.segments[v.covering(offset)].base == offset }
+
+// dropDamagedIndexes empties the indexes that were found to be wrong.
+func (v *view) dropDamagedIndexes() (err error) {
+	for _, s := range v.segments {
+		if s.indexDamaged.Load() {
+			err = errors.Join(err, s.offsets.rewrite(), s.times.rewrite(), s.offsets.sync(), s.times.sync())
+		}
+	}
+	return err
+}
+
+// closeAll closes segments that are in no view any more.
+func closeAll(segments []*segment) (err error) {
+	for _, s := range segments {
+		err = errors.Join(err, s.close())
+	}
+	return err
+}
+
+// boundOf is the offset that all batches of the i-th segment are before.
+func (p *published) boundOf(v *view, i int) int64 {
+	if i < len(v.segments)-1 {
+		return v.segments[i+1].base
+	}
+	return p.end.Load()
+}
+
+// raiseDurable moves the durable end forward.
+func (p *published) raiseDurable(end int64) {
+	for {
+		d := p.durable.Load()
+		if d >= end || p.durable.CompareAndSwap(d, end) {
+			return
+		}
+	}
+}
+
+// pointNow is where recovery begins if nothing is appended any more. Nobody else has
+// the log, or the caller holds roundMu and mu and has synced the files.
+func (p *published) point() wal.Point {
+	s := p.view.Load().active()
+	end := p.end.Load()
+	return wal.Point{
+		Segment: s.base, Position: s.size.Load(), Offset: end, Durable: end,
+		OffsetEntries: int(s.offsets.synced.Load()), TimeEntries: int(s.times.synced.Load()),
+	}
+}
+
+// segmentEnd returns the offset at which segments[i] ends, given that the last segment ends at end.
+func segmentEnd(segments []*segment, i int, end int64) int64 {
+	if i < len(segments)-1 {
+		return segments[i+1].base
+	}
+	return end
+}

@@ -1,0 +1,257 @@
+package log
+
+import (
+	"fmt"
+	"math"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/core/log/logfile"
+	"github.com/quorate/quorate/core/log/producer"
+	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/wal/disk"
+	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// writer owns the end of a log: it validates and appends batches, rolls segments, and keeps the
+// producer state in step with the records. Methods that do not lock mu themselves require it.
+type writer struct {
+	dir     *directory
+	health  *health
+	journal *journal
+	pub     *published
+	seed    uint64 // makes segment jitter differ between logs
+
+	mu          sync.Mutex
+	cfg         Config
+	fence       int32           // appends from older leader epochs are refused
+	producers   *producer.State // the pointer never changes
+	snapshots   snapshots
+	cleanMarker bool // the clean-shutdown file exists and is accurate
+}
+
+func (w *writer) configure(cfg Config) {
+	w.cfg = cfg
+	w.journal.mode.Store(uint32(cfg.Sync))
+	w.producers.SetLimits(cfg.producerLimits())
+}
+
+// checkEpoch returns an error unless a leader of the given epoch may write.
+func (w *writer) checkEpoch(epoch int32) error {
+	if err := w.health.err(); err != nil {
+		return err
+	}
+	if epoch < w.fence {
+		return fmt.Errorf("%w: %d, the log has seen %d", ErrFencedEpoch, epoch, w.fence)
+	}
+	return nil
+}
+
+func (w *writer) appendAsLeader(epoch int32, batches []byte, guard *TransactionGuard, res *wal.Reservation) (Appended, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err := w.checkEpoch(epoch); err != nil {
+		return Appended{}, err
+	}
+	a, err := w.assign(epoch, batches, guard)
+	if err != nil || a.Duplicate {
+		return a, err
+	}
+	w.fence = epoch
+	if err := w.write(batches, res); err != nil {
+		return Appended{}, err
+	}
+	return a, nil
+}
+
+// storable tells if recovery would take b for a batch.
+func (w *writer) storable(b record.Batch) (producer.Marker, error) {
+	if b.Magic() != 2 || b.LastOffsetDelta() < 0 {
+		return producer.Marker{}, protocol.Errorf(protocol.CorruptMessage, "record batch has magic %d and last offset delta %d", b.Magic(), b.LastOffsetDelta())
+	}
+	if len(b) > w.dir.maxBatch {
+		return producer.Marker{}, protocol.Errorf(protocol.MessageTooLarge, "record batch of %d bytes is larger than a log takes, %d", len(b), w.dir.maxBatch)
+	}
+	return producer.MarkerOf(b)
+}
+
+// assign checks the batches against the producers' state and gives them their
+// place behind the end.
+func (w *writer) assign(epoch int32, batches []byte, guard *TransactionGuard) (Appended, error) {
+	now := w.dir.now()
+	a := Appended{First: w.pub.end.Load(), End: w.pub.end.Load(), LogStart: w.pub.start.Load(), MaxTimestamp: record.NoTimestamp, AppendTime: record.NoTimestamp}
+	w.producers.Begin()
+	for rest := batches; len(rest) > 0; {
+		var b record.Batch
+		var err error
+		if b, rest, err = record.Next(rest); err != nil {
+			return Appended{}, fmt.Errorf("append: %w", err)
+		}
+		m, err := w.storable(b)
+		if err != nil {
+			return Appended{}, err
+		}
+		if b.HasProducerID() {
+			original, err := w.producers.Check(b, m, guard, now)
+			if err != nil {
+				return Appended{}, err
+			}
+			if original != nil {
+				return w.duplicate(original, a.LogStart), nil
+			}
+		}
+		b.SetBaseOffset(a.End)
+		b.SetLeaderEpoch(epoch)
+		if w.cfg.LogAppendTime {
+			a.AppendTime = now.UnixMilli()
+			b.SetLogAppendTime(a.AppendTime)
+		}
+		if b.HasProducerID() {
+			w.producers.Stage(b, m, a.End, now)
+		}
+		a.End = b.LastOffset() + 1
+		a.MaxTimestamp = max(a.MaxTimestamp, b.MaxTimestamp())
+	}
+	w.producers.Begin() // write notes the batches again, once they are in the file
+	a.Last = a.End - 1
+	return a, nil
+}
+
+// duplicate is where a batch is that was sent before.
+func (w *writer) duplicate(d *producer.Batch, logStart int64) Appended {
+	a := Appended{
+		First: d.FirstOffset(), Last: d.LastOffset, End: d.LastOffset + 1,
+		LogStart: logStart, MaxTimestamp: d.Timestamp, AppendTime: record.NoTimestamp, Duplicate: true,
+	}
+	if w.cfg.LogAppendTime {
+		a.AppendTime = d.Timestamp
+	}
+	return a
+}
+
+func (w *writer) appendAsFollower(batches []byte, res *wal.Reservation) (Appended, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err := w.health.err(); err != nil {
+		return Appended{}, err
+	}
+	end := w.pub.end.Load()
+	a := Appended{First: end, End: end, LogStart: w.pub.start.Load(), MaxTimestamp: record.NoTimestamp, AppendTime: record.NoTimestamp}
+	epoch := w.pub.epochs.latest()
+	for rest := batches; len(rest) > 0; {
+		var b record.Batch
+		var err error
+		if b, rest, err = record.Next(rest); err != nil {
+			return Appended{}, fmt.Errorf("append: %w", err)
+		}
+		if _, err := w.storable(b); err != nil {
+			return Appended{}, err
+		}
+		// No gap is larger than a segment's range of offsets: the last batch of each stays.
+		if b.BaseOffset() < a.End || b.BaseOffset() > a.End && (!w.pub.gaps.Load() || b.LastOffset()-a.End > math.MaxInt32) {
+			return Appended{}, fmt.Errorf("%w: batch of offsets %d to %d instead of %d", ErrNotContiguous, b.BaseOffset(), b.LastOffset(), a.End)
+		}
+		if b.LeaderEpoch() < epoch {
+			return Appended{}, fmt.Errorf("%w: batch at offset %d has %d after %d", ErrFencedEpoch, a.End, b.LeaderEpoch(), epoch)
+		}
+		epoch = b.LeaderEpoch()
+		a.End = b.LastOffset() + 1
+		a.MaxTimestamp = max(a.MaxTimestamp, b.MaxTimestamp())
+	}
+	if len(batches) > 0 {
+		a.First = record.Batch(batches).BaseOffset()
+	}
+	a.Last = a.End - 1
+	if err := w.write(batches, res); err != nil {
+		return Appended{}, err
+	}
+	return a, nil
+}
+
+// write writes whole batches that have their place, in as few writes as the
+// segments allow, and publishes them.
+func (w *writer) write(batches []byte, res *wal.Reservation) error {
+	if err := w.removeCleanMarker(); err != nil {
+		return w.health.fail("remove clean-shutdown marker", err)
+	}
+	for len(batches) > 0 {
+		if w.full(w.pub.view.Load().active(), 0, batches) {
+			if err := w.roll(); err != nil {
+				return w.health.fail("roll segment", err)
+			}
+		}
+		n, err := w.writeRun(w.pub.view.Load().active(), batches, res)
+		if err != nil {
+			return w.health.fail("append", err)
+		}
+		batches = batches[n:]
+	}
+	return nil
+}
+
+// writeRun writes as many of the batches as belong into s with one pwrite, at
+// least one, and returns their bytes.
+func (w *writer) writeRun(s *segment, batches []byte, res *wal.Reservation) (n int, err error) {
+	now, at := w.dir.now(), s.size.Load()
+	if at == 0 {
+		s.noteFirst(batches, now)
+	}
+	for n == 0 || n < len(batches) && !w.full(s, n, batches[n:]) && n+record.Batch(batches[n:]).Size() <= wal.MaxAppendBytes {
+		n += record.Batch(batches[n:]).Size()
+	}
+	if _, err := s.file.WriteAt(batches[:n], at); err != nil {
+		return 0, err
+	}
+	var end int64
+	for pos := 0; pos < n; {
+		b := record.Batch(batches[pos:])
+		if err := s.note(b, at+int64(pos), w.cfg.IndexIntervalBytes); err != nil {
+			return 0, err
+		}
+		if b.MaxTimestamp() < 0 {
+			s.noteArrival(now.UnixMilli())
+		}
+		w.pub.epochs.assign(b.LeaderEpoch(), b.BaseOffset())
+		if b.HasProducerID() {
+			if err := w.applyProducerBatch(s, b, now); err != nil {
+				return 0, err
+			}
+		}
+		end = b.LastOffset() + 1
+		pos += b.Size()
+	}
+	s.size.Store(at + int64(n))
+	w.pub.end.Store(end)
+	w.journal.append(res, wal.Place{Segment: s.base, Position: at}, batches[:n], end)
+	return n, nil
+}
+
+// appendedByProducer notes a batch of a producer that was appended to s. The caller holds mu.
+func (w *writer) applyProducerBatch(s *segment, b record.Batch, now time.Time) error {
+	aborted, ok, err := w.producers.Apply(b, now)
+	if err != nil || !ok {
+		return err
+	}
+	created, err := s.txns.append(aborted)
+	if created {
+		w.dir.dirty.Store(true)
+	}
+	return err
+}
+
+// unmark removes the clean-shutdown marker: the log changes. Its removal need not
+// be durable unless the log gets shorter. The caller holds mu.
+func (w *writer) removeCleanMarker() error {
+	if !w.cleanMarker {
+		return nil
+	}
+	w.cleanMarker = false
+	return disk.RemoveIfThere(w.dir.fsys, w.dir.file(logfile.CleanFile))
+}
+
+// awaitChange waits until whoever changes the files has published what it did.
+func (w *writer) awaitChange() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+}

@@ -1,0 +1,136 @@
+package wal
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"path/filepath"
+	"strings"
+
+	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/core/wal/disk"
+)
+
+// A claim ties a commit log directory to one data directory. The commit log may be on a disk that is
+// not mounted, or be configured for two nodes by mistake.
+type claim struct {
+	cfg  CommitConfig
+	fsys disk.FS
+	log  *slog.Logger
+
+	lock     io.Closer // on the commit log's directory
+	id       string    // of the commit log found there
+	own      bool      // the data directory refers to that ID, so the frames belong to its logs
+	replaces bool      // the data directory refers to some commit log
+}
+
+const (
+	idFile        = "id"         // in the commit log's directory: its id
+	referenceFile = "commit-log" // in the data directory: a memory
+)
+
+// memory is what a data directory remembers of its commit log, which may be on a disk that
+// is not mounted, or be given to another node too.
+type reference struct {
+	id    string // none: "", as a commit log of before there were ids
+	clean bool   // nothing in it is needed
+	dir   string // where it was
+}
+
+// claim locks the commit log's directory, and wants there what the data directory needs.
+// Until that is sure it makes nothing but the lock: another disk may belong in that place.
+func (c *claim) acquire() error {
+	m, err := c.recall()
+	if err != nil {
+		return err
+	}
+	if m.clean || c.cfg.UnsafeTruncate {
+		if err := c.fsys.MkdirAll(c.cfg.Dir); err != nil {
+			return fmt.Errorf("make directory of the commit log: %w", err)
+		}
+	}
+	c.lock, err = c.fsys.Lock(c.cfg.Dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return c.lost(m)
+	}
+	if errors.Is(err, datadir.ErrLocked) {
+		return fmt.Errorf("commit log directory %s is in use by another quorate process: stop that one, or set kafka/wal.dir to another directory", c.cfg.Dir)
+	}
+	if err != nil {
+		return fmt.Errorf("commit log directory %s cannot be locked: %w", c.cfg.Dir, err)
+	}
+	if c.id, err = readText(c.fsys, filepath.Join(c.cfg.Dir, idFile)); err != nil {
+		return errors.Join(err, c.lock.Close())
+	}
+	c.own, c.replaces = c.id == m.id, m.id != ""
+	if c.own || m.clean {
+		return nil
+	}
+	if err = c.lost(m); c.cfg.UnsafeTruncate {
+		c.log.Error("going on without the commit log as was asked for; acknowledged records may be lost", "error", err)
+		return nil
+	}
+	return errors.Join(err, c.lock.Close())
+}
+
+func (c *claim) lost(m reference) error {
+	if m.dir == c.cfg.Dir && c.id != "" {
+		return fmt.Errorf("data directory %s was not stopped cleanly and needs its commit log, but %s has another one: if a disk is mounted there that was not when the node ran last, the right one lies under it: unmount the disk, start and stop the node cleanly once, mount the disk again",
+			c.cfg.DataDir, c.cfg.Dir)
+	}
+	return fmt.Errorf("data directory %s was not stopped cleanly and needs its commit log, which was in %s, but %s has none or another one: mount the disk that it is on, or set kafka/wal.dir back; if it is lost and other replicas of this node's partitions are alive, start with an empty data directory to have them copied from those, else start once with --unsafe-truncate to go on without it",
+		c.cfg.DataDir, m.dir, c.cfg.Dir)
+}
+
+// foreign says that there are frames, and that they belong to other logs than ours.
+func (c *claim) foreign() error {
+	return fmt.Errorf("commit log directory %s has records of another data directory than %s: set kafka/wal.dir to an empty directory, or node/data_dir to that one; if that one was emptied on purpose, empty %s too",
+		c.cfg.Dir, c.cfg.DataDir, c.cfg.Dir)
+}
+
+// bind has the data directory need the commit log, before anything is committed. A new id
+// comes first: what it is for is empty, so a crash in between leaves nothing that is needed.
+func (c *claim) bind() error {
+	if !c.own || c.id == "" {
+		if c.replaces {
+			c.log.Warn("the data directory begins a new commit log: the one that it had is not there", "dir", c.cfg.Dir, "data_dir", c.cfg.DataDir)
+		}
+		c.id = rand.Text()
+		if err := disk.ReplaceFile(c.fsys, filepath.Join(c.cfg.Dir, idFile), []byte(c.id+"\n")); err != nil {
+			return fmt.Errorf("write id of the commit log: %w", err)
+		}
+	}
+	return c.remember("needed")
+}
+
+// remember replaces the memory. The state is "clean" or "needed".
+func (c *claim) remember(state string) error {
+	text := fmt.Sprintf("%s %s %s\n", c.id, state, c.cfg.Dir)
+	if err := disk.ReplaceFile(c.fsys, filepath.Join(c.cfg.DataDir, referenceFile), []byte(text)); err != nil {
+		return fmt.Errorf("remember the commit log: %w", err)
+	}
+	return nil
+}
+
+// recall reads the memory. A data directory without one is new, or of before there were any.
+func (c *claim) recall() (reference, error) {
+	text, err := readText(c.fsys, filepath.Join(c.cfg.DataDir, referenceFile))
+	if err != nil || text == "" {
+		return reference{clean: true}, err
+	}
+	id, rest, _ := strings.Cut(text, " ")
+	state, dir, _ := strings.Cut(rest, " ")
+	return reference{id: id, clean: state == "clean", dir: dir}, nil
+}
+
+// readText reads a file of one line, "" if there is none.
+func readText(fsys disk.FS, name string) (string, error) {
+	b, err := disk.ReadFile(fsys, name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	return strings.TrimSpace(string(b)), err
+}

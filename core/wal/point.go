@@ -1,0 +1,89 @@
+package wal
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// place is a position in the segments of a log.
+type Place struct {
+	Segment  int64 // base offset
+	Position int64 // bytes
+}
+
+// Before reports whether p precedes q.
+func (p Place) Before(q Place) bool {
+	return p.Segment < q.Segment || p.Segment == q.Segment && p.Position < q.Position
+}
+
+// point is where the recovery of a log begins.
+type Point struct {
+	Segment       int64 // base offset; -1: nothing is known
+	Position      int64 // bytes of the segment that are complete on stable storage
+	Offset        int64 // of what comes next, if segment is known
+	OffsetEntries int   // entries of the segment's offset index that are on stable storage
+	TimeEntries   int   // the same of its time index
+	Durable       int64 // everything before this offset was durable: the log must not end before
+}
+
+// noPoint is what is known of a log without a point.
+var NoPoint = Point{Segment: -1}
+
+const pointSize = 16 + 4 + 8 + 8 + 8 + 4 + 4 + 8
+
+// encodePoints is the state that a checkpoint of the commit log carries. The order
+// is that of the owners, so that equal points are equal bytes.
+func encodePoints(points map[Owner]Point) []byte {
+	owners := SortedOwners(points)
+	b := make([]byte, 0, len(points)*pointSize)
+	for _, o := range owners {
+		p := points[o]
+		b = append(b, o.TopicID[:]...)
+		b = binary.BigEndian.AppendUint32(b, uint32(o.Partition))
+		for _, n := range []int64{p.Segment, p.Position, p.Offset} {
+			b = binary.BigEndian.AppendUint64(b, uint64(n))
+		}
+		b = binary.BigEndian.AppendUint32(b, uint32(p.OffsetEntries))
+		b = binary.BigEndian.AppendUint32(b, uint32(p.TimeEntries))
+		b = binary.BigEndian.AppendUint64(b, uint64(p.Durable))
+	}
+	return b
+}
+
+// sortedOwners is whose points there are, in order.
+func SortedOwners(points map[Owner]Point) []Owner {
+	owners := make([]Owner, 0, len(points))
+	for o := range points {
+		owners = append(owners, o)
+	}
+	slices.SortFunc(owners, func(a, b Owner) int {
+		if c := slices.Compare(a.TopicID[:], b.TopicID[:]); c != 0 {
+			return c
+		}
+		return int(a.Partition) - int(b.Partition)
+	})
+	return owners
+}
+
+// DecodePoints decodes the recovery points stored in a ring checkpoint.
+func DecodePoints(b []byte) (map[Owner]Point, error) {
+	if len(b)%pointSize != 0 {
+		return nil, fmt.Errorf("%d bytes are no recovery points", len(b))
+	}
+	points := make(map[Owner]Point, len(b)/pointSize)
+	for e := range slices.Chunk(b, pointSize) {
+		number := func(at int) int64 { return int64(binary.BigEndian.Uint64(e[at:])) }
+		o := Owner{TopicID: [16]byte(e[:16]), Partition: int32(binary.BigEndian.Uint32(e[16:]))}
+		p := Point{
+			Segment: number(20), Position: number(28), Offset: number(36),
+			OffsetEntries: int(binary.BigEndian.Uint32(e[44:])), TimeEntries: int(binary.BigEndian.Uint32(e[48:])), Durable: number(52),
+		}
+		if p.Segment < -1 || p.Position < 0 || p.Offset < 0 || p.Durable < 0 {
+			return nil, errors.New("a recovery point is negative")
+		}
+		points[o] = p
+	}
+	return points, nil
+}

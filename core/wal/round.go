@@ -1,0 +1,150 @@
+package wal
+
+import (
+	"time"
+
+	"github.com/quorate/quorate/core/wal/ring"
+)
+
+// commitQueue is what the next round commits.
+type commitQueue struct {
+	round ring.Round
+	ends  []commitEnd // one for each frame
+	bytes int64       // of payload
+}
+
+// commitEnd is what a frame makes durable.
+type commitEnd struct {
+	log *Participant
+	end int64 // -1: a barrier
+}
+
+// add queues a frame that makes l durable up to end. Called under the log's mutex, so
+// the order of frames is that of offsets, and a torn tail leaves no hole.
+func (c *Committer) add(l *Participant, f ring.Frame, end int64, unreserved int, lazy bool) {
+	c.mu.Lock()
+	c.queued += int64(unreserved)
+	slot := c.queue.round.Reserve(f)
+	c.queue.ends = append(c.queue.ends, commitEnd{l, end})
+	c.queue.bytes += int64(len(f.Payload))
+	lazy = lazy && c.queue.bytes < c.cfg.SyncIntervalBytes
+	c.mu.Unlock()
+	slot.Fill()
+	if lazy {
+		kick(c.soon)
+		return
+	}
+	kick(c.atOnce)
+}
+
+// flush commits everything that is queued: one round. An error is final.
+func (c *Committer) Commit() error {
+	c.turn.Lock()
+	defer c.turn.Unlock()
+	c.mu.Lock()
+	if err := c.err(); err != nil {
+		c.mu.Unlock()
+		return err
+	}
+	q := c.queue
+	if len(q.ends) == 0 {
+		c.mu.Unlock()
+		return nil
+	}
+	c.queue, c.spare = c.spare, nil
+	c.mu.Unlock()
+	began := time.Now()
+	if err := c.ring.Commit(&q.round); err != nil {
+		return c.fail("commit", err)
+	}
+	c.metrics.committed(q, time.Since(began))
+	c.publish(q)
+	return nil
+}
+
+// publish says what a round has made durable.
+func (c *Committer) publish(q *commitQueue) {
+	file := c.ring.Current()
+	for _, e := range q.ends {
+		if e.end >= 0 {
+			e.log.hooks.Committed(e.end)
+		}
+	}
+	c.mu.Lock()
+	for _, e := range q.ends {
+		c.note(e.log, file)
+		c.notify(e.log)
+	}
+	c.queued -= q.bytes
+	if c.grown += q.bytes; c.grown >= writeBackStep {
+		c.grown = 0
+		kick(c.wantWriteBack)
+	}
+	c.blocked = c.full()
+	c.wakeAll()
+	q.round.Release()
+	clear(q.ends)
+	q.ends, q.bytes = q.ends[:0], 0
+	c.spare = q
+	c.mu.Unlock()
+	if c.ring.Wants() {
+		kick(c.wantFiles)
+	}
+	if full, _ := c.ring.Full(); full != 0 {
+		kick(c.wantCheckpoint)
+	}
+}
+
+// note remembers that file has a frame of l. The barrier of a log that is just being
+// made leaves nothing to sync. mu is held.
+func (c *Committer) note(l *Participant, file uint64) {
+	if l.framesIn != file {
+		l.framesIn = file
+		c.owners[l.owner] = file
+	}
+	if l.attached && l.dirtySince == 0 {
+		l.dirtySince = file
+		c.dirty = append(c.dirty, l)
+	}
+}
+
+// notify has the logs' callbacks called. mu is held.
+func (c *Committer) notify(logs ...*Participant) {
+	for _, l := range logs {
+		if l.hooks.OnDurable != nil && !l.notifying {
+			l.notifying = true
+			c.pending = append(c.pending, l)
+		}
+	}
+	if len(c.pending) > 0 {
+		kick(c.moved)
+	}
+}
+
+// nextRound is closed after the next round that ends, or when all has failed.
+func (c *Committer) nextRound() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.err() != nil {
+		return closedChannel
+	}
+	if c.waiting == nil {
+		c.waiting = make(chan struct{})
+	}
+	return c.waiting
+}
+
+// over is the next round of a committer that has none.
+var closedChannel = func() chan struct{} {
+	c := make(chan struct{})
+	close(c)
+	return c
+}()
+
+// kick leaves a signal in a channel with room for one.
+func kick(ch chan struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,113 @@
+package wal
+
+import (
+	"context"
+	"time"
+)
+
+// start runs rounds, maintenance and callbacks until Close.
+func (c *Committer) start() {
+	ctx, stop := context.WithCancel(context.Background())
+	c.stop = stop
+	for _, run := range []func(context.Context){c.runRounds, c.runFiles, c.runCheckpoints, c.runWriteBack, c.runFlushes, c.runNotifier} {
+		c.running.Go(func() { run(ctx) })
+	}
+}
+
+// runRounds commits what is queued: at once, or after SyncInterval if nobody waits.
+func (c *Committer) runRounds(ctx context.Context) {
+	timer := time.NewTimer(c.cfg.SyncInterval)
+	timer.Stop()
+	armed := false
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.soon:
+			if !armed {
+				timer.Reset(c.cfg.SyncInterval)
+				armed = true
+			}
+			continue
+		case <-timer.C:
+		case <-c.atOnce:
+		}
+		timer.Stop()
+		armed = false
+		_ = c.Commit() // an error is final, and told to every log
+	}
+}
+
+// Prepare creates the next ring file ahead of its use, if one is needed.
+func (c *Committer) Prepare() error { return c.ring.Prepare() }
+
+// runFiles makes files ahead. That it cannot is no failure yet: a full disk shows
+// when something is written.
+func (c *Committer) runFiles(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.wantFiles:
+		}
+		if err := c.Prepare(); err != nil {
+			c.log.Warn("cannot prepare a file of the commit log; the next try is in a minute", "dir", c.cfg.Dir, "error", err)
+		}
+	}
+}
+
+// runCheckpoints frees files that are full: at once if half of the ring is, else not
+// more often than every CheckpointInterval.
+func (c *Committer) runCheckpoints(ctx context.Context) {
+	timer := time.NewTimer(c.cfg.CheckpointInterval)
+	defer timer.Stop()
+	last := time.Now()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-timer.C:
+		case <-c.wantCheckpoint:
+		}
+		full, _ := c.ring.Full()
+		wait := c.cfg.CheckpointInterval - time.Since(last)
+		if full == 0 || c.Err() != nil {
+			continue
+		}
+		if !c.urgent() && wait > 0 {
+			timer.Reset(wait)
+			continue
+		}
+		_ = c.checkpoint(full) // an error is final, and told to every log
+		last = time.Now()
+	}
+}
+
+// runNotifier calls the logs' callbacks, each once for all rounds since the last call.
+func (c *Committer) runNotifier(ctx context.Context) {
+	var logs []*Participant
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.moved:
+		}
+		logs = c.takePending(logs[:0])
+		for _, l := range logs {
+			l.hooks.OnDurable()
+		}
+		clear(logs)
+	}
+}
+
+func (c *Committer) takePending(into []*Participant) []*Participant {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	into = append(into, c.pending...)
+	for i, l := range c.pending {
+		l.notifying = false
+		c.pending[i] = nil
+	}
+	c.pending = c.pending[:0]
+	return into
+}
