@@ -15,9 +15,12 @@ type TransactionGuard struct {
 	// confirmed that the partition is part of the transaction. Zero: it did not ask, because the
 	// transaction had records here already. It counts for batches only.
 	Verified time.Time
-	// Bumped is set for markers that begin a new epoch of their producer. Once the producer has
-	// written in that epoch, the marker is a late copy.
+	// Bumped is set if the transaction's marker starts a new epoch of its producer (KIP-890). Once the
+	// producer has written in that epoch, the marker is a late copy.
 	Bumped bool
+	// Overtakes is set if an earlier batch of the producer may still be retried. It matters for an
+	// unknown producer, which could otherwise start at any sequence.
+	Overtakes bool
 }
 
 // check returns why b, whose marker is m, is too late. p is nil for an unknown producer.
@@ -32,6 +35,10 @@ func (g *TransactionGuard) check(p *entry, b record.Batch, m Marker) error {
 		return nil
 	case !b.IsTransactional() || p != nil && p.txnFirst >= 0 && p.epoch == b.ProducerEpoch():
 		return nil
+	case g.Overtakes && p == nil:
+		return protocol.Errorf(protocol.OutOfOrderSequenceNumber, "producer %d sent sequence %d ahead of an earlier batch", b.ProducerID(), b.BaseSequence())
+	case g.Bumped:
+		return nil // the marker of this transaction would have fenced the epoch
 	case g.Verified.IsZero() || p != nil && !p.ended.Before(g.Verified):
 		return protocol.Errorf(protocol.InvalidTxnState, "the transaction of producer %d has ended", b.ProducerID())
 	}
