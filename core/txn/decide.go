@@ -141,7 +141,7 @@ func (m *machine) check(w writer) (*producer, protocol.ErrorCode) {
 	case p != nil && p.isNext(w.producerID, w.epoch):
 	case p == nil || p.producerID != w.producerID:
 		return nil, protocol.InvalidProducerIDMapping
-	case p.epoch != w.epoch:
+	case p.epoch != w.epoch, w.epoch > lastEpoch:
 		return nil, protocol.ProducerFenced
 	}
 	return p, protocol.None
@@ -196,6 +196,8 @@ func (m *machine) end(t *coordinator.Turn, w writer, commit, bumps bool, fresh i
 	p := m.ids[w.id]
 	if p != nil && bumps && p.endedBy(w) {
 		switch {
+		case p.commits() == commit && p.identity().epoch > lastEpoch:
+			m.renew(t, w.id, p, fresh, r)
 		case p.commits() == commit:
 			r.SendCommitted(t, p.identity())
 		case commit: // the coordinator has aborted it: it took too long
@@ -234,6 +236,20 @@ func (m *machine) end(t *coordinator.Turn, w writer, commit, bumps bool, fresh i
 		}
 	}
 	m.write(t, w.id, next, r)
+}
+
+// renew gives a new id to a producer whose last epoch was ended by a timeout.
+func (m *machine) renew(t *coordinator.Turn, id string, p *producer, fresh int64, r reply) {
+	switch {
+	case p.decided():
+		p.concurrent(r)
+	case fresh == none:
+		r.Send(answer{needsID: true})
+	default:
+		next := p.transaction
+		next.nextID = fresh
+		m.write(t, id, next.completed(t.Now), r)
+	}
 }
 
 // endedBy reports whether w has ended the latest transaction: its epoch was the one before.

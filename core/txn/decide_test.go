@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -321,7 +321,7 @@ func TestVerificationWaitsForTheEnd(t *testing.T) {
 		want(t, "add", c.add(0), protocol.None)
 		b.markers.refuse(protocol.NotLeaderOrFollower)
 		want(t, "end", c.end(true), protocol.None)
-		guard := make(chan wal.TransactionGuard, 1)
+		guard := make(chan replica.TransactionGuard, 1)
 		go func() {
 			g, err := b.Verify(t.Context(), Member{TransactionalID: "a", ProducerID: c.pid, ProducerEpoch: c.epoch, Topic: "orders", Add: true})
 			want(t, "verify", protocol.CodeOf(err), protocol.None)
@@ -355,5 +355,42 @@ func TestPausedCoordinator(t *testing.T) {
 		if took := time.Since(asked); took > 2*time.Second {
 			t.Errorf("the producer waited %v, want 2s", took)
 		}
+	})
+}
+
+// The coordinator's metadata lags behind a partition leader's. It must not accept a partition that
+// it could not send a marker to.
+func TestUnknownPartitionIsNotAdded(t *testing.T) {
+	scenario(t, func(t *testing.T, b *broker) {
+		c := b.client("a", true)
+		want(t, "init", c.init(), protocol.None)
+		want(t, "add of a new partition", c.add(3), protocol.CoordinatorNotAvailable)
+		b.images.apply(t, topicRecords(1, "orders", 4)[4])
+		want(t, "retry", c.add(3), protocol.None)
+		want(t, "commit", c.end(true), protocol.None)
+		b.wantMarkers("commit", true, 1, 3)
+		want(t, "add of a negative partition", c.add(-1), protocol.CoordinatorNotAvailable)
+	})
+}
+
+func TestTimeoutInTheLastEpoch(t *testing.T) {
+	scenario(t, func(t *testing.T, b *broker) {
+		c := b.client("a", true)
+		c.pid, c.epoch = 7, lastEpoch
+		last := transaction{producerID: c.pid, epoch: c.epoch, formerEpoch: none, formerID: none, nextID: none}
+		b.log.Write(0, key("a"), last.initialized(time.Now(), time.Minute).valueOf())
+		b.failover()
+		want(t, "add", c.add(0), protocol.None)
+		time.Sleep(61 * time.Second)
+		b.wantMarkers("timeout", false, lastEpoch+1, 0)
+		again := *c
+		want(t, "abort", c.end(false), protocol.None)
+		want(t, "abort again", again.end(false), protocol.None)
+		if c.pid == 7 || again != *c {
+			t.Errorf("producer %d/%d, after the retry %d/%d; want one new id", c.pid, c.epoch, again.pid, again.epoch)
+		}
+		want(t, "add", c.add(0), protocol.None)
+		want(t, "commit", c.end(true), protocol.None)
+		b.wantMarkers("the next transaction", true, 1, 0)
 	})
 }

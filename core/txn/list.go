@@ -66,7 +66,7 @@ type filter struct {
 func (f *filter) passes(id string, x *transaction) bool {
 	return (f.anyState || f.states[x.state]) &&
 		(len(f.producerIDs) == 0 || slices.Contains(f.producerIDs, x.producerID)) &&
-		(f.startedBefore.IsZero() || x.state == ongoing && x.started.Before(f.startedBefore)) &&
+		(f.startedBefore.IsZero() || (x.state == ongoing || x.decided()) && x.started.Before(f.startedBefore)) &&
 		(f.pattern == nil || f.pattern.MatchString(id))
 }
 

@@ -150,7 +150,8 @@ func (m *machine) writeMarkers(t *coordinator.Turn, id string, p *producer) {
 
 // complete records the end of a transaction whose markers are written.
 func (m *machine) complete(t *coordinator.Turn, d decision, r coordinator.Reply[struct{}]) {
-	if p := m.ids[d.id]; p != nil && p.decided() && p.producerID == d.producerID && p.epoch == d.epoch {
+	// After a change of leader, the same producer epoch may have decided another transaction.
+	if p := m.ids[d.id]; p != nil && t.LeaderEpoch == d.coordinatorEpoch && p.decided() && p.producerID == d.producerID && p.epoch == d.epoch {
 		t.Write(key(d.id), p.completed(t.Now).valueOf())
 	}
 	t.OnApplied(func(err error) {
@@ -162,8 +163,7 @@ func (m *machine) complete(t *coordinator.Turn, d decision, r coordinator.Reply[
 	})
 }
 
-// maxTombstoneBytes bounds what one turn deletes, so that its batch is one that the partition
-// takes.
+// maxTombstoneBytes bounds what one turn deletes, so that requests need not wait long.
 const maxTombstoneBytes = 256 << 10
 
 // expire deletes the ids that have been idle for too long.

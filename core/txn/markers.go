@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/replica"
-	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -17,13 +16,13 @@ type marker struct {
 	record.Marker
 	producerID    int64
 	producerEpoch int16
-	guard         wal.TransactionGuard
+	guard         replica.TransactionGuard
 }
 
 // Offsets is a topic whose partitions have a coordinator, which alone may write to them.
 type Offsets interface {
 	// EndTransaction writes a marker, and returns once it is committed.
-	EndTransaction(ctx context.Context, partition int32, producerID int64, epoch int16, m record.Marker, guard wal.TransactionGuard) error
+	EndTransaction(ctx context.Context, partition int32, producerID int64, epoch int16, m record.Marker, guard replica.TransactionGuard) error
 }
 
 // ackTimeout is how long a marker may take to be replicated. It is short because later requests
@@ -55,7 +54,7 @@ func (w *Markers) Write(ctx context.Context, req *kmsg.WriteTxnMarkersRequest) *
 		m := marker{
 			Marker:     record.Marker{Type: record.Abort, CoordinatorEpoch: rm.CoordinatorEpoch},
 			producerID: rm.ProducerID, producerEpoch: rm.ProducerEpoch,
-			guard: wal.TransactionGuard{Bumped: rm.TransactionVersion >= bumpingVersion},
+			guard: replica.TransactionGuard{Bumped: rm.TransactionVersion >= bumpingVersion},
 		}
 		if rm.Committed {
 			m.Type = record.Commit

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/interbroker"
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -29,7 +29,7 @@ const verifyTimeout = 2 * time.Second
 
 // Verify asks the producer's coordinator, here or elsewhere, whether a partition is part of its
 // transaction, and returns the guard to append with. Errors are those of AddPartitionsToTxn.
-func (c *Coordinator) Verify(ctx context.Context, m Member) (wal.TransactionGuard, error) {
+func (c *Coordinator) Verify(ctx context.Context, m Member) (replica.TransactionGuard, error) {
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
 	waiting, stop := context.WithTimeout(ctx, c.cfg.EndWait)
@@ -39,16 +39,18 @@ func (c *Coordinator) Verify(ctx context.Context, m Member) (wal.TransactionGuar
 		code, err := c.verify(ctx, m)
 		switch {
 		case err != nil:
-			return wal.TransactionGuard{}, err
+			return replica.TransactionGuard{}, err
 		case code == protocol.None:
-			return wal.TransactionGuard{Verified: began}, nil
+			return replica.TransactionGuard{Verified: began, Bumped: m.Add}, nil
+		case code == protocol.UnknownTopicOrPartition:
+			return replica.TransactionGuard{}, protocol.Errorf(protocol.CoordinatorNotAvailable, "the coordinator of %q does not know %s-%d yet", m.TransactionalID, m.Topic, m.Partition)
 		case code != protocol.ConcurrentTransactions:
-			return wal.TransactionGuard{}, protocol.Errorf(code, "%s-%d is not part of the transaction of %q", m.Topic, m.Partition, m.TransactionalID)
+			return replica.TransactionGuard{}, protocol.Errorf(code, "%s-%d is not part of the transaction of %q", m.Topic, m.Partition, m.TransactionalID)
 		}
 		select {
 		case <-time.After(pause):
 		case <-waiting.Done():
-			return wal.TransactionGuard{}, protocol.Errorf(code, "the last transaction of %q is not complete", m.TransactionalID)
+			return replica.TransactionGuard{}, protocol.Errorf(code, "the last transaction of %q is not complete", m.TransactionalID)
 		}
 	}
 }

@@ -140,9 +140,12 @@ func (c *Coordinator) addForBroker(ctx context.Context, rx *kmsg.AddPartitionsTo
 	}
 	w := writer{rx.TransactionalID, rx.ProducerID, rx.ProducerEpoch}
 	a, err := on(ctx, c, w.id, func(m *machine, t *coordinator.Turn, r reply) {
-		if rx.VerifyOnly {
+		switch {
+		case rx.VerifyOnly:
 			m.verify(t, w, partitions, r)
-		} else {
+		case c.missing(partitions) != nil: // sendMarkers would take it for deleted and skip it
+			refuse(r, protocol.UnknownTopicOrPartition)
+		default:
 			m.add(t, w, partitions, r)
 		}
 	})
