@@ -16,7 +16,7 @@ type Config struct {
 	// it the shard takes no events until the partition has caught up. Default 8192.
 	MaxParked int
 	// MaxBatchBytes is the size a batch is closed at. A turn that alone writes more
-	// is still sent and judged by the partition (max.message.bytes). Default 512 KiB.
+	// is still sent and judged by the partition (up to 100 MiB). Default 512 KiB.
 	MaxBatchBytes int
 	// WriteTimeout is how long an answer waits for its records to be committed
 	// [offsets.commit.timeout.ms]; after it the client is told to retry. Default 5 s.

@@ -3,7 +3,7 @@ package coordinator
 import (
 	"context"
 
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/replica"
 )
 
 // Partition is what a shard needs of a partition that this broker leads.
@@ -12,7 +12,7 @@ type Partition interface {
 	// after it. A *protocol.Error with NOT_LEADER_OR_FOLLOWER, or one that refuses the
 	// batch, means that nothing was written; any other error that something may be. guard is
 	// for batches of a producer's transaction, else nil.
-	Append(epoch int32, batch []byte, guard *wal.TransactionGuard) (end int64, err error)
+	Append(epoch int32, batch []byte, guard *replica.TransactionGuard) (end int64, err error)
 	// AwaitCommitted returns nil once everything before end is committed, and
 	// NOT_LEADER_OR_FOLLOWER if this broker stops to lead in epoch before.
 	AwaitCommitted(ctx context.Context, epoch int32, end int64) error

@@ -5,7 +5,6 @@ import (
 
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/replica"
-	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -46,7 +45,7 @@ type led struct{ *replica.Partition }
 
 // Append is fenced by the epoch: what was decided on the state of one leadership
 // never lands in the log of another.
-func (p led) Append(epoch int32, batch []byte, guard *wal.TransactionGuard) (int64, error) {
+func (p led) Append(epoch int32, batch []byte, guard *replica.TransactionGuard) (int64, error) {
 	a, err := p.Partition.Append(batch, replica.AcksAll, replica.AppendOptions{Internal: true, LeaderEpoch: &epoch, Transaction: guard})
 	return a.End, err
 }

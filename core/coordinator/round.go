@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -94,7 +94,7 @@ func (s *Shard[M]) flush() {
 	if t == nil || len(t.batch) == 0 {
 		return
 	}
-	var guard *wal.TransactionGuard
+	var guard *replica.TransactionGuard
 	if p := t.batch[0].producer; p != nil {
 		guard = &p.guard
 	}

@@ -3,7 +3,7 @@ package coordinator
 import (
 	"time"
 
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -70,7 +70,7 @@ type pair struct{ key, value []byte }
 type producer struct {
 	id    int64
 	epoch int16
-	guard wal.TransactionGuard
+	guard replica.TransactionGuard
 }
 
 // recordOverhead is what a record costs in a batch beside its key and value, at most.
@@ -85,12 +85,12 @@ func (t *Turn) Write(key, value []byte) {
 
 // InTransaction makes the turn's records part of a producer's transaction. The partition
 // refuses an epoch that is not the producer's latest.
-func (t *Turn) InTransaction(producerID int64, epoch int16, guard wal.TransactionGuard) {
+func (t *Turn) InTransaction(producerID int64, epoch int16, guard replica.TransactionGuard) {
 	t.producer = &producer{producerID, epoch, guard}
 }
 
 // EndTransaction writes a marker. The turn writes nothing else.
-func (t *Turn) EndTransaction(producerID int64, epoch int16, m record.Marker, guard wal.TransactionGuard) {
+func (t *Turn) EndTransaction(producerID int64, epoch int16, m record.Marker, guard replica.TransactionGuard) {
 	t.InTransaction(producerID, epoch, guard)
 	t.marker = &m
 }

@@ -91,12 +91,22 @@ func (m *machine) retarget(t *coordinator.Turn, id string, c *consumerGroup, s m
 	if s.before != nil {
 		mine = s.before.id
 	}
-	changed := s.before == nil || s.before.key() != s.subscription.key()
-	if !changed && c.seen == img && c.epoch == c.targetEpoch {
+	current := func() target {
 		if s.replaces() {
 			t.Write(consumerKey(targetKey, id, s.id), targetValue(c.targets[mine]))
 		}
 		return target{c.targetEpoch, c.targets[mine]}
+	}
+	changed := s.before == nil || s.before.key() != s.subscription.key() || c.changesAssignor(s, m.cfg.Assignors)
+	outdated := changed || c.epoch != c.targetEpoch
+	switch {
+	case !outdated && c.seen == img:
+		return current()
+	case outdated && c.postpones(t.Now, s):
+		if changed {
+			t.Write(consumerKey(consumerEpochKey, id), epochValue(c.epoch+1, c.topicsHash))
+		}
+		return current()
 	}
 	members := c.after(s)
 	topics := newResolver(img)
@@ -113,11 +123,9 @@ func (m *machine) retarget(t *coordinator.Turn, id string, c *consumerGroup, s m
 		t.Write(consumerKey(consumerEpochKey, id), epochValue(epoch, hash))
 	}
 	if epoch == c.targetEpoch {
-		if s.replaces() {
-			t.Write(consumerKey(targetKey, id, s.id), targetValue(c.targets[mine]))
-		}
-		return target{epoch, c.targets[mine]}
+		return current()
 	}
+	c.assignedAt = t.Now
 	name := preferredAssignor(members, m.cfg.Assignors)
 	targets := assignors[name](assignees)
 	for _, member := range slices.Sorted(maps.Keys(targets)) {
@@ -128,6 +136,24 @@ func (m *machine) retarget(t *coordinator.Turn, id string, c *consumerGroup, s m
 	t.Write(consumerKey(targetEpochKey, id), targetEpochValue(epoch))
 	m.log.Info("a group has a new assignment", "group", id, "epoch", epoch, "members", len(members), "assignor", name)
 	return target{epoch, targets[s.id]}
+}
+
+// An assignment costs time and log space in proportion to the group, so a large group gets at most
+// one per interval, however many members join.
+const (
+	largeGroup         = 100
+	assignmentInterval = time.Second
+)
+
+// postpones reports whether the next assignment is left to a later heartbeat. It never is for a
+// classic member, which would rejoin in a loop until then.
+func (c *consumerGroup) postpones(now time.Time, s memberStep) bool {
+	return len(c.members) >= largeGroup && s.subscription.classic == nil && now.Sub(c.assignedAt) < assignmentInterval
+}
+
+// changesAssignor reports whether an existing member's step tips the vote for the assignor.
+func (c *consumerGroup) changesAssignor(s memberStep, offered []string) bool {
+	return s.before.assignor != s.subscription.assignor && preferredAssignor(c.inOrder(), offered) != preferredAssignor(c.after(s), offered)
 }
 
 // after returns the members as they will be after the step, by id.
@@ -145,7 +171,7 @@ func writeGone(t *coordinator.Turn, group, member string) {
 	}
 }
 
-// watch begins the member's session anew.
+// watch restarts the member's session.
 func (m *machine) watch(now time.Time, g *group, mem *consumerMember) {
 	if mem.session == nil {
 		mem.session = m.timers.New(g.id, func(t *coordinator.Turn) { m.expireConsumer(t, g, mem, "its session has expired") })

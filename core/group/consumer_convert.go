@@ -78,7 +78,14 @@ func (m *machine) upgraded(g *group) ([]*consumerMember, error) {
 	case len(g.members) > m.cfg.MaxConsumers:
 		return refused("it has too many members")
 	}
-	img, taken := m.images.Current(), map[partition]bool{}
+	img, taken, reported := m.images.Current(), map[partition]bool{}, map[string]partitions{}
+	claim := func(ps partitions) partitions {
+		ps = ps.where(func(p partition) bool { return !taken[p] })
+		for _, p := range ps {
+			taken[p] = true
+		}
+		return ps
+	}
 	members := make([]*consumerMember, 0, len(g.members))
 	for _, old := range g.inOrder() {
 		sub, owned, err := classicSubscription(img, old.protocols)
@@ -87,13 +94,14 @@ func (m *machine) upgraded(g *group) ([]*consumerMember, error) {
 		}
 		sub.instance, sub.clientID, sub.clientHost = old.instance, old.clientID, old.clientHost
 		sub.rebalanceTimeout, sub.classic.sessionTimeout = old.rebalanceTimeout, old.sessionTimeout
-		assigned := readAssignment(img, old.assignment)
-		// In the middle of a rebalance only the member knows what it owns.
-		assigned = assigned.with(owned).where(func(p partition) bool { return !taken[p] })
-		for _, p := range assigned {
-			taken[p] = true
-		}
+		assigned := claim(readAssignment(img, old.assignment))
 		members = append(members, &consumerMember{id: old.id, subscription: sub, standing: standing{assigned: assigned}})
+		reported[old.id] = owned
+	}
+	// A member may still be revoking what it reported when it last joined. That report can be older
+	// than the assignments, so they take precedence.
+	for _, mem := range members {
+		mem.assigned = mem.assigned.with(claim(reported[mem.id]))
 	}
 	return members, nil
 }
@@ -172,6 +180,10 @@ func (m *machine) downgrade(t *coordinator.Turn, g *group, gone []*consumerMembe
 		assignments[mem.id] = writeAssignment(img, mem.assigned)
 	}
 	classic.protocol = classic.choose()
+	// The rebalance below is not in the log. As after any classic leave, the record keeps a departed
+	// member, whose session expires after a failover and starts the rebalance again.
+	departed := &member{id: gone[0].id, sessionTimeout: m.cfg.MinSessionTimeout, protocols: stay[0].classic.protocols}
+	classic.add(departed)
 	v := classic.record(t.Now, assignments)
 	t.Write(groupKey(g.id), v.AppendTo(nil))
 	eraseConsumers(g.id, g.consumer, func(key []byte) { t.Write(key, nil) })
@@ -180,6 +192,7 @@ func (m *machine) downgrade(t *coordinator.Turn, g *group, gone []*consumerMembe
 			return
 		}
 		m.log.Info("a group is classic again: no member of the new protocol is left", "group", g.id, "generation", g.generation)
+		g.drop(g.members[departed.id], protocol.UnknownMemberID)
 		for _, mem := range g.members {
 			m.touch(t.Now, g, mem)
 		}
@@ -330,7 +343,8 @@ func (m *machine) heartbeatConsumers(t *coordinator.Turn, g *group, req *kmsg.He
 	return protocol.RebalanceInProgress
 }
 
-// leaveClassic removes members of the classic protocol, one code for each.
+// leaveClassic answers LeaveGroup with one code for each member. Administrators also use it to
+// remove members of the consumer protocol.
 func (m *machine) leaveClassic(t *coordinator.Turn, g *group, members []kmsg.LeaveGroupRequestMember) []protocol.ErrorCode {
 	codes := make([]protocol.ErrorCode, len(members))
 	var gone []*consumerMember
@@ -343,7 +357,7 @@ func (m *machine) leaveClassic(t *coordinator.Turn, g *group, members []kmsg.Lea
 		switch {
 		case err != nil:
 			codes[i] = protocol.CodeOf(err)
-		case mem.classic == nil || slices.Contains(gone, mem):
+		case slices.Contains(gone, mem):
 			codes[i] = protocol.UnknownMemberID
 		default:
 			m.log.Info("a member has left", "group", g.id, "member", mem.id)

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -127,4 +129,35 @@ func TestClassicMembersOfConsumerGroups(t *testing.T) {
 		want(t, "leave", old.leave(), protocol.None)
 		want(t, "heartbeat", old.heartbeat(), protocol.UnknownMemberID)
 	})
+}
+
+// The coordinator moves before the remaining members hear of the downgrade.
+func TestFailoverAfterDowngrade(t *testing.T) {
+	scenario(t, nil, func(t *testing.T, b *broker) {
+		old, next := b.oldClient(), b.agent("orders")
+		old.step()
+		want(t, "join", next.join(), protocol.None)
+		until(t, "shared", func() bool { return len(next.owned) == 1 }, func() { old.step() }, func() { next.beat() })
+		want(t, "leave", next.leave(epochToLeave), protocol.None)
+		b.failover()
+		until(t, "alone", func() bool { return len(old.owned) == 3 }, func() { old.step() })
+	})
+}
+
+// A member joined with partitions that the leader then assigned to another.
+func TestUpgradePrefersAssignments(t *testing.T) {
+	imgs, g := &images{}, newGroup("g")
+	imgs.apply(t, topicRecords(1, "orders", 3)...)
+	g.protocolType = consumerProtocol
+	md := kmsg.ConsumerMemberMetadata{Version: 1, OwnedPartitions: []kmsg.ConsumerMemberMetadataOwnedPartition{{Topic: "orders", Partitions: []int32{0, 1, 2}}}}
+	for i, id := range []string{"first", "second"} {
+		g.add(&member{id: id, protocols: []protocolMetadata{{name: "range", metadata: md.AppendTo(nil)}}, assignment: writeAssignment(imgs.Current(), parts(1, int32(i)))})
+	}
+	members, err := (&machine{cfg: DefaultConfig(), images: imgs}).upgraded(g)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !slices.Equal(members[0].assigned, parts(1, 0, 2)) || !slices.Equal(members[1].assigned, parts(1, 1)) {
+		t.Errorf("the members own %v and %v", members[0].assigned, members[1].assigned)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/core/coordinator"
 	"github.com/quorate/quorate/core/metadata"
@@ -25,6 +26,8 @@ type consumerGroup struct {
 
 	// seen is the image that the topics were last compared with. It is not in the log.
 	seen *metadata.Image
+	// assignedAt is when the assignor last ran. It is not in the log either.
+	assignedAt time.Time
 }
 
 // consumerMember is one member. Its id stays the same, and so does the pointer to it.

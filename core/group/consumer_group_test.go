@@ -3,6 +3,7 @@ package group
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -92,12 +93,14 @@ func TestMemberEpochs(t *testing.T) {
 		want(t, "join", second.join(), protocol.None)
 		settleAgents(t, first, second)
 
-		want(t, "commit in an old epoch", stale.commit("orders", 2), protocol.StaleMemberEpoch)
+		b.failover()
+		want(t, "commit in an old epoch", stale.commit("orders", 1), protocol.None) // it kept the partition
+		want(t, "commit of a foreign partition in an old epoch", stale.commit("clicks", 2), protocol.StaleMemberEpoch)
 		want(t, "fetch in an old epoch", stale.fetch(), protocol.StaleMemberEpoch)
 		for _, tt := range []struct {
 			epoch int32
 			want  protocol.ErrorCode
-		}{{stale.epoch, protocol.IllegalGeneration}, {first.epoch, protocol.None}} {
+		}{{stale.epoch - 1, protocol.IllegalGeneration}, {stale.epoch, protocol.None}, {first.epoch + 1, protocol.IllegalGeneration}, {first.epoch, protocol.None}} {
 			req := kmsg.NewPtrTxnOffsetCommitRequest()
 			req.Version, req.TransactionalID, req.Group, req.ProducerID, req.MemberID, req.Generation = 3, "t", "g", 7, first.id, tt.epoch
 			want(t, "commit in a transaction", b.pendAs(req, 1, 2), tt.want)
@@ -254,5 +257,84 @@ func TestConsumersNeedTheFeatureLevel(t *testing.T) {
 		b.images.Store(nil)
 		b.images.apply(t, slices.Concat(topicRecords(9, OffsetsTopic, 1), topicRecords(1, "orders", 3))...)
 		want(t, "join", b.agent("orders").join(), protocol.UnsupportedVersion)
+	})
+}
+
+// A delayed commit must not overwrite the offset of a member that owned the partition in between.
+func TestCommitFromAnEarlierOwnership(t *testing.T) {
+	scenario(t, nil, func(t *testing.T, b *broker) {
+		a := b.agent("orders")
+		want(t, "join", a.join(), protocol.None)
+		late := *a
+		for _, topic := range []string{"clicks", "orders"} {
+			a.topics = []string{topic}
+			settleAgents(t, a)
+			want(t, "late commit", late.commit("orders", 1), protocol.StaleMemberEpoch)
+		}
+		want(t, "commit", a.commit("orders", 1), protocol.None)
+	})
+}
+
+func TestAdministratorRemovesAConsumer(t *testing.T) {
+	scenario(t, nil, func(t *testing.T, b *broker) {
+		a, admin := b.agent("orders"), b.consumer()
+		want(t, "join", a.join(), protocol.None)
+		admin.id = a.id
+		want(t, "remove", admin.leave(), protocol.None)
+		b.wantConsumers("Empty")
+	})
+}
+
+// A static member restarts with other settings. Nothing of the old ones remains.
+func TestStaticConsumerIsReconfigured(t *testing.T) {
+	scenario(t, nil, func(t *testing.T, b *broker) {
+		a := b.agent("orders")
+		a.instance, a.regex = new("i"), new("cl.*")
+		want(t, "join", a.join(), protocol.None)
+		restart := func() {
+			want(t, "leave", a.leave(epochOfLeaving), protocol.None)
+			a.id += "'"
+			want(t, "join", a.join(), protocol.None)
+		}
+		a.regex = nil
+		restart()
+		a.wantOwned(parts(1, 0, 1, 2))
+		before := a.epoch
+		a.assignor = new("range")
+		restart()
+		if a.epoch == before {
+			t.Error("the new assignor has not run")
+		}
+	})
+}
+
+func TestLargeGroupsBatchAssignments(t *testing.T) {
+	scenario(t, nil, func(t *testing.T, b *broker) {
+		const members = 2000
+		b.images.apply(t, topicRecords(7, "many", members)...)
+		agents := make([]*agent, members)
+		for i := range agents {
+			agents[i] = b.agent("many")
+			want(t, "join", agents[i].join(), protocol.None)
+		}
+		if got := b.describeConsumers("g").AssignmentEpoch; got != 100 {
+			t.Errorf("%d assignments at one instant, want 100", got)
+		}
+		time.Sleep(time.Second)
+		settleAgents(t, agents...)
+		for _, a := range agents {
+			if len(a.owned) != 1 {
+				t.Fatalf("member %s owns %v, want one partition", a.id, a.owned)
+			}
+		}
+	})
+}
+
+func TestCommitIsBounded(t *testing.T) {
+	scenario(t, nil, func(t *testing.T, b *broker) {
+		req := b.consumer().commitRequest("orders", 0, 1)
+		req.Group, req.Topics = strings.Repeat("g", 30_000), slices.Repeat(req.Topics, 600)
+		code := b.OffsetCommit(t.Context(), req).Topics[0].Partitions[0].ErrorCode
+		want(t, "commit", protocol.ErrorCode(code), protocol.InvalidCommitOffsetSize)
 	})
 }

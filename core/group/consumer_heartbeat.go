@@ -134,7 +134,10 @@ func (m *machine) stepOf(g *group, req *kmsg.ConsumerGroupHeartbeatRequest, clie
 		return s, protocol.Errorf(protocol.UnreleasedInstanceID, "instance %s is in use by member %s", *req.InstanceID, before.id)
 	}
 	if before != nil {
-		s.before, s.subscription = before, before.subscription
+		s.before = before
+		if !s.rejoins { // a join carries the whole subscription
+			s.subscription = before.subscription
+		}
 		if !s.rejoins && !before.accepts(req.MemberEpoch, s.owned) {
 			return s, protocol.Errorf(protocol.FencedMemberEpoch, "member %s is in epoch %d, not %d: give all partitions up and join again", s.id, before.epoch, req.MemberEpoch)
 		}
@@ -248,6 +251,10 @@ func (m *machine) leaveConsumers(t *coordinator.Turn, g *group, req *kmsg.Consum
 	if req.MemberEpoch == epochOfLeaving {
 		away := standing{epoch: epochOfLeaving, previous: epochOfLeaving, assigned: mem.assigned}
 		t.Write(consumerKey(consumerCurrentKey, g.id, mem.id), standingValue(away))
+		t.OnApplied(func(error) {
+			m.watch(t.Now, g, mem)
+			m.limitRevocation(t.Now, g, mem, false)
+		})
 	} else {
 		m.log.Info("a member has left", "group", g.id, "member", mem.id)
 		m.removeConsumers(t, g, mem)

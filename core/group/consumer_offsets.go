@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/coordinator"
+	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -15,7 +16,7 @@ const commitHasMemberEpoch = 9
 
 // checkConsumerCommit says whether the sender may commit for a consumer group that has members.
 func (m *machine) checkConsumerCommit(t *coordinator.Turn, g *group, req *kmsg.OffsetCommitRequest) protocol.ErrorCode {
-	mem, code := g.consumer.inEpoch(req.MemberID, req.InstanceID, req.Generation)
+	mem, code := g.consumer.committer(req, m.images.Current())
 	switch {
 	case code != protocol.None:
 		return code
@@ -30,7 +31,7 @@ func (m *machine) checkConsumerCommit(t *coordinator.Turn, g *group, req *kmsg.O
 // checkConsumerTxnCommit is checkConsumerCommit for offsets in a transaction. Producers know an old
 // epoch as an old generation.
 func (m *machine) checkConsumerTxnCommit(t *coordinator.Turn, g *group, req *kmsg.OffsetCommitRequest) protocol.ErrorCode {
-	mem, code := g.consumer.inEpoch(req.MemberID, req.InstanceID, req.Generation)
+	mem, code := g.consumer.committer(req, m.images.Current())
 	switch {
 	case code == protocol.StaleMemberEpoch:
 		return protocol.IllegalGeneration
@@ -38,6 +39,32 @@ func (m *machine) checkConsumerTxnCommit(t *coordinator.Turn, g *group, req *kms
 		m.watch(t.Now, g, mem)
 	}
 	return code
+}
+
+// committer returns the member that commits. A heartbeat may advance its epoch while the commit is
+// in flight, so an older epoch is valid for partitions that it has owned ever since (KIP-1251).
+func (c *consumerGroup) committer(req *kmsg.OffsetCommitRequest, img *metadata.Image) (*consumerMember, protocol.ErrorCode) {
+	mem, err := c.find(req.MemberID, req.InstanceID, false)
+	if err == nil && req.Generation < mem.epoch && mem.ownedThroughout(req, img) {
+		return mem, protocol.None
+	}
+	return c.inEpoch(req.MemberID, req.InstanceID, req.Generation)
+}
+
+// ownedThroughout reports whether the member has owned every partition of req since req's epoch.
+func (s standing) ownedThroughout(req *kmsg.OffsetCommitRequest, img *metadata.Image) bool {
+	for _, rt := range req.Topics {
+		topic, ok := img.Topic(rt.Topic)
+		if !ok {
+			return false
+		}
+		for _, rp := range rt.Partitions {
+			if since, owned := s.since[partition{topic.ID, rp.Partition}]; !owned || req.Generation < since {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // inEpoch returns the member that speaks of offsets, if it is where it says.

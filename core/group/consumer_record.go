@@ -52,9 +52,13 @@ func endValue(b []byte) []byte { return kbin.AppendUvarint(b, 0) }
 
 func targetEpochValue(epoch int32) []byte { return endValue(kbin.AppendInt32(newValue(), epoch)) }
 
-func targetValue(ps partitions) []byte { return endValue(appendPartitions(newValue(), ps)) }
+func targetValue(ps partitions) []byte { return endValue(appendPartitions(newValue(), ps, nil)) }
 
-func appendPartitions(b []byte, ps partitions) []byte {
+// assignmentEpochsTag is where a topic of a member's standing has the epoch of each partition.
+const assignmentEpochsTag = 0
+
+// appendPartitions appends ps, with their assignment epochs unless epochOf is nil.
+func appendPartitions(b []byte, ps partitions, epochOf func(partition) int32) []byte {
 	n := 0
 	for range ps.topics {
 		n++
@@ -65,7 +69,15 @@ func appendPartitions(b []byte, ps partitions) []byte {
 		for _, i := range indexes {
 			b = kbin.AppendInt32(b, i)
 		}
-		b = endValue(b)
+		if epochOf == nil {
+			b = endValue(b)
+			continue
+		}
+		epochs := kbin.AppendCompactArrayLen(nil, len(indexes))
+		for _, i := range indexes {
+			epochs = kbin.AppendInt32(epochs, epochOf(partition{topic, i}))
+		}
+		b = appendTag(b, assignmentEpochsTag, epochs)
 	}
 	return b
 }
@@ -73,7 +85,7 @@ func appendPartitions(b []byte, ps partitions) []byte {
 func standingValue(s standing) []byte {
 	b := kbin.AppendInt32(kbin.AppendInt32(newValue(), s.epoch), s.previous)
 	b = kbin.AppendInt8(b, int8(s.state))
-	return endValue(appendPartitions(appendPartitions(b, s.assigned), s.revoked))
+	return endValue(appendPartitions(appendPartitions(b, s.assigned, s.assignedIn), s.revoked, s.assignedIn))
 }
 
 // classicTag is where a subscription has what a member of the classic protocol joined with.
@@ -115,14 +127,22 @@ func (r *valueReader) tags(known func(tag uint32, value []byte)) {
 	}
 }
 
-func (r *valueReader) partitions() partitions {
+// partitions reads a set of partitions, and their assignment epochs into since unless it is nil.
+func (r *valueReader) partitions(since map[partition]int32) partitions {
 	var ps []partition
 	for range r.CompactArrayLen() {
-		topic := r.Uuid()
+		topic, first := r.Uuid(), len(ps)
 		for range r.CompactArrayLen() {
 			ps = append(ps, partition{topic, r.Int32()})
 		}
-		r.tags(nil)
+		r.tags(func(tag uint32, value []byte) {
+			epochs := kbin.Reader{Src: value}
+			if tag == assignmentEpochsTag && since != nil && int(epochs.CompactArrayLen()) == len(ps)-first {
+				for _, p := range ps[first:] {
+					since[p] = epochs.Int32()
+				}
+			}
+		})
 		if !r.Ok() {
 			return nil
 		}
@@ -131,8 +151,8 @@ func (r *valueReader) partitions() partitions {
 }
 
 func (r *valueReader) standing() standing {
-	s := standing{epoch: r.Int32(), previous: r.Int32(), state: memberState(r.Int8())}
-	s.assigned, s.revoked = r.partitions(), r.partitions()
+	s := standing{epoch: r.Int32(), previous: r.Int32(), state: memberState(r.Int8()), since: map[partition]int32{}}
+	s.assigned, s.revoked = r.partitions(s.since), r.partitions(s.since)
 	return s
 }
 
@@ -212,7 +232,7 @@ func readConsumer(version int16, member string, r *valueReader) (apply func(*con
 		epoch := r.Int32()
 		return func(c *consumerGroup) { c.targetEpoch = epoch }, nil
 	case targetKey:
-		ps := r.partitions()
+		ps := r.partitions(nil)
 		return func(c *consumerGroup) { c.targets[member] = ps }, nil
 	case consumerCurrentKey:
 		s := r.standing()

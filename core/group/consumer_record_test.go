@@ -36,7 +36,8 @@ func TestConsumerRecords(t *testing.T) {
 	want := []byte{
 		0, 0, // version
 		0, 0, 0, 7, 0, 0, 0, 6, 1, // epochs, state
-		2, 9, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 3, 0, // one topic with one partition
+		2, 9, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 3, // one topic with one partition
+		1, 0, 5, 2, 0, 0, 0, 7, // its assignment epoch
 		1, 0, // nothing revoked, no tags
 	}
 	if got := standingValue(standing{epoch: 7, previous: 6, state: revoking, assigned: parts(9, 3)}); !reflect.DeepEqual(got, want) {

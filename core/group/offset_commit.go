@@ -23,6 +23,11 @@ func (m *machine) commit(t *coordinator.Turn, req *kmsg.OffsetCommitRequest, img
 }
 
 func (m *machine) writeOffsets(t *coordinator.Turn, g *group, req *kmsg.OffsetCommitRequest, img *metadata.Image, r coordinator.Reply[*kmsg.OffsetCommitResponse]) {
+	defer m.forgetUnused(g) // if nothing is written; a record creates it again
+	if commitBytes(req) > maxCommitBytes {
+		r.Send(commitResponse(req, func(int, int) protocol.ErrorCode { return protocol.InvalidCommitOffsetSize }))
+		return
+	}
 	codes := make([][]protocol.ErrorCode, len(req.Topics))
 	for i := range req.Topics {
 		codes[i] = m.commitTopic(t, g, req, &req.Topics[i], img)
@@ -35,7 +40,21 @@ func (m *machine) writeOffsets(t *coordinator.Turn, g *group, req *kmsg.OffsetCo
 			return commitCode(err)
 		}))
 	})
-	m.forgetUnused(g) // if nothing was written; the record makes it again
+}
+
+// maxCommitBytes bounds the records of one commit: enough for about 100000 partitions.
+const maxCommitBytes = 16 << 20
+
+// commitBytes estimates the size of a commit's records. Each repeats the group id and the topic, so
+// they can be far larger than the request.
+func commitBytes(req *kmsg.OffsetCommitRequest) (n int) {
+	const fixed = 64
+	for _, rt := range req.Topics {
+		for _, p := range rt.Partitions {
+			n += fixed + len(req.Group) + len(rt.Topic) + len(deref(p.Metadata))
+		}
+	}
+	return n
 }
 
 // checkCommit says whether the sender may commit for the group. Without a group

@@ -19,6 +19,17 @@ type standing struct {
 	state    memberState
 	assigned partitions // what it may consume
 	revoked  partitions // what it has to give up, and owns until it says that it did
+	// since is the epoch in which each assigned or revoked partition was given to the member
+	// (KIP-1251). It is never changed in place.
+	since map[partition]int32
+}
+
+// assignedIn returns the epoch since which the member has owned p without interruption.
+func (s standing) assignedIn(p partition) int32 {
+	if epoch, ok := s.since[p]; ok {
+		return epoch
+	}
+	return max(s.epoch, 0)
 }
 
 // target is what a member should own, as of an epoch of the group.
@@ -48,7 +59,7 @@ func reconcile(s standing, to target, owned ownership, isFree func(partition) bo
 		}
 	case awaiting:
 	}
-	next := standing{previous: s.previous, assigned: s.assigned.and(to.partitions)}
+	next := standing{previous: s.previous, since: s.since, assigned: s.assigned.and(to.partitions)}
 	if lost := s.assigned.without(next.assigned); len(lost) > 0 && owns(owned, lost) {
 		next.epoch, next.state, next.revoked = epoch, revoking, lost
 		return next
@@ -56,6 +67,14 @@ func reconcile(s standing, to target, owned ownership, isFree func(partition) bo
 	next.epoch, next.state = to.epoch, following
 	missing := to.partitions.without(next.assigned)
 	free := missing.where(isFree)
+	if len(free) > 0 {
+		next.since = make(map[partition]int32, len(next.assigned))
+		for _, p := range next.assigned { // not the revoked ones, which may be among the free
+			if epoch, ok := s.since[p]; ok {
+				next.since[p] = epoch
+			}
+		}
+	}
 	next.assigned = next.assigned.with(free)
 	if len(free) < len(missing) {
 		next.state = awaiting

@@ -3,6 +3,7 @@ package group
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -78,4 +79,31 @@ func TestOnDisk(t *testing.T) {
 		t.Errorf("assigned %q", c.assignment)
 	}
 	d.wantOffsets("g", map[topicPartition]int64{tp("orders", 0): 5, tp("orders", 1): 6})
+}
+
+// One rebalance is one batch, which may exceed max.message.bytes. Long member ids stand in for
+// thousands of members.
+func TestLargeRebalanceOnDisk(t *testing.T) {
+	const members = 50
+	dir, imgs := t.TempDir(), &images{}
+	imgs.apply(t, metadata.FeatureLevelRecord{Level: metadata.LatestFeatureLevel})
+	imgs.apply(t, topicRecords(9, OffsetsTopic, 1)...)
+	d := openDisk(t, dir, imgs)
+	var a *agent
+	for range members {
+		a = d.agent("many")
+		a.id += strings.Repeat("-", 30_000)
+		d.await("join", a.join)
+	}
+	imgs.apply(t, topicRecords(7, "many", members)...)
+	d.await("heartbeat", a.beat)
+	d.stop()
+
+	d = openDisk(t, dir, imgs)
+	defer d.stop()
+	a.b = d.broker
+	d.await("heartbeat after the restart", a.beat)
+	if len(a.owned) != 1 {
+		t.Errorf("the member owns %v, want one partition", a.owned)
+	}
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/core/coordinator"
 	"github.com/quorate/quorate/core/metadata"
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -17,7 +17,7 @@ import (
 // that the group's partition is part of the transaction.
 //
 //	v3  who commits for the group (KIP-447)
-func (c *Coordinator) TxnOffsetCommit(ctx context.Context, req *kmsg.TxnOffsetCommitRequest, guard wal.TransactionGuard) *kmsg.TxnOffsetCommitResponse {
+func (c *Coordinator) TxnOffsetCommit(ctx context.Context, req *kmsg.TxnOffsetCommitRequest, guard replica.TransactionGuard) *kmsg.TxnOffsetCommitResponse {
 	img, plain := c.images.Current(), plainCommit(req)
 	resp, err := on(ctx, c, req.Group, func(m *machine, t *coordinator.Turn, r coordinator.Reply[*kmsg.OffsetCommitResponse]) {
 		t.InTransaction(req.ProducerID, req.ProducerEpoch, guard)
@@ -104,7 +104,7 @@ func (m *machine) checkTxnCommit(t *coordinator.Turn, req *kmsg.OffsetCommitRequ
 
 // EndTransaction writes a marker into a partition of __consumer_offsets, and returns once it is
 // committed.
-func (c *Coordinator) EndTransaction(ctx context.Context, partition int32, producerID int64, epoch int16, marker record.Marker, guard wal.TransactionGuard) error {
+func (c *Coordinator) EndTransaction(ctx context.Context, partition int32, producerID int64, epoch int16, marker record.Marker, guard replica.TransactionGuard) error {
 	_, err := coordinator.Do(ctx, c.shards, partition, "", func(_ *machine, t *coordinator.Turn, r coordinator.Reply[struct{}]) {
 		t.EndTransaction(producerID, epoch, marker, guard)
 		r.SendCommitted(t, struct{}{})

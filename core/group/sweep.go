@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// maxTombstoneBytes bounds what one turn deletes, so that its batch is one that
-// the partition takes. What is left is deleted by the next turn.
+// maxTombstoneBytes bounds what one turn deletes, so that requests need not
+// wait long. What is left is deleted by the next turn.
 const maxTombstoneBytes = 256 << 10
 
 // tombstones writes deletions into a turn until it has enough of them.
@@ -40,7 +40,7 @@ func (m *machine) sweepOffsets(t *coordinator.Turn) {
 		next = 0
 	}
 	t.OnApplied(func(err error) {
-		if err != nil { // not at once again, as it would for ever
+		if err != nil { // an immediate retry would spin
 			next = m.cfg.OffsetsRetentionCheckInterval
 		}
 		m.sweep.Set(t.Now.Add(next))

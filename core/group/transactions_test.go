@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -24,7 +24,7 @@ func (b *broker) pendAs(req *kmsg.TxnOffsetCommitRequest, partition int32, at in
 	rt := kmsg.NewTxnOffsetCommitRequestTopic()
 	rt.Topic, rt.Partitions = "orders", []kmsg.TxnOffsetCommitRequestTopicPartition{rp}
 	req.Topics = []kmsg.TxnOffsetCommitRequestTopic{rt}
-	return protocol.ErrorCode(b.TxnOffsetCommit(b.t.Context(), req, wal.TransactionGuard{}).Topics[0].Partitions[0].ErrorCode)
+	return protocol.ErrorCode(b.TxnOffsetCommit(b.t.Context(), req, replica.TransactionGuard{}).Topics[0].Partitions[0].ErrorCode)
 }
 
 // end writes a producer's marker.
@@ -33,7 +33,7 @@ func (b *broker) end(producer int64, commit bool) protocol.ErrorCode {
 	if commit {
 		m.Type = record.Commit
 	}
-	return protocol.CodeOf(b.EndTransaction(b.t.Context(), 0, producer, 0, m, wal.TransactionGuard{}))
+	return protocol.CodeOf(b.EndTransaction(b.t.Context(), 0, producer, 0, m, replica.TransactionGuard{}))
 }
 
 // stable fetches an offset as a transactional consumer does.

@@ -80,8 +80,12 @@ func appended(a log.Appended, epoch int32) Appended {
 // It holds no lock: a batch that takes long to decompress delays its own producer
 // only. Followers and consumers trust what was checked here.
 func (p *Partition) validate(batches []byte, s *settings, opts AppendOptions) error {
+	limit := s.maxMessageBytes
+	if opts.Internal {
+		limit = 0 // a coordinator cannot split an atomic change; the log's own limit applies
+	}
 	err := record.Validate(batches, record.Limits{
-		MaxBatchBytes: s.maxMessageBytes,
+		MaxBatchBytes: limit,
 		SingleBatch:   !opts.Internal,
 		AllowControl:  opts.Internal,
 	})

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -109,7 +109,7 @@ func (l *Log) Appends() int {
 }
 
 // Append is coordinator.Partition's. It knows nothing of producers.
-func (l *Log) Append(epoch int32, batch []byte, _ *wal.TransactionGuard) (end int64, err error) {
+func (l *Log) Append(epoch int32, batch []byte, _ *replica.TransactionGuard) (end int64, err error) {
 	l.change(func() {
 		if !l.leads(epoch) {
 			err = errNotLeader
