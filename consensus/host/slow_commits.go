@@ -32,10 +32,10 @@ func (h *Host) watchCommits(ctx context.Context) {
 		}
 		h.hops.rotate()
 		full := h.commits.rotate()
-		if full.total() < fewCommits || full.quantile(99) <= limits.SlowCommit || time.Now().Before(rest) {
+		if full.Count() < fewCommits || full.Percentile(99) <= limits.SlowCommit || time.Now().Before(rest) {
 			continue
 		}
-		if h.handOver(ctx, full.quantile(99)) {
+		if h.handOver(ctx, full.Percentile(99)) {
 			rest = time.Now().Add(limits.HandOverRest)
 		}
 	}

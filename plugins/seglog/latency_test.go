@@ -6,7 +6,7 @@ import (
 )
 
 func TestSyncLatencyIsThatOfTheLastMinute(t *testing.T) {
-	start := time.Unix(1_000_000, 0)
+	const long = 24 * time.Hour
 	tests := []struct {
 		name string
 		took []time.Duration // one a second
@@ -24,18 +24,19 @@ func TestSyncLatencyIsThatOfTheLastMinute(t *testing.T) {
 			"mixed",
 			[]time.Duration{100 * time.Microsecond, 100 * time.Microsecond, 5 * time.Millisecond},
 			3 * time.Second,
-			SyncLatency{3, 128 * time.Microsecond, 5 * time.Millisecond, 5 * time.Millisecond},
+			SyncLatency{3, 112 * time.Microsecond, 5 * time.Millisecond, 5 * time.Millisecond},
 		},
-		{"longer than any bucket", []time.Duration{time.Hour}, time.Second, SyncLatency{1, time.Hour, time.Hour, time.Hour}},
+		{"longer than any bucket", []time.Duration{long}, time.Second, SyncLatency{1, long, long, long}},
 		{"a minute ago", []time.Duration{time.Millisecond}, 61 * time.Second, SyncLatency{}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			var l latencies
+			var l Log
+			start := time.Now().Add(-tt.at)
 			for i, took := range tt.took {
-				l.add(start.Add(time.Duration(i)*time.Second), took)
+				l.Syncs().Record(start.Add(time.Duration(i)*time.Second), took)
 			}
-			if got := l.summary(start.Add(tt.at)); got != tt.want {
+			if got := l.SyncLatency(); got != tt.want {
 				t.Errorf("got %+v, want %+v", got, tt.want)
 			}
 		})

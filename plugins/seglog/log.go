@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/metrics"
 )
 
 // ErrInvalid is wrapped by the error of an Append that does not fit the log; nothing
@@ -36,7 +37,7 @@ type Log struct {
 	syncStart atomic.Int64 // unix nanoseconds, 0 = no sync in progress
 	appended  atomic.Int64 // bytes since Open
 	syncs     atomic.Int64
-	latencies latencies
+	latencies metrics.Latency
 
 	writeMu sync.Mutex // one writer; taken before mu
 	failed  error
@@ -187,7 +188,7 @@ func (l *Log) sync() error {
 		return fmt.Errorf("sync %s: %w", l.active.name, err)
 	}
 	now := time.Now()
-	l.latencies.add(now, now.Sub(start))
+	l.latencies.Record(now, now.Sub(start))
 	l.syncs.Add(1)
 	l.synced = l.end
 	return nil

@@ -33,7 +33,12 @@ import (
 
 // Set is the settings of a backend. Declare all of them before anything else; the
 // variables have their defaults from then on.
-type Set struct{ fields []field }
+type Set struct {
+	// AllowNull treats a setting whose value is null as absent instead of as an error.
+	AllowNull bool
+
+	fields []field
+}
 
 // field is one setting. set takes a value or says what is wrong with it.
 type field struct {
@@ -118,7 +123,7 @@ func (s *Set) Read(raw json.RawMessage) []consensus.Diagnostic {
 	for _, f := range s.fields {
 		value, ok := given[f.name]
 		delete(given, f.name)
-		if !ok {
+		if !ok || s.AllowNull && string(value) == "null" {
 			continue
 		}
 		if problem := f.set(value); problem != "" {

@@ -19,18 +19,22 @@ import (
 // the reader exactly once, in order, also when the queue is closed meanwhile. All
 // methods may be called concurrently.
 type Queue[T any] struct {
-	items chan T
-	done  chan struct{} // closed when Run has returned
-	busy  atomic.Int64  // nanoseconds since born at which the present batch was handed out; 0 = none
-	born  time.Time
+	size int
+	done chan struct{} // closed when Run has returned
+	busy atomic.Int64  // when the current batch was handed out, in nanoseconds since born; 0 = idle
+	born time.Time
 
 	mu     sync.Mutex
+	ready  sync.Cond // signaled when items or closed changes
+	items  []T
 	closed bool
 }
 
-// New returns a queue for up to size items. Something has to call Run.
+// New returns a queue that grows on demand up to size items. The caller must call Run.
 func New[T any](size int) *Queue[T] {
-	return &Queue[T]{items: make(chan T, size), done: make(chan struct{}), born: time.Now()}
+	q := &Queue[T]{size: max(size, 1), done: make(chan struct{}), born: time.Now()}
+	q.ready.L = &q.mu
+	return q
 }
 
 // Put adds an item, or returns consensus.ErrOverloaded or consensus.ErrShuttingDown
@@ -41,12 +45,12 @@ func (q *Queue[T]) Put(item T) error {
 	if q.closed {
 		return consensus.ErrShuttingDown
 	}
-	select {
-	case q.items <- item:
-		return nil
-	default:
+	if len(q.items) == q.size {
 		return consensus.ErrOverloaded
 	}
+	q.items = append(q.items, item)
+	q.ready.Signal()
+	return nil
 }
 
 // Run calls handle with what is queued, at least one item at a time and the
@@ -54,17 +58,25 @@ func (q *Queue[T]) Put(item T) error {
 // belongs to handle until that returns.
 func (q *Queue[T]) Run(handle func([]T)) {
 	defer close(q.done)
-	var batch []T
-	for first := range q.items {
-		batch = append(batch[:0], first)
-		for n := len(q.items); n > 0; n-- {
-			batch = append(batch, <-q.items)
-		}
+	for batch := q.swap(nil); len(batch) > 0; batch = q.swap(batch[:0]) {
 		q.busy.Store(int64(max(time.Since(q.born), 1)))
 		handle(batch)
 		q.busy.Store(0)
 		clear(batch) // lets go of what was proposed
 	}
+}
+
+// swap waits for items and exchanges them for an empty buffer. It returns no items once
+// the queue is closed and drained.
+func (q *Queue[T]) swap(empty []T) []T {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for len(q.items) == 0 && !q.closed {
+		q.ready.Wait()
+	}
+	items := q.items
+	q.items = empty
+	return items
 }
 
 // Age returns how long the reader has been at its present batch, and 0 if it
@@ -82,10 +94,8 @@ func (q *Queue[T]) Age() time.Duration {
 // handled. It may be called more than once, but not by handle.
 func (q *Queue[T]) Close() {
 	q.mu.Lock()
-	if !q.closed {
-		q.closed = true
-		close(q.items)
-	}
+	q.closed = true
+	q.ready.Signal()
 	q.mu.Unlock()
 	<-q.done
 }

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"errors"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -99,6 +100,8 @@ func TestNothingIsLost(t *testing.T) {
 						taken.Add(1)
 					case errors.Is(err, consensus.ErrShuttingDown):
 						return
+					default:
+						runtime.Gosched() // the queue is full; let the reader run
 					}
 				}
 			})

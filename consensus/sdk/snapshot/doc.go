@@ -1,8 +1,13 @@
-// Package snapshot has what backends do with the snapshots of a group, whatever
-// their consensus: [Store] keeps the newest one in a file that is whole or not
-// there (rule S4), [Wish] decides when the host is asked for one (rule S6).
+// Package snapshot stores a group's snapshots and decides when a new one is needed.
 //
-// # The file
+// [Store] keeps the newest snapshot in a file that appears atomically (rule S4). [Wish]
+// decides when to ask the host for a snapshot (rule S6).
+//
+// A backend that needs its own file layout, for example to store the members or to
+// receive a snapshot before deciding to install it, uses the parts that Store is built
+// from: [Dir] and [Draft] for atomic files, [Seal], [Copy] and [Reader] for checksums.
+//
+// # Store's file
 //
 //	0000000000000002-00000000000003e8.snap   the snapshot of term 2 at index 1000
 //	*.tmp                                    a draft; removed at the next start
@@ -14,17 +19,15 @@
 //	| SHA-256 of all before it, 32 bytes                                      |
 //	+-------------------------------------------------------------------------+
 //
-// Integers are little endian. A snapshot is written to a draft, which is synced
-// and renamed, and the folder is synced; only then are older ones removed.
+// Integers are little endian. Save writes a draft, syncs it, renames it and syncs the
+// directory. Only then does it remove older snapshots.
 //
 // # Recovery
 //
-//  1. Drafts are removed: they never counted.
-//  2. The file with the highest index is the newest snapshot. One that is shorter
-//     than its head and checksum, or has another name than its head says, is damage:
-//     ErrStorageFailed.
-//  3. The others are removed: a crash has kept them.
+//  1. Remove all drafts.
+//  2. Open the file with the highest index. Fail with ErrStorageFailed if it is shorter
+//     than its header and checksum, or if its name does not match its header.
+//  3. Remove the older snapshots that a crash left behind.
 //
-// The content is checked when it is read, and a reader never ends well with bytes
-// that are not those that were stored.
+// The content is verified while it is read: a damaged snapshot never ends in io.EOF.
 package snapshot

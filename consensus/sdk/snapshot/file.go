@@ -1,16 +1,12 @@
 package snapshot
 
 import (
-	"bytes"
-	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash"
 	"hash/crc32"
 	"io"
 	"os"
-	"path/filepath"
 
 	"github.com/quorate/quorate/consensus"
 )
@@ -61,73 +57,25 @@ func readHead(r io.Reader) (m consensus.SnapshotMeta, head []byte, err error) {
 	return m, head, nil
 }
 
-// reader reads the content of a file, and fails at its end if the checksum says
-// that this is not what was written.
-type reader struct {
-	file    *os.File
-	meta    consensus.SnapshotMeta
-	content io.Reader // up to the checksum
-	sum     hash.Hash
-}
-
-func openFile(path string) (*reader, error) {
-	f, err := os.Open(path)
+// openFile opens the snapshot at p and checks its header.
+func openFile(dir Dir, p Position) (consensus.SnapshotMeta, *Reader, error) {
+	f, err := os.Open(dir.File(p))
 	if err != nil {
-		return nil, err
+		return consensus.SnapshotMeta{}, nil, err
 	}
-	r := &reader{file: f, sum: sha256.New()}
-	if err := r.begin(); err != nil {
-		return nil, errors.Join(fmt.Errorf("%s: %w: %w", filepath.Base(path), consensus.ErrSnapshotInvalid, err), f.Close())
+	m, head, err := readHead(f)
+	if err == nil && position(m) != p {
+		err = fmt.Errorf("its header belongs to %s", dir.Naming.Name(position(m)))
 	}
-	return r, nil
-}
-
-func (r *reader) begin() error {
-	var head []byte
-	var err error
-	if r.meta, head, err = readHead(r.file); err != nil {
-		return err
+	var r *Reader
+	if err == nil {
+		r, err = Unseal(f, head)
 	}
-	if want := name(r.meta.Term, r.meta.Index); want != filepath.Base(r.file.Name()) {
-		return fmt.Errorf("its head says that it is %s", want)
-	}
-	info, err := r.file.Stat()
 	if err != nil {
-		return err
+		return m, nil, errors.Join(fmt.Errorf("%s: %w: %w", dir.Naming.Name(p), consensus.ErrSnapshotInvalid, err), f.Close())
 	}
-	size := info.Size() - int64(len(head)) - sha256.Size
-	if size < 0 {
-		return errors.New("it is cut off")
-	}
-	r.meta.Size = uint64(size)
-	r.content = io.LimitReader(r.file, size)
-	_, _ = r.sum.Write(head) // a hash does not fail
-	return nil
+	m.Size = r.Size()
+	return m, r, nil
 }
 
-func (r *reader) Read(p []byte) (int, error) {
-	n, err := r.content.Read(p)
-	_, _ = r.sum.Write(p[:n]) // a hash does not fail
-	if errors.Is(err, io.EOF) {
-		err = r.verify()
-	}
-	return n, err
-}
-
-// verify returns io.EOF if the content is what was written.
-func (r *reader) verify() error {
-	info, err := r.file.Stat()
-	if err != nil {
-		return err
-	}
-	want := make([]byte, sha256.Size)
-	if _, err := r.file.ReadAt(want, info.Size()-sha256.Size); err != nil {
-		return err
-	}
-	if !bytes.Equal(want, r.sum.Sum(nil)) {
-		return fmt.Errorf("read snapshot %s: %w", filepath.Base(r.file.Name()), consensus.ErrSnapshotInvalid)
-	}
-	return io.EOF
-}
-
-func (r *reader) Close() error { return r.file.Close() }
+func position(m consensus.SnapshotMeta) Position { return Position{Term: m.Term, Index: m.Index} }

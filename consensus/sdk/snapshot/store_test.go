@@ -137,7 +137,7 @@ func TestRecovery(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
 	s.mustSave(t, 1, "one")
-	one, err := os.ReadFile(s.path(meta(1)))
+	one, err := os.ReadFile(s.dir.File(position(meta(1))))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,7 +163,7 @@ func TestDamage(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
 	s.mustSave(t, 7, "some content")
-	path := s.path(meta(7))
+	path := s.dir.File(position(meta(7)))
 	good, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)

@@ -51,3 +51,6 @@ func (w *Wish) Update(look func() (committed, snapshot, bytes uint64)) {
 		w.wanted.Set(committed)
 	}
 }
+
+// Wake wakes all waiters without changing the wish. Call it when the group closes.
+func (w *Wish) Wake() { w.wanted.Wake() }
