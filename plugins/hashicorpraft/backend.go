@@ -12,13 +12,12 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-const (
-	maxGroups        = 1
-	maxMembers       = 7
-	maxProposalBytes = 1 << 20 // times max_append_entries is what one message may hold
-	maxInflight      = 4096
-	maxInflightBytes = 64 << 20
-)
+const maxMembers = 7
+
+var limits = consensus.Limits{
+	MaxGroups: 1, MaxMembers: maxMembers, MaxInflightProposals: 4096, MaxInflightBytes: 64 << 20,
+	MaxProposalBytes: 1 << 20, // one message may hold max_append_entries of these
+}
 
 // New returns a backend that has not been started.
 func New() consensus.Backend { return newBackend() }
@@ -51,24 +50,20 @@ func (b *backend) Describe() consensus.Description {
 		Capabilities: []consensus.Capability{
 			consensus.CapLearners, consensus.CapLeaderTransfer, consensus.CapPreVote, consensus.CapCheckQuorum, consensus.CapTLSReload,
 		},
-		Limits: consensus.Limits{
-			MaxGroups: maxGroups, MaxMembers: maxMembers, MaxProposalBytes: maxProposalBytes,
-			MaxInflightProposals: maxInflight, MaxInflightBytes: maxInflightBytes,
-		},
-		ConfigSchema: json.RawMessage(schema),
+		Limits:       limits,
+		ConfigSchema: new(Options).declare().Schema(),
 		PeerProtocol: peerProtocol,
 	}
 }
 
 func (b *backend) Validate(options json.RawMessage) []consensus.Diagnostic {
-	_, problems := parseOptions(options)
-	return problems
+	return new(Options).declare().Read(options)
 }
 
 func (b *backend) Start(_ context.Context, cfg consensus.StartConfig) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	options, problems := parseOptions(cfg.Options)
+	options, err := parseOptions(cfg.Options)
 	if cfg.Timing.ElectionTimeout == 0 {
 		cfg.Timing = consensus.DefaultTiming()
 	}
@@ -78,8 +73,8 @@ func (b *backend) Start(_ context.Context, cfg consensus.StartConfig) error {
 		return fmt.Errorf("start: %w: it was started before", consensus.ErrInvalidArgument)
 	case cfg.ReplicaID == consensus.NoLeader || cfg.DataDir == "":
 		return fmt.Errorf("start: %w: a replica id and a data directory are needed", consensus.ErrInvalidArgument)
-	case len(problems) > 0:
-		return fmt.Errorf("start: %w: option %q: %s", consensus.ErrInvalidArgument, problems[0].Path, problems[0].Message)
+	case err != nil:
+		return fmt.Errorf("start: %w", err)
 	case len(wrongTiming) > 0:
 		return fmt.Errorf("start: %w: %s: %s", consensus.ErrInvalidArgument, wrongTiming[0].Path, wrongTiming[0].Message)
 	}

@@ -23,17 +23,16 @@ func (g *group) close(ctx context.Context) error {
 
 func (g *group) closeOnce(ctx context.Context) error {
 	g.mu.Lock()
-	g.closed = true
-	g.leadership = consensus.Leadership{Term: g.leadership.Term}
-	close(g.led)
-	g.led = make(chan struct{})
-	close(g.more)
-	g.more = make(chan struct{})
-	close(g.queue)
+	g.closed.Store(true)
+	last, _ := g.leadership.Get()
+	g.leadership.Set(consensus.Leadership{Term: last.Term})
 	g.mu.Unlock()
+	g.leadership.Wake()
+	g.commit.Wake()
+	g.running.Go(g.proposer.queue.Close) // waits for submit, which the library may block until it shuts down
 
 	select {
-	case <-g.completed:
+	case <-g.proposer.completed:
 	case <-ctx.Done():
 	case <-time.After(4 * g.b.cfg.Timing.ElectionTimeout): // the library may never answer; see abandon
 	}
@@ -41,7 +40,7 @@ func (g *group) closeOnce(ctx context.Context) error {
 	g.transport.CloseStreams()
 	close(g.stopWatch)
 	g.running.Wait()
-	g.abandon()
+	g.proposer.abandon()
 	err = errors.Join(err, g.transport.Close(), g.closeFiles())
 	g.b.mu.Lock()
 	g.b.group = nil
@@ -61,20 +60,6 @@ func (g *group) shutDown() error {
 	}
 	g.transport.layer.cut()
 	return <-down
-}
-
-// abandon answers what the library left unanswered when it was shut down:
-// nobody knows what became of it.
-func (g *group) abandon() {
-	g.mu.Lock()
-	var left []*flightState
-	for s := range g.flights {
-		left = append(left, s)
-	}
-	g.mu.Unlock()
-	for _, s := range left {
-		g.answer(s, consensus.Result{Err: consensus.ErrUnavailable})
-	}
 }
 
 func (g *group) closeFiles() error {

@@ -1,6 +1,7 @@
 package hashicorpraft
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,13 +17,13 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/snapshot"
+	"github.com/quorate/quorate/consensus/sdk/watched"
 )
 
 const (
-	defaultRetainEntries  = 5_000
-	defaultRequestEntries = 10_000
-	defaultRequestBytes   = 64 << 20
-	maxReadIndexes        = 64 // at a time
+	defaultRetainEntries = 5_000
+	maxReadIndexes       = 64 // at a time
 )
 
 // group is the one replicated log.
@@ -43,62 +44,40 @@ type group struct {
 	peers     *peers
 	transport *transport
 	raft      *raft.Raft
+	proposer  *proposer
+	wish      *snapshot.Wish
 
-	timing      raft.ReloadableConfig // what the library runs with, but for moments
-	suspected   chan uint64           // a replica without connections, for succeed
-	observed    chan raft.Observation // wakes watch
-	stopWatch   chan struct{}
-	running     sync.WaitGroup // watch, pulse, submit and succeed
-	queue       chan proposal
-	completions chan flight
-	completed   chan struct{}
-	verifying   chan struct{} // slots
-	changing    chan struct{} // one change of members at a time
-	failed      chan struct{} // closed when the group must be opened again
-	failing     sync.Once
-	saving      sync.Mutex // one SaveSnapshot at a time
-	closing     sync.Once
-	closeErr    error
+	timing    raft.ReloadableConfig // what the library runs with, but for moments
+	suspected chan uint64           // a replica without connections, for succeed
+	observed  chan raft.Observation // wakes watch
+	stopWatch chan struct{}
+	running   sync.WaitGroup // watch, pulse, submit and succeed
+	verifying chan struct{}  // slots
+	changing  chan struct{}  // one change of members at a time
+	failed    chan struct{}  // closed when the group must be opened again
+	failing   sync.Once
+	saving    sync.Mutex // one SaveSnapshot at a time
+	closing   sync.Once
+	closeErr  error
 
-	lastTurn, lastLook          atomic.Int64 // of the library's main loop, and of watch; unix nanoseconds
-	committed, rejected, unsure atomic.Uint64
-	leadersGone                 atomic.Uint64
+	lastTurn, lastLook         atomic.Int64 // of the library's main loop, and of watch; unix nanoseconds
+	leadersGone, leaderChanges atomic.Uint64
+	bytes                      atomic.Uint64 // approximate size of the entries committed since the newest snapshot
 
-	mu            sync.Mutex
-	closed        bool
-	leadership    consensus.Leadership
-	changes       uint64
-	commit        uint64 // highest index known to be committed and in the log here
-	bytes         uint64 // committed since the newest snapshot, about
-	wanted        uint64
-	inflight      int
-	inflightBytes int
-	flights       map[*flightState]struct{}
-	drained       chan struct{} // while it is not nil, proposals are rejected; closed when none is in flight
-
-	// Closed and replaced at each change.
-	led, more, wantedCh chan struct{}
+	mu         sync.Mutex // serializes changes to the following fields; readers do not need it
+	closed     atomic.Bool
+	leadership watched.Value[consensus.Leadership]
+	commit     watched.Value[uint64] // highest index that is committed and in the local log
 }
 
 func newGroup(b *backend, spec consensus.GroupSpec) *group {
-	t := &spec.Tuning
-	if t.RetainEntries == 0 {
-		t.RetainEntries = defaultRetainEntries
-	}
-	if t.SnapshotRequestEntries == 0 {
-		t.SnapshotRequestEntries = defaultRequestEntries
-	}
-	if t.SnapshotRequestBytes == 0 {
-		t.SnapshotRequestBytes = defaultRequestBytes
-	}
+	spec.Tuning.RetainEntries = cmp.Or(spec.Tuning.RetainEntries, defaultRetainEntries)
 	g := &group{
-		b: b, spec: spec, dir: groupDir(b.cfg.DataDir, spec.ID),
-		suspected: make(chan uint64, 1),
-		observed:  make(chan raft.Observation, 16), stopWatch: make(chan struct{}),
-		queue: make(chan proposal, maxInflight), completions: make(chan flight, maxInflight), completed: make(chan struct{}),
+		b: b, spec: spec, dir: groupDir(b.cfg.DataDir, spec.ID), self: serverID(b.cfg.ReplicaID, b.cfg.BrokerID),
+		peers:    newPeers(slog.Default().With("component", "raft", "consensus_group", uint64(spec.ID))),
+		proposer: newProposer(), wish: snapshot.NewWish(spec.Tuning),
+		suspected: make(chan uint64, 1), observed: make(chan raft.Observation, 16), stopWatch: make(chan struct{}),
 		verifying: make(chan struct{}, maxReadIndexes), changing: make(chan struct{}, 1), failed: make(chan struct{}),
-		self: serverID(b.cfg.ReplicaID, b.cfg.BrokerID), peers: newPeers(slog.Default().With("component", "raft", "consensus_group", uint64(spec.ID))), flights: map[*flightState]struct{}{},
-		led: make(chan struct{}), more: make(chan struct{}), wantedCh: make(chan struct{}),
 	}
 	g.turned()
 	g.lastLook.Store(time.Now().UnixNano())
@@ -109,29 +88,17 @@ func groupDir(dataDir string, g consensus.GroupID) string {
 	return filepath.Join(dataDir, fmt.Sprintf("group-%d", g))
 }
 
-func (g *group) Leadership() (consensus.Leadership, <-chan struct{}) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.leadership, g.led
-}
+func (g *group) Leadership() (consensus.Leadership, <-chan struct{}) { return g.leadership.Get() }
 
-// advance takes note that the log is committed up to index. The library's state
-// machine calls it, and must not wait.
+// advance records that the log is committed up to index. It must not block, because the
+// library's state machine calls it.
 func (g *group) advance(index, bytes uint64) {
+	g.bytes.Add(bytes)
 	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.bytes += bytes
-	g.advanceLocked(index)
-}
-
-func (g *group) advanceLocked(index uint64) {
-	if index <= g.commit {
-		return
-	}
-	g.commit = index
-	close(g.more)
-	g.more = make(chan struct{})
-	g.wantSnapshotLocked()
+	commit, _ := g.commit.Get()
+	g.commit.Set(max(commit, index))
+	g.mu.Unlock()
+	g.wish.Update(g.logLength)
 }
 
 // installed takes over a snapshot that the leader sent and that is stored.
@@ -139,11 +106,8 @@ func (g *group) installed(m raft.SnapshotMeta) {
 	if !g.store.install(m.Index, m.Term, configuration{m.Configuration, m.ConfigurationIndex}) {
 		g.failing.Do(func() { close(g.failed) })
 	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.bytes = 0
-	g.advanceLocked(m.Index)
-	g.wantSnapshotLocked()
+	g.bytes.Store(0)
+	g.advance(m.Index, 0)
 }
 
 var _ consensus.Failer = (*group)(nil)
@@ -164,10 +128,8 @@ func (g *group) Err() error {
 // Read delivers from the log store. What is committed in it never changes, so
 // nothing is locked meanwhile; only compaction may take it away.
 func (g *group) Read(from uint64, maxBytes int) ([]consensus.Entry, uint64, <-chan struct{}, error) {
-	g.mu.Lock()
-	commit, more, closed := g.commit, g.more, g.closed
-	g.mu.Unlock()
-	if closed {
+	commit, more := g.commit.Get() // before the check, so that a later close wakes the reader
+	if g.closed.Load() {
 		return nil, 0, nil, consensus.ErrShuttingDown
 	}
 	if err := g.compacted(from); err != nil {
@@ -206,12 +168,12 @@ func (g *group) Status() consensus.Status {
 	}
 	l, _ := g.Leadership()
 	peers := g.peerStatus(l)
-	g.mu.Lock()
-	defer g.mu.Unlock()
+	commit, _ := g.commit.Get()
+	outcomes := &g.proposer.outcomes
 	return consensus.Status{
-		Leadership: l, FirstIndex: first, LastIndex: g.raft.LastIndex(), CommitIndex: g.commit,
-		SnapshotIndex: g.store.snapshotIndex(), LogBytes: g.bytes, LeaderChanges: g.changes,
-		Committed: g.committed.Load(), Rejected: g.rejected.Load(), UnknownTotal: g.unsure.Load(), Peers: peers,
+		Leadership: l, FirstIndex: first, LastIndex: g.raft.LastIndex(), CommitIndex: commit,
+		SnapshotIndex: g.store.snapshotIndex(), LogBytes: g.bytes.Load(), LeaderChanges: g.leaderChanges.Load(),
+		Committed: outcomes.Committed.Load(), Rejected: outcomes.Rejected.Load(), UnknownTotal: outcomes.Unknown.Load(), Peers: peers,
 	}
 }
 
@@ -230,11 +192,7 @@ func (g *group) Snapshot(context.Context) (consensus.SnapshotMeta, io.ReadCloser
 	return g.snapshots.open()
 }
 
-func (g *group) SnapshotWanted() (minIndex uint64, changed <-chan struct{}) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.wanted, g.wantedCh
-}
+func (g *group) SnapshotWanted() (minIndex uint64, changed <-chan struct{}) { return g.wish.Get() }
 
 // Destroy closes the group and removes its data.
 func (g *group) Destroy() error {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/peertls"
@@ -64,24 +63,7 @@ func (i *identity) secure(ctx context.Context, conn net.Conn, address, cluster s
 	return secured, nil
 }
 
-// checkOwner refuses the certificate of another replica. One that names replicas
-// of this cluster, as replica-<id>.<cluster>, must name this one. Others may be
-// anybody's, unless names were configured: then there must be this one, too.
+// checkOwner refuses another replica's certificate.
 func (i *identity) checkOwner(state tls.ConnectionState, cluster string, replica uint64) error {
-	if len(state.PeerCertificates) == 0 {
-		return errors.New("it showed no certificate")
-	}
-	want := fmt.Sprintf("replica-%d.%s", replica, cluster)
-	named := len(i.peer.AllowedSANs) > 0
-	for _, name := range state.PeerCertificates[0].DNSNames {
-		if strings.EqualFold(name, want) {
-			return nil
-		}
-		id, of, _ := strings.Cut(strings.ToLower(name), ".")
-		named = named || strings.HasPrefix(id, "replica-") && strings.EqualFold(of, cluster)
-	}
-	if named {
-		return fmt.Errorf("replica %d showed a certificate without %q: it has %q", replica, want, state.PeerCertificates[0].DNSNames)
-	}
-	return nil
+	return peertls.CheckReplica(state, cluster, replica, len(i.peer.AllowedSANs) > 0)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft-wal/metadb"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/datadir"
 )
 
 // What the log can be kept in; values of the option log_store.
@@ -37,7 +38,7 @@ func openLog(dir string, o Options) (wal, error) {
 		if made == "" {
 			made = storeSegments
 		}
-		if err := mark(dir, made); err != nil {
+		if err := datadir.WriteFile(filepath.Join(dir, storeMark), []byte(made+"\n")); err != nil {
 			return nil, fmt.Errorf("%w: %w", consensus.ErrStorageFailed, err)
 		}
 	case o.LogStore != "" && o.LogStore != made:
@@ -48,7 +49,7 @@ func openLog(dir string, o Options) (wal, error) {
 	if made == storeRaftWAL {
 		open = openRaftWAL
 	}
-	w, err := open(filepath.Join(dir, logFolder), o.LogSegmentBytes)
+	w, err := open(filepath.Join(dir, logFolder), int(o.LogSegmentBytes))
 	if err != nil {
 		return nil, fmt.Errorf("%w: open the log: %w", consensus.ErrStorageFailed, err)
 	}
@@ -78,16 +79,4 @@ func madeWith(dir string) (string, error) {
 		return storeRaftWAL, nil
 	}
 	return "", fmt.Errorf("%w: there is a log in %s, and no %s that says what made it", consensus.ErrStorageFailed, dir, storeMark)
-}
-
-// mark notes durably what the log in dir is about to be made with.
-func mark(dir, name string) error {
-	f, err := os.Create(filepath.Join(dir, storeMark+".tmp"))
-	if err != nil {
-		return err
-	}
-	if _, err = f.WriteString(name + "\n"); err != nil {
-		return errors.Join(err, f.Close())
-	}
-	return errors.Join(publish(f, filepath.Join(dir, storeMark)), f.Close())
 }

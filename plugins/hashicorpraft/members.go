@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/membership"
 )
 
 // changeTimeout is how long a change may wait for its turn if the caller's
@@ -64,16 +65,20 @@ func serverOf(c raft.Configuration, replica uint64) (raft.Server, bool) {
 // force; it is Pending until it is committed.
 func (g *group) Members() consensus.Membership {
 	current := g.store.configuration()
-	m := consensus.Membership{ConfigIndex: current.index, Pending: g.pending(current)}
-	for _, s := range current.Servers {
+	return consensus.Membership{Members: current.members(), ConfigIndex: current.index, Pending: g.pending(current)}
+}
+
+func (c configuration) members() []consensus.Member {
+	var members []consensus.Member
+	for _, s := range c.Servers {
 		member := consensus.Member{Address: string(s.Address), Role: consensus.Voter}
 		member.ReplicaID, member.BrokerID = parseServerID(s.ID)
 		if s.Suffrage != raft.Voter {
 			member.Role = consensus.LearnerMember
 		}
-		m.Members = append(m.Members, member)
+		members = append(members, member)
 	}
-	return m
+	return members
 }
 
 // pending tells whether c is not known to be committed. The library forgets its
@@ -145,8 +150,8 @@ func (g *group) plan(current configuration, expect uint64, changes []consensus.C
 		return nil, consensus.ErrConfigPending
 	}
 	op, member := changes[0].Op, changes[0].Member
-	server, known := serverOf(current.Configuration, member.ReplicaID)
-	if err := mayChange(op, member, server, known, len(current.Servers)); err != nil {
+	server, _ := serverOf(current.Configuration, member.ReplicaID)
+	if err := checkChange(current, changes[0]); err != nil {
 		return nil, err
 	}
 	address := raft.ServerAddress(member.Address)
@@ -168,38 +173,18 @@ func (g *group) plan(current configuration, expect uint64, changes []consensus.C
 	}, nil
 }
 
-// mayChange refuses what makes no sense; the library would do something else,
-// or nothing, instead.
-func mayChange(op consensus.ChangeOp, m consensus.Member, server raft.Server, known bool, members int) error {
-	problem := ""
-	switch op {
+// checkChange refuses an invalid change, which the library would ignore or reinterpret.
+func checkChange(current configuration, c consensus.Change) error {
+	switch c.Op {
 	case consensus.AddLearner:
-		switch {
-		case m.ReplicaID == consensus.NoLeader || m.Address == "":
-			problem = "has no id or no address"
-		case known:
-			problem = "is a member already"
-		case members >= maxMembers:
-			problem = fmt.Sprintf("would be one more than %d members", maxMembers)
+		if len(current.Servers) >= maxMembers {
+			return fmt.Errorf("%w: replica %d would exceed the limit of %d members", consensus.ErrInvalidArgument, c.Member.ReplicaID, maxMembers)
 		}
 	case consensus.Promote, consensus.Demote, consensus.Remove, consensus.SetAddress:
-		switch {
-		case !known:
-			problem = "is no member"
-		case op == consensus.Promote && server.Suffrage == raft.Voter:
-			problem = "is a voter already"
-		case op == consensus.Demote && server.Suffrage != raft.Voter:
-			problem = "is a learner already"
-		case op == consensus.SetAddress && m.Address == "":
-			problem = "has no address"
-		}
 	default:
-		return fmt.Errorf("%w: there is no change %d", consensus.ErrInvalidArgument, op)
+		return fmt.Errorf("%w: unknown change %d", consensus.ErrInvalidArgument, c.Op)
 	}
-	if problem == "" {
-		return nil
-	}
-	return fmt.Errorf("%w: replica %d %s", consensus.ErrInvalidArgument, m.ReplicaID, problem)
+	return membership.CheckChange(current.members(), c)
 }
 
 // changeError maps the library's errors. It has none of its own for a

@@ -2,6 +2,7 @@ package hashicorpraft
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -22,14 +23,7 @@ func TestJoinBySnapshotIsNotRemoved(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		content, err := newContentWriter(sink, "test")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := content.Write([]byte(`{"Index": 100, "Term": 3}`)); err != nil {
-			t.Fatal(err)
-		}
-		if err := content.finish(); err != nil {
+		if err := writeContent(t.Context(), sink, "test", strings.NewReader(`{"Index": 100, "Term": 3}`)); err != nil {
 			t.Fatal(err)
 		}
 		if err := sink.Close(); err != nil {

@@ -53,7 +53,7 @@ func (g *group) recover() error {
 		if err := g.store.cover(s.Index, s.Term, configuration{s.Configuration, s.ConfigurationIndex}); err != nil {
 			return err
 		}
-		g.commit = s.Index
+		g.commit.Set(s.Index)
 	}
 	if err := errors.Join(g.store.recoverMembers(), g.store.recoverMark()); err != nil {
 		return err
@@ -130,8 +130,8 @@ func (g *group) launch() error {
 	g.look()
 	g.running.Go(g.watch)
 	g.running.Go(g.pulse)
-	g.running.Go(g.submit)
+	g.running.Go(func() { g.proposer.submit(r) })
 	g.running.Go(g.succeed)
-	go g.complete() // may be stuck in a future that is never answered; see close
+	go g.proposer.complete() // may be stuck in a future that is never answered; see close
 	return nil
 }

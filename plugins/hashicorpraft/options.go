@@ -1,16 +1,14 @@
 package hashicorpraft
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/options"
 )
 
 // Options are this backend's own settings.
@@ -23,63 +21,36 @@ type Options struct {
 	LogStore string `json:"log_store"`
 	// LogSegmentBytes is the size of a log segment, which is allocated at once.
 	// Default 64 MiB; smaller ones free disk sooner after a compaction.
-	LogSegmentBytes int `json:"log_segment_bytes"`
+	LogSegmentBytes int64 `json:"log_segment_bytes"`
 	// MaxAppendEntries bounds how many entries are written with one sync, and
 	// sent in one message. Default 512; 64 costs a fifth of the throughput.
-	MaxAppendEntries int `json:"max_append_entries"`
+	MaxAppendEntries int64 `json:"max_append_entries"`
 }
 
-// DefaultOptions are in effect for whatever is not set.
+// DefaultOptions returns the default settings.
 func DefaultOptions() Options {
-	return Options{LogSegmentBytes: 64 << 20, MaxAppendEntries: 512}
+	var o Options
+	o.declare()
+	return o
 }
 
-const schema = `{
-  "type": "object",
-  "additionalProperties": false,
-  "properties": {
-    "log_store": {"type": "string", "enum": ["seglog", "raft-wal"], "default": "seglog",
-      "description": "What the log is kept in: seglog, which etcd-raft uses too and which tells damage from a torn write, or raft-wal, the library's companion, so that two backends can be compared with storage held equal or not. A data directory keeps what it was made with."},
-    "log_segment_bytes": {"type": "integer", "minimum": 1048576, "maximum": 1073741824, "default": 67108864,
-      "description": "Size of a log segment, allocated at once."},
-    "max_append_entries": {"type": "integer", "minimum": 1, "maximum": 1024, "default": 512,
-      "description": "How many entries are written with one sync and sent in one message, at most."}
-  }
-}`
+// declare resets o to the defaults and returns the settings that write to it.
+func (o *Options) declare() *options.Set {
+	s := &options.Set{AllowNull: true}
+	s.Int(&o.LogSegmentBytes, "log_segment_bytes", 64<<20, 1<<20, 1<<30, "Size of a log segment, which is preallocated.")
+	s.Choice(&o.LogStore, "log_store", storeSegments, []string{storeSegments, storeRaftWAL},
+		"Log storage: seglog, which etcd-raft also uses and which distinguishes corruption from a torn write, or raft-wal, "+
+			"the library's own store, to measure the effect of storage. A data directory keeps the store it was created with.")
+	s.Int(&o.MaxAppendEntries, "max_append_entries", 512, 1, 1024, "Maximum number of entries per sync and per message.")
+	o.LogStore = "" // the default applies to new directories only; see openLog
+	return s
+}
 
-// parseOptions returns the options and every problem in raw.
-func parseOptions(raw json.RawMessage) (Options, []consensus.Diagnostic) {
-	o := DefaultOptions()
-	if len(bytes.TrimSpace(raw)) == 0 {
-		return o, nil
-	}
-	var keys map[string]json.RawMessage
-	if err := json.Unmarshal(raw, &keys); err != nil {
-		return o, []consensus.Diagnostic{{Message: "the options are not a JSON object: " + err.Error()}}
-	}
-	var problems []consensus.Diagnostic
-	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		var to *int
-		var lowest, highest int
-		switch key {
-		case "log_store":
-			if err := json.Unmarshal(keys[key], &o.LogStore); err != nil || o.LogStore != storeSegments && o.LogStore != storeRaftWAL {
-				problems = append(problems, consensus.Diagnostic{Path: key, Message: fmt.Sprintf("%s is neither %q nor %q", keys[key], storeSegments, storeRaftWAL)})
-			}
-			continue
-		case "log_segment_bytes":
-			to, lowest, highest = &o.LogSegmentBytes, 1<<20, 1<<30
-		case "max_append_entries":
-			to, lowest, highest = &o.MaxAppendEntries, 1, 1024
-		default:
-			problems = append(problems, consensus.Diagnostic{Path: key, Message: "there is no such option"})
-			continue
-		}
-		if err := json.Unmarshal(keys[key], to); err != nil || *to < lowest || *to > highest {
-			problems = append(problems, consensus.Diagnostic{Path: key, Message: fmt.Sprintf("%s is not a whole number from %d to %d", keys[key], lowest, highest)})
-		}
-	}
-	return o, problems
+// parseOptions returns the options in raw, or an error that lists every problem.
+func parseOptions(raw json.RawMessage) (Options, error) {
+	var o Options
+	problems := o.declare().Read(raw)
+	return o, options.Error(problems)
 }
 
 // raftConfig maps what the host asked for onto the library's settings.
@@ -94,7 +65,7 @@ func raftConfig(cfg consensus.StartConfig, o Options) *raft.Config {
 	c.ElectionTimeout = cfg.Timing.ElectionTimeout
 	c.LeaderLeaseTimeout = leaderLease(cfg.Timing)
 	c.CommitTimeout = max(cfg.Timing.Heartbeat/5, time.Millisecond)
-	c.MaxAppendEntries = o.MaxAppendEntries
+	c.MaxAppendEntries = int(o.MaxAppendEntries)
 	c.BatchApplyCh = true
 	c.ShutdownOnRemove = false
 	c.SnapshotInterval = 10 * 365 * 24 * time.Hour

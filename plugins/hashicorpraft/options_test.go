@@ -31,3 +31,11 @@ func TestLeaderLease(t *testing.T) {
 		}
 	}
 }
+
+// A key without a value in the config file arrives as null.
+func TestUnsetOptionsKeepTheirDefaults(t *testing.T) {
+	got, err := parseOptions([]byte(`{"max_append_entries": null}`))
+	if want := (Options{LogSegmentBytes: 64 << 20, MaxAppendEntries: 512}); err != nil || got != want {
+		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	}
+}

@@ -97,27 +97,6 @@ func TestReadIndexIsConfirmed(t *testing.T) {
 	}
 }
 
-func TestLatency(t *testing.T) {
-	var l latency
-	now := time.Unix(1_000_000, 0)
-	for i := range 100 {
-		l.observe(time.Duration(i+1)*time.Millisecond, now.Add(time.Duration(i)*100*time.Millisecond))
-	}
-	values, total := l.quantiles(now.Add(11*time.Second), 0.5, 0.99, 1)
-	for i, least := range []time.Duration{50 * time.Millisecond, 99 * time.Millisecond, 100 * time.Millisecond} {
-		if values[i] < least || values[i] > least*3/2 {
-			t.Errorf("quantile %d is %v, want %v to half as much again", i, values[i], least)
-		}
-	}
-	if values, total := l.quantiles(now.Add(2*time.Minute), 1); values[0] != 0 || total != 100 {
-		t.Errorf("after two minutes: %v of %d", values, total)
-	}
-	l.observe(time.Hour, now.Add(time.Minute)) // the slots are used again
-	if values, _ := l.quantiles(now.Add(time.Minute), 0); total != 100 || values[0] < time.Minute {
-		t.Errorf("a minute later: %v of %d", values, total)
-	}
-}
-
 // A main loop that is stuck shows, and as a sync in progress.
 func TestLoopAge(t *testing.T) {
 	t.Parallel()

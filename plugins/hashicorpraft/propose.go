@@ -3,97 +3,61 @@ package hashicorpraft
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"sync"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/metrics"
+	"github.com/quorate/quorate/consensus/sdk/queue"
 )
 
-type proposal struct {
-	term  uint64
-	data  []byte
-	state *flightState
-}
-
-// flight is a proposal that the library has.
-type flight struct {
-	proposal
-	future raft.ApplyFuture
-}
-
-// flightState sees to it that a proposal is answered once: by complete, or by
-// close if the library never answers. It is guarded by group.mu.
-type flightState struct {
-	done  func(consensus.Result)
-	bytes int
-}
-
-// Propose queues. The library checks leadership again, but not the term: if
-// this node loses the lead and wins it again between submit's check and the
-// append, the entry gets another term, and is void (rule P1).
+// Propose implements consensus.Group. The library checks leadership again, but not the
+// term. If this replica loses and regains leadership between submit's check and the
+// append, the entry gets a different term and is void (rule P1).
 func (g *group) Propose(expectedTerm uint64, data []byte, done func(consensus.Result)) {
-	if err := g.enqueue(expectedTerm, data, done); err != nil {
-		g.rejected.Add(1)
+	err := g.canPropose(expectedTerm)
+	if err == nil {
+		err = g.proposer.enqueue(&proposal{term: expectedTerm, data: data, done: done})
+	}
+	if err != nil {
+		g.proposer.outcomes.Add(consensus.Rejected)
 		done(consensus.Result{Outcome: consensus.Rejected, Err: err})
 	}
 }
 
-func (g *group) enqueue(term uint64, data []byte, done func(consensus.Result)) error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	switch {
-	case g.closed:
+func (g *group) canPropose(term uint64) error {
+	switch l, _ := g.leadership.Get(); {
+	case g.closed.Load():
 		return consensus.ErrShuttingDown
 	case g.store.failed.Load() != nil:
 		return *g.store.failed.Load()
-	case g.leadership.Role != consensus.Leader && g.leadership.Role != consensus.LeaderReady:
+	case l.Role != consensus.Leader && l.Role != consensus.LeaderReady:
 		return consensus.ErrNotLeader
-	case g.leadership.Term != term:
-		return fmt.Errorf("%w: it is %d, not %d", consensus.ErrTermMismatch, g.leadership.Term, term)
-	case g.leadership.Role == consensus.Leader:
+	case l.Term != term:
+		return fmt.Errorf("%w: it is %d, not %d", consensus.ErrTermMismatch, l.Term, term)
+	case l.Role == consensus.Leader:
 		return consensus.ErrLeaderNotReady
-	case g.drained != nil:
-		return consensus.ErrTransferPending
-	case len(data) > maxProposalBytes:
-		return fmt.Errorf("%w: %d bytes", consensus.ErrTooLarge, len(data))
-	case g.inflight >= maxInflight || g.inflightBytes+len(data) > maxInflightBytes:
-		return consensus.ErrOverloaded
 	}
-	s := &flightState{done: done, bytes: len(data)}
-	g.flights[s] = struct{}{}
-	g.inflight++
-	g.inflightBytes += len(data)
-	g.queue <- proposal{term: term, data: data, state: s} // has room for all that are in flight
 	return nil
 }
 
-// submit hands proposals to the library, in order, until the queue is closed.
-func (g *group) submit() {
-	defer close(g.completions)
-	for p := range g.queue {
-		if g.raft.State() != raft.Leader || g.raft.CurrentTerm() != p.term {
-			g.answer(p.state, consensus.Result{Outcome: consensus.Rejected, Err: consensus.ErrNotLeader})
-			continue
-		}
-		g.completions <- flight{p, g.raft.Apply(p.data, 0)} // has room for all that are in flight
-	}
-}
-
-// complete answers in the order of the log.
-func (g *group) complete() {
-	defer close(g.completed)
-	for f := range g.completions {
-		g.answer(f.state, f.result())
-	}
+type proposal struct {
+	term   uint64
+	data   []byte
+	done   func(consensus.Result)
+	future raft.ApplyFuture // set by submit
 }
 
 // result waits for the library. Only what it refuses before it appends is
 // Rejected; everything else that went wrong may still be committed.
-func (f flight) result() consensus.Result {
-	err := f.future.Error()
+func (p *proposal) result() consensus.Result {
+	err := p.future.Error()
 	switch {
-	case err == nil && f.future.Response() == any(f.term):
-		return consensus.Result{Outcome: consensus.Committed, Index: f.future.Index()}
+	case err == nil && p.future.Response() == any(p.term):
+		return consensus.Result{Outcome: consensus.Committed, Index: p.future.Index()}
 	case err == nil:
 		return consensus.Result{Err: fmt.Errorf("%w: it was appended in another term", consensus.ErrLeadershipLost)}
 	case errors.Is(err, raft.ErrNotLeader):
@@ -111,29 +75,111 @@ func (f flight) result() consensus.Result {
 	}
 }
 
-// answer calls done unless that was done before.
-func (g *group) answer(s *flightState, r consensus.Result) {
-	g.mu.Lock()
-	_, first := g.flights[s]
+// proposer passes proposals to the library in order and answers each exactly once.
+type proposer struct {
+	budget    *queue.Budget
+	queue     *queue.Queue[*proposal]
+	submitted chan *proposal // has room for the whole budget
+	completed chan struct{}  // closed when complete returns
+	outcomes  metrics.Outcomes
+
+	mu       sync.Mutex
+	inflight map[*proposal]struct{}
+	drained  chan struct{} // non-nil while paused; closed once inflight is empty
+}
+
+func newProposer() *proposer {
+	size := int(limits.MaxInflightProposals)
+	return &proposer{
+		budget: queue.NewBudget(limits), queue: queue.New[*proposal](size),
+		submitted: make(chan *proposal, size), completed: make(chan struct{}), inflight: map[*proposal]struct{}{},
+	}
+}
+
+func (r *proposer) enqueue(p *proposal) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.drained != nil {
+		return consensus.ErrTransferPending
+	}
+	if err := r.budget.Acquire(len(p.data)); err != nil {
+		return err
+	}
+	if err := r.queue.Put(p); err != nil {
+		r.budget.Release(len(p.data))
+		return err
+	}
+	r.inflight[p] = struct{}{}
+	return nil
+}
+
+// submit passes proposals to the library until the queue is closed.
+func (r *proposer) submit(node *raft.Raft) {
+	defer close(r.submitted)
+	r.queue.Run(func(batch []*proposal) {
+		for _, p := range batch {
+			if node.State() != raft.Leader || node.CurrentTerm() != p.term {
+				r.answer(p, consensus.Result{Outcome: consensus.Rejected, Err: consensus.ErrNotLeader})
+				continue
+			}
+			p.future = node.Apply(p.data, 0)
+			r.submitted <- p
+		}
+	})
+}
+
+// complete answers proposals in log order.
+func (r *proposer) complete() {
+	defer close(r.completed)
+	for p := range r.submitted {
+		r.answer(p, p.result())
+	}
+}
+
+// abandon reports an unknown outcome for the proposals that the library left unanswered
+// when it shut down.
+func (r *proposer) abandon() {
+	r.mu.Lock()
+	left := slices.Collect(maps.Keys(r.inflight))
+	r.mu.Unlock()
+	for _, p := range left {
+		r.answer(p, consensus.Result{Err: consensus.ErrUnavailable})
+	}
+}
+
+// answer reports p's result, unless p has been answered already.
+func (r *proposer) answer(p *proposal, result consensus.Result) {
+	r.mu.Lock()
+	_, first := r.inflight[p]
+	delete(r.inflight, p)
+	if first && len(r.inflight) == 0 && r.drained != nil {
+		close(r.drained)
+	}
+	r.mu.Unlock()
 	if first {
-		delete(g.flights, s)
-		g.inflight--
-		g.inflightBytes -= s.bytes
+		r.budget.Release(len(p.data))
+		r.outcomes.Add(result.Outcome)
+		p.done(result)
 	}
-	if first && g.inflight == 0 && g.drained != nil {
-		close(g.drained)
+}
+
+// pause rejects new proposals until resume is called. The channel is closed once every
+// earlier proposal has an outcome.
+func (r *proposer) pause() (drained <-chan struct{}, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.drained != nil {
+		return nil, consensus.ErrTransferPending
 	}
-	g.mu.Unlock()
-	if !first {
-		return
+	r.drained = make(chan struct{})
+	if len(r.inflight) == 0 {
+		close(r.drained)
 	}
-	switch r.Outcome {
-	case consensus.Committed:
-		g.committed.Add(1)
-	case consensus.Rejected:
-		g.rejected.Add(1)
-	default:
-		g.unsure.Add(1)
-	}
-	s.done(r)
+	return r.drained, nil
+}
+
+func (r *proposer) resume() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.drained = nil
 }

@@ -1,8 +1,15 @@
 package hashicorpraft
 
 import (
+	"bytes"
 	"encoding/hex"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/consensus"
 )
@@ -18,5 +25,40 @@ func TestReleasedPeersUnderstand(t *testing.T) {
 	const want = "71756f68726674332e7d2c03a9507ae265ecf5b5356885a50000000000000007"
 	if got := hex.EncodeToString(s.preamble); got != want {
 		t.Errorf("preamble %s, want %s", got, want)
+	}
+}
+
+// The file in testdata was written by the first release. Its content is also what
+// replicas send each other, so it must be both read and written unchanged.
+func TestReleasedSnapshotFile(t *testing.T) {
+	const name = "00000000000000000017-00000000000000000003.snap"
+	released, err := os.ReadFile(filepath.Join("testdata", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := filepath.Join(t.TempDir(), "data[1]")
+	s, err := openSnapshots(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	members := raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{ID: "1", Address: "a:1"}}})
+	meta := fileMeta{Version: 1, Index: 17, Term: 3, Configuration: members, ConfigurationIndex: 1}
+	if err := s.save(t.Context(), meta, "test", strings.NewReader("state")); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := os.ReadFile(filepath.Join(dir, name)); err != nil || !bytes.Equal(got, released) {
+		t.Fatalf("wrote %q, %v; want %q", got, err, released)
+	}
+	if s, err = openSnapshots(dir); err != nil {
+		t.Fatal(err)
+	}
+	m, r, err := s.open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	content, err := io.ReadAll(r)
+	if err != nil || string(content) != "state" || m != (consensus.SnapshotMeta{Index: 17, Term: 3, Format: "test", Size: 5}) {
+		t.Errorf("read %+v, %q, %v", m, content, err)
 	}
 }

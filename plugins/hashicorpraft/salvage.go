@@ -20,16 +20,16 @@ var _ consensus.Salvager = (*backend)(nil)
 
 // Salvage implements consensus.Salvager. The library writes no commit index down.
 func (b *backend) Salvage(dir string, raw json.RawMessage, g consensus.GroupID) (consensus.Remains, error) {
-	options, problems := parseOptions(raw)
-	if len(problems) > 0 {
-		return nil, fmt.Errorf("%w: option %q: %s", consensus.ErrInvalidArgument, problems[0].Path, problems[0].Message)
+	o, err := parseOptions(raw)
+	if err != nil {
+		return nil, err
 	}
 	dir = groupDir(dir, g)
 	if _, err := os.Stat(filepath.Join(dir, logFolder)); errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("salvage group %d: %w", g, consensus.ErrGroupNotFound)
 	}
-	options.LogStore = "" // whatever it was made with
-	w, err := b.openLog(dir, options)
+	o.LogStore = "" // whatever it was made with
+	w, err := b.openLog(dir, o)
 	if err != nil {
 		return nil, fmt.Errorf("salvage group %d: %w", g, err)
 	}

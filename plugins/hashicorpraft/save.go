@@ -13,15 +13,13 @@ import (
 // SaveSnapshot stores the host's state at m.Index, with the configuration that
 // was in force there, and then drops what the retention does not keep. The
 // library is not asked: see snapshots.
-func (g *group) SaveSnapshot(_ context.Context, m consensus.SnapshotMeta, r io.Reader) error {
+func (g *group) SaveSnapshot(ctx context.Context, m consensus.SnapshotMeta, r io.Reader) error {
 	g.saving.Lock()
 	defer g.saving.Unlock()
-	g.mu.Lock()
-	commit, closed := g.commit, g.closed
-	g.mu.Unlock()
+	commit, _ := g.commit.Get()
 	previous := g.snapshots.current()
 	switch {
-	case closed:
+	case g.closed.Load():
 		return consensus.ErrShuttingDown
 	case m.Index == 0 || m.Index > commit:
 		return fmt.Errorf("save snapshot at %d: %w: committed is %d", m.Index, consensus.ErrInvalidArgument, commit)
@@ -33,16 +31,14 @@ func (g *group) SaveSnapshot(_ context.Context, m consensus.SnapshotMeta, r io.R
 	if err != nil {
 		return fmt.Errorf("save snapshot at %d: %w", m.Index, err)
 	}
-	if err := g.snapshots.save(meta, m.Format, r); err != nil {
+	if err := g.snapshots.save(ctx, meta, m.Format, r); err != nil {
 		return fmt.Errorf("save snapshot at %d: %w", m.Index, err)
 	}
 	if err := g.store.cover(meta.Index, meta.Term, members); err != nil {
 		return err
 	}
-	g.mu.Lock()
-	g.bytes = 0
-	g.wantSnapshotLocked()
-	g.mu.Unlock()
+	g.bytes.Store(0)
+	g.wish.Update(g.logLength)
 	if m.Index <= g.spec.Tuning.RetainEntries {
 		return nil
 	}
@@ -63,17 +59,8 @@ func (g *group) describe(members configuration, index uint64) (fileMeta, error) 
 	return m, nil
 }
 
-// wantSnapshotLocked decides anew whether a snapshot is wanted.
-func (g *group) wantSnapshotLocked() {
-	since := g.commit - min(g.store.snapshotIndex(), g.commit)
-	want := since >= g.spec.Tuning.SnapshotRequestEntries || since > 0 && g.bytes >= g.spec.Tuning.SnapshotRequestBytes
-	if want == (g.wanted != 0) {
-		return // what is wanted already stays as it is
-	}
-	g.wanted = 0
-	if want {
-		g.wanted = g.commit
-	}
-	close(g.wantedCh)
-	g.wantedCh = make(chan struct{})
+// logLength is the input for g.wish.
+func (g *group) logLength() (committed, snapshot, bytes uint64) {
+	committed, _ = g.commit.Get()
+	return committed, g.store.snapshotIndex(), g.bytes.Load()
 }

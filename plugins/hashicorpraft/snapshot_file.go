@@ -1,13 +1,11 @@
 package hashicorpraft
 
 import (
-	"bytes"
-	"crypto/sha256"
+	"context"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash"
 	"hash/crc32"
 	"io"
 	"os"
@@ -16,7 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/snapshot"
 )
 
 // A snapshot file:
@@ -39,6 +37,12 @@ type fileMeta struct {
 	Index, Term        uint64
 	Configuration      []byte // raft.EncodeConfiguration
 	ConfigurationIndex uint64
+}
+
+var snapshotNaming = snapshot.Naming{Format: "%020d-%020d.snap", IndexFirst: true}
+
+func (m fileMeta) position() snapshot.Position {
+	return snapshot.Position{Term: m.Term, Index: m.Index}
 }
 
 func (m fileMeta) encode() ([]byte, error) {
@@ -98,98 +102,42 @@ func readMeta(f *os.File) (m raft.SnapshotMeta, err error) {
 	}, nil
 }
 
-// contentWriter writes a content to w; finish ends it with its checksum.
-type contentWriter struct {
-	w   io.Writer
-	sum hash.Hash
-}
-
-func newContentWriter(w io.Writer, format string) (*contentWriter, error) {
+// writeContent writes the part of a snapshot file that is sent to followers.
+func writeContent(ctx context.Context, w io.Writer, format string, r io.Reader) error {
 	if len(format) > maxFormatBytes {
-		return nil, fmt.Errorf("%w: a format's name of %d bytes", consensus.ErrInvalidArgument, len(format))
+		return fmt.Errorf("%w: the format name has %d bytes, the limit is %d", consensus.ErrInvalidArgument, len(format), maxFormatBytes)
 	}
-	c := &contentWriter{w: w, sum: sha256.New()}
-	_, err := c.Write(append(binary.LittleEndian.AppendUint16(nil, uint16(len(format))), format...))
-	return c, err
-}
-
-func (c *contentWriter) Write(p []byte) (int, error) {
-	_, _ = c.sum.Write(p) // a hash does not fail
-	return c.w.Write(p)
-}
-
-func (c *contentWriter) finish() error {
-	_, err := c.w.Write(c.sum.Sum(nil))
+	header := append(binary.LittleEndian.AppendUint16(nil, uint16(len(format))), format...)
+	_, err := snapshot.Seal(ctx, w, header, r)
 	return err
 }
 
-// contentReader reads what the host wrote, and fails instead of ending if the
-// checksum is wrong.
-type contentReader struct {
-	f      *os.File
-	format string
-	left   int64 // of what the host wrote
-	sum    hash.Hash
+// readContent returns a reader for the host's bytes. The file must come from openFile.
+func readContent(f *os.File) (format string, r *snapshot.Reader, err error) {
+	var size [2]byte
+	if _, err := io.ReadFull(f, size[:]); err != nil {
+		return "", nil, err
+	}
+	name := make([]byte, binary.LittleEndian.Uint16(size[:]))
+	if len(name) > maxFormatBytes {
+		return "", nil, errors.New("the format name is too long")
+	}
+	if _, err := io.ReadFull(f, name); err != nil {
+		return "", nil, err
+	}
+	r, err = snapshot.Unseal(f, append(size[:], name...))
+	return string(name), r, err
 }
 
-// readContent begins to read the content of size bytes at f's position.
-func readContent(f *os.File, size int64) (*contentReader, error) {
-	c := &contentReader{f: f, sum: sha256.New()}
-	var n [2]byte
-	if _, err := io.ReadFull(f, n[:]); err != nil {
-		return nil, err
-	}
-	format := make([]byte, binary.LittleEndian.Uint16(n[:]))
-	c.left = size - int64(len(n)+len(format)) - sha256.Size
-	if len(format) > maxFormatBytes || c.left < 0 {
-		return nil, errors.New("it is too short")
-	}
-	if _, err := io.ReadFull(f, format); err != nil {
-		return nil, err
-	}
-	_, _ = c.sum.Write(append(n[:], format...))
-	c.format = string(format)
-	return c, nil
-}
-
-func (c *contentReader) Read(p []byte) (int, error) {
-	if c.left == 0 {
-		return 0, c.verify()
-	}
-	n, err := c.f.Read(p[:min(int64(len(p)), c.left)])
-	_, _ = c.sum.Write(p[:n])
-	c.left -= int64(n)
-	if errors.Is(err, io.EOF) {
-		err = io.ErrUnexpectedEOF
-	}
-	return n, err
-}
-
-// verify returns io.EOF if the content is what was written.
-func (c *contentReader) verify() error {
-	pos, err := c.f.Seek(0, io.SeekCurrent)
+// verifyFile reads a whole snapshot file and checks it.
+func verifyFile(path string) (raft.SnapshotMeta, error) {
+	f, m, err := openFile(path)
 	if err != nil {
-		return err
+		return m, err
 	}
-	want := make([]byte, sha256.Size)
-	if _, err := c.f.ReadAt(want, pos); err != nil {
-		return err
+	_, c, err := readContent(f)
+	if err == nil {
+		_, err = io.Copy(io.Discard, c)
 	}
-	if !bytes.Equal(want, c.sum.Sum(nil)) {
-		return fmt.Errorf("%w: %s", consensus.ErrSnapshotInvalid, filepath.Base(c.f.Name()))
-	}
-	return io.EOF
-}
-
-func (c *contentReader) Close() error { return c.f.Close() }
-
-// publish makes f's content durable and then visible as path.
-func publish(f *os.File, path string) error {
-	if err := f.Sync(); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	return datadir.Sync(filepath.Dir(path))
+	return m, errors.Join(err, f.Close())
 }

@@ -13,7 +13,7 @@ import (
 func TestNewerSnapshotIsNotDamaged(t *testing.T) {
 	dir := t.TempDir()
 	content := []byte("quohrs02 and what that version adds")
-	if err := os.WriteFile(filepath.Join(dir, snapshotName(7, 1)), content, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "00000000000000000007-00000000000000000001.snap"), content, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := openSnapshots(dir); !errors.Is(err, consensus.ErrDataIncompatible) {

@@ -1,10 +1,11 @@
 package hashicorpraft
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
+	"log/slog"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -12,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/consensus/sdk/snapshot"
 )
 
 // snapshots keeps the newest snapshot of the group: the host's, saved here, or
@@ -22,7 +23,7 @@ import (
 // would use what its own state machine has seen, which is further: entries
 // would be missing in what is built from it.
 type snapshots struct {
-	dir       string
+	dir       snapshot.Dir
 	installed func(raft.SnapshotMeta) // after a leader's was stored
 	received  func()                  // while one comes in, which keeps the library's main loop
 
@@ -37,52 +38,19 @@ var _ raft.SnapshotStore = (*snapshots)(nil)
 // openSnapshots recovers the newest snapshot in dir, checks it, and removes
 // what is older or unfinished.
 func openSnapshots(dir string) (*snapshots, error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	s := &snapshots{dir: snapshot.Dir{Path: dir, Naming: snapshotNaming}, installed: func(raft.SnapshotMeta) {}, received: func() {}}
+	if err := s.dir.Recover(); err != nil {
 		return nil, err
 	}
-	// The log drops what the newest snapshot covers, so a name that a crash has kept from
-	// being synced must be durable before.
-	if err := datadir.Sync(dir); err != nil {
+	newest, err := s.dir.Newest()
+	if err != nil || newest.Index == 0 {
+		return s, err
+	}
+	if s.newest, err = verifyFile(s.dir.File(newest)); err != nil {
 		return nil, err
 	}
-	garbage, err := filepath.Glob(filepath.Join(dir, "*.tmp"))
-	if err != nil {
-		return nil, err
-	}
-	paths, err := filepath.Glob(filepath.Join(dir, "*.snap")) // ascending
-	if err != nil {
-		return nil, err
-	}
-	if len(paths) > 1 {
-		garbage = append(garbage, paths[:len(paths)-1]...)
-	}
-	for _, p := range garbage {
-		if err := os.Remove(p); err != nil {
-			return nil, err
-		}
-	}
-	s := &snapshots{dir: dir, installed: func(raft.SnapshotMeta) {}, received: func() {}}
-	if len(paths) == 0 {
-		return s, nil
-	}
-	s.newest, err = verifyFile(paths[len(paths)-1])
-	return s, err
+	return s, s.dir.RemoveExcept(newest)
 }
-
-// verifyFile reads a whole snapshot file and checks it.
-func verifyFile(path string) (raft.SnapshotMeta, error) {
-	f, m, err := openFile(path)
-	if err != nil {
-		return m, err
-	}
-	c, err := readContent(f, m.Size)
-	if err == nil {
-		_, err = io.Copy(io.Discard, c)
-	}
-	return m, errors.Join(err, f.Close())
-}
-
-func snapshotName(index, term uint64) string { return fmt.Sprintf("%020d-%020d.snap", index, term) }
 
 // List implements raft.SnapshotStore.
 func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
@@ -98,7 +66,7 @@ func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 // Open implements raft.SnapshotStore: the content as it travels. An open file
 // outlives its replacement.
 func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	f, m, err := openFile(filepath.Join(s.dir, filepath.Base(id)))
+	f, m, err := openFile(filepath.Join(s.dir.Path, filepath.Base(id)))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -112,31 +80,24 @@ func (s *snapshots) open() (consensus.SnapshotMeta, io.ReadCloser, error) {
 	if s.newest.Index == 0 {
 		return consensus.SnapshotMeta{}, nil, consensus.ErrNoSnapshot
 	}
-	f, m, err := openFile(filepath.Join(s.dir, s.newest.ID))
+	f, m, err := openFile(filepath.Join(s.dir.Path, s.newest.ID))
 	if err != nil {
 		return consensus.SnapshotMeta{}, nil, err
 	}
-	c, err := readContent(f, m.Size)
+	format, c, err := readContent(f)
 	if err != nil {
 		return consensus.SnapshotMeta{}, nil, errors.Join(fmt.Errorf("%w: %w", consensus.ErrSnapshotInvalid, err), f.Close())
 	}
-	return consensus.SnapshotMeta{Index: m.Index, Term: m.Term, Format: c.format, Size: uint64(c.left)}, c, nil
+	return consensus.SnapshotMeta{Index: m.Index, Term: m.Term, Format: format, Size: c.Size()}, c, nil
 }
 
 // save stores what the host wrote as the snapshot m.
-func (s *snapshots) save(m fileMeta, format string, r io.Reader) error {
+func (s *snapshots) save(ctx context.Context, m fileMeta, format string, r io.Reader) error {
 	k, err := s.create(m)
 	if err != nil {
 		return err
 	}
-	c, err := newContentWriter(k, format)
-	if err == nil {
-		_, err = io.Copy(c, r)
-	}
-	if err == nil {
-		err = c.finish()
-	}
-	if err != nil {
+	if err := writeContent(ctx, k.draft, format, r); err != nil {
 		return errors.Join(err, k.Cancel())
 	}
 	if err := k.store(); err != nil {
@@ -157,12 +118,12 @@ func (s *snapshots) create(m fileMeta) (*sink, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := os.CreateTemp(s.dir, "*.tmp")
+	draft, err := s.dir.Create()
 	if err != nil {
 		return nil, err
 	}
-	k := &sink{s: s, f: f, meta: m}
-	if _, err := f.Write(head); err != nil {
+	k := &sink{s: s, draft: draft, meta: m}
+	if _, err := draft.Write(head); err != nil {
 		return nil, errors.Join(err, k.Cancel())
 	}
 	return k, nil
@@ -170,30 +131,27 @@ func (s *snapshots) create(m fileMeta) (*sink, error) {
 
 // sink is a snapshot that is being written.
 type sink struct {
-	s    *snapshots
-	f    *os.File
-	meta fileMeta
-	done bool
+	s     *snapshots
+	draft *snapshot.Draft
+	meta  fileMeta
+	done  bool
 }
 
 var _ raft.SnapshotSink = (*sink)(nil)
 
 // ID implements raft.SnapshotSink.
-func (k *sink) ID() string { return snapshotName(k.meta.Index, k.meta.Term) }
+func (k *sink) ID() string { return snapshotNaming.Name(k.meta.position()) }
 
 // Write implements raft.SnapshotSink.
 func (k *sink) Write(p []byte) (int, error) {
 	k.s.received()
-	return k.f.Write(p)
+	return k.draft.Write(p)
 }
 
 // Cancel implements raft.SnapshotSink: nothing of it remains.
 func (k *sink) Cancel() error {
-	if k.done {
-		return nil
-	}
 	k.done = true
-	return errors.Join(k.f.Close(), os.Remove(k.f.Name()))
+	return k.draft.Discard()
 }
 
 // Close implements raft.SnapshotSink: it stores a snapshot that a leader sent,
@@ -202,7 +160,7 @@ func (k *sink) Close() error {
 	if k.done {
 		return nil
 	}
-	if _, err := verifyFile(k.f.Name()); err != nil {
+	if _, err := verifyFile(k.draft.Path()); err != nil {
 		return errors.Join(fmt.Errorf("a leader's snapshot: %w", err), k.Cancel())
 	}
 	if err := k.store(); err != nil {
@@ -213,32 +171,37 @@ func (k *sink) Close() error {
 	return nil
 }
 
-// store makes the snapshot durable and the newest.
+// store makes the snapshot durable and replaces the previous one.
 func (k *sink) store() error {
-	s := k.s
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if k.meta.Index < s.newest.Index || k.meta.Index == s.newest.Index && k.meta.Term != s.newest.Term {
-		return errors.Join(fmt.Errorf("snapshot at %d: %w, at %d", k.meta.Index, consensus.ErrSnapshotStale, s.newest.Index), k.Cancel())
-	}
-	old := s.newest
-	path := filepath.Join(s.dir, k.ID())
-	if err := publish(k.f, path); err != nil {
+	if err := k.publish(); err != nil {
 		return errors.Join(err, k.Cancel())
 	}
 	k.done = true
-	if err := k.f.Close(); err != nil {
+	if err := k.s.dir.RemoveBelow(k.meta.Index); err != nil { // the next snapshot tries again
+		slog.Warn("an old snapshot could not be removed", "error", err)
+	}
+	return nil
+}
+
+func (k *sink) publish() error {
+	if err := k.draft.Sync(); err != nil {
 		return err
 	}
-	f, m, err := openFile(path)
+	s, at := k.s, k.meta.position()
+	s.mu.Lock() // the host and the leader may both be storing a snapshot
+	defer s.mu.Unlock()
+	if at.Index < s.newest.Index || at.Index == s.newest.Index && at.Term != s.newest.Term {
+		return fmt.Errorf("snapshot at %d: %w, at %d", at.Index, consensus.ErrSnapshotStale, s.newest.Index)
+	}
+	if err := k.draft.Publish(at); err != nil {
+		return err
+	}
+	f, m, err := openFile(s.dir.File(at))
 	if err != nil {
 		return err
 	}
 	s.newest = m
-	if err := f.Close(); err != nil || old.Index == 0 || old.ID == m.ID {
-		return err
-	}
-	return os.Remove(filepath.Join(s.dir, old.ID))
+	return f.Close()
 }
 
 // current returns the newest snapshot's meta; its Index is 0 if there is none.

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/metrics"
 )
 
 // wal is what this package uses of a log: raft-wal, or the segment log.
@@ -36,8 +37,8 @@ type store struct {
 	fatal func(error)
 
 	failed  atomic.Pointer[error]
-	writing atomic.Int64 // unix nanoseconds at which the write in progress began, or 0
-	latency latency      // of writes, each of which is synced
+	writing atomic.Int64    // unix nanoseconds at which the write in progress began, or 0
+	latency metrics.Latency // of writes, each of which is synced
 
 	mu       sync.Mutex
 	snapshot struct{ index, term uint64 }
@@ -58,7 +59,7 @@ func (s *store) write(what string, f func() error) error {
 	err := f()
 	s.writing.Store(0)
 	now := time.Now()
-	s.latency.observe(now.Sub(began), now)
+	s.latency.Record(now, now.Sub(began))
 	if err == nil {
 		return nil
 	}

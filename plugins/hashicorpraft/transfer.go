@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/membership"
 )
 
 var _ consensus.LeadershipTransferer = (*group)(nil)
@@ -24,18 +25,19 @@ func (g *group) TransferLeadership(ctx context.Context, to uint64) error {
 	if err != nil || server.ID == g.self {
 		return err
 	}
-	term, drained, err := g.holdProposals()
+	drained, err := g.proposer.pause()
 	if err != nil {
 		return err
 	}
-	if err := g.prepare(ctx, server.ID, term, drained); err != nil {
-		g.takeProposals()
+	l, _ := g.Leadership()
+	if err := g.prepare(ctx, server.ID, l.Term, drained); err != nil {
+		g.proposer.resume()
 		return err
 	}
 	done := make(chan error, 1)
 	go func() { // the library may never answer; see close
 		err := g.raft.LeadershipTransferToServer(server.ID, server.Address).Error()
-		g.releaseProposals(term)
+		g.releaseProposals(l.Term)
 		done <- err
 	}()
 	select {
@@ -48,7 +50,7 @@ func (g *group) TransferLeadership(ctx context.Context, to uint64) error {
 	if err != nil {
 		return transferError(err)
 	}
-	return g.awaitLeader(ctx, term, replicaID(server.ID))
+	return membership.AwaitTransfer(ctx, &g.leadership, g.stopWatch, l.Term, replicaID(server.ID))
 }
 
 // heir returns the voter that is to lead. One that does not answer is refused
@@ -85,21 +87,6 @@ func transferError(err error) error {
 		return consensus.ErrShuttingDown
 	}
 	return fmt.Errorf("%w: %w", consensus.ErrTimeout, err)
-}
-
-// holdProposals has proposals rejected before they reach the library, and
-// returns a channel that is closed when it has none any more.
-func (g *group) holdProposals() (term uint64, drained <-chan struct{}, err error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.drained != nil {
-		return 0, nil, consensus.ErrTransferPending
-	}
-	g.drained = make(chan struct{})
-	if g.inflight == 0 {
-		close(g.drained)
-	}
-	return g.leadership.Term, g.drained, nil
 }
 
 // prepare waits until the library has answered every proposal and heir has the
@@ -150,30 +137,5 @@ func (g *group) releaseProposals(term uint64) {
 			return
 		}
 	}
-	g.takeProposals()
-}
-
-func (g *group) takeProposals() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.drained = nil
-}
-
-// awaitLeader waits for a leader of a later term, who should be the one that was
-// wanted.
-func (g *group) awaitLeader(ctx context.Context, term, wanted uint64) error {
-	for {
-		l, changed := g.Leadership()
-		if l.Term > term && l.Leader != consensus.NoLeader {
-			if l.Leader != wanted {
-				return fmt.Errorf("%w: replica %d was elected instead", consensus.ErrLeadershipLost, l.Leader)
-			}
-			return nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", consensus.ErrTimeout, ctx.Err())
-		}
-	}
+	g.proposer.resume()
 }

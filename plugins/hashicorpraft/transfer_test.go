@@ -136,9 +136,9 @@ func TestTransferWaitsForProposalsInFlight(t *testing.T) {
 	moved := make(chan error, 1)
 	go func() { moved <- leader.group.TransferLeadership(t.Context(), at.Leader%3+1) }()
 	c.eventually("proposals are held", func() bool {
-		leader.group.mu.Lock()
-		defer leader.group.mu.Unlock()
-		return leader.group.drained != nil || len(moved) > 0
+		leader.group.proposer.mu.Lock()
+		defer leader.group.proposer.mu.Unlock()
+		return leader.group.proposer.drained != nil || len(moved) > 0
 	})
 	if r := <-propose(2); r.Outcome != consensus.Rejected || !errors.Is(r.Err, consensus.ErrTransferPending) {
 		t.Errorf("proposed during a transfer: %+v", r)

@@ -38,18 +38,17 @@ func (g *group) look() consensus.Role {
 	if l.Role == consensus.Leader {
 		l.Role, l.ReadyIndex = g.readiness(l.Term, applied)
 	}
+	g.advance(applied, 0)
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.advanceLocked(applied)
-	if l == g.leadership || g.closed || l.Term < g.leadership.Term {
-		return g.leadership.Role
+	last, _ := g.leadership.Get()
+	if g.closed.Load() || l.Term < last.Term {
+		return last.Role
 	}
-	if l.Leader != g.leadership.Leader {
-		g.changes++
+	if l.Leader != last.Leader {
+		g.leaderChanges.Add(1)
 	}
-	g.leadership = l
-	close(g.led)
-	g.led = make(chan struct{})
+	g.leadership.Set(l)
 	return l.Role
 }
 
@@ -101,9 +100,7 @@ func (g *group) passiveRole() consensus.Role {
 // readiness tells whether a leader has committed an entry of its term, and which
 // was the first. The library's Barrier would prove the same with one more entry.
 func (g *group) readiness(term, applied uint64) (consensus.Role, uint64) {
-	g.mu.Lock()
-	known := g.leadership
-	g.mu.Unlock()
+	known, _ := g.leadership.Get()
 	if known.Term == term && known.Role == consensus.LeaderReady {
 		return consensus.LeaderReady, known.ReadyIndex
 	}
