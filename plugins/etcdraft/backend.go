@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strconv"
 	"sync"
 	"sync/atomic"
 
@@ -24,6 +23,10 @@ const (
 	maxMembers = 9
 )
 
+var limits = consensus.Limits{
+	MaxGroups: maxGroups, MaxMembers: maxMembers, MaxProposalBytes: 4 << 20, MaxInflightProposals: 8192, MaxInflightBytes: 64 << 20,
+}
+
 // Backend is the backend "etcd-raft". All groups of the process share its log,
 // its writer and its connections.
 type Backend struct {
@@ -38,8 +41,6 @@ type Backend struct {
 	store     *seglog.Log
 	writer    *writer
 	transport *transport
-	stopWrite context.CancelFunc
-	written   chan struct{} // closed when the writer has ended
 
 	published atomic.Pointer[published]
 
@@ -70,19 +71,15 @@ func (b *Backend) Describe() consensus.Description {
 			consensus.CapMultiGroup, consensus.CapLearners, consensus.CapJointConsensus,
 			consensus.CapPreVote, consensus.CapCheckQuorum, consensus.CapLeaderTransfer, consensus.CapFollowerReadIndex, consensus.CapTLSReload,
 		},
-		Limits: consensus.Limits{
-			MaxGroups: maxGroups, MaxMembers: maxMembers, MaxProposalBytes: maxProposalBytes,
-			MaxInflightProposals: maxInflightProposals, MaxInflightBytes: maxInflightBytes,
-		},
-		ConfigSchema: optionsSchema(),
+		Limits:       limits,
+		ConfigSchema: new(Options).declare().Schema(),
 		PeerProtocol: helloVersion,
 	}
 }
 
 // Validate implements consensus.Backend.
 func (b *Backend) Validate(options json.RawMessage) []consensus.Diagnostic {
-	_, problems := parseOptions(options)
-	return problems
+	return new(Options).declare().Read(options)
 }
 
 // Start implements consensus.Backend.
@@ -92,21 +89,20 @@ func (b *Backend) Start(_ context.Context, cfg consensus.StartConfig) error {
 	if b.started {
 		return fmt.Errorf("%w: started already", consensus.ErrInvalidArgument)
 	}
-	options, problems := parseOptions(cfg.Options)
-	if err := optionsError(problems); err != nil {
+	options, err := parseOptions(cfg.Options)
+	if err != nil {
 		return err
 	}
 	if cfg.ReplicaID == consensus.NoLeader || cfg.ReplicaID > maxIndex {
 		return fmt.Errorf("%w: replica id %d", consensus.ErrInvalidArgument, cfg.ReplicaID)
 	}
 	b.cfg, b.options = cfg, options
-	var err error
 	if b.timing, err = newTiming(cfg.Timing); err != nil {
 		return err
 	}
 	b.log = slog.Default().With("component", name, "replica", cfg.ReplicaID)
 	b.fatal = &fataler{log: b.log, exit: b.exit}
-	if b.transport, err = newTransport(cfg, int(options.PeerQueueLength), b, b.log); err != nil {
+	if b.transport, err = newTransport(cfg, int(b.options.PeerQueueLength), b, b.log); err != nil {
 		return err
 	}
 	if b.store, err = b.openLog(); err != nil {
@@ -114,12 +110,7 @@ func (b *Backend) Start(_ context.Context, cfg consensus.StartConfig) error {
 		return err
 	}
 	b.writer = newWriter(b.store, b.fatal)
-	ctx, cancel := context.WithCancel(context.Background())
-	b.stopWrite, b.written = cancel, make(chan struct{})
-	go func() {
-		defer close(b.written)
-		b.writer.run(ctx)
-	}()
+	go b.writer.run()
 	b.transport.start()
 	b.started = true
 	b.publish()
@@ -128,8 +119,8 @@ func (b *Backend) Start(_ context.Context, cfg consensus.StartConfig) error {
 
 func (b *Backend) openLog() (*seglog.Log, error) {
 	dir := filepath.Join(b.cfg.DataDir, "log")
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, fmt.Errorf("create log directory: %w", err)
+	if err := errors.Join(os.MkdirAll(dir, 0o700), os.MkdirAll(filepath.Join(b.cfg.DataDir, snapshotsFolder), 0o700)); err != nil {
+		return nil, fmt.Errorf("create log and snapshot directories: %w", err)
 	}
 	if err := seglog.OS().SyncDir(b.cfg.DataDir); err != nil {
 		return nil, fmt.Errorf("sync data directory: %w", err)
@@ -137,12 +128,6 @@ func (b *Backend) openLog() (*seglog.Log, error) {
 	cfg := seglog.DefaultConfig()
 	cfg.SegmentBytes, cfg.CacheBytes = b.options.LogSegmentBytes, b.options.LogCacheBytes
 	return seglog.Open(dir, cfg, b.fs, b.log)
-}
-
-func (b *Backend) snapshotDir(group uint64) string { return snapshotDir(b.cfg.DataDir, group) }
-
-func snapshotDir(dataDir string, group uint64) string {
-	return filepath.Join(dataDir, "snapshots", strconv.FormatUint(group, 10))
 }
 
 // BoundPeerAddress implements consensus.Backend.
@@ -216,8 +201,7 @@ func (b *Backend) Stop(context.Context) error {
 	for _, g := range groups {
 		g.stop()
 	}
-	b.stopWrite()
-	<-b.written
+	b.writer.stop()
 	if err := b.store.Close(); err != nil && !errors.Is(err, consensus.ErrShuttingDown) {
 		return fmt.Errorf("close log: %w", err)
 	}

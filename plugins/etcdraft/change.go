@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/membership"
 )
 
 // changeContext travels in a configuration entry beside what raft makes of it.
@@ -78,60 +79,41 @@ func (p *changePlan) single(kind raftpb.ConfChangeType, replica uint64) {
 }
 
 func (p *changePlan) add(change consensus.Change) error {
-	m := change.Member
-	id := m.ReplicaID
-	before, isMember := p.c.member(id)
-	isVoter := slices.Contains(p.c.Voters, id)
-	refuse := func(why string) error {
-		return fmt.Errorf("%w: replica %d %s", consensus.ErrInvalidArgument, id, why)
+	if err := membership.CheckChange(p.c.membership().Members, change); err != nil {
+		return err
 	}
-	switch {
-	case id == consensus.NoLeader || id > maxIndex:
-		return refuse("has no possible id")
-	case change.Op != consensus.AddLearner && !isMember:
-		return refuse("is not a member")
-	}
+	id := change.Member.ReplicaID
 	switch change.Op {
 	case consensus.AddLearner:
-		return p.addLearner(m, isMember, refuse)
+		return p.addLearner(change.Member)
 	case consensus.Promote:
-		if isVoter {
-			return refuse("is a voter already")
-		}
 		p.single(raftpb.ConfChangeAddNode, id)
 		p.voters++
 	case consensus.Demote:
-		if !isVoter {
-			return refuse("is not a voter")
-		}
 		p.single(raftpb.ConfChangeAddLearnerNode, id)
 		p.voters--
 	case consensus.Remove:
 		p.single(raftpb.ConfChangeRemoveNode, id)
 		p.members--
-		if isVoter {
+		if slices.Contains(p.c.Voters, id) {
 			p.voters--
 		}
 	case consensus.SetAddress:
-		if m.Address == "" {
-			return refuse("is given no address")
-		}
-		before.Address = m.Address
-		p.known = append(p.known, before)
+		m, _ := p.c.member(id)
+		m.Address = change.Member.Address
+		p.known = append(p.known, m)
 	default:
 		return fmt.Errorf("%w: change %d", consensus.ErrUnsupported, change.Op)
 	}
 	return nil
 }
 
-func (p *changePlan) addLearner(m consensus.Member, isMember bool, refuse func(string) error) error {
+func (p *changePlan) addLearner(m consensus.Member) error {
 	switch {
-	case isMember:
-		return refuse("is a member already")
+	case m.ReplicaID > maxIndex:
+		return fmt.Errorf("%w: replica id %d is too large", consensus.ErrInvalidArgument, m.ReplicaID)
 	case slices.Contains(p.c.Removed, m.ReplicaID):
-		return refuse("was removed, and ids are not used again")
-	case m.Address == "":
-		return refuse("is given no address")
+		return fmt.Errorf("%w: replica %d was removed, and ids are never reused", consensus.ErrInvalidArgument, m.ReplicaID)
 	case m.Role == consensus.WitnessMember:
 		return fmt.Errorf("%w: witnesses", consensus.ErrUnsupported)
 	}

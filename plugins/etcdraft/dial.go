@@ -3,7 +3,6 @@ package etcdraft
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -56,25 +55,14 @@ func (t *transport) greet(ctx context.Context, conn net.Conn, to uint64, address
 	return conn, readAnswer(conn, to)
 }
 
-// checkCertificate refuses a peer whose certificate is made out for replicas of
-// this cluster (replica-<id>.<cluster id>), but not for this one. With bound set
-// it must be made out for this one: where names are checked at all, a replica
-// must not be able to pass for another.
-func (t *transport) checkCertificate(conn *tls.Conn, replica uint64, bound bool) error {
-	certificates := conn.ConnectionState().PeerCertificates
-	if len(certificates) == 0 {
-		return errors.New("the peer showed no certificate")
-	}
-	want, named := strings.ToLower(fmt.Sprintf("replica-%d.%s", replica, consensus.ClusterName(t.cluster))), false
-	for _, name := range certificates[0].DNSNames {
-		name = strings.ToLower(name)
-		if name == want {
-			return nil
+// checkCertificate refuses another replica's certificate. Unlike peertls.CheckReplica
+// alone, it also refuses one that was issued for a replica of another cluster.
+func (t *transport) checkCertificate(conn *tls.Conn, replica uint64, nameRequired bool) error {
+	state := conn.ConnectionState()
+	if len(state.PeerCertificates) > 0 {
+		for _, name := range state.PeerCertificates[0].DNSNames {
+			nameRequired = nameRequired || strings.HasPrefix(strings.ToLower(name), "replica-")
 		}
-		named = named || strings.HasPrefix(name, "replica-")
 	}
-	if named || bound {
-		return fmt.Errorf("the certificate is not replica %d's: it holds %q, want %q", replica, certificates[0].DNSNames, want)
-	}
-	return nil
+	return peertls.CheckReplica(state, consensus.ClusterName(t.cluster), replica, nameRequired)
 }

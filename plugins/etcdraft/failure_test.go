@@ -54,7 +54,7 @@ func TestRaftPanicEndsTheProcessWithTheGroupsName(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g.(*group).inbox.call(func() { raftLogger{b.log}.Panicf("broken") })
+	g.(*group).inbox.call(func(*loop) { raftLogger{b.log}.Panicf("broken") })
 	if code := <-codes; code != consensus.ExitBug {
 		t.Errorf("exit code %d, want %d", code, consensus.ExitBug)
 	}

@@ -40,7 +40,7 @@ func (b *Backend) follows(peer uint64) bool {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	for _, g := range b.groups {
-		if l, _ := g.leadership.Get(); l.Leader == peer {
+		if l, _ := g.view.leadership.Get(); l.Leader == peer {
 			return true
 		}
 	}
@@ -51,7 +51,11 @@ func (b *Backend) peerGone(peer uint64) {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	for _, g := range b.groups {
-		g.inbox.call(func() { g.forgetLeader(peer) })
+		g.inbox.call(func(l *loop) {
+			if l.candidacy.forgetLeader(l.node, peer) {
+				l.view.leadersGone.Add(1)
+			}
+		})
 	}
 }
 
@@ -71,47 +75,47 @@ type candidacy struct {
 // its leader, and gives it its turn to stand. Both are harmless if the leader is
 // there after all: a pre-vote needs a majority that has forgotten it, and its next
 // heartbeat reminds.
-func (g *group) forgetLeader(gone uint64) {
-	status := g.node.BasicStatus()
+func (c *candidacy) forgetLeader(n *node, gone uint64) bool {
+	status := n.BasicStatus()
 	if status.RaftState != raft.StateFollower || status.Lead != gone {
-		return
+		return false
 	}
-	if err := g.node.ForgetLeader(); err != nil {
-		g.log.Warn("forget the leader", "error", err)
-		return
+	if err := n.ForgetLeader(); err != nil {
+		n.log.Warn("forget the leader", "error", err)
+		return false
 	}
-	g.leadersGone.Add(1)
-	g.candidacy = candidacy{gone: gone}
-	g.candidacy.at = g.turnToStand()
+	*c = candidacy{gone: gone}
+	c.at = c.turnToStand(n)
+	return true
 }
 
 // turnToStand returns when this replica may stand, the zero time if it is no voter.
-func (g *group) turnToStand() time.Time {
-	voters := g.currentConfig().Voters
-	if !slices.Contains(voters, g.self) {
+func (c *candidacy) turnToStand(n *node) time.Time {
+	voters := n.history.current().Voters
+	if !slices.Contains(voters, n.self) {
 		return time.Time{}
 	}
-	return time.Now().Add(detector.Turn(g.self, g.candidacy.gone, voters, g.timing.heartbeat))
+	return time.Now().Add(detector.Turn(n.self, c.gone, voters, n.timing.heartbeat))
 }
 
 // stand begins an election if it is this replica's turn and there is no leader yet.
 // On a machine that is busy two may stand at once and split the votes: then it is
 // tried again, after each other voter could have had its turn.
-func (g *group) stand(now time.Time) {
-	if g.candidacy.at.IsZero() || now.Before(g.candidacy.at) {
+func (c *candidacy) stand(n *node, now time.Time) {
+	if c.at.IsZero() || now.Before(c.at) {
 		return
 	}
-	if g.node.BasicStatus().Lead != raft.None || g.candidacy.stood == maxCandidacies {
-		g.candidacy = candidacy{}
+	if n.BasicStatus().Lead != raft.None || c.stood == maxCandidacies {
+		*c = candidacy{}
 		return
 	}
-	g.candidacy.stood++
-	if g.candidacy.at = g.turnToStand(); g.candidacy.at.IsZero() {
+	c.stood++
+	if c.at = c.turnToStand(n); c.at.IsZero() {
 		return
 	}
-	round := time.Duration(len(g.currentConfig().Voters)) * g.timing.heartbeat
-	g.candidacy.at = g.candidacy.at.Add(round + rand.N(round))
-	if err := g.node.Campaign(); err != nil {
-		g.log.Warn("campaign", "error", err)
+	round := time.Duration(len(n.history.current().Voters)) * n.timing.heartbeat
+	c.at = c.at.Add(round + rand.N(round))
+	if err := n.Campaign(); err != nil {
+		n.log.Warn("campaign", "error", err)
 	}
 }

@@ -16,8 +16,8 @@ func patientCluster(t *testing.T, n int) *cluster {
 	})
 	c.openAll()
 	first := c.groups[0].(*group)
-	first.inbox.call(func() {
-		if err := first.node.Campaign(); err != nil {
+	first.inbox.call(func(l *loop) {
+		if err := l.node.Campaign(); err != nil {
 			t.Error(err)
 		}
 	})
@@ -34,7 +34,7 @@ func TestLeaderGone(t *testing.T) {
 		// All have heard of the leader: an election needs a majority that forgets it.
 		for _, g := range c.groups {
 			eventually(t, "all have what is committed", func() bool {
-				commit, _ := g.(*group).delivered.Get()
+				commit, _ := g.(*group).view.delivered.Get()
 				l, _ := g.Leadership()
 				return commit >= before.Index && l.Leader == 1
 			})
@@ -65,7 +65,7 @@ func TestLeaderOnlyDisconnected(t *testing.T) {
 		t.Errorf("term %d after term %d", l.Term, before.Term)
 	}
 	for i, g := range c.groups {
-		if n := g.(*group).leadersGone.Load(); n != 0 {
+		if n := g.(*group).view.leadersGone.Load(); n != 0 {
 			t.Errorf("replica %d took its leader for gone %d times", i+1, n)
 		}
 	}

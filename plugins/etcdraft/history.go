@@ -1,15 +1,38 @@
 package etcdraft
 
-// history is the group's configurations since its newest snapshot, ascending by
-// index: a snapshot must carry the one at its own index, not the current one.
-type history []config
+import (
+	"slices"
+	"sync"
+)
 
-func (h *history) add(c config) { *h = append(*h, c) }
+// history holds a group's committed configurations since its newest snapshot, because a
+// snapshot must carry the configuration at its own index. It is safe for concurrent use.
+type history struct {
+	mu      sync.Mutex
+	configs []config // ascending by index, never empty
+}
 
-// at returns the configuration as of index.
-func (h history) at(index uint64) config {
-	found := h[0]
-	for _, c := range h {
+func newHistory(first config) *history { return &history{configs: []config{first}} }
+
+func (h *history) add(c config) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.configs = append(h.configs, c)
+}
+
+// reset replaces all configurations with c.
+func (h *history) reset(c config) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.configs = []config{c}
+}
+
+// at returns the configuration in force at index.
+func (h *history) at(index uint64) config {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	found := h.configs[0]
+	for _, c := range h.configs {
 		if c.Index <= index {
 			found = c
 		}
@@ -17,11 +40,29 @@ func (h history) at(index uint64) config {
 	return found
 }
 
-func (h history) current() config { return h[len(h)-1] }
+func (h *history) current() config {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.configs[len(h.configs)-1]
+}
 
-// forget drops what only snapshots before index would need.
+// forget drops the configurations that were superseded at or before index.
 func (h *history) forget(index uint64) {
-	for len(*h) > 1 && (*h)[1].Index <= index {
-		*h = (*h)[1:]
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for len(h.configs) > 1 && h.configs[1].Index <= index {
+		h.configs = h.configs[1:]
 	}
+}
+
+// removalOf tells whether a replica was removed, and the index of a configuration
+// without it. It goes by committed configurations alone, which snapshots carry on:
+// a replica that was not added yet is in none of them, and an id that was removed
+// never comes back.
+func (h *history) removalOf(replica uint64) (index uint64, removed bool) {
+	c := h.current()
+	if c.has(replica) || !slices.Contains(c.Removed, replica) {
+		return 0, false
+	}
+	return c.Index, true
 }

@@ -27,7 +27,7 @@ type inboxItems struct {
 	proposals   []proposal
 	reads       []*readRequest
 	unreachable map[uint64]struct{}
-	calls       []func() // anything rare, run by the loop
+	calls       []func(*loop) // anything rare, run by the loop
 }
 
 // receivedMessage is a message from a peer; done gives its budget back.
@@ -70,7 +70,8 @@ func (b *inbox) take() inboxItems {
 	return items
 }
 
-func (b *inbox) call(f func()) { b.put(func(i *inboxItems) { i.calls = append(i.calls, f) }) }
+// call runs f on the loop's goroutine. It is the only way to reach the loop's state.
+func (b *inbox) call(f func(*loop)) { b.put(func(i *inboxItems) { i.calls = append(i.calls, f) }) }
 
 // reportUnreachable notes that messages to peer were lost. The loop tells raft:
 // RawNode is not safe for anybody else.
@@ -81,4 +82,23 @@ func (b *inbox) reportUnreachable(peer uint64) {
 		}
 		i.unreachable[peer] = struct{}{}
 	})
+}
+
+// refuseAll refuses what came too late for the loop.
+func (b *inbox) refuseAll() {
+	items := b.take()
+	for _, p := range items.proposals {
+		p.done(rejected(consensus.ErrShuttingDown))
+	}
+	for _, r := range items.reads {
+		r.done <- readResult{err: consensus.ErrShuttingDown}
+	}
+	for _, m := range items.messages {
+		m.done()
+	}
+	for _, s := range items.snapshots {
+		if s.file != nil {
+			_ = s.file.Discard() // or the next start does
+		}
+	}
 }

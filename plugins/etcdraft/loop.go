@@ -1,221 +1,204 @@
 package etcdraft
 
 import (
-	"encoding/binary"
+	"context"
 	"fmt"
-	"runtime/debug"
 	"time"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/plugins/seglog"
 )
 
-// run is the group's loop: it turns when something is in the inbox and at every
-// tick. Whatever goes wrong in raft itself ends the process with the group's
-// name.
-func (g *group) run() {
-	defer g.abandonAll()
-	defer func() {
-		if p := recover(); p != nil {
-			err := fmt.Errorf("group %d: %v", g.id, p)
-			if _, expected := p.(raftPanic); !expected {
-				err = fmt.Errorf("%w\n%s", err, debug.Stack())
-			}
-			g.cancel()
-			g.backend.fatal.fatal(consensus.ExitBug, err)
-		}
-	}()
-	g.campaignAlone()
-	ticker := time.NewTicker(g.timing.tick)
-	defer ticker.Stop()
-	g.nextTick = time.Now().Add(g.timing.tick)
-	g.knockAt = time.Now().Add(2 * g.timing.election)
-	for {
-		g.turn(time.Now())
-		select {
-		case <-g.inbox.wake:
-		case <-ticker.C:
-		case <-g.ctx.Done():
-			return
-		}
-	}
+// loop is the goroutine that drives one group's RawNode. It owns its fields without locks
+// and never waits for the writer or for a peer. Input arrives through the inbox; output
+// goes to the writer, the link and the view.
+type loop struct {
+	node      *node
+	inbox     *inbox
+	view      *view
+	store     *storage
+	writer    *writer
+	snapshots *snapshots
+	sender    *snapshotSender
+
+	proposals proposals
+	reads     reads
+	members   reconfiguration
+	removal   removal
+	candidacy candidacy
+	filter    filter
+
+	submitted  seglog.State      // hard state last passed to the writer
+	arriving   *receivedSnapshot // stepped, but not yet claimed by raft
+	nextTick   time.Time
+	nextStatus time.Time
 }
 
-// campaignAlone spares the only voter of a group the wait for an election timeout.
-func (g *group) campaignAlone() {
-	if c := g.currentConfig(); len(c.Voters) != 1 || c.Voters[0] != g.self || c.joint() {
-		return
+func newLoop(g *group) (*loop, error) {
+	n, err := recoverNode(g)
+	if err != nil {
+		return nil, err
 	}
-	if err := g.node.Campaign(); err != nil {
-		g.log.Warn("campaign", "error", err)
+	info, status := g.store.info(), n.BasicStatus()
+	l := &loop{
+		node: n, inbox: g.inbox, view: g.view, store: g.store, writer: g.backend.writer, snapshots: g.snapshots,
+		sender:    &snapshotSender{ctx: g.ctx, snapshots: g.snapshots, link: g.link, log: g.log},
+		proposals: proposals{waiting: make(map[uint64]proposal)},
+		reads:     newReads(),
+		filter:    filter{lastIndex: info.Last},
+		submitted: seglog.State{Term: status.GetTerm(), Vote: status.GetVote()},
+	}
+	l.view.delivered.Set(info.Mark.Index)
+	l.view.leadership.Set(consensus.Leadership{Term: n.durableTerm, Role: l.removal.passiveRole(n)})
+	return l, nil
+}
+
+// run takes a turn at every tick and whenever the inbox has work, until ctx ends.
+func (l *loop) run(ctx context.Context) {
+	l.node.campaignAlone()
+	ticker := time.NewTicker(l.node.timing.tick)
+	defer ticker.Stop()
+	l.nextTick = time.Now().Add(l.node.timing.tick)
+	l.removal.knockAt = time.Now().Add(2 * l.node.timing.election)
+	for {
+		l.turn(time.Now())
+		select {
+		case <-l.inbox.wake:
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
 	}
 }
 
 // turn handles what has come, then lets time pass: a loop that stood still must
 // see its leader's messages before it misses them.
-func (g *group) turn(now time.Time) {
-	g.lastTurn.Store(now.UnixNano())
-	items := g.inbox.take()
+func (l *loop) turn(now time.Time) {
+	l.view.lastTurn.Store(now.UnixNano())
+	items := l.inbox.take()
 	for _, w := range items.written {
-		g.stepWritten(w)
+		l.stepWritten(w)
 	}
 	for _, m := range items.messages {
-		g.stepMessage(m.m, now)
+		l.stepMessage(m.m, now)
 		m.done()
 	}
 	for peer := range items.unreachable {
-		g.node.ReportUnreachable(peer)
+		l.node.ReportUnreachable(peer)
 	}
 	for _, call := range items.calls {
-		call()
+		call(l)
 	}
-	g.step(items.proposals)
-	g.reads.waiting = append(g.reads.waiting, items.reads...)
-	g.tick(now)
-	g.stand(now)
-	g.leaveJoint(now)
-	g.knock(now)
-	g.drain()
-	g.stepReads(now)
-	g.drain()
+	l.proposals.step(l.node, items.proposals)
+	l.reads.waiting = append(l.reads.waiting, items.reads...)
+	l.tick(now)
+	l.candidacy.stand(l.node, now)
+	l.members.leaveJoint(l.node, now)
+	l.removal.knock(l.node, now)
+	l.drain()
+	l.stepReads(now)
+	l.drain()
 	for _, s := range items.snapshots {
-		g.stepSnapshot(s)
+		l.stepSnapshot(s)
 	}
-	g.publish()
-	if !now.Before(g.nextStatus) {
-		g.publishPeers()
-		g.nextStatus = now.Add(g.timing.heartbeat)
+	l.publish()
+	if !now.Before(l.nextStatus) {
+		l.view.logBytes.Store(l.store.info().Bytes)
+		l.view.peers.Store(new(l.node.peerStatus()))
+		l.nextStatus = now.Add(l.node.timing.heartbeat)
 	}
-	g.lastTurn.Store(time.Now().UnixNano())
+	l.view.lastTurn.Store(time.Now().UnixNano())
 }
 
 // tick tells raft how much time has passed. After a pause it catches up by at
 // most a heartbeat interval: the others' messages may still be on their way.
-func (g *group) tick(now time.Time) {
-	if g.keepQuiet() {
-		g.nextTick = now.Add(g.timing.tick)
+func (l *loop) tick(now time.Time) {
+	if l.removal.keepQuiet(l.node) {
+		l.candidacy = candidacy{}
+		l.nextTick = now.Add(l.node.timing.tick)
 		return
 	}
-	for n := 0; !now.Before(g.nextTick); n++ {
-		if n == g.timing.heartbeatTicks {
-			g.nextTick = now.Add(g.timing.tick)
+	for n := 0; !now.Before(l.nextTick); n++ {
+		if n == l.node.timing.heartbeatTicks {
+			l.nextTick = now.Add(l.node.timing.tick)
 			return
 		}
-		g.node.Tick()
-		g.nextTick = g.nextTick.Add(g.timing.tick)
+		l.node.Tick()
+		l.nextTick = l.nextTick.Add(l.node.timing.tick)
 	}
 }
 
 // drain handles Readys until raft has nothing more to say.
-func (g *group) drain() {
-	for g.node.HasReady() {
-		g.handle(g.node.Ready())
+func (l *loop) drain() {
+	for l.node.HasReady() {
+		l.handle(l.node.Ready())
 	}
 }
 
 // handle hands out a Ready: messages to peers may leave at once, those that
 // depend on a write are attached to it (AsyncStorageWrites), and so nothing here
 // waits.
-func (g *group) handle(rd raft.Ready) {
-	g.trackLog(rd)
-	g.pending.locate(rd.Entries)
-	g.change.locate(rd.Entries)
+func (l *loop) handle(rd raft.Ready) {
+	l.filter.trackLog(rd)
+	l.proposals.locate(rd.Entries)
+	l.members.pending.locate(rd.Entries)
 	var applied []*raftpb.Message
 	for _, m := range rd.Messages {
 		switch m.GetTo() {
 		case raft.LocalAppendThread:
-			g.submit(m)
+			l.submit(m)
 		case raft.LocalApplyThread:
-			g.apply(m.GetEntries())
+			l.apply(m.GetEntries())
 			applied = append(applied, m.GetResponses()...)
 		default:
-			g.dispatch(m)
+			l.dispatch(m)
 		}
 	}
-	g.reads.finish(rd.ReadStates)
+	l.reads.finish(rd.ReadStates)
 	for _, m := range applied {
-		g.mustStep(m)
-	}
-}
-
-// trackLog follows the end of raft's log, to tell messages that cannot be.
-func (g *group) trackLog(rd raft.Ready) {
-	if n := len(rd.Entries); n > 0 {
-		g.lastIndex = rd.Entries[n-1].GetIndex()
-	} else if !raft.IsEmptySnap(rd.Snapshot) {
-		g.lastIndex = rd.Snapshot.GetMetadata().GetIndex()
+		l.node.stepLocal(m)
 	}
 }
 
 // submit gives a MsgStorageAppend to the writer.
-func (g *group) submit(m *raftpb.Message) {
-	t := appendTask{g: g, m: m}
+func (l *loop) submit(m *raftpb.Message) {
+	t := appendTask{link: l.node.link, m: m}
 	if state := hardState(m); state != nil {
-		t.newTerm = state.Term != g.handedOver.Term || state.Vote != g.handedOver.Vote
-		g.handedOver = *state
+		t.newTerm = state.Term != l.submitted.Term || state.Vote != l.submitted.Vote
+		l.submitted = *state
 	}
-	if want := m.GetSnapshot().GetMetadata(); want.GetIndex() != 0 {
-		if term, index := g.arrived(); index != want.GetIndex() || term != want.GetTerm() {
-			panic(fmt.Sprintf("raft installs snapshot %d/%d, received was %d/%d", want.GetTerm(), want.GetIndex(), term, index))
+	if want := snapshotPosition(m); want.Index != 0 {
+		if s := l.arriving; s == nil || s.file == nil || s.position() != want {
+			panic(fmt.Sprintf("raft installs snapshot %d/%d, whose content was not received", want.Term, want.Index))
 		}
-		t.snapshot, g.arriving = g.arriving, nil
+		t.snapshot, l.arriving = l.arriving, nil
 	}
-	g.backend.writer.submit(t)
-}
-
-func (g *group) arrived() (term, index uint64) {
-	if g.arriving == nil || g.arriving.file == nil {
-		return 0, 0
-	}
-	return g.arriving.position()
+	l.writer.submit(t)
 }
 
 // dispatch sends a message to another replica.
-func (g *group) dispatch(m *raftpb.Message) {
+func (l *loop) dispatch(m *raftpb.Message) {
 	if m.GetType() == raftpb.MsgSnap {
-		g.sendSnapshot(g.backend.transport.peer(m.GetTo()), m)
+		l.sender.start(m)
 		return
 	}
-	if m.GetType() == raftpb.MsgHeartbeat && len(m.GetContext()) == 8 {
-		if m.GetTerm() != g.readTerm {
-			g.readTerm, g.readCtx = m.GetTerm(), 0
-		}
-		g.readCtx = max(g.readCtx, binary.LittleEndian.Uint64(m.GetContext()))
-	}
-	g.send(m)
+	l.filter.trackSent(m)
+	l.node.link.send(m)
 }
 
-// abandonAll answers everybody who waits, when the loop ends.
-func (g *group) abandonAll() {
-	g.cancel()
-	g.pending.abandon(consensus.ErrShuttingDown)
-	g.reads.abandon(consensus.ErrShuttingDown)
-	g.abandonChange(consensus.ErrShuttingDown)
-	g.failInbox()
-	last, _ := g.leadership.Get()
-	g.leadership.Set(consensus.Leadership{Term: last.Term, Role: consensus.Follower})
-	g.leadership.Wake()
-	g.delivered.Wake()
-	g.wanted.Wake()
-}
-
-// failInbox refuses what came too late for the loop.
-func (g *group) failInbox() {
-	items := g.inbox.take()
-	for _, p := range items.proposals {
-		p.done(rejected(consensus.ErrShuttingDown))
-	}
-	for _, r := range items.reads {
-		r.done <- readResult{err: consensus.ErrShuttingDown}
-	}
-	for _, m := range items.messages {
-		m.done()
-	}
-	for _, s := range items.snapshots {
-		if s.file != nil {
-			_ = s.file.remove() // or the next start does
-		}
-	}
+// shutDown answers everybody who waits, when the loop ends.
+func (l *loop) shutDown() {
+	l.proposals.abandon(consensus.ErrShuttingDown)
+	l.reads.abandon(consensus.ErrShuttingDown)
+	l.members.abandon(consensus.ErrShuttingDown)
+	l.inbox.refuseAll()
+	last, _ := l.view.leadership.Get()
+	l.view.leadership.Set(consensus.Leadership{Term: last.Term, Role: consensus.Follower})
+	l.view.leadership.Wake()
+	l.view.delivered.Wake()
+	l.snapshots.wish.Wake()
+	l.sender.running.Wait()
 }

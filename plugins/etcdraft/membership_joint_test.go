@@ -3,6 +3,7 @@ package etcdraft
 import (
 	"errors"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -139,14 +140,14 @@ func TestJoinBySnapshot(t *testing.T) {
 		_ = content.Close()
 	}
 	leading, joined := c.groups[leader].(*group), c.groups[i].(*group)
-	joined.mu.Lock()
-	configs := append(history(nil), joined.history...)
-	joined.mu.Unlock()
+	joined.history.mu.Lock()
+	configs := slices.Clone(joined.history.configs)
+	joined.history.mu.Unlock()
 	if len(configs) != 4 { // the snapshot's, the move, the learner, the voter
 		t.Errorf("%d configurations: %+v", len(configs), configs)
 	}
 	for _, got := range configs {
-		if want := leading.configAt(got.Index); !reflect.DeepEqual(got.membership(), want.membership()) {
+		if want := leading.history.at(got.Index); !reflect.DeepEqual(got.membership(), want.membership()) {
 			t.Errorf("at %d the new replica has\n%+v, the leader\n%+v", got.Index, got, want)
 		}
 	}

@@ -3,9 +3,9 @@ package etcdraft
 import (
 	"strconv"
 	"sync/atomic"
-	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/metrics"
 	"github.com/quorate/quorate/plugins/seglog"
 )
 
@@ -33,16 +33,6 @@ type snapshotCounts struct {
 	saved, sent, installed, failed atomic.Uint64
 }
 
-type metrics []consensus.Metric
-
-func (m *metrics) counter(name string, value float64, labels map[string]string) {
-	*m = append(*m, consensus.Metric{Name: name, Counter: true, Value: value, Labels: labels})
-}
-
-func (m *metrics) gauge(name string, value float64, labels map[string]string) {
-	*m = append(*m, consensus.Metric{Name: name, Value: value, Labels: labels})
-}
-
 // Metrics implements consensus.Metricser. It reads what is published: no loop
 // and no write to the disk can hold it up.
 func (b *Backend) Metrics() []consensus.Metric {
@@ -50,64 +40,45 @@ func (b *Backend) Metrics() []consensus.Metric {
 	if p == nil {
 		return nil
 	}
-	var m metrics
-	m.log(p.store)
-	for id, peer := range *p.transport.peers.Load() {
-		m.peer(id, peer)
+	var m metrics.List
+	written, syncs := p.store.Counters()
+	m.Counter("log_written_bytes_total", uint64(written))
+	m.Counter("log_syncs_total", uint64(syncs))
+	m.Gauge("log_sync_in_progress_seconds", p.store.SyncAge().Seconds())
+	m.Summary("log_sync_seconds", p.store.Syncs())
+	for _, peer := range *p.transport.peers.Load() {
+		peer.metrics(&m)
 	}
 	for _, g := range p.groups {
-		m.group(g)
+		g.metrics(&m)
 	}
 	return m
 }
 
-// log adds the log that all groups share. Its syncs are those of the last
-// minute; a quantile of 1 is the longest.
-func (m *metrics) log(l *seglog.Log) {
-	written, syncs := l.Counters()
-	m.counter("log_written_bytes_total", float64(written), nil)
-	m.counter("log_syncs_total", float64(syncs), nil)
-	m.gauge("log_sync_in_progress_seconds", l.SyncAge().Seconds(), nil)
-	count, sum := l.SyncTime()
-	m.counter("log_sync_seconds_count", float64(count), nil)
-	m.counter("log_sync_seconds_sum", sum.Seconds(), nil)
-	latency := l.SyncLatency()
-	for quantile, d := range map[string]time.Duration{"0.5": latency.P50, "0.99": latency.P99, "1": latency.Max} {
-		m.gauge("log_sync_seconds", d.Seconds(), map[string]string{"quantile": quantile})
-	}
-}
-
-func (m *metrics) peer(id uint64, p *peer) {
-	labels := map[string]string{"peer": strconv.FormatUint(id, 10)}
-	m.counter("peer_messages_dropped_total", float64(p.dropped.Load()), labels)
-	m.gauge("peer_queue_length", float64(len(p.queue)), labels)
+func (p *peer) metrics(m *metrics.List) {
+	id := strconv.FormatUint(p.id, 10)
+	m.Counter("peer_messages_dropped_total", p.dropped.Load(), "peer", id)
+	m.Gauge("peer_queue_length", float64(len(p.queue)), "peer", id)
 	if since := p.sinceContact(); since >= 0 {
-		m.gauge("peer_last_contact_seconds", since.Seconds(), labels)
+		m.Gauge("peer_last_contact_seconds", since.Seconds(), "peer", id)
 	}
 }
 
-func (m *metrics) group(g *group) {
-	with := func(name, value string) map[string]string {
-		labels := map[string]string{"group": strconv.FormatUint(g.id, 10)}
-		if name != "" {
-			labels[name] = value
-		}
-		return labels
-	}
-	m.gauge("log_bytes", float64(g.logBytes.Load()), with("", ""))
-	m.gauge("proposals_in_flight", float64(g.inflight.count.Load()), with("", ""))
-	m.gauge("proposals_in_flight_bytes", float64(g.inflight.bytes.Load()), with("", ""))
+func (g *group) metrics(m *metrics.List) {
+	id := strconv.FormatUint(g.id, 10)
+	m.Gauge("log_bytes", float64(g.view.logBytes.Load()), "group", id)
+	count, bytes := g.inflight.InUse()
+	m.Gauge("proposals_in_flight", float64(count), "group", id)
+	m.Gauge("proposals_in_flight_bytes", float64(bytes), "group", id)
 	for outcome, n := range map[consensus.Outcome]*atomic.Uint64{
-		consensus.Committed: &g.committed, consensus.Rejected: &g.rejected, consensus.Unknown: &g.unknown,
+		consensus.Committed: &g.outcomes.Committed, consensus.Rejected: &g.outcomes.Rejected, consensus.Unknown: &g.outcomes.Unknown,
 	} {
-		m.counter("proposals_total", float64(n.Load()), with("outcome", outcome.String()))
+		m.Counter("proposals_total", n.Load(), "group", id, "outcome", outcome.String())
 	}
-	m.counter("leader_changes_total", float64(g.changes.Load()), with("", ""))
-	m.counter("leaders_gone_total", float64(g.leadersGone.Load()), with("", ""))
-	for kind, n := range map[string]*atomic.Uint64{
-		"saved": &g.snapshotCounts.saved, "sent": &g.snapshotCounts.sent,
-		"installed": &g.snapshotCounts.installed, "send_failed": &g.snapshotCounts.failed,
-	} {
-		m.counter("snapshots_total", float64(n.Load()), with("kind", kind))
+	m.Counter("leader_changes_total", g.view.leaderChanges.Load(), "group", id)
+	m.Counter("leaders_gone_total", g.view.leadersGone.Load(), "group", id)
+	c := &g.snapshots.counts
+	for kind, n := range map[string]*atomic.Uint64{"saved": &c.saved, "sent": &c.sent, "installed": &c.installed, "send_failed": &c.failed} {
+		m.Counter("snapshots_total", n.Load(), "group", id, "kind", kind)
 	}
 }

@@ -26,14 +26,12 @@ func (b *Backend) OpenGroup(_ context.Context, spec consensus.GroupSpec) (consen
 	if err != nil {
 		return nil, fmt.Errorf("open group %d: %w", spec.ID, err)
 	}
-	g, err := newGroup(b, spec, c)
+	g, err := startGroup(b, spec, c)
 	if err != nil {
 		return nil, fmt.Errorf("open group %d: %w", spec.ID, err)
 	}
 	b.groups[g.id] = g
 	b.publish()
-	b.transport.setGroup(g.id, c, g.hints)
-	g.workers.Go(g.run)
 	return g, nil
 }
 

@@ -1,14 +1,9 @@
 package etcdraft
 
 import (
-	"bytes"
 	"encoding/json"
-	"errors"
-	"fmt"
-	"maps"
-	"slices"
 
-	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/options"
 )
 
 // Options are the backend's own settings, the keys of StartConfig.Options.
@@ -33,106 +28,29 @@ type Options struct {
 	PeerQueueLength int64
 }
 
-// DefaultOptions returns the settings that apply where none are given.
+// DefaultOptions returns the default settings.
 func DefaultOptions() Options {
-	return Options{
-		LogSegmentBytes:     64 << 20,
-		LogCacheBytes:       16 << 20,
-		MaxMessageBytes:     1 << 20,
-		MaxInflightMsgs:     256,
-		MaxInflightBytes:    64 << 20,
-		MaxUncommittedBytes: 64 << 20,
-		PeerQueueLength:     2048,
-	}
+	var o Options
+	o.declare()
+	return o
 }
 
-type optionField struct {
-	name      string
-	about     string
-	low, high int64
-	at        func(*Options) *int64
+// declare resets o to the defaults and returns the settings that write to it.
+func (o *Options) declare() *options.Set {
+	s := &options.Set{}
+	s.Int(&o.LogSegmentBytes, "log_segment_bytes", 64<<20, 1<<20, 1<<30, "size of a log segment")
+	s.Int(&o.LogCacheBytes, "log_cache_bytes", 16<<20, 0, 4<<30, "newest entries kept in memory")
+	s.Int(&o.MaxMessageBytes, "max_message_bytes", 1<<20, 4<<10, 4<<20, "entries in one message to a peer")
+	s.Int(&o.MaxInflightMsgs, "max_inflight_msgs", 256, 1, 65536, "appends in flight to one peer")
+	s.Int(&o.MaxInflightBytes, "max_inflight_bytes", 64<<20, 4<<20, 1<<30, "bytes of entries in flight to one peer")
+	s.Int(&o.MaxUncommittedBytes, "max_uncommitted_bytes", 64<<20, 4<<20, 1<<30, "bytes appended without a quorum")
+	s.Int(&o.PeerQueueLength, "peer_queue_length", 2048, 64, 65536, "messages waiting for one peer's connection")
+	return s
 }
 
-var optionFields = []optionField{
-	{"log_segment_bytes", "size of a file of the log", 1 << 20, 1 << 30, func(o *Options) *int64 { return &o.LogSegmentBytes }},
-	{"log_cache_bytes", "newest entries kept in memory", 0, 4 << 30, func(o *Options) *int64 { return &o.LogCacheBytes }},
-	{"max_message_bytes", "entries in one message to a peer", 4 << 10, 4 << 20, func(o *Options) *int64 { return &o.MaxMessageBytes }},
-	{"max_inflight_msgs", "appends on their way to one peer", 1, 65536, func(o *Options) *int64 { return &o.MaxInflightMsgs }},
-	{"max_inflight_bytes", "bytes of entries on their way to one peer", 4 << 20, 1 << 30, func(o *Options) *int64 { return &o.MaxInflightBytes }},
-	{"max_uncommitted_bytes", "bytes appended without a quorum", 4 << 20, 1 << 30, func(o *Options) *int64 { return &o.MaxUncommittedBytes }},
-	{"peer_queue_length", "messages waiting for one peer's connection", 64, 65536, func(o *Options) *int64 { return &o.PeerQueueLength }},
-}
-
-// parseOptions returns the options and every problem of raw.
-func parseOptions(raw json.RawMessage) (Options, []consensus.Diagnostic) {
-	options := DefaultOptions()
-	if len(bytes.TrimSpace(raw)) == 0 || bytes.Equal(bytes.TrimSpace(raw), []byte("null")) {
-		return options, nil
-	}
-	var given map[string]json.RawMessage
-	if err := json.Unmarshal(raw, &given); err != nil {
-		return options, []consensus.Diagnostic{{Message: fmt.Sprintf("not a JSON object: %v", err)}}
-	}
-	var problems []consensus.Diagnostic
-	for _, f := range optionFields {
-		value, ok := given[f.name]
-		delete(given, f.name)
-		if !ok {
-			continue
-		}
-		if problem := f.set(&options, value); problem != "" {
-			problems = append(problems, consensus.Diagnostic{Path: f.name, Message: problem})
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(given)) {
-		problems = append(problems, consensus.Diagnostic{Path: name, Message: "no such option"})
-	}
-	return options, problems
-}
-
-// optionsError joins problems, nil without any.
-func optionsError(problems []consensus.Diagnostic) error {
-	var errs []error
-	for _, p := range problems {
-		errs = append(errs, fmt.Errorf("%w: options/%s: %s", consensus.ErrInvalidArgument, p.Path, p.Message))
-	}
-	return errors.Join(errs...)
-}
-
-func (f optionField) set(o *Options, value json.RawMessage) (problem string) {
-	var n int64
-	if err := json.Unmarshal(value, &n); err != nil || bytes.Equal(value, []byte("null")) {
-		return fmt.Sprintf("want an integer, got %.40s", value)
-	}
-	if n < f.low || n > f.high {
-		return fmt.Sprintf("must be between %d and %d, got %d", f.low, f.high, n)
-	}
-	*f.at(o) = n
-	return ""
-}
-
-// optionsSchema is the JSON Schema of the options.
-func optionsSchema() json.RawMessage {
-	type property struct {
-		Type        string `json:"type"`
-		Description string `json:"description"`
-		Minimum     int64  `json:"minimum"`
-		Maximum     int64  `json:"maximum"`
-		Default     int64  `json:"default"`
-	}
-	defaults := DefaultOptions()
-	properties := make(map[string]property)
-	for _, f := range optionFields {
-		properties[f.name] = property{"integer", f.about, f.low, f.high, *f.at(&defaults)}
-	}
-	schema, err := json.Marshal(map[string]any{
-		"$schema":              "https://json-schema.org/draft/2020-12/schema",
-		"type":                 "object",
-		"additionalProperties": false,
-		"properties":           properties,
-	})
-	if err != nil {
-		panic(err) // strings and integers only
-	}
-	return schema
+// parseOptions returns the options in raw, or an error that lists every problem.
+func parseOptions(raw json.RawMessage) (Options, error) {
+	var o Options
+	problems := o.declare().Read(raw)
+	return o, options.Error(problems)
 }

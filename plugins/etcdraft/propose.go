@@ -11,34 +11,28 @@ import (
 )
 
 const (
-	maxProposalBytes     = 4 << 20
-	maxInflightProposals = 8192
-	maxInflightBytes     = 64 << 20
-	maxStepBytes         = 512 << 10 // proposals appended in one step
-	maxStepEntries       = 512
+	maxStepBytes   = 512 << 10 // proposals appended in one step
+	maxStepEntries = 512
 )
 
 // Propose implements consensus.Group.
 func (g *group) Propose(expectedTerm uint64, data []byte, done func(consensus.Result)) {
-	switch {
-	case g.ctx.Err() != nil:
+	if g.ctx.Err() != nil {
 		g.answer(done, rejected(consensus.ErrShuttingDown))
 		return
-	case len(data) > maxProposalBytes:
-		g.answer(done, rejected(fmt.Errorf("%w: %d bytes, the limit is %d", consensus.ErrTooLarge, len(data), maxProposalBytes)))
-		return
-	case !g.inflight.acquire(len(data)):
-		g.answer(done, rejected(consensus.ErrOverloaded))
+	}
+	if err := g.inflight.Acquire(len(data)); err != nil {
+		g.answer(done, rejected(err))
 		return
 	}
 	marked := append(append(make([]byte, 0, len(data)+1), proposalMark), data...)
 	p := proposal{term: expectedTerm, data: marked, done: func(r consensus.Result) {
-		g.inflight.release(len(data))
+		g.inflight.Release(len(data))
 		g.answer(done, r)
 	}}
 	g.inbox.put(func(i *inboxItems) { i.proposals = append(i.proposals, p) })
 	if g.ctx.Err() != nil { // the loop may have emptied the inbox for the last time
-		g.failInbox()
+		g.inbox.refuseAll()
 	}
 }
 
@@ -51,14 +45,7 @@ func unknown(err error) consensus.Result {
 }
 
 func (g *group) answer(done func(consensus.Result), r consensus.Result) {
-	switch r.Outcome {
-	case consensus.Committed:
-		g.committed.Add(1)
-	case consensus.Rejected:
-		g.rejected.Add(1)
-	default:
-		g.unknown.Add(1)
-	}
+	g.outcomes.Add(r.Outcome)
 	done(r)
 }
 
@@ -75,33 +62,51 @@ type proposals struct {
 
 // step gives proposals to raft, in order, several at a time. Once one is
 // refused, so are those behind it: they would leave a gap.
-func (g *group) step(ps []proposal) {
+func (p *proposals) step(n *node, ps []proposal) {
 	for len(ps) > 0 {
-		if why := g.refusal(ps[0]); why != nil {
+		if why := n.refusal(ps[0]); why != nil {
 			ps[0].done(rejected(why))
 			ps = ps[1:]
 			continue
 		}
-		n := stepSize(ps)
-		if err := g.stepEntries(ps[:n]); err != nil {
-			for _, p := range ps {
-				p.done(rejected(err))
+		size := stepSize(ps)
+		if err := p.stepEntries(n, ps[:size]); err != nil {
+			for _, refused := range ps {
+				refused.done(rejected(err))
 			}
 			return
 		}
-		ps = ps[n:]
+		ps = ps[size:]
 	}
 }
 
+func (p *proposals) stepEntries(n *node, ps []proposal) error {
+	entries := make([]*raftpb.Entry, len(ps))
+	for i := range ps {
+		entries[i] = &raftpb.Entry{Data: ps[i].data}
+	}
+	err := n.Step(&raftpb.Message{Type: raftpb.MsgProp.Enum(), From: new(n.self), Entries: entries})
+	if errors.Is(err, raft.ErrProposalDropped) {
+		// The one reason left: too many bytes without a quorum.
+		return fmt.Errorf("%w: %w", consensus.ErrOverloaded, err)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", consensus.ErrNotLeader, err)
+	}
+	p.term = ps[0].term
+	p.fifo = append(p.fifo, ps...)
+	return nil
+}
+
 // refusal tells why p is not appended, nil if it may be.
-func (g *group) refusal(p proposal) error {
-	status := g.node.BasicStatus()
+func (n *node) refusal(p proposal) error {
+	status := n.BasicStatus()
 	switch {
 	case status.RaftState != raft.StateLeader:
 		return consensus.ErrNotLeader
 	case status.GetTerm() != p.term:
 		return fmt.Errorf("%w: %d", consensus.ErrTermMismatch, status.GetTerm())
-	case g.readyAt(status) == 0:
+	case n.readyAt(status) == 0:
 		return consensus.ErrLeaderNotReady
 	case status.LeadTransferee != raft.None:
 		return consensus.ErrTransferPending
@@ -119,24 +124,6 @@ func stepSize(ps []proposal) int {
 		n++
 	}
 	return n
-}
-
-func (g *group) stepEntries(ps []proposal) error {
-	entries := make([]*raftpb.Entry, len(ps))
-	for i, p := range ps {
-		entries[i] = &raftpb.Entry{Data: p.data}
-	}
-	err := g.node.Step(&raftpb.Message{Type: raftpb.MsgProp.Enum(), From: new(g.self), Entries: entries})
-	if errors.Is(err, raft.ErrProposalDropped) {
-		// The one reason left: too many bytes without a quorum.
-		return fmt.Errorf("%w: %w", consensus.ErrOverloaded, err)
-	}
-	if err != nil {
-		return fmt.Errorf("%w: %w", consensus.ErrNotLeader, err)
-	}
-	g.pending.term = ps[0].term
-	g.pending.fifo = append(g.pending.fifo, ps...)
-	return nil
 }
 
 // locate finds the indexes of the proposals in entries that are being appended.

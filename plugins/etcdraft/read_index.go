@@ -41,7 +41,7 @@ func newReads() reads { return reads{id: rand.Uint64()} }
 
 // ReadIndex implements consensus.Group.
 func (g *group) ReadIndex(ctx context.Context) (index, term uint64, err error) {
-	limit := 4 * g.timing.election
+	limit := 4 * g.backend.timing.election
 	r := &readRequest{expires: time.Now().Add(limit), done: make(chan readResult, 1)}
 	g.inbox.put(func(i *inboxItems) {
 		if len(i.reads) >= maxWaitingReads {
@@ -66,18 +66,27 @@ func (g *group) ReadIndex(ctx context.Context) (index, term uint64, err error) {
 
 // stepReads starts a round if there is something to ask and somebody who can
 // answer, and asks again where an answer is overdue: requests get lost.
-func (g *group) stepReads(now time.Time) {
-	r := &g.reads
-	status := g.node.BasicStatus()
-	if len(r.round) > 0 && (r.term != status.GetTerm() || now.Sub(r.started) > g.timing.election) {
+func (l *loop) stepReads(now time.Time) {
+	r := &l.reads
+	status := l.node.BasicStatus()
+	if len(r.round) > 0 && (r.term != status.GetTerm() || now.Sub(r.started) > l.node.timing.election) {
 		r.waiting = append(r.round, r.waiting...)
 		r.round = nil
 	}
 	r.expire(now)
-	if len(r.round) > 0 || len(r.waiting) == 0 || !g.canRead(status) {
+	if len(r.round) > 0 || len(r.waiting) == 0 || !l.canRead(status) {
 		return
 	}
-	g.node.ReadIndex(r.begin(status.GetTerm(), now))
+	l.node.ReadIndex(r.begin(status.GetTerm(), now))
+}
+
+// canRead tells whether raft would answer. A leader that has not committed an
+// entry of its term does not know what is committed.
+func (l *loop) canRead(status raft.BasicStatus) bool {
+	if status.RaftState == raft.StateLeader {
+		return l.node.readyAt(status) != 0
+	}
+	return status.RaftState == raft.StateFollower && status.Lead != raft.None && l.removal.passiveRole(l.node) != consensus.Removed
 }
 
 // begin starts a round for everything that waits, and returns the id that raft
@@ -87,15 +96,6 @@ func (r *reads) begin(term uint64, now time.Time) []byte {
 	r.round, r.waiting = r.waiting, nil
 	r.term, r.started = term, now
 	return binary.LittleEndian.AppendUint64(nil, r.id)
-}
-
-// canRead tells whether raft would answer. A leader that has not committed an
-// entry of its term does not know what is committed.
-func (g *group) canRead(status raft.BasicStatus) bool {
-	if status.RaftState == raft.StateLeader {
-		return g.readyAt(status) != 0
-	}
-	return status.RaftState == raft.StateFollower && status.Lead != raft.None && g.passiveRole() != consensus.Removed
 }
 
 // expire forgets the requests whose callers have given up.

@@ -47,7 +47,7 @@ func TestRemovedWhileCutOff(t *testing.T) {
 			for range 2 {
 				c.awaitRole(gone, consensus.Removed)
 				g := c.groups[gone].(*group)
-				if !g.currentConfig().has(g.self) {
+				if !g.history.current().has(g.link.self) {
 					t.Error("it learned of its removal from its log")
 				}
 				c.commit([]byte("y"))
@@ -78,13 +78,13 @@ func TestRemovalOutlivesSnapshots(t *testing.T) {
 		}
 	}
 	joined := c.join()
-	if _, removed := c.groups[joined].(*group).removalOf(uint64(gone + 1)); removed {
+	if _, removed := c.groups[joined].(*group).history.removalOf(uint64(gone + 1)); removed {
 		t.Error("a replica without a configuration knows who was removed")
 	}
 	c.grow(joined)
 	c.restart(joined)
 	c.awaitCaughtUp(joined)
-	if _, removed := c.groups[joined].(*group).removalOf(uint64(gone + 1)); !removed {
+	if _, removed := c.groups[joined].(*group).history.removalOf(uint64(gone + 1)); !removed {
 		t.Error("a replica that joined by snapshot does not know who was removed")
 	}
 }
@@ -106,8 +106,8 @@ func TestWhoIsToldOfARemoval(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			g := &group{history: history{config{Index: 3, Voters: []uint64{1, 2}}, tt.config}}
-			index, got := g.removalOf(2)
+			h := &history{configs: []config{{Index: 3, Voters: []uint64{1, 2}}, tt.config}}
+			index, got := h.removalOf(2)
 			if got != tt.want || (got && index != tt.config.Index) {
 				t.Errorf("got %t at %d, want %t", got, index, tt.want)
 			}
@@ -126,9 +126,9 @@ func TestWhoKnowsBetterIsNotTold(t *testing.T) {
 	c.awaitRole(follower, consensus.Learner)
 	g := c.groups[follower].(*group)
 	told := make(chan bool)
-	g.inbox.call(func() {
-		g.learnRemoved(9, m.ConfigIndex)
-		told <- g.expelled()
+	g.inbox.call(func(l *loop) {
+		l.removal.learn(l.node, 9, m.ConfigIndex)
+		told <- l.removal.expelled(l.node)
 	})
 	if <-told {
 		t.Error("a member believes that it was removed")
@@ -147,7 +147,7 @@ func TestNoticesOnTheWire(t *testing.T) {
 	c.stop(gone)
 	removal := c.remove(gone)
 	eventually(t, "the removal to be applied", func() bool {
-		_, removed := c.groups[leader].(*group).removalOf(uint64(gone + 1))
+		_, removed := c.groups[leader].(*group).history.removalOf(uint64(gone + 1))
 		return removed
 	})
 	conn, err := net.Dial("tcp", c.listen[leader])

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/snapshot"
 	"github.com/quorate/quorate/plugins/seglog"
 )
 
@@ -19,19 +20,19 @@ var _ consensus.Salvager = (*Backend)(nil)
 
 // Salvage implements consensus.Salvager.
 func (b *Backend) Salvage(dir string, raw json.RawMessage, g consensus.GroupID) (consensus.Remains, error) {
-	options, problems := parseOptions(raw)
-	if err := optionsError(problems); err != nil {
+	o, err := parseOptions(raw)
+	if err != nil {
 		return nil, err
 	}
 	cfg := seglog.DefaultConfig()
-	cfg.SegmentBytes, cfg.Spares = options.LogSegmentBytes, 0
+	cfg.SegmentBytes, cfg.Spares = o.LogSegmentBytes, 0
 	log, err := seglog.Open(filepath.Join(dir, "log"), cfg, b.fs, slog.Default())
 	if err != nil {
 		return nil, fmt.Errorf("salvage group %d: %w", g, err)
 	}
 	r := &remains{
 		storage:   storage{log: log, group: uint64(g), fail: func(error) {}}, // every caller gets the error itself
-		snapshots: snapshotStore{snapshotDir(dir, uint64(g))},
+		snapshots: snapshotDir(dir, uint64(g)),
 	}
 	if err := r.look(); err != nil {
 		return nil, errors.Join(fmt.Errorf("salvage group %d: %w", g, err), log.Close())
@@ -42,19 +43,15 @@ func (b *Backend) Salvage(dir string, raw json.RawMessage, g consensus.GroupID) 
 // remains is a group in a log that nobody runs.
 type remains struct {
 	storage   storage
-	snapshots snapshotStore
+	snapshots snapshot.Dir
 	info      seglog.Info
-	meta      snapshotMeta
 	extent    consensus.Extent
 }
 
-func (r *remains) look() (err error) {
+func (r *remains) look() error {
 	var ok bool
 	if r.info, ok = r.storage.log.Info(r.storage.group); !ok {
 		return consensus.ErrGroupNotFound
-	}
-	if r.meta, err = parseSnapshotMeta(r.info.Mark.Data); err != nil {
-		return err
 	}
 	state, _, err := r.storage.InitialState()
 	if err != nil {
@@ -76,12 +73,7 @@ func (r *remains) Extent() consensus.Extent { return r.extent }
 
 // Snapshot implements consensus.Remains.
 func (r *remains) Snapshot() (consensus.SnapshotMeta, io.ReadCloser, error) {
-	if r.info.Mark.Index == 0 {
-		return consensus.SnapshotMeta{}, nil, consensus.ErrNoSnapshot
-	}
-	m := consensus.SnapshotMeta{Index: r.info.Mark.Index, Term: r.info.Mark.Term, Format: r.meta.Format, Size: r.meta.Size}
-	content, err := r.snapshots.open(m.Term, m.Index, r.meta)
-	return m, content, err
+	return openSnapshot(r.snapshots, r.info.Mark)
 }
 
 // Read implements consensus.Remains.

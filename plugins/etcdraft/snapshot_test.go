@@ -3,6 +3,7 @@ package etcdraft
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -88,7 +89,7 @@ func TestDamagedSnapshotIsNotReadToTheEnd(t *testing.T) {
 			t.Errorf("snapshot %+v was taken", m)
 		}
 	}
-	path := filepath.Join(c.dirs[0], "snapshots", "1", snapshotName(l.Term, r.Index))
+	path := filepath.Join(c.dirs[0], "snapshots", "1", fmt.Sprintf("%016x-%016x.snap", l.Term, r.Index))
 	if err := os.WriteFile(path, []byte("c0ntent"), 0o600); err != nil {
 		t.Fatal(err)
 	}

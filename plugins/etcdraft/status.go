@@ -3,43 +3,70 @@ package etcdraft
 import (
 	"cmp"
 	"slices"
+	"sync/atomic"
+	"time"
 
 	"go.etcd.io/raft/v3/tracker"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/watched"
 )
+
+// view is the state that a loop publishes. Only the loop writes it, and reading it never
+// waits for the loop or the disk.
+type view struct {
+	leadership watched.Value[consensus.Leadership]
+	delivered  watched.Value[uint64] // highest index that is committed and durable locally
+	lastTurn   atomic.Int64          // Unix nanoseconds
+
+	leaderChanges atomic.Uint64
+	leadersGone   atomic.Uint64 // leaders whose process was detected as dead
+
+	// Refreshed once per heartbeat interval.
+	peers    atomic.Pointer[[]consensus.PeerStatus]
+	logBytes atomic.Int64
+}
+
+// Leadership implements consensus.Group.
+func (g *group) Leadership() (consensus.Leadership, <-chan struct{}) { return g.view.leadership.Get() }
+
+// LoopAge implements consensus.Group.
+func (g *group) LoopAge() (loop, sync time.Duration) {
+	at := g.view.lastTurn.Load()
+	if at == 0 {
+		return 0, g.store.log.SyncAge()
+	}
+	return max(time.Since(time.Unix(0, at)), 0), g.store.log.SyncAge()
+}
 
 // Status implements consensus.Group. What the loop knows of the peers is at most
 // a heartbeat interval old.
 func (g *group) Status() consensus.Status {
-	info, _ := g.store.log.Info(g.id)
-	leadership, _ := g.leadership.Get()
-	commit, _ := g.delivered.Get()
+	info := g.store.info()
+	leadership, _ := g.view.leadership.Get()
+	commit, _ := g.view.delivered.Get()
 	s := consensus.Status{
 		Leadership: leadership,
 		FirstIndex: info.First, LastIndex: info.Last, CommitIndex: commit, SnapshotIndex: info.Mark.Index,
 		LogBytes:  uint64(max(info.Bytes, 0)),
-		Committed: g.committed.Load(), Rejected: g.rejected.Load(), UnknownTotal: g.unknown.Load(),
-		LeaderChanges: g.changes.Load(),
+		Committed: g.outcomes.Committed.Load(), Rejected: g.outcomes.Rejected.Load(), UnknownTotal: g.outcomes.Unknown.Load(),
+		LeaderChanges: g.view.leaderChanges.Load(),
 	}
-	if peers := g.peerStatus.Load(); peers != nil {
+	if peers := g.view.peers.Load(); peers != nil {
 		s.Peers = slices.Clone(*peers)
 	}
 	return s
 }
 
-// publishPeers is for Status and Metrics; only the loop calls it.
-func (g *group) publishPeers() {
-	info, _ := g.store.log.Info(g.id)
-	g.logBytes.Store(info.Bytes)
-	status := g.node.Status()
+func (n *node) peerStatus() []consensus.PeerStatus {
+	status := n.Status()
 	var peers []consensus.PeerStatus
-	for _, m := range g.currentConfig().Members {
-		if m.ReplicaID == g.self {
+	for _, m := range n.history.current().Members {
+		if m.ReplicaID == n.self {
 			continue
 		}
 		s := consensus.PeerStatus{ReplicaID: m.ReplicaID, LastContact: -1}
-		if p := g.backend.transport.peer(m.ReplicaID); p != nil {
+		if p := n.link.transport.peer(m.ReplicaID); p != nil {
 			s.QueueLength, s.Dropped = uint64(len(p.queue)), p.dropped.Load()
 			s.LastContact = p.sinceContact()
 		}
@@ -49,7 +76,7 @@ func (g *group) publishPeers() {
 		peers = append(peers, s)
 	}
 	slices.SortFunc(peers, func(a, b consensus.PeerStatus) int { return cmp.Compare(a.ReplicaID, b.ReplicaID) })
-	g.peerStatus.Store(&peers)
+	return peers
 }
 
 func addProgress(s *consensus.PeerStatus, p tracker.Progress) {

@@ -36,12 +36,12 @@ func TestMessagesThatRaftMustNotSee(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			g := &group{lastIndex: 10, readTerm: 5, readCtx: 7, readyTerm: 5, readyIndex: 9}
+			f, n := filter{lastIndex: 10, readTerm: 5, readCtx: 7}, &node{readyTerm: 5, readyIndex: 9}
 			status := raft.BasicStatus{HardState: &raftpb.HardState{Term: new(uint64(5))}, SoftState: raft.SoftState{RaftState: tt.state}}
-			if got := g.void(tt.m, status); got != tt.void {
+			if got := f.void(n, tt.m, status); got != tt.void {
 				t.Errorf("void: %t, want %t", got, tt.void)
 			}
-			if got := g.impossible(tt.m, status); (got != "") != tt.impossible {
+			if got := f.impossible(tt.m, status); (got != "") != tt.impossible {
 				t.Errorf("impossible: %q, want %t", got, tt.impossible)
 			}
 		})

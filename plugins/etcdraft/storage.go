@@ -22,6 +22,11 @@ type storage struct {
 
 var _ raft.Storage = (*storage)(nil)
 
+func (s *storage) info() seglog.Info {
+	info, _ := s.log.Info(s.group)
+	return info
+}
+
 // InitialState returns what was recovered. The commit index may have been
 // written without a sync before the snapshot that proves a higher one.
 func (s *storage) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
@@ -68,20 +73,18 @@ func (s *storage) Term(index uint64) (uint64, error) {
 
 // LastIndex implements raft.Storage.
 func (s *storage) LastIndex() (uint64, error) {
-	info, _ := s.log.Info(s.group)
-	return info.Last, nil
+	return s.info().Last, nil
 }
 
 // FirstIndex implements raft.Storage.
 func (s *storage) FirstIndex() (uint64, error) {
-	info, _ := s.log.Info(s.group)
-	return info.First, nil
+	return s.info().First, nil
 }
 
 // Snapshot implements raft.Storage: only what the log's mark says, the content
 // is sent from its file.
 func (s *storage) Snapshot() (*raftpb.Snapshot, error) {
-	info, _ := s.log.Info(s.group)
+	info := s.info()
 	if info.Mark.Index == 0 {
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}

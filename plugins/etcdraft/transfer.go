@@ -5,8 +5,10 @@ import (
 	"fmt"
 
 	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/membership"
 )
 
 var _ consensus.LeadershipTransferer = (*group)(nil)
@@ -15,63 +17,39 @@ var _ consensus.LeadershipTransferer = (*group)(nil)
 // the voter that is the furthest. Proposals are rejected meanwhile. A transfer
 // that fails leaves this replica the leader, unless somebody else was elected.
 func (g *group) TransferLeadership(ctx context.Context, to uint64) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*g.timing.election)
+	ctx, cancel := context.WithTimeout(ctx, 2*g.backend.timing.election)
 	defer cancel()
 	type answer struct {
 		to, term uint64
 		err      error
 	}
 	asked := make(chan answer, 1)
-	g.inbox.call(func() {
-		chosen, err := g.transfer(to)
-		asked <- answer{chosen, g.node.BasicStatus().GetTerm(), err}
+	g.inbox.call(func(l *loop) {
+		chosen, err := l.node.transfer(to)
+		asked <- answer{chosen, l.node.BasicStatus().GetTerm(), err}
 	})
 	var a answer
 	select {
 	case a = <-asked:
-		if a.err != nil || a.to == g.self {
+		if a.err != nil || a.to == g.link.self {
 			return a.err
 		}
 	case <-ctx.Done():
-		return transferError(ctx)
+		return fmt.Errorf("%w: %w", consensus.ErrTimeout, ctx.Err())
 	case <-g.ctx.Done():
 		return consensus.ErrShuttingDown
 	}
-	return g.awaitLeader(ctx, a.to, a.term)
-}
-
-// awaitLeader waits until to leads in a term behind the given one.
-func (g *group) awaitLeader(ctx context.Context, to, term uint64) error {
-	for {
-		l, changed := g.leadership.Get()
-		switch {
-		case l.Term > term && l.Leader == to:
-			return nil
-		case l.Term > term && l.Leader != consensus.NoLeader:
-			return fmt.Errorf("%w: replica %d leads now", consensus.ErrLeadershipLost, l.Leader)
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return transferError(ctx)
-		case <-g.ctx.Done():
-			return consensus.ErrShuttingDown
-		}
-	}
-}
-
-func transferError(ctx context.Context) error {
-	return fmt.Errorf("%w: %w", consensus.ErrTimeout, ctx.Err())
+	return membership.AwaitTransfer(ctx, &g.view.leadership, g.ctx.Done(), a.term, a.to)
 }
 
 // transfer starts a transfer and returns to whom. It runs in the loop.
-func (g *group) transfer(to uint64) (uint64, error) {
-	status := g.node.Status()
+func (n *node) transfer(to uint64) (uint64, error) {
+	status := n.Status()
 	if status.RaftState != raft.StateLeader {
 		return to, consensus.ErrNotLeader
 	}
 	if to == consensus.NoLeader {
-		if to = g.successor(status); to == consensus.NoLeader {
+		if to = n.successor(status); to == consensus.NoLeader {
 			return to, fmt.Errorf("%w: no other voter answers", consensus.ErrNoQuorum)
 		}
 	}
@@ -81,21 +59,37 @@ func (g *group) transfer(to uint64) (uint64, error) {
 	if under := status.LeadTransferee; under != raft.None && under != to {
 		return to, fmt.Errorf("%w: to replica %d", consensus.ErrTransferPending, under)
 	}
-	if to != g.self {
-		g.node.TransferLeader(to)
+	if to != n.self {
+		n.TransferLeader(to)
 	}
 	return to, nil
 }
 
 // successor returns the voter that is the furthest of those that answer, as of
 // the given status of this leader; NoLeader if there is none.
-func (g *group) successor(of raft.Status) uint64 {
+func (n *node) successor(of raft.Status) uint64 {
 	var to, match uint64
-	for _, id := range g.currentConfig().Voters {
+	for _, id := range n.history.current().Voters {
 		p, ok := of.Progress[id]
-		if ok && id != g.self && p.RecentActive && (to == consensus.NoLeader || p.Match > match) {
+		if ok && id != n.self && p.RecentActive && (to == consensus.NoLeader || p.Match > match) {
 			to, match = id, p.Match
 		}
 	}
 	return to
+}
+
+// handOver lets the best of the other voters stand at once when a leader has
+// taken itself out: without it they would wait for an election timeout.
+func (n *node) handOver(before raft.Status) {
+	if before.RaftState != raft.StateLeader || n.BasicStatus().RaftState == raft.StateLeader {
+		return
+	}
+	to := n.successor(before)
+	if to == consensus.NoLeader {
+		return
+	}
+	n.log.Info("leads no more: not a voter", "successor", to)
+	n.link.send(&raftpb.Message{
+		Type: raftpb.MsgTimeoutNow.Enum(), From: new(n.self), To: new(to), Term: new(before.GetTerm()),
+	})
 }

@@ -239,10 +239,10 @@ func (t *transport) receive(conn net.Conn, from uint64) error {
 			p.lastSeen.Store(time.Now().UnixNano())
 		}
 		if g := t.host.group(id); g != nil {
-			if index, removed := g.removalOf(from); removed {
+			if index, removed := g.history.removalOf(from); removed {
 				notices.removed(id, index)
 			}
-			if err := g.receive(t.ctx, from, m, len(b)); err != nil {
+			if err := g.link.receive(t.ctx, from, m, len(b)); err != nil {
 				return err
 			}
 		}
@@ -254,7 +254,7 @@ func (t *transport) serveSnapshot(conn net.Conn, from uint64) {
 	id, s, err := readSnapshotHead(c, from, t.self)
 	if err == nil {
 		if g := t.host.group(id); g != nil {
-			err = g.receiveSnapshot(t.ctx, s, c)
+			err = g.snapshots.receive(t.ctx, s, c, g.inbox)
 		} else {
 			err = consensus.ErrGroupNotFound
 		}

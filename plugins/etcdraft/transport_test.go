@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"go.etcd.io/raft/v3/raftpb"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/quorate/quorate/consensus"
 )
@@ -201,24 +202,23 @@ func TestTransportDropsConnectionsThatSendGarbage(t *testing.T) {
 }
 
 func TestReceiveHoldsBackOnePeerOnly(t *testing.T) {
-	g := &group{inbox: newInbox(), ctx: context.Background()}
-	g.budgets = make(map[uint64]*weighted)
+	k := &link{inbox: newInbox(), budgets: make(map[uint64]*semaphore.Weighted)}
 	ctx, cancel := context.WithCancel(t.Context())
 	for range 2 {
-		if err := g.receive(ctx, 2, heartbeat(2, 1, 0), receiveBudget/2-messageOverhead); err != nil {
+		if err := k.receive(ctx, 2, heartbeat(2, 1, 0), receiveBudget/2-messageOverhead); err != nil {
 			t.Fatal(err)
 		}
 	}
 	full := make(chan error)
-	go func() { full <- g.receive(ctx, 2, heartbeat(2, 1, 0), 1) }()
-	if err := g.receive(ctx, 3, heartbeat(3, 1, 0), 1); err != nil {
+	go func() { full <- k.receive(ctx, 2, heartbeat(2, 1, 0), 1) }()
+	if err := k.receive(ctx, 3, heartbeat(3, 1, 0), 1); err != nil {
 		t.Fatal(err)
 	}
 	cancel()
 	if err := <-full; !errors.Is(err, context.Canceled) {
 		t.Errorf("a message over the budget: %v", err)
 	}
-	if n := len(g.inbox.take().messages); n != 3 {
+	if n := len(k.inbox.take().messages); n != 3 {
 		t.Errorf("%d messages in the inbox, want 3", n)
 	}
 }

@@ -41,9 +41,14 @@ func TestOptions(t *testing.T) {
 		})
 	}
 	defaults := map[string]int64{}
-	for _, f := range optionFields {
-		o := DefaultOptions()
-		defaults[f.name] = *f.at(&o)
+	var schema struct {
+		Properties map[string]struct{ Default int64 }
+	}
+	if err := json.Unmarshal(New().Describe().ConfigSchema, &schema); err != nil || len(schema.Properties) == 0 {
+		t.Fatalf("schema %+v: %v", schema, err)
+	}
+	for name, p := range schema.Properties {
+		defaults[name] = p.Default
 	}
 	raw, err := json.Marshal(defaults)
 	if err != nil || len(New().Validate(raw)) > 0 {
@@ -145,7 +150,7 @@ func TestReadsIgnoreAnswersToAnEarlierProcess(t *testing.T) {
 }
 
 func TestHistoryKnowsTheConfigurationAtAnIndex(t *testing.T) {
-	h := history{{Index: 0}}
+	h := newHistory(config{})
 	h.add(config{Index: 10})
 	h.add(config{Index: 20})
 	for at, want := range map[uint64]uint64{1: 0, 9: 0, 10: 10, 19: 10, 20: 20, 99: 20} {
@@ -154,8 +159,8 @@ func TestHistoryKnowsTheConfigurationAtAnIndex(t *testing.T) {
 		}
 	}
 	h.forget(15)
-	if got := h.at(16).Index; got != 10 || len(h) != 2 {
-		t.Errorf("after forgetting: %d of %d", got, len(h))
+	if got := h.at(16).Index; got != 10 || len(h.configs) != 2 {
+		t.Errorf("after forgetting: %d of %d", got, len(h.configs))
 	}
 }
 
@@ -206,14 +211,14 @@ func FuzzStep(f *testing.F) {
 			t.Fatal(err)
 		}
 		b3 := &Backend{cfg: consensus.StartConfig{ReplicaID: 1}, options: DefaultOptions(), timing: timing{heartbeatTicks: 1, electionTicks: 10}}
-		node, err := raft.NewRawNode(b3.raftConfig(storage, 0, log))
+		raw, err := raft.NewRawNode(b3.raftConfig(storage, 0, log))
 		if err != nil {
 			t.Fatal(err)
 		}
-		g := &group{node: node, log: log, lastIndex: 3, oddPeers: time.Now()}
-		g.stepMessage(m, time.Now())
-		for node.HasReady() {
-			node.Ready()
+		l := &loop{node: &node{RawNode: raw, log: log}, filter: filter{lastIndex: 3}}
+		l.stepMessage(m, time.Now())
+		for raw.HasReady() {
+			raw.Ready()
 		}
 	})
 }

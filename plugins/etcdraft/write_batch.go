@@ -15,7 +15,7 @@ type writeBatch struct {
 // add takes t, or returns false if it does not go with what the batch has of its
 // group already: entries that do not follow, or a snapshot.
 func (b *writeBatch) add(t *appendTask) bool {
-	w := b.find(t.g.id)
+	w := b.find(t.link.group)
 	entries := t.m.GetEntries()
 	if w != nil {
 		if t.snapshot != nil || (len(entries) > 0 && len(w.Entries) > 0 &&
@@ -23,7 +23,7 @@ func (b *writeBatch) add(t *appendTask) bool {
 			return false
 		}
 	} else {
-		b.writes = append(b.writes, seglog.Write{Group: t.g.id})
+		b.writes = append(b.writes, seglog.Write{Group: t.link.group})
 		w = &b.writes[len(b.writes)-1]
 	}
 	if t.snapshot != nil {

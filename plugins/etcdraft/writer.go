@@ -1,14 +1,14 @@
 package etcdraft
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"sync"
+	"math"
 
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/queue"
 	"github.com/quorate/quorate/plugins/seglog"
 )
 
@@ -18,19 +18,16 @@ import (
 // MaxUncommittedBytes, a follower gets at most MaxInflightBytes ahead of its
 // answers.
 type writer struct {
-	log   *seglog.Log
-	fatal *fataler
-	wake  chan struct{} // 1-deep
-
-	mu     sync.Mutex
-	queue  []appendTask
-	closed bool
+	log    *seglog.Log
+	fatal  *fataler
+	tasks  *queue.Queue[appendTask]
+	failed error // set by the first failed write; owned by run
 }
 
 // appendTask is one MsgStorageAppend, or something besides raft: the mark of the
 // host's snapshot, the end of the group.
 type appendTask struct {
-	g        *group
+	link     *link // delivers the responses to m
 	m        *raftpb.Message
 	newTerm  bool              // m changes the term or the vote
 	snapshot *receivedSnapshot // to install with m
@@ -39,68 +36,35 @@ type appendTask struct {
 }
 
 func newWriter(log *seglog.Log, fatal *fataler) *writer {
-	return &writer{log: log, fatal: fatal, wake: make(chan struct{}, 1)}
+	// Raft cannot retry a refused append, so its flow control must be the only limit.
+	return &writer{log: log, fatal: fatal, tasks: queue.New[appendTask](math.MaxInt)}
 }
 
-// submit never blocks. After the writer has stopped, tasks are refused.
+// submit queues t without blocking. A stopped writer refuses it.
 func (w *writer) submit(t appendTask) {
-	w.mu.Lock()
-	closed := w.closed
-	if !closed {
-		w.queue = append(w.queue, t)
-	}
-	w.mu.Unlock()
-	if closed {
-		if t.done != nil {
-			t.done(consensus.ErrShuttingDown)
-		}
-		return
-	}
-	select {
-	case w.wake <- struct{}{}:
-	default:
+	if err := w.tasks.Put(t); err != nil {
+		t.finish(err)
 	}
 }
 
-// run works until ctx ends; what was submitted before is written first.
-func (w *writer) run(ctx context.Context) {
-	for {
-		w.mu.Lock()
-		tasks := w.queue
-		w.queue = nil
-		w.closed = ctx.Err() != nil && len(tasks) == 0
-		closed := w.closed
-		w.mu.Unlock()
-		if closed {
-			return
+// run writes tasks until stop is called. A failed write ends the process (rule S2);
+// if the exit function returns, as in tests, all later tasks are refused.
+func (w *writer) run() {
+	w.tasks.Run(func(tasks []appendTask) {
+		if w.failed == nil {
+			w.failed = w.write(tasks)
 		}
-		if err := w.write(tasks); err != nil {
-			w.fatal.fatal(exitCode(err), err)
-			w.refuse(tasks, err)
-			return
+		if w.failed != nil {
+			w.fatal.fatal(exitCode(w.failed), w.failed)
+			for i := range tasks {
+				tasks[i].finish(w.failed)
+			}
 		}
-		if len(tasks) > 0 {
-			continue
-		}
-		select {
-		case <-w.wake:
-		case <-ctx.Done():
-		}
-	}
+	})
 }
 
-// refuse ends the writer: nothing is durable any more. A process would be gone.
-func (w *writer) refuse(tasks []appendTask, err error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.closed = true
-	for _, t := range append(tasks, w.queue...) {
-		if t.done != nil {
-			t.done(err)
-		}
-	}
-	w.queue = nil
-}
+// stop waits for the queued tasks and refuses later ones.
+func (w *writer) stop() { w.tasks.Close() }
 
 func exitCode(err error) int {
 	if errors.Is(err, seglog.ErrInvalid) {
@@ -125,7 +89,7 @@ func (w *writer) write(tasks []appendTask) error {
 			continue
 		}
 		if t.snapshot != nil {
-			if err := t.snapshot.install(); err != nil {
+			if err := t.snapshot.file.Publish(t.snapshot.position()); err != nil {
 				return fmt.Errorf("%w: install snapshot: %w", consensus.ErrStorageFailed, err)
 			}
 		}
@@ -162,8 +126,7 @@ func (w *writer) writeDirect(t *appendTask) error {
 	}
 	err := w.log.Append(true, *t.direct)
 	if errors.Is(err, seglog.ErrInvalid) {
-		t.done(err)
-		t.done = nil
+		t.finish(err)
 		return nil
 	}
 	return err
@@ -171,19 +134,25 @@ func (w *writer) writeDirect(t *appendTask) error {
 
 // do waits until everything submitted before is written, and write as well. It
 // returns seglog.ErrInvalid for a write that does not fit.
-func (w *writer) do(g *group, write *seglog.Write) error {
+func (w *writer) do(write *seglog.Write) error {
 	done := make(chan error, 1)
-	w.submit(appendTask{g: g, direct: write, done: func(err error) { done <- err }})
+	w.submit(appendTask{direct: write, done: func(err error) { done <- err }})
 	return <-done
+}
+
+// finish calls done, at most once.
+func (t *appendTask) finish(err error) {
+	if t.done != nil {
+		t.done(err)
+		t.done = nil
+	}
 }
 
 // deliver sends what waited for the sync: messages to peers, and to the group's
 // own loop through its inbox.
 func (t *appendTask) deliver() {
 	if t.m == nil {
-		if t.done != nil {
-			t.done(nil)
-		}
+		t.finish(nil)
 		return
 	}
 	done := written{snapshot: t.snapshot}
@@ -191,13 +160,13 @@ func (t *appendTask) deliver() {
 		done.term = t.m.GetTerm()
 	}
 	for _, m := range t.m.GetResponses() {
-		if m.GetTo() == t.g.self {
+		if m.GetTo() == t.link.self {
 			done.responses = append(done.responses, m)
 			continue
 		}
-		t.g.send(m)
+		t.link.send(m)
 	}
-	t.g.inbox.put(func(i *inboxItems) { i.written = append(i.written, done) })
+	t.link.inbox.put(func(i *inboxItems) { i.written = append(i.written, done) })
 }
 
 // needsSync tells whether the task's part of the batch must be durable before

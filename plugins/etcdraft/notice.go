@@ -6,13 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
 	"time"
-
-	"go.etcd.io/raft/v3"
-	"go.etcd.io/raft/v3/raftpb"
-
-	"github.com/quorate/quorate/consensus"
 )
 
 // A replica that is removed usually learns it from its log. If the commit that
@@ -111,92 +105,7 @@ func (t *transport) heed(conn net.Conn, peer uint64) {
 			continue
 		}
 		if g := t.host.group(n.group); g != nil {
-			g.inbox.call(func() { g.learnRemoved(peer, n.index) })
+			g.inbox.call(func(l *loop) { l.removal.learn(l.node, peer, n.index) })
 		}
-	}
-}
-
-// removalOf tells whether a replica was removed, and the index of a configuration
-// without it. It goes by committed configurations alone, which snapshots carry on:
-// a replica that was not added yet is in none of them, and an id that was removed
-// never comes back.
-func (g *group) removalOf(replica uint64) (index uint64, removed bool) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	c := g.history.current()
-	if c.has(replica) || !slices.Contains(c.Removed, replica) {
-		return 0, false
-	}
-	return c.Index, true
-}
-
-// learnRemoved takes a peer's word that the configuration at index lacks this
-// replica. One that has come as far itself knows better.
-func (g *group) learnRemoved(peer, index uint64) {
-	if index <= g.currentConfig().Index || index > maxIndex || g.expelled() {
-		return
-	}
-	g.removedIn = index
-	g.log.Warn("a peer says that this replica was removed", "peer", peer, "index", index)
-}
-
-// expelled tells whether this replica was removed by a configuration that its own
-// log does not reach.
-func (g *group) expelled() bool { return g.removedIn != 0 && g.removedIn > g.currentConfig().Index }
-
-// keepQuiet withholds time from an expelled replica, so that it stands in no
-// election, and lets it follow nobody. It still gives its vote: of two, the one that
-// stays may need it to learn that it is alone. A leader is deposed first, by the
-// answers that it does not get.
-func (g *group) keepQuiet() bool {
-	if !g.expelled() {
-		return false
-	}
-	status := g.node.BasicStatus()
-	if status.RaftState == raft.StateLeader {
-		return false
-	}
-	g.candidacy = candidacy{}
-	if status.RaftState == raft.StateFollower && status.Lead != raft.None {
-		if err := g.node.ForgetLeader(); err != nil {
-			g.log.Warn("forget the leader", "error", err)
-		}
-	}
-	return true
-}
-
-// tempts tells whether m could make an expelled replica stand or win.
-func (g *group) tempts(m *raftpb.Message, status raft.BasicStatus) bool {
-	switch m.GetType() {
-	case raftpb.MsgTimeoutNow, raftpb.MsgVoteResp, raftpb.MsgPreVoteResp:
-		return status.RaftState != raft.StateLeader && g.expelled()
-	}
-	return false
-}
-
-// knock lets a learner without a leader show itself to the members, which then can
-// say that it was removed: unlike a voter it stands in no election, and so would
-// send nothing ever. The message is one that a leader takes for a sign of life.
-func (g *group) knock(now time.Time) {
-	if now.Before(g.knockAt) {
-		return
-	}
-	g.knockAt = now.Add(2 * g.timing.election)
-	if g.durable == 0 || g.passiveRole() != consensus.Learner {
-		return
-	}
-	for _, m := range g.currentConfig().Members {
-		if m.ReplicaID != g.self {
-			g.send(&raftpb.Message{
-				Type: raftpb.MsgHeartbeatResp.Enum(), From: new(g.self), To: new(m.ReplicaID), Term: new(g.durable),
-			})
-		}
-	}
-}
-
-// heard puts knocking off when a leader has sent m.
-func (g *group) heard(m *raftpb.Message, now time.Time) {
-	if t := m.GetType(); t == raftpb.MsgApp || t == raftpb.MsgHeartbeat {
-		g.knockAt = now.Add(2 * g.timing.election)
 	}
 }

@@ -1,0 +1,78 @@
+package etcdraft
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"sync"
+
+	"go.etcd.io/raft/v3/raftpb"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/quorate/quorate/consensus"
+)
+
+// link connects one group to the shared transport, in both directions. It is safe for
+// concurrent use.
+type link struct {
+	group, self uint64
+	transport   *transport
+	inbox       *inbox
+	hints       []consensus.Member // peer addresses from the host
+	stopped     <-chan struct{}    // closed when the group stops
+
+	mu      sync.Mutex
+	budgets map[uint64]*semaphore.Weighted // bytes received but not yet stepped, by peer
+}
+
+// send gives a message to its peer's sender. Safe for the loop and the writer.
+func (k *link) send(m *raftpb.Message) {
+	if p := k.transport.peer(m.GetTo()); p != nil {
+		p.enqueue(k.group, m, k.inbox.reportUnreachable)
+		return
+	}
+	k.inbox.reportUnreachable(m.GetTo())
+}
+
+// receiveBudget is how many bytes of messages of one peer may wait for the loop.
+// A full one holds back that peer's connection.
+const (
+	receiveBudget   = 64 << 20
+	messageOverhead = 1 << 10
+)
+
+// receive takes a message from a peer's connection and waits while too much of
+// that peer is waiting already.
+func (k *link) receive(ctx context.Context, from uint64, m *raftpb.Message, size int) error {
+	k.mu.Lock()
+	budget := k.budgets[from]
+	if budget == nil && len(k.budgets) < 4*maxMembers {
+		budget = semaphore.NewWeighted(receiveBudget)
+		k.budgets[from] = budget
+	}
+	k.mu.Unlock()
+	if budget == nil {
+		return fmt.Errorf("messages from too many replicas, last %d", from)
+	}
+	weight := min(int64(size)+messageOverhead, receiveBudget)
+	if err := budget.Acquire(ctx, weight); err != nil {
+		return err
+	}
+	done := func() { budget.Release(weight) }
+	select {
+	case <-k.stopped:
+		done()
+		return nil
+	default:
+	}
+	k.inbox.put(func(i *inboxItems) { i.messages = append(i.messages, receivedMessage{m, done}) })
+	return nil
+}
+
+// setConfig passes the members to the transport and drops the budgets of other replicas.
+func (k *link) setConfig(c config) {
+	k.mu.Lock()
+	maps.DeleteFunc(k.budgets, func(id uint64, _ *semaphore.Weighted) bool { return !c.has(id) })
+	k.mu.Unlock()
+	k.transport.setGroup(k.group, c, k.hints)
+}

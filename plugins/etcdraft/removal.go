@@ -1,0 +1,103 @@
+package etcdraft
+
+import (
+	"slices"
+	"time"
+
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/quorate/quorate/consensus"
+)
+
+// removal tracks whether this replica was removed by a configuration that never reached
+// its log. Peers report such a removal in a notice. It belongs to the loop.
+type removal struct {
+	index   uint64    // of a configuration without this replica, according to a peer; 0 = none
+	knockAt time.Time // when a learner without a leader next contacts the members
+}
+
+// learn takes a peer's word that the configuration at index lacks this
+// replica. One that has come as far itself knows better.
+func (r *removal) learn(n *node, peer, index uint64) {
+	if index <= n.history.current().Index || index > maxIndex || r.expelled(n) {
+		return
+	}
+	r.index = index
+	n.log.Warn("a peer says that this replica was removed", "peer", peer, "index", index)
+}
+
+// expelled tells whether this replica was removed by a configuration that its own
+// log does not reach.
+func (r *removal) expelled(n *node) bool { return r.index != 0 && r.index > n.history.current().Index }
+
+// passiveRole is what this replica is when it neither leads nor stands.
+func (r *removal) passiveRole(n *node) consensus.Role {
+	c := n.history.current()
+	if r.expelled(n) {
+		return consensus.Removed
+	}
+	if slices.Contains(c.Learners, n.self) {
+		return consensus.Learner
+	}
+	if slices.Contains(c.Removed, n.self) {
+		return consensus.Removed
+	}
+	return consensus.Follower
+}
+
+// keepQuiet withholds time from an expelled replica, so that it stands in no
+// election, and lets it follow nobody. It still gives its vote: of two, the one that
+// stays may need it to learn that it is alone. A leader is deposed first, by the
+// answers that it does not get.
+func (r *removal) keepQuiet(n *node) bool {
+	if !r.expelled(n) {
+		return false
+	}
+	status := n.BasicStatus()
+	if status.RaftState == raft.StateLeader {
+		return false
+	}
+	if status.RaftState == raft.StateFollower && status.Lead != raft.None {
+		if err := n.ForgetLeader(); err != nil {
+			n.log.Warn("forget the leader", "error", err)
+		}
+	}
+	return true
+}
+
+// tempts tells whether m could make an expelled replica stand or win.
+func (r *removal) tempts(n *node, m *raftpb.Message, status raft.BasicStatus) bool {
+	switch m.GetType() {
+	case raftpb.MsgTimeoutNow, raftpb.MsgVoteResp, raftpb.MsgPreVoteResp:
+		return status.RaftState != raft.StateLeader && r.expelled(n)
+	}
+	return false
+}
+
+// knock lets a learner without a leader show itself to the members, which then can
+// say that it was removed: unlike a voter it stands in no election, and so would
+// send nothing ever. The message is one that a leader takes for a sign of life.
+func (r *removal) knock(n *node, now time.Time) {
+	if now.Before(r.knockAt) {
+		return
+	}
+	r.knockAt = now.Add(2 * n.timing.election)
+	if n.durableTerm == 0 || r.passiveRole(n) != consensus.Learner {
+		return
+	}
+	for _, m := range n.history.current().Members {
+		if m.ReplicaID != n.self {
+			n.link.send(&raftpb.Message{
+				Type: raftpb.MsgHeartbeatResp.Enum(), From: new(n.self), To: new(m.ReplicaID), Term: new(n.durableTerm),
+			})
+		}
+	}
+}
+
+// heard puts knocking off when a leader has sent m.
+func (r *removal) heard(n *node, m *raftpb.Message, now time.Time) {
+	if t := m.GetType(); t == raftpb.MsgApp || t == raftpb.MsgHeartbeat {
+		r.knockAt = now.Add(2 * n.timing.election)
+	}
+}
