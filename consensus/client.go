@@ -13,21 +13,20 @@ import (
 //
 // All methods may be called concurrently.
 type Client interface {
-	// Describe returns what the backend said of itself at the last start.
+	// Describe returns the backend's description from its latest start.
 	Describe() Description
-	// LeaderFor returns the newest leadership known for g and a channel that is
-	// closed when a newer one is. It never blocks and never calls the plugin.
+	// LeaderFor returns g's latest known leadership and a channel that is closed when it
+	// changes. It never blocks and never calls the plugin.
 	LeaderFor(g GroupID) (Leadership, <-chan struct{})
-	// Propose sends p and waits for its outcome. A ctx that ends gives Unknown:
-	// the proposal may still be committed later. Sequences of one (group, term)
-	// must be proposed in order, by one caller at a time.
+	// Propose sends p and waits for its outcome. If ctx ends, the outcome is Unknown and p
+	// may still be committed. The sequences of one (group, term) must be proposed in
+	// order, by one caller at a time.
 	Propose(ctx context.Context, p Proposal) Result
-	// Subscribe delivers the committed entries of g from index from on to handle,
-	// in order, each once, from one goroutine, until ctx ends, handle returns an
-	// error, or the position is compacted away. It rides over restarts of the
-	// plugin. The error is ctx's, handle's, ErrCompacted (call Snapshot, install
-	// it, subscribe at its index + 1), ErrAheadOfLog, or what made the backend
-	// fail for good. handle owns the entries' Data.
+	// Subscribe passes g's committed entries to handle, starting at index from: in order,
+	// once each, from one goroutine, and across plugin restarts. It returns ctx's error,
+	// handle's error, ErrCompacted (call Snapshot, install it, subscribe at its index +
+	// 1), ErrAheadOfLog, or the backend's permanent failure. handle owns the entries'
+	// Data.
 	Subscribe(ctx context.Context, g GroupID, from uint64, handle func(Batch) error) error
 	// ReadIndex: see Group.ReadIndex.
 	ReadIndex(ctx context.Context, g GroupID) (index, term uint64, err error)
@@ -51,16 +50,16 @@ type Client interface {
 	// ErrUnsupported that the backend cannot. After ErrTimeout or ErrUnavailable
 	// the change may have happened: read Members.
 	ChangeMembers(ctx context.Context, g GroupID, expectConfigIndex uint64, changes []Change) (Membership, error)
-	// TransferLeadership asks this replica, which leads g, to hand over to the
-	// voter to, or to the best prepared one if to is NoLeader. It returns once the
-	// other leads, or with the reason why this replica still does.
+	// TransferLeadership asks this replica, g's leader, to hand over to the given voter,
+	// or to the most up-to-date one for NoLeader. It returns once that voter leads or the
+	// transfer has failed.
 	TransferLeadership(ctx context.Context, g GroupID, to uint64) error
-	// Metrics returns the backend's own numbers, or ErrUnsupported.
+	// Metrics returns the backend's own metrics, or ErrUnsupported.
 	Metrics(ctx context.Context) ([]Metric, error)
 	// ReloadPeerTLS gives the backend new certificates for new connections to its
 	// peers, now and after every restart of the plugin; or returns ErrUnsupported.
 	ReloadPeerTLS(ctx context.Context, tls PeerTLS) error
-	// Health tells how the plugin's process is doing; it never calls the plugin.
+	// Health returns the state of the plugin's process without calling the plugin.
 	Health() Health
 }
 
@@ -71,23 +70,21 @@ type Health struct {
 	Restarts int
 	Since    time.Time // of State
 	LastExit string    // why the process ended last time, in words
-	// LastLines are what the process wrote last to stderr before that end.
+	// LastLines is the process's final stderr output before that exit.
 	LastLines []string
-	// CrashLoop is set while the process ends again and again, until it has been
-	// up for a while. A broker on it is not ready, whatever State is just now.
+	// CrashLoop is set after repeated crashes, until the process has stayed up for a
+	// while. The broker is not ready meanwhile, regardless of State.
 	CrashLoop bool
-	// CommitP50 and CommitP99 are how long this replica's proposals took to be
-	// committed, through the plugin and back, lately; zero without any.
+	// CommitP50 and CommitP99 are the recent commit latencies of this replica's proposals,
+	// including the round trip to the plugin. They are zero if there were none.
 	CommitP50, CommitP99 time.Duration
-	// Commits is how many proposals CommitP50 and CommitP99 have ever been about, and
-	// CommitTime how long all of them took together.
+	// Commits and CommitTime are the lifetime count and total duration of those commits.
 	Commits    uint64
 	CommitTime time.Duration
-	// HopP50 and HopP99 are how long the plugin took to answer the simplest question,
-	// lately: what the process boundary costs, without consensus or disk.
+	// HopP50 and HopP99 are the recent latencies of health checks: the cost of the process
+	// boundary, without consensus or disk.
 	HopP50, HopP99 time.Duration
-	// Hops is how many questions that were, since the start, and HopTime how long all of
-	// them took together.
+	// Hops and HopTime are the lifetime count and total duration of those checks.
 	Hops    uint64
 	HopTime time.Duration
 	// LoopAge is the time since the plugin's slowest loop turned, and SyncAge how long

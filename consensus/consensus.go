@@ -57,14 +57,14 @@ type Leadership struct {
 	ReadyIndex uint64 // with LeaderReady: the first committed entry of Term; act once it is applied
 }
 
-// Outcome is what became of a proposal.
+// Outcome is the fate of a proposal.
 type Outcome int
 
 const (
-	// Unknown means the proposal may or may not be in the log. It is the zero
-	// value: what nobody answered is not known.
+	// Unknown means the proposal may or may not be in the log. It is the zero value, so an
+	// unanswered proposal is Unknown.
 	Unknown Outcome = iota
-	// Committed means durable on a quorum, at Result.Index, for ever.
+	// Committed means durable on a quorum, at Result.Index, forever.
 	Committed
 	// Rejected means the proposal is in no replica's log and never will be.
 	Rejected
@@ -87,8 +87,8 @@ type Result struct {
 	Err     error  // with Rejected and Unknown: one of this package's errors, wrapped
 }
 
-// Proposal is one entry that a leader is asked to append. (Group, Term,
-// Sequence) names it for ever; sequences count 1, 2, 3 … within a term.
+// Proposal is an entry that a leader is asked to append. (Group, Term, Sequence)
+// identifies it permanently; sequences count 1, 2, 3 … within a term.
 type Proposal struct {
 	Group    GroupID
 	Term     uint64 // the term in which the caller knew this replica to lead
@@ -112,7 +112,7 @@ type SnapshotMeta struct {
 	Size        uint64 // bytes; set by the backend when it is read back
 }
 
-// MemberRole is what a member counts as.
+// MemberRole is a member's role in a configuration.
 type MemberRole int
 
 // The member roles. A Voter counts for the quorum, a Learner only receives.
@@ -174,7 +174,7 @@ type GroupSpec struct {
 type GroupTuning struct {
 	RetainEntries          uint64 // kept below the newest snapshot for slow followers
 	RetainBytes            uint64
-	SnapshotRequestEntries uint64 // the host is asked for a snapshot after so many
+	SnapshotRequestEntries uint64 // entries after which the host is asked for a snapshot
 	SnapshotRequestBytes   uint64
 }
 
@@ -218,7 +218,7 @@ type Limits struct {
 	MaxInflightBytes     uint64
 }
 
-// Description is what a backend says of itself without touching disk or network.
+// Description describes a backend. Producing it needs neither disk nor network.
 type Description struct {
 	Backend       string // "etcd-raft"; stamped into the data directory's META.json
 	Version       string
@@ -227,8 +227,8 @@ type Description struct {
 	Limits        Limits
 	// ConfigSchema is the JSON Schema of StartConfig.Options.
 	ConfigSchema json.RawMessage
-	// PeerProtocol is the version of what replicas speak to each other: those of
-	// different versions refuse each other. 0 = the backend does not say.
+	// PeerProtocol is the version of the protocol between replicas, or 0 if unspecified.
+	// Replicas with different versions refuse each other.
 	PeerProtocol uint32
 }
 
@@ -295,7 +295,7 @@ type Status struct {
 	FirstIndex, LastIndex, CommitIndex, SnapshotIndex uint64
 	LogBytes                                          uint64
 	Committed, Rejected, UnknownTotal, LeaderChanges  uint64
-	SyncP99                                           time.Duration // of the log's syncs in the last minute; 0: not told
+	SyncP99                                           time.Duration // of the log's syncs in the last minute; 0 = not reported
 	Peers                                             []PeerStatus
 }
 
@@ -324,10 +324,10 @@ type Group interface {
 	// from any goroutine, and must not block. The SDK calls Propose from one
 	// goroutine per group, in sequence order, having checked term and window.
 	Propose(expectedTerm uint64, data []byte, done func(Result))
-	// Read returns committed, locally durable entries from index from on, at
-	// least one unless next is returned: a channel closed when more may be there.
-	// ErrCompacted: the snapshot must be read first. ErrAheadOfLog: from is beyond
-	// the end of the log plus one.
+	// Read returns committed, locally durable entries starting at from. If there are none,
+	// it returns next, which is closed when more may be available. ErrCompacted means the
+	// snapshot must be read first. ErrAheadOfLog means from is beyond the last index plus
+	// one.
 	Read(from uint64, maxBytes int) (entries []Entry, commit uint64, next <-chan struct{}, err error)
 	// ReadIndex returns an index such that a host that has applied it sees every
 	// write that finished before the call.
@@ -379,10 +379,10 @@ type LeadershipTransferer interface {
 	TransferLeadership(ctx context.Context, to uint64) error
 }
 
-// Failer is a Group that can fail without its process: Failed is closed when it
-// serves no longer, and Err says why from then on. The host closes and opens
-// such a group again, once; after that it takes the whole process for broken. A
-// group whose storage has failed is no such case: that ends the process (rule S2).
+// Failer is a Group that can fail while its process keeps running. Failed is closed when
+// the group stops serving, and Err then returns the reason. The host reopens the group
+// once; after a second failure it restarts the process. A storage failure must end the
+// process instead (rule S2).
 type Failer interface {
 	Failed() <-chan struct{}
 	Err() error
@@ -393,10 +393,11 @@ type TLSReloader interface {
 	ReloadPeerTLS(tls PeerTLS) error
 }
 
-// Metric is one number that a backend shows to operators. Gauges with a label quantile are
-// shown as a summary, which counters of the same name with _count and _sum complete.
+// Metric is one value that a backend exposes to operators. Gauges with a quantile label
+// are exported as a summary, together with the counters of the same name plus _count and
+// _sum.
 type Metric struct {
-	Name    string // in Prometheus' manner, with its unit: "peer_messages_dropped_total"
+	Name    string // Prometheus style, with its unit: "peer_messages_dropped_total"
 	Counter bool   // only grows; otherwise a gauge
 	Value   float64
 	Labels  map[string]string

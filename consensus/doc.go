@@ -15,8 +15,8 @@
 //
 // # What the broker relies on
 //
-// The rules are named, and the conformance kit reports by name. This is the list;
-// docs/plugins/contract.md has what exactly they ask for.
+// Every rule has a name, which the conformance kit uses in its reports. All rules are
+// summarized here; docs/plugins/contract.md has the normative text.
 //
 //	T1  a group's term never decreases on a replica, restarts included
 //	T2  at most one replica leads in a term
@@ -31,26 +31,26 @@
 //	P4  proposals are neither forwarded nor retried by the backend
 //	P5  one stream of proposals, which begins with the last accepted sequences
 //	P6  beyond the window proposals are refused at once, and memory is bounded
-//	P7  proposals of 1 MiB are taken
+//	P7  proposals of 1 MiB are accepted
 //	D1  only committed entries are delivered, and only when durable here
 //	D2  indexes are dense and ascending, internal entries included
 //	D3  the same index holds the same term and data on every replica, permanently
 //	D4  a position above the commit index waits, one above the log is refused
 //	D5  a position that was compacted away yields the snapshot first
-//	D6  progress is told at least once a second while the commit index moves
+//	D6  progress is reported at least once a second while the commit index moves
 //	S1  votes, terms and entries are on stable storage before they count
 //	S2  after a failed write or sync of log or vote the process exits, 74
 //	S3  a torn tail is cut; damage elsewhere is refused, 74
 //	S4  a snapshot becomes visible whole or not at all
 //	S5  entries above the newest snapshot are never dropped
-//	S6  snapshots go from plugin to plugin, also to a replica that is newer than they are
+//	S6  snapshots go from plugin to plugin, even to a replica added after they were taken
 //	R1  a read index covers every write that was finished before the call
-//	M1  a replica id is used once; changes are made one at a time, of a known configuration
+//	M1  a replica id is used once; changes apply one at a time to a known configuration
 //	M2  adding, awaiting and promoting a learner is the host's work
-//	M3  a removed replica says so, and disturbs nobody
-//	M4  initial members begin with the same list; who joins does not campaign
+//	M3  a removed replica reports its removal and does not disrupt the group
+//	M4  initial members begin with the same list; a joining replica does not campaign
 //	L1  Describe and Validate have no side effects
-//	L2  a data directory is locked, and refused if it is another's
+//	L2  a data directory is locked, and refused if it has another owner
 //	L3  health is answered whatever the loops do
 //	L4  a plugin whose host is gone stops leading and exits
 //	L5  SIGTERM and SIGINT are ignored

@@ -3,10 +3,11 @@ package consensus
 import (
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 )
 
-// The package comment must name every rule of the contract.
+// The package comment must name every rule of the contract, and no other.
 func TestEveryRuleIsListed(t *testing.T) {
 	contract, err := os.ReadFile("../docs/plugins/contract.md")
 	if err != nil {
@@ -23,6 +24,11 @@ func TestEveryRuleIsListed(t *testing.T) {
 	for _, rule := range rules {
 		if !regexp.MustCompile(`\b` + rule[1] + `\b`).Match(list) {
 			t.Errorf("doc.go does not list %s", rule[1])
+		}
+	}
+	for _, rule := range regexp.MustCompile(`(?m)^//\t([A-Z]\d+) `).FindAllSubmatch(list, -1) {
+		if !strings.Contains(string(contract), "- **"+string(rule[1])+"**") {
+			t.Errorf("doc.go lists %s, which is not in the contract", rule[1])
 		}
 	}
 }

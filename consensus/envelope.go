@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// Envelope is what a proposal's data holds: the broker's own name for it, and
-// what it says. See the package comment for why it exists.
+// Envelope is the content of a proposal: its term and sequence, and the payload. The
+// package comment explains why it exists.
 type Envelope struct {
 	ExpectedTerm uint64
 	Sequence     uint64
@@ -73,16 +73,15 @@ func (g *Gate) Admit(e Entry) (payload []byte, ok bool, err error) {
 	return env.Payload, true, nil
 }
 
-// Resolve tells what became of the proposal (term, sequence), given that every
-// entry up to the gate's position has passed: Committed, Rejected (never will
-// be) or Unknown (watch on).
+// Resolve returns the outcome of the proposal (term, sequence) as of the gate's position:
+// Committed, Rejected (it never will be) or Unknown (keep watching).
 func (g Gate) Resolve(term, sequence uint64) Outcome {
 	switch {
 	case g.Term == term && g.Sequence >= sequence:
 		return Committed
 	case g.Term > term:
-		// It may have been admitted before the term ended; the caller that
-		// watched every entry has been told then.
+		// It may have been admitted before the term ended, in which case a caller that
+		// watched every entry already knows.
 		return Rejected
 	default:
 		return Unknown

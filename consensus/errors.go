@@ -2,8 +2,8 @@ package consensus
 
 import "errors"
 
-// What callers branch on. A REJECTED result carries one of the first group, an
-// UNKNOWN one ErrLeadershipLost, ErrTimeout or ErrUnavailable.
+// Errors that callers branch on. A Rejected result carries one from the first group; an
+// Unknown result carries ErrLeadershipLost, ErrTimeout or ErrUnavailable.
 var (
 	ErrNotLeader       = errors.New("this replica does not lead the group")
 	ErrTermMismatch    = errors.New("the group is in another term")

@@ -14,11 +14,11 @@ type backoff struct {
 	limits  Supervision
 	wait    time.Duration
 	crashes []time.Time // of the last minute
-	loop    bool        // there were too many of them, and no rest since
-	locked  time.Time   // since when the data directory is another's
+	loop    bool        // in a crash loop
+	locked  time.Time   // when the data directory was first found locked
 }
 
-// lived tells how long an instance was up.
+// lived records how long an instance ran.
 func (b *backoff) lived(d time.Duration) {
 	if d >= b.limits.BackoffReset {
 		b.wait, b.loop = 0, false
@@ -48,7 +48,7 @@ func (b *backoff) note(end *attemptError) *attemptError {
 	return finalError(consensus.ExitLocked, "%w: end that process, or give this broker another data directory", end.err)
 }
 
-// looping tells whether there were more crashes in a minute than the limit, and
+// looping reports whether there were more crashes in a minute than the limit, and
 // no instance has lived for long since.
 func (b *backoff) looping() bool { return b.loop }
 

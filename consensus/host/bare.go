@@ -18,10 +18,9 @@ import (
 	"github.com/quorate/quorate/consensus/sdk"
 )
 
-// Bare is a backend's process that nobody supervises: it is started once, never
-// asked for its health, never restarted and never killed unless it is told to.
-// The conformance kit does to it what the supervisor of a [Host] protects others
-// from. Its methods may be called concurrently.
+// Bare is an unsupervised backend process: it is started once, and is never
+// health-checked, restarted or killed automatically. The conformance kit uses it to cause
+// failures that a [Host] would repair. Its methods may be called concurrently.
 type Bare struct {
 	*client
 	proc    *process
@@ -31,11 +30,10 @@ type Bare struct {
 	current *session
 }
 
-// LaunchBare starts the process, the backend and its groups, and returns once
-// they are open. The error is an *ExitError if the process said why it did not
-// come up. Supervision's StartTimeout counts, nothing else of it. A plugin hears
-// of a bare host by calls alone, so Start.HostLease should be long. The
-// connection to the plugin is made with dial.
+// LaunchBare starts the process, the backend and its groups, connecting with dial. It
+// returns an *ExitError if the process reported why it failed. Only StartTimeout of the
+// supervision settings applies. A bare host sends no health checks, so Start.HostLease
+// should be long.
 func LaunchBare(ctx context.Context, spec Spec, log *slog.Logger, dial ...grpc.DialOption) (*Bare, error) {
 	spec, err := spec.complete()
 	if err != nil {
@@ -71,16 +69,16 @@ func (b *Bare) Exited() <-chan struct{} { return b.proc.exited }
 // ExitCode returns the exit code once Exited is closed; -1 if a signal ended it.
 func (b *Bare) ExitCode() int { return b.proc.exitCode() }
 
-// LastWords returns the last things that the plugin complained about on stderr, oldest
-// first, or its last line if it never did.
+// LastWords returns the plugin's last warnings and errors, oldest first, or its last
+// stderr line if there were none.
 func (b *Bare) LastWords() []string { return b.proc.stderr.complaints() }
 
 // HangUp closes the pipe that tells the plugin that its host lives, as the
 // kernel does when the host dies.
 func (b *Bare) HangUp() { _ = b.proc.death.Close() }
 
-// Kill ends the process as kill -9 does, and frees what belongs to it. It may be
-// called again, and must be called in the end if Stop is not.
+// Kill sends SIGKILL and frees the process's resources. It may be called repeatedly.
+// Either Kill or Stop must be called eventually.
 func (b *Bare) Kill() {
 	b.proc.kill()
 	b.release()
@@ -119,9 +117,8 @@ func (b *Bare) release() {
 	b.proc.reap()
 }
 
-// Reconnect breaks the streams of proposals and events and opens them again. It
-// returns what the plugin says, in between, of how far each group that it leads
-// has got (rule P5).
+// Reconnect reopens the proposal and event streams. It returns the position that the
+// plugin reports for each group it leads (rule P5).
 func (b *Bare) Reconnect(ctx context.Context) ([]*consensuspb.SequencePosition, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -178,10 +175,10 @@ func (b *Bare) Health() consensus.Health {
 	return h
 }
 
-// Greeting is the environment by which a plugin knows that a host started it,
-// for who wants to see what it prints. It makes its socket in socketDir, and
-// takes the host for dead when its descriptor 3 reaches EOF. A host adds
-// PLUGIN_CLIENT_CERT, the certificate of its [Identity].
+// Greeting returns the environment that tells a plugin it was started by a host, for
+// callers that want to inspect its output. The plugin creates its socket in socketDir and
+// treats EOF on descriptor 3 as the host's death. A host also sets PLUGIN_CLIENT_CERT to
+// the certificate of its [Identity].
 func Greeting(socketDir string) []string {
 	return []string{
 		sdk.CookieKey + "=" + sdk.CookieValue,

@@ -52,7 +52,7 @@ func (c *client) checkOptions(ds []consensus.Diagnostic) error {
 	return finalError(consensus.ExitConfig, "%w: %s", consensus.ErrInvalidArgument, strings.Join(problems, "; "))
 }
 
-// describe asks a backend what it is, and what it thinks of options.
+// describe fetches a backend's description and has it validate options.
 func describe(ctx context.Context, conn grpc.ClientConnInterface, options []byte) (consensus.Description, []consensus.Diagnostic, error) {
 	rpc := consensuspb.NewConsensusClient(conn)
 	d, err := rpc.Describe(ctx, &consensuspb.DescribeRequest{HostContractMinor: sdk.ContractMinor})

@@ -72,8 +72,8 @@ func (c *client) detach(s *session) {
 	}
 }
 
-// leaderless is what is known of a group when its replica is not heard of. The
-// term is kept, since it never goes back.
+// leaderless returns a group's leadership while the plugin is unreachable. It keeps the
+// term, which must never decrease.
 func leaderless(l consensus.Leadership) consensus.Leadership {
 	return consensus.Leadership{Term: l.Term, Role: consensus.Follower}
 }
@@ -116,8 +116,8 @@ func (c *client) Broken() error {
 	return c.broken
 }
 
-// RPC is the contract as it goes over the wire, on the connection that there is
-// now: for who wants to say what no host says. ErrUnavailable without one.
+// RPC returns the raw gRPC client of the current session, for sending requests that a
+// normal host never would. It returns ErrUnavailable if there is no session.
 func (c *client) RPC() (consensuspb.ConsensusClient, error) {
 	s, err := c.current()
 	if err != nil {
@@ -147,7 +147,7 @@ func (c *client) await(ctx context.Context) (*session, error) {
 	}
 }
 
-// onEvent takes in what the plugin says of a group.
+// onEvent applies a group event from the plugin.
 func (c *client) onEvent(e *consensuspb.Event) {
 	g := c.groups[consensus.GroupID(e.GetGroupId())]
 	if g == nil {
@@ -262,8 +262,8 @@ func (c *client) Status(ctx context.Context, g consensus.GroupID) (consensus.Sta
 	return wire.StatusFromProto(resp.GetGroups()[0]), nil
 }
 
-// callError makes a caller's error of a failed call: the context's if it ended,
-// otherwise the contract's.
+// callError converts a failed call's error to ctx's error if ctx has ended, or else to the
+// contract's.
 func callError(ctx context.Context, doing string, err error) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("%s: %w", doing, ctx.Err())

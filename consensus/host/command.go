@@ -24,8 +24,8 @@ import (
 // hostFD is the number that the first of ExtraFiles has in the child.
 const hostFD = "3"
 
-// passedOn are the variables that a plugin gets from this process, if they are
-// set. Everything else stays here: it may be a secret.
+// passedOn lists the environment variables that a plugin inherits. All others are withheld
+// because they may hold secrets.
 var passedOn = []string{"PATH", "TMPDIR", "TZ", "GOMAXPROCS", "GOMEMLIMIT", "GOTRACEBACK", "QUORATE_PLUGIN_FAULT_DIR"}
 
 // command returns the plugin's command, not started yet. socketDir is where it
@@ -103,7 +103,7 @@ func (s Spec) secureConfig() *plugin.SecureConfig {
 	return &plugin.SecureConfig{Checksum: sum, Hash: sha256.New()}
 }
 
-// wrongChecksum says what the checksum is and should be.
+// wrongChecksum describes the actual and the expected checksum.
 func (s Spec) wrongChecksum() error {
 	return finalError(consensus.ExitConfig,
 		"the consensus plugin %s has the SHA-256 %s, but consensus/external/sha256 says %s: install the right file, or correct the setting",
@@ -136,7 +136,7 @@ var selfSum = sync.OnceValue(func() string {
 	return ""
 })
 
-// unreadable stands where a checksum is to be shown.
+// unreadable is shown in place of a checksum that could not be computed.
 const unreadable = "(unreadable)"
 
 func fileSum(path string) string {

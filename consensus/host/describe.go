@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// Describe starts the backend's process, asks what it is and what it thinks of
-// spec.Start.Options, and stops it again; nothing is started or written. The
-// error is an *ExitError, or ctx's.
+// Describe runs the backend's process just long enough to fetch its description and
+// validate spec.Start.Options. The backend is not started and writes nothing. The error is
+// an *ExitError or ctx's.
 func Describe(ctx context.Context, spec Spec, log *slog.Logger) (consensus.Description, []consensus.Diagnostic, error) {
 	spec, err := spec.complete()
 	if err != nil {

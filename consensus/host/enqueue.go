@@ -2,10 +2,9 @@ package host
 
 import "github.com/quorate/quorate/consensus"
 
-// Enqueue is Propose without the waiting: it queues p behind what was queued
-// before and returns where its one result will come. It is for callers that keep
-// several proposals in flight, and order them by calling from one goroutine at a
-// time.
+// Enqueue is an asynchronous Propose: it queues p and returns the channel for its result.
+// Callers that keep several proposals in flight order them by calling from one goroutine
+// at a time.
 func (c *client) Enqueue(p consensus.Proposal) <-chan consensus.Result {
 	s, err := c.current()
 	if err != nil {

@@ -7,13 +7,12 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// ExitError is why a backend could not be launched: one sentence, and the code
-// that the broker should exit with.
+// ExitError reports why a backend could not be launched, and the broker's exit code.
 type ExitError struct {
 	Code   int
 	Reason string
-	Err    error // what it came from, if anything
-	// LastWords are the last things that the plugin complained about on stderr.
+	Err    error // the cause, if any
+	// LastWords holds the plugin's last warnings and errors from stderr.
 	LastWords []string
 }
 
@@ -33,7 +32,7 @@ func (e *FailedError) Unwrap() error { return e.Err }
 // exitFailure is the exit code of failures that have none of their own.
 const exitFailure = 1
 
-// attemptError is why one start, or one life, of the process ended.
+// attemptError reports why one start or run of the process ended.
 type attemptError struct {
 	err   error
 	code  int  // exit code for the broker
@@ -48,8 +47,8 @@ func finalError(code int, format string, args ...any) *attemptError {
 	return &attemptError{err: fmt.Errorf(format, args...), code: code, final: true}
 }
 
-// judge says what err and the process's exit code (-1 = none) mean for the next
-// attempt. The exit code is the plugin's last word.
+// judge decides whether to retry, given err and the process's exit code (-1 = none). The
+// exit code takes precedence.
 func judge(err error, exit int) *attemptError {
 	if known, ok := errors.AsType[*attemptError](err); ok {
 		return known

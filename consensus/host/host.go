@@ -20,15 +20,15 @@ type Host struct {
 	log       *slog.Logger
 	pluginLog *slog.Logger // for what the plugin logs, which names its own component
 	state     state
-	hops      *latency    // of answers to the simplest question
+	hops      *latency    // latencies of health checks
 	opened    atomic.Bool // the groups have been opened once, so that data must exist from now on
 
 	first *instance // from Launch, for Run
 }
 
-// Launch starts the backend and returns once its groups are open. Failures that
-// may pass are tried again a few times; the error is an *ExitError, or ctx's.
-// After success Run must be called: it is what ends the process.
+// Launch starts the backend and returns once its groups are open. It retries transient
+// failures a few times; the error is an *ExitError or ctx's. After a successful Launch the
+// caller must call Run, which stops the process.
 func Launch(ctx context.Context, spec Spec, log *slog.Logger) (*Host, error) {
 	spec, err := spec.complete()
 	if err != nil {
@@ -64,7 +64,7 @@ func (h *Host) Health() consensus.Health {
 	return health
 }
 
-// groups are the groups to open. Once they were, their data must be there.
+// groups returns the groups to open. After the first launch, their data must exist.
 func (h *Host) groups() []consensus.GroupSpec {
 	groups := slices.Clone(h.spec.Groups)
 	if h.opened.Load() {
@@ -75,9 +75,8 @@ func (h *Host) groups() []consensus.GroupSpec {
 	return groups
 }
 
-// Run supervises the backend until ctx ends, and then stops it in order and
-// returns nil; or until it has failed for good, with a *FailedError. Only one
-// call is allowed.
+// Run supervises the backend until ctx ends, then stops it gracefully and returns nil. It
+// returns a *FailedError if the backend fails permanently. It may be called only once.
 func (h *Host) Run(ctx context.Context) error {
 	b := &backoff{limits: h.spec.Supervision}
 	commits, stop := context.WithCancel(ctx)
@@ -119,7 +118,7 @@ func (h *Host) watch(ctx context.Context, i *instance, b *backoff) bool {
 	}
 }
 
-// ended says how Run ends when no further instance came up because of end.
+// ended returns Run's result when end prevented a restart.
 func (h *Host) ended(ctx context.Context, end *attemptError) error {
 	select {
 	case <-ctx.Done():
@@ -164,7 +163,7 @@ func (h *Host) start(ctx context.Context, b *backoff, attempts int, end *attempt
 		if ctx.Err() != nil {
 			return nil, err
 		}
-		if !err.final { // the last word is the caller's to say
+		if !err.final { // the caller reports the final failure
 			h.log.Warn("consensus plugin could not be started", "error", err)
 			if h.spec.Retrying != nil {
 				h.spec.Retrying(err)

@@ -106,8 +106,8 @@ func (i *instance) setSlow(slow bool) {
 	}
 }
 
-// abort ends an instance that did not come up because of err. The plugin is
-// given time to say more by its exit code, if err sounds like last words.
+// abort ends an instance that failed to start. If err suggests that the plugin is exiting,
+// abort waits for its exit code.
 func (i *instance) abort(ctx context.Context, err error) *attemptError {
 	_, ours := errors.AsType[*attemptError](err)
 	if !ours && (codeOf(err) != exitFailure || errors.Is(err, consensus.ErrUnavailable)) {
@@ -181,7 +181,7 @@ func (i *instance) whyEnded() error {
 	return fmt.Errorf("the consensus plugin %s ended: %s", i.host.spec.Name, i.proc.cmd.ProcessState)
 }
 
-// stop ends the process: it is asked to, then loses its pipe, then is killed.
+// stop asks the process to stop, then closes its pipe, then kills it.
 func (i *instance) stop() {
 	i.stopping.Store(true)
 	i.cancelMonitor()

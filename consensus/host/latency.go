@@ -7,8 +7,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/metrics"
 )
 
-// latency keeps how long commits took: in a window that is being filled, and in
-// the one before it.
+// latency tracks durations in the current and the previous window.
 type latency struct {
 	mu                sync.Mutex
 	current, previous metrics.Histogram

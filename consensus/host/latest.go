@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// latest is a value that many read without a lock and wait to change.
+// latest is a value that readers load without a lock and can watch for changes.
 type latest[T comparable] struct {
 	current atomic.Pointer[version[T]]
 	mu      sync.Mutex // serializes writers
@@ -28,7 +28,7 @@ func (l *latest[T]) get() (T, <-chan struct{}) {
 	return v.value, v.changed
 }
 
-// update replaces the value by what f makes of it.
+// update replaces the value with f's result.
 func (l *latest[T]) update(f func(T) T) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

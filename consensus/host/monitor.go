@@ -17,7 +17,7 @@ type monitor struct {
 	limits Supervision
 	log    *slog.Logger
 	slow   func(bool) // told when a long sync begins and ends
-	// answered is told of every answer: how long it took, and the ages in it.
+	// answered receives each response's latency and the ages it reports.
 	answered func(took, loop, sync time.Duration)
 
 	misses int

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/consensus/internal/wire"
 )
 
-// timeoutOf returns how long ctx leaves a call, in milliseconds; 0 = for ever.
+// timeoutOf returns the milliseconds until ctx's deadline, or 0 if it has none.
 func timeoutOf(ctx context.Context) uint32 {
 	deadline, ok := ctx.Deadline()
 	if !ok {

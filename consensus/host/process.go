@@ -20,7 +20,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk"
 )
 
-// process is one life of a plugin's process, from its start to reap.
+// process is one run of a plugin's executable.
 type process struct {
 	cmd     *exec.Cmd
 	plugin  *plugin.Client
@@ -128,8 +128,8 @@ func (p *process) startFailure(spec Spec, err error) error {
 	return judge(fmt.Errorf("the consensus plugin %s %s: %w", name, how, err), p.exitCode())
 }
 
-// firstWords is go-plugin's complaint as one line, without its advice: what it
-// guesses about the file is most often wrong.
+// firstWords reduces go-plugin's error to one line, dropping its usually wrong guesses
+// about the file.
 func firstWords(complaint string) string {
 	complaint, _, _ = strings.Cut(complaint, "\nThis usually means")
 	complaint, _, _ = strings.Cut(complaint, "\n\nAdditional notes")

@@ -62,7 +62,8 @@ func (p *proposer) propose(ctx context.Context, proposal consensus.Proposal) con
 	case r := <-e.result:
 		return r
 	case <-ctx.Done():
-		// It stays in the window until the plugin answers; nobody reads that.
+		// The proposal stays in the window until the plugin answers; the answer is
+		// discarded.
 		return consensus.Result{Outcome: consensus.Unknown, Err: fmt.Errorf("%w: %w", consensus.ErrTimeout, ctx.Err())}
 	}
 }
@@ -162,8 +163,8 @@ func (p *proposer) decide(key proposalKey, r consensus.Result) {
 	e.result <- r
 }
 
-// close decides everything that is pending: what was never handed to the stream
-// is rejected, the rest unknown. Later proposals are rejected.
+// close resolves all pending proposals: unsent ones are rejected, the rest are unknown.
+// Later proposals are rejected.
 func (p *proposer) close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

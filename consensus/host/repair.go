@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/consensus/internal/wire"
 )
 
-// failures are the groups that a backend gave up on and nobody has looked at yet.
+// failures holds the failed groups that await repair.
 type failures struct {
 	wake chan struct{} // cap 1
 
@@ -37,7 +37,7 @@ func (f *failures) add(g consensus.GroupID, err error) {
 	}
 }
 
-// take returns what there is, by group, and forgets it.
+// take returns and clears the pending failures.
 func (f *failures) take() map[consensus.GroupID]error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -46,8 +46,7 @@ func (f *failures) take() map[consensus.GroupID]error {
 	return taken
 }
 
-// repair closes and opens the groups that a process gave up on: each once in the
-// process's life.
+// repair reopens failed groups, each at most once per process.
 type repair struct {
 	rpc      consensuspb.ConsensusClient
 	specs    []consensus.GroupSpec
@@ -63,7 +62,7 @@ func newRepair(conn grpc.ClientConnInterface, specs []consensus.GroupSpec, f *fa
 	}
 }
 
-// run returns why the process is of no use any more, or "" when ctx ends.
+// run returns the reason the process must be replaced, or "" when ctx ends.
 func (r *repair) run(ctx context.Context) string {
 	for {
 		select {

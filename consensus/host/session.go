@@ -19,9 +19,8 @@ import (
 // windowWait is how long a plugin may take to open the stream of proposals.
 const windowWait = 5 * time.Second
 
-// session is the use of one connection to a started backend: the two streams
-// that are always open, and the calls. It ends, as a whole, with the first of
-// its streams; the proposals that are undecided then are unknown.
+// session is one connection to a started backend, with its two permanent streams. It ends
+// when either stream does, and its undecided proposals then become unknown.
 type session struct {
 	rpc      consensuspb.ConsensusClient
 	client   *client
@@ -122,7 +121,7 @@ func (s *session) saveSnapshot(ctx context.Context, g consensus.GroupID, m conse
 	if err != nil {
 		return callError(ctx, "save snapshot", err)
 	}
-	// On io.EOF the plugin has answered already, and CloseAndRecv tells what.
+	// io.EOF means the plugin has already responded; CloseAndRecv returns the response.
 	if err := wire.SendSnapshot(g, m, r, stream.Send); err != nil && !errors.Is(err, io.EOF) {
 		return callError(ctx, "save snapshot", err)
 	}

@@ -8,17 +8,16 @@ import (
 )
 
 const (
-	// fewCommits are too few to judge a plugin by.
+	// fewCommits is the minimum sample for judging a window.
 	fewCommits = 10
 	// handOverWait bounds one transfer of leadership.
 	handOverWait = 2 * time.Second
 )
 
-// watchCommits looks at how long commits took, window by window, until ctx ends.
-// A leader whose commits are slow hands over: another replica's disk or network
-// may be better. If it is not, this replica may lead again, and is left alone for
-// HandOverRest, so that a cluster that is slow as a whole does not spend its time
-// on elections.
+// watchCommits checks commit latency once per window until ctx ends. A slow leader hands
+// over, since another replica may have a better disk or network. It then waits
+// HandOverRest before doing so again, so that a uniformly slow cluster does not keep
+// holding elections.
 func (h *Host) watchCommits(ctx context.Context) {
 	limits := h.spec.Supervision
 	window := time.NewTicker(limits.SlowCommitFor)
@@ -41,8 +40,8 @@ func (h *Host) watchCommits(ctx context.Context) {
 	}
 }
 
-// handOver gives away every group that this replica leads, and tells whether
-// there was one.
+// handOver transfers every group that this replica leads, and reports whether there were
+// any.
 func (h *Host) handOver(ctx context.Context, p99 time.Duration) (led bool) {
 	for _, g := range h.spec.Groups {
 		if l, _ := h.LeaderFor(g.ID); l.Role != consensus.LeaderReady {

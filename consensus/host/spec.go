@@ -19,15 +19,15 @@ type Spec struct {
 	Name string
 	// Path is the executable of an external backend.
 	Path string
-	// SHA256 is what Path's content must be, in hexadecimal. Empty: not checked.
+	// SHA256 is the expected checksum of Path, in hexadecimal. Empty disables the check.
 	SHA256 string
 	// Args are an external backend's arguments.
 	Args []string
-	// Env is added to the environment, which is otherwise made from nothing.
+	// Env is added to the plugin's otherwise minimal environment.
 	Env map[string]string
-	// RunDir holds the socket. It is made if it is missing, mode 0700, and is
-	// this host's alone. If its path is too long for a socket, a directory below
-	// the system's temporary one is used instead.
+	// RunDir holds the socket and must not be shared. It is created with mode 0700 if
+	// missing. If its path is too long for a socket, a temporary directory is used
+	// instead.
 	RunDir string
 	// Start is what the backend is started with. A HostLease of zero means
 	// DefaultHostLease.
@@ -42,30 +42,30 @@ type Spec struct {
 	Retrying func(reason error)
 }
 
-// DefaultHostLease is how long a plugin goes on without hearing from its host.
-// The pipe tells it earlier unless the host is frozen.
+// DefaultHostLease is how long a plugin runs without hearing from its host. The pipe
+// signals a dead host sooner, but not a frozen one.
 const DefaultHostLease = 10 * time.Second
 
 // Supervision is how a plugin's process is watched and restarted.
 type Supervision struct {
 	StartTimeout   time.Duration // for the handshake; default 10 s
-	HealthInterval time.Duration // between two questions; default 500 ms
+	HealthInterval time.Duration // between health checks; default 500 ms
 	HealthTimeout  time.Duration // for one answer; default 1 s
-	HealthMisses   int           // so many missing in a row: hung; default 3
-	HangAfter      time.Duration // a loop that stands so long, without a sync, is hung; default 3 s
+	HealthMisses   int           // consecutive misses that count as a hang; default 3
+	HangAfter      time.Duration // a loop stalled this long outside a sync is hung; default 3 s
 	SlowSync       time.Duration // a sync this old makes the state "slow"; default 1 s
 	StuckSync      time.Duration // a sync this old counts as hung; default 30 s
 	DumpGrace      time.Duration // between SIGQUIT and SIGKILL of a hung process; default 1 s
 	StopGrace      time.Duration // for an orderly stop, and again for the exit after it; default 5 s
 	BackoffMin     time.Duration // before the first restart, doubled each time; default 100 ms
 	BackoffMax     time.Duration // default 30 s
-	BackoffReset   time.Duration // healthy for so long: the back-off starts again; default 60 s
+	BackoffReset   time.Duration // uptime that resets the backoff; default 60 s
 	LockWait       time.Duration // how long a locked data directory is waited for; default 30 s
 	CrashLimit     int           // more per minute: the back-off stays at its maximum; default 5
 	SlowCommit     time.Duration // a leader whose 99th percentile is above hands over; default 100 ms, at least the election timeout
-	SlowCommitFor  time.Duration // for so long; default 30 s
+	SlowCommitFor  time.Duration // the window for SlowCommit; default 30 s
 	HandOverRest   time.Duration // between two such hand-overs; default 10 min
-	LaunchAttempts int           // of Launch, for failures that may pass; default 3
+	LaunchAttempts int           // attempts by Launch on transient failures; default 3
 }
 
 // DefaultSupervision is how plugins are supervised in production.
@@ -134,7 +134,7 @@ func (s Spec) complete() (Spec, error) {
 	}
 	// A loop must be given a few elections before it counts as hung.
 	s.Supervision.HangAfter = max(s.Supervision.HangAfter, 3*s.Start.Timing.ElectionTimeout)
-	// What takes less than an election is not made better by one.
+	// An election is not worthwhile for a delay shorter than the election itself.
 	s.Supervision.SlowCommit = max(s.Supervision.SlowCommit, s.Start.Timing.ElectionTimeout)
 	if err := s.Supervision.Validate(); err != nil {
 		return s, fmt.Errorf("supervision: %w", err)

@@ -35,8 +35,8 @@ func (s *state) set(name string, pid int) {
 	}
 }
 
-// ended notes why a process ended and what it said last, and that the next one
-// is a restart.
+// ended records why a process ended and its last output, and counts the next start as a
+// restart.
 func (s *state) ended(why string, lines []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -44,7 +44,7 @@ func (s *state) ended(why string, lines []string) {
 	s.health.Restarts++
 }
 
-// answered notes what the plugin said of itself.
+// answered records the result of a health check.
 func (s *state) answered(loop, sync time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -18,9 +18,8 @@ const (
 	maxTailBytes = 1 << 10  // of one kept line
 )
 
-// stderrLog takes a plugin's stderr, line by line: hclog's JSON goes on to slog
-// with its level and attributes, everything else, such as the dump of a panic,
-// as it is. It keeps the last lines.
+// stderrLog forwards a plugin's stderr to slog and keeps the last lines. Lines in hclog's
+// JSON keep their level and attributes; others, such as a panic dump, pass unchanged.
 type stderrLog struct {
 	log *slog.Logger
 
@@ -29,7 +28,7 @@ type stderrLog struct {
 	panicked bool
 	crash    string   // what a panic began with
 	tail     []string // at most tailLines, oldest first
-	worst    []string // at most worstLines that are worse than information, as people read them
+	worst    []string // at most worstLines warnings and errors, formatted for people
 }
 
 // Write implements io.Writer.
@@ -56,8 +55,8 @@ func (s *stderrLog) last() []string {
 	return slices.Clone(s.tail)
 }
 
-// complaints returns the last lines that are worse than information, as people read
-// them, or the last line if there are none.
+// complaints returns the last warnings and errors in readable form, or the last line if
+// there are none.
 func (s *stderrLog) complaints() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,7 +77,7 @@ func (s *stderrLog) complain(line string) {
 	s.worst = append(s.worst, line[:min(len(line), maxTailBytes)])
 }
 
-// readable is a logged line as people read it.
+// readable formats a log line for people.
 func readable(level slog.Level, message string, attrs []slog.Attr) string {
 	words := []string{level.String(), message}
 	for _, a := range attrs {

@@ -15,13 +15,13 @@ import (
 // session that is still there.
 const resubscribePause = 200 * time.Millisecond
 
-// errBroken marks a delivery that another stream can go on with.
+// errBroken marks a delivery that a new stream can resume.
 var errBroken = errors.New("the delivery was interrupted")
 
-// subscription is a position in a group's log that moves over sessions.
+// subscription is a position in a group's log that outlives sessions.
 type subscription struct {
 	group  consensus.GroupID
-	ours   bool   // one of the groups that are always open, but for the moment of a repair
+	ours   bool   // the group is always open, except during a repair
 	next   uint64 // the index that must come next
 	term   uint64 // of the last entry
 	handle func(consensus.Batch) error

@@ -7,22 +7,22 @@ import (
 )
 
 const (
-	// burstBytes is from how many bytes on delivering entries leaves something behind that
-	// is worth a collection of a heap that is small otherwise.
+	// burstBytes is how much must be delivered before a forced garbage collection is
+	// worthwhile.
 	burstBytes = 64 << 10
-	// burstOver is how long nothing is delivered until a burst is over.
+	// burstOver is the idle time that ends a burst.
 	burstOver = time.Second
 )
 
-// burst is what a subscriber was sent without a pause: the log at its start, or what a
-// controller writes about every partition. All of it went through the heap, and the
-// runtime gives that back only minutes later if nothing else happens. One goroutine's.
+// burst detects large deliveries to a subscriber, such as the log at startup or an update
+// of every partition. An otherwise idle runtime would keep that memory for minutes. It is
+// not safe for concurrent use.
 type burst struct {
 	bytes int
 	last  time.Time
 }
 
-// sent counts entries: with those before, unless a pause has ended what was too little.
+// sent counts delivered entries. A pause resets a count that is below burstBytes.
 func (b *burst) sent(entries []consensus.Entry) {
 	if b.bytes < burstBytes && time.Since(b.last) >= burstOver {
 		b.bytes = 0
@@ -41,7 +41,7 @@ func (b *burst) wait() time.Duration {
 	return max(burstOver-time.Since(b.last), time.Millisecond)
 }
 
-// over tells, once, that a burst has ended.
+// over reports whether a burst has ended, once per burst.
 func (b *burst) over() bool {
 	if b.bytes < burstBytes || time.Since(b.last) < burstOver {
 		return false

@@ -27,7 +27,7 @@ const (
 	lockRetry       = 20 * time.Millisecond
 )
 
-// meta is META.json: whose data the directory holds.
+// meta is META.json, which identifies the directory's owner.
 type meta struct {
 	Backend   string `json:"backend"`
 	Format    int    `json:"format"`
@@ -35,7 +35,7 @@ type meta struct {
 	ReplicaID uint64 `json:"replica_id"`
 }
 
-// dataDir is a data directory that this process holds the lock of.
+// dataDir is a data directory locked by this process.
 type dataDir struct {
 	lock *os.File // O_CLOEXEC: a grandchild must not keep the lock (trap: it would outlive us)
 }
@@ -58,7 +58,7 @@ func openDataDir(ctx context.Context, path string, wait time.Duration, want meta
 	return d, nil
 }
 
-// release gives the lock up. It does nothing for nil.
+// release unlocks the directory. It does nothing on a nil receiver.
 func (d *dataDir) release() {
 	if d != nil {
 		_ = d.lock.Close() // nothing was written that could be lost; closing unlocks
@@ -132,8 +132,8 @@ func (m meta) String() string {
 	return fmt.Sprintf("backend %s, cluster %s, replica %d (format %d)", m.Backend, m.ClusterID, m.ReplicaID, m.Format)
 }
 
-// createMeta writes META.json durably, before the backend writes anything. A
-// directory that holds something without it is not ours.
+// createMeta writes META.json durably before the backend writes anything, so a non-empty
+// directory without it is foreign.
 func createMeta(path string, m meta) error {
 	entries, err := os.ReadDir(path)
 	if err != nil {

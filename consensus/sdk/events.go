@@ -12,12 +12,12 @@ import (
 	"github.com/quorate/quorate/consensus/internal/wire"
 )
 
-// membershipPoll is how often a group's membership is looked at: it has no
-// channel of its own, and changes seldom.
+// membershipPoll is the polling interval for membership, which rarely changes and has no
+// notification channel.
 const membershipPoll = time.Second
 
-// WatchEvents implements the service. A goroutine per group looks at its state,
-// this one sends; what was not sent when a newer state comes is replaced by it.
+// WatchEvents implements the service. One goroutine per group watches its state, and this
+// one sends. A newer state replaces an unsent one.
 func (s *Server) WatchEvents(req *consensuspb.WatchEventsRequest, stream consensuspb.Consensus_WatchEventsServer) error {
 	ctx, cancel := context.WithCancel(stream.Context())
 	var wg sync.WaitGroup
@@ -61,8 +61,8 @@ func forgetClosed(watched map[*group]bool) {
 	}
 }
 
-// watch puts g's state into box, first all of it, then what changes, until ctx
-// or the group ends, or the group has failed.
+// watch puts g's full state into box and then each change, until ctx ends or the group
+// closes or fails.
 func (g *group) watch(ctx context.Context, box *eventBox) {
 	poll := time.NewTicker(membershipPoll)
 	defer poll.Stop()
@@ -158,7 +158,7 @@ func (b *eventBox) putWanted(g consensus.GroupID, minIndex uint64) {
 	})
 }
 
-// putFailed comes after what was put for g before, and nothing for g comes after it.
+// putFailed queues g's failure as its final event.
 func (b *eventBox) putFailed(g consensus.GroupID, err error) {
 	b.put(eventKey{g, eventFailed}, &consensuspb.Event{
 		GroupId: uint64(g), Event: &consensuspb.Event_GroupFailed{GroupFailed: wire.ErrorToProto(err)},

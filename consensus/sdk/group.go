@@ -11,11 +11,11 @@ import (
 	"github.com/quorate/quorate/consensus/internal/wire"
 )
 
-// group is one open group: the backend's, and what the SDK keeps for it.
+// group pairs a backend's open group with the SDK's state for it.
 type group struct {
 	id     consensus.GroupID
 	log    consensus.Group
-	closed chan struct{}   // closed when the group is: ends its streams
+	closed chan struct{}   // closed with the group, which ends its streams
 	failed <-chan struct{} // closed when the group has failed; nil if it never does
 
 	order     sync.Mutex // held across log.Propose: one proposal after the other
@@ -110,8 +110,8 @@ func (s *Server) ListGroups(context.Context, *consensuspb.ListGroupsRequest) (*c
 	return resp, nil
 }
 
-// ending returns err, or ErrShuttingDown if the group is being closed: what its
-// log says then, of files that are gone, is no failure of the storage.
+// ending returns err, or ErrShuttingDown if the group is closing. Errors about missing
+// files are then expected and are not storage failures.
 func (s *Server) ending(g *group, err error) error {
 	if err == nil {
 		return nil

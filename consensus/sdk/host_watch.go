@@ -10,12 +10,12 @@ import (
 	"time"
 )
 
-// hostPoll is how often parent and lease are looked at. The descriptor tells
-// first; these are for hosts that give none, and for those that are frozen.
+// hostPoll is the polling interval for the parent process and the lease. These checks
+// cover hosts that are frozen or pass no descriptor.
 const hostPoll = 200 * time.Millisecond
 
-// silentShare is the part of the lease after which a host counts as silent.
-// With the default lease that is what the controller grants a broker as well.
+// silentShare sets the fraction of the lease after which a host counts as silent. With the
+// default lease, this equals the controller's broker session timeout.
 const silentShare = 6
 
 // watchHost returns a channel that yields why the host counts as dead: EOF on
@@ -42,7 +42,7 @@ func (s *Server) pollHost(parent int) string {
 		}
 		now := time.Now()
 		if paused := now.Sub(last) > 5*hostPoll; paused {
-			// This process stood still, not the host: its calls are waiting.
+			// This process was suspended, not the host, whose calls are waiting.
 			s.lastCall.Store(int64(now.Sub(s.born)))
 		}
 		last = now
@@ -56,7 +56,7 @@ func (s *Server) pollHost(parent int) string {
 	return "the clock has stopped" // a ticker's channel is never closed
 }
 
-// silentFor tells whether no call came for longer than a part of the lease.
+// silentFor reports whether no call came for longer than a part of the lease.
 func (s *Server) silentFor(now time.Time, part time.Duration) bool {
 	s.mu.Lock()
 	lease := s.lease
@@ -64,9 +64,9 @@ func (s *Server) silentFor(now time.Time, part time.Duration) bool {
 	return lease > 0 && now.Sub(s.born)-time.Duration(s.lastCall.Load()) > lease/part
 }
 
-// handOver gives leaderships to replicas whose hosts may be awake: a host that
-// hangs decides nothing, and nobody else can until its lease is over. It returns
-// at once; there is one such attempt at a time.
+// handOver transfers leaderships away from a silent host, which would otherwise block all
+// decisions until its lease expires. It returns immediately, and runs one attempt at a
+// time.
 func (s *Server) handOver() {
 	groups, _ := s.openGroups()
 	leads := slices.ContainsFunc(groups, func(g *group) bool {

@@ -70,8 +70,8 @@ func (s *Server) start(ctx context.Context, cfg consensus.StartConfig) error {
 	return s.backend.Start(ctx, cfg)
 }
 
-// startExitCode returns what the process exits with after err from Start, or
-// ExitOK if it stays for another attempt.
+// startExitCode returns the exit code for an error from Start, or ExitOK if the process
+// should wait for another attempt.
 func startExitCode(err error) int {
 	switch {
 	case errors.Is(err, consensus.ErrDataIncompatible): // also if reading it has failed for that reason

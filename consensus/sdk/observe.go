@@ -155,8 +155,8 @@ func successor(g consensus.Group) uint64 {
 	return best
 }
 
-// heir returns who can lead g after this replica, if this one leads and the
-// backend can hand over.
+// heir returns the replica to transfer g's leadership to, if this one leads and the
+// backend supports transfers.
 func (g *group) heir() (t consensus.LeadershipTransferer, to uint64, ok bool) {
 	lead, _ := g.log.Leadership()
 	if t, ok = g.log.(consensus.LeadershipTransferer); !ok || lead.Role != consensus.LeaderReady {

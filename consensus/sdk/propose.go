@@ -19,8 +19,8 @@ func (s *Server) Propose(stream consensuspb.Consensus_ProposeServer) error {
 	if s.currentState() != consensuspb.HealthResponse_STATE_RUNNING {
 		return wire.ToStatus(fmt.Errorf("propose: %w: the backend is not running", consensus.ErrUnavailable))
 	}
-	// What an earlier stream has brought must have been accepted or dropped before
-	// positions are told (rule P5), so streams follow each other.
+	// Streams are served one at a time, because an earlier stream's proposals must be
+	// accepted or dropped before positions are reported (rule P5).
 	select {
 	case s.proposing <- struct{}{}:
 	case <-s.stopping:
@@ -55,7 +55,8 @@ func (s *Server) Propose(stream consensuspb.Consensus_ProposeServer) error {
 	}
 }
 
-// firstWindow tells the limits, and how far each group that is led has got.
+// firstWindow reports the limits and the last accepted sequence of each group this replica
+// leads.
 func (s *Server) firstWindow() *consensuspb.ProposeResponse {
 	l := s.description.Limits
 	msg := &consensuspb.Window{MaxInflightProposals: l.MaxInflightProposals, MaxInflightBytes: l.MaxInflightBytes}
@@ -78,7 +79,7 @@ func (s *Server) receiveProposals(stream consensuspb.Consensus_ProposeServer, w 
 			return err
 		}
 		if stream.Context().Err() != nil {
-			return stream.Context().Err() // the host has given the stream up
+			return stream.Context().Err() // the host has abandoned the stream
 		}
 		if !s.propose(wire.ProposalFromProto(req), w) {
 			return status.Error(codes.ResourceExhausted, "the answers to proposals are not read")

@@ -2,20 +2,19 @@ package sdk
 
 import "sync"
 
-// sequence checks that a group's proposals come in order and without gaps
-// (rule P2), and takes a step back when one is rejected: the host then resends
-// from there, and what followed the rejected one is void by the envelope rule.
+// sequence checks that a group's proposals arrive in order and without gaps (rule P2).
+// After a rejection it rewinds so that the host can resend; the envelope rule voids the
+// proposals that followed.
 //
-// A backend may decide proposals in any order, so rejections, too, come in any
-// order: a later one of a lower sequence steps back further. One of a sequence
-// that has been accepted anew meanwhile says nothing.
+// Rejections can arrive in any order. One with a lower sequence rewinds further, and one
+// for a sequence that has since been accepted again is ignored.
 type sequence struct {
 	mu   sync.Mutex
 	term uint64
 	last uint64 // the last one accepted in term
 	run  uint64 // counts the steps back
-	// undecided has the run in which a sequence of term was accepted the last time,
-	// until that is decided. The window bounds it.
+	// undecided maps each undecided sequence to the run that last accepted it. The window
+	// limits its size.
 	undecided map[uint64]uint64
 }
 
@@ -37,8 +36,7 @@ func (s *sequence) accept(term, n uint64) (run uint64, ok bool) {
 	return s.run, true
 }
 
-// decided takes note that (term, n), accepted in run, has its outcome: that the
-// backend did not append it, or anything else.
+// decided records the outcome of (term, n), which was accepted in run.
 func (s *sequence) decided(term, n, run uint64, rejected bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,11 +19,10 @@ import (
 )
 
 const (
-	// hostGoneGrace is what the backend gets to step down once the host is dead;
-	// rule L4 gives the whole exit 1 s.
+	// hostGoneGrace is how long the backend may take to step down after the host dies.
+	// Rule L4 allows 1 s for the whole exit.
 	hostGoneGrace = 700 * time.Millisecond
-	// lastAnswer is what the answer to the call that ended the server gets to
-	// reach the host.
+	// lastAnswer is how long the final response is given to reach the host.
 	lastAnswer = 100 * time.Millisecond
 )
 
@@ -32,8 +31,8 @@ type Option func(*options)
 
 type options struct{ lockWait time.Duration }
 
-// WithLockWait changes how long the lock on the data directory is waited for,
-// which is 10 s for a predecessor that is dying.
+// WithLockWait sets how long to wait for a dying predecessor to unlock the data directory.
+// The default is 10 s.
 func WithLockWait(d time.Duration) Option {
 	return func(o *options) { o.lockWait = d }
 }
@@ -64,10 +63,9 @@ func serve(b consensus.Backend, opts []Option) int {
 	return s.waitForEnd(gone, served)
 }
 
-// ignoreSignals makes the process outlive what is meant for the host: a Ctrl-C,
-// the SIGTERM that systemd sends to a whole group, and a stderr that nobody
-// reads any more. They are caught and not ignored, since what is ignored is
-// inherited by children.
+// ignoreSignals lets the process survive signals meant for the host: Ctrl-C, systemd's
+// SIGTERM to the whole group, and SIGPIPE on stderr. It catches them, because children
+// would inherit ignored signals.
 func ignoreSignals() {
 	unread := make(chan os.Signal, 1)
 	signal.Notify(unread, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGPIPE)
@@ -85,8 +83,8 @@ func servePlugin(s *Server, logs io.Writer) (initialized bool) {
 		}),
 		GRPCServer: func(opts []grpc.ServerOption) *grpc.Server {
 			initialized = true
-			// The handshake has been read; what this process may start must not
-			// take itself for a plugin of this host.
+			// The handshake has been read. Child processes must not mistake themselves for
+			// plugins of this host.
 			for _, key := range []string{CookieKey, HostFDKey, "PLUGIN_CLIENT_CERT"} {
 				_ = os.Unsetenv(key)
 			}

@@ -44,7 +44,7 @@ type Server struct {
 	stopping chan struct{} // closed when shutdown begins: ends every stream
 	stopped  chan struct{} // closed when there is nothing more to serve
 
-	mu       sync.Mutex // guards what is below; never held while the backend is called
+	mu       sync.Mutex // guards the fields below; never held while calling the backend
 	state    consensuspb.HealthResponse_State
 	lease    time.Duration
 	groups   map[consensus.GroupID]*group
@@ -76,8 +76,7 @@ func NewServer(b consensus.Backend, opts ...Option) *Server {
 	}
 }
 
-// completeLimits fills in what a backend left open, and keeps a proposal below
-// what one message can carry.
+// completeLimits fills in unset limits and caps a proposal at the gRPC message size.
 func completeLimits(l consensus.Limits) consensus.Limits {
 	const frame = 64 << 10 // what a message may hold besides the data
 	or := func(v *uint64, otherwise uint64) {
@@ -127,7 +126,7 @@ func (s *Server) callError(err error) error {
 	return wire.ToStatus(err)
 }
 
-// fail ends the server for good. The first failure counts.
+// fail stops the server permanently. Only the first failure is recorded.
 func (s *Server) fail(code int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -140,7 +139,7 @@ func (s *Server) fail(code int, err error) {
 	close(s.stopped)
 }
 
-// ended tells whether stopped is closed. The caller holds mu if it acts on it.
+// ended reports whether stopped is closed. The caller holds mu if it acts on it.
 func (s *Server) ended() bool {
 	select {
 	case <-s.stopped:
@@ -153,8 +152,8 @@ func (s *Server) ended() bool {
 // Stopped is closed when the process should end; see ExitCode.
 func (s *Server) Stopped() <-chan struct{} { return s.stopped }
 
-// ExitCode returns, once Stopped is closed, the process's exit code and, unless
-// that is 0, why.
+// ExitCode returns the exit code and, if it is not 0, the reason. It is valid once Stopped
+// is closed.
 func (s *Server) ExitCode() (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -205,8 +204,8 @@ func (s *Server) beginShutdown() (started, first bool) {
 	return started, true
 }
 
-// openGroups returns the open groups by ascending id, and a channel that is
-// closed when there are others.
+// openGroups returns the open groups by ascending id, and a channel that is closed when
+// the set changes.
 func (s *Server) openGroups() ([]*group, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -14,8 +14,8 @@ import (
 const (
 	defaultBatchBytes = 1 << 20
 	maxBatchBytes     = 4 << 20
-	// progressEvery is how often a subscriber that gets no entries hears of a
-	// commit index that moves.
+	// progressEvery is how often a subscriber that receives no entries is sent the
+	// advancing commit index.
 	progressEvery = 500 * time.Millisecond
 )
 
@@ -116,7 +116,7 @@ func (s *Server) await(g *group, stream consensuspb.Consensus_SubscribeServer, n
 	}
 }
 
-// sooner is the shorter of two times to wait, of which 0 is forever.
+// sooner returns the shorter of two timeouts, where 0 means none.
 func sooner(a, b time.Duration) time.Duration {
 	if a == 0 || b == 0 {
 		return a + b

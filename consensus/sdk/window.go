@@ -8,14 +8,12 @@ import (
 	"github.com/quorate/quorate/consensus/internal/wire"
 )
 
-// unreadAnswers bounds the rejections that wait for a host which does not read,
-// as a multiple of the window. Beyond it the stream is broken: a host that keeps
-// to the window never gets there.
+// unreadAnswers limits unread rejections, as a multiple of the window. Exceeding it breaks
+// the stream, which cannot happen to a host that respects the window.
 const unreadAnswers = 4
 
-// window counts what is on its way on one stream, until it is answered and the
-// answer is sent: so there are never more answers to what was taken than it has
-// room for, also if the host does not read.
+// window counts a stream's proposals until their answers are sent. This bounds the queued
+// answers even if the host does not read.
 type window struct {
 	limits consensus.Limits
 	wake   chan struct{} // cap 1: answers wait
@@ -26,10 +24,10 @@ type window struct {
 	answers   []answer
 }
 
-// answer is one that waits to be sent.
+// answer is a queued response.
 type answer struct {
 	response *consensuspb.ProposeResponse
-	taken    bool // it gives room in the window when it is sent
+	taken    bool // sending it frees room in the window
 	bytes    int  // how much
 }
 
@@ -57,7 +55,7 @@ func (w *window) reject(p consensus.Proposal, err error) bool {
 	return true
 }
 
-// answer queues r and never blocks. taken tells that reserve took p.
+// answer queues r without blocking. taken is set if reserve accepted p.
 func (w *window) answer(p consensus.Proposal, r consensus.Result, taken bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -81,7 +79,7 @@ func (w *window) sendAll(send func(*consensuspb.ProposeResponse) error) error {
 	w.answers = nil
 	w.mu.Unlock()
 	for _, a := range answers {
-		w.release(a) // before the host may know: it sends more when it has read this
+		w.release(a) // before sending, since the host may respond with more proposals
 		if err := send(a.response); err != nil {
 			return err
 		}

@@ -7,18 +7,15 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// addressBook knows where the other replicas are dialled. It has up to three
-// opinions of each, and the sender tries them in turn: what the group's
-// configuration says, what this replica's host says, and what the replica itself
-// said when it connected. The last one is all there is for a replica that joins,
-// and for one that was away while its leader was added: without an answer from it
-// the leader could send it nothing.
+// addressBook holds up to three addresses per replica, which the sender tries in turn:
+// from the group's configuration, from the host, and from the replica's own hello. A
+// joining replica, or one that was down while its leader was added, has only the last.
 type addressBook struct {
 	groups   map[uint64]groupAddresses
 	visitors map[uint64]visitor
 }
 
-// groupAddresses is what one group knows.
+// groupAddresses holds the addresses known to one group.
 type groupAddresses struct {
 	members, hints []consensus.Member
 	removed        []uint64
@@ -62,8 +59,8 @@ func (b *addressBook) candidates(self uint64) map[uint64][]string {
 	return found
 }
 
-// removed tells whether some group has removed a replica and no other has it.
-// Nothing is sent to it any more, whatever it asks.
+// removed reports whether a group has removed the replica and no other group contains it.
+// Such a replica is sent no more messages.
 func (b *addressBook) removed(id uint64) bool {
 	removed := false
 	for _, g := range b.groups {
@@ -75,8 +72,8 @@ func (b *addressBook) removed(id uint64) bool {
 	return removed
 }
 
-// setGroup takes a group's configuration, and what the host says of its members.
-// Senders of replicas that nobody knows any more end once their queue is sent.
+// setGroup records a group's configuration and the host's address hints. Senders that are
+// no longer needed stop after flushing their queues.
 func (t *transport) setGroup(group uint64, c config, hints []consensus.Member) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -91,8 +88,8 @@ func (t *transport) forgetGroup(group uint64) {
 	t.updatePeers()
 }
 
-// welcome notes what a replica that has connected says of itself. An address
-// without a host is completed from the connection.
+// welcome records the address from a replica's hello. A missing host is taken from the
+// connection.
 func (t *transport) welcome(id uint64, address string, conn net.Conn) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || port == "" || port == "0" {
@@ -111,7 +108,7 @@ func (t *transport) welcome(id uint64, address string, conn net.Conn) {
 	t.updatePeers()
 }
 
-// farewell is called when a connection that was welcome has ended.
+// farewell undoes welcome when the connection closes.
 func (t *transport) farewell(id uint64, conn net.Conn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -121,8 +118,7 @@ func (t *transport) farewell(id uint64, conn net.Conn) {
 	}
 }
 
-// updatePeers starts and ends senders as the address book wants it. The caller
-// holds mu.
+// updatePeers starts and stops senders to match the address book. The caller holds mu.
 func (t *transport) updatePeers() {
 	if t.ctx.Err() != nil {
 		return

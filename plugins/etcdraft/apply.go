@@ -5,8 +5,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// apply takes committed entries, which are durable here: configurations take
-// effect, proposals are answered, the host's readers are woken.
+// apply handles committed, locally durable entries: it applies configurations, answers
+// proposals and wakes readers.
 func (l *loop) apply(entries []*raftpb.Entry) {
 	status := l.node.BasicStatus()
 	var size uint64

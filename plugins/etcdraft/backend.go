@@ -178,8 +178,8 @@ func (b *Backend) ReloadPeerTLS(settings consensus.PeerTLS) error {
 	return nil
 }
 
-// Stop implements consensus.Backend: no more messages, then no more entries,
-// then the log is closed.
+// Stop implements consensus.Backend. It stops the transport, then the writer, and then
+// closes the log.
 func (b *Backend) Stop(context.Context) error {
 	b.mu.Lock()
 	if !b.started || b.stopped {

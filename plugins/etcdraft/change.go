@@ -11,17 +11,17 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/membership"
 )
 
-// changeContext travels in a configuration entry beside what raft makes of it.
+// changeContext is this backend's payload in a configuration entry.
 type changeContext struct {
-	// Members are those that were added, or of which something else is known now.
+	// Members lists the members that were added or updated.
 	Members []consensus.Member `json:"members,omitempty"`
-	// Base is the configuration before the change. The first one is in no entry,
-	// so a replica that joined and reads the log from its beginning starts here.
+	// Base is the configuration before the change. The first configuration is not in the
+	// log, so a joining replica that replays the log takes it from here.
 	Base config `json:"base"`
 }
 
-// parseChange returns what is in a configuration entry. Raft leaves a joint
-// configuration with an entry that is empty.
+// parseChange decodes a configuration entry's context, which is empty when raft leaves a
+// joint configuration.
 func parseChange(cc *raftpb.ConfChangeV2) (changeContext, error) {
 	var c changeContext
 	if len(cc.GetContext()) == 0 {
@@ -33,8 +33,8 @@ func parseChange(cc *raftpb.ConfChangeV2) (changeContext, error) {
 	return c, nil
 }
 
-// planChange turns changes of c into what raft is asked for. More than one change
-// of who decides is made through a joint configuration, which raft leaves by itself.
+// planChange translates changes to c into a raft configuration change. Multiple changes
+// use a joint configuration, which raft leaves automatically.
 func planChange(c config, changes []consensus.Change) (*raftpb.ConfChangeV2, error) {
 	if len(changes) == 0 {
 		return nil, fmt.Errorf("%w: no changes", consensus.ErrInvalidArgument)
@@ -56,7 +56,7 @@ func planChange(c config, changes []consensus.Change) (*raftpb.ConfChangeV2, err
 	if plan.members > maxMembers {
 		return nil, fmt.Errorf("%w: %d members, the limit is %d", consensus.ErrInvalidArgument, plan.members, maxMembers)
 	}
-	if len(plan.singles) == 0 { // an entry without any would leave a joint configuration
+	if len(plan.singles) == 0 { // to raft, an empty change means "leave the joint configuration"
 		plan.single(raftpb.ConfChangeUpdateNode, changes[0].Member.ReplicaID)
 	}
 	context, err := json.Marshal(changeContext{Members: plan.known, Base: c})
@@ -66,7 +66,7 @@ func planChange(c config, changes []consensus.Change) (*raftpb.ConfChangeV2, err
 	return &raftpb.ConfChangeV2{Changes: plan.singles, Context: context}, nil
 }
 
-// changePlan is what planChange has found so far.
+// changePlan accumulates the result of planChange.
 type changePlan struct {
 	c               config
 	singles         []*raftpb.ConfChangeSingle

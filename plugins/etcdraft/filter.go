@@ -19,7 +19,7 @@ type filter struct {
 	lastLogged time.Time
 }
 
-// trackLog follows the end of raft's log, to tell messages that cannot be.
+// trackLog records where raft's log ends.
 func (f *filter) trackLog(rd raft.Ready) {
 	if n := len(rd.Entries); n > 0 {
 		f.lastIndex = rd.Entries[n-1].GetIndex()
@@ -39,8 +39,8 @@ func (f *filter) trackSent(m *raftpb.Message) {
 	f.readCtx = max(f.readCtx, binary.LittleEndian.Uint64(m.GetContext()))
 }
 
-// void tells whether m is about reads that this replica does not conduct: raft
-// would send a request on in the asker's name, and count any confirmation.
+// void reports whether m concerns a read that this replica is not serving. Raft would
+// forward such a request under the sender's id, and would count any confirmation.
 func (f *filter) void(n *node, m *raftpb.Message, status raft.BasicStatus) bool {
 	switch m.GetType() {
 	case raftpb.MsgReadIndex:
@@ -52,7 +52,7 @@ func (f *filter) void(n *node, m *raftpb.Message, status raft.BasicStatus) bool 
 	return false
 }
 
-// impossible tells why m cannot be true, or "".
+// impossible returns the reason m contradicts the local log, or "".
 func (f *filter) impossible(m *raftpb.Message, status raft.BasicStatus) string {
 	switch {
 	case m.GetTerm() < status.GetTerm(): // raft ignores it

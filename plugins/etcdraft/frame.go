@@ -19,7 +19,7 @@ import (
 //	| u32   | u32    | u64    |                  |
 //	+-------+--------+--------+------------------+
 //
-// len and crc32c are of what follows them.
+// len and crc32c cover the bytes after crc32c.
 const (
 	frameHeader = 8
 	// maxFrameBytes has room for one message of the largest max_message_bytes
@@ -73,7 +73,7 @@ func readFrame(r io.Reader, buf []byte) (group uint64, m *raftpb.Message, _ []by
 	return binary.LittleEndian.Uint64(buf), m, buf, err
 }
 
-// readBody reads n bytes in steps, so that a length that lies costs no memory.
+// readBody reads n bytes in steps, so that a false length cannot force a large allocation.
 func readBody(r io.Reader, buf []byte, n int64) ([]byte, error) {
 	const step = 64 << 10
 	for int64(len(buf)) < n {
@@ -107,8 +107,8 @@ const (
 	responsesField = 14
 )
 
-// countEntries counts the entries in an encoded message, -1 if it cannot be read
-// or holds messages that have no business in a frame.
+// countEntries counts the entries in an encoded message. It returns -1 if the message is
+// malformed or contains a snapshot or responses.
 func countEntries(b []byte) int {
 	n := 0
 	for len(b) > 0 {

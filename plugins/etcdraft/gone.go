@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/detector"
 )
 
-// suspect is called when conn, the connection on which a peer sent, has ended. If
-// the peer is a leader, and its process is gone, nobody has to wait for its silence.
+// suspect is called when a peer's inbound connection closes. If the peer is a leader whose
+// process has died, its groups need not wait for the election timeout.
 func (t *transport) suspect(peer uint64, conn net.Conn) {
 	p := t.peer(peer)
 	if p == nil || !t.host.follows(peer) || t.replaced(peer, conn) {
@@ -24,7 +24,7 @@ func (t *transport) suspect(peer uint64, conn net.Conn) {
 	}
 }
 
-// replaced tells whether a peer has another connection than conn.
+// replaced reports whether the peer has an inbound connection other than conn.
 func (t *transport) replaced(peer uint64, conn net.Conn) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -59,22 +59,21 @@ func (b *Backend) peerGone(peer uint64) {
 	}
 }
 
-// maxCandidacies is how often a replica stands for election before it leaves the
-// matter to the election timeout.
+// maxCandidacies is how many times a replica campaigns before it falls back to the
+// election timeout.
 const maxCandidacies = 4
 
-// candidacy is when this replica is to stand for election, because the leader is
-// gone. The zero value is never.
+// candidacy schedules this replica's campaigns after its leader has died. The zero value
+// schedules none. It belongs to the loop.
 type candidacy struct {
 	at    time.Time
-	stood int // how often it has
+	stood int // campaigns so far
 	gone  uint64
 }
 
-// forgetLeader makes this replica ready to vote for another one at once, if gone is
-// its leader, and gives it its turn to stand. Both are harmless if the leader is
-// there after all: a pre-vote needs a majority that has forgotten it, and its next
-// heartbeat reminds.
+// forgetLeader reports whether gone was this replica's leader. If so, it lets raft grant
+// votes immediately and schedules a campaign. A false alarm is harmless: a pre-vote needs
+// a majority that has forgotten the leader, and the next heartbeat restores it.
 func (c *candidacy) forgetLeader(n *node, gone uint64) bool {
 	status := n.BasicStatus()
 	if status.RaftState != raft.StateFollower || status.Lead != gone {
@@ -89,7 +88,8 @@ func (c *candidacy) forgetLeader(n *node, gone uint64) bool {
 	return true
 }
 
-// turnToStand returns when this replica may stand, the zero time if it is no voter.
+// turnToStand returns when this replica may campaign, or the zero time if it is not a
+// voter.
 func (c *candidacy) turnToStand(n *node) time.Time {
 	voters := n.history.current().Voters
 	if !slices.Contains(voters, n.self) {
@@ -98,9 +98,8 @@ func (c *candidacy) turnToStand(n *node) time.Time {
 	return time.Now().Add(detector.Turn(n.self, c.gone, voters, n.timing.heartbeat))
 }
 
-// stand begins an election if it is this replica's turn and there is no leader yet.
-// On a machine that is busy two may stand at once and split the votes: then it is
-// tried again, after each other voter could have had its turn.
+// stand campaigns if it is this replica's turn and there is still no leader. Two busy
+// replicas may split the vote, so it schedules a retry after the other voters' turns.
 func (c *candidacy) stand(n *node, now time.Time) {
 	if c.at.IsZero() || now.Before(c.at) {
 		return

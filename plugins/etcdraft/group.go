@@ -146,7 +146,7 @@ func (g *group) Close() error {
 	return nil
 }
 
-// stop ends the loop and the transfers, and waits for what they gave the writer.
+// stop ends the loop and the transfers, and waits for their queued writes.
 func (g *group) stop() {
 	g.cancel()
 	g.running.Wait()
@@ -156,8 +156,7 @@ func (g *group) stop() {
 	}
 }
 
-// Destroy implements consensus.Group: the group's entries and snapshots are gone
-// for good.
+// Destroy implements consensus.Group. It deletes the group's entries and snapshots.
 func (g *group) Destroy() error {
 	g.stop()
 	defer g.backend.forget(g)

@@ -7,13 +7,13 @@ import (
 	"io"
 )
 
-// A connection begins with a hello from the one who dialled, and an answer.
+// A connection starts with the dialer's hello and the listener's answer.
 //
 //	hello  | magic "QRFT" | version u16 | kind u8 | len u8 | from u64 | to u64 | cluster id | len u8 | address |
 //	answer | magic "QRFT" | version u16 | ok u8   | len u8 | replica u64       | why not    |
 //
-// The first len is that of the cluster id, or of the reason. The address is where
-// the one who dialled can be dialled.
+// The first len is the length of the cluster id or of the reason. The address is the
+// dialer's own listening address.
 const (
 	helloMagic   = "QRFT"
 	helloVersion = 2

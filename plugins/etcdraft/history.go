@@ -55,10 +55,9 @@ func (h *history) forget(index uint64) {
 	}
 }
 
-// removalOf tells whether a replica was removed, and the index of a configuration
-// without it. It goes by committed configurations alone, which snapshots carry on:
-// a replica that was not added yet is in none of them, and an id that was removed
-// never comes back.
+// removalOf reports whether a replica was removed, and returns the index of a committed
+// configuration without it. A replica that has not been added yet does not count as
+// removed, and a removed id is never reused.
 func (h *history) removalOf(replica uint64) (index uint64, removed bool) {
 	c := h.current()
 	if c.has(replica) || !slices.Contains(c.Removed, replica) {

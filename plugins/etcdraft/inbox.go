@@ -8,11 +8,10 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// inbox is all that a group's loop has to look at. Putting into it never
-// blocks, so that neither the writer nor a peer's sender can wait for the loop
-// while the loop waits for them. What is in it is bounded by who puts it there:
-// messages by the receivers' budgets, proposals by the backend's limits, the
-// writer's answers by raft's flow control.
+// inbox holds a loop's pending input. Adding to it never blocks, so the loop cannot
+// deadlock with the writer or a sender. Its producers limit its size: receive budgets
+// limit messages, the backend's limits bound proposals, and raft's flow control bounds the
+// writer's responses.
 type inbox struct {
 	wake chan struct{} // 1-deep
 
@@ -73,8 +72,7 @@ func (b *inbox) take() inboxItems {
 // call runs f on the loop's goroutine. It is the only way to reach the loop's state.
 func (b *inbox) call(f func(*loop)) { b.put(func(i *inboxItems) { i.calls = append(i.calls, f) }) }
 
-// reportUnreachable notes that messages to peer were lost. The loop tells raft:
-// RawNode is not safe for anybody else.
+// reportUnreachable records that messages to peer were lost, for the loop to pass to raft.
 func (b *inbox) reportUnreachable(peer uint64) {
 	b.put(func(i *inboxItems) {
 		if i.unreachable == nil {
@@ -84,7 +82,7 @@ func (b *inbox) reportUnreachable(peer uint64) {
 	})
 }
 
-// refuseAll refuses what came too late for the loop.
+// refuseAll fails the requests that arrived after the loop's last turn.
 func (b *inbox) refuseAll() {
 	items := b.take()
 	for _, p := range items.proposals {
@@ -98,7 +96,7 @@ func (b *inbox) refuseAll() {
 	}
 	for _, s := range items.snapshots {
 		if s.file != nil {
-			_ = s.file.Discard() // or the next start does
+			_ = s.file.Discard() // the next start removes leftovers
 		}
 	}
 }

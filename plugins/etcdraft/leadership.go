@@ -6,8 +6,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// publish tells the host what raft says of the leader. A term that is not on
-// stable storage yet is not reported: after a crash it might be lower again.
+// publish updates the leadership that the host sees. It withholds a term that is not yet
+// durable, because a crash could roll it back.
 func (l *loop) publish() {
 	status := l.node.BasicStatus()
 	leads := status.RaftState == raft.StateLeader

@@ -25,7 +25,7 @@ type link struct {
 	budgets map[uint64]*semaphore.Weighted // bytes received but not yet stepped, by peer
 }
 
-// send gives a message to its peer's sender. Safe for the loop and the writer.
+// send queues a message for its recipient without blocking.
 func (k *link) send(m *raftpb.Message) {
 	if p := k.transport.peer(m.GetTo()); p != nil {
 		p.enqueue(k.group, m, k.inbox.reportUnreachable)
@@ -34,15 +34,15 @@ func (k *link) send(m *raftpb.Message) {
 	k.inbox.reportUnreachable(m.GetTo())
 }
 
-// receiveBudget is how many bytes of messages of one peer may wait for the loop.
-// A full one holds back that peer's connection.
+// receiveBudget limits the bytes from one peer that wait for the loop. At the limit, that
+// peer's connection is no longer read.
 const (
 	receiveBudget   = 64 << 20
 	messageOverhead = 1 << 10
 )
 
-// receive takes a message from a peer's connection and waits while too much of
-// that peer is waiting already.
+// receive passes a peer's message to the loop. It blocks while the peer's budget is
+// exhausted.
 func (k *link) receive(ctx context.Context, from uint64, m *raftpb.Message, size int) error {
 	k.mu.Lock()
 	budget := k.budgets[from]

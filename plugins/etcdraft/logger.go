@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// raftLogger writes raft's own messages to slog. What raft calls info is
-// debugging for us: the group logs changes of leadership itself.
+// raftLogger forwards raft's log to slog. Info is lowered to debug because the loop logs
+// leadership changes itself.
 type raftLogger struct{ log *slog.Logger }
 
 func (l raftLogger) put(level slog.Level, text string) {

@@ -74,8 +74,8 @@ func (l *loop) run(ctx context.Context) {
 	}
 }
 
-// turn handles what has come, then lets time pass: a loop that stood still must
-// see its leader's messages before it misses them.
+// turn handles the inbox before it ticks, so that a stalled loop sees its leader's
+// messages before it times out.
 func (l *loop) turn(now time.Time) {
 	l.view.lastTurn.Store(now.UnixNano())
 	items := l.inbox.take()
@@ -131,16 +131,15 @@ func (l *loop) tick(now time.Time) {
 	}
 }
 
-// drain handles Readys until raft has nothing more to say.
+// drain handles all pending Readys.
 func (l *loop) drain() {
 	for l.node.HasReady() {
 		l.handle(l.node.Ready())
 	}
 }
 
-// handle hands out a Ready: messages to peers may leave at once, those that
-// depend on a write are attached to it (AsyncStorageWrites), and so nothing here
-// waits.
+// handle processes a Ready without blocking. Its messages can be sent at once, because
+// raft attaches those that depend on a write to that write (AsyncStorageWrites).
 func (l *loop) handle(rd raft.Ready) {
 	l.filter.trackLog(rd)
 	l.proposals.locate(rd.Entries)
@@ -189,7 +188,8 @@ func (l *loop) dispatch(m *raftpb.Message) {
 	l.node.link.send(m)
 }
 
-// shutDown answers everybody who waits, when the loop ends.
+// shutDown fails pending requests, wakes all waiters and waits for snapshot transfers. The
+// group's context must have ended.
 func (l *loop) shutDown() {
 	l.proposals.abandon(consensus.ErrShuttingDown)
 	l.reads.abandon(consensus.ErrShuttingDown)

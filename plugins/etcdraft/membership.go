@@ -12,8 +12,8 @@ import (
 
 var _ consensus.MembershipChanger = (*group)(nil)
 
-// memberChange is the change that this leader has appended and not yet seen
-// through. Only the loop uses it.
+// memberChange is a change that this leader has appended but not completed. It belongs to
+// the loop.
 type memberChange struct {
 	term, index uint64
 	applied     bool                    // but perhaps still joint
@@ -25,9 +25,8 @@ type memberChangeResult struct {
 	err        error
 }
 
-// ChangeMembers implements consensus.MembershipChanger. A context that ends, or
-// a leadership that is lost, leaves open whether the change is made: Members
-// tells.
+// ChangeMembers implements consensus.MembershipChanger. If ctx ends or leadership is lost,
+// the change may still take effect; check Members.
 func (g *group) ChangeMembers(ctx context.Context, expect uint64, changes []consensus.Change) (consensus.Membership, error) {
 	done := make(chan memberChangeResult, 1)
 	g.inbox.call(func(l *loop) {
@@ -65,7 +64,7 @@ func (l *loop) beginChange(expect uint64, changes []consensus.Change, done chan 
 	if err != nil {
 		return err
 	}
-	l.drain() // what comes next is the entry
+	l.drain() // so that the next Ready starts with this entry
 	l.members.pending = &memberChange{term: status.GetTerm(), done: done}
 	if err := l.node.ProposeConfChange(cc); err != nil {
 		l.members.pending = nil

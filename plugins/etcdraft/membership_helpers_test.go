@@ -45,7 +45,7 @@ func (c *cluster) change(changes ...consensus.Change) consensus.Membership {
 	return m
 }
 
-// made tells whether m is as changes want it.
+// made reports whether m is as changes want it.
 func made(m consensus.Membership, changes []consensus.Change) bool {
 	for _, change := range changes {
 		i := slices.IndexFunc(m.Members, func(o consensus.Member) bool { return o.ReplicaID == change.Member.ReplicaID })

@@ -6,15 +6,14 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// maxTerm and maxIndex are beyond what a cluster reaches, and far enough from
-// the end of uint64 for raft to add to.
+// maxTerm and maxIndex are unreachable in practice, and low enough that raft's arithmetic
+// cannot overflow.
 const (
 	maxTerm  = 1 << 62
 	maxIndex = 1 << 62
 )
 
-// checkMessage refuses what no correct replica sends. Raft trusts its messages
-// and panics on some that cannot be; garbage must not get that far.
+// checkMessage refuses malformed messages, some of which would make raft panic.
 func checkMessage(m *raftpb.Message, from, self uint64) error {
 	switch {
 	case m.GetFrom() != from || m.GetTo() != self:

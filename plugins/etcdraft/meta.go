@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// config is a group's membership as of an index: raft's own view of it and where
-// the members are.
+// config is a group's membership as of an index: raft's ConfState plus the members'
+// addresses.
 type config struct {
 	Index          uint64             `json:"index"`
 	Voters         []uint64           `json:"voters"`
@@ -20,15 +20,14 @@ type config struct {
 	LearnersNext   []uint64           `json:"learners_next,omitempty"`
 	AutoLeave      bool               `json:"auto_leave,omitempty"`
 	Members        []consensus.Member `json:"members"`
-	// Removed are the replicas that were members once, the newest maxRemoved:
-	// ids are never used again.
+	// Removed lists the last maxRemoved former members, whose ids must not be reused.
 	Removed []uint64 `json:"removed,omitempty"`
 }
 
 const maxRemoved = 1024
 
-// snapshotMeta is what a snapshot mark in the log says besides index and term.
-// It is stored as JSON; the content's file holds the host's bytes and nothing else.
+// snapshotMeta is the JSON data of a snapshot mark. The snapshot file contains only the
+// host's bytes.
 type snapshotMeta struct {
 	Config config `json:"config"`
 	Format string `json:"format,omitempty"`
@@ -91,8 +90,7 @@ func (c config) confState() *raftpb.ConfState {
 	}
 }
 
-// with returns c with raft's new view as of index. Who is in it no more is
-// noted as removed.
+// with returns c updated to raft's state at index. Members that have left move to Removed.
 func (c config) with(index uint64, cs *raftpb.ConfState) config {
 	c.Index = index
 	c.Voters, c.Learners = cs.GetVoters(), cs.GetLearners()
@@ -110,17 +108,17 @@ func (c config) with(index uint64, cs *raftpb.ConfState) config {
 	return c
 }
 
-// withMember returns c with what is known of m; raft's view stays.
+// withMember returns c with m added to or replaced in Members. Roles are unchanged.
 func (c config) withMember(m consensus.Member) config {
 	c.Members = slices.DeleteFunc(slices.Clone(c.Members), func(o consensus.Member) bool { return o.ReplicaID == m.ReplicaID })
 	c.Members = append(c.Members, m)
 	return c
 }
 
-// joint tells whether both an old and a new majority decide.
+// joint reports whether decisions need both the old and the new majority.
 func (c config) joint() bool { return len(c.VotersOutgoing) > 0 }
 
-// member returns what is known of a replica.
+// member looks up a member by replica id.
 func (c config) member(replica uint64) (consensus.Member, bool) {
 	i := slices.IndexFunc(c.Members, func(m consensus.Member) bool { return m.ReplicaID == replica })
 	if i < 0 {
@@ -134,7 +132,7 @@ func (c config) has(replica uint64) bool {
 		slices.Contains(c.VotersOutgoing, replica) || slices.Contains(c.LearnersNext, replica)
 }
 
-// membership is c as the contract has it.
+// membership converts c to the contract's type.
 func (c config) membership() consensus.Membership {
 	pick := func(ids []uint64, role consensus.MemberRole) (members []consensus.Member) {
 		for _, id := range ids {

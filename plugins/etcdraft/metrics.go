@@ -11,15 +11,14 @@ import (
 
 var _ consensus.Metricser = (*Backend)(nil)
 
-// published is what Metrics reads of a backend that has started. It is replaced,
-// never changed.
+// published is an immutable view of a started backend, for Metrics.
 type published struct {
 	store     *seglog.Log
 	transport *transport
 	groups    []*group
 }
 
-// publish is for Metrics. The caller holds mu.
+// publish refreshes b.published. The caller holds mu.
 func (b *Backend) publish() {
 	p := &published{store: b.store, transport: b.transport}
 	for _, g := range b.groups {
@@ -28,13 +27,12 @@ func (b *Backend) publish() {
 	b.published.Store(p)
 }
 
-// snapshotCounts are a group's, since it was opened.
+// snapshotCounts counts a group's snapshots since it was opened.
 type snapshotCounts struct {
 	saved, sent, installed, failed atomic.Uint64
 }
 
-// Metrics implements consensus.Metricser. It reads what is published: no loop
-// and no write to the disk can hold it up.
+// Metrics implements consensus.Metricser. It never waits for a loop or the disk.
 func (b *Backend) Metrics() []consensus.Metric {
 	p := b.published.Load()
 	if p == nil {

@@ -67,8 +67,8 @@ func (b *Backend) raftConfig(store raft.Storage, applied uint64, log *slog.Logge
 	}
 }
 
-// readyAt returns the first committed entry of the term that this replica leads
-// in, 0 if it does not lead or there is none yet.
+// readyAt returns the index of this leader's first committed entry in its term. It returns
+// 0 if there is none yet or this replica is not the leader.
 func (n *node) readyAt(status raft.BasicStatus) uint64 {
 	if status.RaftState != raft.StateLeader || n.readyTerm != status.GetTerm() {
 		return 0

@@ -9,21 +9,20 @@ import (
 	"time"
 )
 
-// A replica that is removed usually learns it from its log. If the commit that
-// removes it is lost on its way, nobody sends it anything any more. So whoever
-// receives a message of a replica that a committed configuration has removed says
-// so, on the same connection: the side that was dialled otherwise writes nothing
-// behind its answer. Who does not know of notices does not read them.
+// A replica usually learns of its removal from its log. If it misses that commit, no peer
+// contacts it again. A replica that receives a message from a removed one therefore
+// replies with a notice on the same connection, whose reverse direction is otherwise
+// unused after the hello. Peers that do not support notices never read them.
 //
 //	notice | magic "QRFT" | version u16 | kind u8 | len u8 | group u64 | data |
 //
-// Of kind 1, removed, the data is the index of a committed configuration that
-// lacks the replica. A kind that is not known is skipped.
+// For kind 1 (removed), the data is the index of a committed configuration without the
+// replica. Unknown kinds are skipped.
 const (
 	noticeRemoved = 1
-	noticePause   = 100 * time.Millisecond // between two of a group
-	// maxNotices are written on a connection, and read. They fit into the buffers of one
-	// whose other side reads nothing.
+	noticePause   = 100 * time.Millisecond // minimum interval per group
+	// maxNotices limits the notices written and read per connection. They fit into the
+	// socket buffers even if the peer reads nothing.
 	maxNotices = 512
 )
 
@@ -68,8 +67,8 @@ type notifier struct {
 	next    map[uint64]time.Time // by group
 }
 
-// removed tells the peer that it was removed from a group. What cannot be written
-// is not worth the connection: the peer asks again.
+// removed tells the peer that it was removed from a group. A failed write does not close
+// the connection.
 func (n *notifier) removed(group, index uint64) {
 	now := time.Now()
 	if n.written == maxNotices || now.Before(n.next[group]) {
@@ -85,12 +84,12 @@ func (n *notifier) removed(group, index uint64) {
 		_, err = n.conn.Write(appendNotice(nil, notice{noticeRemoved, group, index}))
 	}
 	if err != nil {
-		n.written = maxNotices // half of one may have left
+		n.written = maxNotices // a partial notice may have been sent
 	}
 }
 
-// heed reads the notices of a peer that was dialled until the connection ends, or the
-// peer has written more than it may: each one is a call of the group's loop.
+// heed reads notices on an outbound connection until it closes or reaches maxNotices. The
+// limit matters because each notice queues a call for the loop.
 func (t *transport) heed(conn net.Conn, peer uint64) {
 	r := bufio.NewReaderSize(conn, 512)
 	for range maxNotices {

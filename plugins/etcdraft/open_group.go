@@ -35,9 +35,8 @@ func (b *Backend) OpenGroup(_ context.Context, spec consensus.GroupSpec) (consen
 	return g, nil
 }
 
-// prepare returns the configuration that the group starts with: that of its
-// newest snapshot, or of its first members. A new group's is written to the log
-// before anything else.
+// prepare returns the group's starting configuration, from its newest snapshot or its
+// initial members. For a new group, it first writes the configuration to the log.
 func (b *Backend) prepare(spec consensus.GroupSpec) (config, error) {
 	info, exists := b.store.Info(uint64(spec.ID))
 	if exists {

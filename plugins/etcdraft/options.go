@@ -8,23 +8,23 @@ import (
 
 // Options are the backend's own settings, the keys of StartConfig.Options.
 type Options struct {
-	// LogSegmentBytes is the size of a file of the log; two to three are on disk
-	// beyond what the log's retention needs. Default 64 MiB.
+	// LogSegmentBytes is the size of a log segment. The log uses two to three segments
+	// more than its retention requires. Default 64 MiB.
 	LogSegmentBytes int64
 	// LogCacheBytes is how much of the newest entries stays in memory. Default 16 MiB.
 	LogCacheBytes int64
 	// MaxMessageBytes bounds the entries in one message to a peer; a single entry
 	// may be larger. Default 1 MiB.
 	MaxMessageBytes int64
-	// MaxInflightMsgs is how many appends may be on their way to one peer. Default 256.
+	// MaxInflightMsgs limits the appends in flight to one peer. Default 256.
 	MaxInflightMsgs int64
-	// MaxInflightBytes is how many bytes of entries may be. Default 64 MiB.
+	// MaxInflightBytes limits the bytes of entries in flight to one peer. Default 64 MiB.
 	MaxInflightBytes int64
 	// MaxUncommittedBytes bounds what a leader appends without a quorum.
 	// Proposals beyond it are rejected. Default 64 MiB.
 	MaxUncommittedBytes int64
-	// PeerQueueLength is how many messages wait for one peer's connection. What
-	// does not fit is dropped: raft sends again. Default 2048.
+	// PeerQueueLength limits the messages queued for one peer. Excess messages are
+	// dropped, and raft resends them. Default 2048.
 	PeerQueueLength int64
 }
 

@@ -18,7 +18,7 @@ type peer struct {
 	id        uint64
 	transport *transport
 	queue     chan outgoing
-	retired   chan struct{}            // closed when nobody knows the replica any more
+	retired   chan struct{}            // closed when the replica leaves the address book
 	addresses atomic.Pointer[[]string] // at least one
 	attempt   atomic.Uint32            // which of them is next
 
@@ -48,7 +48,7 @@ type outgoing struct {
 }
 
 const (
-	writeTimeout = 5 * time.Second // a peer that takes nothing for so long is as good as gone
+	writeTimeout = 5 * time.Second // then a peer that does not read counts as unreachable
 	minBackoff   = 20 * time.Millisecond
 	maxBackoff   = time.Second
 	maxFlush     = 1 << 20 // bytes gathered for one write
@@ -65,8 +65,8 @@ func (p *peer) enqueue(group uint64, m *raftpb.Message, report func(peer uint64)
 	}
 }
 
-// run sends until ctx ends or the peer is retired. What was queued before the
-// retirement is sent if there is a connection: it tells a removed replica that it is.
+// run sends until ctx ends or the peer is retired. On retirement it flushes the queue if
+// it is connected, so that a removed replica learns of its removal.
 func (p *peer) run(ctx context.Context) {
 	s := sender{p: p, backoff: minBackoff}
 	defer s.close()
@@ -94,7 +94,7 @@ func (p *peer) run(ctx context.Context) {
 // sender is the state of a peer's goroutine.
 type sender struct {
 	p       *peer
-	conn    net.Conn // nil between two
+	conn    net.Conn // nil while disconnected
 	backoff time.Duration
 	buf     []byte
 }
@@ -106,7 +106,7 @@ func (s *sender) close() {
 	}
 }
 
-// send sends next and what else is waiting, over a new connection if need be.
+// send sends next and any other queued messages, connecting first if necessary.
 func (s *sender) send(ctx context.Context, next outgoing) {
 	if s.conn == nil && !s.connect(ctx) {
 		return
@@ -127,7 +127,7 @@ func (s *sender) connect(ctx context.Context) bool {
 		s.p.lost(ctx, err)
 		pause(ctx, s.backoff)
 		s.backoff = min(2*s.backoff, maxBackoff)
-		s.p.drain() // what came meanwhile is old by now
+		s.p.drain() // messages queued during the backoff are stale
 		return false
 	}
 	s.conn, s.backoff = conn, minBackoff
@@ -136,7 +136,7 @@ func (s *sender) connect(ctx context.Context) bool {
 	return true
 }
 
-// gather encodes first and what else is waiting.
+// gather encodes first and any other queued messages.
 func (p *peer) gather(buf []byte, first outgoing) []byte {
 	next := first
 	for {
@@ -187,7 +187,7 @@ func (p *peer) drain() {
 	}
 }
 
-// sinceContact returns how long ago the last message of the peer came, -1 for never.
+// sinceContact returns the time since the peer's last message, or -1 if there was none.
 func (p *peer) sinceContact() time.Duration {
 	at := p.lastSeen.Load()
 	if at == 0 {

@@ -49,19 +49,19 @@ func (g *group) answer(done func(consensus.Result), r consensus.Result) {
 	done(r)
 }
 
-// proposals are those that raft has taken, until their outcome is known. Only
-// the loop uses it.
+// proposals tracks the proposals that raft has accepted until their outcome is known. It
+// belongs to the loop.
 type proposals struct {
 	term uint64 // of all of them
-	// fifo are appended, but have not been seen in a Ready: raft does not say at
-	// which index. They come there in this order.
+	// fifo holds the proposals whose index is still unknown, in the order in which they
+	// will appear in a Ready.
 	fifo []proposal
-	// waiting are in the log at their index.
+	// waiting holds the appended proposals by index.
 	waiting map[uint64]proposal
 }
 
-// step gives proposals to raft, in order, several at a time. Once one is
-// refused, so are those behind it: they would leave a gap.
+// step passes proposals to raft in ordered batches. If raft drops a batch, all later
+// proposals are rejected too, because they would leave a gap.
 func (p *proposals) step(n *node, ps []proposal) {
 	for len(ps) > 0 {
 		if why := n.refusal(ps[0]); why != nil {
@@ -98,7 +98,7 @@ func (p *proposals) stepEntries(n *node, ps []proposal) error {
 	return nil
 }
 
-// refusal tells why p is not appended, nil if it may be.
+// refusal returns the reason p cannot be appended, or nil.
 func (n *node) refusal(p proposal) error {
 	status := n.BasicStatus()
 	switch {
@@ -114,7 +114,7 @@ func (n *node) refusal(p proposal) error {
 	return nil
 }
 
-// stepSize returns how many of ps, of one term, go together.
+// stepSize returns how many leading proposals share a term and fit into one step.
 func stepSize(ps []proposal) int {
 	n, size := 0, 0
 	for n < len(ps) && n < maxStepEntries && ps[n].term == ps[0].term {
@@ -154,7 +154,8 @@ func (p *proposals) commit(e *raftpb.Entry) {
 	waiting.done(consensus.Result{Outcome: consensus.Committed, Index: e.GetIndex()})
 }
 
-// abandon answers all of them: they may or may not be committed by the next leader.
+// abandon reports an unknown outcome forevery proposal, since the next leader may still
+// commit it.
 func (p *proposals) abandon(why error) {
 	for _, f := range p.fifo {
 		f.done(unknown(why))

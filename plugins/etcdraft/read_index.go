@@ -24,8 +24,8 @@ type readResult struct {
 	err         error
 }
 
-// reads batches the ReadIndex calls: those that wait become one round with the
-// leader, and who comes later waits for the next. Only the loop uses it.
+// reads batches ReadIndex calls into rounds with the leader. A call that arrives during a
+// round waits for the next one. It belongs to the loop.
 type reads struct {
 	waiting []*readRequest
 	round   []*readRequest
@@ -34,9 +34,8 @@ type reads struct {
 	started time.Time
 }
 
-// newReads starts the ids at random: the answer to a request of this replica's
-// previous process can still arrive, with an older commit index, and only the id
-// tells it from the answer to this process.
+// newReads starts at a random id. A response meant for this replica's previous process can
+// still arrive with a stale commit index, and only the id distinguishes it.
 func newReads() reads { return reads{id: rand.Uint64()} }
 
 // ReadIndex implements consensus.Group.
@@ -64,8 +63,8 @@ func (g *group) ReadIndex(ctx context.Context) (index, term uint64, err error) {
 	}
 }
 
-// stepReads starts a round if there is something to ask and somebody who can
-// answer, and asks again where an answer is overdue: requests get lost.
+// stepReads starts a round if reads are waiting and a leader is available. It retries an
+// overdue round, because requests can be lost.
 func (l *loop) stepReads(now time.Time) {
 	r := &l.reads
 	status := l.node.BasicStatus()
@@ -80,7 +79,7 @@ func (l *loop) stepReads(now time.Time) {
 	l.node.ReadIndex(r.begin(status.GetTerm(), now))
 }
 
-// canRead tells whether raft would answer. A leader that has not committed an
+// canRead reports whether raft would answer. A leader that has not committed an
 // entry of its term does not know what is committed.
 func (l *loop) canRead(status raft.BasicStatus) bool {
 	if status.RaftState == raft.StateLeader {
@@ -89,8 +88,8 @@ func (l *loop) canRead(status raft.BasicStatus) bool {
 	return status.RaftState == raft.StateFollower && status.Lead != raft.None && l.removal.passiveRole(l.node) != consensus.Removed
 }
 
-// begin starts a round for everything that waits, and returns the id that raft
-// sends along and gives back with the answer.
+// begin starts a round for all waiting reads and returns the id that raft echoes in its
+// response.
 func (r *reads) begin(term uint64, now time.Time) []byte {
 	r.id++
 	r.round, r.waiting = r.waiting, nil
@@ -116,7 +115,7 @@ func (r *reads) expire(now time.Time) {
 	}
 }
 
-// finish answers the round that states belong to; an older one's are void.
+// finish answers the current round and ignores responses to earlier ones.
 func (r *reads) finish(states []raft.ReadState) {
 	for _, s := range states {
 		if len(s.RequestCtx) != 8 || binary.LittleEndian.Uint64(s.RequestCtx) != r.id {

@@ -23,7 +23,7 @@ func (r *reconfiguration) restore(n *node, c config) {
 	n.link.setConfig(c)
 }
 
-// apply lets a committed configuration entry take effect.
+// apply applies a committed configuration entry.
 func (r *reconfiguration) apply(n *node, e *raftpb.Entry, into proto.Message, cc raftpb.ConfChangeI) {
 	if err := proto.Unmarshal(e.GetData(), into); err != nil {
 		panic(fmt.Sprintf("configuration entry %d: %v", e.GetIndex(), err))
@@ -47,8 +47,8 @@ func (r *reconfiguration) apply(n *node, e *raftpb.Entry, into proto.Message, cc
 	n.handOver(led)
 }
 
-// withoutGuest takes this replica out of the learners if it is one only for raft
-// (see stepSnapshot), until it is added.
+// withoutGuest hides the learner role that inviteSelf gave this replica, until the replica
+// is really added.
 func (r *reconfiguration) withoutGuest(n *node, cc *raftpb.ConfChangeV2, cs *raftpb.ConfState) *raftpb.ConfState {
 	for _, c := range cc.GetChanges() {
 		if c.GetNodeId() == n.self {
@@ -75,7 +75,7 @@ func (r *reconfiguration) finish(e *raftpb.Entry, now config) {
 	}
 }
 
-// abandon answers ChangeMembers when this replica leads no more.
+// abandon fails the pending ChangeMembers call, if there is one.
 func (r *reconfiguration) abandon(why error) {
 	if r.pending != nil {
 		r.pending.done <- memberChangeResult{err: why}
@@ -96,8 +96,8 @@ func (r *reconfiguration) leaveJoint(n *node, now time.Time) {
 	}
 }
 
-// adopt gives a replica that joined without a snapshot the configuration before
-// the first change, which was given to the first members and is in no entry.
+// adopt installs the group's first configuration, which has no log entry, on a replica
+// that joined without a snapshot.
 func (n *node) adopt(base config) {
 	if len(n.history.current().Voters) > 0 || len(base.Voters) == 0 {
 		return
@@ -111,9 +111,8 @@ func (n *node) adopt(base config) {
 	n.history.reset(base)
 }
 
-// inviteSelf makes this replica a learner in a snapshot that is older than its
-// addition to the group: raft installs no other. Only raft is told so; the
-// snapshot's own configuration stays what it is.
+// inviteSelf adds this replica as a learner to a snapshot that predates its membership,
+// which raft would otherwise refuse. The stored configuration is unchanged.
 func inviteSelf(m *raftpb.Message, self uint64) {
 	cs := m.GetSnapshot().GetMetadata().GetConfState()
 	if !slices.Contains(slices.Concat(cs.GetVoters(), cs.GetLearners(), cs.GetVotersOutgoing()), self) {

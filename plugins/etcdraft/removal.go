@@ -17,8 +17,8 @@ type removal struct {
 	knockAt time.Time // when a learner without a leader next contacts the members
 }
 
-// learn takes a peer's word that the configuration at index lacks this
-// replica. One that has come as far itself knows better.
+// learn accepts a peer's report that the configuration at index excludes this replica,
+// unless the local log has already reached that configuration.
 func (r *removal) learn(n *node, peer, index uint64) {
 	if index <= n.history.current().Index || index > maxIndex || r.expelled(n) {
 		return
@@ -27,11 +27,11 @@ func (r *removal) learn(n *node, peer, index uint64) {
 	n.log.Warn("a peer says that this replica was removed", "peer", peer, "index", index)
 }
 
-// expelled tells whether this replica was removed by a configuration that its own
+// expelled reports whether this replica was removed by a configuration that its own
 // log does not reach.
 func (r *removal) expelled(n *node) bool { return r.index != 0 && r.index > n.history.current().Index }
 
-// passiveRole is what this replica is when it neither leads nor stands.
+// passiveRole returns this replica's role when it is neither leader nor candidate.
 func (r *removal) passiveRole(n *node) consensus.Role {
 	c := n.history.current()
 	if r.expelled(n) {
@@ -46,10 +46,10 @@ func (r *removal) passiveRole(n *node) consensus.Role {
 	return consensus.Follower
 }
 
-// keepQuiet withholds time from an expelled replica, so that it stands in no
-// election, and lets it follow nobody. It still gives its vote: of two, the one that
-// stays may need it to learn that it is alone. A leader is deposed first, by the
-// answers that it does not get.
+// keepQuiet reports whether ticks must be withheld so that an expelled replica never
+// campaigns, and makes it forget its leader. The replica still votes: in a group of two,
+// the other may need that vote to learn that it is alone. An expelled leader keeps ticking
+// until the quorum check deposes it.
 func (r *removal) keepQuiet(n *node) bool {
 	if !r.expelled(n) {
 		return false
@@ -66,7 +66,7 @@ func (r *removal) keepQuiet(n *node) bool {
 	return true
 }
 
-// tempts tells whether m could make an expelled replica stand or win.
+// tempts reports whether m could make an expelled replica campaign or win an election.
 func (r *removal) tempts(n *node, m *raftpb.Message, status raft.BasicStatus) bool {
 	switch m.GetType() {
 	case raftpb.MsgTimeoutNow, raftpb.MsgVoteResp, raftpb.MsgPreVoteResp:
@@ -75,9 +75,9 @@ func (r *removal) tempts(n *node, m *raftpb.Message, status raft.BasicStatus) bo
 	return false
 }
 
-// knock lets a learner without a leader show itself to the members, which then can
-// say that it was removed: unlike a voter it stands in no election, and so would
-// send nothing ever. The message is one that a leader takes for a sign of life.
+// knock makes a leaderless learner contact the members, so that they can report its
+// removal. A learner never campaigns and would otherwise stay silent. A leader treats the
+// message as an ordinary heartbeat response.
 func (r *removal) knock(n *node, now time.Time) {
 	if now.Before(r.knockAt) {
 		return
@@ -95,7 +95,7 @@ func (r *removal) knock(n *node, now time.Time) {
 	}
 }
 
-// heard puts knocking off when a leader has sent m.
+// heard postpones the next knock if m comes from a leader.
 func (r *removal) heard(n *node, m *raftpb.Message, now time.Time) {
 	if t := m.GetType(); t == raftpb.MsgApp || t == raftpb.MsgHeartbeat {
 		r.knockAt = now.Add(2 * n.timing.election)

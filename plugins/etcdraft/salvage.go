@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/plugins/seglog"
 )
 
-// salvageBytes is how much one Read of remains returns, about.
+// salvageBytes is the approximate size of one Read.
 const salvageBytes = 1 << 20
 
 var _ consensus.Salvager = (*Backend)(nil)
@@ -40,7 +40,7 @@ func (b *Backend) Salvage(dir string, raw json.RawMessage, g consensus.GroupID) 
 	return r, nil
 }
 
-// remains is a group in a log that nobody runs.
+// remains reads a group from a stopped replica's log.
 type remains struct {
 	storage   storage
 	snapshots snapshot.Dir

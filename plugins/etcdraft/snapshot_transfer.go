@@ -19,8 +19,8 @@ import (
 	"github.com/quorate/quorate/plugins/seglog"
 )
 
-// A snapshot connection, behind the hello: head, content, answer. Integers are
-// little endian.
+// After the hello, a snapshot connection carries a header, the content and an answer.
+// Integers are little endian.
 //
 //	head   | len u32 | JSON: snapshotHead |
 //	answer | the answer of the hello      |
@@ -37,8 +37,7 @@ type snapshotHead struct {
 	Meta    snapshotMeta `json:"meta"`
 }
 
-// receivedSnapshot is a snapshot of a leader whose content is here, in a
-// temporary file.
+// receivedSnapshot is a leader's snapshot that has been received but not installed.
 type receivedSnapshot struct {
 	m    *raftpb.Message
 	meta snapshotMeta

@@ -135,9 +135,8 @@ func (s *snapshots) commit(m consensus.SnapshotMeta, meta snapshotMeta, file *sn
 	return err
 }
 
-// compactTo returns up to where entries are dropped once there is a snapshot at
-// index: its retention stays for slow followers, and so does everything behind a
-// snapshot that is on its way to one.
+// compactTo returns the last entry to drop after a snapshot at index. It keeps the
+// retention for slow followers, and all entries after any snapshot that is being sent.
 func (s *snapshots) compactTo(index uint64) (compacted, term uint64, err error) {
 	info := s.store.info()
 	compacted = index - min(index, s.tuning.RetainEntries)

@@ -39,8 +39,8 @@ func (g *group) LoopAge() (loop, sync time.Duration) {
 	return max(time.Since(time.Unix(0, at)), 0), g.store.log.SyncAge()
 }
 
-// Status implements consensus.Group. What the loop knows of the peers is at most
-// a heartbeat interval old.
+// Status implements consensus.Group. The peer status is at most one heartbeat interval
+// old.
 func (g *group) Status() consensus.Status {
 	info := g.store.info()
 	leadership, _ := g.view.leadership.Get()

@@ -6,8 +6,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// stepMessage gives raft a peer's message, unless it is void or cannot be true:
-// raft would panic.
+// stepMessage passes a peer's message to raft unless it is filtered out.
 func (l *loop) stepMessage(m *raftpb.Message, now time.Time) {
 	status := l.node.BasicStatus()
 	if l.filter.void(l.node, m, status) || l.removal.tempts(l.node, m, status) {
@@ -19,10 +18,10 @@ func (l *loop) stepMessage(m *raftpb.Message, now time.Time) {
 		return
 	}
 	if m.GetType() == raftpb.MsgTimeoutNow {
-		l.drain() // raft does not stand while a configuration that it has is not applied
+		l.drain() // raft does not campaign while a configuration change is unapplied
 	}
-	// An error is for messages of replicas that are not in the group, and for
-	// proposals; neither matters here.
+	// Step fails only for messages from non-members and for proposals; both can be
+	// ignored.
 	_ = l.node.Step(m)
 }
 
@@ -43,7 +42,7 @@ func (l *loop) stepSnapshot(s *receivedSnapshot) {
 	l.arriving = nil
 }
 
-// stepWritten takes the writer's report.
+// stepWritten handles a completed write.
 func (l *loop) stepWritten(w written) {
 	l.node.durableTerm = max(l.node.durableTerm, w.term)
 	if w.snapshot != nil {
@@ -54,7 +53,7 @@ func (l *loop) stepWritten(w written) {
 	}
 }
 
-// installed is called when a leader's snapshot is the newest one here, durably.
+// installed is called once a leader's snapshot is durable.
 func (l *loop) installed(s *receivedSnapshot) {
 	index := s.position().Index
 	l.members.restore(l.node, s.meta.Config)

@@ -12,12 +12,12 @@ import (
 	"github.com/quorate/quorate/plugins/seglog"
 )
 
-// storage is one group's part of the segment log, as raft wants to read it. The
-// writer changes it; raft allows for that.
+// storage presents one group's part of the segment log as a raft.Storage. Raft permits the
+// writer to change it concurrently.
 type storage struct {
 	log   *seglog.Log
 	group uint64
-	fail  func(error) // the disk cannot be read: raft must not get the chance to make do
+	fail  func(error) // called on a read error, before raft can continue without the data
 }
 
 var _ raft.Storage = (*storage)(nil)
@@ -27,8 +27,8 @@ func (s *storage) info() seglog.Info {
 	return info
 }
 
-// InitialState returns what was recovered. The commit index may have been
-// written without a sync before the snapshot that proves a higher one.
+// InitialState returns the recovered state. The commit index is written without a sync, so
+// it may lag behind the snapshot.
 func (s *storage) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
 	info, ok := s.log.Info(s.group)
 	if !ok {
@@ -81,8 +81,8 @@ func (s *storage) FirstIndex() (uint64, error) {
 	return s.info().First, nil
 }
 
-// Snapshot implements raft.Storage: only what the log's mark says, the content
-// is sent from its file.
+// Snapshot implements raft.Storage. It returns only metadata; the content is sent from its
+// file.
 func (s *storage) Snapshot() (*raftpb.Snapshot, error) {
 	info := s.info()
 	if info.Mark.Index == 0 {

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// timing is the host's wish in raft's ticks.
+// timing is the host's timing converted to raft ticks.
 type timing struct {
 	tick, heartbeat, election     time.Duration
 	heartbeatTicks, electionTicks int
@@ -33,7 +33,7 @@ func newTiming(t consensus.Timing) (timing, error) {
 	return r, nil
 }
 
-// maxElection keeps the ticks of an election countable.
+// maxElection keeps the tick count of an election timeout from overflowing.
 const maxElection = time.Hour
 
 func checkTiming(t consensus.Timing) []consensus.Diagnostic {
@@ -50,8 +50,8 @@ func checkTiming(t consensus.Timing) []consensus.Diagnostic {
 	return problems
 }
 
-// CheckStart reports what Start and OpenGroup would refuse of a host's timing and of
-// the first members of a group. Paths are those of the host: timing/heartbeat, peers.
+// CheckStart reports the problems that Start and OpenGroup would find in the timing and
+// the initial members. Paths refer to the host's settings: timing/heartbeat, peers.
 func (b *Backend) CheckStart(t consensus.Timing, first []consensus.Member) []consensus.Diagnostic {
 	problems := checkTiming(t)
 	if len(first) > maxMembers {
@@ -60,7 +60,7 @@ func (b *Backend) CheckStart(t consensus.Timing, first []consensus.Member) []con
 	return problems
 }
 
-// withDefaults fills in what the host left open.
+// withDefaults replaces zero values with defaults.
 func withDefaults(t consensus.GroupTuning) consensus.GroupTuning {
 	set := func(v *uint64, otherwise uint64) {
 		if *v == 0 {

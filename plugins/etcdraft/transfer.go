@@ -13,9 +13,9 @@ import (
 
 var _ consensus.LeadershipTransferer = (*group)(nil)
 
-// TransferLeadership implements consensus.LeadershipTransferer: to NoLeader is
-// the voter that is the furthest. Proposals are rejected meanwhile. A transfer
-// that fails leaves this replica the leader, unless somebody else was elected.
+// TransferLeadership implements consensus.LeadershipTransferer. NoLeader selects the most
+// up-to-date voter. Proposals are rejected during the transfer. If it fails, this replica
+// remains leader unless another was elected.
 func (g *group) TransferLeadership(ctx context.Context, to uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*g.backend.timing.election)
 	defer cancel()
@@ -42,7 +42,7 @@ func (g *group) TransferLeadership(ctx context.Context, to uint64) error {
 	return membership.AwaitTransfer(ctx, &g.view.leadership, g.ctx.Done(), a.term, a.to)
 }
 
-// transfer starts a transfer and returns to whom. It runs in the loop.
+// transfer starts a leadership transfer and returns its target.
 func (n *node) transfer(to uint64) (uint64, error) {
 	status := n.Status()
 	if status.RaftState != raft.StateLeader {
@@ -65,8 +65,8 @@ func (n *node) transfer(to uint64) (uint64, error) {
 	return to, nil
 }
 
-// successor returns the voter that is the furthest of those that answer, as of
-// the given status of this leader; NoLeader if there is none.
+// successor returns the most up-to-date active voter according to the given leader status,
+// or NoLeader.
 func (n *node) successor(of raft.Status) uint64 {
 	var to, match uint64
 	for _, id := range n.history.current().Voters {
@@ -78,8 +78,8 @@ func (n *node) successor(of raft.Status) uint64 {
 	return to
 }
 
-// handOver lets the best of the other voters stand at once when a leader has
-// taken itself out: without it they would wait for an election timeout.
+// handOver asks the best remaining voter to campaign after the leader has removed or
+// demoted itself, which saves an election timeout.
 func (n *node) handOver(before raft.Status) {
 	if before.RaftState != raft.StateLeader || n.BasicStatus().RaftState == raft.StateLeader {
 		return

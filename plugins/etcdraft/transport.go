@@ -42,18 +42,18 @@ type transport struct {
 
 	mu      sync.Mutex
 	book    addressBook
-	inbound map[net.Conn]uint64 // from whom; 0 before the hello
+	inbound map[net.Conn]uint64 // peer id; 0 before the hello
 }
 
-// messageHost is where the transport delivers.
+// messageHost receives the transport's messages and events.
 type messageHost interface {
 	// group returns an open group or nil.
 	group(id uint64) *group
-	// peerUnreachable is told of lost messages.
+	// peerUnreachable is called when messages to a peer were lost.
 	peerUnreachable(peer uint64)
-	// follows tells whether a peer leads a group of this replica.
+	// follows reports whether a peer leads a group of this replica.
 	follows(peer uint64) bool
-	// peerGone is told that such a peer's process has ended.
+	// peerGone is called when such a leader's process has died.
 	peerGone(peer uint64)
 }
 
@@ -154,8 +154,7 @@ func (t *transport) serve(conn net.Conn) {
 	}
 }
 
-// replace makes conn the one message connection of a peer: an older one is of a
-// life that the peer has left behind.
+// replace makes conn the peer's only message connection and closes any stale one.
 func (t *transport) replace(conn net.Conn, from uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

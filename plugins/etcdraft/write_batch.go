@@ -6,14 +6,14 @@ import (
 	"github.com/quorate/quorate/plugins/seglog"
 )
 
-// writeBatch gathers tasks into one write per group, as the log wants them.
+// writeBatch merges tasks into one write per group, as the log requires.
 type writeBatch struct {
 	writes []seglog.Write
 	sync   bool
 }
 
-// add takes t, or returns false if it does not go with what the batch has of its
-// group already: entries that do not follow, or a snapshot.
+// add merges t into the batch. It returns false if the batch already has a write for the
+// group and t has a snapshot or non-consecutive entries.
 func (b *writeBatch) add(t *appendTask) bool {
 	w := b.find(t.link.group)
 	entries := t.m.GetEntries()

@@ -12,11 +12,10 @@ import (
 	"github.com/quorate/quorate/plugins/seglog"
 )
 
-// writer is the append thread of all groups: it writes what their loops hand
-// over, in order, syncs once for all that came together, and only then lets the
-// answers go. Its queue is bounded by raft: a leader appends at most
-// MaxUncommittedBytes, a follower gets at most MaxInflightBytes ahead of its
-// answers.
+// writer is the append thread for all groups. It writes their tasks in order, syncs once
+// per batch, and only then releases the responses. Raft bounds its queue: a leader appends
+// at most MaxUncommittedBytes, and a follower receives at most MaxInflightBytes before it
+// responds.
 type writer struct {
 	log    *seglog.Log
 	fatal  *fataler
@@ -24,15 +23,15 @@ type writer struct {
 	failed error // set by the first failed write; owned by run
 }
 
-// appendTask is one MsgStorageAppend, or something besides raft: the mark of the
-// host's snapshot, the end of the group.
+// appendTask is a MsgStorageAppend, a direct write such as a snapshot mark or a group's
+// deletion, or a barrier with neither.
 type appendTask struct {
 	link     *link // delivers the responses to m
 	m        *raftpb.Message
 	newTerm  bool              // m changes the term or the vote
 	snapshot *receivedSnapshot // to install with m
-	direct   *seglog.Write     // instead of m: something besides raft, with a sync
-	done     func(error)       // of direct, or of nothing: then it tells that the writer got here
+	direct   *seglog.Write     // written and synced instead of m
+	done     func(error)       // called for a direct write or a barrier
 }
 
 func newWriter(log *seglog.Log, fatal *fataler) *writer {
@@ -118,8 +117,8 @@ func (w *writer) flush(b *writeBatch, sync bool) error {
 	return w.log.Append(sync, writes...)
 }
 
-// writeDirect writes what does not come from raft. A snapshot mark that was
-// overtaken by a leader's does not fit: that is its caller's problem, not the log's.
+// writeDirect performs a write that does not come from raft. A snapshot mark that a
+// leader's snapshot has overtaken is invalid, which fails only that task.
 func (w *writer) writeDirect(t *appendTask) error {
 	if t.direct == nil {
 		return nil
@@ -132,8 +131,8 @@ func (w *writer) writeDirect(t *appendTask) error {
 	return err
 }
 
-// do waits until everything submitted before is written, and write as well. It
-// returns seglog.ErrInvalid for a write that does not fit.
+// do waits for all earlier tasks and for write, which may be nil. It returns
+// seglog.ErrInvalid if write conflicts with the log.
 func (w *writer) do(write *seglog.Write) error {
 	done := make(chan error, 1)
 	w.submit(appendTask{direct: write, done: func(err error) { done <- err }})
@@ -148,8 +147,7 @@ func (t *appendTask) finish(err error) {
 	}
 }
 
-// deliver sends what waited for the sync: messages to peers, and to the group's
-// own loop through its inbox.
+// deliver sends the responses that waited for the sync, to peers and to the group's loop.
 func (t *appendTask) deliver() {
 	if t.m == nil {
 		t.finish(nil)
@@ -169,7 +167,7 @@ func (t *appendTask) deliver() {
 	t.link.inbox.put(func(i *inboxItems) { i.written = append(i.written, done) })
 }
 
-// needsSync tells whether the task's part of the batch must be durable before
+// needsSync reports whether the task's part of the batch must be durable before
 // anything else happens. Raft asks for it with responses; a new term or vote is
 // synced even without, because the term is reported to the host.
 func (t *appendTask) needsSync() bool {

@@ -8,9 +8,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// addressBook is where members are. As long as they are the first ones, what
-// the host says now goes before what the log says; once they were changed, the
-// log is right: the host's list may be of the day on which it was written.
+// addressBook resolves members' addresses. The host's list takes precedence until the
+// first membership change. After that the log does, because the list may be outdated.
 type addressBook struct {
 	store *store
 	self  raft.Server

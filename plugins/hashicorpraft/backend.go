@@ -127,7 +127,7 @@ func (b *backend) OpenGroup(_ context.Context, spec consensus.GroupSpec) (consen
 
 var _ consensus.TLSReloader = (*backend)(nil)
 
-// ReloadPeerTLS takes certificates for connections that are made from now on.
+// ReloadPeerTLS sets the certificates for new connections.
 func (b *backend) ReloadPeerTLS(t consensus.PeerTLS) error {
 	b.mu.Lock()
 	s := b.streams

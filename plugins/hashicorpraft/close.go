@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// Close stops the group, after what is in flight was answered. A leader without
-// a quorum answers that when its lease has run out.
+// Close stops the group after answering the proposals in flight. A leader without a quorum
+// answers them when its lease expires.
 func (g *group) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*g.b.cfg.Timing.ElectionTimeout)
 	defer cancel()
@@ -48,8 +48,8 @@ func (g *group) closeOnce(ctx context.Context) error {
 	return err
 }
 
-// shutDown stops the library, which would wait for peers that do not answer: if
-// it takes longer than an election, what goes over the network ends.
+// shutDown stops the library. The library waits for unresponsive peers, so all connections
+// are closed after one election timeout.
 func (g *group) shutDown() error {
 	down := make(chan error, 1)
 	go func() { down <- g.raft.Shutdown().Error() }()

@@ -6,20 +6,20 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// configuration is the members as an entry of the log has them.
+// configuration is a set of members and the index of its log entry.
 type configuration struct {
 	raft.Configuration
 	index uint64
 }
 
-// configurations are those in the log and the newest snapshot, ascending. The
-// library tells the newest, but not its index, and not the ones before it: a
-// snapshot needs the one that was in force at its position.
+// configurations lists the configurations in the newest snapshot and the log, in ascending
+// order. A snapshot needs the one in force at its index, but the library exposes only the
+// latest, without its index.
 //
 // Guarded by store.mu.
 type configurations []configuration
 
-// append takes the configurations among logs.
+// append adds the configuration entries in logs.
 func (c *configurations) append(logs []*raft.Log) {
 	for _, l := range logs {
 		if l.Type == raft.LogConfiguration {
@@ -28,12 +28,12 @@ func (c *configurations) append(logs []*raft.Log) {
 	}
 }
 
-// cut forgets those from index on.
+// cut drops the configurations at or after index.
 func (c *configurations) cut(index uint64) {
 	*c = slices.DeleteFunc(*c, func(one configuration) bool { return one.index >= index })
 }
 
-// start replaces what came before the snapshot at index by what the snapshot has.
+// start replaces the configurations up to index with the snapshot's.
 func (c *configurations) start(first configuration, index uint64) {
 	later := slices.DeleteFunc(slices.Clone(*c), func(one configuration) bool { return one.index <= index })
 	*c = append(configurations{first}, later...)

@@ -7,9 +7,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// counter is the library's state machine. The real one is the host's, which
-// reads from the log: this one only passes on how far the log is committed. It
-// must never block, or the library's main loop would.
+// counter is the library's state machine. It only reports the commit index; the real state
+// machine is in the host, which reads the log. Blocking here would block the library's
+// main loop.
 type counter struct {
 	committed func(index, bytes uint64)
 }
@@ -31,7 +31,7 @@ func (c counter) ApplyBatch(logs []*raft.Log) []any {
 // Apply is not called: the library prefers ApplyBatch.
 func (c counter) Apply(l *raft.Log) any { return c.ApplyBatch([]*raft.Log{l})[0] }
 
-// Snapshot refuses: the host saves snapshots, by another way.
+// Snapshot always fails, because the host saves snapshots through SaveSnapshot.
 func (c counter) Snapshot() (raft.FSMSnapshot, error) {
 	return nil, errors.New("snapshots are saved by the host")
 }

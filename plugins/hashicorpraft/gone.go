@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/detector"
 )
 
-// suspect is told that a replica has no connection to this one any more. It must not
-// wait: whoever comes while succeed is at one is forgotten, and falls silent.
+// suspect is called when a replica's last inbound connection closes. It must not block, so
+// it drops the report if one is already queued; the heartbeat timeout covers that case.
 func (g *group) suspect(replica uint64) {
 	select {
 	case g.suspected <- replica:
@@ -21,9 +21,8 @@ func (g *group) suspect(replica uint64) {
 	}
 }
 
-// succeed makes an end of following a leader whose process is gone, instead of
-// waiting for the library's heartbeat timer. That one looks only once in one to two
-// time-outs, and so may take three.
+// succeed abandons a dead leader without waiting for the library's heartbeat timer, which
+// fires once every one to two timeouts and so can take three.
 func (g *group) succeed() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -32,7 +31,7 @@ func (g *group) succeed() {
 		cancel()
 	})
 	if _, changed := g.Leadership(); slices.Equal(g.voters(), []uint64{g.b.cfg.ReplicaID}) {
-		g.hurry(changed) // nobody else can lead: the only voter waits for no time-out
+		g.hurry(changed) // a sole voter need not wait for a timeout
 	}
 	for {
 		select {
@@ -44,14 +43,13 @@ func (g *group) succeed() {
 	}
 }
 
-// forgetLeader makes the library take gone for gone, if it follows it, and its
-// process has ended: that is, it has the library's heartbeat timer run out at once.
-// It stands for election then, with a pre-vote, and votes for others. A leader that is there
-// after all loses nothing by it: the others, who hear of it, refuse.
+// forgetLeader expires the library's heartbeat timer if gone is the leader and its process
+// has died. The library then starts a pre-vote and grants votes. A false alarm is
+// harmless, because voters that still hear from the leader refuse.
 //
-// The time-out can not be set below the lease, so that is waited for; and then for
-// this replica's turn, since who stands first does so in vain: the others must have
-// forgotten the leader, and in this library who forgets stands.
+// The timeout cannot be set below the lease, so forgetLeader waits for the lease and then
+// for this replica's turn. In this library, forgetting the leader means campaigning, and a
+// campaign succeeds only once enough other voters have forgotten it too.
 func (g *group) forgetLeader(ctx context.Context, gone uint64) {
 	l, changed := g.Leadership()
 	address, known := g.addressOf(gone)
@@ -71,8 +69,8 @@ func (g *group) forgetLeader(ctx context.Context, gone uint64) {
 	g.hurry(changed)
 }
 
-// hurry has the library look at its heartbeat timer now, and take a leader for gone
-// that was silent for the lease. It waits for what comes of it.
+// hurry lowers the heartbeat timeout to the lease, which makes the library check it
+// immediately, and waits for the result.
 func (g *group) hurry(changed <-chan struct{}) {
 	hurried := g.timing
 	hurried.HeartbeatTimeout = leaderLease(g.b.cfg.Timing)

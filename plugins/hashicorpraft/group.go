@@ -28,11 +28,9 @@ const (
 
 // group is the one replicated log.
 //
-// Five goroutines belong to it: watch turns the library's state into
-// Leadership, by level; pulse sees that the library's main loop turns; submit
-// hands proposals to the library in order; complete answers them in that order;
-// succeed makes an end of waiting for a leader that is gone.
-// Everything else is the library's.
+// It runs five goroutines besides the library's: watch publishes leadership, pulse probes
+// the library's main loop, succeed reacts to a dead leader, and the proposer's submit and
+// complete forward and answer proposals.
 type group struct {
 	b    *backend
 	spec consensus.GroupSpec
@@ -47,7 +45,7 @@ type group struct {
 	proposer  *proposer
 	wish      *snapshot.Wish
 
-	timing    raft.ReloadableConfig // what the library runs with, but for moments
+	timing    raft.ReloadableConfig // the normal timing, which hurry overrides briefly
 	suspected chan uint64           // a replica without connections, for succeed
 	observed  chan raft.Observation // wakes watch
 	stopWatch chan struct{}
@@ -101,7 +99,7 @@ func (g *group) advance(index, bytes uint64) {
 	g.wish.Update(g.logLength)
 }
 
-// installed takes over a snapshot that the leader sent and that is stored.
+// installed is called once a leader's snapshot is durable.
 func (g *group) installed(m raft.SnapshotMeta) {
 	if !g.store.install(m.Index, m.Term, configuration{m.Configuration, m.ConfigurationIndex}) {
 		g.failing.Do(func() { close(g.failed) })
@@ -125,8 +123,8 @@ func (g *group) Err() error {
 	}
 }
 
-// Read delivers from the log store. What is committed in it never changes, so
-// nothing is locked meanwhile; only compaction may take it away.
+// Read reads from the log store without a lock. Committed entries never change, although
+// compaction may remove them.
 func (g *group) Read(from uint64, maxBytes int) ([]consensus.Entry, uint64, <-chan struct{}, error) {
 	commit, more := g.commit.Get() // before the check, so that a later close wakes the reader
 	if g.closed.Load() {
@@ -142,7 +140,7 @@ func (g *group) Read(from uint64, maxBytes int) ([]consensus.Entry, uint64, <-ch
 		return nil, commit, more, nil
 	}
 	entries, err := g.store.entries(from, commit, maxBytes)
-	if errors.Is(err, raft.ErrLogNotFound) { // it was there a moment ago
+	if errors.Is(err, raft.ErrLogNotFound) { // compacted since the check above
 		err = errors.Join(g.compacted(from), err)
 	}
 	return entries, commit, nil, err
@@ -160,7 +158,7 @@ func (g *group) compacted(from uint64) error {
 	return nil
 }
 
-// Status of a leader has its peers; that of a follower, the leader alone.
+// Status implements consensus.Group. A leader lists all peers, a follower only its leader.
 func (g *group) Status() consensus.Status {
 	first, err := g.store.firstReadable()
 	if err != nil {

@@ -12,13 +12,13 @@ import (
 	"github.com/quorate/quorate/consensus/peertls"
 )
 
-// identity is what this replica shows its peers, and asks of them.
+// identity is this replica's certificate and its requirements for peers.
 type identity struct {
 	peer   consensus.PeerTLS
 	server *tls.Config
 }
 
-// reload takes an identity for the connections to come.
+// reload sets the identity for new connections.
 func (s *streams) reload(peer consensus.PeerTLS) error {
 	peer.CA, peer.Cert, peer.Key = slices.Clone(peer.CA), slices.Clone(peer.Cert), slices.Clone(peer.Key)
 	peer.AllowedSANs = slices.Clone(peer.AllowedSANs)
@@ -30,8 +30,8 @@ func (s *streams) reload(peer consensus.PeerTLS) error {
 	return nil
 }
 
-// client returns the configuration to dial address with, which should be of
-// replica; NoLeader if that is not known.
+// client returns the TLS configuration for dialing replica at address. The replica is
+// NoLeader if it is unknown.
 func (i *identity) client(address, cluster string, replica uint64) (*tls.Config, error) {
 	cfg, err := peertls.Client(&i.peer, address)
 	if err != nil || replica == consensus.NoLeader {
@@ -49,8 +49,7 @@ func (i *identity) client(address, cluster string, replica uint64) (*tls.Config,
 	return cfg, nil
 }
 
-// secure makes the handshake on a connection that was dialled, and closes it if
-// that fails.
+// secure performs the client handshake and closes conn if it fails.
 func (i *identity) secure(ctx context.Context, conn net.Conn, address, cluster string, replica uint64) (net.Conn, error) {
 	cfg, err := i.client(address, cluster, replica)
 	if err != nil {

@@ -81,7 +81,7 @@ func listenAs(t *testing.T, replica uint64, who *consensus.PeerTLS) *layer {
 	return listenWith(t, consensus.StartConfig{ClusterID: "c", ReplicaID: replica, Peer: consensus.PeerEndpoint{Listen: "127.0.0.1:0", TLS: who}})
 }
 
-// connects tells whether from and to come to an understanding. from knows to as
+// connects reports whether from and to come to an understanding. from knows to as
 // replica 2.
 func connects(t *testing.T, from, to *layer) bool {
 	t.Helper()

@@ -14,16 +14,15 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// layer is the streams as one opening of the group has them. The library closes
-// it with its transport; the listener stays, for the group's next opening.
+// layer is the raft.StreamLayer for one opening of the group. The library closes it with
+// its transport, while the listener stays open for the next opening.
 //
-// The library never ends the connections that it has in use, and waits for what
-// it has asked of a peer until that times out: several seconds when the peer is
-// frozen. So a stop cuts all of them if it must.
+// The library never closes connections that are in use, and waits several seconds for a
+// frozen peer. The layer tracks them so that a stop can close them.
 type layer struct {
 	*streams
 	owner    func(raft.ServerAddress) uint64
-	lost     func(replica uint64) // its last connection has ended; must not wait. May be nil
+	lost     func(replica uint64) // called when a replica's last connection closes; must not block; may be nil
 	accepted chan net.Conn
 	ctx      context.Context // ends with cut
 	cancel   context.CancelFunc
@@ -36,8 +35,8 @@ type layer struct {
 
 var _ raft.StreamLayer = (*layer)(nil)
 
-// open gives the streams to a group. owner tells who is at an address, lost is told
-// of replicas that have no connection any more.
+// open returns a layer for a group. It uses owner to map an address to a replica, and
+// calls lost when a replica's last connection closes.
 func (s *streams) open(owner func(raft.ServerAddress) uint64, lost func(replica uint64)) *layer {
 	l := &layer{streams: s, owner: owner, lost: lost, accepted: make(chan net.Conn), closed: make(chan struct{}), conns: map[net.Conn]struct{}{}}
 	l.ctx, l.cancel = context.WithCancel(s.ctx)
@@ -45,7 +44,8 @@ func (s *streams) open(owner func(raft.ServerAddress) uint64, lost func(replica 
 	return l
 }
 
-// take hands an accepted connection to the library; false if that is gone.
+// take passes an accepted connection to the library. It returns false if the layer was
+// cut.
 func (l *layer) take(conn net.Conn) bool {
 	held := l.hold(conn)
 	select {
@@ -81,7 +81,7 @@ func (l *layer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Con
 	return l.hold(conn), nil
 }
 
-// Close implements net.Listener: it ends this layer and what goes over it.
+// Close implements net.Listener. It also closes the layer's connections.
 func (l *layer) Close() error {
 	l.cut()
 	l.closing.Do(func() { close(l.closed) })
@@ -89,14 +89,14 @@ func (l *layer) Close() error {
 	return nil
 }
 
-// cut ends every connection, and there will be none any more. Accept waits on:
-// the library would take its end for a fault.
+// cut closes all current and future connections. Accept keeps blocking, because the
+// library would treat its return as a failure.
 func (l *layer) cut() {
 	l.cancel()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for c := range l.conns {
-		_ = c.Close() // its user sees that it is closed
+		_ = c.Close() // its user gets an error
 	}
 }
 
@@ -106,7 +106,7 @@ func (l *layer) hold(conn net.Conn) *held {
 	defer l.mu.Unlock()
 	l.conns[conn] = struct{}{}
 	if l.ctx.Err() != nil {
-		_ = conn.Close() // too late; its user sees that
+		_ = conn.Close() // too late; its user gets an error
 	}
 	return &held{Conn: conn, layer: l}
 }
@@ -124,7 +124,7 @@ func (h *held) Close() error {
 	return h.Conn.Close()
 }
 
-// dial connects to address, where replica should be, and says who dials whom.
+// dial connects to replica at address and sends the preamble.
 func (s *streams) dial(ctx context.Context, address string, replica uint64) (net.Conn, error) {
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "tcp", address)

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/datadir"
 )
 
-// What the log can be kept in; values of the option log_store.
+// Values of the log_store option.
 const (
 	storeSegments = "seglog"
 	storeRaftWAL  = "raft-wal"
@@ -22,11 +22,11 @@ const (
 
 const (
 	logFolder = "log"
-	storeMark = "log_store" // a file that names what the log beside it was made with
+	storeMark = "log_store" // file that records which store created the log
 )
 
-// openLog opens the log of the group in dir, with what it was made with. A new
-// one is made with what o asks for.
+// openLog opens the log in dir with the store that created it. A new log uses the store
+// that o selects.
 func openLog(dir string, o Options) (wal, error) {
 	made, err := madeWith(dir)
 	if err != nil {
@@ -56,8 +56,8 @@ func openLog(dir string, o Options) (wal, error) {
 	return w, nil
 }
 
-// madeWith returns what the log in dir was made with; nothing if there is none
-// yet. One without a mark is of the time when there was only raft-wal.
+// madeWith returns the store that created the log in dir, or "" if there is no log. A log
+// without the marker file predates seglog support.
 func madeWith(dir string) (string, error) {
 	b, err := os.ReadFile(filepath.Join(dir, storeMark))
 	switch name := strings.TrimSuffix(string(b), "\n"); {

@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// logger lets the library, which knows hclog, write to slog.
+// logger adapts slog to the library's hclog interface.
 type logger struct {
 	to   *slog.Logger
 	name string
@@ -25,9 +25,8 @@ var levels = map[hclog.Level]slog.Level{
 	hclog.Warn: slog.LevelWarn, hclog.Error: slog.LevelError,
 }
 
-// perAttempt is what the library says, as an error, of every single request that a
-// peer did not answer; of one that is down, several times in a second for as long as
-// that lasts. silence says it once instead.
+// perAttempt lists the errors that the library logs forevery unanswered request, several
+// times a second while a peer is down. They are lowered to debug; see silence.
 var perAttempt = []string{
 	"failed to heartbeat to", "failed to appendEntries to", "failed to pipeline appendEntries",
 	"failed to start pipeline replication to", "failed to make requestVote RPC",

@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// LoopAge tells for how long the library's main loop, or watch, has not turned,
-// and since when the log is being written.
+// LoopAge returns the time since the library's main loop or watch last ran, and the
+// duration of the log write in progress.
 func (g *group) LoopAge() (loop, sync time.Duration) {
 	now := time.Now().UnixNano()
 	if since := g.store.writing.Load(); since != 0 {
@@ -18,9 +18,8 @@ func (g *group) LoopAge() (loop, sync time.Duration) {
 
 func (g *group) turned() { g.lastTurn.Store(time.Now().UnixNano()) }
 
-// pulse asks the library's main loop for something, again and again, to see that
-// it turns. Bootstrapping with no members is refused in every state, by the loop
-// itself, with no effect; what looks cheaper does not pass through the loop.
+// pulse probes the library's main loop periodically. The loop itself refuses an empty
+// bootstrap in every state, without side effects; cheaper calls bypass the loop.
 func (g *group) pulse() {
 	every := time.NewTicker(max(g.b.cfg.Timing.Heartbeat, 10*time.Millisecond))
 	defer every.Stop()

@@ -15,13 +15,12 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/membership"
 )
 
-// changeTimeout is how long a change may wait for its turn if the caller's
-// context has no end.
+// changeTimeout is how long a change may be queued if its context has no deadline.
 const changeTimeout = 10 * time.Second
 
-// serverID is what the library calls a replica: its id, and behind an @ its
-// broker's if that is another one. The library keeps nothing else of a member,
-// and a leader must be found by either.
+// serverID returns the library's name for a replica: its id, followed by @ and the broker
+// id if that differs. The library stores no other member data, and a leader must be
+// identifiable by both ids.
 func serverID(replica uint64, broker int32) raft.ServerID {
 	id := strconv.FormatUint(replica, 10)
 	if int64(broker) != int64(replica) {
@@ -30,7 +29,7 @@ func serverID(replica uint64, broker int32) raft.ServerID {
 	return raft.ServerID(id)
 }
 
-// parseServerID returns 0, which is nobody, for what serverID did not make.
+// parseServerID is the inverse of serverID. It returns NoLeader for a malformed id.
 func parseServerID(id raft.ServerID) (replica uint64, broker int32) {
 	r, b, other := strings.Cut(string(id), "@")
 	replica, err := strconv.ParseUint(r, 10, 64)
@@ -52,7 +51,7 @@ func replicaID(id raft.ServerID) uint64 {
 	return replica
 }
 
-// serverOf returns the server that is the replica.
+// serverOf looks up a replica in c.
 func serverOf(c raft.Configuration, replica uint64) (raft.Server, bool) {
 	i := slices.IndexFunc(c.Servers, func(s raft.Server) bool { return replicaID(s.ID) == replica })
 	if i < 0 {
@@ -81,17 +80,17 @@ func (c configuration) members() []consensus.Member {
 	return members
 }
 
-// pending tells whether c is not known to be committed. The library forgets its
-// commit index with every restart; a snapshot and the first members it can not be behind.
+// pending reports whether c is not known to be committed. The library forgets its commit
+// index on restart, but the snapshot and the initial members are always committed.
 func (g *group) pending(c configuration) bool {
 	return c.index > max(g.raft.CommitIndex(), g.store.snapshotIndex(), firstIndex)
 }
 
 var _ consensus.MembershipChanger = (*group)(nil)
 
-// ChangeMembers makes one change; the library can not make several at once. It
-// returns when the change is committed. After ErrTimeout, ErrLeadershipLost and
-// ErrUnavailable it may be made all the same: Members tells.
+// ChangeMembers makes a single change, which is all the library supports, and returns when
+// it is committed. After ErrTimeout, ErrLeadershipLost or ErrUnavailable the change may
+// still take effect; check Members.
 func (g *group) ChangeMembers(ctx context.Context, expect uint64, changes []consensus.Change) (consensus.Membership, error) {
 	var none consensus.Membership
 	if len(changes) > 1 {
@@ -114,7 +113,7 @@ func (g *group) ChangeMembers(ctx context.Context, expect uint64, changes []cons
 	made := make(chan error, 1)
 	go func() { // the library may never answer; see close
 		err := request(enqueueTimeout(ctx)).Error()
-		<-g.changing // first: who is told may begin the next
+		<-g.changing // before replying, since the caller may start the next change
 		made <- err
 	}()
 	select {
@@ -187,8 +186,8 @@ func checkChange(current configuration, c consensus.Change) error {
 	return membership.CheckChange(current.members(), c)
 }
 
-// changeError maps the library's errors. It has none of its own for a
-// configuration that has changed meanwhile, or that would be wrong.
+// changeError maps the library's errors, which have no sentinel for a stale or invalid
+// configuration.
 func (g *group) changeError(err error, expect uint64) error {
 	switch {
 	case errors.Is(err, consensus.ErrTimeout), errors.Is(err, consensus.ErrShuttingDown), errors.Is(err, consensus.ErrStorageFailed):

@@ -156,7 +156,7 @@ func TestChangesThatAreRefused(t *testing.T) {
 	}
 }
 
-// A voter becomes a learner, moves, and is a voter again; a change that can not
+// A voter becomes a learner, moves, and is a voter again; a change that cannot
 // be committed is pending, and another one is refused meanwhile.
 func TestDemoteMoveAndPending(t *testing.T) {
 	t.Parallel()

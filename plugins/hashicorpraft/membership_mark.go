@@ -6,14 +6,13 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// memberKey is where the store remembers, beside the library's term and vote, that
-// this replica was a member once. Whether one that is no member was removed, or waits
-// to be added, does not follow from the newest configuration: who joins by snapshot is
-// sent the members of the snapshot's position, which is before its own addition.
+// memberKey is the stable-store key that records that this replica has been a member. The
+// latest configuration alone cannot distinguish a removed replica from a joining one,
+// whose first snapshot may predate its addition.
 var memberKey = []byte("QuorateMember")
 
-// wasMember tells whether this replica is, or ever was, in a configuration of its
-// log, and remembers it. A log that is compacted no longer says so.
+// wasMember reports whether this replica has ever been in a configuration. It persists a
+// positive answer, because compaction removes the evidence.
 func (s *store) wasMember(replica uint64) bool {
 	s.mu.Lock()
 	known := s.marked
@@ -30,14 +29,13 @@ func (s *store) wasMember(replica uint64) bool {
 	return found
 }
 
-// mark makes it durable that this replica was a member. Should that fail, the process
-// is about to end.
+// mark durably records that this replica has been a member. A failure ends the process.
 func (s *store) mark() {
 	if s.failed.Load() != nil {
 		return
 	}
 	if err := s.wal.SetUint64(memberKey, 1); err != nil {
-		_ = s.fail(fmt.Errorf("%w: write that this is a member: %w", consensus.ErrStorageFailed, err)) // it is told by all that follows
+		_ = s.fail(fmt.Errorf("%w: write that this is a member: %w", consensus.ErrStorageFailed, err)) // every later write returns the error
 		return
 	}
 	s.mu.Lock()
@@ -57,6 +55,6 @@ func (s *store) recoverMark() error {
 	return nil
 }
 
-// isMissingKey knows the error that stores of the library have for a key that was
-// never set: the library itself goes by the text.
+// isMissingKey reports whether err means that a key was never set. The library also
+// matches this error by its text.
 func isMissingKey(err error) bool { return err.Error() == "not found" }

@@ -10,7 +10,7 @@ import (
 
 var _ consensus.Metricser = (*backend)(nil)
 
-// Metrics returns what there is to see beside Status.
+// Metrics implements consensus.Metricser.
 func (b *backend) Metrics() []consensus.Metric {
 	b.mu.Lock()
 	g, s := b.group, b.streams

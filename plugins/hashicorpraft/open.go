@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/datadir"
 )
 
-// firstIndex is where the log of a new group has its first members.
+// firstIndex is the index of a new group's initial configuration.
 const firstIndex = 1
 
 // openGroup recovers the group's log and snapshot and starts the library on them.
@@ -64,8 +64,8 @@ func (g *group) recover() error {
 	return g.checkSelf()
 }
 
-// checkSelf refuses to be known by another broker's id: the library would not
-// find itself among the members.
+// checkSelf fails if the configuration lists this replica under a different broker id,
+// because the library would not recognize itself.
 func (g *group) checkSelf() error {
 	server, known := serverOf(g.store.configuration().Configuration, g.b.cfg.ReplicaID)
 	if known && server.ID != g.self {
@@ -104,7 +104,7 @@ func (g *group) bootstrap() error {
 	return g.store.StoreLog(&raft.Log{Index: firstIndex, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(c)})
 }
 
-// launch starts the library and what goes with it.
+// launch starts the library and the group's goroutines.
 func (g *group) launch() error {
 	log := logger{to: slog.Default().With("component", "raft", "consensus_group", uint64(g.spec.ID))}
 	book := g.addresses()

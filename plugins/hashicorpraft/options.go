@@ -13,11 +13,10 @@ import (
 
 // Options are this backend's own settings.
 type Options struct {
-	// LogStore is what the log is kept in: "seglog", the segment log that etcd-raft
-	// uses too, or "raft-wal", the library's own companion, which can not tell
-	// damage to its newest segment from a torn write. It counts for a new data
-	// directory; an existing one keeps what it was made with, and is refused if
-	// another one is asked for. Nothing, the default, means seglog for a new one.
+	// LogStore selects the log storage: "seglog", which etcd-raft also uses, or
+	// "raft-wal", which cannot distinguish corruption in its newest segment from a torn
+	// write. An existing data directory keeps its store and is refused if another is
+	// requested. Empty means the existing store, or seglog for a new directory.
 	LogStore string `json:"log_store"`
 	// LogSegmentBytes is the size of a log segment, which is allocated at once.
 	// Default 64 MiB; smaller ones free disk sooner after a compaction.
@@ -74,11 +73,11 @@ func raftConfig(cfg consensus.StartConfig, o Options) *raft.Config {
 	return c
 }
 
-// shortestLease is the library's.
+// shortestLease is the library's minimum.
 const shortestLease = 5 * time.Millisecond
 
-// checkTiming reports what the library would refuse, whose own messages name fields that
-// no operator has seen.
+// checkTiming reports timings that the library would refuse, using the operator's setting
+// names instead of the library's.
 func checkTiming(t consensus.Timing) []consensus.Diagnostic {
 	lease := leaderLease(t)
 	switch {
@@ -93,16 +92,15 @@ func checkTiming(t consensus.Timing) []consensus.Diagnostic {
 	return nil
 }
 
-// CheckStart reports what Start would refuse of a host's timing. Paths are those of the
-// host: timing/leader_lease.
+// CheckStart reports the problems that Start would find in the timing. Paths refer to the
+// host's settings: timing/leader_lease.
 func (b *backend) CheckStart(t consensus.Timing, _ []consensus.Member) []consensus.Diagnostic {
 	return checkTiming(t)
 }
 
-// leaderLease is how long a leader goes on without an answer of a quorum: half of the
-// election timeout, as in the library's defaults, unless the host asks for another
-// one. Nothing is read by it. It is also the least that the heartbeat time-out can be
-// lowered to when a leader is gone, so more would be waited for then.
+// leaderLease returns how long a leader continues without hearing from a quorum. The
+// default is half the election timeout, as in the library. Reads do not rely on it. It is
+// also the lower bound for hurry, so a longer lease slows down failover.
 func leaderLease(t consensus.Timing) time.Duration {
 	if t.LeaderLease == 0 {
 		return t.ElectionTimeout / 2

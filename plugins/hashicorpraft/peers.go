@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// What a leader is doing for a peer.
+// Replication states of a peer.
 const (
 	stateProbe       = "probe"     // one request at a time, to find where the logs agree
 	stateReplicate   = "replicate" // keeps up; requests are pipelined
@@ -21,13 +21,13 @@ const (
 	stateUnreachable = "unreachable"
 )
 
-// peers is what this replica learns of the others from their answers, as far as
-// it leads. The library keeps the same to itself.
+// peers tracks what a leader learns from its peers' responses, which the library does not
+// expose.
 type peers struct {
 	log *slog.Logger
 
-	// round is counted up by every read that wants to be confirmed; a request
-	// carries the round in which it was sent.
+	// round is incremented by every read that needs confirmation. Each request is tagged
+	// with the round in which it was sent.
 	round atomic.Uint64
 
 	mu       sync.Mutex
@@ -36,10 +36,10 @@ type peers struct {
 }
 
 type peer struct {
-	term      uint64 // of the requests; what was learned in an earlier one is forgotten
-	agreed    bool   // its log is a part of the leader's since this term's first entry
+	term      uint64 // of the latest request; progress resets when it changes
+	agreed    bool   // the peer has accepted an entry in this term
 	match     uint64
-	confirmed uint64 // the newest round in which it took this replica for the leader
+	confirmed uint64 // latest round in which the peer acknowledged this leader
 	contact   time.Time
 	failing   bool // the last request failed
 	state     string
@@ -61,10 +61,10 @@ func (p *peers) ofLocked(id raft.ServerID) *peer {
 	return one
 }
 
-// appended takes note of the answer to a request, or that there was none.
+// appended records the result of an append request.
 //
-// The leader's first request in a term carries an entry of that term, so once
-// one has succeeded, what the peer calls its last index is also in this log.
+// A leader's first request in a term carries an entry of that term. Once one has
+// succeeded, the peer's last index is also in the leader's log.
 func (p *peers) appended(id raft.ServerID, round uint64, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, err error) {
 	p.say(id, err)
 	p.mu.Lock()
@@ -91,8 +91,8 @@ func (p *peers) appended(id raft.ServerID, round uint64, req *raft.AppendEntries
 	p.toldLocked()
 }
 
-// matched takes note that a peer has accepted a request that was pipelined. When
-// that was sent is not known, so it confirms nothing.
+// matched records that a peer accepted a pipelined request. Its round is unknown, so it
+// confirms no read.
 func (p *peers) matched(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -104,8 +104,8 @@ func (p *peers) matched(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	}
 }
 
-// matchOf returns how far a peer's log is known to be that of the leader of
-// term, and a channel that is closed when there is another answer.
+// matchOf returns a peer's match index in term, and a channel that is closed at the next
+// response.
 func (p *peers) matchOf(id raft.ServerID, term uint64) (uint64, <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -115,7 +115,7 @@ func (p *peers) matchOf(id raft.ServerID, term uint64) (uint64, <-chan struct{})
 	return 0, p.answered
 }
 
-// toldLocked wakes those who wait for an answer.
+// toldLocked wakes the goroutines waiting for a response.
 func (p *peers) toldLocked() {
 	close(p.answered)
 	p.answered = make(chan struct{})
@@ -139,9 +139,8 @@ func (p *peers) snapshotSent(id raft.ServerID, ok bool) {
 	}
 }
 
-// confirmed counts the voters among servers that took this replica for their
-// leader in an answer to something sent in round or later, and returns a channel
-// that is closed when there is another answer.
+// confirmed counts the voters that acknowledged this leader in response to a request from
+// round or later. The channel is closed at the next response.
 func (p *peers) confirmed(servers []raft.Server, round uint64) (int, <-chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -154,8 +153,7 @@ func (p *peers) confirmed(servers []raft.Server, round uint64) (int, <-chan stru
 	return n, p.answered
 }
 
-// best returns the voter among servers, other than self, that is the furthest
-// and answers; ok is false if there is none.
+// best returns the most up-to-date responsive voter other than self, if there is one.
 func (p *peers) best(servers []raft.Server, self raft.ServerID) (best raft.Server, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -172,7 +170,7 @@ func (p *peers) best(servers []raft.Server, self raft.ServerID) (best raft.Serve
 	return best, ok
 }
 
-// answers tells whether the last request to a peer was answered.
+// answers reports whether the last request to a peer was answered.
 func (p *peers) answers(id raft.ServerID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -209,7 +207,7 @@ func (p *peers) status(servers []raft.Server, self raft.ServerID, term uint64) [
 	return all
 }
 
-// counters returns the totals of every peer that was ever spoken to.
+// counters returns the totals forevery peer ever contacted.
 func (p *peers) counters() map[uint64]peerCounters {
 	p.mu.Lock()
 	defer p.mu.Unlock()

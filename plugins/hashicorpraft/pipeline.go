@@ -19,16 +19,14 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	return p, nil
 }
 
-// pipeline is the library's, which can deadlock (v1.8.0). Its reader of answers
-// goes at the first one that is no success, and the sender is to follow. But the
-// sender may be waiting for room among the requests without an answer; room is
-// made by the decoder of answers, who waits for room among those that nobody
-// reads any more; and only the sender would close the pipeline. That peer then
-// gets no entries until the leader loses its term, the connection stays for
-// ever, and so does whoever waits for the library to shut down.
+// pipeline works around a deadlock in the library's pipeline (v1.8.0). The response reader
+// exits at the first failure and expects the sender to close the pipeline. But the sender
+// may be blocked on the decoder, which in turn is blocked on the reader. The peer then
+// receives no entries for the rest of the term, the connection leaks, and Shutdown never
+// returns.
 //
-// Here the answers pass relay, which closes the pipeline under the sender as
-// soon as the reader has got its last one.
+// Here responses pass through relay, which closes the pipeline once the reader has
+// received the failure.
 type pipeline struct {
 	raft.AppendPipeline
 	id      raft.ServerID
@@ -38,8 +36,7 @@ type pipeline struct {
 	closed  chan struct{} // by the sender
 }
 
-// relay hands answers to the library, in order, until one is no success or the
-// pipeline is closed.
+// relay forwards responses in order until one fails or the pipeline is closed.
 func (p *pipeline) relay() {
 	for {
 		select {

@@ -51,8 +51,8 @@ type proposal struct {
 	future raft.ApplyFuture // set by submit
 }
 
-// result waits for the library. Only what it refuses before it appends is
-// Rejected; everything else that went wrong may still be committed.
+// result waits for the library. Only errors raised before the append mean Rejected; after
+// any other, the entry may still be committed.
 func (p *proposal) result() consensus.Result {
 	err := p.future.Error()
 	switch {

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/datadir"
 )
 
-// openRaftWAL opens raft-wal v0.4.0, and mends three things in it.
+// openRaftWAL opens raft-wal v0.4.0 with workarounds for three of its defects.
 func openRaftWAL(dir string, segmentBytes int) (wal, error) {
 	if err := rewriteFile(filepath.Join(dir, metadb.FileName)); err != nil {
 		return nil, err
@@ -44,7 +44,7 @@ func (l ownedLog) Close() error { return errors.Join(l.WAL.Close(), l.meta.Close
 
 // filer opens segments that were sealed without an index. raft-wal makes one
 // whenever it cuts off the end of its newest segment, as happens to a leader
-// that lost its term, and can not read it after a restart
+// that lost its term, and cannot read it after a restart
 // (https://github.com/hashicorp/raft-wal/issues/31). Its recovery of the newest
 // segment finds the entries by reading them, and serves for these as well.
 type filer struct {
@@ -52,8 +52,8 @@ type filer struct {
 	dir string
 }
 
-// RecoverTail implements types.SegmentFiler. raft-wal takes what it reads from its newest
-// segment for durable, and neither writes nor syncs it.
+// RecoverTail implements types.SegmentFiler. It rewrites the newest segment, which
+// raft-wal assumes to be durable without syncing it.
 func (f filer) RecoverTail(info types.SegmentInfo) (types.SegmentWriter, error) {
 	if err := rewriteFile(filepath.Join(f.dir, segment.FileName(info))); err != nil {
 		return nil, err
@@ -61,8 +61,8 @@ func (f filer) RecoverTail(info types.SegmentInfo) (types.SegmentWriter, error) 
 	return f.SegmentFiler.RecoverTail(info)
 }
 
-// rewriteFile makes the content of a file durable that another process has written; see
-// datadir.Rewrite. A file that is not there is left to the caller.
+// rewriteFile makes a file written by a previous process durable; see datadir.Rewrite. It
+// ignores a missing file.
 func rewriteFile(path string) error {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if errors.Is(err, os.ErrNotExist) {

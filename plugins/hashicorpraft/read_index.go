@@ -45,12 +45,12 @@ func (g *group) ReadIndex(ctx context.Context) (index, term uint64, err error) {
 	return index, before.Term, nil
 }
 
-// confirm waits until a quorum of voters has answered, as to its leader of term,
-// something that was sent in round or later.
+// confirm waits until a quorum of voters has acknowledged this leader in term, in response
+// to requests from round or later.
 //
-// VerifyLeader makes the library ask everybody at once, but its own count is not
-// enough: learners are in it, and answers to what was sent before. A process
-// that was stopped finds such answers when it goes on, and the lead is lost.
+// VerifyLeader triggers those requests, but its own count includes learners and responses
+// to earlier requests. A suspended process can find such responses after it has lost
+// leadership.
 func (g *group) confirm(ctx context.Context, round, term uint64) error {
 	for {
 		_, changed := g.Leadership()

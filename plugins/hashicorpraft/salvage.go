@@ -13,12 +13,12 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// salvageBytes is how much one Read of remains returns, about.
+// salvageBytes is the approximate size of one Read.
 const salvageBytes = 1 << 20
 
 var _ consensus.Salvager = (*backend)(nil)
 
-// Salvage implements consensus.Salvager. The library writes no commit index down.
+// Salvage implements consensus.Salvager. The library does not persist its commit index.
 func (b *backend) Salvage(dir string, raw json.RawMessage, g consensus.GroupID) (consensus.Remains, error) {
 	o, err := parseOptions(raw)
 	if err != nil {
@@ -28,7 +28,7 @@ func (b *backend) Salvage(dir string, raw json.RawMessage, g consensus.GroupID) 
 	if _, err := os.Stat(filepath.Join(dir, logFolder)); errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("salvage group %d: %w", g, consensus.ErrGroupNotFound)
 	}
-	o.LogStore = "" // whatever it was made with
+	o.LogStore = "" // use the directory's own store
 	w, err := b.openLog(dir, o)
 	if err != nil {
 		return nil, fmt.Errorf("salvage group %d: %w", g, err)
@@ -40,7 +40,7 @@ func (b *backend) Salvage(dir string, raw json.RawMessage, g consensus.GroupID) 
 	return r, nil
 }
 
-// remains is the group in a log that nobody runs.
+// remains reads the group from a stopped replica's log.
 type remains struct {
 	store     *store
 	snapshots *snapshots

@@ -10,9 +10,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// SaveSnapshot stores the host's state at m.Index, with the configuration that
-// was in force there, and then drops what the retention does not keep. The
-// library is not asked: see snapshots.
+// SaveSnapshot stores the host's state and the configuration at m.Index, then compacts the
+// log down to its retention. It bypasses the library; see snapshots.
 func (g *group) SaveSnapshot(ctx context.Context, m consensus.SnapshotMeta, r io.Reader) error {
 	g.saving.Lock()
 	defer g.saving.Unlock()
@@ -45,7 +44,7 @@ func (g *group) SaveSnapshot(ctx context.Context, m consensus.SnapshotMeta, r io
 	return g.store.compact(m.Index - g.spec.Tuning.RetainEntries)
 }
 
-// describe returns what the library needs to know of the log at index.
+// describe returns the library's metadata for a snapshot at index.
 func (g *group) describe(members configuration, index uint64) (fileMeta, error) {
 	m := fileMeta{
 		Version: raft.SnapshotVersionMax, Index: index,

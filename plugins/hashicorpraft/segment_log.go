@@ -18,18 +18,18 @@ import (
 	"github.com/quorate/quorate/plugins/seglog"
 )
 
-// The groups of the segment log. The log is one; what the library calls stable
-// is the data of the other one's mark, of which the newest counts.
+// Groups in the segment log. One holds the entries; the latest mark of the other holds the
+// library's stable store.
 const (
 	entriesGroup = 1
 	stableGroup  = 2
 )
 
-// maxStableBytes bounds what the library keeps beside its log: a term and a vote.
+// maxStableBytes limits the stable store, which holds a term and a vote.
 const maxStableBytes = 64 << 10
 
-// segmentLog is a log on plugins/seglog, as the library wants it. Every call
-// that changes something is one write and one sync, see append.
+// segmentLog implements the library's stores on plugins/seglog. Every change costs one
+// write and one sync; see append.
 type segmentLog struct {
 	log    *seglog.Log
 	closed atomic.Bool
@@ -117,8 +117,8 @@ func (s *segmentLog) read(from, to uint64, maxBytes int64) ([]seglog.Entry, erro
 // StoreLog implements raft.LogStore.
 func (s *segmentLog) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 
-// StoreLogs implements raft.LogStore. An empty log may go on anywhere: a
-// snapshot is in place of what is missing.
+// StoreLogs implements raft.LogStore. An empty log may resume at any index, because a
+// snapshot covers the gap.
 func (s *segmentLog) StoreLogs(logs []*raft.Log) error {
 	if len(logs) == 0 {
 		return nil
@@ -153,10 +153,9 @@ func (s *segmentLog) DeleteRange(from, to uint64) error {
 	return s.append(w)
 }
 
-// append makes w durable, and then writes a record that says nothing but that the
-// log is on stable storage up to here. That one is not synced. It is what tells
-// damage to w from a torn write: without it the newest write, acknowledged or
-// not, would just be cut off.
+// append makes w durable, then writes an unsynced record stating that it is. That record
+// lets recovery distinguish corruption of w from a torn write; otherwise an acknowledged
+// write could be silently truncated.
 func (s *segmentLog) append(w seglog.Write) error {
 	if err := s.log.Append(true, w); err != nil {
 		return err
@@ -211,9 +210,9 @@ func (s *segmentLog) Close() error {
 	return s.log.Close()
 }
 
-// encodeLogs returns logs as the segment log stores them. In front of the data
-// is when the leader appended it (unix nanoseconds, 8 bytes, 0 for never) and
-// the library's extensions with their length (uvarint).
+// encodeLogs converts logs to segment log entries. The data is prefixed with the leader's
+// append time (Unix nanoseconds, 8 bytes, 0 if unset) and the library's extensions with a
+// uvarint length.
 func encodeLogs(logs []*raft.Log) []seglog.Entry {
 	size := 0
 	for _, l := range logs {
@@ -279,7 +278,7 @@ func decodeStable(b []byte) (map[string][]byte, error) {
 	return stable, nil
 }
 
-// cutField cuts a field with its length off b.
+// cutField splits a length-prefixed field off b.
 func cutField(b []byte) (field, rest []byte, ok bool) {
 	size, n := binary.Uvarint(b)
 	if n <= 0 || size > uint64(len(b)-n) {

@@ -8,25 +8,24 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// sayAgain is how long nothing is said of a peer that is silent again.
+// sayAgain is the minimum interval between warnings about one peer.
 const sayAgain = time.Minute
 
-// silence is what was said of a peer that does not answer: that it does not, and when
-// it does again. One whose answers come and go is spoken of once in sayAgain.
+// silence decides when to log that a peer stopped or resumed responding. A flapping peer
+// is logged at most once per sayAgain.
 type silence struct {
-	since  time.Time // of the first request without an answer; zero: it answers
-	said   time.Time // when its silence was last spoken of
+	since  time.Time // first unanswered request; zero while the peer responds
+	said   time.Time // time of the last warning
 	spoken bool      // of this silence
 	missed int       // requests
 }
 
-// say takes note of the answer to a request to a peer, or of err, and logs what an
-// operator should know.
+// say records the result of a request and logs a change in the peer's reachability.
 func (p *peers) say(id raft.ServerID, err error) {
 	p.mu.Lock()
 	one := p.ofLocked(id)
 	record := one.silence.note(err, time.Now())
-	p.mu.Unlock() // nothing is written under it
+	p.mu.Unlock() // before logging
 	if record.message == "" {
 		return
 	}
@@ -34,7 +33,7 @@ func (p *peers) say(id raft.ServerID, err error) {
 	p.log.LogAttrs(context.Background(), record.level, record.message, record.attrs...) //nolint:sloglint // one of two constants, see silence
 }
 
-// record is a line for the log; none without a message.
+// record is a log line. An empty message means there is nothing to log.
 type record struct {
 	level   slog.Level
 	message string

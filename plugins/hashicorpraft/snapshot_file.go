@@ -22,7 +22,7 @@ import (
 //	magic (8), length of meta (4, little endian), meta as JSON, crc32c of meta (4)
 //	content: length of format (2), format, what the host wrote, SHA-256 of the content before it
 //
-// The content is what travels to a follower, which checks it before use.
+// The content is sent to followers, which verify it before use.
 const snapshotMagic = "quohrs01"
 
 const (

@@ -19,13 +19,12 @@ import (
 // snapshots keeps the newest snapshot of the group: the host's, saved here, or
 // one that the leader sent. The library only ever writes the second kind.
 //
-// A snapshot's index is always what the host says it has applied. The library
-// would use what its own state machine has seen, which is further: entries
-// would be missing in what is built from it.
+// A snapshot's index is always the host's applied index. The library would use its own,
+// which is higher, so a replica restored from the snapshot would miss entries.
 type snapshots struct {
 	dir       snapshot.Dir
-	installed func(raft.SnapshotMeta) // after a leader's was stored
-	received  func()                  // while one comes in, which keeps the library's main loop
+	installed func(raft.SnapshotMeta) // called once a leader's snapshot is stored
+	received  func()                  // called for each chunk, because receiving occupies the library's main loop
 
 	saves, installs atomic.Uint64
 
@@ -35,8 +34,8 @@ type snapshots struct {
 
 var _ raft.SnapshotStore = (*snapshots)(nil)
 
-// openSnapshots recovers the newest snapshot in dir, checks it, and removes
-// what is older or unfinished.
+// openSnapshots recovers and verifies the newest snapshot in dir, and removes older ones
+// and drafts.
 func openSnapshots(dir string) (*snapshots, error) {
 	s := &snapshots{dir: snapshot.Dir{Path: dir, Naming: snapshotNaming}, installed: func(raft.SnapshotMeta) {}, received: func() {}}
 	if err := s.dir.Recover(); err != nil {
@@ -63,8 +62,8 @@ func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 	return []*raft.SnapshotMeta{&m}, nil
 }
 
-// Open implements raft.SnapshotStore: the content as it travels. An open file
-// outlives its replacement.
+// Open implements raft.SnapshotStore. It returns the content in its wire format. The file
+// remains readable after it is replaced.
 func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	f, m, err := openFile(filepath.Join(s.dir.Path, filepath.Base(id)))
 	if err != nil {
@@ -73,9 +72,9 @@ func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return &m, f, nil
 }
 
-// open opens what the host wrote into the newest snapshot.
+// open opens the host's bytes in the newest snapshot.
 func (s *snapshots) open() (consensus.SnapshotMeta, io.ReadCloser, error) {
-	s.mu.Lock() // so that the file is not replaced between its name and its opening
+	s.mu.Lock() // keeps the file from being replaced before it is open
 	defer s.mu.Unlock()
 	if s.newest.Index == 0 {
 		return consensus.SnapshotMeta{}, nil, consensus.ErrNoSnapshot
@@ -148,14 +147,14 @@ func (k *sink) Write(p []byte) (int, error) {
 	return k.draft.Write(p)
 }
 
-// Cancel implements raft.SnapshotSink: nothing of it remains.
+// Cancel implements raft.SnapshotSink.
 func (k *sink) Cancel() error {
 	k.done = true
 	return k.draft.Discard()
 }
 
-// Close implements raft.SnapshotSink: it stores a snapshot that a leader sent,
-// if it is whole, and tells the group before the library goes on.
+// Close implements raft.SnapshotSink. It verifies and stores a leader's snapshot, and
+// notifies the group before the library continues.
 func (k *sink) Close() error {
 	if k.done {
 		return nil

@@ -15,23 +15,21 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/metrics"
 )
 
-// wal is what this package uses of a log: raft-wal, or the segment log.
+// wal is the interface that raft-wal and the segment log share.
 type wal interface {
 	raft.LogStore
 	raft.StableStore
 	Close() error
 }
 
-// store is the log, the term and the vote, as the library sees them. It adds
-// two things to what it is kept in.
+// store presents the log, term and vote to the library. It adds two guarantees to the
+// underlying wal.
 //
-// After a write that failed nobody knows what is on the disk, but the library
-// makes the leader a follower and goes on. store ends the process instead
-// (rule S2), and should that return, no write ever succeeds again.
+// A failed write ends the process (rule S2), whereas the library would continue as a
+// follower with the disk in an unknown state. If fatal returns, all later writes fail.
 //
-// And it keeps every entry above the newest snapshot (rule S5), whatever the
-// library asks to delete, and knows the snapshot's own position when the entry
-// there is gone.
+// Entries above the newest snapshot survive the library's compaction (rule S5), and the
+// term at the snapshot's index stays known after that entry is gone.
 type store struct {
 	wal   wal
 	fatal func(error)
@@ -42,9 +40,9 @@ type store struct {
 
 	mu       sync.Mutex
 	snapshot struct{ index, term uint64 }
-	floor    uint64 // entries below it are no longer there, whatever the disk says
+	floor    uint64 // entries below it are hidden, even if still on disk
 	members  configurations
-	marked   bool // it is durable that this replica was a member; see wasMember
+	marked   bool // memberKey has been written; see wasMember
 }
 
 var _ raft.MonotonicLogStore = (*store)(nil)
@@ -85,10 +83,9 @@ func (s *store) FirstIndex() (uint64, error) { return s.wal.FirstIndex() }
 // LastIndex implements raft.LogStore.
 func (s *store) LastIndex() (uint64, error) { return s.wal.LastIndex() }
 
-// GetLog implements raft.LogStore. At the snapshot's position it knows the term
-// without the entry: the library compares it with the leader's. raft-wal still
-// finds entries that were deleted as long as their segment is there; here they
-// are gone.
+// GetLog implements raft.LogStore. It synthesizes the entry at the snapshot's index, whose
+// term the library compares with the leader's. It hides deleted entries, which raft-wal
+// returns as long as their segment exists.
 func (s *store) GetLog(index uint64, l *raft.Log) error {
 	first, err := s.firstReadable()
 	switch {
@@ -126,9 +123,9 @@ func (s *store) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// DeleteRange implements raft.LogStore. The library calls it to cut off what
-// conflicts with the leader, which is above the snapshot, and to clear the log
-// after a snapshot was installed, which may not touch what is above it.
+// DeleteRange implements raft.LogStore. The library uses it to truncate conflicting
+// entries above the snapshot, and to clear the log after installing a snapshot. In the
+// second case, entries above the snapshot are kept.
 func (s *store) DeleteRange(from, to uint64) error {
 	s.mu.Lock()
 	at := s.snapshot.index
@@ -166,13 +163,12 @@ func (s *store) Get(key []byte) ([]byte, error) { return s.wal.Get(key) }
 // GetUint64 implements raft.StableStore.
 func (s *store) GetUint64(key []byte) (uint64, error) { return s.wal.GetUint64(key) }
 
-// install takes note of a durable snapshot that the leader sent, and hides the
-// entries up to it at once: they may be of another history. The library then
-// asks to delete the whole log. What is above the snapshot stays, because the
-// library goes on believing that it is there, and compares it with the leader's.
+// install records a leader's durable snapshot and hides the entries it covers, which may
+// have diverged. The library then asks to delete the whole log. Entries above the snapshot
+// are kept, because the library still expects them and compares them with the leader's.
 //
-// It returns false if there is a configuration in what stays: the library has
-// just gone back to the snapshot's, and will not read it again.
+// It returns false if those entries contain a configuration: the library has reverted to
+// the snapshot's and will not reread the entry.
 func (s *store) install(index, term uint64, members configuration) (ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -182,10 +178,9 @@ func (s *store) install(index, term uint64, members configuration) (ok bool) {
 	return len(s.members) == 1
 }
 
-// cover takes note of a durable snapshot that is the host's, or was found at the
-// start, and removes what can not stand beside it: a log that ends below it,
-// since entries could not follow on, and entries up to it that are of another
-// history. Both are left if the process ends in the middle of an installation.
+// cover records a durable snapshot that the host saved or recovery found. It removes what
+// a crash during an installation can leave behind: a log that ends before the snapshot, or
+// divergent entries up to it.
 func (s *store) cover(index, term uint64, members configuration) error {
 	s.mu.Lock()
 	s.snapshot.index, s.snapshot.term = index, term
@@ -249,12 +244,12 @@ func (s *store) firstReadable() (uint64, error) {
 
 // ranged is a wal that reads many entries at once.
 type ranged interface {
-	// GetLogs returns entries from from to at most last, at least one, then up to
-	// maxBytes. The data is shared with the log.
+	// GetLogs returns entries in [from, last]: at least one, and more up to maxBytes. The
+	// data is shared with the log.
 	GetLogs(from, last uint64, maxBytes int) ([]raft.Log, error)
 }
 
-// entries reads from to at most last, at least one, then up to maxBytes.
+// entries returns entries in [from, last]: at least one, and more up to maxBytes.
 func (s *store) entries(from, last uint64, maxBytes int) ([]consensus.Entry, error) {
 	if r, ok := s.wal.(ranged); ok {
 		return readRange(r, from, last, maxBytes)

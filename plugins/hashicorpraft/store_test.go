@@ -58,7 +58,7 @@ func wantTerms(t *testing.T, s *store, first, last uint64, term func(uint64) uin
 	}
 }
 
-// raft-wal alone can not read the log again after its end was cut off.
+// raft-wal alone cannot read the log again after its end was cut off.
 func TestLogIsReadableAfterItsEndWasCutOff(t *testing.T) {
 	onBothStores(t, logIsReadableAfterItsEndWasCutOff)
 }

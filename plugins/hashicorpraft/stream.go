@@ -26,24 +26,23 @@ const (
 	handshakeTimeout = 5 * time.Second
 )
 
-// streams carries the library's messages to and from peers: TLS if it was asked
-// for, and then a preamble that keeps out whoever is of another cluster and says
-// which replica dials, and which one it means: a replica that was replaced may listen
-// where its successor should, and the library would take its answers for the
-// successor's.
+// streams carries the library's messages between peers, over TLS if configured. Each
+// connection starts with a preamble that names the cluster, the dialer and the intended
+// replica. Without the last, a replaced replica that still listens at the address could be
+// mistaken for its successor.
 //
 // A certificate that names a replica of this cluster is good for that one only;
 // see identity.checkOwner.
 //
-// Handshakes are made beside the accept loop. At most maxPeerConns connections
-// that were accepted are open. Who greets well is handed to the layer that the
-// open group has, or sent away if there is none.
+// Handshakes run outside the accept loop, and at most maxPeerConns accepted connections
+// are open. After its handshake, a connection goes to the open group's layer, or is closed
+// if there is none.
 type streams struct {
 	listener  net.Listener
 	advertise addr
-	cluster   string // its name, as certificates have it
+	cluster   string // cluster name as it appears in certificates
 	self      uint64
-	preamble  []byte                   // without whom it is for
+	preamble  []byte                   // without the recipient
 	identity  atomic.Pointer[identity] // nil: plaintext
 	layer     atomic.Pointer[layer]    // the open group's, nil without one
 	refused   atomic.Uint64
@@ -56,11 +55,11 @@ type streams struct {
 
 	mu      sync.Mutex
 	conns   map[net.Conn]bool
-	inbound map[uint64]int      // how many of them greeted well, by replica
-	traffic map[uint64]*traffic // by replica; NoLeader is who is not known
+	inbound map[uint64]int      // connections past the handshake, by replica
+	traffic map[uint64]*traffic // by replica; NoLeader for unknown ones
 }
 
-// addr is an address that may have a name for a host.
+// addr is an address whose host may be a name.
 type addr string
 
 func (addr) Network() string  { return "tcp" }
@@ -114,7 +113,7 @@ func (s *streams) accept() {
 			s.running.Go(func() { s.welcome(conn) })
 		default:
 			slog.Warn("too many connections from peers", "limit", maxPeerConns, "remote", conn.RemoteAddr().String())
-			_ = conn.Close() // nothing was said on it
+			_ = conn.Close() // no data was sent
 		}
 	}
 }
@@ -137,8 +136,8 @@ func (s *streams) welcome(raw net.Conn) {
 	}
 }
 
-// arrived counts a connection of a replica, until it is closed. When the last one
-// is, the group is told, which may follow that replica.
+// arrived counts a replica's connection until it closes. The group is notified when the
+// last one closes, since the replica may be its leader.
 func (s *streams) arrived(c *tracked, l *layer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -158,7 +157,7 @@ func (s *streams) arrived(c *tracked, l *layer) {
 	}
 }
 
-// connected tells whether a replica has a connection to this one.
+// connected reports whether a replica has a connection to this one.
 func (s *streams) connected(replica uint64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -211,20 +210,19 @@ func (s *streams) track(conn net.Conn) *tracked {
 	defer s.mu.Unlock()
 	s.conns[conn] = true
 	if s.ctx.Err() != nil {
-		_ = conn.Close() // too late; its user sees that
+		_ = conn.Close() // too late; its user gets an error
 	}
 	return t
 }
 
 // tracked is an accepted connection. Conn is replaced only before it is handed over.
 //
-// The library reads a snapshot off it in its main loop, with no time-out: a
-// leader that is frozen in the middle of one would take this replica with it. So
-// a peer that has begun a request and says nothing for as long as stall is cut
-// off. Between requests it may be silent for ever.
+// The library reads snapshots in its main loop without a timeout, so a frozen leader would
+// freeze this replica too. A peer that is silent for stall in the middle of a request is
+// therefore disconnected. Idle connections have no deadline.
 type tracked struct {
 	net.Conn
-	replica uint64 // who dialled, once it has greeted
+	replica uint64 // the dialer, known after the handshake
 	once    sync.Once
 	forget  func()
 	stall   time.Duration
@@ -264,8 +262,8 @@ func (t *tracked) Close() error {
 	return t.Conn.Close()
 }
 
-// Close stops listening, ends every accepted connection, and waits for what
-// runs. It may be called more than once.
+// Close closes the listener and all accepted connections, and waits for its goroutines. It
+// may be called more than once.
 func (s *streams) Close() error {
 	s.cancel()
 	if l := s.layer.Load(); l != nil {
@@ -274,7 +272,7 @@ func (s *streams) Close() error {
 	err := s.listener.Close()
 	s.mu.Lock()
 	for c := range s.conns {
-		_ = c.Close() // its user sees that it is closed
+		_ = c.Close() // its user gets an error
 	}
 	s.mu.Unlock()
 	s.running.Wait()

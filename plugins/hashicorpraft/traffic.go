@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// traffic is what was exchanged with one replica, over all its connections.
+// traffic counts the connections and bytes exchanged with one replica.
 type traffic struct {
 	connections, sent, received atomic.Uint64
 }
@@ -15,7 +15,7 @@ func (s *streams) count(conn net.Conn, replica uint64) net.Conn {
 	s.mu.Lock()
 	t := s.traffic[replica]
 	if t == nil && len(s.traffic) >= maxPeerConns {
-		s.mu.Unlock() // only strangers who are in the cluster make so many ids
+		s.mu.Unlock() // only a misbehaving peer presents this many ids
 		return conn
 	}
 	if t == nil {

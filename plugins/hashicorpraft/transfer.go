@@ -14,10 +14,9 @@ import (
 
 var _ consensus.LeadershipTransferer = (*group)(nil)
 
-// TransferLeadership hands over to a voter, to NoLeader meaning the one that is
-// the furthest, and returns once that one leads. Proposals are rejected from
-// the beginning until it is known who leads, which may be this replica again,
-// in the same term.
+// TransferLeadership hands over to a voter and returns once it leads. NoLeader selects the
+// most up-to-date one. Proposals are rejected until the leader is known, which may be this
+// replica again in the same term.
 func (g *group) TransferLeadership(ctx context.Context, to uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*g.b.cfg.Timing.ElectionTimeout)
 	defer cancel()
@@ -53,8 +52,8 @@ func (g *group) TransferLeadership(ctx context.Context, to uint64) error {
 	return membership.AwaitTransfer(ctx, &g.leadership, g.stopWatch, l.Term, replicaID(server.ID))
 }
 
-// heir returns the voter that is to lead. One that does not answer is refused
-// now: the library would reject proposals until its time-out, in vain.
+// heir returns the transfer's target. It refuses an unresponsive one, for which the
+// library would reject proposals until its timeout.
 func (g *group) heir(to uint64) (raft.Server, error) {
 	if l, _ := g.Leadership(); l.Role != consensus.Leader && l.Role != consensus.LeaderReady {
 		return raft.Server{}, consensus.ErrNotLeader
@@ -89,14 +88,13 @@ func transferError(err error) error {
 	return fmt.Errorf("%w: %w", consensus.ErrTimeout, err)
 }
 
-// prepare waits until the library has answered every proposal and heir has the
-// whole log, for as long as an election takes, as the library would.
+// prepare waits up to one election timeout until every proposal is answered and heir has
+// the whole log.
 //
-// The library rejects what it has queued while it transfers, and may then take
-// what is behind it: a gap (rule P2). And it must not be asked to bring the heir
-// up to date itself: should it lose the lead while it does, its attempt may wait
-// for ever for a goroutine that is gone, and until the process ends it refuses
-// everything, as if a transfer were under way (v1.8.0).
+// During a transfer the library rejects queued proposals and may then accept later ones,
+// leaving a gap (rule P2). It also must not catch the heir up itself: if it loses
+// leadership meanwhile, the transfer can hang and block all proposals until the process
+// restarts (v1.8.0).
 func (g *group) prepare(ctx context.Context, heir raft.ServerID, term uint64, drained <-chan struct{}) error {
 	ctx, cancel := context.WithTimeout(ctx, g.b.cfg.Timing.ElectionTimeout)
 	defer cancel()
@@ -123,8 +121,8 @@ func (g *group) prepare(ctx context.Context, heir raft.ServerID, term uint64, dr
 	}
 }
 
-// releaseProposals takes proposals again once the library does. It goes on
-// rejecting for a moment after it has reported that a transfer failed.
+// releaseProposals resumes proposals once the library accepts them. It keeps rejecting
+// them briefly after reporting a failed transfer.
 func (g *group) releaseProposals(term uint64) {
 	for g.raft.State() == raft.Leader && g.raft.CurrentTerm() == term {
 		err := g.raft.Barrier(time.Second).Error()

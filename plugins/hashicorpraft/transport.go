@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// transport is the library's own, which tells peers what it sees pass by.
+// transport wraps the library's transport and reports each response to peers.
 type transport struct {
 	*raft.NetworkTransport
 	layer *layer
@@ -28,17 +28,15 @@ var (
 // AppendEntries implements raft.Transport. Heartbeats are among them.
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	clampCommit(req)
-	round := t.peers.round.Load() // before it is sent: see peers.confirm
+	round := t.peers.round.Load() // read before sending; see group.confirm
 	err := t.NetworkTransport.AppendEntries(id, target, req, resp)
 	t.peers.appended(id, round, req, resp, err)
 	return err
 }
 
-// clampCommit keeps req from committing more than it proves. The library's
-// follower commits up to the leader's commit index or the end of its own log,
-// whichever is lower, where Raft says: up to the last entry of the request. With
-// a request that was put together before the leader committed more, a follower
-// that comes back commits entries of its own that the cluster has overwritten.
+// clampCommit limits req's commit index to its last entry, as Raft requires. The library's
+// follower uses the end of its own log as the limit instead, so a returning follower could
+// commit entries that the cluster has overwritten.
 func clampCommit(req *raft.AppendEntriesRequest) {
 	proven := req.PrevLogEntry
 	if n := len(req.Entries); n > 0 {

@@ -8,9 +8,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// watch looks at the library's state whenever something may have changed. The
-// library's notifications only wake it: they may be lost, and come before what
-// they speak of (rule T6 asks for levels).
+// watch polls the library's state (rule T6). Notifications only trigger a poll, because
+// they can be lost or arrive before the state changes.
 func (g *group) watch() {
 	slow := max(g.b.cfg.Timing.Heartbeat/5, time.Millisecond)
 	timer := time.NewTimer(slow)
@@ -34,7 +33,7 @@ func (g *group) watch() {
 // look publishes the library's state, and returns the role.
 func (g *group) look() consensus.Role {
 	l := g.state()
-	applied := g.raft.AppliedIndex() // unlike CommitIndex, nothing below it is still to be read by the library
+	applied := g.raft.AppliedIndex() // unlike CommitIndex, safe to compact: the library has read up to here
 	if l.Role == consensus.Leader {
 		l.Role, l.ReadyIndex = g.readiness(l.Term, applied)
 	}
@@ -52,9 +51,9 @@ func (g *group) look() consensus.Role {
 	return l.Role
 }
 
-// state reads term, role and leader such that they belong together: terms only
-// grow, so the same term before and after means that it was this one between.
-// The library forgets the leader before it changes the term.
+// state returns a consistent term, role and leader. Terms only grow, so reading the same
+// term before and after proves that it did not change. The library clears the leader
+// before it changes the term.
 func (g *group) state() consensus.Leadership {
 	for {
 		l := consensus.Leadership{Term: g.raft.CurrentTerm()}
@@ -72,17 +71,17 @@ func (g *group) state() consensus.Leadership {
 		default:
 			l.Role = g.passiveRole()
 			if l.Leader == g.b.cfg.ReplicaID {
-				l.Leader = consensus.NoLeader // it steps down just now
+				l.Leader = consensus.NoLeader // it is stepping down
 			}
 		}
 		return l
 	}
 }
 
-// passiveRole is what this replica is when it neither leads nor stands, by the
-// newest configuration in its log: one that was removed is never told that its
-// removal was committed. Should it not be, the next leader takes it back. One that
-// never was a member waits to be added, also if its log begins with a snapshot.
+// passiveRole returns this replica's role when it is neither leader nor candidate. It uses
+// the latest configuration, because a removed replica never learns that its removal was
+// committed; if it was not, the next leader restores the role. A replica that was never a
+// member waits to be added, even if its log starts with a snapshot.
 func (g *group) passiveRole() consensus.Role {
 	was := g.store.wasMember(g.b.cfg.ReplicaID)
 	switch server, known := serverOf(g.store.configuration().Configuration, g.b.cfg.ReplicaID); {
@@ -97,7 +96,7 @@ func (g *group) passiveRole() consensus.Role {
 	}
 }
 
-// readiness tells whether a leader has committed an entry of its term, and which
+// readiness reports whether a leader has committed an entry of its term, and which
 // was the first. The library's Barrier would prove the same with one more entry.
 func (g *group) readiness(term, applied uint64) (consensus.Role, uint64) {
 	known, _ := g.leadership.Get()

@@ -2,8 +2,8 @@ package seglog
 
 import "fmt"
 
-// records turns a batch into records and checks them against the log, without
-// changing it. The caller holds writeMu, so nobody else changes it either.
+// records converts a batch to records and validates them against the log. The caller holds
+// writeMu, so the log cannot change meanwhile.
 func (l *Log) records(batch []Write) ([]record, int64, error) {
 	var b batcher
 	l.mu.RLock()

@@ -1,7 +1,7 @@
 package seglog
 
-// cache bounds how much entry data stays in memory: the newest, whatever the
-// group. Log.mu guards it.
+// cache keeps the data of the newest entries of all groups in memory, up to a limit.
+// Log.mu guards it.
 type cache struct {
 	limit, bytes int64
 	queue        []cached // oldest first, from head on

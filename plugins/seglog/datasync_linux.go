@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// datasync writes the file's data and size to stable storage. Only an
-// interrupted call is made again: a failed one may have dropped the pages.
+// datasync flushes the file's data and size to stable storage. It retries only an
+// interrupted call, because a failed one may have dropped the pages.
 func datasync(f *os.File) error {
 	for {
 		err := unix.Fdatasync(int(f.Fd()))

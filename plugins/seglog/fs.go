@@ -9,8 +9,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/faults"
 )
 
-// FS is what a Log needs of a file system; tests put one here that forgets
-// what was not synced.
+// FS is the file system under a Log. Tests substitute one that loses unsynced data.
 type FS interface {
 	OpenFile(name string, flag int, perm fs.FileMode) (File, error)
 	Rename(oldName, newName string) error
@@ -28,7 +27,7 @@ type File interface {
 	io.Closer
 	Size() (int64, error)
 	Truncate(size int64) error
-	// Forget drops the content from memory, as far as it counts as written.
+	// Forget drops clean pages from the page cache.
 	Forget() error
 	// Sync makes the content and the size durable: fdatasync or stronger.
 	Sync() error

@@ -17,19 +17,17 @@ type State struct {
 	Term, Vote, Commit uint64
 }
 
-// Mark says that a group's newest snapshot is at Index, and up to where its
-// entries are dropped. The zero Index means that there is no snapshot and only
-// Data counts.
+// Mark records a group's newest snapshot and how far its log is compacted. If Index is 0
+// there is no snapshot, and only Data is used.
 type Mark struct {
 	Index, Term uint64
-	// CompactedIndex is the last entry that is dropped, at most Index. If the
-	// log's entry there is of another term than CompactedTerm, or is not there,
-	// the whole log is dropped and goes on behind CompactedIndex.
+	// CompactedIndex is the last dropped entry, at most Index. If the log has no entry of
+	// CompactedTerm there, the whole log is dropped and resumes after CompactedIndex.
 	CompactedIndex, CompactedTerm uint64
 	Data                          []byte // the caller's own
 }
 
-// group is the memory of one group. Log.mu guards it.
+// group is the in-memory state of one group. Log.mu guards it.
 type group struct {
 	id      uint64
 	state   State
@@ -38,7 +36,7 @@ type group struct {
 	bytes   int64      // of entries' data
 }
 
-// position tells where an entry is.
+// position locates an entry.
 type position struct {
 	segment *segment // nil while recovering, if the segment is gone
 	offset  int64    // of the record
@@ -56,8 +54,7 @@ func (g *group) at(index uint64) *position { return &g.entries[index-g.first()] 
 
 func (g *group) has(index uint64) bool { return index >= g.first() && index <= g.last() }
 
-// apply takes one record, while recovering as while appending. at is where the
-// record stands.
+// apply applies the record located at at. Recovery and appends both use it.
 func (g *group) apply(r *record, s *segment, offset int64) error {
 	switch r.kind {
 	case kindEntry:
@@ -132,8 +129,7 @@ func (g *group) checkMark(m Mark) error {
 	return nil
 }
 
-// replaces tells whether mark m is for another log than this one: its entries
-// are to be dropped.
+// replaces reports whether m conflicts with the log, whose entries must then be dropped.
 func (g *group) replaces(m Mark) bool {
 	if m.CompactedIndex == g.mark.CompactedIndex {
 		return m.CompactedTerm != g.mark.CompactedTerm

@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/metrics"
 )
 
-// SyncLatency sums up how long the syncs of the last minute took.
+// SyncLatency summarizes the sync durations of the last minute.
 type SyncLatency struct {
 	Count         uint64
 	P50, P99, Max time.Duration // a percentile is the upper bound of its bucket, at most Max

@@ -16,8 +16,7 @@ import (
 // was written.
 var ErrInvalid = errors.New("does not fit the log")
 
-// Write is what one group has to say in a batch. Its parts take effect in the
-// order of the fields.
+// Write is one group's part of a batch. Its fields take effect in order.
 type Write struct {
 	Group    uint64
 	Mark     *Mark
@@ -56,9 +55,9 @@ type Log struct {
 	cache    cache
 }
 
-// Append writes the batch and, with sync, makes it and everything before it
-// durable. Without sync it may be lost in a crash, but nothing behind it
-// survives then. An error other than ErrInvalid is final.
+// Append writes the batch. With sync, it and all earlier batches become durable. Without
+// sync a crash may lose it, together with everything after it. Any error but ErrInvalid is
+// permanent.
 func (l *Log) Append(sync bool, batch ...Write) error {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()
@@ -95,8 +94,7 @@ func (l *Log) append(sync bool, records []record, size int64) error {
 	return l.release()
 }
 
-// usable returns why nothing can be written any more, or nil. The caller holds
-// writeMu.
+// usable returns the error that prevents further writes, or nil. The caller holds writeMu.
 func (l *Log) usable() error {
 	if l.failed != nil {
 		return l.failed
@@ -112,8 +110,8 @@ func (l *Log) fail(err error) error {
 	return l.failed
 }
 
-// write puts records at the end of the active segment and then takes them into
-// memory. The caller holds writeMu.
+// write appends records to the active segment and applies them in memory. The caller holds
+// writeMu.
 func (l *Log) write(records []record) error {
 	l.buf = l.buf[:0]
 	for i := range records {
@@ -141,13 +139,13 @@ func (l *Log) write(records []record) error {
 	return nil
 }
 
-// growStep is how much an active segment grows at a time that was not filled ahead,
-// as the first one of a log is not.
+// growStep is the growth increment of a segment that was not preallocated, such as a log's
+// first.
 const growStep = 256 << 10
 
-// fillAhead adds zeros to the buffer if the write behind end makes the file larger,
-// so that the next ones do not: a sync has to write the file's new size and its new
-// blocks to the journal of the file system, and waits for whoever else uses that.
+// fillAhead pads the buffer with zeros if the write extends the file, so that the next
+// writes do not. Syncing an extended file has to wait for the file system's shared
+// journal.
 func (l *Log) fillAhead() {
 	end := l.end + int64(len(l.buf))
 	if end <= l.filled {
@@ -157,7 +155,7 @@ func (l *Log) fillAhead() {
 	l.buf = append(l.buf, make([]byte, l.filled-end)...)
 }
 
-// apply takes one record into memory. The caller holds mu or is alone.
+// apply applies one record in memory. The caller holds mu or has exclusive access.
 func (l *Log) apply(r *record, s *segment, offset int64) error {
 	if r.kind == kindEnd {
 		return nil

@@ -16,10 +16,10 @@ var (
 	ErrUnavailable = errors.New("no such entry")
 )
 
-// entryOverhead is what an entry counts for in a read besides its data.
+// entryOverhead is added to each entry's size when a read is limited by bytes.
 const entryOverhead = 24
 
-// Info is what the log holds of a group.
+// Info describes a group's part of the log.
 type Info struct {
 	State       State
 	Mark        Mark
@@ -34,8 +34,7 @@ func (l *Log) Groups() []uint64 {
 	return slices.Sorted(maps.Keys(l.groups))
 }
 
-// Info returns what the log holds of group; ok is false for a group without a
-// record.
+// Info describes a group; ok is false if the group has no records.
 func (l *Log) Info(id uint64) (info Info, ok bool) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -64,8 +63,8 @@ func (l *Log) Term(id, index uint64) (uint64, error) {
 	return g.at(index).term, nil
 }
 
-// IndexForBytes returns the lowest index from which on the entries up to last
-// have at most maxBytes of data.
+// IndexForBytes returns the lowest index such that the entries from there to last hold at
+// most maxBytes of data.
 func (l *Log) IndexForBytes(id, last uint64, maxBytes int64) uint64 {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -81,9 +80,9 @@ func (l *Log) IndexForBytes(id, last uint64, maxBytes int64) uint64 {
 	return index
 }
 
-// Entries returns entries from lo on, below hi, at least one and no more than
-// fit into maxBytes. The error is ErrCompacted, ErrUnavailable if lo or hi - 1
-// does not exist, or wraps consensus.ErrStorageFailed.
+// Entries returns entries in [lo, hi): at least one, and more up to maxBytes. It returns
+// ErrCompacted, ErrUnavailable if lo or hi - 1 does not exist, or an error that wraps
+// consensus.ErrStorageFailed.
 func (l *Log) Entries(id, lo, hi uint64, maxBytes int64) ([]Entry, error) {
 	found, err := l.find(id, lo, hi, maxBytes)
 	if err != nil {
@@ -106,8 +105,7 @@ func (l *Log) Entries(id, lo, hi uint64, maxBytes int64) ([]Entry, error) {
 	return entries, nil
 }
 
-// pageBytes is how much is read at once of entries that lie together, unless a
-// single one is larger.
+// pageBytes limits one read of adjacent entries. A single entry may exceed it.
 const pageBytes = 256 << 10
 
 // page is a piece of a segment, or why it could not be read.

@@ -29,8 +29,8 @@ const (
 	recordHeader = framePrefix + 30 // up to data
 )
 
-// terminator follows the last record, until the next one overwrites it: where a
-// file is used again, it tells the end of the log from a torn record.
+// terminator follows the last record until the next one overwrites it. In a reused file,
+// it distinguishes the end of the log from a torn record.
 var terminator = make([]byte, 4)
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -38,7 +38,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 var (
 	errNoRecord  = errors.New("no record: zero length")
 	errBadRecord = errors.New("length or checksum is wrong")
-	// errNewer is returned for what is whole, and of a version that this one does not know.
+	// errNewer is returned for intact data in an unknown format version.
 	errNewer = errors.New("start this node with the newer version of quorate that wrote it")
 )
 
@@ -54,7 +54,7 @@ type record struct {
 
 func (r *record) size() int64 { return int64(recordHeader + len(r.data)) }
 
-// appendRecord appends r as it stands in the segment with this sequence.
+// appendRecord encodes r for the segment with the given sequence.
 func appendRecord(dst []byte, sequence uint64, r *record) []byte {
 	start := len(dst)
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(recordHeader-framePrefix+len(r.data)))
@@ -139,7 +139,7 @@ func (r *record) mark() (Mark, bool) {
 	}, true
 }
 
-// baseRecord says all of g but its entries.
+// baseRecord captures g's state except for its entries.
 func baseRecord(g *group) record {
 	m := markRecord(g.id, g.mark)
 	data := make([]byte, 0, 40+len(m.data))

@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// Open recovers the log in dir, which must exist and be nobody else's, or begins
-// a new one. The caller closes it.
+// Open recovers or creates the log in dir, which must exist and must not be shared with
+// another log. The caller closes the log.
 func Open(dir string, cfg Config, fs FS, log *slog.Logger) (*Log, error) {
 	l, err := open(dir, cfg, fs, log)
 	if err != nil {
@@ -103,7 +103,7 @@ func (l *Log) replay(s *segment, last bool) error {
 		return damage(s, 0, err)
 	}
 	offset := int64(segmentHeader)
-	durable := offset // what is before it had been synced when a later record was written
+	durable := offset // a later record proves that the bytes before this offset were synced
 	for {
 		r, n, err := decodeRecord(s.sequence, b[offset:], l.cfg.MaxRecordBytes)
 		switch {
@@ -137,10 +137,9 @@ func damage(s *segment, offset int64, err error) error {
 	return fmt.Errorf("damage in %s at %d: %w", s.name, offset, err)
 }
 
-// cutTail makes s the active segment, ending at offset, where there is no valid
-// record. Whatever lies behind is removed for good: bytes of a torn batch must
-// not become valid again once something was written before them. What lies before
-// it and behind durable is written again.
+// cutTail makes s the active segment, ending at offset. It durably removes the bytes after
+// offset, so that later appends cannot make a torn batch valid again. It rewrites the
+// bytes between durable and offset.
 func (l *Log) cutTail(s *segment, b []byte, durable, offset int64, why error) error {
 	leftovers, err := l.checkTail(s, b, offset)
 	if err != nil {
@@ -162,10 +161,9 @@ func (l *Log) cutTail(s *segment, b []byte, durable, offset int64, why error) er
 	return nil
 }
 
-// rewrite makes the bytes b of s durable, from one offset to another, and a
-// terminator behind them. A sync alone does not: if the process before this one
-// ended because they could not be written, the kernel takes their pages for clean.
-// Such pages are forgotten first, those that are still to be written too: see
+// rewrite durably rewrites a range of b to s, followed by a terminator. A sync is not
+// enough: if the previous process failed to write those pages, the kernel considers them
+// clean. They are first dropped from the cache, as are the pages still to be written; see
 // datadir.Rewrite.
 func rewrite(s *segment, b []byte, from, to int64) error {
 	if err := s.file.Forget(); err != nil {
@@ -180,8 +178,8 @@ func rewrite(s *segment, b []byte, from, to int64) error {
 	return nil
 }
 
-// checkTail looks for valid records behind offset. One that says that offset was
-// on stable storage before it proves that the log was damaged, not torn.
+// checkTail looks for valid records after offset. If one states that offset had been
+// synced, the log is corrupt rather than torn.
 func (l *Log) checkTail(s *segment, b []byte, offset int64) (leftovers bool, err error) {
 	for at := offset; at+recordHeader <= int64(len(b)); at++ {
 		if k := kind(b[at+12]); k == 0 || k >= kindLimit {

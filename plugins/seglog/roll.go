@@ -5,8 +5,8 @@ import (
 	"os"
 )
 
-// full tells whether a batch of size bytes belongs into a new segment. One that
-// fits nowhere goes into a segment that has nothing but its head.
+// full reports whether a batch of size bytes needs a new segment. An oversized batch goes
+// into an otherwise empty segment.
 func (l *Log) full(size int64) bool {
 	return l.end+size+recordHeader > l.cfg.SegmentBytes && l.end > l.head
 }
@@ -62,8 +62,8 @@ func (l *Log) begin(sequence uint64) error {
 	return nil
 }
 
-// release gives up the oldest segments in which no live entry is left. It runs
-// after a sync: what made the entries dead is durable.
+// release frees the oldest segments that have no live entries. It runs after a sync, so
+// the records that superseded them are durable.
 func (l *Log) release() error {
 	for {
 		s := l.releasable()

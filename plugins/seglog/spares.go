@@ -32,8 +32,8 @@ func (s *spares) newName() string {
 	return fmt.Sprintf("%s%08d", sparePrefix, s.next)
 }
 
-// adopt opens what a former process left, and removes what cannot be used: at
-// most Spares files of at least the size of a segment stay.
+// adopt reuses the spares of a previous process. It keeps at most Spares files of at least
+// segment size and removes the rest.
 func (s *spares) adopt(l *Log, names []string) error {
 	for _, name := range names {
 		if !strings.HasPrefix(name, sparePrefix) {
@@ -85,8 +85,8 @@ func (s *spares) take(l *Log) (spare, error) {
 	return spare{name, f}, nil
 }
 
-// put makes a spare of a segment that is not needed any more, or removes it.
-// Its old name is durably gone before the file can be written again.
+// put recycles or removes an unneeded segment. Its old name is durably gone before the
+// file can be overwritten.
 func (s *spares) put(l *Log, seg *segment) error {
 	s.mu.Lock()
 	keep := len(s.ready) < l.cfg.Spares

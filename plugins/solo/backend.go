@@ -10,13 +10,13 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/options"
 )
 
-// limits: the SDK checks every proposal against them before it comes here.
+// The SDK checks every proposal against limits before the backend sees it.
 var limits = consensus.Limits{
 	MaxGroups: 1, MaxMembers: 1, MaxProposalBytes: 4 << 20, MaxInflightProposals: 4096, MaxInflightBytes: 64 << 20,
 }
 
-// settings are the backend's own: there are none yet. The package options tells
-// how to declare some.
+// settings declares the backend's options. There are none yet; see package options for how
+// to add some.
 func settings() *options.Set { return &options.Set{} }
 
 // New returns a backend that has not been started.
@@ -31,7 +31,7 @@ type backend struct {
 func (b *backend) Describe() consensus.Description {
 	return consensus.Description{
 		Backend: "solo", Version: "1", Limits: limits, ConfigSchema: settings().Schema(),
-		// One node can not be divided from itself.
+		// A single node cannot be partitioned, so both hold trivially.
 		Capabilities: []consensus.Capability{consensus.CapPreVote, consensus.CapCheckQuorum},
 	}
 }
@@ -57,7 +57,7 @@ func (b *backend) OpenGroup(_ context.Context, spec consensus.GroupSpec) (_ cons
 	return b.group, nil
 }
 
-// Stop closes the group; one that is closed already stays so.
+// Stop closes the group, which may be closed already.
 func (b *backend) Stop(context.Context) error {
 	if b.group == nil {
 		return nil

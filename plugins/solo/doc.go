@@ -6,7 +6,7 @@
 //	group.go      a group: leadership, proposals, delivery
 //	snapshot.go   its snapshots, and what becomes of the log behind one
 //
-// What every backend needs is in packages of its own, for yours as well:
+// These packages provide the rest, and any backend can use them:
 //
 //	consensus/sdk            the process around it: handshake, streams, windows, order
 //	consensus/sdk/queue      proposals for one writer, bounded

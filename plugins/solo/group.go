@@ -67,7 +67,7 @@ func openGroup(dir string, self consensus.Member, spec consensus.GroupSpec) (*gr
 	return g, nil
 }
 
-// check tells whether what is on disk is what was expected.
+// check verifies that the data on disk matches spec.
 func (g *group) check(spec consensus.GroupSpec) error {
 	_, exists := g.log.Info(g.id)
 	switch {
@@ -82,8 +82,8 @@ func (g *group) check(spec consensus.GroupSpec) error {
 	}
 }
 
-// lead begins a term. Nobody hears of it before its first entry is on disk: so it
-// is not used again after a restart (rule T3), and the leader is ready (rule T4).
+// lead starts a term and announces it only once its first entry is durable. The term is
+// therefore never reused after a restart (rule T3), and the leader is ready (rule T4).
 func (g *group) lead() error {
 	info, _ := g.log.Info(g.id)
 	before, err := g.log.Term(g.id, info.Last)
@@ -112,9 +112,9 @@ func (g *group) Propose(_ uint64, data []byte, done func(consensus.Result)) {
 	}
 }
 
-// commit makes what was proposed meanwhile durable with one write and one sync,
-// and only then answers (rule S1). If that fails nobody knows what is on the disk:
-// the outcome is unknown, the log takes no more, and the SDK ends the process.
+// commit makes a batch durable with one write and one sync before answering (rule S1).
+// After a failure the disk's state is unknown, and so is the outcome; the log refuses
+// further writes and the SDK ends the process.
 func (g *group) commit(batch []proposal) {
 	last, _ := g.committed.Get()
 	entries := make([]seglog.Entry, len(batch))
@@ -147,7 +147,7 @@ func (g *group) Read(from uint64, maxBytes int) ([]consensus.Entry, uint64, <-ch
 		return nil, committed, more, nil
 	}
 	found, err := g.log.Entries(g.id, from, committed+1, int64(maxBytes))
-	if errors.Is(err, seglog.ErrCompacted) { // it was there a moment ago
+	if errors.Is(err, seglog.ErrCompacted) { // compacted since the check above
 		err = fmt.Errorf("%w: %w", consensus.ErrCompacted, err)
 	}
 	entries := make([]consensus.Entry, len(found))
@@ -157,7 +157,7 @@ func (g *group) Read(from uint64, maxBytes int) ([]consensus.Entry, uint64, <-ch
 	return entries, committed, nil, err
 }
 
-// ReadIndex needs no quorum: what was finished is in the log of the only node.
+// ReadIndex needs no quorum, because the only node has every completed write.
 func (g *group) ReadIndex(context.Context) (index, term uint64, err error) {
 	if l, _ := g.leadership.Get(); l.Role != consensus.LeaderReady {
 		return 0, 0, consensus.ErrNotLeader
@@ -180,7 +180,7 @@ func (g *group) Status() consensus.Status {
 	}
 }
 
-// length is how long the log is: what the wish for a snapshot depends on.
+// length is the input for g.wish.
 func (g *group) length() (committed, snapshot, bytes uint64) {
 	info, _ := g.log.Info(g.id)
 	committed, _ = g.committed.Get()
@@ -189,7 +189,7 @@ func (g *group) length() (committed, snapshot, bytes uint64) {
 
 func (g *group) LoopAge() (loop, sync time.Duration) { return g.proposals.Age(), g.log.SyncAge() }
 
-// Close answers what is queued, and closes the log.
+// Close answers the queued proposals and closes the log.
 func (g *group) Close() error {
 	g.leadership.Set(consensus.Leadership{Term: g.term})
 	g.proposals.Close()

@@ -26,8 +26,8 @@ func (g *group) SaveSnapshot(ctx context.Context, m consensus.SnapshotMeta, r io
 	return g.compact()
 }
 
-// compact drops the entries that the newest snapshot covers: there is no follower
-// who could want them. After a crash it does what had been left undone.
+// compact drops the entries that the newest snapshot covers, since no follower needs them.
+// At startup it completes a compaction that a crash interrupted.
 func (g *group) compact() error {
 	info, _ := g.log.Info(g.id)
 	newest := g.snapshots.Newest()

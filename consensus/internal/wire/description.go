@@ -5,7 +5,7 @@ import (
 	"github.com/quorate/quorate/consensus/consensuspb"
 )
 
-// DescriptionToProto translates what a backend says of itself.
+// DescriptionToProto translates a backend's description.
 func DescriptionToProto(d consensus.Description) *consensuspb.DescribeResponse {
 	return &consensuspb.DescribeResponse{
 		Backend:          d.Backend,

@@ -1,7 +1,6 @@
-// Package wire translates between the consensus contract and its protobuf form,
-// in both directions. The SDK and the host share it, so that what one says the
-// other understands: values, errors, and the pieces that snapshots travel in.
+// Package wire translates between the consensus contract and its protobuf form: values,
+// errors and snapshot chunks. The SDK and the host share it so that they always agree.
 //
-// Receivers follow rule V2: an enum value that is not known is taken for
-// unspecified, a message that is missing for its zero value.
+// Receivers follow rule V2: an unknown enum value means unspecified, and a missing message
+// means its zero value.
 package wire

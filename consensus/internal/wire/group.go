@@ -40,7 +40,7 @@ func GroupSpecFromProto(p *consensuspb.OpenGroupRequest) consensus.GroupSpec {
 	}
 }
 
-// known takes an enum value that has no name for unspecified (rule V2).
+// known maps an unknown enum value to unspecified (rule V2).
 func known[E ~int32](value E, names map[int32]string) E {
 	if _, ok := names[int32(value)]; !ok {
 		return 0
@@ -129,7 +129,7 @@ func LeadershipFromProto(p *consensuspb.Leadership) consensus.Leadership {
 // The contract's roles start at 0 and the wire's at 1, where 0 is "not set".
 func roleToProto(r consensus.Role) consensuspb.Role { return consensuspb.Role(r + 1) }
 
-// roleFromProto takes what it does not know for a follower: that one does nothing.
+// roleFromProto maps an unknown role to Follower, which is passive and therefore safe.
 func roleFromProto(p consensuspb.Role) consensus.Role {
 	if p <= consensuspb.Role_ROLE_UNSPECIFIED || p > consensuspb.Role_ROLE_REMOVED {
 		return consensus.Follower
@@ -181,8 +181,8 @@ func StatusFromProto(p *consensuspb.GroupStatus) consensus.Status {
 	}
 }
 
-// never is what stands on the wire for a peer that was never heard from: a time that is
-// longer than any other, also to those who do not know it.
+// never is the wire value for a peer that has never responded. A receiver that does not
+// know it still reads it as the longest possible time.
 const never = 1 << 40
 
 // contactToProto returns the milliseconds since a peer's last answer.

@@ -64,8 +64,7 @@ func entryToProto(e consensus.Entry) *consensuspb.Entry {
 	return &consensuspb.Entry{Index: e.Index, Term: e.Term, Kind: consensuspb.EntryKind_ENTRY_KIND_DATA, Data: e.Data}
 }
 
-// entryFromProto takes only DATA for a proposal: a kind that is not known is the
-// backend's own.
+// entryFromProto treats every kind but DATA as internal, including unknown ones.
 func entryFromProto(p *consensuspb.Entry) consensus.Entry {
 	if p.GetKind() != consensuspb.EntryKind_ENTRY_KIND_DATA {
 		return consensus.Entry{Index: p.GetIndex(), Term: p.GetTerm(), Internal: true}

@@ -59,16 +59,16 @@ func SendSnapshot(g consensus.GroupID, m consensus.SnapshotMeta, r io.Reader, se
 	return send(&consensuspb.SnapshotPart{Part: &consensuspb.SnapshotPart_Trailer{Trailer: trailer}})
 }
 
-// SnapshotReader reads the content of a snapshot that arrives in parts. It keeps
-// back the last chunk until the trailer has confirmed size and checksum, so that
-// nobody ever holds a whole snapshot that is wrong. Not for concurrent use.
+// SnapshotReader reads a snapshot that arrives in chunks. It withholds the last chunk
+// until the trailer confirms size and checksum, so a corrupt snapshot is never delivered
+// in full. It is not safe for concurrent use.
 type SnapshotReader struct {
 	recv   func() (*consensuspb.SnapshotPart, error)
 	header *consensuspb.SnapshotMeta
 	sum    hash.Hash
 	size   uint64
 	ready  []byte // may be handed out
-	held   []byte // arrived, but what follows it is not known
+	held   []byte // withheld until the next part arrives
 	err    error  // ends the content: io.EOF once the trailer was right
 }
 
@@ -105,8 +105,7 @@ func (r *SnapshotReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// next receives one part. A chunk lets the one before it go; the trailer, if it
-// is right, the last one.
+// next receives one part. A new chunk or a valid trailer releases the withheld chunk.
 func (r *SnapshotReader) next() {
 	part, err := r.recv()
 	if errors.Is(err, io.EOF) {

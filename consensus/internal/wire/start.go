@@ -78,8 +78,8 @@ func PeerTLSFromProto(p *consensuspb.PeerTLS) *consensus.PeerTLS {
 	}
 }
 
-// Millis rounds d up to milliseconds, so that what is not zero stays so.
-// Negative durations give 0, those over 49 days the most that fits.
+// Millis rounds d up to milliseconds, so a positive duration never becomes 0. Negative
+// durations give 0, and those over 49 days saturate.
 func Millis(d time.Duration) uint32 {
 	if d <= 0 {
 		return 0

@@ -84,8 +84,8 @@ func syncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// unsupported recognises the answers of file systems that cannot sync a directory. None
-// of them is an answer of one that tried and failed.
+// unsupported reports whether err means that the file system cannot sync directories, as
+// opposed to a failed sync.
 func unsupported(err error) bool {
 	return errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.EBADF) || errors.Is(err, errors.ErrUnsupported)
 }

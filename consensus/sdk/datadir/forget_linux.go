@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Forget drops a range of a file from the page cache, as far as it counts as written; n = 0
-// means up to the end. File systems without a page cache have nothing to drop.
+// Forget drops the clean pages of a file range from the page cache; n = 0 means to the
+// end. It does nothing on file systems without a page cache.
 func Forget(f *os.File, off, n int64) error {
 	conn, err := f.SyscallConn()
 	if err != nil {

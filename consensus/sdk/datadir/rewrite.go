@@ -9,7 +9,7 @@ import (
 type Rewritable interface {
 	io.ReaderAt
 	io.WriterAt
-	// Forget drops a range from the page cache as far as it counts as written.
+	// Forget drops the clean pages of a range from the page cache.
 	Forget(off, n int64) error
 }
 
@@ -19,8 +19,8 @@ type File struct{ *os.File }
 // Forget implements Rewritable.
 func (f File) Forget(off, n int64) error { return Forget(f.File, off, n) }
 
-// rewriteWindow is how much Rewrite handles at once, in bytes, and a multiple of the
-// largest unit in which Linux keeps file pages: of a larger one it would forget nothing.
+// rewriteWindow is how many bytes Rewrite handles at once. It is a multiple of Linux's
+// largest page cache unit, because a partly covered unit is not dropped.
 const rewriteWindow = 2 << 20
 
 // Rewrite writes the bytes of a file between two offsets again, as they are, so that the

@@ -1,11 +1,9 @@
-// Package detector finds out that a replica's process is gone, sooner than by its
-// silence. An election timeout has to be long enough for a process that is slow; one
-// that was killed needs no such patience: its kernel closes what it had open and
-// refuses what is dialled, within milliseconds.
+// Package detector detects a dead replica faster than a timeout can. An election timeout
+// must allow for a slow process, but when a process dies, its kernel closes its
+// connections and refuses new ones within milliseconds.
 //
-// What it says is a good reason to ask the others for their votes, and no proof: a
-// firewall may refuse as well. So it may only begin what is harmless if it is wrong,
-// a pre-vote.
+// The result is a hint, since a firewall can refuse connections too. Use it only to start
+// something that is harmless after a false alarm, such as a pre-vote.
 package detector
 
 import (
@@ -22,11 +20,10 @@ const (
 	dialTimeout = 100 * time.Millisecond
 )
 
-// Gone tells whether nobody listens at any of addresses any more. It is asked when
-// the last connection from the replica there has ended. It returns false after about
-// a tenth of a second if somebody takes connections, and at once if what happens says
-// nothing of the process: a time-out, a network that is not there. Without an
-// address it is false.
+// Gone reports whether all addresses refuse connections. Call it when a replica's last
+// connection closes. It returns false after about 100 ms if an address keeps accepting,
+// and immediately on an inconclusive error, such as a timeout, or if there are no
+// addresses.
 func Gone(ctx context.Context, addresses ...string) bool {
 	for _, address := range addresses {
 		if !refused(ctx, address) {
@@ -43,7 +40,7 @@ func refused(ctx context.Context, address string) bool {
 		if err != nil {
 			return errors.Is(err, syscall.ECONNREFUSED)
 		}
-		_ = conn.Close() // nothing was said on it
+		_ = conn.Close() // no data was sent
 		if n == attempts {
 			return false
 		}
@@ -55,10 +52,9 @@ func refused(ctx context.Context, address string) bool {
 	}
 }
 
-// Turn is how long a voter waits before it stands for election once the leader is
-// gone: the voters go one after the other, by their ids, or they would split the
-// votes. Each needs the others to have noticed, so the first one waits, too. step is
-// about the time of an election; voters may hold the one who is gone.
+// Turn returns how long a voter should wait before campaigning after the leader has died.
+// Voters take turns by id to avoid a split vote. Even the first waits, so that the others
+// can notice. step is roughly the duration of an election; voters may include gone.
 func Turn(self, gone uint64, voters []uint64, step time.Duration) time.Duration {
 	rank := 0
 	for _, id := range voters {

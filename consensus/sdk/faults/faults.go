@@ -1,19 +1,18 @@
-// Package faults spoils a plugin's storage for the conformance kit. A backend
-// calls [BeforeWrite], [BeforeSync] and [BeforeRead] before it does the like to
-// its log, and takes their error for that of the operation. Without the variable
-// QUORATE_PLUGIN_FAULT_DIR in its environment, which no broker sets, they do
-// nothing and cost a comparison.
+// Package faults injects storage faults into a plugin for the conformance kit. A backend
+// calls [BeforeWrite], [BeforeSync] or [BeforeRead] before each log operation and treats
+// an error as that operation's. Unless QUORATE_PLUGIN_FAULT_DIR is set, which brokers
+// never do, each call costs one comparison.
 //
-// The variable names a directory. A file in it called "write", "sync" or "read"
-// says what becomes of these operations from now on:
+// The variable names a directory. A file in it called "write", "sync" or "read" controls
+// those operations:
 //
 //	error ENOSPC     they fail; also EIO
 //	delay 200ms      they take that much longer
 //	hold             they wait until the file is gone
 //
-// The first operation that looks there makes the file "armed", which is how the
-// kit knows that the plugin can be spoilt this way. A plugin in another language
-// may do the same: the directory is all there is to it.
+// The first operation creates the file "armed", which tells the kit that the plugin
+// supports injection. The directory is the whole interface, so plugins in other languages
+// can implement it too.
 package faults
 
 import (
@@ -34,7 +33,7 @@ const DirKey = "QUORATE_PLUGIN_FAULT_DIR"
 // Armed is the file that the plugin makes there.
 const Armed = "armed"
 
-// The operations, as their files are called.
+// File names of the operations.
 const (
 	Write = "write"
 	Sync  = "sync"
@@ -70,9 +69,9 @@ func In(dir string) *Injector {
 
 var errnos = map[string]syscall.Errno{"ENOSPC": syscall.ENOSPC, "EIO": syscall.EIO}
 
-// Before does what the file of the operation says: it waits, or returns an
-// error. What it cannot read or understand is an error as well, for a fault that
-// is silently not injected would make a test pass.
+// Before applies the operation's fault by waiting or returning an error. An unreadable or
+// malformed file is also an error, because silently skipping a fault would let a test
+// pass.
 func (i *Injector) Before(operation string) error {
 	if i == nil {
 		return nil
@@ -106,7 +105,7 @@ func (i *Injector) Holds(operation string) bool {
 	return err == nil && strings.TrimSpace(string(data)) == "hold"
 }
 
-// does is what the content of an operation's file asks for.
+// does applies the fault that data describes.
 func (i *Injector) does(operation string, data []byte) error {
 	what, value, _ := strings.Cut(strings.TrimSpace(string(data)), " ")
 	switch what {

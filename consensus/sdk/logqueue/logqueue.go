@@ -23,7 +23,7 @@ const (
 	MaxBytes = 4 << 20
 	// chunkBytes is about what one write takes, so that Flush can see progress.
 	chunkBytes = 32 << 10
-	// stalled is how long a write may take before Flush gives its reader up.
+	// stalled is how long a write may block before Flush gives up.
 	stalled = time.Second
 	// retryPause is the time between two attempts to write to a full pipe that does not
 	// block.
@@ -107,7 +107,7 @@ func (w *Writer) drop(n uint64) {
 }
 
 func (w *Writer) run() {
-	var missing uint64 // lines that are gone and that no notice has told of yet
+	var missing uint64 // dropped lines not yet reported
 	for range w.wake {
 		for {
 			batch, dropped := w.take()
@@ -120,7 +120,7 @@ func (w *Writer) run() {
 	}
 }
 
-// tell writes how many lines are missing, and returns how many are still to be told of.
+// tell reports the dropped lines and returns how many remain unreported.
 func (w *Writer) tell(missing uint64) uint64 {
 	if missing > 0 && w.write(w.notice(missing)) == nil {
 		return 0
@@ -128,7 +128,7 @@ func (w *Writer) tell(missing uint64) uint64 {
 	return missing
 }
 
-// take returns what waits, and how many lines were dropped behind it.
+// take returns the queued lines and the number dropped after them.
 func (w *Writer) take() (batch []byte, dropped uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

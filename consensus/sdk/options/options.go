@@ -1,7 +1,6 @@
-// Package options reads a backend's own settings, StartConfig.Options, in the
-// manner of package flag: each is declared once, with a default, what is allowed
-// and what it is for, and the JSON Schema that operators are shown, the check
-// before the start and the values come from that.
+// Package options parses a backend's own settings, StartConfig.Options, in the style of
+// package flag. Each setting is declared once, with its default, range and description.
+// The JSON Schema, the validation and the values all derive from that declaration.
 //
 //	func settings(o *Options) *options.Set {
 //		s := &options.Set{}
@@ -16,7 +15,7 @@
 //	settings(new(Options)).Read(raw)
 //	problems := settings(&b.options).Read(cfg.Options); err := options.Error(problems)
 //
-// The zero Set is that of a backend without settings.
+// The zero Set has no settings.
 package options
 
 import (
@@ -31,8 +30,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// Set is the settings of a backend. Declare all of them before anything else; the
-// variables have their defaults from then on.
+// Set holds a backend's settings. Declare them all before calling other methods; declaring
+// one sets its variable to the default.
 type Set struct {
 	// AllowNull treats a setting whose value is null as absent instead of as an error.
 	AllowNull bool
@@ -70,7 +69,7 @@ func (s *Set) Int(to *int64, name string, value, low, high int64, about string) 
 	})
 }
 
-// Bool declares a switch.
+// Bool declares a boolean.
 func (s *Set) Bool(to *bool, name string, value bool, about string) {
 	*to = value
 	s.add(name, property{Type: "boolean", Default: value, Description: about}, func(raw json.RawMessage) string {
@@ -83,7 +82,7 @@ func (s *Set) Bool(to *bool, name string, value bool, about string) {
 	})
 }
 
-// Choice declares a word that is one of several.
+// Choice declares a string with a fixed set of values.
 func (s *Set) Choice(to *string, name, value string, of []string, about string) {
 	*to = value
 	s.add(name, property{Type: "string", Enum: of, Default: value, Description: about}, func(raw json.RawMessage) string {
@@ -100,7 +99,7 @@ func (s *Set) add(name string, p property, set func(json.RawMessage) string) {
 	s.fields = append(s.fields, field{name, p, set})
 }
 
-// decode refuses null, which package json takes for "leave it as it is".
+// decode refuses null, which package json would silently ignore.
 func decode[T any](raw json.RawMessage) (value T, err error) {
 	if bytes.Equal(raw, []byte("null")) {
 		return value, errors.New("null")
@@ -109,8 +108,8 @@ func decode[T any](raw json.RawMessage) (value T, err error) {
 	return value, err
 }
 
-// Read sets the variables to what raw says, an object or nothing, and returns
-// every problem, in the order of the declarations and then by name.
+// Read sets the variables from raw, which is a JSON object or empty. It returns every
+// problem: declared settings in order, then unknown ones by name.
 func (s *Set) Read(raw json.RawMessage) []consensus.Diagnostic {
 	raw = bytes.TrimSpace(raw)
 	var given map[string]json.RawMessage
@@ -136,7 +135,7 @@ func (s *Set) Read(raw json.RawMessage) []consensus.Diagnostic {
 	return problems
 }
 
-// instead names the options that there are.
+// instead lists the valid options.
 func (s *Set) instead() string {
 	var names []string
 	for _, f := range s.fields {
@@ -161,13 +160,13 @@ func (s *Set) Schema() json.RawMessage {
 		"additionalProperties": false,
 	})
 	if err != nil {
-		panic(err) // words, numbers and switches only
+		panic(err) // the schema contains only strings, numbers and booleans
 	}
 	return schema
 }
 
-// Error is the error of a Start with these problems, or nil if none of them
-// prevents it.
+// Error returns the error that Start should return for problems, or nil if all are
+// warnings.
 func Error(problems []consensus.Diagnostic) error {
 	var errs []error
 	for _, p := range problems {

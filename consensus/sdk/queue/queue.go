@@ -1,10 +1,9 @@
-// Package queue hands proposals to the one goroutine of a group that writes its
-// log. While that waits for the disk, proposals gather; then it gets all of them
-// at once, to write them with one sync. That is what makes 256 proposals in flight
-// cost little more than one.
+// Package queue passes proposals to the goroutine that writes a log. Proposals accumulate
+// while it waits for the disk, and it then writes them all with one sync, so 256 proposals
+// in flight cost little more than one.
 //
-// The queue is bounded (rule P6): one that is full refuses at once and never makes
-// the caller wait, so that Put may be called from consensus.Group's Propose.
+// A full queue refuses immediately (rule P6), so Put may be called from consensus.Group's
+// Propose. [Budget] limits proposals until they have an outcome.
 package queue
 
 import (
@@ -15,9 +14,9 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// Queue is a bounded queue with one reader. Every item that Put took is handed to
-// the reader exactly once, in order, also when the queue is closed meanwhile. All
-// methods may be called concurrently.
+// Queue is a bounded queue with one reader. Every accepted item reaches the reader exactly
+// once and in order, even if the queue is closed meanwhile. All methods may be called
+// concurrently.
 type Queue[T any] struct {
 	size int
 	done chan struct{} // closed when Run has returned
@@ -37,8 +36,8 @@ func New[T any](size int) *Queue[T] {
 	return q
 }
 
-// Put adds an item, or returns consensus.ErrOverloaded or consensus.ErrShuttingDown
-// and has not.
+// Put adds an item, or refuses it with consensus.ErrOverloaded or
+// consensus.ErrShuttingDown.
 func (q *Queue[T]) Put(item T) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -53,16 +52,15 @@ func (q *Queue[T]) Put(item T) error {
 	return nil
 }
 
-// Run calls handle with what is queued, at least one item at a time and the
-// oldest first, until the queue is closed and empty. It is called once. The slice
-// belongs to handle until that returns.
+// Run calls handle with non-empty batches, oldest item first, until the queue is closed
+// and empty. Call it once. The slice is valid only until handle returns.
 func (q *Queue[T]) Run(handle func([]T)) {
 	defer close(q.done)
 	for batch := q.swap(nil); len(batch) > 0; batch = q.swap(batch[:0]) {
 		q.busy.Store(int64(max(time.Since(q.born), 1)))
 		handle(batch)
 		q.busy.Store(0)
-		clear(batch) // lets go of what was proposed
+		clear(batch) // so that the items can be garbage collected
 	}
 }
 
@@ -79,9 +77,8 @@ func (q *Queue[T]) swap(empty []T) []T {
 	return items
 }
 
-// Age returns how long the reader has been at its present batch, and 0 if it
-// waits for one: the age of a loop, as consensus.Group's LoopAge wants it. It
-// takes no lock.
+// Age returns how long the reader has spent on its current batch, or 0 if it is idle. It
+// takes no lock, as consensus.Group's LoopAge requires.
 func (q *Queue[T]) Age() time.Duration {
 	since := q.busy.Load()
 	if since == 0 {
@@ -90,8 +87,8 @@ func (q *Queue[T]) Age() time.Duration {
 	return time.Since(q.born) - time.Duration(since)
 }
 
-// Close refuses what comes from now on, and returns when what is queued has been
-// handled. It may be called more than once, but not by handle.
+// Close refuses new items and waits until the queued ones are handled. It may be called
+// more than once, but not from handle.
 func (q *Queue[T]) Close() {
 	q.mu.Lock()
 	q.closed = true

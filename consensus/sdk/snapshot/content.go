@@ -94,7 +94,7 @@ func (r *Reader) Read(p []byte) (int, error) {
 // Close closes the file.
 func (r *Reader) Close() error { return r.file.Close() }
 
-// contextReader ends with ctx between two reads.
+// contextReader checks ctx before each read.
 type contextReader struct {
 	ctx context.Context
 	r   io.Reader

@@ -34,7 +34,7 @@ func encodeHead(m consensus.SnapshotMeta) ([]byte, error) {
 	return little.AppendUint32(head, crc32.Checksum(head, castagnoli)), nil
 }
 
-// readHead returns the head's bytes as well.
+// readHead returns the decoded header and its raw bytes.
 func readHead(r io.Reader) (m consensus.SnapshotMeta, head []byte, err error) {
 	head = make([]byte, fixedHead)
 	if _, err := io.ReadFull(r, head); err != nil {

@@ -21,8 +21,8 @@ type Store struct {
 	newest consensus.SnapshotMeta
 }
 
-// OpenStore recovers the store in dir, which it makes if it is not there; its
-// parent must exist. An error wraps consensus.ErrStorageFailed.
+// OpenStore recovers or creates the store in dir, whose parent must exist. Errors wrap
+// consensus.ErrStorageFailed.
 func OpenStore(dir string) (*Store, error) {
 	s := &Store{dir: Dir{Path: dir, Naming: DefaultNaming()}}
 	if err := s.recover(); err != nil {
@@ -69,10 +69,10 @@ func (s *Store) Open() (consensus.SnapshotMeta, io.ReadCloser, error) {
 	return s.newest, r, nil
 }
 
-// Save stores what r yields as the newest snapshot, durably; m.Size is not looked
-// at. An error has changed nothing: half a stream, or a full disk, costs this
-// snapshot and no more. consensus.ErrSnapshotStale means that the newest one is as
-// new. The caller has checked that m speaks of its log.
+// Save durably stores r as the newest snapshot, ignoring m.Size. After an error, such as a
+// broken stream or a full disk, the previous snapshot remains in use. It returns
+// consensus.ErrSnapshotStale unless m is newer. The caller must have checked m against its
+// log.
 func (s *Store) Save(ctx context.Context, m consensus.SnapshotMeta, r io.Reader) error {
 	s.saving.Lock()
 	defer s.saving.Unlock()

@@ -13,14 +13,13 @@ const (
 	defaultRequestBytes   = 64 << 20
 )
 
-// Wish tells the host when it is time for a snapshot: once there are as many
-// entries, or bytes of them, since the newest one as the group's tuning says. A
-// wish stays as it is until a snapshot fulfils it. All methods may be called
-// concurrently.
+// Wish asks the host for a snapshot once the entries since the last one reach the count or
+// size in the group's tuning. The requested index stays fixed until a snapshot satisfies
+// it. All methods may be called concurrently.
 type Wish struct {
 	entries, bytes uint64
 
-	mu     sync.Mutex // across a look at the log and what follows from it
+	mu     sync.Mutex // serializes Update
 	wanted watched.Value[uint64]
 }
 
@@ -35,10 +34,9 @@ func NewWish(t consensus.GroupTuning) *Wish {
 // Get is consensus.Group's SnapshotWanted.
 func (w *Wish) Get() (minIndex uint64, changed <-chan struct{}) { return w.wanted.Get() }
 
-// Update decides anew. Call it when entries were committed, and when a snapshot
-// was stored; look is called while no other Update is under way, and returns the
-// last committed index, that of the newest snapshot (0 = none) and the bytes
-// between them.
+// Update reevaluates the wish. Call it after committing entries and after storing a
+// snapshot. It calls look under a lock to get the commit index, the newest snapshot's
+// index (0 = none) and the bytes between them.
 func (w *Wish) Update(look func() (committed, snapshot, bytes uint64)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -1,7 +1,7 @@
-// Package watched has values whose readers can wait for the next change, which is
-// what consensus.Group asks of leadership, of the committed index and of the wish
-// for a snapshot. A change is told by level: who waits learns that the value is
-// another one, and reads the newest; what it was in between may be missed.
+// Package watched provides values whose readers can wait for the next change, as
+// consensus.Group requires for leadership, the commit index and snapshot requests.
+// Notification is level-triggered: a waiter reads the latest value and may miss
+// intermediate ones.
 package watched
 
 import "sync"
@@ -11,10 +11,10 @@ import "sync"
 type Value[T comparable] struct {
 	mu      sync.Mutex
 	value   T
-	changed chan struct{} // nil if nobody has asked since the last change
+	changed chan struct{} // nil until the first Get after a change
 }
 
-// Get returns the value, and a channel that is closed when it is another one.
+// Get returns the value and a channel that is closed when it changes.
 func (v *Value[T]) Get() (T, <-chan struct{}) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -24,7 +24,7 @@ func (v *Value[T]) Get() (T, <-chan struct{}) {
 	return v.value, v.changed
 }
 
-// Set changes the value. Nobody is woken if it was the same before.
+// Set stores the value, and wakes waiters if it changed.
 func (v *Value[T]) Set(value T) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -35,7 +35,7 @@ func (v *Value[T]) Set(value T) {
 	v.wakeLocked()
 }
 
-// Wake closes the channel without a change: for the end of what is watched.
+// Wake wakes waiters without changing the value, for use at shutdown.
 func (v *Value[T]) Wake() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
