@@ -44,10 +44,12 @@ func (pr *production) guard(ctx context.Context, p *replica.Partition, topic str
 	if p.InTransaction(b.ProducerID(), b.ProducerEpoch()) {
 		return &replica.TransactionGuard{}, nil
 	}
-	g, err := pr.verify(ctx, txn.Member{
+	m := txn.Member{
 		TransactionalID: *pr.transactionalID, ProducerID: b.ProducerID(), ProducerEpoch: b.ProducerEpoch(),
 		Topic: topic, Partition: partition, Add: pr.resp.Version >= produceAdds,
-	})
+	}
+	g, err := pr.verify(ctx, m)
+	g.Overtakes = pr.api.txns.Overtakes(m, b.BaseSequence(), err == nil)
 	return &g, err
 }
 

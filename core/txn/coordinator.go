@@ -45,6 +45,7 @@ type Coordinator struct {
 	log     *slog.Logger
 	metrics *metrics
 
+	refusals  refusals
 	finishing sync.WaitGroup
 }
 
