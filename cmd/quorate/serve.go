@@ -21,7 +21,7 @@ import (
 
 func newServe() *cobra.Command {
 	var path string
-	var dev, unsafeTruncate bool
+	var dev, unsafeTruncate, inProcess bool
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a node",
@@ -32,6 +32,8 @@ func newServe() *cobra.Command {
 	cmd.Flags().StringVarP(&path, "config", "c", "", "the config file")
 	cmd.Flags().BoolVar(&dev, "dev", false, "a single node on 127.0.0.1:9092 with its data under ./data; no config file needed")
 	cmd.Flags().BoolVar(&unsafeTruncate, "unsafe-truncate", false, "truncate a damaged commit log or partition at the damage instead of refusing to start; acknowledged records are lost")
+	cmd.Flags().BoolVar(&inProcess, "backend-in-process", false, "run a built-in consensus backend inside the broker, without supervision; for measurements")
+	must(cmd.Flags().MarkHidden("backend-in-process"))
 	configs.AddFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := notTogether(cmd, "config", "dev"); err != nil {
@@ -46,14 +48,22 @@ func newServe() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return serve(cmd.Context(), cfg, path, d, unsafeTruncate, greeting(dev, cfg, d.stdout))
+			opts := node.Options{UnsafeTruncate: unsafeTruncate, Ready: greeting(dev, cfg, d.stdout)}
+			if inProcess {
+				newBackend, ok := backends[cfg.Consensus.Backend]
+				if !ok {
+					return usagef("--backend-in-process needs a built-in backend, not %s", cfg.Consensus.Backend)
+				}
+				opts.InProcess = newBackend()
+			}
+			return serve(cmd.Context(), cfg, path, d, opts)
 		})
 	}
 	return cmd
 }
 
-// serve runs a node until it fails or ctx ends. ready is called once it serves clients.
-func serve(ctx context.Context, cfg configs.Config, file string, d *daemon, unsafeTruncate bool, ready func()) error {
+// serve runs a node until it fails or ctx ends.
+func serve(ctx context.Context, cfg configs.Config, file string, d *daemon, opts node.Options) error {
 	log, err := d.logger(cfg.Log)
 	if err != nil {
 		return err
@@ -65,14 +75,9 @@ func serve(ctx context.Context, cfg configs.Config, file string, d *daemon, unsa
 	if err := reportOptions(cfg, file, diagnostics, d.stderr); err != nil {
 		return err
 	}
-	n, err := node.New(cfg, node.Options{
-		Version:         versionString(),
-		UnsafeTruncate:  unsafeTruncate,
-		Hangups:         d.hangups,
-		DroppedLogLines: d.stderr.Lost,
-		Launched:        func(plugin consensus.Description) { warnUncertified(cfg.Consensus, plugin.Backend, log) },
-		Ready:           ready,
-	}, log)
+	opts.Version, opts.Hangups, opts.DroppedLogLines = versionString(), d.hangups, d.stderr.Lost
+	opts.Launched = func(plugin consensus.Description) { warnUncertified(cfg.Consensus, plugin.Backend, log) }
+	n, err := node.New(cfg, opts, log)
 	if err != nil {
 		return nodeError(err)
 	}

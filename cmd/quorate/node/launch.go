@@ -13,9 +13,35 @@ import (
 	"github.com/quorate/quorate/core/membership"
 )
 
+// backend is a started consensus backend. Run keeps it running until ctx ends, and stops it.
+type backend interface {
+	consensus.Client
+	Run(ctx context.Context) error
+}
+
+// inProcess is the backend of Options.InProcess.
+type inProcess struct {
+	consensus.Client
+	stop func()
+}
+
+func (b inProcess) Run(ctx context.Context) error {
+	<-ctx.Done()
+	b.stop()
+	return nil
+}
+
+func (n *Node) startBackend(ctx context.Context, spec host.Spec) (backend, error) {
+	if n.opts.InProcess == nil {
+		return host.Launch(ctx, spec, n.log)
+	}
+	client, stop, err := host.InProcess(ctx, n.opts.InProcess, spec.Start, spec.Groups)
+	return inProcess{client, stop}, err
+}
+
 // launch starts the consensus plugin on the data directory's replica of the metadata log.
-// The caller must run the host that it returns.
-func (n *Node) launch(ctx context.Context, dir *datadir.Dir) (*host.Host, datadir.Replica, error) {
+// The caller must run the backend that it returns.
+func (n *Node) launch(ctx context.Context, dir *datadir.Dir) (backend, datadir.Replica, error) {
 	progress := n.broker.Admin.Starting
 	progress("looking for this node in the cluster")
 	replica, members, err := n.replica(ctx, dir)
@@ -36,7 +62,7 @@ func (n *Node) launch(ctx context.Context, dir *datadir.Dir) (*host.Host, datadi
 	opening := fmt.Sprintf("the consensus backend %s is opening the metadata log", n.cfg.Consensus.Backend)
 	progress(opening)
 	spec.Retrying = func(reason error) { progress(fmt.Sprintf("%s; the last attempt failed: %v", opening, reason)) }
-	backend, err := host.Launch(ctx, spec, n.log)
+	backend, err := n.startBackend(ctx, spec)
 	if err != nil {
 		return nil, replica, err
 	}

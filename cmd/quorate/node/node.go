@@ -23,7 +23,6 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/certificates"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core"
 	"github.com/quorate/quorate/core/datadir"
 	"github.com/quorate/quorate/core/wal/disk"
@@ -35,6 +34,9 @@ type Options struct {
 	Version string
 	// UnsafeTruncate truncates damaged logs at the damage instead of refusing to start.
 	UnsafeTruncate bool
+	// InProcess, if set, runs as the consensus backend in this process and without supervision.
+	// It exists to measure what the plugin process costs.
+	InProcess consensus.Backend
 	// Hangups makes the node look for renewed certificates immediately.
 	Hangups <-chan os.Signal
 	// DroppedLogLines returns how many lines the logger has discarded, for the metrics.
@@ -124,7 +126,7 @@ func (n *Node) Run(ctx context.Context) error {
 
 // serve runs the broker and supervises the backend. The backend stops last, because the broker
 // needs it to hand over its partitions.
-func (n *Node) serve(ctx context.Context, dir *datadir.Dir, backend *host.Host, replica datadir.Replica) error {
+func (n *Node) serve(ctx context.Context, dir *datadir.Dir, backend backend, replica datadir.Replica) error {
 	supervised, stopBackend := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopBackend()
 	g, ctx := errgroup.WithContext(ctx)
