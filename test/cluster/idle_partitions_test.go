@@ -1,0 +1,92 @@
+//go:build integration
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/test/lab"
+)
+
+// A broker that lost 2000 idle partitions during a pause leads a new one right after it. A synced
+// write for each of them would stall it for many seconds, so the test counts writes; it only
+// reports the time.
+func TestPausedLeaderOfIdlePartitions(t *testing.T) {
+	const partitions = 2000
+	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
+		ctx := within(t, 2*time.Minute)
+		paused, other := c.Node(3), c.Node(1)
+		client, err := lab.Client(other.Client)
+		must(t, err)
+		defer client.Close()
+		leadsNew := func(topic string) {
+			createOn(ctx, t, c, topic, 1, paused)
+			must(t, paused.AwaitTopic(ctx, topic, 1))
+			must(t, client.ProduceSync(ctx, &kgo.Record{Topic: topic}).FirstErr())
+		}
+		createOn(ctx, t, c, "idle", partitions, paused, other)
+		leadsNew("before") // images are applied in order: it leads the idle partitions too
+
+		must(t, paused.Pause())
+		must(t, lab.Await(ctx, "the other replica to take over", func(ctx context.Context) (bool, string) {
+			ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // the request may go to the paused node
+			defer cancel()
+			topics, err := kadm.NewClient(client).ListTopics(ctx, "idle")
+			return err == nil && int(topics["idle"].Partitions[partitions-1].Leader) == other.ID, fmt.Sprint(err)
+		}))
+		resumed := time.Now()
+		must(t, paused.Resume())
+		leadsNew("after")
+		t.Logf("it led a new partition %v after it resumed", time.Since(resumed).Round(time.Millisecond))
+
+		dirs, err := filepath.Glob(filepath.Join(paused.DataDir(), "idle-*"))
+		must(t, err)
+		written := 0
+		for _, dir := range dirs {
+			info, err := os.Stat(dir) // replacing a file changes its directory
+			must(t, err)
+			if info.ModTime().After(resumed) {
+				written++
+			}
+		}
+		if len(dirs) != partitions || written > 0 {
+			t.Errorf("it wrote to %d of %d idle partitions, want none of %d", written, len(dirs), partitions)
+		}
+	})
+}
+
+// createOn creates a topic whose partitions all have the given replicas, the first as their leader.
+// It waits for replicas that are fenced.
+func createOn(ctx context.Context, t *testing.T, c *lab.Cluster, topic string, partitions int32, replicas ...*lab.Node) {
+	t.Helper()
+	client, err := lab.Client(c.Bootstrap()...)
+	must(t, err)
+	defer client.Close()
+	var ids []int32
+	for _, n := range replicas {
+		ids = append(ids, int32(n.ID))
+	}
+	asked := kmsg.CreateTopicsRequestTopic{Topic: topic, NumPartitions: -1, ReplicationFactor: -1}
+	for p := range partitions {
+		asked.ReplicaAssignment = append(asked.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: ids})
+	}
+	must(t, lab.Await(ctx, "topic "+topic, func(ctx context.Context) (bool, string) {
+		req := kmsg.NewPtrCreateTopicsRequest()
+		req.Topics = append(req.Topics, asked)
+		resp, err := req.RequestWith(ctx, client)
+		if err == nil && resp.Topics[0].ErrorCode != kerr.TopicAlreadyExists.Code {
+			err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
+		}
+		return err == nil, fmt.Sprint(err)
+	}))
+}
