@@ -5,27 +5,26 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// Appended is where the batches of an append are.
+// Appended describes where an append was stored.
 type Appended struct {
 	First        int64 // offset of the first record
 	Last         int64 // offset of the last record
-	End          int64 // what Sync must be called with: the offset after Last
+	End          int64 // the offset after Last; pass it to Sync
 	LogStart     int64 // first offset of the log
 	MaxTimestamp int64 // largest timestamp of the batches, milliseconds
-	AppendTime   int64 // what the records have instead of their own times: the broker's; or NoTimestamp
-	Duplicate    bool  // an idempotent producer sent it again: the offsets are those of the first time
+	AppendTime   int64 // the broker's timestamp with LogAppendTime, else record.NoTimestamp
+	Duplicate    bool  // a retry by an idempotent producer; the offsets are those of the original
 }
 
-// AppendAsLeader gives the batches their offsets and writes them, in the epoch in
-// which the caller leads. It overwrites base offset and leader epoch in batches,
-// with LogAppendTime also the timestamp, and keeps none of it. The batches must
-// have passed record.Validate.
+// AppendAsLeader assigns offsets to the batches and writes them in the caller's leader epoch. The
+// batches must have passed record.Validate. Their base offsets, leader epochs and (with LogAppendTime)
+// timestamps are overwritten in place; the slice is not retained.
 //
-// Nothing is durable yet: see Sync. What a fetch may read at once.
+// The records are readable immediately, but not durable until Sync returns.
 //
-// Errors: ErrFencedEpoch; *protocol.Error OUT_OF_ORDER_SEQUENCE_NUMBER,
-// INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE and, for markers, INVALID_RECORD and
-// TRANSACTION_COORDINATOR_FENCED, where nothing was written; ErrFailed.
+// Nothing is written if the error is ErrFencedEpoch or a *protocol.Error:
+// OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE or, for markers,
+// INVALID_RECORD and TRANSACTION_COORDINATOR_FENCED. A disk error is ErrFailed.
 func (l *Log) AppendAsLeader(epoch int32, batches []byte) (Appended, error) {
 	return l.AppendGuarded(epoch, batches, nil)
 }
@@ -49,19 +48,16 @@ func (l *Log) Reserve(n int, waits func()) (wal.Reservation, error) {
 	return l.journal.participant.Reserve(n, waits)
 }
 
-// AppendAsFollower writes batches as the leader has them. They must begin at End or
-// later, each behind the one before it (a leader's log that was compacted has gaps),
-// have leader epochs that do not go back, and have passed record.Validate. Producer
-// state follows without being checked.
+// AppendAsFollower writes batches exactly as the leader has them. They must have passed
+// record.Validate, start at or after End (a compacted log has gaps), and have increasing offsets and
+// non-decreasing leader epochs. Producer state is updated without checks.
 //
-// One exception: a log without records takes a first batch of which End is the
-// middle, because a leader's start may be. Start is then the batch's base offset
-// until the caller moves it with SetStart.
+// An empty log also accepts a first batch that straddles End, because the leader's start may be inside
+// a batch. Start is then the batch's base offset until the caller moves it with SetStart.
 //
-// The caller has reserved room for them, since it has more to lock than this log and must not
-// wait meanwhile. What is used of it is not there any more.
+// The call consumes res, which the caller obtains from Reserve before taking its own locks.
 //
-// Errors: ErrNotContiguous, ErrFencedEpoch, where nothing was written; ErrFailed.
+// Nothing is written if the error is ErrNotContiguous or ErrFencedEpoch. A disk error is ErrFailed.
 func (l *Log) AppendAsFollower(batches []byte, res *wal.Reservation) (Appended, error) {
 	defer res.Release()
 	if first, _, err := record.Next(batches); err == nil && first != nil {
@@ -84,7 +80,7 @@ func (l *Log) AppendAsFollower(batches []byte, res *wal.Reservation) (Appended, 
 func hasGap(batches []byte, end int64) bool {
 	for b, err := range record.Split(batches) {
 		if err != nil || len(b) == 0 {
-			return false // appendAsFollower says what is wrong
+			return false // appendAsFollower reports the error
 		}
 		if b.BaseOffset() > end || b.Count() <= b.LastOffsetDelta() {
 			return true

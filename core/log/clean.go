@@ -9,28 +9,24 @@ import (
 	"github.com/quorate/quorate/core/log/compaction"
 )
 
-// CleanStats is what a Clean has done.
+// CleanStats summarizes a compaction.
 type CleanStats struct {
 	compaction.Stats
-	Segments int           // that were replaced
-	Took     time.Duration // with what Throttle waited
+	Segments int           // number of segments replaced
+	Took     time.Duration // includes the time spent in Throttle
 	Clean    int64         // offset before which everything is compacted now
 }
 
-// errAbandoned says that segments which were being compacted are not there any more.
+// errAbandoned means that the segments being compacted were deleted or truncated.
 var errAbandoned = errors.New("the log was changed meanwhile")
 
-// Clean compacts the sealed segments below the limits of p: of the records of a key
-// only the newest stays, and for a while the tombstone of a deleted one. Offsets and
-// order do not change; readers and appends go on. It writes the new segments beside
-// the old ones, and puts each in the place of those that it was made of, durably and in
-// one step.
+// Clean compacts the sealed segments that p allows. It keeps the newest record of each key, and
+// tombstones for a limited time. Offsets and order do not change, and reads and appends continue. Each
+// new segment replaces its sources atomically and durably.
 //
-// One Clean runs at a time. Close, Delete and the end of ctx interrupt it, which leaves
-// a log that is compacted in part. An error that is ErrFailed is final, as is that of
-// every disk operation on files of the log; any other leaves the log as it was:
-// *CorruptError, a batch that cannot be read, no space. If segments are deleted or
-// truncated meanwhile it stops without an error.
+// One Clean runs at a time. Close, Delete and ctx interrupt it, leaving the log partly compacted. If
+// its segments are deleted or truncated meanwhile, it stops without an error. ErrFailed is permanent;
+// other errors (*CorruptError, an unreadable batch, a full disk) leave the log usable.
 func (l *Log) Clean(ctx context.Context, p CleanPolicy) (stats CleanStats, err error) {
 	ctx, leave := l.compaction.enter(ctx)
 	defer leave()
@@ -46,7 +42,7 @@ func (l *Log) Clean(ctx context.Context, p CleanPolicy) (stats CleanStats, err e
 	err = l.compact(ctx, c, &stats)
 	switch {
 	case errors.Is(err, errAbandoned), isClosed(err) && l.health.err() == nil:
-		err = nil // the next one compacts what is there now
+		err = nil // the next compaction starts over
 	case isClosed(err):
 		err = l.health.err()
 	}

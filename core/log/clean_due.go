@@ -5,31 +5,31 @@ import (
 	"time"
 )
 
-// CleanPolicy says what Clean may do, and when it is worth it.
+// CleanPolicy defines what Clean may remove and when a compaction is due.
 type CleanPolicy struct {
-	// UpTo is the high watermark: nothing at or after it is compacted. Neither is what
-	// an open transaction may still change, nor the active segment.
+	// UpTo is the high watermark. Compaction stops there, at the first undecided transaction or at the
+	// active segment, whichever comes first.
 	UpTo int64
-	// MinDirtyRatio is the share of bytes that no compaction has seen above which one is
-	// worth it: never with 1. Kafka: min.cleanable.dirty.ratio.
+	// MinDirtyRatio is the share of uncompacted bytes above which a compaction is due. Kafka:
+	// min.cleanable.dirty.ratio.
 	MinDirtyRatio float64
-	// MinLag is how long a record stays as it is. Kafka: min.compaction.lag.ms.
+	// MinLag is how long a record is exempt from compaction. Kafka: min.compaction.lag.ms.
 	MinLag time.Duration
-	// MaxLag is the age of a record that no compaction has seen from which on one is due
-	// whatever the ratio; 0: none. Kafka: max.compaction.lag.ms.
+	// MaxLag makes a compaction due, whatever the ratio, once an uncompacted record is this old. 0
+	// means no limit. Kafka: max.compaction.lag.ms.
 	MaxLag time.Duration
 	// DeleteRetention is how long tombstones stay. Kafka: delete.retention.ms.
 	DeleteRetention time.Duration
-	// MapBytes bounds the memory for keys. If not all fit, the rest is left for the next
-	// time. Kafka: log.cleaner.dedupe.buffer.size.
+	// MapBytes bounds the memory for keys. Keys that do not fit are left for the next compaction.
+	// Kafka: log.cleaner.dedupe.buffer.size.
 	MapBytes int
-	// Throttle, if not nil, is told of bytes that were read or written and may wait.
+	// Throttle, if not nil, is called with the number of bytes read or written, and may block.
 	Throttle func(ctx context.Context, bytes int) error
 }
 
-// Dirt is what a Clean would find.
+// Dirt describes the part of a log that may be compacted.
 type Dirt struct {
-	CleanBytes, DirtyBytes int64 // of what may be compacted: seen by a former one, and not
+	CleanBytes, DirtyBytes int64 // already compacted, and not yet
 	Due                    bool
 }
 
@@ -41,7 +41,7 @@ func (d Dirt) Ratio() float64 {
 	return float64(d.DirtyBytes) / float64(d.CleanBytes+d.DirtyBytes)
 }
 
-// Dirt tells if Clean is worth it. It reads one batch header at most.
+// Dirt reports whether a compaction is due. It reads at most one batch header.
 func (l *Log) Dirt(p CleanPolicy) (Dirt, error) {
 	l.mu.Lock()
 	clean := l.syncer.checkpoint.Clean
@@ -76,8 +76,7 @@ func (l *Log) Dirt(p CleanPolicy) (Dirt, error) {
 	return d, err
 }
 
-// compactable is how many of the first segments may be compacted: sealed ones, below
-// the limits of p.
+// compactable returns how many leading segments p allows to be compacted.
 func (p CleanPolicy) compactable(segments []*segment, now time.Time) (n int) {
 	for n < len(segments)-1 && segments[n+1].base <= p.UpTo {
 		newest := segments[n].newest()
@@ -89,7 +88,7 @@ func (p CleanPolicy) compactable(segments []*segment, now time.Time) (n int) {
 	return n
 }
 
-// overdue tells if the first batch of s is older than lag.
+// overdue reports whether the first batch of s is older than lag.
 func (r *reader) overdue(s *segment, lag time.Duration) (due bool, err error) {
 	err = r.stable(func(*view) error {
 		sc := s.headers(0, s.size.Load())

@@ -49,8 +49,8 @@ func (c *cleaning) replacementFor(ctx context.Context, g segmentGroup) (*replace
 	return nil, err
 }
 
-// rewrite writes what stays of a group, and makes it durable. changed is false if it
-// is all there was.
+// rewrite writes the surviving records of a group to a new segment and syncs it. changed is false if
+// the result equals the input.
 func (c *cleaning) rewrite(ctx context.Context, group []*segment, end int64) (s *segment, changed bool, err error) {
 	if err := c.dir.removeCleaned(group[0].base); err != nil {
 		return nil, false, err
@@ -101,8 +101,8 @@ func (c *cleaning) rewrite(ctx context.Context, group []*segment, end int64) (s 
 	return s, true, s.sync()
 }
 
-// copyAborted takes the entries of a transaction index over into that of a new segment:
-// markers stay.
+// copyAborted copies a transaction index to the new segment. The entries stay valid because compaction
+// keeps markers.
 func (c *cleaning) copyAborted(from, to *segment) error {
 	err := c.reader.stable(func(v *view) error { return c.reader.verifyAborted(v, from, from.base, none) })
 	if err != nil {
@@ -119,7 +119,7 @@ func (c *cleaning) copyAborted(from, to *segment) error {
 // cleanChunk is how much of a new segment is written at once, in bytes.
 const cleanChunk = 1 << 20
 
-// cleanWriter writes batches to a new segment, many at once.
+// cleanWriter buffers the batches of a new segment.
 type cleanWriter struct {
 	c   *cleaning
 	s   *segment

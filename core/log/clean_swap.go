@@ -111,8 +111,8 @@ func (p *pruner) install(c *cleaning, r *replacement) error {
 	return closeAll(r.old)
 }
 
-// swapFiles makes the files of s, durably, those of a segment that covers group, and
-// returns that segment; s is closed.
+// swapFiles closes s, durably renames its files over those of group, and returns the segment under its
+// final names.
 func (d *directory) swapFiles(group []*segment, s *segment) (*segment, error) {
 	if err := s.close(); err != nil {
 		return nil, err
@@ -123,7 +123,7 @@ func (d *directory) swapFiles(group []*segment, s *segment) (*segment, error) {
 			return nil, err
 		}
 	}
-	// The .log.swap is there: from here on there is only the way forward.
+	// Once .log.swap is durable, recovery completes the swap after a crash.
 	if err := d.sync(); err != nil {
 		return nil, err
 	}
@@ -148,9 +148,8 @@ func (d *directory) swapFiles(group []*segment, s *segment) (*segment, error) {
 	return named, nil
 }
 
-// completeSwap removes the segments that one with .swap behind its names covers beside
-// its own base, and takes the suffix away: that of the .log last, which until then says
-// that all this has to be done. It may be done again.
+// completeSwap removes the covered segments and strips the .swap suffix from the new files. The .log
+// file is last, because it marks the swap as unfinished. completeSwap is idempotent.
 func (d *directory) completeSwap(base int64, covered []int64) error {
 	for _, old := range slices.Backward(covered) {
 		if err := d.removeSegment(old); err != nil {
@@ -174,7 +173,7 @@ func (d *directory) removeCleaned(base int64) (err error) {
 	return err
 }
 
-// publishSwapped lets readers find s, and drops the snapshots within it.
+// replaceSegments publishes s in place of group and removes the snapshots that fall inside it.
 func (w *writer) replaceSegments(group []*segment, s *segment) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()

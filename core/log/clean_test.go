@@ -211,7 +211,7 @@ func (w *cleanWorld) open() bool {
 	return w.pick.IntN(2) == 0 || w.lives(c.SavePoints())
 }
 
-// lives tells if the power is there.
+// lives reports whether the power is there.
 func (w *cleanWorld) lives(err error) bool {
 	if err != nil && !endsProcess(err) {
 		w.fail("%v", err)

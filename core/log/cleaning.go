@@ -35,7 +35,7 @@ type cleaning struct {
 	spent     int                            // bytes not yet reported to Throttle
 }
 
-// collect remembers the keys of the dirty part, as many as there is room for.
+// collect records as many keys of the dirty part as fit in memory.
 func (c *cleaning) collect(ctx context.Context) error {
 	c.pass = compaction.NewPass(compaction.Config{
 		MapBytes: c.mapBytes(), Now: c.dir.now(), DeleteRetention: c.policy.DeleteRetention,
@@ -68,13 +68,13 @@ func (c *cleaning) collect(ctx context.Context) error {
 	return nil
 }
 
-// mapBytes is the memory that the keys need at most: not more than there are offsets.
+// mapBytes returns the memory to allocate for keys. There cannot be more keys than offsets.
 func (c *cleaning) mapBytes() int {
 	offsets := c.limit - max(c.clean, c.segments[0].base)
 	return int(min(int64(c.policy.MapBytes), compaction.BytesFor(offsets)))
 }
 
-// lastOfProducer tells if b may be the last batch below the high watermark of a
+// lastOfProducer reports whether b may be the last batch below the high watermark of a
 // producer that is still known.
 func (c *cleaning) lastOfProducer(b record.Batch) bool {
 	last, ok := c.producers[b.ProducerID()]
@@ -85,8 +85,8 @@ func (c *cleaning) lastOfProducer(b record.Batch) bool {
 	return !ok || b.LastOffset() >= last
 }
 
-// noteAborted remembers the aborted transactions of the dirty part. There is none
-// that is open: it ends before the last stable offset.
+// noteAborted loads the aborted transactions of the dirty part. No transaction there is open, because
+// the dirty part ends before the last stable offset.
 func (c *cleaning) noteAborted() error {
 	all, err := c.reader.abortedTransactions(max(c.clean, c.segments[0].base), c.limit)
 	if err != nil {
@@ -99,7 +99,7 @@ func (c *cleaning) noteAborted() error {
 	return nil
 }
 
-// isAborted tells if a transactional batch of the dirty part belongs to a transaction
+// isAborted reports whether a transactional batch of the dirty part belongs to a transaction
 // that was aborted.
 func (c *cleaning) isAborted(b record.Batch) bool {
 	return slices.ContainsFunc(c.aborted[b.ProducerID()], func(a AbortedTransaction) bool {
@@ -107,7 +107,7 @@ func (c *cleaning) isAborted(b record.Batch) bool {
 	})
 }
 
-// throttleBytes is how much is read or written until somebody is asked whether to go on.
+// throttleBytes is how much is read or written between checks for throttling and cancellation.
 const throttleBytes = 256 << 10
 
 // spend counts bytes that were read or written. It returns an error if there is a
@@ -149,8 +149,8 @@ func (c *cleaning) batches(ctx context.Context, s *segment, f func(record.Batch)
 	}
 }
 
-// readError is what became of reading s: errAbandoned if that is not in the log any more, for
-// no file is held open, and its name may be no file's by now, or another's.
+// readError classifies an error from reading s. Compaction holds no files open, so reads are expected
+// to fail once s has left the log; that case is errAbandoned.
 func (c *cleaning) readError(s *segment, err error) error {
 	if err == nil {
 		return nil

@@ -7,9 +7,8 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// Close makes everything durable, leaves a marker that spares the next Open the
-// scan, and closes the files. Of a log that has failed it only closes the files,
-// and returns why it failed. A second call does nothing.
+// Close syncs the log, writes a marker that lets the next Open skip its scan, and closes the files. If
+// the log has failed, Close only closes the files and returns the failure. Further calls do nothing.
 func (l *Log) Close() error {
 	defer l.compaction.shut()()
 	return l.exclusively(func() error {
@@ -23,13 +22,13 @@ func (l *Log) Close() error {
 	})
 }
 
-// seal leaves what a clean Open needs.
+// seal writes everything that the next Open needs to skip its scan.
 func (w *writer) seal(syncFiles func() error) error {
 	if err := w.health.err(); err != nil {
 		return err
 	}
 	v := w.pub.view.Load()
-	if w.cleanMarker { // nothing changed since Open but epochs without records, which the next leader begins anew
+	if w.cleanMarker { // nothing changed since Open except empty epochs, which Open would drop anyway
 		if err := v.dropDamagedIndexes(); err != nil {
 			return w.health.fail("close", err)
 		}
@@ -52,7 +51,7 @@ func (w *writer) seal(syncFiles func() error) error {
 	if err := v.dropDamagedIndexes(); err != nil {
 		return w.health.fail("close", err)
 	}
-	// It need not be durable: without it, or with half of it, the next Open reads more.
+	// The marker need not be synced: if it is missing or torn, the next Open scans the log.
 	m := logfile.CleanMarker{End: w.pub.end.Load(), ActiveBase: v.active().base, ActiveSize: v.active().size.Load()}
 	if err := disk.WriteFile(w.dir.fsys, w.dir.file(logfile.CleanFile), m.Encode(logfile.Version), false); err != nil {
 		return w.health.fail("close", err)
@@ -60,13 +59,12 @@ func (w *writer) seal(syncFiles func() error) error {
 	return nil
 }
 
-// snapshotState flushes what a clean close has to leave: indexes and the
-// producers' state at the end, durable.
+// saveState makes the active segment's indexes and the producer state durable.
 func (w *writer) saveState(v *view) error {
 	s := v.active()
 	err := s.flushIndexes()
 	if s.times.count() > 0 {
-		err = errors.Join(err, s.offsets.create()) // Kafka's tools read no .timeindex without an .index
+		err = errors.Join(err, s.offsets.create()) // Kafka's tools need an .index to read a .timeindex
 	}
 	return errors.Join(err, s.offsets.syncDirty(), s.times.syncDirty(), s.txns.sync(), w.snapshots.take(w.producers, w.pub.end.Load(), true))
 }

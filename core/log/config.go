@@ -16,50 +16,48 @@ type SyncMode uint8
 
 // The modes, strictest first.
 const (
-	// SyncAlways: once it is on stable storage.
+	// SyncAlways acknowledges an append once it is on stable storage.
 	SyncAlways SyncMode = iota
-	// SyncInterval: at once; it is made durable soon after, through the commit log.
+	// SyncInterval acknowledges immediately; the commit log makes the append durable soon after.
 	SyncInterval
-	// SyncOS: at once; it is made durable when the kernel likes, somebody calls Sync, or
-	// within CommitConfig.FlushInterval.
+	// SyncOS acknowledges immediately and bypasses the commit log. The append becomes durable at the
+	// next Sync, or within wal.CommitConfig.FlushInterval.
 	SyncOS
 )
 
-// Config is what a log is opened with. It may differ from topic to topic.
+// Config configures a log. It may differ between topics.
 type Config struct {
-	// SegmentBytes is the size at which a new segment is begun; one batch that is
-	// larger gets a segment of its own. Default 1 GiB. Kafka: segment.bytes.
+	// SegmentBytes is the size at which the log rolls a new segment. A larger batch gets a segment of
+	// its own. Default 1 GiB. Kafka: segment.bytes.
 	SegmentBytes int64
-	// SegmentAge is the longest time between the timestamps of the first batch of a segment
-	// and of one that is appended; a later one begins a new segment, so that retention can
-	// delete the old one. A segment whose first batch has no timestamp ages by the clock.
-	// Default 7 days; 0 and the longest Duration mean no limit. Kafka: segment.ms.
+	// SegmentAge rolls a new segment when a batch is this much newer than the segment's first batch,
+	// so that retention can delete the old one. A segment whose first batch has no timestamp ages by
+	// the clock. Default 7 days; 0 and the maximum Duration mean no limit. Kafka: segment.ms.
 	SegmentAge time.Duration
-	// SegmentJitter is by how much at most SegmentAge is shortened, differently for each
-	// segment, so that logs that were made together do not roll together. Default 0.
-	// Kafka: segment.jitter.ms.
+	// SegmentJitter shortens SegmentAge by up to this much, differently for each segment, so that logs
+	// created together do not roll together. Default 0. Kafka: segment.jitter.ms.
 	SegmentJitter time.Duration
-	// SegmentIndexBytes is the size of the offset index at which a new segment is begun.
-	// Default 10 MiB. Kafka: segment.index.bytes.
+	// SegmentIndexBytes is the size of the offset index at which the log rolls a new segment. Default
+	// 10 MiB. Kafka: segment.index.bytes.
 	SegmentIndexBytes int
 	// IndexIntervalBytes is how many bytes of batches lie between two entries of the
 	// offset index. Default 4096. Kafka: index.interval.bytes.
 	IndexIntervalBytes int
-	// MaxBatchBytes is the largest batch a log is expected to hold, header included:
-	// recovery takes a longer one for damage. Default 100 MiB, which is far above
-	// max.message.bytes on purpose: that may be lowered while old batches stay.
+	// MaxBatchBytes is the size, including the header, above which recovery treats a batch as damage.
+	// The default of 100 MiB is deliberately far above max.message.bytes, which may be lowered while
+	// old batches remain.
 	MaxBatchBytes int
-	// ProducerExpiry is how long the state of a producer that writes nothing is kept.
-	// Default 24 hours. Kafka: producer.id.expiration.ms.
+	// ProducerExpiry is how long an idle producer's state is kept. Default 24 hours. Kafka:
+	// producer.id.expiration.ms.
 	ProducerExpiry time.Duration
-	// MaxProducers bounds how many producers' state is kept; above it those that wrote
-	// nothing for the longest are forgotten. Default 100000, about 40 MB.
+	// MaxProducers limits the number of producers tracked; those idle the longest are evicted. Default
+	// 100000, about 40 MB.
 	MaxProducers int
 	// Sync is when an append may be acknowledged. Default SyncAlways. Changing it to a
 	// stricter mode syncs the log.
 	Sync SyncMode
-	// LogAppendTime gives every batch that is appended as leader the broker's time.
-	// Default false. Kafka: message.timestamp.type.
+	// LogAppendTime makes the leader stamp every batch with the broker's time. Default false. Kafka:
+	// message.timestamp.type.
 	LogAppendTime bool
 }
 
@@ -76,7 +74,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate returns every problem of the config at once.
+// Validate reports all problems with the config.
 func (c Config) Validate() error {
 	var errs []error
 	check := func(ok bool, format string, args ...any) {

@@ -125,7 +125,7 @@ func (m *crashModel) open() {
 	m.acked = l.Durable() // whatever was there before, now it must stay
 }
 
-// endsProcess tells if err is what a test does to the disk: the process ends.
+// endsProcess reports whether err is what a test does to the disk: the process ends.
 func endsProcess(err error) bool {
 	return errors.Is(err, disktest.ErrPower) || errors.Is(err, disktest.ErrDisk)
 }

@@ -16,21 +16,20 @@ import (
 // "topic-partition.<32 hex digits>-delete", as in Kafka.
 const goneSuffix = "-delete"
 
-// straySuffix ends the name of what was set aside, as in Kafka.
+// straySuffix marks a directory that was set aside, as in Kafka.
 const straySuffix = "-stray"
 
-// maxName is how long a file's name may be, in bytes.
+// maxName is the maximum length of a file name, in bytes.
 const maxName = 255
 
-// GoneName is the name under which a partition's directory waits to be removed. It is
-// another one each time.
+// GoneName returns a unique name that marks a partition directory for removal.
 func GoneName(dir string) string { return suffixed(dir, goneSuffix) }
 
-// StrayName is the name under which a partition's directory is kept that is not known
-// to belong to nobody. Nothing removes or reads it. It is another one each time.
+// StrayName returns a unique name for setting aside a partition directory that may still be needed.
+// The broker never reads or removes such a directory.
 func StrayName(dir string) string { return suffixed(dir, straySuffix) }
 
-// suffixed returns a name that no directory has, short enough for a file system.
+// suffixed returns a unique name that fits the file system's limit.
 func suffixed(dir, suffix string) string {
 	var id [16]byte
 	_, _ = rand.Read(id[:]) // never fails (crypto/rand)
@@ -39,9 +38,8 @@ func suffixed(dir, suffix string) string {
 	return filepath.Join(filepath.Dir(dir), name[:min(len(name), maxName-len(end))]+end)
 }
 
-// Delete closes the log and gives its directory another name, durably: from then on the
-// log is gone, and another one may be made in its place. [RemoveDeleted] removes the
-// files. Also a failed or closed log can be deleted.
+// Delete closes the log and durably renames its directory, after which a new log may be created in its
+// place. [RemoveDeleted] removes the files. Delete also works on a failed or closed log.
 func (l *Log) Delete() error {
 	if err := l.Discard(); err != nil {
 		return err
@@ -49,8 +47,8 @@ func (l *Log) Delete() error {
 	return l.dir.fsys.SyncDir(filepath.Dir(l.dir.path))
 }
 
-// Discard is Delete, but a power cut may bring the log back until the caller has synced
-// the directory that holds it.
+// Discard is like Delete, but a power cut may restore the log until the caller syncs the parent
+// directory.
 func (l *Log) Discard() error {
 	defer l.compaction.shut()()
 	return l.exclusively(func() error {
@@ -67,8 +65,8 @@ func (l *Log) Discard() error {
 	})
 }
 
-// RemoveDeleted removes the files of the logs in dataDir that were deleted, also those
-// that a crash left. It stops early, without an error, when ctx ends.
+// RemoveDeleted removes the files of deleted logs in dataDir, including those left by a crash. It
+// stops early, without an error, when ctx ends.
 func RemoveDeleted(ctx context.Context, fsys disk.FS, dataDir string) error {
 	names, err := fsys.ReadDir(dataDir)
 	if err != nil {
@@ -82,8 +80,7 @@ func RemoveDeleted(ctx context.Context, fsys disk.FS, dataDir string) error {
 	return err
 }
 
-// isGone tells if a directory waits to be removed. The second name is that of an
-// earlier version.
+// isGone reports whether a directory is marked for removal. Earlier versions used the second suffix.
 func isGone(name string) bool {
 	return strings.HasSuffix(name, goneSuffix) && strings.Contains(name, ".") || strings.HasSuffix(name, logfile.DeletedSuffix)
 }

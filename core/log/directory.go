@@ -38,17 +38,16 @@ func (d *directory) offsetFile(offset int64, suffix string) string {
 // sync makes file creations, renames and removals durable.
 func (d *directory) sync() error { return d.fsys.SyncDir(d.path) }
 
-// cleanedFiles are the files of a compacted segment in the order in which they are
-// renamed. Most have no .txnindex; one that has none replaces none.
+// segmentSuffixes lists a segment's files in the order in which a swap renames them. Most segments
+// have no .txnindex.
 var segmentSuffixes = [...]string{logfile.IndexSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix, logfile.LogSuffix}
 
-// newSegment returns a segment without entries in its indexes. Files are opened when
-// they are used; files may be nil.
+// newSegment returns a segment with empty indexes. Its files are opened on first use.
 func (d *directory) newSegment(base int64) *segment {
 	return d.newSegmentAs(base, "")
 }
 
-// newSegmentAs is newSegment with a suffix behind the names of the files.
+// newSegmentAs is like newSegment, but appends suffix to the file names.
 func (d *directory) newSegmentAs(base int64, suffix string) *segment {
 	name := d.offsetFile(base, logfile.LogSuffix) + suffix
 	s := &segment{
@@ -62,7 +61,7 @@ func (d *directory) newSegmentAs(base int64, suffix string) *segment {
 	return s
 }
 
-// createSegment is newSegment with a new .log file.
+// createSegment is like newSegment, but creates the .log file.
 func (d *directory) createSegment(base int64) (*segment, error) {
 	s := d.newSegment(base)
 	if err := s.file.Create(); err != nil {
@@ -71,8 +70,8 @@ func (d *directory) createSegment(base int64) (*segment, error) {
 	return s, nil
 }
 
-// removeSegmentFiles removes a segment: first its .log under another name, so
-// that half of it is never taken for the whole.
+// removeSegment removes a segment's files. It renames the .log file first, so that recovery never
+// finds a partly removed segment.
 func (d *directory) removeSegment(base int64) error {
 	name := d.offsetFile(base, logfile.LogSuffix)
 	if err := d.fsys.Rename(name, name+logfile.DeletedSuffix); err != nil && !isNotExist(err) {
@@ -86,8 +85,8 @@ func (d *directory) removeSegment(base int64) error {
 	)
 }
 
-// removeFiles removes segments from the last to the first, so that a crash on the
-// way leaves no hole. Readers who have them still can read them.
+// removeSegments removes segments from last to first, so that a crash leaves no hole. Files that
+// readers hold open stay readable.
 func (d *directory) removeSegments(segments []*segment) error {
 	for _, s := range slices.Backward(segments) {
 		if err := d.removeSegment(s.base); err != nil {
@@ -97,9 +96,7 @@ func (d *directory) removeSegments(segments []*segment) error {
 	return nil
 }
 
-// unlink removes the files that removeBefore has renamed. The caller holds no lock: it may
-// take long to free gigabytes, and a checkpoint of the commit log, for which all appends
-// may wait, wants roundMu. What a crash leaves is removed by Open.
+// unlink removes the files that pruner.removeBefore has renamed. Open removes any that a crash leaves.
 func (d *directory) unlink(gone []*segment) error {
 	for _, s := range gone {
 		for _, suffix := range segmentSuffixes {

@@ -17,16 +17,15 @@ func (l *Log) SetEpoch(epoch int32) { l.writer.raiseFence(epoch) }
 // starts at End. That entry becomes durable before any record of the epoch does.
 func (l *Log) StartEpoch(epoch int32) error { return l.writer.startEpoch(epoch) }
 
-// LatestEpoch is the newest leader epoch that began, or -1.
+// LatestEpoch returns the newest leader epoch, or -1.
 func (l *Log) LatestEpoch() int32 { return l.pub.epochs.latest() }
 
-// EpochAt is the leader epoch of the record at offset, or -1 if none is known.
+// EpochAt returns the leader epoch of the record at offset, or -1 if it is unknown.
 func (l *Log) EpochAt(offset int64) int32 { return l.pub.epochs.at(offset) }
 
-// EndOffsetForEpoch returns the largest epoch that is not above the one asked, and
-// the offset where the next epoch begins: End for the latest. An epoch below all
-// that are known is answered itself, with the first offset that has a known one.
-// ok is false if the epoch asked is above the latest. (KIP-101, KIP-279).
+// EndOffsetForEpoch returns the largest known epoch that does not exceed epoch, and the offset at
+// which it ends (KIP-101, KIP-279). If epoch precedes all known epochs, it is returned unchanged with
+// the start of the first one. ok is false if epoch is newer than the latest.
 func (l *Log) EndOffsetForEpoch(epoch int32) (largestEpoch int32, end int64, ok bool) {
 	return l.pub.epochs.endOf(epoch, l.pub.end.Load())
 }
@@ -48,9 +47,8 @@ func (w *writer) startEpoch(epoch int32) error {
 	return nil
 }
 
-// epochCache knows where each leader epoch begins (KIP-101). Epochs and starts
-// both grow strictly from entry to entry. Written under the log's mutex, read by
-// anybody.
+// epochCache records where each leader epoch starts (KIP-101). Epochs and start offsets both increase
+// strictly. It is written under writer.mu and read without a lock.
 type epochCache struct {
 	entries atomic.Pointer[[]logfile.EpochStart] // never changed after publishing
 	dirty   atomic.Bool                          // not yet in the file; cleared by a sync round
@@ -76,8 +74,8 @@ func (c *epochCache) latest() int32 {
 	return -1
 }
 
-// assign notes that epoch begins at start. Older or equal epochs change nothing;
-// an epoch that began there without ever having a record is replaced.
+// assign records that epoch begins at start, replacing any empty epoch there. It ignores an epoch that
+// is not newer than the latest.
 func (c *epochCache) assign(epoch int32, start int64) {
 	old := c.all()
 	if epoch < 0 || len(old) > 0 && epoch <= old[len(old)-1].Epoch {
@@ -119,8 +117,8 @@ func (c *epochCache) at(offset int64) int32 {
 	return e[i-1].Epoch
 }
 
-// mustBe is the epoch of the record at offset if a later one is known too; ok is false
-// if there is none: then the record may begin one.
+// mustBe returns the epoch that the record at offset must have. ok is false if the record could start
+// a new epoch, which is impossible if the cache is known to be complete.
 func (c *epochCache) mustBe(offset int64, complete bool) (epoch int32, ok bool) {
 	e := c.all()
 	if len(e) == 0 || offset >= e[len(e)-1].Start && !complete {
@@ -130,10 +128,7 @@ func (c *epochCache) mustBe(offset int64, complete bool) (epoch int32, ok bool) 
 	return epoch, epoch >= 0
 }
 
-// endOf returns the largest epoch <= asked and the offset where the next one
-// begins: logEnd for the latest. ok is false if asked is above the latest epoch
-// or there are none. If asked is below all epochs it is answered itself, with the
-// start of the first.
+// endOf implements Log.EndOffsetForEpoch.
 func (c *epochCache) endOf(asked int32, logEnd int64) (epoch int32, end int64, ok bool) {
 	e := c.all()
 	if asked < 0 || len(e) == 0 {
@@ -152,9 +147,9 @@ func (c *epochCache) endOf(asked int32, logEnd int64) (epoch int32, end int64, o
 	return e[next-1].Epoch, e[next].Start, true
 }
 
-// beginsWith tells if b is the first batch of its leader epoch. Its header stays, or a
-// replica that copies the log would take the epoch to begin later than it does, and
-// believe that records of the epoch before are everybody's.
+// beginsWith reports whether b is the first batch of its leader epoch. Compaction keeps that header.
+// Otherwise a replica that copies the log would see the epoch start too late, and miss a divergence in
+// the previous one.
 func (e *epochCache) beginsWith(b record.Batch) bool {
 	all := e.all()
 	i := sort.Search(len(all), func(i int) bool { return all[i].Start >= b.BaseOffset() })

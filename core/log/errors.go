@@ -11,30 +11,28 @@ import (
 )
 
 var (
-	// ErrOffsetOutOfRange says that the offset asked for lies before Start or after End.
+	// ErrOffsetOutOfRange is returned for an offset before Start or after End.
 	ErrOffsetOutOfRange = errors.New("offset out of range")
-	// ErrFencedEpoch says that the leader epoch of an append is older than the one the
-	// log has seen: the caller is no longer the leader. Nothing was written.
+	// ErrFencedEpoch is returned for an append from an outdated leader epoch. Nothing was written.
 	ErrFencedEpoch = errors.New("leader epoch is fenced")
-	// ErrNotContiguous says that a follower's batches begin before the log's end, or overlap.
-	// Nothing was written.
+	// ErrNotContiguous is returned when a follower's batches overlap the log or each other. Nothing
+	// was written.
 	ErrNotContiguous = errors.New("batches do not follow the end of the log")
-	// ErrFailed says that the disk failed. It is final: the kernel may have dropped
-	// what could not be written, so trying again would prove nothing.
+	// ErrFailed is returned after a disk error in this log or in the commit log. It is permanent.
 	ErrFailed = wal.ErrFailed
-	// ErrDamaged is in the error for every file that had been on disk and cannot be used any
-	// more, a *CorruptError for instance.
+	// ErrDamaged is wrapped by every error about a file that was durable and is now unusable, such as
+	// a *CorruptError.
 	ErrDamaged = disk.ErrDamaged
-	// ErrClosed says that the log was closed or deleted.
+	// ErrClosed is returned after the log was closed or deleted.
 	ErrClosed = wal.ErrClosed
-	// ErrTopicID says that the directory belongs to another topic of the same name.
+	// ErrTopicID is returned when the directory belongs to another topic of the same name.
 	ErrTopicID = errors.New("directory belongs to another topic id")
 )
 
 // CorruptError reports damage to data that had been durable.
 type CorruptError = logfile.CorruptError
 
-// isClosed tells if err came because files were closed meanwhile.
+// isClosed reports whether err comes from a file that was closed concurrently.
 func isClosed(err error) bool { return errors.Is(err, fs.ErrClosed) }
 
 func isNotExist(err error) bool { return errors.Is(err, fs.ErrNotExist) }

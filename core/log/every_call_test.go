@@ -83,7 +83,7 @@ func TestCrashAtEveryCall(t *testing.T) {
 }
 
 // cutAfter does the work with power for so many calls, and opens and checks what is left.
-// It tells if that was enough for all of the work.
+// It reports whether that was enough for all of the work.
 func cutAfter(t *testing.T, calls, loss int, begin func(*testing.T) *work) (done bool) {
 	seedNames(t, 0)
 	w := begin(t)

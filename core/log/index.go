@@ -14,19 +14,18 @@ import (
 // file, in one write.
 const tailEntries = 512
 
-// index is a sparse index of a segment: sorted entries of a fixed size, the older
-// ones in the file, the newer ones in memory. One writer (the log's mutex);
-// readers lock nothing.
+// index is a sparse index of a segment: sorted fixed-size entries, the older ones in the file and the
+// newer ones in memory. It is written under writer.mu and read without a lock.
 type index struct {
-	file  *filecache.File // need not be there until something is written
+	file  *filecache.File // created by the first write
 	width int
 	tail  atomic.Pointer[indexTail]
-	// synced is how many entries are on stable storage, at least.
+	// synced is a lower bound on the number of durable entries.
 	synced atomic.Int64
 }
 
-// indexTail is the end of an index. Its buffer never moves: entries behind n are
-// the writer's, those before it everybody's.
+// indexTail is the in-memory end of an index. Its buffer never moves. The first n entries are
+// immutable, and the rest belongs to the writer.
 type indexTail struct {
 	flushed int // entries in the file, before those of the tail
 	buf     []byte
@@ -39,13 +38,12 @@ func newIndex(file *filecache.File, width, flushed int) *index {
 	return x
 }
 
-// count is how many entries there are.
 func (x *index) count() int {
 	t := x.tail.Load()
 	return t.flushed + int(t.n.Load())
 }
 
-// full tells if the next entry sends those in memory to the file.
+// full reports whether the next append flushes the tail.
 func (x *index) full() bool { return x.tail.Load().n.Load() >= tailEntries }
 
 // append adds an entry, which must not be smaller than the last.
@@ -90,7 +88,8 @@ func (x *index) flush() error {
 	return nil
 }
 
-// create makes the file if there is none. An empty one is as good as none if it is lost.
+// create creates the file if it is missing. It needs no sync, because an empty index and a missing one
+// are equivalent.
 func (x *index) create() error {
 	_, err := x.file.Size()
 	if isNotExist(err) {
@@ -99,10 +98,10 @@ func (x *index) create() error {
 	return err
 }
 
-// sync makes what was flushed durable, and the file if there is none.
+// sync makes the flushed entries durable, creating the file if necessary.
 func (x *index) sync() error { return x.file.Sync() }
 
-// syncDirty is sync, if this process has changed the file since the last one.
+// syncDirty syncs the file if this process has changed it since the last sync.
 func (x *index) syncDirty() error {
 	if !x.file.Dirty() {
 		return nil
@@ -110,7 +109,7 @@ func (x *index) syncDirty() error {
 	return x.sync()
 }
 
-// size is how large the file is, in bytes; 0 if there is none.
+// size returns the file's size in bytes, or 0 if it is missing.
 func (x *index) size() (int64, error) {
 	size, err := x.file.Size()
 	if isNotExist(err) {
@@ -132,16 +131,15 @@ func (x *index) syncFlushed() error {
 	return nil
 }
 
-// rewrite empties the file; entries that were appended before are forgotten.
+// rewrite discards all entries and empties the file.
 func (x *index) rewrite() error {
 	x.tail.Store(&indexTail{})
 	x.synced.Store(0)
 	return x.file.Truncate(0)
 }
 
-// truncated returns an index of the first n entries. It shares nothing that
-// changes with x but the file, which the caller shortens with cut once nobody new
-// can find x.
+// truncated returns an index of the first n entries that shares only the file with x. The caller calls
+// cut once x is no longer published.
 func (x *index) truncated(n int) *index {
 	t := x.tail.Load()
 	c := newIndex(x.file, x.width, min(n, t.flushed))

@@ -10,13 +10,13 @@ import (
 	"github.com/quorate/quorate/core/log/logfile"
 )
 
-// pageEntries is how many entries of the file are read at once, at the end of a
-// search that narrowed it down so far.
+// pageEntries is the size of the range at which a search stops bisecting the file and reads the rest
+// at once.
 const pageEntries = 512
 
 var pages = sync.Pool{New: func() any { return new([pageEntries * logfile.TimeEntrySize]byte) }}
 
-// read reads n entries of the file from the i-th on into b.
+// read reads n entries into b, starting at entry i of the file.
 func (x *index) read(b []byte, i, n int) ([]byte, error) {
 	b = b[:n*x.width]
 	if m, err := x.file.ReadAt(b, int64(i*x.width)); m < len(b) {
@@ -28,7 +28,7 @@ func (x *index) read(b []byte, i, n int) ([]byte, error) {
 	return b, nil
 }
 
-// entry returns the i-th entry as t, a tail of x, has it.
+// entry returns entry i, using the tail t.
 func (x *index) entry(t *indexTail, i int) (logfile.IndexEntry, error) {
 	if i >= t.flushed {
 		return x.decode(t.buf[(i-t.flushed)*x.width:]), nil
@@ -76,7 +76,7 @@ func (x *index) search(after func(logfile.IndexEntry) bool) (n int, before logfi
 	return lo + n, before, nil
 }
 
-// searchBytes is search in entries that are in memory.
+// searchBytes is like search, for entries in memory.
 func (x *index) searchBytes(b []byte, after func(logfile.IndexEntry) bool) (n int, before logfile.IndexEntry) {
 	n = sort.Search(len(b)/x.width, func(i int) bool { return after(x.decode(b[i*x.width:])) })
 	if n > 0 {

@@ -83,7 +83,7 @@ func (Directories) Segment(dir string, base int64) string {
 	return logfile.Name(dir, base, logfile.LogSuffix)
 }
 
-// firstBase is where the first segment of a log begins; 0 if there is none.
+// firstBase returns the base offset of a log's first segment, or 0 if there is none.
 func firstBase(fsys disk.FS, dir string) (int64, error) {
 	names, err := fsys.ReadDir(dir)
 	for _, name := range names { // sorted

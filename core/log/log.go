@@ -62,18 +62,18 @@ func (l *Log) exclusively(f func() error) error {
 // Err returns ErrFailed or ErrClosed if the log no longer accepts writes, and nil otherwise.
 func (l *Log) Err() error { return l.health.err() }
 
-// Start is the first offset that can be read.
+// Start returns the first readable offset.
 func (l *Log) Start() int64 { return l.pub.start.Load() }
 
-// End is the offset that the next record gets.
+// End returns the offset of the next record.
 func (l *Log) End() int64 { return l.pub.end.Load() }
 
-// Durable is the offset before which everything is on stable storage. It never
-// goes back, except by Truncate and Reset.
+// Durable returns the offset before which all records are on stable storage. Only Truncate and Reset
+// lower it.
 func (l *Log) Durable() int64 { return l.pub.durable.Load() }
 
-// Safe is the offset before which appends may be acknowledged: Durable, or End if
-// the log's sync mode trusts the page cache. It goes back as Durable does.
+// Safe returns the offset before which appends may be acknowledged: Durable with SyncAlways, otherwise
+// End.
 func (l *Log) Safe() int64 {
 	if l.journal.syncMode() == SyncAlways {
 		return l.pub.durable.Load()
@@ -81,11 +81,11 @@ func (l *Log) Safe() int64 {
 	return l.pub.end.Load()
 }
 
-// Gaps tells if offsets may be missing between records: the log was compacted, here or where
-// it was copied from.
+// Gaps reports whether offsets may be missing because this log, or one it was copied from, was
+// compacted.
 func (l *Log) Gaps() bool { return l.pub.gaps.Load() }
 
-// Size is the size of all segments, in bytes.
+// Size returns the total size of the segments in bytes.
 func (l *Log) Size() int64 {
 	var size int64
 	for _, s := range l.pub.view.Load().segments {
@@ -94,17 +94,17 @@ func (l *Log) Size() int64 {
 	return size
 }
 
-// ActiveBase is the first offset of the segment that is appended to.
+// ActiveBase returns the base offset of the active segment.
 func (l *Log) ActiveBase() int64 { return l.pub.view.Load().active().base }
 
-// Reconfigure changes the config of an open log. MaxBatchBytes stays as opened.
+// Reconfigure changes the config of an open log, except for MaxBatchBytes.
 func (l *Log) Reconfigure(cfg Config) error {
 	if err := cfg.Validate(); err != nil {
 		return fmt.Errorf("log config: %w", err)
 	}
 	return l.exclusively(func() error {
 		if cfg.Sync < l.writer.cfg.Sync {
-			// From here on the commit log has every append; what came before has to be durable.
+			// The commit log only covers later appends, so earlier ones must be durable first.
 			if err := l.syncer.sync(); err != nil {
 				return err
 			}

@@ -10,12 +10,11 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// NextRecord returns from, or the base offset of a later batch if there is nothing but
-// batches without records and transaction markers between the two. A consumer that is served
-// from there gets a record: many clients never move past a response without one. Compaction
-// leaves such batches for followers and producers, which read the log without NextRecord.
+// NextRecord skips empty batches and transaction markers in a compacted log, and returns the first
+// offset at or after from where a consumer receives a record. Many clients never move past a response
+// without one. Followers need those batches and do not use NextRecord.
 //
-// If no record follows before upTo, it returns from. Errors are those of Read.
+// If no record follows before upTo, it returns from. The errors are those of Read.
 func (l *Log) NextRecord(from, upTo int64) (next int64, err error) {
 	if !l.pub.gaps.Load() || from >= upTo {
 		return from, nil
@@ -42,8 +41,8 @@ func (r *reader) nextRecord(v *view, from, upTo int64) (next int64, err error) {
 	return from, nil
 }
 
-// nextRecord is Log.NextRecord in one segment: -1 without a record. passed is where the
-// batches are that have none.
+// nextRecord implements Log.NextRecord for one segment. It returns -1 if there is no record. passed is
+// the byte range that it skipped.
 func (s *segment) nextRecord(from, upTo int64) (next int64, passed byteRange, err error) {
 	sc := s.headers(0, s.size.Load())
 	defer sc.Release()

@@ -32,19 +32,18 @@ type options struct {
 // directory of another topic id with ErrTopicID.
 func WithTopicID(id [16]byte) Option { return func(o *options) { o.topicID = &id } }
 
-// WithCommitter makes appends durable through c, which recovers the log after a
-// crash too. Only with WithTopicID.
+// WithCommitter makes appends durable through c, which also replays them after a crash. It requires
+// WithTopicID.
 func WithCommitter(c *wal.Committer, partition int32) Option {
 	return func(o *options) { o.committer, o.partition = c, partition }
 }
 
-// WithOnDurable has f called after Durable has moved through a Committer, or the log
-// has failed with it; soon, not within the round. f may block: that delays the
-// callbacks of others, and no append.
+// WithOnDurable sets a callback for when the committer has advanced Durable or failed. f runs outside
+// the commit round. If it blocks, it delays other callbacks but no appends.
 func WithOnDurable(f func()) Option { return func(o *options) { o.onDurable = f } }
 
-// WithFiles bounds how many files the logs that share c keep open. Without it a log
-// keeps those open that it has used.
+// WithFiles limits the number of open files across the logs that share c. Without it, a log keeps
+// every file open once it has used it.
 func WithFiles(c *filecache.Cache) Option { return func(o *options) { o.files = c } }
 
 // WithFS replaces the operating system's file system, for tests.
@@ -59,13 +58,11 @@ func ReadTopicID(dir string) (id [16]byte, ok bool, err error) {
 	return logfile.ReadTopicID(disk.OS{}, dir)
 }
 
-// Open opens the log in dir, or creates it there. The directory must be used by
-// nobody else. If the log was not closed cleanly, Open reads all of it, cuts what
-// a crash left unfinished off its end, and makes durable what is there: after Open
-// Durable is End.
+// Open opens or creates the log in dir, which nothing else may be using. After an unclean shutdown it
+// scans the log, drops a torn tail and syncs the rest, so Durable always equals End when it returns.
 //
-// Errors: *CorruptError if something is damaged that had been on stable storage,
-// with the files unchanged; ErrTopicID; what the disk says.
+// It returns a *CorruptError, leaving the files unchanged, if durable data is damaged, and ErrTopicID
+// if the directory belongs to another topic.
 func Open(dir string, cfg Config, log *slog.Logger, opts ...Option) (*Log, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("log config: %w", err)

@@ -29,13 +29,11 @@ func (l *Log) InTransaction(producerID int64, epoch int16) bool {
 // Their next batch is treated as coming from a new producer. Appends wait while it runs.
 func (l *Log) ExpireProducers() { l.writer.expireProducers() }
 
-// LastStable is the last stable offset for a high watermark: before it every
-// transaction is decided, so that a reader of committed records may read up to there.
-// It is the first offset of the first transaction that is open, or whose marker the
-// high watermark has not passed yet; else the high watermark itself.
+// LastStable returns the last stable offset for a high watermark. Every transaction before it is
+// decided, so read_committed consumers may read up to it.
 //
-// The high watermark must have been loaded before the call, and never go back, unless to
-// where the log is truncated next.
+// The caller must load the high watermark before the call. It must never decrease, except to an offset
+// at which the log is about to be truncated.
 func (l *Log) LastStable(highWatermark int64) int64 {
 	return l.writer.producers.LastStable(highWatermark)
 }
@@ -99,8 +97,8 @@ func (w *writer) restoreProducers(latest int64, aborted func(*segment, AbortedTr
 	return nil
 }
 
-// replayProducers notes the batches of s from offset from on, and calls aborted for every
-// transaction that was aborted there.
+// replayProducers applies the batches of s to ps, starting at offset from, and calls aborted for each
+// aborted transaction.
 func (s *segment) replayProducers(ps *producer.State, from int64, aborted func(AbortedTransaction)) error {
 	sc := s.headers(0, s.size.Load())
 	defer sc.Release()
@@ -118,7 +116,7 @@ func (s *segment) replayProducers(ps *producer.State, from int64, aborted func(A
 			b = record.Batch(whole)
 		}
 		a, ok, err := ps.Apply(b, now)
-		if err != nil { // such a batch was never appended
+		if err != nil { // an append would have refused this batch
 			return &logfile.Damage{Pos: at, Reason: err.Error()}
 		}
 		if ok {

@@ -18,10 +18,8 @@ type pruner struct {
 	truncations int // lets a compaction detect that its input is stale
 }
 
-// uncommit is called before anything but appends changes files that frames name. The
-// files are made durable, then it is made durable that no frame of before is redone:
-// from then on they may change as they did without a commit log. The caller holds
-// roundMu and mu.
+// uncommit syncs the files and commits a barrier, so that recovery never replays old frames over what
+// the caller changes next. The caller holds both mutexes.
 func (p *pruner) uncommit() error {
 	if p.journal.participant == nil {
 		return nil
@@ -32,7 +30,7 @@ func (p *pruner) uncommit() error {
 	return p.journal.barrier()
 }
 
-// beginShrink makes it durable that the log may get shorter, before it does.
+// beginShrink durably records that the log may become shorter.
 func (p *pruner) beginShrink(c logfile.Checkpoint) error {
 	if err := p.writer.removeCleanMarker(); err != nil {
 		return err
@@ -43,8 +41,8 @@ func (p *pruner) beginShrink(c logfile.Checkpoint) error {
 	return p.syncer.saveCheckpoint(c)
 }
 
-// publishShrunk publishes a view that ends earlier. Readers of the old one notice
-// that it is no longer there and begin again, so files are changed after this.
+// publishShrunk publishes a shorter view. Call it before cutting files, so that readers of the old
+// view notice and retry.
 func (p *pruner) publishShrunk(v *view, end int64) {
 	p.truncations++
 	p.pub.view.Store(v)

@@ -21,19 +21,17 @@ type reader struct {
 	positions positionCache
 }
 
-// Read returns whole batches, as they are on disk, beginning with the one that
-// holds offset from, of which it may be the middle. No batch begins at upTo or
-// later. Together they are at most maxBytes; with minOne the first comes even if
-// it is larger (KIP-74). The bytes are the caller's.
+// Read returns a copy of whole batches as they are on disk, starting with the one that contains offset
+// from and excluding those that start at or after upTo. The result is at most maxBytes long, except
+// that minOne admits a larger first batch (KIP-74).
 //
-// Nothing to read, from = End included, is no error and no bytes. Errors:
-// ErrOffsetOutOfRange if from is before Start or after End, *CorruptError.
+// If there is nothing to read, as when from equals End, the result is empty. Read returns
+// ErrOffsetOutOfRange if from is before Start or after End, and a *CorruptError for damaged data.
 func (l *Log) Read(from, upTo int64, maxBytes int, minOne bool) ([]byte, error) {
 	return l.AppendRead(nil, from, upTo, maxBytes, minOne)
 }
 
-// AppendRead is Read into the caller's buffer: it appends to dst, which grows if
-// it must. maxBytes does not count what dst has already.
+// AppendRead is like Read, but appends to dst. maxBytes excludes the bytes already in dst.
 func (l *Log) AppendRead(dst []byte, from, upTo int64, maxBytes int, minOne bool) ([]byte, error) {
 	var b []byte
 	err := l.reader.stable(func(v *view) (err error) {
@@ -50,8 +48,8 @@ func (l *Log) AppendRead(dst []byte, from, upTo int64, maxBytes int, minOne bool
 	return b, nil
 }
 
-// stable calls f with the view, again if that changed meanwhile: what f read may
-// then have been taken away or overwritten under its hands.
+// stable calls f with the current view. It retries if the view was replaced meanwhile, because f may
+// then have read removed or overwritten data.
 func (r *reader) stable(f func(v *view) error) error {
 	for {
 		if r.health.closed.Load() {
@@ -60,7 +58,7 @@ func (r *reader) stable(f func(v *view) error) error {
 		v := r.pub.view.Load()
 		err := f(v)
 		if err != nil && !errors.Is(err, ErrOffsetOutOfRange) {
-			r.writer.awaitChange() // a file that was opened again may be gone, or another: then the view is about to change
+			r.writer.awaitChange() // a file may have been removed or replaced just ahead of the view
 		}
 		if r.pub.view.Load() == v {
 			if (isClosed(err) || isNotExist(err)) && r.health.closed.Load() {
@@ -94,7 +92,7 @@ func (r *reader) read(v *view, dst []byte, from, upTo int64, maxBytes int, minOn
 		}
 		base, first := b.BaseOffset(), b.Size()
 		sc.Release()
-		if base > from { // what was compacted away, or it is not what the header says
+		if base > from { // either a compaction gap or a damaged header
 			if err := r.verify(s, from, at, at+int64(first), r.pub.boundOf(v, begin+i)); err != nil {
 				return dst, s.corrupt(err)
 			}
@@ -139,7 +137,7 @@ func (s *segment) read(dst []byte, at int64, n int, upTo int64) ([]byte, error) 
 	return dst[:whole], nil
 }
 
-// corrupt makes damage in s a *CorruptError.
+// corrupt converts a *logfile.Damage in s to a *CorruptError and returns other errors unchanged.
 func (s *segment) corrupt(err error) error {
 	if d, ok := errors.AsType[*logfile.Damage](err); ok {
 		return &CorruptError{File: s.name, Offset: d.Pos, Reason: d.Reason}

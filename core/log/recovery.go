@@ -51,7 +51,7 @@ func newRecovery(dir *directory, j *journal, cfg Config) *recovery {
 	}
 }
 
-// open brings l into being from what is in its directory.
+// run recovers the log in the directory, or creates it.
 func (r *recovery) run(topicID *[16]byte) error {
 	if err := r.dir.fsys.MkdirAll(r.dir.path); err != nil {
 		return err
@@ -80,7 +80,7 @@ func (r *recovery) run(topicID *[16]byte) error {
 	start, known := r.syncer.checkpoint.Start, max(r.syncer.checkpoint.RecoveryPoint, r.point.Durable)
 	proven := r.provenEnd()
 	if r.salvage {
-		r.point = wal.NoPoint // nothing counts that was not read
+		r.point = wal.NoPoint // trust only what the scan verifies
 	}
 	epochs, err := r.readEpochs()
 	if err != nil {
@@ -100,9 +100,9 @@ func (r *recovery) run(topicID *[16]byte) error {
 	if err != nil {
 		return err
 	}
-	// An epoch that began at the end and has no records is forgotten now. The next leader may
-	// have those of an earlier one there, and what tells of them is acknowledged before this
-	// file is written again.
+	// Recovery drops an empty last epoch, and the file must reflect that now. The next leader may have
+	// records of an earlier epoch at those offsets, which could be acknowledged before the file is
+	// next written.
 	if err := r.syncer.saveEpochs(); err != nil {
 		return err
 	}
@@ -154,8 +154,8 @@ func (r *recovery) checkTopicID(want *[16]byte) error {
 	return disk.ReplaceFile(r.dir.fsys, r.dir.file(logfile.MetadataFile), logfile.EncodeTopicID(*want))
 }
 
-// sweep removes what was left half done and returns the bases of the segments,
-// ascending. It notes the producer snapshots and the transaction indexes.
+// sweep removes leftover files, notes the producer snapshots and transaction indexes, and returns the
+// segments' base offsets in ascending order.
 func (r *recovery) sweep(names []string) (bases []int64, err error) {
 	for _, name := range names {
 		if base, ok := logfile.ParseName(name, logfile.LogSuffix); ok {
@@ -181,9 +181,8 @@ func (r *recovery) sweep(names []string) (bases []int64, err error) {
 	return bases, nil
 }
 
-// leftOver tells if a file is of no use: temporary, marked for deletion, of a compaction that did not
-// get far enough (those that did are complete by now), or an
-// index whose segment is gone.
+// leftOver reports whether a file is temporary, marked for deletion, part of an unfinished compaction,
+// or an index without a segment. Swaps that could be completed already have been.
 func leftOver(name string, bases []int64) bool {
 	for _, suffix := range []string{disk.TmpSuffix, logfile.DeletedSuffix, logfile.CleanedSuffix, logfile.SwapSuffix} {
 		if strings.HasSuffix(name, suffix) {
@@ -199,7 +198,7 @@ func leftOver(name string, bases []int64) bool {
 	return false
 }
 
-// create makes the first segment of an empty log, which begins at its start.
+// create creates the first segment of an empty log at its start offset.
 func (r *recovery) create() error {
 	start := r.syncer.checkpoint.Start
 	if known := r.knownEnd(); known > start {
@@ -228,11 +227,11 @@ func (r *recovery) create() error {
 			return err
 		}
 	}
-	// The directory's own name, then the segment's in it.
+	// Make the directory's name durable, then the segment's.
 	return errors.Join(r.dir.fsys.SyncDir(filepath.Dir(r.dir.path)), r.dir.sync())
 }
 
-// publishBounds sets start and end of a log that was just opened: all is durable.
+// publishBounds sets the start and end of the recovered log, all of which counts as durable.
 func (r *recovery) publishBounds(start, end int64) {
 	r.pub.start.Store(start)
 	r.pub.end.Store(end)

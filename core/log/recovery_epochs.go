@@ -10,8 +10,8 @@ import (
 // maxCheckedEpochs is how many of the newest epochs an open compares with the log.
 const maxCheckedEpochs = 64
 
-// checkEpochs compares where leader epochs begin, which no checksum covers, with the
-// batches there. A follower is told by them what to truncate.
+// checkEpochs compares the start of each leader epoch with the batches there. The epochs file has no
+// checksum, and followers truncate by it.
 func (r *recovery) checkEpochs() error {
 	all := r.pub.epochs.all()
 	v, end := r.pub.view.Load(), r.pub.end.Load()
@@ -21,7 +21,7 @@ func (r *recovery) checkEpochs() error {
 			next = all[i+1].Start
 		}
 		if first := r.pub.start.Load(); start <= first {
-			return r.checkEpoch(v, all[i], first, next) // of what is before the start nothing may be left
+			return r.checkEpoch(v, all[i], first, next) // batches before the start may be gone
 		}
 		if err := r.checkEpoch(v, all[i], start, next); err != nil {
 			return err
@@ -33,8 +33,7 @@ func (r *recovery) checkEpochs() error {
 	return nil
 }
 
-// checkEpoch wants the batch that has offset at, or the first one after it if that is
-// before offset next, to be of the epoch e.
+// checkEpoch checks that the first batch in the offsets [at, next) belongs to epoch e.
 func (r *recovery) checkEpoch(v *view, e logfile.EpochStart, at, next int64) error {
 	if e.Epoch < 0 {
 		return nil

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// provenEnd is the place up to which all files of the log are known to be on stable storage:
-// what was written down after a sync had succeeded says so, and nothing else does.
+// provenEnd returns the place up to which all files are known to be durable. Only state that was
+// written after a successful sync counts as proof.
 func (r *recovery) provenEnd() wal.Place {
 	proven := wal.Place{Segment: r.syncer.checkpoint.RecoveryPoint}
 	if p := (wal.Place{Segment: r.point.Segment, Position: r.point.Position}); proven.Before(p) {
@@ -19,9 +19,9 @@ func (r *recovery) provenEnd() wal.Place {
 	return proven
 }
 
-// rewrite writes again what lies behind proven. The process before this one may have ended
-// because the disk could not write it: then it can still be read, and a sync takes it for
-// written. That comes before anything is read, lest the kernel forgets what was read.
+// rewrite writes everything after proven again. After a failed sync in the previous process, the page
+// cache may hold data that is marked clean but never reached the disk. This must precede any read,
+// because the kernel may evict such pages at any time.
 func (r *recovery) rewrite(segments []*segment, proven wal.Place) error {
 	for _, offset := range r.writer.snapshots.offsets {
 		if offset <= proven.Segment {

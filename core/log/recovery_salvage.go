@@ -6,26 +6,25 @@ import (
 	"github.com/quorate/quorate/core/log/logfile"
 )
 
-// WithUnsafeTruncate makes Open end a log at the first damage instead of refusing it,
-// whatever had been on stable storage behind it. Of the other files it makes those anew
-// that can be. It reads all of the log, with its CRCs; leader epochs are in none, so
-// those above leaderEpoch, the partition's latest, are damage.
+// WithUnsafeTruncate makes Open truncate the log at the first damage instead of failing, even if
+// durable records follow. Open then verifies the whole log and rebuilds the other files where it can.
+// No CRC covers leader epochs, so any above leaderEpoch, the partition's latest, count as damage.
 func WithUnsafeTruncate(leaderEpoch int32) Option {
 	return func(o *options) { o.salvage, o.maxEpoch = true, leaderEpoch }
 }
 
-// goesOn tells if Open goes on without what err says is damaged.
+// tolerates reports whether err is damage that salvaging skips, and logs it if so.
 func (r *recovery) tolerates(err error) bool {
 	damage, ok := errors.AsType[*CorruptError](err)
 	if !ok || !r.salvage {
 		return false
 	}
-	r.dir.log.Error("going on without what is damaged", "dir", r.dir.path, "file", damage.File, "position", damage.Offset, "reason", damage.Reason)
+	r.dir.log.Error("skipping a damaged file", "dir", r.dir.path, "file", damage.File, "position", damage.Offset, "reason", damage.Reason)
 	return true
 }
 
-// readCheckpoint reads what the log remembers. If that is damaged, and Open is to go on,
-// it is what the segments say; recoveryPoint -1 is in no file, so that one is written.
+// readCheckpoint reads log-checkpoint. When salvaging, it derives a damaged one from the segments. The
+// impossible recovery point -1 forces the file to be rewritten.
 func (r *recovery) readCheckpoint(bases []int64) (logfile.Checkpoint, error) {
 	c, err := logfile.ReadCheckpoint(r.dir.fsys, r.dir.path)
 	if !r.tolerates(err) {
@@ -38,9 +37,8 @@ func (r *recovery) readCheckpoint(bases []int64) (logfile.Checkpoint, error) {
 	return c, nil
 }
 
-// readEpochs reads where the leader epochs begin. For a log that is truncated at its
-// damage they are read from its batches: what the file says could only make one more
-// batch look damaged.
+// readEpochs reads the leader epochs. Salvaging rebuilds them from the batches instead, because the
+// file could only make more batches look damaged.
 func (r *recovery) readEpochs() ([]logfile.EpochStart, error) {
 	epochs, err := logfile.ReadEpochs(r.dir.fsys, r.dir.path)
 	if r.tolerates(err) || err == nil && r.salvage {
@@ -49,14 +47,14 @@ func (r *recovery) readEpochs() ([]logfile.EpochStart, error) {
 	return epochs, err
 }
 
-// forget makes it durable that no more is known of the log than what Open has found. It
-// had begun at start, and been on stable storage up to known.
+// reportLoss logs what salvaging lost from a log that had held the offsets [start, known), and
+// invalidates a recovery point beyond the new end.
 func (r *recovery) reportLoss(start, known int64) error {
 	if !r.salvage {
 		return nil
 	}
 	if now := r.pub.start.Load(); now > start {
-		r.dir.log.Error("the beginning of the log is not there: records that were acknowledged are lost",
+		r.dir.log.Error("the start of the log is missing; acknowledged records are lost",
 			"dir", r.dir.path, "start_offset", now, "known_start_offset", start)
 	}
 	end := r.pub.end.Load()

@@ -10,9 +10,8 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// recover opens the segments that begin at bases and brings the log into a state
-// in which everything is consistent and durable. bases is not empty; what lies before
-// proven is known to be on stable storage.
+// openSegments opens the segments at bases, which must not be empty, and makes the log consistent and
+// durable. Everything before proven is already durable.
 func (r *recovery) openSegments(bases []int64, proven wal.Place) (err error) {
 	if bases[0] > r.syncer.checkpoint.Start && !r.salvage {
 		return &CorruptError{
@@ -50,8 +49,8 @@ func (r *recovery) openSegments(bases []int64, proven wal.Place) (err error) {
 		return err
 	}
 	if (r.syncer.checkpoint.Gaps || r.salvage) && end < r.syncer.checkpoint.Start && end >= r.syncedEnd() {
-		// A truncation or a reset of a log whose start lies in a gap was interrupted:
-		// nothing that can be read is left.
+		// A crash interrupted the truncation or reset of a log whose start is in a gap. No readable
+		// records remain.
 		gone := segments
 		segments = nil
 		if err := errors.Join(r.dir.removeSegments(gone), closeAll(gone)); err != nil {
@@ -69,7 +68,7 @@ func (r *recovery) openSegments(bases []int64, proven wal.Place) (err error) {
 		return err
 	}
 	for _, s := range segments {
-		if s.newest() < 0 && s.size.Load() > 0 { // nothing tells when its records came
+		if s.newest() < 0 && s.size.Load() > 0 { // no timestamps, so age it from now
 			s.noteArrival(r.dir.now().UnixMilli())
 		}
 	}
@@ -88,8 +87,8 @@ func (r *recovery) openSegments(bases []int64, proven wal.Place) (err error) {
 			return err
 		}
 	}
-	// Only now: what lies before the start may have held the only trace of a
-	// producer, if the crash took the snapshot behind it.
+	// This comes last: if the crash tore a snapshot, segments before the start may hold the only trace
+	// of a producer.
 	gone, err := r.pruner.removeBefore(r.pub.start.Load())
 	segments = r.pub.view.Load().segments
 	if err != nil {
@@ -101,7 +100,7 @@ func (r *recovery) openSegments(bases []int64, proven wal.Place) (err error) {
 	return nil
 }
 
-// resumeAll opens segments that were closed cleanly: it looks at their ends only.
+// resumeAll opens cleanly closed segments, reading only their ends.
 func (r *recovery) resumeAll(segments []*segment, marker logfile.CleanMarker) (end int64, err error) {
 	for i, s := range segments {
 		end = segmentEnd(segments, i, marker.End)
@@ -118,8 +117,7 @@ func (r *recovery) knownEnd() int64 {
 	return max(r.syncer.checkpoint.Start, r.syncedEnd())
 }
 
-// knownEndBehindStart is knownEnd without what a log that was shortened knows: that it
-// begins at its start. Of one that is truncated at its damage nothing is known.
+// syncedEnd is like knownEnd, but ignores the start offset. It is 0 when salvaging.
 func (r *recovery) syncedEnd() int64 {
 	if r.salvage {
 		return 0
@@ -127,12 +125,9 @@ func (r *recovery) syncedEnd() int64 {
 	return max(r.syncer.checkpoint.RecoveryPoint, r.point.Durable)
 }
 
-// scanAll reads the segments from the recovery point on; those before it are on
-// stable storage and are opened as after a clean close (by a log without a committer
-// they are read too). What is not in order before
-// an offset that had been durable is damage. What follows may have been torn by the
-// crash: the log ends at the first place that is not in order, and what comes after
-// is dropped, since nobody was told of it.
+// scanAll verifies the segments from the recovery point on. Earlier segments are opened as after a
+// clean close, unless the log has no committer. Invalid data before knownEnd is corruption. After it,
+// it is a torn write that was never acknowledged as durable, and the log is cut there.
 func (r *recovery) scanAll(segments []*segment) (kept []*segment, end int64, err error) {
 	began := time.Now()
 	end = segments[0].base
@@ -177,9 +172,8 @@ func (r *recovery) scanAll(segments []*segment) (kept []*segment, end int64, err
 	return segments, end, nil
 }
 
-// dropTorn makes the log end within segment i, where torn is, at offset end, and
-// removes the segments after it, the last first. If i does not even begin at end
-// it goes too.
+// dropTorn cuts segment i at the torn write, where the log now ends, and removes later segments from
+// last to first. It also removes segment i if that does not continue its predecessor.
 func (r *recovery) dropTorn(segments []*segment, i int, end int64, torn *logfile.Damage) ([]*segment, error) {
 	s := segments[i]
 	dropped := s.size.Load() - torn.Pos
@@ -188,7 +182,7 @@ func (r *recovery) dropTorn(segments []*segment, i int, end int64, torn *logfile
 	}
 	log := r.dir.log.With("file", s.name, "position", torn.Pos, "reason", torn.Reason, "end_offset", end, "dropped_bytes", dropped)
 	if r.salvage {
-		log.Error("dropping all from the first damage on")
+		log.Error("truncating the log at the first damage")
 	} else {
 		log.Error("torn write at the end of the log: dropping what was never acknowledged as durable")
 	}
@@ -215,7 +209,7 @@ func (r *recovery) dropTorn(segments []*segment, i int, end int64, torn *logfile
 	return segments, s.file.Truncate(torn.Pos)
 }
 
-// settle makes durable what a recovery found and changed.
+// settle makes the result of a scan durable.
 func (r *recovery) settle() error {
 	v := r.pub.view.Load()
 	for i, s := range v.segments {

@@ -10,11 +10,8 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// How one segment is read when a log is opened: its end only, or all of it, or from the
-// recovery point on.
-
-// resume opens a segment that is complete on stable storage, and must end at offset
-// end: it looks at its end only, unless an index cannot be used.
+// resume opens a durable segment that must end at wantEnd. It reads only the end of the file, unless
+// an index has to be rebuilt.
 func (r *recovery) resume(s *segment, wantEnd int64) error {
 	usable, err := s.loadIndexes()
 	if err != nil {
@@ -29,7 +26,7 @@ func (r *recovery) resume(s *segment, wantEnd int64) error {
 		s.trusted.Store(s.size.Load())
 	} else {
 		r.dir.log.Warn("rebuilding index", "dir", r.dir.path, "base_offset", s.base)
-		r.epochsComplete = true // what is complete on stable storage begins no epoch
+		r.epochsComplete = true // a durable segment's epochs are already on file
 		end, err = r.scan(s, s.base)
 		r.epochsComplete = false
 		err = errors.Join(err, s.flushIndexes(), s.offsets.sync(), s.times.sync())
@@ -43,8 +40,7 @@ func (r *recovery) resume(s *segment, wantEnd int64) error {
 	return nil
 }
 
-// loadIndexes takes the indexes from their files; usable is false if they cannot
-// belong to the segment and must be made anew.
+// loadIndexes opens the index files. usable is false if they do not match the segment.
 func (s *segment) loadIndexes() (usable bool, err error) {
 	for _, x := range []*index{s.offsets, s.times} {
 		size, err := x.size()
@@ -64,19 +60,18 @@ func (s *segment) loadIndexes() (usable bool, err error) {
 			return false, nil
 		}
 	}
-	// A sealed segment with timestamps has a time index; only one that never had a
-	// record, or none with a time, has not. Making it anew costs one reading.
+	// A segment with timestamps always has a time index. Rebuilding needlessly for one without them
+	// only costs a scan.
 	return s.times.count() > 0 || s.size.Load() == 0, nil
 }
 
-// scan reads a segment with its CRCs and builds its indexes and the epochs. It
-// returns the offset after the last batch that is in order, with a *damage if
-// that is not the last.
+// scan verifies a segment and rebuilds its indexes and epochs. It returns the offset after the last
+// valid batch, and a *logfile.Damage if invalid data follows.
 func (r *recovery) scan(s *segment, end int64) (int64, error) {
 	if err := errors.Join(s.offsets.rewrite(), s.times.rewrite()); err != nil {
 		return end, err
 	}
-	// Nothing that the indexes said counts.
+	// Discard everything derived from the old indexes.
 	s.indexDamaged.Store(false)
 	s.maxTime.Store(record.NoTimestamp)
 	s.maxTimeOffset, s.sinceIndex, s.firstSeen = 0, 0, time.Time{}
@@ -84,7 +79,7 @@ func (r *recovery) scan(s *segment, end int64) (int64, error) {
 	return r.walk(s, &logfile.Scanner{File: s.file, Limit: s.size.Load(), MaxBatch: r.dir.maxBatch, Verify: true}, end)
 }
 
-// walk reads the batches of sc, the first of which must have offset end, and notes them.
+// walk checks and indexes the batches of sc, which must continue from offset end.
 func (r *recovery) walk(s *segment, sc *logfile.Scanner, end int64) (int64, error) {
 	for {
 		b, at, err := sc.Next()
@@ -117,7 +112,7 @@ func (r *recovery) walk(s *segment, sc *logfile.Scanner, end int64) (int64, erro
 	}
 }
 
-// scanFrom is scan, but reads only headers up to the recovery point.
+// scanFrom is like scan, but reads only headers before the recovery point.
 func (r *recovery) scanFrom(s *segment, end int64) (int64, error) {
 	p := r.point
 	if p.Segment != s.base || p.Position > s.size.Load() {
@@ -147,7 +142,7 @@ func (r *recovery) scanFrom(s *segment, end int64) (int64, error) {
 	return r.walk(s, &logfile.Scanner{File: s.file, Pos: p.Position, Limit: s.size.Load(), MaxBatch: r.dir.maxBatch, Verify: true}, end)
 }
 
-// rescan is scan after indexes turned out to be unusable.
+// rescan falls back to a full scan because the indexes are unusable.
 func (r *recovery) rescan(s *segment, end int64, err error) (int64, error) {
 	if err != nil {
 		return end, err
@@ -156,8 +151,7 @@ func (r *recovery) rescan(s *segment, end int64, err error) (int64, error) {
 	return r.scan(s, end)
 }
 
-// loadIndexPrefix takes from the index files the entries that were on stable storage;
-// usable is false if they are not there.
+// loadIndexPrefix loads the index entries that were durable at p. usable is false if they are missing.
 func (s *segment) loadIndexPrefix(p wal.Point) (usable bool, err error) {
 	usable, err = s.offsets.loadPrefix(p.OffsetEntries, p.Position)
 	if err != nil || !usable {
@@ -166,8 +160,7 @@ func (s *segment) loadIndexPrefix(p wal.Point) (usable bool, err error) {
 	return s.times.loadPrefix(p.TimeEntries, p.Position)
 }
 
-// loadPrefix takes the first n entries from the file, which speak of batches before
-// position.
+// loadPrefix keeps the first n entries of the file, which must refer to batches before position.
 func (x *index) loadPrefix(n int, position int64) (usable bool, err error) {
 	size, err := x.size()
 	if err != nil || size < int64(n*x.width) {
@@ -182,8 +175,8 @@ func (x *index) loadPrefix(n int, position int64) (usable bool, err error) {
 	return err == nil && (!ok || int64(e.Position) < position && e.Timestamp >= 0), err
 }
 
-// resumeAt goes on behind the last index entries: it returns the place from which
-// batches are to be noted, and the offset there.
+// resumeAt restores the segment's state from its last index entries, and returns the offset and
+// position at which indexing continues.
 func (s *segment) resumeAt(p wal.Point) (end, from int64, err error) {
 	e, ok, err := s.offsets.lastEntry()
 	if err != nil || !ok {

@@ -10,9 +10,8 @@ import (
 	"github.com/quorate/quorate/core/log/logfile"
 )
 
-// recoverSwaps completes the swaps that a crash interrupted: those with a .log.swap. It
-// covers every segment that begins before the offset at which it ends, for the last
-// batch of a group always stays.
+// recoverSwaps completes the swaps that a crash interrupted. A .log.swap file replaces every segment
+// that starts within its offsets, because compaction keeps the last batch of a group.
 func (r *recovery) recoverSwaps() error {
 	names, err := r.dir.fsys.ReadDir(r.dir.path)
 	if err != nil {
@@ -25,7 +24,7 @@ func (r *recovery) recoverSwaps() error {
 		}
 		end, err := r.swapEnd(r.dir.file(name), base)
 		if r.tolerates(err) {
-			continue // sweep removes it, and what it has not replaced yet is read
+			continue // sweep removes it, and the remaining old segments are used
 		}
 		if err != nil {
 			return err
@@ -45,7 +44,7 @@ func (r *recovery) recoverSwaps() error {
 	return nil
 }
 
-// swapEnd returns the offset behind the last batch of a file.
+// swapEnd returns the offset after the last batch of a file.
 func (r *recovery) swapEnd(name string, base int64) (end int64, err error) {
 	f, err := r.dir.fsys.OpenFile(name, os.O_RDONLY)
 	if err != nil {

@@ -2,19 +2,17 @@ package log
 
 import "slices"
 
-// redoTxns is what Open knows of the transaction indexes. They say what the batches
-// and the producers' state say, so what a crash may have left behind of them is made
-// anew from those.
+// txnRebuild collects the transaction index entries that recovery derives again from the batches,
+// because a crash may have torn them.
 type txnRebuild struct {
 	files   []int64 // bases of the segments that have an index, ascending
-	from    int64   // markers from this offset on are indexed anew
+	from    int64   // markers from this offset on are indexed again
 	marker  int64   // no marker that matters lies between from and this offset
 	entries map[*segment][]AbortedTransaction
 }
 
-// loadTxnIndexes opens the transaction indexes of a log that ends at end, and takes
-// from them what is not made anew. One that cannot belong to its segment is made anew
-// with all that follow.
+// loadTxnIndexes opens the transaction indexes of a log that ends at end, and keeps the entries that
+// need no rebuild. If an index does not match its segment, it and all later ones are rebuilt.
 func (r *recovery) loadTxnIndexes(segments []*segment, end int64) error {
 	redo := &r.txns
 	for i, s := range segments {
@@ -34,7 +32,7 @@ func (r *recovery) loadTxnIndexes(segments []*segment, end int64) error {
 	redo.entries = map[*segment][]AbortedTransaction{}
 	for i, s := range segments {
 		next := segmentEnd(segments, i, end)
-		if next <= redo.from && i < len(segments)-1 { // the last one may have an entry for what was torn off
+		if next <= redo.from && i < len(segments)-1 { // the last index may refer to a torn batch
 			continue
 		}
 		redo.entries[s] = nil
@@ -69,7 +67,7 @@ func (r *txnRebuild) add(s *segment, a AbortedTransaction) {
 	}
 }
 
-// finish writes the transaction indexes that were made anew.
+// finish writes the rebuilt indexes.
 func (r *txnRebuild) finish(dir *directory, v *view) error {
 	if r.from == none {
 		return nil

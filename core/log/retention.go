@@ -11,17 +11,17 @@ import (
 
 // RetentionPolicy says what Retain may delete.
 type RetentionPolicy struct {
-	// MaxAge is how long records are kept after the largest timestamp of their
-	// segment, or its last batch if no record has one. Negative means for ever. Kafka: retention.ms.
+	// MaxAge is how long a segment is kept after its largest timestamp or, if it has none, after its
+	// last append. Negative means no limit. Kafka: retention.ms.
 	MaxAge time.Duration
-	// MaxBytes is the size above which the oldest segments go, as long as no less
-	// than that remains: with 0 all of them. Negative means no limit. Kafka: retention.bytes.
+	// MaxBytes deletes the oldest segments as long as at least this much remains, so 0 deletes all.
+	// Negative means no limit. Kafka: retention.bytes.
 	MaxBytes int64
-	// UpTo is the high watermark: no record at or after it goes.
+	// UpTo is the high watermark. Records at or after it are never deleted.
 	UpTo int64
 }
 
-// expired is how many of the first segments go. The active one never does.
+// expired returns how many leading segments to delete. It never counts the active one.
 func (p RetentionPolicy) expired(segments []*segment, now time.Time) (n int) {
 	var total int64
 	for _, s := range segments {
@@ -37,17 +37,16 @@ func (p RetentionPolicy) expired(segments []*segment, now time.Time) (n int) {
 	return n
 }
 
-// keeps tells if s, the oldest segment, stays where rest bytes come after it.
+// keeps reports whether to keep s, the oldest segment, when rest bytes follow it.
 func (p RetentionPolicy) keeps(s *segment, rest int64, now time.Time) bool {
 	newest := s.newest()
 	old := p.MaxAge >= 0 && newest >= 0 && now.Sub(time.UnixMilli(newest)) > p.MaxAge
 	return !old && (p.MaxBytes < 0 || rest < p.MaxBytes)
 }
 
-// Retain deletes the oldest segments that p does not keep, and forgets producers
-// that wrote nothing for too long. Only whole sealed segments go; an active one
-// of which nothing is kept is sealed first. It returns how many segments
-// went; Start is then durable behind them.
+// Retain deletes the oldest segments that p does not keep, durably advances Start, and expires idle
+// producers. An expired active segment is sealed and deleted too. It returns the number of deleted
+// segments.
 func (l *Log) Retain(ctx context.Context, p RetentionPolicy) (deleted int, err error) {
 	if err := ctx.Err(); err != nil {
 		return 0, err
@@ -55,9 +54,8 @@ func (l *Log) Retain(ctx context.Context, p RetentionPolicy) (deleted int, err e
 	return l.trim(func() ([]*segment, error) { return l.pruner.retain(p) })
 }
 
-// SetStart makes offset the first that can be read, durably, and deletes the
-// segments that lie before it. It never goes back: an offset at Start or before
-// changes nothing. After End it is ErrOffsetOutOfRange.
+// SetStart durably advances Start to offset and deletes the segments before it. It does nothing if
+// offset is at or before Start, and returns ErrOffsetOutOfRange if it is after End.
 func (l *Log) SetStart(offset int64) error {
 	_, err := l.trim(func() ([]*segment, error) { return l.pruner.setStart(offset) })
 	return err
@@ -95,7 +93,7 @@ func (l *Log) trim(drop func() ([]*segment, error)) (int, error) {
 	return len(gone), nil
 }
 
-// retain is Retain, but leaves the files to unlink.
+// retain implements Log.Retain and returns the segments to unlink.
 func (p *pruner) retain(policy RetentionPolicy) (gone []*segment, err error) {
 	if err := p.writer.prepareRetention(policy); err != nil {
 		return nil, err
@@ -111,7 +109,7 @@ func (p *pruner) retain(policy RetentionPolicy) (gone []*segment, err error) {
 	return gone, nil
 }
 
-// setStart is SetStart, but leaves the files to unlink.
+// setStart implements Log.SetStart and returns the segments to unlink.
 func (p *pruner) setStart(offset int64) (gone []*segment, err error) {
 	if moves, err := p.movesStart(offset); err != nil || !moves {
 		return nil, err
@@ -122,8 +120,7 @@ func (p *pruner) setStart(offset int64) (gone []*segment, err error) {
 	return gone, nil
 }
 
-// MoveStart is SetStart, but leaves the files of the segments before the start, which
-// nobody can read any more, to RemoveBelowStart, or to the next Open.
+// hideBefore implements Log.MoveStart.
 func (p *pruner) hideBefore(offset int64) error {
 	if moves, err := p.movesStart(offset); err != nil || !moves {
 		return err
@@ -140,13 +137,13 @@ func (p *pruner) hideBefore(offset int64) error {
 	return nil
 }
 
-// dropBelowStart is RemoveBelowStart, but leaves the files to unlink.
+// dropBelowStart implements Log.RemoveBelowStart and returns the segments to unlink.
 func (p *pruner) dropBelowStart() (gone []*segment, err error) {
 	segments, start := p.pub.view.Load().segments, p.pub.start.Load()
 	if len(segments) == 1 || segments[1].base > start {
 		return nil, nil
 	}
-	// The segment that is the first then may have begun since MoveStart: see moveStart.
+	// The new first segment may have been rolled since MoveStart; see moveStart.
 	if err := p.syncer.sync(); err != nil {
 		return nil, err
 	}
@@ -159,7 +156,7 @@ func (p *pruner) dropBelowStart() (gone []*segment, err error) {
 	return gone, nil
 }
 
-// movesStart tells if the log may begin at offset, and did not yet. The caller holds roundMu.
+// movesStart reports whether offset is a valid new start.
 func (p *pruner) movesStart(offset int64) (bool, error) {
 	if end := p.pub.end.Load(); offset > end {
 		return false, fmt.Errorf("%w: start at %d, the log ends at %d", ErrOffsetOutOfRange, offset, end)
@@ -167,11 +164,10 @@ func (p *pruner) movesStart(offset int64) (bool, error) {
 	return offset > p.pub.start.Load(), nil
 }
 
-// moveStart moves the start to offset, and returns the segments whose files are left to
-// unlink. The caller holds roundMu, so the log cannot get shorter meanwhile.
+// moveStart moves the start to offset and returns the segments to unlink.
 func (p *pruner) moveStart(offset int64) (gone []*segment, err error) {
-	// What goes may hold the only trace of a producer: the snapshots behind it must
-	// be durable first. And the start must not be behind what is durable.
+	// The deleted segments may hold the only trace of a producer, so later snapshots must be durable
+	// first. The start must not pass the durable end either.
 	if err := p.syncer.sync(); err != nil {
 		return nil, err
 	}
@@ -186,15 +182,14 @@ func (p *pruner) moveStart(offset int64) (gone []*segment, err error) {
 	return gone, p.dir.sync()
 }
 
-// removeBefore makes start the log's, which is in the checkpoint already, and takes the
-// segments before it away, the first one first. Their files have other names then, and are
-// left to unlink.
+// removeBefore publishes start, which is already in the checkpoint, and renames the files of earlier
+// segments, oldest first. The caller unlinks them.
 func (p *pruner) removeBefore(start int64) (gone []*segment, err error) {
 	if gone, err = p.writer.dropBefore(start); err != nil {
 		return nil, err
 	}
 	for _, s := range gone {
-		// The .log first: without it the others are of no use to a start after a crash.
+		// The .log file is first: recovery discards indexes that have none.
 		for _, suffix := range slices.Backward(segmentSuffixes[:]) {
 			name := p.dir.offsetFile(s.base, suffix)
 			if err := p.dir.fsys.Rename(name, name+logfile.DeletedSuffix); err != nil && !isNotExist(err) {
@@ -232,8 +227,8 @@ func (w *writer) prepareRetention(p RetentionPolicy) error {
 	return nil
 }
 
-// dropBefore publishes the new start and takes the segments before it out of the
-// view; their files are the caller's to remove.
+// dropBefore publishes the new start and a view without the earlier segments. The caller removes their
+// files.
 func (w *writer) dropBefore(start int64) (gone []*segment, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

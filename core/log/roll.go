@@ -8,8 +8,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// roll seals the active segment and begins one at End. The caller holds mu.
-// Nothing is synced here: the next sync round does that, in order.
+// roll seals the active segment and starts a new one. It leaves syncing to the syncer.
 func (w *writer) roll() error {
 	base := w.pub.end.Load()
 	old := w.pub.view.Load()
@@ -23,13 +22,13 @@ func (w *writer) roll() error {
 	if err != nil {
 		return err
 	}
-	w.dir.dirty.Store(true) // before anybody can find s
+	w.dir.dirty.Store(true) // before the syncer can see s
 	w.pub.view.Store(old.with(s))
 	w.dir.log.Debug("rolled segment", "dir", w.dir.path, "base_offset", base)
 	return nil
 }
 
-// full tells if the first of batches does not belong into s behind pending more bytes.
+// full reports whether the first of batches needs a new segment once pending more bytes are in s.
 func (w *writer) full(s *segment, pending int, batches []byte) bool {
 	size := s.size.Load() + int64(pending)
 	if size == 0 {
@@ -52,13 +51,13 @@ func (w *writer) ageAt(s *segment, b record.Batch) int64 {
 	return w.dir.now().Sub(s.firstSeen).Milliseconds()
 }
 
-// exceeds reports whether an age in milliseconds is above limit. None is above the longest
-// Duration, which stands for every setting that a Duration cannot hold.
+// exceeds reports whether an age in milliseconds is above limit. The maximum Duration means no limit,
+// because larger settings are clamped to it.
 func exceeds(age int64, limit time.Duration) bool {
 	return limit < math.MaxInt64 && age > limit.Milliseconds()
 }
 
-// ageLimit is the configured age less the jitter of s, which is always the same for a segment.
+// ageLimit returns the configured age minus the jitter of s, which is constant per segment.
 func (w *writer) ageLimit(s *segment) time.Duration {
 	most := min(w.cfg.SegmentJitter, w.cfg.SegmentAge-1)
 	if most <= 0 || w.cfg.SegmentAge == math.MaxInt64 {

@@ -12,10 +12,8 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// segment is a part of the log: one .log file and its indexes. The last one
-// of a log is active and grows; the others are sealed and never change.
-//
-// What is atomic may be read by anybody; the rest belongs to whoever the comment says.
+// segment is one .log file and its indexes. The last segment of a log is active and grows; the others
+// are sealed. Any goroutine may read the atomic fields.
 type segment struct {
 	dir     *directory
 	base    int64 // first offset
@@ -26,22 +24,22 @@ type segment struct {
 	txns    *txnIndex
 
 	size    atomic.Int64 // bytes that are published
-	trusted atomic.Int64 // position from which on this process wrote the bytes, or read them with their CRCs
-	checked rangeSet     // which of those before were read meanwhile
+	trusted atomic.Int64 // this process wrote or verified everything from this position on
+	checked rangeSet     // earlier ranges that readers have verified
 	maxTime atomic.Int64 // largest timestamp of a record, or record.NoTimestamp
-	arrival atomic.Int64 // the same of a batch, also one without records; of those without a timestamp, when they came
+	arrival atomic.Int64 // like maxTime, but counts empty batches, and the arrival of batches without a timestamp
 
-	indexDamaged atomic.Bool // an entry is wrong: nothing is looked up any more
+	indexDamaged atomic.Bool // an entry was wrong, so lookups bypass the indexes
 
-	// Under the log's mutex.
+	// Guarded by writer.mu.
 	maxTimeOffset int64     // last offset of the batch that has maxTime
 	sinceIndex    int64     // bytes since the last entry of the offset index
 	firstSeen     time.Time // when this process first saw the first batch; zero before
 	firstTime     int64     // largest timestamp of the first batch, or record.NoTimestamp
 
-	writtenBack int64 // the disk was told to write what is before this position; of runWriteBack
+	writtenBack int64 // write-back has been started up to this position; see startWriteBack
 
-	// The sync round's.
+	// Guarded by Log.mu.
 	sealedSynced   bool // sealed, and file and indexes are on stable storage
 	snapshotSynced bool // the producer snapshot at base is on stable storage
 }
@@ -51,14 +49,14 @@ func (s *segment) headers(pos, limit int64) *logfile.Scanner {
 	return logfile.BorrowScanner(s.file, pos, limit, s.dir.maxBatch)
 }
 
-// note records that batch b lies at position at: indexes and the largest timestamp.
+// note indexes batch b at position at and updates the largest timestamp.
 func (s *segment) note(b record.Batch, at int64, indexInterval int) error {
 	last := b.LastOffset()
 	s.noteMaxTime(b)
 	if s.sinceIndex > int64(indexInterval) {
 		if s.offsets.full() {
-			// Both: recovery goes on behind the last offset in the file, and has the largest
-			// timestamp before it from the times in theirs.
+			// Flush both: recovery resumes at the last offset entry on file, and takes the largest
+			// earlier timestamp from the time index.
 			if err := errors.Join(s.offsets.flush(), s.times.flush()); err != nil {
 				return err
 			}
@@ -75,8 +73,8 @@ func (s *segment) note(b record.Batch, at int64, indexInterval int) error {
 	return nil
 }
 
-// noteMaxTime keeps the largest timestamp. A batch that compaction has left empty has
-// a timestamp and no record with it.
+// noteMaxTime updates the largest timestamp. A batch emptied by compaction has a timestamp that
+// belongs to no record.
 func (s *segment) noteMaxTime(b record.Batch) {
 	t := b.MaxTimestamp()
 	s.noteArrival(t)
@@ -92,9 +90,8 @@ func (s *segment) noteArrival(millis int64) {
 	}
 }
 
-// newest is the time from which on the age of s counts, in milliseconds: the largest
-// timestamp of its records. Where none has any, because their producer gave them none or
-// compaction left none, it is when the last batch came. record.NoTimestamp without one.
+// newest returns the time in milliseconds from which s ages: its largest record timestamp, else the
+// time of its last batch, else record.NoTimestamp.
 func (s *segment) newest() int64 {
 	if t := s.maxTime.Load(); t >= 0 {
 		return t
@@ -133,9 +130,8 @@ func (s *segment) close() error {
 	return errors.Join(s.file.Close(), s.offsets.close(), s.times.close(), s.txns.close())
 }
 
-// find returns the batch with offset, or the first one after it: its header, valid
-// until the scanner moves, and its position. A nil batch
-// means that the segment ends before offset.
+// find returns the header and position of the first batch that ends at or after offset, or nil if
+// there is none. The header is valid until the scanner moves.
 func (s *segment) find(offset int64, sc *logfile.Scanner) (batch record.Batch, at int64, err error) {
 	e, err := s.lookup(sc.Limit, func(e logfile.IndexEntry) bool { return s.base+int64(e.Relative) > offset })
 	if err != nil {
@@ -166,8 +162,8 @@ func (s *segment) find(offset int64, sc *logfile.Scanner) (batch record.Batch, a
 	}
 }
 
-// truncated returns the segment as if it ended at position size, where offset end
-// would come next. It shares the files with s, which stay as they are until cut.
+// truncated returns a copy of s that ends at position size and offset end. It shares the files, which
+// are unchanged until cut.
 func (s *segment) truncated(size, end int64) (*segment, error) {
 	beyond := func(e logfile.IndexEntry) bool { return s.base+int64(e.Relative) >= end }
 	offsets, _, err := s.offsets.search(beyond)
@@ -194,7 +190,7 @@ func (s *segment) truncated(size, end int64) (*segment, error) {
 	return c, nil
 }
 
-// cut shortens the files to what the segment says, durably.
+// cut durably truncates the files to the segment's size.
 func (s *segment) cut() error {
 	if err := errors.Join(s.file.Truncate(s.size.Load()), s.offsets.cut(), s.times.cut(), s.txns.cut()); err != nil {
 		return err
@@ -202,9 +198,8 @@ func (s *segment) cut() error {
 	return s.file.Sync()
 }
 
-// resume reads what lies behind the last index entries, so that appends can go
-// on: the largest timestamp, the bytes since the last entry, the age. It returns
-// the offset after the last batch.
+// resume reads the batches after the last index entry to restore the state that appends need. It
+// returns the offset after the last batch.
 func (s *segment) resume(now time.Time) (end int64, err error) {
 	e, _, err := s.offsets.lastEntry()
 	if err != nil {
@@ -258,8 +253,8 @@ func (s *segment) resume(now time.Time) (end int64, err error) {
 	return end, nil
 }
 
-// outOfRange says that b, at position at, cannot belong into s: no index could name its
-// offset. A batch's checksum does not cover it.
+// outOfRange reports damage if b's offset is too far from the base to be indexed. The batch's CRC does
+// not cover its offset.
 func (s *segment) outOfRange(b record.Batch, at int64) *logfile.Damage {
 	if b.LastOffset()-s.base <= math.MaxInt32 {
 		return nil
@@ -267,10 +262,10 @@ func (s *segment) outOfRange(b record.Batch, at int64) *logfile.Damage {
 	return &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch ends with offset %d, too far behind the %d that the file begins with", b.LastOffset(), s.base)}
 }
 
-// errIndexDamaged says that an index has to be made anew.
+// errIndexDamaged means that an index has to be rebuilt.
 var errIndexDamaged = errors.New("index is damaged")
 
-// bornOfFirst reads the first batch for the age of the segment.
+// readFirst reads the first batch to determine the segment's age.
 func (s *segment) readFirst(now time.Time) {
 	s.firstSeen, s.firstTime = now, record.NoTimestamp
 	sc := s.headers(0, s.size.Load())
@@ -280,7 +275,7 @@ func (s *segment) readFirst(now time.Time) {
 	}
 }
 
-// setBorn notes the first batch, from which the age of the segment counts.
+// noteFirst records the first batch, from which the segment ages.
 func (s *segment) noteFirst(first record.Batch, now time.Time) {
 	s.firstSeen, s.firstTime = now, first.MaxTimestamp()
 }

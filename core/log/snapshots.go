@@ -15,20 +15,20 @@ type snapshots struct {
 	mid     midSnapshot
 }
 
-// snapped is the last producer snapshot within a segment.
+// midSnapshot locates the latest producer snapshot inside a segment.
 type midSnapshot struct {
 	base     int64 // of the segment
 	position int64 // bytes
 	offset   int64 // of the snapshot
 }
 
-// snapshotBytes is how much a segment grows until the producers' state is written
-// again: what recovery reads the headers of.
+// snapshotBytes is how much a segment grows between producer snapshots. It bounds the batch headers
+// that recovery replays.
 const snapshotBytes = 32 << 20
 
-// takeSnapshot writes the producers' state at offset, which is the end of what
-// they know. Without sync its CRC tells later if a crash tore it. One that is there
-// already may be the only trace of a producer, and is replaced at once and durably.
+// take writes a snapshot of producers, which must be current as of offset. If sync is false, the CRC
+// reveals a torn file. An existing snapshot may be the only trace of a producer, so it is replaced
+// atomically and durably.
 func (ss *snapshots) take(producers *producer.State, offset int64, sync bool) error {
 	name, state := ss.dir.offsetFile(offset, logfile.SnapshotSuffix), producers.Snapshot()
 	i, there := slices.BinarySearch(ss.offsets, offset)
@@ -42,7 +42,7 @@ func (ss *snapshots) take(producers *producer.State, offset int64, sync bool) er
 	return nil
 }
 
-// removeSnapshots removes those whose offset is to go.
+// remove removes the snapshots whose offsets match.
 func (ss *snapshots) remove(match func(offset int64) bool) (err error) {
 	ss.offsets = slices.DeleteFunc(ss.offsets, func(offset int64) bool {
 		if err != nil || !match(offset) {
@@ -54,9 +54,8 @@ func (ss *snapshots) remove(match func(offset int64) bool) (err error) {
 	return err
 }
 
-// removeSnapshotsBeyond removes, durably, the snapshots that know of more than
-// the log has: one that a crash brought back would be believed once the log has
-// grown past it.
+// removeBeyond durably removes the snapshots after end. If a power cut restored one, it would be
+// trusted once the log had grown past it.
 func (ss *snapshots) removeBeyond(end int64) error {
 	before := len(ss.offsets)
 	err := ss.remove(func(offset int64) bool { return offset > end })
@@ -66,9 +65,8 @@ func (ss *snapshots) removeBeyond(end int64) error {
 	return ss.dir.sync()
 }
 
-// snapshotWithin writes the producers' state if the active segment has grown much
-// since it was written, and removes the one before, unless a segment has begun there since.
-// The caller makes it durable with the directory; until then its CRC judges it.
+// refresh takes a snapshot if the active segment has grown by snapshotBytes, and removes the previous
+// one unless a segment now starts there. The caller syncs the new file and the directory.
 func (ss *snapshots) refresh(producers *producer.State, v *view, end int64) error {
 	s, old := v.active(), ss.mid
 	if old.base != s.base {

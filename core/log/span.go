@@ -10,10 +10,10 @@ import (
 	"github.com/quorate/quorate/core/log/logfile"
 )
 
-// Span is whole batches where they lie: a part of one segment's file. The file stays
-// open until Release, also if the segment is deleted meanwhile.
+// Span is a range of whole batches in a segment file. The file stays open until Release, even if the
+// segment is deleted.
 //
-// The methods but Release may be called on a nil *Span, which has no bytes.
+// A nil *Span is empty and supports all methods except Release.
 type Span struct {
 	file *filecache.Handle
 	at   int64 // position in the file
@@ -22,7 +22,7 @@ type Span struct {
 	done atomic.Bool
 }
 
-// End is the offset before which all records of the span are, at most some after the last.
+// End returns an offset after the span's last record and not after the next record.
 func (s *Span) End() int64 {
 	if s == nil {
 		return 0
@@ -30,7 +30,7 @@ func (s *Span) End() int64 {
 	return s.end
 }
 
-// Size is the number of bytes.
+// Size returns the length in bytes.
 func (s *Span) Size() int {
 	if s == nil {
 		return 0
@@ -51,8 +51,8 @@ func (s *Span) ReadAt(p []byte, at int64) (int, error) {
 	return n, err
 }
 
-// File returns the open file and where the span begins in it, for the kernel to copy
-// from; ok is false if it is no file of the operating system.
+// File returns the open file and the span's position in it, for sendfile. ok is false if it is not an
+// operating system file.
 func (s *Span) File() (file syscall.Conn, at int64, ok bool) {
 	if s == nil {
 		return nil, 0, false
@@ -61,20 +61,20 @@ func (s *Span) File() (file syscall.Conn, at int64, ok bool) {
 	return file, s.at, ok
 }
 
-// Release lets go of the file.
+// Release releases the file.
 func (s *Span) Release() {
 	if !s.done.Swap(true) {
-		_ = s.file.Release() // of a segment that is gone; there is nobody to tell
+		_ = s.file.Release() // can only fail to close a deleted segment
 	}
 }
 
-// Span is Read without reading: the same batches, where they lie. It is nil if there
-// are none. Release it.
+// Span is like Read, but returns the location of the batches instead of a copy, or nil if there are
+// none. The caller must release it.
 func (l *Log) Span(from, upTo int64, maxBytes int, minOne bool) (*Span, error) {
 	var found *Span
 	err := l.reader.stable(func(v *view) error {
 		if found != nil {
-			found.Release() // the view changed while it was looked for
+			found.Release() // left by an attempt on an outdated view
 			found = nil
 		}
 		end := l.pub.end.Load()
@@ -103,7 +103,7 @@ func (l *Log) Span(from, upTo int64, maxBytes int, minOne bool) (*Span, error) {
 type fileRange struct {
 	file     *filecache.File
 	at, size int64
-	end      int64 // offset before which all of it is
+	end      int64 // see Span.End
 }
 
 // rangeOf finds the batches of one segment.
@@ -139,7 +139,7 @@ func (r *reader) rangeOf(v *view, from, upTo int64, maxBytes int, minOne bool) (
 			}
 		}
 		checkTo := end
-		if end <= at && at < s.trusted.Load() { // nothing before upTo, if the header that says so is right
+		if end <= at && at < s.trusted.Load() { // verify the header that claims there is nothing before upTo
 			if checkTo, _, err = r.wholeBatches(s, at, 1, size, true, upTo); err != nil {
 				return fileRange{}, s.corrupt(err)
 			}
@@ -152,11 +152,10 @@ func (r *reader) rangeOf(v *view, from, upTo int64, maxBytes int, minOne bool) (
 	return fileRange{}, nil
 }
 
-// position returns where the batch with an offset begins, or the first one after it;
-// with within it is, without it is the end of a batch that has it in its middle.
-// Without such a batch it is the segment's size. What was found is remembered: a
-// reader at the tail goes on from where it stopped, and every reader stops at the
-// same high watermark.
+// position returns the position of the first batch at or after offset, or size if there is none. For a
+// batch that straddles offset, it returns the start if within is set and the end otherwise. Results
+// are cached, because tailing readers resume where they stopped and all stop at the same high
+// watermark.
 func (r *reader) position(s *segment, offset, size int64, within bool) (int64, error) {
 	if at, ok := r.positions.find(s, offset); ok && at <= size {
 		return at, nil
@@ -173,15 +172,15 @@ func (r *reader) position(s *segment, offset, size int64, within bool) (int64, e
 		if !within {
 			at += int64(b.Size())
 		}
-		return at, nil // no place where offset begins
+		return at, nil // not a batch boundary, so not cached
 	}
 	r.positions.remember(s, offset, at)
 	return at, nil
 }
 
-// wholeBatches returns the end of the last batch that ends within maxBytes of at; if
-// there is none, the end of the first one with minOne, else at. next is the offset after
-// it, upTo without another batch.
+// wholeBatches returns the end of the last batch that fits into maxBytes from at. If none fits, it
+// returns at, or the end of the first batch if minOne is set. next is the following offset, or upTo at
+// the end of the segment.
 func (r *reader) wholeBatches(s *segment, at int64, maxBytes int, size int64, minOne bool, upTo int64) (end, next int64, err error) {
 	limit := at + int64(maxBytes)
 	e, err := s.lookup(size, func(e logfile.IndexEntry) bool { return int64(e.Position) > limit })
@@ -207,17 +206,16 @@ func (r *reader) wholeBatches(s *segment, at int64, maxBytes int, size int64, mi
 		case pos == at && minOne:
 			return pos + int64(b.Size()), b.LastOffset() + 1, nil
 		}
-		r.positions.remember(s, b.BaseOffset(), pos) // where the reader will go on
+		r.positions.remember(s, b.BaseOffset(), pos) // the next read starts here
 		return pos, b.BaseOffset(), nil
 	}
 }
 
-// marks remembers where batches begin: those that readers stopped at.
+// positionCache holds the batch boundaries at which readers recently stopped.
 type positionCache [8]atomic.Pointer[cachedPosition]
 
-// mark says that in a segment the first batch that is not before an offset begins at a
-// position. It stays true as long as the segment is in the view: truncation makes
-// another one.
+// cachedPosition is the position of a segment's first batch at or after offset. It never becomes
+// stale, because truncation creates a new segment value.
 type cachedPosition struct {
 	segment *segment
 	offset  int64

@@ -8,13 +8,12 @@ import (
 	"github.com/quorate/quorate/core/wal"
 )
 
-// Sync returns once everything before offset end is on stable storage: its
-// records, the leader epochs that they need, the segments before them. Callers
-// that meet share one fdatasync.
+// Sync waits until all records before end, and their leader epochs, are durable. Concurrent callers
+// share one fdatasync.
 //
-// A sync that fails is final: Sync answers ErrFailed for ever after. If ctx ends
-// first its error is returned, and the records may become durable or not. If the
-// log was truncated below end meanwhile, or never had it, ErrOffsetOutOfRange.
+// A failed sync is permanent and returns ErrFailed. If ctx ends first, the records may or may not
+// become durable. If the log ends before end, perhaps after a truncation, Sync returns
+// ErrOffsetOutOfRange.
 func (l *Log) Sync(ctx context.Context, end int64) error {
 	if l.pub.durable.Load() >= end {
 		return nil
@@ -103,8 +102,8 @@ const (
 	writeBackAlign = 4 << 10
 )
 
-// startWriteBack begins to write what the active segment has grown by, if that is enough.
-// It belongs to runWriteBack.
+// startWriteBack asks the kernel to start writing the segment's new bytes, if there are enough. Only
+// the committer's write-back goroutine calls it.
 func (s *segment) startWriteBack() error {
 	to := s.size.Load() &^ (writeBackAlign - 1)
 	from := s.writtenBack

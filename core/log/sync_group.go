@@ -2,18 +2,17 @@ package log
 
 import "sync"
 
-// commits joins callers of Sync into rounds: while one round runs, all who come
-// wait for the next, which one of them runs when the first is done. There is no
-// timer: how long a round collects is how long the disk works.
+// syncGroup batches callers of Sync into rounds. Callers that arrive during a round share the next
+// one, which one of them runs. There is no timer.
 type syncGroup struct {
 	mu      sync.Mutex
 	running bool       // a round runs, or its token waits in next
-	next    *syncRound // who comes now joins it; nil if nobody has yet
+	next    *syncRound // the round that new callers join; nil if there are none
 }
 
-// round is one sync on behalf of everybody who joined.
+// syncRound is one sync on behalf of several callers.
 type syncRound struct {
-	token chan struct{} // who takes it runs the round; capacity 1
+	token chan struct{} // the receiver runs the round; capacity 1
 	done  chan struct{} // closed when the round is over and err is set
 	err   error
 }
@@ -22,7 +21,7 @@ func newSyncRound() *syncRound {
 	return &syncRound{token: make(chan struct{}, 1), done: make(chan struct{})}
 }
 
-// join returns the round that begins after everything the caller did.
+// join returns a round that has not started yet.
 func (c *syncGroup) join() *syncRound {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -36,10 +35,10 @@ func (c *syncGroup) join() *syncRound {
 	return c.next
 }
 
-// run runs r, whose token the caller took, and hands on to those who came meanwhile.
+// run runs r, whose token the caller received, and then releases the next round.
 func (c *syncGroup) run(r *syncRound, sync func() error) {
 	c.mu.Lock()
-	c.next = nil // from here on others are too late for r
+	c.next = nil // later callers are too late for r
 	c.mu.Unlock()
 	r.err = sync()
 	c.mu.Lock()

@@ -22,14 +22,13 @@ type syncer struct {
 	flushed int64
 }
 
-// syncLocked is syncRound under roundMu. Its order is what recovery stands on: a
-// segment is complete on disk before any record behind it counts, and the
-// recovery point says so before the first of them is acknowledged.
+// sync makes everything before the current end durable. Recovery depends on the order: sealed segments
+// first, then the recovery point that vouches for them, and only then the records after it.
 func (y *syncer) sync() error {
 	if err := y.health.err(); err != nil {
 		return err
 	}
-	end := y.pub.end.Load() // before the view, which then has all of it
+	end := y.pub.end.Load() // loaded first, so that the view covers it
 	v := y.pub.view.Load()
 	if end == y.flushed && !y.dir.dirty.Load() && !y.pub.epochs.dirty.Load() {
 		return nil
@@ -65,7 +64,7 @@ func (y *syncer) syncTail(t tail) (wal.Point, error) {
 	if err := active.file.Sync(); err != nil {
 		return wal.NoPoint, y.health.fail("sync", err)
 	}
-	if err := active.txns.sync(); err != nil { // recovery makes anew only what lies behind the point
+	if err := active.txns.sync(); err != nil { // recovery only rebuilds entries after the point
 		return wal.NoPoint, y.health.fail("sync transaction index", err)
 	}
 	for _, x := range []*index{active.offsets, active.times} {
@@ -80,7 +79,7 @@ func (y *syncer) syncTail(t tail) (wal.Point, error) {
 	return p, nil
 }
 
-// syncBefore makes durable what belongs to the log beside its active segment.
+// syncBefore syncs everything but the active segment: sealed segments, file names and epochs.
 func (y *syncer) syncBefore(v *view) error {
 	if err := y.syncSealed(v); err != nil {
 		return y.health.fail("sync sealed segment", err)
@@ -96,8 +95,8 @@ func (y *syncer) syncBefore(v *view) error {
 	return nil
 }
 
-// syncSealed makes the sealed segments of v durable that are not, the oldest
-// first, each with the producer snapshot that its end has.
+// syncSealed syncs the unsynced sealed segments of v, oldest first, each followed by the producer
+// snapshot at its end.
 func (y *syncer) syncSealed(v *view) error {
 	first := len(v.segments) - 1
 	for first > 0 && !v.segments[first-1].sealedSynced {
@@ -122,8 +121,8 @@ func (y *syncer) syncSealed(v *view) error {
 	return nil
 }
 
-// allowGaps makes it durable that offsets may be missing, before any is: without that
-// recovery takes a gap for damage.
+// allowGaps durably records that offsets may be missing. It must precede the first gap, which recovery
+// would otherwise treat as damage.
 func (y *syncer) allowGaps() error {
 	c := y.checkpoint
 	c.Gaps = true
@@ -134,7 +133,7 @@ func (y *syncer) allowGaps() error {
 	return nil
 }
 
-// saveCheckpoint makes c durable. The caller holds roundMu.
+// saveCheckpoint makes c durable.
 func (y *syncer) saveCheckpoint(c logfile.Checkpoint) error {
 	if c == y.checkpoint {
 		return nil
@@ -146,10 +145,9 @@ func (y *syncer) saveCheckpoint(c logfile.Checkpoint) error {
 	return nil
 }
 
-// saveEpochs makes the epochs durable if they are not. The caller holds roundMu.
-//
-// An epoch that began and ended without a record and without a sync was never in the
-// file. A broker that stops leading thousands of idle partitions has nothing to write.
+// saveEpochs makes the epochs durable if they differ from the file. An empty epoch that came and went
+// between syncs costs no write, which matters when a broker stops leading thousands of idle
+// partitions.
 func (y *syncer) saveEpochs() error {
 	if !y.pub.epochs.dirty.Swap(false) {
 		return nil

@@ -48,7 +48,7 @@ func (s *segment) offsetForTime(ts, start, end int64) (offset, timestamp int64, 
 	// Everything up to the last entry below ts is too old.
 	var t logfile.IndexEntry
 	if !s.indexDamaged.Load() {
-		// An append makes its entries before it publishes its end.
+		// An append adds its index entries before it publishes its end.
 		t, err = s.times.last(func(e logfile.IndexEntry) bool { return e.Timestamp >= ts || s.base+int64(e.Relative) >= end })
 	}
 	if err == nil && t != (logfile.IndexEntry{}) && s.trusted.Load() > 0 && s.base+int64(t.Relative) > start {
@@ -69,7 +69,7 @@ func (s *segment) offsetForTime(ts, start, end int64) (offset, timestamp int64, 
 		if b.BaseOffset() >= end {
 			break
 		}
-		// A batch without records, or with none from start on, has a timestamp all the same.
+		// A batch has a timestamp even if it has no readable records.
 		if b.MaxTimestamp() < ts || b.Count() == 0 {
 			continue
 		}
@@ -91,7 +91,7 @@ func firstRecord(b record.Batch, ts, start int64) (offset, timestamp int64, foun
 	offset, timestamp, found, err = b.FirstSince(start, ts, record.DefaultDecompressLimits())
 	switch {
 	case errors.Is(err, record.ErrMalformed):
-		// A client made it so and its CRC is right: answer with the batch.
+		// The CRC is valid, so the client wrote it that way. Answer with the batch.
 		return max(b.BaseOffset(), start), b.MaxTimestamp(), true, nil
 	case err != nil || !found:
 		return -1, record.NoTimestamp, false, err

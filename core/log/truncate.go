@@ -9,10 +9,10 @@ import (
 	"github.com/quorate/quorate/core/log/producer"
 )
 
-// Truncate drops everything from offset to on, with the batch that holds to, and
-// every leader epoch that began there; producer state goes back too. It returns
-// when that is durable; End may then be below to, and Start goes back to End if it
-// lay within that batch. An offset at End or beyond only drops epochs. Errors: ErrOffsetOutOfRange before Start, ErrFailed.
+// Truncate durably removes the batch that contains offset to and everything after it, including leader
+// epochs and producer state. End may therefore fall below to, and Start moves back to End if it was
+// inside that batch. An offset at or after End only removes epochs. An offset before Start is
+// ErrOffsetOutOfRange.
 func (l *Log) Truncate(to int64) error {
 	return l.exclusively(func() error {
 		if err := l.health.err(); err != nil {
@@ -28,8 +28,8 @@ func (l *Log) Truncate(to int64) error {
 	})
 }
 
-// Reset drops everything and begins anew at offset start: a follower whose leader
-// has nothing older. It returns when that is durable.
+// Reset durably discards all records and restarts the log at offset start. A follower uses it when its
+// leader has nothing older.
 func (l *Log) Reset(start int64) error {
 	return l.exclusively(func() error {
 		if err := l.health.err(); err != nil {
@@ -58,8 +58,8 @@ func (p *pruner) truncate(to int64) error {
 		return err
 	}
 	if start := p.pub.start.Load(); end < start {
-		// Nothing that can be read remains. The start goes back if it lay within the batch
-		// that goes, not if it lay in a gap.
+		// No readable records remain. The start moves back if it was inside the removed batch, but not
+		// if it was in a gap.
 		if begins <= to {
 			start = min(start, begins)
 		}
@@ -92,9 +92,9 @@ func (p *pruner) truncate(to int64) error {
 	return p.writer.restoreProducers(none, func(*segment, AbortedTransaction) {}) // the indexes were cut with the segment
 }
 
-// cutAt returns s ending before the batch that holds to, or the first one after it;
-// the offset where that batch begins; and the end of what remains. In a log with gaps
-// that may be before to.
+// cutAt finds the first batch that ends at or after to. It returns a copy of s that ends before that
+// batch, the batch's base offset, and the end of the copy. The two offsets differ only in a log with
+// gaps.
 func (p *pruner) cutAt(s *segment, to int64) (cut *segment, begins, end int64, err error) {
 	sc := s.headers(0, s.size.Load())
 	defer sc.Release()
@@ -119,8 +119,8 @@ func (p *pruner) cutAt(s *segment, to int64) (cut *segment, begins, end int64, e
 
 // reset implements Log.Reset. The caller holds both mutexes.
 func (p *pruner) reset(start int64) error {
-	// A crash on the way may leave some of it, and what goes first may hold the only
-	// trace of a producer: see moveStart.
+	// A crash may leave some segments, and the removed ones may hold the only trace of a producer; see
+	// moveStart.
 	if err := p.syncer.sync(); err != nil {
 		return err
 	}
@@ -129,15 +129,14 @@ func (p *pruner) reset(start int64) error {
 	}
 	old := p.pub.view.Load()
 	from := p.pub.end.Load()
-	// Nothing can be said of what is durable until it is all gone: a crash on the
-	// way leaves a shorter log.
+	// Clear the recovery point, so that a crash leaves a shorter log rather than a damaged one.
 	c := p.syncer.checkpoint
 	c.RecoveryPoint, c.Clean = 0, 0
 	if err := p.beginShrink(c); err != nil {
 		return err
 	}
-	// What MoveStart has left goes first: without the segment that has the start, those
-	// before it would look like a log that lost its end.
+	// Remove the segments left by MoveStart first. On their own they would look like a log that lost
+	// its end.
 	first := old.covering(p.syncer.checkpoint.Start)
 	for _, s := range old.segments[:first] {
 		if err := p.dir.removeSegment(s.base); err != nil {

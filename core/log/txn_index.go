@@ -16,46 +16,44 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// txnIndex is the transaction index of a segment: the aborted transactions whose
-// markers are in it, in the order of the markers. Most segments have none, and then
-// no file. One writer (the log's mutex); readers lock nothing.
+// txnIndex lists the aborted transactions whose markers are in a segment, in marker order. Most
+// segments have no entries and no file. It is written under writer.mu and read without a lock.
 type txnIndex struct {
 	fsys    disk.FS
 	files   *filecache.Cache
 	segment string // name of the .log file
 
-	file   *filecache.File // nil while nobody wrote or loaded anything; readers look at n first
-	exists bool            // it may be there; the writer's
+	file   *filecache.File // nil until first used; readers check n first
+	exists bool            // the file may exist; guarded by writer.mu
 	n      atomic.Int64    // entries that are in the file and published
-	synced atomic.Int64    // how many of them are on stable storage, at least
+	synced atomic.Int64    // lower bound on the durable entries
 
-	loaded  atomic.Int64 // how many of them were there when the log was opened
-	checked rangeSet     // which of those were compared with the log since
+	loaded  atomic.Int64 // entries found when the log was opened
+	checked rangeSet     // loaded entries that have been verified
 }
 
-// newTxnIndex returns the index of a segment, by the name of its .log file: without entries.
+// newTxnIndex returns an empty index for the segment with the given .log file.
 func newTxnIndex(fsys disk.FS, files *filecache.Cache, segment string) *txnIndex {
 	return &txnIndex{fsys: fsys, files: files, segment: segment}
 }
 
-// name is that of the file. What may follow .log in the segment's (.cleaned) follows here too.
+// name returns the file's path. It keeps any suffix of the segment's name, such as .cleaned.
 func (x *txnIndex) name() string {
 	i := strings.LastIndex(x.segment, logfile.LogSuffix)
 	return x.segment[:i] + logfile.TxnIndexSuffix + x.segment[i+len(logfile.LogSuffix):]
 }
 
-// use makes sure that there is a file to work with, which need not be on disk.
+// ensureFile sets x.file without creating anything on disk.
 func (x *txnIndex) ensureFile() {
 	if x.file == nil {
 		x.file = x.files.LazyCreate(x.fsys, x.name())
 	}
 }
 
-// count is how many entries there are.
 func (x *txnIndex) count() int64 { return x.n.Load() }
 
-// append adds an entry, whose marker is behind that of the last. created says that the
-// file may be new, so that the directory has to be synced.
+// append adds an entry after the last one. If created is set, the file may be new and the directory
+// needs a sync.
 func (x *txnIndex) append(a AbortedTransaction) (created bool, err error) {
 	x.ensureFile()
 	created, x.exists = !x.exists, true
@@ -68,8 +66,8 @@ func (x *txnIndex) append(a AbortedTransaction) (created bool, err error) {
 	return created, nil
 }
 
-// load takes the entries that are in the file, which is there. usable is false if they
-// cannot belong to a segment with the offsets from base to before end.
+// load opens the existing file. usable is false if its entries do not fit a segment with the offsets
+// [base, end).
 func (x *txnIndex) load(base, end int64) (usable bool, err error) {
 	x.ensureFile()
 	x.exists = true
@@ -100,10 +98,10 @@ func (x *txnIndex) load(base, end int64) (usable bool, err error) {
 	return usable || n == 0, nil
 }
 
-// errTxnEntry says that an entry cannot be read.
+// errTxnEntry marks an undecodable entry.
 var errTxnEntry = errors.New("damaged transaction index")
 
-// read reads the entries from the i-th on that fit into b.
+// read fills b with entries from i up to n.
 func (x *txnIndex) read(b []byte, i, n int64) ([]byte, error) {
 	b = b[:min(int64(len(b)), (n-i)*producer.AbortedSize)]
 	if m, err := x.file.ReadAt(b, i*producer.AbortedSize); m < len(b) {
@@ -134,8 +132,8 @@ func (x *txnIndex) search(offset int64) (int64, error) {
 	return lo, nil
 }
 
-// each calls f for the entries whose marker is at from or behind it, until f returns
-// true; that is then what each returns.
+// each calls f for the entries whose marker is at or after from, and reports whether f stopped it by
+// returning true.
 func (x *txnIndex) each(from int64, f func(AbortedTransaction) (done bool)) (done bool, err error) {
 	n := x.n.Load()
 	if n == 0 {
@@ -165,8 +163,8 @@ func (x *txnIndex) each(from int64, f func(AbortedTransaction) (done bool)) (don
 	return false, nil
 }
 
-// truncated returns an index without the entries whose marker is at offset or behind
-// it. The file is shared; the caller shortens it with cut once nobody new can find x.
+// truncated returns an index of the entries whose marker is before offset. It shares the file; the
+// caller calls cut once x is no longer published.
 func (x *txnIndex) truncated(offset int64) (*txnIndex, error) {
 	n, err := x.search(offset)
 	if err != nil {
@@ -179,8 +177,7 @@ func (x *txnIndex) truncated(offset int64) (*txnIndex, error) {
 	return c, nil
 }
 
-// cut shortens the file to the entries that there are, durably: what would come back
-// after a crash might be taken for entries that were synced.
+// cut durably truncates the file. Entries restored by a power cut could be mistaken for synced ones.
 func (x *txnIndex) cut() error {
 	if !x.exists {
 		return nil
@@ -208,7 +205,7 @@ func (x *txnIndex) close() error {
 	return x.file.Close()
 }
 
-// take makes the entries of another index, whose file gets this one's name, those of x.
+// adopt takes over the entries of an index whose file was renamed to x's name.
 func (x *txnIndex) adopt(from *txnIndex) {
 	if from.exists {
 		x.ensureFile()
@@ -218,13 +215,13 @@ func (x *txnIndex) adopt(from *txnIndex) {
 	x.synced.Store(from.count())
 }
 
-// replace makes the entries those of the index, in one step and durably. Without
-// entries the file goes; the caller syncs the directory.
+// replace sets the entries atomically and durably. If there are none, it removes the file and the
+// caller syncs the directory.
 func (x *txnIndex) replace(entries []AbortedTransaction) error {
 	if err := x.close(); err != nil {
 		return err
 	}
-	x.file = nil // what follows makes another file of this name
+	x.file = nil // the name is about to refer to a new file
 	x.ensureFile()
 	x.exists = len(entries) > 0
 	var err error
@@ -235,11 +232,11 @@ func (x *txnIndex) replace(entries []AbortedTransaction) error {
 	}
 	x.n.Store(int64(len(entries)))
 	x.synced.Store(int64(len(entries)))
-	x.loaded.Store(int64(len(entries))) // some may be those that were there
+	x.loaded.Store(int64(len(entries))) // some may come from the old file, unverified
 	return err
 }
 
-// rewrite makes the entries those of the index, in its file. Readers may see some of both.
+// rewrite overwrites the file in place. Concurrent readers may see a mix of old and new entries.
 func (x *txnIndex) rewrite(entries []AbortedTransaction) error {
 	b := producer.EncodeAborted(entries)
 	_, err := x.file.WriteAt(b, 0)

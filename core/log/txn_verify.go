@@ -26,7 +26,7 @@ func (r *reader) abortedTransactions(from, upTo int64) (found []AbortedTransacti
 				if a.First < upTo {
 					found = append(found, a)
 				}
-				return a.LastStable >= upTo // whatever was aborted later began behind upTo
+				return a.LastStable >= upTo // transactions aborted later started at or after upTo
 			})
 			if err != nil {
 				return s.corrupt(err)
@@ -40,14 +40,12 @@ func (r *reader) abortedTransactions(from, upTo int64) (found []AbortedTransacti
 	return found, err
 }
 
-// Kafka's transaction index has no checksums, and one that is wrong shows readers of
-// committed records what was aborted, or hides what was not. So the entries that were there
-// when the log was opened are compared with the batches that they speak of before they are
-// used for the first time. If one is wrong the index is made anew from the segment.
+// Kafka's transaction index has no checksums, and a wrong entry would expose aborted records or hide
+// committed ones. Entries found on disk are therefore compared with their batches before first use,
+// and a wrong index is rebuilt from the segment.
 
-// verifyAborted compares the entries of s that a search from offset from to before upTo goes
-// by, unless that was done since the log was opened. If it had to mend the index the view
-// has changed, so whoever is within stable looks again.
+// verifyAborted verifies, once, the entries of s that a search of the offsets [from, upTo) uses. A
+// repair replaces the view, which makes stable retry.
 func (r *reader) verifyAborted(v *view, s *segment, from, upTo int64) error {
 	x := s.txns
 	loaded := x.loaded.Load()
@@ -58,7 +56,7 @@ func (r *reader) verifyAborted(v *view, s *segment, from, upTo int64) error {
 	if err != nil {
 		return err
 	}
-	// If the one before names a wrong marker, the search has passed it wrongly.
+	// Include the previous entry: a wrong marker offset there would have misled the search.
 	i = min(max(0, i-1), loaded-1)
 	first := i
 	for e := make([]byte, producer.AbortedSize); i < loaded; i++ {
@@ -84,9 +82,9 @@ func (r *reader) verifyAborted(v *view, s *segment, from, upTo int64) error {
 	return nil
 }
 
-// confirms tells if the log has what an entry speaks of: the marker, the first batch of the
-// transaction, and that of the one which was open when the marker came. Batches of which
-// compaction or retention left nothing say nothing.
+// confirms reports whether the log matches an entry: its marker, its first batch, and the first batch
+// of the oldest transaction still open at the marker. Batches removed by compaction or retention are
+// not checked.
 func (r *reader) confirms(v *view, a AbortedTransaction) (bool, error) {
 	marker, err := r.batchAt(v, a.Last)
 	if err != nil || !a.EndedBy(marker) {
@@ -103,7 +101,7 @@ func (r *reader) confirms(v *view, a AbortedTransaction) (bool, error) {
 	return r.mayBegin(open, a.LastStable), err
 }
 
-// mayBegin tells if a transaction may have begun at offset, where the log has b.
+// mayBegin reports whether a transaction may have begun at offset, where the log has b.
 func (r *reader) mayBegin(b record.Batch, offset int64) bool {
 	if b == nil || b.BaseOffset() != offset {
 		return b == nil || r.pub.gaps.Load()
@@ -111,8 +109,8 @@ func (r *reader) mayBegin(b record.Batch, offset int64) bool {
 	return b.IsTransactional() && !b.IsControl()
 }
 
-// batchAt returns the batch with offset, or the first after it in its segment: the header,
-// and all of it if it is a control batch. Nil if the log has nothing there any more.
+// batchAt returns the first batch of offset's segment that ends at or after offset, or nil. Control
+// batches are complete; others are only a header.
 func (r *reader) batchAt(v *view, offset int64) (record.Batch, error) {
 	if offset < v.segments[0].base {
 		return nil, nil
@@ -137,30 +135,29 @@ func (r *reader) batchAt(v *view, offset int64) (record.Batch, error) {
 	return b, nil
 }
 
-// mendAborted makes the transaction index of s anew, and has readers look again. Nobody
-// appends meanwhile.
+// repairTxnIndex rebuilds the transaction index of s and makes readers retry. Appends wait meanwhile.
 func (w *writer) repairTxnIndex(s *segment) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	v := w.pub.view.Load()
 	i := slices.Index(v.segments, s)
 	if i < 0 || s.txns.loaded.Load() == 0 {
-		return nil // it is gone, or somebody else has done it
+		return nil // already removed or repaired
 	}
-	w.dir.log.Warn("transaction index is damaged: making it anew", "file", s.txns.name())
+	w.dir.log.Warn("transaction index is damaged; rebuilding it", "file", s.txns.name())
 	entries, err := w.abortedIn(v.segments[:i+1])
 	if err != nil {
 		return err
 	}
 	if err := s.txns.rewrite(entries); err != nil {
-		return w.health.fail("make transaction index anew", err)
+		return w.health.fail("rebuild transaction index", err)
 	}
 	w.pub.view.Store(&view{v.segments})
 	return nil
 }
 
-// abortedIn reads the aborted transactions whose markers are in the last of segments from
-// the batches. What was open before them is in the producer snapshot at their base.
+// abortedIn derives the transaction index of the last of segments from its batches, starting at the
+// nearest readable producer snapshot.
 func (w *writer) abortedIn(segments []*segment) (found []AbortedTransaction, err error) {
 	ps := producer.NewState(w.cfg.producerLimits())
 	from := len(segments) - 1

@@ -10,26 +10,24 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// What this process found in a file when it opened the log may have rotted since it
-// was written, and a clean stop leaves no reason to read it again. So the bytes of a
-// segment that were there are read with their CRCs before they are given to anybody
-// for the first time: those that are asked for, not the whole segment. Nothing is
-// decompressed. What this process wrote is not read again.
+// Data written by an earlier process may have rotted, and Open does not read it after a clean stop.
+// Each range is therefore verified against its CRCs, without decompression, the first time it is
+// served. Data written by this process is not verified again.
 
-// checked is which bytes of a segment were read with their CRCs since it was opened, or
-// which entries of its transaction index were compared with its batches.
+// rangeSet records which bytes of a segment, or which entries of a transaction index, have been
+// verified.
 type rangeSet struct {
 	mu     sync.Mutex
-	ranges []byteRange // ascending, apart from each other
+	ranges []byteRange // ascending and disjoint
 }
 
-// byteRange is bytes from one position to before another.
+// byteRange is the half-open range [from, to).
 type byteRange struct{ from, to int64 }
 
-// maxCheckedRanges bounds what a segment remembers; what is forgotten is read again.
+// maxCheckedRanges bounds a rangeSet. A forgotten range is verified again.
 const maxCheckedRanges = 64
 
-// covers tells if all bytes between two positions were read.
+// covers reports whether all of [from, to) has been verified.
 func (c *rangeSet) covers(from, to int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -41,7 +39,7 @@ func (c *rangeSet) covers(from, to int64) bool {
 	return false
 }
 
-// add notes that the bytes between two positions were read.
+// add marks [from, to) as verified.
 func (c *rangeSet) add(from, to int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -60,15 +58,15 @@ func (c *rangeSet) add(from, to int64) {
 	}
 }
 
-// verify reads the batches between positions at and end of s with their CRCs, and
-// compares offsets and leader epochs, which no CRC covers, with what lies around them;
-// unless that was done since the log was opened. A search for offset has led to at. If
-// the batch there begins behind it, or there is none, those that the search has passed
-// are read too: one whose length is wrong hides others. bound is the offset that the segment ends with at
-// most. What is not right is a *damage.
+// verify checks, once, the batches of s between positions at and end. Besides CRCs it checks offsets
+// and leader epochs, which no CRC covers; all offsets must be below bound. It returns a
+// *logfile.Damage on a mismatch.
+//
+// at is the result of a search for offset. If that search ended in a gap, the batches that it passed
+// are verified too, because a damaged length can hide batches.
 func (r *reader) verify(s *segment, offset, at, end, bound int64) error {
 	end = min(end, s.trusted.Load())
-	before := max(at-1, 0) // in the batch before at: then nothing is between the two
+	before := max(at-1, 0) // include the previous batch's last byte, to rule out hidden batches
 	if before >= end || s.checked.covers(before, end) {
 		return nil
 	}
@@ -85,7 +83,7 @@ func (r *reader) verify(s *segment, offset, at, end, bound int64) error {
 	from := int64(e.Position)
 	err = r.verifyFrom(s, from, at, end, bound)
 	if _, damaged := errors.AsType[*logfile.Damage](err); damaged && from > 0 {
-		// The index may be what is wrong: the segment tells by itself.
+		// The index may be at fault, so try again without it.
 		from = 0
 		if err = r.verifyFrom(s, 0, at, end, bound); err == nil {
 			s.distrustIndex()
@@ -97,8 +95,8 @@ func (r *reader) verify(s *segment, offset, at, end, bound int64) error {
 	return err
 }
 
-// beginsBehind tells if the batch at a position begins behind an offset, or there is
-// none. Damage there is for others to find.
+// beginsAfter reports whether the batch at position at is missing or starts after offset. It ignores
+// damage, which verifyFrom finds.
 func (s *segment) beginsAfter(offset, at int64) (bool, error) {
 	sc := s.headers(at, s.size.Load())
 	defer sc.Release()
@@ -109,7 +107,7 @@ func (s *segment) beginsAfter(offset, at int64) (bool, error) {
 	return err == nil && (b == nil || b.BaseOffset() > offset), err
 }
 
-// verifyFrom is verify, beginning at the batch at position from.
+// verifyFrom does the work of verify, starting at position from.
 func (r *reader) verifyFrom(s *segment, from, at, end, bound int64) error {
 	sc := logfile.BorrowVerifier(s.file, from, end, r.dir.maxBatch)
 	defer sc.Release()
@@ -134,13 +132,13 @@ func (r *reader) verifyFrom(s *segment, from, at, end, bound int64) error {
 	}
 }
 
-// verifyNext wants the batch at position at to come after offset last.
+// verifyNext checks that the batch at position at starts after offset last.
 func (s *segment) verifyNext(last, at, bound int64) error {
 	sc := s.headers(at, s.size.Load())
 	defer sc.Release()
 	b, _, err := sc.Next()
 	if _, damaged := errors.AsType[*logfile.Damage](err); damaged {
-		return nil // its own readers learn of it
+		return nil // reported when that batch is read
 	}
 	if err == nil && b != nil && b.BaseOffset() <= last && b.LastOffset() < bound {
 		return &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has offsets %d to %d, the one before ends with %d", b.BaseOffset(), b.LastOffset(), last)}
@@ -148,10 +146,9 @@ func (s *segment) verifyNext(last, at, bound int64) error {
 	return err
 }
 
-// lookup is a search in the offset index for the last entry before the first one for which
-// after is true; of an index that was found to be wrong it finds nothing, and the segment
-// is read from its beginning. limit is the segment's size as the reader knows it: an append
-// makes its entries before it publishes its bytes.
+// lookup returns the last offset index entry for which after is false, or the segment's start if the
+// index is damaged. limit is the size that the reader has seen: an append adds index entries before it
+// publishes its bytes.
 func (s *segment) lookup(limit int64, after func(logfile.IndexEntry) bool) (logfile.IndexEntry, error) {
 	if s.indexDamaged.Load() {
 		return logfile.IndexEntry{}, nil
@@ -159,22 +156,22 @@ func (s *segment) lookup(limit int64, after func(logfile.IndexEntry) bool) (logf
 	return s.offsets.last(func(e logfile.IndexEntry) bool { return int64(e.Position) >= limit || after(e) })
 }
 
-// agrees tells if b is the batch that an entry of the offset index speaks of.
+// agrees reports whether b is the batch that the offset index entry e refers to.
 func (s *segment) agrees(e logfile.IndexEntry, b record.Batch, err error) bool {
 	_, damaged := errors.AsType[*logfile.Damage](err)
 	return !damaged && (err != nil || b != nil && b.LastOffset() == s.base+int64(e.Relative))
 }
 
-// distrustIndex has the indexes of s not used any more; a clean close removes them,
-// and the next open makes them anew.
+// distrustIndex stops using the indexes of s. A clean close empties them, and the next Open rebuilds
+// them.
 func (s *segment) distrustIndex() {
 	if s.indexDamaged.CompareAndSwap(false, true) {
-		s.dir.log.Warn("index is damaged: reading the segment without it, it is made anew when the log is opened again", "file", s.name)
+		s.dir.log.Warn("index is damaged; ignoring it until it is rebuilt at the next start", "file", s.name)
 	}
 }
 
-// timeAgrees tells if the batch that an entry of the time index speaks of is there, in
-// the first limit bytes, and has its timestamp.
+// timeAgrees reports whether the first limit bytes contain the batch and timestamp that a time index
+// entry refers to.
 func (s *segment) timeAgrees(t logfile.IndexEntry, limit int64) (bool, error) {
 	sc := s.headers(0, limit)
 	defer sc.Release()

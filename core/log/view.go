@@ -8,18 +8,18 @@ import (
 	"github.com/quorate/quorate/core/wal"
 )
 
-// view is the list of segments, ascending, never empty. It never changes: whoever
-// takes files away or shortens them publishes another one first.
+// view is an immutable, non-empty list of segments in offset order. Readers detect that files were
+// removed or cut by the view having been replaced.
 type view struct{ segments []*segment }
 
 func (v *view) active() *segment { return v.segments[len(v.segments)-1] }
 
-// with returns the view and s behind it.
+// with returns a new view with s appended.
 func (v *view) with(s *segment) *view {
 	return &view{append(slices.Clip(v.segments), s)}
 }
 
-// covering is the index of the segment where offset lies if it is there.
+// covering returns the index of the segment that would contain offset.
 func (v *view) covering(offset int64) int {
 	i, found := slices.BinarySearchFunc(v.segments, offset, func(s *segment, o int64) int { return cmp.Compare(s.base, o) })
 	if !found {
@@ -28,7 +28,7 @@ func (v *view) covering(offset int64) int {
 	return max(i, 0)
 }
 
-// beginsAt tells if a segment begins at offset.
+// beginsAt reports whether a segment begins at offset.
 func (v *view) beginsAt(offset int64) bool { return v.segments[v.covering(offset)].base == offset }
 
 // dropDamagedIndexes empties the indexes that were found to be wrong.
@@ -41,7 +41,7 @@ func (v *view) dropDamagedIndexes() (err error) {
 	return err
 }
 
-// closeAll closes segments that are in no view any more.
+// closeAll closes the files of segments.
 func closeAll(segments []*segment) (err error) {
 	for _, s := range segments {
 		err = errors.Join(err, s.close())
@@ -49,7 +49,7 @@ func closeAll(segments []*segment) (err error) {
 	return err
 }
 
-// boundOf is the offset that all batches of the i-th segment are before.
+// boundOf returns an exclusive upper bound for the offsets in segment i.
 func (p *published) boundOf(v *view, i int) int64 {
 	if i < len(v.segments)-1 {
 		return v.segments[i+1].base
@@ -67,8 +67,8 @@ func (p *published) raiseDurable(end int64) {
 	}
 }
 
-// pointNow is where recovery begins if nothing is appended any more. Nobody else has
-// the log, or the caller holds roundMu and mu and has synced the files.
+// point returns the recovery point at the current end, which is valid once the files are synced. The
+// caller excludes appends.
 func (p *published) point() wal.Point {
 	s := p.view.Load().active()
 	end := p.end.Load()

@@ -65,7 +65,7 @@ func (w *writer) appendAsLeader(epoch int32, batches []byte, guard *TransactionG
 	return a, nil
 }
 
-// storable tells if recovery would take b for a batch.
+// storable checks that recovery would accept b, and returns its marker.
 func (w *writer) storable(b record.Batch) (producer.Marker, error) {
 	if b.Magic() != 2 || b.LastOffsetDelta() < 0 {
 		return producer.Marker{}, protocol.Errorf(protocol.CorruptMessage, "record batch has magic %d and last offset delta %d", b.Magic(), b.LastOffsetDelta())
@@ -76,8 +76,7 @@ func (w *writer) storable(b record.Batch) (producer.Marker, error) {
 	return producer.MarkerOf(b)
 }
 
-// assign checks the batches against the producers' state and gives them their
-// place behind the end.
+// assign validates the batches against the producer state and assigns their offsets.
 func (w *writer) assign(epoch int32, batches []byte, guard *TransactionGuard) (Appended, error) {
 	now := w.dir.now()
 	a := Appended{First: w.pub.end.Load(), End: w.pub.end.Load(), LogStart: w.pub.start.Load(), MaxTimestamp: record.NoTimestamp, AppendTime: record.NoTimestamp}
@@ -113,12 +112,12 @@ func (w *writer) assign(epoch int32, batches []byte, guard *TransactionGuard) (A
 		a.End = b.LastOffset() + 1
 		a.MaxTimestamp = max(a.MaxTimestamp, b.MaxTimestamp())
 	}
-	w.producers.Begin() // write notes the batches again, once they are in the file
+	w.producers.Begin() // writeRun applies the batches once they are in the file
 	a.Last = a.End - 1
 	return a, nil
 }
 
-// duplicate is where a batch is that was sent before.
+// duplicate returns the result for a retry of d.
 func (w *writer) duplicate(d *producer.Batch, logStart int64) Appended {
 	a := Appended{
 		First: d.FirstOffset(), Last: d.LastOffset, End: d.LastOffset + 1,
@@ -148,7 +147,7 @@ func (w *writer) appendAsFollower(batches []byte, res *wal.Reservation) (Appende
 		if _, err := w.storable(b); err != nil {
 			return Appended{}, err
 		}
-		// No gap is larger than a segment's range of offsets: the last batch of each stays.
+		// Compaction keeps each segment's last batch, so no gap exceeds a segment's offset range.
 		if b.BaseOffset() < a.End || b.BaseOffset() > a.End && (!w.pub.gaps.Load() || b.LastOffset()-a.End > math.MaxInt32) {
 			return Appended{}, fmt.Errorf("%w: batch of offsets %d to %d instead of %d", ErrNotContiguous, b.BaseOffset(), b.LastOffset(), a.End)
 		}
@@ -169,8 +168,7 @@ func (w *writer) appendAsFollower(batches []byte, res *wal.Reservation) (Appende
 	return a, nil
 }
 
-// write writes whole batches that have their place, in as few writes as the
-// segments allow, and publishes them.
+// write stores and publishes batches that have their offsets, rolling segments as needed.
 func (w *writer) write(batches []byte, res *wal.Reservation) error {
 	if err := w.removeCleanMarker(); err != nil {
 		return w.health.fail("remove clean-shutdown marker", err)
@@ -190,8 +188,8 @@ func (w *writer) write(batches []byte, res *wal.Reservation) error {
 	return nil
 }
 
-// writeRun writes as many of the batches as belong into s with one pwrite, at
-// least one, and returns their bytes.
+// writeRun writes as many batches as fit into s, and at least one, with a single pwrite. It returns
+// their size.
 func (w *writer) writeRun(s *segment, batches []byte, res *wal.Reservation) (n int, err error) {
 	now, at := w.dir.now(), s.size.Load()
 	if at == 0 {
@@ -227,7 +225,7 @@ func (w *writer) writeRun(s *segment, batches []byte, res *wal.Reservation) (n i
 	return n, nil
 }
 
-// appendedByProducer notes a batch of a producer that was appended to s. The caller holds mu.
+// applyProducerBatch updates the producer state and the transaction index for a batch written to s.
 func (w *writer) applyProducerBatch(s *segment, b record.Batch, now time.Time) error {
 	aborted, ok, err := w.producers.Apply(b, now)
 	if err != nil || !ok {
@@ -240,8 +238,8 @@ func (w *writer) applyProducerBatch(s *segment, b record.Batch, now time.Time) e
 	return err
 }
 
-// unmark removes the clean-shutdown marker: the log changes. Its removal need not
-// be durable unless the log gets shorter. The caller holds mu.
+// removeCleanMarker is called before the log changes. The removal need not be synced unless the log
+// shrinks, because an append changes the size that the marker records.
 func (w *writer) removeCleanMarker() error {
 	if !w.cleanMarker {
 		return nil
@@ -250,7 +248,7 @@ func (w *writer) removeCleanMarker() error {
 	return disk.RemoveIfThere(w.dir.fsys, w.dir.file(logfile.CleanFile))
 }
 
-// awaitChange waits until whoever changes the files has published what it did.
+// awaitChange waits until any change in progress has been published.
 func (w *writer) awaitChange() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

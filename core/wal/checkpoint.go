@@ -19,11 +19,11 @@ func (c *Committer) Checkpoint() error {
 	return c.checkpoint(full)
 }
 
-// checkpoint syncs every log that has frames in files up to through, and frees those
-// files. An error is final: a log that cannot be synced has lost what was written.
+// checkpoint syncs every log with frames in the ring files up to through, and frees those files. An
+// error is permanent.
 //
-// One at a time: logs that another checkpoint has taken count as clean while it still
-// syncs them, so the one that overtakes it would free their frames too early.
+// Checkpoints must not overlap. A log counts as clean while it is being synced, so a second checkpoint
+// would free its frames too early.
 func (c *Committer) checkpoint(through uint64) error {
 	c.checkpointing <- struct{}{}
 	defer func() { <-c.checkpointing }()
@@ -49,7 +49,7 @@ func (c *Committer) checkpoint(through uint64) error {
 	return nil
 }
 
-// checkpointAll commits what is queued, and frees all files. Nobody may append meanwhile.
+// CheckpointAll commits the queue and frees all ring files. It must not run concurrently with appends.
 func (c *Committer) CheckpointAll() error {
 	if err := c.Commit(); err != nil {
 		return err
@@ -57,12 +57,12 @@ func (c *Committer) CheckpointAll() error {
 	return c.checkpoint(c.ring.Current())
 }
 
-// calmParallel is how many logs a checkpoint that has time syncs at once: what the device
-// has before it is what the commit log's own syncs, and so clients, wait for.
+// calmParallel is how many logs a checkpoint syncs at once unless it is urgent. More would queue at
+// the device ahead of the commit log's syncs, which clients wait for.
 const calmParallel = 2
 
-// syncLogs makes durable what is in the logs' files: few at a time while the ring has
-// room, SyncParallel once a checkpoint is urgent, which may be halfway.
+// syncLogs syncs the logs' own files. It raises its parallelism to SyncParallel as soon as the
+// checkpoint becomes urgent.
 func (c *Committer) syncLogs(logs []*Participant) error {
 	all := int64(c.cfg.SyncParallel)
 	shares := semaphore.NewWeighted(all)
@@ -86,22 +86,21 @@ func (c *Committer) syncLogs(logs []*Participant) error {
 	return g.Wait()
 }
 
-// urgent tells if a checkpoint must free files soon, lest appends wait, or because they do.
+// urgent reports whether appends are waiting for free files, or soon will be.
 func (c *Committer) urgent() bool {
 	_, size := c.ring.Full()
 	return size >= c.cfg.SizeBytes/2 || c.full()
 }
 
-// full tells if appends must wait until a checkpoint has freed files. Without one that it
-// could free they never do: a single round may be larger than SizeBytes, and its file can
-// be freed only once another one is written.
+// full reports whether appends must wait for a checkpoint. They never wait if no file can be freed: a
+// single round may exceed SizeBytes, and its file can only be freed once the next one is in use.
 func (c *Committer) full() bool {
 	full, _ := c.ring.Full()
 	return full != 0 && c.ring.Used() >= c.cfg.SizeBytes
 }
 
-// takeDirty returns the logs with frames in files up to through. From here on they
-// count as clean: a frame that is committed while they are synced makes them dirty.
+// takeDirty returns the logs with frames in files up to through and marks them clean. A frame
+// committed during their sync marks them dirty again.
 func (c *Committer) takeDirty(through uint64) (taken []*Participant) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -116,15 +115,14 @@ func (c *Committer) takeDirty(through uint64) (taken []*Participant) {
 	return taken
 }
 
-// savePoints makes the recovery points durable, and that files up to through are not
-// needed.
+// savePoints makes the recovery points durable and frees the files up to through.
 func (c *Committer) savePoints(through uint64) error {
 	c.saving.Lock()
 	defer c.saving.Unlock()
 	c.mu.Lock()
 	state, deleted := encodePoints(c.points), slices.Collect(maps.Keys(c.deleted))
 	c.mu.Unlock()
-	if len(deleted) > 0 { // durably, before their frames go: half a log must not come back
+	if len(deleted) > 0 { // deletions must be durable before the frames go, or a partial log could reappear
 		if err := c.fsys.SyncDir(c.cfg.DataDir); err != nil {
 			return err
 		}
@@ -140,8 +138,8 @@ func (c *Committer) savePoints(through uint64) error {
 	return nil
 }
 
-// SavePoints makes durable where the recovery of each open log begins. Call it once
-// logs were opened, so that the next start need not read all of their last segments.
+// SavePoints makes the recovery points of all logs durable. Call it after opening logs, so that the
+// next recovery need not scan their whole active segments.
 func (c *Committer) SavePoints() error {
 	if err := c.Err(); err != nil {
 		return err

@@ -29,19 +29,18 @@ type claim struct {
 
 const (
 	idFile        = "id"         // in the commit log's directory: its id
-	referenceFile = "commit-log" // in the data directory: a memory
+	referenceFile = "commit-log" // in the data directory: a reference
 )
 
-// memory is what a data directory remembers of its commit log, which may be on a disk that
-// is not mounted, or be given to another node too.
+// reference is a data directory's record of its commit log.
 type reference struct {
-	id    string // none: "", as a commit log of before there were ids
-	clean bool   // nothing in it is needed
-	dir   string // where it was
+	id    string // empty for a commit log that predates IDs
+	clean bool   // it was closed cleanly, so it is not needed
+	dir   string // its last location
 }
 
-// claim locks the commit log's directory, and wants there what the data directory needs.
-// Until that is sure it makes nothing but the lock: another disk may belong in that place.
+// acquire locks the commit log's directory and checks that it holds the commit log that the data
+// directory needs. Until then it writes only the lock, because the right disk may not be mounted.
 func (c *claim) acquire() error {
 	m, err := c.recall()
 	if err != nil {
@@ -70,7 +69,7 @@ func (c *claim) acquire() error {
 		return nil
 	}
 	if err = c.lost(m); c.cfg.UnsafeTruncate {
-		c.log.Error("going on without the commit log as was asked for; acknowledged records may be lost", "error", err)
+		c.log.Error("continuing without the commit log as requested; acknowledged records may be lost", "error", err)
 		return nil
 	}
 	return errors.Join(err, c.lock.Close())
@@ -85,18 +84,18 @@ func (c *claim) lost(m reference) error {
 		c.cfg.DataDir, m.dir, c.cfg.Dir)
 }
 
-// foreign says that there are frames, and that they belong to other logs than ours.
+// foreign returns the error for a commit log with frames of another data directory.
 func (c *claim) foreign() error {
 	return fmt.Errorf("commit log directory %s has records of another data directory than %s: set kafka/wal.dir to an empty directory, or node/data_dir to that one; if that one was emptied on purpose, empty %s too",
 		c.cfg.Dir, c.cfg.DataDir, c.cfg.Dir)
 }
 
-// bind has the data directory need the commit log, before anything is committed. A new id
-// comes first: what it is for is empty, so a crash in between leaves nothing that is needed.
+// bind records, before the first commit, that the data directory needs this commit log. A new ID is
+// written first; the commit log is still empty, so a crash in between loses nothing.
 func (c *claim) bind() error {
 	if !c.own || c.id == "" {
 		if c.replaces {
-			c.log.Warn("the data directory begins a new commit log: the one that it had is not there", "dir", c.cfg.Dir, "data_dir", c.cfg.DataDir)
+			c.log.Warn("previous commit log not found; starting a new one", "dir", c.cfg.Dir, "data_dir", c.cfg.DataDir)
 		}
 		c.id = rand.Text()
 		if err := disk.ReplaceFile(c.fsys, filepath.Join(c.cfg.Dir, idFile), []byte(c.id+"\n")); err != nil {
@@ -106,7 +105,7 @@ func (c *claim) bind() error {
 	return c.remember("needed")
 }
 
-// remember replaces the memory. The state is "clean" or "needed".
+// remember writes the reference. state is "clean" or "needed".
 func (c *claim) remember(state string) error {
 	text := fmt.Sprintf("%s %s %s\n", c.id, state, c.cfg.Dir)
 	if err := disk.ReplaceFile(c.fsys, filepath.Join(c.cfg.DataDir, referenceFile), []byte(text)); err != nil {
@@ -115,7 +114,7 @@ func (c *claim) remember(state string) error {
 	return nil
 }
 
-// recall reads the memory. A data directory without one is new, or of before there were any.
+// recall reads the reference. It is missing if the data directory is new or predates references.
 func (c *claim) recall() (reference, error) {
 	text, err := readText(c.fsys, filepath.Join(c.cfg.DataDir, referenceFile))
 	if err != nil || text == "" {
@@ -126,7 +125,7 @@ func (c *claim) recall() (reference, error) {
 	return reference{id: id, clean: state == "clean", dir: dir}, nil
 }
 
-// readText reads a file of one line, "" if there is none.
+// readText reads a one-line file. A missing file yields "".
 func readText(fsys disk.FS, name string) (string, error) {
 	b, err := disk.ReadFile(fsys, name)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -14,17 +14,10 @@ import (
 	"github.com/quorate/quorate/core/wal/ring"
 )
 
-// Committer makes the appends of all logs of a data directory durable together: one
-// write and one fdatasync of the commit log for everything that waits, instead of one
-// fdatasync for each log.
+// Committer makes the appends of all logs in a data directory durable together. A round starts as soon
+// as there is something to commit, and the next round collects frames meanwhile.
 //
-// OpenCommitter brings the logs' files up to date after a crash, so it comes before
-// the logs are opened; they are opened WithCommitter. Close comes after theirs. There
-// is no timer: a round begins as soon as there is something to commit, and collects
-// while the one before is on its way.
-//
-// Locks: turn, then a log's, then mu. A round holds turn over its I/O; mu is never
-// held over any.
+// The lock order is: checkpointing, a log's locks, turn, mu. mu is never held during I/O.
 type Committer struct {
 	cfg     CommitConfig
 	fsys    disk.FS
@@ -33,37 +26,37 @@ type Committer struct {
 	metrics *commitMetrics
 	claim   *claim
 
-	turn   sync.Mutex // of whoever runs a round
-	saving sync.Mutex // of whoever writes the ring's checkpoint
+	turn   sync.Mutex // held for a whole round
+	saving sync.Mutex // held while the ring's checkpoint is written
 
-	checkpointing chan struct{} // has room for one: whoever makes a checkpoint
+	checkpointing chan struct{} // a semaphore of size 1, held for a whole checkpoint
 
 	mu      sync.Mutex
-	queue   *commitQueue // collects; never nil
-	spare   *commitQueue // to collect next; nil while a round runs
-	queued  int64        // bytes of payload that were admitted and not committed
+	queue   *commitQueue // the round being collected; never nil
+	spare   *commitQueue // reused for the next round; nil while a round runs
+	queued  int64        // payload bytes reserved and not yet committed
 	grown   int64        // bytes of payload since wantWriteBack
 	blocked bool         // the ring is full
-	room    *sync.Cond   // of mu: queued or blocked changed
+	room    *sync.Cond   // signaled when queued or blocked changes
 	waiting chan struct{}
 	logs    map[*Participant]struct{}
 	dirty   []*Participant     // with frames that no checkpoint covers
-	owners  map[Owner]uint64   // with frames in the ring, and the last file that has some
+	owners  map[Owner]uint64   // the last ring file with a frame of each log
 	points  map[Owner]Point    // where recovery of each log begins
-	redone  map[Owner]Place    // where the replay's last frame of each log ends, until that is opened
-	deleted map[Owner]struct{} // logs that may still have a point or frames on disk
-	pending []*Participant     // whose durable end moved; for the notifier
+	redone  map[Owner]Place    // the end of the last replayed frame of each log, until it is opened
+	deleted map[Owner]struct{} // deleted logs that may still have a point or frames on disk
+	pending []*Participant     // waiting for the notifier
 	failure error
 
-	stop    context.CancelFunc // nil: whoever has it runs the rounds; for tests
+	stop    context.CancelFunc // nil with WithManualSteps
 	running sync.WaitGroup
 	closed  atomic.Bool
 
-	// Each has room for one value, which says:
-	atOnce         chan struct{} // a round is to run
-	soon           chan struct{} // one is to run within SyncInterval
-	moved          chan struct{} // tell is not empty
-	wantFiles      chan struct{} // a file is to be made
+	// Signals to the goroutines, each of capacity 1.
+	atOnce         chan struct{} // run a round now
+	soon           chan struct{} // run a round within SyncInterval
+	moved          chan struct{} // pending is not empty
+	wantFiles      chan struct{} // prepare a ring file
 	wantCheckpoint chan struct{} // files could be freed
 	wantWriteBack  chan struct{} // logs have grown
 }
@@ -81,13 +74,10 @@ func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *com
 	return c
 }
 
-// OpenCommitter opens the commit log and writes into the partition logs what a crash
-// kept from them. resolve returns the directory of a log, or false if there is no
-// such log any more: what the commit log has of it is dropped.
+// OpenCommitter opens the commit log and replays it into the files of the partition logs.
 //
-// Errors: *ring.DamageError if something is damaged that had been committed; the
-// partition logs then have what comes before it. That cfg.Dir is in use, has another commit
-// log than cfg.DataDir needs, or records of another one. What the disk says.
+// It returns a *ring.DamageError if committed data is damaged. It also fails if cfg.Dir is in use,
+// lacks the commit log that cfg.DataDir needs, or holds frames of another data directory.
 func OpenCommitter(cfg CommitConfig, logs Logs, log *slog.Logger, opts ...CommitOption) (*Committer, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("commit log config: %w", err)
@@ -115,8 +105,8 @@ func OpenCommitter(cfg CommitConfig, logs Logs, log *slog.Logger, opts ...Commit
 	return c, nil
 }
 
-// Close checkpoints what is left and closes the files; the logs must be closed. One
-// that was closed cleanly leaves nothing to replay.
+// Close runs a final checkpoint, which leaves nothing to replay, and closes the files. The logs must
+// already be closed.
 func (c *Committer) Close() error {
 	if c.closed.Load() {
 		return nil
@@ -136,14 +126,14 @@ func (c *Committer) Close() error {
 	return errors.Join(err, c.claim.lock.Close())
 }
 
-// Err is nil, or why nothing is committed any more.
+// Err returns ErrFailed or ErrClosed if the committer has stopped, and nil otherwise.
 func (c *Committer) Err() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.err()
 }
 
-// err is Err under mu.
+// err is Err for callers that hold mu.
 func (c *Committer) err() error {
 	switch {
 	case c.failure != nil:
@@ -154,15 +144,14 @@ func (c *Committer) err() error {
 	return nil
 }
 
-// failed is nil, or what has made the committer fail; one that is closed has not.
+// failed is like Err, but ignores closing.
 func (c *Committer) failed() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.failure
 }
 
-// fail makes err final for every log: what the kernel could not write is lost, and
-// nobody knows which of the logs it belonged to.
+// fail permanently fails every log, because the lost write could belong to any of them.
 func (c *Committer) fail(doing string, err error) error {
 	c.mu.Lock()
 	if c.failure == nil {
@@ -182,7 +171,7 @@ func (c *Committer) fail(doing string, err error) error {
 	return err
 }
 
-// wakeAll wakes who waits for room or for a round. mu is held.
+// wakeAll wakes the goroutines waiting for space or for a round. The caller holds mu.
 func (c *Committer) wakeAll() {
 	c.room.Broadcast()
 	if c.waiting != nil {

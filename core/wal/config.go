@@ -12,38 +12,37 @@ import (
 // MaxAppendBytes is the largest payload that Participant.Append accepts.
 const MaxAppendBytes = ring.MaxPayload
 
-// CommitConfig is the settings of a Committer.
+// CommitConfig configures a Committer.
 type CommitConfig struct {
-	// Dir is the commit log's directory. On slow disks it may be on one of its own.
+	// Dir is the commit log's directory. It may be on a separate disk.
 	Dir string
-	// DataDir is where the logs are. It remembers which commit log it needs.
+	// DataDir holds the partition logs and a reference to their commit log.
 	DataDir string
-	// SegmentBytes is the size of its largest files. Default 256 MiB.
+	// SegmentBytes is the maximum size of a ring file. Default 256 MiB.
 	SegmentBytes int64
-	// SizeBytes is what it grows to; when that is used up, appends wait until logs
-	// were synced. It bounds what a start after a crash has to replay. Default 1 GiB.
+	// SizeBytes is the size at which appends wait for a checkpoint. It bounds the replay after a
+	// crash. Default 1 GiB.
 	SizeBytes int64
-	// SyncInterval and SyncIntervalBytes are how long and how many bytes logs of
-	// SyncInterval wait for a round. Defaults 100 ms and 16 MiB.
+	// SyncInterval and SyncIntervalBytes limit how long lazy appends wait for a round, and how many
+	// bytes may accumulate. Defaults 100 ms and 16 MiB.
 	SyncInterval      time.Duration
 	SyncIntervalBytes int64
-	// QueueBytes bounds the copies that wait for the disk; appends beyond wait.
-	// Default 64 MiB.
+	// QueueBytes limits the bytes waiting for the disk; further appends block. Default 64 MiB.
 	QueueBytes int64
 	// CheckpointInterval is the shortest time between two checkpoints, unless half of
 	// SizeBytes is used. Default 5 s. Kafka: log.flush.offset.checkpoint.interval.ms.
 	CheckpointInterval time.Duration
-	// FlushInterval is how often logs of SyncOS are synced if they have grown. It bounds what
-	// they lose, and what a start after a crash writes again. Default 15 s.
+	// FlushInterval is how often logs that bypass the commit log are synced. It bounds what they can
+	// lose and what recovery rewrites. Default 15 s.
 	FlushInterval time.Duration
 	// SyncParallel is how many logs a checkpoint syncs at a time once half of SizeBytes
 	// is used; before, it is two. Default 8.
 	SyncParallel int
-	// OpenFiles is how many partitions a start after a crash writes to at a time. Default 500.
+	// OpenFiles is how many partitions a replay writes to at a time. Default 500.
 	OpenFiles int
-	// UnsafeTruncate ends the commit log at a damaged place instead of refusing it, and
-	// redoes its frames without a log's checkpoint if that is damaged; for the rest of
-	// logs there is WithUnsafeTruncate. What was acknowledged behind is then lost, unless other replicas have it.
+	// UnsafeTruncate truncates a damaged commit log instead of failing, and tolerates damaged log
+	// checkpoints during the replay. Acknowledged records after the damage are lost unless other
+	// replicas have them. See also log.WithUnsafeTruncate.
 	UnsafeTruncate bool
 }
 
@@ -67,7 +66,7 @@ func (c CommitConfig) ring() ring.Config {
 	return ring.Config{SegmentBytes: c.SegmentBytes, SizeBytes: c.SizeBytes}
 }
 
-// Validate returns every problem of the config at once.
+// Validate reports all problems with the config.
 func (c CommitConfig) Validate() error {
 	errs := []error{c.ring().Validate()}
 	check := func(ok bool, format string, args ...any) {

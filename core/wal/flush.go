@@ -7,11 +7,10 @@ import (
 	"time"
 )
 
-// Logs of SyncOS have no frames in the commit log, so nothing but their files has what was
-// appended. They are synced now and then all the same: a write that the kernel could not do is
-// found out while little depends on it, and the next start knows what it need not write again.
+// Logs that bypass the commit log are still synced periodically. This detects failed writes early and
+// bounds what recovery has to rewrite.
 
-// runFlushes syncs logs of SyncOS every FlushInterval.
+// runFlushes calls FlushLogs every FlushInterval.
 func (c *Committer) runFlushes(ctx context.Context) {
 	tick := time.NewTicker(c.cfg.FlushInterval)
 	defer tick.Stop()
@@ -21,12 +20,12 @@ func (c *Committer) runFlushes(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		_ = c.FlushLogs() // an error is final, and told to every log
+		_ = c.FlushLogs() // every log is notified of an error
 	}
 }
 
-// flushLogs syncs the logs whose recovery would begin before what the commit log has of them,
-// and makes it durable where it begins now.
+// FlushLogs syncs the logs that have records covered by neither a recovery point nor the commit log,
+// and saves their new points.
 func (c *Committer) FlushLogs() error {
 	if err := c.failed(); err != nil {
 		return err
@@ -44,8 +43,8 @@ func (c *Committer) FlushLogs() error {
 	return nil
 }
 
-// unflushed returns the logs of SyncOS that were appended to since their point, and those that
-// have none since they were truncated. They have an order, so that tests repeat.
+// unflushed returns the logs that have bypassed the commit log since their recovery point, or lost
+// their point in a truncation. They are sorted to keep tests repeatable.
 func (c *Committer) unflushed() (logs []*Participant) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

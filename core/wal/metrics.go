@@ -22,7 +22,7 @@ func (c *Committer) Stats() Stats {
 	return Stats{QueuedBytes: c.queued, UsedBytes: c.ring.Used(), Reclaimable: full != 0, Blocked: c.blocked}
 }
 
-// commitMetrics are what operators watch of the commit log.
+// commitMetrics holds the quorate_wal_* metrics.
 type commitMetrics struct {
 	reg         prometheus.Registerer
 	frames      prometheus.Counter
@@ -34,7 +34,7 @@ type commitMetrics struct {
 	latency     prometheus.Histogram
 }
 
-// WithCommitMetrics registers what the commit log counts.
+// WithCommitMetrics registers the commit log's metrics with reg.
 func WithCommitMetrics(reg prometheus.Registerer) CommitOption {
 	return func(o *commitOptions) { o.metrics = newCommitMetrics(reg) }
 }
@@ -62,7 +62,7 @@ func newCommitMetrics(reg prometheus.Registerer) *commitMetrics {
 	return m
 }
 
-// watch registers what is read when it is asked for.
+// watch registers the gauges that are computed on each scrape.
 func (m *commitMetrics) watch(c *Committer) {
 	if m.reg == nil {
 		return

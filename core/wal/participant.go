@@ -6,8 +6,7 @@ import (
 	"github.com/quorate/quorate/core/wal/ring"
 )
 
-// Owner names a log in the commit log, for good: a topic that is created again has
-// another id.
+// Owner identifies a log in the commit log. A recreated topic has a different ID.
 type Owner struct {
 	TopicID   [16]byte
 	Partition int32

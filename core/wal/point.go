@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// place is a position in the segments of a log.
+// Place is a byte position in the segments of a log.
 type Place struct {
 	Segment  int64 // base offset
 	Position int64 // bytes
@@ -18,23 +18,22 @@ func (p Place) Before(q Place) bool {
 	return p.Segment < q.Segment || p.Segment == q.Segment && p.Position < q.Position
 }
 
-// point is where the recovery of a log begins.
+// Point is where the recovery of a log starts.
 type Point struct {
-	Segment       int64 // base offset; -1: nothing is known
-	Position      int64 // bytes of the segment that are complete on stable storage
-	Offset        int64 // of what comes next, if segment is known
-	OffsetEntries int   // entries of the segment's offset index that are on stable storage
-	TimeEntries   int   // the same of its time index
-	Durable       int64 // everything before this offset was durable: the log must not end before
+	Segment       int64 // base offset, or -1 if unknown
+	Position      int64 // durable bytes of the segment
+	Offset        int64 // the offset at Position
+	OffsetEntries int   // durable entries of the segment's offset index
+	TimeEntries   int   // durable entries of its time index
+	Durable       int64 // a log that ends before this offset has lost durable records
 }
 
-// noPoint is what is known of a log without a point.
+// NoPoint is the Point of a log about which nothing is known.
 var NoPoint = Point{Segment: -1}
 
 const pointSize = 16 + 4 + 8 + 8 + 8 + 4 + 4 + 8
 
-// encodePoints is the state that a checkpoint of the commit log carries. The order
-// is that of the owners, so that equal points are equal bytes.
+// encodePoints returns the state stored in a ring checkpoint. The encoding is deterministic.
 func encodePoints(points map[Owner]Point) []byte {
 	owners := SortedOwners(points)
 	b := make([]byte, 0, len(points)*pointSize)
@@ -52,7 +51,7 @@ func encodePoints(points map[Owner]Point) []byte {
 	return b
 }
 
-// sortedOwners is whose points there are, in order.
+// SortedOwners returns the keys of points in order.
 func SortedOwners(points map[Owner]Point) []Owner {
 	owners := make([]Owner, 0, len(points))
 	for o := range points {

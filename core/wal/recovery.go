@@ -24,8 +24,8 @@ type Logs interface {
 	Segment(dir string, base int64) string
 }
 
-// recover writes the committed frames into the partition logs, makes those durable,
-// and begins a new run of the ring. Everything may be done twice.
+// recover writes the committed frames into the partition logs, syncs them and starts a new run of the
+// ring. It is idempotent.
 func (c *Committer) recover(layout Logs) error {
 	points, err := DecodePoints(c.ring.State())
 	if err != nil {
@@ -36,7 +36,7 @@ func (c *Committer) recover(layout Logs) error {
 		frames++
 		switch {
 		case f.Type == ring.Barrier && f.Base > 0:
-			if f.Base >= floors[f.Owner].base { // a later compaction may have gone less far
+			if f.Base >= floors[f.Owner].base { // a later compaction may have covered less
 				floors[f.Owner] = floor{frames, f.Base}
 			}
 		case f.Type == ring.Barrier:
@@ -53,7 +53,7 @@ func (c *Committer) recover(layout Logs) error {
 		if frames > 0 {
 			return c.claim.foreign()
 		}
-		points = map[Owner]Point{} // of others, or of what these logs were long ago
+		points = map[Owner]Point{} // they are outdated, or belong to other logs
 	}
 	r := &redo{most: c.cfg.OpenFiles, fsys: c.fsys, layout: layout, unsafe: c.cfg.UnsafeTruncate, points: points, logs: map[ring.Owner]*redoLog{}, redone: map[Owner]Place{}}
 	for r.left = true; r.left; {
@@ -84,44 +84,42 @@ func (c *Committer) recover(layout Logs) error {
 
 // floor is a barrier for the segments below a base.
 type floor struct {
-	frame int // which one it is
+	frame int // the barrier's index in the replay
 	base  int64
 }
 
-// ends tells if the n-th frame, of the segment at base, is not redone.
+// ends reports whether the floor invalidates frame n, which belongs to the segment at base.
 func (f floor) ends(n int, base int64) bool { return n < f.frame && base < f.base }
 
-// redo writes frames into segments, of as many logs at a time as files may be open. Each has
-// one open until its last frame, since a sync for every frame would take hours: that the
-// process can open them all must not decide if it can start. For the others the ring is
-// read once more.
+// redo writes frames into segments. Each log keeps a file open until its last frame, because a sync
+// per frame would take hours. To stay within the limit on open files, one pass handles a limited
+// number of logs, and the ring is read again for the rest.
 type redo struct {
 	most    int
 	fsys    disk.FS
 	layout  Logs
-	unsafe  bool // go on without a log's checkpoint if that is damaged
+	unsafe  bool // tolerate damaged log checkpoints
 	points  map[Owner]Point
 	redone  map[Owner]Place // where the last frame of each log ends
 	logs    map[ring.Owner]*redoLog
 	order   []ring.Owner // of logs, by their first frame
 	written int          // frames
-	taken   int          // logs that this replay writes to
-	left    bool         // there are others
+	taken   int          // logs handled by this pass
+	left    bool         // another pass is needed
 }
 
-// redoLog is one log that frames are written to; its dir is empty if there is none, or if
-// an earlier replay has written all of them.
+// redoLog is a log that frames are written to. dir is empty if the log does not exist or an earlier
+// pass has finished it.
 type redoLog struct {
 	dir     string
 	start   int64 // first offset that can be read
 	point   Point
-	segment int64     // base of the open one
-	file    disk.File // nil: none
+	segment int64     // base offset of the open segment
+	file    disk.File // nil if no segment is open
 	redone  Place     // end of the last frame
 }
 
-// frame writes the batches of one frame where they were written before. What a
-// checkpoint says to be on stable storage stays as it is.
+// frame writes a frame's batches at their original position, unless they precede the recovery point.
 func (r *redo) frame(f ring.Frame) error {
 	l, err := r.logOf(f.Owner)
 	if err != nil || l == nil || l.dir == "" {
@@ -149,8 +147,7 @@ func (r *redo) frame(f ring.Frame) error {
 	return nil
 }
 
-// logOf returns the log of an owner, and looks for it the first time. It is nil if this
-// replay writes to enough others.
+// logOf returns the log of an owner, or nil if it has to wait for a later pass.
 func (r *redo) logOf(o ring.Owner) (*redoLog, error) {
 	if l := r.logs[o]; l != nil {
 		return l, nil
@@ -175,8 +172,8 @@ func (r *redo) logOf(o ring.Owner) (*redoLog, error) {
 	return l, err
 }
 
-// open makes the segment of a frame, whose last offset is given, the log's open one. One that is
-// not there is made, unless all of it lies before the start: then it was deleted.
+// open opens the segment of a frame that ends with offset last. It creates a missing segment, unless
+// the frame precedes the log's start and so was deleted.
 func (r *redo) open(l *redoLog, frame ring.Frame, last int64) error {
 	base := frame.Base
 	if l.file != nil && l.segment == base {
@@ -197,8 +194,8 @@ func (r *redo) open(l *redoLog, frame ring.Frame, last int64) error {
 		return fmt.Errorf("redo: %w", err)
 	}
 	l.file, l.segment = f, base
-	// To write the frames into pages that an earlier process has failed to sync is not enough:
-	// see datadir.Rewrite. What lies before the first frame is on stable storage.
+	// Writing into pages that an earlier process failed to sync is not enough; see datadir.Rewrite.
+	// Everything before the first frame is durable.
 	size, err := f.Size()
 	if err != nil {
 		return fmt.Errorf("redo: %w", err)
@@ -216,7 +213,7 @@ func (l *redoLog) settle() error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// finish makes durable what was written.
+// finish syncs the logs of the current pass.
 func (r *redo) finish() error {
 	var errs []error
 	for _, o := range r.order {
@@ -224,8 +221,7 @@ func (r *redo) finish() error {
 		if l.dir == "" {
 			continue
 		}
-		// The directory too: a segment that was there may have been made by the process
-		// that died, and never been synced.
+		// Sync the directory even for existing segments: the crashed process may have created them.
 		errs = append(errs, l.settle(), r.fsys.SyncDir(l.dir))
 		r.points[ownerOf(o)] = l.point
 		r.redone[ownerOf(o)] = l.redone
@@ -234,8 +230,7 @@ func (r *redo) finish() error {
 	return errors.Join(errs...)
 }
 
-// dropGone forgets the points of logs that are not there any more, so that one that
-// is made again in their place begins without.
+// dropGone forgets the points of deleted logs, so that a recreated log does not inherit one.
 func (r *redo) dropGone() {
 	for o := range r.points {
 		if _, ok, err := r.layout.Find(r.fsys, o); err != nil || !ok {

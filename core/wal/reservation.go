@@ -23,9 +23,8 @@ func (r *Reservation) consume(n int) (missing int) {
 	return n - used
 }
 
-// admit waits until n more bytes may be queued: neither may copies fill the memory
-// nor the ring run over. The caller holds no lock that a round or a checkpoint needs.
-// Before it waits it calls waits, which may be nil.
+// admit implements Participant.Reserve. It keeps the queue from exhausting memory and the ring from
+// overflowing.
 func (c *Committer) admit(n int, waits func()) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -46,12 +45,12 @@ func (c *Committer) admit(n int, waits func()) error {
 	return nil
 }
 
-// roomFor tells if n more bytes may be queued. c.mu is held.
+// roomFor reports whether n more bytes may be queued. c.mu is held.
 func (c *Committer) roomFor(n int) bool {
 	return !c.blocked && (c.queued == 0 || c.queued+int64(n) <= c.cfg.QueueBytes)
 }
 
-// release takes back what was admitted and not queued.
+// unreserve returns reserved bytes that were not queued.
 func (c *Committer) unreserve(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

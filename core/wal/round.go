@@ -19,8 +19,8 @@ type commitEnd struct {
 	end int64 // -1: a barrier
 }
 
-// add queues a frame that makes l durable up to end. Called under the log's mutex, so
-// the order of frames is that of offsets, and a torn tail leaves no hole.
+// add queues a frame that makes l durable up to end. unreserved is the part of its payload that no
+// reservation covers.
 func (c *Committer) add(l *Participant, f ring.Frame, end int64, unreserved int, lazy bool) {
 	c.mu.Lock()
 	c.queued += int64(unreserved)
@@ -37,7 +37,7 @@ func (c *Committer) add(l *Participant, f ring.Frame, end int64, unreserved int,
 	kick(c.atOnce)
 }
 
-// flush commits everything that is queued: one round. An error is final.
+// Commit runs one round, which makes everything in the queue durable. An error is permanent.
 func (c *Committer) Commit() error {
 	c.turn.Lock()
 	defer c.turn.Unlock()
@@ -62,7 +62,7 @@ func (c *Committer) Commit() error {
 	return nil
 }
 
-// publish says what a round has made durable.
+// publish announces the result of a round and recycles its queue.
 func (c *Committer) publish(q *commitQueue) {
 	file := c.ring.Current()
 	for _, e := range q.ends {
@@ -95,8 +95,8 @@ func (c *Committer) publish(q *commitQueue) {
 	}
 }
 
-// note remembers that file has a frame of l. The barrier of a log that is just being
-// made leaves nothing to sync. mu is held.
+// note records that file holds a frame of l. A log that is still being opened has nothing to sync. The
+// caller holds mu.
 func (c *Committer) note(l *Participant, file uint64) {
 	if l.framesIn != file {
 		l.framesIn = file
@@ -108,7 +108,7 @@ func (c *Committer) note(l *Participant, file uint64) {
 	}
 }
 
-// notify has the logs' callbacks called. mu is held.
+// notify queues the logs for the notifier. The caller holds mu.
 func (c *Committer) notify(logs ...*Participant) {
 	for _, l := range logs {
 		if l.hooks.OnDurable != nil && !l.notifying {
@@ -121,7 +121,7 @@ func (c *Committer) notify(logs ...*Participant) {
 	}
 }
 
-// nextRound is closed after the next round that ends, or when all has failed.
+// nextRound returns a channel that is closed when a round next ends or the committer stops.
 func (c *Committer) nextRound() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -134,14 +134,13 @@ func (c *Committer) nextRound() <-chan struct{} {
 	return c.waiting
 }
 
-// over is the next round of a committer that has none.
 var closedChannel = func() chan struct{} {
 	c := make(chan struct{})
 	close(c)
 	return c
 }()
 
-// kick leaves a signal in a channel with room for one.
+// kick signals a channel of capacity 1 without blocking.
 func kick(ch chan struct{}) {
 	select {
 	case ch <- struct{}{}:

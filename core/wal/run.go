@@ -14,7 +14,7 @@ func (c *Committer) start() {
 	}
 }
 
-// runRounds commits what is queued: at once, or after SyncInterval if nobody waits.
+// runRounds commits the queue immediately, or after SyncInterval if it holds only lazy appends.
 func (c *Committer) runRounds(ctx context.Context) {
 	timer := time.NewTimer(c.cfg.SyncInterval)
 	timer.Stop()
@@ -34,15 +34,15 @@ func (c *Committer) runRounds(ctx context.Context) {
 		}
 		timer.Stop()
 		armed = false
-		_ = c.Commit() // an error is final, and told to every log
+		_ = c.Commit() // every log is notified of an error
 	}
 }
 
 // Prepare creates the next ring file ahead of its use, if one is needed.
 func (c *Committer) Prepare() error { return c.ring.Prepare() }
 
-// runFiles makes files ahead. That it cannot is no failure yet: a full disk shows
-// when something is written.
+// runFiles prepares ring files. An error is not fatal here, because a full disk also fails the next
+// write.
 func (c *Committer) runFiles(ctx context.Context) {
 	for {
 		select {
@@ -51,13 +51,13 @@ func (c *Committer) runFiles(ctx context.Context) {
 		case <-c.wantFiles:
 		}
 		if err := c.Prepare(); err != nil {
-			c.log.Warn("cannot prepare a file of the commit log; the next try is in a minute", "dir", c.cfg.Dir, "error", err)
+			c.log.Warn("cannot prepare a file of the commit log; retrying in a minute", "dir", c.cfg.Dir, "error", err)
 		}
 	}
 }
 
-// runCheckpoints frees files that are full: at once if half of the ring is, else not
-// more often than every CheckpointInterval.
+// runCheckpoints frees full files at most every CheckpointInterval, or immediately once half of the
+// ring is used.
 func (c *Committer) runCheckpoints(ctx context.Context) {
 	timer := time.NewTimer(c.cfg.CheckpointInterval)
 	defer timer.Stop()
@@ -78,7 +78,7 @@ func (c *Committer) runCheckpoints(ctx context.Context) {
 			timer.Reset(wait)
 			continue
 		}
-		_ = c.checkpoint(full) // an error is final, and told to every log
+		_ = c.checkpoint(full) // every log is notified of an error
 		last = time.Now()
 	}
 }

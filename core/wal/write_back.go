@@ -13,8 +13,8 @@ import (
 // device at once and delay the commit log's syncs.
 const writeBackStep = 4 << 20
 
-// runWriteBack begins to write what logs have grown by. It promises nothing. A system that
-// does not have the call goes without; any other error is final, as that of a sync is.
+// runWriteBack starts write-back for the logs that have grown. It stops if the system lacks the call.
+// Any other error is permanent, like a failed sync.
 func (c *Committer) runWriteBack(ctx context.Context) {
 	var logs []*Participant
 	for {
@@ -29,11 +29,11 @@ func (c *Committer) runWriteBack(ctx context.Context) {
 		for _, l := range logs {
 			err := l.hooks.WriteBack()
 			if errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EINVAL) {
-				c.log.Warn("the disk is not written to ahead of checkpoints: latencies will have peaks", "dir", l.dir, "error", err)
+				c.log.Warn("write-back is not supported; expect latency peaks during checkpoints", "dir", l.dir, "error", err)
 				return
 			}
 			if err != nil {
-				_ = c.fail("write ahead of a checkpoint", err) // told to every log
+				_ = c.fail("write ahead of a checkpoint", err) // notifies every log
 				return
 			}
 		}

@@ -8,9 +8,9 @@ import (
 // slotSize is what a key takes in memory, in bytes, whatever its length.
 const slotSize = 24
 
-// Offsets is the newest offset of every key, in memory that does not grow. A key
-// is known by 16 bytes of its SHA-256: nobody can make two that are taken for one,
-// which would cost a record. Not for concurrent use.
+// Offsets maps keys to their newest offsets in a fixed amount of memory. A key is identified by 16
+// bytes of its SHA-256, so a client cannot craft a collision, which would lose a record. It is not
+// safe for concurrent use.
 type Offsets struct {
 	slots []slot
 	used  int
@@ -22,17 +22,17 @@ type slot struct {
 	next      int64 // the offset + 1; 0 is an empty slot
 }
 
-// NewOffsets takes that many bytes, for nine tenths of bytes/24 keys, at least one.
+// NewOffsets allocates the given number of bytes. The map holds 0.9 × bytes/24 keys, and at least one.
 func NewOffsets(bytes int) *Offsets {
 	n := max(bytes/slotSize, 2)
 	return &Offsets{slots: make([]slot, n), limit: max(n*9/10, 1)}
 }
 
-// BytesFor is the memory in which n keys have room, in bytes.
+// BytesFor returns the memory needed for n keys.
 func BytesFor(n int64) int64 { return (min(max(n, 1), 1<<40)*10/9 + 2) * slotSize }
 
-// Put remembers that key is at offset, which is larger than those before. It
-// tells false, and remembers nothing, if the key is new and there is no room.
+// Put records that key is at offset, which must exceed all earlier offsets. It returns false if the
+// key is new and the map is full.
 func (o *Offsets) Put(key []byte, offset int64) bool {
 	s, high, low := o.find(key)
 	if s.next == 0 {
@@ -45,13 +45,13 @@ func (o *Offsets) Put(key []byte, offset int64) bool {
 	return true
 }
 
-// Latest is the largest offset that key was put with.
+// Latest returns the newest offset of key.
 func (o *Offsets) Latest(key []byte) (offset int64, ok bool) {
 	s, _, _ := o.find(key)
 	return s.next - 1, s.next != 0
 }
 
-// Len is how many keys there are.
+// Len returns the number of keys.
 func (o *Offsets) Len() int { return o.used }
 
 // find returns the slot of key, or the empty one where it belongs. There is one,

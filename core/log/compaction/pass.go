@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// Config of a pass.
+// Config configures a pass.
 type Config struct {
 	// MapBytes is the memory for the keys of the dirty part, 24 bytes each.
 	// Kafka: log.cleaner.dedupe.buffer.size.
@@ -16,14 +16,13 @@ type Config struct {
 	Now time.Time
 	// DeleteRetention is how long tombstones stay. Kafka: delete.retention.ms.
 	DeleteRetention time.Duration
-	// LastOfProducer tells if no later batch that is sure to stay says which sequence
-	// number of the batch's producer comes next, and the producer has not expired. It is
-	// asked of batches with a producer id only.
+	// LastOfProducer reports whether b may be the last committed batch of a live producer, and so
+	// carries its sequence number. It is called only for batches with a producer ID.
 	LastOfProducer func(b record.Batch) bool
-	// Aborted tells if a batch belongs to a transaction that was aborted: its records
-	// count for nothing and go. Nil: there are none.
+	// Aborted reports whether b belongs to an aborted transaction, whose records are removed. It may
+	// be nil.
 	Aborted func(b record.Batch) bool
-	// Limits of what a batch may decompress to.
+	// Limits bounds decompression.
 	Limits record.DecompressLimits
 }
 
@@ -36,23 +35,22 @@ type Pass struct {
 	stats  Stats
 }
 
-// Stats is what a pass has done.
+// Stats summarizes a pass.
 type Stats struct {
 	Keys                     int   // in the dirty part
 	RecordsRead, RecordsKept int64 // by Filter
 	BytesRead, BytesKept     int64 // by Filter
 }
 
-// NewPass takes the memory for the keys.
+// NewPass allocates the memory for the keys.
 func NewPass(cfg Config) *Pass {
 	return &Pass{cfg: cfg, now: cfg.Now.UnixMilli(), latest: NewOffsets(cfg.MapBytes)}
 }
 
-// Collect remembers the keys of a batch of the dirty part. Batches come in order
-// of their offsets, and are committed: nothing cuts them off any more, and no
-// transaction is open below their end. It tells false if there is no room for a
-// key: then the dirty part ends before this batch, at [Pass.End]. Keys of it that
-// were remembered do no harm, their records are in the log all the same.
+// Collect records the keys of a batch in the dirty part. Batches must arrive in offset order and be
+// below the last stable offset. If a key does not fit, Collect returns false and the dirty part ends
+// before this batch, at [Pass.End]. Keys already recorded from that batch are harmless, because their
+// records stay in the log.
 func (p *Pass) Collect(b record.Batch) (room bool, err error) {
 	if !b.IsControl() && !p.aborted(b) {
 		for r, err := range b.Records(p.cfg.Limits) {
@@ -68,13 +66,14 @@ func (p *Pass) Collect(b record.Batch) (room bool, err error) {
 	return true, nil
 }
 
-// End is the offset behind the last batch whose keys were all collected.
+// End returns the offset after the last batch whose keys were all collected.
 func (p *Pass) End() int64 { return p.end }
 
-// Filter appends to dst what stays of a batch, which may be nothing; with header at
-// least the batch's header stays. On an error dst is as it was. Markers of transactions
-// stay, and so does everything from End on: a tombstone there may be the only thing
-// that says that an older value, whose key was not collected, is deleted.
+// Filter appends the surviving part of b, if any, to dst. If header is set, at least the batch header
+// survives. On error dst is unchanged.
+//
+// Transaction markers always survive. So does everything from End on, because a tombstone there may be
+// the only evidence that an older value was deleted.
 func (p *Pass) Filter(dst []byte, b record.Batch, header bool) ([]byte, error) {
 	out, kept, err := p.filter(dst, b, header)
 	if err != nil {
@@ -99,8 +98,8 @@ func (p *Pass) filter(dst []byte, b record.Batch, header bool) (out []byte, kept
 	}, p.cfg.Limits)
 }
 
-// stays tells if a record does. One without a key is in no compacted topic's
-// contract, and goes as in Kafka: it is left from before the topic became one.
+// stays reports whether a record survives. Records without a key date from before the topic was
+// compacted and are removed, as in Kafka.
 func (p *Pass) stays(b record.Batch, r record.Record) bool {
 	if r.Key == nil {
 		return false
@@ -116,12 +115,11 @@ func (p *Pass) aborted(b record.Batch) bool {
 	return b.IsTransactional() && p.cfg.Aborted != nil && p.cfg.Aborted(b)
 }
 
-// lastOfProducer tells if no later batch says which sequence number comes next.
 func (p *Pass) lastOfProducer(b record.Batch) bool {
 	return b.HasProducerID() && p.cfg.LastOfProducer(b)
 }
 
-// Stats is what Filter has done so far.
+// Stats returns the totals so far.
 func (p *Pass) Stats() Stats {
 	s := p.stats
 	s.Keys = p.latest.Len()

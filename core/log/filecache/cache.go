@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// syncBatch is how many files with unsynced writes are closed at once if there are no
-// others; syncParallel how many of them are synced at a time.
+// When only files with unsynced writes can be evicted, syncBatch of them are closed together and
+// syncParallel are synced at a time.
 const (
 	syncBatch    = 64
 	syncParallel = 8
@@ -23,18 +23,18 @@ const (
 type Cache struct {
 	limit int
 
-	mu   sync.Mutex // over no I/O
-	open []*File    // those with a handle, in no order
-	hand int        // of the clock that looks for files to close
+	mu   sync.Mutex // never held during I/O
+	open []*File    // files with a handle, unordered
+	hand int        // position of the clock eviction algorithm
 
 	opens, evictions, syncs atomic.Int64
 }
 
-// New returns a cache that keeps up to limit files open, at least one. Files that are
-// held do not close: there may be more for as long as they are.
+// New returns a cache that keeps up to limit files open, and at least one. Held files are never
+// closed, so the limit may be exceeded temporarily.
 func New(limit int) *Cache { return &Cache{limit: max(1, limit)} }
 
-// Stats is what a cache has done.
+// Stats holds a cache's counters.
 type Stats struct {
 	Open      int   // files now
 	Limit     int   // files
@@ -43,15 +43,14 @@ type Stats struct {
 	Syncs     int64 // of those, files that had to be synced first
 }
 
-// Stats returns the present figures.
+// Stats returns the current counters.
 func (c *Cache) Stats() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return Stats{len(c.open), c.limit, c.opens.Load(), c.evictions.Load(), c.syncs.Load()}
 }
 
-// openFile opens a file of the file system. If the process has no descriptor left it
-// closes some first.
+// openFile opens a file. If the process is out of descriptors, it first closes other files.
 func (c *Cache) openFile(fsys disk.FS, name string, flag int) (disk.File, error) {
 	f, err := fsys.OpenFile(name, flag)
 	for tries := 0; c != nil && tries < 3 && (errors.Is(err, unix.EMFILE) || errors.Is(err, unix.ENFILE)); tries++ {
@@ -91,8 +90,8 @@ func (c *Cache) remove(f *File) {
 	c.open = c.open[:len(c.open)-1]
 }
 
-// evict closes n files, if there are so many that nobody holds: those without unsynced
-// writes, else as many others as are synced with one effort.
+// evict closes up to n files that are not held. It prefers files without unsynced writes, and
+// otherwise syncs and closes a batch.
 func (c *Cache) evict(n int) {
 	for _, f := range c.victims(n, false) {
 		if f.evict(false) {
@@ -117,8 +116,8 @@ func (c *Cache) evict(n int) {
 	_ = g.Wait() // a file keeps its own error
 }
 
-// victims chooses up to n files to close, by the clock: a file that was used since the
-// hand passed last is spared once. With dirty they may have unsynced writes.
+// victims chooses up to n files with the clock algorithm: a file used since the hand last passed is
+// spared once. If dirty is set, it includes files with unsynced writes.
 func (c *Cache) victims(n int, dirty bool) []*File {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -10,28 +10,28 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// File is a file that is open when it is used. It implements [disk.File]; its name
-// must stay the same file's until Close, or as long as nothing uses it.
+// File is a [disk.File] that is opened on demand. Its name must refer to the same file for as long as
+// the File is used.
 type File struct {
 	cache *Cache
 	fsys  disk.FS
 	name  string
-	flag  int // for who writes
+	flag  int // open flags for writers
 
 	handle atomic.Pointer[Handle] // nil while it is closed
 	used   atomic.Bool            // since the clock's hand passed
 	dirty  atomic.Bool            // written since the last sync that began after it
-	failed atomic.Pointer[error]  // of the sync before closing
+	failed atomic.Pointer[error]  // error of the sync before an eviction
 
-	mu     sync.Mutex // opening and closing
+	mu     sync.Mutex // serializes opening and closing
 	closed bool
-	slot   int // in Cache.open; of Cache.mu
+	slot   int // index in Cache.open; guarded by Cache.mu
 }
 
 // Handle is an open file that stays open until Release.
 type Handle struct {
 	disk.File
-	holders atomic.Int64 // who uses it, and the File; closed when nobody is left
+	holders atomic.Int64 // users plus the File itself; the last one closes the handle
 }
 
 // Lazy returns a file that is opened at its first use, for reading and writing.
@@ -39,19 +39,19 @@ func (c *Cache) Lazy(fsys disk.FS, name string) *File {
 	return &File{cache: c, fsys: fsys, name: name, flag: os.O_RDWR}
 }
 
-// LazyCreate is Lazy of a file that need not be there: writing, truncating or syncing
-// it makes it, reading does not.
+// LazyCreate is like Lazy, but writing, truncating or syncing creates a missing file. Reading does
+// not.
 func (c *Cache) LazyCreate(fsys disk.FS, name string) *File {
 	return &File{cache: c, fsys: fsys, name: name, flag: os.O_RDWR | os.O_CREATE}
 }
 
-// Name is the name that the file was given.
+// Name returns the file's path.
 func (f *File) Name() string { return f.name }
 
-// Dirty tells if the file was changed since the last sync that succeeded.
+// Dirty reports whether the file was changed since the last sync that succeeded.
 func (f *File) Dirty() bool { return f.dirty.Load() }
 
-// Create makes the file, which must not be there yet nor have been used.
+// Create creates the file, which must not exist or have been used.
 func (f *File) Create() error {
 	h, err := f.open(os.O_RDWR | os.O_CREATE | os.O_EXCL)
 	if err != nil {
@@ -60,13 +60,13 @@ func (f *File) Create() error {
 	return h.Release()
 }
 
-// Hold opens the file if it is not, and keeps it open until the handle is released,
-// also beyond Close. The error is [fs.ErrClosed] after Close.
+// Hold keeps the file open until the handle is released, even past Close. After Close it returns
+// [fs.ErrClosed].
 func (f *File) Hold() (*Handle, error) { return f.hold(os.O_RDWR) }
 
 func (f *File) hold(flag int) (*Handle, error) {
 	if h := f.handle.Load(); h != nil && h.hold() {
-		if !f.used.Load() { // else the line stays in every core's cache
+		if !f.used.Load() { // an unconditional store would bounce the cache line between cores
 			f.used.Store(true)
 		}
 		return h, nil
@@ -74,7 +74,7 @@ func (f *File) hold(flag int) (*Handle, error) {
 	return f.open(flag)
 }
 
-// open returns a handle of a file that was not open a moment ago.
+// open is the slow path of hold.
 func (f *File) open(flag int) (*Handle, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -109,7 +109,7 @@ func (h *Handle) hold() bool {
 	}
 }
 
-// Release gives up a hold. The last one closes the file, if that was closed meanwhile.
+// Release drops a hold. The last one closes the descriptor.
 func (h *Handle) Release() error {
 	if h.holders.Add(-1) > 0 {
 		return nil
@@ -117,10 +117,10 @@ func (h *Handle) Release() error {
 	return h.Close()
 }
 
-// evict closes the file unless it is held or has an owner that just opens or closes it;
-// one with unsynced writes only with dirty, and only after a sync. It tells if it did.
+// evict closes the file and reports whether it did. It skips a file that is held, being opened or
+// being closed. A file with unsynced writes is synced first, and skipped unless dirty is set.
 func (f *File) evict(dirty bool) bool {
-	if !f.mu.TryLock() { // never wait here: the caller may hold another file's
+	if !f.mu.TryLock() { // never wait: the caller may hold another file's mutex
 		return false
 	}
 	defer f.mu.Unlock()
@@ -128,7 +128,7 @@ func (f *File) evict(dirty bool) bool {
 	if h == nil || !h.holders.CompareAndSwap(1, 0) {
 		return false
 	}
-	// From here on nobody uses the file: who wants to waits for mu.
+	// The file is now unused, and new users wait for mu.
 	if f.dirty.Load() {
 		if !dirty || !f.syncForGood(h) {
 			h.holders.Store(1)
@@ -139,12 +139,12 @@ func (f *File) evict(dirty bool) bool {
 	f.cache.remove(f)
 	f.cache.evictions.Add(1)
 	if err := h.Close(); err != nil {
-		f.fail(err) // what it says of writes nobody can know: none is trusted
+		f.fail(err) // any earlier write may have been lost
 	}
 	return true
 }
 
-// syncForGood makes durable what was written; if it cannot, the file has failed.
+// syncForGood syncs the file and marks it as failed on error.
 func (f *File) syncForGood(h *Handle) bool {
 	f.cache.syncs.Add(1)
 	if err := h.Sync(); err != nil {
@@ -157,8 +157,7 @@ func (f *File) syncForGood(h *Handle) bool {
 
 func (f *File) fail(err error) { f.failed.CompareAndSwap(nil, &err) }
 
-// Close closes the file, once nobody holds it any more. What was written need not be
-// durable. The second time it does nothing.
+// Close closes the file once all holds are released. It does not sync. Further calls do nothing.
 func (f *File) Close() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -174,7 +173,7 @@ func (f *File) Close() error {
 	return h.Release()
 }
 
-// holdToChange is Hold for who writes.
+// holdToChange is Hold for writers.
 func (f *File) holdToChange() (*Handle, error) {
 	if failed := f.failed.Load(); failed != nil {
 		return nil, *failed
@@ -182,7 +181,7 @@ func (f *File) holdToChange() (*Handle, error) {
 	return f.hold(f.flag)
 }
 
-// changed gives the hold back after a write that ended with err.
+// changed releases the hold after a write that returned err.
 func (f *File) changed(h *Handle, err error) error {
 	if !f.dirty.Load() {
 		f.dirty.Store(true) // after the write: a sync that began before it does not count

@@ -4,7 +4,7 @@ import (
 	"errors"
 )
 
-// ReadAt implements [disk.File]. A file that is not there is not made.
+// ReadAt implements [disk.File]. It never creates the file.
 func (f *File) ReadAt(p []byte, at int64) (int, error) {
 	h, err := f.Hold()
 	if err != nil {
@@ -56,14 +56,13 @@ func (f *File) Truncate(size int64) error {
 	return f.changed(h, h.Truncate(size))
 }
 
-// Sync implements [disk.File]. It makes durable also what another process wrote. One
-// that fails is final.
+// Sync implements [disk.File]. It also covers writes by other processes. A failure is permanent.
 func (f *File) Sync() error {
 	h, err := f.holdToChange()
 	if err != nil {
 		return err
 	}
-	f.dirty.Store(false) // before the sync: a write that it misses comes after
+	f.dirty.Store(false) // cleared first, so that a concurrent write sets it again
 	if err = h.Sync(); err != nil {
 		f.dirty.Store(true)
 		f.fail(err)
@@ -80,8 +79,7 @@ func (f *File) Forget(off, n int64) error {
 	return errors.Join(h.Forget(off, n), h.Release())
 }
 
-// StartWrite implements [disk.File]. A file that is closed was synced before, if there
-// was anything to write.
+// StartWrite implements [disk.File]. An evicted file has already been synced.
 func (f *File) StartWrite(off, n int64) error {
 	h := f.handle.Load()
 	if h == nil || !h.hold() {

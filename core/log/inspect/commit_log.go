@@ -70,7 +70,7 @@ func (d *dumper) frame(f ring.Inspected) {
 		first, last := int64(-1), int64(-1)
 		for b, err := range record.Split(f.Payload) {
 			if err != nil {
-				break // Whole says so
+				break // reported through f.Whole
 			}
 			if first < 0 {
 				first = b.BaseOffset()

@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// entries reads an index file; one that is not there has none: that of an active
-// segment is in the broker's memory.
+// entries reads an index file. A missing file is not a problem: an active segment's index may exist
+// only in the broker's memory.
 func (d *dumper) entries(base int64, suffix string, width int) []logfile.IndexEntry {
 	name := logfile.Name(d.dir, base, suffix)
 	b, err := disk.ReadFile(d.fsys, name)
@@ -72,8 +72,8 @@ func (d *dumper) timeIndex(base, end int64) {
 	}
 }
 
-// txnIndex prints the aborted transactions whose markers are in a segment. Each entry
-// must have its marker; a marker has none if it ended nothing.
+// txnIndex prints the aborted transactions whose markers are in a segment. Every entry must have a
+// marker, but the marker of an empty transaction has no entry.
 func (d *dumper) txnIndex(base int64, markers map[int64]record.Batch) {
 	name := logfile.Name(d.dir, base, logfile.TxnIndexSuffix)
 	b, err := disk.ReadFile(d.fsys, name)

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// DumpOptions says what DumpDir prints.
+// Options selects what is printed.
 type Options struct {
 	// Records prints the records of each batch too.
 	Records bool
@@ -21,8 +21,7 @@ type Options struct {
 	Verify bool
 	// Indexes prints the entries of the indexes too.
 	Indexes bool
-	// JSON prints an object on a line of its own for everything there is, with its kind
-	// and the file it is in.
+	// JSON prints one object per line, each with its kind and file.
 	JSON bool
 }
 
@@ -31,7 +30,7 @@ type dumper struct {
 	fsys     disk.FS
 	dir      string
 	w        *bufio.Writer // keeps the first error until Flush
-	at       string        // name of the file that lines are of
+	at       string        // name of the file being printed
 	opts     Options
 	problems []error
 	gaps     bool // offsets may be missing
@@ -47,7 +46,7 @@ func (d *dumper) problem(format string, args ...any) {
 	d.text("PROBLEM: %v\n", err)
 }
 
-// finish gives the problems, if they are asked for.
+// finish flushes the output. With Verify it returns the problems as an error.
 func (d *dumper) finish() error {
 	if err := d.w.Flush(); err != nil {
 		return err
@@ -58,11 +57,11 @@ func (d *dumper) finish() error {
 	return nil
 }
 
-// DumpLine prints names and values that belong to one thing in a file, whose kind JSON tells.
+// Line prints one item as pairs of names and values. kind appears only in JSON.
 type Line func(kind string, pairs ...any)
 
-// DumpFile prints a file that another package knows how to read, as DumpDir prints those of a
-// log. An error of read is a problem of the file.
+// File prints a file that another package decodes. An error from read is reported as a problem with
+// the file.
 func File(w io.Writer, name string, opts Options, read func(Line) error) error {
 	d := &dumper{dir: filepath.Dir(name), w: bufio.NewWriter(w), opts: opts}
 	d.file(filepath.Base(name), "")
@@ -72,18 +71,17 @@ func File(w io.Writer, name string, opts Options, read func(Line) error) error {
 	return d.finish()
 }
 
-// quoted is bytes that a person may want to read: a Go string in text, a string or
-// null in JSON.
+// quoted is printed as a Go string in text, and as a string or null in JSON.
 type quoted []byte
 
-// text prints to the text form; Flush returns the error.
+// text prints unless the output is JSON. Flush returns any error.
 func (d *dumper) text(format string, args ...any) {
 	if !d.opts.JSON {
 		_, _ = fmt.Fprintf(d.w, format, args...)
 	}
 }
 
-// file begins a file: what follows is of it. Text names the files of records only.
+// file starts the output for a file. The small state files get no heading.
 func (d *dumper) file(name, header string) {
 	d.at = name
 	switch name {
@@ -113,7 +111,7 @@ func (d *dumper) line(kind, prefix string, pairs ...any) {
 	d.text("\n")
 }
 
-// say is line with a sentence for people, which has the values in their order.
+// say is like line, but text output formats the values into sentence.
 func (d *dumper) say(kind, sentence string, pairs ...any) {
 	if d.opts.JSON {
 		d.object(kind, pairs)

@@ -28,7 +28,7 @@ func Partition(fsys disk.FS, w io.Writer, dir string, opts Options) error {
 	return d.finish()
 }
 
-// partition prints the log with files of these names.
+// partition prints a log, given the names of its files.
 func (d *dumper) partition(names []string) {
 	d.state()
 	var bases, snapshots []int64
@@ -57,7 +57,7 @@ func (d *dumper) partition(names []string) {
 	}
 }
 
-// state prints what the log remembers besides its records.
+// state prints the small state files.
 func (d *dumper) state() {
 	if id, ok, err := logfile.ReadTopicID(d.fsys, d.dir); err != nil {
 		d.problem("%w", err)
@@ -143,7 +143,7 @@ func (d *dumper) segment(base int64) (end int64) {
 	return end
 }
 
-// batch prints one batch in the words of Kafka's tool.
+// batch prints one batch with the field names of Kafka's tool.
 func (d *dumper) batch(b record.Batch, at int64) {
 	kind := "CreateTime"
 	if b.IsLogAppendTime() {

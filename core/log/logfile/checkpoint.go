@@ -12,28 +12,26 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// checkpoint is what a log remembers besides its records.
+// Checkpoint is the content of log-checkpoint.
 type Checkpoint struct {
-	// start is the first offset that is readable; segments below it may be gone.
+	// Start is the first readable offset. Segments below it may be missing.
 	Start int64
-	// recoveryPoint is the base of a segment: everything before it is on stable
-	// storage and complete, so damage there was not left by a crash.
+	// RecoveryPoint is the base offset of a segment. Everything before it is durable, so damage there
+	// cannot be a torn write.
 	RecoveryPoint int64
-	// gaps says that offsets may be missing between batches: the log was compacted,
-	// here or where it was copied from. Else every batch begins where the one before
-	// it ends, and what does not is damaged.
+	// Gaps is set if this log, or one it was copied from, was compacted. Otherwise a missing offset
+	// counts as damage.
 	Gaps bool
-	// clean is the offset before which a compaction has seen every record: no key has
-	// two there. 0 without gaps.
+	// Clean is the offset up to which the log is compacted: no key occurs twice below it. It is 0
+	// unless Gaps is set.
 	Clean int64
 }
 
-// checkpointVersion is the first line of the files that this package invented.
-// Version 0 had no checksum at the end, and is still read.
+// Version is the format version of log-checkpoint and clean-shutdown. Version 0 has no checksum and is
+// still readable.
 const Version = 1
 
-// withChecksum is a small file: the version, text, and if the version has one the
-// CRC-32C of both.
+// withChecksum frames text with a version line and, from version 1 on, a CRC-32C line.
 func withChecksum(version int, text string) []byte {
 	b := fmt.Appendf(nil, "%d\n%s", version, text)
 	if version == 0 {
@@ -42,8 +40,8 @@ func withChecksum(version int, text string) []byte {
 	return fmt.Appendf(b, "crc %08x\n", checksum(b))
 }
 
-// versionOf returns the version of a file of withChecksum. In every version above 0 it is the
-// first line, and the last one is the checksum; ok is false if that does not match.
+// versionOf returns the version of a file written by withChecksum. ok is false unless the checksum
+// matches. Future versions keep this framing.
 func versionOf(b []byte) (version int, ok bool) {
 	const last = len("crc 00000000\n")
 	body := len(b) - last
@@ -54,7 +52,7 @@ func versionOf(b []byte) (version int, ok bool) {
 	return version, err == nil
 }
 
-// readsAs tells if b is what encode makes of a version that can be read.
+// readsAs reports whether b equals the encoding in any readable version.
 func readsAs(b []byte, encode func(version int) []byte) bool {
 	for version := range Version + 1 {
 		if bytes.Equal(b, encode(version)) {
@@ -64,6 +62,7 @@ func readsAs(b []byte, encode func(version int) []byte) bool {
 	return false
 }
 
+// Encode returns the file content in the given format version.
 func (c Checkpoint) Encode(version int) []byte {
 	text := fmt.Sprintf("start %d\nrecovery-point %d\n", c.Start, c.RecoveryPoint)
 	if c.Gaps {
@@ -72,7 +71,7 @@ func (c Checkpoint) Encode(version int) []byte {
 	return withChecksum(version, text)
 }
 
-// readCheckpoint reads log-checkpoint; without one everything begins at 0.
+// ReadCheckpoint reads log-checkpoint. A missing file yields the zero Checkpoint.
 func ReadCheckpoint(fsys disk.FS, dir string) (c Checkpoint, err error) {
 	name := filepath.Join(dir, CheckpointFile)
 	b, err := disk.ReadFile(fsys, name)
@@ -106,19 +105,20 @@ func decodeClean(b []byte) (gaps bool, clean int64, err error) {
 	return true, clean, err
 }
 
-// cleanMarker says how a log looked when it was closed. Open believes it only if
-// the log still looks so: a marker whose removal a power cut undid does no harm.
+// CleanMarker describes a log at the time it was closed. Recovery trusts it only if the log still
+// matches, so a marker restored by a power cut is harmless.
 type CleanMarker struct {
 	End        int64 // offset
 	ActiveBase int64 // offset
 	ActiveSize int64 // bytes
 }
 
+// Encode returns the file content in the given format version.
 func (m CleanMarker) Encode(version int) []byte {
 	return withChecksum(version, fmt.Sprintf("end %d\nactive %d %d\n", m.End, m.ActiveBase, m.ActiveSize))
 }
 
-// readCleanMarker reads clean-shutdown; ok is false if there is none that can be read.
+// ReadCleanMarker reads clean-shutdown. ok is false if the file is missing or unreadable.
 func ReadCleanMarker(fsys disk.FS, dir string) (m CleanMarker, ok bool) {
 	b, err := disk.ReadFile(fsys, filepath.Join(dir, CleanFile))
 	if err != nil {

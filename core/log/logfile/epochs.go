@@ -11,13 +11,13 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// epochStart says at which offset a leader epoch begins.
+// EpochStart is the offset at which a leader epoch starts.
 type EpochStart struct {
 	Epoch int32
 	Start int64
 }
 
-// encodeEpochs is Kafka's leader-epoch-checkpoint: version, count, one line for each.
+// EncodeEpochs returns Kafka's leader-epoch-checkpoint: the version, the count and one line per epoch.
 func EncodeEpochs(epochs []EpochStart) []byte {
 	b := fmt.Appendf(nil, "0\n%d\n", len(epochs))
 	for _, e := range epochs {
@@ -26,7 +26,7 @@ func EncodeEpochs(epochs []EpochStart) []byte {
 	return b
 }
 
-// decodeEpochs reads what encodeEpochs writes.
+// DecodeEpochs is the inverse of EncodeEpochs.
 func DecodeEpochs(b []byte) ([]EpochStart, error) {
 	lines := strings.Split(strings.TrimSuffix(string(b), "\n"), "\n")
 	if len(lines) < 2 || lines[0] != "0" || lines[1] != strconv.Itoa(len(lines)-2) {
@@ -46,7 +46,7 @@ func DecodeEpochs(b []byte) ([]EpochStart, error) {
 	return epochs, nil
 }
 
-// readEpochs reads leader-epoch-checkpoint; no file means no epochs.
+// ReadEpochs reads leader-epoch-checkpoint. A missing file means no epochs.
 func ReadEpochs(fsys disk.FS, dir string) ([]EpochStart, error) {
 	name := filepath.Join(dir, EpochsFile)
 	b, err := disk.ReadFile(fsys, name)

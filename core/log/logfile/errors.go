@@ -7,15 +7,15 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// CorruptError says that a file of the log is damaged where a crash cannot have
-// damaged it: what was there had been on stable storage. Nothing was changed.
+// CorruptError reports damage to data that had been durable, which a crash cannot explain. No file was
+// changed.
 type CorruptError struct {
 	File   string // path
 	Offset int64  // position of the damage in File, in bytes
 	Reason string
 }
 
-// Error says what is damaged and how to go on.
+// Error describes the damage and how to recover.
 func (e *CorruptError) Error() string {
 	last := ", or start once with --unsafe-truncate, which ends the partition there: what was acknowledged behind it is lost"
 	if filepath.Base(e.File) == MetadataFile {
@@ -24,11 +24,11 @@ func (e *CorruptError) Error() string {
 	return fmt.Sprintf("%s is damaged at byte %d: %s; if other replicas of the partition are alive, move its directory away and start again to have it copied from them, else restore the file from a backup%s", e.File, e.Offset, e.Reason, last)
 }
 
-// Unwrap makes it an ErrDamaged.
+// Unwrap returns disk.ErrDamaged.
 func (e *CorruptError) Unwrap() error { return disk.ErrDamaged }
 
-// damage says why the bytes at pos are not a batch. It is what a torn write looks
-// like, so the caller decides what it means.
+// Damage explains why the bytes at Pos are not a valid batch. A torn write looks the same, so the
+// caller decides whether it is corruption.
 type Damage struct {
 	Pos    int64
 	Reason string

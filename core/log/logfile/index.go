@@ -2,13 +2,13 @@ package logfile
 
 import "encoding/binary"
 
-// Entry sizes in bytes. Both kinds begin with what they are searched by.
+// Index entry sizes in bytes. Both kinds start with their search key.
 const (
 	OffsetEntrySize = 8  // relative offset uint32, position uint32
 	TimeEntrySize   = 12 // timestamp int64, relative offset uint32
 )
 
-// indexEntry is one entry of either kind; the other kind's fields are zero.
+// IndexEntry is an entry of an offset index or a time index. The unused field is zero.
 type IndexEntry struct {
 	Timestamp int64
 	Relative  uint32 // offset minus the segment's base

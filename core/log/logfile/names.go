@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// Names of the files in a log's directory. Those with a base offset in front are
-// a segment's.
+// File names in a log's directory. The suffixes follow an offset; see Name.
 const (
 	LogSuffix       = ".log"
 	IndexSuffix     = ".index"
@@ -17,8 +16,8 @@ const (
 	SnapshotSuffix  = ".snapshot"
 	DeletedSuffix   = ".deleted"
 
-	// Behind the names of a segment's files: written by a compaction and not complete;
-	// complete, and about to take the place of those without.
+	// Compaction appends these to a segment's file names: the first while it writes the files, and the
+	// second once they are complete.
 	CleanedSuffix = ".cleaned"
 	SwapSuffix    = ".swap"
 
@@ -28,12 +27,12 @@ const (
 	CleanFile      = "clean-shutdown"
 )
 
-// offsetName is Kafka's name for a file of an offset: 20 digits and the suffix.
+// Name returns Kafka's path for a file named after an offset: 20 digits and the suffix.
 func Name(dir string, offset int64, suffix string) string {
 	return filepath.Join(dir, fmt.Sprintf("%020d%s", offset, suffix))
 }
 
-// parseOffsetName is the offset of a file name with that suffix.
+// ParseName returns the offset in a file name, and whether the name has that form and suffix.
 func ParseName(name, suffix string) (int64, bool) {
 	digits, ok := strings.CutSuffix(name, suffix)
 	if !ok || len(digits) != 20 {

@@ -19,8 +19,8 @@ const scanChunk = 8 << 10
 // verifyChunk is the same when whole batches are read.
 const verifyChunk = 256 << 10
 
-// scanner walks over the batches of a file, in order. It reads headers only, or
-// whole batches with their CRC if verify is set.
+// Scanner iterates over the batches of a file. It reads only headers unless Verify is set, in which
+// case it reads whole batches and checks their CRCs.
 type Scanner struct {
 	File     io.ReaderAt
 	Pos      int64 // of the next batch
@@ -33,10 +33,8 @@ type Scanner struct {
 	mem   []byte
 }
 
-// next returns the batch at pos, and moves behind it. Without verify only the
-// batch's header is there. The batch is valid until the following call. At the
-// limit it returns nil; what is no batch is a *damage, everything else an error of
-// the disk.
+// Next returns the batch at Pos and advances past it. The batch is valid until the next call, and nil
+// at Limit. Invalid bytes yield a *Damage; any other error comes from the disk.
 func (s *Scanner) Next() (batch record.Batch, at int64, err error) {
 	at = s.Pos
 	left := s.Limit - at
@@ -74,7 +72,7 @@ func (s *Scanner) Next() (batch record.Batch, at int64, err error) {
 	return b, at, nil
 }
 
-// bytes returns n bytes of the file, from the buffer if they are there.
+// Bytes returns n bytes of the file, from the buffer if possible.
 func (s *Scanner) Bytes(at int64, n int) ([]byte, error) {
 	if off := at - s.bufAt; off >= 0 && off+int64(n) <= int64(len(s.buf)) {
 		return s.buf[off : off+int64(n)], nil
@@ -101,7 +99,7 @@ func (s *Scanner) Bytes(at int64, n int) ([]byte, error) {
 
 var scanners = sync.Pool{New: func() any { return &Scanner{mem: make([]byte, scanChunk)} }}
 
-// borrowScanner returns a header scanner from the pool; give it back with release.
+// BorrowScanner returns a header scanner from a pool. The caller must call Release.
 func BorrowScanner(f io.ReaderAt, pos, limit int64, maxBatch int) *Scanner {
 	s := scanners.Get().(*Scanner) //nolint:errcheck // the pool holds nothing else
 	*s = Scanner{File: f, Pos: pos, Limit: limit, MaxBatch: maxBatch, mem: s.mem}

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// encodeTopicID is Kafka's partition.metadata.
+// EncodeTopicID returns the content of Kafka's partition.metadata.
 func EncodeTopicID(id [16]byte) []byte {
 	return fmt.Appendf(nil, "version: 0\ntopic_id: %s", base64.RawURLEncoding.EncodeToString(id[:]))
 }

@@ -7,13 +7,12 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// AbortedTransaction is a transaction that was aborted: the records of its producer
-// from First to Last are not for readers of committed records.
+// AbortedTransaction is a range of one producer's records that read_committed consumers skip.
 type AbortedTransaction struct {
 	ProducerID int64
 	First      int64 // offset of its first record
 	Last       int64 // offset of the marker
-	LastStable int64 // where the last stable offset was to be behind the marker
+	LastStable int64 // the last stable offset once the marker is committed
 }
 
 // An entry of a transaction index, Kafka's version 0, all big endian.
@@ -50,12 +49,12 @@ func DecodeAborted(e []byte) (AbortedTransaction, error) {
 	return AbortedTransaction{ProducerID: number(0), First: number(1), Last: number(2), LastStable: number(3)}, nil
 }
 
-// follows tells if an entry may come after one whose marker is at offset last.
+// Follows reports whether a is plausible after an entry whose marker is at offset last.
 func (a AbortedTransaction) Follows(last int64) bool {
 	return a.Last > last && a.First >= 0 && a.First < a.Last && a.LastStable >= 0 && a.LastStable <= a.Last+1
 }
 
-// endedBy tells if b is the marker that an entry speaks of. b may be nil.
+// EndedBy reports whether b is the abort marker of a. b may be nil.
 func (a AbortedTransaction) EndedBy(b record.Batch) bool {
 	if b == nil || b.LastOffset() != a.Last || b.ProducerID() != a.ProducerID {
 		return false

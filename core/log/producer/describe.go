@@ -6,14 +6,14 @@ import (
 	"slices"
 )
 
-// Producer is the state of one idempotent producer.
+// Info describes one idempotent producer.
 type Info struct {
 	ID               int64
 	Epoch            int16
 	LastSequence     int32 // -1 if it has written nothing in this epoch
 	LastOffset       int64 // of its last batch, or -1
 	LastTimestamp    int64 // of its last batch, milliseconds
-	CoordinatorEpoch int32 // -1
+	CoordinatorEpoch int32 // the highest in its markers, or -1
 	CurrentTxnFirst  int64 // first offset of its open transaction, or -1
 }
 
@@ -53,7 +53,6 @@ func (ps *State) LastOffsets(highWatermark int64) map[int64]int64 {
 	return last
 }
 
-// sorted is all of them by id.
 func (ps *State) sorted() []*entry {
 	return slices.SortedFunc(maps.Values(ps.known), func(a, b *entry) int { return cmp.Compare(a.id, b.id) })
 }

@@ -8,11 +8,11 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// producerBatches is how many batches of a producer are remembered: as many as a
-// client may have in flight (max.in.flight.requests.per.connection).
+// maxBatches is the number of batches remembered per producer. It equals the most that a client may
+// have in flight (max.in.flight.requests.per.connection).
 const maxBatches = 5
 
-// producerBatch is one batch of an idempotent producer.
+// Batch is a remembered batch of an idempotent producer.
 type Batch struct {
 	lastSequence int32
 	offsetDelta  int32
@@ -30,11 +30,11 @@ func (b Batch) firstSequence() int32 {
 	return b.lastSequence - b.offsetDelta
 }
 
-// producer is the state of one idempotent producer. It is a value: copies are independent.
+// entry is the state of one producer. Copies are independent.
 type entry struct {
 	id               int64
 	epoch            int16
-	n                int8 // batches
+	n                int8 // number of batches
 	coordinatorEpoch int32
 	txnFirst         int64             // first offset of the open transaction, or -1
 	timestamp        int64             // of the last batch, milliseconds
@@ -72,11 +72,11 @@ func (p *entry) duplicate(b record.Batch) *Batch {
 	return nil
 }
 
-// check tells if b may follow. A producer that is not known (p is nil) may begin
-// with any sequence: its state may have expired or been deleted with its records.
+// check returns an error unless b may come next. An unknown producer (p is nil) may start at any
+// sequence, because its state may have expired or been deleted with its records.
 //
-// A marker may begin a later epoch of the producer, which fences it (KIP-890); one of a
-// coordinator that was replaced is refused.
+// A marker may start a later producer epoch, which fences the old one (KIP-890). Markers from a
+// replaced coordinator are refused.
 func (p *entry) check(b record.Batch, m Marker) error {
 	epoch, first := b.ProducerEpoch(), b.BaseSequence()
 	switch {
@@ -89,7 +89,7 @@ func (p *entry) check(b record.Batch, m Marker) error {
 			"marker for producer %d is of coordinator epoch %d, one of epoch %d has written here", p.id, m.CoordinatorEpoch, p.coordinatorEpoch)
 	case b.IsControl():
 		return nil
-	case first == record.NoSequence: // a coordinator's
+	case first == record.NoSequence: // written by a coordinator
 		return nil
 	case epoch > p.epoch && first != 0:
 		return protocol.Errorf(protocol.OutOfOrderSequenceNumber,
@@ -103,12 +103,11 @@ func (p *entry) check(b record.Batch, m Marker) error {
 	return nil
 }
 
-// add notes batch b, whose first record has offset base, and its marker. It checks
-// nothing: what is in the log is true.
+// add records batch b, which starts at offset base. It does not validate: the log is authoritative.
 func (p *entry) add(b record.Batch, m Marker, base int64, now time.Time) {
 	p.seen = now
 	if b.IsControl() && !m.ok {
-		return // of another kind, which says nothing of the producer
+		return // other control batches do not affect the producer
 	}
 	p.timestamp = b.MaxTimestamp()
 	if b.ProducerEpoch() != p.epoch {
@@ -138,12 +137,11 @@ func (p *entry) add(b record.Batch, m Marker, base int64, now time.Time) {
 	p.n++
 }
 
-// unknownOffset stands for the last offset of a producer of which only batches at or
-// above the high watermark are remembered.
+// UnknownOffset means that all remembered batches of a producer are at or above the high watermark.
 const UnknownOffset = -2
 
-// lastBefore is the end of the last batch below a high watermark. What lies above may be
-// truncated, and then the one before is the last trace of the producer.
+// lastBefore returns the last offset of the last batch below the high watermark. Later batches may be
+// truncated, which would leave this one as the producer's last trace.
 func (p *entry) lastBefore(committed int64) int64 {
 	for _, b := range slices.Backward(p.batches[:p.n]) {
 		if b.LastOffset < committed {

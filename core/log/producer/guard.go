@@ -7,13 +7,12 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// TransactionGuard is what the sequence of a producer's batches cannot tell: whether a
-// batch or a marker belongs to the producer's current transaction, or was on its way since
-// an earlier one.
+// TransactionGuard supplies what sequence numbers cannot: whether a batch or marker belongs to the
+// producer's current transaction or was delayed from an earlier one.
 type TransactionGuard struct {
-	// Verified is when the append's sender began to ask the transaction coordinator, which
-	// confirmed that the partition is part of the transaction. Zero: it did not ask, because the
-	// transaction had records here already. It counts for batches only.
+	// Verified is when the broker started the request in which the coordinator confirmed that the
+	// partition is part of the transaction. It is zero if the transaction already had records here.
+	// Markers ignore it.
 	Verified time.Time
 	// Bumped is set if the transaction's marker starts a new epoch of its producer (KIP-890). Once the
 	// producer has written in that epoch, the marker is a late copy.

@@ -27,13 +27,13 @@ func (ps *State) Decide(highWatermark int64) {
 // OpenTransactions returns the number of transactions that have records but no marker.
 func (ps *State) OpenTransactions() int { return ps.txns.count() }
 
-// none is the offset of a transaction that there is not.
+// none means that there is no such transaction.
 const none = math.MaxInt64
 
-// undecided is the transactions that hold back the last stable offset. Written under
-// the log's mutex, read by anybody; its own mutex comes last and is held over nothing.
+// undecided tracks the transactions that hold back the last stable offset. It is safe for concurrent
+// use and calls nothing while it holds its mutex.
 type undecided struct {
-	first atomic.Int64 // first offset of all of them, or none
+	first atomic.Int64 // the lowest offset of any of them, or none
 	next  atomic.Int64 // the first marker of ended, or none
 
 	mu    sync.Mutex
@@ -55,7 +55,7 @@ func (u *undecided) decide(highWatermark int64) {
 	u.publish()
 }
 
-// begin notes a transaction, which has its first record behind all others.
+// begin adds a transaction that starts after all others.
 func (u *undecided) begin(first int64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -63,8 +63,8 @@ func (u *undecided) begin(first int64) {
 	u.publish()
 }
 
-// end notes the marker of a transaction. It returns where the last stable offset is
-// to be once the marker is behind the high watermark.
+// end records a transaction's marker and returns what the last stable offset will be once the marker
+// is committed.
 func (u *undecided) end(first, marker int64) (lastStable int64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -79,7 +79,7 @@ func (u *undecided) end(first, marker int64) (lastStable int64) {
 	return marker + 1
 }
 
-// reset begins anew with the first offsets of open transactions.
+// reset replaces the state with the first offsets of the open transactions.
 func (u *undecided) reset(open []int64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -5,13 +5,13 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// marker is the transaction marker of a control batch; not ok for any other batch.
+// Marker is the transaction marker of a batch. The zero value means that the batch is not a marker.
 type Marker struct {
 	record.Marker
 	ok bool
 }
 
-// markerOf returns the marker of a whole batch. The error is a *protocol.Error.
+// MarkerOf returns the marker of a complete batch. Errors are of type *protocol.Error.
 func MarkerOf(b record.Batch) (Marker, error) {
 	if !b.IsControl() {
 		return Marker{}, nil

@@ -24,9 +24,9 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func checksum(b []byte) uint32 { return crc32.Checksum(b, castagnoli) }
 
-// encode is Kafka's producer snapshot, version 1. Kafka remembers one batch of
-// each producer in it; here a producer has an entry for every batch that is
-// remembered, the oldest first. Kafka reads that too: the last entry wins.
+// Snapshot encodes the state as Kafka's producer snapshot, version 1. Kafka writes one entry per
+// producer; this writes one per remembered batch, oldest first, so that all in-flight retries survive
+// a restart. Kafka can read it because the last entry wins.
 func (ps *State) Snapshot() []byte {
 	b := make([]byte, snapshotHeaderSize, snapshotHeaderSize+len(ps.known)*snapshotEntrySize)
 	count := 0
@@ -53,7 +53,7 @@ func (ps *State) Snapshot() []byte {
 	return b
 }
 
-// load replaces the state by a snapshot's.
+// Load replaces the state with a snapshot. On error the state is unchanged.
 func (ps *State) Load(b []byte, now time.Time) error {
 	entries, err := decodeSnapshot(b)
 	if err != nil {

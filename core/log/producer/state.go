@@ -40,7 +40,7 @@ func (ps *State) Replace(from *State) {
 	ps.txns.reset(from.txns.open)
 }
 
-// begin starts an append, or a replay: what a former one left pending is forgotten.
+// Begin starts the validation of an append by discarding all staged batches.
 func (ps *State) Begin() { ps.pending = ps.pending[:0] }
 
 // Check validates b, whose marker is m, against its producer's state and the staged batches. If b is a
@@ -59,7 +59,7 @@ func (ps *State) Check(b record.Batch, m Marker, guard *TransactionGuard, now ti
 	return nil, guard.check(p, b, m)
 }
 
-// stage notes batch b as part of the append under way.
+// Stage makes b, which will start at offset base, visible to later checks of the same append.
 func (ps *State) Stage(b record.Batch, m Marker, base int64, now time.Time) {
 	id := b.ProducerID()
 	p := ps.find(id, now)
@@ -74,8 +74,8 @@ func (ps *State) Stage(b record.Batch, m Marker, base int64, now time.Time) {
 	p.add(b, m, base, now)
 }
 
-// note notes a whole batch of a producer: the producer's state, and the transaction that
-// the batch begins or ends. ok tells if it aborted one.
+// Apply updates the state with a producer's batch that is in the log. A control batch must be
+// complete; otherwise the header suffices. ok reports whether b aborted a transaction.
 func (ps *State) Apply(b record.Batch, now time.Time) (aborted AbortedTransaction, ok bool, err error) {
 	m, err := MarkerOf(b)
 	if err != nil {
@@ -92,8 +92,8 @@ func (ps *State) Apply(b record.Batch, now time.Time) (aborted AbortedTransactio
 	return aborted, false, nil
 }
 
-// replay notes a batch of a producer that is in the log. It returns the first offset of
-// the transaction that was open before, and of the one that is now; -1 for none.
+// replay updates b's producer and returns the first offset of its open transaction before and after,
+// or -1 for none.
 func (ps *State) replay(b record.Batch, m Marker, now time.Time) (before, after int64) {
 	ps.Begin()
 	before = -1
@@ -106,7 +106,7 @@ func (ps *State) replay(b record.Batch, m Marker, now time.Time) (before, after 
 	return before, after
 }
 
-// find returns the state of a producer as the append under way would leave it, or nil.
+// find returns a producer's state including the staged batches, or nil.
 func (ps *State) find(id int64, now time.Time) *entry {
 	for i := len(ps.pending) - 1; i >= 0; i-- {
 		if ps.pending[i].id == id {
@@ -148,14 +148,14 @@ func (ps *State) expired(p *entry, now time.Time) bool {
 	return p.txnFirst < 0 && now.Sub(p.seen) >= ps.limits.Expiry
 }
 
-// expire forgets those that wrote nothing for too long.
+// Expire forgets idle producers without an open transaction.
 func (ps *State) Expire(now time.Time) {
 	maps.DeleteFunc(ps.known, func(_ int64, p *entry) bool { return ps.expired(p, now) })
 }
 
-// evict makes room: it forgets the expired, or else the sixteenth that wrote
-// nothing for the longest. Those with an open transaction stay, whatever the limit:
-// the last stable offset waits for them.
+// evict frees space by forgetting expired producers or, failing that, the sixteenth of them that have
+// been idle longest. Producers with an open transaction always stay, because the last stable offset
+// depends on them.
 func (ps *State) evict(now time.Time) {
 	ps.Expire(now)
 	if len(ps.known) < ps.limits.Max {

@@ -54,9 +54,8 @@ func (OS) SyncDir(dir string) error { return datadir.Sync(dir) }
 // lockFile is the file in a locked directory that carries the lock.
 const lockFile = "lock"
 
-// Lock implements FS. It locks a file in the directory and the directory itself: NFS
-// has no lock for directories that other machines see, and versions before the file
-// lock only the directory.
+// Lock implements FS. It locks both a file and the directory itself: NFS does not share directory
+// locks between machines, and older versions lock only the directory.
 func (OS) Lock(dir string) (io.Closer, error) {
 	d, err := os.Open(dir)
 	if err != nil {
@@ -91,7 +90,7 @@ func (f osFile) Size() (int64, error) {
 	return info.Size(), nil
 }
 
-// control calls op with the descriptor, again as long as signals interrupt it.
+// control calls op with the descriptor and retries if a signal interrupts it.
 func (f osFile) control(name string, op func(fd int) error) error {
 	raw, err := f.SyscallConn()
 	if err != nil {
@@ -115,8 +114,7 @@ func (f osFile) Sync() error { return f.control("fdatasync", unix.Fdatasync) }
 
 func (f osFile) Forget(off, n int64) error { return datadir.Forget(f.File, off, n) }
 
-// StartWrite does not take the error of an earlier write away from a later Sync, as it
-// would if it waited for the writes.
+// StartWrite must not wait for the writes. Waiting would consume their errors and hide them from Sync.
 func (f osFile) StartWrite(off, n int64) error {
 	return f.control("sync_file_range", func(fd int) error { return unix.SyncFileRange(fd, off, n, unix.SYNC_FILE_RANGE_WRITE) })
 }
@@ -144,8 +142,7 @@ func (f osFile) WritevAt(pieces [][]byte, off int64) (written int64, err error) 
 	return written, nil
 }
 
-// advance returns what is left of pieces after n bytes; what the caller gave stays
-// as it is.
+// advance returns pieces without their first n bytes. It does not modify the argument.
 func advance(pieces [][]byte, n int) [][]byte {
 	for len(pieces) > 0 && n >= len(pieces[0]) {
 		n -= len(pieces[0])

@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// ErrDamaged is in the error for every file that had been on disk and cannot be used any more.
-// Another attempt finds the same.
+// ErrDamaged is wrapped by every error about a file that was durable and is now unusable. Retrying
+// does not help.
 var ErrDamaged = errors.New("damaged file")
 
 // VersionError is returned for a file whose format this version of Quorate does not know.

@@ -11,12 +11,11 @@ import (
 	"sync"
 )
 
-// maxSmallFile bounds what ReadFile takes into memory, in bytes: above the
-// largest file that is read as a whole.
+// maxSmallFile is the largest file that ReadFile accepts, in bytes.
 const maxSmallFile = 1 << 30
 
-// smallFile is how many bytes are read before it is asked how many there are: there is a
-// file of less for everything that a log has, and a start reads all of them.
+// smallFile is how many bytes ReadFile reads before it asks for the size. Most files read at startup
+// are smaller, which saves a system call each.
 const smallFile = 4 << 10
 
 var scratches = sync.Pool{New: func() any { return new([smallFile]byte) }}
@@ -32,7 +31,7 @@ func ReadFile(fsys FS, name string) (b []byte, err error) {
 	defer scratches.Put(scratch)
 	n, err := f.ReadAt(scratch[:], 0)
 	if errors.Is(err, io.EOF) {
-		return bytes.Clone(scratch[:n]), nil // also of nothing: that is not nil
+		return bytes.Clone(scratch[:n]), nil // non-nil even for an empty file
 	}
 	if err != nil {
 		return nil, err
@@ -86,7 +85,7 @@ func ReplaceFile(fsys FS, name string, b []byte) error {
 	return fsys.SyncDir(filepath.Dir(name))
 }
 
-// RemoveIfThere removes a file that may not be there.
+// RemoveIfThere removes a file if it exists.
 func RemoveIfThere(fsys FS, name string) error {
 	if err := fsys.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

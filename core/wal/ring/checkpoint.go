@@ -38,8 +38,8 @@ func (c checkpoint) encode() []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// checkpointVersion returns the version of a checkpoint. In every version the first bytes are
-// the magic and the version, and the last four are the CRC; ok is false if they are not.
+// checkpointVersion returns the version of a checkpoint. Every version starts with the magic and
+// version and ends with a CRC; ok is false if they are invalid.
 func checkpointVersion(b []byte) (v int, ok bool) {
 	body := len(b) - 4
 	if body < 8 || string(b[:4]) != checkpointMagic || binary.BigEndian.Uint32(b[body:]) != crc32.Checksum(b[:body], castagnoli) {
@@ -64,7 +64,7 @@ func decodeCheckpoint(b []byte) (c checkpoint, ok bool) {
 	return c, possible(c.sequence, c.lsn)
 }
 
-// readCheckpoint reads dir's; ok is false if there is none.
+// readCheckpoint reads the checkpoint in dir. ok is false if there is none.
 func readCheckpoint(fsys disk.FS, dir string) (c checkpoint, ok bool, err error) {
 	name := filepath.Join(dir, checkpointName)
 	b, err := disk.ReadFile(fsys, name)

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// zeros is what pads and new files are made of. Nobody writes to it.
+// zeros is the read-only content of padding and new files.
 var zeros [1 << 20]byte
 
-// Commit writes the frames of a round, and makes them durable. An error is final.
-// One goroutine at a time.
+// Commit writes the frames of a round and makes them durable. An error is permanent. Calls must not
+// overlap.
 func (r *Ring) Commit(round *Round) error {
 	round.filling.Wait()
 	if len(round.headers) == 0 {
@@ -59,8 +59,7 @@ func padFrame(n int, p place) []byte {
 	return h
 }
 
-// fileFor is the file with room for size bytes at pos: the current one or another,
-// whole, that no replay needs.
+// fileFor returns a file with room for size bytes: the current one, or one that no replay needs.
 func (r *Ring) fileFor(size int64) (*file, error) {
 	if r.current != nil && r.pos+size <= r.current.size {
 		return r.current, nil
@@ -98,9 +97,9 @@ func (r *Ring) free() (best *file) {
 	return best
 }
 
-// Prepare makes a file ahead and writes it with zeros, if the current one is well
-// begun, no other is free, and SizeBytes allow one. After an error it makes none for
-// prepareAgain. May run beside Commit, not beside itself.
+// Prepare creates a zero-filled file ahead of time if the current one is filling up, none is free, and
+// SizeBytes allows it. After an error it pauses for prepareAgain. It may run concurrently with Commit,
+// but not with itself.
 func (r *Ring) Prepare() error {
 	size := r.wanted()
 	if size == 0 {
@@ -115,12 +114,11 @@ func (r *Ring) Prepare() error {
 	return err
 }
 
-// prepareAgain is how long a file that could not be made ahead is not tried again. On a
-// full disk each try takes the last free bytes for a moment, and an append that needs some
-// then is the end of its log.
+// prepareAgain is the pause after Prepare fails. On a full disk each attempt briefly takes the last
+// free bytes, which could make an append fail permanently.
 const prepareAgain = time.Minute
 
-// wanted is the size of the file to make ahead, 0 for none.
+// wanted returns the size of the file to prepare, or 0.
 func (r *Ring) wanted() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -135,7 +133,7 @@ func (r *Ring) wanted() int64 {
 		}
 		total += f.size
 	}
-	// Not at once: a checkpoint may be about to free the file before.
+	// Wait a little: a checkpoint may be about to free the previous file.
 	begun := r.current == nil || r.lsn-r.current.start > uint64(r.current.size/8)
 	if !begun || total > r.cfg.SizeBytes {
 		return 0
@@ -143,7 +141,7 @@ func (r *Ring) wanted() int64 {
 	return size
 }
 
-// make makes a file of zeros, durably, and adds it to the free ones.
+// make durably creates a zero-filled file and adds it to the free ones.
 func (r *Ring) make(size int64) (*file, error) {
 	r.mu.Lock()
 	name := fileName(r.dir, r.numbers)
@@ -165,8 +163,8 @@ func (r *Ring) make(size int64) (*file, error) {
 	return f, nil
 }
 
-// fillStep is how much of a new file is synced at a time, in bytes: commits wait for
-// the disk behind it.
+// fillStep is how many bytes of a new file are synced at a time. It bounds the delay for concurrent
+// commits.
 const fillStep = 4 << 20
 
 // fill writes a new file with zeros, durably.

@@ -9,20 +9,19 @@ import (
 type Config struct {
 	// SegmentBytes is the size of the largest files. Default 256 MiB.
 	SegmentBytes int64
-	// SizeBytes is what all files together grow to. It is a bound for files that are
-	// made ahead; one that is needed at once is made all the same, so whoever fills the
-	// ring has to look at Used. Default 1 GiB.
+	// SizeBytes limits the total size of the files created by Prepare. Commit still creates a file
+	// when it needs one, so the caller has to watch Used. Default 1 GiB.
 	SizeBytes int64
 }
 
-// firstBytes is the size of the first file: written in some milliseconds, and enough
-// for a quiet node.
+// firstBytes is the size of the first file, which takes milliseconds to write and suffices for a quiet
+// node.
 const firstBytes = 4 << 20
 
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config { return Config{SegmentBytes: 256 << 20, SizeBytes: 1 << 30} }
 
-// Validate returns every problem of the config at once.
+// Validate reports all problems with the config.
 func (c Config) Validate() error {
 	var errs []error
 	if c.SegmentBytes < blockSize {

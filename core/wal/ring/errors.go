@@ -6,17 +6,16 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// DamageError says that a frame which had been durable cannot be read. Nothing was
-// changed.
+// DamageError reports that a durable frame is unreadable. No file was changed.
 type DamageError struct {
 	File   string
 	Offset int64  // position of the damage in File, in bytes
-	Reason string // what is wrong there, and how it is known that it had been right
+	Reason string // what is wrong, and the evidence that the frame had been durable
 }
 
 func (e *DamageError) Error() string {
 	return fmt.Sprintf("commit log %s is damaged at byte %d: %s; what was acknowledged behind that place may be lost: if other replicas of this node's partitions are alive, start with an empty data directory, and an empty kafka/wal.dir if that is elsewhere, to have them copied from those, else start once with --unsafe-truncate to go on without it", e.File, e.Offset, e.Reason)
 }
 
-// Unwrap makes it an ErrDamaged.
+// Unwrap returns disk.ErrDamaged.
 func (e *DamageError) Unwrap() error { return disk.ErrDamaged }

@@ -8,30 +8,30 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// Type says what a frame is.
+// Type is the kind of a frame.
 type Type uint8
 
 // The types of frames.
 const (
 	// Batches has whole record batches as payload, which their own CRCs cover.
 	Batches Type = 1
-	// Barrier has no payload. What it ends is the caller's to know.
+	// Barrier has no payload. The caller defines its meaning.
 	Barrier Type = 2
 	// pad fills a round up to a multiple of blockSize.
 	pad Type = 3
 )
 
 const (
-	// HeaderSize is what a frame takes beside its payload, in bytes.
+	// HeaderSize is the size of a frame header in bytes.
 	HeaderSize = 64
-	// blockSize is what rounds are multiples of, in bytes: the largest sector and page
-	// that a torn write may damage.
+	// blockSize is the alignment of rounds in bytes: the largest sector or page that a torn write may
+	// damage.
 	blockSize = 4096
-	// MaxPayload is the largest payload, in bytes; recovery takes a longer one for damage.
+	// MaxPayload is the maximum payload in bytes. Recovery treats a larger one as damage.
 	MaxPayload = 128 << 20
 )
 
-// Owner is whom a frame belongs to: the ring does not look at it.
+// Owner identifies the source of a frame. It is opaque to the ring.
 type Owner struct {
 	ID   [16]byte
 	Part int32
@@ -73,8 +73,8 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // leader epoch, magic and the CRC itself.
 const foreign = 21
 
-// payloadCRC is the CRC of what no other CRC covers of a payload; ok is false if it
-// is not what its type says.
+// payloadCRC returns the CRC of the payload bytes that no batch CRC covers. ok is false if the payload
+// does not match its type.
 func payloadCRC(t Type, payload []byte) (crc uint32, ok bool) {
 	switch t {
 	case Batches:
@@ -95,7 +95,7 @@ func payloadCRC(t Type, payload []byte) (crc uint32, ok bool) {
 	return 0, false
 }
 
-// whole tells if the batches of a payload have their CRCs.
+// whole reports whether all batches in a payload have valid CRCs.
 func whole(t Type, payload []byte) bool {
 	if t != Batches {
 		return true
@@ -108,8 +108,8 @@ func whole(t Type, payload []byte) bool {
 	return true
 }
 
-// encodeFrame writes all of a header that is known before the frame has its place.
-// The payload's CRC waits where the header's will be.
+// encodeFrame writes the header fields that do not depend on the frame's position. The CRC field
+// temporarily holds the payload's CRC.
 func encodeFrame(h []byte, f *Frame, crc uint32) {
 	binary.BigEndian.PutUint16(h[magicAt:], magic)
 	h[versionAt], h[typeAt] = version, byte(f.Type)
@@ -131,7 +131,7 @@ type place struct {
 // runOf is the run that a file of that number was written in.
 func runOf(sequence uint64) uint64 { return sequence >> 32 }
 
-// seal gives the frame its place and its CRC.
+// seal fills in the frame's position and CRC.
 func seal(h []byte, p place) {
 	binary.BigEndian.PutUint64(h[sequenceAt:], p.sequence)
 	binary.BigEndian.PutUint64(h[lsnAt:], p.lsn)
@@ -148,7 +148,7 @@ type header struct {
 	crc    uint32
 }
 
-// decodeHeader reads a header; ok is false if it cannot be one.
+// decodeHeader decodes a header. ok is false if it is malformed.
 func decodeHeader(h []byte) (d header, ok bool) {
 	if binary.BigEndian.Uint16(h[magicAt:]) != magic || h[versionAt] != version {
 		return d, false
@@ -171,13 +171,13 @@ func decodeHeader(h []byte) (d header, ok bool) {
 	return d, d.durable <= d.lsn && possible(d.sequence, d.lsn)
 }
 
-// possible tells if a file of that number and LSN may be. Both only grow, and a run that
-// begins at half of what they may reach is refused: none comes to the end of them.
+// possible reports whether a file sequence and LSN are plausible. Both only grow, and a run may not
+// start beyond half of their range, so they never overflow.
 func possible(sequence, lsn uint64) bool {
 	return runOf(sequence) < math.MaxUint32 && lsn <= math.MaxInt64
 }
 
-// valid tells if a header's CRC is right, given its bytes and its payload.
+// valid reports whether a header's CRC is right, given its bytes and its payload.
 func (d *header) valid(h, payload []byte) bool {
 	crc, ok := payloadCRC(d.frame.Type, payload)
 	return ok && crc32.Update(crc, castagnoli, h[:crcAt]) == d.crc

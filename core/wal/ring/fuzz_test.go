@@ -206,7 +206,7 @@ func wantDamage(t *testing.T, err error) {
 	}
 }
 
-// laterWithin tells if a file that does not begin with a frame of a later run than the
+// laterWithin reports whether a file that does not begin with a frame of a later run than the
 // checkpoint has one further behind. That takes an old checkpoint and a damaged first
 // block together, since each run writes its files from their beginning; and only reading
 // the whole ring at every start would find it.

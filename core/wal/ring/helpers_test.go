@@ -81,7 +81,7 @@ func mustCommit(t *testing.T, r *Ring, frames ...Frame) {
 	must(t, commit(r, frames...))
 }
 
-// same tells if two frames are equal.
+// same reports whether two frames are equal.
 func same(a, b Frame) bool {
 	return a.Type == b.Type && a.Owner == b.Owner && a.Base == b.Base && a.Position == b.Position && string(a.Payload) == string(b.Payload)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// Inspected is a frame as it lies in a file.
+// Inspected is a frame with its location and status.
 type Inspected struct {
 	Frame
 	File     string
@@ -21,11 +21,11 @@ type Inspected struct {
 	LSN      uint64
 	Durable  uint64 // everything before this LSN was durable when the frame was written
 	Padding  bool   // it only fills up a round
-	Whole    bool   // its batches have their CRCs
-	Needed   bool   // a replay gives it
+	Whole    bool   // its batches have valid CRCs
+	Needed   bool   // Replay would return it
 }
 
-// Checkpoint is what says where a replay begins.
+// Checkpoint records where a replay starts.
 type Checkpoint struct {
 	Sequence uint64 // of the first file that is needed
 	LSN      uint64 // where it begins
@@ -36,14 +36,13 @@ type Checkpoint struct {
 // Inspection is what Inspect found besides frames.
 type Inspection struct {
 	Checkpoint Checkpoint
-	End        uint64 // LSN behind the last frame that a replay gives
+	End        uint64 // LSN after the last frame that Replay would return
 	Damage     error  // nil, or the *DamageError that an Open or a Replay would give
 }
 
-// Inspect reads the ring in dir without changing anything. It calls begin with what it
-// found, then visit with the frames of every file, each from its beginning to the first that does not belong to
-// the others. Files that are written meanwhile may look damaged. The error is the
-// disk's or visit's.
+// Inspect reads the ring in dir without changing it. It calls begin with a summary, then visit for the
+// frames of each file, up to the first that is out of sequence. Files being written may look damaged.
+// Errors come from the disk or from visit.
 func Inspect(fsys disk.FS, dir string, begin func(Inspection), visit func(Inspected) error) (Inspection, error) {
 	var in Inspection
 	r := &Ring{fsys: fsys, dir: dir, cfg: DefaultConfig(), log: slog.New(slog.DiscardHandler)}
@@ -70,7 +69,7 @@ func Inspect(fsys disk.FS, dir string, begin func(Inspection), visit func(Inspec
 	return in, nil
 }
 
-// asDamage notes damage; everything else it returns.
+// asDamage records err if it is damage, and returns it otherwise.
 func asDamage(err error, in *Inspection) error {
 	if _, ok := errors.AsType[*DamageError](err); ok {
 		in.Damage = err
@@ -79,7 +78,7 @@ func asDamage(err error, in *Inspection) error {
 	return err
 }
 
-// inOrder is the files as they were written, free ones first.
+// inOrder returns the files in the order they were written, free ones first.
 func (r *Ring) inOrder() []*file {
 	sequences := map[*file]uint64{}
 	for _, f := range r.files {

@@ -8,16 +8,14 @@ import (
 	"path/filepath"
 )
 
-// Replay calls visit with every frame that was committed since the last checkpoint,
-// in order. Payloads are valid until visit returns; an error of visit ends it. The
-// first call reads the payloads with their CRCs and finds the end; those after it give
-// the same frames.
+// Replay calls visit, in order, for every frame committed since the last checkpoint, and stops at its
+// first error. Payloads are valid until visit returns. The first call verifies payloads and finds the
+// end; later calls return the same frames.
 //
-// The last Commit before a crash may be there in part, and its blocks may have
-// reached the disk in any order: the first frame that is not valid ends the log, and
-// a valid one behind it proves nothing by itself. But every frame says up to where the
-// log was durable when it was written. If one says so of the frame that is not valid,
-// it had been committed: that is a *DamageError, or with unsafe a loud end of the log.
+// The blocks of an interrupted Commit may reach the disk in any order. The first invalid frame
+// therefore ends the log, even if valid ones follow. However, each frame records how much was durable
+// when it was written. If a later frame proves that the invalid one had been committed, Replay returns
+// a *DamageError or, with unsafe, logs it and ends there.
 func (r *Ring) Replay(unsafe bool, visit func(Frame) error) error {
 	end, limit := r.replay.lsn, uint64(math.MaxUint64)
 	if r.replayed {
@@ -44,7 +42,7 @@ func (r *Ring) Replay(unsafe bool, visit func(Frame) error) error {
 	err = r.judge(end, last)
 	damaged, ok := errors.AsType[*DamageError](err)
 	if ok && unsafe {
-		r.log.Error("ending the commit log at a damaged place as was asked for; acknowledged records may be lost", "error", damaged)
+		r.log.Error("truncating the damaged commit log as requested; acknowledged records may be lost", "error", damaged)
 		err = nil
 	}
 	r.lsn, r.replayed = end, err == nil
@@ -66,8 +64,8 @@ func (r *Ring) fileAt(sequence, lsn uint64) (*file, error) {
 	return nil, nil
 }
 
-// judge tells if the log ends at LSN end because nothing more was committed. last is
-// the reader of the last file, at that place; nil if not even the first file is there.
+// judge decides whether LSN end is the true end of the log or damage. last is the reader positioned
+// there, or nil if the first file is missing.
 func (r *Ring) judge(end uint64, last *reader) error {
 	if err := r.checkRuns(); err != nil {
 		return err
@@ -103,8 +101,8 @@ func (r *Ring) judge(end uint64, last *reader) error {
 	return nil
 }
 
-// checkRuns wants no file of a later run than the checkpoint: each run begins by writing
-// one. Whatever such a file has was committed, and nothing tells where it ends.
+// checkRuns rejects files of a later run than the checkpoint's. Every run starts by writing a
+// checkpoint, so such a file holds committed frames whose end is unknown.
 func (r *Ring) checkRuns() error {
 	var latest string
 	for _, f := range r.files {
@@ -125,12 +123,12 @@ func (r *Ring) checkRuns() error {
 	}
 }
 
-// proof looks behind position from for a frame, of the first file or a later one,
-// that was written when everything up to beyond end was durable, and returns where
-// it is. A file that begins
-// with a valid frame of before has nothing new in it: its first block is the first
-// to be written again. The others may have payloads of before, in which a client wrote
-// frames: it cannot know the numbers of the few files that there are.
+// proof searches after position from, in the first file and later ones, for a frame that was written
+// when data beyond end was durable, and returns its location.
+//
+// A file that starts with a valid old frame holds nothing new, because reuse overwrites the first
+// block first. Other files may hold old payloads with frames forged by a client, but a client cannot
+// guess the current file numbers.
 func (f *file) proof(from int64, first, files, end uint64) (at int64, lsn uint64, found bool, err error) {
 	proves := func(d header) bool {
 		return d.sequence >= first && runOf(d.sequence) == runOf(first) && d.durable > end
@@ -156,7 +154,7 @@ func (f *file) headerAt(at int64) (d header, ok bool, err error) {
 	return f.headerIf(at, func(header) bool { return true })
 }
 
-// headerIf is headerAt for headers that are wanted; others are not valid.
+// headerIf is like headerAt, but treats unwanted headers as invalid.
 func (f *file) headerIf(at int64, wanted func(header) bool) (d header, ok bool, err error) {
 	var h [HeaderSize]byte
 	if at+HeaderSize > f.size {
@@ -217,7 +215,7 @@ func (r *reader) all(visit func(Frame) error) error {
 	}
 }
 
-// next returns the frame at pos and moves behind it; ok is false if it is not valid.
+// next returns the frame at pos and advances past it. ok is false if it is invalid.
 func (r *reader) next() (f Frame, ok bool, err error) {
 	if r.pos+HeaderSize > r.file.size || r.at.lsn >= r.limit {
 		return f, false, nil

@@ -24,13 +24,13 @@ type Ring struct {
 	cfg  Config
 	log  *slog.Logger
 
-	// Of Open, Replay and Begin, before the first Commit.
+	// Used by Open, Replay and Begin, before the first Commit.
 	replay   checkpoint
-	newest   uint64 // run of a file, the latest
+	newest   uint64 // the latest run found in any file
 	replayed bool   // lsn is the end
 	began    bool
 
-	// Of Commit.
+	// Owned by Commit.
 	pos    int64 // in current
 	pieces [][]byte
 
@@ -39,10 +39,10 @@ type Ring struct {
 	current *file // nil until the first Commit
 	next    uint64
 	lsn     uint64 // of the next frame
-	numbers int    // files are named by; the next one
+	numbers int    // the number in the next file's name
 	largest int64  // size of the largest file, in bytes
 
-	prepareAfter time.Time // Prepare has failed, and makes no file before
+	prepareAfter time.Time // Prepare pauses until then after a failure
 }
 
 // file is one of the ring's files. Ring.mu guards what changes.
@@ -61,9 +61,8 @@ func fileName(dir string, number int) string {
 	return filepath.Join(dir, fmt.Sprintf("%04d%s", number, fileSuffix))
 }
 
-// Open opens the ring in dir, or makes the directory. Nothing is replayed yet.
-// The errors are those of the disk, and a *DamageError if the checkpoint cannot be
-// read; with unsafe the ring then begins anew.
+// Open opens the ring in dir, creating the directory if needed. It replays nothing. An unreadable
+// checkpoint is a *DamageError, unless unsafe is set, in which case the ring starts empty.
 func Open(fsys disk.FS, dir string, cfg Config, unsafe bool, log *slog.Logger) (*Ring, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -81,7 +80,7 @@ func Open(fsys disk.FS, dir string, cfg Config, unsafe bool, log *slog.Logger) (
 	return r, nil
 }
 
-// fileNumber is the number of a file's name; ok is false if it is no file of a ring.
+// fileNumber parses a file name. ok is false if it is not a ring file.
 func fileNumber(base string) (number int, ok bool) {
 	digits, ok := strings.CutSuffix(base, fileSuffix)
 	number, err := strconv.Atoi(digits)
@@ -116,8 +115,8 @@ func (r *Ring) openFilesAs(flag int) error {
 	return nil
 }
 
-// openCheckpoint reads the checkpoint. One is written before the first file is
-// made, so a ring without it is new or was robbed.
+// openCheckpoint reads the checkpoint. It is written before the first file, so a ring without one is
+// either new or damaged.
 func (r *Ring) openCheckpoint(unsafe bool) error {
 	c, ok, err := readCheckpoint(r.fsys, r.dir)
 	if !ok && err == nil && len(r.files) > 0 {
@@ -127,14 +126,14 @@ func (r *Ring) openCheckpoint(unsafe bool) error {
 		if _, damaged := errors.AsType[*DamageError](err); !damaged || !unsafe {
 			return err
 		}
-		r.log.Error("beginning the commit log anew as was asked for; acknowledged records may be lost", "error", err)
+		r.log.Error("discarding the commit log as requested; acknowledged records may be lost", "error", err)
 		c, err = r.beyondAll()
 	}
 	r.replay, r.lsn = c, c.lsn
 	return err
 }
 
-// beyondAll returns a checkpoint behind everything that any file begins with.
+// beyondAll returns a checkpoint that is later than the first frame of every file.
 func (r *Ring) beyondAll() (c checkpoint, err error) {
 	for _, f := range r.files {
 		d, ok, err := f.headerAt(0)
@@ -150,16 +149,16 @@ func (r *Ring) beyondAll() (c checkpoint, err error) {
 	return c, nil
 }
 
-// State is what the caller gave to the last checkpoint before Open.
+// State returns the caller's state from the checkpoint that Open found.
 func (r *Ring) State() []byte { return r.replay.state }
 
-// Begin makes the ring ready for Commit: what Replay gave is not needed any more,
-// and state is what the next Open returns. The error may be a *DamageError.
+// Begin discards the replayed frames, stores state for the next Open, and readies the ring for Commit.
+// It may return a *DamageError.
 func (r *Ring) Begin(state []byte) error {
 	if r.began {
 		return errors.New("commit log has begun already")
 	}
-	// A new run: frames that a crash left half written can never be taken for its own.
+	// Start a new run, so that frames torn by a crash are never mistaken for new ones.
 	r.next = firstAfter(max(runOf(r.replay.sequence), r.newest))
 	if run := runOf(r.next); run > math.MaxUint32/2 || r.lsn > math.MaxInt64/2 {
 		return &DamageError{
@@ -185,10 +184,9 @@ func (r *Ring) Begin(state []byte) error {
 	return r.Prepare()
 }
 
-// firstAfter is the number of the first file of a run that comes after the given one.
-// Nobody can guess it: files have old payloads behind what was committed last, and a
-// client may have written frames into those. A run jumps by little, lest runs come to
-// their end; where it begins to count leaves room for as many files as a run can write.
+// firstAfter returns the first file number of a run after the given one. It is unpredictable because
+// reused files contain old payloads, in which a client may have forged frames. The run advances only a
+// little, to avoid overflow, and the count leaves room for all files that a run can write.
 func firstAfter(run uint64) uint64 {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // never fails (crypto/rand)
@@ -207,7 +205,7 @@ func (r *Ring) save(sequence, lsn uint64, state []byte) error {
 	return nil
 }
 
-// Used is how many bytes no checkpoint has freed yet.
+// Used returns the bytes that no checkpoint has freed yet.
 func (r *Ring) Used() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -223,11 +221,11 @@ func (r *Ring) Used() int64 {
 	return used
 }
 
-// Wants tells if Prepare would make a file.
+// Wants reports whether Prepare would make a file.
 func (r *Ring) Wants() bool { return r.wanted() > 0 }
 
-// Full is the number of the last file that is written to its end, 0 if there is
-// none that a checkpoint could free, and the size of all that are.
+// Full returns the number of the last completed file, or 0 if a checkpoint could free none, and the
+// total size of the completed files.
 func (r *Ring) Full() (sequence uint64, size int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -240,7 +238,7 @@ func (r *Ring) Full() (sequence uint64, size int64) {
 	return sequence, size
 }
 
-// Current is the number of the file that is written.
+// Current returns the number of the file being written.
 func (r *Ring) Current() uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -258,9 +256,9 @@ func (r *Ring) LSN() uint64 {
 	return r.lsn
 }
 
-// Checkpoint makes it durable that a replay needs no file up to sequence, and frees
-// those to be written again. May run beside Commit, not beside itself; and not beside
-// Commit if the current file is one of those: the next Commit then begins another.
+// Checkpoint durably frees the files up to sequence for reuse. Calls must not overlap. It may run
+// concurrently with Commit unless it frees the current file, in which case the next Commit starts
+// another.
 func (r *Ring) Checkpoint(sequence uint64, state []byte) error {
 	from, lsn := r.after(sequence)
 	if err := r.save(from, lsn, state); err != nil {
@@ -279,7 +277,7 @@ func (r *Ring) Checkpoint(sequence uint64, state []byte) error {
 	return nil
 }
 
-// after is the first file behind sequence and where it begins.
+// after returns the first file after sequence and its starting LSN.
 func (r *Ring) after(sequence uint64) (from, lsn uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -292,7 +290,7 @@ func (r *Ring) after(sequence uint64) (from, lsn uint64) {
 	return from, lsn
 }
 
-// Close closes the files. Nothing is synced: what Commit did not is not there.
+// Close closes the files without syncing.
 func (r *Ring) Close() error { return r.closeFiles() }
 
 func (r *Ring) closeFiles() (err error) {

@@ -9,8 +9,7 @@ import (
 // a chunk of their own.
 const chunkSize = 256 << 10
 
-// Round is frames on their way to be committed together. It owns copies of their
-// payloads.
+// Round collects frames to be committed together. It owns copies of their payloads.
 type Round struct {
 	chunks  [][]byte // each as long as it is used
 	headers [][]byte // of the frames, in the chunks
@@ -25,9 +24,8 @@ type Slot struct {
 	frame Frame
 }
 
-// Reserve gives the frame the next place in the round. Callers take turns, and the
-// order of their turns is that of the frames. Each must call Fill, and may do so
-// when others have had their turn: Commit waits for it.
+// Reserve assigns the frame the next place in the round. Calls must be serialized. The caller must
+// then call Fill, which needs no lock; Commit waits for it.
 func (r *Round) Reserve(f Frame) Slot {
 	n := HeaderSize + len(f.Payload)
 	b := r.room(n)
@@ -45,10 +43,10 @@ func (s Slot) Fill() {
 	s.round.filling.Done()
 }
 
-// Size is the round's frames, in bytes.
+// Size returns the total size of the frames in bytes.
 func (r *Round) Size() int64 { return r.size }
 
-// Frames is how many frames the round has.
+// Frames returns the number of frames.
 func (r *Round) Frames() int { return len(r.headers) }
 
 // room returns n bytes at the end.
@@ -64,8 +62,7 @@ func (r *Round) room(n int) []byte {
 	return c[:n:n]
 }
 
-// Release gives the round's memory back; the round is empty again. Not before its
-// Commit has returned.
+// Release empties the round and recycles its memory. Commit must have returned.
 func (r *Round) Release() {
 	for i, c := range r.chunks {
 		returnChunk(c)
@@ -81,7 +78,7 @@ func (r *Round) Release() {
 // maxKeptHeaders is how many places an empty round keeps for headers.
 const maxKeptHeaders = 1 << 14
 
-// chunks by the power of two that they have room for.
+// chunkPools holds free chunks by the base-2 logarithm of their capacity.
 var chunkPools [32]sync.Pool
 
 func sizeClass(n int) int { return bits.Len(uint(max(n, chunkSize) - 1)) }

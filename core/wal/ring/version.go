@@ -6,12 +6,12 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// What every version of the format keeps: magic, version, sequence and LSN of a frame are at
-// the same positions, all frames of a round have one version, and rounds begin at multiples
-// of blockSize, so that a torn write never separates these fields.
+// Every format version keeps these rules: a frame's magic, version, sequence and LSN are at fixed
+// positions, all frames of a round have one version, and rounds start at multiples of blockSize. A
+// torn write therefore never separates these fields.
 
-// checkVersions returns a *disk.VersionError if rounds of another version continue the log at
-// LSN end or behind it. Without it the log would seem to end there.
+// checkVersions returns a *disk.VersionError if rounds of another version continue the log at or after
+// LSN end. The log would otherwise appear to end there.
 func (r *Ring) checkVersions(end uint64) error {
 	for _, f := range r.files {
 		for at := int64(0); at+HeaderSize <= f.size; at += blockSize {
@@ -48,8 +48,7 @@ func (r *Ring) continues(h []byte, at int64, end uint64) bool {
 	return at == 0 || sequence-r.replay.sequence <= uint64(len(r.files))
 }
 
-// wasKnown reports whether the frame at a position is one of this version but for the
-// byte that says so: it is damaged.
+// wasKnown reports whether the frame at a position is valid except for a damaged version byte.
 func (f *file) wasKnown(h [HeaderSize]byte, at int64) (bool, error) {
 	h[versionAt] = version
 	d, ok := decodeHeader(h[:])
