@@ -10,11 +10,12 @@ POINTS  ?= 200
 CUTS    ?= 10000
 FUZZ    ?= 60
 VERIFY_SOAK ?= 30m
+MUTATE  ?= core/metadata core/controller core/txn core/group
 PKG     ?= ./...
 TRIMPATH ?= -trimpath
 GENERATED = '*.pb.go' docs/plugins/rpc tools/proto/baseline.yaml
 
-.PHONY: run build test test-all unit race integration compat soak chaos crash crash-memory supervise verify verify-full lint breaking generate generate-check fuzz bench bench-consensus bench-go install-tools package clean
+.PHONY: run build test test-all unit race integration compat soak chaos crash crash-memory supervise verify verify-full lint breaking generate generate-check fuzz mutate bench bench-consensus bench-go install-tools package clean
 
 ## run: build, start one node with an embedded backend on 127.0.0.1:9092
 run: build
@@ -69,6 +70,10 @@ crash-memory:
 ## fuzz: every fuzzer; FUZZ=60 seconds for each kind of input that may be damaged
 fuzz:
 	FUZZ=$(FUZZ) ./test/fuzz.sh
+
+## mutate: change one operator at a time and see whether the tests notice; MUTATE=core/txn:decide.go, WORKERS=1, SCORE=90
+mutate:
+	GO=$(GO) ./tools/mutate/run.sh $(MUTATE)
 
 ## verify: both built-in backends by the conformance kit, level 3, the quick form; SEED=1 repeats its choices
 verify: build
