@@ -1,6 +1,9 @@
 package protocol
 
-import "errors"
+import (
+	"errors"
+	"math"
+)
 
 // mapMemory and tagMemory are what an unknown tag costs once it is decoded: kmsg
 // puts it into a map, which begins with a table of eight slots.
@@ -54,6 +57,10 @@ func (g *guard) walk(s *shape) {
 		g.skip(s.size)
 	case kindString:
 		n := g.stringLength(g.flexible)
+		if n > math.MaxInt16 { // as in Kafka: stored keys have 16-bit lengths
+			g.fail()
+			return
+		}
 		g.skip(max(n, 0))
 		g.charge(max(n, 0) + 16) // the header counts where a pointer leads to it
 	case kindBytes:

@@ -213,3 +213,12 @@ func TestWeightHasRoom(t *testing.T) {
 	}
 	t.Logf("densest: %s, %.1f", which, worst)
 }
+
+func TestFlexibleStringsFitSixteenBits(t *testing.T) {
+	for size, fits := range map[int]bool{math.MaxInt16: true, math.MaxInt16 + 1: false} {
+		req := &kmsg.HeartbeatRequest{Version: 4, Group: string(make([]byte, size))}
+		if _, err := ParseRequest(RequestHeader{Key: req.Key(), Version: req.Version}, req.AppendTo(nil)); (err == nil) != fits {
+			t.Errorf("a group id of %d bytes: %v", size, err)
+		}
+	}
+}
