@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/acl"
 	"github.com/quorate/quorate/core/group"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/replica"
@@ -40,6 +41,8 @@ type Config struct {
 	FetchSessionSlots int
 	// RequestTimeout bounds what a request without a timeout of its own may wait.
 	RequestTimeout time.Duration
+	// Authorization decides what clients may do.
+	Authorization acl.Policy
 }
 
 // DefaultConfig returns Kafka's defaults. BrokerID and Static have none.

@@ -28,7 +28,7 @@ type feature struct {
 }
 
 var features = []feature{
-	{"SASL and ACLs", true, []int16{17, 36, 50, 51}, "no SASL yet: clients authenticate with TLS certificates"},
+	{"SASL and ACLs", true, []int16{17, 36}, "no SASL yet: clients authenticate with TLS certificates"},
 	{"delegation tokens", false, []int16{38, 39, 40, 41}, "tokens need SASL"},
 	{"quotas", true, []int16{48, 49}, "no quotas yet"},
 	{"client telemetry", false, []int16{71, 72}, "clients push nothing to a broker without it"},

@@ -78,6 +78,8 @@ func init() { //nolint:gochecknoinits // the table refers to ApiVersions, which 
 		{kmsg.AlterPartitionAssignments, 0, 1, clients, handle((*API).alterPartitionReassignments)},
 		{kmsg.ListPartitionReassignments, 0, 0, clients, handle((*API).listPartitionReassignments)},
 		{kmsg.OffsetDelete, 0, 0, clients, handle((*API).offsetDelete)},
+		{kmsg.DescribeUserSCRAMCredentials, 0, 0, clients, handle((*API).describeUserScramCredentials)},
+		{kmsg.AlterUserSCRAMCredentials, 0, 0, clients, handle((*API).alterUserScramCredentials)},
 		{kmsg.DescribeQuorum, 0, 2, both, handle((*API).describeQuorum)},
 		{kmsg.AlterPartition, 3, 3, brokers, handleDirect},
 		{kmsg.UpdateFeatures, 0, 2, clients, handle((*API).updateFeatures)},

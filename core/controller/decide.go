@@ -36,6 +36,14 @@ func (r *round) decide(req kmsg.Request) (d decision) {
 		d.resp = r.alterConfigs(req)
 	case *kmsg.UpdateFeaturesRequest:
 		d.resp = r.updateFeatures(req)
+	case *kmsg.CreateACLsRequest:
+		d.resp = r.createACLs(req)
+	case *kmsg.DeleteACLsRequest:
+		d.resp = r.deleteACLs(req)
+	case *kmsg.AlterClientQuotasRequest:
+		d.resp = r.alterClientQuotas(req)
+	case *kmsg.AlterUserSCRAMCredentialsRequest:
+		d.resp = r.alterScramCredentials(req)
 	case *kmsg.BrokerRegistrationRequest:
 		d = r.registerBroker(req)
 	case *kmsg.BrokerHeartbeatRequest:

@@ -98,7 +98,8 @@ func unseal(data []byte) (protocol.RequestHeader, kmsg.Request, error) {
 	case *kmsg.CreateTopicsRequest, *kmsg.DeleteTopicsRequest, *kmsg.CreatePartitionsRequest,
 		*kmsg.IncrementalAlterConfigsRequest, *kmsg.AlterConfigsRequest,
 		*kmsg.AlterPartitionAssignmentsRequest, *kmsg.ElectLeadersRequest, *kmsg.UnregisterBrokerRequest,
-		*kmsg.UpdateFeaturesRequest:
+		*kmsg.UpdateFeaturesRequest, *kmsg.CreateACLsRequest, *kmsg.DeleteACLsRequest,
+		*kmsg.AlterClientQuotasRequest, *kmsg.AlterUserSCRAMCredentialsRequest:
 		return header, req, nil
 	}
 	return header, nil, fmt.Errorf("%s is not forwarded", kmsg.NameForKey(header.Key))

@@ -8,8 +8,10 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/quorate/quorate/core/acl"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/metadata/metadatapb"
+	"github.com/quorate/quorate/core/quota"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -38,6 +40,9 @@ func everyRecord() map[string]metadata.Record {
 		"topic removal":      metadata.RemoveTopicRecord{ID: orders},
 		"config":             metadata.ConfigRecord{Resource: resource, Name: "n", Value: new("v")},
 		"producer ids":       metadata.ProducerIDsRecord{BrokerID: 1, BrokerEpoch: 1, NextProducerID: 1000},
+		"credential":         metadata.ScramCredentialRecord{User: "a", Mechanism: metadata.ScramSHA256},
+		"acl":                metadata.ACLRecord{Binding: acl.Binding{Pattern: acl.Pattern{Type: acl.Topic, Kind: acl.Literal}, Operation: acl.Read, Permission: acl.Allow}},
+		"quota":              metadata.ClientQuotaRecord{Entity: quota.Entity{User: quota.Default}, Rate: 1},
 		"feature level":      metadata.FeatureLevelRecord{Level: latest},
 	}
 }
@@ -174,8 +179,8 @@ func TestUpdateFeatures(t *testing.T) {
 		{name: "no change, and a broker that is down", at: latest, level: latest, kind: upgrade, after: latest},
 		{name: "a broker that is older", at: first, level: latest, kind: upgrade, supported: first, want: "Broker 2 only supports versions up to 1: upgrade it first", after: first},
 		{name: "a broker that is down", at: first, level: latest, kind: upgrade, want: "Nobody knows yet what broker 2 supports", after: first},
-		{name: "too high", at: first, level: latest + 1, kind: upgrade, supported: latest, want: "only supports versions 1-2", after: first},
-		{name: "to nothing", at: latest, level: 0, kind: unsafeDowngrade, supported: latest, want: "only supports versions 1-2", after: latest},
+		{name: "too high", at: first, level: latest + 1, kind: upgrade, supported: latest, want: "only supports versions 1-3", after: first},
+		{name: "to nothing", at: latest, level: 0, kind: unsafeDowngrade, supported: latest, want: "only supports versions 1-3", after: latest},
 		{name: "down by an upgrade", at: latest, level: first, kind: upgrade, supported: latest, want: "without setting the upgrade type", after: latest},
 		{name: "safely down", at: latest, level: first, kind: safeDowngrade, supported: latest, want: "might delete metadata", after: latest},
 		{name: "unsafely down", at: latest, level: first, kind: unsafeDowngrade, supported: latest, want: "not supported in this version", after: latest},

@@ -78,6 +78,12 @@ func decodeRecord(r *metadatapb.Record) (Record, error) {
 	case *metadatapb.Record_ProducerIds:
 		p := k.ProducerIds
 		return ProducerIDsRecord{BrokerID: p.GetBrokerId(), BrokerEpoch: p.GetBrokerEpoch(), NextProducerID: p.GetNextProducerId()}, nil
+	case *metadatapb.Record_ScramCredential:
+		return decodeScramCredential(k.ScramCredential)
+	case *metadatapb.Record_Acl:
+		return decodeACL(k.Acl)
+	case *metadatapb.Record_ClientQuota:
+		return decodeClientQuota(k.ClientQuota)
 	default:
 		return decodeTopicRecord(r)
 	}
@@ -108,7 +114,7 @@ func decodeTopicRecord(r *metadatapb.Record) (Record, error) {
 		return RemoveTopicRecord{ID: id}, err
 	case *metadatapb.Record_Config:
 		c := k.Config
-		if t := c.GetResourceType(); t != int32(TopicResource) && t != int32(BrokerResource) {
+		if t := c.GetResourceType(); t != int32(TopicResource) && t != int32(BrokerResource) && t != int32(ClientMetricsResource) {
 			return nil, fmt.Errorf("resource type %d", t)
 		}
 		resource := ConfigResource{Type: ResourceType(c.GetResourceType()), Name: c.GetResourceName()}

@@ -6,6 +6,8 @@ import (
 	"maps"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/core/quota"
 )
 
 // Delta is an image being changed. The base image is never touched: what a
@@ -24,6 +26,7 @@ type Delta struct {
 // owned says which parts of next are the delta's own copies.
 type owned struct {
 	brokers, topics, configs bool
+	users, acls, quotas      bool
 	topic                    map[UUID]bool
 	config                   map[ConfigResource]bool
 }
@@ -73,6 +76,12 @@ func (d *Delta) Replay(rec Record) error {
 		return d.replayConfig(rec)
 	case ProducerIDsRecord:
 		return d.replayProducerIDs(rec)
+	case ScramCredentialRecord:
+		return d.replayScramCredential(rec)
+	case ACLRecord:
+		return d.replayACL(rec)
+	case ClientQuotaRecord:
+		return d.replayClientQuota(rec)
 	default:
 		return fmt.Errorf("replay: unknown record %T", rec)
 	}
@@ -195,3 +204,9 @@ func (d *Delta) TopicConfig(topic string, broker BrokerConfig) TopicConfig {
 func (d *Delta) BrokerConfig(id int32, static Static) BrokerConfig {
 	return d.next.BrokerConfig(id, static)
 }
+
+// ACLs is Image.ACLs.
+func (d *Delta) ACLs() *acl.Set { return d.next.ACLs() }
+
+// Quotas is Image.Quotas.
+func (d *Delta) Quotas() quota.Table { return d.next.Quotas() }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/quorate/quorate/consensus"
 )
@@ -15,7 +16,7 @@ var (
 	payments = UUID{2}
 )
 
-var imageEqual = cmp.AllowUnexported(Image{})
+var imageEqual = cmp.Options{cmp.Exporter(func(reflect.Type) bool { return true }), cmpopts.EquateEmpty()}
 
 // baseRecords make three brokers and the topic orders with two partitions.
 func baseRecords() []Record {
@@ -64,6 +65,7 @@ func diff(a, b *Image) string {
 func withMaps(i *Image) *Image {
 	c := *i
 	c.brokers, c.topics, c.names, c.configs = clone(c.brokers), clone(c.topics), clone(c.names), clone(c.configs)
+	c.users, c.quotas = clone(c.users), clone(c.quotas)
 	return &c
 }
 

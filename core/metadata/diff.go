@@ -5,13 +5,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 )
 
 // Difference is one thing that two images do not have alike.
 type Difference struct {
-	// Kind is topic, partition, config, broker, cluster, producer ids, or records for
-	// what this version cannot name.
+	// Kind is topic, partition, config, broker, cluster, producer ids, user, acl, quota, or
+	// records for what this version cannot name.
 	Kind string `json:"kind"`
 	Name string `json:"name"` // orders, orders-3, topic orders, 1
 	// Field is what of it differs, as in a record: "leader epoch". Empty: all of it,
@@ -58,9 +59,12 @@ const (
 	aPartition
 	aConfig
 	producerIDs
+	aUser
+	anACL
+	aQuota
 )
 
-var kinds = [...]string{"cluster", "broker", "topic", "partition", "config", "producer ids"}
+var kinds = [...]string{"cluster", "broker", "topic", "partition", "config", "producer ids", "user", "acl", "quota"}
 
 // fields are a thing's, in the order in which they are shown.
 type fields []field
@@ -165,7 +169,25 @@ func describe(i *Image) map[thing]fields {
 			out[t] = append(out[t], field{name, set[name]})
 		}
 	}
+	describeSecurity(i, out)
 	return out
+}
+
+func describeSecurity(i *Image, out map[thing]fields) {
+	for _, rec := range i.appendSecurity(nil) {
+		var t thing
+		var f field
+		switch rec := rec.(type) {
+		case ScramCredentialRecord:
+			t, f = thing{rank: aUser, name: rec.User}, field{rec.Mechanism.String(), rec.Credential.String()}
+		case ACLRecord:
+			b := rec.Binding
+			t, f = thing{rank: anACL, name: b.String()}, field{"permission", b.Permission.String()}
+		case ClientQuotaRecord:
+			t, f = thing{rank: aQuota, name: rec.Entity.String()}, field{rec.Kind.String(), strconv.FormatFloat(rec.Rate, 'f', -1, 64)}
+		}
+		out[t] = append(out[t], f)
+	}
 }
 
 func endpoints(list ...Endpoint) string {
@@ -185,6 +207,8 @@ func (r ConfigResource) String() string {
 		return "all brokers"
 	case r.Type == BrokerResource:
 		return "broker " + r.Name
+	case r.Type == ClientMetricsResource:
+		return "client metrics " + r.Name
 	default:
 		return fmt.Sprintf("resource %d %s", r.Type, r.Name)
 	}

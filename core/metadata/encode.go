@@ -62,6 +62,12 @@ func encodeRecord(rec Record) (*metadatapb.Record, error) {
 		return &metadatapb.Record{Kind: &metadatapb.Record_ProducerIds{ProducerIds: &metadatapb.ProducerIds{
 			BrokerId: rec.BrokerID, BrokerEpoch: rec.BrokerEpoch, NextProducerId: rec.NextProducerID,
 		}}}, nil
+	case ScramCredentialRecord:
+		return &metadatapb.Record{Kind: &metadatapb.Record_ScramCredential{ScramCredential: encodeScramCredential(rec)}}, nil
+	case ACLRecord:
+		return &metadatapb.Record{Kind: &metadatapb.Record_Acl{Acl: encodeACL(rec)}}, nil
+	case ClientQuotaRecord:
+		return &metadatapb.Record{Kind: &metadatapb.Record_ClientQuota{ClientQuota: encodeClientQuota(rec)}}, nil
 	default:
 		return encodeTopicRecord(rec)
 	}

@@ -17,7 +17,7 @@ const (
 	// FirstFeatureLevel is the level of a log that does not name one.
 	FirstFeatureLevel int16 = 1
 	// LatestFeatureLevel is the highest level that this version supports.
-	LatestFeatureLevel int16 = 2
+	LatestFeatureLevel int16 = 3
 	// UncleanElectionLevel is the level from which on PartitionChangeRecord.Unclean may be set.
 	UncleanElectionLevel int16 = 2
 	// TransactionsLevel is the level from which on brokers write transaction markers for each
@@ -26,6 +26,10 @@ const (
 	// ConsumerGroupsLevel is the level from which on a group's partitions may be assigned by its
 	// coordinator (KIP-848): older brokers do not know the records of such groups.
 	ConsumerGroupsLevel int16 = 2
+	// SecurityLevel is the first level with SCRAM credentials, ACLs and client quotas.
+	SecurityLevel int16 = 3
+	// ClientMetricsLevel is the first level with configurations of ClientMetricsResource.
+	ClientMetricsLevel int16 = 3
 )
 
 // FeatureName is the name of the feature level in Kafka's protocol.
@@ -42,10 +46,16 @@ var neededLevel = map[protoreflect.FullName]int16{
 	"quorate.metadata.v1.RegisterBroker.feature_level": 2,
 	"quorate.metadata.v1.Partition.unclean_epoch":      UncleanElectionLevel,
 	"quorate.metadata.v1.PartitionChange.unclean":      UncleanElectionLevel,
+	"quorate.metadata.v1.Record.scram_credential":      SecurityLevel,
+	"quorate.metadata.v1.Record.acl":                   SecurityLevel,
+	"quorate.metadata.v1.Record.client_quota":          SecurityLevel,
 }
 
 // NeededFeatureLevel returns the lowest level at which rec may be written.
 func NeededFeatureLevel(rec Record) (int16, error) {
+	if c, ok := rec.(ConfigRecord); ok && c.Resource.Type == ClientMetricsResource {
+		return ClientMetricsLevel, nil // a new value of an old field
+	}
 	r, err := encodeRecord(rec)
 	if err != nil {
 		return 0, err

@@ -2,9 +2,12 @@ package metadata
 
 import (
 	"iter"
+	"slices"
 	"strconv"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/core/quota"
 )
 
 // UUID is a topic id, a directory id or a broker's incarnation.
@@ -30,6 +33,9 @@ type Image struct {
 	topics  map[UUID]*Topic
 	names   map[string]*Topic
 	configs map[ConfigResource]map[string]string
+	users   map[string]scramUser
+	acls    acl.Set
+	quotas  quota.Table
 
 	// NextProducerID is the first producer id that no broker was given yet.
 	NextProducerID int64
@@ -109,6 +115,8 @@ type ResourceType int8
 const (
 	TopicResource  ResourceType = 2
 	BrokerResource ResourceType = 4
+	// ClientMetricsResource is a telemetry subscription (KIP-714). It needs ClientMetricsLevel.
+	ClientMetricsResource ResourceType = 16
 )
 
 // Broker returns a registered broker, fenced or not.
@@ -177,3 +185,21 @@ func (i *Image) LeaderFor(topic string, partition int32) (leader, epoch int32, o
 func (i *Image) Config(r ConfigResource) map[string]string {
 	return i.configs[r]
 }
+
+// ConfigNames returns the names of the resources of a type that have values set, sorted.
+func (i *Image) ConfigNames(t ResourceType) []string {
+	var names []string
+	for r := range i.configs {
+		if r.Type == t {
+			names = append(names, r.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// ACLs returns the cluster's ACLs. The set must not be changed.
+func (i *Image) ACLs() *acl.Set { return &i.acls }
+
+// Quotas returns the client quotas. The table must not be changed.
+func (i *Image) Quotas() quota.Table { return i.quotas }

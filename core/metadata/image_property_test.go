@@ -11,6 +11,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/core/quota"
 )
 
 // TestEveryImageRoundTrips replays random valid records and wants of every image
@@ -78,7 +80,7 @@ func throughSnapshot(t *rapid.T, img *Image) *Image {
 func drawRecord(t *rapid.T, img *Image) Record {
 	brokers := slices.Sorted(maps.Keys(img.brokers))
 	topics := slices.SortedFunc(maps.Values(img.topics), func(a, b *Topic) int { return bytes.Compare(a.ID[:], b.ID[:]) })
-	kinds := []string{"register", "topic", "broker config", "producer ids", "replica id", "cluster", "feature level"}
+	kinds := []string{"register", "topic", "broker config", "producer ids", "replica id", "cluster", "feature level", "user", "acl", "quota"}
 	if len(brokers) > 0 {
 		kinds = append(kinds, "change", "unregister")
 	}
@@ -106,6 +108,8 @@ func drawRecord(t *rapid.T, img *Image) Record {
 			return ClusterRecord{ID: "c"}
 		}
 		return FeatureLevelRecord{Level: rapid.Int16Range(img.FeatureLevel+1, LatestFeatureLevel).Draw(t, "level")}
+	case "user", "acl", "quota":
+		return drawSecurity(t, kind)
 	case "cluster":
 		return ClusterRecord{ID: "c"}
 	case "change":
@@ -165,3 +169,26 @@ func drawValue(t *rapid.T) *string {
 }
 
 func drawBool(t *rapid.T) *bool { return rapid.Ptr(rapid.Bool(), true).Draw(t, "flag") }
+
+func drawSecurity(t *rapid.T, kind string) Record {
+	remove := rapid.Bool().Draw(t, "remove")
+	switch kind {
+	case "user":
+		rec := ScramCredentialRecord{User: drawName(t), Mechanism: rapid.SampledFrom(ScramMechanisms[:]).Draw(t, "mechanism")}
+		if !remove {
+			rec.Credential = new(NewScramCredential(rec.Mechanism, []byte("salt"), []byte(drawName(t)), 4096))
+		}
+		return rec
+	case "acl":
+		pattern := acl.Pattern{Type: acl.Topic, Kind: rapid.SampledFrom([]acl.PatternType{acl.Literal, acl.Prefixed}).Draw(t, "pattern"), Name: drawName(t)}
+		return ACLRecord{Remove: remove, Binding: acl.Binding{Pattern: pattern, Principal: "User:a", Host: "*", Operation: acl.Alter, Permission: acl.Allow}}
+	}
+	rec := ClientQuotaRecord{
+		Entity: rapid.SampledFrom([]quota.Entity{{User: quota.Default, ClientID: quota.Named("a")}, {User: quota.Named("b")}}).Draw(t, "entity"),
+		Kind:   rapid.SampledFrom([]quota.Kind{quota.Produce, quota.Mutation}).Draw(t, "quota"),
+	}
+	if !remove {
+		rec.Rate = 1000
+	}
+	return rec
+}

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/core/quota"
 )
 
 // firstBrokerEpoch is the epoch of a cluster's first registration. Kafka's
@@ -29,6 +32,7 @@ func (i *Image) Records() []Record {
 	records = i.appendBrokers(records)
 	records = i.appendTopics(records)
 	records = i.appendConfigs(records)
+	records = i.appendSecurity(records)
 	if i.NextProducerID > 0 {
 		records = append(records, ProducerIDsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: i.NextProducerID})
 	}
@@ -72,6 +76,27 @@ func (i *Image) appendConfigs(records []Record) []Record {
 	for _, r := range slices.SortedFunc(maps.Keys(i.configs), order) {
 		for _, name := range slices.Sorted(maps.Keys(i.configs[r])) {
 			records = append(records, ConfigRecord{Resource: r, Name: name, Value: new(i.configs[r][name])})
+		}
+	}
+	return records
+}
+
+func (i *Image) appendSecurity(records []Record) []Record {
+	for _, user := range i.ScramUsers() {
+		for m, c := range i.users[user] {
+			if c != nil {
+				records = append(records, ScramCredentialRecord{User: user, Mechanism: ScramMechanism(m), Credential: c})
+			}
+		}
+	}
+	for _, b := range i.acls.Find(acl.AnyBinding()) {
+		records = append(records, ACLRecord{Binding: b})
+	}
+	for _, e := range i.quotas.Entities() {
+		for kind, rate := range i.quotas[e] {
+			if rate > 0 {
+				records = append(records, ClientQuotaRecord{Entity: e, Kind: quota.Kind(kind), Rate: rate})
+			}
 		}
 	}
 	return records

@@ -1,6 +1,11 @@
 package metadata
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/core/quota"
+)
 
 // Record is one change of the metadata, as it is decided, committed and
 // replayed. The types of this file are all there are. Slices in a record belong
@@ -103,6 +108,26 @@ type ProducerIDsRecord struct {
 	NextProducerID int64
 }
 
+// ScramCredentialRecord sets a user's credential, or removes it if Credential is nil.
+type ScramCredentialRecord struct {
+	User       string
+	Mechanism  ScramMechanism
+	Credential *ScramCredential
+}
+
+// ACLRecord adds or removes a binding.
+type ACLRecord struct {
+	Binding acl.Binding
+	Remove  bool
+}
+
+// ClientQuotaRecord sets one quota of an entity, or removes it if Rate is 0.
+type ClientQuotaRecord struct {
+	Entity quota.Entity
+	Kind   quota.Kind
+	Rate   float64
+}
+
 func (ClusterRecord) isRecord()          {}
 func (RegisterBrokerRecord) isRecord()   {}
 func (BrokerChangeRecord) isRecord()     {}
@@ -116,6 +141,9 @@ func (PartitionChangeRecord) isRecord()  {}
 func (RemoveTopicRecord) isRecord()      {}
 func (ConfigRecord) isRecord()           {}
 func (ProducerIDsRecord) isRecord()      {}
+func (ScramCredentialRecord) isRecord()  {}
+func (ACLRecord) isRecord()              {}
+func (ClientQuotaRecord) isRecord()      {}
 
 // String returns the id in hex.
 func (u UUID) String() string { return fmt.Sprintf("%x", u[:]) }

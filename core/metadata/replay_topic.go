@@ -128,7 +128,7 @@ func (d *Delta) replayConfig(rec ConfigRecord) error {
 		if _, ok := d.next.names[rec.Resource.Name]; !ok {
 			return fmt.Errorf("replay config %q: no topic %q", rec.Name, rec.Resource.Name)
 		}
-	case BrokerResource:
+	case BrokerResource, ClientMetricsResource:
 	default:
 		return fmt.Errorf("replay config %q: resource type %d", rec.Name, rec.Resource.Type)
 	}

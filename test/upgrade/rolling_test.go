@@ -62,7 +62,7 @@ func rollingUpgrade(t *testing.T, backend, old string) {
 	if out, errs, err := c.Run(ctx, upgradeCommand(c)...); err != nil {
 		t.Fatalf("cluster upgrade: %v\n%s%s", err, out, errs)
 	}
-	levels(ctx, t, c, 2)
+	levels(ctx, t, c, 3)
 	must(t, w.AwaitProgress(ctx, 100))
 	refusesReleased(ctx, t, c.Node(3), old)
 

@@ -1540,6 +1540,27 @@ file:
             typeName: .quorate.metadata.v1.FeatureLevel
             oneofIndex: 0
             jsonName: featureLevel
+          - name: scram_credential
+            number: 14
+            label: LABEL_OPTIONAL
+            type: TYPE_MESSAGE
+            typeName: .quorate.metadata.v1.ScramCredential
+            oneofIndex: 0
+            jsonName: scramCredential
+          - name: acl
+            number: 15
+            label: LABEL_OPTIONAL
+            type: TYPE_MESSAGE
+            typeName: .quorate.metadata.v1.Acl
+            oneofIndex: 0
+            jsonName: acl
+          - name: client_quota
+            number: 16
+            label: LABEL_OPTIONAL
+            type: TYPE_MESSAGE
+            typeName: .quorate.metadata.v1.ClientQuota
+            oneofIndex: 0
+            jsonName: clientQuota
         oneofDecl:
           - name: kind
       - name: Endpoint
@@ -1851,6 +1872,117 @@ file:
             label: LABEL_OPTIONAL
             type: TYPE_INT32
             jsonName: level
+      - name: ScramCredential
+        field:
+          - name: user
+            number: 1
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: user
+          - name: mechanism
+            number: 2
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: mechanism
+          - name: salt
+            number: 3
+            label: LABEL_OPTIONAL
+            type: TYPE_BYTES
+            jsonName: salt
+          - name: stored_key
+            number: 4
+            label: LABEL_OPTIONAL
+            type: TYPE_BYTES
+            jsonName: storedKey
+          - name: server_key
+            number: 5
+            label: LABEL_OPTIONAL
+            type: TYPE_BYTES
+            jsonName: serverKey
+          - name: iterations
+            number: 6
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: iterations
+          - name: remove
+            number: 7
+            label: LABEL_OPTIONAL
+            type: TYPE_BOOL
+            jsonName: remove
+      - name: Acl
+        field:
+          - name: resource_type
+            number: 1
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: resourceType
+          - name: pattern_type
+            number: 2
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: patternType
+          - name: resource_name
+            number: 3
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: resourceName
+          - name: principal
+            number: 4
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: principal
+          - name: host
+            number: 5
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: host
+          - name: operation
+            number: 6
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: operation
+          - name: permission
+            number: 7
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: permission
+          - name: remove
+            number: 8
+            label: LABEL_OPTIONAL
+            type: TYPE_BOOL
+            jsonName: remove
+      - name: ClientQuota
+        field:
+          - name: user_scope
+            number: 1
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: userScope
+          - name: user
+            number: 2
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: user
+          - name: client_id_scope
+            number: 3
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: clientIdScope
+          - name: client_id
+            number: 4
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: clientId
+          - name: key
+            number: 5
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: key
+          - name: rate
+            number: 6
+            label: LABEL_OPTIONAL
+            type: TYPE_DOUBLE
+            jsonName: rate
     options:
       goPackage: github.com/quorate/quorate/core/metadata/metadatapb
     syntax: proto3

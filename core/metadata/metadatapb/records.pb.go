@@ -93,6 +93,9 @@ type Record struct {
 	//	*Record_BrokerEpoch
 	//	*Record_ReplicaId
 	//	*Record_FeatureLevel
+	//	*Record_ScramCredential
+	//	*Record_Acl
+	//	*Record_ClientQuota
 	Kind          isRecord_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -252,6 +255,33 @@ func (x *Record) GetFeatureLevel() *FeatureLevel {
 	return nil
 }
 
+func (x *Record) GetScramCredential() *ScramCredential {
+	if x != nil {
+		if x, ok := x.Kind.(*Record_ScramCredential); ok {
+			return x.ScramCredential
+		}
+	}
+	return nil
+}
+
+func (x *Record) GetAcl() *Acl {
+	if x != nil {
+		if x, ok := x.Kind.(*Record_Acl); ok {
+			return x.Acl
+		}
+	}
+	return nil
+}
+
+func (x *Record) GetClientQuota() *ClientQuota {
+	if x != nil {
+		if x, ok := x.Kind.(*Record_ClientQuota); ok {
+			return x.ClientQuota
+		}
+	}
+	return nil
+}
+
 type isRecord_Kind interface {
 	isRecord_Kind()
 }
@@ -321,6 +351,21 @@ type Record_FeatureLevel struct {
 	FeatureLevel *FeatureLevel `protobuf:"bytes,13,opt,name=feature_level,json=featureLevel,proto3,oneof"`
 }
 
+type Record_ScramCredential struct {
+	// A user's SCRAM credential was set or removed.
+	ScramCredential *ScramCredential `protobuf:"bytes,14,opt,name=scram_credential,json=scramCredential,proto3,oneof"`
+}
+
+type Record_Acl struct {
+	// An ACL was added or removed.
+	Acl *Acl `protobuf:"bytes,15,opt,name=acl,proto3,oneof"`
+}
+
+type Record_ClientQuota struct {
+	// A client quota was set or removed.
+	ClientQuota *ClientQuota `protobuf:"bytes,16,opt,name=client_quota,json=clientQuota,proto3,oneof"`
+}
+
 func (*Record_RegisterBroker) isRecord_Kind() {}
 
 func (*Record_BrokerChange) isRecord_Kind() {}
@@ -346,6 +391,12 @@ func (*Record_BrokerEpoch) isRecord_Kind() {}
 func (*Record_ReplicaId) isRecord_Kind() {}
 
 func (*Record_FeatureLevel) isRecord_Kind() {}
+
+func (*Record_ScramCredential) isRecord_Kind() {}
+
+func (*Record_Acl) isRecord_Kind() {}
+
+func (*Record_ClientQuota) isRecord_Kind() {}
 
 // Endpoint is a listener as it is dialled.
 type Endpoint struct {
@@ -1055,7 +1106,7 @@ func (x *RemoveTopic) GetId() []byte {
 // Config sets or removes one value of a resource.
 type Config struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Kafka's resource type: 2 topic, 4 broker.
+	// Kafka's resource type: 2 topic, 4 broker, 16 client metrics.
 	ResourceType int32 `protobuf:"varint,1,opt,name=resource_type,json=resourceType,proto3" json:"resource_type,omitempty"`
 	// The topic's name; the broker's id, empty for all brokers.
 	ResourceName string `protobuf:"bytes,2,opt,name=resource_name,json=resourceName,proto3" json:"resource_name,omitempty"`
@@ -1374,13 +1425,313 @@ func (x *FeatureLevel) GetLevel() int32 {
 	return 0
 }
 
+// ScramCredential sets or removes a user's credential for one mechanism (RFC 5802).
+type ScramCredential struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The user's name.
+	User string `protobuf:"bytes,1,opt,name=user,proto3" json:"user,omitempty"`
+	// Kafka's number: 1 SCRAM-SHA-256, 2 SCRAM-SHA-512.
+	Mechanism int32 `protobuf:"varint,2,opt,name=mechanism,proto3" json:"mechanism,omitempty"`
+	// The salt of the password.
+	Salt []byte `protobuf:"bytes,3,opt,name=salt,proto3" json:"salt,omitempty"`
+	// Verifies the client's proof.
+	StoredKey []byte `protobuf:"bytes,4,opt,name=stored_key,json=storedKey,proto3" json:"stored_key,omitempty"`
+	// Signs the server's reply.
+	ServerKey []byte `protobuf:"bytes,5,opt,name=server_key,json=serverKey,proto3" json:"server_key,omitempty"`
+	// Rounds of PBKDF2.
+	Iterations int32 `protobuf:"varint,6,opt,name=iterations,proto3" json:"iterations,omitempty"`
+	// Whether the credential is removed; only user and mechanism are set then.
+	Remove        bool `protobuf:"varint,7,opt,name=remove,proto3" json:"remove,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScramCredential) Reset() {
+	*x = ScramCredential{}
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScramCredential) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScramCredential) ProtoMessage() {}
+
+func (x *ScramCredential) ProtoReflect() protoreflect.Message {
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScramCredential.ProtoReflect.Descriptor instead.
+func (*ScramCredential) Descriptor() ([]byte, []int) {
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *ScramCredential) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *ScramCredential) GetMechanism() int32 {
+	if x != nil {
+		return x.Mechanism
+	}
+	return 0
+}
+
+func (x *ScramCredential) GetSalt() []byte {
+	if x != nil {
+		return x.Salt
+	}
+	return nil
+}
+
+func (x *ScramCredential) GetStoredKey() []byte {
+	if x != nil {
+		return x.StoredKey
+	}
+	return nil
+}
+
+func (x *ScramCredential) GetServerKey() []byte {
+	if x != nil {
+		return x.ServerKey
+	}
+	return nil
+}
+
+func (x *ScramCredential) GetIterations() int32 {
+	if x != nil {
+		return x.Iterations
+	}
+	return 0
+}
+
+func (x *ScramCredential) GetRemove() bool {
+	if x != nil {
+		return x.Remove
+	}
+	return false
+}
+
+// Acl adds or removes one binding. Enumerations have Kafka's numbers.
+type Acl struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 2 topic, 3 group, 4 cluster, 5 transactional id, 6 delegation token, 7 user.
+	ResourceType int32 `protobuf:"varint,1,opt,name=resource_type,json=resourceType,proto3" json:"resource_type,omitempty"`
+	// 3 literal, 4 prefixed.
+	PatternType int32 `protobuf:"varint,2,opt,name=pattern_type,json=patternType,proto3" json:"pattern_type,omitempty"`
+	// The name or prefix.
+	ResourceName string `protobuf:"bytes,3,opt,name=resource_name,json=resourceName,proto3" json:"resource_name,omitempty"`
+	// For example User:alice.
+	Principal string `protobuf:"bytes,4,opt,name=principal,proto3" json:"principal,omitempty"`
+	// An IP address, or an asterisk.
+	Host string `protobuf:"bytes,5,opt,name=host,proto3" json:"host,omitempty"`
+	// From 2, all, to 14, describe tokens.
+	Operation int32 `protobuf:"varint,6,opt,name=operation,proto3" json:"operation,omitempty"`
+	// 2 deny, 3 allow.
+	Permission int32 `protobuf:"varint,7,opt,name=permission,proto3" json:"permission,omitempty"`
+	// Whether the binding is removed.
+	Remove        bool `protobuf:"varint,8,opt,name=remove,proto3" json:"remove,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Acl) Reset() {
+	*x = Acl{}
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Acl) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Acl) ProtoMessage() {}
+
+func (x *Acl) ProtoReflect() protoreflect.Message {
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Acl.ProtoReflect.Descriptor instead.
+func (*Acl) Descriptor() ([]byte, []int) {
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *Acl) GetResourceType() int32 {
+	if x != nil {
+		return x.ResourceType
+	}
+	return 0
+}
+
+func (x *Acl) GetPatternType() int32 {
+	if x != nil {
+		return x.PatternType
+	}
+	return 0
+}
+
+func (x *Acl) GetResourceName() string {
+	if x != nil {
+		return x.ResourceName
+	}
+	return ""
+}
+
+func (x *Acl) GetPrincipal() string {
+	if x != nil {
+		return x.Principal
+	}
+	return ""
+}
+
+func (x *Acl) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
+}
+
+func (x *Acl) GetOperation() int32 {
+	if x != nil {
+		return x.Operation
+	}
+	return 0
+}
+
+func (x *Acl) GetPermission() int32 {
+	if x != nil {
+		return x.Permission
+	}
+	return 0
+}
+
+func (x *Acl) GetRemove() bool {
+	if x != nil {
+		return x.Remove
+	}
+	return false
+}
+
+// ClientQuota sets or removes one quota of an entity.
+type ClientQuota struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 0 the entity has no user, 1 the default user, 2 the named user.
+	UserScope int32 `protobuf:"varint,1,opt,name=user_scope,json=userScope,proto3" json:"user_scope,omitempty"`
+	// The user's name.
+	User string `protobuf:"bytes,2,opt,name=user,proto3" json:"user,omitempty"`
+	// Like user_scope.
+	ClientIdScope int32 `protobuf:"varint,3,opt,name=client_id_scope,json=clientIdScope,proto3" json:"client_id_scope,omitempty"`
+	// The client id.
+	ClientId string `protobuf:"bytes,4,opt,name=client_id,json=clientId,proto3" json:"client_id,omitempty"`
+	// Kafka's name of the quota, such as producer_byte_rate.
+	Key string `protobuf:"bytes,5,opt,name=key,proto3" json:"key,omitempty"`
+	// 0 removes the quota.
+	Rate          float64 `protobuf:"fixed64,6,opt,name=rate,proto3" json:"rate,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClientQuota) Reset() {
+	*x = ClientQuota{}
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClientQuota) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClientQuota) ProtoMessage() {}
+
+func (x *ClientQuota) ProtoReflect() protoreflect.Message {
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClientQuota.ProtoReflect.Descriptor instead.
+func (*ClientQuota) Descriptor() ([]byte, []int) {
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *ClientQuota) GetUserScope() int32 {
+	if x != nil {
+		return x.UserScope
+	}
+	return 0
+}
+
+func (x *ClientQuota) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *ClientQuota) GetClientIdScope() int32 {
+	if x != nil {
+		return x.ClientIdScope
+	}
+	return 0
+}
+
+func (x *ClientQuota) GetClientId() string {
+	if x != nil {
+		return x.ClientId
+	}
+	return ""
+}
+
+func (x *ClientQuota) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ClientQuota) GetRate() float64 {
+	if x != nil {
+		return x.Rate
+	}
+	return 0
+}
+
 var File_core_metadata_metadatapb_records_proto protoreflect.FileDescriptor
 
 const file_core_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\n" +
 	"&core/metadata/metadatapb/records.proto\x12\x13quorate.metadata.v1\"D\n" +
 	"\vRecordBatch\x125\n" +
-	"\arecords\x18\x01 \x03(\v2\x1b.quorate.metadata.v1.RecordR\arecords\"\x98\a\n" +
+	"\arecords\x18\x01 \x03(\v2\x1b.quorate.metadata.v1.RecordR\arecords\"\xe0\b\n" +
 	"\x06Record\x12N\n" +
 	"\x0fregister_broker\x18\x01 \x01(\v2#.quorate.metadata.v1.RegisterBrokerH\x00R\x0eregisterBroker\x12H\n" +
 	"\rbroker_change\x18\x02 \x01(\v2!.quorate.metadata.v1.BrokerChangeH\x00R\fbrokerChange\x12T\n" +
@@ -1396,7 +1747,10 @@ const file_core_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\fbroker_epoch\x18\v \x01(\v2 .quorate.metadata.v1.BrokerEpochH\x00R\vbrokerEpoch\x12?\n" +
 	"\n" +
 	"replica_id\x18\f \x01(\v2\x1e.quorate.metadata.v1.ReplicaIdH\x00R\treplicaId\x12H\n" +
-	"\rfeature_level\x18\r \x01(\v2!.quorate.metadata.v1.FeatureLevelH\x00R\ffeatureLevelB\x06\n" +
+	"\rfeature_level\x18\r \x01(\v2!.quorate.metadata.v1.FeatureLevelH\x00R\ffeatureLevel\x12Q\n" +
+	"\x10scram_credential\x18\x0e \x01(\v2$.quorate.metadata.v1.ScramCredentialH\x00R\x0fscramCredential\x12,\n" +
+	"\x03acl\x18\x0f \x01(\v2\x18.quorate.metadata.v1.AclH\x00R\x03acl\x12E\n" +
+	"\fclient_quota\x18\x10 \x01(\v2 .quorate.metadata.v1.ClientQuotaH\x00R\vclientQuotaB\x06\n" +
 	"\x04kind\"b\n" +
 	"\bEndpoint\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -1469,7 +1823,38 @@ const file_core_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\tReplicaId\x12\x12\n" +
 	"\x04next\x18\x01 \x01(\x04R\x04next\"$\n" +
 	"\fFeatureLevel\x12\x14\n" +
-	"\x05level\x18\x01 \x01(\x05R\x05levelB5Z3github.com/quorate/quorate/core/metadata/metadatapbb\x06proto3"
+	"\x05level\x18\x01 \x01(\x05R\x05level\"\xcd\x01\n" +
+	"\x0fScramCredential\x12\x12\n" +
+	"\x04user\x18\x01 \x01(\tR\x04user\x12\x1c\n" +
+	"\tmechanism\x18\x02 \x01(\x05R\tmechanism\x12\x12\n" +
+	"\x04salt\x18\x03 \x01(\fR\x04salt\x12\x1d\n" +
+	"\n" +
+	"stored_key\x18\x04 \x01(\fR\tstoredKey\x12\x1d\n" +
+	"\n" +
+	"server_key\x18\x05 \x01(\fR\tserverKey\x12\x1e\n" +
+	"\n" +
+	"iterations\x18\x06 \x01(\x05R\n" +
+	"iterations\x12\x16\n" +
+	"\x06remove\x18\a \x01(\bR\x06remove\"\xfa\x01\n" +
+	"\x03Acl\x12#\n" +
+	"\rresource_type\x18\x01 \x01(\x05R\fresourceType\x12!\n" +
+	"\fpattern_type\x18\x02 \x01(\x05R\vpatternType\x12#\n" +
+	"\rresource_name\x18\x03 \x01(\tR\fresourceName\x12\x1c\n" +
+	"\tprincipal\x18\x04 \x01(\tR\tprincipal\x12\x12\n" +
+	"\x04host\x18\x05 \x01(\tR\x04host\x12\x1c\n" +
+	"\toperation\x18\x06 \x01(\x05R\toperation\x12\x1e\n" +
+	"\n" +
+	"permission\x18\a \x01(\x05R\n" +
+	"permission\x12\x16\n" +
+	"\x06remove\x18\b \x01(\bR\x06remove\"\xab\x01\n" +
+	"\vClientQuota\x12\x1d\n" +
+	"\n" +
+	"user_scope\x18\x01 \x01(\x05R\tuserScope\x12\x12\n" +
+	"\x04user\x18\x02 \x01(\tR\x04user\x12&\n" +
+	"\x0fclient_id_scope\x18\x03 \x01(\x05R\rclientIdScope\x12\x1b\n" +
+	"\tclient_id\x18\x04 \x01(\tR\bclientId\x12\x10\n" +
+	"\x03key\x18\x05 \x01(\tR\x03key\x12\x12\n" +
+	"\x04rate\x18\x06 \x01(\x01R\x04rateB5Z3github.com/quorate/quorate/core/metadata/metadatapbb\x06proto3"
 
 var (
 	file_core_metadata_metadatapb_records_proto_rawDescOnce sync.Once
@@ -1483,7 +1868,7 @@ func file_core_metadata_metadatapb_records_proto_rawDescGZIP() []byte {
 	return file_core_metadata_metadatapb_records_proto_rawDescData
 }
 
-var file_core_metadata_metadatapb_records_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_core_metadata_metadatapb_records_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_core_metadata_metadatapb_records_proto_goTypes = []any{
 	(*RecordBatch)(nil),      // 0: quorate.metadata.v1.RecordBatch
 	(*Record)(nil),           // 1: quorate.metadata.v1.Record
@@ -1502,6 +1887,9 @@ var file_core_metadata_metadatapb_records_proto_goTypes = []any{
 	(*BrokerEpoch)(nil),      // 14: quorate.metadata.v1.BrokerEpoch
 	(*ReplicaId)(nil),        // 15: quorate.metadata.v1.ReplicaId
 	(*FeatureLevel)(nil),     // 16: quorate.metadata.v1.FeatureLevel
+	(*ScramCredential)(nil),  // 17: quorate.metadata.v1.ScramCredential
+	(*Acl)(nil),              // 18: quorate.metadata.v1.Acl
+	(*ClientQuota)(nil),      // 19: quorate.metadata.v1.ClientQuota
 }
 var file_core_metadata_metadatapb_records_proto_depIdxs = []int32{
 	1,  // 0: quorate.metadata.v1.RecordBatch.records:type_name -> quorate.metadata.v1.Record
@@ -1518,15 +1906,18 @@ var file_core_metadata_metadatapb_records_proto_depIdxs = []int32{
 	14, // 11: quorate.metadata.v1.Record.broker_epoch:type_name -> quorate.metadata.v1.BrokerEpoch
 	15, // 12: quorate.metadata.v1.Record.replica_id:type_name -> quorate.metadata.v1.ReplicaId
 	16, // 13: quorate.metadata.v1.Record.feature_level:type_name -> quorate.metadata.v1.FeatureLevel
-	2,  // 14: quorate.metadata.v1.RegisterBroker.listeners:type_name -> quorate.metadata.v1.Endpoint
-	2,  // 15: quorate.metadata.v1.RegisterBroker.cluster:type_name -> quorate.metadata.v1.Endpoint
-	8,  // 16: quorate.metadata.v1.Partition.reassignment:type_name -> quorate.metadata.v1.Reassignment
-	8,  // 17: quorate.metadata.v1.PartitionChange.reassignment:type_name -> quorate.metadata.v1.Reassignment
-	18, // [18:18] is the sub-list for method output_type
-	18, // [18:18] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	17, // 14: quorate.metadata.v1.Record.scram_credential:type_name -> quorate.metadata.v1.ScramCredential
+	18, // 15: quorate.metadata.v1.Record.acl:type_name -> quorate.metadata.v1.Acl
+	19, // 16: quorate.metadata.v1.Record.client_quota:type_name -> quorate.metadata.v1.ClientQuota
+	2,  // 17: quorate.metadata.v1.RegisterBroker.listeners:type_name -> quorate.metadata.v1.Endpoint
+	2,  // 18: quorate.metadata.v1.RegisterBroker.cluster:type_name -> quorate.metadata.v1.Endpoint
+	8,  // 19: quorate.metadata.v1.Partition.reassignment:type_name -> quorate.metadata.v1.Reassignment
+	8,  // 20: quorate.metadata.v1.PartitionChange.reassignment:type_name -> quorate.metadata.v1.Reassignment
+	21, // [21:21] is the sub-list for method output_type
+	21, // [21:21] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_core_metadata_metadatapb_records_proto_init() }
@@ -1548,6 +1939,9 @@ func file_core_metadata_metadatapb_records_proto_init() {
 		(*Record_BrokerEpoch)(nil),
 		(*Record_ReplicaId)(nil),
 		(*Record_FeatureLevel)(nil),
+		(*Record_ScramCredential)(nil),
+		(*Record_Acl)(nil),
+		(*Record_ClientQuota)(nil),
 	}
 	file_core_metadata_metadatapb_records_proto_msgTypes[4].OneofWrappers = []any{}
 	file_core_metadata_metadatapb_records_proto_msgTypes[9].OneofWrappers = []any{}
@@ -1558,7 +1952,7 @@ func file_core_metadata_metadatapb_records_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_core_metadata_metadatapb_records_proto_rawDesc), len(file_core_metadata_metadatapb_records_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   17,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,91 @@
+package controller
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/protocol"
+)
+
+const (
+	// maxSecurityEntries bounds a cluster's ACLs, its users and its quota entities, each. Every
+	// broker keeps them all in memory.
+	maxSecurityEntries = 100_000
+	// maxACLVisits bounds filters times ACLs in one DeleteAcls request, because the controller
+	// decides nothing else meanwhile.
+	maxACLVisits = 20_000_000
+)
+
+func errTooMany(what string) error {
+	return protocol.Errorf(protocol.PolicyViolation, "the cluster has reached its limit of %d %s: remove some first", maxSecurityEntries, what)
+}
+
+func invalidRequest(err error) error { return protocol.Errorf(protocol.InvalidRequest, "%v", err) }
+
+// createACLs answers CreateAcls (key 30). The valid bindings are committed together, so an allow
+// never takes effect before a deny of the same request.
+func (r *round) createACLs(req *kmsg.CreateACLsRequest) *kmsg.CreateACLsResponse {
+	resp := kmsg.NewPtrCreateACLsResponse()
+	resp.Results = make([]kmsg.CreateACLsResponseResult, len(req.Creations))
+	var records []metadata.Record
+	var pending []*kmsg.CreateACLsResponseResult
+	for i, c := range req.Creations {
+		b := acl.Binding{
+			Pattern:   acl.Pattern{Type: acl.ResourceType(c.ResourceType), Kind: acl.PatternType(c.ResourcePatternType), Name: c.ResourceName},
+			Principal: c.Principal, Host: acl.CanonicalHost(c.Host), Operation: acl.Operation(c.Operation), Permission: acl.Permission(c.PermissionType),
+		}
+		out := &resp.Results[i]
+		if err := b.Check(); err != nil {
+			out.ErrorCode, out.ErrorMessage = result(invalidRequest(err))
+		} else if !r.delta.ACLs().Has(b) {
+			records, pending = append(records, metadata.ACLRecord{Binding: b}), append(pending, out)
+		}
+	}
+	err := errTooMany("ACLs")
+	if r.delta.ACLs().Len()+len(records) <= maxSecurityEntries {
+		err = r.commit(records...)
+	}
+	for _, out := range pending {
+		out.ErrorCode, out.ErrorMessage = result(err)
+	}
+	return resp
+}
+
+// deleteACLs answers DeleteAcls (key 31). A binding that matches several filters is reported for
+// the first.
+func (r *round) deleteACLs(req *kmsg.DeleteACLsRequest) *kmsg.DeleteACLsResponse {
+	resp := kmsg.NewPtrDeleteACLsResponse()
+	most := maxACLVisits / max(r.delta.ACLs().Len(), 1)
+	tooMany := protocol.Errorf(protocol.PolicyViolation, "the request has %d filters: send at most %d at a time", len(req.Filters), most)
+	for _, f := range req.Filters {
+		out, err := kmsg.NewDeleteACLsResponseResult(), error(tooMany)
+		if len(req.Filters) <= most {
+			out.MatchingACLs, err = r.deleteMatching(acl.Filter{
+				Type: acl.ResourceType(f.ResourceType), Kind: acl.PatternType(f.ResourcePatternType), Name: f.ResourceName,
+				Principal: f.Principal, Host: f.Host, Operation: acl.Operation(f.Operation), Permission: acl.Permission(f.PermissionType),
+			})
+		}
+		out.ErrorCode, out.ErrorMessage = result(err)
+		resp.Results = append(resp.Results, out)
+	}
+	return resp
+}
+
+func (r *round) deleteMatching(f acl.Filter) (deleted []kmsg.DeleteACLsResponseResultMatchingACL, err error) {
+	if err := f.Check(); err != nil {
+		return nil, invalidRequest(err)
+	}
+	var records []metadata.Record
+	for _, b := range r.delta.ACLs().Find(f) {
+		records = append(records, metadata.ACLRecord{Binding: b, Remove: true})
+		deleted = append(deleted, kmsg.DeleteACLsResponseResultMatchingACL{
+			ResourceType: kmsg.ACLResourceType(b.Pattern.Type), ResourcePatternType: kmsg.ACLResourcePatternType(b.Pattern.Kind), ResourceName: b.Pattern.Name,
+			Principal: b.Principal, Host: b.Host, Operation: kmsg.ACLOperation(b.Operation), PermissionType: kmsg.ACLPermissionType(b.Permission),
+		})
+	}
+	if err := r.commit(records...); err != nil {
+		return nil, err
+	}
+	return deleted, nil
+}

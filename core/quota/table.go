@@ -1,0 +1,84 @@
+package quota
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+)
+
+// Kind is what a quota limits.
+type Kind int8
+
+// The kinds of quota.
+const (
+	Produce  Kind = iota // bytes of Produce requests per second
+	Fetch                // bytes of Fetch responses per second
+	Request              // request handling time, in percent of one core
+	Mutation             // partitions created or deleted per second (KIP-599)
+)
+
+var keys = [...]string{"producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate"}
+
+// String returns Kafka's name for the quota.
+func (k Kind) String() string { return keys[k] }
+
+// ParseKind is the inverse of String.
+func ParseKind(key string) (Kind, error) {
+	at := slices.Index(keys[:], key)
+	if at < 0 {
+		return 0, fmt.Errorf("unknown quota %.64q: use one of %s", key, strings.Join(keys[:], ", "))
+	}
+	return Kind(at), nil
+}
+
+// Check returns why a quota of this kind cannot have the rate, or nil.
+func (k Kind) Check(rate float64) error {
+	switch {
+	case rate <= 0 || math.IsNaN(rate) || math.IsInf(rate, 0):
+		return fmt.Errorf("%s is %v: it must be a number above 0", k, rate)
+	case (k == Produce || k == Fetch) && rate != math.Trunc(rate):
+		return fmt.Errorf("%s is %v: it must be a whole number", k, rate)
+	}
+	return nil
+}
+
+// Rates holds an entity's quotas, indexed by Kind. Zero means that none is set.
+type Rates [len(keys)]float64
+
+// Table maps entities to their quotas.
+type Table map[Entity]Rates
+
+// Entities returns the entities that have a quota, sorted.
+func (t Table) Entities() []Entity {
+	return slices.SortedFunc(maps.Keys(t), func(a, b Entity) int {
+		return cmp.Or(a.User.compare(b.User), a.ClientID.compare(b.ClientID))
+	})
+}
+
+// Limit is the quota that applies to a client.
+type Limit struct {
+	Kind Kind
+	Rate float64
+	// Shared names the clients that draw on the same allowance. It has no defaults: a default
+	// gives each user or client id an allowance of its own.
+	Shared Entity
+}
+
+// Limit returns the most specific quota of a kind for a client. The user counts for more than the
+// client id; for each, a name comes before the default, and the default before neither.
+func (t Table) Limit(k Kind, user, clientID string) (Limit, bool) {
+	if len(t) == 0 {
+		return Limit{}, false
+	}
+	for _, u := range [...]Name{Named(user), Default, {}} {
+		for _, c := range [...]Name{Named(clientID), Default, {}} {
+			if rate := t[Entity{u, c}][k]; rate > 0 {
+				return Limit{Kind: k, Rate: rate, Shared: Entity{u.resolve(user), c.resolve(clientID)}}, true
+			}
+		}
+	}
+	return Limit{}, false
+}
