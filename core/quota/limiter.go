@@ -1,0 +1,82 @@
+package quota
+
+import (
+	"hash/maphash"
+	"maps"
+	"sync"
+	"time"
+)
+
+const (
+	// Seconds of its rate that an idle client may use at once. Topics are created in bursts, so
+	// they get the length of Kafka's window.
+	burstSeconds         = 1
+	mutationBurstSeconds = 11
+
+	// maxBuckets bounds memory when clients invent ids under a default quota.
+	maxBuckets    = 100_000
+	sweepInterval = 10 * time.Second
+)
+
+// Limiter tracks usage against limits. It is safe for concurrent use.
+//
+// Amounts are in a limit's unit times seconds: bytes, partitions, or hundredths of a second.
+type Limiter struct {
+	seed maphash.Seed
+
+	mu      sync.Mutex
+	buckets map[uint64]*bucket // by hash, because a client id can be 32 KiB long
+	swept   time.Time
+}
+
+// NewLimiter returns a limiter without any usage.
+func NewLimiter() *Limiter {
+	return &Limiter{seed: maphash.MakeSeed(), buckets: map[uint64]*bucket{}}
+}
+
+// Charge records a connection's usage and returns how long the connection has to pause.
+func (l *Limiter) Charge(now time.Time, limit Limit, conn uint64, amount float64) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.bucket(now, limit).charge(conn, amount)
+}
+
+// Balance returns how much can be used without a pause. It is negative if the limit is overdrawn.
+func (l *Limiter) Balance(now time.Time, limit Limit) float64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.bucket(now, limit).balance()
+}
+
+func (l *Limiter) bucket(now time.Time, limit Limit) *bucket {
+	l.sweep(now)
+	burst := limit.Rate * burstSeconds
+	if limit.Kind == Mutation {
+		burst = limit.Rate * mutationBurstSeconds
+	}
+	key := maphash.Comparable(l.seed, Limit{Kind: limit.Kind, Shared: limit.Shared})
+	if l.buckets[key] == nil && len(l.buckets) >= maxBuckets {
+		// Clients that find no room share one bucket for each configured rate.
+		key = maphash.Comparable(l.seed, Limit{Kind: limit.Kind, Rate: limit.Rate})
+	}
+	b := l.buckets[key]
+	if b == nil {
+		b = &bucket{updated: now, credit: burst}
+		l.buckets[key] = b
+	}
+	b.rate, b.burst, b.credit = limit.Rate, burst, min(b.credit, burst)
+	b.advance(now)
+	return b
+}
+
+// sweep drops full buckets, which are the same as new ones.
+func (l *Limiter) sweep(now time.Time) {
+	if now.Sub(l.swept) < sweepInterval {
+		return
+	}
+	l.swept = now
+	maps.DeleteFunc(l.buckets, func(_ uint64, b *bucket) bool {
+		b.advance(now)
+		return b.credit >= b.burst
+	})
+}

@@ -1,0 +1,95 @@
+package quota
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+)
+
+var start = time.Unix(1e9, 0)
+
+func megabyte(user string) Limit { return Limit{Produce, 1e6, Entity{User: Named(user)}} }
+
+func TestPrecedence(t *testing.T) {
+	u, c := Named("alice"), Named("app")
+	both, user, client := Entity{u, c}, Entity{User: u}, Entity{ClientID: c}
+	order := []struct{ set, shared Entity }{
+		{both, both},
+		{Entity{u, Default}, both},
+		{user, user},
+		{Entity{Default, c}, both},
+		{Entity{Default, Default}, both},
+		{Entity{User: Default}, user},
+		{client, client},
+		{Entity{ClientID: Default}, client},
+	}
+	table := Table{}
+	for i, e := range slices.Backward(order) {
+		table[e.set] = Rates{Fetch: float64(i + 1)}
+		if got, _ := table.Limit(Fetch, "alice", "app"); got != (Limit{Fetch, float64(i + 1), e.shared}) {
+			t.Errorf("%s: got %+v", e.set, got)
+		}
+	}
+	if got, ok := table.Limit(Produce, "alice", "app"); ok {
+		t.Errorf("a fetch quota limits producing: %+v", got)
+	}
+}
+
+func TestBusyConnectionsGetEqualShares(t *testing.T) {
+	const seconds = 300
+	for _, sizes := range [][]float64{{2e3}, {5e6}, {1e4, 1e6}, {5e3, 16e3, 1e5, 1e6}, slices.Repeat([]float64{1e5}, 50)} {
+		l, next, sent := NewLimiter(), make([]time.Duration, len(sizes)), make([]float64, len(sizes))
+		for at := time.Duration(0); at < seconds*time.Second; at = slices.Min(next) {
+			c := slices.Index(next, at)
+			sent[c] += sizes[c]
+			next[c] += max(l.Charge(start.Add(at), megabyte("a"), uint64(c), sizes[c]), 100*time.Microsecond)
+		}
+		for c := range sent {
+			if share := sent[c] * float64(len(sizes)) / (seconds * 1e6); math.Abs(share-1) > 0.05 {
+				t.Errorf("requests of %v: connection %d got %.2f of its share", sizes, c, share)
+			}
+		}
+	}
+}
+
+func TestCharge(t *testing.T) {
+	l, raised := NewLimiter(), megabyte("a")
+	raised.Rate *= 10
+	for _, step := range []struct {
+		name   string
+		at     time.Duration
+		limit  Limit
+		amount float64
+		want   time.Duration
+	}{
+		{"the burst", 0, megabyte("a"), 1e6, 0},
+		{"idle time saves only the burst", 5 * time.Second, megabyte("a"), 31e6, 30 * time.Second},
+		{"another user", 5 * time.Second, megabyte("b"), 1e6, 0},
+		{"debts survive a sweep", 25 * time.Second, megabyte("a"), 0, 10 * time.Second},
+		{"a raised quota pays faster", 25 * time.Second, raised, 0, time.Second},
+		{"a tiny rate", time.Minute, Limit{Kind: Mutation, Rate: 1e-300}, 1, maxPause},
+	} {
+		if got := l.Charge(start.Add(step.at), step.limit, 1, step.amount); got.Round(time.Millisecond) != step.want {
+			t.Errorf("%s: pause %v, want %v", step.name, got, step.want)
+		}
+	}
+}
+
+func TestMemoryIsBounded(t *testing.T) {
+	l := NewLimiter()
+	for conn := range uint64(2 * maxDebts) {
+		l.Charge(start, megabyte("a"), conn, 1e6)
+	}
+	if b := l.bucket(start, megabyte("a")); len(b.debts) != maxDebts || b.balance() != (1-2*maxDebts)*1e6 {
+		t.Errorf("%d debts, balance %v", len(b.debts), b.balance())
+	}
+	for i := range maxBuckets + 10 {
+		l.Charge(start, megabyte(strconv.Itoa(i)), 1, 1)
+	}
+	crowded := len(l.buckets)
+	if l.sweep(start.Add(time.Hour)); crowded != maxBuckets+1 || len(l.buckets) != 0 {
+		t.Errorf("%d buckets, and %d an hour later", crowded, len(l.buckets))
+	}
+}
