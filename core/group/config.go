@@ -5,11 +5,15 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/core/acl"
 	"github.com/quorate/quorate/core/coordinator"
 )
 
 // Config is the group coordinator's settings. Kafka's name stands in brackets.
 type Config struct {
+	// Authorization limits a regular expression to the topics that its member may describe. The
+	// caller makes all other checks.
+	Authorization acl.Policy
 	// MinSessionTimeout and MaxSessionTimeout bound what a member may ask for
 	// [group.min.session.timeout.ms, group.max.session.timeout.ms]. Short sessions
 	// notice death faster and cost heartbeats. Default 6 s and 30 min.

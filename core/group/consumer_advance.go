@@ -109,7 +109,7 @@ func (m *machine) retarget(t *coordinator.Turn, id string, c *consumerGroup, s m
 		return current()
 	}
 	members := c.after(s)
-	topics := newResolver(img)
+	topics := newResolver(img, &m.cfg.Authorization)
 	assignees := make([]assignee, len(members))
 	for i, mem := range members {
 		assignees[i] = assignee{id: mem.id, instance: deref(mem.instance), topics: topics.topics(&mem.subscription), current: c.targets[mem.id]}

@@ -143,6 +143,10 @@ func (m *machine) stepOf(g *group, req *kmsg.ConsumerGroupHeartbeatRequest, clie
 		}
 	}
 	s.subscription.update(req, client)
+	s.subscription.principal = ""
+	if m.cfg.Authorization.Enabled && s.subscription.regex != "" {
+		s.subscription.principal = client.Principal
+	}
 	return s, m.checkSize(g, s)
 }
 

@@ -91,6 +91,9 @@ func standingValue(s standing) []byte {
 // classicTag is where a subscription has what a member of the classic protocol joined with.
 const classicTag = 0
 
+// principalTag holds subscription.principal. Kafka has no such field, and skips it.
+const principalTag = 10000
+
 func subscriptionValue(s subscription) []byte {
 	b := kbin.AppendCompactNullableString(newValue(), s.instance)
 	b = kbin.AppendCompactNullableString(b, s.rack)
@@ -102,6 +105,9 @@ func subscriptionValue(s subscription) []byte {
 	b = kbin.AppendCompactNullableString(b, nullable(s.regex))
 	b = kbin.AppendInt32(b, int32(s.rebalanceTimeout.Milliseconds()))
 	b = kbin.AppendCompactNullableString(b, nullable(s.assignor))
+	if s.principal != "" { // a classic member has no regular expression
+		return appendTag(b, principalTag, []byte(s.principal))
+	}
 	if s.classic == nil {
 		return endValue(b)
 	}
@@ -240,7 +246,10 @@ func readConsumer(version int16, member string, r *valueReader) (apply func(*con
 	default:
 		s := r.subscription()
 		r.tags(func(tag uint32, value []byte) {
-			if tag == classicTag {
+			switch tag {
+			case principalTag:
+				s.principal = string(value)
+			case classicTag:
 				s.classic, err = readClassic(value)
 			}
 		})

@@ -24,8 +24,9 @@ type Images interface {
 
 // ClientInfo is who sent a request, as DescribeGroups shows it.
 type ClientInfo struct {
-	ID   string // client.id
-	Host string // the address, without port
+	ID        string // client.id
+	Host      string // the address, without port
+	Principal string // User:alice
 }
 
 // Coordinator serves the groups whose partition this broker leads.

@@ -2,6 +2,7 @@ package group
 
 import (
 	"encoding/binary"
+	"fmt"
 	"hash/fnv"
 	"maps"
 	"regexp"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/core/acl"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/protocol"
 )
@@ -19,6 +21,7 @@ type subscription struct {
 	clientID, clientHost string
 	topics               []string // sorted
 	regex                string   // topics whose whole name matches, too; "" for none
+	principal            string   // whose ACLs limit regex; "" without regex or authorization
 	rebalanceTimeout     time.Duration
 	assignor             string // that the member prefers; "" if it does not mind
 	// classic is what a member of the classic protocol joined with; nil for all others.
@@ -32,11 +35,17 @@ type classicMember struct {
 }
 
 // key is equal for subscriptions to the same topics.
-func (s *subscription) key() string { return strings.Join(s.topics, ",") + " " + s.regex }
+func (s *subscription) key() string {
+	key := strings.Join(s.topics, ",") + " " + s.regex
+	if s.principal != "" {
+		key += fmt.Sprintf(" %q %s", s.principal, s.clientHost)
+	}
+	return key
+}
 
 // size is about what the subscription takes in memory.
 func (s *subscription) size() int {
-	n := len(s.regex) + len(s.clientID)
+	n := len(s.regex) + len(s.principal) + len(s.clientID)
 	for _, t := range s.topics {
 		n += len(t)
 	}
@@ -59,12 +68,15 @@ func compileTopics(regex string) (*regexp.Regexp, error) {
 
 // resolver finds the topics that subscriptions mean in one image, each subscription once.
 type resolver struct {
-	img   *metadata.Image
-	found map[string]*topicSizes
+	img    *metadata.Image
+	found  map[string]*topicSizes
+	policy *acl.Policy
+	// hidden has, for each topic, a checksum of the subscriptions that may not see it.
+	hidden map[metadata.UUID]uint64
 }
 
-func newResolver(img *metadata.Image) *resolver {
-	return &resolver{img: img, found: map[string]*topicSizes{}}
+func newResolver(img *metadata.Image, policy *acl.Policy) *resolver {
+	return &resolver{img: img, policy: policy, hidden: map[metadata.UUID]uint64{}, found: map[string]*topicSizes{}}
 }
 
 func (r *resolver) topics(s *subscription) *topicSizes {
@@ -82,7 +94,7 @@ func (r *resolver) topics(s *subscription) *topicSizes {
 		re, err := compileTopics(s.regex)
 		if err == nil { // it was checked when the member sent it
 			for t := range r.img.Topics() {
-				if re.MatchString(t.Name) {
+				if re.MatchString(t.Name) && r.admit(s, key, t) {
 					sizes[t.ID] = int32(len(t.Partitions))
 				}
 			}
@@ -92,7 +104,20 @@ func (r *resolver) topics(s *subscription) *topicSizes {
 	return &sizes
 }
 
-// hash is of all topics that were found: it changes when one of them comes, goes or grows.
+// admit reports whether a member may describe a topic, and records it for the hash if not.
+func (r *resolver) admit(s *subscription, key string, t *metadata.Topic) bool {
+	client := acl.Client{Principal: s.principal, Host: s.clientHost}
+	if r.policy.Decide(r.img.ACLs(), client, acl.Describe, acl.Resource{Type: acl.Topic, Name: t.Name}).Allowed {
+		return true
+	}
+	h := fnv.New64a()
+	h.Write([]byte(key))
+	r.hidden[t.ID] += h.Sum64()
+	return false
+}
+
+// hash changes when one of the topics that were found comes, goes, grows, or becomes visible to
+// other members.
 func (r *resolver) hash() int64 {
 	all := topicSizes{}
 	for _, sizes := range r.found {
@@ -102,6 +127,9 @@ func (r *resolver) hash() int64 {
 	for _, id := range slices.SortedFunc(maps.Keys(all), func(a, b metadata.UUID) int { return slices.Compare(a[:], b[:]) }) {
 		h.Write(id[:])
 		h.Write(binary.BigEndian.AppendUint32(nil, uint32(all[id])))
+		if sum, ok := r.hidden[id]; ok {
+			h.Write(binary.BigEndian.AppendUint64(nil, sum))
+		}
 	}
 	return int64(h.Sum64())
 }
