@@ -1,0 +1,117 @@
+package auth
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/go-jose/go-jose/v4"
+	"github.com/go-jose/go-jose/v4/jwt"
+)
+
+// TokenConfig says which JSON web tokens are accepted. The fields are Kafka's settings below
+// sasl.oauthbearer (KIP-768).
+type TokenConfig struct {
+	KeysURL   string        // jwks.endpoint.url
+	Refresh   time.Duration // jwks.endpoint.refresh.ms
+	Issuer    string        // expected.issuer; empty: any
+	Audiences []string      // expected.audience; empty: a token must not name one
+	UserClaim string        // sub.claim.name
+	ClockSkew time.Duration // clock.skew.seconds
+}
+
+// Tokens verifies JSON web tokens. It is safe for concurrent use.
+type Tokens struct {
+	cfg  TokenConfig
+	keys *keyCache
+}
+
+// NewTokens returns a verifier. It fetches the keys when the first token arrives, so a node
+// can start while the identity provider is down.
+func NewTokens(cfg TokenConfig, log *slog.Logger) (*Tokens, error) {
+	source, err := parseKeysURL(cfg.KeysURL)
+	if err != nil {
+		return nil, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url: %w", err)
+	}
+	return &Tokens{cfg: cfg, keys: newKeyCache(source, cfg.Refresh, log.With("component", "auth"))}, nil
+}
+
+// algorithms are all asymmetric: with HMAC, anybody who knows a published key could sign.
+var algorithms = []jose.SignatureAlgorithm{
+	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA,
+}
+
+// CheckToken verifies a token's signature and claims.
+func (a *Authenticator) CheckToken(ctx context.Context, token string) (Identity, error) {
+	if a.tokens == nil {
+		return Identity{}, errors.New("tokens are not accepted: sasl.oauthbearer.jwks.endpoint.url is not set")
+	}
+	return a.tokens.check(ctx, token)
+}
+
+func (t *Tokens) check(ctx context.Context, text string) (Identity, error) {
+	token, err := jwt.ParseSigned(text, algorithms)
+	if err != nil { // it may quote the token
+		return Identity{}, errors.New("the token is not a JWT signed with RSA, ECDSA or Ed25519")
+	}
+	header := token.Headers[0]
+	keys, err := t.keys.find(ctx, header.KeyID)
+	if err != nil {
+		return Identity{}, err
+	}
+	for _, key := range keys {
+		if key.Algorithm != "" && key.Algorithm != header.Algorithm {
+			continue
+		}
+		var registered jwt.Claims
+		var all map[string]any
+		if token.Claims(key, &registered, &all) == nil {
+			return t.identify(registered, all)
+		}
+	}
+	return Identity{}, errors.New("the token has a wrong signature or malformed claims")
+}
+
+// identify checks the claims of a token whose signature is valid.
+func (t *Tokens) identify(claims jwt.Claims, all map[string]any) (Identity, error) {
+	user, _ := all[t.cfg.UserClaim].(string)
+	err := claims.ValidateWithLeeway(jwt.Expected{Issuer: t.cfg.Issuer, AnyAudience: t.cfg.Audiences}, t.cfg.ClockSkew)
+	switch {
+	case strings.TrimSpace(user) == "":
+		return Identity{}, fmt.Errorf("the token has no claim %q; see sasl.oauthbearer.sub.claim.name", t.cfg.UserClaim)
+	case claims.Expiry == nil:
+		return Identity{}, fmt.Errorf("the token of %q has no expiry", user)
+	case errors.Is(err, jwt.ErrInvalidIssuer):
+		return Identity{}, fmt.Errorf("the token of %q was issued by %q; see sasl.oauthbearer.expected.issuer", user, claims.Issuer)
+	case errors.Is(err, jwt.ErrInvalidAudience), len(claims.Audience) > 0 && len(t.cfg.Audiences) == 0:
+		return Identity{}, fmt.Errorf("the token of %q is meant for %q; see sasl.oauthbearer.expected.audience", user, claims.Audience)
+	case err != nil:
+		return Identity{}, fmt.Errorf("the token of %q: %w", user, err)
+	}
+	return Identity{User: user, Expires: claims.Expiry.Time().Add(t.cfg.ClockSkew)}, nil
+}
+
+// bearer checks an OAUTHBEARER message (RFC 7628) and ignores its extensions (KIP-342).
+//
+// A bad token fails at once. The RFC sends an error challenge first, but Kafka's protocol has
+// an error code for the purpose, and clients that expect no challenge mistake it for success.
+func (a *Authenticator) bearer(ctx context.Context, message string) (Identity, error) {
+	authorizationID, pairs, err := cutHeader(message)
+	if err != nil {
+		return Identity{}, err
+	}
+	_, value, _ := strings.Cut(pairs, "\x01auth=")
+	value, _, ended := strings.Cut(value, "\x01")
+	scheme, token, _ := strings.Cut(value, " ")
+	if !ended || !strings.EqualFold(scheme, "Bearer") {
+		return Identity{}, errMalformed
+	}
+	id, err := a.CheckToken(ctx, strings.TrimSpace(token))
+	if err == nil && authorizationID != "" && authorizationID != id.User {
+		return Identity{}, errImpersonation
+	}
+	return id, err
+}
