@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/core/server"
+	"github.com/quorate/quorate/core/telemetry"
 	"github.com/quorate/quorate/core/txn"
 )
 
@@ -60,6 +61,7 @@ type Broker struct {
 	groups     *group.Coordinator
 	markers    *txn.Markers
 	txns       *txn.Coordinator
+	telemetry  *telemetry.Receiver
 	controller *controller.Controller
 	decisions  *controller.Client
 	clients    *server.Server // what clients reach
@@ -97,6 +99,8 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.groups = group.New(cfg.Group, b.images, b.replicas, log)
 	b.markers = txn.NewMarkers(b.images, b.replicas, map[string]txn.Offsets{group.OffsetsTopic: b.groups})
 	b.txns = txn.New(cfg.Txn, b.images, b.replicas, b.pool, b.markers, b.decisions, log, b.registry)
+	b.telemetry = telemetry.NewReceiver(log, b.registry)
+	b.images.OnImage("telemetry", b.telemetry.OnImage)
 	b.images.OnImage("replica", b.replicas.OnImage)
 	b.images.OnImage("group", b.groups.OnImage)
 	b.images.OnImage("server", b.configure)
@@ -109,7 +113,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 // buildServers creates separate servers for clients and brokers. Brokers are served from the
 // start, clients only once this broker is unfenced.
 func (b *Broker) buildServers() (err error) {
-	apis := api.New(b.cfg.API, b.images, b.replicas, apiController{b.decisions, b.roster.Leader}, b.groups, b.txns, b.markers, quorum{b.consensus.Client, b.roster.Leader, b.pool}, b.log)
+	apis := api.New(b.cfg.API, b.images, b.replicas, apiController{b.decisions, b.roster.Leader}, b.groups, b.txns, b.markers, quorum{b.consensus.Client, b.roster.Leader, b.pool}, b.telemetry, b.log)
 	own := b.cfg.Server
 	for _, l := range b.cfg.Listeners {
 		own.Listeners = append(own.Listeners, server.ListenerConfig{Name: l.Name, Kind: server.Client, Bind: l.Bind, TLS: l.TLS})

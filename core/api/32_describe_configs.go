@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// describeConfigs answers DescribeConfigs (key 32), v1 to v4, for topics and
-// brokers: every setting with its value, where that comes from, and what else it
+// describeConfigs answers DescribeConfigs (key 32), v1 to v4, for topics, brokers and
+// client metrics: every setting with its value, where that comes from, and what else it
 // could come from.
 func (a *API) describeConfigs(_ context.Context, _ *Session, req *kmsg.DescribeConfigsRequest) (*kmsg.DescribeConfigsResponse, error) {
 	img := a.images.Current()
@@ -71,7 +71,10 @@ func (a *API) configsOf(img *metadata.Image, r *kmsg.DescribeConfigsRequestResou
 		if r.ResourceName == "" {
 			return nil, protocol.Errorf(protocol.InvalidRequest, "the name must not be empty")
 		}
-		return nil, nil // they have no settings here
+		if r.ResourceType == kmsg.ConfigResourceTypeClientMetrics {
+			return subscriptionConfigs(img.Config(metadata.ResourceOf(metadata.ClientMetricsResource, r.ResourceName))), nil
+		}
+		return nil, nil // groups have no settings here
 	default:
 		return nil, protocol.Errorf(protocol.InvalidRequest, "resource type %d has no configuration here; topics (2) and brokers (4) have", r.ResourceType)
 	}
@@ -105,6 +108,19 @@ func clusterConfigs(config metadata.BrokerConfig) (all []kmsg.DescribeConfigsRes
 				all = append(all, described(def, s.Value, s.Source, []metadata.ConfigSynonym{s}))
 			}
 		}
+	}
+	return all
+}
+
+// subscriptionConfigs lists every setting of a subscription to client metrics.
+func subscriptionConfigs(set map[string]string) (all []kmsg.DescribeConfigsResponseResourceConfig) {
+	const sourceSubscription metadata.ConfigSource = 7 // DYNAMIC_CLIENT_METRICS_CONFIG
+	for _, def := range settings.ClientMetrics {
+		s := metadata.ConfigSynonym{Name: def.Name, Value: def.Default, Source: metadata.SourceDefault}
+		if value, ok := set[def.Name]; ok {
+			s.Value, s.Source = value, sourceSubscription
+		}
+		all = append(all, described(def, s.Value, s.Source, []metadata.ConfigSynonym{s}))
 	}
 	return all
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -16,11 +17,11 @@ var configResourceTypes = []kmsg.ConfigResourceType{
 }
 
 // listConfigResources answers ListConfigResources (key 74), v0 and v1: what has a configuration.
-// Groups, loggers and client metrics have none here, and v0 is about client metrics alone.
+// Groups and loggers have none here, and v0 is about client metrics alone.
 func (a *API) listConfigResources(_ context.Context, _ *Session, req *kmsg.ListConfigResourcesRequest) (*kmsg.ListConfigResourcesResponse, error) {
 	resp := kmsg.NewPtrListConfigResourcesResponse()
 	if req.Version == 0 {
-		return resp, nil
+		req.ResourceTypes = []int8{int8(kmsg.ConfigResourceTypeClientMetrics)}
 	}
 	asked := map[kmsg.ConfigResourceType]bool{}
 	for _, t := range configResourceTypes {
@@ -42,6 +43,11 @@ func (a *API) listConfigResources(_ context.Context, _ *Session, req *kmsg.ListC
 	if asked[kmsg.ConfigResourceTypeTopic] {
 		for _, t := range sortedTopics(img) {
 			add(kmsg.ConfigResourceTypeTopic, t.Name)
+		}
+	}
+	if asked[kmsg.ConfigResourceTypeClientMetrics] {
+		for _, name := range img.ConfigNames(metadata.ClientMetricsResource) {
+			add(kmsg.ConfigResourceTypeClientMetrics, name)
 		}
 	}
 	if asked[kmsg.ConfigResourceTypeBroker] {

@@ -38,6 +38,8 @@ func (a *API) answerBytes(req kmsg.Request) (bytes int) {
 				bytes += topicAnswer
 			}
 		}
+	case *kmsg.DescribeTopicPartitionsRequest:
+		return len(req.Topics)*topicAnswer + a.pageSize(img, req)*(topicAnswer+partitionAnswer)
 	case *kmsg.DescribeConfigsRequest:
 		return len(req.Resources) * len(settings.Topics) * settingAnswer
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/core/server"
+	"github.com/quorate/quorate/core/telemetry"
 	"github.com/quorate/quorate/core/txn"
 	"github.com/quorate/quorate/protocol"
 )
@@ -85,6 +86,7 @@ type API struct {
 	txns       *txn.Coordinator
 	markers    *txn.Markers
 	quorum     Quorum
+	telemetry  *telemetry.Receiver
 	log        *slog.Logger
 
 	byKey map[int16]*entry
@@ -96,7 +98,7 @@ type API struct {
 }
 
 // New joins the APIs to the rooms below them.
-func New(cfg Config, images Images, replicas *replica.Manager, c Controller, groups *group.Coordinator, txns *txn.Coordinator, markers *txn.Markers, quorum Quorum, log *slog.Logger) *API {
+func New(cfg Config, images Images, replicas *replica.Manager, c Controller, groups *group.Coordinator, txns *txn.Coordinator, markers *txn.Markers, quorum Quorum, receiver *telemetry.Receiver, log *slog.Logger) *API {
 	a := &API{
 		cfg:        cfg,
 		images:     images,
@@ -106,6 +108,7 @@ func New(cfg Config, images Images, replicas *replica.Manager, c Controller, gro
 		txns:       txns,
 		markers:    markers,
 		quorum:     quorum,
+		telemetry:  receiver,
 		log:        log.With("component", "api"),
 		byKey:      make(map[int16]*entry, len(table)),
 		sessions:   newFetchSessions(cfg.FetchSessionSlots),

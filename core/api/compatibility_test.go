@@ -31,8 +31,6 @@ var features = []feature{
 	{"SASL and ACLs", true, []int16{17, 36}, "no SASL yet: clients authenticate with TLS certificates"},
 	{"delegation tokens", false, []int16{38, 39, 40, 41}, "tokens need SASL"},
 	{"quotas", true, []int16{48, 49}, "no quotas yet"},
-	{"client telemetry", false, []int16{71, 72}, "clients push nothing to a broker without it"},
-	{"DescribeTopicPartitions", false, []int16{75}, "clients use Metadata"},
 	{"share groups", false, []int16{76, 77, 78, 79, 83, 84, 85, 86, 87, 90, 91, 92}, "out of scope"},
 	{"streams groups", false, []int16{88, 89, 93}, "out of scope: Kafka Streams uses consumer groups"},
 	{"UnregisterController", false, []int16{94}, "every node is a broker: `quorate broker unregister`"},

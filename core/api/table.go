@@ -94,7 +94,10 @@ func init() { //nolint:gochecknoinits // the table refers to ApiVersions, which 
 		{kmsg.AllocateProducerIDs, 0, 0, brokers, handleDirect},
 		{kmsg.ConsumerGroupHeartbeat, 0, 1, clients, handle((*API).consumerGroupHeartbeat)},
 		{kmsg.ConsumerGroupDescribe, 0, 1, clients, handle((*API).consumerGroupDescribe)},
+		{kmsg.GetTelemetrySubscriptions, 0, 0, clients, handle((*API).getTelemetrySubscriptions)},
+		{kmsg.PushTelemetry, 0, 0, clients, handle((*API).pushTelemetry)},
 		{kmsg.ListConfigResources, 0, 1, clients, handle((*API).listConfigResources)},
+		{kmsg.DescribeTopicPartitions, 0, 0, clients, handle((*API).describeTopicPartitions)},
 		{kmsg.AddRaftVoter, 0, 1, both, handle((*API).addRaftVoter)},
 		{kmsg.RemoveRaftVoter, 0, 0, both, handle((*API).removeRaftVoter)},
 	}

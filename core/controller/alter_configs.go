@@ -108,15 +108,15 @@ func (r *round) configurable(resource metadata.ConfigResource) error {
 		}
 		return nil
 	}
-	if resource.Name != "" && slices.Contains(withoutSettings, kmsg.ConfigResourceType(resource.Type)) {
+	if resource.Name != "" && slices.Contains(freelyNamed, kmsg.ConfigResourceType(resource.Type)) {
 		return nil
 	}
 	return protocol.Errorf(protocol.InvalidRequest, "Resources of type %d have no configuration.", resource.Type)
 }
 
-// withoutSettings are the resources that Kafka has settings for and Quorate has none. As
-// anywhere, what is not set can be deleted.
-var withoutSettings = []kmsg.ConfigResourceType{kmsg.ConfigResourceTypeClientMetrics, kmsg.ConfigResourceTypeGroupConfig}
+// freelyNamed are the resources that need not exist before they are configured. Groups have no
+// settings here, but tools may delete what is not set.
+var freelyNamed = []kmsg.ConfigResourceType{kmsg.ConfigResourceTypeClientMetrics, kmsg.ConfigResourceTypeGroupConfig}
 
 // changeRecords returns the records of the changes; what stays as it is has none.
 func changeRecords(resource metadata.ConfigResource, now map[string]string, changes []change) ([]metadata.Record, error) {
@@ -182,6 +182,12 @@ func settingOf(resource metadata.ConfigResource, name string) (settings.Setting,
 			return def, nil
 		}
 		return settings.Setting{}, protocol.Errorf(protocol.InvalidConfig, "Unknown topic config name: %s", name)
+	}
+	if resource.Type == metadata.ClientMetricsResource {
+		if def, ok := settings.ClientMetric(name); ok {
+			return def, nil
+		}
+		return settings.Setting{}, protocol.Errorf(protocol.InvalidRequest, "Unknown client metrics configuration: %s; use metrics, interval.ms or match.", name)
 	}
 	def, ok := settings.Broker(name)
 	switch {

@@ -1,0 +1,100 @@
+package api
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/protocol"
+)
+
+// describeTopicPartitions answers DescribeTopicPartitions (key 75, KIP-966), v0: topics in the order
+// of their names, one page of partitions at a time. An empty list of topics means all.
+func (a *API) describeTopicPartitions(_ context.Context, s *Session, req *kmsg.DescribeTopicPartitionsRequest) (*kmsg.DescribeTopicPartitionsResponse, error) {
+	img := a.images.Current()
+	resp := kmsg.NewPtrDescribeTopicPartitionsResponse()
+	names := topicsToDescribe(img, req)
+	var cursor kmsg.DescribeTopicPartitionsRequestCursor
+	if req.Cursor != nil {
+		cursor = *req.Cursor
+	}
+	at, listed := slices.BinarySearch(names, cursor.Topic)
+	if cursor.Partition < 0 || req.Cursor != nil && len(req.Topics) > 0 && !listed {
+		for _, t := range req.Topics {
+			resp.Topics = append(resp.Topics, undescribedTopic(t.Topic, protocol.InvalidRequest))
+		}
+		return resp, nil
+	}
+	room := a.pageSize(img, req)
+	for _, name := range names[at:] {
+		t, ok := img.Topic(name)
+		if !ok {
+			resp.Topics = append(resp.Topics, undescribedTopic(name, missingTopic(name)))
+			continue
+		}
+		from := 0
+		if name == cursor.Topic {
+			from = min(int(cursor.Partition), len(t.Partitions))
+		}
+		to := min(from+room, len(t.Partitions))
+		if room > 0 {
+			resp.Topics = append(resp.Topics, describePartitions(img, t, from, to, s.Listener))
+		}
+		if to < len(t.Partitions) {
+			resp.NextCursor = &kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: name, Partition: int32(to)}
+			break
+		}
+		room -= to - from
+	}
+	return resp, nil
+}
+
+// pageSize is the number of partitions in one response. It is at least 1, so that paging ends.
+func (a *API) pageSize(img *metadata.Image, req *kmsg.DescribeTopicPartitionsRequest) int {
+	limit := img.BrokerConfig(a.cfg.BrokerID, a.cfg.Static).Int64("max.request.partition.size.limit")
+	return max(1, min(int(req.ResponsePartitionLimit), int(limit)))
+}
+
+// topicsToDescribe returns sorted, distinct names.
+func topicsToDescribe(img *metadata.Image, req *kmsg.DescribeTopicPartitionsRequest) (names []string) {
+	for _, t := range req.Topics {
+		names = append(names, t.Topic)
+	}
+	if len(names) == 0 {
+		for t := range img.Topics() {
+			names = append(names, t.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// missingTopic is the error for a topic that does not exist.
+func missingTopic(name string) protocol.ErrorCode {
+	if metadata.ValidateTopicName(name) != nil {
+		return protocol.InvalidTopicException
+	}
+	return protocol.UnknownTopicOrPartition
+}
+
+func undescribedTopic(name string, code protocol.ErrorCode) kmsg.DescribeTopicPartitionsResponseTopic {
+	return kmsg.DescribeTopicPartitionsResponseTopic{Topic: &name, ErrorCode: int16(code), AuthorizedOperations: notComputed}
+}
+
+func describePartitions(img *metadata.Image, t *metadata.Topic, from, to int, listener string) kmsg.DescribeTopicPartitionsResponseTopic {
+	out := kmsg.DescribeTopicPartitionsResponseTopic{Topic: &t.Name, TopicID: t.ID, IsInternal: isInternal(t.Name), AuthorizedOperations: topicOperations}
+	for i, p := range t.Partitions[from:to] {
+		part := kmsg.DescribeTopicPartitionsResponseTopicPartition{
+			Partition: int32(from + i), LeaderID: p.Leader, LeaderEpoch: p.LeaderEpoch,
+			Replicas: p.Replicas, ISR: p.ISR, OfflineReplicas: offline(img, p.Replicas),
+			EligibleLeaderReplicas: []int32{}, LastKnownELR: []int32{}, // Java's client fails on null
+		}
+		if _, ok := endpointOf(img, p.Leader, listener); !ok {
+			part.LeaderID = metadata.NoLeader
+		}
+		out.Partitions = append(out.Partitions, part)
+	}
+	return out
+}

@@ -1,0 +1,74 @@
+//go:build integration
+
+package compat
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/test/lab"
+)
+
+// An operator subscribes with Kafka's tool, and finds what Java and franz-go push on /metrics.
+func TestClientMetrics(t *testing.T) {
+	need(t, "java", "install it with: apt-get install default-jre-headless")
+	jars := javaClient(t)
+	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
+		ctx := within(t, 2*time.Minute)
+		k := startTools(t, jars, strings.Join(c.Bootstrap(), ","))
+		if out, code := k.try("ClientMetricsCommand", "--alter", "--name", "producers", "--match", "colour=red"); code == "0" {
+			t.Errorf("an unknown selector was accepted:\n%s", out)
+		}
+		k.run("ClientMetricsCommand", "--alter", "--name", "producers", "--metrics", "org.apache.kafka.producer.", "--interval", "500",
+			"--match", "client_id=shop.*|perf-.*,client_software_name=kgo|apache-kafka-java")
+		must(t, c.CreateTopic(ctx, c.Node(1), "measured", 1, 3, nil))
+		for _, n := range c.Nodes() { // a node that has the topic has the subscription before it
+			must(t, n.AwaitTopic(ctx, "measured", 3))
+		}
+		k.want([]string{"producers"}, "ClientMetricsCommand", "--list")
+		k.want([]string{"interval.ms=500"}, "ClientMetricsCommand", "--describe", "--name", "producers")
+
+		client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.ClientID("shop"))
+		must(t, err)
+		defer client.Close()
+		for series, produce := range map[string]func(){
+			`kafka_client_producer_\w+{client_id="shop",.*} [1-9]`: func() {
+				must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "measured"}).FirstErr())
+			},
+			`kafka_client_producer_record_send_total{client_id="perf-producer-client",.*} [1-9]`: func() {
+				k.run("ProducerPerformance", "--topic", "measured", "--num-records", "30", "--record-size", "10", "--throughput", "10")
+			},
+		} {
+			must(t, lab.Await(ctx, series, func(ctx context.Context) (bool, string) {
+				produce()
+				return regexp.MustCompile(series).Match(metricsOf(ctx, t, c)), "no such series"
+			}))
+		}
+		k.run("ClientMetricsCommand", "--delete", "--name", "producers")
+	})
+}
+
+// metricsOf returns the metrics pages of all nodes.
+func metricsOf(ctx context.Context, t *testing.T, c *lab.Cluster) (pages []byte) {
+	t.Helper()
+	for _, n := range c.Nodes() {
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.Admin+"/metrics", nil)
+		must(t, err)
+		resp, err := http.DefaultClient.Do(req)
+		must(t, err)
+		page, err := io.ReadAll(resp.Body)
+		resp.Body.Close()
+		if err != nil || resp.StatusCode != http.StatusOK {
+			t.Fatalf("metrics of node %d: %s, %v\n%s", n.ID, resp.Status, err, page)
+		}
+		pages = append(pages, page...)
+	}
+	return pages
+}
