@@ -3,14 +3,11 @@ package replica
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
 )
 
@@ -99,7 +96,7 @@ func (m *Manager) runCleanerThread(ctx context.Context, backoff time.Duration) {
 
 // dirtyLog is a partition that is worth a compaction.
 type dirtyLog struct {
-	p     *Partition
+	p     *compactor
 	ratio float64
 }
 
@@ -122,82 +119,21 @@ func (m *Manager) cleanRound(ctx context.Context) (progress bool) {
 func (m *Manager) dirtyLogs() (due []dirtyLog, largest float64) {
 	for _, p := range *m.partitions.Load() {
 		l := p.leadership.Load()
-		if l == nil || !l.settings.compacts || p.failure.Load() != nil || p.uncleanable.Load() {
+		if l == nil || !l.settings.compacts || p.failure.Load() != nil || p.compactor.uncleanable.Load() {
 			continue
 		}
-		dirt, err := p.wal.Dirt(p.cleanPolicy(l.settings))
+		dirt, err := p.log.Dirt(p.compactor.cleanPolicy(l.settings))
 		if err != nil {
-			p.cleanFailed(err)
+			p.compactor.cleanFailed(err)
 			continue
 		}
 		largest = max(largest, dirt.Ratio())
 		if dirt.Due {
-			due = append(due, dirtyLog{p, dirt.Ratio()})
+			due = append(due, dirtyLog{&p.compactor, dirt.Ratio()})
 		}
 	}
 	slices.SortFunc(due, func(a, b dirtyLog) int { return cmp.Compare(b.ratio, a.ratio) })
 	return due, largest
-}
-
-// cleanPolicy is what may be compacted: what the high watermark has passed.
-func (p *Partition) cleanPolicy(s *settings) log.CleanPolicy {
-	cleaner := p.m.cleaner.settings.Load()
-	return log.CleanPolicy{
-		UpTo:            p.highWatermark.Load(),
-		MinDirtyRatio:   s.minDirtyRatio,
-		MinLag:          s.minCompactionLag,
-		MaxLag:          s.maxCompactionLag,
-		DeleteRetention: s.deleteRetention,
-		MapBytes:        cleaner.bufferBytes / cleaner.threads,
-		Throttle:        p.m.cleaner.throttle.wait,
-	}
-}
-
-// clean compacts the log, and tells if that changed anything.
-func (p *Partition) clean(ctx context.Context) (progress bool) {
-	l := p.leadership.Load()
-	if l == nil {
-		return false
-	}
-	stats, err := p.wal.Clean(ctx, p.cleanPolicy(l.settings))
-	ms := &p.m.metrics.cleaner
-	ms.read.Add(float64(stats.BytesRead))
-	ms.written.Add(float64(stats.BytesKept))
-	ms.removed.Add(float64(stats.RecordsRead - stats.RecordsKept))
-	if err != nil {
-		if ctx.Err() == nil {
-			p.cleanFailed(err)
-		}
-		return false
-	}
-	ms.runs.Inc()
-	if stats.Segments > 0 {
-		p.log.Info("compacted log", "clean_offset", stats.Clean, "segments", stats.Segments, "keys", stats.Keys,
-			"records_before", stats.RecordsRead, "records_after", stats.RecordsKept,
-			"bytes_before", stats.BytesRead, "bytes_after", stats.BytesKept, "took", stats.Took)
-	}
-	return stats.Segments > 0
-}
-
-// cleanFailed keeps a failed disk apart from a log that cannot be compacted. That one is
-// set aside until the broker is started again: it serves reads and appends, and grows.
-// One that found no room on the disk is tried again.
-func (p *Partition) cleanFailed(err error) {
-	switch {
-	case errors.Is(err, log.ErrClosed):
-		return
-	case errors.Is(err, log.ErrFailed):
-		_ = p.logError("compact", err) // it is the partition's from here on
-		return
-	}
-	p.m.metrics.cleaner.failures.Inc()
-	if errors.Is(err, syscall.ENOSPC) {
-		p.log.Error("no space to compact the log: it is tried again", "error", err)
-		return
-	}
-	if !p.uncleanable.Swap(true) {
-		p.log.Error("log cannot be compacted and is set aside until the broker is started again; it grows meanwhile", "error", err)
-	}
 }
 
 // throttle spreads bytes over time.

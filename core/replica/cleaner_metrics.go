@@ -29,7 +29,7 @@ func newCleanerMetrics(m *Manager, reg prometheus.Registerer) cleanerMetrics {
 				Name: "quorate_log_cleaner_uncleanable_partitions",
 				Help: "Replicas here that could not be compacted and are set aside.",
 			}, func() float64 {
-				return m.countPartitions(func(p *Partition, _ *leadership) bool { return p.uncleanable.Load() })
+				return m.countPartitions(func(p *Partition, _ *leadership) bool { return p.compactor.uncleanable.Load() })
 			}))
 	}
 	return ms

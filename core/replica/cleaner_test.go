@@ -15,7 +15,7 @@ import (
 // latest is the last value of every key on a replica, and how many records it has.
 func latest(t *testing.T, p *Partition) (values map[string]string, records int) {
 	t.Helper()
-	b, err := bytesOf(p, p.wal.End())
+	b, err := bytesOf(p, p.log.End())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,11 +72,11 @@ func TestCompactedLogIsReplicated(t *testing.T) {
 		put(c.on(3, topic), 1000+i)
 	}
 	for id := range c.nodes {
-		c.await(fmt.Sprintf("broker %d has everything", id), func() bool { return c.on(id, topic).wal.End() == 151 })
+		c.await(fmt.Sprintf("broker %d has everything", id), func() bool { return c.on(id, topic).log.End() == 151 })
 		if got, _ := latest(t, c.on(id, topic)); !maps.Equal(got, want) {
 			t.Errorf("broker %d has %v, want %v", id, got, want)
 		}
-		if p := c.on(id, topic); p.uncleanable.Load() {
+		if p := c.on(id, topic); p.compactor.uncleanable.Load() {
 			t.Errorf("broker %d has set its log aside", id)
 		}
 	}
@@ -87,9 +87,9 @@ func TestUncleanableLogIsSetAside(t *testing.T) {
 	c := testCluster(t, 1, nil)
 	topic := c.topic("state", 1, []int32{1}, "cleanup.policy", "compact")
 	p := c.on(1, topic)
-	p.cleanFailed(errors.New("a batch that nobody can read"))
-	if due, _ := p.m.dirtyLogs(); !p.uncleanable.Load() || len(due) > 0 {
-		t.Errorf("set aside: %v, due: %d", p.uncleanable.Load(), len(due))
+	p.compactor.cleanFailed(errors.New("a batch that nobody can read"))
+	if due, _ := p.m.dirtyLogs(); !p.compactor.uncleanable.Load() || len(due) > 0 {
+		t.Errorf("set aside: %v, due: %d", p.compactor.uncleanable.Load(), len(due))
 	}
 	if _, err := p.Append(keyed("a", "b"), AcksLeader, AppendOptions{}); err != nil {
 		t.Errorf("append: %v", err)

@@ -35,13 +35,13 @@ func TestConsumersOfCompactedLogs(t *testing.T) {
 		transaction("superseded", record.Commit)
 	}
 	transaction("newest", record.Commit)
-	last := p.wal.End() - 2
+	last := p.log.End() - 2
 	for range 5 { // the active segment is not compacted
 		if _, err := p.Append(keyed("other", "value"), AcksLeader, AppendOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	c.awaitMark(1, topic, p.wal.End())
+	c.awaitMark(1, topic, p.log.End())
 	c.await("the log is compacted", func() bool {
 		_, records := latest(t, p)
 		return records < 60

@@ -34,7 +34,7 @@ func (c *cluster) crash(id int32) {
 func copyCrashed(t tester, p *Partition, to string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	end := p.wal.Durable()
+	end := p.log.Durable()
 	for err := os.CopyFS(to, os.DirFS(p.dir)); err != nil; err = os.CopyFS(to, os.DirFS(p.dir)) {
 		if !errors.Is(err, fs.ErrNotExist) { // a temporary file that was renamed
 			t.Fatalf("copy: %v", err)

@@ -40,22 +40,8 @@ func (p *Partition) DeleteRecords(offset int64) (before int64, err error) {
 	if err := p.moveStart(offset); err != nil {
 		return -1, p.logError("delete records of", err)
 	}
-	p.log.Info("deleted records", "before", offset, "start", p.wal.Start())
+	p.logger.Info("deleted records", "before", offset, "start", p.log.Start())
 	return offset, nil
-}
-
-// moveStart moves the log's start, durably, and has the files before it removed.
-func (p *Partition) moveStart(offset int64) error {
-	if offset <= p.wal.Start() {
-		return nil
-	}
-	if err := p.wal.MoveStart(offset); err != nil {
-		return err
-	}
-	p.m.trims.add(p)
-	p.ends.all() // followers that wait hear of it
-	p.starts.reached(offset)
-	return nil
 }
 
 // AwaitLowWatermark waits until the start of every replica on a live broker has reached
@@ -63,12 +49,12 @@ func (p *Partition) moveStart(offset int64) error {
 // lost meanwhile, REQUEST_TIMED_OUT when ctx ends, with the low watermark as it is then.
 func (p *Partition) AwaitLowWatermark(ctx context.Context, offset int64) (low int64, err error) {
 	c := make(chan struct{}, 1)
-	p.starts.add(c, offset)
-	defer p.starts.remove(c)
+	p.waiters.start.add(c, offset)
+	defer p.waiters.start.remove(c)
 	tick := time.NewTicker(lowWatermarkPoll)
 	defer tick.Stop()
 	for {
-		low, err := p.lowWatermark()
+		low, err := p.leader.lowWatermark()
 		if err != nil || low >= offset {
 			return low, err
 		}
@@ -82,20 +68,14 @@ func (p *Partition) AwaitLowWatermark(ctx context.Context, offset int64) (low in
 }
 
 // lowWatermark is the smallest start of the replicas on live brokers, as they said.
-func (p *Partition) lowWatermark() (int64, error) {
-	if _, err := p.leading(-1); err != nil {
+func (lr *leaderRole) lowWatermark() (int64, error) {
+	if _, err := lr.leading(-1); err != nil {
 		return -1, err
 	}
-	img := p.m.images.Current()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	low := p.wal.Start()
-	for id, f := range p.followers {
-		if b, ok := img.Broker(id); ok && !b.Fenced {
-			low = min(low, f.start)
-		}
-	}
-	return low, nil
+	img := lr.m.images.Current()
+	lr.mu.Lock()
+	defer lr.mu.Unlock()
+	return lr.followers.LowWatermark(lr.log.Start(), img), nil
 }
 
 // runTrims deletes the files of segments that lie before their log's start.
@@ -110,7 +90,7 @@ func (m *Manager) runTrims(ctx context.Context) error {
 			if p.leadership.Load() == nil || p.failure.Load() != nil {
 				continue
 			}
-			if err := p.wal.RemoveBelowStart(ctx); err != nil && ctx.Err() == nil {
+			if err := p.log.RemoveBelowStart(ctx); err != nil && ctx.Err() == nil {
 				_ = p.logError("delete old segments of", err) // it is the partition's from here on
 			}
 		}
@@ -119,14 +99,8 @@ func (m *Manager) runTrims(ctx context.Context) error {
 
 // tellStart notes that a follower is told where the log starts, and returns true if that
 // has moved since it was told last and the follower is not there yet.
-func (p *Partition) tellStart(id int32, start int64) (news bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	f := p.followers[id]
-	if f == nil {
-		return false
-	}
-	news = f.toldStart >= 0 && f.toldStart < start && f.start < start
-	f.toldStart = start
-	return news
+func (lr *leaderRole) tellStart(id int32, start int64) (news bool) {
+	lr.mu.Lock()
+	defer lr.mu.Unlock()
+	return lr.followers.AnnounceStart(id, start)
 }

@@ -39,7 +39,7 @@ func TestDeleteRecords(t *testing.T) {
 		if got := c.on(id, topic).State().Start; got != 25 {
 			t.Errorf("broker %d starts at %d", id, got)
 		}
-		c.await("the files are gone", func() bool { return c.on(id, topic).wal.Size() < 1500 })
+		c.await("the files are gone", func() bool { return c.on(id, topic).log.Size() < 1500 })
 	}
 	_, err = p.Read(readAt(24))
 	wantCode(t, err, protocol.OffsetOutOfRange)
@@ -66,7 +66,7 @@ func TestFollowedStartLocksNoPartition(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}}, "durability.sync", "os")
 	imgs.replay(t, metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Leader: new(int32(2))})
 	m.OnImage(nil, imgs.img)
-	pos, ok := p.position(2)
+	pos, ok := p.follower.position(2)
 	if !ok {
 		t.Fatal("it does not follow")
 	}
@@ -90,7 +90,7 @@ func TestFollowedStartLocksNoPartition(t *testing.T) {
 	b.SetLeaderEpoch(1)
 	resp := kmsg.NewFetchResponseTopicPartition()
 	resp.RecordBatches, resp.HighWatermark, resp.LogStartOffset = b, 2, 1
-	if err := p.follow(pos, &resp); err != nil {
+	if err := p.follower.follow(pos, &resp); err != nil {
 		t.Fatal(err)
 	}
 	<-elected

@@ -20,9 +20,6 @@ type FetchPlan struct {
 	Replica bool
 }
 
-// report tells if a follower only says what it has, and wants nothing.
-func (p *FetchPlan) report() bool { return p.Replica && p.MaxBytes <= 0 }
-
 // FetchPart is one partition of a FetchPlan.
 type FetchPart struct {
 	TopicID   metadata.UUID
@@ -46,7 +43,10 @@ const markDelay = 10 * time.Millisecond
 // of plan.Parts. MinOne of the parts is ignored: the first partition that has data
 // gives its first batch whole (KIP-74), others only what fits.
 func (m *Manager) Fetch(ctx context.Context, plan FetchPlan) []FetchResult {
-	f := newFetching(m, plan)
+	if plan.isReport() {
+		return m.serveReport(plan.Parts)
+	}
+	f := newLongPoll(m, plan)
 	stages := &m.metrics.fetches[0]
 	if plan.Replica {
 		stages = &m.metrics.fetches[1]
@@ -67,7 +67,7 @@ func (m *Manager) Fetch(ctx context.Context, plan FetchPlan) []FetchResult {
 }
 
 // await waits until the answer can be sent.
-func (f *fetching) await(ctx context.Context) {
+func (f *longPoll) await(ctx context.Context) {
 	m, plan := f.m, &f.plan
 	watch := WatchHighWatermark
 	if plan.Replica {
@@ -98,7 +98,7 @@ func (f *fetching) await(ctx context.Context) {
 }
 
 // watchMarks returns what wakes a follower's fetch when a high watermark moves.
-func (f *fetching) watchMarks() *Waiter {
+func (f *longPoll) watchMarks() *Waiter {
 	if !f.plan.Replica {
 		return &Waiter{}
 	}
@@ -106,47 +106,47 @@ func (f *fetching) watchMarks() *Waiter {
 }
 
 // fetching is one Fetch under way.
-type fetching struct {
+type longPoll struct {
 	m       *Manager
 	plan    FetchPlan
 	parts   []*Partition // nil where there is an error already
 	results []FetchResult
-	seen    []seen  // when results were read
-	starts  []int64 // of the logs when a follower's fetch came
-	moved   bool    // a high watermark is above what the follower knows
-	hurries bool    // the wait was cut short because of that
+	seen    []readState // when results were read
+	starts  []int64     // of the logs when a follower's fetch came
+	moved   bool        // a high watermark is above what the follower knows
+	hurries bool        // the wait was cut short because of that
 
 	limited   []bool // the partition is throttled; nil unless a follower reads
 	throttled int    // bytes in the results of those
 }
 
 // seen is what decides on the result of a partition.
-type seen struct {
+type readState struct {
 	leadership *leadership
 	readable   int64
 }
 
 // compareStart tells if a follower is to be told at once where the log starts: that
 // moved since it was told last, or since its fetch came.
-func (f *fetching) compareStart(i int, p *Partition, first bool) (news bool) {
-	if !f.plan.Replica || f.plan.report() {
+func (f *longPoll) compareStart(i int, p *Partition, first bool) (news bool) {
+	if !f.plan.Replica {
 		return false
 	}
-	start := p.wal.Start()
+	start := p.log.Start()
 	if !first {
 		return start != f.starts[i]
 	}
 	f.starts[i] = start
-	return p.tellStart(f.plan.Parts[i].Replica.ID, start)
+	return p.leader.tellStart(f.plan.Parts[i].Replica.ID, start)
 }
 
-func newFetching(m *Manager, plan FetchPlan) *fetching {
-	f := &fetching{
+func newLongPoll(m *Manager, plan FetchPlan) *longPoll {
+	f := &longPoll{
 		m:       m,
 		plan:    plan,
 		parts:   make([]*Partition, len(plan.Parts)),
 		results: make([]FetchResult, len(plan.Parts)),
-		seen:    make([]seen, len(plan.Parts)),
+		seen:    make([]readState, len(plan.Parts)),
 	}
 	if plan.Replica {
 		f.starts = make([]int64, len(plan.Parts))
@@ -160,7 +160,7 @@ func newFetching(m *Manager, plan FetchPlan) *fetching {
 
 // read looks at every partition, and tells if the answer can be sent. first is
 // the time at which a follower's positions count.
-func (f *fetching) read(first bool) (done bool) {
+func (f *longPoll) read(first bool) (done bool) {
 	total := 0
 	f.throttled = 0
 	for i, p := range f.parts {
@@ -170,7 +170,7 @@ func (f *fetching) read(first bool) (done bool) {
 		}
 		room := max(0, f.plan.MaxBytes-total)
 		if first || !f.same(i, p, room) {
-			f.readPart(i, p, room, total == 0 && !f.plan.report(), first)
+			f.readPart(i, p, room, total == 0, first)
 		}
 		res := &f.results[i]
 		total += res.Records.Size()
@@ -186,7 +186,7 @@ func (f *fetching) read(first bool) (done bool) {
 
 // cutShort tells if a partition has more records than its result: those do not fit, or are
 // in the next segment. To wait would not change that.
-func (f *fetching) cutShort(i int) bool {
+func (f *longPoll) cutShort(i int) bool {
 	end := f.plan.Parts[i].Offset
 	if records := f.results[i].Records; records != nil {
 		end = records.End()
@@ -196,7 +196,7 @@ func (f *fetching) cutShort(i int) bool {
 
 // compareMark notes if a follower has to hear of a high watermark. One that does not
 // say what it knows knew what there was when its fetch came.
-func (f *fetching) compareMark(i int, first bool) {
+func (f *longPoll) compareMark(i int, first bool) {
 	known := &f.plan.Parts[i].KnownMark
 	if mark := f.results[i].HighWatermark; first && *known < 0 {
 		*known = mark
@@ -206,29 +206,29 @@ func (f *fetching) compareMark(i int, first bool) {
 }
 
 // readPart reads a partition anew.
-func (f *fetching) readPart(i int, p *Partition, room int, minOne, first bool) {
+func (f *longPoll) readPart(i int, p *Partition, room int, minOne, first bool) {
 	if old := f.results[i].Records; old != nil {
 		old.Release()
 	}
 	r := f.plan.Parts[i].ReadRequest
 	r.MinOne = minOne
-	if f.plan.Replica && !f.plan.report() {
-		if f.limited[i] = p.sendsThrottled(); f.limited[i] {
+	if f.plan.Replica {
+		if f.limited[i] = p.leader.sendsThrottled(); f.limited[i] {
 			now := time.Now()
-			p.limit(&r, f.m.quotas.sent.left(now)-f.throttled, room, now)
+			p.leader.limit(&r, f.m.quotas.sent.left(now)-f.throttled, room, now)
 		}
 	}
 	r.MaxBytes = min(r.MaxBytes, room)
-	f.seen[i] = seen{p.leadership.Load(), p.readable(r)}
+	f.seen[i] = readState{p.leadership.Load(), p.readable(r)}
 	res, err := p.read(r, first)
 	f.results[i] = FetchResult{res, err}
 }
 
 // same tells if a partition would give the same result again, which then only gets
 // the offsets of now: a long poll over many partitions is woken by few of them.
-func (f *fetching) same(i int, p *Partition, room int) bool {
+func (f *longPoll) same(i int, p *Partition, room int) bool {
 	res := &f.results[i]
-	now := seen{p.leadership.Load(), p.readable(f.plan.Parts[i].ReadRequest)}
+	now := readState{p.leadership.Load(), p.readable(f.plan.Parts[i].ReadRequest)}
 	if now != f.seen[i] || p.failure.Load() != nil || res.Records.Size() > room {
 		return false
 	}

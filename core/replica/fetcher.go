@@ -27,16 +27,16 @@ type fetcher struct {
 	log    *slog.Logger
 	kick   chan struct{} // has a value after set
 
-	asking  atomic.Bool   // a fetch was made up, and not answered: later news is not in it
-	reports *partitionSet // whose durable end moved meanwhile
+	asking  atomic.Bool                  // a fetch was made up, and not answered: later news is not in it
+	reports *partitionSet[*followerRole] // whose durable end moved meanwhile
 
 	mu        sync.Mutex
-	want      map[*Partition]int32 // with their leader epochs; never changed, only replaced
-	changes   int                  // how often want was replaced by one that asks for more
-	interrupt context.CancelFunc   // of the fetch under way; nil if there is none
+	want      map[*followerRole]int32 // with their leader epochs; never changed, only replaced
+	changes   int                     // how often want was replaced by one that asks for more
+	interrupt context.CancelFunc      // of the fetch under way; nil if there is none
 
 	// The rest belongs to run.
-	pauses  map[*Partition]pause
+	pauses  map[*followerRole]pause
 	session session
 	buffer  fetchBuffer
 	turns   int
@@ -92,14 +92,14 @@ func newFetcher(m *Manager, leader int32) *fetcher {
 		leader:  leader,
 		log:     m.log.With("leader", leader),
 		kick:    make(chan struct{}, 1),
-		reports: newPartitionSet(),
-		pauses:  map[*Partition]pause{},
+		reports: newPartitionSet[*followerRole](),
+		pauses:  map[*followerRole]pause{},
 	}
 }
 
 // set says what to fetch from now on. A fetch that does not ask for all of it is
 // given up: it could wait for data of others while a new partition waits for it.
-func (f *fetcher) set(want map[*Partition]int32) {
+func (f *fetcher) set(want map[*followerRole]int32) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	more := false
@@ -199,15 +199,15 @@ func (m *Manager) backoff(failures int) time.Duration {
 }
 
 // prepare returns from where to fetch which.
-func (f *fetcher) prepare(now time.Time) (map[*Partition]position, int) {
+func (f *fetcher) prepare(now time.Time) (map[*followerRole]position, int) {
 	f.mu.Lock()
 	want, changes := f.want, f.changes
 	f.mu.Unlock()
-	maps.DeleteFunc(f.pauses, func(p *Partition, at pause) bool {
+	maps.DeleteFunc(f.pauses, func(p *followerRole, at pause) bool {
 		epoch, ok := want[p]
 		return !ok || epoch != at.epoch
 	})
-	positions := make(map[*Partition]position, len(want))
+	positions := make(map[*followerRole]position, len(want))
 	for p := range want {
 		if f.pauses[p].until.After(now) || p.heldBack(now) {
 			continue

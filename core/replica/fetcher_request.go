@@ -18,7 +18,7 @@ const fetchVersion = 17
 // request builds a fetch from positions. Each one that names all begins with another
 // partition, so that a leader that fills its answer with the first ones starves none;
 // within a session the leader sees to that.
-func (f *fetcher) request(positions map[*Partition]position, now time.Time) *kmsg.FetchRequest {
+func (f *fetcher) request(positions map[*followerRole]position, now time.Time) *kmsg.FetchRequest {
 	req := f.newRequest()
 	// A partition that pauses must not have to wait for the others' long poll.
 	req.MaxWaitMillis = int32(f.nextTry(now, f.m.cfg.FetchMaxWait).Milliseconds())
@@ -36,7 +36,7 @@ func (f *fetcher) newRequest() *kmsg.FetchRequest {
 }
 
 // addParts says of each partition where it is.
-func addParts(req *kmsg.FetchRequest, parts []*Partition, positions map[*Partition]position, maxBytes int32) {
+func addParts(req *kmsg.FetchRequest, parts []*followerRole, positions map[*followerRole]position, maxBytes int32) {
 	for _, p := range parts {
 		last := len(req.Topics) - 1
 		if last < 0 || req.Topics[last].TopicID != p.key.topic {
@@ -66,12 +66,12 @@ func (pos position) tag() []byte {
 }
 
 // sorted returns the partitions in their order, beginning with the turn-th.
-func sorted(positions map[*Partition]position, turn int) []*Partition {
-	parts := make([]*Partition, 0, len(positions))
+func sorted(positions map[*followerRole]position, turn int) []*followerRole {
+	parts := make([]*followerRole, 0, len(positions))
 	for p := range positions {
 		parts = append(parts, p)
 	}
-	slices.SortFunc(parts, func(a, b *Partition) int {
+	slices.SortFunc(parts, func(a, b *followerRole) int {
 		return cmp.Or(slices.Compare(a.key.topic[:], b.key.topic[:]), cmp.Compare(a.key.partition, b.key.partition))
 	})
 	by := turn % len(parts)
@@ -80,19 +80,19 @@ func sorted(positions map[*Partition]position, turn int) []*Partition {
 
 // apply hands every partition its part of the answer. Parts that were not asked
 // for are ignored; partitions without an answer are asked for again.
-func (f *fetcher) apply(positions map[*Partition]position, resp *kmsg.FetchResponse) {
+func (f *fetcher) apply(positions map[*followerRole]position, resp *kmsg.FetchResponse) {
 	var lag int64
-	f.eachAnswer(positions, resp, func(p *Partition, part *kmsg.FetchResponseTopicPartition) {
+	f.eachAnswer(positions, resp, func(p *followerRole, part *kmsg.FetchResponseTopicPartition) {
 		p.countCopied(len(part.RecordBatches))
 		f.settle(p, positions[p], p.follow(positions[p], part))
-		lag = max(lag, part.HighWatermark-p.wal.End())
+		lag = max(lag, part.HighWatermark-p.log.End())
 	})
 	f.m.metrics.setFetchLag(f.leader, lag)
 }
 
 // settle lets a partition go on, or pause after an error. What the image will
 // mend is no news; the rest is, once per pause that is longer than the last.
-func (f *fetcher) settle(p *Partition, pos position, err error) {
+func (f *fetcher) settle(p *followerRole, pos position, err error) {
 	if err == nil {
 		delete(f.pauses, p)
 		return
@@ -102,10 +102,10 @@ func (f *fetcher) settle(p *Partition, pos position, err error) {
 	switch protocol.CodeOf(err) {
 	case protocol.NotLeaderOrFollower, protocol.FencedLeaderEpoch, protocol.UnknownLeaderEpoch,
 		protocol.UnknownTopicID, protocol.UnknownTopicOrPartition:
-		p.log.Debug("leader does not serve the partition", "leader", f.leader, "error", err)
+		p.logger.Debug("leader does not serve the partition", "leader", f.leader, "error", err)
 	default:
 		if tries&(tries-1) == 0 { // 1, 2, 4, 8: a pause without end must not fill the log
-			p.log.Error("cannot follow leader", "leader", f.leader, "attempts", tries, "error", err)
+			p.logger.Error("cannot follow leader", "leader", f.leader, "attempts", tries, "error", err)
 		}
 	}
 }

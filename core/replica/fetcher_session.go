@@ -15,19 +15,19 @@ import (
 type session struct {
 	id    int32 // 0: there is none
 	epoch int32 // of the next request; 0: it names every partition, and begins a session
-	told  map[*Partition]position
+	told  map[*followerRole]position
 }
 
 // fill writes positions into a request, or what of them the leader does not know.
 // turn says which partition comes first in a request that names all.
-func (s *session) fill(req *kmsg.FetchRequest, positions map[*Partition]position, turn int, maxBytes int32) {
+func (s *session) fill(req *kmsg.FetchRequest, positions map[*followerRole]position, turn int, maxBytes int32) {
 	req.SessionID, req.SessionEpoch = s.id, s.epoch
 	if s.epoch == 0 {
 		s.told = maps.Clone(positions)
 		addParts(req, sorted(positions, turn), positions, maxBytes)
 		return
 	}
-	changed := map[*Partition]position{}
+	changed := map[*followerRole]position{}
 	for p, pos := range positions {
 		if before, ok := s.told[p]; !ok || before.moved(pos) {
 			changed[p], s.told[p] = pos, pos
@@ -50,7 +50,7 @@ func (pos position) moved(now position) bool {
 // forget takes the partitions that are not fetched any more, or pause, out of the
 // session: one with an error would end every long poll at once. A replica that was made
 // again has the name of the one before, which the leader is not to forget.
-func (s *session) forget(req *kmsg.FetchRequest, positions map[*Partition]position) {
+func (s *session) forget(req *kmsg.FetchRequest, positions map[*followerRole]position) {
 	fetched := make(map[partitionKey]bool, len(positions))
 	for p := range positions {
 		fetched[p.key] = true

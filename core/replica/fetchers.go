@@ -9,20 +9,20 @@ import (
 // it, and the goroutine of runFetchers starts and stops fetchers by it.
 type following struct {
 	mu   sync.Mutex
-	by   map[int32]map[*Partition]int32 // leader -> partition -> leader epoch
+	by   map[int32]map[*followerRole]int32 // leader -> partition -> leader epoch
 	kick chan struct{}
 }
 
 func newFollowing() *following { return &following{kick: make(chan struct{}, 1)} }
 
-func (f *following) set(by map[int32]map[*Partition]int32) {
+func (f *following) set(by map[int32]map[*followerRole]int32) {
 	f.mu.Lock()
 	f.by = by
 	f.mu.Unlock()
 	wake(f.kick)
 }
 
-func (f *following) get() map[int32]map[*Partition]int32 {
+func (f *following) get() map[int32]map[*followerRole]int32 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.by

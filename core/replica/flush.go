@@ -2,10 +2,24 @@ package replica
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/core/log"
 )
+
+// flusher is the part of a Partition that requests explicit syncs: for a new leader, and for
+// flush.messages and flush.ms. Ordinary acknowledgements rely on the commit log instead.
+type flusher struct {
+	*localReplica
+	onSynced func(now time.Time)
+
+	dirty, queued atomic.Bool  // a sync is wanted; the syncer has this flusher queued or running
+	flushed       atomic.Int64 // the log's end when flush.messages last triggered a sync
+	unflushed     unflushed    // owned by runFlush
+}
 
 // flushInterval is how often runFlush looks for logs that are due: flush.ms is as
 // exact as this.
@@ -25,41 +39,41 @@ func (m *Manager) runFlush(ctx context.Context) error {
 		}
 		now := time.Now()
 		for _, p := range *m.partitions.Load() {
-			if p.flushDue(now) {
-				m.syncs.add(p)
+			if p.flusher.flushDue(now) {
+				m.syncs.add(&p.flusher)
 			}
 		}
 	}
 }
 
 // flushDue tells if the log is to be synced now. Only runFlush calls it.
-func (p *Partition) flushDue(now time.Time) bool {
-	l := p.leadership.Load()
+func (f *flusher) flushDue(now time.Time) bool {
+	l := f.leadership.Load()
 	if l == nil || l.settings.log.Sync == log.SyncAlways {
 		return false
 	}
-	if p.wal.Durable() >= p.wal.End() {
-		p.unflushed.since = time.Time{}
+	if f.log.Durable() >= f.log.End() {
+		f.unflushed.since = time.Time{}
 		return false
 	}
-	if p.unflushed.since.IsZero() {
-		p.unflushed.since = now
+	if f.unflushed.since.IsZero() {
+		f.unflushed.since = now
 	}
-	base := p.wal.ActiveBase()
-	rolled := l.settings.log.Sync == log.SyncOS && base != p.unflushed.base
-	if !rolled && now.Sub(p.unflushed.since) < l.settings.flushAfter {
+	base := f.log.ActiveBase()
+	rolled := l.settings.log.Sync == log.SyncOS && base != f.unflushed.base
+	if !rolled && now.Sub(f.unflushed.since) < l.settings.flushAfter {
 		return false
 	}
-	p.unflushed = unflushed{since: now, base: base}
+	f.unflushed = unflushed{since: now, base: base}
 	return true
 }
 
 // flushAfterMessages has the log, which was appended to, synced once flush.messages
 // records have come since it last did.
-func (p *Partition) flushAfterMessages(s *settings, end int64) {
-	if s.log.Sync != log.SyncAlways && end-p.flushed.Load() >= s.flushMessages {
-		p.flushed.Store(end)
-		p.m.syncs.add(p)
+func (f *flusher) flushAfterMessages(s *settings, end int64) {
+	if s.log.Sync != log.SyncAlways && end-f.flushed.Load() >= s.flushMessages {
+		f.flushed.Store(end)
+		f.m.syncs.add(f)
 	}
 }
 
@@ -67,4 +81,30 @@ func (p *Partition) flushAfterMessages(s *settings, end int64) {
 type unflushed struct {
 	since time.Time // when it was seen with something to sync; zero: it was not
 	base  int64     // of the active segment at the last sync
+}
+
+// syncLog makes everything up to the end durable and lets those know who wait.
+func (f *flusher) syncLog(ctx context.Context) {
+	err := f.syncUpToEnd(ctx)
+	switch {
+	case err == nil:
+		f.onSynced(time.Now())
+	case ctx.Err() != nil, errors.Is(err, log.ErrClosed):
+	default:
+		f.fail(fmt.Errorf("sync %s: %w", f, err))
+	}
+}
+
+// syncUpToEnd syncs what there is at the moment. A follower may truncate between
+// the look at the end and the sync; then it looks again.
+func (f *flusher) syncUpToEnd(ctx context.Context) error {
+	for {
+		end := f.log.End()
+		if f.log.Durable() >= end {
+			return nil
+		}
+		if err := f.log.Sync(ctx, end); !errors.Is(err, log.ErrOffsetOutOfRange) {
+			return err
+		}
+	}
 }

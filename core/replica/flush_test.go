@@ -36,17 +36,17 @@ func TestFlushOfThePageCache(t *testing.T) {
 					t.Errorf("not acknowledged from the page cache: %v", err)
 				}
 			}
-			if p.wal.Durable() != 0 {
-				t.Errorf("durable is %d", p.wal.Durable())
+			if p.log.Durable() != 0 {
+				t.Errorf("durable is %d", p.log.Durable())
 			}
 			now := time.Now()
-			due := p.flushDue(now) || p.flushDue(now.Add(tt.after))
+			due := p.flusher.flushDue(now) || p.flusher.flushDue(now.Add(tt.after))
 			if due != tt.want {
 				t.Errorf("due is %v, want %v", due, tt.want)
 			}
-			p.syncLog(t.Context())
-			if p.flushDue(now.Add(2*time.Hour)) || p.wal.Durable() != 3 {
-				t.Errorf("due again, or durable is %d", p.wal.Durable())
+			p.flusher.syncLog(t.Context())
+			if p.flusher.flushDue(now.Add(2*time.Hour)) || p.log.Durable() != 3 {
+				t.Errorf("due again, or durable is %d", p.log.Durable())
 			}
 		})
 	}
@@ -57,12 +57,12 @@ func TestFlushOfThePageCache(t *testing.T) {
 func TestFlushMessages(t *testing.T) {
 	m, p, _ := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1}, ISR: []int32{1}}, "durability.sync", "os", "flush.messages", "3")
 	m.syncs.pop() // that of the new leader
-	p.queued.Store(false)
+	p.flusher.queued.Store(false)
 	for i := range 4 {
 		if _, err := produce(p, AcksLeader, "a"); err != nil {
 			t.Fatal(err)
 		}
-		if queued := p.queued.Load(); queued != (i >= 2) {
+		if queued := p.flusher.queued.Load(); queued != (i >= 2) {
 			t.Errorf("after %d records queued is %v", i+1, queued)
 		}
 	}
@@ -87,7 +87,7 @@ func TestAppendThatWaitedWhileTheSyncModeChanged(t *testing.T) {
 	before := p.leadership.Load()
 	imgs.replay(t, metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}, Name: "durability.sync", Value: new("os")})
 	m.OnImage(nil, imgs.img)
-	a, err := p.wal.AppendAsLeader(before.epoch, batchOf("a"))
+	a, err := p.log.AppendAsLeader(before.epoch, batchOf("a"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +106,7 @@ func TestFullCommitLogLocksNoPartition(t *testing.T) {
 	release := m.cfg.FS.(*faultFS).hold()
 	defer release()
 	follow := func(value string) error {
-		pos, ok := p.position(2)
+		pos, ok := p.follower.position(2)
 		if !ok {
 			t.Error("it does not follow")
 		}
@@ -115,7 +115,7 @@ func TestFullCommitLogLocksNoPartition(t *testing.T) {
 		b.SetLeaderEpoch(1)
 		resp := kmsg.NewFetchResponseTopicPartition()
 		resp.RecordBatches = b
-		return p.follow(pos, &resp)
+		return p.follower.follow(pos, &resp)
 	}
 	if err := follow(strings.Repeat("x", int(m.cfg.Commit.QueueBytes))); err != nil {
 		t.Fatal(err)
@@ -124,7 +124,7 @@ func TestFullCommitLogLocksNoPartition(t *testing.T) {
 	go func() { followed <- follow("waits") }()
 	for range 50 {
 		locked := make(chan struct{})
-		go func() { p.position(2); close(locked) }()
+		go func() { p.follower.position(2); close(locked) }()
 		select {
 		case <-locked:
 		case <-time.After(time.Minute):
@@ -136,8 +136,8 @@ func TestFullCommitLogLocksNoPartition(t *testing.T) {
 		t.Error("it did not wait: this tests nothing")
 	}
 	release()
-	if err := <-followed; err != nil || p.wal.End() != 2 {
-		t.Errorf("the log ends at %d: %v", p.wal.End(), err)
+	if err := <-followed; err != nil || p.log.End() != 2 {
+		t.Errorf("the log ends at %d: %v", p.log.End(), err)
 	}
 }
 
@@ -152,7 +152,7 @@ func TestFollowerTakesNoLaterEpoch(t *testing.T) {
 		epochs []int32
 		end    int64
 	}{{[]int32{1, 1, 2, 2}, 2}, {[]int32{2}, 2}, {[]int32{1}, 3}} {
-		pos, ok := p.position(2)
+		pos, ok := p.follower.position(2)
 		if !ok {
 			t.Fatal("it does not follow")
 		}
@@ -163,8 +163,8 @@ func TestFollowerTakesNoLaterEpoch(t *testing.T) {
 			b.SetLeaderEpoch(epoch)
 			resp.RecordBatches = append(resp.RecordBatches, b...)
 		}
-		if err := p.follow(pos, &resp); err != nil || p.wal.End() != tt.end {
-			t.Errorf("after batches of epochs %v the log ends at %d, want %d: %v", tt.epochs, p.wal.End(), tt.end, err)
+		if err := p.follower.follow(pos, &resp); err != nil || p.log.End() != tt.end {
+			t.Errorf("after batches of epochs %v the log ends at %d, want %d: %v", tt.epochs, p.log.End(), tt.end, err)
 		}
 	}
 }
@@ -175,22 +175,22 @@ func TestFlushMessagesOfAFollower(t *testing.T) {
 	imgs.replay(t, metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Leader: new(int32(2))})
 	m.OnImage(nil, imgs.img)
 	m.syncs.pop() // that of the new leader
-	p.queued.Store(false)
+	p.flusher.queued.Store(false)
 	follow := func(answer func(*kmsg.FetchResponseTopicPartition)) {
 		t.Helper()
-		pos, ok := p.position(2)
+		pos, ok := p.follower.position(2)
 		if !ok {
 			t.Fatal("it does not follow")
 		}
 		resp := kmsg.NewFetchResponseTopicPartition()
 		answer(&resp)
-		if err := p.follow(pos, &resp); err != nil {
+		if err := p.follower.follow(pos, &resp); err != nil {
 			t.Fatal(err)
 		}
 	}
 	records := func(resp *kmsg.FetchResponseTopicPartition) {
 		b := record.Batch(batchOf("a"))
-		b.SetBaseOffset(p.wal.End())
+		b.SetBaseOffset(p.log.End())
 		b.SetLeaderEpoch(1)
 		resp.RecordBatches = b
 	}
@@ -202,8 +202,8 @@ func TestFlushMessagesOfAFollower(t *testing.T) {
 		queued bool
 	}{{records, false}, {records, false}, {records, true}, {truncate, false}, {records, false}, {records, false}, {records, true}} {
 		follow(step.answer)
-		if queued := p.queued.Swap(false); queued != step.queued {
-			t.Errorf("step %d: to be synced is %v, the log ends at %d", i+1, queued, p.wal.End())
+		if queued := p.flusher.queued.Swap(false); queued != step.queued {
+			t.Errorf("step %d: to be synced is %v, the log ends at %d", i+1, queued, p.log.End())
 		}
 	}
 }

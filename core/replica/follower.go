@@ -1,177 +1,224 @@
 package replica
 
 import (
-	"slices"
-	"time"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/log"
+	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/protocol/record"
 )
 
-// follower is what a leader knows of one of its followers, for one leader epoch.
-// Partition.mu guards it.
-type follower struct {
-	end     int64 // of its log, as it said; -1 before its first fetch
-	durable int64 // the part of that it has on stable storage, as it said
-	epoch   int64 // of its registration, as it said; -1 if it did not
-	// partitionEpoch is the latest one that it had applied then; -1 if it did not say.
+// followerRole is the part of a Partition that works while another broker leads. Fetchers see a partition
+// only through it.
+type followerRole struct {
+	*localReplica
+	flusher *flusher
+
+	fetcher atomic.Pointer[fetcher] // the current or most recent one
+
+	// Guarded by mu.
+	reported   reported // the last position sent to the leader
+	leaderMark int64    // the highest high watermark received in this epoch, or -1
+}
+
+// enterEpoch fences appends from earlier epochs and forgets the previous leader. The caller holds mu.
+func (r *followerRole) enterEpoch(epoch int32) {
+	r.leaderMark = -1
+	r.log.SetEpoch(epoch)
+}
+
+// position is where a follower asks its leader to go on. What comes back is
+// taken only if the partition is still there: it may have another leader by then.
+type position struct {
+	leader, epoch int32
+	offset        int64 // the log's end
+	safe          int64 // the part of it that this broker would acknowledge: see log.Log.Safe
+	lastEpoch     int32 // of the last record; -1 without one
+	start         int64 // of the log
+	known         int64 // the high watermark that the leader told last; -1: none
+
+	// partitionEpoch is the one that was applied last: a replica that is taken away and
+	// comes back begins with nothing, and in a later one.
 	partitionEpoch int32
-	start          int64 // of its log, as it said; -1 before its first fetch
-	// toldStart is this leader's log start in the last answer to it; -1 before the first.
-	toldStart int64
-	// lastCaughtUp is a time at which it had everything this leader had: the latest
-	// one, to a quarter of the time that it may lag.
-	lastCaughtUp time.Time
-	lastFetch    time.Time
-	behind       pace
 }
 
-// newFollowers returns the other replicas at the beginning of an epoch. Members
-// of the ISR are believed to be caught up for now, so that they get the time to
-// say so.
-func newFollowers(l *leadership, now time.Time) map[int32]*follower {
-	followers := make(map[int32]*follower, len(l.replicas))
-	for _, id := range l.replicas {
-		if id == l.leader {
-			continue
-		}
-		followers[id] = newFollower()
-		if l.inISR(id) {
-			followers[id].lastCaughtUp = now
-		}
+// position returns where to fetch from; ok is false if leader is not the leader. The
+// caller says it to the leader.
+func (r *followerRole) position(leader int32) (pos position, ok bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	l := r.leadership.Load()
+	if l == nil || l.mine || l.leader != leader || r.failure.Load() != nil {
+		return position{}, false
 	}
-	return followers
+	pos = position{
+		leader: leader, epoch: l.epoch, partitionEpoch: l.partitionEpoch,
+		offset: r.log.End(), lastEpoch: r.lastEpoch(), start: r.log.Start(), known: r.leaderMark,
+	}
+	pos.safe = min(r.log.Safe(), pos.offset)
+	r.reported = pos.reported()
+	return pos, true
 }
 
-func newFollower() *follower {
-	return &follower{end: -1, durable: -1, epoch: -1, partitionEpoch: -1, start: -1, toldStart: -1}
+// lastEpoch is the epoch of the last record, -1 without one. The log's own latest
+// epoch may be a later one that has no records.
+func (r *followerRole) lastEpoch() int32 {
+	end := r.log.End()
+	if end == r.log.Start() {
+		return -1
+	}
+	return r.log.EpochAt(end - 1)
 }
 
-// trackReplicas follows a change of the assignment and of the ISR. Who left that must not
-// hold the high watermark when it comes back, while it copies what it has missed.
-// Partition.mu is held.
-func (p *Partition) trackReplicas(prev, l *leadership) {
-	assigned := make(map[int32]*follower, len(l.replicas))
-	for _, id := range l.replicas {
-		switch {
-		case id == l.leader:
-		case p.followers[id] != nil:
-			assigned[id] = p.followers[id]
-		default:
-			assigned[id] = newFollower()
-		}
+// follow takes what the leader answered to a fetch from pos. It returns an error
+// if the partition has to pause; a failed disk is also reported to the manager.
+func (r *followerRole) follow(pos position, resp *kmsg.FetchResponseTopicPartition) error {
+	// Without mu: what frees room tells of durable records, and wants it.
+	room, err := r.log.Reserve(len(resp.RecordBatches), r.reportMeanwhile)
+	if err != nil {
+		return r.followError(err)
 	}
-	for id, f := range assigned {
-		if prev != nil && prev.inISR(id) && !l.inISR(id) {
-			f.lastCaughtUp, f.behind = time.Time{}, pace{}
-		}
+	next, err := r.tryFollow(pos, resp, &room)
+	room.Release()
+	if err != nil {
+		return r.followError(err)
 	}
-	p.followers = assigned
-}
-
-// safe is how much of the log a follower holds in the way that the topic asks for:
-// on stable storage, or in its page cache.
-func (f *follower) safe(l *leadership) int64 {
-	if l.settings.log.Sync == log.SyncAlways {
-		return f.durable
+	if len(resp.RecordBatches) > 0 {
+		r.waiters.end.reached(r.log.End())
 	}
-	return f.end
-}
-
-// fetched records what a follower said that it has. It is false if a process said it
-// that has been replaced since, or a replica that may have been.
-//
-// In one epoch of the leader one replica in one process never loses what it has, so
-// what arrives late, by another connection, takes nothing back. A replica that was taken
-// away and came back has nothing, but it has applied a later partition epoch.
-func (f *follower) fetched(l *leadership, r *ReadRequest, leaderEnd int64, now time.Time, lagMax time.Duration) bool {
-	end, durable, epoch := r.Offset, r.Offset, r.Replica.Epoch
-	if r.DurableEnd >= 0 {
-		durable = min(r.DurableEnd, end)
+	if next.mark >= 0 {
+		r.waiters.highWatermark.reached(next.mark)
 	}
-	same, later := epoch == f.epoch, r.PartitionEpoch > f.partitionEpoch
-	switch {
-	case epoch >= 0 && epoch < f.epoch, same && r.PartitionEpoch < f.partitionEpoch:
-		return false
-	case f.end >= 0 && (!same || later && durable < f.durable):
-		f.lastCaughtUp = time.Time{} // another process or replica: what the old one had may be gone
-		f.start, f.toldStart = -1, -1
-	case epoch >= 0 && !later:
-		end, durable = max(end, f.end), max(durable, f.durable)
+	// Without mu again: it takes several syncs. Whatever became of the partition meanwhile, it
+	// has no use for what is before next.start: that was committed, and then deleted. The log
+	// never moves its start back.
+	if next.start <= r.log.Start() {
+		return nil
 	}
-	f.end, f.durable, f.epoch, f.partitionEpoch, f.lastFetch = end, durable, epoch, r.PartitionEpoch, now
-	f.start = max(f.start, r.LogStart)
-	if f.safe(l) >= leaderEnd {
-		f.lastCaughtUp, f.behind = now, pace{}
-	}
-	if at, ok := f.behind.reached(f.safe(l)); ok && at.After(f.lastCaughtUp) {
-		f.lastCaughtUp = at // it has now what there was then
-	}
-	f.behind.note(leaderEnd, now, lagMax)
-	return true
-}
-
-// caughtUp tells if it has everything, or had everything not long ago.
-func (f *follower) caughtUp(l *leadership, leaderEnd int64, now time.Time, lagMax time.Duration) bool {
-	return f.safe(l) == leaderEnd || now.Sub(f.lastCaughtUp) <= lagMax
-}
-
-// pace is where the leader's log ended at some moments that a follower has yet to
-// reach, the earliest first. A follower fetches on while its disk is at work, so that
-// what it has durably may be several fetches behind and never at the end.
-type pace struct {
-	ends [4]int64
-	at   [4]time.Time
-	n    int
-}
-
-// note remembers a moment, unless there is a recent one or no room.
-func (p *pace) note(end int64, now time.Time, lagMax time.Duration) {
-	if p.n == len(p.ends) || p.n > 0 && now.Sub(p.at[p.n-1]) < lagMax/time.Duration(len(p.ends)) {
-		return
-	}
-	p.ends[p.n], p.at[p.n] = end, now
-	p.n++
-}
-
-// reached forgets the moments whose end a follower has, and returns the latest.
-func (p *pace) reached(safe int64) (at time.Time, ok bool) {
-	k := 0
-	for k < p.n && p.ends[k] <= safe {
-		at, ok = p.at[k], true
-		k++
-	}
-	copy(p.ends[:], p.ends[k:p.n])
-	copy(p.at[:], p.at[k:p.n])
-	p.n -= k
-	return at, ok
-}
-
-// checkFollower tells if a replica may fetch: it is assigned, and not a process
-// that has been replaced since.
-func (p *Partition) checkFollower(l *leadership, r *Follower) error {
-	if r.ID == l.leader || !slices.Contains(l.replicas, r.ID) {
-		return protocol.Errorf(protocol.NotLeaderOrFollower, "broker %d is no follower of %s", r.ID, p)
-	}
-	if b, ok := p.m.images.Current().Broker(r.ID); ok && r.Epoch >= 0 && r.Epoch < b.Epoch {
-		return protocol.Errorf(protocol.NotLeaderOrFollower, "epoch %d of broker %d is over, it is %d", r.Epoch, r.ID, b.Epoch)
+	r.reportMeanwhile()
+	if err := r.moveStart(next.start); err != nil {
+		return r.followError(err)
 	}
 	return nil
 }
 
-// followerFetched records a follower's position, which may be what the high
-// watermark or a wider ISR waited for. The caller has made sure that the follower's
-// log is the beginning of this one.
-func (p *Partition) followerFetched(l *leadership, r ReadRequest, now time.Time) {
-	p.mu.Lock()
-	f := p.followers[r.Replica.ID]
-	if f == nil || p.leadership.Load().epoch != l.epoch || !f.fetched(l, &r, p.wal.End(), now, p.m.cfg.ReplicaLagTimeMax) {
-		p.mu.Unlock()
-		return
+// followed is what a fetch has changed beside the log's end.
+type followed struct {
+	mark  int64 // the new high watermark; -1: it did not move
+	start int64 // that the log is to have at least, never above the high watermark; -1: any
+}
+
+// unmoved is followed after a fetch that changed neither.
+var unmoved = followed{-1, -1}
+
+// tryFollow does what needs mu. The records have their room.
+func (r *followerRole) tryFollow(pos position, resp *kmsg.FetchResponseTopicPartition, room *wal.Reservation) (followed, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.stillAt(pos) {
+		return unmoved, nil
 	}
-	start := f.start
-	p.mu.Unlock()
-	p.starts.reached(start)
-	p.advanceHighWatermark(now)
-	p.proposeISR(now)
+	return r.followLocked(pos, resp, room)
+}
+
+func (r *followerRole) stillAt(pos position) bool {
+	l := r.leadership.Load()
+	return l != nil && !l.mine && l.leader == pos.leader && l.epoch == pos.epoch && r.log.End() == pos.offset
+}
+
+// followLocked is tryFollow with mu held.
+func (r *followerRole) followLocked(pos position, resp *kmsg.FetchResponseTopicPartition, room *wal.Reservation) (followed, error) {
+	code := protocol.ErrorCode(resp.ErrorCode)
+	switch {
+	case code == protocol.OffsetOutOfRange:
+		return unmoved, r.resetTo(resp.LogStartOffset)
+	case code != protocol.None:
+		return unmoved, protocol.Errorf(code, "the leader refused a fetch of %s", r)
+	case resp.DivergingEpoch.EndOffset >= 0:
+		return unmoved, r.truncate(resp)
+	}
+	if len(resp.RecordBatches) > 0 {
+		if err := r.copyBatches(pos, resp.RecordBatches, room); err != nil {
+			return unmoved, err
+		}
+	}
+	mark := r.followMark(resp.HighWatermark)
+	// What the leader's clients have deleted goes, as far as this broker knows it to be committed.
+	return followed{mark, min(resp.LogStartOffset, r.highWatermark.Load())}, nil
+}
+
+// copyBatches appends what the leader sent. The CRCs are checked again: a leader's
+// disk that rots must not spread.
+func (r *followerRole) copyBatches(pos position, batches []byte, room *wal.Reservation) error {
+	if err := record.Validate(batches, record.Limits{AllowControl: true, AllowCompacted: true}); err != nil {
+		return fmt.Errorf("records from broker %d: %w", pos.leader, err)
+	}
+	// A leader that was replaced while its answer was on the way may have sent what it copied
+	// from the next one since: those do not belong behind what this log has of its own.
+	if batches = upToEpoch(batches, pos.epoch); len(batches) == 0 {
+		return nil
+	}
+	a, err := r.log.AppendAsFollower(batches, room)
+	if err != nil {
+		return err
+	}
+	r.flusher.flushAfterMessages(r.leadership.Load().settings, a.End)
+	r.m.metrics.follower.count(len(batches))
+	return nil
+}
+
+// upToEpoch returns the batches before the first one of a later leader epoch.
+func upToEpoch(batches []byte, epoch int32) []byte {
+	for at := 0; at < len(batches); {
+		b := record.Batch(batches[at:])
+		if b.LeaderEpoch() > epoch {
+			return batches[:at]
+		}
+		at += b.Size()
+	}
+	return batches
+}
+
+// followError keeps what the leader or the network did wrong apart from what the
+// disk did.
+func (r *followerRole) followError(err error) error {
+	for _, refused := range []error{errDiverged, log.ErrNotContiguous, log.ErrFencedEpoch} {
+		if errors.Is(err, refused) {
+			return err
+		}
+	}
+	if _, ok := errors.AsType[*protocol.Error](err); ok {
+		return err
+	}
+	return r.logError("copy to", err)
+}
+
+// followMark takes a follower's high watermark from its leader, capped by what
+// this broker has itself. Partition.mu is held.
+func (r *followerRole) followMark(leaders int64) (moved int64) {
+	r.leaderMark = max(r.leaderMark, leaders)
+	mark := min(r.leaderMark, r.log.Safe())
+	if !r.raiseHighWatermark(mark) {
+		return -1
+	}
+	return mark
+}
+
+// raiseMark moves a follower's high watermark towards what its leader has said, after
+// more of the log has become safe.
+func (r *followerRole) raiseMark() {
+	r.mu.Lock()
+	mark := int64(-1)
+	if l := r.leadership.Load(); l != nil && !l.mine {
+		mark = r.followMark(r.leaderMark)
+	}
+	r.mu.Unlock()
+	if mark >= 0 {
+		r.waiters.highWatermark.reached(mark)
+	}
 }

@@ -41,9 +41,9 @@ func TestFollowersFetchAheadOfTheirDisks(t *testing.T) {
 	var last Appended
 	for _, v := range []string{"b", "c", "d"} { // the disk is at work on the first
 		last = c.mustProduce(leader, AcksLeader, v)
-		c.await("the follower has it in its page cache", func() bool { return follower.wal.End() == last.End })
+		c.await("the follower has it in its page cache", func() bool { return follower.log.End() == last.End })
 	}
-	if durable := follower.wal.Durable(); durable != 1 {
+	if durable := follower.log.Durable(); durable != 1 {
 		t.Fatalf("the follower has %d records durably while its disk stands still", durable)
 	}
 	if s := leader.State(); s.HighWatermark != 1 {
@@ -71,7 +71,7 @@ func TestSlowLink(t *testing.T) {
 	}
 	c.carries.Store(100_000)
 	c.isolate(2, false)
-	c.await("the follower has everything", func() bool { return c.on(2, topic).wal.End() == 40 })
+	c.await("the follower has everything", func() bool { return c.on(2, topic).log.End() == 40 })
 }
 
 func TestLink(t *testing.T) {
@@ -112,7 +112,7 @@ func TestPowerCutBetweenPageCacheAndDisk(t *testing.T) {
 	defer disks[2].hold()()
 	b := c.mustProduce(c.on(1, topic), AcksLeader, "b")
 	c.await("the followers have it in their page caches", func() bool {
-		return c.on(2, topic).wal.End() == b.End && c.on(3, topic).wal.Durable() == b.End
+		return c.on(2, topic).log.End() == b.End && c.on(3, topic).log.Durable() == b.End
 	})
 	if done, err := c.on(1, topic).acked(b, AcksAll); done {
 		t.Fatalf("acknowledged (%v) before a member of the ISR has it on its disk", err)
@@ -121,7 +121,7 @@ func TestPowerCutBetweenPageCacheAndDisk(t *testing.T) {
 	c.isolate(2, true)
 	c.start(2)
 	c.elect(topic, 2)
-	if got := c.on(2, topic).wal.End(); got != 1 {
+	if got := c.on(2, topic).log.End(); got != 1 {
 		t.Fatalf("the new leader has %d records after the power cut, want 1", got)
 	}
 	c.isolate(2, false)
@@ -150,7 +150,7 @@ func TestOtherPartitionsAreReportedMeanwhile(t *testing.T) {
 	defer release()
 	leader := c.on(1, orders)
 	a := c.mustProduce(leader, AcksLeader, "b")
-	c.await("the follower has it in its page cache", func() bool { return c.on(2, orders).wal.End() == a.End })
+	c.await("the follower has it in its page cache", func() bool { return c.on(2, orders).log.End() == a.End })
 	over := make(chan error, 1)
 	waits.Store(new(func() {
 		waits.Store(nil)
@@ -207,7 +207,7 @@ func TestDurableEndOfAFollower(t *testing.T) {
 			if _, err := p.Append(batchOf("a", "b", "c"), AcksLeader, AppendOptions{}); err != nil {
 				t.Fatal(err)
 			}
-			p.syncLog(t.Context())
+			p.flusher.syncLog(t.Context())
 			for _, f := range tt.fetches {
 				r := fetchOf(2, f.epoch, f.offset, f.durable)
 				r.LastFetchedEpoch = f.lastEpoch
@@ -230,7 +230,7 @@ func TestReportOfAnEpochThatIsOver(t *testing.T) {
 	if _, err := produce(p, AcksLeader, "a"); err != nil {
 		t.Fatal(err)
 	}
-	p.syncLog(t.Context())
+	p.flusher.syncLog(t.Context())
 	for _, leader := range []int32{2, 1} {
 		imgs.replay(t, metadata.PartitionChangeRecord{TopicID: p.key.topic, Leader: &leader})
 		m.OnImage(nil, imgs.img)
@@ -245,38 +245,6 @@ func TestReportOfAnEpochThatIsOver(t *testing.T) {
 	}
 }
 
-// A follower that is always some fetches behind with its disk keeps pace.
-func TestPaceOfASlowDisk(t *testing.T) {
-	const lag = 10 * time.Second
-	tests := []struct {
-		name   string
-		behind time.Duration // of the durable end
-		want   bool
-	}{
-		{"a second behind", time.Second, true},
-		{"just within the lag", 7 * time.Second, true},
-		{"further behind", 11 * time.Second, false},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			_, p, _ := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}})
-			l := p.leadership.Load()
-			start := time.Now()
-			f := newFollower()
-			f.lastCaughtUp = start
-			// A record every 100 ms, and as many fetches.
-			for at := time.Duration(0); at < time.Minute; at += 100 * time.Millisecond {
-				end := int64(at / (100 * time.Millisecond))
-				r := fetchOf(2, 2, end-1, max(0, end-int64(tt.behind/(100*time.Millisecond))))
-				f.fetched(l, &r, end, start.Add(at), lag)
-				if got := f.caughtUp(l, end, start.Add(at), lag); got != tt.want && at > 2*lag {
-					t.Fatalf("after %s: caught up is %v", at, got)
-				}
-			}
-		})
-	}
-}
-
 // A follower outside of the ISR that was about to join and died holds the high
 // watermark for no longer than one that lives may be silent.
 func TestMarkIsNotHeldByTheSilent(t *testing.T) {
@@ -286,14 +254,11 @@ func TestMarkIsNotHeldByTheSilent(t *testing.T) {
 	begun.epochStart = 1 // it lacks a record of before, and cannot join yet
 	p.leadership.Store(&begun)
 	now := time.Now()
-	p.mu.Lock()
-	f := p.followers[2]
-	f.end, f.durable, f.epoch, f.lastFetch, f.lastCaughtUp = 0, 0, 2, now, now
-	p.mu.Unlock()
+	p.leader.followerFetched(&begun, fetchOf(2, 2, 0, -1), now)
 	if _, err := produce(p, AcksLeader, "a"); err != nil {
 		t.Fatal(err)
 	}
-	p.syncLog(t.Context())
+	p.flusher.syncLog(t.Context())
 	m.releaseMarks(now.Add(m.cfg.silentAfter()))
 	if got := p.State().HighWatermark; got != 0 {
 		t.Fatalf("high watermark is %d, a follower is about to join that has nothing", got)
@@ -317,19 +282,19 @@ func TestMarkIsNotHeldByWhoComesBack(t *testing.T) {
 			step := func(fetched, want int64) {
 				t.Helper()
 				at = at.Add(m.cfg.silentAfter())
-				p.followerFetched(p.leadership.Load(), fetchOf(2, tt.epoch, fetched, -1), at)
+				p.leader.followerFetched(p.leadership.Load(), fetchOf(2, tt.epoch, fetched, -1), at)
 				if _, err := produce(p, AcksLeader, "a"); err != nil {
 					t.Fatal(err)
 				}
-				if err := p.wal.Sync(t.Context(), p.wal.End()); err != nil {
+				if err := p.log.Sync(t.Context(), p.log.End()); err != nil {
 					t.Fatal(err)
 				}
-				p.advanceHighWatermark(at)
+				p.leader.advanceHighWatermark(at)
 				if got := p.State().HighWatermark; got != want {
-					t.Errorf("high watermark is %d with %d records, and %d on the follower; want %d", got, p.wal.End(), fetched, want)
+					t.Errorf("high watermark is %d with %d records, and %d on the follower; want %d", got, p.log.End(), fetched, want)
 				}
 			}
-			p.followerFetched(p.leadership.Load(), fetchOf(2, 2, 0, -1), at)
+			p.leader.followerFetched(p.leadership.Load(), fetchOf(2, 2, 0, -1), at)
 			for range 3 {
 				if _, err := produce(p, AcksLeader, "a"); err != nil {
 					t.Fatal(err)
@@ -368,7 +333,7 @@ func TestReplicaThatWasMadeAgain(t *testing.T) {
 			if _, err := p.Append(batchOf("a", "b", "c"), AcksLeader, AppendOptions{}); err != nil {
 				t.Fatal(err)
 			}
-			p.syncLog(t.Context())
+			p.flusher.syncLog(t.Context())
 			// wanted is the ISR that the leader asks for after the follower has fetched.
 			wanted := func(partitionEpoch int32, offset int64) []int32 {
 				t.Helper()
@@ -379,10 +344,10 @@ func TestReplicaThatWasMadeAgain(t *testing.T) {
 				}
 				p.mu.Lock()
 				defer p.mu.Unlock()
-				if p.change == nil {
+				if p.leader.followers.Proposed() == nil {
 					return p.leadership.Load().isr
 				}
-				return p.change.isr
+				return p.leader.followers.Proposed()
 			}
 			before := p.leadership.Load().partitionEpoch
 			wanted(before, 3)

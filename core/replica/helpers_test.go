@@ -104,9 +104,9 @@ func readAll(s *log.Span) ([]byte, error) {
 // bytesOf is a replica's log below an offset.
 func bytesOf(p *Partition, upTo int64) ([]byte, error) {
 	var all []byte
-	from := p.wal.Start()
+	from := p.log.Start()
 	for from < upTo {
-		b, err := p.wal.Read(from, upTo, 1<<20, true)
+		b, err := p.log.Read(from, upTo, 1<<20, true)
 		if err != nil {
 			return nil, err
 		}

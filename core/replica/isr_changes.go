@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/replica/isr"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -32,13 +33,13 @@ func (m *Manager) runISR(ctx context.Context) error {
 		case <-lagging.C:
 			now := time.Now()
 			for _, p := range *m.partitions.Load() {
-				p.proposeISR(now)
+				p.leader.reviewISR(now)
 			}
 		case <-silent.C:
 			m.releaseMarks(time.Now())
 		}
 		if m.changeISRs(ctx) {
-			retry.Reset(isrRetry)
+			retry.Reset(isr.RetryInterval)
 		}
 	}
 }
@@ -59,14 +60,14 @@ func (m *Manager) changeISRs(ctx context.Context) (again bool) {
 		}
 	}
 	for _, a := range asked {
-		a.p.proposeISR(time.Now()) // back into the set unless it is settled
+		a.p.reviewISR(time.Now()) // back into the set unless it is settled
 	}
 	return !m.isrChanges.empty()
 }
 
 // askedISR is a change that a request holds.
 type askedISR struct {
-	p              *Partition
+	p              *leaderRole
 	partitionEpoch int32
 }
 
@@ -123,6 +124,16 @@ func answerISRs(resp *kmsg.AlterPartitionResponse, asked map[partitionKey]askedI
 			if a, ok := asked[partitionKey{metadata.UUID(t.TopidID), part.Partition}]; ok {
 				a.p.isrAnswered(a.partitionEpoch, protocol.ErrorCode(part.ErrorCode), now)
 			}
+		}
+	}
+}
+
+// releaseMarks moves the high watermarks that wait for followers outside of their ISR,
+// if those have gone silent or are fenced.
+func (m *Manager) releaseMarks(now time.Time) {
+	for _, p := range *m.partitions.Load() {
+		if p.leader.held.Load() {
+			p.leader.advanceHighWatermark(now)
 		}
 	}
 }

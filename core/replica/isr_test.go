@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/replica/isr"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -63,14 +64,14 @@ func TestHighWatermarkIsDurable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.advanceHighWatermark(time.Now())
+	p.leader.advanceHighWatermark(time.Now())
 	for _, acks := range []int16{AcksLeader, AcksAll} {
 		if done, err := p.acked(a, acks); done {
 			t.Errorf("acks=%d before the log was synced: %v", acks, err)
 		}
 	}
 	release()
-	p.syncLog(t.Context())
+	p.flusher.syncLog(t.Context())
 	for _, acks := range []int16{AcksLeader, AcksAll} {
 		if done, err := p.acked(a, acks); !done || err != nil {
 			t.Errorf("acks=%d after the log was synced: %v, %v", acks, done, err)
@@ -121,16 +122,16 @@ func TestISRProposal(t *testing.T) {
 			begun := *l
 			begun.epochStart = 3
 			p.mu.Lock()
-			p.followers = newFollowers(l, start)
+			p.leader.track(nil, l, start)
 			p.leadership.Store(&begun)
 			p.mu.Unlock()
 			for _, f := range tt.fetches {
-				p.followerFetched(l, fetchOf(f.id, f.epoch, f.offset, -1), start.Add(f.after))
+				p.leader.followerFetched(l, fetchOf(f.id, f.epoch, f.offset, -1), start.Add(f.after))
 			}
-			p.proposeISR(start.Add(tt.at))
+			p.leader.reviewISR(start.Add(tt.at))
 			var got []int32
-			if p.change != nil {
-				got = p.change.isr
+			if p.leader.followers.Proposed() != nil {
+				got = p.leader.followers.Proposed()
 			}
 			if !slices.Equal(got, tt.want) {
 				t.Errorf("proposed ISR is %v, want %v", got, tt.want)
@@ -164,7 +165,7 @@ func TestMinISRWhileReassigned(t *testing.T) {
 			if err != nil || len(tt.isr) > 1 {
 				return
 			}
-			p.syncLog(t.Context())
+			p.flusher.syncLog(t.Context())
 			if done, err := p.acked(a, AcksAll); !done || err != nil {
 				t.Errorf("acks=all while the others copy: %v, %v", done, err)
 			}
@@ -177,22 +178,22 @@ func TestHighWatermarkCountsTheLargestISR(t *testing.T) {
 	_, p, _ := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1}})
 	now := time.Now()
 	fetch := func(offset int64) {
-		p.followerFetched(p.leadership.Load(), fetchOf(2, 2, offset, -1), now)
+		p.leader.followerFetched(p.leadership.Load(), fetchOf(2, 2, offset, -1), now)
 	}
 	fetch(0) // joins an empty log
-	if p.change == nil {
+	if p.leader.followers.Proposed() == nil {
 		t.Fatal("no expansion is proposed")
 	}
 	if _, err := produce(p, AcksLeader, "a"); err != nil {
 		t.Fatal(err)
 	}
-	p.syncLog(t.Context())
+	p.flusher.syncLog(t.Context())
 	later := now.Add(time.Hour) // nobody is caught up any more
-	p.advanceHighWatermark(later)
+	p.leader.advanceHighWatermark(later)
 	if got := p.State().HighWatermark; got != 0 {
 		t.Errorf("high watermark is %d without the follower that may have joined", got)
 	}
-	p.isrAnswered(p.change.partitionEpoch, protocol.IneligibleReplica, later)
+	p.leader.isrAnswered(p.State().PartitionEpoch, protocol.IneligibleReplica, later)
 	if got := p.State().HighWatermark; got != 1 {
 		t.Errorf("high watermark is %d after the controller refused, want 1", got)
 	}
@@ -215,21 +216,21 @@ func TestISRAnswers(t *testing.T) {
 		t.Run(tt.code.String(), func(t *testing.T) {
 			m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1}})
 			now := time.Now()
-			p.followerFetched(p.leadership.Load(), fetchOf(2, 2, 0, -1), now)
-			req, _, ok := p.isrRequest(now)
+			p.leader.followerFetched(p.leadership.Load(), fetchOf(2, 2, 0, -1), now)
+			req, _, ok := p.leader.isrRequest(now)
 			if !ok || len(req.NewEpochISR) != 2 || req.NewEpochISR[1].BrokerEpoch != 2 {
 				t.Fatalf("request is %+v, %v", req, ok)
 			}
-			if _, wait, ok := p.isrRequest(now); ok || wait <= 0 {
+			if _, wait, ok := p.leader.isrRequest(now); ok || wait <= 0 {
 				t.Error("a second request at once")
 			}
-			p.isrAnswered(req.PartitionEpoch, tt.code, now)
-			if _, _, ok := p.isrRequest(now.Add(isrRetry)); ok != tt.stays {
+			p.leader.isrAnswered(req.PartitionEpoch, tt.code, now)
+			if _, _, ok := p.leader.isrRequest(now.Add(isr.RetryInterval)); ok != tt.stays {
 				t.Errorf("asks again: %v, want %v", ok, tt.stays)
 			}
 			imgs.replay(t, metadata.PartitionChangeRecord{TopicID: p.key.topic, ISR: []int32{1, 2}})
 			m.OnImage(nil, imgs.img)
-			if p.change != nil {
+			if p.leader.followers.Proposed() != nil {
 				t.Error("the image did not end the change")
 			}
 		})

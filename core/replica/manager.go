@@ -46,8 +46,8 @@ type Manager struct {
 	cleaner    *cleaner
 	quotas     quotas
 	encoding   recompression
-	isrChanges *partitionSet
-	trims      *partitionSet // whose log start has moved
+	isrChanges *partitionSet[*leaderRole]
+	trims      *partitionSet[*localReplica] // whose log start has moved
 
 	broken  chan error // the first failure of the disk
 	storage atomic.Bool
@@ -75,8 +75,8 @@ func NewManager(cfg Config, images Images, peers Peers, isr ISRChanger, brokerEp
 		encoding:    newRecompression(),
 		syncs:       newSyncer(),
 		cleaner:     newCleaner(),
-		isrChanges:  newPartitionSet(),
-		trims:       newPartitionSet(),
+		isrChanges:  newPartitionSet[*leaderRole](),
+		trims:       newPartitionSet[*localReplica](),
 		broken:      make(chan error, 1),
 		registerer:  reg,
 		files:       filecache.New(cfg.maxOpenFiles()),

@@ -129,7 +129,7 @@ func (m *Manager) openTransactions() float64 {
 	n := 0
 	for _, p := range *m.partitions.Load() {
 		if l := p.leadership.Load(); l != nil && l.mine {
-			n += p.wal.OpenTransactions()
+			n += p.log.OpenTransactions()
 		}
 	}
 	return float64(n)
@@ -140,7 +140,7 @@ func (m *Manager) lastStableLag() float64 {
 	for _, p := range *m.partitions.Load() {
 		if l := p.leadership.Load(); l != nil && l.mine {
 			mark := p.highWatermark.Load()
-			most = max(most, mark-p.wal.LastStable(mark))
+			most = max(most, mark-p.log.LastStable(mark))
 		}
 	}
 	return float64(most)

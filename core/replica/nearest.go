@@ -28,7 +28,7 @@ func (p *Partition) redirect(l *leadership, r *ReadRequest) *int32 {
 	case len(r.Nearby) == 0:
 		return nil
 	case l.mine:
-		return p.nearbyFollower(l, r)
+		return p.leader.nearbyFollower(l, r)
 	case l.inISR(p.m.cfg.BrokerID) && p.checkRange(r.Offset) == nil:
 		return nil
 	}
@@ -37,14 +37,14 @@ func (p *Partition) redirect(l *leadership, r *ReadRequest) *int32 {
 
 // nearbyFollower returns the first in-sync follower in the consumer's rack that has the offset.
 // It is nil if there is none, or if the leader is in that rack too.
-func (p *Partition) nearbyFollower(l *leadership, r *ReadRequest) *int32 {
+func (lr *leaderRole) nearbyFollower(l *leadership, r *ReadRequest) *int32 {
 	if slices.Contains(r.Nearby, l.leader) {
 		return nil
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	lr.mu.Lock()
+	defer lr.mu.Unlock()
 	for _, id := range l.isr {
-		if f := p.followers[id]; f != nil && slices.Contains(r.Nearby, id) && f.start <= r.Offset && r.Offset <= f.end {
+		if f := lr.followers.Position(id); slices.Contains(r.Nearby, id) && f.Start <= r.Offset && r.Offset <= f.End {
 			return new(id)
 		}
 	}

@@ -17,22 +17,17 @@ func (p *Partition) apply(next *leadership, now time.Time) (leadershipChanged bo
 	newEpoch := prev == nil || prev.epoch != next.epoch
 	err := p.reconfigure(prev, next)
 	if err == nil {
-		err = p.enterEpoch(prev, next, newEpoch, now)
+		err = p.enterEpoch(prev, next, newEpoch)
 	}
 	if err != nil {
 		p.mu.Unlock()
 		p.fail(err)
 		return false
 	}
-	if next.mine {
-		p.trackReplicas(prev, next)
-	}
-	if newEpoch || prev.partitionEpoch != next.partitionEpoch {
-		p.change = nil // whatever became of it, the image says so
-	}
+	p.leader.track(prev, next, now)
 	p.leadership.Store(next)
 	if newEpoch && !next.mine { // not before: a leader must not answer from a log that was cut
-		err = p.forgetEmptyEpoch()
+		err = p.follower.forgetEmptyEpoch()
 	}
 	p.mu.Unlock()
 	if err != nil {
@@ -42,45 +37,29 @@ func (p *Partition) apply(next *leadership, now time.Time) (leadershipChanged bo
 
 	p.count(prev, next, newEpoch)
 	if next.mine {
-		p.m.syncs.add(p) // what was appended as follower and not synced
-		p.advanceHighWatermark(now)
-		p.proposeISR(now)
+		p.m.syncs.add(&p.flusher) // what was appended as follower and not synced
+		p.leader.reviewISR(now)
 	}
 	p.wakeAll()
-	p.reportDurable() // a new configuration may have synced the log
+	p.follower.reportDurable() // a new configuration may have synced the log
 	return newEpoch && (next.mine || prev != nil && prev.mine)
 }
 
 // enterEpoch fences appends of earlier epochs. A new leader has recorded where
 // its epoch begins before anybody can see that it leads.
-func (p *Partition) enterEpoch(prev, next *leadership, newEpoch bool, now time.Time) error {
+func (p *Partition) enterEpoch(prev, next *leadership, newEpoch bool) error {
 	switch {
 	case !newEpoch:
 		next.epochStart = prev.epochStart
 		return nil
 	case !next.mine:
-		p.followers, p.told = nil, -1
-		p.wal.SetEpoch(next.epoch)
+		p.follower.enterEpoch(next.epoch)
 		return nil
 	}
-	if err := p.wal.StartEpoch(next.epoch); err != nil {
+	if err := p.log.StartEpoch(next.epoch); err != nil {
 		return fmt.Errorf("begin leader epoch %d of %s: %w", next.epoch, p, err)
 	}
-	next.epochStart = p.wal.End()
-	p.followers = newFollowers(next, now)
-	return nil
-}
-
-// forgetEmptyEpoch drops an epoch that this broker began as leader and wrote
-// nothing in. The next leader may have records of an epoch before it, at the same
-// offsets, that it does not know to be late.
-func (p *Partition) forgetEmptyEpoch() error {
-	if p.wal.LatestEpoch() <= p.lastEpoch() {
-		return nil
-	}
-	if err := p.wal.Truncate(p.wal.End()); err != nil {
-		return fmt.Errorf("forget the empty leader epoch %d of %s: %w", p.wal.LatestEpoch(), p, err)
-	}
+	next.epochStart = p.log.End()
 	return nil
 }
 
@@ -88,15 +67,15 @@ func (p *Partition) forgetEmptyEpoch() error {
 func (p *Partition) count(prev, next *leadership, newEpoch bool) {
 	switch {
 	case newEpoch && next.mine:
-		p.log.Info("became leader", "leader_epoch", next.epoch, "isr", next.isr, "epoch_start", next.epochStart, "high_watermark", p.highWatermark.Load())
+		p.logger.Info("became leader", "leader_epoch", next.epoch, "isr", next.isr, "epoch_start", next.epochStart, "high_watermark", p.highWatermark.Load())
 	case newEpoch:
-		p.log.Info("following", "leader", next.leader, "leader_epoch", next.epoch, "end", p.wal.End(), "high_watermark", p.highWatermark.Load())
+		p.logger.Info("following", "leader", next.leader, "leader_epoch", next.epoch, "end", p.log.End(), "high_watermark", p.highWatermark.Load())
 	case next.mine && len(next.isr) < len(prev.isr):
 		p.m.metrics.isrShrinks.Inc()
-		p.log.Info("in-sync replicas shrank", "isr", next.isr, "before", prev.isr)
+		p.logger.Info("in-sync replicas shrank", "isr", next.isr, "before", prev.isr)
 	case next.mine && len(next.isr) > len(prev.isr):
 		p.m.metrics.isrExpands.Inc()
-		p.log.Info("in-sync replicas grew", "isr", next.isr, "before", prev.isr)
+		p.logger.Info("in-sync replicas grew", "isr", next.isr, "before", prev.isr)
 	}
 }
 
@@ -106,12 +85,12 @@ func (p *Partition) reconfigure(prev, next *leadership) error {
 	if prev == nil || prev.settings.log == next.settings.log {
 		return nil
 	}
-	err := p.wal.Reconfigure(next.settings.log)
+	err := p.log.Reconfigure(next.settings.log)
 	if errors.Is(err, log.ErrFailed) {
 		return fmt.Errorf("reconfigure %s: %w", p, err)
 	}
 	if err != nil {
-		p.log.Error("log keeps its configuration", "error", err)
+		p.logger.Error("log keeps its configuration", "error", err)
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ func (p *Partition) ListOffset(timestamp int64, currentEpoch int32, isolation Is
 	mark := p.highWatermark.Load()
 	switch timestamp {
 	case EarliestTimestamp, EarliestLocalTimestamp:
-		return p.at(p.wal.Start())
+		return p.at(p.log.Start())
 	case LatestTieredTimestamp, EarliestPendingUploadTimestamp: // there is no remote storage
 		return -1, -1, -1, nil
 	case LatestTimestamp:
@@ -46,16 +46,16 @@ func (p *Partition) ListOffset(timestamp int64, currentEpoch int32, isolation Is
 
 // at is an offset with its epoch and no timestamp.
 func (p *Partition) at(offset int64) (int64, int64, int32, error) {
-	return offset, -1, p.wal.EpochAt(offset), nil
+	return offset, -1, p.log.EpochAt(offset), nil
 }
 
 // atTimestamp finds a record by its timestamp, below end.
 func (p *Partition) atTimestamp(timestamp, end int64) (offset, foundTimestamp int64, epoch int32, err error) {
 	var found bool
 	if timestamp == MaxTimestamp {
-		offset, foundTimestamp, epoch, found, err = p.wal.MaxTimestamp()
+		offset, foundTimestamp, epoch, found, err = p.log.MaxTimestamp()
 	} else {
-		offset, foundTimestamp, epoch, found, err = p.wal.OffsetForTime(timestamp)
+		offset, foundTimestamp, epoch, found, err = p.log.OffsetForTime(timestamp)
 	}
 	switch {
 	case err != nil:
@@ -75,9 +75,9 @@ func (p *Partition) EpochEnd(currentEpoch, epoch int32) (largest int32, end int6
 		return -1, -1, err
 	}
 	if epoch == l.epoch {
-		return epoch, p.wal.End(), nil // also while it has no records yet
+		return epoch, p.log.End(), nil // also while it has no records yet
 	}
-	largest, end, ok := p.wal.EndOffsetForEpoch(epoch)
+	largest, end, ok := p.log.EndOffsetForEpoch(epoch)
 	if !ok || epoch > l.epoch {
 		return -1, -1, nil
 	}

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate/core/log"
@@ -29,7 +28,7 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 		return ReadResult{}, err
 	}
 	if r.Replica != nil {
-		if err := p.checkFollower(l, r.Replica); err != nil {
+		if err := p.leader.checkFollower(l, r.Replica); err != nil {
 			return ReadResult{}, err
 		}
 	}
@@ -42,7 +41,7 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 	diverging := p.diverging(r)
 	switch {
 	case diverging != nil:
-	case r.Replica != nil && p.lacksAll(r):
+	case r.Replica != nil && p.leader.lacksAll(r):
 		err = protocol.Errorf(protocol.OffsetOutOfRange, "broker %d has nothing of %s, and must begin at its start", r.Replica.ID, p)
 	default:
 		err = p.checkRange(r.Offset)
@@ -58,11 +57,11 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 		return res, err
 	}
 	if r.Replica != nil && record {
-		p.followerFetched(l, r, time.Now())
+		p.leader.followerFetched(l, r, time.Now())
 	}
 	end := p.readable(r)
 	if r.Replica == nil {
-		if r.Offset, err = p.wal.NextRecord(r.Offset, end); err != nil {
+		if r.Offset, err = p.log.NextRecord(r.Offset, end); err != nil {
 			return p.result(nil), p.logError("read", err)
 		}
 	}
@@ -73,23 +72,10 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 	return p.readCommitted(r, records)
 }
 
-// lacksAll tells if a follower has an empty log that begins behind this one: it dropped what it
-// had, to copy it anew, and a crash came between. Before it counts it must have what lies
-// between. Who is in the ISR, or about to be, has deleted that.
-func (p *Partition) lacksAll(r ReadRequest) bool {
-	if r.LogStart != r.Offset || r.LogStart <= p.wal.Start() {
-		return false
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	l, id := p.leadership.Load(), r.Replica.ID
-	return l != nil && !l.inISR(id) && (p.change == nil || !slices.Contains(p.change.isr, id))
-}
-
 // readable is where a reader's records end.
 func (p *Partition) readable(r ReadRequest) int64 {
 	if r.Replica != nil {
-		return p.wal.End()
+		return p.log.End()
 	}
 	return p.fetchable(r.Isolation)
 }
@@ -98,7 +84,7 @@ func (p *Partition) readable(r ReadRequest) int64 {
 func (p *Partition) fetchable(isolation Isolation) int64 {
 	mark := p.highWatermark.Load()
 	if isolation == ReadCommitted {
-		return p.wal.LastStable(mark)
+		return p.log.LastStable(mark)
 	}
 	return mark
 }
@@ -107,7 +93,7 @@ func (p *Partition) spanUpTo(r ReadRequest, end int64) (*log.Span, error) {
 	if r.Offset >= end || r.MaxBytes <= 0 && !r.MinOne {
 		return nil, nil
 	}
-	span, err := p.wal.Span(r.Offset, end, r.MaxBytes, r.MinOne)
+	span, err := p.log.Span(r.Offset, end, r.MaxBytes, r.MinOne)
 	if err != nil {
 		return nil, p.logError("read", err)
 	}
@@ -118,7 +104,7 @@ func (p *Partition) readUpTo(r ReadRequest, end int64) ([]byte, error) {
 	if r.Offset >= end || r.MaxBytes <= 0 && !r.MinOne {
 		return nil, nil
 	}
-	records, err := p.wal.Read(r.Offset, end, r.MaxBytes, r.MinOne)
+	records, err := p.log.Read(r.Offset, end, r.MaxBytes, r.MinOne)
 	if err != nil {
 		return nil, p.logError("read", err)
 	}
@@ -128,14 +114,14 @@ func (p *Partition) readUpTo(r ReadRequest, end int64) ([]byte, error) {
 // result is records with the offsets as they are now.
 func (p *Partition) result(records *log.Span) ReadResult {
 	mark := p.highWatermark.Load()
-	return ReadResult{Records: records, HighWatermark: mark, LastStable: p.wal.LastStable(mark), LogStart: p.wal.Start()}
+	return ReadResult{Records: records, HighWatermark: mark, LastStable: p.log.LastStable(mark), LogStart: p.log.Start()}
 }
 
 // checkRange refuses offsets before the log. Beyond its end is refused too, but
 // between high watermark and end is an offset that will be readable (behaviour of
 // Kafka since a new leader's mark may be behind the old one's).
 func (p *Partition) checkRange(offset int64) error {
-	start, end := p.wal.Start(), p.wal.End()
+	start, end := p.log.Start(), p.log.End()
 	if offset >= start && offset <= end {
 		return nil
 	}
@@ -146,11 +132,11 @@ func (p *Partition) checkRange(offset int64) error {
 // the last epoch it has must be known here and reach as far (KIP-320, KIP-595).
 // What lies before the log's start cannot be judged.
 func (p *Partition) diverging(r ReadRequest) *EpochEnd {
-	start := p.wal.Start()
+	start := p.log.Start()
 	if r.LastFetchedEpoch < 0 || r.Offset < start {
 		return nil
 	}
-	epoch, end, ok := p.wal.EndOffsetForEpoch(r.LastFetchedEpoch)
+	epoch, end, ok := p.log.EndOffsetForEpoch(r.LastFetchedEpoch)
 	switch {
 	case !ok && r.Offset > start:
 		// All that is left here is of later epochs: nothing is shared above the start.
@@ -173,5 +159,5 @@ func (p *Partition) ReadLocal(from int64, maxBytes int) ([]byte, error) {
 	if err := p.checkRange(from); err != nil {
 		return nil, err
 	}
-	return p.readUpTo(ReadRequest{Offset: from, MaxBytes: maxBytes, MinOne: true}, p.wal.End())
+	return p.readUpTo(ReadRequest{Offset: from, MaxBytes: maxBytes, MinOne: true}, p.log.End())
 }

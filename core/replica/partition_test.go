@@ -148,7 +148,7 @@ func TestFetchWaits(t *testing.T) {
 				r := readAt(p.State().End)
 				result <- m.Fetch(t.Context(), FetchPlan{MinBytes: 1, MaxBytes: 1 << 20, MaxWait: time.Hour, Parts: []FetchPart{{topic, 0, r}}})[0]
 			}()
-			c.await("the fetch waits", func() bool { return p.marks.count.Load() > 0 })
+			c.await("the fetch waits", func() bool { return p.waiters.highWatermark.count.Load() > 0 })
 			tt.do()
 			wantCode(t, (<-result).Err, tt.want)
 		})
@@ -168,7 +168,9 @@ func TestFetchMinBytesOverAll(t *testing.T) {
 			{first, 0, readAt(0)}, {second, 0, readAt(0)},
 		}})
 	}()
-	c.await("the fetch waits", func() bool { return c.on(1, first).marks.count.Load() > 0 && c.on(1, second).marks.count.Load() > 0 })
+	c.await("the fetch waits", func() bool {
+		return c.on(1, first).waiters.highWatermark.count.Load() > 0 && c.on(1, second).waiters.highWatermark.count.Load() > 0
+	})
 	c.mustProduce(c.on(1, second), AcksAll, "b")
 	select {
 	case <-results:

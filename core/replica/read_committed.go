@@ -42,7 +42,7 @@ func (p *Partition) abortedIn(r ReadRequest, records *log.Span) ([]log.AbortedTr
 	if records == nil {
 		return []log.AbortedTransaction{}, nil
 	}
-	aborted, err := p.wal.AbortedTransactions(r.Offset, records.End())
+	aborted, err := p.log.AbortedTransactions(r.Offset, records.End())
 	if err != nil {
 		return nil, p.logError("read aborted transactions of", err)
 	}

@@ -54,7 +54,7 @@ func committedAt(offset int64) ReadRequest {
 // told of aborted transactions, as clients do it.
 func committed(t *testing.T, p *Partition, maxBytes int) (values []string) {
 	t.Helper()
-	for at := p.wal.Start(); ; {
+	for at := p.log.Start(); ; {
 		r := committedAt(at)
 		r.MaxBytes = maxBytes
 		res, err := p.Read(r)

@@ -52,12 +52,12 @@ func (r recompression) reserve(n int) (release func()) {
 // stored returns a client's batch, which has passed validate, in the codec of the topic. Call
 // release once it is appended. As in Kafka, max.message.bytes bounds the batch as it came
 // and as it is stored, and markers stay as they are.
-func (p *Partition) stored(batch record.Batch, s *settings, opts AppendOptions) (out record.Batch, release func(), err error) {
+func (r recompression) stored(batch record.Batch, s *settings, opts AppendOptions) (out record.Batch, release func(), err error) {
 	if s.compression.asProduced || opts.Internal || batch.Codec() == s.compression.codec {
 		return batch, func() {}, nil
 	}
 	return batch.Recompress(record.Recompression{
 		Codec: s.compression.codec, Level: s.compression.level, MaxBatchBytes: s.maxMessageBytes, Limits: s.decompressLimits(),
-		Reserve: func() func() { return p.m.encoding.reserve(s.maxMessageBytes) },
+		Reserve: func() func() { return r.reserve(s.maxMessageBytes) },
 	})
 }

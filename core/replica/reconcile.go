@@ -3,7 +3,6 @@ package replica
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -48,20 +47,20 @@ func (m *Manager) bringInLine(img *metadata.Image) {
 	}
 	m.partitions.Store(&next)
 	now := time.Now()
-	by := map[int32]map[*Partition]int32{}
+	by := map[int32]map[*followerRole]int32{}
 	for key, p := range next {
 		a := assigned[key]
-		if p.seen == nil || p.seen.part != a.part || *p.seen.settings != *a.settings {
-			p.seen = &a
+		if p.applied == nil || p.applied.part != a.part || *p.applied.settings != *a.settings {
+			p.applied = &a
 			if p.apply(leadershipOf(m.cfg.BrokerID, a.part, a.settings), now) {
 				events = append(events, leadershipEvent{a.topic.Name, key.partition, a.part.Leader == m.cfg.BrokerID, a.part.LeaderEpoch})
 			}
 		}
 		if leader := a.part.Leader; leader != metadata.NoLeader && leader != m.cfg.BrokerID {
 			if by[leader] == nil {
-				by[leader] = map[*Partition]int32{}
+				by[leader] = map[*followerRole]int32{}
 			}
-			by[leader][p] = a.part.LeaderEpoch
+			by[leader][&p.follower] = a.part.LeaderEpoch
 		}
 	}
 	m.following.set(by)
@@ -111,9 +110,9 @@ func (m *Manager) remove(parts map[partitionKey]*Partition, assigned map[partiti
 		if l := p.leadership.Load(); l != nil && l.mine {
 			events = append(events, leadershipEvent{p.topic, key.partition, false, l.epoch})
 		}
-		p.log.Info("deleting replica", "end", p.wal.End())
+		p.logger.Info("deleting replica", "end", p.log.End())
 		p.retire()
-		if err := p.wal.Discard(); err != nil {
+		if err := p.log.Discard(); err != nil {
 			p.fail(fmt.Errorf("delete %s: %w", p, err))
 		}
 	}
@@ -160,17 +159,6 @@ func (m *Manager) open(parts map[partitionKey]*Partition, assigned map[partition
 	return nil
 }
 
-func (m *Manager) newPartition(key partitionKey, a assignment) *Partition {
-	p := &Partition{
-		key:   key,
-		topic: a.topic.Name,
-		m:     m,
-		dir:   m.partitionDir(a.topic.Name, key.partition),
-	}
-	p.log = slog.New((*partitionLog)(p))
-	return p
-}
-
 func (m *Manager) openLog(p *Partition, a assignment) error {
 	if p.topic != filepath.Base(p.topic) || strings.HasPrefix(p.topic, ".") && strings.Trim(p.topic, ".") == "" {
 		return fmt.Errorf("open %s: the topic's name cannot be a directory", p)
@@ -182,11 +170,11 @@ func (m *Manager) openLog(p *Partition, a assignment) error {
 	if m.cfg.Commit.UnsafeTruncate {
 		opts = append(opts, log.WithUnsafeTruncate(a.part.LeaderEpoch))
 	}
-	l, err := log.Open(p.dir, a.settings.log, p.log, opts...)
+	l, err := log.Open(p.dir, a.settings.log, p.logger, opts...)
 	if err != nil {
 		return fmt.Errorf("open %s: %w", p, err)
 	}
-	p.wal = l
+	p.log = l
 	return nil
 }
 
@@ -194,8 +182,8 @@ func (m *Manager) openLog(p *Partition, a assignment) error {
 func closeAll(parts []*Partition) error {
 	var errs []error
 	for _, p := range parts {
-		if p.wal != nil {
-			errs = append(errs, p.wal.Close())
+		if p.log != nil {
+			errs = append(errs, p.log.Close())
 		}
 	}
 	return errors.Join(errs...)

@@ -113,18 +113,18 @@ func parseThrottled(value string, broker int32) *throttledPartitions {
 }
 
 // sendsThrottled reports whether what followers read here counts for the quota.
-func (p *Partition) sendsThrottled() bool {
-	l := p.leadership.Load()
-	return l != nil && l.settings.sendThrottled.has(p.key.partition)
+func (lr *leaderRole) sendsThrottled() bool {
+	l := lr.leadership.Load()
+	return l != nil && l.settings.sendThrottled.has(lr.key.partition)
 }
 
 // limit cuts what a follower may read of a throttled partition to what is left of the
 // quota. Followers in the ISR, and those about to join it, read all: else they would leave
 // it, and producers wait for them. room is what the answer has left.
-func (p *Partition) limit(r *ReadRequest, left, room int, now time.Time) {
-	l := p.leadership.Load()
+func (lr *leaderRole) limit(r *ReadRequest, left, room int, now time.Time) {
+	l := lr.leadership.Load()
 	switch {
-	case l == nil || p.keepsISR(l, r.Replica.ID, now):
+	case l == nil || lr.keepsISR(l, r.Replica.ID, now):
 	case left <= 0:
 		r.MaxBytes, r.MinOne = 0, false
 	default:
@@ -135,32 +135,32 @@ func (p *Partition) limit(r *ReadRequest, left, room int, now time.Time) {
 }
 
 // keepsISR reports whether a follower is in the ISR or about to join it.
-func (p *Partition) keepsISR(l *leadership, id int32, now time.Time) bool {
+func (lr *leaderRole) keepsISR(l *leadership, id int32, now time.Time) bool {
 	if l.inISR(id) {
 		return true
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	f := p.followers[id]
-	return f != nil && p.keepsUp(l, id, f, p.wal.End(), now)
+	lr.mu.Lock()
+	defer lr.mu.Unlock()
+	v := lr.view(l, now)
+	return lr.followers.KeepsUp(id, &v)
 }
 
 // heldBack reports whether this follower waits before it copies more: it is throttled, the
 // quota is used up, and it lacks committed records.
-func (p *Partition) heldBack(now time.Time) bool {
-	l := p.leadership.Load()
-	if l == nil || !l.settings.copyThrottled.has(p.key.partition) || l.inISR(p.m.cfg.BrokerID) || p.m.quotas.copied.left(now) > 0 {
+func (r *followerRole) heldBack(now time.Time) bool {
+	l := r.leadership.Load()
+	if l == nil || !l.settings.copyThrottled.has(r.key.partition) || l.inISR(r.m.cfg.BrokerID) || r.m.quotas.copied.left(now) > 0 {
 		return false
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.told < 0 || p.wal.End() < p.told
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.leaderMark < 0 || r.log.End() < r.leaderMark
 }
 
 // countCopied counts what came from a leader for a throttled replica.
-func (p *Partition) countCopied(bytes int) {
-	if l := p.leadership.Load(); l != nil && l.settings.copyThrottled.has(p.key.partition) {
-		p.m.quotas.copied.count(bytes, time.Now())
-		p.m.metrics.throttledBytes.WithLabelValues("follower").Add(float64(bytes))
+func (r *followerRole) countCopied(bytes int) {
+	if l := r.leadership.Load(); l != nil && l.settings.copyThrottled.has(r.key.partition) {
+		r.m.quotas.copied.count(bytes, time.Now())
+		r.m.metrics.throttledBytes.WithLabelValues("follower").Add(float64(bytes))
 	}
 }

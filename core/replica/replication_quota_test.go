@@ -89,7 +89,7 @@ func TestThrottledReplicaWaits(t *testing.T) {
 			c.mustProduce(c.on(1, other), AcksAll, "b") // broker 3 follows what is not throttled
 			c.mustProduce(c.on(1, other), AcksAll, "c") // and has had an answer for every partition
 			c.mustProduce(c.on(1, moved), AcksAll, "d")
-			if end := c.on(3, moved).wal.End(); end != 0 {
+			if end := c.on(3, moved).log.End(); end != 0 {
 				t.Errorf("the throttled replica has %d records", end)
 			}
 			rate("1000000")

@@ -27,7 +27,7 @@ func TestFollowersCopyTheLeader(t *testing.T) {
 		last = c.mustProduce(leader, AcksAll, v)
 	}
 	for id := range c.nodes {
-		if got := c.on(id, topic).wal.Durable(); got < last.End {
+		if got := c.on(id, topic).log.Durable(); got < last.End {
 			t.Errorf("broker %d: acknowledged %d, durable only %d", id, last.End, got)
 		}
 		c.awaitMark(id, topic, last.End)
@@ -74,7 +74,7 @@ func TestSyncModesMayDiffer(t *testing.T) {
 			for _, v := range []string{"a", "b", "c"} {
 				c.mustProduce(c.on(1, topic), AcksAll, v)
 			}
-			if d := c.on(2, topic).wal.Durable(); modes[1] == "os" && d != 0 {
+			if d := c.on(2, topic).log.Durable(); modes[1] == "os" && d != 0 {
 				t.Errorf("the follower synced up to %d: this tests nothing", d)
 			}
 		})
@@ -129,7 +129,7 @@ func TestFormerLeaderTruncatesByEpoch(t *testing.T) {
 	c.commit(metadata.BrokerChangeRecord{ID: 1, Epoch: b.Epoch, Fenced: new(false)})
 	c.awaitISR(topic, 1, 2, 3)
 	want := valuesOf(t, c.on(2, topic), 4)
-	c.await("broker 1 has the new leader's log", func() bool { return c.on(1, topic).wal.End() == 4 })
+	c.await("broker 1 has the new leader's log", func() bool { return c.on(1, topic).log.End() == 4 })
 	if got := valuesOf(t, c.on(1, topic), 4); len(got) != 4 || got[1] != want[1] {
 		t.Errorf("former leader has %q, new leader %q", got, want)
 	}
@@ -237,7 +237,7 @@ func TestFollowerThatWasAwayForLongStartsOver(t *testing.T) {
 	for _, v := range []string{"b", "c", "d"} {
 		c.mustProduce(c.on(1, topic), AcksAll, v)
 	}
-	if err := c.on(1, topic).wal.SetStart(3); err != nil {
+	if err := c.on(1, topic).log.SetStart(3); err != nil {
 		t.Fatal(err)
 	}
 	c.start(2)

@@ -34,21 +34,21 @@ func (pos position) reported() reported {
 // reportDurable has the leader told what this follower has safely, if the
 // leader waits for it: to acknowledge, or to take the follower into the ISR. It is called
 // after that, or the partition epoch, may have changed.
-func (p *Partition) reportDurable() {
-	l := p.leadership.Load()
-	if l == nil || l.mine || l.settings.log.Sync != log.SyncAlways && l.inISR(p.m.cfg.BrokerID) {
+func (r *followerRole) reportDurable() {
+	l := r.leadership.Load()
+	if l == nil || l.mine || l.settings.log.Sync != log.SyncAlways && l.inISR(r.m.cfg.BrokerID) {
 		return
 	}
-	p.raiseMark()
-	if f := p.fetcher.Load(); f != nil && f.leader == l.leader && f.asking.Load() {
-		f.reports.add(p)
+	r.raiseMark()
+	if f := r.fetcher.Load(); f != nil && f.leader == l.leader && f.asking.Load() {
+		f.reports.add(r)
 	}
 }
 
 // reportMeanwhile is called before this follower waits for its disk: no fetch waits at the
 // leader then, so reports are all that it hears of what becomes durable of any partition.
-func (p *Partition) reportMeanwhile() {
-	f := p.fetcher.Load()
+func (r *followerRole) reportMeanwhile() {
+	f := r.fetcher.Load()
 	if f == nil {
 		return
 	}
@@ -63,19 +63,19 @@ func (p *Partition) reportMeanwhile() {
 }
 
 // unreported returns the position if the leader does not know how much is durable.
-func (p *Partition) unreported(leader int32) (pos position, ok bool) {
-	p.mu.Lock()
-	before := p.reported
-	p.mu.Unlock()
-	pos, ok = p.position(leader)
+func (r *followerRole) unreported(leader int32) (pos position, ok bool) {
+	r.mu.Lock()
+	before := r.reported
+	r.mu.Unlock()
+	pos, ok = r.position(leader)
 	return pos, ok && before != pos.reported()
 }
 
 // forgetReport is called when nobody knows if a report has arrived.
-func (p *Partition) forgetReport() {
-	p.mu.Lock()
-	p.reported = reported{epoch: -1}
-	p.mu.Unlock()
+func (r *followerRole) forgetReport() {
+	r.mu.Lock()
+	r.reported = reported{epoch: -1}
+	r.mu.Unlock()
 }
 
 // runReports sends reports until ctx ends.
@@ -116,12 +116,12 @@ func (f *fetcher) pauseReports(ctx context.Context, d time.Duration) {
 }
 
 // unreported takes the partitions whose durable end the leader does not know.
-func (f *fetcher) unreported() map[*Partition]position {
-	var positions map[*Partition]position
+func (f *fetcher) unreported() map[*followerRole]position {
+	var positions map[*followerRole]position
 	for p := range f.reports.take() {
 		if pos, ok := p.unreported(f.leader); ok {
 			if positions == nil {
-				positions = map[*Partition]position{}
+				positions = map[*followerRole]position{}
 			}
 			positions[p] = pos
 		}
@@ -131,7 +131,7 @@ func (f *fetcher) unreported() map[*Partition]position {
 
 // report sends one report and takes the high watermarks from the answer. What else
 // the leader has to say, errors and divergence, it says to the fetch.
-func (f *fetcher) report(ctx context.Context, positions map[*Partition]position) error {
+func (f *fetcher) report(ctx context.Context, positions map[*followerRole]position) error {
 	ctx, cancel := context.WithTimeout(ctx, f.m.cfg.FetchTimeout)
 	defer cancel()
 	req := f.newRequest()
@@ -142,21 +142,24 @@ func (f *fetcher) report(ctx context.Context, positions map[*Partition]position)
 	if err != nil {
 		return err
 	}
-	f.eachAnswer(positions, resp, func(p *Partition, part *kmsg.FetchResponseTopicPartition) {
+	f.eachAnswer(positions, resp, func(p *followerRole, part *kmsg.FetchResponseTopicPartition) {
 		p.learnMark(positions[p], part)
 	})
 	return nil
 }
 
 // eachAnswer calls do for the partitions of an answer that were asked for.
-func (f *fetcher) eachAnswer(positions map[*Partition]position, resp *kmsg.FetchResponse, do func(*Partition, *kmsg.FetchResponseTopicPartition)) {
+func (f *fetcher) eachAnswer(positions map[*followerRole]position, resp *kmsg.FetchResponse, do func(*followerRole, *kmsg.FetchResponseTopicPartition)) {
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
 		for j := range t.Partitions {
 			part := &t.Partitions[j]
 			p := (*f.m.partitions.Load())[partitionKey{metadata.UUID(t.TopicID), part.Partition}]
-			if _, asked := positions[p]; asked {
-				do(p, part)
+			if p == nil {
+				continue
+			}
+			if _, asked := positions[&p.follower]; asked {
+				do(&p.follower, part)
 			}
 		}
 	}
@@ -164,17 +167,37 @@ func (f *fetcher) eachAnswer(positions map[*Partition]position, resp *kmsg.Fetch
 
 // learnMark takes the high watermark from the answer to a report. It holds for as
 // long as the leader leads: a later position makes it no less true.
-func (p *Partition) learnMark(pos position, part *kmsg.FetchResponseTopicPartition) {
+func (r *followerRole) learnMark(pos position, part *kmsg.FetchResponseTopicPartition) {
 	if part.ErrorCode != int16(protocol.None) || part.DivergingEpoch.EndOffset >= 0 {
 		return
 	}
-	p.mu.Lock()
+	r.mu.Lock()
 	mark := int64(-1)
-	if l := p.leadership.Load(); l != nil && !l.mine && l.leader == pos.leader && l.epoch == pos.epoch {
-		mark = p.followMark(part.HighWatermark)
+	if l := r.leadership.Load(); l != nil && !l.mine && l.leader == pos.leader && l.epoch == pos.epoch {
+		mark = r.followMark(part.HighWatermark)
 	}
-	p.mu.Unlock()
+	r.mu.Unlock()
 	if mark >= 0 {
-		p.marks.reached(mark)
+		r.waiters.highWatermark.reached(mark)
 	}
+}
+
+// isReport reports whether the request is a follower's report rather than a fetch.
+func (p *FetchPlan) isReport() bool { return p.Replica && p.MaxBytes <= 0 }
+
+// serveReport is the leader's side of a report. Positions pass the same checks as in a fetch, and the
+// results carry offsets but no records.
+func (m *Manager) serveReport(parts []FetchPart) []FetchResult {
+	began := time.Now()
+	results := make([]FetchResult, len(parts))
+	for i, part := range parts {
+		p, err := m.Partition(part.TopicID, part.Partition)
+		if err == nil {
+			part.MaxBytes, part.MinOne = 0, false
+			results[i].ReadResult, err = p.Read(part.ReadRequest)
+		}
+		results[i].Err = err
+	}
+	m.metrics.fetches[1].read.Observe(time.Since(began).Seconds())
+	return results
 }

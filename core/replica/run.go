@@ -97,7 +97,7 @@ func (m *Manager) runRetention(ctx context.Context) error {
 		}
 		for _, p := range *m.partitions.Load() {
 			if ctx.Err() == nil {
-				p.wal.ExpireProducers()
+				p.log.ExpireProducers()
 				p.retain(ctx)
 			}
 		}
@@ -111,13 +111,13 @@ func (p *Partition) retain(ctx context.Context) {
 	if l == nil || !l.settings.deletes || p.failure.Load() != nil || !l.mine && !l.inISR(p.m.cfg.BrokerID) {
 		return
 	}
-	deleted, err := p.wal.Retain(ctx, l.settings.retentionPolicy(p.highWatermark.Load()))
+	deleted, err := p.log.Retain(ctx, l.settings.retentionPolicy(p.highWatermark.Load()))
 	if err != nil && ctx.Err() == nil {
 		_ = p.logError("delete old segments of", err) // it is the partition's from here on
 		return
 	}
 	if deleted > 0 {
-		p.log.Info("deleted old segments", "segments", deleted, "start", p.wal.Start())
+		p.logger.Info("deleted old segments", "segments", deleted, "start", p.log.Start())
 	}
 }
 
@@ -133,7 +133,7 @@ func (m *Manager) close() error {
 	for _, p := range *m.partitions.Load() {
 		p.retire()
 		g.Go(func() error {
-			if err := p.wal.Close(); err != nil && p.failure.Load() == nil {
+			if err := p.log.Close(); err != nil && p.failure.Load() == nil {
 				return fmt.Errorf("close %s: %w", p, err)
 			}
 			return nil

@@ -202,15 +202,15 @@ func TestSession(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}})
 	imgs.replay(t, metadata.PartitionChangeRecord{TopicID: p.key.topic, Leader: new(int32(2))})
 	m.OnImage(nil, imgs.img)
-	at := func(offset, safe, known int64) map[*Partition]position {
-		return map[*Partition]position{p: {leader: 2, epoch: 1, offset: offset, safe: safe, known: known}}
+	at := func(offset, safe, known int64) map[*followerRole]position {
+		return map[*followerRole]position{&p.follower: {leader: 2, epoch: 1, offset: offset, safe: safe, known: known}}
 	}
-	again := &Partition{key: p.key, topic: p.topic}
+	again := &followerRole{localReplica: &localReplica{key: p.key, topic: p.topic}}
 	ok := func(id int32) *kmsg.FetchResponse { return &kmsg.FetchResponse{SessionID: id} }
 	tests := []struct {
 		name                   string
 		do                     func(*session)
-		positions              map[*Partition]position
+		positions              map[*followerRole]position
 		id, epoch              int32
 		partitions, forgetting int
 	}{
@@ -222,7 +222,7 @@ func TestSession(t *testing.T) {
 		{name: "what pauses is forgotten", do: func(s *session) { s.answered(ok(7)) }, id: 7, epoch: 5, forgetting: 1},
 		{name: "once", do: func(s *session) { s.answered(ok(7)) }, id: 7, epoch: 6},
 		{name: "and comes back", do: func(s *session) { s.answered(ok(7)) }, positions: at(2, 0, 2), id: 7, epoch: 7, partitions: 1},
-		{name: "what was made again is named, not forgotten", do: func(s *session) { s.answered(ok(7)) }, positions: map[*Partition]position{again: {leader: 2}}, id: 7, epoch: 8, partitions: 1},
+		{name: "what was made again is named, not forgotten", do: func(s *session) { s.answered(ok(7)) }, positions: map[*followerRole]position{again: {leader: 2}}, id: 7, epoch: 8, partitions: 1},
 		{name: "after a failure all is named", do: (*session).lost, positions: at(2, 0, 2), id: 7, partitions: 1},
 		{name: "epochs begin again", do: func(s *session) { s.answered(ok(8)); s.epoch = math.MaxInt32; s.answered(ok(8)) }, positions: at(2, 0, 2), id: 8, epoch: 1},
 		{name: "a leader that keeps none", do: func(s *session) { s.answered(ok(0)) }, positions: at(2, 0, 2), partitions: 1},

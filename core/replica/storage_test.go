@@ -62,8 +62,8 @@ func TestFailedCommitIsNeverAcknowledged(t *testing.T) {
 	if err := <-n.done; !errors.Is(err, disk) || !errors.Is(err, log.ErrFailed) {
 		t.Errorf("Run: %v, want %v", err, disk)
 	}
-	if p.State().HighWatermark != 1 || p.wal.Durable() != 1 {
-		t.Errorf("high watermark %d, durable %d; want 1", p.State().HighWatermark, p.wal.Durable())
+	if p.State().HighWatermark != 1 || p.log.Durable() != 1 {
+		t.Errorf("high watermark %d, durable %d; want 1", p.State().HighWatermark, p.log.Durable())
 	}
 }
 
@@ -108,7 +108,7 @@ func TestRetentionOfACopy(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p.syncLog(t.Context())
+	p.flusher.syncLog(t.Context())
 	for _, tt := range []struct {
 		isr  []int32
 		want int64
@@ -132,7 +132,7 @@ func TestRetentionKeepsWhatIsNotCommitted(t *testing.T) {
 			t.Fatal(err)
 		}
 		if i == 4 {
-			p.syncLog(t.Context()) // the high watermark is 10
+			p.flusher.syncLog(t.Context()) // the high watermark is 10
 			release = m.cfg.FS.(*faultFS).hold()
 		}
 	}

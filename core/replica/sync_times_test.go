@@ -58,7 +58,7 @@ func TestStagesOfAnAcknowledgement(t *testing.T) {
 			// The slow disk takes longer than the other did, however busy the machine is.
 			fast := c.on(tt.fast, topic)
 			go func() {
-				for fast.wal.Durable() < a.End && ctx.Err() == nil {
+				for fast.log.Durable() < a.End && ctx.Err() == nil {
 					time.Sleep(time.Millisecond)
 				}
 				time.AfterFunc(2*time.Since(begun)+10*time.Millisecond, release)

@@ -2,14 +2,9 @@ package replica
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"sync"
-	"time"
 
 	"golang.org/x/sync/errgroup"
-
-	"github.com/quorate/quorate/core/log"
 )
 
 // syncer makes logs durable after appends, a bounded number at a time. A
@@ -19,21 +14,21 @@ import (
 // The queue holds each partition once, so it is bounded by how many there are.
 type syncer struct {
 	mu    sync.Mutex
-	queue []*Partition
+	queue []*flusher
 	kick  chan struct{} // has a value after an add
 }
 
 func newSyncer() *syncer { return &syncer{kick: make(chan struct{}, 1)} }
 
 // add has the partition's log synced up to its end as of now, or later.
-func (s *syncer) add(p *Partition) {
+func (s *syncer) add(p *flusher) {
 	p.dirty.Store(true)
 	if p.queued.CompareAndSwap(false, true) {
 		s.push(p)
 	}
 }
 
-func (s *syncer) push(p *Partition) {
+func (s *syncer) push(p *flusher) {
 	s.mu.Lock()
 	s.queue = append(s.queue, p)
 	s.mu.Unlock()
@@ -42,7 +37,7 @@ func (s *syncer) push(p *Partition) {
 
 // pop returns the partition that waits for the longest, or nil. If there are more
 // it wakes another worker.
-func (s *syncer) pop() *Partition {
+func (s *syncer) pop() *flusher {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.queue) == 0 {
@@ -76,7 +71,7 @@ func (s *syncer) run(ctx context.Context, g *errgroup.Group, workers int) {
 }
 
 // sync is one round for one partition.
-func (s *syncer) sync(ctx context.Context, p *Partition) {
+func (s *syncer) sync(ctx context.Context, p *flusher) {
 	p.dirty.Store(false)
 	p.syncLog(ctx)
 	if p.dirty.Load() {
@@ -86,50 +81,5 @@ func (s *syncer) sync(ctx context.Context, p *Partition) {
 	p.queued.Store(false)
 	if p.dirty.Load() && p.queued.CompareAndSwap(false, true) {
 		s.push(p)
-	}
-}
-
-// committed is called after the commit log has made more of the log durable, or has
-// failed.
-func (p *Partition) committed() {
-	if p.leadership.Load() == nil {
-		return // not open yet, or not here any more
-	}
-	if err := p.wal.Err(); err != nil && !errors.Is(err, log.ErrClosed) {
-		p.fail(fmt.Errorf("commit %s: %w", p, err))
-		return
-	}
-	now := time.Now()
-	p.synced.note(p.wal.Durable(), now)
-	p.syncs.reached(p.wal.Safe())
-	p.advanceHighWatermark(now)
-	p.reportDurable()
-}
-
-// syncLog makes everything up to the end durable and lets those know who wait.
-func (p *Partition) syncLog(ctx context.Context) {
-	err := p.syncUpToEnd(ctx)
-	switch {
-	case err == nil:
-		p.syncs.reached(p.wal.Safe())
-		p.advanceHighWatermark(time.Now())
-		p.reportDurable()
-	case ctx.Err() != nil, errors.Is(err, log.ErrClosed):
-	default:
-		p.fail(fmt.Errorf("sync %s: %w", p, err))
-	}
-}
-
-// syncUpToEnd syncs what there is at the moment. A follower may truncate between
-// the look at the end and the sync; then it looks again.
-func (p *Partition) syncUpToEnd(ctx context.Context) error {
-	for {
-		end := p.wal.End()
-		if p.wal.Durable() >= end {
-			return nil
-		}
-		if err := p.wal.Sync(ctx, end); !errors.Is(err, log.ErrOffsetOutOfRange) {
-			return err
-		}
 	}
 }

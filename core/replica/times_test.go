@@ -30,11 +30,11 @@ func TestTimesWithoutLimit(t *testing.T) {
 		if _, err := p.Append(b.Bytes(), AcksLeader, AppendOptions{}); err != nil {
 			t.Errorf("%v: %v", date, err)
 		}
-		if _, err := p.wal.Retain(t.Context(), p.leadership.Load().settings.retentionPolicy(p.wal.End())); err != nil || p.wal.Start() != 0 || p.wal.End() != int64(i+1) {
-			t.Errorf("after %v the log has offsets %d to %d, %v", date, p.wal.Start(), p.wal.End(), err)
+		if _, err := p.log.Retain(t.Context(), p.leadership.Load().settings.retentionPolicy(p.log.End())); err != nil || p.log.Start() != 0 || p.log.End() != int64(i+1) {
+			t.Errorf("after %v the log has offsets %d to %d, %v", date, p.log.Start(), p.log.End(), err)
 		}
 	}
-	if base := p.wal.ActiveBase(); base != 0 {
+	if base := p.log.ActiveBase(); base != 0 {
 		t.Errorf("a segment was rolled at %d", base)
 	}
 	strict := c.on(1, c.topic("strict", 2, []int32{1}))

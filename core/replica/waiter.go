@@ -44,7 +44,7 @@ func (w *Waiter) Close() {
 
 func (p *Partition) watched(watch Watch) *watchers {
 	if watch == WatchEnd {
-		return &p.ends
+		return &p.waiters.end
 	}
-	return &p.marks
+	return &p.waiters.highWatermark
 }

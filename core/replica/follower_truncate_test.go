@@ -44,11 +44,11 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 			imgs.replay(t, metadata.PartitionChangeRecord{TopicID: p.key.topic, Leader: new(int32(2))})
 			m.OnImage(nil, imgs.img)
 			follow := func(resp kmsg.FetchResponseTopicPartition) error {
-				pos, ok := p.position(2)
+				pos, ok := p.follower.position(2)
 				if !ok {
 					t.Fatal("it does not follow")
 				}
-				return p.follow(pos, &resp)
+				return p.follower.follow(pos, &resp)
 			}
 			copied := kmsg.NewFetchResponseTopicPartition()
 			copied.HighWatermark = 3
@@ -61,8 +61,8 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 			if err := follow(copied); err != nil {
 				t.Fatal(err)
 			}
-			p.syncLog(t.Context())
-			p.raiseMark()
+			p.flusher.syncLog(t.Context())
+			p.follower.raiseMark()
 			deleted := kmsg.NewFetchResponseTopicPartition()
 			deleted.HighWatermark, deleted.LogStartOffset = 3, tt.start
 			if err := errors.Join(follow(deleted), m.checkpoint()); err != nil {
@@ -71,7 +71,7 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 
 			lost := kmsg.NewFetchResponseTopicPartition()
 			lost.LogStartOffset = 0 // else unknown
-			if p.wal.Start() == p.wal.End() {
+			if p.log.Start() == p.log.End() {
 				lost.ErrorCode = int16(protocol.OffsetOutOfRange)
 			} else {
 				lost.DivergingEpoch.Epoch, lost.DivergingEpoch.EndOffset = 1, tt.leaderEnd
@@ -119,9 +119,9 @@ func TestEmptyFollowerBeginsAtTheStart(t *testing.T) {
 			if wantCode(t, err, tt.want); res.LogStart != 0 {
 				t.Errorf("the leader's log starts at %d", res.LogStart)
 			}
-			p.proposeISR(time.Now())
-			if p.change != nil {
-				t.Errorf("ISR %v is proposed", p.change.isr)
+			p.leader.reviewISR(time.Now())
+			if p.leader.followers.Proposed() != nil {
+				t.Errorf("ISR %v is proposed", p.leader.followers.Proposed())
 			}
 		})
 	}
@@ -133,7 +133,7 @@ func TestPowerCutOfALeaderThatTrustsThePageCache(t *testing.T) {
 	c := testCluster(t, 2, func(cfg *Config) { cfg.ReplicaLagTimeMax = time.Hour })
 	topic := c.topic("orders", 1, []int32{1, 2}, "durability.sync", "os")
 	c.mustProduce(c.on(1, topic), AcksAll, "a")
-	c.on(1, topic).syncLog(t.Context())
+	c.on(1, topic).flusher.syncLog(t.Context())
 	c.awaitMark(2, topic, c.mustProduce(c.on(1, topic), AcksAll, "lost", "lost too").End)
 	c.crash(1)
 	c.start(1)

@@ -1,0 +1,79 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"syscall"
+
+	"github.com/quorate/quorate/core/log"
+)
+
+// compactor is the part of a Partition that the cleaner works with.
+type compactor struct {
+	*localReplica
+
+	cleaning    atomic.Bool // a cleaner thread has claimed the log
+	uncleanable atomic.Bool // a compaction failed; stays set until the broker restarts
+}
+
+// cleanPolicy is what may be compacted: what the high watermark has passed.
+func (c *compactor) cleanPolicy(s *settings) log.CleanPolicy {
+	cleaner := c.m.cleaner.settings.Load()
+	return log.CleanPolicy{
+		UpTo:            c.highWatermark.Load(),
+		MinDirtyRatio:   s.minDirtyRatio,
+		MinLag:          s.minCompactionLag,
+		MaxLag:          s.maxCompactionLag,
+		DeleteRetention: s.deleteRetention,
+		MapBytes:        cleaner.bufferBytes / cleaner.threads,
+		Throttle:        c.m.cleaner.throttle.wait,
+	}
+}
+
+// clean compacts the log, and tells if that changed anything.
+func (c *compactor) clean(ctx context.Context) (progress bool) {
+	l := c.leadership.Load()
+	if l == nil {
+		return false
+	}
+	stats, err := c.log.Clean(ctx, c.cleanPolicy(l.settings))
+	ms := &c.m.metrics.cleaner
+	ms.read.Add(float64(stats.BytesRead))
+	ms.written.Add(float64(stats.BytesKept))
+	ms.removed.Add(float64(stats.RecordsRead - stats.RecordsKept))
+	if err != nil {
+		if ctx.Err() == nil {
+			c.cleanFailed(err)
+		}
+		return false
+	}
+	ms.runs.Inc()
+	if stats.Segments > 0 {
+		c.logger.Info("compacted log", "clean_offset", stats.Clean, "segments", stats.Segments, "keys", stats.Keys,
+			"records_before", stats.RecordsRead, "records_after", stats.RecordsKept,
+			"bytes_before", stats.BytesRead, "bytes_after", stats.BytesKept, "took", stats.Took)
+	}
+	return stats.Segments > 0
+}
+
+// cleanFailed keeps a failed disk apart from a log that cannot be compacted. That one is
+// set aside until the broker is started again: it serves reads and appends, and grows.
+// One that found no room on the disk is tried again.
+func (c *compactor) cleanFailed(err error) {
+	switch {
+	case errors.Is(err, log.ErrClosed):
+		return
+	case errors.Is(err, log.ErrFailed):
+		_ = c.logError("compact", err) // it is the partition's from here on
+		return
+	}
+	c.m.metrics.cleaner.failures.Inc()
+	if errors.Is(err, syscall.ENOSPC) {
+		c.logger.Error("no space to compact the log: it is tried again", "error", err)
+		return
+	}
+	if !c.uncleanable.Swap(true) {
+		c.logger.Error("log cannot be compacted and is set aside until the broker is started again; it grows meanwhile", "error", err)
+	}
+}

@@ -1,0 +1,153 @@
+package replica
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/log"
+	"github.com/quorate/quorate/core/replica/isr"
+	"github.com/quorate/quorate/protocol"
+)
+
+// leaderRole is the part of a Partition that works while this broker leads. Package isr makes the
+// decisions; leaderRole supplies their input and carries them out.
+type leaderRole struct {
+	*localReplica
+
+	followers isr.Tracker // guarded by mu; empty unless this broker leads
+	held      atomic.Bool // see isr.Decision.Held
+}
+
+func (lr *leaderRole) view(l *leadership, now time.Time) isr.View {
+	return isr.View{
+		Now: now, Brokers: lr.m.images.Current(),
+		Leader: l.leader, Replicas: l.replicas, ISR: l.isr, PartitionEpoch: l.partitionEpoch,
+		EpochStart: l.epochStart, HighWatermark: lr.highWatermark.Load(), Safe: lr.log.Safe(), End: lr.log.End(),
+		MinISR: l.minISR(), CountDurable: l.settings.log.Sync == log.SyncAlways,
+		MaxLag: lr.m.cfg.ReplicaLagTimeMax, MaxSilence: lr.m.cfg.silentAfter(),
+	}
+}
+
+// track adjusts the followers to a leadership that is about to be published. prev is nil for the first
+// one, and next is nil when the partition is retired. The caller holds mu.
+func (lr *leaderRole) track(prev, next *leadership, now time.Time) {
+	if next == nil || !next.mine {
+		lr.followers = isr.Tracker{}
+		return
+	}
+	v := lr.view(next, now)
+	if prev == nil || prev.epoch != next.epoch {
+		lr.followers = isr.NewTracker(&v)
+		return
+	}
+	lr.followers.Update(prev.isr, &v)
+}
+
+// advanceHighWatermark raises the high watermark as far as the followers allow.
+func (lr *leaderRole) advanceHighWatermark(now time.Time) { lr.decide(now, false) }
+
+// reviewISR is like advanceHighWatermark, but also proposes the ISR that the followers have earned.
+func (lr *leaderRole) reviewISR(now time.Time) { lr.decide(now, true) }
+
+// decide depends only on the current state, so it may be called at any time. It does nothing unless this
+// broker leads.
+func (lr *leaderRole) decide(now time.Time, propose bool) {
+	lr.mu.Lock()
+	l := lr.leadership.Load()
+	if l == nil || !l.mine {
+		lr.mu.Unlock()
+		return
+	}
+	v := lr.view(l, now)
+	d := lr.followers.Decide(&v)
+	lr.held.Store(d.Held)
+	moved := lr.raiseHighWatermark(d.HighWatermark)
+	pending := propose && lr.followers.Propose(d, &v)
+	lr.mu.Unlock()
+	if moved {
+		lr.waiters.highWatermark.reached(d.HighWatermark)
+	}
+	if pending {
+		lr.m.isrChanges.add(lr)
+	}
+}
+
+// followerFetched records a follower's position and acts on it. The caller has verified, under the
+// leadership l, that the follower's log is a prefix of this one.
+func (lr *leaderRole) followerFetched(l *leadership, r ReadRequest, now time.Time) {
+	pos := isr.Position{Start: r.LogStart, End: r.Offset, Durable: r.DurableEnd, BrokerEpoch: r.Replica.Epoch, PartitionEpoch: r.PartitionEpoch}
+	lr.mu.Lock()
+	current, v := lr.leadership.Load(), lr.view(l, now)
+	recorded := current != nil && current.epoch == l.epoch && lr.followers.Record(r.Replica.ID, pos, &v)
+	start := lr.followers.Position(r.Replica.ID).Start
+	lr.mu.Unlock()
+	if recorded {
+		lr.waiters.start.reached(start)
+		lr.reviewISR(now)
+	}
+}
+
+// checkFollower tells if a replica may fetch: it is assigned, and not a process
+// that has been replaced since.
+func (lr *leaderRole) checkFollower(l *leadership, r *Follower) error {
+	if r.ID == l.leader || !slices.Contains(l.replicas, r.ID) {
+		return protocol.Errorf(protocol.NotLeaderOrFollower, "broker %d is no follower of %s", r.ID, lr)
+	}
+	if b, ok := lr.m.images.Current().Broker(r.ID); ok && r.Epoch >= 0 && r.Epoch < b.Epoch {
+		return protocol.Errorf(protocol.NotLeaderOrFollower, "epoch %d of broker %d is over, it is %d", r.Epoch, r.ID, b.Epoch)
+	}
+	return nil
+}
+
+// lacksAll tells if a follower has an empty log that begins behind this one: it dropped what it
+// had, to copy it anew, and a crash came between. Before it counts it must have what lies
+// between. Who is in the ISR, or about to be, has deleted that.
+func (lr *leaderRole) lacksAll(r ReadRequest) bool {
+	if r.LogStart != r.Offset || r.LogStart <= lr.log.Start() {
+		return false
+	}
+	lr.mu.Lock()
+	defer lr.mu.Unlock()
+	l, id := lr.leadership.Load(), r.Replica.ID
+	return l != nil && !l.inISR(id) && !slices.Contains(lr.followers.Proposed(), id)
+}
+
+// isrRequest returns the ISR change to request now. The other results are those of isr.Tracker.Send.
+func (lr *leaderRole) isrRequest(now time.Time) (req kmsg.AlterPartitionRequestTopicPartition, wait time.Duration, ok bool) {
+	lr.mu.Lock()
+	defer lr.mu.Unlock()
+	proposal, wait, ok := lr.followers.Send(now)
+	if !ok {
+		return req, wait, false
+	}
+	req = kmsg.NewAlterPartitionRequestTopicPartition()
+	req.Partition, req.LeaderEpoch, req.PartitionEpoch = lr.key.partition, lr.leadership.Load().epoch, proposal.PartitionEpoch
+	for _, id := range proposal.ISR {
+		// The controller refuses a member that has registered again since it fetched (KIP-903).
+		member := kmsg.NewAlterPartitionRequestTopicPartitionNewEpochISR()
+		member.BrokerID, member.BrokerEpoch = id, lr.followers.Position(id).BrokerEpoch
+		if id == lr.m.cfg.BrokerID {
+			member.BrokerEpoch = lr.m.brokerEpoch()
+		}
+		req.NewEpochISR = append(req.NewEpochISR, member)
+	}
+	return req, 0, true
+}
+
+// isrAnswered handles the controller's response to an ISR change. A success takes effect with the image
+// that contains it.
+func (lr *leaderRole) isrAnswered(partitionEpoch int32, code protocol.ErrorCode, now time.Time) {
+	if code == protocol.None {
+		return
+	}
+	lr.mu.Lock()
+	proposed, refused := lr.followers.Proposed(), lr.followers.Answer(partitionEpoch, code, now)
+	lr.mu.Unlock()
+	lr.logger.Debug("controller refused in-sync replicas", "isr", proposed, "code", code.String())
+	if refused {
+		lr.advanceHighWatermark(now) // it no longer waits for the refused follower
+	}
+}

@@ -1,0 +1,134 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+
+	"github.com/quorate/quorate/core/log"
+	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/protocol"
+)
+
+// localReplica is the state that all parts of a Partition share.
+type localReplica struct {
+	key    partitionKey
+	topic  string
+	m      *Manager
+	dir    string
+	log    *log.Log
+	logger *slog.Logger
+
+	// mu guards both roles, so that a change of leadership cannot interleave with their work. It is taken
+	// before the log's locks. The next two fields are written under it and read without it.
+	mu            sync.Mutex
+	leadership    atomic.Pointer[leadership] // nil before the first image and after retire
+	highWatermark atomic.Int64               // only a follower's truncation lowers it
+
+	failure atomic.Pointer[error] // the first disk error; permanent
+	waiters struct{ highWatermark, end, safe, start watchers }
+}
+
+// partitionKey names a partition for good: a topic that is deleted and created
+// again has another id.
+type partitionKey struct {
+	topic     metadata.UUID
+	partition int32
+}
+
+func (r *localReplica) String() string { return fmt.Sprintf("%s-%d", r.topic, r.key.partition) }
+
+// leading returns the leadership if this broker leads, in the epoch that the
+// caller believes in; -1 is any.
+func (r *localReplica) leading(currentEpoch int32) (*leadership, error) {
+	l, err := r.inEpoch(currentEpoch)
+	if err == nil && !l.mine {
+		return nil, r.notLeader()
+	}
+	return l, err
+}
+
+// inEpoch returns the leadership if this replica works and is in the caller's epoch; -1 is any.
+func (r *localReplica) inEpoch(currentEpoch int32) (*leadership, error) {
+	l := r.leadership.Load()
+	switch {
+	case r.failure.Load() != nil:
+		return nil, protocol.Errorf(protocol.KafkaStorageError, "the disk of %s has failed", r)
+	case l == nil:
+		return nil, protocol.Errorf(protocol.NotLeaderOrFollower, "%s has no replica here any more", r)
+	case currentEpoch >= 0 && currentEpoch < l.epoch:
+		return nil, protocol.Errorf(protocol.FencedLeaderEpoch, "leader epoch %d of %s is over, it is %d", currentEpoch, r, l.epoch)
+	case currentEpoch > l.epoch:
+		return nil, protocol.Errorf(protocol.UnknownLeaderEpoch, "leader epoch %d of %s is not known here yet, it is %d", currentEpoch, r, l.epoch)
+	}
+	return l, nil
+}
+
+func (r *localReplica) notLeader() error {
+	return protocol.Errorf(protocol.NotLeaderOrFollower, "this broker does not lead %s", r)
+}
+
+// raiseHighWatermark reports whether it moved the high watermark. The caller holds mu, and wakes the
+// waiters after releasing it.
+func (r *localReplica) raiseHighWatermark(to int64) bool {
+	if to <= r.highWatermark.Load() {
+		return false
+	}
+	r.highWatermark.Store(to)
+	r.log.DecideTransactions(to)
+	return true
+}
+
+// restoreMark takes the high watermark from a checkpoint, within what the log has.
+func (r *localReplica) restoreMark(checkpointed int64) {
+	r.highWatermark.Store(max(r.log.Start(), min(checkpointed, r.log.Durable())))
+}
+
+// moveStart moves the log's start, durably, and has the files before it removed.
+func (r *localReplica) moveStart(offset int64) error {
+	if offset <= r.log.Start() {
+		return nil
+	}
+	if err := r.log.MoveStart(offset); err != nil {
+		return err
+	}
+	r.m.trims.add(r)
+	r.waiters.end.all() // followers that wait hear of it
+	r.waiters.start.reached(offset)
+	return nil
+}
+
+// logError turns an error of the log into what a client may see. What the log
+// did not refuse for a reason of the caller's is a failed disk, and final.
+func (r *localReplica) logError(doing string, err error) error {
+	switch {
+	case errors.Is(err, log.ErrOffsetOutOfRange):
+		return protocol.Errorf(protocol.OffsetOutOfRange, "offset is outside of %s, [%d, %d]", r, r.log.Start(), r.log.End())
+	case errors.Is(err, log.ErrFencedEpoch), errors.Is(err, log.ErrClosed):
+		return r.notLeader()
+	}
+	if refused, ok := errors.AsType[*protocol.Error](err); ok {
+		return refused
+	}
+	r.fail(fmt.Errorf("%s %s: %w", doing, r, err))
+	return protocol.Errorf(protocol.KafkaStorageError, "the disk of %s has failed", r)
+}
+
+// fail makes the partition answer KAFKA_STORAGE_ERROR for good, and the manager's
+// Run return err.
+func (r *localReplica) fail(err error) {
+	if !r.failure.CompareAndSwap(nil, &err) {
+		return
+	}
+	r.m.fail(err)
+	r.wakeAll()
+}
+
+func (r *localReplica) wakeAll() {
+	r.waiters.highWatermark.all()
+	r.waiters.end.all()
+	r.waiters.safe.all()
+	r.waiters.start.all()
+}
