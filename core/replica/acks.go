@@ -10,18 +10,17 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// The acknowledgements that a producer may ask for, beside 0 for none.
+// The values of acks, other than 0 for no acknowledgement.
 const (
 	AcksLeader int16 = 1
 	AcksAll    int16 = -1
 )
 
-// AwaitAcks waits until an append is acknowledged: with acks=1 on this broker's
-// stable storage, with acks=-1 on the whole ISR's; where the topic does not ask for
-// SyncAlways, in their page caches. The error is NOT_LEADER_OR_FOLLOWER
-// if leadership was lost meanwhile, NOT_ENOUGH_REPLICAS_AFTER_APPEND, REQUEST_TIMED_OUT
-// when ctx ends, KAFKA_STORAGE_ERROR: with each of them the records may
-// still become committed.
+// AwaitAcks waits until an append is safe on this broker (acks=1) or on the whole ISR (acks=-1). Safe
+// means on stable storage with SyncAlways, and in the page cache otherwise.
+//
+// The errors are NOT_LEADER_OR_FOLLOWER, NOT_ENOUGH_REPLICAS_AFTER_APPEND, KAFKA_STORAGE_ERROR, and
+// REQUEST_TIMED_OUT when ctx ends. The records may still be committed after any of them.
 func (p *Partition) AwaitAcks(ctx context.Context, a Appended, acks int16) error {
 	on := &p.waiters.highWatermark
 	switch acks {
@@ -51,11 +50,11 @@ func (p *Partition) AwaitAcks(ctx context.Context, a Appended, acks int16) error
 	}
 }
 
-// acked tells if waiting is over, and how it ended.
+// acked reports whether the wait is over, and its outcome.
 //
-// It loads the offset before the leadership: an offset seen while the epoch of
-// the append was still in force can only have been reached by its records. The
-// other way round, records of a new leader could be taken for them.
+// It loads the offset before the leadership. An offset seen while the append's epoch was in force can
+// only have been reached by its records; in the opposite order, a new leader's records could pass for
+// them.
 func (p *Partition) acked(a Appended, acks int16) (done bool, err error) {
 	reached := p.log.Safe()
 	if acks == AcksAll {
@@ -75,9 +74,8 @@ func (p *Partition) acked(a Appended, acks int16) (done bool, err error) {
 	return false, nil
 }
 
-// appended is called after records were appended as leader. What is not safe yet the commit
-// log tells of. It goes by the log, not by l: the append may have waited, and the topic's
-// sync mode have changed meanwhile.
+// appended handles a leader's append that is already safe; for others, the commit log calls committed.
+// It asks the log rather than l, because the sync mode may have changed while the append waited.
 func (p *Partition) appended(l *leadership, end int64) {
 	if p.log.Safe() < end {
 		return
@@ -91,7 +89,7 @@ func (p *Partition) appended(l *leadership, end int64) {
 // failed.
 func (p *Partition) committed() {
 	if p.leadership.Load() == nil {
-		return // not open yet, or not here any more
+		return // not open yet, or retired
 	}
 	if err := p.log.Err(); err != nil && !errors.Is(err, log.ErrClosed) {
 		p.fail(fmt.Errorf("commit %s: %w", p, err))
@@ -110,8 +108,7 @@ func (p *Partition) safeEndMoved(now time.Time) {
 	p.follower.reportDurable()
 }
 
-// waited counts how long an acknowledgement took, and which part of that was the disk
-// of this broker.
+// waited records how long an acknowledgement waited for the local disk and for replication.
 func (p *Partition) waited(a Appended, began time.Time) {
 	total := time.Since(began)
 	synced := p.synced.at(a.End)

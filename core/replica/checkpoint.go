@@ -22,24 +22,20 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// checkpointFile holds the high watermarks, in Kafka's format with one more field: a
-// line with the version, a line with the number of entries, and a line "topic
-// partition offset topic-id" for each; then "crc" and the CRC-32C of all of that.
-// Version 1 has no checksum, and version 0, which is Kafka's, no ids either.
+// checkpointFile holds the high watermarks: a line with the version, a line with the number of
+// entries, a line "topic partition offset topic-id" per entry, and "crc" with the CRC-32C of the rest.
+// Version 1 lacks the checksum. Version 0, which is Kafka's, also lacks the IDs.
 //
-// A mark that is too low costs nothing: it is found again from the other replicas. One
-// that is too high would have a leader serve what was not committed, and a follower
-// refuse to truncate it, and restoreMark cannot tell as long as the log has the
-// offset. So what does not have its checksum is refused.
+// A value that is too low is harmless. One that is too high would make a leader serve uncommitted
+// records and a follower refuse to truncate them, so a file with a bad checksum is rejected.
 const checkpointFile = "replication-offset-checkpoint"
 
 const checkpointVersion = 2
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// checkpointKey names a partition. The topic's id is part of it: one that was deleted
-// and created again must not begin with the mark of the old one, which may be above
-// what was committed of the new one. It is zero for an entry of version 0.
+// checkpointKey identifies a partition. It includes the topic ID so that a recreated topic does not
+// inherit the old high watermark. The ID is zero in version 0.
 type checkpointKey struct {
 	topic     string
 	partition int32
@@ -54,8 +50,8 @@ func markOf(marks map[checkpointKey]int64, p *Partition) int64 {
 	return marks[checkpointKey{topic: p.topic, partition: p.key.partition}]
 }
 
-// checkpoint writes the high watermarks of all partitions, if they are not those that it
-// wrote last: a broker that does nothing leaves the disk alone.
+// checkpoint writes the high watermarks of all partitions if any has changed, so an idle broker leaves
+// the disk alone.
 func (m *Manager) checkpoint() error {
 	m.checkpointing.Lock()
 	defer m.checkpointing.Unlock()
@@ -84,8 +80,7 @@ func allCheckpointed(parts map[partitionKey]*Partition) bool {
 	return true
 }
 
-// writeCheckpoint replaces the file in one step: after a crash there is the old
-// one or the new one.
+// writeCheckpoint replaces the file atomically.
 func writeCheckpoint(fsys disk.FS, dir string, marks map[checkpointKey]int64) error {
 	if err := disk.ReplaceFile(fsys, filepath.Join(dir, checkpointFile), encodeCheckpoint(marks)); err != nil {
 		return fmt.Errorf("write high watermarks: %w", err)
@@ -93,7 +88,7 @@ func writeCheckpoint(fsys disk.FS, dir string, marks map[checkpointKey]int64) er
 	return nil
 }
 
-// sortedMarks is the partitions in the order of their names.
+// sortedMarks returns the keys in name order.
 func sortedMarks(marks map[checkpointKey]int64) []checkpointKey {
 	return slices.SortedFunc(maps.Keys(marks), func(a, b checkpointKey) int {
 		return cmp.Or(strings.Compare(a.topic, b.topic), cmp.Compare(a.partition, b.partition), slices.Compare(a.id[:], b.id[:]))
@@ -110,8 +105,8 @@ func encodeCheckpoint(marks map[checkpointKey]int64) []byte {
 	return b.Bytes()
 }
 
-// DumpHighWatermarks prints the file of high watermarks in a data directory, for those who
-// look at it offline, as inspect.Partition prints a log. Without the file it prints nothing.
+// DumpHighWatermarks prints a data directory's high watermarks in the format of package inspect. It
+// prints nothing if the file is missing.
 func DumpHighWatermarks(w io.Writer, dir string, opts inspect.Options) error {
 	marks, err := readCheckpoint(disk.OS{}, dir)
 	if err == nil && len(marks) == 0 {
@@ -183,7 +178,7 @@ func decodeCheckpoint(b []byte) (map[checkpointKey]int64, error) {
 	return marks, lines.Err()
 }
 
-// withoutChecksum takes the last line away if it is the checksum of what is before it.
+// withoutChecksum strips the last line if it is a valid checksum.
 func withoutChecksum(b []byte) (body []byte, ok bool) {
 	at := bytes.LastIndex(bytes.TrimSuffix(b, []byte("\n")), []byte("\n")) + 1
 	if !bytes.Equal(b[at:], fmt.Appendf(nil, "crc %08x\n", crc32.Checksum(b[:at], castagnoli))) {

@@ -28,7 +28,7 @@ type cleanerSettings struct {
 
 func newCleaner() *cleaner { return &cleaner{changed: make(chan struct{}, 1)} }
 
-// cleanerSettings returns what is set at run time, over what the broker was started with.
+// cleanerSettings returns the static settings with the dynamic overrides applied.
 func (m *Manager) cleanerSettings(img *metadata.Image) cleanerSettings {
 	broker := img.BrokerConfig(m.cfg.BrokerID, m.cfg.Static)
 	s := cleanerSettings{
@@ -43,7 +43,7 @@ func (m *Manager) cleanerSettings(img *metadata.Image) cleanerSettings {
 	return s
 }
 
-// configure has the cleaner go on with other settings.
+// configure changes the cleaner's settings.
 func (c *cleaner) configure(s cleanerSettings) {
 	old := c.settings.Swap(&s)
 	if old != nil && *old == s {
@@ -55,12 +55,12 @@ func (c *cleaner) configure(s cleanerSettings) {
 	}
 	select {
 	case c.changed <- struct{}{}:
-	default: // a change before it has not been seen yet
+	default: // a signal is already pending
 	}
 }
 
-// runCleaner runs the cleaner's threads. When the settings change it starts others; a
-// compaction that is interrupted is done again.
+// runCleaner runs the cleaner's threads and restarts them when the settings change. An interrupted
+// compaction is repeated.
 func (m *Manager) runCleaner(ctx context.Context) error {
 	for ctx.Err() == nil {
 		var threads sync.WaitGroup
@@ -100,7 +100,7 @@ type dirtyLog struct {
 	ratio float64
 }
 
-// cleanRound compacts every log once that is due, and tells if that was of use.
+// cleanRound compacts each log that is due, and reports whether any changed.
 func (m *Manager) cleanRound(ctx context.Context) (progress bool) {
 	due, largest := m.dirtyLogs()
 	m.metrics.cleaner.dirtiest.Set(largest)
@@ -140,10 +140,10 @@ func (m *Manager) dirtyLogs() (due []dirtyLog, largest float64) {
 type throttle struct {
 	mu        sync.Mutex
 	perSecond float64   // bytes; 0: no limit
-	next      time.Time // when what was told so far is over
+	next      time.Time // when the bytes counted so far are paid off
 }
 
-// limit sets the bytes a second; 0 is no limit.
+// limit sets the rate in bytes per second; 0 means no limit.
 func (p *throttle) limit(perSecond float64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

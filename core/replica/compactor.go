@@ -17,7 +17,7 @@ type compactor struct {
 	uncleanable atomic.Bool // a compaction failed; stays set until the broker restarts
 }
 
-// cleanPolicy is what may be compacted: what the high watermark has passed.
+// cleanPolicy allows compaction up to the high watermark.
 func (c *compactor) cleanPolicy(s *settings) log.CleanPolicy {
 	cleaner := c.m.cleaner.settings.Load()
 	return log.CleanPolicy{
@@ -31,7 +31,7 @@ func (c *compactor) cleanPolicy(s *settings) log.CleanPolicy {
 	}
 }
 
-// clean compacts the log, and tells if that changed anything.
+// clean compacts the log and reports whether it changed.
 func (c *compactor) clean(ctx context.Context) (progress bool) {
 	l := c.leadership.Load()
 	if l == nil {
@@ -57,15 +57,14 @@ func (c *compactor) clean(ctx context.Context) (progress bool) {
 	return stats.Segments > 0
 }
 
-// cleanFailed keeps a failed disk apart from a log that cannot be compacted. That one is
-// set aside until the broker is started again: it serves reads and appends, and grows.
-// One that found no room on the disk is tried again.
+// cleanFailed handles a compaction error. A disk failure fails the partition, and a full disk is
+// retried. After any other error the log keeps serving but is not compacted until the broker restarts.
 func (c *compactor) cleanFailed(err error) {
 	switch {
 	case errors.Is(err, log.ErrClosed):
 		return
 	case errors.Is(err, log.ErrFailed):
-		_ = c.logError("compact", err) // it is the partition's from here on
+		_ = c.logError("compact", err) // recorded as the partition's failure
 		return
 	}
 	c.m.metrics.cleaner.failures.Inc()

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// Config is the settings of a Manager.
+// Config configures a Manager.
 type Config struct {
 	// BrokerID is this broker's node.id.
 	BrokerID int32
@@ -23,15 +23,15 @@ type Config struct {
 	// topic's configuration has them.
 	Log log.Config
 
-	// SkipRecordCheck stores what producers send by its header and CRC alone: faster,
-	// but one that is broken can then store a batch that no consumer can read. Default false.
+	// SkipRecordCheck validates only the header and CRC of produced batches. This is faster, but lets
+	// a faulty producer store a batch that no consumer can read. Default false.
 	SkipRecordCheck bool
 
 	// Commit is the commit log that makes appends durable. Its Dir is "wal" in DataDir
 	// if it is empty.
 	Commit wal.CommitConfig
 
-	// FS holds the logs; nil: the operating system's. For tests.
+	// FS replaces the operating system's file system in tests. It may be nil.
 	FS disk.FS
 
 	// ReplicaLagTimeMax is how long a follower may be behind before it leaves the
@@ -58,8 +58,8 @@ type Config struct {
 
 	// Static is what the broker's config file sets; topics inherit some of it.
 	Static metadata.Static
-	// RetentionInterval is how often retention is looked at. Default 5 minutes.
-	// Kafka: log.retention.check.interval.ms.
+	// RetentionInterval is how often retention is checked. Default 5 minutes. Kafka:
+	// log.retention.check.interval.ms.
 	RetentionInterval time.Duration
 	// CheckpointInterval is how often high watermarks are written to disk. Default 5 s.
 	// Kafka: replica.high.watermark.checkpoint.interval.ms.
@@ -70,14 +70,13 @@ type Config struct {
 	// CleanerThreads is how many logs are compacted at a time. Default 1. Kafka:
 	// log.cleaner.threads.
 	CleanerThreads int
-	// CleanerBufferBytes is the memory for the keys of all of them, 24 bytes a key; a log
-	// takes no more than it has offsets. Default 128 MiB. Kafka:
-	// log.cleaner.dedupe.buffer.size.
+	// CleanerBufferBytes is the memory for keys across all cleaner threads, at 24 bytes per key.
+	// Default 128 MiB. Kafka: log.cleaner.dedupe.buffer.size.
 	CleanerBufferBytes int
-	// CleanerBytesPerSecond bounds what they read and write together; 0: no limit, the
-	// default. Kafka: log.cleaner.io.max.bytes.per.second.
+	// CleanerBytesPerSecond limits the cleaner's combined reads and writes. The default, 0, means no
+	// limit. Kafka: log.cleaner.io.max.bytes.per.second.
 	CleanerBytesPerSecond float64
-	// CleanerBackoff is how often logs are looked at. Default 15 s. Kafka:
+	// CleanerBackoff is how often the cleaner looks for work. Default 15 s. Kafka:
 	// log.cleaner.backoff.ms.
 	CleanerBackoff time.Duration
 	// MaxOpenFiles is how many files of partitions are kept open. Default 0: half of
@@ -107,11 +106,9 @@ func DefaultConfig() Config {
 	}
 }
 
-// silentAfter is how long a follower that lives and fetches may not be heard of: its
-// fetches are held for FetchMaxWait, and answered.
+// silentAfter returns the longest expected pause between the fetches of a live follower.
 func (c Config) silentAfter() time.Duration { return min(c.ReplicaLagTimeMax, 2*c.FetchMaxWait) }
 
-// fs is what logs are opened on.
 func (c Config) fs() disk.FS {
 	if c.FS == nil {
 		return disk.OS{}
@@ -119,7 +116,7 @@ func (c Config) fs() disk.FS {
 	return c.FS
 }
 
-// commit is the commit log's settings with its directory.
+// commit returns the commit log's config with its directories filled in.
 func (c Config) commit() wal.CommitConfig {
 	if c.Commit.Dir == "" {
 		c.Commit.Dir = filepath.Join(c.DataDir, "wal")
@@ -131,7 +128,7 @@ func (c Config) commit() wal.CommitConfig {
 	return c.Commit
 }
 
-// Validate returns every problem of the settings at once.
+// Validate reports all problems with the config.
 func (c Config) Validate() error {
 	var errs []error
 	check := func(ok bool, format string, args ...any) {

@@ -7,21 +7,20 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// HighWatermarkOffset in DeleteRecords means all that is committed.
+// HighWatermarkOffset makes DeleteRecords delete all committed records.
 const HighWatermarkOffset int64 = -1
 
-// lowWatermarkPoll is how often AwaitLowWatermark looks again without being woken: a
-// broker that is fenced wakes nobody if it is in no ISR.
+// lowWatermarkPoll is how often AwaitLowWatermark checks without being woken. Fencing a broker outside
+// the ISR causes no wake-up.
 const lowWatermarkPoll = 200 * time.Millisecond
 
-// DeleteRecords makes offset the first that can be read, as the partition's leader,
-// durably on this broker, and returns it: HighWatermarkOffset is the high watermark of
-// the moment. An offset at or before the start changes nothing. The files of segments
-// go in the background; followers do the same when they fetch: see AwaitLowWatermark.
+// DeleteRecords durably advances the leader's log start to offset and returns it, with
+// HighWatermarkOffset resolved. An offset at or before the start changes nothing. Files are removed in
+// the background, and followers catch up when they fetch; see AwaitLowWatermark.
 //
-// The error is that of Append if this broker does not lead, POLICY_VIOLATION if the
-// topic is only compacted, OFFSET_OUT_OF_RANGE for other negative offsets and above the
-// high watermark, KAFKA_STORAGE_ERROR.
+// The errors are NOT_LEADER_OR_FOLLOWER, POLICY_VIOLATION if the topic is only compacted,
+// OFFSET_OUT_OF_RANGE for an offset that is negative or above the high watermark, and
+// KAFKA_STORAGE_ERROR.
 func (p *Partition) DeleteRecords(offset int64) (before int64, err error) {
 	l, err := p.leading(-1)
 	if err != nil {
@@ -67,7 +66,7 @@ func (p *Partition) AwaitLowWatermark(ctx context.Context, offset int64) (low in
 	}
 }
 
-// lowWatermark is the smallest start of the replicas on live brokers, as they said.
+// lowWatermark returns the smallest log start among the replicas on live brokers.
 func (lr *leaderRole) lowWatermark() (int64, error) {
 	if _, err := lr.leading(-1); err != nil {
 		return -1, err
@@ -91,14 +90,13 @@ func (m *Manager) runTrims(ctx context.Context) error {
 				continue
 			}
 			if err := p.log.RemoveBelowStart(ctx); err != nil && ctx.Err() == nil {
-				_ = p.logError("delete old segments of", err) // it is the partition's from here on
+				_ = p.logError("delete old segments of", err) // recorded as the partition's failure
 			}
 		}
 	}
 }
 
-// tellStart notes that a follower is told where the log starts, and returns true if that
-// has moved since it was told last and the follower is not there yet.
+// tellStart reports whether the log start is news to a follower; see isr.Tracker.AnnounceStart.
 func (lr *leaderRole) tellStart(id int32, start int64) (news bool) {
 	lr.mu.Lock()
 	defer lr.mu.Unlock()

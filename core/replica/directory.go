@@ -55,10 +55,9 @@ func (m *Manager) partitionDir(topic string, partition int32) string {
 	return filepath.Join(m.cfg.DataDir, fmt.Sprintf("%s-%d", topic, partition))
 }
 
-// removeStrays removes partitions on disk that the image does not give to this
-// broker. One of a topic that is there under another id was deleted and made again
-// while the broker was down, or its partition.metadata is damaged: that cannot be told
-// apart, so its directory is set aside and kept.
+// removeStrays removes the partitions on disk that are not assigned to this broker. A directory with
+// the right name but another topic ID is kept under a new name, because a recreated topic cannot be
+// told from a damaged partition.metadata.
 func (m *Manager) removeStrays(assigned map[partitionKey]assignment) error {
 	names := make(map[string]bool, len(assigned))
 	for key, a := range assigned {

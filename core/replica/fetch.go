@@ -9,11 +9,11 @@ import (
 
 // FetchPlan is a whole Fetch request over many partitions.
 type FetchPlan struct {
-	Parts []FetchPart // in the order in which MaxBytes is given out
-	// MinBytes is waited for, MaxWait at most, unless a partition has more than a limit lets
-	// through. Zero or less does not wait.
+	Parts []FetchPart // earlier parts have first claim on MaxBytes
+	// MinBytes is how much to wait for, up to MaxWait. The fetch does not wait if it is zero, or if a
+	// size limit already cuts a partition short.
 	MinBytes int
-	MaxBytes int // of all partitions; a first batch may go above it, unless this is 0 and Replica
+	MaxBytes int // for all partitions, although a first batch may exceed it; 0 with Replica is a report
 	MaxWait  time.Duration
 	// Replica is set if the reader is a follower: it waits for the log's end instead
 	// of the high watermark. Every part's ReadRequest then names it.
@@ -33,15 +33,15 @@ type FetchResult struct {
 	Err error // a *protocol.Error as Partition.Read or Manager.Partition returns it
 }
 
-// markDelay is how long a leader waits for records that a higher high watermark could
-// ride with, before it tells a follower about the mark alone.
+// markDelay is how long a leader waits for records to accompany a new high watermark before it sends
+// the high watermark alone.
 const markDelay = 10 * time.Millisecond
 
-// Fetch reads partitions, and waits until MinBytes are there, MaxWait has passed,
-// ctx ends, or any partition has an error or diverges. A follower also gets its answer
-// soon after a high watermark has moved. Parts are written to. The results are in the order
-// of plan.Parts. MinOne of the parts is ignored: the first partition that has data
-// gives its first batch whole (KIP-74), others only what fits.
+// Fetch reads partitions and waits until MinBytes are available, MaxWait has passed, ctx ends, or a
+// partition fails or diverges. A follower is also answered soon after a high watermark moves.
+//
+// The results are in the order of plan.Parts, which Fetch may modify. It ignores their MinOne: only
+// the first partition with data may exceed the limits with its first batch (KIP-74).
 func (m *Manager) Fetch(ctx context.Context, plan FetchPlan) []FetchResult {
 	if plan.isReport() {
 		return m.serveReport(plan.Parts)
@@ -80,7 +80,7 @@ func (f *longPoll) await(ctx context.Context) {
 	deadline := time.Now().Add(plan.MaxWait)
 	timeout := time.NewTimer(plan.MaxWait)
 	defer timeout.Stop()
-	for !f.read(false) { // at once: something may have come before the waiter
+	for !f.read(false) { // read first: data may have arrived before the waiter was registered
 		if plan.Replica && f.moved && !f.hurries {
 			f.hurries = true
 			marks.Close()
@@ -105,29 +105,28 @@ func (f *longPoll) watchMarks() *Waiter {
 	return f.m.NewWaiter(WatchHighWatermark, f.parts...)
 }
 
-// fetching is one Fetch under way.
+// longPoll is one Fetch in progress.
 type longPoll struct {
 	m       *Manager
 	plan    FetchPlan
 	parts   []*Partition // nil where there is an error already
 	results []FetchResult
-	seen    []readState // when results were read
-	starts  []int64     // of the logs when a follower's fetch came
+	seen    []readState // the state in which each result was read
+	starts  []int64     // the log starts when a follower's fetch arrived
 	moved   bool        // a high watermark is above what the follower knows
 	hurries bool        // the wait was cut short because of that
 
 	limited   []bool // the partition is throttled; nil unless a follower reads
-	throttled int    // bytes in the results of those
+	throttled int    // result bytes of throttled partitions
 }
 
-// seen is what decides on the result of a partition.
+// readState is what a partition's result depends on.
 type readState struct {
 	leadership *leadership
 	readable   int64
 }
 
-// compareStart tells if a follower is to be told at once where the log starts: that
-// moved since it was told last, or since its fetch came.
+// compareStart reports whether a follower should be answered now because the log start has moved.
 func (f *longPoll) compareStart(i int, p *Partition, first bool) (news bool) {
 	if !f.plan.Replica {
 		return false
@@ -158,8 +157,8 @@ func newLongPoll(m *Manager, plan FetchPlan) *longPoll {
 	return f
 }
 
-// read looks at every partition, and tells if the answer can be sent. first is
-// the time at which a follower's positions count.
+// read checks every partition and reports whether the response is ready. A follower's positions are
+// recorded only on the first call.
 func (f *longPoll) read(first bool) (done bool) {
 	total := 0
 	f.throttled = 0
@@ -184,8 +183,8 @@ func (f *longPoll) read(first bool) (done bool) {
 	return done || total >= f.plan.MinBytes
 }
 
-// cutShort tells if a partition has more records than its result: those do not fit, or are
-// in the next segment. To wait would not change that.
+// cutShort reports whether a partition has records beyond its result, because they do not fit or are
+// in the next segment. Waiting would not add them.
 func (f *longPoll) cutShort(i int) bool {
 	end := f.plan.Parts[i].Offset
 	if records := f.results[i].Records; records != nil {
@@ -194,8 +193,8 @@ func (f *longPoll) cutShort(i int) bool {
 	return end < f.seen[i].readable
 }
 
-// compareMark notes if a follower has to hear of a high watermark. One that does not
-// say what it knows knew what there was when its fetch came.
+// compareMark notes whether the high watermark is above the one that the follower knows. If the
+// follower sent none, it is assumed to know the value at the start of the fetch.
 func (f *longPoll) compareMark(i int, first bool) {
 	known := &f.plan.Parts[i].KnownMark
 	if mark := f.results[i].HighWatermark; first && *known < 0 {
@@ -205,7 +204,7 @@ func (f *longPoll) compareMark(i int, first bool) {
 	}
 }
 
-// readPart reads a partition anew.
+// readPart reads a partition and replaces its result.
 func (f *longPoll) readPart(i int, p *Partition, room int, minOne, first bool) {
 	if old := f.results[i].Records; old != nil {
 		old.Release()
@@ -224,8 +223,8 @@ func (f *longPoll) readPart(i int, p *Partition, room int, minOne, first bool) {
 	f.results[i] = FetchResult{res, err}
 }
 
-// same tells if a partition would give the same result again, which then only gets
-// the offsets of now: a long poll over many partitions is woken by few of them.
+// same reports whether a partition's records are unchanged, and refreshes only the offsets if so.
+// Usually few partitions of a long poll have changed.
 func (f *longPoll) same(i int, p *Partition, room int) bool {
 	res := &f.results[i]
 	now := readState{p.leadership.Load(), p.readable(f.plan.Parts[i].ReadRequest)}

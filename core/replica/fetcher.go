@@ -15,25 +15,23 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// fetcher copies every partition that one broker leads and this one follows,
-// with one goroutine and one fetch at a time.
+// fetcher copies all partitions that this broker follows from one leader, one fetch at a time.
 //
-// A fetch asks from the end of the log, whose last part may still be on its way to
-// the disk, and says beside it up to where it is durable: what the leader counts for
-// acks=all. What becomes durable while a fetch waits is said by a report (report.go).
+// It fetches from the log's end, which may not be on disk yet, and sends the durable end separately
+// for acks=all. Progress made while a fetch waits is sent as a report (report.go).
 type fetcher struct {
 	m      *Manager
 	leader int32
 	log    *slog.Logger
-	kick   chan struct{} // has a value after set
+	kick   chan struct{} // signaled by set
 
-	asking  atomic.Bool                  // a fetch was made up, and not answered: later news is not in it
-	reports *partitionSet[*followerRole] // whose durable end moved meanwhile
+	asking  atomic.Bool                  // a fetch has been built and not answered, so new progress needs a report
+	reports *partitionSet[*followerRole] // partitions whose durable end has moved
 
 	mu        sync.Mutex
 	want      map[*followerRole]int32 // with their leader epochs; never changed, only replaced
-	changes   int                     // how often want was replaced by one that asks for more
-	interrupt context.CancelFunc      // of the fetch under way; nil if there is none
+	changes   int                     // incremented whenever want gains a partition or epoch
+	interrupt context.CancelFunc      // cancels the current fetch; nil if there is none
 
 	// The rest belongs to run.
 	pauses  map[*followerRole]pause
@@ -45,24 +43,23 @@ type fetcher struct {
 	lastErr string
 }
 
-// link is how much at a time arrives from a leader. An answer that takes too long is lost
-// whole, and the next one would be as large.
+// link adapts the response size to a slow connection. A response that times out is lost entirely, and
+// a retry of the same size would time out too.
 type link struct {
-	halved int // times that the largest answer was
-	fine   int // answers in a row that came since
+	halved int // how often the size limit has been halved
+	fine   int // successful fetches since the last adjustment
 }
 
-// leastFetch is what any link carries in time, in bytes; fineFetches is how many answers
-// must come until twice as much is tried.
+// leastFetch is the smallest size limit in bytes. The limit doubles after fineFetches successes.
 const (
 	leastFetch  = 64 << 10
 	fineFetches = 32
 )
 
-// limit is the largest answer to ask for, of at most so many bytes.
+// limit returns the response size to request, given the configured maximum.
 func (l *link) limit(most int) int { return max(most>>l.halved, min(most, leastFetch)) }
 
-// answered takes the outcome of a fetch that was asked for most bytes at the most.
+// answered adjusts the limit after a fetch.
 func (l *link) answered(err error, most int) {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded) && l.limit(most) > leastFetch:
@@ -75,15 +72,15 @@ func (l *link) answered(err error, most int) {
 	}
 }
 
-// lanes are the connections to the leader. There are two because answers keep
-// their order on one: a fetch that was given up would hold back the next.
+// lanes names the connections to the leader. Responses on a connection are ordered, so an abandoned
+// fetch would block the next one without a second lane.
 var lanes = [...]string{"fetch", "fetch-2"}
 
-// pause is how a partition that failed waits.
+// pause is the backoff of a partition after an error.
 type pause struct {
 	until time.Time
 	tries int
-	epoch int32 // of the leader that it failed with
+	epoch int32 // the leader epoch in which it failed
 }
 
 func newFetcher(m *Manager, leader int32) *fetcher {
@@ -97,8 +94,8 @@ func newFetcher(m *Manager, leader int32) *fetcher {
 	}
 }
 
-// set says what to fetch from now on. A fetch that does not ask for all of it is
-// given up: it could wait for data of others while a new partition waits for it.
+// set replaces the partitions to fetch. It interrupts a fetch that lacks any of them, so that a new
+// partition need not wait for the long poll.
 func (f *fetcher) set(want map[*followerRole]int32) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -156,7 +153,7 @@ func (f *fetcher) run(ctx context.Context) {
 	}
 }
 
-// failed logs a fetch that failed as a whole, each reason once in a row.
+// failed logs a failed fetch, unless the error repeats the previous one.
 func (f *fetcher) failed(err error) {
 	f.m.metrics.fetchErrors.Inc()
 	if text := err.Error(); text != f.lastErr {
@@ -176,8 +173,7 @@ func (f *fetcher) rest(ctx context.Context, d time.Duration) {
 	}
 }
 
-// nextTry is how long until a partition that pauses now may be fetched again, most if
-// there is none.
+// nextTry returns the time until the first paused partition may be fetched again, capped at most.
 func (f *fetcher) nextTry(now time.Time, most time.Duration) time.Duration {
 	next := most
 	for _, p := range f.pauses {
@@ -188,8 +184,8 @@ func (f *fetcher) nextTry(now time.Time, most time.Duration) time.Duration {
 	return next
 }
 
-// backoff is the pause after a number of failures in a row: doubled each time,
-// and spread over its upper half so that followers do not come back together.
+// backoff returns the pause after consecutive failures. It doubles each time, with jitter so that
+// followers do not retry together.
 func (m *Manager) backoff(failures int) time.Duration {
 	d := m.cfg.BackoffMax
 	if failures < 16 {
@@ -198,7 +194,7 @@ func (m *Manager) backoff(failures int) time.Duration {
 	return d/2 + rand.N(d/2+1)
 }
 
-// prepare returns from where to fetch which.
+// prepare returns the positions of the partitions to fetch.
 func (f *fetcher) prepare(now time.Time) (map[*followerRole]position, int) {
 	f.mu.Lock()
 	want, changes := f.want, f.changes
@@ -219,7 +215,7 @@ func (f *fetcher) prepare(now time.Time) (map[*followerRole]position, int) {
 	return positions, changes
 }
 
-// errInterrupted says that a fetch was given up because there is more to fetch.
+// errInterrupted means that set abandoned the fetch.
 var errInterrupted = errors.New("fetch interrupted")
 
 // fetch sends a request and waits for the answer.
@@ -237,7 +233,7 @@ func (f *fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest, changes int
 	return resp, err
 }
 
-// send is one request and its answer.
+// send performs one round trip.
 func (f *fetcher) send(ctx context.Context, lane string, req *kmsg.FetchRequest, buffer []byte) (*kmsg.FetchResponse, []byte, error) {
 	resp, memory, err := f.m.peers.Fetch(ctx, f.leader, lane, req, buffer)
 	if err == nil && resp.ErrorCode != 0 {
@@ -246,14 +242,14 @@ func (f *fetcher) send(ctx context.Context, lane string, req *kmsg.FetchRequest,
 	return resp, memory, err
 }
 
-// fetchBuffer is the memory of the last answer, for the next one: what came was copied
-// into the logs by then. It is let go when answers are small for a while.
+// fetchBuffer reuses the memory of the last response, whose records have been copied into the logs. It
+// is dropped after a run of small responses.
 type fetchBuffer struct {
 	memory []byte
 	small  int // answers in a row that took less than a quarter of it
 }
 
-// smallAnswers is how many of them let a buffer go.
+// smallAnswers is the length of that run.
 const smallAnswers = 64
 
 func (b *fetchBuffer) take() []byte {

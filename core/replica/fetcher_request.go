@@ -15,12 +15,11 @@ import (
 // follower's registration (KIP-903) and with DivergingEpoch.
 const fetchVersion = 17
 
-// request builds a fetch from positions. Each one that names all begins with another
-// partition, so that a leader that fills its answer with the first ones starves none;
-// within a session the leader sees to that.
+// request builds a fetch from positions. Full requests rotate their first partition, so that none
+// starves when responses fill up. Within a session the leader rotates.
 func (f *fetcher) request(positions map[*followerRole]position, now time.Time) *kmsg.FetchRequest {
 	req := f.newRequest()
-	// A partition that pauses must not have to wait for the others' long poll.
+	// A paused partition must not wait for the others' long poll.
 	req.MaxWaitMillis = int32(f.nextTry(now, f.m.cfg.FetchMaxWait).Milliseconds())
 	req.MinBytes, req.MaxBytes = int32(f.m.cfg.FetchMinBytes), int32(f.link.limit(f.m.cfg.FetchMaxBytes))
 	f.turns++
@@ -35,7 +34,7 @@ func (f *fetcher) newRequest() *kmsg.FetchRequest {
 	return req
 }
 
-// addParts says of each partition where it is.
+// addParts adds the partitions and their positions to req.
 func addParts(req *kmsg.FetchRequest, parts []*followerRole, positions map[*followerRole]position, maxBytes int32) {
 	for _, p := range parts {
 		last := len(req.Topics) - 1
@@ -57,7 +56,7 @@ func addParts(req *kmsg.FetchRequest, parts []*followerRole, positions map[*foll
 	}
 }
 
-// tag is what brokers of Quorate say to each other beside Kafka's fields.
+// tag encodes the tagged field that Quorate adds to Kafka's Fetch.
 func (pos position) tag() []byte {
 	b := make([]byte, 0, 20)
 	b = binary.BigEndian.AppendUint64(b, uint64(pos.safe))
@@ -65,7 +64,7 @@ func (pos position) tag() []byte {
 	return binary.BigEndian.AppendUint32(b, uint32(pos.partitionEpoch))
 }
 
-// sorted returns the partitions in their order, beginning with the turn-th.
+// sorted returns the partitions in order, rotated by turn.
 func sorted(positions map[*followerRole]position, turn int) []*followerRole {
 	parts := make([]*followerRole, 0, len(positions))
 	for p := range positions {
@@ -90,8 +89,8 @@ func (f *fetcher) apply(positions map[*followerRole]position, resp *kmsg.FetchRe
 	f.m.metrics.setFetchLag(f.leader, lag)
 }
 
-// settle lets a partition go on, or pause after an error. What the image will
-// mend is no news; the rest is, once per pause that is longer than the last.
+// settle resumes a partition, or pauses it after an error. Errors that new metadata will resolve are
+// only logged at debug level.
 func (f *fetcher) settle(p *followerRole, pos position, err error) {
 	if err == nil {
 		delete(f.pauses, p)
@@ -104,7 +103,7 @@ func (f *fetcher) settle(p *followerRole, pos position, err error) {
 		protocol.UnknownTopicID, protocol.UnknownTopicOrPartition:
 		p.logger.Debug("leader does not serve the partition", "leader", f.leader, "error", err)
 	default:
-		if tries&(tries-1) == 0 { // 1, 2, 4, 8: a pause without end must not fill the log
+		if tries&(tries-1) == 0 { // powers of two, so that a lasting error does not flood the log
 			p.logger.Error("cannot follow leader", "leader", f.leader, "attempts", tries, "error", err)
 		}
 	}

@@ -9,17 +9,16 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// session is a follower's side of a fetch session (KIP-227): what its leader knows by
-// now, so that a fetch names only the partitions whose position has changed, and its
-// answer only those with news. It belongs to a fetcher's goroutine.
+// session is a follower's side of a fetch session (KIP-227), in which requests and responses name only
+// the partitions that changed. The fetcher's goroutine owns it.
 type session struct {
-	id    int32 // 0: there is none
-	epoch int32 // of the next request; 0: it names every partition, and begins a session
+	id    int32 // 0 without a session
+	epoch int32 // of the next request; 0 makes it a full request that starts a session
 	told  map[*followerRole]position
 }
 
-// fill writes positions into a request, or what of them the leader does not know.
-// turn says which partition comes first in a request that names all.
+// fill adds the positions that the leader does not know to req. turn rotates the order of a full
+// request.
 func (s *session) fill(req *kmsg.FetchRequest, positions map[*followerRole]position, turn int, maxBytes int32) {
 	req.SessionID, req.SessionEpoch = s.id, s.epoch
 	if s.epoch == 0 {
@@ -41,15 +40,14 @@ func (s *session) fill(req *kmsg.FetchRequest, positions map[*followerRole]posit
 	}
 }
 
-// moved tells if the leader has to hear of a position.
+// moved reports whether now has to be sent to the leader.
 func (pos position) moved(now position) bool {
-	pos.known = now.known // the leader knows what it has said
+	pos.known = now.known // the leader knows what it has sent
 	return pos != now
 }
 
-// forget takes the partitions that are not fetched any more, or pause, out of the
-// session: one with an error would end every long poll at once. A replica that was made
-// again has the name of the one before, which the leader is not to forget.
+// forget removes dropped and paused partitions from the session, since an error would end every long
+// poll immediately. A recreated replica has its predecessor's key, which must stay.
 func (s *session) forget(req *kmsg.FetchRequest, positions map[*followerRole]position) {
 	fetched := make(map[partitionKey]bool, len(positions))
 	for p := range positions {
@@ -75,8 +73,7 @@ func (s *session) forget(req *kmsg.FetchRequest, positions map[*followerRole]pos
 	}
 }
 
-// answered takes what the leader said about the session. One that gives none is asked
-// by whole requests.
+// answered advances the session. If the leader grants none, every request is a full one.
 func (s *session) answered(resp *kmsg.FetchResponse) {
 	switch {
 	case resp.SessionID == 0:
@@ -88,16 +85,16 @@ func (s *session) answered(resp *kmsg.FetchResponse) {
 	}
 }
 
-// lost makes the next request a whole one: nobody knows what became of the last. It
-// names the old session, so that the leader ends it.
+// lost forces a full request after one with an unknown outcome. The old ID stays, so that the leader
+// closes that session.
 func (s *session) lost() { s.epoch, s.told = 0, nil }
 
-// sessionOver tells if a leader refused a request because of its session, which it may
+// sessionOver reports whether a leader refused a request because of its session, which it may
 // have dropped to make room.
 func (s *session) sessionOver(err error) bool {
 	switch protocol.CodeOf(err) {
 	case protocol.FetchSessionIDNotFound, protocol.InvalidFetchSessionEpoch, protocol.FetchSessionTopicIDError:
-		return s.epoch != 0 // of a whole request it would be no reason
+		return s.epoch != 0 // a full request cannot fail this way
 	}
 	return false
 }

@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// following is what to fetch from whom, as the last image says. The images write
-// it, and the goroutine of runFetchers starts and stops fetchers by it.
+// following maps each leader to the partitions to fetch from it. OnImage writes it, and runFetchers
+// starts and stops fetchers to match.
 type following struct {
 	mu   sync.Mutex
 	by   map[int32]map[*followerRole]int32 // leader -> partition -> leader epoch

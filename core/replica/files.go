@@ -9,11 +9,11 @@ import (
 	"github.com/quorate/quorate/core/log/filecache"
 )
 
-// minOpenFiles is what partitions get of a process that may open few files.
+// minOpenFiles is the lower bound for the default of MaxOpenFiles.
 const minOpenFiles = 64
 
-// maxOpenFiles is how many files of partitions may be open at a time. The other half
-// of what the process may open is for connections.
+// maxOpenFiles returns the limit on open partition files. The default leaves half of the process's
+// descriptors for connections.
 func (c Config) maxOpenFiles() int {
 	if c.MaxOpenFiles > 0 {
 		return c.MaxOpenFiles
@@ -25,7 +25,7 @@ func (c Config) maxOpenFiles() int {
 	return int(max(minOpenFiles, min(limit.Cur/2, math.MaxInt32)))
 }
 
-// countFiles registers the figures of the open files.
+// countFiles registers the file cache's metrics.
 func countFiles(files *filecache.Cache, reg prometheus.Registerer) {
 	reg.MustRegister(
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_log_open_files", Help: "Files of partitions that are open."},

@@ -21,13 +21,11 @@ type flusher struct {
 	unflushed     unflushed    // owned by runFlush
 }
 
-// flushInterval is how often runFlush looks for logs that are due: flush.ms is as
-// exact as this.
+// flushInterval is the resolution of flush.ms.
 const flushInterval = 100 * time.Millisecond
 
-// runFlush has logs synced whose appends are acknowledged from the page cache: after
-// flush.ms, and when a segment is full, so that a start after a crash reads no more
-// than one.
+// runFlush syncs logs that acknowledge from the page cache. It does so after flush.ms, and after a
+// roll so that recovery scans at most one segment.
 func (m *Manager) runFlush(ctx context.Context) error {
 	tick := time.NewTicker(flushInterval)
 	defer tick.Stop()
@@ -46,7 +44,7 @@ func (m *Manager) runFlush(ctx context.Context) error {
 	}
 }
 
-// flushDue tells if the log is to be synced now. Only runFlush calls it.
+// flushDue reports whether the log is to be synced now. Only runFlush calls it.
 func (f *flusher) flushDue(now time.Time) bool {
 	l := f.leadership.Load()
 	if l == nil || l.settings.log.Sync == log.SyncAlways {
@@ -68,8 +66,8 @@ func (f *flusher) flushDue(now time.Time) bool {
 	return true
 }
 
-// flushAfterMessages has the log, which was appended to, synced once flush.messages
-// records have come since it last did.
+// flushAfterMessages requests a sync once flush.messages records have been appended since the last
+// one.
 func (f *flusher) flushAfterMessages(s *settings, end int64) {
 	if s.log.Sync != log.SyncAlways && end-f.flushed.Load() >= s.flushMessages {
 		f.flushed.Store(end)
@@ -79,11 +77,11 @@ func (f *flusher) flushAfterMessages(s *settings, end int64) {
 
 // unflushed is what runFlush remembers of a log.
 type unflushed struct {
-	since time.Time // when it was seen with something to sync; zero: it was not
+	since time.Time // when unsynced records were first seen; zero if there are none
 	base  int64     // of the active segment at the last sync
 }
 
-// syncLog makes everything up to the end durable and lets those know who wait.
+// syncLog syncs the log up to its end and calls onSynced.
 func (f *flusher) syncLog(ctx context.Context) {
 	err := f.syncUpToEnd(ctx)
 	switch {
@@ -95,8 +93,7 @@ func (f *flusher) syncLog(ctx context.Context) {
 	}
 }
 
-// syncUpToEnd syncs what there is at the moment. A follower may truncate between
-// the look at the end and the sync; then it looks again.
+// syncUpToEnd syncs up to the current end, and retries if a follower truncates the log meanwhile.
 func (f *flusher) syncUpToEnd(ctx context.Context) error {
 	for {
 		end := f.log.End()

@@ -32,23 +32,23 @@ func (r *followerRole) enterEpoch(epoch int32) {
 	r.log.SetEpoch(epoch)
 }
 
-// position is where a follower asks its leader to go on. What comes back is
-// taken only if the partition is still there: it may have another leader by then.
+// position is the state from which a follower fetches. A response is applied only if the partition is
+// still at that position.
 type position struct {
 	leader, epoch int32
 	offset        int64 // the log's end
 	safe          int64 // the part of it that this broker would acknowledge: see log.Log.Safe
 	lastEpoch     int32 // of the last record; -1 without one
 	start         int64 // of the log
-	known         int64 // the high watermark that the leader told last; -1: none
+	known         int64 // the last high watermark received, or -1
 
-	// partitionEpoch is the one that was applied last: a replica that is taken away and
-	// comes back begins with nothing, and in a later one.
+	// partitionEpoch is the latest one applied. It distinguishes a replica that was removed and added
+	// again from its predecessor.
 	partitionEpoch int32
 }
 
-// position returns where to fetch from; ok is false if leader is not the leader. The
-// caller says it to the leader.
+// position returns where to fetch from and notes it as reported. ok is false unless the partition
+// follows leader.
 func (r *followerRole) position(leader int32) (pos position, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -75,10 +75,10 @@ func (r *followerRole) lastEpoch() int32 {
 	return r.log.EpochAt(end - 1)
 }
 
-// follow takes what the leader answered to a fetch from pos. It returns an error
-// if the partition has to pause; a failed disk is also reported to the manager.
+// follow applies the leader's response to a fetch from pos. An error means that the partition must
+// pause; a disk error also fails the manager.
 func (r *followerRole) follow(pos position, resp *kmsg.FetchResponseTopicPartition) error {
-	// Without mu: what frees room tells of durable records, and wants it.
+	// Reserve may wait for the disk, so it must not hold mu, which durability callbacks need.
 	room, err := r.log.Reserve(len(resp.RecordBatches), r.reportMeanwhile)
 	if err != nil {
 		return r.followError(err)
@@ -94,9 +94,8 @@ func (r *followerRole) follow(pos position, resp *kmsg.FetchResponseTopicPartiti
 	if next.mark >= 0 {
 		r.waiters.highWatermark.reached(next.mark)
 	}
-	// Without mu again: it takes several syncs. Whatever became of the partition meanwhile, it
-	// has no use for what is before next.start: that was committed, and then deleted. The log
-	// never moves its start back.
+	// Moving the start takes several syncs, so it also runs without mu. That is safe whatever happened
+	// meanwhile: earlier records were committed and then deleted.
 	if next.start <= r.log.Start() {
 		return nil
 	}
@@ -107,16 +106,15 @@ func (r *followerRole) follow(pos position, resp *kmsg.FetchResponseTopicPartiti
 	return nil
 }
 
-// followed is what a fetch has changed beside the log's end.
+// followed is the effect of a response on the high watermark and the log start.
 type followed struct {
-	mark  int64 // the new high watermark; -1: it did not move
-	start int64 // that the log is to have at least, never above the high watermark; -1: any
+	mark  int64 // the new high watermark, or -1 if unchanged
+	start int64 // the log start to advance to, at most the high watermark; or -1
 }
 
-// unmoved is followed after a fetch that changed neither.
 var unmoved = followed{-1, -1}
 
-// tryFollow does what needs mu. The records have their room.
+// tryFollow does the part of follow that needs mu.
 func (r *followerRole) tryFollow(pos position, resp *kmsg.FetchResponseTopicPartition, room *wal.Reservation) (followed, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -148,18 +146,18 @@ func (r *followerRole) followLocked(pos position, resp *kmsg.FetchResponseTopicP
 		}
 	}
 	mark := r.followMark(resp.HighWatermark)
-	// What the leader's clients have deleted goes, as far as this broker knows it to be committed.
+	// Follow the leader's deletions, but only of records known to be committed.
 	return followed{mark, min(resp.LogStartOffset, r.highWatermark.Load())}, nil
 }
 
-// copyBatches appends what the leader sent. The CRCs are checked again: a leader's
-// disk that rots must not spread.
+// copyBatches appends the leader's batches. It checks their CRCs again, so that corruption on the
+// leader does not spread.
 func (r *followerRole) copyBatches(pos position, batches []byte, room *wal.Reservation) error {
 	if err := record.Validate(batches, record.Limits{AllowControl: true, AllowCompacted: true}); err != nil {
 		return fmt.Errorf("records from broker %d: %w", pos.leader, err)
 	}
-	// A leader that was replaced while its answer was on the way may have sent what it copied
-	// from the next one since: those do not belong behind what this log has of its own.
+	// A deposed leader may have sent batches that it copied from its successor. They need not continue
+	// this log.
 	if batches = upToEpoch(batches, pos.epoch); len(batches) == 0 {
 		return nil
 	}
@@ -184,8 +182,7 @@ func upToEpoch(batches []byte, epoch int32) []byte {
 	return batches
 }
 
-// followError keeps what the leader or the network did wrong apart from what the
-// disk did.
+// followError fails the partition for a local disk error, and returns other errors unchanged.
 func (r *followerRole) followError(err error) error {
 	for _, refused := range []error{errDiverged, log.ErrNotContiguous, log.ErrFencedEpoch} {
 		if errors.Is(err, refused) {
@@ -198,8 +195,8 @@ func (r *followerRole) followError(err error) error {
 	return r.logError("copy to", err)
 }
 
-// followMark takes a follower's high watermark from its leader, capped by what
-// this broker has itself. Partition.mu is held.
+// followMark raises the high watermark to the leader's, capped by the local safe end. It returns the
+// new value, or -1. The caller holds mu.
 func (r *followerRole) followMark(leaders int64) (moved int64) {
 	r.leaderMark = max(r.leaderMark, leaders)
 	mark := min(r.leaderMark, r.log.Safe())

@@ -7,13 +7,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// errDiverged says that a follower and its leader disagree in a way that
-// truncation must not mend.
+// errDiverged marks a disagreement with the leader that truncation must not resolve.
 var errDiverged = errors.New("replica and leader disagree about committed records")
 
-// truncate drops what the leader does not have: it knows of no record of the diverging
-// epoch or before from its end on. Of the local records those after the end of the largest
-// such epoch go too; when that still does not meet, the next fetch tells (KIP-595).
+// truncate cuts the log at the end of the diverging epoch, on the leader or locally, whichever is
+// earlier. If the logs still differ, the next fetch reveals it (KIP-595).
 func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 	epoch, leaderEnd := resp.DivergingEpoch.Epoch, resp.DivergingEpoch.EndOffset
 	to := min(leaderEnd, r.log.End())
@@ -21,13 +19,13 @@ func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 		to = min(to, local)
 	}
 	if to < r.highWatermark.Load() {
-		// A compaction may have removed records before to because of those that go now.
+		// Compaction may have removed earlier records in favor of those being truncated.
 		all := to < r.log.Start() || r.log.Gaps()
 		if err := r.mayGiveUp(to, all); err != nil {
 			return err
 		}
 		if all {
-			// A crash before the end leaves an empty log: see lacksAll.
+			// A crash between these steps leaves an empty log; see lacksAll.
 			if err := r.log.SetStart(r.log.End()); err != nil {
 				return err
 			}
@@ -42,12 +40,12 @@ func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 	if err := r.log.Truncate(to); err != nil {
 		return err
 	}
-	r.highWatermark.Store(min(r.highWatermark.Load(), r.log.End())) // which is before to if that lay within a batch
+	r.highWatermark.Store(min(r.highWatermark.Load(), r.log.End())) // the end is below to if that was inside a batch
 	return nil
 }
 
-// resetTo begins anew where the leader's log begins: this follower was away for longer than
-// the leader keeps records, or has none (lacksAll).
+// resetTo restarts the log at the leader's start, because this follower fell behind the leader's
+// retention or is empty (see lacksAll).
 func (r *followerRole) resetTo(leaderStart int64) error {
 	end := r.log.End()
 	if leaderStart <= end && r.log.Start() < end {
@@ -67,34 +65,32 @@ func (r *followerRole) resetTo(leaderStart int64) error {
 	return nil
 }
 
-// mayGiveUp returns nil if what was committed from offset to on may be dropped, because the
-// leader has lost it, or all that there is, to be copied anew. That not while this replica is
-// in the ISR: it might be elected before it has anything. The leader drops it soon, as it
-// does not fetch.
+// mayGiveUp returns nil if committed records that the leader has lost may be discarded from offset to
+// on. If all is set, the whole log would go. That is refused while this replica is in the ISR, because
+// it could be elected while empty; the leader soon removes it for not fetching.
 func (r *followerRole) mayGiveUp(to int64, all bool) error {
 	mark, l := r.highWatermark.Load(), r.leadership.Load()
 	switch {
 	case !l.settings.mayLose() && r.lastEpoch() >= l.uncleanEpoch:
-		return fmt.Errorf("%w: the leader has lost those of %s from offset %d on, which this broker has up to %d, perhaps as the last one: "+
-			"to give them up set unclean.leader.election.enable=true on the topic, or stop this broker, move %s away and start it, to have it copied from the leader",
+		return fmt.Errorf("%w: %s: the leader is missing committed records from offset %d up to %d, and this broker may hold the only copy; "+
+			"to discard them, set unclean.leader.election.enable=true on the topic, or stop this broker, move %s away and restart it",
 			errDiverged, r, to, mark, r.dir)
 	case all && l.inISR(r.m.cfg.BrokerID):
-		return fmt.Errorf("%w: %s is copied anew once this broker is not in its ISR any more", errDiverged, r)
+		return fmt.Errorf("%w: %s will be copied from scratch once this broker has left its ISR", errDiverged, r)
 	}
 	r.logger.Warn("giving up committed records that the leader has lost", "from", to, "high_watermark", mark, "end", r.log.End())
 	return nil
 }
 
-// lowerMark takes the high watermark back, durably, before records are dropped: others may
-// take their offsets, and must not be taken for committed after a restart.
+// lowerMark durably lowers the high watermark before a truncation. Otherwise a restart would treat new
+// records at the same offsets as committed.
 func (r *followerRole) lowerMark(to int64) error {
 	r.highWatermark.Store(to)
 	return r.m.checkpoint()
 }
 
-// forgetEmptyEpoch drops an epoch that this broker began as leader and wrote
-// nothing in. The next leader may have records of an epoch before it, at the same
-// offsets, that it does not know to be late.
+// forgetEmptyEpoch drops an epoch in which this broker led but wrote nothing. The next leader may have
+// records of an earlier epoch at those offsets, which the log would refuse.
 func (r *followerRole) forgetEmptyEpoch() error {
 	if r.log.LatestEpoch() <= r.lastEpoch() {
 		return nil

@@ -15,8 +15,8 @@ import (
 // isrTimeout is how long the controller may take for an answer.
 const isrTimeout = 5 * time.Second
 
-// runISR asks the controller for changed ISRs, everything that waits in one
-// request and one request at a time, and looks for followers that lag.
+// runISR sends pending ISR changes to the controller, batched and one request at a time. It also
+// checks periodically for lagging and silent followers.
 func (m *Manager) runISR(ctx context.Context) error {
 	lagging := time.NewTicker(m.cfg.ReplicaLagTimeMax / 2)
 	defer lagging.Stop()
@@ -44,8 +44,8 @@ func (m *Manager) runISR(ctx context.Context) error {
 	}
 }
 
-// changeISRs sends one AlterPartition with all changes that are due. It tells if
-// there is anything to come back for.
+// changeISRs sends one AlterPartition with all changes that are due, and reports whether any remain
+// pending.
 func (m *Manager) changeISRs(ctx context.Context) (again bool) {
 	now := time.Now()
 	req, asked := m.alterPartitionRequest(now)
@@ -60,18 +60,18 @@ func (m *Manager) changeISRs(ctx context.Context) (again bool) {
 		}
 	}
 	for _, a := range asked {
-		a.p.reviewISR(time.Now()) // back into the set unless it is settled
+		a.p.reviewISR(time.Now()) // queues it again unless the change is over
 	}
 	return !m.isrChanges.empty()
 }
 
-// askedISR is a change that a request holds.
+// askedISR identifies a change in a request.
 type askedISR struct {
 	p              *leaderRole
 	partitionEpoch int32
 }
 
-// alterPartitionRequest takes what is due from the set; what has to wait stays.
+// alterPartitionRequest builds a request from the changes that are due. The others stay queued.
 func (m *Manager) alterPartitionRequest(now time.Time) (*kmsg.AlterPartitionRequest, map[partitionKey]askedISR) {
 	req := kmsg.NewPtrAlterPartitionRequest()
 	req.BrokerID, req.BrokerEpoch = m.cfg.BrokerID, m.brokerEpoch()

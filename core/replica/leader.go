@@ -90,8 +90,7 @@ func (lr *leaderRole) followerFetched(l *leadership, r ReadRequest, now time.Tim
 	}
 }
 
-// checkFollower tells if a replica may fetch: it is assigned, and not a process
-// that has been replaced since.
+// checkFollower returns an error unless the follower is assigned and its registration is current.
 func (lr *leaderRole) checkFollower(l *leadership, r *Follower) error {
 	if r.ID == l.leader || !slices.Contains(l.replicas, r.ID) {
 		return protocol.Errorf(protocol.NotLeaderOrFollower, "broker %d is no follower of %s", r.ID, lr)
@@ -102,9 +101,9 @@ func (lr *leaderRole) checkFollower(l *leadership, r *Follower) error {
 	return nil
 }
 
-// lacksAll tells if a follower has an empty log that begins behind this one: it dropped what it
-// had, to copy it anew, and a crash came between. Before it counts it must have what lies
-// between. Who is in the ISR, or about to be, has deleted that.
+// lacksAll reports whether a follower has an empty log that starts after the leader's, as a crash
+// during a reset leaves it. It must copy the earlier records before it counts. A current or proposed
+// ISR member is exempt: it has deleted them legitimately.
 func (lr *leaderRole) lacksAll(r ReadRequest) bool {
 	if r.LogStart != r.Offset || r.LogStart <= lr.log.Start() {
 		return false

@@ -6,18 +6,17 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// leadership is who leads a partition and how, as one image says. It is never
-// changed after it was stored, so that Append and Read take no lock.
+// leadership is a partition's state in one image. It is immutable once published, so Append and Read
+// need no lock.
 type leadership struct {
 	leader         int32
 	epoch          int32
 	partitionEpoch int32
-	uncleanEpoch   int32 // the last one that an unclean election began; 0: none
+	uncleanEpoch   int32 // the last epoch started by an unclean election, or 0
 	replicas, isr  []int32
-	adding         int  // how many of replicas a reassignment adds: they are copying still
+	adding         int  // number of replicas that a reassignment is still adding
 	mine           bool // this broker leads
-	// epochStart is the log's end when this broker became the leader; 0 unless mine.
-	// Nobody may join the ISR who does not have everything before it.
+	// epochStart is the log's end when this broker became the leader, or 0 on a follower.
 	epochStart int64
 	settings   *settings
 }
@@ -37,11 +36,11 @@ func leadershipOf(self int32, part *metadata.Partition, s *settings) *leadership
 	}
 }
 
-// minISR is min.insync.replicas, which cannot ask for more replicas than there are. A
-// reassignment changes it when it is over.
+// minISR returns min.insync.replicas, capped by the number of replicas. Replicas being added count
+// once their reassignment is complete.
 func (l *leadership) minISR() int { return min(l.settings.minISR, len(l.replicas)-l.adding) }
 
-// underMinISR tells if acks=all cannot be given.
+// underMinISR reports whether acks=all must be refused.
 func (l *leadership) underMinISR() bool { return len(l.isr) < l.minISR() }
 
 func (l *leadership) inISR(id int32) bool { return slices.Contains(l.isr, id) }

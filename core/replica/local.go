@@ -31,8 +31,7 @@ type localReplica struct {
 	waiters struct{ highWatermark, end, safe, start watchers }
 }
 
-// partitionKey names a partition for good: a topic that is deleted and created
-// again has another id.
+// partitionKey identifies a partition. A recreated topic has a different ID.
 type partitionKey struct {
 	topic     metadata.UUID
 	partition int32
@@ -40,8 +39,7 @@ type partitionKey struct {
 
 func (r *localReplica) String() string { return fmt.Sprintf("%s-%d", r.topic, r.key.partition) }
 
-// leading returns the leadership if this broker leads, in the epoch that the
-// caller believes in; -1 is any.
+// leading returns the leadership if this broker leads in currentEpoch; -1 matches any epoch.
 func (r *localReplica) leading(currentEpoch int32) (*leadership, error) {
 	l, err := r.inEpoch(currentEpoch)
 	if err == nil && !l.mine {
@@ -81,12 +79,12 @@ func (r *localReplica) raiseHighWatermark(to int64) bool {
 	return true
 }
 
-// restoreMark takes the high watermark from a checkpoint, within what the log has.
+// restoreMark sets the high watermark from a checkpoint, clamped to the log.
 func (r *localReplica) restoreMark(checkpointed int64) {
 	r.highWatermark.Store(max(r.log.Start(), min(checkpointed, r.log.Durable())))
 }
 
-// moveStart moves the log's start, durably, and has the files before it removed.
+// moveStart durably advances the log start and schedules the removal of earlier segments.
 func (r *localReplica) moveStart(offset int64) error {
 	if offset <= r.log.Start() {
 		return nil
@@ -95,13 +93,13 @@ func (r *localReplica) moveStart(offset int64) error {
 		return err
 	}
 	r.m.trims.add(r)
-	r.waiters.end.all() // followers that wait hear of it
+	r.waiters.end.all() // waiting followers receive the new start
 	r.waiters.start.reached(offset)
 	return nil
 }
 
-// logError turns an error of the log into what a client may see. What the log
-// did not refuse for a reason of the caller's is a failed disk, and final.
+// logError converts a log error for a client. An error that the request did not cause is a disk
+// failure, and fails the partition.
 func (r *localReplica) logError(doing string, err error) error {
 	switch {
 	case errors.Is(err, log.ErrOffsetOutOfRange):
@@ -116,8 +114,7 @@ func (r *localReplica) logError(doing string, err error) error {
 	return protocol.Errorf(protocol.KafkaStorageError, "the disk of %s has failed", r)
 }
 
-// fail makes the partition answer KAFKA_STORAGE_ERROR for good, and the manager's
-// Run return err.
+// fail makes the partition answer KAFKA_STORAGE_ERROR permanently, and Manager.Run return err.
 func (r *localReplica) fail(err error) {
 	if !r.failure.CompareAndSwap(nil, &err) {
 		return

@@ -17,7 +17,7 @@ type LogDir struct {
 	Logs          []LogSize
 }
 
-// LogSize is what one replica takes of it.
+// LogSize is the disk usage of one replica.
 type LogSize struct {
 	Topic     string
 	Partition int32

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 )
 
-// partitionLog is a log handler that adds which partition it is. It does so when something
-// is logged, so that a partition that says nothing pays nothing for what it might say.
+// partitionHandler adds the topic and partition to log records. It does so lazily, so that quiet
+// partitions use no memory for it.
 type partitionHandler localReplica
 
 // with is the manager's handler with the partition's attributes.

@@ -24,21 +24,21 @@ type Manager struct {
 	log         *slog.Logger
 	metrics     *metrics
 	files       *filecache.Cache
-	registerer  prometheus.Registerer // nil: nobody counts
+	registerer  prometheus.Registerer // may be nil
 
-	// turn is held by whoever brings the partitions into line with an image. It is a
-	// channel, not a mutex, because callbacks are called within.
+	// turn is held while the partitions are reconciled with an image. It is a channel rather than a
+	// mutex because callbacks run under it.
 	turn          chan struct{}
-	adopted       bool          // an image had this broker's registration; of turn
+	adopted       bool          // an image has contained this broker's registration; guarded by turn
 	removal       chan struct{} // capacity 1
 	ready         chan struct{} // closed once adopted and open
-	closed        bool          // of turn
+	closed        bool          // guarded by turn
 	listeners     map[string][]func(partition int32, leader bool, epoch int32)
-	checkpointing sync.Mutex                   // after Partition.mu
-	checkpointed  *map[partitionKey]*Partition // whose high watermarks are on disk; of checkpointing
-	marks         map[checkpointKey]int64      // of the last run, empty once the logs are open; of turn
-	committer     *wal.Committer               // nil until the first image; of turn
-	throttled     throttledLists               // of turn
+	checkpointing sync.Mutex                   // taken after a partition's mutex
+	checkpointed  *map[partitionKey]*Partition // the partitions in the last checkpoint; guarded by checkpointing
+	marks         map[checkpointKey]int64      // from the last run, until the logs are open; guarded by turn
+	committer     *wal.Committer               // nil until the first image; guarded by turn
+	throttled     throttledLists               // guarded by turn
 
 	partitions atomic.Pointer[map[partitionKey]*Partition] // replaced, never changed
 	following  *following
@@ -47,7 +47,7 @@ type Manager struct {
 	quotas     quotas
 	encoding   recompression
 	isrChanges *partitionSet[*leaderRole]
-	trims      *partitionSet[*localReplica] // whose log start has moved
+	trims      *partitionSet[*localReplica] // replicas whose log start has moved
 
 	broken  chan error // the first failure of the disk
 	storage atomic.Bool
@@ -91,10 +91,9 @@ func NewManager(cfg Config, images Images, peers Peers, isr ISRChanger, brokerEp
 	return m
 }
 
-// OnLeadership has f called whenever this broker becomes leader of a partition
-// of the topic, in every new epoch again, or stops to lead it: once the image that
-// says so was applied, in order, and never two at a time. f must not block, nor
-// call OnImage. Register before the first image.
+// OnLeadership registers f to be called when this broker starts a leader epoch for a partition of the
+// topic, or stops leading it. Calls are sequential and follow the image that caused them. f must not
+// block or call OnImage. Register it before the first image.
 func (m *Manager) OnLeadership(topicName string, f func(partition int32, leader bool, epoch int32)) {
 	m.listeners[topicName] = append(m.listeners[topicName], f)
 }

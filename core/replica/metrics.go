@@ -7,8 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// metrics are what operators watch. What is a property of the partitions is
-// counted when it is asked for.
+// metrics holds the package's counters. Gauges over partitions are computed on each scrape.
 type metrics struct {
 	isrShrinks, isrExpands prometheus.Counter
 	fetchErrors            prometheus.Counter
@@ -43,7 +42,7 @@ func (ms *metrics) appended(bytes int, validate, write time.Duration) {
 // fetchStages are the parts of a fetch of one kind of reader.
 type fetchStages struct{ read, wait prometheus.Observer }
 
-// stageBuckets are those of the histograms of stages: 20 us to 19 s.
+// stageBuckets spans 20 µs to 19 s.
 var stageBuckets = prometheus.ExponentialBuckets(0.00002, 2.5, 16)
 
 // stages makes the observers of the stages.

@@ -79,7 +79,7 @@ type workload struct {
 	acked map[string]int64 // value -> offset
 }
 
-// runs tells if anything was acknowledged yet.
+// runs reports whether anything was acknowledged yet.
 func (w *workload) runs() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

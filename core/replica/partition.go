@@ -51,7 +51,7 @@ func (p *Partition) State() PartitionState {
 	return s
 }
 
-// retire takes the partition from everybody who still holds it.
+// retire makes the partition refuse requests and wakes its waiters.
 func (p *Partition) retire() {
 	p.mu.Lock()
 	p.leader.track(p.leadership.Swap(nil), nil, time.Time{})

@@ -8,15 +8,13 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// Append writes record batches as their leader, in the order of calls, and
-// returns before they are durable. batches may be overwritten in place (base offsets,
-// leader epochs) and is not kept.
+// Append writes record batches as the leader, in call order, and returns before they are durable. It
+// may modify batches in place and does not retain them.
 //
-// The error is a *protocol.Error: NOT_LEADER_OR_FOLLOWER; NOT_ENOUGH_REPLICAS if
-// acks is -1 and the ISR is below min.insync.replicas; what is wrong with the
-// batches (CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_RECORD, INVALID_TIMESTAMP;
-// a *record.RejectedError names the records) or with their producer's sequence; KAFKA_STORAGE_ERROR. Nothing was written then, except that
-// a storage error may have written a part.
+// The error is a *protocol.Error: NOT_LEADER_OR_FOLLOWER; NOT_ENOUGH_REPLICAS if acks is -1 and the
+// ISR is below min.insync.replicas; CORRUPT_MESSAGE, MESSAGE_TOO_LARGE, INVALID_RECORD or
+// INVALID_TIMESTAMP, where a *record.RejectedError names the records; a producer sequence error; or
+// KAFKA_STORAGE_ERROR. Only the last may leave a partial write.
 func (p *Partition) Append(batches []byte, acks int16, opts AppendOptions) (Appended, error) {
 	l, err := p.leading(-1)
 	if err != nil {
@@ -48,8 +46,8 @@ func (p *Partition) Append(batches []byte, acks int16, opts AppendOptions) (Appe
 	return appended(a, l.epoch), nil
 }
 
-// CheckSize says at once what Append would say of a batch of so many bytes, so that
-// one that is too large need not be read.
+// CheckSize returns the error that Append would return for a batch of this size, so that an oversized
+// one need not be read.
 func (p *Partition) CheckSize(bytes int) error {
 	l, err := p.leading(-1)
 	if err != nil {
@@ -68,11 +66,11 @@ func appended(a log.Appended, epoch int32) Appended {
 	}
 }
 
-// validate checks what a client sent, every record of it. Coordinators may append
-// several batches, and markers, and are trusted to know their own records.
+// validate checks every record from a client. Coordinators are trusted, and may append markers and
+// several batches.
 //
-// It holds no lock: a batch that takes long to decompress delays its own producer
-// only. Followers and consumers trust what was checked here.
+// It holds no lock, so slow decompression delays only its own producer. Followers and consumers rely
+// on this check.
 func (p *Partition) validate(batches []byte, s *settings, opts AppendOptions) error {
 	limit := s.maxMessageBytes
 	if opts.Internal {
@@ -95,7 +93,7 @@ func (p *Partition) validate(batches []byte, s *settings, opts AppendOptions) er
 	}
 	latest, err := batch.CheckRecords(s.recordRules(time.Now()))
 	if err == nil && latest != batch.MaxTimestamp() {
-		batch.SetMaxTimestamp(latest) // the time index believes it
+		batch.SetMaxTimestamp(latest) // the time index relies on it
 	}
 	return err
 }

@@ -8,9 +8,8 @@ import (
 	"github.com/quorate/quorate/core/log"
 )
 
-// apply brings the partition into line with an image. It tells if leadership of
-// this broker began or ended, or goes on in a new epoch. Images come in order,
-// so the epochs never go back.
+// apply publishes the leadership from a new image. It reports whether this broker started a leader
+// epoch or stopped leading. Images arrive in order, so epochs never decrease.
 func (p *Partition) apply(next *leadership, now time.Time) (leadershipChanged bool) {
 	p.mu.Lock()
 	prev := p.leadership.Load()
@@ -26,7 +25,7 @@ func (p *Partition) apply(next *leadership, now time.Time) (leadershipChanged bo
 	}
 	p.leader.track(prev, next, now)
 	p.leadership.Store(next)
-	if newEpoch && !next.mine { // not before: a leader must not answer from a log that was cut
+	if newEpoch && !next.mine { // only now, so that a leader never answers from a truncated log
 		err = p.follower.forgetEmptyEpoch()
 	}
 	p.mu.Unlock()
@@ -37,7 +36,7 @@ func (p *Partition) apply(next *leadership, now time.Time) (leadershipChanged bo
 
 	p.count(prev, next, newEpoch)
 	if next.mine {
-		p.m.syncs.add(&p.flusher) // what was appended as follower and not synced
+		p.m.syncs.add(&p.flusher) // records appended as a follower may be unsynced
 		p.leader.reviewISR(now)
 	}
 	p.wakeAll()
@@ -45,8 +44,8 @@ func (p *Partition) apply(next *leadership, now time.Time) (leadershipChanged bo
 	return newEpoch && (next.mine || prev != nil && prev.mine)
 }
 
-// enterEpoch fences appends of earlier epochs. A new leader has recorded where
-// its epoch begins before anybody can see that it leads.
+// enterEpoch fences appends from earlier epochs. A new leader records the start of its epoch before
+// its leadership is published.
 func (p *Partition) enterEpoch(prev, next *leadership, newEpoch bool) error {
 	switch {
 	case !newEpoch:
@@ -63,7 +62,7 @@ func (p *Partition) enterEpoch(prev, next *leadership, newEpoch bool) error {
 	return nil
 }
 
-// count logs and counts what operators want to know.
+// count logs and counts changes of leadership and of the ISR.
 func (p *Partition) count(prev, next *leadership, newEpoch bool) {
 	switch {
 	case newEpoch && next.mine:
@@ -79,8 +78,8 @@ func (p *Partition) count(prev, next *leadership, newEpoch bool) {
 	}
 }
 
-// reconfigure gives the log the topic's new configuration. One that the log
-// refuses changes nothing; an error is the disk's.
+// reconfigure passes a changed topic config to the log. It logs and ignores an invalid one, and
+// returns only disk errors.
 func (p *Partition) reconfigure(prev, next *leadership) error {
 	if prev == nil || prev.settings.log == next.settings.log {
 		return nil

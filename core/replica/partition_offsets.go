@@ -2,7 +2,7 @@ package replica
 
 import "github.com/quorate/quorate/protocol"
 
-// The timestamps with a meaning of their own in ListOffsets.
+// Special timestamps in ListOffsets.
 const (
 	LatestTimestamp                int64 = -1
 	EarliestTimestamp              int64 = -2
@@ -12,15 +12,12 @@ const (
 	EarliestPendingUploadTimestamp int64 = -6
 )
 
-// ListOffset answers ListOffsets: timestamp in milliseconds, or one of the
-// constants above. By timestamp it is the first record that is not older. Offset
-// -1 with a nil error means that there is no such record. currentEpoch is -1 if
-// the client does not know. What lies behind the high watermark, for ReadCommitted the
-// last stable offset, is not there yet.
+// ListOffset returns the first record at or after a timestamp in milliseconds, or the offset that one
+// of the special timestamps selects. It only considers records visible at the isolation level, and
+// returns offset -1 if there is none. currentEpoch is -1 if the client does not know it.
 //
-// The error is that of Read, or OFFSET_NOT_AVAILABLE while a new leader does not
-// know yet how far its predecessor's high watermark had come, and so neither the end nor
-// that there is no such record (KIP-207).
+// The errors are those of Read, and OFFSET_NOT_AVAILABLE while the answer depends on a high watermark
+// that a new leader has not yet recovered (KIP-207).
 func (p *Partition) ListOffset(timestamp int64, currentEpoch int32, isolation Isolation) (offset, foundTimestamp int64, epoch int32, err error) {
 	l, err := p.leading(currentEpoch)
 	if err != nil {

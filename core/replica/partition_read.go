@@ -7,21 +7,19 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// Read answers one partition of a Fetch without waiting for data. Consumers read
-// up to the high watermark, or the last stable offset, followers up to the log's end. A
-// follower's read says what it has, and what of that durably, and is recorded: that may
-// move the high watermark and the ISR.
+// Read answers one partition of a Fetch without waiting for data. Consumers read up to the high
+// watermark or the last stable offset, and followers up to the log's end. A follower's position is
+// recorded, which may move the high watermark and the ISR.
 //
-// The error is a *protocol.Error: NOT_LEADER_OR_FOLLOWER, also for a follower that
-// is not assigned or whose process was replaced; FENCED_LEADER_EPOCH and
-// UNKNOWN_LEADER_EPOCH; OFFSET_OUT_OF_RANGE, for which the result has the log's
-// start; KAFKA_STORAGE_ERROR.
+// The error is a *protocol.Error: NOT_LEADER_OR_FOLLOWER, also for an unassigned or replaced follower;
+// FENCED_LEADER_EPOCH; UNKNOWN_LEADER_EPOCH; OFFSET_OUT_OF_RANGE, with the log start in the result; or
+// KAFKA_STORAGE_ERROR.
 func (p *Partition) Read(r ReadRequest) (ReadResult, error) {
 	return p.read(r, true)
 }
 
-// read is Read; record says if a follower's position counts. It does not when the
-// same request looks again: the follower may have sent a later one since.
+// read implements Read. record is false when a long poll reads again, because the follower may have
+// sent a later position since.
 func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 	l, err := p.serving(&r)
 	if err != nil {
@@ -37,7 +35,7 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 		res.ReadFrom = id
 		return res, nil
 	}
-	// Divergence before the range: a reader beyond the end has records of its own.
+	// Check divergence first: a reader beyond the end has records to truncate.
 	diverging := p.diverging(r)
 	switch {
 	case diverging != nil:
@@ -72,7 +70,7 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 	return p.readCommitted(r, records)
 }
 
-// readable is where a reader's records end.
+// readable returns the offset up to which a reader may read.
 func (p *Partition) readable(r ReadRequest) int64 {
 	if r.Replica != nil {
 		return p.log.End()
@@ -80,7 +78,7 @@ func (p *Partition) readable(r ReadRequest) int64 {
 	return p.fetchable(r.Isolation)
 }
 
-// fetchable is where the records end that a consumer may see.
+// fetchable returns the offset up to which a consumer may read.
 func (p *Partition) fetchable(isolation Isolation) int64 {
 	mark := p.highWatermark.Load()
 	if isolation == ReadCommitted {
@@ -111,15 +109,14 @@ func (p *Partition) readUpTo(r ReadRequest, end int64) ([]byte, error) {
 	return records, nil
 }
 
-// result is records with the offsets as they are now.
+// result combines records with the current offsets.
 func (p *Partition) result(records *log.Span) ReadResult {
 	mark := p.highWatermark.Load()
 	return ReadResult{Records: records, HighWatermark: mark, LastStable: p.log.LastStable(mark), LogStart: p.log.Start()}
 }
 
-// checkRange refuses offsets before the log. Beyond its end is refused too, but
-// between high watermark and end is an offset that will be readable (behaviour of
-// Kafka since a new leader's mark may be behind the old one's).
+// checkRange refuses offsets outside the log. As in Kafka, an offset above the high watermark is
+// valid, because a new leader's high watermark may trail its predecessor's.
 func (p *Partition) checkRange(offset int64) error {
 	start, end := p.log.Start(), p.log.End()
 	if offset >= start && offset <= end {
@@ -128,9 +125,9 @@ func (p *Partition) checkRange(offset int64) error {
 	return protocol.Errorf(protocol.OffsetOutOfRange, "offset %d is outside of %s, [%d, %d]", offset, p, start, end)
 }
 
-// diverging returns where the reader's log leaves this one, nil if it does not:
-// the last epoch it has must be known here and reach as far (KIP-320, KIP-595).
-// What lies before the log's start cannot be judged.
+// diverging returns where the reader's log diverges from this one, or nil. The reader's last epoch
+// must exist here and extend at least as far (KIP-320, KIP-595). Offsets before the log start cannot
+// be compared.
 func (p *Partition) diverging(r ReadRequest) *EpochEnd {
 	start := p.log.Start()
 	if r.LastFetchedEpoch < 0 || r.Offset < start {
@@ -139,7 +136,7 @@ func (p *Partition) diverging(r ReadRequest) *EpochEnd {
 	epoch, end, ok := p.log.EndOffsetForEpoch(r.LastFetchedEpoch)
 	switch {
 	case !ok && r.Offset > start:
-		// All that is left here is of later epochs: nothing is shared above the start.
+		// The logs share nothing after the start.
 		return &EpochEnd{Epoch: r.LastFetchedEpoch, EndOffset: start}
 	case !ok:
 		return nil
@@ -149,9 +146,9 @@ func (p *Partition) diverging(r ReadRequest) *EpochEnd {
 	return nil
 }
 
-// ReadLocal reads whole batches from the local log up to its end, committed or
-// not, whoever leads: for coordinators that load their partition. The first batch
-// is whole even above maxBytes. OFFSET_OUT_OF_RANGE before the start or after the end.
+// ReadLocal reads whole batches up to the log's end, regardless of leadership and the high watermark.
+// Coordinators use it to load their state. The first batch may exceed maxBytes. An offset outside the
+// log is OFFSET_OUT_OF_RANGE.
 func (p *Partition) ReadLocal(from int64, maxBytes int) ([]byte, error) {
 	if p.failure.Load() != nil {
 		return nil, protocol.Errorf(protocol.KafkaStorageError, "the disk of %s has failed", p)

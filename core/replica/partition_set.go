@@ -2,12 +2,12 @@ package replica
 
 import "sync"
 
-// partitionSet is the partitions that have something to be done: each once,
-// however often it is added, so it is bounded by how many there are.
+// partitionSet holds partitions with pending work. It contains each at most once, which bounds its
+// size.
 type partitionSet[T comparable] struct {
 	mu   sync.Mutex
 	set  map[T]struct{}
-	kick chan struct{} // has a value after an add
+	kick chan struct{} // signaled by add
 }
 
 func newPartitionSet[T comparable]() *partitionSet[T] {

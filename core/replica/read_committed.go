@@ -7,17 +7,15 @@ import (
 	"github.com/quorate/quorate/core/log"
 )
 
-// maxAborted is how many aborted transactions an answer names, so that its size is not
-// up to producers. If there are more, it has fewer records.
+// maxAborted limits the aborted transactions in a response, so that producers cannot inflate it. If
+// there are more, the response carries fewer records.
 const maxAborted = 4096
 
-// readCommitted is the result for a reader of committed records: with the aborted
-// transactions among the records.
+// readCommitted returns records together with the aborted transactions among them.
 func (p *Partition) readCommitted(r ReadRequest, records *log.Span) (ReadResult, error) {
 	aborted, err := p.abortedIn(r, records)
 	if err == nil && len(aborted) > maxAborted {
-		// What begins behind the first so many is left to the next fetch; those that
-		// began before this one's offset cannot be.
+		// Leave later transactions to the next fetch, unless they started before this one's offset.
 		slices.SortFunc(aborted, func(a, b log.AbortedTransaction) int { return cmp.Compare(a.First, b.First) })
 		if end := aborted[maxAborted].First; end > r.Offset {
 			records.Release()

@@ -33,8 +33,7 @@ func compressionOf(c metadata.TopicConfig) compression {
 	}
 }
 
-// recompressMemory bounds the batches that are being appended in another codec than they came
-// in, in bytes.
+// recompressMemory limits the memory, in bytes, for batches being converted to their topic's codec.
 const recompressMemory = 64 << 20
 
 // recompression is the memory for those batches.
@@ -42,7 +41,7 @@ type recompression struct{ free *semaphore.Weighted }
 
 func newRecompression() recompression { return recompression{semaphore.NewWeighted(recompressMemory)} }
 
-// reserve waits for room for a batch of n bytes; a larger one than there is room is alone.
+// reserve waits for n bytes. A request above the limit waits until it is alone.
 func (r recompression) reserve(n int) (release func()) {
 	weight := min(int64(n), recompressMemory)
 	_ = r.free.Acquire(context.Background(), weight) // fails only with its context

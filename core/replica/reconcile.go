@@ -15,9 +15,8 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// OnImage brings the partitions into line with a published image. Call it for
-// every image in order: it is a publisher of the metadata loader. It goes by what
-// the image says and what is here, not by what changed.
+// OnImage reconciles the partitions with a published image. Call it for every image, in order. It
+// compares states and does not rely on deltas.
 func (m *Manager) OnImage(_, img *metadata.Image) {
 	m.cleaner.configure(m.cleanerSettings(img))
 	m.take()
@@ -32,7 +31,7 @@ type assignment struct {
 	settings *settings
 }
 
-// bringInLine makes the partitions what img says. The caller has the turn.
+// bringInLine implements OnImage. The caller holds turn.
 func (m *Manager) bringInLine(img *metadata.Image) {
 	if m.closed || m.storage.Load() || !m.current(img) {
 		return
@@ -67,9 +66,8 @@ func (m *Manager) bringInLine(img *metadata.Image) {
 	m.tell(events)
 }
 
-// current tells if an image is of this process's time. Those before it are
-// history that a restart goes through: what they say of leaders is over, and
-// topics that they do not know may have been created since.
+// current reports whether the images have reached this process's registration. Earlier ones are
+// replayed history, with outdated leaders and without newer topics.
 func (m *Manager) current(img *metadata.Image) bool {
 	if m.adopted {
 		return true

@@ -7,17 +7,16 @@ import (
 	"github.com/quorate/quorate/core/log"
 )
 
-// kickRemoval has the directories removed that wait for it. What a crash or a stop
-// leaves is removed after the next start.
+// kickRemoval schedules the removal of deleted directories. Any left by a stop or crash are removed
+// after the next start.
 func (m *Manager) kickRemoval() {
 	select {
 	case m.removal <- struct{}{}:
-	default: // it is going to look anyway
+	default: // a signal is already pending
 	}
 }
 
-// runRemoval removes what was deleted, beside everything else: a partition has many
-// files, and nobody waits for them.
+// runRemoval removes deleted directories in the background.
 func (m *Manager) runRemoval(ctx context.Context) error {
 	for {
 		select {

@@ -10,19 +10,19 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// quota spreads the bytes of throttled replicas over time (KIP-73). What goes beyond it
-// is paid for later: nothing is left until then.
+// quota limits the rate of throttled replication (KIP-73). Excess bytes are a debt that blocks further
+// traffic until it is paid off.
 type quota struct {
 	mu        sync.Mutex
 	perSecond int64
-	paid      time.Time // until when the bytes so far use up the rate
+	paid      time.Time // when the bytes counted so far are paid off
 }
 
-// maxCredit is for how long unused bytes are saved up: longer than a fetch waits, or the
-// rate would not be reached.
+// maxCredit is how long unused bytes accumulate. It must exceed a fetch's wait, or the rate could not
+// be reached.
 const maxCredit = time.Second
 
-// set changes the rate, which holds at once: bytes of the old one are forgotten.
+// set changes the rate immediately and clears any debt.
 func (q *quota) set(perSecond int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -31,7 +31,7 @@ func (q *quota) set(perSecond int64) {
 	}
 }
 
-// left is how many bytes may go now.
+// left returns how many bytes may be transferred now.
 func (q *quota) left(now time.Time) int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -39,7 +39,7 @@ func (q *quota) left(now time.Time) int {
 	return int(min(credit*float64(q.perSecond), math.MaxInt32))
 }
 
-// count notes that bytes went.
+// count records transferred bytes.
 func (q *quota) count(bytes int, now time.Time) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -74,13 +74,13 @@ func (t *throttledPartitions) has(partition int32) bool {
 	return t != nil && (t.all || t.numbers[partition])
 }
 
-// throttledLists has one throttledPartitions for each value of a setting that is in use, so
-// that settings can be compared, and a long list is read once. Of Manager.turn.
+// throttledLists interns the parsed values of the throttled.replicas settings, so that settings stay
+// comparable and a long list is parsed once. Manager.turn guards it.
 type throttledLists struct {
 	last, now map[string]*throttledPartitions
 }
 
-// next begins an image. Values that the one before it did not have are forgotten.
+// next starts a new image and drops the values that the previous one did not use.
 func (t *throttledLists) next() { t.last, t.now = t.now, map[string]*throttledPartitions{} }
 
 // of returns the partitions that a value names for a broker: "*", or "partition:broker,...".
@@ -118,9 +118,8 @@ func (lr *leaderRole) sendsThrottled() bool {
 	return l != nil && l.settings.sendThrottled.has(lr.key.partition)
 }
 
-// limit cuts what a follower may read of a throttled partition to what is left of the
-// quota. Followers in the ISR, and those about to join it, read all: else they would leave
-// it, and producers wait for them. room is what the answer has left.
+// limit caps a follower's read at the remaining quota. Followers in or about to join the ISR are
+// exempt, because producers wait for them. room is the space left in the response.
 func (lr *leaderRole) limit(r *ReadRequest, left, room int, now time.Time) {
 	l := lr.leadership.Load()
 	switch {
@@ -128,7 +127,7 @@ func (lr *leaderRole) limit(r *ReadRequest, left, room int, now time.Time) {
 	case left <= 0:
 		r.MaxBytes, r.MinOne = 0, false
 	default:
-		// A batch may be larger than what a second allows, and must go all the same.
+		// A batch larger than one second's quota must still get through.
 		r.MinOne = r.MinOne || room >= r.MaxBytes
 		r.MaxBytes = min(r.MaxBytes, left)
 	}

@@ -11,16 +11,14 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// A report tells a leader how much of its records a follower has safely by now: on stable
-// storage, unless its own sync mode trusts the page cache. It is a Fetch that asks for nothing and does not wait, on a connection of its
-// own. There is no timer: one report is under way at a time, and what becomes durable
-// meanwhile rides in the next one. While no fetch waits at the leader there are none,
-// since the fetch that comes next says it all.
+// A report sends a follower's safe end to its leader while a fetch is waiting there. On the wire it is
+// a Fetch for zero bytes, on its own connection. One report is in flight at a time, and the next
+// covers all progress since. If no fetch is waiting, the next fetch carries the safe end instead.
 
 // laneReports is the connection to the leader that reports take.
 const laneReports = "fetch-durable"
 
-// reported is what a leader was told last.
+// reported is the part of a position that reports keep up to date.
 type reported struct {
 	leader, epoch, partitionEpoch int32
 
@@ -31,9 +29,8 @@ func (pos position) reported() reported {
 	return reported{leader: pos.leader, epoch: pos.epoch, partitionEpoch: pos.partitionEpoch, safe: pos.safe}
 }
 
-// reportDurable has the leader told what this follower has safely, if the
-// leader waits for it: to acknowledge, or to take the follower into the ISR. It is called
-// after that, or the partition epoch, may have changed.
+// reportDurable schedules a report if the leader needs one to acknowledge writes or to admit this
+// follower to the ISR. Call it whenever the safe end or the partition epoch may have changed.
 func (r *followerRole) reportDurable() {
 	l := r.leadership.Load()
 	if l == nil || l.mine || l.settings.log.Sync != log.SyncAlways && l.inISR(r.m.cfg.BrokerID) {
@@ -45,8 +42,8 @@ func (r *followerRole) reportDurable() {
 	}
 }
 
-// reportMeanwhile is called before this follower waits for its disk: no fetch waits at the
-// leader then, so reports are all that it hears of what becomes durable of any partition.
+// reportMeanwhile is called before the fetcher waits for the disk. It sends no fetches during that
+// time, so all its partitions depend on reports.
 func (r *followerRole) reportMeanwhile() {
 	f := r.fetcher.Load()
 	if f == nil {
@@ -71,7 +68,7 @@ func (r *followerRole) unreported(leader int32) (pos position, ok bool) {
 	return pos, ok && before != pos.reported()
 }
 
-// forgetReport is called when nobody knows if a report has arrived.
+// forgetReport is called when a report may not have arrived.
 func (r *followerRole) forgetReport() {
 	r.mu.Lock()
 	r.reported = reported{epoch: -1}
@@ -95,7 +92,7 @@ func (f *fetcher) runReports(ctx context.Context) {
 			failures = 0
 			continue
 		} else if ctx.Err() == nil {
-			f.log.Debug("cannot report what is durable", "error", err) // the fetches say it if they fail too
+			f.log.Debug("cannot report what is durable", "error", err) // a lasting problem also fails the fetches, which log it
 		}
 		for p := range positions {
 			p.forgetReport()
@@ -129,8 +126,8 @@ func (f *fetcher) unreported() map[*followerRole]position {
 	return positions
 }
 
-// report sends one report and takes the high watermarks from the answer. What else
-// the leader has to say, errors and divergence, it says to the fetch.
+// report sends one report and applies the high watermarks in the response. Errors and divergence are
+// left to the regular fetch.
 func (f *fetcher) report(ctx context.Context, positions map[*followerRole]position) error {
 	ctx, cancel := context.WithTimeout(ctx, f.m.cfg.FetchTimeout)
 	defer cancel()
@@ -165,8 +162,8 @@ func (f *fetcher) eachAnswer(positions map[*followerRole]position, resp *kmsg.Fe
 	}
 }
 
-// learnMark takes the high watermark from the answer to a report. It holds for as
-// long as the leader leads: a later position makes it no less true.
+// learnMark applies the high watermark from a report's response. It stays valid throughout the leader
+// epoch, even if the position has advanced.
 func (r *followerRole) learnMark(pos position, part *kmsg.FetchResponseTopicPartition) {
 	if part.ErrorCode != int16(protocol.None) || part.DivergingEpoch.EndOffset >= 0 {
 		return

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// adoptInterval is how often Run looks if this broker has been registered: the
-// image with the registration comes before the broker knows its epoch.
+// adoptInterval is how often Run checks for this broker's registration. The image that contains it
+// arrives before the broker learns its epoch.
 const adoptInterval = 20 * time.Millisecond
 
 // Run syncs logs, fetches from leaders, changes ISRs, checkpoints high watermarks,
@@ -41,8 +41,7 @@ func (m *Manager) Run(ctx context.Context) error {
 // open: from then on this broker can lead.
 func (m *Manager) Ready() <-chan struct{} { return m.ready }
 
-// runAdoption applies the current image as soon as it turns out that it is of
-// this registration, although it was published before that was known.
+// runAdoption applies the current image once it is known to contain this broker's registration.
 func (m *Manager) runAdoption(ctx context.Context) error {
 	tick := time.NewTicker(adoptInterval)
 	defer tick.Stop()
@@ -84,8 +83,7 @@ func (m *Manager) runCheckpoints(ctx context.Context) error {
 	}
 }
 
-// runRetention deletes old segments from time to time, and forgets producers, also those
-// of topics that are only compacted.
+// runRetention periodically deletes old segments, and expires producers on all topics.
 func (m *Manager) runRetention(ctx context.Context) error {
 	tick := time.NewTicker(m.cfg.RetentionInterval)
 	defer tick.Stop()
@@ -104,8 +102,8 @@ func (m *Manager) runRetention(ctx context.Context) error {
 	}
 }
 
-// retain deletes what the topic's configuration lets go. A follower that is still copying
-// goes by the leader's start, or it would delete what it gets, and get it again.
+// retain applies the topic's retention. A follower outside the ISR only follows the leader's start;
+// otherwise it would delete records and then fetch them again.
 func (p *Partition) retain(ctx context.Context) {
 	l := p.leadership.Load()
 	if l == nil || !l.settings.deletes || p.failure.Load() != nil || !l.mine && !l.inISR(p.m.cfg.BrokerID) {
@@ -113,7 +111,7 @@ func (p *Partition) retain(ctx context.Context) {
 	}
 	deleted, err := p.log.Retain(ctx, l.settings.retentionPolicy(p.highWatermark.Load()))
 	if err != nil && ctx.Err() == nil {
-		_ = p.logError("delete old segments of", err) // it is the partition's from here on
+		_ = p.logError("delete old segments of", err) // recorded as the partition's failure
 		return
 	}
 	if deleted > 0 {
@@ -144,7 +142,7 @@ func (m *Manager) close() error {
 		return err
 	}
 	if cerr := m.committer.Close(); !m.storage.Load() {
-		err = errors.Join(err, cerr) // else it only says again what failed
+		err = errors.Join(err, cerr) // after a disk failure it would only repeat that error
 	}
 	return err
 }

@@ -29,7 +29,7 @@ type leaderSession struct {
 }
 
 // sessionOf returns the session of a request, a new one if it begins one or has none;
-// nil if it is not known. whole tells if the answer has to name everything.
+// nil if it is not known. whole reports whether the answer has to name everything.
 func (p peersOf) sessionOf(to *node, req *kmsg.FetchRequest) (s *leaderSession, whole bool) {
 	p.c.mu.Lock()
 	defer p.c.mu.Unlock()

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// settings is what a topic's configuration says to its replicas, which share it: it is
-// never changed. It is comparable, to see if an image changed it.
+// settings is a topic's configuration, shared by its replicas. It is immutable, and comparable so that
+// changes can be detected.
 type settings struct {
 	minISR          int
 	maxMessageBytes int
@@ -29,7 +29,7 @@ type settings struct {
 
 	sendThrottled, copyThrottled *throttledPartitions // as leader and as follower
 
-	minDirtyRatio                      float64 // from which on a log is compacted
+	minDirtyRatio                      float64 // above which a log is compacted
 	minCompactionLag, maxCompactionLag time.Duration
 	deleteRetention                    time.Duration // of tombstones
 }
@@ -74,12 +74,12 @@ func (m *Manager) settingsOf(img *metadata.Image, topic string) *settings {
 	return s
 }
 
-// mayLose tells if a leader may lack records that were acknowledged: it had them in its
+// mayLose reports whether a leader may lack records that were acknowledged: it had them in its
 // page cache only, or was elected without them.
 func (s *settings) mayLose() bool { return s.unclean || s.log.Sync != log.SyncAlways }
 
-// recordRules is what the records of a producer's batch must be like now. On topics
-// with LogAppendTime their own time is of no account.
+// recordRules returns the rules for produced records. With LogAppendTime their own timestamps are
+// ignored.
 func (s *settings) recordRules(now time.Time) record.Rules {
 	rules := record.DefaultRules()
 	rules.Keyed, rules.Limits = s.compacts, s.decompressLimits()
@@ -92,15 +92,15 @@ func (s *settings) recordRules(now time.Time) record.Rules {
 	return rules
 }
 
-// decompressLimits is what a producer's batch may become.
+// decompressLimits bounds the decompression of a produced batch.
 func (s *settings) decompressLimits() record.DecompressLimits {
 	limits := record.DefaultDecompressLimits()
 	limits.MaxBytes = min(limits.MaxBytes, s.maxDecompressed)
 	return limits
 }
 
-// syncModeOf returns when appends of a topic may be acknowledged. To flush after
-// every single record is Kafka's way to say always.
+// syncModeOf returns a topic's sync mode. Flushing after every record is Kafka's way to request
+// SyncAlways.
 func syncModeOf(c metadata.TopicConfig) log.SyncMode {
 	switch mode := c.DurabilitySync(); {
 	case c.FlushMessages() == 1 || c.FlushMillis() == 0:
@@ -114,7 +114,7 @@ func syncModeOf(c metadata.TopicConfig) log.SyncMode {
 	}
 }
 
-// retentionPolicy is what may be deleted: nothing at or above the high watermark.
+// retentionPolicy allows deletion below the high watermark.
 func (s *settings) retentionPolicy(highWatermark int64) log.RetentionPolicy {
 	return log.RetentionPolicy{MaxAge: s.retention, MaxBytes: s.retentionBytes, UpTo: highWatermark}
 }

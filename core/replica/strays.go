@@ -13,9 +13,8 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// Stray is a partition on disk that an image does not give to the broker whose disk
-// it is. When the broker starts with that image, nobody can read its records any more:
-// they are removed, or, if the image has another topic of that name, set aside.
+// Stray is a partition on a broker's disk that an image does not assign to that broker. If the broker
+// starts with that image, the directory is removed, or set aside if another topic has the same name.
 type Stray struct {
 	Topic     string
 	Partition int32
@@ -28,9 +27,9 @@ type Stray struct {
 // String returns the partition's name.
 func (s Stray) String() string { return fmt.Sprintf("%s-%d", s.Topic, s.Partition) }
 
-// Strays returns the partitions in a data directory that img does not give to
-// broker, by name. Nothing is changed. Directories that were deleted already, or
-// have no topic id, are none. A directory that is not there has none.
+// Strays returns, sorted by name, the partitions in a data directory that img does not assign to
+// broker. It changes nothing, and skips deleted directories and those without a topic ID. A missing
+// data directory has no strays.
 func Strays(dataDir string, broker int32, img *metadata.Image) ([]Stray, error) {
 	given := func(id metadata.UUID, topic string, partition int32) bool {
 		return whyStray(img, broker, id, topic, partition) == ""

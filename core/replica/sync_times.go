@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// syncTimes remembers when the log became durable up to where, for the last few times:
-// an acknowledgement that waited for followers, too, comes a little later.
+// syncTimes remembers the last few advances of the durable end, so that an acknowledgement that also
+// waited for followers can attribute its time.
 type syncTimes struct {
 	mu   sync.Mutex
 	last []syncTime // nil until there is one

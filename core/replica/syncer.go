@@ -7,20 +7,17 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// syncer makes logs durable after appends, a bounded number at a time. A
-// partition that is appended to while it is synced gets another round, so one
-// fdatasync covers what came together, without a timer.
-//
-// The queue holds each partition once, so it is bounded by how many there are.
+// syncer runs the syncs that flushers request, a bounded number at a time. Requests that arrive during
+// a sync share one further sync. The queue holds each flusher at most once.
 type syncer struct {
 	mu    sync.Mutex
 	queue []*flusher
-	kick  chan struct{} // has a value after an add
+	kick  chan struct{} // signaled by push
 }
 
 func newSyncer() *syncer { return &syncer{kick: make(chan struct{}, 1)} }
 
-// add has the partition's log synced up to its end as of now, or later.
+// add requests a sync up to at least the log's current end.
 func (s *syncer) add(p *flusher) {
 	p.dirty.Store(true)
 	if p.queued.CompareAndSwap(false, true) {
@@ -35,8 +32,7 @@ func (s *syncer) push(p *flusher) {
 	wake(s.kick)
 }
 
-// pop returns the partition that waits for the longest, or nil. If there are more
-// it wakes another worker.
+// pop returns the oldest request, or nil. It wakes another worker if more remain.
 func (s *syncer) pop() *flusher {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -9,20 +9,19 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// Images is where the manager finds the latest metadata; metadata.Loader has it.
+// Images provides the latest metadata. metadata.Loader implements it.
 type Images interface {
 	Current() *metadata.Image
 }
 
-// Peers sends fetches to other brokers; interbroker.Pool has it. A context that
-// ends gives up on the answer. buffer is memory for it, and belongs to Peers from then
-// on; what comes back with the answer holds its records, and can be the next buffer.
+// Peers sends fetches to other brokers. interbroker.Pool implements it. Fetch takes ownership of
+// buffer; the memory that it returns holds the response's records and can be the next buffer.
 type Peers interface {
 	Fetch(ctx context.Context, broker int32, lane string, req *kmsg.FetchRequest, buffer []byte) (resp *kmsg.FetchResponse, memory []byte, err error)
 }
 
-// ISRChanger carries AlterPartition requests to the active controller;
-// controller.Client has it. An error says nothing about whether it happened.
+// ISRChanger sends AlterPartition requests to the active controller. controller.Client implements it.
+// After an error, the outcome is unknown.
 type ISRChanger interface {
 	Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 }
@@ -43,13 +42,12 @@ type (
 	TransactionGuard = log.TransactionGuard
 )
 
-// AppendOptions says more about an append.
+// AppendOptions holds the optional parameters of an append.
 type AppendOptions struct {
 	// Internal appends come from this broker's own coordinators. They may hold
 	// control batches and transactional ones.
 	Internal bool
-	// LeaderEpoch, if not nil, is the only epoch in which the append may happen;
-	// else it gives NOT_LEADER_OR_FOLLOWER. Nil: whichever is now.
+	// LeaderEpoch, if not nil, makes the append fail with NOT_LEADER_OR_FOLLOWER in any other epoch.
 	LeaderEpoch *int32
 	// Transaction is set for markers, and if the client writes as a transactional producer.
 	// Without it a client's transactional batches are refused.
@@ -64,13 +62,13 @@ type Appended struct {
 	LeaderEpoch  int32 // in which it was appended
 	LogStart     int64
 	MaxTimestamp int64 // milliseconds since the Unix epoch
-	AppendTime   int64 // the broker's, in milliseconds, if the records have that instead of their own; or -1
+	AppendTime   int64 // the broker's timestamp in milliseconds with LogAppendTime, else -1
 	// Duplicate is set if an idempotent producer sent this before. The offsets are
 	// those of the first time.
 	Duplicate bool
 }
 
-// Follower is the follower that reads.
+// Follower identifies a fetching follower.
 type Follower struct {
 	ID    int32
 	Epoch int64 // of its registration; -1 if it did not say
@@ -90,17 +88,15 @@ type ReadRequest struct {
 	LastFetchedEpoch int32
 	// Replica is nil for consumers. Only requests of the cluster listener may set it.
 	Replica *Follower
-	// DurableEnd is up to where a follower has its log on stable storage, or Offset if its
-	// own sync mode trusts the page cache; -1 if it did not say: then it is Offset, too.
+	// DurableEnd is the follower's safe end under its own sync mode. -1 means the same as Offset.
 	DurableEnd int64
-	// KnownMark is the high watermark that a follower was told last; -1: unknown. It is
-	// told of a higher one although there are no records.
+	// KnownMark is the last high watermark that the follower received, or -1. A higher one is sent
+	// even without records.
 	KnownMark int64
-	// PartitionEpoch is the latest one that the follower had applied when it was at
-	// Offset; -1 if it did not say. After a later one its replica may be another,
-	// which has less.
+	// PartitionEpoch is the latest one that the follower had applied at Offset, or -1. It
+	// distinguishes a recreated replica from its predecessor.
 	PartitionEpoch int32
-	// LogStart is the first offset of a follower's log, as it said.
+	// LogStart is the first offset of a follower's log.
 	LogStart  int64
 	Isolation Isolation
 	// Nearby are the brokers in a consumer's rack, which may serve it as followers (KIP-392).
@@ -116,13 +112,13 @@ type EpochEnd struct {
 // ReadResult is the answer to a ReadRequest. The offsets are also set beside an
 // OFFSET_OUT_OF_RANGE error.
 type ReadResult struct {
-	// Records is whole batches where they lie, nil if there are none. Release it.
+	// Records locates whole batches on disk, and is nil if there are none. The caller must release it.
 	Records       *log.Span
 	HighWatermark int64
 	LastStable    int64
 	LogStart      int64
-	// Aborted is, for ReadCommitted, the aborted transactions with something among
-	// Records, in the order of their markers, and not nil; else nil.
+	// Aborted lists the aborted transactions that overlap Records, in marker order. It is nil unless
+	// the isolation is ReadCommitted.
 	Aborted []log.AbortedTransaction
 	// Diverging is set if the reader's log is not a prefix of this one: it has to
 	// truncate to what both share. Records is empty then.

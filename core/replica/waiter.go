@@ -16,10 +16,9 @@ type Waiter struct {
 	c     chan struct{}
 }
 
-// NewWaiter returns a waiter over partitions; nil ones are skipped. It is
-// signalled when what it watches moved, or leadership or the ISR may have changed,
-// in any of them after this call: so read first only after NewWaiter, or again.
-// Close it.
+// NewWaiter returns a waiter over the non-nil partitions. It is signaled when the watched offset, the
+// leadership or the ISR of any of them may have changed after this call, so read after creating it.
+// The caller must close it.
 func (m *Manager) NewWaiter(watch Watch, parts ...*Partition) *Waiter {
 	w := &Waiter{watch: watch, c: make(chan struct{}, 1)}
 	for _, p := range parts {

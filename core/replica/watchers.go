@@ -5,19 +5,18 @@ import (
 	"sync/atomic"
 )
 
-// watchers are the goroutines that wait for an offset of a partition to move. A
-// wake-up never blocks: each has a channel with room for one, and one that is
-// already woken needs no second.
+// watchers holds the goroutines waiting for one of a partition's offsets. Waking never blocks, because
+// each channel has capacity 1.
 //
-// The order that loses no wake-up: a waiter adds itself, then looks at the
-// offset; a writer stores the offset, then wakes.
+// No wake-up is lost as long as a waiter registers before it checks the offset, and a writer stores
+// the offset before it wakes.
 type watchers struct {
-	count atomic.Int32 // of set, so that waking nobody takes no lock
+	count atomic.Int32 // len(set), so that an empty set needs no lock
 	mu    sync.Mutex
 	set   map[chan struct{}]int64 // woken when the offset has reached this
 }
 
-// add has c woken once the offset is at least at.
+// add registers c to be signaled once the offset reaches at.
 func (w *watchers) add(c chan struct{}, at int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -35,7 +34,7 @@ func (w *watchers) remove(c chan struct{}) {
 	w.count.Store(int32(len(w.set)))
 }
 
-// reached wakes those who wait for an offset that is not above this one.
+// reached wakes the waiters for offsets up to this one.
 func (w *watchers) reached(offset int64) {
 	if w.count.Load() == 0 {
 		return
@@ -49,7 +48,7 @@ func (w *watchers) reached(offset int64) {
 	}
 }
 
-// all wakes everybody: something other than the offset changed.
+// all wakes every waiter, because something other than the offset changed.
 func (w *watchers) all() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -58,7 +57,7 @@ func (w *watchers) all() {
 	}
 }
 
-// wake leaves a signal in a channel with room for one.
+// wake signals a channel of capacity 1 without blocking.
 func wake(c chan struct{}) {
 	select {
 	case c <- struct{}{}:

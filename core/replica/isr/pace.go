@@ -2,16 +2,16 @@ package isr
 
 import "time"
 
-// pace is where the leader's log ended at some moments that a follower has yet to
-// reach, the earliest first. A follower fetches on while its disk is at work, so that
-// what it has durably may be several fetches behind and never at the end.
+// pace holds samples of the leader's log end that a follower has yet to reach, oldest first. A
+// follower keeps fetching while its disk works, so under load its durable end never equals the
+// leader's current end.
 type pace struct {
 	ends [4]int64
 	at   [4]time.Time
 	n    int
 }
 
-// note remembers a moment, unless there is a recent one or no room.
+// note adds a sample, unless there is a recent one or no room.
 func (p *pace) note(end int64, now time.Time, lagMax time.Duration) {
 	if p.n == len(p.ends) || p.n > 0 && now.Sub(p.at[p.n-1]) < lagMax/time.Duration(len(p.ends)) {
 		return
@@ -20,7 +20,7 @@ func (p *pace) note(end int64, now time.Time, lagMax time.Duration) {
 	p.n++
 }
 
-// reached forgets the moments whose end a follower has, and returns the latest.
+// reached removes the samples up to offset safe and returns the time of the latest.
 func (p *pace) reached(safe int64) (at time.Time, ok bool) {
 	k := 0
 	for k < p.n && p.ends[k] <= safe {
