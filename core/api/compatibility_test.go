@@ -28,8 +28,7 @@ type feature struct {
 }
 
 var features = []feature{
-	{"SASL and ACLs", true, []int16{17, 36}, "no SASL yet: clients authenticate with TLS certificates"},
-	{"delegation tokens", false, []int16{38, 39, 40, 41}, "tokens need SASL"},
+	{"delegation tokens", false, []int16{38, 39, 40, 41}, "use OAuth tokens instead"},
 	{"quotas", true, []int16{48, 49}, "no quotas yet"},
 	{"share groups", false, []int16{76, 77, 78, 79, 83, 84, 85, 86, 87, 90, 91, 92}, "out of scope"},
 	{"streams groups", false, []int16{88, 89, 93}, "out of scope: Kafka Streams uses consumer groups"},

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
+
+	"github.com/quorate/quorate/core/auth"
 )
 
 // ListenerConfig is one socket that the server listens on.
@@ -14,6 +17,23 @@ type ListenerConfig struct {
 	Kind Kind
 	Bind string      // host:port; port 0 takes any
 	TLS  *tls.Config // nil: plaintext
+	// SASL lists the mechanisms, one of which every client must use. If it is empty, a
+	// client is identified by its certificate, or is anonymous.
+	SASL []string
+}
+
+// Authentication is how client listeners identify their clients.
+type Authentication struct {
+	// Authenticator is required by listeners with SASL.
+	Authenticator *auth.Authenticator
+	// Certificates maps client certificates to users. Kafka: ssl.principal.mapping.rules.
+	Certificates auth.Rules
+	// MaxSession is the time after which a SASL client must re-authenticate. Zero, the
+	// default: only when its token expires. Kafka: connections.max.reauth.ms.
+	MaxSession time.Duration
+	// FailureDelay is how long a failure is held back. Default 100 ms.
+	// Kafka: connection.failed.authentication.delay.ms.
+	FailureDelay time.Duration
 }
 
 // Limits bound the client connections. The cluster listener has no limits.
@@ -41,7 +61,8 @@ type Limits struct {
 type Config struct {
 	Listeners []ListenerConfig
 	// Listen binds an address; nil means TCP.
-	Listen func(address string) (net.Listener, error)
+	Listen         func(address string) (net.Listener, error)
+	Authentication Authentication
 
 	// MaxRequestBytes bounds a request on the wire. Default 100 MiB.
 	// Kafka: socket.request.max.bytes.
@@ -71,7 +92,7 @@ type Config struct {
 	ReadTimeout time.Duration
 	// WriteTimeout is how long a client may take to accept one response. Default 30 s.
 	WriteTimeout time.Duration
-	// HandshakeTimeout bounds the TLS handshake. Default 10 s.
+	// HandshakeTimeout bounds the TLS handshake and SASL together. Default 10 s.
 	HandshakeTimeout time.Duration
 	// DrainTimeout is how long answers that were begun may take when the server
 	// stops, before their context ends. Default 1 s.
@@ -81,6 +102,7 @@ type Config struct {
 // DefaultConfig returns the defaults, without listeners.
 func DefaultConfig() Config {
 	return Config{
+		Authentication:   Authentication{FailureDelay: 100 * time.Millisecond},
 		MaxRequestBytes:  100 << 20,
 		MaxInflight:      16,
 		RequestMemory:    64 << 20,
@@ -103,6 +125,12 @@ func (c Config) Validate() error {
 			errs = append(errs, fmt.Errorf("listener name %q is empty or not unique", l.Name))
 		}
 		names[l.Name] = true
+		if len(l.SASL) > 0 && c.Authentication.Authenticator == nil {
+			errs = append(errs, fmt.Errorf("listener %q has SASL, but there is no Authenticator", l.Name))
+		}
+		if l.TLS == nil && slices.Contains(l.SASL, auth.Plain) {
+			errs = append(errs, fmt.Errorf("listener %q offers PLAIN without TLS", l.Name))
+		}
 	}
 	for _, f := range []struct {
 		name  string

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/core/auth"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -25,6 +26,10 @@ type conn struct {
 	kind     Kind
 	remote   netip.AddrPort
 	session  *Session // only the reader uses and replaces it
+
+	// Both are nil on a listener without SASL.
+	login      *login
+	loginTimer *time.Timer
 
 	// slots bounds the requests between being read and being answered; ring carries
 	// them from the reader to the writer and has room for as many.
@@ -42,6 +47,7 @@ type conn struct {
 type exchange struct {
 	header      protocol.RequestHeader
 	unsupported bool
+	bare        bool // a SASL message without a request around it
 	answer      Answer
 	from        *budget       // the memory for requests like this
 	weight      int64         // of that memory, given back when it is over
@@ -80,8 +86,14 @@ var errPeerGone = errors.New("the peer hung up")
 func (c *conn) serve(ctx context.Context) {
 	defer closeSocket(c.socket)
 	c.punish(penaltyNew)
+	if offered := c.listener.cfg.SASL; len(offered) > 0 {
+		c.login, c.loginTimer = &login{cfg: &c.server.cfg.Authentication, offered: offered}, c.limitLogin()
+		defer c.loginTimer.Stop()
+	}
 	if err := c.handshake(ctx); err != nil {
-		c.complain(nil, fmt.Errorf("TLS handshake failed: %w", err))
+		if !gone(err) { // a load balancer's check, for example
+			c.rejected(nil, fmt.Errorf("TLS handshake failed: %w", err))
+		}
 		return
 	}
 	defer c.dropReader()
@@ -130,6 +142,10 @@ func (c *conn) report(ctx context.Context, err error) {
 	if errors.Is(err, errPeerGone) || errors.Is(err, errIdle) || ctx.Err() != nil {
 		return
 	}
+	if errors.Is(err, errLogin) { // no violation: one wrong password must not slow down a whole address
+		c.rejected(&c.session.ClientID, err)
+		return
+	}
 	if c.kind == Client {
 		c.server.addresses.violated(c.remote.Addr(), time.Now())
 	}
@@ -161,10 +177,20 @@ func (c *conn) handshake(ctx context.Context) error {
 	if err := secure.HandshakeContext(ctx); err != nil {
 		return err
 	}
-	if state := secure.ConnectionState(); len(state.VerifiedChains) > 0 {
-		c.session.Principal = "User:" + state.PeerCertificates[0].Subject.String()
-	}
 	c.socket = secure
+	state := secure.ConnectionState()
+	if len(state.VerifiedChains) == 0 || c.login != nil { // SASL names the user (KIP-684)
+		return nil
+	}
+	var rules auth.Rules
+	if c.kind == Client {
+		rules = c.server.cfg.Authentication.Certificates
+	}
+	id, err := rules.Identify(state.PeerCertificates[0])
+	if err != nil {
+		return err
+	}
+	c.authenticated(id.Principal())
 	return nil
 }
 

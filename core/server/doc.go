@@ -1,4 +1,4 @@
-// Package server owns the broker's sockets: listeners, TLS, framing, limits, and the order of
+// Package server owns the broker's sockets: listeners, TLS, SASL, framing, limits, and the order of
 // responses.
 //
 // Each connection has a reader and a writer goroutine, connected by a bounded ring of

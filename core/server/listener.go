@@ -25,6 +25,7 @@ const acceptPauseMax = time.Second
 func (l *listener) serve(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	l.server.metrics.authentications.WithLabelValues(l.cfg.Name, "failed") // at zero, so that an alert sees the first one
 	var pause time.Duration
 	for {
 		if !sleep(ctx, l.server.awaitRate(l.cfg.Kind)) {

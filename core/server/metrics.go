@@ -15,17 +15,18 @@ import (
 // metrics is what the server counts. Its labels are bounded: names of listeners, of
 // requests that the handler takes, and of error codes.
 type metrics struct {
-	connections   *prometheus.GaugeVec
-	accepted      *prometheus.CounterVec
-	refused       *prometheus.CounterVec
-	requests      *prometheus.CounterVec
-	requestBytes  *prometheus.CounterVec
-	responseBytes *prometheus.CounterVec
-	throttled     *prometheus.CounterVec
-	penalties     *prometheus.CounterVec
-	duration      *prometheus.HistogramVec
-	inFlight      prometheus.Gauge
-	stages        *prometheus.HistogramVec
+	connections     *prometheus.GaugeVec
+	accepted        *prometheus.CounterVec
+	refused         *prometheus.CounterVec
+	authentications *prometheus.CounterVec
+	requests        *prometheus.CounterVec
+	requestBytes    *prometheus.CounterVec
+	responseBytes   *prometheus.CounterVec
+	throttled       *prometheus.CounterVec
+	penalties       *prometheus.CounterVec
+	duration        *prometheus.HistogramVec
+	inFlight        prometheus.Gauge
+	stages          *prometheus.HistogramVec
 	// stageOf has the observers of stages of the requests that are looked at closely.
 	stageOf map[int16]*[stageCount]prometheus.Observer
 }
@@ -54,13 +55,14 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		connections: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "quorate_connections", Help: "Open connections.",
 		}, []string{"listener"}),
-		accepted:      counter("quorate_connections_accepted_total", "Connections accepted.", "listener"),
-		refused:       counter("quorate_connections_refused_total", "Connections closed at once because of a limit.", "listener", "reason"),
-		requests:      counter("quorate_requests_total", "Requests answered, by the error code of the whole answer.", "api", "error"),
-		requestBytes:  counter("quorate_request_bytes_total", "Bytes of requests.", "api"),
-		responseBytes: counter("quorate_response_bytes_total", "Bytes of responses.", "api"),
-		penalties:     counter("quorate_connection_penalty_seconds_total", "Seconds that connections waited because they, or others of their address, had broken the protocol.", "listener"),
-		throttled:     counter("quorate_throttle_seconds_total", "Seconds that clients were told to wait, and their connections not read.", "api"),
+		accepted:        counter("quorate_connections_accepted_total", "Connections accepted.", "listener"),
+		refused:         counter("quorate_connections_refused_total", "Connections closed at once because of a limit.", "listener", "reason"),
+		authentications: counter("quorate_authentications_total", "Authentications by SASL or certificate, including re-authentications.", "listener", "result"),
+		requests:        counter("quorate_requests_total", "Requests answered, by the error code of the whole answer.", "api", "error"),
+		requestBytes:    counter("quorate_request_bytes_total", "Bytes of requests.", "api"),
+		responseBytes:   counter("quorate_response_bytes_total", "Bytes of responses.", "api"),
+		penalties:       counter("quorate_connection_penalty_seconds_total", "Seconds that connections waited because they, or others of their address, had broken the protocol.", "listener"),
+		throttled:       counter("quorate_throttle_seconds_total", "Seconds that clients were told to wait, and their connections not read.", "api"),
 		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "quorate_request_duration_seconds",
 			Help:    "From the last byte of a request to the last byte of its response.",
@@ -88,7 +90,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	var errs []error
 	for _, c := range []prometheus.Collector{
 		m.connections, m.accepted, m.refused, m.requests, m.requestBytes, m.responseBytes, m.throttled, m.penalties, m.duration,
-		m.inFlight, m.stages,
+		m.inFlight, m.stages, m.authentications,
 	} {
 		errs = append(errs, reg.Register(c))
 	}

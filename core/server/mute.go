@@ -19,7 +19,9 @@ func (c *conn) throttle(api string, d time.Duration) {
 		return
 	}
 	d = min(d, maxMute)
-	c.server.metrics.throttled.WithLabelValues(api).Add(d.Seconds())
+	if extra := d - max(0, c.muted()); extra > 0 { // overlapping delays count once
+		c.server.metrics.throttled.WithLabelValues(api).Add(extra.Seconds())
+	}
 	c.muteFor(d)
 }
 

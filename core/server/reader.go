@@ -56,6 +56,9 @@ func (c *conn) read(ctx, answers context.Context) error {
 		c.open.Add(1)
 		c.server.metrics.inFlight.Inc()
 		c.ring <- x // never blocks: a slot is held
+		if c.login != nil && c.login.failure != nil {
+			return fmt.Errorf("%w: %w", errLogin, c.login.failure)
+		}
 	}
 }
 
@@ -70,6 +73,9 @@ func (c *conn) next(ctx context.Context) (*exchange, error) {
 	x := &exchange{seen: time.Now()}
 	if err := c.take(ctx, x); err != nil {
 		c.giveUp(ctx, x)
+		if errors.Is(err, errLogin) {
+			sleep(ctx, c.login.cfg.FailureDelay)
+		}
 		if errors.Is(err, io.ErrUnexpectedEOF) { // in the middle of a request: killed, or out of patience
 			return nil, errPeerGone
 		}
@@ -80,6 +86,9 @@ func (c *conn) next(ctx context.Context) (*exchange, error) {
 
 // take reads a request into x and begins it.
 func (c *conn) take(ctx context.Context, x *exchange) error {
+	if c.login != nil && c.login.bare {
+		return c.takeBare(ctx, x)
+	}
 	key, version, size, err := protocol.ReadRequestHead(c.in)
 	if err != nil {
 		return err
@@ -156,6 +165,11 @@ func (c *conn) setReadDeadline(ctx context.Context, t time.Time) error {
 // admit judges a request by its first bytes, before anything is allocated for it.
 func (c *conn) admit(x *exchange, key, version int16, size int) error {
 	x.header.Key = key
+	if c.login != nil {
+		if err := c.login.admit(key, size, x.seen); err != nil {
+			return err
+		}
+	}
 	low, high, ok := c.server.handler.Versions(c.kind, key)
 	if !ok {
 		return fmt.Errorf("unsupported request key %d version %d on a %s listener", key, version, c.kind)
@@ -474,7 +488,11 @@ func (c *conn) begin(ctx context.Context, x *exchange, req *Request, size int) {
 	}
 	c.introduce(req)
 	c.server.metrics.spent(x, stageRequestQueue, x.arrived.Sub(x.seen))
-	x.answer = c.server.handler.Begin(ctx, c.session, req)
+	if c.login != nil && isSASL(req.Key) {
+		x.answer = c.beginSASL(ctx, x, req.Body)
+	} else {
+		x.answer = c.server.handler.Begin(ctx, c.session, req)
+	}
 	if req.Broken {
 		c.violated(x)
 	}

@@ -64,6 +64,8 @@ func (*fakeHandler) Versions(kind Kind, key int16) (int16, int16, bool) {
 		return 0, 12, true
 	case 11:
 		return 0, 9, true
+	case 17, 36:
+		return 0, 1, true
 	case 18:
 		return 0, 4, true
 	case 56:

@@ -7,6 +7,8 @@ import (
 	"os"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -96,6 +98,9 @@ func (c *conn) unanswered(x *exchange, resp protocol.Response, err error) error 
 // send sends one response and returns its size. It gives back what the request held
 // before: a client that does not read must not hold it.
 func (c *conn) send(x *exchange, resp protocol.Response) (int, error) {
+	if resp, ok := resp.(*kmsg.SASLAuthenticateResponse); ok && x.bare {
+		return c.sendBare(resp)
+	}
 	switch resp := resp.(type) {
 	case *protocol.FetchResponse:
 		defer resp.Release()

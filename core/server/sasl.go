@@ -1,0 +1,87 @@
+package server
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/protocol"
+)
+
+// limitLogin returns a timer that closes the connection unless the client authenticates in time.
+func (c *conn) limitLogin() *time.Timer {
+	socket, limit := c.socket, c.server.cfg.HandshakeTimeout // the TLS handshake replaces c.socket
+	return time.AfterFunc(limit, func() {
+		c.rejected(nil, fmt.Errorf("%w: not complete after %v", errLogin, limit))
+		closeSocket(socket)
+	})
+}
+
+// rejected counts and logs a failed authentication.
+func (c *conn) rejected(clientID *string, err error) {
+	c.server.metrics.authentications.WithLabelValues(c.listener.cfg.Name, "failed").Inc()
+	c.complain(clientID, err)
+}
+
+// authenticated attributes later requests to a principal.
+func (c *conn) authenticated(principal string) {
+	c.server.metrics.authentications.WithLabelValues(c.listener.cfg.Name, "ok").Inc()
+	s := *c.session
+	s.Principal = principal
+	c.session = &s
+}
+
+// beginSASL takes the handler's place for SaslHandshake and SaslAuthenticate. It runs in the
+// reader, so no later request is read until the outcome is known.
+func (c *conn) beginSASL(ctx context.Context, x *exchange, req kmsg.Request) Answer {
+	c.release(x) // a stranger must not hold the memory for requests while this waits
+	var resp protocol.Response
+	switch req := req.(type) {
+	case *kmsg.SASLHandshakeRequest:
+		resp = c.login.handshake(req)
+	case *kmsg.SASLAuthenticateRequest:
+		ctx, cancel := context.WithTimeout(ctx, c.server.cfg.HandshakeTimeout)
+		defer cancel()
+		var done bool
+		if resp, done = c.login.step(ctx, req.SASLAuthBytes); done {
+			c.loginTimer.Stop()
+			c.authenticated(c.login.principal)
+		}
+	}
+	if c.login.failure != nil {
+		sleep(ctx, c.login.cfg.FailureDelay) // KIP-306
+	}
+	return func(context.Context) (protocol.Response, error) { return resp, nil }
+}
+
+// takeBare reads a SASL message that follows SaslHandshake v0: a length and the bytes.
+func (c *conn) takeBare(ctx context.Context, x *exchange) error {
+	var length uint32
+	if err := binary.Read(c.in, binary.BigEndian, &length); err != nil {
+		return err
+	}
+	size := int(min(length, maxLoginBytes+1))
+	x.header.Key, x.bare = kmsg.SASLAuthenticate.Int16(), true
+	if err := c.login.admit(x.header.Key, size, x.seen); err != nil {
+		return err
+	}
+	message := make([]byte, size)
+	if _, err := io.ReadFull(c.in, message); err != nil {
+		return err
+	}
+	c.begin(ctx, x, &Request{Body: &kmsg.SASLAuthenticateRequest{SASLAuthBytes: message}}, size)
+	return nil
+}
+
+// sendBare answers such a message. The format has no errors: the connection just closes.
+func (c *conn) sendBare(resp *kmsg.SASLAuthenticateResponse) (int, error) {
+	if resp.ErrorCode != 0 {
+		return 0, nil
+	}
+	frame := append(binary.BigEndian.AppendUint32(nil, uint32(len(resp.SASLAuthBytes))), resp.SASLAuthBytes...)
+	return len(frame), c.write(frame)
+}
