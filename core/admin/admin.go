@@ -32,6 +32,8 @@ type Config struct {
 	Bind string
 	// TLS is what the listener shows and asks for; nil: plaintext.
 	TLS *tls.Config
+	// Authenticate restricts everything but the probes to the users of Server.SetUsers.
+	Authenticate bool
 	// CheckTimeout bounds all checks of one /readyz together. Default 2 s.
 	CheckTimeout time.Duration
 	// StopTimeout is how long requests under way may take when the server stops. Default 1 s.
@@ -65,6 +67,7 @@ type Server struct {
 
 	routes atomic.Pointer[http.ServeMux]
 	start  startup
+	guard  guard
 }
 
 // Option adds to what a server serves.
@@ -87,14 +90,14 @@ func New(cfg Config, reg *prometheus.Registry, log *slog.Logger) (*Server, error
 		return nil, err
 	}
 	log = log.With("component", "admin")
-	s := &Server{cfg: cfg, log: log, metrics: reg}
+	s := &Server{cfg: cfg, log: log, metrics: reg, guard: guard{log: log}}
 	s.Starting("the node has just begun")
 	mux := s.common([]Check{{Name: "start", Func: s.start.check}})
 	mux.HandleFunc("/consensus", s.start.refuse)
 	mux.HandleFunc("/consensus/", s.start.refuse)
 	s.routes.Store(mux)
 	s.http = &http.Server{
-		Handler:           http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.routes.Load().ServeHTTP(w, r) }),
+		Handler:           http.HandlerFunc(s.route),
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       10 * time.Second,
 		WriteTimeout:      2 * time.Minute, // a CPU profile takes its time
@@ -103,6 +106,12 @@ func New(cfg Config, reg *prometheus.Registry, log *slog.Logger) (*Server, error
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 	}
 	return s, nil
+}
+
+func (s *Server) route(w http.ResponseWriter, r *http.Request) {
+	if !s.cfg.Authenticate || s.guard.admit(w, r) {
+		s.routes.Load().ServeHTTP(w, r)
+	}
 }
 
 // Metrics returns the registry that /metrics shows.

@@ -52,7 +52,7 @@ type MemberChange struct {
 type ConsensusError struct {
 	Message string `json:"error"`
 	// Code is one of not-leader, stale-config, pending, unsupported, invalid,
-	// unavailable, uncertain or failed.
+	// unavailable, uncertain, unauthenticated, forbidden or failed.
 	Code   string `json:"code"`
 	Leader uint64 `json:"leader,omitempty"` // with not-leader, if it is known
 }

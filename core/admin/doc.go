@@ -10,6 +10,6 @@
 // It answers as soon as the node starts. Until the broker exists, /livez returns 200, and /readyz
 // returns 503 with the reason for the wait.
 //
-// Without TLS client certificates it has no authentication, and belongs on loopback or a private
-// network.
+// With Config.Authenticate, everything but /livez and /readyz requires a user of the cluster.
+// Without that or TLS client certificates, the listener belongs on loopback or a private network.
 package admin

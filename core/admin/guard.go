@@ -1,0 +1,108 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/core/auth"
+)
+
+// Users are the cluster's users and their permissions.
+type Users struct {
+	Authenticator *auth.Authenticator
+	Certificates  auth.Rules
+	// Allowed reports whether a principal at an IP address may describe the cluster or, if
+	// alter is set, alter it.
+	Allowed func(principal, host string, alter bool) bool
+	// FailureDelay is how long the response to wrong credentials is held back.
+	FailureDelay time.Duration
+}
+
+// SetUsers supplies the users for Config.Authenticate. Until then such a listener serves
+// only the probes.
+func (s *Server) SetUsers(users Users) { s.guard.users.Store(&users) }
+
+const (
+	loginWait = 10 * time.Second
+	// complaintPause is the shortest time between two log lines about wrong credentials.
+	complaintPause = 10 * time.Second
+)
+
+// guard checks requests before they are routed, so a new route is closed by default.
+type guard struct {
+	log        *slog.Logger
+	users      atomic.Pointer[Users]
+	complained atomic.Int64 // Unix nanoseconds
+}
+
+// admit reports whether a request may proceed. If not, it has sent the response.
+func (g *guard) admit(w http.ResponseWriter, r *http.Request) bool {
+	if r.URL.Path == "/livez" || r.URL.Path == "/readyz" {
+		return true
+	}
+	users := g.users.Load()
+	if users == nil {
+		deny(w, http.StatusServiceUnavailable, "unavailable", "the node is starting and does not know its users yet; see /readyz")
+		return false
+	}
+	id, err := users.identify(r)
+	if err != nil {
+		g.reject(w, r, err, users.FailureDelay)
+		return false
+	}
+	// Snapshots contain credentials, and profiles slow the node down.
+	alter := r.URL.Path != "/metrics" && r.URL.Path != "/consensus"
+	remote, err := netip.ParseAddrPort(r.RemoteAddr)
+	if err == nil && users.Allowed(id.Principal(), remote.Addr().Unmap().String(), alter) {
+		return true
+	}
+	operation := "describe"
+	if alter {
+		operation = "alter"
+	}
+	deny(w, http.StatusForbidden, "forbidden", id.Principal()+" is not allowed to "+operation+" the cluster")
+	return false
+}
+
+func (g *guard) reject(w http.ResponseWriter, r *http.Request, err error, delay time.Duration) {
+	if !errors.Is(err, errNoCredentials) {
+		now, last := time.Now().UnixNano(), g.complained.Load()
+		if time.Duration(now-last) >= complaintPause && g.complained.CompareAndSwap(last, now) {
+			g.log.Warn("authentication failed", "remote", r.RemoteAddr, "error", err)
+		}
+		select {
+		case <-time.After(delay):
+		case <-r.Context().Done():
+		}
+	}
+	w.Header().Set("WWW-Authenticate", `Basic realm="quorate", charset="UTF-8"`)
+	deny(w, http.StatusUnauthorized, "unauthenticated", "missing or invalid credentials")
+}
+
+func deny(w http.ResponseWriter, status int, code, message string) {
+	_ = answerJSON(w, status, ConsensusError{Message: message, Code: code}) // text can be encoded
+}
+
+var errNoCredentials = errors.New("no credentials")
+
+// identify goes by the Authorization header or, if there is none, the client certificate.
+func (u *Users) identify(r *http.Request) (auth.Identity, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), loginWait)
+	defer cancel()
+	if user, password, ok := r.BasicAuth(); ok {
+		return u.Authenticator.CheckPassword(ctx, user, password)
+	}
+	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
+		return u.Authenticator.CheckToken(ctx, strings.TrimSpace(token))
+	}
+	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
+		return u.Certificates.Identify(r.TLS.PeerCertificates[0])
+	}
+	return auth.Identity{}, errNoCredentials
+}
