@@ -18,6 +18,7 @@ func (l *loader) check(c *Config) {
 	l.inThemselves = len(l.problems.List)
 	for _, f := range []func(*Config){
 		l.checkNode, l.checkListeners, l.checkSockets, l.checkPeers, l.checkOwnPorts, l.checkPlaintextPeers, l.checkConsensus, l.checkKafka, l.checkAdmin,
+		l.checkSASL, l.checkFirstUser, l.checkAuthSettings, l.warnOfBypasses,
 	} {
 		f(c)
 	}
@@ -158,9 +159,12 @@ func (l *loader) checkListener(key string, x Listener) {
 		l.wrong(key+"/advertise", "is needed: clients cannot connect to %s", x.Bind)
 	}
 	l.checkListenerTLS(key+"/tls", x.TLS)
-	authenticated := x.TLS.Enabled() && x.TLS.ClientAuth == "require"
-	if !authenticated && !loopback(x.Bind) && !x.AllowPlaintext {
-		l.wrong(key+"/bind", "%s is beyond loopback, and any client could connect; set tls with client_auth: require, or bind 127.0.0.1, or allow it with %s/allow_plaintext: true", x.Bind, key)
+	switch {
+	case loopback(x.Bind) || x.AllowPlaintext:
+	case len(x.SASL) > 0 && !x.TLS.Enabled():
+		l.wrong(key+"/bind", "%s is beyond loopback, and sasl does not encrypt; set tls, or bind 127.0.0.1, or allow it with %s/allow_plaintext: true", x.Bind, key)
+	case len(x.SASL) == 0 && !x.TLS.requiresCertificate():
+		l.wrong(key+"/bind", "%s is beyond loopback, and any client could connect; set tls with sasl or client_auth: require (see quorate init), or bind 127.0.0.1, or allow it with %s/allow_plaintext: true", x.Bind, key)
 	}
 }
 
@@ -316,12 +320,14 @@ func (l *loader) checkReplication(k metadata.BrokerConfig, nodes int64) {
 
 func (l *loader) checkAdmin(c *Config) {
 	l.checkListenerTLS("admin/tls", c.Admin.TLS)
-	authenticated := c.Admin.TLS.Enabled() && c.Admin.TLS.ClientAuth == "require"
+	authenticated := c.AdminNeedsUser() || c.Admin.TLS.requiresCertificate()
 	switch {
 	case c.Admin.Bind == "":
 		l.wrong("admin/bind", "is empty")
+	case c.AdminNeedsUser() && !c.Admin.TLS.Enabled() && !loopback(c.Admin.Bind):
+		l.wrong("admin/bind", "%s is beyond loopback, and users' passwords would not be encrypted; set admin/tls, or bind 127.0.0.1", c.Admin.Bind)
 	case !authenticated && !loopback(c.Admin.Bind) && !c.Admin.AllowPlaintext:
-		l.wrong("admin/bind", "%s is beyond loopback, and any client could use it; set admin/tls with client_auth: require, or bind 127.0.0.1, or allow it with admin/allow_plaintext: true", c.Admin.Bind)
+		l.wrong("admin/bind", "%s is beyond loopback, and any client could use it; set admin/tls with client_auth: require or admin/auth: users, or bind 127.0.0.1, or allow it with admin/allow_plaintext: true", c.Admin.Bind)
 	}
 }
 

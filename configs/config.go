@@ -12,6 +12,7 @@ type Config struct {
 	Cluster   Cluster    `koanf:"cluster"   doc:"The brokers of the cluster. A single node does not need this section."`
 	Consensus Consensus  `koanf:"consensus" doc:"The backend that keeps the metadata log."`
 	Admin     Admin      `koanf:"admin"     doc:"HTTP for operators."`
+	FirstUser FirstUser  `koanf:"first_user" doc:"A user that is created at the start if the cluster has none."`
 	Kafka     Kafka      `koanf:"kafka"     doc:"Kafka's broker settings, by Kafka's names."`
 	Log       Log        `koanf:"log"       doc:"The broker's log, on stderr."`
 
@@ -36,7 +37,8 @@ type Listener struct {
 	Bind           string      `koanf:"bind"      kind:"bind" doc:"host:port to listen on."`
 	Advertise      string      `koanf:"advertise" kind:"address" doc:"host:port that clients connect to; empty: the same as bind."`
 	TLS            ListenerTLS `koanf:"tls"       doc:"TLS is on if cert and key are set."`
-	AllowPlaintext bool        `koanf:"allow_plaintext" kind:"bool" doc:"Allows this listener beyond loopback without TLS and client certificates."`
+	SASL           []string    `koanf:"sasl"      kind:"list" doc:"If set, clients must authenticate with one of these: SCRAM-SHA-512, SCRAM-SHA-256, PLAIN (needs tls), OAUTHBEARER."`
+	AllowPlaintext bool        `koanf:"allow_plaintext" kind:"bool" doc:"Allows this listener beyond loopback without TLS or without authentication."`
 }
 
 // ListenerTLS is the TLS of a client listener.
@@ -128,8 +130,15 @@ type Supervision struct {
 // Admin is the HTTP listener for operators.
 type Admin struct {
 	Bind           string      `koanf:"bind" kind:"bind" doc:"host:port of /metrics, /livez, /readyz, /consensus and /debug/pprof."`
-	TLS            ListenerTLS `koanf:"tls" doc:"TLS is on if cert and key are set; client_auth: require is its only authentication."`
+	TLS            ListenerTLS `koanf:"tls" doc:"TLS is on if cert and key are set."`
+	Auth           string      `koanf:"auth" kind:"choice" of:"auto users none" doc:"users: everything but /livez and /readyz needs a user of the cluster. none: it does not. auto: users if a listener has sasl."`
 	AllowPlaintext bool        `koanf:"allow_plaintext" kind:"bool" doc:"Allows this listener beyond loopback without authentication."`
+}
+
+// FirstUser is how a new cluster gets its administrator.
+type FirstUser struct {
+	Name         string `koanf:"name" kind:"text" doc:"The user's name. List it in kafka/super.users to make it an administrator."`
+	PasswordFile string `koanf:"password_file" kind:"path" doc:"File with the password. It can be deleted once the user exists."`
 }
 
 // Log is the broker's own log.

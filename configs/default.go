@@ -22,7 +22,7 @@ func Default() Config {
 				CrashLimit:     5,
 			},
 		},
-		Admin: Admin{Bind: "127.0.0.1:9644", TLS: ListenerTLS{ClientAuth: "none"}},
+		Admin: Admin{Bind: "127.0.0.1:9644", Auth: "auto", TLS: ListenerTLS{ClientAuth: "none"}},
 		Kafka: Kafka{},
 		Log:   Log{Level: "info", Format: "auto"},
 	}

@@ -192,6 +192,10 @@ func (w *walker) sequence(s *node, key string, n *yaml.Node) {
 
 func (w *walker) leaf(s *node, key string, n *yaml.Node) {
 	kafkaList := s.value.setting != nil && s.value.setting.Type == settings.List
+	separator := ","
+	if key == "kafka/super.users" {
+		kafkaList, separator = true, ";"
+	}
 	switch {
 	case n.Kind == yaml.ScalarNode:
 		w.set(w.into, s, key, n.Value, w.origin(n))
@@ -204,7 +208,7 @@ func (w *walker) leaf(s *node, key string, n *yaml.Node) {
 		switch {
 		case !ok:
 		case kafkaList: // Kafka has them in one text
-			w.set(w.into, s, key, strings.Join(list, ","), w.origin(n))
+			w.set(w.into, s, key, strings.Join(list, separator), w.origin(n))
 		default:
 			w.into[key], w.origins[key] = list, w.origin(n)
 		}

@@ -17,7 +17,8 @@ listeners:
       cert: "" # PEM file of this listener's certificate.
       key: "" # PEM file of the certificate's key.
       client_auth: none # Whether clients need a certificate: none, request (optional) or require.
-    allow_plaintext: false # Allows this listener beyond loopback without TLS and client certificates.
+    sasl: [] # If set, clients must authenticate with one of these: SCRAM-SHA-512, SCRAM-SHA-256, PLAIN (needs tls), OAUTHBEARER.
+    allow_plaintext: false # Allows this listener beyond loopback without TLS or without authentication.
 
 # The brokers of the cluster. A single node does not need this section.
 cluster:
@@ -80,13 +81,19 @@ consensus:
 # HTTP for operators.
 admin:
   bind: 127.0.0.1:9644 # host:port of /metrics, /livez, /readyz, /consensus and /debug/pprof.
-  # TLS is on if cert and key are set; client_auth: require is its only authentication.
+  # TLS is on if cert and key are set.
   tls:
     ca: "" # PEM file of the authorities that sign clients' certificates.
     cert: "" # PEM file of this listener's certificate.
     key: "" # PEM file of the certificate's key.
     client_auth: none # Whether clients need a certificate: none, request (optional) or require.
+  auth: auto # users: everything but /livez and /readyz needs a user of the cluster. none: it does not. auto: users if a listener has sasl.
   allow_plaintext: false # Allows this listener beyond loopback without authentication.
+
+# A user that is created at the start if the cluster has none.
+first_user:
+  name: "" # The user's name. List it in kafka/super.users to make it an administrator.
+  password_file: "" # File with the password. It can be deleted once the user exists.
 
 # Kafka's broker settings, by Kafka's names.
 kafka:
@@ -183,6 +190,19 @@ kafka:
   fetch.max.bytes: 57671680 # Size of the largest answer to a fetch, whatever the client asks for.
   broker.session.timeout.ms: 1500 # A broker that sends no heartbeat for this long is fenced; sooner if its port refuses connections.
   broker.heartbeat.interval.ms: 150 # Time between a broker's heartbeats to the controller.
+  authorizer.enable: false # Whether ACLs are enforced. Replaces Kafka's authorizer.class.name.
+  super.users: "" # Principals that may do everything, separated by semicolons: User:admin;User:CN=operator.
+  allow.everyone.if.no.acl.found: false # Whether every client may use a resource that has no ACL.
+  connections.max.reauth.ms: 0 # Time after which a SASL client must authenticate again; 0: only when its token expires.
+  connection.failed.authentication.delay.ms: 100 # How long the response to a failed authentication is held back.
+  ssl.principal.mapping.rules: DEFAULT # How the subject of a client certificate becomes a user: a list of RULE:pattern/replacement/ with an optional L or U for the case, and DEFAULT for the subject itself.
+  sasl.oauthbearer.jwks.endpoint.url: "" # File or https URL of the keys that sign OAuth tokens.
+  sasl.oauthbearer.jwks.endpoint.refresh.ms: 3600000 # Age at which these keys are reloaded.
+  sasl.oauthbearer.expected.issuer: "" # The iss claim that tokens must have; empty: any.
+  sasl.oauthbearer.expected.audience: "" # A token must name one of these in its aud claim; empty: it must not have that claim.
+  sasl.oauthbearer.sub.claim.name: sub # The claim that names the user.
+  sasl.oauthbearer.scope.claim.name: scope # Has no effect, as with Kafka's standard authorizer: ACLs go by the user alone.
+  sasl.oauthbearer.clock.skew.seconds: 30 # Tolerance for the times in a token.
 
 # The broker's log, on stderr.
 log:

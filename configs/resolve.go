@@ -23,6 +23,7 @@ func (c *Config) resolve() {
 		l.TLS.ClientAuth = cmp.Or(l.TLS.ClientAuth, "none")
 	}
 	c.Admin.TLS.ClientAuth = cmp.Or(c.Admin.TLS.ClientAuth, "none")
+	c.resolveSASL()
 	c.resolveCluster()
 	c.resolveConsensus()
 	c.resolveKafka()

@@ -115,8 +115,9 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 func (b *Broker) buildServers() (err error) {
 	apis := api.New(b.cfg.API, b.images, b.replicas, apiController{b.decisions, b.roster.Leader}, b.groups, b.txns, b.markers, quorum{b.consensus.Client, b.roster.Leader, b.pool}, b.telemetry, b.log)
 	own := b.cfg.Server
+	own.Authentication = b.buildAuthentication()
 	for _, l := range b.cfg.Listeners {
-		own.Listeners = append(own.Listeners, server.ListenerConfig{Name: l.Name, Kind: server.Client, Bind: l.Bind, TLS: l.TLS})
+		own.Listeners = append(own.Listeners, server.ListenerConfig{Name: l.Name, Kind: server.Client, Bind: l.Bind, TLS: l.TLS, SASL: l.SASL})
 	}
 	if b.clients, err = server.New(own, apis, b.log, prometheus.WrapRegistererWith(prometheus.Labels{"kind": "client"}, b.registry)); err != nil {
 		return err
@@ -163,6 +164,9 @@ func (b *Broker) identity() (controller.RegistrationConfig, error) {
 	who := controller.RegistrationConfig{Config: b.cfg.Controller, Rack: b.cfg.Rack, Ready: b.replicas.Ready(), Replica: b.consensus.ReplicaID}
 	for _, l := range b.cfg.Listeners {
 		e := metadata.Endpoint{Name: l.Name, Host: l.Host, Port: l.Port, Security: securityOf(l.TLS != nil)}
+		if len(l.SASL) > 0 {
+			e.Security = "SASL_" + e.Security
+		}
 		if e.Port == 0 {
 			bound, ok := b.clients.Addr(l.Name).(*net.TCPAddr)
 			if !ok {

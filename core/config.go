@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/core/admin"
 	"github.com/quorate/quorate/core/api"
+	"github.com/quorate/quorate/core/auth"
 	"github.com/quorate/quorate/core/controller"
 	"github.com/quorate/quorate/core/group"
 	"github.com/quorate/quorate/core/interbroker"
@@ -29,6 +30,7 @@ type Listener struct {
 	Host string
 	Port int32
 	TLS  *tls.Config // nil: plaintext
+	SASL []string    // mechanisms; empty: no SASL
 }
 
 // Config is a whole broker.
@@ -41,6 +43,10 @@ type Config struct {
 	Static metadata.Static
 
 	Listeners []Listener
+	// Tokens verifies OAuth tokens; nil: none are accepted.
+	Tokens    *auth.Tokens
+	FirstUser FirstUser
+
 	// ClusterBind is where brokers are answered; empty for a single node.
 	ClusterBind string
 	// ClusterAdvertise is what the other brokers are told to dial, host:port.

@@ -64,13 +64,22 @@ func (b *Broker) serveClients(ctx context.Context, ready func()) error {
 	if !b.awaitEntry(ctx) {
 		return nil
 	}
+	founder := &userFounder{FirstUser: b.cfg.FirstUser, images: b.images, decisions: b.decisions, log: b.log.With("component", "auth")}
+	g, ctx := errgroup.WithContext(ctx)
+	if !founder.try(ctx) { // before the first client, which would take a rejection as final
+		g.Go(func() error {
+			founder.retry(ctx)
+			return nil
+		})
+	}
 	for _, l := range b.cfg.Listeners {
 		b.log.Info("serving clients", "component", "broker", "listener", l.Name, "address", b.clients.Addr(l.Name).String())
 	}
 	if ready != nil {
 		ready()
 	}
-	return b.clients.Run(ctx)
+	g.Go(func() error { return b.clients.Run(ctx) })
+	return g.Wait()
 }
 
 func (b *Broker) awaitEntry(ctx context.Context) bool {

@@ -138,22 +138,14 @@ func registrationRecord(req *kmsg.BrokerRegistrationRequest, epoch int64) metada
 	return rec
 }
 
-// Kafka's numbers of security protocols.
-const (
-	securityPlaintext int16 = 0
-	securitySSL       int16 = 1
-)
+// securityProtocols are Kafka's security protocols, by their number.
+var securityProtocols = []string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
 
 func securityName(number int16) string {
-	if number == securitySSL {
-		return "SSL"
+	if number < 0 || int(number) >= len(securityProtocols) {
+		number = 0
 	}
-	return "PLAINTEXT"
+	return securityProtocols[number]
 }
 
-func securityNumber(name string) int16 {
-	if name == "SSL" {
-		return securitySSL
-	}
-	return securityPlaintext
-}
+func securityNumber(name string) int16 { return int16(max(0, slices.Index(securityProtocols, name))) }

@@ -341,6 +341,59 @@ var Brokers = []Setting{
 		Doc: "Time between a broker's heartbeats to the controller.",
 	},
 
+	{
+		Name: "authorizer.enable", Type: Boolean, Default: "false",
+		Doc: "Whether ACLs are enforced. Replaces Kafka's authorizer.class.name.",
+	},
+	{
+		Name: "super.users", Type: String,
+		Doc: "Principals that may do everything, separated by semicolons: User:admin;User:CN=operator.",
+	},
+	{
+		Name: "allow.everyone.if.no.acl.found", Type: Boolean, Default: "false",
+		Doc: "Whether every client may use a resource that has no ACL.",
+	},
+	{
+		Name: "connections.max.reauth.ms", Type: Long, Default: "0", valid: atLeast(0),
+		Doc: "Time after which a SASL client must authenticate again; 0: only when its token expires.",
+	},
+	{
+		Name: "connection.failed.authentication.delay.ms", Type: Int, Default: "100", valid: within{0, 5000},
+		Doc: "How long the response to a failed authentication is held back.",
+	},
+	{
+		Name: "ssl.principal.mapping.rules", Type: String, Default: "DEFAULT",
+		Doc: "How the subject of a client certificate becomes a user: a list of RULE:pattern/replacement/ with an optional L or U for the case, and DEFAULT for the subject itself.",
+	},
+	{
+		Name: "sasl.oauthbearer.jwks.endpoint.url", Type: String,
+		Doc: "File or https URL of the keys that sign OAuth tokens.",
+	},
+	{
+		Name: "sasl.oauthbearer.jwks.endpoint.refresh.ms", Type: Long, Default: "3600000", valid: atLeast(1000),
+		Doc: "Age at which these keys are reloaded.",
+	},
+	{
+		Name: "sasl.oauthbearer.expected.issuer", Type: String,
+		Doc: "The iss claim that tokens must have; empty: any.",
+	},
+	{
+		Name: "sasl.oauthbearer.expected.audience", Type: List,
+		Doc: "A token must name one of these in its aud claim; empty: it must not have that claim.",
+	},
+	{
+		Name: "sasl.oauthbearer.sub.claim.name", Type: String, Default: "sub",
+		Doc: "The claim that names the user.",
+	},
+	{
+		Name: "sasl.oauthbearer.scope.claim.name", Type: String, Default: "scope",
+		Doc: "Has no effect, as with Kafka's standard authorizer: ACLs go by the user alone.",
+	},
+	{
+		Name: "sasl.oauthbearer.clock.skew.seconds", Type: Int, Default: "30", valid: atLeast(0),
+		Doc: "Tolerance for the times in a token.",
+	},
+
 	// What describes Quorate to tools that ask for it by Kafka's names.
 	{
 		Name: "node.id", Type: Int, Key: "node/id",

@@ -15,12 +15,12 @@ import (
 
 // adminServer returns the admin server, not yet bound, and adds its certificate files to
 // certs.
-func adminServer(cfg configs.Admin, opts Options, certs *certificates.Watcher, log *slog.Logger) (*admin.Server, error) {
+func adminServer(cfg configs.Config, opts Options, certs *certificates.Watcher, log *slog.Logger) (*admin.Server, error) {
 	c := admin.DefaultConfig()
-	c.Bind = cfg.Bind
-	if cfg.TLS.Enabled() {
+	c.Bind, c.Authenticate = cfg.Admin.Bind, cfg.AdminNeedsUser()
+	if cfg.Admin.TLS.Enabled() {
 		var err error
-		if c.TLS, err = listenerTLS("admin/tls", cfg.TLS, certs); err != nil {
+		if c.TLS, err = listenerTLS("admin/tls", cfg.Admin.TLS, certs); err != nil {
 			return nil, fmt.Errorf("admin/tls: %w", err)
 		}
 	}

@@ -34,7 +34,7 @@ func brokerConfig(cfg configs.Config, opts Options, certs *certificates.Watcher,
 		}
 	}
 	var err error
-	if c.Admin, err = adminServer(cfg.Admin, opts, certs, log); err != nil {
+	if c.Admin, err = adminServer(cfg, opts, certs, log); err != nil {
 		return c, err
 	}
 	c.ReplicaAddress = cfg.Consensus.Peer.Advertise
@@ -42,11 +42,14 @@ func brokerConfig(cfg configs.Config, opts Options, certs *certificates.Watcher,
 	c.Replica.Commit.UnsafeTruncate = opts.UnsafeTruncate
 	c.Static = cfg.Static()
 	applyKafka(&c, cfg.Kafka.Values())
+	if err := applySecurity(&c, cfg, log); err != nil {
+		return c, err
+	}
 	return c, c.Validate()
 }
 
 func clientListener(l configs.Listener, certs *certificates.Watcher) (core.Listener, error) {
-	out := core.Listener{Name: l.Name, Bind: l.Bind}
+	out := core.Listener{Name: l.Name, Bind: l.Bind, SASL: l.SASL}
 	host, port, err := net.SplitHostPort(l.Advertise)
 	if err != nil {
 		return out, err

@@ -1,0 +1,129 @@
+package core
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/auth"
+	"github.com/quorate/quorate/core/controller"
+	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/protocol"
+)
+
+// FirstUser is a user that a starting broker creates if the cluster has none. The file is read
+// only then, so it never undoes a password change and can be deleted afterwards.
+type FirstUser struct{ Name, PasswordFile string }
+
+const (
+	firstUserWait  = 5 * time.Second // for one attempt
+	firstUserPause = time.Second     // between attempts
+)
+
+// userFounder creates the first user. Brokers that start together may each do so, with the same
+// password.
+type userFounder struct {
+	FirstUser
+	images    *metadata.Loader
+	decisions *controller.Client
+	log       *slog.Logger
+	problem   string // the last one logged
+}
+
+// try makes one attempt and reports whether nothing is left to do. The image must have caught up.
+func (f *userFounder) try(ctx context.Context) bool {
+	if f.Name == "" {
+		return true
+	}
+	attempt, cancel := context.WithTimeout(ctx, firstUserWait)
+	defer cancel()
+	err := f.create(attempt)
+	if err != nil && err.Error() != f.problem && ctx.Err() == nil {
+		f.problem = err.Error()
+		f.log.Warn("cannot create the first user; retrying", "user", f.Name, "error", err)
+	}
+	return err == nil
+}
+
+// retry tries until the cluster has a user or ctx ends.
+func (f *userFounder) retry(ctx context.Context) {
+	for done := false; !done; done = f.try(ctx) {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(firstUserPause):
+		}
+	}
+}
+
+func (f *userFounder) create(ctx context.Context) error {
+	if err := f.raiseLevel(ctx); err != nil {
+		return fmt.Errorf("users need feature level %d: %w", metadata.SecurityLevel, err)
+	}
+	if len(f.images.Current().ScramUsers()) > 0 {
+		return nil
+	}
+	password, err := auth.ReadSecretFile(f.PasswordFile)
+	if err != nil {
+		return fmt.Errorf("first_user/password_file: %w", err)
+	}
+	req, err := auth.PasswordRequest(f.Name, password)
+	if err != nil {
+		return err
+	}
+	resp, err := req.RequestWith(ctx, requestor(f.decisions.Do))
+	if err != nil {
+		return err
+	}
+	for _, result := range resp.Results {
+		if err := refusal(result.ErrorCode, result.ErrorMessage); err != nil {
+			return err
+		}
+	}
+	f.log.Info("created the first user", "user", f.Name)
+	return nil
+}
+
+// raiseLevel lets an empty cluster have users. The controller leaves the level to the operator
+// if a founder restarts before the last one arrives, but without a user no operator can log in.
+// A cluster with topics is left alone, because raising the level rules out a downgrade.
+func (f *userFounder) raiseLevel(ctx context.Context) error {
+	img := f.images.Current()
+	if img.FeatureLevel >= metadata.SecurityLevel {
+		return nil
+	}
+	for range img.Topics() {
+		return nil
+	}
+	update := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
+	update.Feature, update.MaxVersionLevel = metadata.FeatureName, metadata.LatestFeatureLevel
+	req := kmsg.NewPtrUpdateFeaturesRequest()
+	req.FeatureUpdates = append(req.FeatureUpdates, update)
+	resp, err := req.RequestWith(ctx, requestor(f.decisions.Do))
+	if err != nil {
+		return err
+	}
+	return refusal(resp.ErrorCode, resp.ErrorMessage)
+}
+
+// requestor lets kmsg check the type of a response.
+type requestor func(context.Context, kmsg.Request) (kmsg.Response, error)
+
+// Request implements kmsg.Requestor.
+func (r requestor) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return r(ctx, req)
+}
+
+// refusal returns the error in a response of the controller, or nil.
+func refusal(code int16, message *string) error {
+	if code == 0 {
+		return nil
+	}
+	if message == nil {
+		message = new("refused")
+	}
+	return protocol.Errorf(protocol.ErrorCode(code), "%s", *message)
+}
