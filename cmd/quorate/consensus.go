@@ -44,6 +44,7 @@ type adminNodes struct {
 	addresses []string
 	timeout   time.Duration
 	tls       tlsFlags
+	login     loginFlags
 	transport http.RoundTripper // made at the first call
 	prepare   sync.Once
 	err       error // of transport
@@ -54,6 +55,7 @@ func (n *adminNodes) register(cmd *cobra.Command) {
 	cmd.PersistentFlags().StringSliceVar(&n.addresses, "admin", addresses, "`addresses` of the admin listeners of one or more nodes (environment: "+adminVariable+")")
 	cmd.PersistentFlags().DurationVar(&n.timeout, "timeout", 35*time.Second, "how long to wait for the nodes")
 	n.tls.register(cmd)
+	n.login.register(cmd)
 }
 
 // dialer returns what requests are made with, and the scheme of their addresses.
@@ -164,7 +166,14 @@ func (n *adminNodes) request(ctx context.Context, method, address, path string, 
 		return nil, usagef("--admin %s: %w", address, err)
 	}
 	req.Header.Set("Content-Type", "application/json")
+	if err := n.login.authorize(req); err != nil {
+		return nil, err
+	}
 	resp, err := (&http.Client{Transport: transport}).Do(req)
+	if err == nil && resp.StatusCode == http.StatusUnauthorized {
+		resp.Body.Close()
+		return nil, fmt.Errorf("cannot use %s: %s", address, n.login.rejected())
+	}
 	if err == nil {
 		return resp, nil
 	}

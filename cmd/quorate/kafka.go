@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -27,6 +28,7 @@ type connection struct {
 	bootstrap []string
 	timeout   time.Duration
 	tls       tlsFlags
+	login     loginFlags
 }
 
 // bootstrapVariable is the environment variable of --bootstrap.
@@ -49,6 +51,7 @@ func (c *connection) register(cmd *cobra.Command) {
 	cmd.PersistentFlags().StringSliceVarP(&c.bootstrap, "bootstrap", "b", servers, "`addresses` of one or more brokers (environment: "+bootstrapVariable+")")
 	cmd.PersistentFlags().DurationVar(&c.timeout, "timeout", 30*time.Second, "how long to wait for the cluster")
 	c.tls.register(cmd)
+	c.login.register(cmd)
 }
 
 func envOr(name, fallback string) string {
@@ -71,8 +74,13 @@ func (c *connection) client(opts ...kgo.Opt) (*kgo.Client, error) {
 	if secure != nil {
 		opts = append(opts, kgo.DialTLSConfig(secure))
 	}
+	mechanisms, err := c.login.mechanisms(secure != nil)
+	if err != nil {
+		return nil, err
+	}
 	client, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(c.bootstrap...),
+		kgo.SASL(mechanisms...),
 		kgo.ClientID("quorate-cli"),
 		kgo.SoftwareNameAndVersion("quorate", strings.Trim(versionString(), "()")),
 		kgo.DialTimeout(min(c.timeout, 10*time.Second)),
@@ -136,7 +144,7 @@ func (c *connection) unreachable(err error) error {
 	if errors.Is(err, context.Canceled) {
 		return err
 	}
-	if why := tlsReason(err); why != "" {
+	if why := cmp.Or(tlsReason(err), c.login.reason(err)); why != "" {
 		return &explainedError{fmt.Sprintf("cannot connect to %s: %s", strings.Join(c.bootstrap, ", "), why), err}
 	}
 	return &explainedError{fmt.Sprintf("no broker answers at %s: %s; is it running, and is --bootstrap right?", strings.Join(c.bootstrap, ", "), reason(err)), err}

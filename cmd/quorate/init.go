@@ -1,0 +1,109 @@
+package main
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/setup"
+)
+
+func newInit() *cobra.Command {
+	var plan setup.Cluster
+	cmd := &cobra.Command{
+		Use:   "init DIR [HOST...]",
+		Short: "Write the files of a secure cluster: configs, certificates, an administrator",
+		Long: `Write the files of a cluster with TLS on every port, users and ACLs:
+
+  DIR/node-N     the config file and certificate of each node
+  DIR/admin      the administrator's password, and files for quorate, Java, librdkafka and franz-go
+  DIR/authority  the key that signs certificates; keep it away from the nodes
+
+Each HOST is the name or IP address of a node (default: one on 127.0.0.1). Nodes that share
+a host get consecutive ports. DIR must be new or empty.`,
+		Example: `  quorate init secure 127.0.0.1 127.0.0.1 127.0.0.1
+  quorate init secure kafka1 kafka2 kafka3 --config-dir /etc/quorate --data-dir /var/lib/quorate`,
+		Args: arguments(1, -1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := oneOf("backend", plan.Backend, "etcd-raft", "hashicorp-raft"); err != nil {
+				return err
+			}
+			plan.Dir, plan.Hosts = args[0], splitHosts(args[1:])
+			if len(plan.Hosts) == 0 {
+				plan.Hosts = []string{"127.0.0.1"}
+			}
+			if err := plan.Validate(); err != nil {
+				return usagef("%w", err)
+			}
+			if err := plan.Write(); err != nil {
+				return err
+			}
+			_, err := fmt.Fprint(cmd.OutOrStdout(), stepsAfterInit(plan))
+			return err
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&plan.ID, "cluster-id", "quorate", "`name` of the cluster")
+	flags.StringVar(&plan.Backend, "backend", "etcd-raft", "consensus `backend`: etcd-raft or hashicorp-raft")
+	flags.StringVar(&plan.ConfigDir, "config-dir", "", "`directory` on each host that you will copy the node's files to (default: they stay in DIR)")
+	flags.StringVar(&plan.DataDir, "data-dir", "", "`directory` for the data on each host (default: data, beside the config file)")
+	return cmd
+}
+
+// splitHosts accepts commas between hosts, as --bootstrap does.
+func splitHosts(args []string) []string {
+	return strings.Fields(strings.ToLower(strings.ReplaceAll(strings.Join(args, " "), ",", " ")))
+}
+
+func stepsAfterInit(plan setup.Cluster) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "Wrote the files of %s to %s. Start each node:\n\n", plural(len(plan.Hosts), "node"), plan.Dir)
+	for i, host := range plan.Hosts {
+		dir, note := filepath.Join(plan.Dir, setup.NodeFolder(i+1)), "on "+host
+		if plan.ConfigDir != "" {
+			dir, note = plan.ConfigDir, fmt.Sprintf("on %s, after copying %s/* there", host, dir)
+		}
+		fmt.Fprintf(&b, "  quorate serve --config %s   # %s\n", filepath.Join(dir, "quorate.yaml"), note)
+	}
+	fmt.Fprintf(&b, "\nThen, as the administrator:\n\n  export QUORATE_PROFILE=%s\n  quorate cluster health --wait\n  quorate user create alice\n",
+		filepath.Join(plan.Dir, "admin", "profile.yaml"))
+	return b.String()
+}
+
+func newCertificate() *cobra.Command {
+	var authority string
+	issue := func(files func(*setup.Authority, []string) (setup.Files, error)) func(*cobra.Command, []string) error {
+		return func(cmd *cobra.Command, args []string) error {
+			ca, err := setup.ReadAuthority(authority)
+			if err != nil {
+				return usagef("--authority must be the folder \"authority\" that quorate init wrote: %w", err)
+			}
+			issued, err := files(ca, args[1:])
+			if err != nil {
+				return usagef("%w", err)
+			}
+			if err := issued.Write(args[0]); err != nil {
+				return err
+			}
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "wrote %s to %s\n", strings.Join(issued.Names(), ", "), args[0])
+			return err
+		}
+	}
+	cmd := parent(&cobra.Command{Use: "certificate", Short: "Issue certificates with the authority of quorate init"}, &cobra.Command{
+		Use:     "node DIR HOST...",
+		Short:   "Write a node's certificate, for all of its names, to a new directory",
+		Example: "  quorate certificate node renewed kafka1 --authority secure/authority",
+		Args:    arguments(2, -1),
+		RunE:    issue(func(ca *setup.Authority, args []string) (setup.Files, error) { return ca.Node(splitHosts(args)...) }),
+	}, &cobra.Command{
+		Use:     "client DIR NAME",
+		Short:   "Write a certificate for the principal User:CN=NAME to a new directory",
+		Example: "  quorate certificate client billing-tls billing --authority secure/authority",
+		Args:    arguments(2, 2),
+		RunE:    issue(func(ca *setup.Authority, args []string) (setup.Files, error) { return ca.Client(args[0]) }),
+	})
+	cmd.PersistentFlags().StringVar(&authority, "authority", "authority", "`directory` with ca.pem and ca.key")
+	return cmd
+}

@@ -1,0 +1,190 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+
+	"github.com/charmbracelet/x/term"
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/quorate/quorate/core/auth"
+)
+
+// loginFlags say who runs a command. No flag takes a secret: it would end up in the shell's
+// history and the process list.
+type loginFlags struct {
+	user, passwordFile, tokenFile, mechanism string
+	password                                 func() (string, error) // reads or asks only once
+}
+
+// register adds the flags, and --profile, which supplies them and the other connection flags.
+func (f *loginFlags) register(cmd *cobra.Command) {
+	flags := cmd.PersistentFlags()
+	profile := flags.String("profile", fromEnvironment("profile"), "YAML `file` with defaults for the connection flags (environment: QUORATE_PROFILE)")
+	flags.StringVar(&f.user, "user", fromEnvironment("user"), "log in with this `name` (environment: QUORATE_USER, and so on)")
+	flags.StringVar(&f.user, "login", f.user, "log in with this `name`; for commands in which --user is somebody else")
+	flags.StringVar(&f.passwordFile, "password-file", fromEnvironment("password-file"), "`file` with the password to log in with (default: ask)")
+	flags.StringVar(&f.tokenFile, "token-file", fromEnvironment("token-file"), "`file` with an OAuth token to log in with")
+	flags.StringVar(&f.mechanism, "sasl-mechanism", fromEnvironment("sasl-mechanism"), "`mechanism` for the password: SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN (default: the first that is offered)")
+	cmd.PersistentPreRunE = func(running *cobra.Command, _ []string) error {
+		f.password = sync.OnceValues(func() (string, error) {
+			return readPassword(running, "--password-file", f.passwordFile, "Password for "+f.user)
+		})
+		if err := applyProfile(*profile, flags, f.user, f.tokenFile != ""); err != nil {
+			return usagef("--profile: %w", err)
+		}
+		return f.check()
+	}
+}
+
+func (f *loginFlags) check() (err error) {
+	if f.mechanism != "" {
+		if f.mechanism, err = auth.ParseMechanism(f.mechanism); err != nil {
+			return usagef("--sasl-mechanism: %w", err)
+		}
+	}
+	forPassword := f.passwordFile != "" || f.mechanism != "" && f.mechanism != auth.OAuthBearer
+	switch {
+	case f.tokenFile != "" && (f.user != "" || forPassword):
+		return usagef("log in with either --token-file or a user and password, not both")
+	case f.tokenFile == "" && f.mechanism == auth.OAuthBearer:
+		return usagef("--sasl-mechanism OAUTHBEARER needs --token-file")
+	case f.user == "" && forPassword:
+		return usagef("no user to log in as: add --user, or --login where --user is somebody else")
+	}
+	return nil
+}
+
+// token reads the file every time, so that a long-running command picks up a renewed token.
+func (f *loginFlags) token() (string, error) {
+	token, err := auth.ReadSecretFile(f.tokenFile)
+	if err != nil {
+		return "", usagef("--token-file: %w", err)
+	}
+	return token, nil
+}
+
+// mechanisms returns the SASL mechanisms to try, best first. It returns none without a login.
+func (f *loginFlags) mechanisms(encrypted bool) ([]sasl.Mechanism, error) {
+	switch {
+	case !encrypted && (f.tokenFile != "" || f.mechanism == auth.Plain):
+		return nil, errSecretInTheOpen
+	case f.tokenFile != "":
+		_, err := f.token()
+		return []sasl.Mechanism{oauth.Oauth(func(context.Context) (oauth.Auth, error) {
+			token, err := f.token()
+			return oauth.Auth{Token: token}, err
+		})}, err
+	case f.user == "":
+		return nil, nil
+	}
+	password, err := f.password()
+	if err != nil {
+		return nil, err
+	}
+	credentials := scram.Auth{User: f.user, Pass: password}
+	all := []sasl.Mechanism{credentials.AsSha512Mechanism(), credentials.AsSha256Mechanism()}
+	if encrypted {
+		all = append(all, plain.Auth{User: f.user, Pass: password}.AsMechanism())
+	}
+	for _, m := range all {
+		if m.Name() == f.mechanism {
+			return []sasl.Mechanism{m}, nil
+		}
+	}
+	return all, nil
+}
+
+var errSecretInTheOpen = usagef("the password or token would not be encrypted: add --tls or --tls-ca")
+
+// authorize adds the credentials to a request for an admin listener.
+func (f *loginFlags) authorize(req *http.Request) error {
+	switch {
+	case f.user == "" && f.tokenFile == "":
+		return nil
+	case req.URL.Scheme != "https" && req.URL.Hostname() != "localhost" && !net.ParseIP(req.URL.Hostname()).IsLoopback():
+		return errSecretInTheOpen
+	case f.tokenFile != "":
+		token, err := f.token()
+		req.Header.Set("Authorization", "Bearer "+token)
+		return err
+	}
+	password, err := f.password()
+	req.SetBasicAuth(f.user, password)
+	return err
+}
+
+const howToLogIn = "log in with --user, --token-file or --profile"
+
+// rejected explains why a node did not accept this login.
+func (f *loginFlags) rejected() string {
+	switch {
+	case f.tokenFile != "":
+		return "the token was rejected; the node's log says why"
+	case f.user != "":
+		return fmt.Sprintf("wrong password, or no user %q", f.user)
+	}
+	return "it requires authentication: " + howToLogIn
+}
+
+// reason explains a failed SASL login. It returns "" for other errors.
+func (f *loginFlags) reason(err error) string {
+	closed, _ := errors.AsType[*kgo.ErrFirstReadEOF](err)
+	switch {
+	case closed != nil && strings.Contains(closed.Error(), "SASL") && f.user == "" && f.tokenFile == "": // only its text tells the cases apart
+		return "it closed the connection, as a listener with SASL does: " + howToLogIn
+	case errors.Is(err, kerr.SaslAuthenticationFailed):
+		return f.rejected()
+	case errors.Is(err, kerr.UnsupportedSaslMechanism):
+		return "the listener does not offer this SASL mechanism; see its sasl setting"
+	case errors.Is(err, kerr.IllegalSaslState):
+		return "the listener does not use SASL: connect without a user or token"
+	}
+	return ""
+}
+
+// readPassword reads a password from the file that a flag names, or else asks on the terminal.
+func readPassword(cmd *cobra.Command, flag, file, prompt string) (string, error) {
+	if file != "" {
+		password, err := auth.ReadSecretFile(file)
+		if err != nil {
+			return "", usagef("%s: %w", flag, err)
+		}
+		return password, nil
+	}
+	state, err := term.GetState(os.Stdin.Fd())
+	if err != nil {
+		return "", usagef("cannot ask for a password, because the input is not a terminal: use %s", flag)
+	}
+	fmt.Fprint(cmd.ErrOrStderr(), prompt+": ")
+	defer fmt.Fprintln(cmd.ErrOrStderr())
+	var password []byte
+	typed := make(chan error, 1)
+	go func() {
+		var err error
+		password, err = term.ReadPassword(os.Stdin.Fd())
+		typed <- err
+	}()
+	select {
+	case <-cmd.Context().Done(): // Ctrl-C must not leave the echo off
+		return "", quietly(cmd.Context(), errors.Join(cmd.Context().Err(), term.Restore(os.Stdin.Fd(), state)))
+	case err := <-typed:
+		if len(password) == 0 && (err == nil || errors.Is(err, io.EOF)) {
+			return "", usagef("the password is empty")
+		}
+		return string(password), err
+	}
+}

@@ -1,0 +1,230 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/auth"
+)
+
+func newUser() *cobra.Command {
+	conn := &connection{}
+	cmd := parent(&cobra.Command{Use: "user", Short: "Create, list and delete users, and change their passwords"},
+		newUserPassword(conn, true), newUserPassword(conn, false), newUserList(conn), newUserDelete(conn))
+	conn.register(cmd)
+	return cmd
+}
+
+// newUserPassword returns `user create` or `user passwd`.
+func newUserPassword(conn *connection, create bool) *cobra.Command {
+	verb, short, done := "passwd", "Change a user's password", "changed the password of %s\n"
+	if create {
+		verb, short, done = "create", "Create a user", "created user %s\n"
+	}
+	cmd := &cobra.Command{
+		Use:   verb + " NAME",
+		Short: short,
+		Long:  short + ".\n\nThe password works with both SCRAM mechanisms, with PLAIN and on the admin listener.",
+		Example: "  quorate user " + verb + " alice\n" +
+			"  quorate user " + verb + " alice --generate > alice.password",
+		Args: arguments(1, 1),
+	}
+	file := cmd.Flags().String("new-password-file", "", "`file` with the new password (default: ask)")
+	generate := cmd.Flags().Bool("generate", false, "generate the password and print it")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		name := userName(args[0])
+		if name == "" || strings.TrimSpace(name) != name || strings.ContainsFunc(name, unicode.IsControl) {
+			return usagef("the user name %q is empty, or has surrounding spaces or control characters", name)
+		}
+		password, err := newPassword(cmd, name, *file, *generate)
+		if err != nil {
+			return err
+		}
+		return conn.talk(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+			changed, err := setPassword(ctx, client, name, password, create)
+			report := cmd.OutOrStdout()
+			if *generate && changed { // even after an error: it may be the only password that works now
+				_, printErr := fmt.Fprintln(report, password)
+				err, report = errors.Join(err, printErr), cmd.ErrOrStderr()
+			}
+			if err == nil {
+				_, err = fmt.Fprintf(report, done, name)
+			}
+			return err
+		})
+	}
+	return cmd
+}
+
+// userName accepts a user as ACLs spell it, too.
+func userName(arg string) string { return strings.TrimPrefix(arg, "User:") }
+
+func newPassword(cmd *cobra.Command, name, file string, generate bool) (string, error) {
+	if generate {
+		return rand.Text(), notTogether(cmd, "generate", "new-password-file")
+	}
+	password, err := readPassword(cmd, "--new-password-file", file, "New password for "+name)
+	if err != nil || file != "" {
+		return password, err
+	}
+	again, err := readPassword(cmd, "--new-password-file", "", "Repeat it")
+	if err == nil && again != password {
+		err = usagef("the passwords differ")
+	}
+	return password, err
+}
+
+// setPassword sets the password of a user, which must be new if create is set and exist
+// otherwise. changed reports that the password may be in effect.
+func setPassword(ctx context.Context, client *kgo.Client, name, password string, create bool) (changed bool, err error) {
+	broker, credentials, err := credentialsOf(ctx, client, name)
+	switch {
+	case err != nil:
+		return false, err
+	case create && len(credentials) > 0:
+		return false, fmt.Errorf("user %q already exists; quorate user passwd changes its password", name)
+	case !create && len(credentials) == 0:
+		return false, noSuchUser(name)
+	}
+	req, err := auth.PasswordRequest(name, password)
+	if err != nil {
+		return false, err
+	}
+	err = alterCredentials(ctx, broker, req)
+	if code, ok := errors.AsType[*kerr.Error](err); ok && !code.Retriable {
+		return false, fmt.Errorf("set the password of %s: %w", name, err)
+	}
+	if err != nil {
+		return true, fmt.Errorf("the password of %s may or may not have been set: %w", name, err)
+	}
+	return true, nil
+}
+
+// credentialsOf returns a user's credentials and the broker that it asked: the controller,
+// because other brokers may not have seen the previous command's change yet.
+func credentialsOf(ctx context.Context, client *kgo.Client, name string) (*kgo.Broker, []kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo, error) {
+	cluster, err := kadm.NewClient(client).BrokerMetadata(ctx)
+	if err != nil {
+		return nil, nil, explain(err, "")
+	}
+	if !slices.Contains(cluster.Brokers.NodeIDs(), cluster.Controller) {
+		return nil, nil, errors.New("the cluster has no controller at the moment; try again")
+	}
+	broker := client.Broker(int(cluster.Controller))
+	req := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
+	req.Users = []kmsg.DescribeUserSCRAMCredentialsRequestUser{{Name: name}}
+	resp, err := req.RequestWith(ctx, broker)
+	if err != nil {
+		return nil, nil, explain(err, "")
+	}
+	if resp.ErrorCode != 0 || len(resp.Results) == 0 || resp.Results[0].ErrorCode == kerr.ResourceNotFound.Code {
+		return broker, nil, explainCode(resp.ErrorCode, resp.ErrorMessage)
+	}
+	result := resp.Results[0]
+	return broker, result.CredentialInfos, explainCode(result.ErrorCode, result.ErrorMessage)
+}
+
+func alterCredentials(ctx context.Context, broker *kgo.Broker, req *kmsg.AlterUserSCRAMCredentialsRequest) error {
+	resp, err := req.RequestWith(ctx, broker)
+	if err != nil {
+		return explain(err, "")
+	}
+	for _, result := range resp.Results {
+		err = errors.Join(err, explainCode(result.ErrorCode, result.ErrorMessage))
+	}
+	return err
+}
+
+// explainCode is explain for the error fields of a response. It returns nil for code 0.
+func explainCode(code int16, message *string) error {
+	if code == 0 {
+		return nil
+	}
+	if message == nil {
+		message = new("")
+	}
+	return explain(kerr.ErrorForCode(code), *message)
+}
+
+func noSuchUser(name string) error { return fmt.Errorf("there is no user %q", name) }
+
+func newUserDelete(conn *connection) *cobra.Command {
+	return &cobra.Command{
+		Use:   "delete NAME",
+		Short: "Delete a user",
+		Long: `Delete a user. Its ACLs and quotas stay, and its open connections last until they have to
+re-authenticate. To lock a user out at once, remove its ACLs too.`,
+		Example: "  quorate user delete alice",
+		Args:    arguments(1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			name := userName(args[0])
+			if name == conn.login.user {
+				return usagef("you are logged in as %s; log in as another administrator to delete this one", name)
+			}
+			return conn.talk(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+				broker, credentials, err := credentialsOf(ctx, client, name)
+				if err != nil {
+					return err
+				}
+				if len(credentials) == 0 {
+					return noSuchUser(name)
+				}
+				req := kmsg.NewPtrAlterUserSCRAMCredentialsRequest()
+				for _, c := range credentials {
+					req.Deletions = append(req.Deletions, kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: name, Mechanism: c.Mechanism})
+				}
+				if err := alterCredentials(ctx, broker, req); err != nil {
+					return fmt.Errorf("delete user %s: %w", name, err)
+				}
+				_, err = fmt.Fprintf(cmd.OutOrStdout(), "deleted user %s\n", name)
+				return err
+			})
+		},
+	}
+}
+
+// userRow is a user as `user list` shows it.
+type userRow struct {
+	Name       string   `json:"name"`
+	Mechanisms []string `json:"mechanisms"`
+}
+
+func newUserList(conn *connection) *cobra.Command {
+	var out output
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List the users that have a password",
+		Args:  arguments(0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return conn.admin(cmd, func(ctx context.Context, adm *kadm.Client) error {
+				users, err := adm.DescribeUserSCRAMs(ctx)
+				if err != nil {
+					return explain(err, "")
+				}
+				list := []userRow{}
+				var rows [][]any
+				for _, u := range users.Sorted() {
+					row := userRow{Name: u.User}
+					for _, c := range u.CredInfos {
+						row.Mechanisms = append(row.Mechanisms, c.Mechanism.String())
+					}
+					list, rows = append(list, row), append(rows, []any{row.Name, strings.Join(row.Mechanisms, ",")})
+				}
+				return out.print(cmd.OutOrStdout(), list, []string{"name", "mechanisms"}, rows)
+			})
+		},
+	}
+	out.register(cmd)
+	return cmd
+}
