@@ -125,3 +125,24 @@ func TestRefusedAppendsGiveTheirRoomBack(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// The sync mode may change between a reservation and its append, in either direction.
+func TestReservationAcrossAModeChange(t *testing.T) {
+	for _, modes := range [][2]SyncMode{{SyncOS, SyncAlways}, {SyncAlways, SyncOS}} {
+		w := openCommitted(t, disktest.New(), 1, nil)
+		l, b, cfg := w.logs[0], batchOf(1, "r", 1), DefaultConfig()
+		cfg.Sync = modes[0]
+		must(t, l.Reconfigure(cfg))
+		res, err := l.Reserve(len(b), nil)
+		must(t, err)
+		cfg.Sync = modes[1]
+		must(t, l.Reconfigure(cfg))
+		_, err = l.AppendAsFollower(b, &res)
+		must(t, err)
+		must(t, w.c.Commit())
+		if n := w.queued(); n != 0 {
+			t.Errorf("modes %v: %d bytes are still counted", modes, n)
+		}
+		must(t, w.close())
+	}
+}
