@@ -80,7 +80,7 @@ func (r *Receiver) receive(p Push, maxBytes int) error {
 	if len(s.Prefixes) == 0 {
 		return nil
 	}
-	next := report{at: time.Now(), interval: s.Interval, terminating: p.Terminating}
+	next := report{at: time.Now(), interval: s.Interval, terminating: p.Terminating, subscription: p.Subscription}
 	if err := r.store.admit(p.Client.Instance, next); err != nil {
 		return err
 	}

@@ -128,6 +128,17 @@ func TestLifeOfAClient(t *testing.T) {
 	})
 }
 
+func TestUnchangedSumsStay(t *testing.T) {
+	f := subscribed(t, map[string]string{"metrics": "*"})
+	total := gauge("total", 7)
+	total.Data = &otlp.Metric_Sum{Sum: &otlp.Sum{DataPoints: total.GetGauge().GetDataPoints()}}
+	f.answers(f.push(1, total, gauge("rate", 1)), protocol.None)
+	empty := f.push(1)
+	empty.Terminating = true
+	f.answers(empty, protocol.None)
+	f.shows("total client_id=app 7")
+}
+
 func TestFullStoreKeepsItsClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := subscribed(t, map[string]string{"metrics": "*", "interval.ms": "1000"})
@@ -147,7 +158,7 @@ func TestOddNamesKeepThePageValid(t *testing.T) {
 	p := f.push(1, gauge("a.b", 1), gauge("a-b", 2, "empty", ""), gauge("c", 3, "__name__", "x", "client.id", "other", "", "y"))
 	p.Client.ID = "\xff"
 	f.answers(p, protocol.None)
-	f.shows("a_b client_id=? 1", "c client_id=? name__=x 3")
+	f.shows("a_b client_id=? 2", "c client_id=? name__=x 3")
 }
 
 func TestRefusedPushes(t *testing.T) {

@@ -28,19 +28,25 @@ const (
 	maxReportBytes = storeBytes / 8
 )
 
+// series is the latest value of one metric with one set of labels.
+type series struct {
+	prometheus.Metric
+	sum   bool
+	bytes int // of memory, roughly
+}
+
 // converter turns one push into Prometheus series.
 type converter struct {
 	identity prometheus.Labels
-	seen     map[string]bool
-	series   []prometheus.Metric
+	series   map[string]series // by name and labels: a duplicate would make the whole page invalid
 	bytes    int
 }
 
 // convert returns the subscribed gauges and sums of a push, and about the memory that they take.
-func convert(data *otlp.MetricsData, client Client, s Subscription) (series []prometheus.Metric, bytes int, err error) {
+func convert(data *otlp.MetricsData, client Client, s Subscription) (all map[string]series, bytes int, err error) {
 	c := converter{
 		identity: prometheus.Labels{"client_id": strings.ToValidUTF8(client.ID, "?"), "client_instance_id": client.instance()},
-		seen:     map[string]bool{},
+		series:   map[string]series{},
 		bytes:    reportOverhead,
 	}
 	for _, resource := range data.GetResourceMetrics() {
@@ -70,19 +76,16 @@ func (c *converter) add(metric *otlp.Metric, shared prometheus.Labels) error {
 		maps.Copy(labels, shared)
 		maps.Copy(labels, c.identity)
 		key := fmt.Sprintf("%s%q", name, labels)
-		if c.bytes += seriesOverhead + labelOverhead*len(labels) + len(key); c.bytes > maxReportBytes {
+		bytes := seriesOverhead + labelOverhead*len(labels) + 2*len(key)
+		if c.bytes += bytes; c.bytes > maxReportBytes {
 			return protocol.Errorf(protocol.TelemetryTooLarge, "the push has too many series: subscribe to fewer metrics")
 		}
-		if c.seen[key] {
-			continue // a duplicate would make the whole page invalid
-		}
-		c.seen[key] = true
 		value := point.GetAsDouble() + float64(point.GetAsInt()) // only one is set
-		series, err := prometheus.NewConstMetric(prometheus.NewDesc(name, help, nil, labels), prometheus.UntypedValue, value)
+		sample, err := prometheus.NewConstMetric(prometheus.NewDesc(name, help, nil, labels), prometheus.UntypedValue, value)
 		if err != nil {
 			return protocol.Errorf(protocol.InvalidRecord, "client metric %s: %v", name, err)
 		}
-		c.series = append(c.series, series)
+		c.series[key] = series{sample, metric.GetSum() != nil, bytes}
 	}
 	return nil
 }

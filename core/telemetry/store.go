@@ -20,16 +20,30 @@ const (
 
 // report is a client's latest push. It is never changed once stored.
 type report struct {
-	at          time.Time
-	interval    time.Duration
-	terminating bool
-	series      []prometheus.Metric
-	bytes       int
+	at           time.Time
+	interval     time.Duration
+	terminating  bool
+	series       map[string]series
+	subscription int32
+	bytes        int
 }
 
 func (r report) expired(now time.Time) bool {
 	age := now.Sub(r.at)
 	return age > minLifetime && (r.terminating || age > 3*r.interval)
+}
+
+// keepSums carries over the sums that a push leaves out: franz-go sends only those that changed.
+func (r *report) keepSums(last report) {
+	if r.subscription != last.subscription {
+		return
+	}
+	for key, s := range last.series {
+		if _, pushed := r.series[key]; s.sum && !pushed && r.bytes+s.bytes <= maxReportBytes {
+			r.series[key] = s
+			r.bytes += s.bytes
+		}
+	}
 }
 
 // store holds reports by client instance. It is a prometheus.Collector.
@@ -62,6 +76,7 @@ func (s *store) put(instance [16]byte, next report) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sweep(next.at)
+	next.keepSums(s.reports[instance])
 	growth := next.bytes - s.reports[instance].bytes
 	if growth > s.free {
 		return protocol.Errorf(protocol.TelemetryTooLarge, "the memory for client metrics is full: subscribe to fewer metrics or clients")
@@ -96,7 +111,7 @@ func (s *store) Collect(out chan<- prometheus.Metric) {
 	s.mu.Unlock()
 	for _, r := range reports {
 		for _, series := range r.series {
-			out <- series
+			out <- series.Metric
 		}
 	}
 }
