@@ -12,7 +12,8 @@ import (
 // beginAPIVersions answers ApiVersions (key 18), v0 to v4, from the table.
 //
 // A version that is not known gets a v0 body with UNSUPPORTED_VERSION and the
-// ranges that are, so that the client can ask again (KIP-511). From v3 on the answer has
+// range of this API alone, so that the client asks again (KIP-511). Given every range, franz-go
+// would continue without the feature levels and without naming its software. From v3 on the answer has
 // the feature level, what this broker supports and what the cluster is at (KIP-584).
 func beginAPIVersions(_ context.Context, a *API, s *Session, r *Request) Answer {
 	resp := kmsg.NewPtrApiVersionsResponse()
@@ -24,7 +25,7 @@ func beginAPIVersions(_ context.Context, a *API, s *Session, r *Request) Answer 
 	a.addFeatures(resp)
 	addGroupVersion(resp, a.images.Current())
 	for _, e := range table {
-		if !e.on(s.Kind) {
+		if !e.on(s.Kind) || r.Unsupported && e.key != kmsg.ApiVersions {
 			continue
 		}
 		k := kmsg.NewApiVersionsResponseApiKey()
