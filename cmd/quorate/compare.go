@@ -1,14 +1,17 @@
 package main
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/charmbracelet/x/term"
 	"github.com/spf13/cobra"
@@ -41,6 +44,7 @@ The quick run takes at most six minutes for two backends. Ctrl-C keeps the finis
 	f := cmd.Flags()
 	f.BoolVar(&cfg.Full, "full", false, "measure more and longer: 20 rounds with every kind of fault, and 10 000 partitions")
 	f.IntVar(&cfg.Rounds, "rounds", 0, "number of rounds; 0: as many as fit into the quick run, or 20 with --full")
+	f.StringSliceVar(&cfg.Only, "only", nil, "answer only these `questions`: commits, outages, cost, bytes, scale")
 	f.Uint64Var(&cfg.Seed, "seed", 0, "seed of an earlier run, to repeat its order; 0: random")
 	f.StringVar(&page, "html", "", "write a report to this `file` that opens in any browser, offline")
 	f.StringVarP(&form, "output", "o", "table", "table, json, markdown or bench (for benchstat)")
@@ -50,6 +54,15 @@ The quick run takes at most six minutes for two backends. Ctrl-C keeps the finis
 		}
 		if cfg.Rounds < 0 {
 			return usagef("--rounds is %d; it must not be negative", cfg.Rounds)
+		}
+		for i := range cfg.Only {
+			cfg.Only[i] = strings.ToLower(strings.TrimSpace(cfg.Only[i]))
+			if err := oneOf("only", cfg.Only[i], slices.Sorted(maps.Keys(compare.Questions))...); err != nil {
+				return err
+			}
+		}
+		if _, err := os.Stat(filepath.Dir(page)); err != nil { // now, instead of after minutes of measuring
+			return usagef("--html: %v; create the directory first", err)
 		}
 		self, err := os.Executable()
 		if err != nil {
@@ -66,23 +79,27 @@ The quick run takes at most six minutes for two backends. Ctrl-C keeps the finis
 		if term.IsTerminal(os.Stderr.Fd()) {
 			cfg.Progress = cmd.ErrOrStderr()
 		}
+		slog.SetDefault(slog.New(slog.DiscardHandler)) // backends in this process would log into the progress bar
 		result, err := compare.Run(cmd.Context(), cfg)
 		if cfg.Progress != nil {
 			fmt.Fprintln(cfg.Progress)
 		}
-		if err != nil {
+		if result == nil {
 			return err
 		}
-		if result.Rounds == 0 && len(result.Samples) == 0 {
-			return errors.Join(context.Canceled, errors.New("no round was finished"))
+		if len(result.Samples)+len(result.Faults) == 0 {
+			reasons := append([]string{"no round was finished"}, result.Warnings...)
+			return errors.Join(err, cmd.Context().Err(), errors.New(strings.Join(reasons, "\n")))
 		}
-		if page != "" {
-			if err := writeReport(result, page); err != nil {
-				return err
-			}
-			fmt.Fprintln(cmd.ErrOrStderr(), "report:", page)
+		err = errors.Join(err, printComparison(cmd.OutOrStdout(), result, form))
+		if page == "" {
+			return err
 		}
-		return printComparison(cmd.OutOrStdout(), result, form)
+		if failed := writeReport(result, page); failed != nil {
+			return errors.Join(err, failed)
+		}
+		fmt.Fprintln(cmd.ErrOrStderr(), "report:", page)
+		return err
 	}
 	cmd.AddCommand(newCompareDiff(), newCompareReport())
 	return cmd

@@ -3,12 +3,22 @@
 package compare
 
 import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/quorate/quorate/cmd/quorate/compare"
+	"github.com/quorate/quorate/test/lab"
 )
 
 var binary string
@@ -51,7 +61,7 @@ func TestPlantedFaults(t *testing.T) {
 	if err == nil || !strings.Contains(string(out), "solo-free-etcd is neither a built-in backend nor a plugin") {
 		t.Errorf("an unknown backend: %v\n%s", err, out)
 	}
-	all, err := exec.Command(binary, "compare", "etcd-raft", plant(t, "slow"), plant(t, "lossy"), "--rounds", "5", "-o", "json").Output()
+	all, err := exec.Command(binary, "compare", "etcd-raft", plant(t, "slow"), plant(t, "lossy"), "--rounds", "7", "--only", "commits", "-o", "json").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,5 +76,61 @@ func TestPlantedFaults(t *testing.T) {
 		if !strings.Contains(string(shown), want) {
 			t.Errorf("the verdict does not say %q:\n%s", want, shown)
 		}
+	}
+}
+
+// A backend is no different from itself in at least nine runs of ten.
+func TestBackendAgainstItself(t *testing.T) {
+	wrong := 0
+	for range 10 {
+		out, err := exec.Command(binary, "compare", "etcd-raft", "etcd-raft", "--only", "commits", "--rounds", "5").CombinedOutput()
+		if err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		if !strings.Contains(string(out), "No difference") {
+			wrong++
+			t.Logf("%s", out)
+		}
+	}
+	if wrong > 1 {
+		t.Errorf("%d of 10 runs did not find the backend equal to itself", wrong)
+	}
+}
+
+// One round of the full run has every measure, also for a backend inside its brokers. Ctrl-C in the
+// second round keeps the first, and leaves no file.
+func TestFullRunInterrupted(t *testing.T) {
+	dir := t.TempDir()
+	var stdout, stderr bytes.Buffer
+	cmd := exec.CommandContext(t.Context(), binary, "compare", "etcd-raft", "hashicorp-raft:inprocess", "--full", "-o", "json")
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), "TMPDIR="+dir), &stdout, &stderr
+	must(t, cmd.Start())
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Minute)
+	defer cancel()
+	ended := make(chan error, 1)
+	go func() { ended <- cmd.Wait() }()
+	must(t, lab.Await(ctx, "the second round", func(context.Context) (bool, string) {
+		turns, err := filepath.Glob(filepath.Join(dir, "*", "1-*"))
+		return len(turns) > 0 || len(ended) > 0, fmt.Sprint(err)
+	}))
+	if err := errors.Join(cmd.Process.Signal(os.Interrupt), <-ended); err != nil {
+		t.Fatalf("%v\n%s", err, &stderr)
+	}
+	var r compare.Result
+	must(t, json.Unmarshal(stdout.Bytes(), &r))
+	if !r.Interrupted || r.Rounds != 1 || len(r.Faults) > 0 {
+		t.Errorf("interrupted: %t, rounds: %d, faults: %v", r.Interrupted, r.Rounds, r.Faults)
+	}
+	ofAProcess := regexp.MustCompile(`_broker|_backend|_plugin|cpu_gb|written`)
+	for c, contender := range r.Contenders {
+		for _, m := range compare.Measures {
+			measured := slices.ContainsFunc(r.Samples, func(s compare.Sample) bool { return s.Contender == c && s.Measure == m.Key })
+			if want := !contender.InProcess || !ofAProcess.MatchString(m.Key); measured != want {
+				t.Fatalf("%s has %s: %t, want %t; warnings: %q", contender.Label, m.Key, measured, want, r.Warnings)
+			}
+		}
+	}
+	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
+		t.Errorf("left behind: %v, %v", left, err)
 	}
 }

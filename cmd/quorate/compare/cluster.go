@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -19,8 +18,8 @@ const (
 	created   = 40 // topics a round
 	creators  = 8
 	rate      = 2000 // records a second while the cost is measured
-	underLoad = 2 * time.Second
-	idle      = 1500 * time.Millisecond
+	underLoad = 1500 * time.Millisecond
+	idle      = time.Second
 )
 
 // startCluster starts three brokers on a contender.
@@ -36,6 +35,9 @@ func (r *run) startCluster(ctx context.Context, v visit, name string, proxies bo
 	}
 	if contender.Path != "" {
 		options.Backend, options.External = "external", contender.Path
+	}
+	if contender.InProcess {
+		options.Flags = []string{"--backend-in-process"}
 	}
 	c, err := lab.New(options)
 	if err != nil {
@@ -61,13 +63,15 @@ func (r *run) measureCluster(ctx context.Context, v visit) (err error) {
 		return err
 	}
 	r.note(v, "topics", perSecond)
-	if err := r.measureIdle(ctx, v, c); err != nil {
-		return err
+	if r.cfg.asks(cost) {
+		if err := r.measureCost(ctx, v, c); err != nil {
+			return err
+		}
 	}
-	if err := r.measureCost(ctx, v, c); err != nil {
-		return err
+	if r.cfg.asks(outages) {
+		return r.measureOutages(ctx, v, c)
 	}
-	return r.measureOutages(ctx, v, c)
+	return nil
 }
 
 // createTopics returns how many topics a second are created.
@@ -96,69 +100,76 @@ func createTopics(ctx context.Context, c *lab.Cluster) (perSecond float64, err e
 	return created / time.Since(begun).Seconds(), err
 }
 
-// processes returns the ids of the brokers and of their plugins.
-func processes(c *lab.Cluster) (brokers, plugins []int, err error) {
-	for _, n := range c.Nodes() {
+// usageByRole returns what the nodes' "broker" and "backend" processes have used. A backend in
+// process is part of its broker.
+func (r *run) usageByRole(v visit, nodes ...*lab.Node) (_ map[string]usage, err error) {
+	pids := map[string][]int{}
+	for _, n := range nodes {
+		pids["broker"] = append(pids["broker"], n.PID())
+		if r.result.Contenders[v.contender].InProcess {
+			continue
+		}
 		plugin, err := n.PluginPID()
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
-		brokers, plugins = append(brokers, n.PID()), append(plugins, plugin)
+		pids["backend"] = append(pids["backend"], plugin)
 	}
-	return brokers, plugins, nil
+	used := map[string]usage{}
+	for role := range pids {
+		if used[role], err = usageOf(pids[role]); err != nil {
+			return nil, err
+		}
+	}
+	return used, nil
 }
 
-func (r *run) measureIdle(ctx context.Context, v visit, c *lab.Cluster) error {
-	brokers, plugins, err := processes(c)
+// usageDuring returns by role the CPU time that a cluster uses within d, and its memory afterwards.
+// The role "node" is the sum of the others.
+func (r *run) usageDuring(ctx context.Context, v visit, c *lab.Cluster, d time.Duration) (map[string]usage, error) {
+	before, err := r.usageByRole(v, c.Nodes()...)
 	if err != nil {
-		return err
-	}
-	all := slices.Concat(brokers, plugins)
-	before, err := usageOf(all)
-	if err != nil {
-		return err
+		return nil, err
 	}
 	select {
-	case <-time.After(idle):
+	case <-time.After(d):
 	case <-ctx.Done():
-		return ctx.Err()
+		return nil, ctx.Err()
 	}
-	after, err := usageOf(all)
-	if err != nil {
-		return err
+	after, err := r.usageByRole(v, c.Nodes()...)
+	used := map[string]usage{}
+	for role, u := range after {
+		u.cpu -= before[role].cpu
+		used["node"] = usage{cpu: used["node"].cpu + u.cpu, memory: used["node"].memory + u.memory}
+		if len(after) > 1 { // a broker with its backend inside cannot be compared with one without
+			used[role] = u
+		}
 	}
-	r.note(v, "cpu_idle", 100*(after.cpu-before.cpu).Seconds()/idle.Seconds())
-	return nil
+	return used, err
 }
 
-// measureCost writes at a steady rate and sees what the processes use for it.
+// measureCost measures what the processes use at idle and at a steady rate.
 func (r *run) measureCost(ctx context.Context, v visit, c *lab.Cluster) error {
-	brokers, plugins, err := processes(c)
+	used, err := r.usageDuring(ctx, v, c, idle)
 	if err != nil {
 		return err
 	}
+	for role, u := range used {
+		r.note(v, "idle_"+role, 100*u.cpu.Seconds()/idle.Seconds())
+	}
 	return r.underLoad(ctx, v, c, "steady-load", rate, func(ctx context.Context, l *load.Load) error {
-		var used [2][2]usage // before and after, of brokers and plugins
-		var records [2]int
-		for i := range used {
-			if i > 0 {
-				select {
-				case <-time.After(underLoad):
-				case <-ctx.Done():
-					return ctx.Err()
-				}
-			}
-			for j, pids := range [][]int{brokers, plugins} {
-				if used[i][j], err = usageOf(pids); err != nil {
-					return err
-				}
-			}
-			_, _, records[i] = l.Figures(time.Now())
+		_, _, before := l.Figures(time.Now())
+		used, err := r.usageDuring(ctx, v, c, underLoad)
+		if err != nil {
+			return err
 		}
-		million := float64(records[1]-records[0]) / 1e6
-		for j, who := range []string{"broker", "backend"} {
-			r.note(v, "cpu_"+who, (used[1][j].cpu-used[0][j].cpu).Seconds()/million)
-			r.note(v, "memory_"+who, float64(used[1][j].memory)/1e6/replicas)
+		_, _, after := l.Figures(time.Now())
+		if after == before {
+			return fmt.Errorf("no record was acknowledged within %v", underLoad)
+		}
+		for role, u := range used {
+			r.note(v, "cpu_"+role, u.cpu.Seconds()*1e6/float64(after-before))
+			r.note(v, "memory_"+role, float64(u.memory)/1e6/replicas)
 		}
 		return nil
 	})
@@ -167,6 +178,8 @@ func (r *run) measureCost(ctx context.Context, v visit, c *lab.Cluster) error {
 // underLoad runs do while records are written to a new topic and read, and notes every promise
 // that was broken meanwhile.
 func (r *run) underLoad(ctx context.Context, v visit, c *lab.Cluster, topic string, rate int, do func(context.Context, *load.Load) error) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*patience)
+	defer cancel()
 	if err := c.CreateTopic(ctx, c.Node(1), topic, 1, replicas, nil); err != nil {
 		return err
 	}
@@ -178,8 +191,6 @@ func (r *run) underLoad(ctx context.Context, v visit, c *lab.Cluster, topic stri
 	ended := make(chan error, 1)
 	go func() { ended <- l.Run(running) }()
 	begun := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, 2*patience)
-	defer cancel()
 	err = lab.Await(ctx, "the load", func(context.Context) (bool, string) {
 		_, all := l.Since(begun)
 		return all, "no acknowledgement"

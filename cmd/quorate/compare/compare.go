@@ -1,13 +1,16 @@
 package compare
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,14 +25,27 @@ type Config struct {
 	Version   string
 	Seed      uint64
 	Full      bool
-	Rounds    int // 0: as many as fit into the quick run, or 20
-	// Progress is told of every step; nil for nobody.
+	Rounds    int      // 0: as many as fit into the quick run, or 20
+	Only      []string // keys of Questions; empty: all, and scale only in the full run
+	// Progress receives a progress bar; it may be nil.
 	Progress io.Writer
 }
 
+// asks reports whether the run answers a question.
+func (c Config) asks(question string) bool {
+	if len(c.Only) == 0 {
+		return c.Full || question != scale
+	}
+	return slices.ContainsFunc(c.Only, func(name string) bool { return Questions[name] == question })
+}
+
+// quick is the time that the quick run's rounds must fit into. It grows with the number of
+// backends, because fewer rounds would decide nothing.
+func (c Config) quick() time.Duration { return quickShare * time.Duration(len(c.Arguments)+1) }
+
 const (
-	// quick is the time after which the quick run begins no round that it cannot end in time.
-	quick      = 5*time.Minute + 30*time.Second
+	// quickShare is the quick run's time for each backend, and for the first one's second half.
+	quickShare = 112 * time.Second
 	fullRounds = 20
 	// patience is for everything that a healthy cluster does in a second or two.
 	patience = time.Minute
@@ -45,6 +61,7 @@ type run struct {
 	result  *Result
 	samples []Sample // of the present visit
 	failed  map[int]int
+	busy    []float64 // share of the CPUs that other programs used before each turn
 }
 
 // visit is one turn of one contender.
@@ -58,7 +75,8 @@ type visit struct {
 // dir is a folder for a part of the visit.
 func (v visit) dir(name string) string { return filepath.Join(v.folder, name) }
 
-// Run compares the backends. When ctx ends it returns what was finished by then.
+// Run compares the backends. When ctx ends it returns what was finished by then. It does the same
+// beside the error when a backend keeps failing.
 func Run(ctx context.Context, cfg Config) (_ *Result, err error) {
 	contenders, err := cfg.Source.contenders(cfg.Arguments)
 	if err != nil {
@@ -73,13 +91,13 @@ func Run(ctx context.Context, cfg Config) (_ *Result, err error) {
 		Format: format, Command: command(cfg), Quorate: cfg.Version, Full: cfg.Full, Seed: cfg.Seed, Began: time.Now(),
 		Machine: describeMachine(folder.Dir), Contenders: contenders,
 	}}
-	if err := r.rounds(ctx); err != nil && ctx.Err() == nil {
-		return nil, err
+	if err = r.rounds(ctx); ctx.Err() != nil {
+		err = nil
 	}
 	r.result.Took = time.Since(r.result.Began)
-	r.result.Interrupted = ctx.Err() != nil
+	r.result.Interrupted = ctx.Err() != nil || err != nil
 	r.result.Warnings = append(r.result.Warnings, warnings(r.result)...)
-	return r.result, nil
+	return r.result, err
 }
 
 // command repeats the run.
@@ -94,6 +112,9 @@ func command(cfg Config) string {
 	words = append(words, fmt.Sprint("--seed ", cfg.Seed))
 	if cfg.Full {
 		words = append(words, "--full")
+	}
+	if len(cfg.Only) > 0 {
+		words = append(words, "--only "+strings.Join(cfg.Only, ","))
 	}
 	if cfg.Rounds > 0 {
 		words = append(words, fmt.Sprint("--rounds ", cfg.Rounds))
@@ -112,8 +133,9 @@ func (r *run) rounds(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for round := 0; limit == 0 || round < limit; round++ {
-		if used := time.Since(r.result.Began); limit == 0 && round > 0 && used+used/time.Duration(round) > quick {
+	r.tell(limit, 0)
+	for round := 0; round < cmp.Or(limit, fullRounds); round++ {
+		if used := time.Since(r.result.Began); limit == 0 && round > 0 && used+used/time.Duration(round) > r.cfg.quick() {
 			break
 		}
 		turns := []visit{{contender: 0, again: true, round: round}}
@@ -172,34 +194,40 @@ func firstLine(err error) string {
 }
 
 func (r *run) measure(ctx context.Context, v visit) error {
-	if err := r.measureGroup(ctx, v); err != nil {
-		return err
-	}
-	if r.result.Contenders[v.contender].InProcess || r.result.broken(v.contender) {
-		return nil // brokers always give their backend a process, and believe what it says
-	}
-	if err := r.measureCluster(ctx, v); err != nil {
-		return err
-	}
-	if r.cfg.Full && v.round%5 == 0 {
-		return r.measureScale(ctx, v)
+	for _, step := range []struct {
+		wanted  bool
+		measure func(context.Context, visit) error
+	}{
+		{true, r.measureGroup}, // it also checks that the backend can be trusted
+		{r.cfg.asks(commits) || r.cfg.asks(cost) || r.cfg.asks(outages), r.measureCluster},
+		{r.cfg.asks(scale) && (!r.cfg.Full || v.round%2 == 0), r.measureScale},
+	} {
+		if step.wanted && !r.result.broken(v.contender) {
+			if err := step.measure(ctx, v); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
 
 // note keeps a value of the present visit.
 func (r *run) note(v visit, measure string, value float64) {
+	// Syncs are always kept, for the warning about durability.
+	if measure != "syncs" && slices.ContainsFunc(Measures, func(m Measure) bool { return m.Key == measure && !r.cfg.asks(m.Topic) }) {
+		return
+	}
 	r.samples = append(r.samples, Sample{Measure: measure, Contender: v.contender, Again: v.again, Round: v.round, Value: value})
 }
 
-// quiet looks for half a second how busy the machine is by itself.
+// quiet looks for a moment how busy the machine is by itself.
 func (r *run) quiet(ctx context.Context) error {
 	before, err := readProcessors()
 	if err != nil {
 		return err
 	}
 	select {
-	case <-time.After(500 * time.Millisecond):
+	case <-time.After(300 * time.Millisecond):
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -208,7 +236,8 @@ func (r *run) quiet(ctx context.Context) error {
 		return err
 	}
 	busy, _ := now.since(before)
-	r.result.Machine.Busy = max(r.result.Machine.Busy, busy)
+	r.busy = append(r.busy, busy)
+	r.result.Machine.Busy = percentile(90).of(slices.Sorted(slices.Values(r.busy)))
 	return nil
 }
 
@@ -217,22 +246,26 @@ func (r *run) tell(limit int, rounds float64) {
 	if r.cfg.Progress == nil {
 		return
 	}
+	if rounds == 0 {
+		fmt.Fprint(r.cfg.Progress, "starting the first round")
+		return
+	}
 	used := time.Since(r.result.Began)
-	left := quick - used
-	done := float64(used) / float64(quick)
+	left := r.cfg.quick() - used
+	done := float64(used) / float64(r.cfg.quick())
 	if limit > 0 {
 		done = rounds / float64(limit)
 		left = time.Duration(float64(used) * (1 - done) / done)
 	}
 	const width = 30
 	filled := min(width, int(done*width))
-	fmt.Fprintf(r.cfg.Progress, "\r[%s%s] round %d, about %v left   ", strings.Repeat("█", filled), strings.Repeat("·", width-filled), int(rounds)+1, max(0, left).Round(time.Second))
+	fmt.Fprintf(r.cfg.Progress, "\r[%s%s] round %d, about %v left   ", strings.Repeat("█", filled), strings.Repeat("·", width-filled), int(math.Ceil(rounds)), max(0, left).Round(time.Second))
 }
 
 // warnings say what a reader has to know before believing the figures.
 func warnings(r *Result) (out []string) {
 	if r.Machine.Busy > tooBusy {
-		out = append(out, fmt.Sprintf("the machine was busy: other programs used %.0f %% of its CPUs before a round", 100*r.Machine.Busy))
+		out = append(out, fmt.Sprintf("the machine was busy: other programs used %.0f %% of its CPUs between turns", 100*r.Machine.Busy))
 	}
 	if r.Machine.Steal > tooStole {
 		out = append(out, fmt.Sprintf("the hypervisor took %.0f %% of the CPU time", 100*r.Machine.Steal))
@@ -249,6 +282,8 @@ func warnings(r *Result) (out []string) {
 			} else {
 				syncing = append(syncing, contender.Label)
 			}
+		} else if len(r.values(curve[0].key(), c, both)) > 0 {
+			out = append(out, fmt.Sprintf("durability may differ: %s does not report log_syncs_total; `quorate plugin verify` checks its syncs", contender.Label))
 		}
 	}
 	if len(syncing) > 0 && len(lax) > 0 {

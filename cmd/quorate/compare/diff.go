@@ -13,6 +13,12 @@ func PrintDiff(w io.Writer, before, after *Result) error {
 		fmt.Fprintf(w, "Note: the runs are from different machines (%s, %d cores, %s; %s, %d cores, %s)\n",
 			before.Machine.CPU, before.Machine.Cores, before.Machine.Disk, after.Machine.CPU, after.Machine.Cores, after.Machine.Disk)
 	}
+	for _, line := range before.distrust() {
+		fmt.Fprintln(w, "Before:", line)
+	}
+	for _, line := range after.distrust() {
+		fmt.Fprintln(w, "After:", line)
+	}
 	type change struct {
 		measure  Measure
 		old, new int // contenders
@@ -37,7 +43,7 @@ func PrintDiff(w io.Writer, before, after *Result) error {
 		}
 	}
 	if len(changes) == 0 {
-		_, err := fmt.Fprintln(w, "The two runs have no backend in common.")
+		_, err := fmt.Fprintln(w, "The two runs have no figures of the same backend.")
 		return err
 	}
 	t, found := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0), 0
@@ -62,7 +68,7 @@ func PrintDiff(w io.Writer, before, after *Result) error {
 	return t.Flush()
 }
 
-// noise is by how much the two halves of the first contender differ, as a ratio.
+// noise is by how much the two halves of the first contender differ, as a ratio; negligible at least.
 func (r *Result) noise(measure string) float64 {
-	return ratio(median(r.values(measure, 0, first)), median(r.values(measure, 0, second)))
+	return max(negligible, ratio(median(r.values(measure, 0, first)), median(r.values(measure, 0, second))))
 }

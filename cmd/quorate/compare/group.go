@@ -19,14 +19,7 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 )
 
-const (
-	replicas = 3
-	inFlight = 256
-	// window is how long a rate is measured in one round.
-	window = 700 * time.Millisecond
-	// small is the size of an ordinary metadata change.
-	small = 256
-)
+const replicas = 3
 
 // group is three replicas of a backend, driven as brokers drive them but without brokers.
 type group struct {
@@ -42,12 +35,12 @@ type group struct {
 }
 
 // startGroup starts the replicas in dir.
-func (s Source) startGroup(ctx context.Context, c Contender, dir string) (g *group, err error) {
+func (s Source) startGroup(ctx context.Context, c Contender, dir string, seed uint64) (g *group, err error) {
 	reserved, err := ports.Reserve(replicas)
 	if err != nil {
 		return nil, err
 	}
-	g = &group{stops: []func() error{reserved.Release}, witness: newWitness(replicas)}
+	g = &group{stops: []func() error{reserved.Release}, witness: newWitness(replicas, seed)}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, g.stop())
@@ -151,186 +144,4 @@ func (g *group) next(size int) (p consensus.Proposal, serial uint64) {
 	g.sequence++
 	data, serial := g.witness.stamp(size)
 	return consensus.Proposal{Group: consensus.Metadata, Term: g.term, Sequence: g.sequence, Data: data}, serial
-}
-
-// alone commits proposals one after the other for a while, and returns their times in
-// milliseconds, ascending.
-func (g *group) alone(ctx context.Context, size int) ([]float64, error) {
-	var times []float64
-	for begun := time.Now(); time.Since(begun) < window || len(times) < 20; {
-		p, serial := g.next(size)
-		sent := time.Now()
-		switch r := g.leader.Propose(ctx, p); {
-		case ctx.Err() != nil:
-			return nil, ctx.Err()
-		case r.Outcome != consensus.Committed:
-			if err := g.elect(ctx); err != nil { // a change of leader, which is not what is measured here
-				return nil, errors.Join(err, r.Err)
-			}
-		default:
-			times = append(times, milliseconds(time.Since(sent)))
-			g.witness.answer(serial, r.Index)
-		}
-	}
-	slices.Sort(times)
-	return times, nil
-}
-
-func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1e3 }
-
-// percentile is a point of the curve of commit latencies.
-type percentile float64
-
-// curve are the points that the report draws; its measures are not compared one by one.
-var curve = []percentile{10, 25, 50, 75, 90, 95, 99, 99.9}
-
-func (p percentile) key() string    { return fmt.Sprintf("commit/%v", float64(p)) }
-func (p percentile) share() float64 { return float64(p) / 100 }
-
-// enqueuer is a client that takes proposals without waiting for their outcome.
-type enqueuer interface {
-	Enqueue(p consensus.Proposal) <-chan consensus.Result
-}
-
-// together keeps many proposals in flight for a while, and returns how many were committed a
-// second, and in all.
-func (g *group) together(ctx context.Context, size, inFlight int) (perSecond float64, committed int, err error) {
-	q, ok := g.leader.(enqueuer)
-	if !ok {
-		return 0, 0, errors.New("the client takes one proposal at a time")
-	}
-	type sent struct {
-		serial uint64
-		result <-chan consensus.Result
-	}
-	waiting, results := make(chan sent, inFlight), make(chan int, 1)
-	go func() {
-		n := 0
-		for s := range waiting {
-			if r := <-s.result; r.Outcome == consensus.Committed {
-				g.witness.answer(s.serial, r.Index)
-				n++
-			}
-		}
-		results <- n
-	}()
-	begun := time.Now()
-	for time.Since(begun) < window && ctx.Err() == nil {
-		p, serial := g.next(size)
-		waiting <- sent{serial, q.Enqueue(p)}
-	}
-	close(waiting)
-	committed = <-results
-	took := time.Since(begun)
-	if committed == 0 {
-		return 0, 0, errors.Join(errors.New("no proposal was committed"), ctx.Err())
-	}
-	return float64(committed) / took.Seconds(), committed, g.elect(ctx)
-}
-
-// hop returns how long the way to the backend and back takes: a proposal of a term that does not
-// exist is refused before consensus hears of it.
-func (g *group) hop(ctx context.Context) (float64, error) {
-	var times []float64
-	for n := range uint64(500) {
-		sent := time.Now()
-		r := g.leader.Propose(ctx, consensus.Proposal{Group: consensus.Metadata, Term: g.term + 1_000_000, Sequence: n + 1, Data: make([]byte, small)})
-		if r.Outcome != consensus.Rejected {
-			return 0, fmt.Errorf("a proposal of a future term is %v: %w", r.Outcome, r.Err)
-		}
-		times = append(times, milliseconds(time.Since(sent)))
-	}
-	return median(times), nil
-}
-
-// syncs is how often the leader's disk was synced, if the backend says so.
-func (g *group) syncs(ctx context.Context) (float64, bool) {
-	metrics, err := g.leader.Metrics(ctx)
-	if err != nil {
-		return 0, false
-	}
-	for _, m := range metrics {
-		if m.Name == "log_syncs_total" {
-			return m.Value, true
-		}
-	}
-	return 0, false
-}
-
-// measureGroup measures a backend without brokers.
-func (r *run) measureGroup(ctx context.Context, v visit) (err error) {
-	g, err := r.source.startGroup(ctx, r.result.Contenders[v.contender], v.dir("group"))
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, g.stop()) }()
-	if _, err := g.alone(ctx, small); err != nil { // its files have been made, its connections are open
-		return err
-	}
-	hop, err := g.hop(ctx)
-	if err != nil {
-		return err
-	}
-	r.note(v, "hop_p50", hop)
-	before, counts := g.syncs(ctx)
-	times, err := g.alone(ctx, small)
-	if err != nil {
-		return err
-	}
-	r.note(v, "commit_p50", median(times))
-	r.note(v, "commit_p99", times[len(times)*99/100])
-	for _, q := range curve {
-		r.note(v, q.key(), times[min(len(times)-1, int(float64(len(times))*q.share()))])
-	}
-	if after, ok := g.syncs(ctx); ok && counts {
-		r.note(v, "syncs", 100*(after-before)/float64(len(times)))
-	}
-	rate, _, err := g.together(ctx, small, inFlight)
-	if err != nil {
-		return err
-	}
-	r.note(v, "commit_rate", rate)
-	if err := r.measureBytes(ctx, v, g); err != nil {
-		return err
-	}
-	judging, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	wrong, err := g.witness.judge(judging)
-	if wrong != "" {
-		r.result.Faults = append(r.result.Faults, Fault{Contender: v.contender, Round: v.round, During: "proposals", What: wrong})
-	}
-	return err
-}
-
-func (r *run) measureBytes(ctx context.Context, v visit, g *group) error {
-	rate, _, err := g.together(ctx, 1<<10, inFlight)
-	if err != nil {
-		return err
-	}
-	r.note(v, "mb_1k", rate*(1<<10)/1e6)
-	times, err := g.alone(ctx, 16<<10)
-	if err != nil {
-		return err
-	}
-	r.note(v, "latency_16k", median(times))
-	before, err := usageOf(g.pids)
-	if err != nil {
-		return err
-	}
-	rate, committed, err := g.together(ctx, 16<<10, 64)
-	if err != nil {
-		return err
-	}
-	r.note(v, "mb_16k", rate*(16<<10)/1e6)
-	if len(g.pids) == 0 {
-		return nil // its CPU time is this process's own
-	}
-	after, err := usageOf(g.pids)
-	if err != nil {
-		return err
-	}
-	gigabytes := float64(committed) * (16 << 10) / 1e9
-	r.note(v, "cpu_gb", (after.cpu-before.cpu).Seconds()/gigabytes)
-	r.note(v, "written", float64(after.written-before.written)/1e9/gigabytes)
-	return nil
 }

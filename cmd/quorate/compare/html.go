@@ -160,7 +160,7 @@ func (r *Result) strips(findings []Finding) *strips {
 		row := stripRow{Label: f.Label, Difference: f.difference(r)}
 		for c, contender := range r.Contenders {
 			values := r.values(f.Key, c, both)
-			l := lane{Series: c, Name: contender.Label, Value: "not measured"}
+			l := lane{Series: c, Name: contender.Label, Value: "–"}
 			for _, v := range values {
 				l.Marks = append(l.Marks, mark{v / longest, f.value(v)})
 			}

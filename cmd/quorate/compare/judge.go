@@ -8,6 +8,9 @@ import (
 // significant is the largest corrected p-value of a difference that is believed.
 const significant = 0.05
 
+// negligible is the ratio below which no difference is reported, however certain it is.
+const negligible = 1.05
+
 // Finding is a measure with what was found for every contender.
 type Finding struct {
 	Measure
@@ -26,8 +29,7 @@ type Pair struct {
 	Winner int
 }
 
-// judge turns a run into findings. Measures that nobody has a value of are left out, and so
-// are contenders that broke a promise: they have no winner.
+// judge turns a run into findings. Measures without any value are left out.
 func judge(r *Result) []Finding {
 	var out []Finding
 	var all []*Pair
@@ -67,16 +69,16 @@ func judge(r *Result) []Finding {
 	}
 	for i := range out {
 		for j := range out[i].Pairs {
-			out[i].decide(&out[i].Pairs[j], r)
+			out[i].decide(&out[i].Pairs[j])
 		}
 	}
 	return out
 }
 
 // decide names the winner of a pair if there is one.
-func (f *Finding) decide(p *Pair, r *Result) {
+func (f *Finding) decide(p *Pair) {
 	a, b := f.Estimates[p.A].Median, f.Estimates[p.B].Median
-	if p.P > significant || ratio(a, b) <= f.Noise || r.broken(p.A) || r.broken(p.B) {
+	if p.P > significant || ratio(a, b) <= f.Noise {
 		return
 	}
 	if p.Winner = p.A; (b > a) == f.Higher {
@@ -89,9 +91,8 @@ func (r *Result) broken(contender int) bool {
 	return slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Contender == contender })
 }
 
-// verdict says in sentences what a run has shown, the most important first.
-func verdict(r *Result, findings []Finding) []string {
-	var out []string
+// distrust names each contender that broke a promise.
+func (r *Result) distrust() (out []string) {
 	for c, name := range r.Contenders {
 		if !r.broken(c) {
 			continue
@@ -103,8 +104,29 @@ func verdict(r *Result, findings []Finding) []string {
 			}
 		}
 	}
+	return out
+}
+
+// decidable reports whether the run has enough samples for any difference to be significant.
+func decidable(findings []Finding) bool {
+	best, comparisons := 1.0, 0
+	for _, f := range findings {
+		for _, p := range f.Pairs {
+			comparisons++
+			best = min(best, smallestP(f.Estimates[p.A].Count, f.Estimates[p.B].Count))
+		}
+	}
+	return comparisons > 0 && best*float64(comparisons) <= significant
+}
+
+// verdict says in sentences what a run has shown, the most important first.
+func verdict(r *Result, findings []Finding) []string {
+	out := r.distrust()
 	for _, f := range clearest(findings) {
 		out = append(out, f.sentence(r))
+	}
+	if len(out) == 0 && !decidable(findings) {
+		return []string{"Too few rounds for a verdict: run it again with --rounds 7 or more."}
 	}
 	if len(out) == 0 {
 		return []string{"No difference that is larger than the noise."}
@@ -128,9 +150,9 @@ func (d difference) sentence(r *Result) string {
 	case 0:
 		return text + "."
 	case 1:
-		return text + "; it is ahead in another figure of this question."
+		return text + "; it also leads in one related figure."
 	default:
-		return fmt.Sprintf("%s; it is ahead in %d other figures of this question.", text, d.others)
+		return fmt.Sprintf("%s; it also leads in %d related figures.", text, d.others)
 	}
 }
 

@@ -76,12 +76,29 @@ func TestDifference(t *testing.T) {
 	}
 }
 
-// A broken promise is the headline, and the figures of who broke it win nothing.
+// A broken promise is the headline, and the figures of that backend are void.
 func TestBrokenPromise(t *testing.T) {
 	r := simulated(7, 6, func(string) float64 { return 0.2 })
 	r.Faults = []Fault{{Contender: 1, Round: 2, During: "outage_kill", What: "3 acknowledged records were lost"}}
 	said := verdict(r, judge(r))
 	if len(said) != 1 || !strings.HasPrefix(said[0], "two cannot be trusted: 3 acknowledged records were lost (round 3") {
+		t.Errorf("the verdict is %q", said)
+	}
+	if e := judge(r)[0].Estimates; e[0].Count == 0 || e[1].Count > 0 {
+		t.Errorf("only the second backend's figures should be void: %+v", e)
+	}
+	var diff strings.Builder
+	if err := PrintDiff(&diff, simulated(7, 6, func(string) float64 { return 1 }), r); err != nil {
+		t.Fatal(err)
+	}
+	if !strings.HasPrefix(diff.String(), "After: two cannot be trusted") || strings.Contains(diff.String(), "better") {
+		t.Errorf("the diff is:\n%s", &diff)
+	}
+}
+
+func TestTooFewRoundsAreNotEquality(t *testing.T) {
+	r := simulated(7, 3, func(string) float64 { return 10 })
+	if said := verdict(r, judge(r)); !strings.HasPrefix(said[0], "Too few rounds") {
 		t.Errorf("the verdict is %q", said)
 	}
 }

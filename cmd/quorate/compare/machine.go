@@ -17,8 +17,8 @@ type Machine struct {
 	Kernel string `json:"kernel"`
 	Disk   string `json:"disk"` // the file system under the data
 	Go     string `json:"go"`
-	// Busy is the largest share of the CPUs that others used before a round, and Steal the share that
-	// the hypervisor kept during the run.
+	// Busy is the share of the CPUs that others used between turns (90th percentile), and Steal the
+	// share that the hypervisor kept during the run.
 	Busy  float64 `json:"busy"`
 	Steal float64 `json:"steal"`
 }

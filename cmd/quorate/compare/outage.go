@@ -34,8 +34,13 @@ var ways = []outage{
 
 // measureOutages makes one after the other happen.
 func (r *run) measureOutages(ctx context.Context, v visit, c *lab.Cluster) error {
-	if err := r.killController(ctx, v, c); err != nil {
-		return err
+	if !r.result.Contenders[v.contender].InProcess { // which has no process to kill
+		err := r.underLoad(ctx, v, c, "outage_plugin", beat, func(ctx context.Context, l *load.Load) error {
+			return r.killController(ctx, v, c, l)
+		})
+		if err != nil {
+			return fmt.Errorf("outage_plugin: %w\n%s", err, c.Logs(10))
+		}
 	}
 	for _, way := range ways {
 		if way.full && !r.cfg.Full {
@@ -73,11 +78,7 @@ func (o outage) happen(ctx context.Context, c *lab.Cluster, l *load.Load) (time.
 	if err != nil {
 		return 0, err
 	}
-	led, gap := time.Now(), time.Duration(0)
-	err = lab.Await(ctx, "an acknowledgement", func(context.Context) (acknowledged bool, _ string) {
-		gap, acknowledged = l.Since(led)
-		return acknowledged, "none"
-	})
+	gap, err := longestGap(ctx, l)
 	if err != nil {
 		return 0, err
 	}
@@ -88,10 +89,8 @@ func (o outage) happen(ctx context.Context, c *lab.Cluster, l *load.Load) (time.
 }
 
 // killController kills the backend's process on the active controller, and measures how long
-// no topic can be created.
-func (r *run) killController(ctx context.Context, v visit, c *lab.Cluster) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
+// no topic can be created and no record is acknowledged.
+func (r *run) killController(ctx context.Context, v visit, c *lab.Cluster, l *load.Load) error {
 	id, err := c.Controller(ctx, c.Node(1))
 	if err != nil {
 		return err
@@ -102,6 +101,7 @@ func (r *run) killController(ctx context.Context, v visit, c *lab.Cluster) error
 		return err
 	}
 	defer client.Close()
+	l.Mark()
 	if err := controller.KillPlugin(); err != nil {
 		return err
 	}
@@ -116,5 +116,21 @@ func (r *run) killController(ctx context.Context, v visit, c *lab.Cluster) error
 		}
 	}
 	r.note(v, "outage_plugin", time.Since(begun).Seconds())
-	return controller.AwaitReady(ctx)
+	if err := controller.AwaitReady(ctx); err != nil {
+		return err
+	}
+	gap, err := longestGap(ctx, l)
+	r.note(v, "outage_plugin_records", gap.Seconds())
+	return err
+}
+
+// longestGap waits for the next acknowledgement, and returns the longest time without one since
+// the load's mark.
+func longestGap(ctx context.Context, l *load.Load) (gap time.Duration, err error) {
+	now := time.Now()
+	err = lab.Await(ctx, "an acknowledgement", func(context.Context) (acknowledged bool, _ string) {
+		gap, acknowledged = l.Since(now)
+		return acknowledged, "none"
+	})
+	return gap, err
 }

@@ -6,38 +6,26 @@ import (
 	"strconv"
 	"strings"
 	"time"
-)
 
-// tick is the unit of CPU times in /proc, the same on every Linux.
-const tick = time.Second / 100
+	"golang.org/x/sys/unix"
+)
 
 // usage is what processes have used since they began.
 type usage struct {
 	cpu     time.Duration
-	memory  int64 // bytes that are resident now
+	memory  int64 // bytes that are resident now; shared pages count proportionally
 	written int64 // bytes that went to disk
 }
 
 // usageOf sums up some processes.
 func usageOf(pids []int) (sum usage, err error) {
 	for _, pid := range pids {
-		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+		cpu, err := cpuTime(pid)
 		if err != nil {
 			return sum, err
 		}
-		// After the program's name, which may contain anything: state, parent and so on.
-		fields := strings.Fields(string(stat)[strings.LastIndexByte(string(stat), ')')+1:])
-		if len(fields) < 13 {
-			return sum, fmt.Errorf("/proc/%d/stat is %q", pid, stat)
-		}
-		for _, f := range fields[11:13] { // user, system
-			n, err := strconv.ParseInt(f, 10, 64)
-			if err != nil {
-				return sum, err
-			}
-			sum.cpu += time.Duration(n) * tick
-		}
-		memory, err := labelled(fmt.Sprintf("/proc/%d/status", pid), "VmRSS:")
+		sum.cpu += cpu
+		memory, err := labelled(fmt.Sprintf("/proc/%d/smaps_rollup", pid), "Pss:")
 		if err != nil {
 			return sum, err
 		}
@@ -48,6 +36,17 @@ func usageOf(pids []int) (sum usage, err error) {
 		sum.memory, sum.written = sum.memory+memory<<10, sum.written+written
 	}
 	return sum, nil
+}
+
+// cpuTime reads a process's CPU clock. The times in /proc count in steps of 10 ms, which is all that
+// an idle backend uses in a second.
+func cpuTime(pid int) (time.Duration, error) {
+	var t unix.Timespec
+	clock := int32(^pid<<3 | 2) // what clock_getcpuclockid(3) returns on Linux
+	if err := unix.ClockGettime(clock, &t); err != nil {
+		return 0, fmt.Errorf("read the CPU time of process %d: %w", pid, err)
+	}
+	return time.Duration(t.Nano()), nil
 }
 
 // labelled returns the number behind a label at the beginning of a line.

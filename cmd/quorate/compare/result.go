@@ -48,8 +48,11 @@ type Fault struct {
 }
 
 // values returns a contender's values of a measure, in the order of their rounds. Of the
-// first one, half picks either half, or both.
+// first one, half picks either half, or both. A contender that broke a promise has none.
 func (r *Result) values(measure string, contender int, half func(again bool) bool) (out []float64) {
+	if r.broken(contender) {
+		return nil
+	}
 	for _, s := range r.Samples {
 		if s.Measure == measure && s.Contender == contender && half(s.Again) {
 			out = append(out, s.Value)

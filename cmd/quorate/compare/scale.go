@@ -46,15 +46,11 @@ func (r *run) measureScale(ctx context.Context, v visit) (err error) {
 			return err
 		}
 		r.note(v, fmt.Sprint("start_", partitions), time.Since(begun).Seconds())
-		plugin, err := n.PluginPID()
+		used, err := r.usageByRole(v, n)
 		if err != nil {
 			return err
 		}
-		used, err := usageOf([]int{n.PID(), plugin})
-		if err != nil {
-			return err
-		}
-		r.note(v, fmt.Sprint("memory_", partitions), float64(used.memory)/1e6)
+		r.note(v, fmt.Sprint("memory_", partitions), float64(used["broker"].memory+used["backend"].memory)/1e6)
 	}
 	begun := time.Now()
 	if _, problem, err := c.Run(ctx, "consensus", "snapshot", "save", filepath.Join(v.folder, "snapshot")); err != nil {

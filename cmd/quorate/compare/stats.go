@@ -1,10 +1,12 @@
 package compare
 
 import (
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"slices"
 
+	"github.com/aclements/go-moremath/mathx"
 	"github.com/aclements/go-moremath/stats"
 )
 
@@ -67,6 +69,9 @@ func differ(a, b []float64) float64 {
 	return r.P
 }
 
+// smallestP is what differ returns for samples of these sizes that do not overlap.
+func smallestP(a, b int) float64 { return 2 / mathx.Choose(a+b, a) }
+
 // holm corrects p-values for their number: among many comparisons some look different by
 // chance.
 func holm(p []float64) []float64 {
@@ -74,15 +79,7 @@ func holm(p []float64) []float64 {
 	for i := range order {
 		order[i] = i
 	}
-	slices.SortFunc(order, func(a, b int) int {
-		switch {
-		case p[a] < p[b]:
-			return -1
-		case p[a] > p[b]:
-			return 1
-		}
-		return 0
-	})
+	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(p[a], p[b]) })
 	corrected, worst := make([]float64, len(p)), 0.0
 	for rank, i := range order {
 		worst = max(worst, min(1, p[i]*float64(len(p)-rank)))

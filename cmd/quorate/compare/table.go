@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -52,13 +53,16 @@ func (f Finding) cell(e Estimate) string {
 func (f Finding) difference(r *Result) string {
 	var out []string
 	for _, p := range f.Pairs {
-		text := "~"
-		if p.Winner >= 0 {
-			text = fmt.Sprintf("%s, %.1f x", r.Contenders[p.Winner].Label, ratio(p.Ratio, 1))
+		if p.Winner < 0 {
+			continue
+		}
+		text := fmt.Sprintf("%s, %.1f x", r.Contenders[p.Winner].Label, ratio(p.Ratio, 1))
+		if len(r.Contenders) > 2 {
+			text += " over " + r.Contenders[p.A+p.B-p.Winner].Label
 		}
 		out = append(out, text)
 	}
-	return strings.Join(out, "; ")
+	return cmp.Or(strings.Join(out, "; "), "~")
 }
 
 // remarks are what a reader should know before the verdict.

@@ -4,26 +4,57 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/quorate/quorate/consensus"
 )
 
 // witness holds a backend to what it has answered: every proposal that it called committed is
-// delivered on every replica, at the index that was told, and no other is in its place.
+// delivered on every replica, at the index that was told, once and in order.
 type witness struct {
+	filler []byte // random, so that a backend gains nothing by compressing
+
 	mu        sync.Mutex
 	serial    uint64
-	committed map[uint64]uint64 // index to serial, as answered
-	delivered []map[uint64]uint64
-	reached   []uint64 // by replica: the last index that was delivered
+	committed map[uint64]uint64 // serial to index, as answered
+	last      uint64            // the highest index in committed
+	replicas  []deliveries
 	moved     chan struct{}
 }
 
-func newWitness(replicas int) *witness {
-	w := &witness{committed: map[uint64]uint64{}, reached: make([]uint64, replicas), moved: make(chan struct{})}
+// deliveries is what one replica has delivered.
+type deliveries struct {
+	index              map[uint64]uint64 // by serial
+	reached, newest    uint64            // the last index and the highest serial
+	doubled, reordered int
+}
+
+func (d *deliveries) add(e consensus.Entry) {
+	d.reached = e.Index
+	if e.Internal || len(e.Data) < 8 {
+		return
+	}
+	serial := binary.BigEndian.Uint64(e.Data)
+	if _, again := d.index[serial]; again {
+		d.doubled++
+		return
+	}
+	if serial < d.newest {
+		d.reordered++
+	}
+	d.index[serial], d.newest = e.Index, max(d.newest, serial)
+}
+
+func newWitness(replicas int, seed uint64) *witness {
+	w := &witness{committed: map[uint64]uint64{}, moved: make(chan struct{})}
+	for random := rand.New(rand.NewPCG(seed, 1)); len(w.filler) < 4<<20; {
+		w.filler = binary.BigEndian.AppendUint64(w.filler, random.Uint64())
+	}
 	for range replicas {
-		w.delivered = append(w.delivered, map[uint64]uint64{})
+		w.replicas = append(w.replicas, deliveries{index: map[uint64]uint64{}})
 	}
 	return w
 }
@@ -34,6 +65,7 @@ func (w *witness) stamp(size int) (data []byte, serial uint64) {
 	defer w.mu.Unlock()
 	w.serial++
 	data = make([]byte, size)
+	copy(data, w.filler[int(w.serial)*size%(len(w.filler)-size):])
 	binary.BigEndian.PutUint64(data, w.serial)
 	return data, w.serial
 }
@@ -42,7 +74,7 @@ func (w *witness) stamp(size int) (data []byte, serial uint64) {
 func (w *witness) answer(serial, index uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.committed[index] = serial
+	w.committed[serial], w.last = index, max(w.last, index)
 }
 
 // watch notes what a replica delivers until ctx ends.
@@ -51,10 +83,7 @@ func (w *witness) watch(ctx context.Context, replica int, client consensus.Clien
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		for _, e := range b.Entries {
-			if !e.Internal && len(e.Data) >= 8 {
-				w.delivered[replica][e.Index] = binary.BigEndian.Uint64(e.Data)
-			}
-			w.reached[replica] = e.Index
+			w.replicas[replica].add(e)
 		}
 		close(w.moved)
 		w.moved = make(chan struct{})
@@ -66,49 +95,39 @@ func (w *witness) watch(ctx context.Context, replica int, client consensus.Clien
 	return err
 }
 
-// judge waits until every replica has delivered what was committed, and returns what is
-// wrong; nothing if all is well.
+// judge waits until every replica has delivered what was committed, and returns the promise that
+// was broken, if any. A wait that is cut short proves nothing, and is an error.
 func (w *witness) judge(ctx context.Context) (string, error) {
 	for {
 		w.mu.Lock()
-		behind, moved := w.behind(), w.moved
+		behind, moved := slices.IndexFunc(w.replicas, func(d deliveries) bool { return d.reached < w.last }), w.moved
 		w.mu.Unlock()
-		if behind == 0 {
-			break
+		if behind < 0 {
+			return w.broken(), nil
 		}
 		select {
 		case <-moved:
+		case <-time.After(patience):
+			return fmt.Sprintf("replica %d does not deliver what was committed", behind+1), nil
 		case <-ctx.Done():
-			return fmt.Sprintf("replica %d does not deliver what was committed", behind), nil
+			return "", ctx.Err()
 		}
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	lost := 0
-	for index, serial := range w.committed {
-		for _, delivered := range w.delivered {
-			if delivered[index] != serial {
-				lost++
-				break
-			}
-		}
-	}
-	if lost > 0 {
-		return fmt.Sprintf("%d of %d committed changes are missing on a replica", lost, len(w.committed)), nil
-	}
-	return "", nil
 }
 
-// behind returns a replica, counted from 1, that has not delivered all that was committed.
-func (w *witness) behind() int {
-	last := uint64(0)
-	for index := range w.committed {
-		last = max(last, index)
-	}
-	for n, reached := range w.reached {
-		if reached < last {
-			return n + 1
+func (w *witness) broken() string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for n, d := range w.replicas {
+		lost := 0
+		for serial, index := range w.committed {
+			if d.index[serial] != index {
+				lost++
+			}
+		}
+		if lost+d.doubled+d.reordered > 0 {
+			return fmt.Sprintf("of %d committed changes, replica %d lost %d, doubled %d and reordered %d", len(w.committed), n+1, lost, d.doubled, d.reordered)
 		}
 	}
-	return 0
+	return ""
 }

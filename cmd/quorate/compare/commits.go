@@ -1,0 +1,108 @@
+package compare
+
+import (
+	"context"
+	"errors"
+	"fmt"
+)
+
+// percentile is a point of the curve of commit latencies.
+type percentile float64
+
+// curve are the points that the report draws; its measures are not compared one by one.
+var curve = []percentile{10, 25, 50, 75, 90, 95, 99}
+
+func (p percentile) key() string { return fmt.Sprintf("commit/%v", float64(p)) }
+
+func (p percentile) of(sorted []float64) float64 {
+	return sorted[int(float64(len(sorted))*float64(p)/100)]
+}
+
+// measureGroup measures a backend without brokers.
+func (r *run) measureGroup(ctx context.Context, v visit) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, 3*patience)
+	defer cancel()
+	g, err := r.source.startGroup(ctx, r.result.Contenders[v.contender], v.dir("group"), r.cfg.Seed)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, g.stop()) }()
+	if _, err := g.propose(ctx, small, 1, window/2); err != nil { // creates its files and opens its connections
+		return err
+	}
+	if err := r.measureCommits(ctx, v, g); err != nil {
+		return err
+	}
+	if r.cfg.asks(bytes) || r.cfg.asks(cost) {
+		if err := errors.Join(r.measureBytes(ctx, v, g, 1, 256), r.measureBytes(ctx, v, g, 16, 64)); err != nil {
+			return err
+		}
+	}
+	wrong, err := g.witness.judge(ctx)
+	if wrong != "" {
+		r.result.Faults = append(r.result.Faults, Fault{Contender: v.contender, Round: v.round, During: "proposals", What: wrong})
+	}
+	return err
+}
+
+func (r *run) measureCommits(ctx context.Context, v visit, g *group) error {
+	hop, err := g.hop(ctx)
+	if err != nil {
+		return err
+	}
+	r.note(v, "hop_p50", hop)
+	term := g.term
+	before, counts := g.syncs(ctx)
+	single, err := g.propose(ctx, small, 1, window)
+	if err != nil {
+		return err
+	}
+	if after, ok := g.syncs(ctx); ok && counts && g.term == term {
+		r.note(v, "syncs", 100*(after-before)/float64(len(single.times)))
+	}
+	r.note(v, "commit_p50", middle(single.times))
+	r.note(v, "commit_p99", percentile(99).of(single.times))
+	r.note(v, "single_rate", single.perSecond)
+	for _, p := range curve {
+		r.note(v, p.key(), p.of(single.times))
+	}
+	busy, err := g.propose(ctx, small, 256, window)
+	if err != nil {
+		return err
+	}
+	r.note(v, "busy_p50", middle(busy.times))
+	r.note(v, "busy_p99", percentile(99).of(busy.times))
+	r.note(v, "commit_rate", busy.perSecond)
+	return nil
+}
+
+func (r *run) measureBytes(ctx context.Context, v visit, g *group, kilobytes, inFlight int) error {
+	size, suffix := kilobytes<<10, fmt.Sprintf("_%dk", kilobytes)
+	single, err := g.propose(ctx, size, 1, window/2)
+	if err != nil {
+		return err
+	}
+	r.note(v, "latency"+suffix, middle(single.times))
+	before, err := usageOf(g.pids)
+	if err != nil {
+		return err
+	}
+	busy, err := g.propose(ctx, size, inFlight, window)
+	if err != nil {
+		return err
+	}
+	r.note(v, "mb"+suffix, busy.perSecond*float64(size)/1e6)
+	if len(g.pids) == 0 {
+		return nil // its CPU time is this process's own
+	}
+	after, err := usageOf(g.pids)
+	if err != nil {
+		return err
+	}
+	committed := float64(len(busy.times) * size)
+	r.note(v, "cpu_gb"+suffix, (after.cpu-before.cpu).Seconds()*1e9/committed)
+	if kilobytes > 1 { // with small proposals, preallocated files would outweigh the data
+		r.note(v, "written", float64(after.written-before.written)/committed)
+	}
+	return nil
+}

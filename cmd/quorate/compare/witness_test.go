@@ -1,0 +1,48 @@
+package compare
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/consensus"
+)
+
+func TestWitness(t *testing.T) {
+	for _, tt := range []struct {
+		name      string
+		indexes   []uint64 // answered for the serials 1, 2, …
+		delivered []uint64 // serials at the indexes 1, 2, …
+		want      string
+	}{
+		{"sound", []uint64{1, 2}, []uint64{1, 2, 3}, ""},
+		{"replaced", []uint64{1, 2}, []uint64{1, 3}, "lost 1, doubled 0 and reordered 0"},
+		{"one index answered twice", []uint64{1, 1}, []uint64{2}, "lost 1, doubled 0 and reordered 0"},
+		{"doubled", []uint64{1, 3}, []uint64{1, 1, 2}, "lost 0, doubled 1 and reordered 0"},
+		{"reordered", []uint64{2, 1}, []uint64{2, 1}, "lost 0, doubled 0 and reordered 1"},
+	} {
+		w := newWitness(1, 1)
+		for i, index := range tt.indexes {
+			w.answer(uint64(i+1), index)
+		}
+		for i, serial := range tt.delivered {
+			w.replicas[0].add(consensus.Entry{Index: uint64(i + 1), Data: binary.BigEndian.AppendUint64(nil, serial)})
+		}
+		got, err := w.judge(t.Context())
+		if err != nil || strings.TrimPrefix(got, "of 2 committed changes, replica 1 ") != tt.want {
+			t.Errorf("%s: got %q, %v, want %q", tt.name, got, err, tt.want)
+		}
+	}
+}
+
+func TestInterruptAccusesNoBackend(t *testing.T) {
+	w := newWitness(1, 1)
+	w.answer(1, 1)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if wrong, err := w.judge(ctx); wrong != "" || !errors.Is(err, context.Canceled) {
+		t.Errorf("got %q, %v", wrong, err)
+	}
+}
