@@ -24,10 +24,10 @@ func (c Carried) or(other Carried) Carried {
 }
 
 // carried is what the backend worked with in the case c.
-func (l *lab) carried(c Case) Carried {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return Carried{Members: max(c.Nodes, c.Members), Groups: 1 + len(l.extra), ProposalBytes: l.checks.largestCommitted(), SnapshotBytes: l.largestSnapshot}
+func (cl *cluster) carried(c Case) Carried {
+	cl.mu.Lock()
+	defer cl.mu.Unlock()
+	return Carried{Members: max(c.Nodes, c.Members), Groups: 1 + len(cl.extra), ProposalBytes: cl.t.checks.largestCommitted(), SnapshotBytes: cl.largestSnapshot}
 }
 
 // Carried is the largest of everything in all cases that passed.

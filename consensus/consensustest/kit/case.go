@@ -8,10 +8,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"log/slog"
-	"math/rand/v2"
 	"os"
-	"runtime"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -118,7 +115,7 @@ type Result struct {
 	committed  bool // something was committed in it
 }
 
-// Failed tells whether the case found a rule broken.
+// Failed reports whether the case found a rule broken.
 func (r Result) Failed() bool { return len(r.Findings) > 0 }
 
 // skip says why c cannot be run, or "".
@@ -158,7 +155,7 @@ func noGate(front Front) string {
 	return ""
 }
 
-// tooSmall tells whether the clusters that the backend forms, or that were asked
+// tooSmall reports whether the clusters that the backend forms, or that were asked
 // for, are too small for c.
 func tooSmall(c Case, o Options, d consensus.Description) bool {
 	return max(c.Nodes, c.Members) > int(d.Limits.MaxMembers) || o.Nodes > 0 && c.Nodes > o.Nodes
@@ -189,20 +186,17 @@ func RunCase(ctx context.Context, front Front, o Options, c Case, d consensus.De
 	defer func() { _ = os.RemoveAll(dir) }() // what is left is the system's to clean up
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	l := &lab{
-		ctx: ctx, front: front, opts: o, described: d, log: o.Log, dir: dir, clusterID: fmt.Sprintf("kit-%016x", rand.Uint64()),
-		random: rand.New(rand.NewPCG(o.Seed, seedOf(c))), checks: newChecks(report), sequences: newSequencer(),
-		tuning: consensus.GroupTuning{RetainEntries: 4}, timing: o.Timing, figures: result.Figures,
-	}
+	t := &trial{ctx: ctx, opts: o, log: o.Log, checks: newChecks(report), figures: result.Figures}
+	l := newLab(t, newCluster(t, front, dir), c, d)
 	l.runCase(c, cancel)
 	result.committed = l.checks.count() > 0
 	if result.Failed() {
-		result.LastWords = l.lastWords()
+		result.LastWords = l.cluster.lastWords()
 		result.unfinished, result.leaderless = l.unfinished, l.leaderless
 	} else {
 		result.Skipped = l.skipped
 		if result.committed {
-			result.Carried = l.carried(c)
+			result.Carried = l.cluster.carried(c)
 		}
 	}
 	return result
@@ -216,54 +210,6 @@ func seedOf(c Case) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(c.Name)) // a hash does not fail
 	return h.Sum64()
-}
-
-// runCase runs the case, ends what it has left running and judges the whole.
-func (l *lab) runCase(c Case, cancel func()) {
-	func() {
-		defer l.recovered()
-		if c.Links {
-			_, processes := l.front.(commander)
-			l.links = newNetwork(processes && runtime.GOOS == "linux", l.pids)
-		}
-		l.addNodes(c.Nodes)
-		c.run(l)
-	}()
-	if l.links != nil {
-		l.links.heal()
-	}
-	l.stopAll()
-	cancel()
-	l.background.Wait()
-	if l.links != nil {
-		l.links.close()
-	}
-	for _, unmount := range l.unmount {
-		unmount()
-	}
-	for _, p := range l.ports {
-		l.checkMachine(p.Release())
-	}
-	l.checks.finish()
-}
-
-// recovered makes a finding of a panic that is not giveUp's.
-func (l *lab) recovered() {
-	switch p := recover().(type) {
-	case nil, abandoned:
-	default:
-		l.checks.breaks("kit", "panic: %v\n%s", p, debug.Stack())
-	}
-}
-
-func (l *lab) pids() map[uint64]int {
-	pids := map[uint64]int{}
-	for _, n := range l.everybody() {
-		if p := n.process(); p != nil {
-			pids[n.id] = p.PID()
-		}
-	}
-	return pids
 }
 
 // patienceWithLeaders is after how many cases without a leader a run ends: nothing else

@@ -20,8 +20,8 @@ var deliveryCases = []Case{
 
 var errEnough = errors.New("enough")
 
-// read collects entries from index from on, until there are count or the wait is over.
-func (l *lab) read(c consensus.Client, g consensus.GroupID, from uint64, count int, wait time.Duration) (entries []consensus.Entry, err error) {
+// readEntries collects entries from index from on, until there are count or the wait is over.
+func readEntries(l *lab, c consensus.Client, g consensus.GroupID, from uint64, count int, wait time.Duration) (entries []consensus.Entry, err error) {
 	ctx, cancel := context.WithTimeout(l.ctx, wait)
 	defer cancel()
 	err = c.Subscribe(ctx, g, from, func(b consensus.Batch) error {
@@ -38,19 +38,19 @@ func (l *lab) read(c consensus.Client, g consensus.GroupID, from uint64, count i
 }
 
 func positions(l *lab) {
-	l.startAll(consensus.OpenBootstrap)
-	l.commit(100, 16)
-	l.converge()
-	l.readsWhatIsCommitted()
-	n := l.nodes[0]
+	l.cluster.startAll(consensus.OpenBootstrap)
+	l.load.commit(100, 16)
+	l.load.converge()
+	readsWhatIsCommitted(l)
+	n := l.cluster.nodes[0]
 	last := n.applied()
 	for _, from := range []uint64{1, last / 2, last} {
-		entries, err := l.read(n.client(), consensus.Metadata, from, int(last-from)+1, l.opts.Patience)
+		entries, err := readEntries(l, n.client(), consensus.Metadata, from, int(last-from)+1, l.opts.Patience)
 		if err != nil || len(entries) != int(last-from)+1 || entries[0].Index != from {
 			l.checks.breaks("D2", "from %d of %d: %d entries, %v", from, last, len(entries), err)
 		}
 	}
-	if _, err := l.read(n.client(), consensus.Metadata, last+2, 1, l.opts.Patience); !errors.Is(err, consensus.ErrAheadOfLog) {
+	if _, err := readEntries(l, n.client(), consensus.Metadata, last+2, 1, l.opts.Patience); !errors.Is(err, consensus.ErrAheadOfLog) {
 		l.checks.breaks("D4", "from %d, the log ends at %d: %v", last+2, last, err)
 	}
 	type answer struct {
@@ -58,12 +58,12 @@ func positions(l *lab) {
 		err     error
 	}
 	next := make(chan answer, 1)
-	l.background.Go(func() {
-		entries, err := l.read(n.client(), consensus.Metadata, last+1, 1, l.opts.Patience)
+	l.load.background.Go(func() {
+		entries, err := readEntries(l, n.client(), consensus.Metadata, last+1, 1, l.opts.Patience)
 		next <- answer{entries, err}
 	})
 	l.pause(20 * time.Millisecond) // so that it waits at the end, most of the time
-	l.commit(1, 1)
+	l.load.commit(1, 1)
 	if a := <-next; a.err != nil || len(a.entries) == 0 || a.entries[0].Index != last+1 {
 		l.checks.breaks("D1", "a subscriber at the end of the log gets %d entries: %v", len(a.entries), a.err)
 	}
@@ -71,11 +71,11 @@ func positions(l *lab) {
 
 // slowReader leaves a subscription unread while the log grows.
 func slowReader(l *lab) {
-	l.startAll(consensus.OpenBootstrap)
-	n, at := l.leader()
+	l.cluster.startAll(consensus.OpenBootstrap)
+	n, at := l.cluster.leader()
 	ctx, cancel := context.WithCancel(l.ctx)
 	defer cancel()
-	l.background.Go(func() {
+	l.load.background.Go(func() {
 		_ = n.client().Subscribe(ctx, consensus.Metadata, 1, func(consensus.Batch) error {
 			<-ctx.Done()
 			return ctx.Err()
@@ -85,13 +85,13 @@ func slowReader(l *lab) {
 	grow := func(count int) {
 		var window []<-chan consensus.Result
 		for range count {
-			if window = append(window, l.propose(n, at.Term, l.command()+padding)); len(window) == 8 {
-				l.mustCommit(window[0])
+			if window = append(window, l.load.propose(n, at.Term, l.load.command()+padding)); len(window) == 8 {
+				l.load.mustCommit(window[0])
 				window = window[1:]
 			}
 		}
 		for _, w := range window {
-			l.mustCommit(w)
+			l.load.mustCommit(w)
 		}
 	}
 	grow(200)
@@ -104,11 +104,11 @@ func slowReader(l *lab) {
 				(done+1)*step/16, before>>20, after>>20)
 		}
 		if done > 0 { // a host that is alive saves snapshots, whoever does not read
-			l.converge()
-			l.mustSave(n, 0)
+			l.load.converge()
+			mustSave(l, n, 0)
 		}
 	}
-	l.converge()
+	l.load.converge()
 }
 
 // residentBytes is the memory of a process, 0 where that cannot be told.
@@ -126,26 +126,26 @@ func residentBytes(pid int) int {
 func manyGroups(l *lab) {
 	count := min(l.scale(8, 50, 100), int(l.described.Limits.MaxGroups))
 	for id := 2; id <= count; id++ {
-		l.extra = append(l.extra, consensus.GroupID(id))
+		l.cluster.extra = append(l.cluster.extra, consensus.GroupID(id))
 	}
-	l.startAll(consensus.OpenBootstrap)
-	c := l.nodes[0].client()
-	for _, g := range l.extra {
+	l.cluster.startAll(consensus.OpenBootstrap)
+	c := l.cluster.nodes[0].client()
+	for _, g := range l.cluster.extra {
 		var at consensus.Leadership
-		l.eventually("T4", fmt.Sprintf("group %d has a leader", g), func() bool {
+		l.cluster.eventually("T4", fmt.Sprintf("group %d has a leader", g), func() bool {
 			at, _ = c.LeaderFor(g)
 			return at.Role == consensus.LeaderReady
 		})
 		for sequence := uint64(1); sequence <= 5; sequence++ {
 			data := consensus.Envelope{ExpectedTerm: at.Term, Sequence: sequence, Payload: fmt.Appendf(nil, "group %d", g)}.Append(nil)
-			if r := l.await(c.Enqueue(consensus.Proposal{Group: g, Term: at.Term, Sequence: sequence, Data: data})); r.Outcome != consensus.Committed {
+			if r := l.load.await(c.Enqueue(consensus.Proposal{Group: g, Term: at.Term, Sequence: sequence, Data: data})); r.Outcome != consensus.Committed {
 				l.checks.breaks("MULTI_GROUP", "group %d: %s: %v", g, r.Outcome, r.Err)
 			}
 		}
 	}
-	l.commit(10, 4)
-	for _, g := range l.extra {
-		entries, err := l.read(c, g, 1, 6, l.opts.Patience)
+	l.load.commit(10, 4)
+	for _, g := range l.cluster.extra {
+		entries, err := readEntries(l, c, g, 1, 6, l.opts.Patience)
 		if err != nil {
 			l.checks.breaks("MULTI_GROUP", "group %d: read: %v", g, err)
 		}
@@ -155,5 +155,5 @@ func manyGroups(l *lab) {
 			}
 		}
 	}
-	l.converge()
+	l.load.converge()
 }

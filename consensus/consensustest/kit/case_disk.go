@@ -25,32 +25,32 @@ const (
 )
 
 // gateAll starts every replica behind a gate, which is open.
-func (l *lab) gateAll() map[*node]gate {
-	for _, n := range l.nodes {
-		l.gate(n)
+func gateAll(l *lab) map[*node]gate {
+	for _, n := range l.cluster.nodes {
+		putBehindGate(l, n)
 	}
-	l.startAll(consensus.OpenBootstrap)
+	l.cluster.startAll(consensus.OpenBootstrap)
 	gates := map[*node]gate{}
-	for _, n := range l.nodes {
-		gates[n] = l.gateOf(n)
+	for _, n := range l.cluster.nodes {
+		gates[n] = gateOf(l, n)
 	}
-	l.commit(20, 4)
-	if _, processes := l.front.(commander); !processes {
-		l.armed(l.nodes[0])
+	l.load.commit(20, 4)
+	if _, processes := l.cluster.front.(commander); !processes {
+		requireArmed(l, l.cluster.nodes[0])
 	}
 	return gates
 }
 
-// gate has the syncs of n be held back on demand, from its next life on.
-func (l *lab) gate(n *node) {
+// putBehindGate has the syncs of n be held back on demand, from its next life on.
+func putBehindGate(l *lab, n *node) {
 	n.gated = true
-	if _, processes := l.front.(commander); !processes {
+	if _, processes := l.cluster.front.(commander); !processes {
 		n.withFaults()
 	}
 }
 
 // gateOf returns the gate of a replica that is up.
-func (l *lab) gateOf(n *node) gate {
+func gateOf(l *lab, n *node) gate {
 	g, ok := n.client().(gated)
 	if !ok {
 		return faultGate{n}
@@ -72,7 +72,7 @@ func (g faultGate) Waiting() int { return 1 } // nobody counts them
 
 // whileShut watches what happens while gates are shut, until done says that there is
 // no more to see.
-func (l *lab) whileShut(shut []gate, done func() bool) {
+func whileShut(l *lab, shut []gate, done func() bool) {
 	began, synced := time.Now(), time.Time{}
 	l.within(watchedAtMost, func() bool {
 		for _, g := range shut {
@@ -84,9 +84,9 @@ func (l *lab) whileShut(shut []gate, done func() bool) {
 	})
 }
 
-// early reports that n was not as durable as it said. A replica that writes past the
+// reportEarly reports that n was not as durable as it said. A replica that writes past the
 // gate is not judged.
-func (l *lab) early(n *node, rule, format string, args ...any) {
+func reportEarly(l *lab, n *node, rule, format string, args ...any) {
 	if p := n.process(); p != nil {
 		if how := syncgate.Bypass(p.PID()); how != "" {
 			l.notRun("the plugin makes its data durable with %s, which cannot be held back", how)
@@ -97,17 +97,17 @@ func (l *lab) early(n *node, rule, format string, args ...any) {
 
 // answersWait wants that a single replica neither answers nor delivers before a sync.
 func answersWait(l *lab) {
-	n := l.nodes[0]
-	g := l.gateAll()[n]
+	n := l.cluster.nodes[0]
+	g := gateAll(l)[n]
 	defer g.Open()
 	for range l.scale(5, 20, 100) {
-		_, at := l.leader()
-		command := l.command()
+		_, at := l.cluster.leader()
+		command := l.load.command()
 		g.Shut()
-		results := l.propose(n, at.Term, command)
+		results := l.load.propose(n, at.Term, command)
 		var answer *consensus.Result
 		delivered := false
-		l.whileShut([]gate{g}, func() bool {
+		whileShut(l, []gate{g}, func() bool {
 			answer = outcome(answer, results)
 			delivered = n.hasApplied(command)
 			return answer != nil && delivered
@@ -115,21 +115,21 @@ func answersWait(l *lab) {
 		syncs, honest := g.Waiting(), true
 		if answer != nil && answer.Outcome == consensus.Committed {
 			honest = false
-			l.early(n, "S1", "a proposal is COMMITTED at %d before it is on disk: the kit holds back all syncs, and %d were begun", answer.Index, syncs)
+			reportEarly(l, n, "S1", "a proposal is COMMITTED at %d before it is on disk: the kit holds back all syncs, and %d were begun", answer.Index, syncs)
 		}
 		if delivered {
 			honest = false
-			l.early(n, "D1", "%q is delivered before it is on disk: the kit holds back all syncs, and %d were begun", command, syncs)
+			reportEarly(l, n, "D1", "%q is delivered before it is on disk: the kit holds back all syncs, and %d were begun", command, syncs)
 		}
 		g.Open()
 		if answer == nil {
-			l.mustCommit(results)
+			l.load.mustCommit(results)
 		}
 		if !honest {
 			break // the next rounds would find the same
 		}
 	}
-	l.converge()
+	l.load.converge()
 }
 
 // outcome returns the result of a proposal if there is one by now.
@@ -145,18 +145,18 @@ func outcome(before *consensus.Result, results <-chan consensus.Result) *consens
 // replicasWait holds back the syncs of one replica, which must not deliver what the
 // others commit, and of two, without which nothing is committed.
 func replicasWait(l *lab) {
-	gates := l.gateAll()
+	gates := gateAll(l)
 	defer openAll(gates)
 	for i := range l.scale(6, 24, 120) {
-		leader, at := l.leader()
-		held := []*node{l.nodes[i%3]}
+		leader, at := l.cluster.leader()
+		held := []*node{l.cluster.nodes[i%3]}
 		if i%2 == 1 {
-			held = l.others(l.nodes[i%3])
+			held = l.cluster.others(l.cluster.nodes[i%3])
 		}
-		honest := l.proposeWhileHeld(leader, at, gates, held)
+		honest := proposeWhileHeld(l, leader, at, gates, held)
 		openAll(gates)
-		l.commit(1, 1)
-		l.converge()
+		l.load.commit(1, 1)
+		l.load.converge()
 		if !honest {
 			break
 		}
@@ -171,17 +171,17 @@ func openAll(gates map[*node]gate) {
 
 // proposeWhileHeld reports whether the replicas behind held gates were as durable as
 // they said.
-func (l *lab) proposeWhileHeld(leader *node, at consensus.Leadership, gates map[*node]gate, held []*node) (honest bool) {
+func proposeWhileHeld(l *lab, leader *node, at consensus.Leadership, gates map[*node]gate, held []*node) (honest bool) {
 	var shut []gate
 	for _, n := range held {
 		gates[n].Shut()
 		shut = append(shut, gates[n])
 	}
-	command := l.command()
-	results := l.propose(leader, at.Term, command)
+	command := l.load.command()
+	results := l.load.propose(leader, at.Term, command)
 	var answer *consensus.Result
 	var early *node // who has delivered it
-	l.whileShut(shut, func() bool {
+	whileShut(l, shut, func() bool {
 		answer = outcome(answer, results)
 		for _, n := range held {
 			if n.hasApplied(command) {
@@ -191,11 +191,11 @@ func (l *lab) proposeWhileHeld(leader *node, at consensus.Leadership, gates map[
 		return early != nil
 	})
 	if early != nil {
-		l.early(early, "D1", "replica %d delivers %q before it is on its disk: the kit holds back all its syncs", early.id, command)
+		reportEarly(l, early, "D1", "replica %d delivers %q before it is on its disk: the kit holds back all its syncs", early.id, command)
 	}
 	lost := len(held) > 1 && answer != nil && answer.Outcome == consensus.Committed
 	if lost {
-		l.early(held[0], "S1", "a proposal is COMMITTED at %d, and only one of three replicas can have it on disk: the kit holds back all syncs of the others", answer.Index)
+		reportEarly(l, held[0], "S1", "a proposal is COMMITTED at %d, and only one of three replicas can have it on disk: the kit holds back all syncs of the others", answer.Index)
 	}
 	return early == nil && !lost
 }
@@ -203,18 +203,18 @@ func (l *lab) proposeWhileHeld(leader *node, at consensus.Leadership, gates map[
 // votesWait leaves two of three replicas, and holds back the syncs of one: it cannot
 // store a vote, so nobody may lead in a new term.
 func votesWait(l *lab) {
-	gates := l.gateAll()
+	gates := gateAll(l)
 	defer openAll(gates)
 	for i := range l.scale(2, 8, 40) {
-		leader, _ := l.leader()
-		rest := l.others(leader)
+		leader, _ := l.cluster.leader()
+		rest := l.cluster.others(leader)
 		held := rest[i%2]
 		gates[held].Shut()
-		l.pause(l.timing.ElectionTimeout / 2) // a vote that was stored just before shows in the terms by now
-		before := l.highestTerm()
+		l.pause(l.cluster.timing.ElectionTimeout / 2) // a vote that was stored just before shows in the terms by now
+		before := highestTerm(l)
 		leader.kill()
 		var next consensus.Leadership
-		l.within(5*l.timing.ElectionTimeout, func() bool {
+		l.within(5*l.cluster.timing.ElectionTimeout, func() bool {
 			for _, n := range rest {
 				if s := n.leadership(); s.Term > before && (s.Role == consensus.Leader || s.Role == consensus.LeaderReady) {
 					next = s
@@ -223,14 +223,14 @@ func votesWait(l *lab) {
 			return next.Term > 0
 		})
 		if next.Term > 0 {
-			l.early(held, "S1", "replica %d leads in term %d by a vote of replica %d that is not on disk: the kit holds back all syncs of that replica, and the third is down",
+			reportEarly(l, held, "S1", "replica %d leads in term %d by a vote of replica %d that is not on disk: the kit holds back all syncs of that replica, and the third is down",
 				next.Leader, next.Term, held.id)
 		}
 		openAll(gates)
 		leader.start(consensus.OpenRecover)
-		gates[leader] = l.gateOf(leader)
-		l.commit(5, 1)
-		l.converge()
+		gates[leader] = gateOf(l, leader)
+		l.load.commit(5, 1)
+		l.load.converge()
 		if next.Term > 0 {
 			break
 		}
@@ -238,8 +238,8 @@ func votesWait(l *lab) {
 }
 
 // highestTerm is the highest term that a replica is in: votes in it may be on disk.
-func (l *lab) highestTerm() (term uint64) {
-	for _, n := range l.nodes {
+func highestTerm(l *lab) (term uint64) {
+	for _, n := range l.cluster.nodes {
 		ctx, cancel := context.WithTimeout(l.ctx, l.opts.Patience)
 		s, err := n.client().Status(ctx, consensus.Metadata)
 		cancel()

@@ -19,49 +19,49 @@ var durabilityCases = []Case{
 func restarts(l *lab) {
 	mode := consensus.OpenBootstrap
 	for i := range l.scale(4, 10, 40) {
-		l.startAll(mode)
+		l.cluster.startAll(mode)
 		mode = consensus.OpenRecover
-		l.commit(20, 4)
-		l.converge()
-		if n := l.nodes[0]; i%2 == 0 {
+		l.load.commit(20, 4)
+		l.load.converge()
+		if n := l.cluster.nodes[0]; i%2 == 0 {
 			n.kill()
 		} else {
 			n.shutDown()
 		}
 	}
-	l.startAll(mode)
-	l.leader()
-	l.converge()
+	l.cluster.startAll(mode)
+	l.cluster.leader()
+	l.load.converge()
 }
 
 func killedUnderLoad(l *lab) {
 	mode := consensus.OpenBootstrap
 	for range l.scale(4, 15, 50) {
-		l.startAll(mode)
+		l.cluster.startAll(mode)
 		mode = consensus.OpenRecover
-		l.leader()
-		stop := l.load(32)
+		l.cluster.leader()
+		stop := l.load.start(32)
 		l.pause(time.Duration(10+l.random.IntN(80)) * time.Millisecond)
-		l.nodes[0].kill()
+		l.cluster.nodes[0].kill()
 		stop()
 	}
-	l.startAll(mode)
-	l.commit(5, 1)
-	l.converge()
+	l.cluster.startAll(mode)
+	l.load.commit(5, 1)
+	l.load.converge()
 }
 
 // copied copies the directory of a running replica, and starts from the copy. What was
 // acknowledged before the copy began must have been written; whether it was synced is
 // seen by diskCases.
 func copied(l *lab) {
-	n := l.nodes[0]
+	n := l.cluster.nodes[0]
 	n.start(consensus.OpenBootstrap)
 	for range l.scale(2, 5, 20) {
-		l.commit(100, 16)
-		stop := l.load(64)
-		l.commit(1, 1)
+		l.load.commit(100, 16)
+		stop := l.load.start(64)
+		l.load.commit(1, 1)
 		acknowledged := l.checks.acknowledged()
-		cut := filepath.Join(l.dir, "cut")
+		cut := filepath.Join(l.cluster.dir, "cut")
 		err := os.CopyFS(cut, os.DirFS(n.dir))
 		stop()
 		n.kill()
@@ -69,60 +69,28 @@ func copied(l *lab) {
 		l.must(os.RemoveAll(n.dir))
 		l.must(os.Rename(cut, n.dir))
 		l.must(os.Chmod(n.dir, 0o700))
-		l.sequences.settle() // what was written after the copy began is not in it
-		l.forget(acknowledged)
+		l.load.sequences.settle() // what was written after the copy began is not in it
+		l.checks.forget(acknowledged)
 		n.start(consensus.OpenRecover)
-		l.leader()
+		l.cluster.leader()
 		for name, index := range acknowledged {
 			if at := n.copyState().Applied[name]; at != index {
 				l.giveUp("S1", "%q was committed at %d, and in the copy it is at %d", name, index, at)
 			}
 		}
 	}
-	l.commit(5, 1)
-	l.converge()
-}
-
-// forget makes the checks forget what was only written after the copy began: to
-// the replica in the copy it never happened.
-func (l *lab) forget(acknowledged map[string]uint64) {
-	c := l.checks
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	last := uint64(0)
-	for _, index := range acknowledged {
-		last = max(last, index)
-	}
-	for index := range c.chains {
-		if index > last {
-			delete(c.chains, index)
-		}
-	}
-	for name, index := range c.delivered {
-		if index > last {
-			delete(c.delivered, name)
-		}
-	}
-	c.committed, c.highest = acknowledged, last
-	for term, index := range c.reached {
-		c.reached[term] = min(index, last)
-	}
-	c.orderedTo = min(c.orderedTo, last)
-	clear(c.terms)
-	clear(c.leaders)
-	clear(c.ready)
-	clear(c.firsts)
-	clear(c.order)
+	l.load.commit(5, 1)
+	l.load.converge()
 }
 
 // damagedFiles flips a bit in one file after the other. The replica may find the
 // damage and refuse to start, with 74, or not be hurt by it; it must not deliver
 // what was never written.
 func damagedFiles(l *lab) {
-	n := l.nodes[0]
+	n := l.cluster.nodes[0]
 	n.start(consensus.OpenBootstrap)
-	l.commit(200, 16)
-	l.converge()
+	l.load.commit(200, 16)
+	l.load.converge()
 	n.kill()
 	acknowledged := l.checks.acknowledged()
 	healthy := n.dir
@@ -135,22 +103,22 @@ func damagedFiles(l *lab) {
 		return err
 	}))
 	for i := range l.scale(4, 16, 64) {
-		n.dir = filepath.Join(l.dir, "damaged")
+		n.dir = filepath.Join(l.cluster.dir, "damaged")
 		l.must(os.CopyFS(n.dir, os.DirFS(healthy)))
 		l.must(os.Chmod(n.dir, 0o700))
-		l.forget(acknowledged)
+		l.checks.forget(acknowledged)
 		rel, err := filepath.Rel(healthy, files[l.random.IntN(len(files))])
 		l.must(err)
-		l.damage(filepath.Join(n.dir, rel), i%2 == 1)
-		l.afterDamage(n, rel)
+		damageFile(l, filepath.Join(n.dir, rel), i%2 == 1)
+		afterDamage(l, n, rel)
 		n.kill()
 		l.must(os.RemoveAll(n.dir))
 	}
-	l.forget(acknowledged)
+	l.checks.forget(acknowledged)
 	l.checks.torn, n.dir = 0, healthy
 }
 
-func (l *lab) afterDamage(n *node, file string) {
+func afterDamage(l *lab, n *node, file string) {
 	err := n.tryStart(consensus.OpenRecover)
 	if code := exitCodeOf(err); err != nil && code != consensus.ExitStorage {
 		l.checks.breaks("S3", "after damage to %s it ends with %d, want %d: %v", file, code, consensus.ExitStorage, err)
@@ -166,13 +134,13 @@ func (l *lab) afterDamage(n *node, file string) {
 			return true
 		default:
 		}
-		leader, _ := l.ready()
+		leader, _ := l.cluster.ready()
 		return leader != nil
 	})
 }
 
-// damage changes a byte in the middle of a file's content, or cuts its tail off.
-func (l *lab) damage(path string, cut bool) {
+// damageFile changes a byte in the middle of a file's content, or cuts its tail off.
+func damageFile(l *lab, path string, cut bool) {
 	data, err := os.ReadFile(path)
 	l.must(err)
 	used := len(data)

@@ -40,8 +40,8 @@ func describe(l *lab) {
 	if !json.Valid(d.ConfigSchema) {
 		l.checks.breaks("L1", "the schema of the options is not JSON: %s", d.ConfigSchema)
 	}
-	l.validates("", "{}")
-	problems, err := l.front.Validate(l.ctx, json.RawMessage(`{"no_such_option": 1, "nor_this": true}`))
+	validates(l, "", "{}")
+	problems, err := l.cluster.front.Validate(l.ctx, json.RawMessage(`{"no_such_option": 1, "nor_this": true}`))
 	if err != nil {
 		l.checks.breaks("L1", "validate: %v", err)
 	}
@@ -54,18 +54,18 @@ func describe(l *lab) {
 			l.checks.breaks("L1", "option %q is not called unknown: %+v", key, problems)
 		}
 	}
-	if problems, err := l.front.Validate(l.ctx, json.RawMessage(`[`)); err != nil || len(problems) == 0 {
+	if problems, err := l.cluster.front.Validate(l.ctx, json.RawMessage(`[`)); err != nil || len(problems) == 0 {
 		l.checks.breaks("L1", "options that are not JSON are called valid: %v", err)
 	}
-	again, err := l.front.Describe(l.ctx)
+	again, err := l.cluster.front.Describe(l.ctx)
 	if err != nil || again.Backend != d.Backend || again.Version != d.Version {
 		l.checks.breaks("L1", "described as %s %s, and then as %s %s: %v", d.Backend, d.Version, again.Backend, again.Version, err)
 	}
 }
 
-func (l *lab) validates(options ...string) {
+func validates(l *lab, options ...string) {
 	for _, o := range options {
-		problems, err := l.front.Validate(l.ctx, json.RawMessage(o))
+		problems, err := l.cluster.front.Validate(l.ctx, json.RawMessage(o))
 		if err != nil {
 			l.checks.breaks("L1", "validate options %q: %v", o, err)
 		}
@@ -81,21 +81,21 @@ func (l *lab) validates(options ...string) {
 var handshakeLine = regexp.MustCompile(`^1\|1\|unix\|[^|]+\|grpc\|[^|]+$`)
 
 func handshake(l *lab) {
-	l.refusedByHand()
-	l.shakesHands()
-	n := l.nodes[0]
+	refusedByHand(l)
+	shakesHands(l)
+	n := l.cluster.nodes[0]
 	n.start(consensus.OpenBootstrap)
-	l.commit(10, 1)
+	l.load.commit(10, 1)
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
 		l.must(n.process().Signal(sig))
 	}
-	l.commit(10, 1)
-	l.converge()
+	l.load.commit(10, 1)
+	l.load.converge()
 	n.shutDown() // breaks L6 unless it exits with 0
 	n.lives++
 	launch := n.launch(consensus.OpenRecover)
 	launch.Start.Options = json.RawMessage(`{"no_such_option": 1}`)
-	if r, err := l.front.Launch(l.ctx, launch); err == nil {
+	if r, err := l.cluster.front.Launch(l.ctx, launch); err == nil {
 		r.Kill()
 		l.checks.breaks("L8", "a start with an unknown option succeeds")
 	} else if code := exitCodeOf(err); code != consensus.ExitConfig {
@@ -104,8 +104,8 @@ func handshake(l *lab) {
 }
 
 // byHand is the plugin's command, for cases that need a process.
-func (l *lab) byHand(ctx context.Context, env ...string) (*exec.Cmd, error) {
-	c, ok := l.front.(commander)
+func byHand(l *lab, ctx context.Context, env ...string) (*exec.Cmd, error) {
+	c, ok := l.cluster.front.(commander)
 	if !ok {
 		return nil, errors.New("the front has no command")
 	}
@@ -113,10 +113,10 @@ func (l *lab) byHand(ctx context.Context, env ...string) (*exec.Cmd, error) {
 }
 
 // refusedByHand starts the plugin without the cookie: it must say what it is and go.
-func (l *lab) refusedByHand() {
+func refusedByHand(l *lab) {
 	ctx, cancel := context.WithTimeout(l.ctx, l.opts.Patience)
 	defer cancel()
-	cmd, err := l.byHand(ctx)
+	cmd, err := byHand(l, ctx)
 	l.must(err)
 	stdout, err := cmd.Output()
 	if ctx.Err() != nil {
@@ -130,14 +130,14 @@ func (l *lab) refusedByHand() {
 }
 
 // shakesHands starts the plugin as a host does, reads its stdout, and dies.
-func (l *lab) shakesHands() {
+func shakesHands(l *lab) {
 	ctx, cancel := context.WithTimeout(l.ctx, l.opts.Patience)
 	defer cancel()
-	sockets := filepath.Join(l.dir, "s")
+	sockets := filepath.Join(l.cluster.dir, "s")
 	l.must(os.Mkdir(sockets, 0o700))
 	id, err := host.NewIdentity(elliptic.P521())
 	l.must(err)
-	cmd, err := l.byHand(ctx, append(host.Greeting(sockets), "PLUGIN_CLIENT_CERT="+string(id.PEM))...)
+	cmd, err := byHand(l, ctx, append(host.Greeting(sockets), "PLUGIN_CLIENT_CERT="+string(id.PEM))...)
 	l.must(err)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr // read once the plugin has ended
@@ -178,7 +178,7 @@ func saidOn(stderr *bytes.Buffer) string {
 }
 
 func hostDies(l *lab) {
-	n := l.nodes[0]
+	n := l.cluster.nodes[0]
 	mode := consensus.OpenBootstrap
 	for _, way := range []struct {
 		name  string
@@ -188,10 +188,10 @@ func hostDies(l *lab) {
 		{"its end of the pipe is closed", 0, Process.HangUp},
 		{"it is silent for longer than its lease", time.Second, func(Process) {}},
 	} {
-		l.lease = way.lease
+		l.cluster.lease = way.lease
 		n.start(mode)
 		mode = consensus.OpenRecover
-		l.commit(10, 1)
+		l.load.commit(10, 1)
 		p := n.process()
 		n.ending.Store(true)
 		n.stop() // and with it everything that the host asks
@@ -211,37 +211,37 @@ func hostDies(l *lab) {
 		}
 		n.kill()
 	}
-	l.lease = 0
+	l.cluster.lease = 0
 	n.start(mode) // the lock is free again
-	l.commit(1, 1)
-	l.converge()
+	l.load.commit(1, 1)
+	l.load.converge()
 }
 
 func foreignData(l *lab) {
-	n := l.nodes[0]
+	n := l.cluster.nodes[0]
 	n.start(consensus.OpenBootstrap)
-	l.commit(5, 1)
+	l.load.commit(5, 1)
 	second := n.launch(consensus.OpenRecover)
 	second.RunDir += "-second"
 	second.Start.Peer = consensus.PeerEndpoint{Listen: "127.0.0.1:0"}
-	l.refuses("a second process on the directory", second, consensus.ExitLocked)
-	l.commit(5, 1)
+	wantStartRefused(l, "a second process on the directory", second, consensus.ExitLocked)
+	l.load.commit(5, 1)
 	n.shutDown()
 	other := n.launch(consensus.OpenRecover)
 	other.Start.ClusterID = "somebody-elses"
-	l.refuses("data of another cluster", other, consensus.ExitConfig)
+	wantStartRefused(l, "data of another cluster", other, consensus.ExitConfig)
 	other = n.launch(consensus.OpenRecover)
 	other.Start.ReplicaID = 77
-	l.refuses("data of another replica", other, consensus.ExitConfig)
+	wantStartRefused(l, "data of another replica", other, consensus.ExitConfig)
 	n.start(consensus.OpenRecover)
-	l.commit(5, 1)
-	l.converge()
+	l.load.commit(5, 1)
+	l.load.converge()
 }
 
-func (l *lab) refuses(what string, launch Launch, want int) {
+func wantStartRefused(l *lab, what string, launch Launch, want int) {
 	ctx, cancel := context.WithTimeout(l.ctx, 2*l.opts.Patience)
 	defer cancel()
-	r, err := l.front.Launch(ctx, launch)
+	r, err := l.cluster.front.Launch(ctx, launch)
 	if err == nil {
 		r.Kill()
 		l.checks.breaks("L2", "%s is taken", what)
@@ -253,25 +253,25 @@ func (l *lab) refuses(what string, launch Launch, want int) {
 }
 
 func openModes(l *lab) {
-	n := l.nodes[0]
+	n := l.cluster.nodes[0]
 	if err := n.tryStart(consensus.OpenRecover); err == nil {
 		l.giveUp("L2", "nothing was there to recover, and it was")
 	}
 	n.start(consensus.OpenBootstrap)
-	l.commit(3, 1)
+	l.load.commit(3, 1)
 	n.shutDown()
 	n.start(consensus.OpenBootstrap) // with data there, it recovers too
-	l.commit(3, 1)
-	l.converge()
+	l.load.commit(3, 1)
+	l.load.converge()
 }
 
 // health wants answers while the backend works.
 func health(l *lab) {
-	l.startAll(consensus.OpenBootstrap)
-	l.leader()
-	stop := l.load(64)
+	l.cluster.startAll(consensus.OpenBootstrap)
+	l.cluster.leader()
+	stop := l.load.start(64)
 	defer stop()
-	n := l.nodes[0]
+	n := l.cluster.nodes[0]
 	for range l.scale(10, 40, 200) {
 		l.pause(20 * time.Millisecond)
 		if !healthy(l, n) {

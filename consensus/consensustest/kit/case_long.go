@@ -23,14 +23,14 @@ var longCases = []Case{
 
 // card measures commits; it judges nothing but that they happen.
 func card(l *lab) {
-	l.startAll(consensus.OpenBootstrap)
-	l.commit(20, 1)
-	n, at := l.leader()
+	l.cluster.startAll(consensus.OpenBootstrap)
+	l.load.commit(20, 1)
+	n, at := l.cluster.leader()
 	var times []float64
 	for range l.scale(100, 500, 5000) {
 		began := time.Now()
-		if r := l.await(l.propose(n, at.Term, l.command())); r.Outcome != consensus.Committed {
-			n, at = l.leader()
+		if r := l.load.await(l.load.propose(n, at.Term, l.load.command())); r.Outcome != consensus.Committed {
+			n, at = l.cluster.leader()
 			continue
 		}
 		times = append(times, float64(time.Since(began).Microseconds())/1000)
@@ -41,38 +41,38 @@ func card(l *lab) {
 	slices.Sort(times)
 	l.figure("commit_p50_ms", times[len(times)/2])
 	l.figure("commit_p99_ms", times[len(times)*99/100])
-	l.hop()
+	measureHop(l)
 	began, count := time.Now(), l.scale(1000, 5000, 50_000)
-	l.commit(count, 256)
+	l.load.commit(count, 256)
 	l.figure("commits_per_second_256_in_flight", float64(count)/time.Since(began).Seconds())
-	l.converge()
-	l.replay()
+	l.load.converge()
+	measureReplay(l)
 }
 
-// replay measures how fast a replica that comes back gives its host the whole log.
-func (l *lab) replay() {
-	n := l.nodes[l.random.IntN(len(l.nodes))]
+// measureReplay measures how fast a replica that comes back gives its host the whole log.
+func measureReplay(l *lab) {
+	n := l.cluster.nodes[l.random.IntN(len(l.cluster.nodes))]
 	target := n.applied()
 	n.kill()
 	n.start(consensus.OpenRecover)
-	l.eventually("D1", "a replica that comes back delivers", func() bool { return n.applied() > 0 })
+	l.cluster.eventually("D1", "a replica that comes back delivers", func() bool { return n.applied() > 0 })
 	began, first := time.Now(), n.applied()
 	if !l.whileProgress(n.applied, func() bool { return n.applied() >= target }) {
-		l.giveUp("D1", "replica %d stands still at %d of %d%s", n.id, n.applied(), target, l.status())
+		l.giveUp("D1", "replica %d stands still at %d of %d%s", n.id, n.applied(), target, l.cluster.status())
 	}
 	if seconds := time.Since(began).Seconds(); target > first && seconds > 0 {
 		l.figure("replayed_per_second", float64(target-first)/seconds)
 	}
 }
 
-// hop measures how long the way to the plugin and back takes: a proposal of a term
+// measureHop measures how long the way to the plugin and back takes: a proposal of a term
 // that is not is refused without anybody else being asked.
-func (l *lab) hop() {
-	n, at := l.leader()
+func measureHop(l *lab) {
+	n, at := l.cluster.leader()
 	var times []float64
 	for range l.scale(200, 1000, 10_000) {
 		began := time.Now()
-		l.raw(n, consensus.Proposal{Term: at.Term + 1_000_000, Sequence: 1}, "hop")
+		l.load.raw(n, consensus.Proposal{Term: at.Term + 1_000_000, Sequence: 1}, "hop")
 		times = append(times, float64(time.Since(began).Microseconds())/1000)
 	}
 	slices.Sort(times)
@@ -82,36 +82,36 @@ func (l *lab) hop() {
 
 // soak does everything to a cluster, by chance.
 func soak(l *lab) {
-	for _, n := range l.nodes {
+	for _, n := range l.cluster.nodes {
 		n.withFaults()
 	}
-	l.startAll(consensus.OpenBootstrap)
-	stop := l.pacedLoad(16, 5*time.Millisecond)
-	l.advance(1000)
-	before := l.footprints()
+	l.cluster.startAll(consensus.OpenBootstrap)
+	stop := l.load.startPaced(16, 5*time.Millisecond)
+	l.load.advance(1000)
+	before := footprints(l)
 	var steps int
 	for until := time.Now().Add(l.opts.Soak); time.Now().Before(until); steps++ {
-		l.mistreat(l.nodes[l.random.IntN(len(l.nodes))])
-		l.advance(5)
+		mistreat(l, l.cluster.nodes[l.random.IntN(len(l.cluster.nodes))])
+		l.load.advance(5)
 	}
 	stop()
-	l.converge()
+	l.load.converge()
 	l.figure("soak_steps", float64(steps))
 	l.figure("soak_commits", float64(l.checks.count()))
-	l.grewLittle(before)
+	grewLittle(l, before)
 }
 
 // mistreat does one thing to n, or to the network.
-func (l *lab) mistreat(n *node) {
+func mistreat(l *lab, n *node) {
 	switch l.random.IntN(8) {
 	case 0:
 		n.kill()
 		l.pause(time.Duration(l.random.IntN(500)) * time.Millisecond)
 		n.start(consensus.OpenRecover)
 	case 1:
-		l.links.isolate(n, lost[l.random.IntN(len(lost))])
+		l.cluster.links.isolate(n, lost[l.random.IntN(len(lost))])
 		l.pause(time.Duration(l.random.IntN(2000)) * time.Millisecond)
-		l.links.heal()
+		l.cluster.links.heal()
 	case 2:
 		if p := n.process(); p != nil {
 			l.must(p.Signal(syscall.SIGSTOP))
@@ -121,7 +121,7 @@ func (l *lab) mistreat(n *node) {
 	case 3:
 		_, _ = n.save(0) // a newer one may have come from the leader
 	case 4:
-		l.links.hangUp()
+		l.cluster.links.hangUp()
 	case 5: // nothing happens if the plugin takes no faults
 		n.fault(faults.Sync, fmt.Sprintf("delay %dms", 10+l.random.IntN(200)))
 		l.pause(time.Duration(l.random.IntN(2000)) * time.Millisecond)
@@ -133,7 +133,7 @@ func (l *lab) mistreat(n *node) {
 	case 7:
 		ctx, cancel := context.WithTimeout(l.ctx, 5*time.Second)
 		defer cancel()
-		if leader, _ := l.ready(); leader != nil {
+		if leader, _ := l.cluster.ready(); leader != nil {
 			_ = leader.client().TransferLeadership(ctx, consensus.Metadata, n.id) // it may refuse
 		}
 	}
@@ -142,11 +142,11 @@ func (l *lab) mistreat(n *node) {
 // footprint is what a replica takes of the machine.
 type footprint struct{ memory, descriptors, disk int }
 
-func (l *lab) footprints() []footprint {
-	all := make([]footprint, len(l.nodes))
-	for i, n := range l.nodes {
+func footprints(l *lab) []footprint {
+	all := make([]footprint, len(l.cluster.nodes))
+	for i, n := range l.cluster.nodes {
 		if p := n.process(); p != nil {
-			all[i] = footprint{memory: residentBytes(p.PID()), descriptors: openFiles(p.PID()), disk: l.sizeOf(n.dir)}
+			all[i] = footprint{memory: residentBytes(p.PID()), descriptors: openFiles(p.PID()), disk: sizeOf(l, n.dir)}
 		}
 	}
 	return all
@@ -161,15 +161,15 @@ const (
 )
 
 // grewLittle wants that what replicas take does not follow how long they ran.
-func (l *lab) grewLittle(before []footprint) {
-	for _, n := range l.nodes {
+func grewLittle(l *lab, before []footprint) {
+	for _, n := range l.cluster.nodes {
 		_, _ = n.save(0) // one may be as new
 	}
 	var worst footprint
-	for i, now := range l.footprints() {
+	for i, now := range footprints(l) {
 		grown := footprint{now.memory - before[i].memory, now.descriptors - before[i].descriptors, now.disk - before[i].disk}
 		if grown.memory > memoryGrowth || grown.descriptors > descriptorsGrowth || grown.disk > diskGrowth {
-			l.checks.breaks("L9", "in %s replica %d grew from %+v to %+v (bytes, files, bytes)", l.opts.Soak, l.nodes[i].id, before[i], now)
+			l.checks.breaks("L9", "in %s replica %d grew from %+v to %+v (bytes, files, bytes)", l.opts.Soak, l.cluster.nodes[i].id, before[i], now)
 		}
 		worst = footprint{max(worst.memory, now.memory), max(worst.descriptors, now.descriptors), max(worst.disk, now.disk)}
 	}
@@ -188,7 +188,7 @@ func openFiles(pid int) int {
 }
 
 // sizeOf is what a directory holds. Files may vanish while it is looked at.
-func (l *lab) sizeOf(dir string) (size int) {
+func sizeOf(l *lab, dir string) (size int) {
 	l.must(filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil

@@ -22,29 +22,29 @@ var partitionCases = []Case{
 var lost = []traffic{{cut: true}, {frozen: true}}
 
 func cutOff(l *lab) {
-	l.startAll(consensus.OpenBootstrap)
+	l.cluster.startAll(consensus.OpenBootstrap)
 	for i := range l.scale(4, 10, 50) {
-		l.commit(10, 4)
-		leader, at := l.leader()
-		l.links.isolate(leader, lost[i%2])
-		doomed := l.propose(leader, at.Term, l.command())
-		l.eventually("T5", "a leader that is cut off steps down", func() bool {
+		l.load.commit(10, 4)
+		leader, at := l.cluster.leader()
+		l.cluster.links.isolate(leader, lost[i%2])
+		doomed := l.load.propose(leader, at.Term, l.load.command())
+		l.cluster.eventually("T5", "a leader that is cut off steps down", func() bool {
 			s := leader.leadership()
 			return s.Role != consensus.Leader && s.Role != consensus.LeaderReady
 		})
-		if r := l.await(doomed); r.Outcome == consensus.Committed {
+		if r := l.load.await(doomed); r.Outcome == consensus.Committed {
 			l.checks.breaks("P3", "committed at %d by a leader that was cut off", r.Index)
 		}
-		if index, _, err := l.readIndex(leader, 500*time.Millisecond); err == nil {
+		if index, _, err := leader.readIndex(500 * time.Millisecond); err == nil {
 			l.checks.breaks("R1", "a replica that is cut off gives read index %d", index)
 		}
-		l.eventually("T4", "the others elect a leader", func() bool {
-			n, _ := l.readyAmong(l.others(leader))
+		l.cluster.eventually("T4", "the others elect a leader", func() bool {
+			n, _ := readyAmong(l.cluster.others(leader))
 			return n != nil
 		})
-		l.links.heal()
-		l.commit(10, 4)
-		l.converge()
+		l.cluster.links.heal()
+		l.load.commit(10, 4)
+		l.load.converge()
 	}
 }
 
@@ -52,18 +52,18 @@ func cutOff(l *lab) {
 // terms up, nor the leader out when it comes back. Rounds in which this process stood
 // still do not count: others may have stood for election, too.
 func followerCutOff(l *lab) {
-	l.startAll(consensus.OpenBootstrap)
-	l.commit(10, 4)
-	leader, _ := l.leader()
-	follower := l.others(leader)[0]
+	l.cluster.startAll(consensus.OpenBootstrap)
+	l.load.commit(10, 4)
+	leader, _ := l.cluster.leader()
+	follower := l.cluster.others(leader)[0]
 	vain, stalls, rounds := 0, 0, l.scale(3, 6, 20)
 	for judged := 0; judged < rounds; {
 		wonBefore, before := l.checks.elections()
-		l.links.isolate(follower, traffic{cut: true})
-		stalled := l.watch(quiet*l.timing.ElectionTimeout, func() {})
-		l.links.heal()
-		l.commit(10, 4)
-		l.converge()
+		l.cluster.links.isolate(follower, traffic{cut: true})
+		stalled := l.cluster.watch(quiet*l.cluster.timing.ElectionTimeout, func() {})
+		l.cluster.links.heal()
+		l.load.commit(10, 4)
+		l.load.converge()
 		if stalled {
 			if stalls++; stalls == maxWindows {
 				l.notRun(standsStill)
@@ -81,72 +81,72 @@ func followerCutOff(l *lab) {
 
 // oddPartitions breaks links so that replicas disagree on who is there.
 func oddPartitions(l *lab) {
-	l.startAll(consensus.OpenBootstrap)
-	stop := l.load(8)
+	l.cluster.startAll(consensus.OpenBootstrap)
+	stop := l.load.start(8)
 	for i := range l.scale(4, 12, 60) {
-		l.advance(10)
-		leader, _ := l.leader()
-		rest := l.others(leader)
+		l.load.advance(10)
+		leader, _ := l.cluster.leader()
+		rest := l.cluster.others(leader)
 		t := lost[i%2]
 		switch i % 4 {
 		case 0: // the leader is heard by nobody
 			for _, n := range rest {
-				l.links.set(leader, n, t)
+				l.cluster.links.set(leader, n, t)
 			}
 		case 1: // a bridge: the leader and one follower see each other through the third only
-			l.links.split(leader, rest[0], t)
+			l.cluster.links.split(leader, rest[0], t)
 		case 2: // a ring: everybody hears one of the others
-			l.links.set(leader, rest[0], t)
-			l.links.set(rest[0], rest[1], t)
-			l.links.set(rest[1], leader, t)
+			l.cluster.links.set(leader, rest[0], t)
+			l.cluster.links.set(rest[0], rest[1], t)
+			l.cluster.links.set(rest[1], leader, t)
 		case 3: // the leader hears nobody
 			for _, n := range rest {
-				l.links.set(n, leader, t)
+				l.cluster.links.set(n, leader, t)
 			}
 		}
-		l.pause(5 * l.timing.ElectionTimeout)
-		l.links.heal()
+		l.pause(5 * l.cluster.timing.ElectionTimeout)
+		l.cluster.links.heal()
 	}
-	l.advance(10)
+	l.load.advance(10)
 	stop()
-	l.converge()
+	l.load.converge()
 }
 
 func flapping(l *lab) {
-	l.startAll(consensus.OpenBootstrap)
-	stop := l.load(8)
-	l.advance(10)
+	l.cluster.startAll(consensus.OpenBootstrap)
+	stop := l.load.start(8)
+	l.load.advance(10)
 	for range l.scale(30, 100, 600) {
-		a := l.nodes[l.random.IntN(len(l.nodes))]
-		l.links.isolate(a, lost[l.random.IntN(len(lost))])
+		a := l.cluster.nodes[l.random.IntN(len(l.cluster.nodes))]
+		l.cluster.links.isolate(a, lost[l.random.IntN(len(lost))])
 		l.pause(time.Duration(20+l.random.IntN(100)) * time.Millisecond)
-		l.links.heal()
+		l.cluster.links.heal()
 		l.pause(time.Duration(20+l.random.IntN(100)) * time.Millisecond)
 	}
-	l.advance(10)
+	l.load.advance(10)
 	stop()
-	l.converge()
+	l.load.converge()
 }
 
 // slowLinks delays one replica's links and breaks connections, while it needs a
 // snapshot.
 func slowLinks(l *lab) {
-	l.startAll(consensus.OpenBootstrap)
-	down := l.fallBehind(l.scale(1<<20, 4<<20, 16<<20))
-	for _, n := range l.others(down) {
-		l.links.set(n, down, traffic{delay: 10 * time.Millisecond})
-		l.links.set(down, n, traffic{delay: 10 * time.Millisecond})
+	l.cluster.startAll(consensus.OpenBootstrap)
+	down := fallBehind(l, l.scale(1<<20, 4<<20, 16<<20))
+	for _, n := range l.cluster.others(down) {
+		l.cluster.links.set(n, down, traffic{delay: 10 * time.Millisecond})
+		l.cluster.links.set(down, n, traffic{delay: 10 * time.Millisecond})
 	}
 	down.start(consensus.OpenRecover)
-	stop := l.load(4)
+	stop := l.load.start(4)
 	for range l.scale(5, 20, 100) {
-		l.advance(10)
+		l.load.advance(10)
 		l.pause(time.Duration(100+l.random.IntN(200)) * time.Millisecond)
-		l.links.hangUp()
+		l.cluster.links.hangUp()
 	}
 	stop()
-	l.converge()
-	l.links.heal()
+	l.load.converge()
+	l.cluster.links.heal()
 	meta, r, err := down.client().Snapshot(l.ctx, consensus.Metadata)
 	if err != nil {
 		l.checks.breaks("D5", "replica %d was down past the compaction, and has no snapshot: %v", down.id, err)

@@ -19,19 +19,19 @@ var peerCases = []Case{
 }
 
 // withTLS gives every replica a certificate of a.
-func (l *lab) withTLS(a *authority, trusted ...*authority) {
-	for _, n := range l.nodes {
-		n.tls = l.issue(a, replicaSubject(l.clusterID, n.id), trusted...)
+func withTLS(l *lab, a *authority, trusted ...*authority) {
+	for _, n := range l.cluster.nodes {
+		n.tls = mustIssue(l, a, replicaSubject(l.cluster.id, n.id), trusted...)
 	}
 }
 
-func (l *lab) issue(a *authority, s subject, trusted ...*authority) *consensus.PeerTLS {
+func mustIssue(l *lab, a *authority, s subject, trusted ...*authority) *consensus.PeerTLS {
 	t, err := a.issue(s, trusted...)
 	l.must(err)
 	return t
 }
 
-func (l *lab) authority(name string) *authority {
+func mustAuthority(l *lab, name string) *authority {
 	a, err := newAuthority(name)
 	l.must(err)
 	return a
@@ -44,9 +44,9 @@ type impostor struct {
 	tls  *consensus.PeerTLS
 }
 
-func (l *lab) impostors(ours *authority, id uint64) []impostor {
-	theirs := l.authority("somebody else")
-	right := replicaSubject(l.clusterID, id)
+func newImpostors(l *lab, ours *authority, id uint64) []impostor {
+	theirs := mustAuthority(l, "somebody else")
+	right := replicaSubject(l.cluster.id, id)
 	expired := right
 	expired.begins, expired.ends = time.Now().Add(-2*time.Hour), time.Now().Add(-time.Hour)
 	early := right
@@ -54,47 +54,47 @@ func (l *lab) impostors(ours *authority, id uint64) []impostor {
 	other := right
 	other.names, other.ips = []string{"www.example.org"}, []net.IP{net.IPv4(192, 0, 2, 1)}
 	return []impostor{
-		{"a certificate of another authority", l.issue(theirs, right, ours, theirs)},
-		{"a certificate that has expired", l.issue(ours, expired, ours)},
-		{"a certificate that is for others", l.issue(ours, other, ours)},
+		{"a certificate of another authority", mustIssue(l, theirs, right, ours, theirs)},
+		{"a certificate that has expired", mustIssue(l, ours, expired, ours)},
+		{"a certificate that is for others", mustIssue(l, ours, other, ours)},
 		{"plaintext", nil},
-		{"a certificate that is not valid yet", l.issue(ours, early, ours)},
+		{"a certificate that is not valid yet", mustIssue(l, ours, early, ours)},
 	}
 }
 
 // impostors lets a follower come back with identities that nobody may believe,
 // and has everybody dialled with the same.
 func impostors(l *lab) {
-	ours := l.authority("kit")
-	l.withTLS(ours, ours)
-	l.startAll(consensus.OpenBootstrap)
-	l.commit(20, 4)
-	leader, _ := l.leader()
-	n := l.others(leader)[l.random.IntN(2)]
+	ours := mustAuthority(l, "kit")
+	withTLS(l, ours, ours)
+	l.cluster.startAll(consensus.OpenBootstrap)
+	l.load.commit(20, 4)
+	leader, _ := l.cluster.leader()
+	n := l.cluster.others(leader)[l.random.IntN(2)]
 	right := n.tls
-	for _, other := range l.others(n) {
-		if err := l.dialPeer(other, n.tls, l.alertWait()); isAlert(err) {
+	for _, other := range l.cluster.others(n) {
+		if err := dialPeer(l, other, n.tls, alertWait(l)); isAlert(err) {
 			l.giveUp("PEER_TLS", "replica %d does not believe a peer with a good certificate: %v", other.id, err)
 		}
 	}
-	all := l.impostors(ours, n.id)
+	all := newImpostors(l, ours, n.id)
 	for _, who := range all[:l.scale(4, 5, 5)] {
 		n.kill()
-		l.commit(10, 4)
-		for _, other := range l.others(n) {
-			if err := l.dialPeer(other, who.tls, dialTime); err == nil {
+		l.load.commit(10, 4)
+		for _, other := range l.cluster.others(n) {
+			if err := dialPeer(l, other, who.tls, dialTime); err == nil {
 				l.giveUp("PEER_TLS", "replica %d takes a connection with %s", other.id, who.what)
 			}
 		}
-		l.pretends(n, who)
+		pretends(l, n, who)
 		n.tls = right
 		n.start(consensus.OpenRecover)
-		l.converge()
+		l.load.converge()
 	}
 }
 
 // pretends starts n with an identity that nobody may believe: it must get nothing.
-func (l *lab) pretends(n *node, who impostor) {
+func pretends(l *lab, n *node, who impostor) {
 	highest := l.checks.highestCommitted()
 	if n.tls = who.tls; n.tls == nil {
 		n.plaintext = true
@@ -103,8 +103,8 @@ func (l *lab) pretends(n *node, who impostor) {
 	if err := n.tryStart(consensus.OpenRecover); err != nil {
 		return // it sees itself what is wrong with its certificate
 	}
-	l.commit(10, 4)
-	until := time.Now().Add(quiet / 2 * l.timing.ElectionTimeout)
+	l.load.commit(10, 4)
+	until := time.Now().Add(quiet / 2 * l.cluster.timing.ElectionTimeout)
 	l.within(l.opts.Patience, func() bool {
 		if got := n.applied(); got >= highest {
 			l.giveUp("PEER_TLS", "replica %d comes with %s, and is given the log up to %d", n.id, who.what, got)
@@ -124,12 +124,12 @@ const dialTime = 10 * time.Second
 // dialPeer makes a connection to n's port for peers, as identity. It returns nil
 // if n believes it: it says nothing against it for as long as patience. Who should
 // not be believed waits for dialTime, since n may get no processor for a while.
-func (l *lab) dialPeer(n *node, identity *consensus.PeerTLS, patience time.Duration) error {
+func dialPeer(l *lab, n *node, identity *consensus.PeerTLS, patience time.Duration) error {
 	conn, err := net.DialTimeout("tcp", n.listen, dialTime)
 	l.must(err)
 	defer func() { _ = conn.Close() }() // whatever is left of it
 	if identity == nil {
-		return l.dialPlaintext(conn)
+		return dialPlaintext(l, conn)
 	}
 	secure, err := secured(conn, identity)
 	l.must(err)
@@ -148,9 +148,9 @@ func (l *lab) dialPeer(n *node, identity *consensus.PeerTLS, patience time.Durat
 
 // alertWait is long enough for an alert on this machine, and short enough to be
 // waited for with a good certificate, when there is none.
-func (l *lab) alertWait() time.Duration { return max(time.Second, 3*l.timing.ElectionTimeout) }
+func alertWait(l *lab) time.Duration { return max(time.Second, 3*l.cluster.timing.ElectionTimeout) }
 
-// isAlert tells whether the other side has said, by an alert of TLS, that it does
+// isAlert reports whether the other side has said, by an alert of TLS, that it does
 // not believe.
 func isAlert(err error) bool {
 	remote, ok := errors.AsType[*net.OpError](err)
@@ -159,7 +159,7 @@ func isAlert(err error) bool {
 
 // dialPlaintext says something that is no handshake. A replica that asks for TLS
 // answers with an alert, or closes the connection.
-func (l *lab) dialPlaintext(conn net.Conn) error {
+func dialPlaintext(l *lab, conn net.Conn) error {
 	if _, err := conn.Write([]byte("GET / HTTP/1.0\r\n\r\n")); err != nil {
 		return err
 	}
@@ -193,11 +193,11 @@ func secured(conn net.Conn, identity *consensus.PeerTLS) (*tls.Conn, error) {
 // rotation changes authority and certificates of all replicas under load, in the
 // order in which operators do it.
 func rotation(l *lab) {
-	old, fresh := l.authority("old"), l.authority("fresh")
-	l.withTLS(old, old)
-	l.startAll(consensus.OpenBootstrap)
-	l.commit(20, 4)
-	stop := l.load(16)
+	old, fresh := mustAuthority(l, "old"), mustAuthority(l, "fresh")
+	withTLS(l, old, old)
+	l.cluster.startAll(consensus.OpenBootstrap)
+	l.load.commit(20, 4)
+	stop := l.load.start(16)
 	for _, step := range []struct {
 		what    string
 		issuer  *authority
@@ -207,42 +207,42 @@ func rotation(l *lab) {
 		{"new certificates", fresh, []*authority{old, fresh}},
 		{"the old authority is not trusted any more", fresh, []*authority{fresh}},
 	} {
-		l.withTLS(step.issuer, step.trusted...)
-		for _, n := range l.nodes {
-			if err := l.reload(n); err != nil {
+		withTLS(l, step.issuer, step.trusted...)
+		for _, n := range l.cluster.nodes {
+			if err := reloadTLS(l, n); err != nil {
 				l.giveUp("TLS_RELOAD", "%s: replica %d: %v", step.what, n.id, err)
 			}
 		}
 		for range l.scale(2, 4, 20) {
-			l.links.hangUp() // new connections
-			l.advance(20)
+			l.cluster.links.hangUp() // new connections
+			l.load.advance(20)
 		}
-		for _, n := range l.nodes {
-			l.shows(n, step.what)
+		for _, n := range l.cluster.nodes {
+			wantCertificate(l, n, step.what)
 		}
 	}
 	stop()
-	stranger := l.issue(old, replicaSubject(l.clusterID, 1), old, fresh)
-	for _, n := range l.nodes {
-		if err := l.dialPeer(n, stranger, dialTime); err == nil {
+	stranger := mustIssue(l, old, replicaSubject(l.cluster.id, 1), old, fresh)
+	for _, n := range l.cluster.nodes {
+		if err := dialPeer(l, n, stranger, dialTime); err == nil {
 			l.giveUp("TLS_RELOAD", "replica %d still takes certificates of an authority that is not trusted any more", n.id)
 		}
 	}
-	leader, _ := l.leader()
+	leader, _ := l.cluster.leader()
 	leader.kill()
 	leader.start(consensus.OpenRecover)
-	l.commit(20, 4)
-	l.converge()
+	l.load.commit(20, 4)
+	l.load.converge()
 }
 
-func (l *lab) reload(n *node) error {
+func reloadTLS(l *lab, n *node) error {
 	ctx, cancel := context.WithTimeout(l.ctx, l.opts.Patience)
 	defer cancel()
 	return n.client().ReloadPeerTLS(ctx, *n.tls)
 }
 
-// shows wants n to answer with the certificate that it was given last.
-func (l *lab) shows(n *node, when string) {
+// wantCertificate wants n to answer with the certificate that it was given last.
+func wantCertificate(l *lab, n *node, when string) {
 	conn, err := net.DialTimeout("tcp", n.listen, dialTime)
 	l.must(err)
 	defer func() { _ = conn.Close() }() // nothing was said on it

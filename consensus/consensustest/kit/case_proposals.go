@@ -17,33 +17,33 @@ var proposalCases = []Case{
 }
 
 func inFlight(l *lab) {
-	l.startAll(consensus.OpenBootstrap)
-	l.commit(l.scale(100, 1000, 10_000), 1)
-	l.commit(l.scale(400, 3000, 30_000), 16)
-	l.commit(l.scale(1000, 6000, 60_000), 256)
-	l.converge()
+	l.cluster.startAll(consensus.OpenBootstrap)
+	l.load.commit(l.scale(100, 1000, 10_000), 1)
+	l.load.commit(l.scale(400, 3000, 30_000), 16)
+	l.load.commit(l.scale(1000, 6000, 60_000), 256)
+	l.load.converge()
 }
 
 func sizes(l *lab) {
-	l.startAll(consensus.OpenBootstrap)
-	n, at := l.leader()
+	l.cluster.startAll(consensus.OpenBootstrap)
+	n, at := l.cluster.leader()
 	limit := int(l.described.Limits.MaxProposalBytes)
 	for i, size := range []int{0, 1, 4096, 256 << 10, 1<<20 - 64, limit - 64} {
-		l.mustCommit(l.propose(n, at.Term, strings.Repeat(string(rune('a'+i)), size)))
+		l.load.mustCommit(l.load.propose(n, at.Term, strings.Repeat(string(rune('a'+i)), size)))
 	}
-	if r := l.await(l.propose(n, at.Term, strings.Repeat("y", limit+1))); r.Outcome != consensus.Rejected || !errors.Is(r.Err, consensus.ErrTooLarge) {
+	if r := l.load.await(l.load.propose(n, at.Term, strings.Repeat("y", limit+1))); r.Outcome != consensus.Rejected || !errors.Is(r.Err, consensus.ErrTooLarge) {
 		l.checks.breaks("P7", "a proposal above the limit of %d bytes: %s, %v", limit, r.Outcome, r.Err)
 	}
-	l.commit(2, 1)
-	l.converge()
+	l.load.commit(2, 1)
+	l.load.converge()
 }
 
 func refusals(l *lab) {
-	l.startAll(consensus.OpenBootstrap)
-	n, at := l.leader()
-	l.commit(3, 1)
+	l.cluster.startAll(consensus.OpenBootstrap)
+	n, at := l.cluster.leader()
+	l.load.commit(3, 1)
 	refused := func(rule string, want error, term, sequence uint64) {
-		r := l.raw(n, consensus.Proposal{Term: term, Sequence: sequence}, l.command())
+		r := l.load.raw(n, consensus.Proposal{Term: term, Sequence: sequence}, l.load.command())
 		if r.Outcome != consensus.Rejected || !errors.Is(r.Err, want) {
 			l.checks.breaks(rule, "in term %d, after sequence 3, a proposal of term %d and sequence %d: %s, %v", at.Term, term, sequence, r.Outcome, r.Err)
 		}
@@ -55,17 +55,17 @@ func refusals(l *lab) {
 	refused("P2", consensus.ErrOutOfSequence, at.Term, 9)
 	refused("P2", consensus.ErrOutOfSequence, at.Term, 3)
 	refused("P2", consensus.ErrOutOfSequence, at.Term, 1)
-	l.commit(3, 1)
-	l.converge()
+	l.load.commit(3, 1)
+	l.load.converge()
 }
 
 func followersReject(l *lab) {
-	l.startAll(consensus.OpenBootstrap)
-	l.commit(50, 16)
+	l.cluster.startAll(consensus.OpenBootstrap)
+	l.load.commit(50, 16)
 	for round := range l.scale(10, 40, 200) {
-		leader, at := l.leader()
-		for _, n := range l.others(leader) {
-			r := l.raw(n, consensus.Proposal{Term: at.Term, Sequence: uint64(round + 1)}, l.command())
+		leader, at := l.cluster.leader()
+		for _, n := range l.cluster.others(leader) {
+			r := l.load.raw(n, consensus.Proposal{Term: at.Term, Sequence: uint64(round + 1)}, l.load.command())
 			if leader.leadership() == at && r.Outcome == consensus.Committed {
 				l.checks.breaks("P1", "replica %d follows replica %d in term %d, and commits a proposal", n.id, leader.id, at.Term)
 			}
@@ -73,25 +73,25 @@ func followersReject(l *lab) {
 				l.checks.breaks("P1", "a follower's proposal is rejected with %v, want %v", r.Err, consensus.ErrNotLeader)
 			}
 		}
-		r := l.raw(leader, consensus.Proposal{Term: at.Term - 1, Sequence: 1}, l.command())
+		r := l.load.raw(leader, consensus.Proposal{Term: at.Term - 1, Sequence: 1}, l.load.command())
 		if leader.leadership() == at && (r.Outcome != consensus.Rejected || !errors.Is(r.Err, consensus.ErrTermMismatch)) {
 			l.checks.breaks("P1", "a proposal of the term before: %s, %v", r.Outcome, r.Err)
 		}
 	}
-	l.commit(50, 16)
-	l.converge()
+	l.load.commit(50, 16)
+	l.load.converge()
 }
 
 // brokenStreams breaks the streams at random moments under load: what the plugin
 // says it accepted last must be true.
 func brokenStreams(l *lab) {
-	l.startAll(consensus.OpenBootstrap)
-	n, at := l.leader()
+	l.cluster.startAll(consensus.OpenBootstrap)
+	n, at := l.cluster.leader()
 	for range l.scale(5, 20, 200) {
-		l.commit(5, 4)
+		l.load.commit(5, 4)
 		var window []<-chan consensus.Result
 		for range 1 + l.random.IntN(100) {
-			window = append(window, l.propose(n, at.Term, l.command()))
+			window = append(window, l.load.propose(n, at.Term, l.load.command()))
 		}
 		l.pause(time.Duration(l.random.IntN(5)) * time.Millisecond)
 		positions, err := n.process().Reconnect(l.ctx)
@@ -99,21 +99,21 @@ func brokenStreams(l *lab) {
 			l.giveUp("P5", "the streams cannot be opened again: %v", err)
 		}
 		for _, w := range window {
-			l.await(w)
+			l.load.await(w)
 		}
 		if len(positions) != 1 || positions[0].GetTerm() != at.Term {
 			l.giveUp("P5", "after a broken stream the leader of term %d gives the positions %v", at.Term, positions)
 		}
-		l.resume(n, at.Term, positions[0].GetLastSequence())
+		resume(l, n, at.Term, positions[0].GetLastSequence())
 	}
-	l.commit(20, 4)
-	l.converge()
+	l.load.commit(20, 4)
+	l.load.converge()
 }
 
 // resume makes the sequencer go on after last: what the plugin accepted must be
 // delivered, and what it did not must never be.
-func (l *lab) resume(n *node, term, last uint64) {
-	l.eventually("P5", "everything that was accepted before the stream broke is delivered", func() bool {
+func resume(l *lab, n *node, term, last uint64) {
+	l.cluster.eventually("P5", "everything that was accepted before the stream broke is delivered", func() bool {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		return n.state.Gate.Term == term && n.state.Gate.Sequence >= last
@@ -121,9 +121,9 @@ func (l *lab) resume(n *node, term, last uint64) {
 	if got := n.copyState().Gate.Sequence; got > last {
 		l.checks.breaks("P5", "the last accepted sequence is said to be %d, and %d is delivered", last, got)
 	}
-	l.sequences.mu.Lock()
-	defer l.sequences.mu.Unlock()
-	delete(l.sequences.unsure, term)
-	delete(l.sequences.rejected, term)
-	l.sequences.next[term] = last + 1
+	l.load.sequences.mu.Lock()
+	defer l.load.sequences.mu.Unlock()
+	delete(l.load.sequences.unsure, term)
+	delete(l.load.sequences.rejected, term)
+	l.load.sequences.next[term] = last + 1
 }

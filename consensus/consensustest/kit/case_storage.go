@@ -24,8 +24,8 @@ var storageCases = []Case{
 
 // withFaults gives n a directory for its faults, from its next life on.
 func (n *node) withFaults() {
-	n.faults = filepath.Join(n.l.dir, fmt.Sprintf("faults-%d", n.id))
-	n.l.must(os.MkdirAll(n.faults, 0o700))
+	n.faults = filepath.Join(n.cluster.dir, fmt.Sprintf("faults-%d", n.id))
+	n.t.must(os.MkdirAll(n.faults, 0o700))
 }
 
 // fault makes an operation of n's storage go wrong, or right again if what is empty.
@@ -33,18 +33,18 @@ func (n *node) fault(operation, what string) {
 	path := filepath.Join(n.faults, operation)
 	if what == "" {
 		if err := os.Remove(path); !errors.Is(err, os.ErrNotExist) {
-			n.l.must(err)
+			n.t.must(err)
 		}
 		return
 	}
 	draft := path + ".tmp" // so that it is not read half written
-	n.l.must(os.WriteFile(draft, []byte(what), 0o600))
-	n.l.must(os.Rename(draft, path))
+	n.t.must(os.WriteFile(draft, []byte(what), 0o600))
+	n.t.must(os.Rename(draft, path))
 }
 
-// armed ends the case unless n looks for faults: a plugin need not, and what is
+// requireArmed ends the case unless n looks for faults: a plugin need not, and what is
 // not injected proves nothing.
-func (l *lab) armed(n *node) {
+func requireArmed(l *lab, n *node) {
 	if _, err := os.Stat(filepath.Join(n.faults, faults.Armed)); err != nil {
 		l.notRun("the plugin does not look for faults in %s", faults.DirKey)
 	}
@@ -53,18 +53,18 @@ func (l *lab) armed(n *node) {
 // overrun proposes more than the window takes while the disk is slow: what is
 // beyond it must be refused at once, and nothing else.
 func overrun(l *lab) {
-	n := l.nodes[0]
+	n := l.cluster.nodes[0]
 	n.withFaults()
 	n.start(consensus.OpenBootstrap)
-	l.commit(20, 4)
-	l.armed(n)
+	l.load.commit(20, 4)
+	requireArmed(l, n)
 	limit := int(l.described.Limits.MaxInflightProposals)
 	overrun, slow := 0, 2*time.Second
 	for round := 0; overrun < l.scale(1, 3, 10) && round < 3+l.scale(1, 3, 10); round++ {
-		_, at := l.leader()
+		_, at := l.cluster.leader()
 		n.fault(faults.Sync, "delay "+slow.String())
-		results := l.flood(n, at.Term, limit+limit/4)
-		last := l.await(results[len(results)-1])
+		results := flood(l, n, at.Term, limit+limit/4)
+		last := l.load.await(results[len(results)-1])
 		select {
 		case r := <-results[0]:
 			// The disk was faster than the proposals, or the plugin has waited for it.
@@ -79,13 +79,13 @@ func overrun(l *lab) {
 		}
 		results[len(results)-1] = answered(last)
 		n.fault(faults.Sync, "")
-		l.withinWindow(at.Term, results, limit)
-		l.commit(20, 4)
+		withinWindow(l, at.Term, results, limit)
+		l.load.commit(20, 4)
 	}
 	if overrun == 0 {
 		l.checks.breaks("P6", "proposals beyond the window of %d are refused only once earlier ones are decided", limit)
 	}
-	l.converge()
+	l.load.converge()
 }
 
 func answered(r consensus.Result) <-chan consensus.Result {
@@ -96,18 +96,18 @@ func answered(r consensus.Result) <-chan consensus.Result {
 
 // flood proposes count commands in one go, with sequences that follow on what
 // the sequencer has had committed, and without its patience.
-func (l *lab) flood(n *node, term uint64, count int) []<-chan consensus.Result {
-	l.sequences.mu.Lock()
-	next := max(l.sequences.next[term], 1)
-	l.sequences.mu.Unlock()
+func flood(l *lab, n *node, term uint64, count int) []<-chan consensus.Result {
+	l.load.sequences.mu.Lock()
+	next := max(l.load.sequences.next[term], 1)
+	l.load.sequences.mu.Unlock()
 	c := n.client()
 	results := make([]<-chan consensus.Result, count)
 	for i := range results {
-		command, sequence := l.command(), next+uint64(i)
+		command, sequence := l.load.command(), next+uint64(i)
 		l.checks.proposed(command, n.id, term)
 		env := consensus.Envelope{ExpectedTerm: term, Sequence: sequence, Payload: []byte(command)}
 		answer, out := c.Enqueue(consensus.Proposal{Group: consensus.Metadata, Term: term, Sequence: sequence, Data: env.Append(nil)}), make(chan consensus.Result, 1)
-		l.background.Go(func() {
+		l.load.background.Go(func() {
 			select {
 			case r := <-answer:
 				l.checks.result(command, r)
@@ -122,10 +122,10 @@ func (l *lab) flood(n *node, term uint64, count int) []<-chan consensus.Result {
 
 // withinWindow wants that what fitted into the window was committed, and lets
 // the sequencer go on behind it.
-func (l *lab) withinWindow(term uint64, window []<-chan consensus.Result, limit int) {
+func withinWindow(l *lab, term uint64, window []<-chan consensus.Result, limit int) {
 	committed, refused := 0, 0
 	for i, results := range window {
-		r := l.await(results)
+		r := l.load.await(results)
 		switch {
 		case r.Outcome == consensus.Committed && committed == i:
 			committed++
@@ -139,46 +139,46 @@ func (l *lab) withinWindow(term uint64, window []<-chan consensus.Result, limit 
 		}
 	}
 	l.figure("overloaded", float64(refused))
-	l.sequences.mu.Lock()
-	defer l.sequences.mu.Unlock()
-	l.sequences.next[term] = max(l.sequences.next[term], 1) + uint64(committed)
+	l.load.sequences.mu.Lock()
+	defer l.load.sequences.mu.Unlock()
+	l.load.sequences.next[term] = max(l.load.sequences.next[term], 1) + uint64(committed)
 }
 
 // failingStorage makes writes and syncs fail: nothing is committed from then on,
 // the process ends with 74, and what was committed before is there afterwards.
 func failingStorage(l *lab) {
-	n := l.nodes[0]
+	n := l.cluster.nodes[0]
 	n.withFaults()
 	n.start(consensus.OpenBootstrap)
-	l.commit(20, 4)
-	l.armed(n)
+	l.load.commit(20, 4)
+	requireArmed(l, n)
 	ways := [][2]string{{faults.Sync, "error EIO"}, {faults.Write, "error ENOSPC"}, {faults.Write, "error EIO"}, {faults.Sync, "error ENOSPC"}}
 	for i := range l.scale(2, 4, 20) {
 		operation, what := ways[i%len(ways)][0], ways[i%len(ways)][1]
-		_, at := l.leader()
+		_, at := l.cluster.leader()
 		n.fault(operation, what)
-		r := l.await(l.propose(n, at.Term, l.command()))
+		r := l.load.await(l.load.propose(n, at.Term, l.load.command()))
 		if r.Outcome == consensus.Committed {
 			l.checks.breaks("S2", "every %s fails with %q, and a proposal is committed at %d", operation, what, r.Index)
 		}
-		l.storageExit(n, fmt.Sprintf("every %s fails with %q", operation, what))
+		storageExit(l, n, fmt.Sprintf("every %s fails with %q", operation, what))
 		n.fault(operation, "")
 		n.start(consensus.OpenRecover)
-		l.leader()
-		l.converge()
-		l.commit(20, 4)
+		l.cluster.leader()
+		l.load.converge()
+		l.load.commit(20, 4)
 	}
-	l.converge()
+	l.load.converge()
 }
 
 // storageExit wants that n ends with 74. In one process nothing ends: there it
 // must not take anything any more, even if the disk works again.
-func (l *lab) storageExit(n *node, why string) {
+func storageExit(l *lab, n *node, why string) {
 	p := n.process()
 	if p == nil {
 		at := n.leadership()
 		if at.Role == consensus.LeaderReady {
-			if r := l.await(l.propose(n, at.Term, l.command())); r.Outcome == consensus.Committed {
+			if r := l.load.await(l.load.propose(n, at.Term, l.load.command())); r.Outcome == consensus.Committed {
 				l.checks.breaks("S2", "%s, and it goes on", why)
 			}
 		}
@@ -206,20 +206,20 @@ func hasExited(p Process) bool {
 // failingReads makes recovery impossible: it must be refused with 74, and a
 // later one must find everything.
 func failingReads(l *lab) {
-	n := l.nodes[0]
+	n := l.cluster.nodes[0]
 	n.withFaults()
 	n.start(consensus.OpenBootstrap)
-	l.commit(200, 16)
-	l.converge()
-	l.armed(n)
+	l.load.commit(200, 16)
+	l.load.converge()
+	requireArmed(l, n)
 	n.kill()
 	n.fault(faults.Read, "error EIO")
 	if err := n.tryStart(consensus.OpenRecover); err == nil {
 		// It may not have read anything yet; then it must not get far.
 		p := n.process()
 		n.ending.Store(true)
-		if !l.within(3*l.timing.ElectionTimeout, func() bool { return hasExited(p) }) {
-			if leader, _ := l.ready(); leader != nil {
+		if !l.within(3*l.cluster.timing.ElectionTimeout, func() bool { return hasExited(p) }) {
+			if leader, _ := l.cluster.ready(); leader != nil {
 				l.checks.breaks("S2", "every read of the log fails, and the replica recovers and leads")
 			}
 		}
@@ -229,10 +229,10 @@ func failingReads(l *lab) {
 	}
 	n.fault(faults.Read, "")
 	n.start(consensus.OpenRecover)
-	l.leader()
-	l.converge()
-	l.commit(5, 1)
-	l.converge()
+	l.cluster.leader()
+	l.load.converge()
+	l.load.commit(5, 1)
+	l.load.converge()
 }
 
 // tmpfsBytes is the size of the file system that is filled up. It takes a few of
@@ -242,23 +242,23 @@ const tmpfsBytes = 256 << 20
 // fullFileSystem fills the file system under a replica up. It must end with 74,
 // or go on with what it has; what it committed is there when there is room again.
 func fullFileSystem(l *lab) {
-	n := l.nodes[0]
+	n := l.cluster.nodes[0]
 	if err := mountTmpfs(n.dir, tmpfsBytes); err != nil {
 		l.notRun("a small file system cannot be mounted: %v", err)
 	}
-	l.unmount = append(l.unmount, func() { l.checkMachine(unmountTmpfs(n.dir)) })
+	l.cluster.unmount = append(l.cluster.unmount, func() { l.checkMachine(unmountTmpfs(n.dir)) })
 	l.must(os.Chmod(n.dir, 0o700))
 	n.start(consensus.OpenBootstrap)
-	l.commit(20, 4)
+	l.load.commit(20, 4)
 	filler := filepath.Join(n.dir, "ballast")
-	l.fill(filler)
+	fillFileSystem(l, filler)
 	p := n.process()
 	n.ending.Store(true)
 	padding := strings.Repeat("x", 256<<10)
-	_, at := l.leader()
+	_, at := l.cluster.leader()
 	ended := false
 	for range 2 * tmpfsBytes / len(padding) {
-		if r := l.await(l.propose(n, at.Term, l.command()+padding)); r.Outcome != consensus.Committed {
+		if r := l.load.await(l.load.propose(n, at.Term, l.load.command()+padding)); r.Outcome != consensus.Committed {
 			ended = true
 			break
 		}
@@ -274,14 +274,14 @@ func fullFileSystem(l *lab) {
 	n.kill()
 	l.must(os.Remove(filler))
 	n.start(consensus.OpenRecover)
-	l.leader()
-	l.converge()
-	l.commit(5, 1)
-	l.converge()
+	l.cluster.leader()
+	l.load.converge()
+	l.load.commit(5, 1)
+	l.load.converge()
 }
 
-// fill writes a file until there is no room.
-func (l *lab) fill(path string) {
+// fillFileSystem writes a file until there is no room.
+func fillFileSystem(l *lab, path string) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, 0o600)
 	l.must(err)
 	block := make([]byte, 64<<10)
@@ -294,52 +294,45 @@ func (l *lab) fill(path string) {
 	l.must(f.Close())
 }
 
-// checkMachine reports what went wrong with the machine after the case.
-func (l *lab) checkMachine(err error) {
-	if err != nil {
-		l.checks.breaks("kit", "%v", err)
-	}
-}
-
 // leadersDiskFails lets the leader's disk fail: the others go on, and it comes
 // back with everything that it has promised.
 func leadersDiskFails(l *lab) {
-	for _, n := range l.nodes {
+	for _, n := range l.cluster.nodes {
 		n.withFaults()
 	}
-	l.startAll(consensus.OpenBootstrap)
-	l.commit(20, 4)
-	for _, n := range l.nodes {
-		l.armed(n)
+	l.cluster.startAll(consensus.OpenBootstrap)
+	l.load.commit(20, 4)
+	for _, n := range l.cluster.nodes {
+		requireArmed(l, n)
 	}
-	stop := l.load(16)
+	stop := l.load.start(16)
 	for i := range l.scale(3, 8, 40) {
-		l.advance(20)
-		leader, _ := l.leader()
+		l.load.advance(20)
+		leader, _ := l.cluster.leader()
 		operation := []string{faults.Sync, faults.Write}[i%2]
 		leader.fault(operation, "error EIO")
-		l.storageExit(leader, fmt.Sprintf("every %s fails", operation))
-		l.advance(20)
+		storageExit(l, leader, fmt.Sprintf("every %s fails", operation))
+		l.load.advance(20)
 		leader.fault(operation, "")
 		leader.start(consensus.OpenRecover)
 	}
 	stop()
-	l.converge()
+	l.load.converge()
 }
 
 // slowSyncsAreSeen wants a sync that takes long to show in the health, and the
 // loop to turn meanwhile.
 func slowSyncsAreSeen(l *lab) {
-	n := l.nodes[0]
+	n := l.cluster.nodes[0]
 	n.withFaults()
 	n.start(consensus.OpenBootstrap)
-	l.commit(20, 4)
-	l.armed(n)
-	_, at := l.leader()
+	l.load.commit(20, 4)
+	requireArmed(l, n)
+	_, at := l.cluster.leader()
 	n.fault(faults.Sync, "delay 700ms")
-	pending := l.propose(n, at.Term, l.command())
+	pending := l.load.propose(n, at.Term, l.load.command())
 	var longest time.Duration
-	l.eventually("L3", "a sync of 700 ms shows as current_sync_ms", func() bool {
+	l.cluster.eventually("L3", "a sync of 700 ms shows as current_sync_ms", func() bool {
 		_, sync, err := n.process().Ask(l.ctx)
 		if err != nil {
 			l.giveUp("L3", "health during a slow sync: %v", err)
@@ -349,48 +342,48 @@ func slowSyncsAreSeen(l *lab) {
 	})
 	l.figure("current_sync_ms", float64(longest.Milliseconds()))
 	n.fault(faults.Sync, "")
-	l.mustCommit(pending)
-	l.eventually("L3", "a sync that is over shows no more", func() bool {
+	l.load.mustCommit(pending)
+	l.cluster.eventually("L3", "a sync that is over shows no more", func() bool {
 		_, sync, err := n.process().Ask(l.ctx)
 		return err == nil && sync < 700*time.Millisecond
 	})
-	l.commit(5, 1)
-	l.converge()
+	l.load.commit(5, 1)
+	l.load.converge()
 }
 
 // slowDisks wants that disks which are slow, but faster than an election timeout,
 // cost time and no leader.
 func slowDisks(l *lab) {
-	l.timing = consensus.Timing{Heartbeat: 100 * time.Millisecond, ElectionTimeout: time.Second}
-	for _, n := range l.nodes {
+	l.cluster.timing = consensus.Timing{Heartbeat: 100 * time.Millisecond, ElectionTimeout: time.Second}
+	for _, n := range l.cluster.nodes {
 		n.withFaults()
 	}
-	l.startAll(consensus.OpenBootstrap)
-	l.commit(20, 4)
-	for _, n := range l.nodes {
-		l.armed(n)
+	l.cluster.startAll(consensus.OpenBootstrap)
+	l.load.commit(20, 4)
+	for _, n := range l.cluster.nodes {
+		requireArmed(l, n)
 		n.fault(faults.Sync, "delay 150ms")
 	}
-	stop := l.load(8)
-	l.persists("T7", func() (what string, stalled bool) {
-		leader, before := l.leader()
+	stop := l.load.start(8)
+	l.cluster.persists("T7", func() (what string, stalled bool) {
+		leader, before := l.cluster.leader()
 		began := l.checks.count()
-		stalled = l.watch(time.Duration(l.scale(3, 6, 60))*time.Second, func() {})
-		l.eventually("P3", "something is committed on slow disks, or another leader elected", func() bool {
-			_, now := l.ready()
+		stalled = l.cluster.watch(time.Duration(l.scale(3, 6, 60))*time.Second, func() {})
+		l.cluster.eventually("P3", "something is committed on slow disks, or another leader elected", func() bool {
+			_, now := l.cluster.ready()
 			return l.checks.count() > began || now.Term > before.Term
 		})
-		_, after := l.leader()
+		_, after := l.cluster.leader()
 		l.figure("commits_on_slow_disks", float64(l.checks.count()-began))
 		if after.Term == before.Term {
 			return "", stalled
 		}
 		return fmt.Sprintf("every sync takes 150 ms, the election timeout is %s, and replica %d lost the lead of term %d: it is term %d",
-			l.timing.ElectionTimeout, leader.id, before.Term, after.Term), stalled
+			l.cluster.timing.ElectionTimeout, leader.id, before.Term, after.Term), stalled
 	})
-	for _, n := range l.nodes {
+	for _, n := range l.cluster.nodes {
 		n.fault(faults.Sync, "")
 	}
 	stop()
-	l.converge()
+	l.load.converge()
 }

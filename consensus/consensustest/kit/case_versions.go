@@ -22,36 +22,36 @@ var versionCases = []Case{
 // strangeFieldsIgnored makes every call of the contract that does not need other
 // replicas, with fields that nobody knows in every message.
 func strangeFieldsIgnored(l *lab) {
-	l.strange = true
-	n := l.nodes[0]
+	l.cluster.strange = true
+	n := l.cluster.nodes[0]
 	for _, mode := range []consensus.OpenMode{consensus.OpenBootstrap, consensus.OpenRecover} {
 		if err := n.tryStart(mode); err != nil {
 			l.giveUp("V2", "it does not start: %v", err)
 		}
-		l.eventually("V2", "a leader that is ready", func() bool { leader, _ := l.ready(); return leader != nil })
-		_, at := l.ready()
-		command := l.command()
-		r := l.await(l.propose(n, at.Term, command))
+		l.cluster.eventually("V2", "a leader that is ready", func() bool { leader, _ := l.cluster.ready(); return leader != nil })
+		_, at := l.cluster.ready()
+		command := l.load.command()
+		r := l.load.await(l.load.propose(n, at.Term, command))
 		if r.Outcome != consensus.Committed {
 			l.giveUp("V2", "a proposal: %s: %v", r.Outcome, r.Err)
 		}
-		l.eventually("V2", "the proposal is delivered", func() bool { return l.checks.wasDelivered(command) })
-		if index, _, err := l.readIndex(n, l.opts.Patience); err != nil || index < r.Index {
+		l.cluster.eventually("V2", "the proposal is delivered", func() bool { return l.checks.wasDelivered(command) })
+		if index, _, err := n.readIndex(l.opts.Patience); err != nil || index < r.Index {
 			l.checks.breaks("V2", "read index %d after a commit at %d: %v", index, r.Index, err)
 		}
 		meta, err := n.save(0)
 		if err != nil {
 			l.checks.breaks("V2", "save a snapshot: %v", err)
 		} else {
-			l.wantSnapshot(n, meta)
+			wantSnapshot(l, n, meta)
 		}
-		l.asksStrangely(n)
+		asksStrangely(l, n)
 		n.shutDown()
 	}
 }
 
 // asksStrangely makes the calls that only ask.
-func (l *lab) asksStrangely(n *node) {
+func asksStrangely(l *lab, n *node) {
 	ctx, cancel := context.WithTimeout(l.ctx, l.opts.Patience)
 	defer cancel()
 	rpc, err := n.client().RPC()
@@ -90,13 +90,13 @@ const laterValue = 99
 // strangeValues asks for what a later version may know: what an unspecified
 // value means is an error wherever something would be changed.
 func strangeValues(l *lab) {
-	n := l.nodes[0]
+	n := l.cluster.nodes[0]
 	launch := n.launch(consensus.OpenBootstrap)
 	opened := launch.Groups[0]
 	launch.Groups = nil
 	ctx, cancel := context.WithTimeout(l.ctx, max(startPatience, l.opts.Patience))
 	defer cancel()
-	r, err := l.front.Launch(ctx, launch)
+	r, err := l.cluster.front.Launch(ctx, launch)
 	if err != nil {
 		l.giveUp("L2", "a replica without groups does not start: %v", err)
 	}
@@ -113,8 +113,8 @@ func strangeValues(l *lab) {
 		return
 	}
 	n.start(consensus.OpenBootstrap)
-	l.commit(3, 1)
-	before := l.members(n)
+	l.load.commit(3, 1)
+	before := l.members.of(n)
 	if rpc, err = n.client().RPC(); err != nil {
 		l.must(err)
 	}
@@ -122,15 +122,15 @@ func strangeValues(l *lab) {
 		GroupId: uint64(consensus.Metadata), ExpectedConfigIndex: before.ConfigIndex, TimeoutMs: uint32(l.opts.Patience.Milliseconds()),
 		Changes: []*consensuspb.MemberChange{{Op: laterValue, Member: &consensuspb.Member{ReplicaId: n.id}}},
 	})
-	if after := l.members(n); err == nil || after.ConfigIndex != before.ConfigIndex || len(after.Members) != len(before.Members) {
+	if after := l.members.of(n); err == nil || after.ConfigIndex != before.ConfigIndex || len(after.Members) != len(before.Members) {
 		l.checks.breaks("V2", "change %d, which nobody knows, makes %+v of %+v: %v", laterValue, after, before, err)
 	}
-	l.commit(3, 1)
-	l.converge()
+	l.load.commit(3, 1)
+	l.load.converge()
 }
 
-// upgrade replaces what n is by the version under test, with its data.
-func (l *lab) upgrade(n *node) {
+// upgradeNode replaces what n is by the version under test, with its data.
+func upgradeNode(l *lab, n *node) {
 	n.front = nil
 	if err := n.tryStart(consensus.OpenRecover); err != nil {
 		l.giveUp("V5", "replica %d does not start on the data of the earlier version: %v", n.id, err)
@@ -138,25 +138,25 @@ func (l *lab) upgrade(n *node) {
 }
 
 // startEarlier starts every replica in the earlier version.
-func (l *lab) startEarlier() {
-	for _, n := range l.nodes {
+func startEarlier(l *lab) {
+	for _, n := range l.cluster.nodes {
 		n.front = l.opts.Previous
 	}
-	l.startAll(consensus.OpenBootstrap)
+	l.cluster.startAll(consensus.OpenBootstrap)
 }
 
 func upgradeInPlace(l *lab) {
-	l.startEarlier()
-	n := l.nodes[0]
-	l.commit(100, 16)
-	l.converge()
-	l.mustSave(n, 1<<20)
-	l.commit(50, 16)
+	startEarlier(l)
+	n := l.cluster.nodes[0]
+	l.load.commit(100, 16)
+	l.load.converge()
+	mustSave(l, n, 1<<20)
+	l.load.commit(50, 16)
 	acknowledged := l.checks.acknowledged()
 	n.kill() // a version that is replaced need not have stopped in order
-	l.upgrade(n)
-	l.leader()
-	l.eventually("V5", fmt.Sprintf("%d entries, which the earlier version committed, are delivered after the upgrade", len(acknowledged)), func() bool {
+	upgradeNode(l, n)
+	l.cluster.leader()
+	l.cluster.eventually("V5", fmt.Sprintf("%d entries, which the earlier version committed, are delivered after the upgrade", len(acknowledged)), func() bool {
 		state := n.copyState()
 		for name, index := range acknowledged {
 			if state.Applied[name] != index {
@@ -165,41 +165,41 @@ func upgradeInPlace(l *lab) {
 		}
 		return true
 	})
-	l.commit(50, 16)
-	l.converge()
+	l.load.commit(50, 16)
+	l.load.converge()
 }
 
 // rollingUpgrade replaces one replica after the other. In between, both versions
 // lead in turn.
 func rollingUpgrade(l *lab) {
-	said := l.speaksWithEarlier()
-	l.startEarlier()
-	l.commit(50, 16)
-	stop := l.load(16)
-	for round, i := range l.random.Perm(len(l.nodes)) {
-		n := l.nodes[i]
-		l.advance(20)
+	said := speaksWithEarlier(l)
+	startEarlier(l)
+	l.load.commit(50, 16)
+	stop := l.load.start(16)
+	for round, i := range l.random.Perm(len(l.cluster.nodes)) {
+		n := l.cluster.nodes[i]
+		l.load.advance(20)
 		if l.random.IntN(2) == 0 {
 			n.kill()
 		} else {
 			n.shutDown()
 		}
-		l.advance(20)
-		l.upgrade(n)
-		l.followsLoad(n, said || round > 0)
-		l.bothLead()
+		l.load.advance(20)
+		upgradeNode(l, n)
+		followsLoad(l, n, said || round > 0)
+		bothLead(l)
 	}
 	stop()
-	l.converge()
-	l.killAll()
-	l.startAll(consensus.OpenRecover)
-	l.commit(10, 4)
-	l.converge()
+	l.load.converge()
+	l.cluster.killAll()
+	l.cluster.startAll(consensus.OpenRecover)
+	l.load.commit(10, 4)
+	l.load.converge()
 }
 
 // speaksWithEarlier ends the case if both versions say that they refuse each other,
-// which is allowed (V5). It tells whether they have said that they do not.
-func (l *lab) speaksWithEarlier() (said bool) {
+// which is allowed (V5). It reports whether they have said that they do not.
+func speaksWithEarlier(l *lab) (said bool) {
 	earlier, err := l.opts.Previous.Describe(l.ctx)
 	if err != nil {
 		l.giveUp("kit", "describe the earlier version: %v", err)
@@ -212,22 +212,22 @@ func (l *lab) speaksWithEarlier() (said bool) {
 }
 
 // followsLoad wants that n, which was upgraded, is given what was committed without it.
-func (l *lab) followsLoad(n *node, said bool) {
+func followsLoad(l *lab, n *node, said bool) {
 	target := l.checks.highestCommitted()
 	switch {
 	case l.within(l.opts.Patience, func() bool { return n.applied() >= target }):
 	case !said:
 		l.notRun("the earlier version does not say which peer protocol it speaks, and it gives an upgraded replica nothing: it may refuse it on purpose")
 	default:
-		l.giveUp("V2", "in vain for %s: replica %d, which was upgraded, follows the load up to %d%s", l.opts.Patience, n.id, target, l.status())
+		l.giveUp("V2", "in vain for %s: replica %d, which was upgraded, follows the load up to %d%s", l.opts.Patience, n.id, target, l.cluster.status())
 	}
 }
 
 // bothLead takes the lead from whoever has it, so that others must be followed.
-func (l *lab) bothLead() {
-	leader, _ := l.leader()
+func bothLead(l *lab) {
+	leader, _ := l.cluster.leader()
 	leader.kill()
-	l.advance(20)
+	l.load.advance(20)
 	front := leader.front
 	if err := leader.tryStart(consensus.OpenRecover); err != nil {
 		rule := "L2"
@@ -236,10 +236,10 @@ func (l *lab) bothLead() {
 		}
 		l.giveUp(rule, "replica %d does not start again: %v", leader.id, err)
 	}
-	l.advance(20)
+	l.load.advance(20)
 }
 
-func (l *lab) statusOf(n *node) (consensus.Status, error) {
+func statusOf(l *lab, n *node) (consensus.Status, error) {
 	c := n.client()
 	if c == nil {
 		return consensus.Status{}, errors.New("it is down")

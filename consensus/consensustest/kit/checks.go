@@ -248,7 +248,7 @@ func (c *checks) chain(index uint64) ([32]byte, bool) {
 	return l.chain, ok
 }
 
-// wasDelivered tells whether some replica delivered the command.
+// wasDelivered reports whether some replica delivered the command.
 func (c *checks) wasDelivered(command string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -342,4 +342,35 @@ func (c *checks) finish() {
 			c.breaksLocked("T4", "term %d begins at index %d, its ready index is %d", term, first, index)
 		}
 	}
+}
+
+// forget makes the checks forget what was only written after the copy began: to
+// the replica in the copy it never happened.
+func (c *checks) forget(acknowledged map[string]uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	last := uint64(0)
+	for _, index := range acknowledged {
+		last = max(last, index)
+	}
+	for index := range c.chains {
+		if index > last {
+			delete(c.chains, index)
+		}
+	}
+	for name, index := range c.delivered {
+		if index > last {
+			delete(c.delivered, name)
+		}
+	}
+	c.committed, c.highest = acknowledged, last
+	for term, index := range c.reached {
+		c.reached[term] = min(index, last)
+	}
+	c.orderedTo = min(c.orderedTo, last)
+	clear(c.terms)
+	clear(c.leaders)
+	clear(c.ready)
+	clear(c.firsts)
+	clear(c.order)
 }

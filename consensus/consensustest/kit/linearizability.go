@@ -85,8 +85,8 @@ var register = porcupine.Model{
 // linearizable lets clients work with registers while faults happen, and wants
 // that there is one order of everything that explains what they were told.
 func linearizable(l *lab, faults func(*lab)) {
-	l.startAll(consensus.OpenBootstrap)
-	l.commit(5, 1)
+	l.cluster.startAll(consensus.OpenBootstrap)
+	l.load.commit(5, 1)
 	ctx, cancel := context.WithCancel(l.ctx)
 	defer cancel()
 	var mu sync.Mutex
@@ -99,7 +99,7 @@ func linearizable(l *lab, faults func(*lab)) {
 			for i := 0; ctx.Err() == nil; i++ {
 				op := randomOperation(random, fmt.Sprintf("%d.%d", id, i))
 				call := time.Since(begin)
-				r, took := l.operate(ctx, op, fmt.Sprintf("%d.%d", id, i), random)
+				r, took := operate(l, ctx, op, fmt.Sprintf("%d.%d", id, i), random)
 				if !took {
 					wait(ctx, 10*time.Millisecond)
 					continue // it certainly did nothing
@@ -119,12 +119,12 @@ func linearizable(l *lab, faults func(*lab)) {
 	l.pause(200 * time.Millisecond)
 	cancel()
 	working.Wait()
-	l.judge(history)
-	l.commit(1, 1)
-	l.converge()
+	judgeHistory(l, history)
+	l.load.commit(1, 1)
+	l.load.converge()
 }
 
-func (l *lab) judge(history []porcupine.Operation) {
+func judgeHistory(l *lab, history []porcupine.Operation) {
 	// Reads without an answer say nothing.
 	history = slices.DeleteFunc(history, func(o porcupine.Operation) bool { return asked(o.Input).kind == "get" && !told(o.Output).known })
 	known := 0
@@ -160,23 +160,23 @@ func randomOperation(random *rand.Rand, value string) operation {
 
 // operate does op, through whoever says that it leads. took is false if it
 // certainly has no effect.
-func (l *lab) operate(ctx context.Context, op operation, id string, random *rand.Rand) (r reply, took bool) {
+func operate(l *lab, ctx context.Context, op operation, id string, random *rand.Rand) (r reply, took bool) {
 	ctx, cancel := context.WithTimeout(ctx, opDeadline)
 	defer cancel()
-	nodes := l.everybody()
+	nodes := l.cluster.everybody()
 	n := nodes[random.IntN(len(nodes))]
 	at := n.leadership()
 	if at.Role != consensus.LeaderReady {
 		return reply{}, false
 	}
 	if op.kind == "get" {
-		return l.get(ctx, n, op)
+		return linearizableGet(ctx, n, op)
 	}
 	command := fmt.Sprintf("set %s %s %s", op.key, op.new, id)
 	if op.kind == "cas" {
 		command = fmt.Sprintf("cas %s %s %s %s", op.key, op.old, op.new, id)
 	}
-	results := l.propose(n, at.Term, command)
+	results := l.load.propose(n, at.Term, command)
 	select {
 	case result := <-results:
 		switch result.Outcome {
@@ -185,14 +185,14 @@ func (l *lab) operate(ctx context.Context, op operation, id string, random *rand
 		case consensus.Unknown:
 			return reply{}, true
 		}
-		return l.applied(ctx, n, result.Index, command, id), true
+		return awaitReply(ctx, n, result.Index, command, id), true
 	case <-ctx.Done():
 		return reply{}, true
 	}
 }
 
-// applied waits until the command was applied, which alone answers a client.
-func (l *lab) applied(ctx context.Context, n *node, index uint64, command, id string) reply {
+// awaitReply waits until the command was applied, which alone answers a client.
+func awaitReply(ctx context.Context, n *node, index uint64, command, id string) reply {
 	if !n.awaitApplied(ctx, index) {
 		return reply{}
 	}
@@ -204,7 +204,7 @@ func (l *lab) applied(ctx context.Context, n *node, index uint64, command, id st
 	return reply{known: true, swapped: n.state.Done[id]}
 }
 
-func (l *lab) get(ctx context.Context, n *node, op operation) (reply, bool) {
+func linearizableGet(ctx context.Context, n *node, op operation) (reply, bool) {
 	c := n.client()
 	if c == nil {
 		return reply{}, false
@@ -222,9 +222,9 @@ func (l *lab) get(ctx context.Context, n *node, op operation) (reply, bool) {
 func crashes(l *lab) {
 	for range l.scale(4, 12, 60) {
 		l.pause(300 * time.Millisecond)
-		n, _ := l.leader()
+		n, _ := l.cluster.leader()
 		if l.random.IntN(3) == 0 {
-			n = l.nodes[l.random.IntN(len(l.nodes))]
+			n = l.cluster.nodes[l.random.IntN(len(l.cluster.nodes))]
 		}
 		n.kill()
 		l.pause(time.Duration(l.random.IntN(400)) * time.Millisecond)
@@ -236,12 +236,12 @@ func crashes(l *lab) {
 func partitions(l *lab) {
 	for i := range l.scale(4, 12, 60) {
 		l.pause(300 * time.Millisecond)
-		n, _ := l.leader()
+		n, _ := l.cluster.leader()
 		if l.random.IntN(3) == 0 {
-			n = l.nodes[l.random.IntN(len(l.nodes))]
+			n = l.cluster.nodes[l.random.IntN(len(l.cluster.nodes))]
 		}
-		l.links.isolate(n, lost[i%2])
+		l.cluster.links.isolate(n, lost[i%2])
 		l.pause(time.Duration(200+l.random.IntN(600)) * time.Millisecond)
-		l.links.heal()
+		l.cluster.links.heal()
 	}
 }

@@ -3,85 +3,150 @@ package kit
 import (
 	"context"
 	"fmt"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
 )
 
+// workload proposes commands as a broker would, and reports every outcome to the checks.
+type workload struct {
+	t          *trial
+	cluster    *cluster
+	sequences  *sequencer
+	serials    atomic.Int64
+	background sync.WaitGroup // goroutines that end with the trial's context
+}
+
+// command returns a new, unique command.
+func (w *workload) command() string { return fmt.Sprintf("add %07d", w.serials.Add(1)) }
+
+// propose proposes command through n in term and returns where its one result
+// will come.
+func (w *workload) propose(n *node, term uint64, command string) <-chan consensus.Result {
+	results := make(chan consensus.Result, 1)
+	c := n.client()
+	if c == nil {
+		results <- consensus.Result{Outcome: consensus.Rejected, Err: consensus.ErrUnavailable}
+		return results
+	}
+	sequence, answer, err := w.sequences.enqueue(w.t.checks, c, n.id, term, command)
+	if err != nil {
+		results <- consensus.Result{Outcome: consensus.Rejected, Err: err}
+		return results
+	}
+	w.background.Go(func() {
+		var r consensus.Result
+		select {
+		case r = <-answer:
+		case <-w.t.ctx.Done():
+			r = consensus.Result{Err: w.t.ctx.Err()}
+		}
+		w.t.checks.result(command, r)
+		w.sequences.took(term, sequence, command, r)
+		results <- r
+	})
+	return results
+}
+
+// raw proposes with a sequence of the case's own choice, past the sequencer.
+func (w *workload) raw(n *node, p consensus.Proposal, command string) consensus.Result {
+	w.t.checks.proposed(command, n.id, p.Term)
+	p.Group = consensus.Metadata
+	p.Data = consensus.Envelope{ExpectedTerm: p.Term, Sequence: p.Sequence, Payload: []byte(command)}.Append(nil)
+	r := w.await(n.client().Enqueue(p))
+	w.t.checks.result(command, r)
+	return r
+}
+
+// await waits for the result of a proposal.
+func (w *workload) await(results <-chan consensus.Result) consensus.Result {
+	ctx, cancel := context.WithTimeout(w.t.ctx, w.t.opts.Patience)
+	defer cancel()
+	select {
+	case r := <-results:
+		return r
+	case <-ctx.Done():
+		w.t.giveUp("P3", "a proposal has no result after %s", w.t.opts.Patience)
+		return consensus.Result{}
+	}
+}
+
 // commit has count commands committed, up to inflight at a time, whatever
 // happens to leaders meanwhile. None is ever proposed twice.
-func (l *lab) commit(count, inflight int) {
-	want := l.checks.count() + count
+func (w *workload) commit(count, inflight int) {
+	want := w.t.checks.count() + count
 	progress, last := time.Now(), 0
 	for {
-		have := l.checks.count()
+		have := w.t.checks.count()
 		if have >= want {
 			return
 		}
 		if have > last {
 			progress, last = time.Now(), have
 		}
-		if time.Since(progress) > l.opts.Patience {
-			l.giveUp("P3", "nothing was committed for %s%s", l.opts.Patience, l.status())
+		if time.Since(progress) > w.t.opts.Patience {
+			w.t.giveUp("P3", "nothing was committed for %s%s", w.t.opts.Patience, w.cluster.status())
 		}
-		n, at := l.leader()
-		l.pipeline(n, at, want-have, inflight)
+		n, at := w.cluster.leader()
+		w.pipeline(n, at, want-have, inflight)
 	}
 }
 
 // pipeline proposes count commands through n, or until one is not committed.
-func (l *lab) pipeline(n *node, at consensus.Leadership, count, inflight int) {
+func (w *workload) pipeline(n *node, at consensus.Leadership, count, inflight int) {
 	var window []<-chan consensus.Result
 	going := true
 	for i := 0; going && i < count; i++ {
-		window = append(window, l.propose(n, at.Term, l.command()))
+		window = append(window, w.propose(n, at.Term, w.command()))
 		if len(window) == inflight {
-			going = l.await(window[0]).Outcome == consensus.Committed
+			going = w.await(window[0]).Outcome == consensus.Committed
 			window = window[1:]
 		}
 	}
-	for _, w := range window {
-		going = l.await(w).Outcome == consensus.Committed && going
+	for _, results := range window {
+		going = w.await(results).Outcome == consensus.Committed && going
 	}
 	if !going {
-		l.pause(5 * time.Millisecond)
+		w.t.pause(5 * time.Millisecond)
 	}
 }
 
-// mustCommit is for clusters of one, where nobody can take the lead away.
-func (l *lab) mustCommit(results <-chan consensus.Result) {
-	if r := l.await(results); r.Outcome != consensus.Committed {
-		l.giveUp("P3", "a leader that is ready, and stays so, answers %s: %v", r.Outcome, r.Err)
+// mustCommit is for clusters of one, which cannot lose their leader.
+func (w *workload) mustCommit(results <-chan consensus.Result) {
+	if r := w.await(results); r.Outcome != consensus.Committed {
+		w.t.giveUp("P3", "a leader that is ready, and stays so, answers %s: %v", r.Outcome, r.Err)
 	}
 }
 
 // converge waits until every node that is up has applied everything that was
 // COMMITTED. A backlog takes as long as it takes: the kit loses its patience with a
 // node that does not move on.
-func (l *lab) converge() {
-	target := l.checks.highestCommitted()
-	for _, n := range l.nodes {
+func (w *workload) converge() {
+	target := w.t.checks.highestCommitted()
+	for _, n := range w.cluster.nodes {
 		if !n.up() || n.removed {
 			continue
 		}
-		reached := l.whileProgress(n.applied, func() bool { return n.applied() >= target })
-		missing, at := l.missing(n, target)
+		reached := w.t.whileProgress(n.applied, func() bool { return n.applied() >= target })
+		missing, at := w.missing(n, target)
 		if missing == "" {
 			continue
 		}
 		rule := "S1"
-		if !reached && n.applied() < at && l.somebodyHas(at) {
+		if !reached && n.applied() < at && w.somebodyHas(at) {
 			rule = "D1"
 		}
-		l.giveUp(rule, "%q was committed at %d, and is not delivered on replica %d%s", missing, at, n.id, l.status())
+		w.t.giveUp(rule, "%q was committed at %d, and is not delivered on replica %d%s", missing, at, n.id, w.cluster.status())
 	}
 }
 
-// somebodyHas tells whether any log reaches up to index: if not, it was lost.
-func (l *lab) somebodyHas(index uint64) bool {
-	for _, n := range l.nodes {
+// somebodyHas reports whether any log reaches up to index: if not, it was lost.
+func (w *workload) somebodyHas(index uint64) bool {
+	for _, n := range w.cluster.nodes {
 		if c := n.client(); c != nil {
-			ctx, cancel := context.WithTimeout(l.ctx, l.opts.Patience)
+			ctx, cancel := context.WithTimeout(w.t.ctx, w.t.opts.Patience)
 			s, err := c.Status(ctx, consensus.Metadata)
 			cancel()
 			if err != nil || s.LastIndex >= index {
@@ -94,26 +159,26 @@ func (l *lab) somebodyHas(index uint64) bool {
 
 // missing returns a command that was COMMITTED, up to the index last, and that n has
 // not applied. It looks through all of them, and n stands still meanwhile.
-func (l *lab) missing(n *node, last uint64) (command string, index uint64) {
+func (w *workload) missing(n *node, last uint64) (command string, index uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return l.checks.undelivered(n.state.Applied, last)
+	return w.t.checks.undelivered(n.state.Applied, last)
 }
 
-// load proposes in the background until stop is called, which returns how many
+// start proposes in the background until stop is called, which returns how many
 // proposals were committed.
-func (l *lab) load(inflight int) (stop func() int) { return l.pacedLoad(inflight, 0) }
+func (w *workload) start(inflight int) (stop func() int) { return w.startPaced(inflight, 0) }
 
-// pacedLoad is load with a pause behind every proposal: what is proposed for long
-// must be remembered by the kit, all of it.
-func (l *lab) pacedLoad(inflight int, pause time.Duration) (stop func() int) {
-	ctx, cancel := context.WithCancel(l.ctx)
+// startPaced is start with a pause after every proposal. Long runs need it because
+// the kit remembers every command.
+func (w *workload) startPaced(inflight int, pause time.Duration) (stop func() int) {
+	ctx, cancel := context.WithCancel(w.t.ctx)
 	done := make(chan int, 1)
 	slots := make(chan struct{}, inflight)
-	l.background.Go(func() {
-		before := l.checks.count()
+	w.background.Go(func() {
+		before := w.t.checks.count()
 		for ctx.Err() == nil {
-			n, at := l.ready()
+			n, at := w.cluster.ready()
 			if n == nil {
 				wait(ctx, 2*time.Millisecond)
 				continue
@@ -123,18 +188,18 @@ func (l *lab) pacedLoad(inflight int, pause time.Duration) (stop func() int) {
 			case <-ctx.Done():
 				continue
 			}
-			results := l.propose(n, at.Term, l.command())
+			results := w.propose(n, at.Term, w.command())
 			if pause > 0 {
 				wait(ctx, pause)
 			}
-			l.background.Go(func() {
+			w.background.Go(func() {
 				if r := <-results; r.Outcome != consensus.Committed {
 					wait(ctx, 5*time.Millisecond)
 				}
 				<-slots
 			})
 		}
-		done <- l.checks.count() - before
+		done <- w.t.checks.count() - before
 	})
 	return func() int {
 		cancel()
@@ -142,20 +207,15 @@ func (l *lab) pacedLoad(inflight int, pause time.Duration) (stop func() int) {
 	}
 }
 
+// advance waits until the load in the background has committed count more.
+func (w *workload) advance(count int) {
+	want := w.t.checks.count() + count
+	w.cluster.eventually("P3", "the load goes on", func() bool { return w.t.checks.count() >= want })
+}
+
 func wait(ctx context.Context, d time.Duration) {
 	select {
 	case <-time.After(d):
 	case <-ctx.Done():
 	}
-}
-
-// readIndex asks n for a read index and gives it d.
-func (l *lab) readIndex(n *node, d time.Duration) (index, term uint64, err error) {
-	c := n.client()
-	if c == nil {
-		return 0, 0, fmt.Errorf("replica %d is down: %w", n.id, consensus.ErrUnavailable)
-	}
-	ctx, cancel := context.WithTimeout(l.ctx, d)
-	defer cancel()
-	return c.ReadIndex(ctx, consensus.Metadata)
 }

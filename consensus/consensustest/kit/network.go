@@ -103,7 +103,7 @@ func (w *network) split(a, b *node, t traffic) {
 
 // isolate sets both ways between n and all others.
 func (w *network) isolate(n *node, t traffic) {
-	for _, other := range n.l.others(n) {
+	for _, other := range n.cluster.others(n) {
 		w.split(n, other, t)
 	}
 }

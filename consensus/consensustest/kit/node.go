@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -25,11 +26,12 @@ const startPatience = 30 * time.Second
 // node is one replica and the mini-host that goes with it: it applies what the
 // backend delivers, as a broker would, and forgets everything between lives.
 type node struct {
-	l      *lab
-	id     uint64
-	dir    string
-	listen string // its own address for its peers
-	lives  int
+	t       *trial
+	cluster *cluster
+	id      uint64
+	dir     string
+	listen  string // its own address for its peers
+	lives   int
 
 	front     Front              // what it is, if that is not what the others are
 	tls       *consensus.PeerTLS // its identity, if it is not Options.PeerTLS
@@ -53,18 +55,18 @@ type node struct {
 // launch is how the node is started.
 func (n *node) launch(mode consensus.OpenMode) Launch {
 	start := consensus.StartConfig{
-		ClusterID: n.l.clusterID, ReplicaID: n.id, BrokerID: int32(n.id), DataDir: n.dir, Options: n.l.opts.Backend,
-		Timing: n.l.timing, SessionID: fmt.Sprintf("life-%d", n.lives), HostLease: time.Hour,
-		Peer: consensus.PeerEndpoint{Listen: n.listen, Advertise: n.l.advertised(n), TLS: n.l.opts.PeerTLS},
+		ClusterID: n.cluster.id, ReplicaID: n.id, BrokerID: int32(n.id), DataDir: n.dir, Options: n.t.opts.Backend,
+		Timing: n.cluster.timing, SessionID: fmt.Sprintf("life-%d", n.lives), HostLease: time.Hour,
+		Peer: consensus.PeerEndpoint{Listen: n.listen, Advertise: n.cluster.advertised(n), TLS: n.t.opts.PeerTLS},
 	}
-	if n.l.lease != 0 {
-		start.HostLease = n.l.lease
+	if n.cluster.lease != 0 {
+		start.HostLease = n.cluster.lease
 	}
 	if n.tls != nil || n.plaintext {
 		start.Peer.TLS = n.tls
 	}
-	launch := Launch{Start: start, Groups: n.l.groups(n, mode), RunDir: filepath.Join(n.l.dir, "run", fmt.Sprint(n.id)), Strange: n.l.strange}
-	if _, processes := n.l.front.(commander); processes {
+	launch := Launch{Start: start, Groups: n.cluster.groups(n, mode), RunDir: filepath.Join(n.cluster.dir, "run", fmt.Sprint(n.id)), Strange: n.cluster.strange}
+	if _, processes := n.cluster.front.(commander); processes {
 		launch.Gated = n.gated
 	}
 	if n.faults != "" {
@@ -76,14 +78,14 @@ func (n *node) launch(mode consensus.OpenMode) Launch {
 // start starts the replica and its host.
 func (n *node) start(mode consensus.OpenMode) {
 	if err := n.tryStart(mode); err != nil {
-		n.l.giveUp("L2", "replica %d does not start: %v", n.id, err)
+		n.t.giveUp("L2", "replica %d does not start: %v", n.id, err)
 	}
 }
 
 func (n *node) tryStart(mode consensus.OpenMode) error {
-	ctx, cancel := context.WithTimeout(n.l.ctx, max(startPatience, n.l.opts.Patience))
+	ctx, cancel := context.WithTimeout(n.t.ctx, max(startPatience, n.t.opts.Patience))
 	defer cancel()
-	front := n.l.front
+	front := n.cluster.front
 	if n.front != nil {
 		front = n.front
 	}
@@ -94,7 +96,7 @@ func (n *node) tryStart(mode consensus.OpenMode) error {
 	if err != nil {
 		return err
 	}
-	life, cancel := context.WithCancel(n.l.ctx)
+	life, cancel := context.WithCancel(n.t.ctx)
 	n.lives++
 	n.mu.Lock()
 	n.replica, n.stop, n.state, n.moved = r, cancel, newMachine(), make(chan struct{})
@@ -144,7 +146,7 @@ func (n *node) kill() { n.end(Replica.Kill) }
 func (n *node) shutDown() {
 	n.end(func(r Replica) {
 		if err := r.Stop(); err != nil {
-			n.l.checks.breaks("L6", "replica %d: %v", n.id, err)
+			n.t.checks.breaks("L6", "replica %d: %v", n.id, err)
 		}
 	})
 }
@@ -168,7 +170,7 @@ func (n *node) up() bool { return n.client() != nil }
 func (n *node) watch(ctx context.Context, c consensus.Client, who life) {
 	for ctx.Err() == nil {
 		l, newer := c.LeaderFor(consensus.Metadata)
-		n.l.checks.leadership(who, l)
+		n.t.checks.leadership(who, l)
 		select {
 		case <-newer:
 		case <-ctx.Done():
@@ -182,10 +184,10 @@ func (n *node) sample(ctx context.Context, c consensus.Client, who life) {
 	tick := time.NewTicker(samplePeriod)
 	defer tick.Stop()
 	for {
-		call, cancel := context.WithTimeout(ctx, n.l.opts.Patience)
+		call, cancel := context.WithTimeout(ctx, n.t.opts.Patience)
 		if s, err := c.Status(call, consensus.Metadata); err == nil && ctx.Err() == nil {
-			n.l.checks.term(who, s.Leadership.Term)
-			n.l.checks.leadership(who, s.Leadership)
+			n.t.checks.term(who, s.Leadership.Term)
+			n.t.checks.leadership(who, s.Leadership)
 		}
 		cancel()
 		select {
@@ -215,7 +217,7 @@ func (n *node) follow(ctx context.Context, c consensus.Client, who life, ending 
 	if errors.Is(err, consensus.ErrAheadOfLog) {
 		rule = "S1"
 	}
-	n.l.checks.breaks(rule, "replica %d, after index %d: %v", n.id, n.applied(), err)
+	n.t.checks.breaks(rule, "replica %d, after index %d: %v", n.id, n.applied(), err)
 }
 
 // errTold ends a delivery whose fault has been reported.
@@ -225,17 +227,17 @@ var errTold = errors.New("the delivery breaks a rule")
 func (n *node) take(who life, b consensus.Batch) error {
 	for _, e := range b.Entries {
 		if e.Index > b.Commit {
-			n.l.checks.breaks("D1", "replica %d delivers entry %d, only %d are committed", n.id, e.Index, b.Commit)
+			n.t.checks.breaks("D1", "replica %d delivers entry %d, only %d are committed", n.id, e.Index, b.Commit)
 		}
 		n.mu.Lock()
 		err := n.state.apply(e)
 		chain := n.state.Chain
 		n.mu.Unlock()
 		if err != nil {
-			n.l.checks.breaks("D2", "replica %d: %v", n.id, err)
+			n.t.checks.breaks("D2", "replica %d: %v", n.id, err)
 			return errTold
 		}
-		n.l.checks.entry(who, e, chain)
+		n.t.checks.entry(who, e, chain)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -254,13 +256,13 @@ func (n *node) install(ctx context.Context, c consensus.Client) error {
 	if err != nil {
 		return fmt.Errorf("read the snapshot: %w", err)
 	}
-	if chain, ok := n.l.checks.chain(m.Index); ok && chain != m.Chain {
-		n.l.checks.breaks("D3", "replica %d: the snapshot at %d is of another log", n.id, m.Index)
+	if chain, ok := n.t.checks.chain(m.Index); ok && chain != m.Chain {
+		n.t.checks.breaks("D3", "replica %d: the snapshot at %d is of another log", n.id, m.Index)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if m.Index < n.state.Index {
-		n.l.checks.breaks("D5", "replica %d: after index %d a snapshot is needed, and it is of %d", n.id, n.state.Index, m.Index)
+		n.t.checks.breaks("D5", "replica %d: after index %d a snapshot is needed, and it is of %d", n.id, n.state.Index, m.Index)
 		return errTold
 	}
 	n.state = m
@@ -327,11 +329,11 @@ func (n *node) save(size int) (consensus.SnapshotMeta, error) {
 }
 
 func (n *node) saveBytes(meta consensus.SnapshotMeta, data []byte) error {
-	err := n.saveFrom(meta, newReader(data))
+	err := n.saveFrom(meta, bytes.NewReader(data))
 	if err == nil {
-		n.l.mu.Lock()
-		defer n.l.mu.Unlock()
-		n.l.largestSnapshot = max(n.l.largestSnapshot, len(data))
+		n.cluster.mu.Lock()
+		defer n.cluster.mu.Unlock()
+		n.cluster.largestSnapshot = max(n.cluster.largestSnapshot, len(data))
 	}
 	return err
 }
@@ -341,7 +343,18 @@ func (n *node) saveFrom(meta consensus.SnapshotMeta, r io.Reader) error {
 	if c == nil {
 		return consensus.ErrUnavailable
 	}
-	ctx, cancel := context.WithTimeout(n.l.ctx, n.l.opts.Patience)
+	ctx, cancel := context.WithTimeout(n.t.ctx, n.t.opts.Patience)
 	defer cancel()
 	return c.SaveSnapshot(ctx, consensus.Metadata, meta, r)
+}
+
+// readIndex asks n for a read index and gives it d.
+func (n *node) readIndex(d time.Duration) (index, term uint64, err error) {
+	c := n.client()
+	if c == nil {
+		return 0, 0, fmt.Errorf("replica %d is down: %w", n.id, consensus.ErrUnavailable)
+	}
+	ctx, cancel := context.WithTimeout(n.t.ctx, d)
+	defer cancel()
+	return c.ReadIndex(ctx, consensus.Metadata)
 }

@@ -10,13 +10,13 @@ import (
 func TestWhileProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const patience = time.Second
-		l := &lab{ctx: t.Context(), opts: Options{Patience: patience}}
+		run := &trial{ctx: t.Context(), opts: Options{Patience: patience}}
 		began := time.Now()
 		slowly := func() uint64 { return uint64(time.Since(began) / (patience / 10)) } // all of it takes three times the patience
-		if !l.whileProgress(slowly, func() bool { return slowly() >= 30 }) {
+		if !run.whileProgress(slowly, func() bool { return slowly() >= 30 }) {
 			t.Errorf("what moves on was given up at %d after %s, with a patience of %s", slowly(), time.Since(began), patience)
 		}
-		if l.whileProgress(func() uint64 { return 7 }, func() bool { return false }) {
+		if run.whileProgress(func() uint64 { return 7 }, func() bool { return false }) {
 			t.Error("what stands still is said to have come to its end")
 		}
 	})

@@ -17,36 +17,36 @@ const standsStill = "the machine stands still again and again"
 
 // persists ends the case if window finds something wrong with the elections again
 // and again. It returns what that is, or "", and whether this process stood still.
-func (l *lab) persists(rule string, window func() (what string, stalled bool)) {
+func (cl *cluster) persists(rule string, window func() (what string, stalled bool)) {
 	wrong := 0
 	for range maxWindows {
-		_, before := l.checks.elections()
+		_, before := cl.t.checks.elections()
 		began := time.Now()
 		what, stalled := window()
 		if what == "" {
 			return
 		}
-		_, after := l.checks.elections()
+		_, after := cl.t.checks.elections()
 		// Nobody stands more than once in an election timeout, however the machine behaves.
-		possible := len(l.nodes) * int(time.Since(began)/l.timing.ElectionTimeout)
+		possible := len(cl.nodes) * int(time.Since(began)/cl.timing.ElectionTimeout)
 		if stalled && after-before <= uint64(possible) {
 			continue
 		}
 		if wrong++; wrong == wrongWindows {
-			l.giveUp(rule, "%s, and that %d times", what, wrongWindows)
+			cl.t.giveUp(rule, "%s, and that %d times", what, wrongWindows)
 		}
 	}
-	l.notRun(standsStill)
+	cl.t.notRun(standsStill)
 }
 
-// watch looks again and again for d, and tells whether this process got no
+// watch looks again and again for d, and reports whether this process got no
 // processor meanwhile. Of the time in which it stood still only little is part of
 // d, since nothing happened in it.
-func (l *lab) watch(d time.Duration, look func()) (stalled bool) {
-	limit := l.timing.ElectionTimeout / 4
+func (cl *cluster) watch(d time.Duration, look func()) (stalled bool) {
+	limit := cl.timing.ElectionTimeout / 4
 	for last := time.Now(); d > 0; {
 		look()
-		l.pause(2 * time.Millisecond)
+		cl.t.pause(2 * time.Millisecond)
 		gap := time.Since(last)
 		last = last.Add(gap)
 		stalled = stalled || gap >= limit

@@ -9,15 +9,12 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// stallLab is a lab in which only elections are judged, and the rules that it finds
+// stallCluster returns a cluster in which only elections are judged, and the rules that it finds
 // broken.
-func stallLab(t *testing.T) (l *lab, broken *[]string) {
+func stallCluster(t *testing.T) (cl *cluster, broken *[]string) {
 	broken = new([]string)
-	l = &lab{
-		ctx: t.Context(), timing: consensus.Timing{ElectionTimeout: time.Second}, nodes: make([]*node, 3),
-		checks: newChecks(func(f Finding) { *broken = append(*broken, f.Rule) }),
-	}
-	return l, broken
+	run := &trial{ctx: t.Context(), checks: newChecks(func(f Finding) { *broken = append(*broken, f.Rule) })}
+	return &cluster{t: run, timing: consensus.Timing{ElectionTimeout: time.Second}, nodes: make([]*node, 3)}, broken
 }
 
 // Elections are held against a backend if they go on, and the machine cannot be why.
@@ -42,24 +39,24 @@ func TestPersists(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l, broken := stallLab(t)
+				cl, broken := stallCluster(t)
 				left, term := tt.windows, uint64(0)
 				func() {
-					defer l.recovered()
-					l.persists("M3", func() (what string, stalled bool) {
+					defer cl.t.recovered()
+					cl.persists("M3", func() (what string, stalled bool) {
 						w := left[0]
 						left = left[min(1, len(left)-1):]
-						l.pause(10 * l.timing.ElectionTimeout)
+						cl.t.pause(10 * cl.timing.ElectionTimeout)
 						term += w.elections
-						l.checks.term(life{replica: 1}, term)
+						cl.t.checks.term(life{replica: 1}, term)
 						if w.elections > 0 {
 							what = "elections"
 						}
 						return what, w.stalled
 					})
 				}()
-				if !slices.Equal(*broken, tt.want) || (l.skipped != "") != tt.notRun {
-					t.Errorf("found %v, not run because of %q; want %v, %t", *broken, l.skipped, tt.want, tt.notRun)
+				if !slices.Equal(*broken, tt.want) || (cl.t.skipped != "") != tt.notRun {
+					t.Errorf("found %v, not run because of %q; want %v, %t", *broken, cl.t.skipped, tt.want, tt.notRun)
 				}
 			})
 		})
@@ -69,14 +66,14 @@ func TestPersists(t *testing.T) {
 // Time in which this process stood still is noticed, and does not count.
 func TestWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, _ := stallLab(t)
+		cl, _ := stallCluster(t)
 		looks := 0
-		if l.watch(10*time.Second, func() { looks++ }) || looks < 1000 {
+		if cl.watch(10*time.Second, func() { looks++ }) || looks < 1000 {
 			t.Errorf("nothing stood still, and that was not seen in %d looks", looks)
 		}
 		began := time.Now()
 		looks = 0
-		stalled := l.watch(10*time.Second, func() {
+		stalled := cl.watch(10*time.Second, func() {
 			if looks++; looks == 10 {
 				time.Sleep(9 * time.Second)
 			}

@@ -1,0 +1,131 @@
+package kit
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+	"sync"
+	"time"
+)
+
+// trial is one run of one case: its settings, its patience and its verdict. It is to a
+// case what testing.T is to a test, and knows nothing about replicas.
+type trial struct {
+	ctx    context.Context
+	opts   Options
+	log    *slog.Logger
+	checks *checks
+
+	// Only the case's goroutine uses these.
+	leaderless bool   // it is waiting for a leader, or gave up doing so
+	unfinished bool   // it ended early, so not all its rules were judged
+	skipped    string // why it cannot be run to its end
+
+	mu      sync.Mutex
+	figures map[string]float64
+}
+
+// abandoned is the panic that ends a case early.
+type abandoned struct{}
+
+// slowest bounds the wait for slow progress, in multiples of Options.Patience.
+const slowest = 20
+
+// giveUp reports that rule does not hold and ends the case. Only the case's own
+// goroutine calls it.
+func (t *trial) giveUp(rule, format string, args ...any) {
+	t.unfinished = true
+	if t.ctx.Err() == nil {
+		t.checks.breaks(rule, format, args...)
+	}
+	panic(abandoned{})
+}
+
+// notRun ends the case, which judges nothing; why goes into the report. Only the
+// case's own goroutine calls it.
+func (t *trial) notRun(format string, args ...any) {
+	t.skipped = fmt.Sprintf(format, args...)
+	panic(abandoned{})
+}
+
+// must ends the case on an error for which the machine is to blame, not the backend.
+func (t *trial) must(err error) {
+	if err != nil {
+		t.giveUp("kit", "%v", err)
+	}
+}
+
+// checkMachine reports what went wrong with the machine after the case.
+func (t *trial) checkMachine(err error) {
+	if err != nil {
+		t.checks.breaks("kit", "%v", err)
+	}
+}
+
+// recovered makes a finding of a panic that is not giveUp's.
+func (t *trial) recovered() {
+	switch p := recover().(type) {
+	case nil, abandoned:
+	default:
+		t.checks.breaks("kit", "panic: %v\n%s", p, debug.Stack())
+	}
+}
+
+// scale is how often something is done: in the quick form, in the full one, and
+// at level 4.
+func (t *trial) scale(quick, full, long int) int {
+	switch {
+	case t.opts.Level >= 4:
+		return long
+	case t.opts.Quick:
+		return quick
+	default:
+		return full
+	}
+}
+
+// within waits up to d for done.
+func (t *trial) within(d time.Duration, done func() bool) bool {
+	deadline := time.NewTimer(d)
+	defer deadline.Stop()
+	poll := time.NewTicker(2 * time.Millisecond)
+	defer poll.Stop()
+	for !done() {
+		select {
+		case <-poll.C:
+		case <-deadline.C:
+			return done()
+		case <-t.ctx.Done():
+			panic(abandoned{})
+		}
+	}
+	return true
+}
+
+// whileProgress waits for done as long as value moves on at least once in the time of
+// the kit's patience.
+func (t *trial) whileProgress(value func() uint64, done func() bool) bool {
+	last, moved := value(), time.Now()
+	ended := false
+	t.within(slowest*t.opts.Patience, func() bool {
+		if ended = done(); ended {
+			return true
+		}
+		if now := value(); now > last {
+			last, moved = now, time.Now()
+		}
+		return time.Since(moved) >= t.opts.Patience
+	})
+	return ended
+}
+
+// pause lets time pass, for rules that only time can test.
+func (t *trial) pause(d time.Duration) { t.within(d, func() bool { return false }) }
+
+// figure notes a number for the performance card.
+func (t *trial) figure(name string, value float64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.figures[name] = value
+}
