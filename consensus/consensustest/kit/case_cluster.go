@@ -155,11 +155,12 @@ func frozenLeader(l *lab) {
 			}
 		}()
 		stale := l.load.propose(leader, at.Term, l.load.command()) // it waits in the socket
+		var next *node
+		var term consensus.Leadership
 		l.cluster.eventually("T5", "the others elect a leader", func() bool {
-			n, _ := readyAmong(l.cluster.others(leader))
-			return n != nil
+			next, term = readyAmong(l.cluster.others(leader))
+			return next != nil
 		})
-		next, term := readyAmong(l.cluster.others(leader))
 		l.load.pipeline(next, term, 20, 4)
 		highest := l.checks.highestCommitted()
 		// These wait in the socket, and are answered before a clock tells it that it is late.
