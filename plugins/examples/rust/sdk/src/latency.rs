@@ -1,0 +1,33 @@
+//! Recent latencies, for GetStatus.
+
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+use crate::pb;
+
+const MAX_SAMPLES: usize = 4096;
+const MAX_AGE: Duration = Duration::from_secs(60);
+
+/// The start and duration of the most recent operations.
+#[derive(Default)]
+pub struct Latencies(VecDeque<(Instant, Duration)>);
+
+impl Latencies {
+    /// Records an operation that has just finished.
+    pub fn record(&mut self, started: Instant) {
+        if self.0.len() == MAX_SAMPLES {
+            self.0.pop_front();
+        }
+        self.0.push_back((started, started.elapsed()));
+    }
+
+    pub fn summary(&self) -> pb::Latency {
+        let now = Instant::now();
+        let recent = self.0.iter().filter(|(started, took)| now < *started + *took + MAX_AGE);
+        let mut micros: Vec<u64> = recent.map(|(_, took)| took.as_micros() as u64).collect();
+        micros.sort_unstable();
+        let Some(&max_us) = micros.last() else { return pb::Latency::default() };
+        let count = micros.len();
+        pb::Latency { count: count as u64, p50_us: micros[count / 2], p99_us: micros[count * 99 / 100], max_us }
+    }
+}

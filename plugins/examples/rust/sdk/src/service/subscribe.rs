@@ -1,0 +1,64 @@
+//! Subscribe. Entries are read from disk as the broker takes them, so a slow broker costs no memory.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep_until};
+
+use super::stream::Sink;
+use crate::group::Group;
+use crate::pb::{self, EntryKind, subscribe_response::Item};
+use crate::storage::Entry;
+use crate::{Bytes, ErrorCode, Progress, Result, blocking, or_default};
+
+const DEFAULT_BATCH_BYTES: u64 = 1 << 20;
+const MAX_BATCH_BYTES: u64 = 4 << 20;
+/// The shortest time before a batch that carries only a commit index (D6).
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
+
+pub async fn deliver(
+    group: Arc<Group>,
+    request: pb::SubscribeRequest,
+    sink: Sink<pb::SubscribeResponse>,
+) -> Result<()> {
+    let (mut next, last) = (request.from_index, group.storage.last_index());
+    if next == 0 {
+        return Err(ErrorCode::InvalidArgument.because("from_index must be at least 1"));
+    } else if next > last + 1 {
+        return Err(ErrorCode::AheadOfLog.because(format!("entry {next} was requested, but the log ends at {last}")));
+    }
+    let max_bytes = or_default(request.max_batch_bytes, DEFAULT_BATCH_BYTES).min(MAX_BATCH_BYTES);
+    let mut progress = group.progress.subscribe();
+    let (mut reported, mut report_at) = (0, Instant::now());
+    loop {
+        let Progress { committed, deliverable } = progress.borrow_and_update().ok_or_else(|| group.closed())?;
+        let entries = if next <= deliverable {
+            let storage = group.storage.clone();
+            match blocking(move || storage.entries(next..deliverable + 1, max_bytes)).await {
+                Err(error) if error.code() == ErrorCode::Compacted => break,
+                entries => entries?,
+            }
+        } else {
+            tokio::select! {
+                _ = progress.changed() => continue,
+                () = sleep_until(report_at), if committed > reported => Vec::new(),
+            }
+        };
+        next += entries.len() as u64;
+        let batch = pb::EntryBatch { entries: entries.into_iter().map(for_broker).collect(), commit_index: committed };
+        sink.send(pb::SubscribeResponse { item: Some(Item::Batch(batch)) }).await;
+        group.delivered.fetch_max(deliverable.min(next - 1), Relaxed);
+        (reported, report_at) = (committed, Instant::now() + PROGRESS_INTERVAL);
+    }
+    // The broker fetches the snapshot and subscribes again (D5).
+    let snapshot = group.storage.snapshot().expect("a snapshot covers every compacted entry");
+    sink.send(pb::SubscribeResponse { item: Some(Item::Snapshot(super::snapshots::header_of(&snapshot))) }).await;
+    Ok(())
+}
+
+fn for_broker(Entry { index, term, kind, data }: Entry) -> pb::Entry {
+    let (kind, data) =
+        if kind == Entry::PROPOSAL { (EntryKind::Data, data) } else { (EntryKind::Internal, Bytes::new()) };
+    pb::Entry { index, term, kind: kind.into(), data }
+}

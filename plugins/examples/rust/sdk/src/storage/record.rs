@@ -1,0 +1,106 @@
+//! The records of a segment file. Numbers are big-endian.
+//!
+//! | bytes | field |
+//! |---|---|
+//! | 4 | CRC-32 of the rest of the record |
+//! | 8 | the record's own offset, so that a copy inside an entry's data is not taken for a record |
+//! | 8 | how many bytes of the file were synced when the record was written |
+//! | 4 | length of the body |
+//! | n | body: a [`Record`] in protobuf |
+
+use prost::bytes::{Buf, BufMut};
+use prost::{Message, Oneof};
+
+use crate::Bytes;
+
+const CHECKSUM_BYTES: usize = 4;
+const HEADER_BYTES: usize = 24;
+
+/// One position of the log.
+#[derive(Clone, PartialEq, Message)]
+pub struct Entry {
+    #[prost(uint64, tag = "1")]
+    pub index: u64,
+    #[prost(uint64, tag = "2")]
+    pub term: u64,
+    /// [`Entry::PROPOSAL`], or any other number for the backend's own entries, whose data the broker never sees.
+    #[prost(uint32, tag = "3")]
+    pub kind: u32,
+    #[prost(bytes = "bytes", tag = "4")]
+    pub data: Bytes,
+}
+
+impl Entry {
+    /// The kind of an entry that the broker proposed.
+    pub const PROPOSAL: u32 = 0;
+}
+
+/// Identifies an entry across all replicas.
+#[derive(Clone, Copy, PartialEq, Message)]
+pub struct EntryId {
+    #[prost(uint64, tag = "1")]
+    pub index: u64,
+    #[prost(uint64, tag = "2")]
+    pub term: u64,
+}
+
+/// What a replica must remember besides its entries.
+#[derive(Clone, Copy, PartialEq, Message)]
+pub struct HardState {
+    #[prost(uint64, tag = "1")]
+    pub term: u64,
+    /// The replica that got this replica's vote in `term`, or zero.
+    #[prost(uint64, tag = "2")]
+    pub vote: u64,
+    #[prost(uint64, tag = "3")]
+    pub commit: u64,
+}
+
+#[derive(Oneof)]
+pub enum Record {
+    /// Replaces the entry at its index and discards all later ones.
+    #[prost(message, tag = "1")]
+    Entry(Entry),
+    #[prost(message, tag = "2")]
+    State(HardState),
+    /// Discards all entries. The log continues after this one, which a snapshot covers.
+    #[prost(message, tag = "3")]
+    Reset(EntryId),
+}
+
+#[derive(Message)]
+struct Body {
+    #[prost(oneof = "Record", tags = "1, 2, 3")]
+    record: Option<Record>,
+}
+
+pub struct Decoded {
+    pub record: Record,
+    pub synced: u64,
+    /// Including the header.
+    pub length: usize,
+}
+
+/// Appends the record that belongs at `offset` to `out`, and returns its length.
+pub fn encode(record: &Record, offset: u64, synced: u64, out: &mut Vec<u8>) -> usize {
+    let start = out.len();
+    out.put_u32(0);
+    out.put_u64(offset);
+    out.put_u64(synced);
+    out.put_u32(record.encoded_len() as u32);
+    record.encode(out);
+    let (checksum, rest) = out[start..].split_at_mut(CHECKSUM_BYTES);
+    checksum.copy_from_slice(&crc32fast::hash(rest).to_be_bytes());
+    out.len() - start
+}
+
+/// Decodes the record at the start of `bytes`, which were read at `offset`, if it is intact.
+pub fn decode(bytes: &[u8], offset: u64) -> Option<Decoded> {
+    let mut header = bytes.get(..HEADER_BYTES)?;
+    let (checksum, written_at, synced) = (header.get_u32(), header.get_u64(), header.get_u64());
+    let length = HEADER_BYTES + header.get_u32() as usize;
+    if written_at != offset || crc32fast::hash(bytes.get(CHECKSUM_BYTES..length)?) != checksum {
+        return None;
+    }
+    Some(Decoded { record: Body::decode(&bytes[HEADER_BYTES..length]).ok()?.record?, synced, length })
+}
