@@ -1,55 +1,81 @@
 package main
 
 import (
-	"bytes"
+	"cmp"
 	"embed"
 	"fmt"
-	"go/token"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"text/template"
 
 	"github.com/spf13/cobra"
-
-	"github.com/quorate/quorate/plugins/solo"
 )
 
-// newModule is what a new plugin's files are made from.
-type newModule struct {
-	Name    string // my-raft
-	Package string // myraft
-	Module  string // example.org/my-raft
-	Version string // of Quorate, that the module requires
-	Source  string // the folder of Quorate's repository; empty: a released version
-	Dir     string
+// newProject is a plugin that is about to be written. Templates use the exported fields.
+type newProject struct {
+	Name     string // my-raft
+	dir      string
+	language string
+
+	// Go only.
+	Package    string // myraft
+	Executable string
+	Module     string // example.org/my-raft
+	Version    string // of Quorate, which the module requires
+	Source     string // the folder of Quorate's repository; empty for a released version
+
+	files map[string]string // content by slash-separated path
+	next  []string          // the commands that build and verify it
+}
+
+// projectLanguages has, for each language, the function that adds its sources to a project.
+var projectLanguages = map[string]func(*newProject) error{
+	"go":     (*newProject).planGo,
+	"python": (*newProject).planPython,
+	"rust":   (*newProject).planRust,
 }
 
 func newPluginNew() *cobra.Command {
-	var m newModule
+	p := newProject{files: map[string]string{}}
 	cmd := &cobra.Command{
 		Use:   "new NAME",
-		Short: "Create a Go module with a working backend as a starting point",
-		Long: `Create a Go module with a working backend as a starting point: a copy of solo, which keeps
-its log on one disk, with a main package and a test that runs the conformance kit.`,
+		Short: "Create a project with a working backend as a starting point",
+		Long: `Create a project with a working backend as a starting point.
+
+  go      a single node with a log on one disk, and a test that runs the conformance kit
+  rust    a replicated backend on tikv's raft-rs, and a crate with everything but the algorithm
+  python  a single node with a log on one disk`,
 		Example: `  quorate plugin new my-raft
+  quorate plugin new my-raft --language rust
   quorate plugin new my-raft --module example.com/team/my-raft --dir ~/src/my-raft`,
 		Args: arguments(1, 1),
 	}
-	cmd.Flags().StringVar(&m.Module, "module", "", "the module's `path` (default example.org/NAME)")
-	cmd.Flags().StringVar(&m.Dir, "dir", "", "the `folder` to create (default ./NAME)")
-	cmd.Flags().StringVar(&m.Source, "source", "", "the `folder` of Quorate's repository, to build the module against it (default: found from within the repository)")
+	f := cmd.Flags()
+	f.StringVar(&p.language, "language", "go", "go, rust or python")
+	f.StringVar(&p.dir, "dir", "", "the `folder` to create (default ./NAME)")
+	f.StringVar(&p.Module, "module", "", "Go only: the module's `path` (default example.org/NAME)")
+	f.StringVar(&p.Source, "source", "", "Go only: the `folder` of Quorate's repository, to build the module against it (default: found from within the repository)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		m.Name = args[0]
-		if err := m.complete(); err != nil {
+		p.Name, p.dir, p.language = args[0], cmp.Or(p.dir, args[0]), strings.ToLower(strings.TrimSpace(p.language))
+		if err := p.validate(); err != nil {
 			return err
 		}
-		if err := m.write(); err != nil {
+		if err := p.plan(); err != nil {
 			return err
 		}
-		fmt.Fprintf(cmd.OutOrStdout(), "%s is a module with a working backend. Next:\n\n  cd %s\n  go mod tidy\n  go test ./...\n  go build -o %s .\n  quorate plugin verify ./%[3]s --level 1\n", m.Dir, m.Dir, m.Name)
+		if err := p.write(); err != nil {
+			return err
+		}
+		kind := "project"
+		if p.language == "go" {
+			kind = "module"
+		}
+		fmt.Fprintf(cmd.OutOrStdout(), "%s is a %s with a working backend. Next:\n\n  cd %s\n  %s\n", p.dir, kind, p.dir, strings.Join(p.next, "\n  "))
 		return nil
 	}
 	return cmd
@@ -59,104 +85,75 @@ its log on one disk, with a main package and a test that runs the conformance ki
 // word in config files.
 var pluginName = regexp.MustCompile(`^[a-z][a-z0-9]*(-[a-z0-9]+)*$`)
 
-func (m *newModule) complete() error {
-	if !pluginName.MatchString(m.Name) || len(m.Name) > 40 {
-		return usagef("%q is not a valid plugin name: use lower-case letters, digits and hyphens, starting with a letter", m.Name)
+func (p *newProject) validate() error {
+	if err := oneOf("language", p.language, slices.Sorted(maps.Keys(projectLanguages))...); err != nil {
+		return err
 	}
-	if _, taken := backends[m.Name]; taken || m.Name == "external" || token.IsKeyword(m.Name) {
-		return usagef("the name %s is taken", m.Name)
+	if p.language != "go" && (p.Module != "" || p.Source != "") {
+		return usagef("--module and --source apply only to Go; a %s project is self-contained", p.language)
 	}
-	m.Package = strings.ReplaceAll(m.Name, "-", "")
-	if m.Module == "" {
-		m.Module = "example.org/" + m.Name
+	if !pluginName.MatchString(p.Name) || len(p.Name) > 40 {
+		return usagef("%q is not a valid plugin name: use lower-case letters, digits and hyphens, starting with a letter", p.Name)
 	}
-	if m.Dir == "" {
-		m.Dir = m.Name
+	if _, taken := backends[p.Name]; taken || p.Name == "external" {
+		return usagef("the name %s is taken", p.Name)
 	}
-	if entries, err := os.ReadDir(m.Dir); err == nil && len(entries) > 0 {
-		return usagef("%s exists and is not empty", m.Dir)
+	if entries, err := os.ReadDir(p.dir); err == nil && len(entries) > 0 {
+		return usagef("%s exists and is not empty", p.dir)
 	}
-	return m.findQuorate()
+	return nil
 }
 
-// findQuorate decides which Quorate the module is built with: a release is
-// required by its version, a binary of one's own by its repository.
-func (m *newModule) findQuorate() error {
-	m.Version = "v0.0.0"
-	if m.Source == "" && released.MatchString(versionString()) {
-		m.Version = versionString()
-		return nil
-	}
-	if m.Source == "" {
-		dir, err := os.Getwd()
-		if err != nil {
-			return err
-		}
-		for ; !isQuorate(dir); dir = filepath.Dir(dir) {
-			if dir == filepath.Dir(dir) {
-				return usagef("this binary is not a release, so the module needs Quorate's repository: name its folder with --source")
-			}
-		}
-		m.Source = dir
-	}
-	var err error
-	if m.Source, err = filepath.Abs(m.Source); err == nil && !isQuorate(m.Source) {
-		return usagef("%s is not the folder of Quorate's repository", m.Source)
-	}
-	return err
-}
-
-var released = regexp.MustCompile(`^v\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$`)
-
-func isQuorate(dir string) bool {
-	content, err := os.ReadFile(filepath.Join(dir, "go.mod"))
-	return err == nil && bytes.HasPrefix(content, []byte("module "+quorateModule+"\n"))
-}
-
-const quorateModule = "github.com/quorate/quorate"
-
-//go:embed new/*.tmpl
+//go:embed new
 var newTemplates embed.FS
 
-// write writes the module.
-func (m *newModule) write() error {
-	files, err := template.ParseFS(newTemplates, "new/*.tmpl")
+// plan collects the files in memory, so that a refused project leaves nothing behind.
+func (p *newProject) plan() error {
+	if err := projectLanguages[p.language](p); err != nil {
+		return err
+	}
+	templates, err := template.ParseFS(newTemplates, "new/"+p.language+"/*.tmpl")
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Join(m.Dir, m.Package), 0o755); err != nil {
-		return err
+	for _, t := range templates.Templates() {
+		var content strings.Builder
+		if err := t.Execute(&content, p); err != nil {
+			return err
+		}
+		p.files[strings.TrimSuffix(t.Name(), ".tmpl")] = content.String()
 	}
-	for _, t := range files.Templates() {
-		var content bytes.Buffer
-		if err := t.Execute(&content, m); err != nil {
+	return nil
+}
+
+// addTree adds the files below root, with the names and contents that adapt returns.
+func (p *newProject) addTree(source fs.FS, root string, adapt func(name, content string) (string, string)) error {
+	return fs.WalkDir(source, root, func(path string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
 			return err
 		}
-		name := filepath.Join(m.Dir, strings.TrimSuffix(t.Name(), ".tmpl"))
-		if err := os.WriteFile(name, content.Bytes(), 0o644); err != nil {
-			return err
-		}
-	}
-	return fs.WalkDir(solo.Source, ".", func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || path == "source.go" {
-			return err
-		}
-		content, err := solo.Source.ReadFile(path)
+		original, err := fs.ReadFile(source, path)
 		if err != nil {
 			return err
 		}
-		name := filepath.Join(m.Dir, m.Package, strings.Replace(path, "solo", m.Package, 1))
-		return os.WriteFile(name, m.rename(content), 0o644)
+		name, content := adapt(strings.TrimPrefix(path, root+"/"), string(original))
+		p.files[name] = content
+		return nil
 	})
 }
 
-var (
-	soloPackage = regexp.MustCompile(`(?m)^((?:// P|p)ackage) solo\b`)
-	soloWord    = regexp.MustCompile(`\bsolo\b`)
-)
-
-// rename makes solo's source that of the new backend.
-func (m *newModule) rename(source []byte) []byte {
-	source = soloPackage.ReplaceAll(source, []byte("$1 "+m.Package))
-	return soloWord.ReplaceAll(source, []byte(m.Name))
+func (p *newProject) write() error {
+	for name, content := range p.files {
+		path, mode := filepath.Join(p.dir, filepath.FromSlash(name)), fs.FileMode(0o644)
+		if filepath.Ext(name) == ".sh" {
+			mode = 0o755
+		}
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			return err
+		}
+		if err := os.WriteFile(path, []byte(content), mode); err != nil {
+			return err
+		}
+	}
+	return nil
 }
