@@ -109,6 +109,7 @@ func (c Config) filled() Config {
 	c.Controller.BrokerID, c.Controller.ClusterID = c.BrokerID, c.ClusterID
 	c.Controller.Founders = slices.Sorted(maps.Keys(c.Peers))
 	c.API.BrokerID, c.Txn.BrokerID = c.BrokerID, c.BrokerID
+	c.Group.Authorization = c.API.Authorization
 	c.Static = c.described()
 	c.Replica.Static, c.Controller.Static, c.API.Static = c.Static, c.Static, c.Static
 	return c

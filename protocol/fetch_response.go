@@ -91,6 +91,14 @@ func (r *FetchResponse) SetVersion(version int16) { r.Version = version }
 // IsFlexible tells if the version has tagged fields.
 func (r *FetchResponse) IsFlexible() bool { return r.Version >= flexibleFetch }
 
+// Throttle returns throttle_time_ms, and whether the client pauses by itself (KIP-219).
+func (r *FetchResponse) Throttle() (millis int32, afterwards bool) {
+	return r.ThrottleMillis, r.Version >= 8
+}
+
+// SetThrottle sets throttle_time_ms.
+func (r *FetchResponse) SetThrottle(millis int32) { r.ThrottleMillis = millis }
+
 // Release lets go of all records.
 func (r *FetchResponse) Release() {
 	for i := range r.Topics {

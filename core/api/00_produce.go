@@ -2,64 +2,58 @@ package api
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
-	"unsafe"
 
+	"github.com/quorate/quorate/core/acl"
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/quota"
 	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// maxFaultText bounds what an answer says in words about what is wrong, in bytes: beyond
-// it there are codes alone. It is below what a string may have on the wire.
-const maxFaultText = 16 << 10
-
-// maxMissing is how many partitions that do not exist a client that works may name in one
-// request: those of a topic that was deleted a moment ago.
+// maxMissing is how many nonexistent partitions a working client may name in one request: those
+// of a topic that was just deleted.
 const maxMissing = 1000
 
-// production is one produce request between its append and its answer. The memory for
-// what it has of each partition comes from the request: see room.
+// production is one produce request between its append and its response.
 type production struct {
-	api     *API
-	acks    int16
-	timeout time.Duration
-	// transactionalID is set if the client writes as a transactional producer.
+	api             *API
+	access          access
+	version, acks   int16
+	timeout         time.Duration
 	transactionalID *string
-	unverified      error // why the coordinator of that transaction cannot be asked
-	refused         error // why no partition of the request may be appended to
-	broken          bool  // no client that works sends this: see Request.Broken
-	missing         int   // partitions that do not exist
-	failed          error // of acks=0: the first that went wrong
-	resp            *protocol.ProduceResponse
-	waits           protocol.Pieces[produceWait]
-	hints           leaderHints
-	text            int // bytes of words in resp
+	results         produceResults
+
+	refused    error // why no partition of the request may be appended to
+	unverified error // why the transaction's coordinator cannot be asked
+	malformed  bool  // no working client sends such a request
+
+	timed       bool          // the client has a request quota
+	work        time.Duration // spent appending, if timed
+	pausedUntil time.Time     // by a quota
 }
 
-// produceWait is a partition that was appended to and is not acknowledged yet.
-type produceWait struct {
-	p     *replica.Partition
-	topic *protocol.ProducedTopic
-	out   *protocol.ProducedPartition
-	end   int64 // of the records
-	epoch int32 // in which they were appended
+// produceTopic is a topic of the request.
+type produceTopic struct {
+	name    string
+	topic   *metadata.Topic // nil if refused
+	refused error
+	// noPartition is shared, because a request may name any number of nonexistent partitions.
+	noPartition error
 }
 
 // beginProduce answers Produce (key 0), v3 to v12.
 //
-// The append happens here, in request order and while the request is still arriving;
-// the answer waits for acknowledgements, so that a produce that is waiting for its
-// followers does not stop the next one from being appended.
+// The append happens here, in request order and while the request is still arriving. Only the
+// answer waits for acknowledgements, so the next request is appended meanwhile.
 //
-//	acks  0    no answer; an error closes the connection, as the client's only sign
+//	acks  0    no response; an error closes the connection, as the client's only sign
 //	acks  1    on this broker's disk
 //	acks -1    on the disks of the whole ISR, at least min.insync.replicas
 //	v8    which records were wrong (KIP-467)
-//	v10   who leads, with NOT_LEADER_OR_FOLLOWER (KIP-951)
+//	v10   the current leader, with NOT_LEADER_OR_FOLLOWER (KIP-951)
 func beginProduce(ctx context.Context, a *API, s *Session, r *Request) Answer {
 	req := r.Produce
 	if req == nil {
@@ -67,181 +61,76 @@ func beginProduce(ctx context.Context, a *API, s *Session, r *Request) Answer {
 			return nil, fmt.Errorf("request of key %d decoded as %T", r.Key, r.Body)
 		}
 	}
-	pr := &production{api: a, acks: req.Acks, timeout: a.cfg.RequestTimeout, resp: &protocol.ProduceResponse{Version: r.Version}}
-	if req.TimeoutMillis > 0 {
-		pr.timeout = time.Duration(req.TimeoutMillis) * time.Millisecond
+	img, requestTime := a.images.Current(), a.meter(s, quota.Request)
+	pr := &production{
+		api: a, access: a.access(s, img), version: r.Version, acks: req.Acks, transactionalID: req.TransactionID,
+		timeout: wait(req.TimeoutMillis, a.cfg.RequestTimeout), timed: requestTime.limited(),
+		results: newProduceResults(req, leaderHints{img: img, listener: s.Listener}, a.log),
 	}
-	pr.transactionalID = req.TransactionID
-	pr.refused = produceRefused(req)
-	if err := a.transactional(); err != nil && req.TransactionID != nil && pr.refused == nil {
-		pr.refused = err
-	}
-	pr.hints = leaderHints{img: a.images.Current(), listener: s.Listener}
-	pr.append(ctx, req)
-	r.Broken = pr.broken
-	if req.Acks == 0 {
-		return pr.unacknowledged
+	pr.refused = pr.checkRequest()
+	pr.results.collect(pr.checkTopic, func(to *produceTopic, in *protocol.ProducePartition) (replica.Appended, *replica.Partition, error) {
+		return pr.append(ctx, req, to, in)
+	})
+	r.Broken = pr.malformed || pr.results.missing > maxMissing
+
+	// Muting cannot wait for the response: more requests would be appended in the meantime.
+	if pause := max(a.meter(s, quota.Produce).charge(float64(r.Size)), requestTime.chargeTime(pr.work+waitingCost)); pause > 0 {
+		pr.pausedUntil = time.Now().Add(pause)
+		r.Mute(pause)
 	}
 	return pr.answer
 }
 
-// produceRefused returns why no partition of the request may be appended to.
-func produceRefused(req *protocol.ProduceRequest) error {
+// checkRequest returns why no partition of the request may be appended to.
+func (pr *production) checkRequest() error {
 	switch {
-	case req.Version < 3:
-		return protocol.Errorf(protocol.UnsupportedVersion, "produce v%d is not served; use v3 or later", req.Version)
-	case req.Acks < -1 || req.Acks > 1:
-		return protocol.Errorf(protocol.InvalidRequiredAcks, "acks is %d; use -1 (all), 0 or 1", req.Acks)
+	case pr.version < 3:
+		return protocol.Errorf(protocol.UnsupportedVersion, "produce v%d is not served; use v3 or later", pr.version)
+	case pr.acks < -1 || pr.acks > 1:
+		return protocol.Errorf(protocol.InvalidRequiredAcks, "acks is %d; use -1 (all), 0 or 1", pr.acks)
+	case pr.transactionalID == nil:
+		return nil // partitions then refuse transactional batches
+	case pr.api.transactional() != nil:
+		return errNoTransactions
 	}
-	return nil
+	return pr.access.require(acl.Write, txnNamed(*pr.transactionalID))
 }
 
-// append appends what the request has for every partition, one after the other. Of a
-// request that ends early the server closes the connection; what came is appended.
-func (pr *production) append(ctx context.Context, req *protocol.ProduceRequest) {
-	var to produceTopic
-	for {
-		in, err := req.Next()
-		if err != nil {
-			return // the end, or the server finds out the same
-		}
-		if in.NewTopic {
-			to = pr.topic(in.Topic)
-		}
-		if !pr.take(ctx, req, in, &to) {
-			return // the same
-		}
-	}
-}
-
-// take appends to one partition and notes how that went. It is false if the request
-// cannot be read on.
-func (pr *production) take(ctx context.Context, req *protocol.ProduceRequest, in *protocol.ProducePartition, to *produceTopic) bool {
-	if pr.room(req, in, to) != nil {
-		return false
-	}
-	if pr.refused == nil && in.Size < record.HeaderSize {
-		pr.broken = true // wherever it goes: there is no batch in it
-	}
-	out, said := protocol.NewProducedPartition(in.Partition), pr.text
-	appended, p, err := pr.appendPartition(ctx, req, in, to)
-	if req.Err() != nil {
-		return false // the records did not come
-	}
-	if err != nil {
-		pr.fail(&out, to.name, err)
-	}
-	if pr.acks == 0 {
-		return true
-	}
-	kept := to.out.Partitions.Add(out)
-	if err == nil {
-		kept.BaseOffset, kept.LogStart, kept.AppendTime = appended.First, appended.LogStart, appended.AppendTime
-		pr.waits.Add(produceWait{p, to.out, kept, appended.End, appended.LeaderEpoch})
-	}
-	return req.Keep(pr.text-said) == nil
-}
-
-// produceTopic is the topic of the partitions that are being appended to.
-type produceTopic struct {
-	name  string
-	topic *metadata.Topic
-	err   error                   // why none of them may be
-	none  error                   // what partitions get that it does not have; nil until one was named
-	out   *protocol.ProducedTopic // nil: not in the answer yet
-}
-
-// refused returns why a partition may not be appended to, as far as its topic tells. The
-// same error serves for all: a request may name any number that do not exist.
-func (to *produceTopic) refused(partition int32) error {
-	if to.err != nil || partition >= 0 && int(partition) < len(to.topic.Partitions) {
-		return to.err
-	}
-	if to.none == nil {
-		to.none = protocol.Errorf(protocol.UnknownTopicOrPartition, "topic %q has %d partitions", to.name, len(to.topic.Partitions))
-	}
-	return to.none
-}
-
-// each is how many bytes each of its partitions takes until the request is answered.
-func (to *produceTopic) each() int {
-	size := int(unsafe.Sizeof(protocol.ProducedPartition{}))
-	if to.err == nil {
-		size += int(unsafe.Sizeof(produceWait{}))
-	}
-	return size
-}
-
-// topic finds a topic of the request.
-func (pr *production) topic(name string) produceTopic {
-	t, known := pr.hints.img.Topic(name)
-	if known {
-		name = t.Name // which is there anyway
-	}
-	err := pr.refused
-	if err == nil {
-		err = produceTopicRefused(name, known)
-	}
-	return produceTopic{name: name, topic: t, err: err}
-}
-
-// room makes room for the answer of a partition before anything happens to it. It takes
-// the memory from the request, which waits for it like records do.
-func (pr *production) room(req *protocol.ProduceRequest, in *protocol.ProducePartition, to *produceTopic) error {
-	if pr.acks == 0 {
-		return nil // there is no answer
-	}
-	if in.NewTopic {
-		if err := req.Expect((in.ToCome + 1) * to.each()); err != nil {
-			return err
-		}
-	}
-	if to.out == nil {
-		if to.topic == nil {
-			if err := req.Keep(len(to.name)); err != nil {
-				return err
-			}
-		}
-		if err := grow(req, &pr.resp.Topics, 1); err != nil {
-			return err
-		}
-		to.out = pr.resp.Topics.Add(protocol.ProducedTopic{Name: to.name})
-	}
-	if to.err == nil {
-		if err := grow(req, &pr.waits, in.ToCome+1); err != nil {
-			return err
-		}
-	}
-	return grow(req, &to.out.Partitions, in.ToCome+1)
-}
-
-// grow makes room for one element more in a list that is to have about so many.
-func grow[T any](req *protocol.ProduceRequest, list *protocol.Pieces[T], toCome int) error {
-	var element T
-	n := list.Next(toCome)
-	if err := req.Keep(n * int(unsafe.Sizeof(element))); err != nil {
-		return err
-	}
-	list.Grow(n)
-	return nil
-}
-
-// produceTopicRefused returns why clients may not produce to a topic. A record in
-// an internal topic that its coordinator cannot read would keep it from loading.
-func produceTopicRefused(topic string, known bool) error {
-	switch {
-	case isInternal(topic):
-		return protocol.Errorf(protocol.InvalidTopicException, "%s is the broker's own topic; clients do not produce to it", topic)
+// checkTopic finds a topic that the client may write to.
+func (pr *production) checkTopic(name string) produceTopic {
+	to := produceTopic{name: name}
+	switch t, known := pr.access.img.Topic(name); {
+	case pr.refused != nil:
+		to.refused = pr.refused
+	case pr.access.denies(acl.Write, topicNamed(name)):
+		to.refused = denial(acl.Write, acl.Topic)
+	case isInternal(name): // a record that its coordinator cannot read would keep it from loading
+		to.refused = protocol.Errorf(protocol.InvalidTopicException, "%s is the broker's own topic; clients do not produce to it", name)
 	case !known:
-		return protocol.Errorf(protocol.UnknownTopicOrPartition, "no topic %q", topic)
+		to.refused = protocol.Errorf(protocol.UnknownTopicOrPartition, "no topic %q", name)
+	default:
+		to.name, to.topic = t.Name, t
 	}
-	return nil
+	return to
 }
 
-// appendPartition reads the records of a partition and appends them. Those that are
-// too large are not even read.
-func (pr *production) appendPartition(ctx context.Context, req *protocol.ProduceRequest, in *protocol.ProducePartition, to *produceTopic) (replica.Appended, *replica.Partition, error) {
-	if err := to.refused(in.Partition); err != nil {
+func (to *produceTopic) checkPartition(partition int32) error {
+	if to.refused != nil || partition >= 0 && int(partition) < len(to.topic.Partitions) {
+		return to.refused
+	}
+	if to.noPartition == nil {
+		to.noPartition = protocol.Errorf(protocol.UnknownTopicOrPartition, "topic %q has %d partitions", to.name, len(to.topic.Partitions))
+	}
+	return to.noPartition
+}
+
+// append reads a partition's records and appends them. Records that are refused for their
+// destination or size are not even read.
+func (pr *production) append(ctx context.Context, req *protocol.ProduceRequest, to *produceTopic, in *protocol.ProducePartition) (replica.Appended, *replica.Partition, error) {
+	if pr.refused == nil && in.Size < record.HeaderSize {
+		pr.malformed = true
+	}
+	if err := to.checkPartition(in.Partition); err != nil {
 		return replica.Appended{}, nil, err
 	}
 	p, err := pr.api.replicas.Partition(to.topic.ID, in.Partition)
@@ -255,77 +144,36 @@ func (pr *production) appendPartition(ctx context.Context, req *protocol.Produce
 	if err != nil {
 		return replica.Appended{}, nil, err
 	}
-	guard, err := pr.guard(ctx, p, to.name, in.Partition, records)
+	transaction, err := pr.guard(ctx, p, to.name, in.Partition, records)
 	if err != nil {
 		return replica.Appended{}, nil, err
 	}
-	appended, err := p.Append(records, pr.acks, replica.AppendOptions{Transaction: guard})
-	if err != nil {
-		pr.broken = pr.broken || record.Unreadable(err)
+	if pr.timed {
+		defer func(begun time.Time) { pr.work += time.Since(begun) }(time.Now())
+	}
+	appended, err := p.Append(records, pr.acks, replica.AppendOptions{Transaction: transaction})
+	if err != nil && record.Unreadable(err) {
+		pr.malformed = true
 	}
 	return appended, p, err
 }
 
-// fail writes an error into a partition's answer, with who leads it if that is
-// what the client has to know.
-func (pr *production) fail(out *protocol.ProducedPartition, topic string, err error) {
-	code := protocol.CodeOf(err)
-	if code == protocol.UnknownTopicOrPartition {
-		pr.missing++
-		pr.broken = pr.broken || pr.missing > maxMissing
-	}
-	if code == protocol.UnknownServerError {
-		pr.api.log.Error("produce failed", "topic", topic, "partition", out.Partition, "error", err)
-	}
-	if pr.acks == 0 && pr.failed == nil {
-		pr.failed = fmt.Errorf("produce without acknowledgement to %s-%d: %s", topic, out.Partition, code)
-	}
-	*out = protocol.NewProducedPartition(out.Partition)
-	out.ErrorCode = int16(code)
-	out.Fault = pr.fault(err)
-	if code == protocol.NotLeaderOrFollower {
-		out.Leader, out.LeaderEpoch = pr.hints.leader(topic, out.Partition)
-	}
-}
-
-// fault says in words what is wrong, unless the answer has said so much already that the
-// code must do.
-func (pr *production) fault(err error) *protocol.ProduceFault {
-	f := protocol.ProduceFault{Message: protocol.MessageOf(err)}
-	if f.Message == nil || pr.text+len(*f.Message) > maxFaultText {
-		return nil
-	}
-	pr.text += len(*f.Message)
-	if rejected, ok := errors.AsType[*record.RejectedError](err); ok {
-		for _, r := range rejected.Records {
-			size := len(r.Reason) + int(unsafe.Sizeof(protocol.RejectedRecord{}))
-			if pr.text+size > maxFaultText {
-				break
-			}
-			pr.text += size
-			f.Records = append(f.Records, protocol.RejectedRecord{Index: r.Index, Reason: r.Reason})
-		}
-	}
-	return &f
-}
-
 // answer waits for the acknowledgements of every partition.
 func (pr *production) answer(ctx context.Context) (protocol.Response, error) {
+	if pr.acks == 0 {
+		return nil, pr.results.firstFailure
+	}
 	ctx, cancel := context.WithTimeout(ctx, pr.timeout)
 	defer cancel()
-	for w := range pr.waits.All {
+	for w := range pr.results.waits.All {
 		if err := w.p.AwaitAcks(ctx, replica.Appended{Last: w.end - 1, End: w.end, LeaderEpoch: w.epoch}, pr.acks); err != nil {
-			// The image may have moved on while this was waiting.
-			pr.hints.img = pr.api.images.Current()
-			pr.fail(w.out, w.topic.Name, err)
+			pr.results.hints.img = pr.api.images.Current() // the leader may have changed during the wait
+			*w.out = pr.results.failure(w.topic.Name, w.out.Partition, err)
 		}
 	}
-	pr.resp.Brokers = pr.hints.endpoints
-	return pr.resp, nil
-}
-
-// unacknowledged sends nothing. An error is worth a closed connection: it is all
-// that an acks=0 producer can notice.
-func (pr *production) unacknowledged(context.Context) (protocol.Response, error) {
-	return nil, pr.failed
+	resp := pr.results.response()
+	if !pr.pausedUntil.IsZero() {
+		throttle(resp, time.Until(pr.pausedUntil))
+	}
+	return resp, nil
 }

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/core/acl"
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/quota"
 	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/protocol"
 )
@@ -33,25 +35,51 @@ const maxFetchWait = 5 * time.Minute
 //	v13  topic ids (KIP-516)
 //	v16  the endpoints of leaders (KIP-951)
 func beginFetch(_ context.Context, a *API, s *Session, r *Request) Answer {
-	kind, listener := s.Kind, s.Listener
 	return func(ctx context.Context) (protocol.Response, error) {
 		if r.Fetch == nil {
 			return nil, fmt.Errorf("request of key %d decoded as %T", r.Key, r.Body)
 		}
-		return a.fetch(ctx, kind, listener, r.Fetch), nil
+		return a.meteredFetch(ctx, s, r.Fetch), nil
 	}
 }
 
-func (a *API) fetch(ctx context.Context, kind Kind, listener string, req *protocol.FetchRequest) *protocol.FetchResponse {
+// meteredFetch applies the client's quotas to a fetch.
+func (a *API) meteredFetch(ctx context.Context, s *Session, req *protocol.FetchRequest) *protocol.FetchResponse {
+	bytes := a.meter(s, quota.Fetch)
+	maxBytes, ok := bytes.fetchAllowance(min(int(req.MaxBytes), a.cfg.MaxFetchBytes))
+	if !ok {
+		return a.overdrawnFetch(s, req)
+	}
+	resp := a.fetch(ctx, s, req, maxBytes)
+	if bytes = a.meter(s, quota.Fetch); bytes.limited() { // the quota may have changed during the wait
+		throttle(resp, bytes.charge(float64(resp.RecordsSize())))
+	}
+	throttle(resp, a.meter(s, quota.Request).chargeTime(waitingCost))
+	return resp
+}
+
+// overdrawnFetch answers without any partitions, as Kafka does. A session still advances.
+func (a *API) overdrawnFetch(s *Session, req *protocol.FetchRequest) *protocol.FetchResponse {
+	session, _, err := a.sessions.begin(readerOf(s), req)
+	resp := &protocol.FetchResponse{ErrorCode: int16(protocol.CodeOf(err))}
+	if req.SessionEpoch != initialSessionEpoch { // a new session needs a full response
+		a.sessions.end(session, resp)
+	}
+	throttle(resp, overdrawnPause)
+	return resp
+}
+
+func (a *API) fetch(ctx context.Context, s *Session, req *protocol.FetchRequest, maxBytes int) *protocol.FetchResponse {
+	kind, listener := s.Kind, s.Listener
 	if err := fetchRefused(kind, req); err != nil {
 		return refusedFetch(req, err)
 	}
-	session, topics, err := a.sessions.begin(kind, req)
+	session, topics, err := a.sessions.begin(readerOf(s), req)
 	if err != nil {
 		return refusedFetch(req, err)
 	}
 	img := a.images.Current()
-	f := fetching{api: a, img: img, req: req, topics: topics, resp: &protocol.FetchResponse{}, hints: leaderHints{img: img, listener: listener}}
+	f := fetching{api: a, access: a.access(s, img), img: img, req: req, topics: topics, resp: &protocol.FetchResponse{}, hints: leaderHints{img: img, listener: listener}}
 	if kind == Cluster {
 		f.reader = &replica.Follower{ID: req.ReplicaID, Epoch: req.ReplicaEpoch}
 	} else {
@@ -61,7 +89,7 @@ func (a *API) fetch(ctx context.Context, kind Kind, listener string, req *protoc
 	f.answer(a.replicas.Fetch(ctx, replica.FetchPlan{
 		Parts:    f.parts,
 		MinBytes: f.minBytes(),
-		MaxBytes: min(int(req.MaxBytes), a.cfg.MaxFetchBytes),
+		MaxBytes: maxBytes,
 		MaxWait:  min(time.Duration(max(req.MaxWaitMillis, 0))*time.Millisecond, maxFetchWait),
 		Replica:  kind == Cluster,
 	}))
@@ -101,6 +129,7 @@ func refusedFetch(req *protocol.FetchRequest, err error) *protocol.FetchResponse
 
 // fetching is one fetch request on its way through the partitions.
 type fetching struct {
+	access access
 	api    *API
 	img    *metadata.Image
 	req    *protocol.FetchRequest
@@ -142,9 +171,12 @@ func (f *fetching) plan() {
 func (f *fetching) topic(in *protocol.FetchTopic) (*metadata.Topic, error) {
 	if f.req.Version >= 13 {
 		if t, ok := f.img.TopicByID(in.ID); ok {
-			return t, nil
+			return t, f.access.require(acl.Read, topicNamed(t.Name))
 		}
 		return nil, protocol.Errorf(protocol.UnknownTopicID, "no topic with this id")
+	}
+	if err := f.access.require(acl.Read, topicNamed(in.Name)); err != nil {
+		return nil, err
 	}
 	if t, ok := f.img.Topic(in.Name); ok {
 		return t, f.readable(t)
@@ -193,12 +225,29 @@ func (f *fetching) minBytes() int {
 }
 
 func (f *fetching) answer(results []replica.FetchResult) {
+	f.reauthorize(results)
 	for i := range results {
 		at := f.places[i]
 		t := &f.resp.Topics[at.topic]
 		f.fill(t, &t.Partitions[at.partition], &results[i])
 	}
 	f.resp.Brokers = f.hints.endpoints
+}
+
+// reauthorize withholds the results that the client lost access to during a long poll.
+func (f *fetching) reauthorize(results []replica.FetchResult) {
+	if f.access.img = f.api.images.Current(); f.access.img == f.img || !f.access.policy.Enabled {
+		return
+	}
+	for i := range results {
+		t, _ := f.img.TopicByID(f.parts[i].TopicID) // plan found it there
+		if err := f.access.require(acl.Read, topicNamed(t.Name)); err != nil {
+			if results[i].Records != nil {
+				results[i].Records.Release()
+			}
+			results[i] = replica.FetchResult{Err: err}
+		}
+	}
 }
 
 func (f *fetching) fill(t *protocol.FetchedTopic, out *protocol.FetchedPartition, r *replica.FetchResult) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/acl"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/protocol"
 )
@@ -23,16 +24,16 @@ const autoCreateTimeout = 5 * time.Second
 //
 // A partition without a leader is reported with leader -1 and its last epoch.
 func (a *API) metadata(ctx context.Context, s *Session, req *kmsg.MetadataRequest) (*kmsg.MetadataResponse, error) {
-	var throttle int32
-	if a.cfg.AutoCreateTopics && (req.Version < 4 || req.AllowAutoTopicCreation) {
-		throttle = a.autoCreate(ctx, req)
+	resp := kmsg.NewPtrMetadataResponse()
+	creates := a.cfg.AutoCreateTopics && (req.Version < 4 || req.AllowAutoTopicCreation)
+	if creates {
+		throttle(resp, a.autoCreate(ctx, s, req))
 	}
 	img := a.images.Current()
-	resp := kmsg.NewPtrMetadataResponse()
-	resp.ThrottleMillis = throttle
+	c := a.access(s, img)
 	resp.ClusterID = &img.ClusterID
 	resp.ControllerID = a.controllerID(img)
-	resp.AuthorizedOperations = operations(req.IncludeClusterAuthorizedOperations, clusterOperations)
+	resp.AuthorizedOperations = c.operations(req.IncludeClusterAuthorizedOperations, acl.TheCluster)
 	for _, b := range aliveBrokers(img) {
 		if e, ok := endpointFor(b, s.Listener); ok {
 			resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{NodeID: e.ID, Host: e.Host, Port: e.Port, Rack: e.Rack})
@@ -40,16 +41,20 @@ func (a *API) metadata(ctx context.Context, s *Session, req *kmsg.MetadataReques
 	}
 	if everyTopic(req) {
 		for _, t := range sortedTopics(img) {
-			resp.Topics = append(resp.Topics, describeTopic(img, t, s.Listener, req.Version))
+			if !c.hides(t.Name) {
+				resp.Topics = append(resp.Topics, describeTopic(img, t, s.Listener, req.Version))
+			}
 		}
 	} else {
 		resp.Topics = make([]kmsg.MetadataResponseTopic, 0, len(req.Topics))
 		for _, t := range req.Topics {
-			resp.Topics = append(resp.Topics, askedTopic(img, &t, s.Listener, req.Version))
+			resp.Topics = append(resp.Topics, askedTopic(c, &t, s.Listener, req.Version, creates))
 		}
 	}
-	if req.IncludeTopicAuthorizedOperations {
-		authorizeTopics(resp.Topics)
+	for i := range resp.Topics {
+		if t := &resp.Topics[i]; t.ErrorCode != topicDenied && t.ErrorCode != int16(protocol.UnknownTopicID) {
+			t.AuthorizedOperations = c.operations(req.IncludeTopicAuthorizedOperations, topicNamed(*t.Topic))
+		}
 	}
 	return resp, nil
 }
@@ -58,29 +63,41 @@ func everyTopic(req *kmsg.MetadataRequest) bool {
 	return req.Topics == nil || req.Version == 0 && len(req.Topics) == 0
 }
 
-func askedTopic(img *metadata.Image, asked *kmsg.MetadataRequestTopic, listener string, version int16) kmsg.MetadataResponseTopic {
-	out := kmsg.NewMetadataResponseTopic()
-	out.AuthorizedOperations = notComputed
+func askedTopic(c access, asked *kmsg.MetadataRequestTopic, listener string, version int16, creates bool) kmsg.MetadataResponseTopic {
+	t, code := findAsked(c, asked, creates)
+	if code == protocol.None {
+		return describeTopic(c.img, t, listener, version)
+	}
+	out := kmsg.MetadataResponseTopic{ErrorCode: int16(code), Topic: asked.Topic, AuthorizedOperations: notComputed}
 	if asked.Topic == nil {
-		if t, ok := img.TopicByID(asked.TopicID); ok {
-			return describeTopic(img, t, listener, version)
-		}
 		out.TopicID = asked.TopicID
-		out.ErrorCode = int16(protocol.UnknownTopicID)
 		if version < 12 {
 			out.Topic = new("")
 		}
-		return out
-	}
-	if t, ok := img.Topic(*asked.Topic); ok {
-		return describeTopic(img, t, listener, version)
-	}
-	out.Topic = asked.Topic
-	out.ErrorCode = int16(protocol.UnknownTopicOrPartition)
-	if metadata.ValidateTopicName(*asked.Topic) != nil {
-		out.ErrorCode = int16(protocol.InvalidTopicException)
 	}
 	return out
+}
+
+func findAsked(c access, asked *kmsg.MetadataRequestTopic, creates bool) (*metadata.Topic, protocol.ErrorCode) {
+	name := asked.Topic
+	if name == nil {
+		t, ok := c.img.TopicByID(asked.TopicID)
+		if !ok {
+			return nil, protocol.UnknownTopicID
+		}
+		name = &t.Name
+	}
+	switch t, exists := c.img.Topic(*name); {
+	case c.denies(acl.Describe, topicNamed(*name)):
+		return nil, protocol.TopicAuthorizationFailed
+	case exists:
+		return t, protocol.None
+	case metadata.ValidateTopicName(*name) != nil:
+		return nil, protocol.InvalidTopicException
+	case creates && c.deniesCreating(*name):
+		return nil, protocol.TopicAuthorizationFailed
+	}
+	return nil, protocol.UnknownTopicOrPartition
 }
 
 func describeTopic(img *metadata.Image, t *metadata.Topic, listener string, version int16) kmsg.MetadataResponseTopic {
@@ -159,29 +176,26 @@ func (a *API) controllerID(img *metadata.Image) int32 {
 	return id
 }
 
-// autoCreate creates the topics of req that do not exist. What goes wrong shows
-// in the answer: the topic is not there, which clients take as a reason to retry.
-// It returns how long the client is to wait, in milliseconds (KIP-599).
-func (a *API) autoCreate(ctx context.Context, req *kmsg.MetadataRequest) (throttle int32) {
-	img := a.images.Current()
+// autoCreate creates the missing topics that the client may create, and returns the client's pause
+// (KIP-599). After a failure the topic is still unknown, which makes clients retry.
+func (a *API) autoCreate(ctx context.Context, s *Session, req *kmsg.MetadataRequest) time.Duration {
+	c, m := a.access(s, a.images.Current()), a.mutations(s, true)
 	var missing []kmsg.CreateTopicsRequestTopic
 	for _, t := range req.Topics {
-		if t.Topic == nil || metadata.ValidateTopicName(*t.Topic) != nil {
-			continue
+		if _, code := findAsked(c, &t, true); code == protocol.UnknownTopicOrPartition {
+			missing = append(missing, a.newTopic(*t.Topic))
 		}
-		if _, ok := img.Topic(*t.Topic); ok {
-			continue
-		}
-		missing = append(missing, a.newTopic(*t.Topic))
 	}
 	if len(missing) == 0 {
 		return 0
 	}
-	return a.createMissing(ctx, missing)
+	held := a.createMissing(ctx, slices.DeleteFunc(missing, m.refusesNew))
+	m.settle() // without a pause, which would also stop the connection's records
+	return time.Duration(held) * time.Millisecond
 }
 
 // createMissing has topics created once, however many requests want them.
-func (a *API) createMissing(ctx context.Context, topics []kmsg.CreateTopicsRequestTopic) (throttle int32) {
+func (a *API) createMissing(ctx context.Context, topics []kmsg.CreateTopicsRequestTopic) (throttleMillis int32) {
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Version = 7
 	create.TimeoutMillis = int32(autoCreateTimeout.Milliseconds())

@@ -2,9 +2,11 @@ package api
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/acl"
 	"github.com/quorate/quorate/core/group"
 	"github.com/quorate/quorate/core/txn"
 	"github.com/quorate/quorate/protocol"
@@ -25,7 +27,10 @@ const transactionCoordinator = 1
 //	v4  several keys at once (KIP-699)
 func (a *API) findCoordinator(ctx context.Context, s *Session, req *kmsg.FindCoordinatorRequest) (*kmsg.FindCoordinatorResponse, error) {
 	resp := kmsg.NewPtrFindCoordinatorResponse()
+	allowed := func(key string) bool { return a.checkCoordinatorKey(s, req.CoordinatorType, key) == nil }
 	switch {
+	case req.Version < 4 && !allowed(req.CoordinatorKey), req.Version >= 4 && !slices.ContainsFunc(req.CoordinatorKeys, allowed):
+	// A denied client must not create the topic.
 	case req.CoordinatorType == groupCoordinator:
 		a.ensureInternal(ctx, group.OffsetsTopic)
 	case req.CoordinatorType == transactionCoordinator && a.transactional() == nil:
@@ -47,8 +52,19 @@ func (a *API) findCoordinator(ctx context.Context, s *Session, req *kmsg.FindCoo
 	return resp, nil
 }
 
+func (a *API) checkCoordinatorKey(s *Session, kind int8, key string) error {
+	r := groupNamed(key)
+	if kind == transactionCoordinator {
+		r = txnNamed(key)
+	}
+	return a.access(s, a.images.Current()).require(acl.Describe, r)
+}
+
 func (a *API) coordinatorOf(s *Session, kind int8, key string) (protocol.Endpoint, error) {
 	nowhere := protocol.Endpoint{ID: -1, Port: -1}
+	if err := a.checkCoordinatorKey(s, kind, key); err != nil {
+		return nowhere, err
+	}
 	img := a.images.Current()
 	var leader int32
 	var ok bool

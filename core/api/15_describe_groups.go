@@ -7,11 +7,12 @@ import (
 )
 
 // describeGroups answers DescribeGroups (key 15), v0 to v5.
-func (a *API) describeGroups(ctx context.Context, _ *Session, req *kmsg.DescribeGroupsRequest) (*kmsg.DescribeGroupsResponse, error) {
+func (a *API) describeGroups(ctx context.Context, s *Session, req *kmsg.DescribeGroupsRequest) (*kmsg.DescribeGroupsResponse, error) {
 	resp := a.groups.DescribeGroups(ctx, req)
+	c := a.access(s, a.images.Current())
 	for i := range resp.Groups {
 		g := &resp.Groups[i]
-		g.AuthorizedOperations = operations(req.IncludeAuthorizedOperations && g.ErrorCode == 0, groupOperations)
+		g.AuthorizedOperations = c.operations(req.IncludeAuthorizedOperations && g.ErrorCode == 0, groupNamed(g.Group))
 	}
 	return resp, nil
 }

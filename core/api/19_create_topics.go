@@ -15,17 +15,27 @@ import (
 //	v4  -1 for partitions and replicas means the broker's default (KIP-464)
 //	v5  the configuration in the response (KIP-525)
 //	v7  topic ids in the response (KIP-516)
-func (a *API) createTopics(ctx context.Context, _ *Session, req *kmsg.CreateTopicsRequest) (*kmsg.CreateTopicsResponse, error) {
-	resp, err := decide[*kmsg.CreateTopicsResponse](ctx, a, req.TimeoutMillis, req)
-	if err == nil {
-		return resp, nil
+func (a *API) createTopics(ctx context.Context, s *Session, req *kmsg.CreateTopicsRequest) (*kmsg.CreateTopicsResponse, error) {
+	forward := func() *kmsg.CreateTopicsResponse {
+		resp, err := decide[*kmsg.CreateTopicsResponse](ctx, a, req.TimeoutMillis, req)
+		if err != nil {
+			resp = kmsg.NewPtrCreateTopicsResponse()
+			a.failCreations(resp, req.Topics, err)
+		}
+		return resp
 	}
-	failed := kmsg.NewPtrCreateTopicsResponse()
+	m := a.mutations(s, req.Version >= createTopicsKnowsQuota && !req.ValidateOnly)
+	resp, refused := without(&req.Topics, forward, m.refusesNew)
+	a.failCreations(resp, refused, errMutationQuota)
+	throttle(resp, m.settle())
+	return resp, nil
+}
+
+func (a *API) failCreations(resp *kmsg.CreateTopicsResponse, topics []kmsg.CreateTopicsRequestTopic, err error) {
 	code, message := a.verdict("create topics", err)
-	for _, t := range req.Topics {
+	for _, t := range topics {
 		out := kmsg.NewCreateTopicsResponseTopic()
 		out.Topic, out.ErrorCode, out.ErrorMessage = t.Topic, code, message
-		failed.Topics = append(failed.Topics, out)
+		resp.Topics = append(resp.Topics, out)
 	}
-	return failed, nil
 }

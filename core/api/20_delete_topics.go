@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -9,22 +10,45 @@ import (
 // deleteTopics answers DeleteTopics (key 20), v1 to v6.
 //
 //	v6  by name or by topic id (KIP-516)
-func (a *API) deleteTopics(ctx context.Context, _ *Session, req *kmsg.DeleteTopicsRequest) (*kmsg.DeleteTopicsResponse, error) {
-	resp, err := decide[*kmsg.DeleteTopicsResponse](ctx, a, req.TimeoutMillis, req)
-	if err == nil {
-		return resp, nil
+func (a *API) deleteTopics(ctx context.Context, s *Session, req *kmsg.DeleteTopicsRequest) (*kmsg.DeleteTopicsResponse, error) {
+	forward := func() *kmsg.DeleteTopicsResponse {
+		resp, err := decide[*kmsg.DeleteTopicsResponse](ctx, a, req.TimeoutMillis, req)
+		if err != nil {
+			return a.deleteUnless(new(*req), kmsg.NewPtrDeleteTopicsResponse, func(kmsg.DeleteTopicsRequestTopic) error { return err })
+		}
+		return resp
 	}
-	failed := kmsg.NewPtrDeleteTopicsResponse()
-	code, message := a.verdict("delete topics", err)
-	for _, name := range req.TopicNames {
-		out := kmsg.NewDeleteTopicsResponseTopic()
-		out.Topic, out.ErrorCode, out.ErrorMessage = &name, code, message
-		failed.Topics = append(failed.Topics, out)
+	m := a.mutations(s, req.Version >= deleteTopicsKnowsQuota)
+	resp := a.deleteUnless(req, forward, func(t kmsg.DeleteTopicsRequestTopic) error {
+		if known, ok := m.before.TopicByID(t.TopicID); ok {
+			t.Topic = &known.Name
+		}
+		if t.Topic != nil && m.refuses(*t.Topic, 0) {
+			return errMutationQuota
+		}
+		return nil
+	})
+	throttle(resp, m.settle())
+	return resp, nil
+}
+
+// deleteUnless refuses the topics for which check fails, and has next answer the rest. It replaces
+// the request's lists without writing to them, as a controller that timed out may still read them.
+func (a *API) deleteUnless(req *kmsg.DeleteTopicsRequest, next func() *kmsg.DeleteTopicsResponse, check func(kmsg.DeleteTopicsRequestTopic) error) *kmsg.DeleteTopicsResponse {
+	var refused []kmsg.DeleteTopicsResponseTopic
+	refuses := func(t kmsg.DeleteTopicsRequestTopic) bool {
+		code, message := a.verdict("delete topics", check(t))
+		if code != 0 {
+			refused = append(refused, kmsg.DeleteTopicsResponseTopic{Topic: t.Topic, TopicID: t.TopicID, ErrorCode: code, ErrorMessage: message})
+		}
+		return code != 0
 	}
-	for _, t := range req.Topics {
-		out := kmsg.NewDeleteTopicsResponseTopic()
-		out.Topic, out.TopicID, out.ErrorCode, out.ErrorMessage = t.Topic, t.TopicID, code, message
-		failed.Topics = append(failed.Topics, out)
+	req.Topics = slices.DeleteFunc(slices.Clone(req.Topics), refuses)
+	req.TopicNames = slices.DeleteFunc(slices.Clone(req.TopicNames), func(name string) bool { return refuses(kmsg.DeleteTopicsRequestTopic{Topic: &name}) })
+	resp := kmsg.NewPtrDeleteTopicsResponse()
+	if len(req.Topics)+len(req.TopicNames) > 0 {
+		resp = next()
 	}
-	return failed, nil
+	resp.Topics = append(resp.Topics, refused...)
+	return resp
 }

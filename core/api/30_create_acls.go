@@ -7,12 +7,22 @@ import (
 )
 
 // createACLs answers CreateAcls (key 30), v1 to v3.
-func (a *API) createACLs(_ context.Context, _ *Session, req *kmsg.CreateACLsRequest) (*kmsg.CreateACLsResponse, error) {
+func (a *API) createACLs(ctx context.Context, _ *Session, req *kmsg.CreateACLsRequest) (*kmsg.CreateACLsResponse, error) {
+	if !a.cfg.Authorization.Enabled {
+		return refuseCreateACLs(req, int16(errNoAuthorizer.Code), &errNoAuthorizer.Message), nil
+	}
+	resp, err := decide[*kmsg.CreateACLsResponse](ctx, a, 0, req)
+	if err == nil {
+		return resp, nil
+	}
+	code, message := a.verdict("create ACLs", err)
+	return refuseCreateACLs(req, code, message), nil
+}
+
+func refuseCreateACLs(req *kmsg.CreateACLsRequest, code int16, message *string) *kmsg.CreateACLsResponse {
 	resp := kmsg.NewPtrCreateACLsResponse()
 	for range req.Creations {
-		out := kmsg.NewCreateACLsResponseResult()
-		out.ErrorCode, out.ErrorMessage = noAuthorizer()
-		resp.Results = append(resp.Results, out)
+		resp.Results = append(resp.Results, kmsg.CreateACLsResponseResult{ErrorCode: code, ErrorMessage: message})
 	}
-	return resp, nil
+	return resp
 }

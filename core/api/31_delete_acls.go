@@ -7,12 +7,22 @@ import (
 )
 
 // deleteACLs answers DeleteAcls (key 31), v1 to v3.
-func (a *API) deleteACLs(_ context.Context, _ *Session, req *kmsg.DeleteACLsRequest) (*kmsg.DeleteACLsResponse, error) {
+func (a *API) deleteACLs(ctx context.Context, _ *Session, req *kmsg.DeleteACLsRequest) (*kmsg.DeleteACLsResponse, error) {
+	if !a.cfg.Authorization.Enabled {
+		return refuseDeleteACLs(req, int16(errNoAuthorizer.Code), &errNoAuthorizer.Message), nil
+	}
+	resp, err := decide[*kmsg.DeleteACLsResponse](ctx, a, 0, req)
+	if err == nil {
+		return resp, nil
+	}
+	code, message := a.verdict("delete ACLs", err)
+	return refuseDeleteACLs(req, code, message), nil
+}
+
+func refuseDeleteACLs(req *kmsg.DeleteACLsRequest, code int16, message *string) *kmsg.DeleteACLsResponse {
 	resp := kmsg.NewPtrDeleteACLsResponse()
 	for range req.Filters {
-		out := kmsg.NewDeleteACLsResponseResult()
-		out.ErrorCode, out.ErrorMessage = noAuthorizer()
-		resp.Results = append(resp.Results, out)
+		resp.Results = append(resp.Results, kmsg.DeleteACLsResponseResult{ErrorCode: code, ErrorMessage: message})
 	}
-	return resp, nil
+	return resp
 }

@@ -14,6 +14,13 @@ import (
 // one directory: a replica is in it already, or not on this broker.
 func (a *API) alterReplicaLogDirs(_ context.Context, _ *Session, req *kmsg.AlterReplicaLogDirsRequest) (*kmsg.AlterReplicaLogDirsResponse, error) {
 	img := a.images.Current()
+	return answerLogDirs(req, func(dir, topic string, partition int32) int16 {
+		code, _ := a.verdict("alter replica log directories", a.moveTo(img, dir, topic, partition))
+		return code
+	}), nil
+}
+
+func answerLogDirs(req *kmsg.AlterReplicaLogDirsRequest, codeOf func(dir, topic string, partition int32) int16) *kmsg.AlterReplicaLogDirsResponse {
 	resp := kmsg.NewPtrAlterReplicaLogDirsResponse()
 	for _, dir := range req.Dirs {
 		for _, t := range dir.Topics {
@@ -22,13 +29,13 @@ func (a *API) alterReplicaLogDirs(_ context.Context, _ *Session, req *kmsg.Alter
 			for _, n := range t.Partitions {
 				p := kmsg.NewAlterReplicaLogDirsResponseTopicPartition()
 				p.Partition = n
-				p.ErrorCode, _ = a.verdict("alter replica log directories", a.moveTo(img, dir.Dir, t.Topic, n))
+				p.ErrorCode = codeOf(dir.Dir, t.Topic, n)
 				out.Partitions = append(out.Partitions, p)
 			}
 			resp.Topics = append(resp.Topics, out)
 		}
 	}
-	return resp, nil
+	return resp
 }
 
 // moveTo returns why a replica cannot be in a directory; nil if it is there.

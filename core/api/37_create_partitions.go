@@ -7,17 +7,27 @@ import (
 )
 
 // createPartitions answers CreatePartitions (key 37), v0 to v3.
-func (a *API) createPartitions(ctx context.Context, _ *Session, req *kmsg.CreatePartitionsRequest) (*kmsg.CreatePartitionsResponse, error) {
-	resp, err := decide[*kmsg.CreatePartitionsResponse](ctx, a, req.TimeoutMillis, req)
-	if err == nil {
-		return resp, nil
+func (a *API) createPartitions(ctx context.Context, s *Session, req *kmsg.CreatePartitionsRequest) (*kmsg.CreatePartitionsResponse, error) {
+	forward := func() *kmsg.CreatePartitionsResponse {
+		resp, err := decide[*kmsg.CreatePartitionsResponse](ctx, a, req.TimeoutMillis, req)
+		if err != nil {
+			resp = kmsg.NewPtrCreatePartitionsResponse()
+			a.failNewPartitions(resp, req.Topics, err)
+		}
+		return resp
 	}
-	failed := kmsg.NewPtrCreatePartitionsResponse()
+	m := a.mutations(s, req.Version >= createPartitionsKnowsQuota && !req.ValidateOnly)
+	resp, refused := without(&req.Topics, forward, func(t kmsg.CreatePartitionsRequestTopic) bool { return m.refuses(t.Topic, int(t.Count)) })
+	a.failNewPartitions(resp, refused, errMutationQuota)
+	throttle(resp, m.settle())
+	return resp, nil
+}
+
+func (a *API) failNewPartitions(resp *kmsg.CreatePartitionsResponse, topics []kmsg.CreatePartitionsRequestTopic, err error) {
 	code, message := a.verdict("create partitions", err)
-	for _, t := range req.Topics {
+	for _, t := range topics {
 		out := kmsg.NewCreatePartitionsResponseTopic()
 		out.Topic, out.ErrorCode, out.ErrorMessage = t.Topic, code, message
-		failed.Topics = append(failed.Topics, out)
+		resp.Topics = append(resp.Topics, out)
 	}
-	return failed, nil
 }

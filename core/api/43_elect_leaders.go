@@ -18,8 +18,12 @@ func (a *API) electLeaders(ctx context.Context, _ *Session, req *kmsg.ElectLeade
 	if err == nil {
 		return resp, nil
 	}
-	failed := kmsg.NewPtrElectLeadersResponse()
 	code, message := a.verdict("elect leaders", err)
+	return refuseElectLeaders(req, code, message), nil
+}
+
+func refuseElectLeaders(req *kmsg.ElectLeadersRequest, code int16, message *string) *kmsg.ElectLeadersResponse {
+	failed := kmsg.NewPtrElectLeadersResponse()
 	failed.ErrorCode = code
 	for _, t := range req.Topics {
 		out := kmsg.NewElectLeadersResponseTopic()
@@ -29,5 +33,5 @@ func (a *API) electLeaders(ctx context.Context, _ *Session, req *kmsg.ElectLeade
 		}
 		failed.Topics = append(failed.Topics, out)
 	}
-	return failed, nil
+	return failed
 }

@@ -12,6 +12,11 @@ func (a *API) alterUserScramCredentials(ctx context.Context, _ *Session, req *km
 	if err == nil {
 		return resp, nil
 	}
+	code, message := a.verdict("alter SCRAM credentials", err)
+	return refuseAlterScram(req, code, message), nil
+}
+
+func refuseAlterScram(req *kmsg.AlterUserSCRAMCredentialsRequest, code int16, message *string) *kmsg.AlterUserSCRAMCredentialsResponse {
 	var users []string
 	for _, d := range req.Deletions {
 		users = append(users, d.Name)
@@ -20,9 +25,8 @@ func (a *API) alterUserScramCredentials(ctx context.Context, _ *Session, req *km
 		users = append(users, u.Name)
 	}
 	failed := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
-	code, message := a.verdict("alter SCRAM credentials", err)
 	for _, user := range distinct(users, func(u *string) string { return *u }) {
 		failed.Results = append(failed.Results, kmsg.AlterUserSCRAMCredentialsResponseResult{User: user, ErrorCode: code, ErrorMessage: message})
 	}
-	return failed, nil
+	return failed
 }

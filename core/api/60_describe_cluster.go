@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/acl"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/protocol"
 )
@@ -24,7 +25,7 @@ const (
 //	v2  fenced brokers if asked for (KIP-1073)
 func (a *API) describeCluster(_ context.Context, s *Session, req *kmsg.DescribeClusterRequest) (*kmsg.DescribeClusterResponse, error) {
 	resp := kmsg.NewPtrDescribeClusterResponse()
-	resp.ClusterAuthorizedOperations = operations(req.IncludeClusterAuthorizedOperations, clusterOperations)
+	resp.ClusterAuthorizedOperations = a.access(s, a.images.Current()).operations(req.IncludeClusterAuthorizedOperations, acl.TheCluster)
 	resp.EndpointType = brokerEndpoints
 	controllers := req.Version >= 1 && req.EndpointType == controllerEndpoints && s.Kind == Cluster
 	if controllers {

@@ -7,11 +7,12 @@ import (
 )
 
 // consumerGroupDescribe answers ConsumerGroupDescribe (key 69), v0 to v1.
-func (a *API) consumerGroupDescribe(ctx context.Context, _ *Session, req *kmsg.ConsumerGroupDescribeRequest) (*kmsg.ConsumerGroupDescribeResponse, error) {
+func (a *API) consumerGroupDescribe(ctx context.Context, s *Session, req *kmsg.ConsumerGroupDescribeRequest) (*kmsg.ConsumerGroupDescribeResponse, error) {
 	resp := a.groups.ConsumerGroupDescribe(ctx, req)
+	c := a.access(s, a.images.Current())
 	for i := range resp.Groups {
 		g := &resp.Groups[i]
-		g.AuthorizedOperations = operations(req.IncludeAuthorizedOperations && g.ErrorCode == 0, groupOperations)
+		g.AuthorizedOperations = c.operations(req.IncludeAuthorizedOperations && g.ErrorCode == 0, groupNamed(g.Group))
 	}
 	return resp, nil
 }

@@ -13,12 +13,12 @@ import (
 
 // getTelemetrySubscriptions answers GetTelemetrySubscriptions (key 71, KIP-714), v0. It asks for
 // cumulative sums instead of deltas, because Prometheus expects those.
-func (a *API) getTelemetrySubscriptions(ctx context.Context, s *Session, req *kmsg.GetTelemetrySubscriptionsRequest) (*kmsg.GetTelemetrySubscriptionsResponse, error) {
+func (a *API) getTelemetrySubscriptions(_ context.Context, s *Session, req *kmsg.GetTelemetrySubscriptionsRequest) (*kmsg.GetTelemetrySubscriptionsResponse, error) {
 	instance := req.ClientInstanceID
 	if instance == [16]byte{} {
 		instance = uuid.New()
 	}
-	subscription := a.telemetry.Subscription(telemetryClient(ctx, s, instance))
+	subscription := a.telemetry.Subscription(telemetryClient(s, instance))
 	return &kmsg.GetTelemetrySubscriptionsResponse{
 		ClientInstanceID:         instance,
 		SubscriptionID:           subscription.ID(),
@@ -33,9 +33,9 @@ func (a *API) maxTelemetryBytes() int {
 	return int(a.images.Current().BrokerConfig(a.cfg.BrokerID, a.cfg.Static).Int64("telemetry.max.bytes"))
 }
 
-func telemetryClient(ctx context.Context, s *Session, instance [16]byte) telemetry.Client {
+func telemetryClient(s *Session, instance [16]byte) telemetry.Client {
 	return telemetry.Client{
-		Instance: instance, ID: clientID(ctx), Software: s.SoftwareName, SoftwareVersion: s.SoftwareVersion,
+		Instance: instance, ID: s.ClientID, Software: s.SoftwareName, SoftwareVersion: s.SoftwareVersion,
 		Host: s.Host, Port: strconv.Itoa(int(s.Remote.Port())),
 	}
 }

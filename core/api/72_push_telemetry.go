@@ -11,16 +11,16 @@ import (
 )
 
 // pushTelemetry answers PushTelemetry (key 72, KIP-714), v0.
-func (a *API) pushTelemetry(ctx context.Context, s *Session, req *kmsg.PushTelemetryRequest) (*kmsg.PushTelemetryResponse, error) {
+func (a *API) pushTelemetry(_ context.Context, s *Session, req *kmsg.PushTelemetryRequest) (*kmsg.PushTelemetryResponse, error) {
 	err := a.telemetry.Receive(telemetry.Push{
-		Client:       telemetryClient(ctx, s, req.ClientInstanceID),
+		Client:       telemetryClient(s, req.ClientInstanceID),
 		Subscription: req.SubscriptionID,
 		Terminating:  req.Terminating,
 		Codec:        record.Codec(req.CompressionType),
 		Payload:      req.Metrics,
 	}, a.maxTelemetryBytes())
 	if err != nil { // the response has no room for the reason
-		a.log.Debug("client metrics refused", "client_id", clientID(ctx), "error", err)
+		a.log.Debug("client metrics refused", "client_id", s.ClientID, "error", err)
 	}
 	return &kmsg.PushTelemetryResponse{ErrorCode: int16(protocol.CodeOf(err))}, nil
 }

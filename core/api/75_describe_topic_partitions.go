@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/acl"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/protocol"
 )
@@ -15,7 +16,8 @@ import (
 func (a *API) describeTopicPartitions(_ context.Context, s *Session, req *kmsg.DescribeTopicPartitionsRequest) (*kmsg.DescribeTopicPartitionsResponse, error) {
 	img := a.images.Current()
 	resp := kmsg.NewPtrDescribeTopicPartitionsResponse()
-	names := topicsToDescribe(img, req)
+	c := a.access(s, img)
+	names := topicsToDescribe(c, req)
 	var cursor kmsg.DescribeTopicPartitionsRequestCursor
 	if req.Cursor != nil {
 		cursor = *req.Cursor
@@ -29,6 +31,10 @@ func (a *API) describeTopicPartitions(_ context.Context, s *Session, req *kmsg.D
 	}
 	room := a.pageSize(img, req)
 	for _, name := range names[at:] {
+		if c.denies(acl.Describe, topicNamed(name)) {
+			resp.Topics = append(resp.Topics, undescribedTopic(name, protocol.TopicAuthorizationFailed))
+			continue
+		}
 		t, ok := img.Topic(name)
 		if !ok {
 			resp.Topics = append(resp.Topics, undescribedTopic(name, missingTopic(name)))
@@ -40,7 +46,9 @@ func (a *API) describeTopicPartitions(_ context.Context, s *Session, req *kmsg.D
 		}
 		to := min(from+room, len(t.Partitions))
 		if room > 0 {
-			resp.Topics = append(resp.Topics, describePartitions(img, t, from, to, s.Listener))
+			out := describePartitions(img, t, from, to, s.Listener)
+			out.AuthorizedOperations = c.operations(true, topicNamed(name))
+			resp.Topics = append(resp.Topics, out)
 		}
 		if to < len(t.Partitions) {
 			resp.NextCursor = &kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: name, Partition: int32(to)}
@@ -58,13 +66,15 @@ func (a *API) pageSize(img *metadata.Image, req *kmsg.DescribeTopicPartitionsReq
 }
 
 // topicsToDescribe returns sorted, distinct names.
-func topicsToDescribe(img *metadata.Image, req *kmsg.DescribeTopicPartitionsRequest) (names []string) {
+func topicsToDescribe(c access, req *kmsg.DescribeTopicPartitionsRequest) (names []string) {
 	for _, t := range req.Topics {
 		names = append(names, t.Topic)
 	}
 	if len(names) == 0 {
-		for t := range img.Topics() {
-			names = append(names, t.Name)
+		for t := range c.img.Topics() {
+			if !c.hides(t.Name) {
+				names = append(names, t.Name)
+			}
 		}
 	}
 	slices.Sort(names)
@@ -84,7 +94,7 @@ func undescribedTopic(name string, code protocol.ErrorCode) kmsg.DescribeTopicPa
 }
 
 func describePartitions(img *metadata.Image, t *metadata.Topic, from, to int, listener string) kmsg.DescribeTopicPartitionsResponseTopic {
-	out := kmsg.DescribeTopicPartitionsResponseTopic{Topic: &t.Name, TopicID: t.ID, IsInternal: isInternal(t.Name), AuthorizedOperations: topicOperations}
+	out := kmsg.DescribeTopicPartitionsResponseTopic{Topic: &t.Name, TopicID: t.ID, IsInternal: isInternal(t.Name)}
 	for i, p := range t.Partitions[from:to] {
 		part := kmsg.DescribeTopicPartitionsResponseTopicPartition{
 			Partition: int32(from + i), LeaderID: p.Leader, LeaderEpoch: p.LeaderEpoch,

@@ -40,6 +40,10 @@ func (a *API) answerBytes(req kmsg.Request) (bytes int) {
 		}
 	case *kmsg.DescribeTopicPartitionsRequest:
 		return len(req.Topics)*topicAnswer + a.pageSize(img, req)*(topicAnswer+partitionAnswer)
+	case *kmsg.DescribeACLsRequest:
+		return img.ACLs().Len() * settingAnswer
+	case *kmsg.DescribeClientQuotasRequest:
+		return len(img.Quotas()) * settingAnswer
 	case *kmsg.DescribeConfigsRequest:
 		return len(req.Resources) * len(settings.Topics) * settingAnswer
 	}

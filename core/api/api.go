@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/core/acl"
 	"github.com/quorate/quorate/core/group"
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/quota"
 	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/core/server"
 	"github.com/quorate/quorate/core/telemetry"
@@ -92,6 +93,8 @@ type API struct {
 	byKey map[int16]*entry
 
 	sessions *fetchSessions
+	limiter  *quota.Limiter
+	denials  denialLog
 	// creating holds the topics whose automatic creation is under way, so that a
 	// herd of Metadata requests makes one proposal.
 	creating sync.Map
@@ -112,6 +115,7 @@ func New(cfg Config, images Images, replicas *replica.Manager, c Controller, gro
 		log:        log.With("component", "api"),
 		byKey:      make(map[int16]*entry, len(table)),
 		sessions:   newFetchSessions(cfg.FetchSessionSlots),
+		limiter:    quota.NewLimiter(),
 	}
 	for i := range table {
 		a.byKey[table[i].key.Int16()] = &table[i]

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-var update = flag.Bool("update", false, "write what is served into the README and docs/compatibility.md; read the diff")
+var update = flag.Bool("update", false, "write what is served into the README and the docs; read the diff")
 
 // feature is a part of Kafka that takes several APIs. While none of them is in the table,
 // the pages say why.
@@ -29,7 +29,6 @@ type feature struct {
 
 var features = []feature{
 	{"delegation tokens", false, []int16{38, 39, 40, 41}, "use OAuth tokens instead"},
-	{"quotas", true, []int16{48, 49}, "no quotas yet"},
 	{"share groups", false, []int16{76, 77, 78, 79, 83, 84, 85, 86, 87, 90, 91, 92}, "out of scope"},
 	{"streams groups", false, []int16{88, 89, 93}, "out of scope: Kafka Streams uses consumer groups"},
 	{"UnregisterController", false, []int16{94}, "every node is a broker: `quorate broker unregister`"},
@@ -38,9 +37,10 @@ var features = []feature{
 // remarks belong to APIs that are served.
 var remarks = map[int16]string{
 	0:  "0 to 2 are advertised for librdkafka, which would not compress otherwise, and refused",
-	29: "answers SECURITY_DISABLED, as Kafka does without an authorizer",
+	29: "SECURITY_DISABLED unless [authorization](operations/acls.md) is on",
 	30: "the same",
 	31: "the same",
+	49: "users and client ids, but not IP addresses",
 }
 
 // TestPages holds what the pages say about APIs to the table.
@@ -50,6 +50,7 @@ func TestPages(t *testing.T) {
 	for _, section := range []struct{ file, name, text string }{
 		{"../../docs/compatibility.md", "clients", clientTable(t)},
 		{"../../docs/compatibility.md", "apis", apis},
+		{"../../docs/operations/acls.md", "checks", checkTable(t)},
 		{"../../README.md", "missing", missing},
 	} {
 		content, err := os.ReadFile(section.file)
@@ -105,6 +106,22 @@ func compatibility(t *testing.T) (apis, missing string) {
 		missing = "Not there yet: " + strings.Join(names, ", ") + ".\n"
 	}
 	return b.String(), missing
+}
+
+// checkTable lists what each API of a client listener requires.
+func checkTable(t *testing.T) string {
+	var b strings.Builder
+	b.WriteString("| key | API | needs | |\n|---|---|---|---|\n")
+	for _, k := range kafkaAPIs(t) {
+		if e := entryOf(k.key); e != nil && e.on(Client) {
+			c, ok := checks[e.key]
+			if !ok {
+				t.Errorf("%s is served to clients: add it to checks", k.name)
+			}
+			fmt.Fprintf(&b, "| %d | %s | %s | %s |\n", k.key, k.name, c.needs, c.note)
+		}
+	}
+	return b.String()
 }
 
 // clientTable lists the clients of test/compat with the versions that the build pins.

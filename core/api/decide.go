@@ -40,11 +40,16 @@ func undecided(err error) error {
 	return err
 }
 
-// verdict is an error as the answers of admin requests carry it.
+// verdict is codeAndMessage for an error that may be unexpected. Such an error is logged, because
+// the client does not see its text.
 func (a *API) verdict(what string, err error) (code int16, message *string) {
-	c := protocol.CodeOf(err)
-	if c == protocol.UnknownServerError {
+	if protocol.CodeOf(err) == protocol.UnknownServerError {
 		a.log.Error("request failed", "request", what, "error", err)
 	}
-	return int16(c), protocol.MessageOf(err)
+	return codeAndMessage(err)
+}
+
+// codeAndMessage returns an error as responses hold it.
+func codeAndMessage(err error) (code int16, message *string) {
+	return int16(protocol.CodeOf(err)), protocol.MessageOf(err)
 }

@@ -11,12 +11,21 @@ import (
 type fetchSession struct {
 	id        int32 // 0: not kept yet
 	epoch     int32 // that the next request must have
-	kind      Kind
+	owner     fetchReader
 	byTopicID bool
 	used      time.Time
 	byKey     map[fetchKey]*sessionPartition
 	order     []*sessionPartition // in which they are read; those that gave records go to the end
 }
+
+// fetchReader identifies the owner of a session. No other reader may continue or close it, because
+// its responses name the owner's topics.
+type fetchReader struct {
+	kind      Kind
+	principal string
+}
+
+func readerOf(s *Session) fetchReader { return fetchReader{s.Kind, s.Principal} }
 
 // fetchKey names a partition as the reader does: by the topic's name or its id.
 type fetchKey struct {
@@ -34,8 +43,8 @@ type sessionPartition struct {
 }
 
 // newFetchSession returns the session that a whole request begins.
-func newFetchSession(kind Kind, req *protocol.FetchRequest) *fetchSession {
-	s := &fetchSession{kind: kind, byTopicID: usesTopicIDs(req.Version), byKey: map[fetchKey]*sessionPartition{}}
+func newFetchSession(owner fetchReader, req *protocol.FetchRequest) *fetchSession {
+	s := &fetchSession{owner: owner, byTopicID: usesTopicIDs(req.Version), byKey: map[fetchKey]*sessionPartition{}}
 	s.update(req)
 	return s
 }

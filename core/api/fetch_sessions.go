@@ -41,27 +41,29 @@ func newFetchSessions(slots int) *fetchSessions {
 
 // begin returns what a request asks for. The session is nil if there is none; a session
 // without an id is one that end may make.
-func (s *fetchSessions) begin(kind Kind, req *protocol.FetchRequest) (*fetchSession, []protocol.FetchTopic, error) {
+func (s *fetchSessions) begin(reader fetchReader, req *protocol.FetchRequest) (*fetchSession, []protocol.FetchTopic, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case req.Version < 7 || req.SessionID == 0 && req.SessionEpoch == finalSessionEpoch:
 		return nil, req.Topics, nil
 	case req.SessionEpoch == initialSessionEpoch || req.SessionEpoch == finalSessionEpoch:
-		s.remove(s.byID[req.SessionID]) // a whole request ends the session it names
+		if old := s.byID[req.SessionID]; old != nil && old.owner == reader {
+			s.remove(old) // a full request ends the session that it names
+		}
 		if req.SessionEpoch == finalSessionEpoch {
 			return nil, req.Topics, nil
 		}
-		return newFetchSession(kind, req), req.Topics, nil
+		return newFetchSession(reader, req), req.Topics, nil
 	}
-	return s.resume(kind, req)
+	return s.resume(reader, req)
 }
 
 // resume brings a session up to date with a request. s.mu is held.
-func (s *fetchSessions) resume(kind Kind, req *protocol.FetchRequest) (*fetchSession, []protocol.FetchTopic, error) {
+func (s *fetchSessions) resume(reader fetchReader, req *protocol.FetchRequest) (*fetchSession, []protocol.FetchTopic, error) {
 	session := s.byID[req.SessionID]
 	switch {
-	case session == nil || session.kind != kind:
+	case session == nil || session.owner != reader:
 		return nil, nil, protocol.Errorf(protocol.FetchSessionIDNotFound, "no fetch session %d", req.SessionID)
 	case session.epoch != req.SessionEpoch:
 		return nil, nil, protocol.Errorf(protocol.InvalidFetchSessionEpoch, "epoch %d of fetch session %d, it is %d", req.SessionEpoch, req.SessionID, session.epoch)
@@ -103,7 +105,7 @@ func (s *fetchSessions) add(session *fetchSession) bool {
 		return false
 	}
 	if len(s.byID) >= s.slots {
-		oldest := s.evictable(session.kind)
+		oldest := s.evictable(session.owner.kind)
 		if oldest == nil {
 			return false
 		}
@@ -124,7 +126,7 @@ func (s *fetchSessions) evictable(kind Kind) *fetchSession {
 	var oldest *fetchSession
 	for _, other := range s.byID {
 		idle := s.now().Sub(other.used) > sessionIdle
-		if (idle || kind == Cluster && other.kind == Client) && (oldest == nil || other.used.Before(oldest.used)) {
+		if (idle || kind == Cluster && other.owner.kind == Client) && (oldest == nil || other.used.Before(oldest.used)) {
 			oldest = other
 		}
 	}

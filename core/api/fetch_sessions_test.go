@@ -65,7 +65,7 @@ func marksIn(resp *protocol.FetchResponse) map[int32]int64 {
 // exchange is a request and its answer.
 func exchange(t *testing.T, s *fetchSessions, req *protocol.FetchRequest, mark int64) (*protocol.FetchResponse, map[int32]int64) {
 	t.Helper()
-	session, topics, err := s.begin(Client, req)
+	session, topics, err := s.begin(fetchReader{kind: Client}, req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +129,7 @@ func TestFetchSessionRefused(t *testing.T) {
 		{"an old epoch", Client, ask(id, 0+5, nil), protocol.InvalidFetchSessionEpoch},
 		{"topic ids in a session of names", Client, withIDs, protocol.FetchSessionTopicIDError},
 	} {
-		if _, _, err := s.begin(tt.kind, tt.req); protocol.CodeOf(err) != tt.want {
+		if _, _, err := s.begin(fetchReader{kind: tt.kind}, tt.req); protocol.CodeOf(err) != tt.want {
 			t.Errorf("%s: got %v, want %v", tt.name, err, tt.want)
 		}
 	}
@@ -148,7 +148,7 @@ func TestFetchSessionErrors(t *testing.T) {
 	s := newFetchSessions(10)
 	id := open(t, s)
 	for epoch, code := range []int16{0, 6, 6, 0, 0} {
-		session, topics, err := s.begin(Client, ask(id, int32(epoch+1), nil))
+		session, topics, err := s.begin(fetchReader{kind: Client}, ask(id, int32(epoch+1), nil))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -166,14 +166,14 @@ func TestFetchSessionOrder(t *testing.T) {
 	s := newFetchSessions(10)
 	req := ask(0, initialSessionEpoch, nil)
 	req.Topics = []protocol.FetchTopic{{Name: "orders", Partitions: []protocol.FetchPartition{{Partition: 0}, {Partition: 1}, {Partition: 2}}}}
-	session, topics, err := s.begin(Client, req)
+	session, topics, err := s.begin(fetchReader{kind: Client}, req)
 	if err != nil {
 		t.Fatal(err)
 	}
 	resp := answerAll(topics, func(int32) int64 { return 1 })
 	resp.Topics[0].Partitions[0].Records = protocol.Bytes("x")
 	s.end(session, resp)
-	_, topics, err = s.begin(Client, ask(resp.SessionID, 1, nil))
+	_, topics, err = s.begin(fetchReader{kind: Client}, ask(resp.SessionID, 1, nil))
 	if got := fmt.Sprint(topics[0].Partitions[0].Partition, topics[0].Partitions[1].Partition, topics[0].Partitions[2].Partition); err != nil || got != "1 2 0" {
 		t.Errorf("order %s, %v", got, err)
 	}
@@ -198,7 +198,7 @@ func TestFetchSessionSlots(t *testing.T) {
 		t.Error("the wrong session made room")
 	}
 	// A follower's session takes the place of a consumer's, idle or not.
-	session, _, err := s.begin(Cluster, ask(0, initialSessionEpoch, map[int32]int64{0: 1}))
+	session, _, err := s.begin(fetchReader{kind: Cluster}, ask(0, initialSessionEpoch, map[int32]int64{0: 1}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -256,7 +256,7 @@ func TestFetchSessionModel(t *testing.T) {
 			if id == 0 || random.IntN(20) == 0 {
 				changes, forget, epoch = maps.Clone(wanted), nil, initialSessionEpoch
 			}
-			session, topics, err := s.begin(Client, ask(id, epoch, changes, forget...))
+			session, topics, err := s.begin(fetchReader{kind: Client}, ask(id, epoch, changes, forget...))
 			if err != nil {
 				t.Fatalf("seed %d, step %d: %v", seed, step, err)
 			}
@@ -283,7 +283,7 @@ func TestFetchSessionModel(t *testing.T) {
 // A session knows what a follower was told, so that the follower need not say it again.
 func TestSessionKnowsTheMark(t *testing.T) {
 	s := newFetchSessions(1)
-	session, _, err := s.begin(Cluster, &protocol.FetchRequest{Version: 17, SessionEpoch: initialSessionEpoch, Topics: []protocol.FetchTopic{
+	session, _, err := s.begin(fetchReader{kind: Cluster}, &protocol.FetchRequest{Version: 17, SessionEpoch: initialSessionEpoch, Topics: []protocol.FetchTopic{
 		{ID: [16]byte{1}, Partitions: []protocol.FetchPartition{{Partition: 0, KnownMark: 3}, {Partition: 1, KnownMark: 9}}},
 	}})
 	if err != nil {
@@ -293,7 +293,7 @@ func TestSessionKnowsTheMark(t *testing.T) {
 	zero.HighWatermark, one.HighWatermark = 5, 7
 	resp := &protocol.FetchResponse{Topics: []protocol.FetchedTopic{{ID: [16]byte{1}, Partitions: []protocol.FetchedPartition{zero, one}}}}
 	s.end(session, resp)
-	_, topics, err := s.begin(Cluster, &protocol.FetchRequest{Version: 17, SessionID: resp.SessionID, SessionEpoch: 1})
+	_, topics, err := s.begin(fetchReader{kind: Cluster}, &protocol.FetchRequest{Version: 17, SessionID: resp.SessionID, SessionEpoch: 1})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,9 +3,11 @@ package api
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/quota"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -80,6 +82,8 @@ func init() { //nolint:gochecknoinits // the table refers to ApiVersions, which 
 		{kmsg.AlterPartitionAssignments, 0, 1, clients, handle((*API).alterPartitionReassignments)},
 		{kmsg.ListPartitionReassignments, 0, 0, clients, handle((*API).listPartitionReassignments)},
 		{kmsg.OffsetDelete, 0, 0, clients, handle((*API).offsetDelete)},
+		{kmsg.DescribeClientQuotas, 0, 1, clients, handle((*API).describeClientQuotas)},
+		{kmsg.AlterClientQuotas, 0, 1, clients, handle((*API).alterClientQuotas)},
 		{kmsg.DescribeUserSCRAMCredentials, 0, 0, clients, handle((*API).describeUserScramCredentials)},
 		{kmsg.AlterUserSCRAMCredentials, 0, 0, clients, handle((*API).alterUserScramCredentials)},
 		{kmsg.DescribeQuorum, 0, 2, both, handle((*API).describeQuorum)},
@@ -105,7 +109,8 @@ func init() { //nolint:gochecknoinits // the table refers to ApiVersions, which 
 	}
 }
 
-// handle makes an entry of a handler that does all its work in the Answer.
+// handle makes an entry of a handler that does all its work in the Answer, behind its
+// authorization check and the request quota.
 func handle[Req kmsg.Request, Resp kmsg.Response](f func(*API, context.Context, *Session, Req) (Resp, error)) func(context.Context, *API, *Session, *Request) Answer {
 	return func(_ context.Context, a *API, s *Session, r *Request) Answer {
 		dropRepeated(r.Body)
@@ -115,11 +120,13 @@ func handle[Req kmsg.Request, Resp kmsg.Response](f func(*API, context.Context, 
 			if !ok {
 				return nil, fmt.Errorf("request of key %d decoded as %T", r.Key, r.Body)
 			}
-			resp, err := f(a, withClientID(ctx, r.ClientID), s, req)
+			begun := time.Now()
+			resp, err := a.guarded(s, req, func() (kmsg.Response, error) { return f(a, ctx, s, req) })
 			if err != nil {
 				return nil, err
 			}
 			resp.SetVersion(r.Version)
+			throttle(resp, a.meter(s, quota.Request).chargeTime(workOf(kmsg.Key(r.Key), time.Since(begun))))
 			return resp, nil
 		}
 	}
@@ -144,18 +151,6 @@ func handleAtOnce[Req kmsg.Request, Resp kmsg.Response](f func(*API, context.Con
 			return res.resp, res.err
 		}
 	}
-}
-
-type clientIDKey struct{}
-
-func withClientID(ctx context.Context, id string) context.Context {
-	return context.WithValue(ctx, clientIDKey{}, id)
-}
-
-// clientID is the client id of the request that ctx belongs to.
-func clientID(ctx context.Context) string {
-	id, _ := ctx.Value(clientIDKey{}).(string)
-	return id
 }
 
 // handleDirect passes a request from another broker on to the controller.

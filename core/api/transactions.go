@@ -46,7 +46,7 @@ func (pr *production) guard(ctx context.Context, p *replica.Partition, topic str
 	}
 	m := txn.Member{
 		TransactionalID: *pr.transactionalID, ProducerID: b.ProducerID(), ProducerEpoch: b.ProducerEpoch(),
-		Topic: topic, Partition: partition, Add: pr.resp.Version >= produceAdds,
+		Topic: topic, Partition: partition, Add: pr.version >= produceAdds,
 	}
 	g, err := pr.verify(ctx, m)
 	g.Overtakes = pr.api.txns.Overtakes(m, b.BaseSequence(), err == nil)
@@ -63,7 +63,7 @@ func (pr *production) verify(ctx context.Context, m txn.Member) (replica.Transac
 	defer cancel()
 	g, err := pr.api.txns.Verify(ctx, m)
 	// A client would look for another leader after the retriable codes of coordinators.
-	err = unverified(err, protocol.NotEnoughReplicas, pr.resp.Version >= produceKnowsAborts)
+	err = unverified(err, protocol.NotEnoughReplicas, pr.version >= produceKnowsAborts)
 	if protocol.CodeOf(err) == protocol.NotEnoughReplicas {
 		pr.unverified = err
 	}

@@ -64,7 +64,7 @@ func TestSilentCoordinatorIsAskedOnce(t *testing.T) {
 	cfg.BrokerID = 1
 	replicas := replica.NewManager(replica.Config{}, published{img}, nil, nil, nil, log, nil)
 	a := &API{txns: txn.New(cfg, published{img}, replicas, peers, nil, nil, log, nil)}
-	pr := &production{api: a, timeout: time.Minute, resp: &protocol.ProduceResponse{Version: produceAdds}}
+	pr := &production{api: a, timeout: time.Minute, version: produceAdds}
 	for partition := range int32(3) {
 		_, err := pr.verify(t.Context(), txn.Member{TransactionalID: "tx", Topic: "orders", Partition: partition, Add: true})
 		if protocol.CodeOf(err) != protocol.NotEnoughReplicas {

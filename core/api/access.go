@@ -1,0 +1,116 @@
+package api
+
+import (
+	"fmt"
+	"log/slog"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/protocol"
+)
+
+// notComputed is the value of an authorized_operations field that the client did not ask for.
+const notComputed = math.MinInt32
+
+// unrestricted is the policy for brokers, which the cluster listener has authenticated.
+var unrestricted acl.Policy
+
+// access decides what one client may do according to one image.
+type access struct {
+	api    *API
+	img    *metadata.Image
+	policy *acl.Policy
+	client acl.Client
+}
+
+func (a *API) access(s *Session, img *metadata.Image) access {
+	c := access{api: a, img: img, policy: &a.cfg.Authorization, client: acl.Client{Principal: s.Principal, Host: s.Host}}
+	if s.Kind == Cluster {
+		c.policy = &unrestricted
+	}
+	return c
+}
+
+func topicNamed(name string) acl.Resource { return acl.Resource{Type: acl.Topic, Name: name} }
+func groupNamed(name string) acl.Resource { return acl.Resource{Type: acl.Group, Name: name} }
+func txnNamed(id string) acl.Resource     { return acl.Resource{Type: acl.TransactionalID, Name: id} }
+
+// may reports whether the operation is allowed. It is for filtering lists and trying
+// alternatives, where a denial is not worth logging.
+func (c access) may(o acl.Operation, r acl.Resource) bool {
+	return c.policy.Decide(c.img.ACLs(), c.client, o, r).Allowed
+}
+
+// hides reports whether a topic must be left out of a list.
+func (c access) hides(topic string) bool { return !c.may(acl.Describe, topicNamed(topic)) }
+
+// denies reports whether an operation that the client asked for is denied, and logs it if so.
+func (c access) denies(o acl.Operation, r acl.Resource) bool {
+	if c.may(o, r) {
+		return false
+	}
+	c.api.denials.note(c.api.log, c.client, o, r)
+	return true
+}
+
+// require is denies with the error for the client.
+func (c access) require(o acl.Operation, r acl.Resource) error {
+	if c.denies(o, r) {
+		return denial(o, r.Type)
+	}
+	return nil
+}
+
+// deniesCreating is denies for a new topic, which Create on the cluster also allows.
+func (c access) deniesCreating(topic string) bool {
+	return !c.may(acl.Create, acl.TheCluster) && c.denies(acl.Create, topicNamed(topic))
+}
+
+// operations returns an authorized_operations field (KIP-430).
+func (c access) operations(asked bool, r acl.Resource) (bits int32) {
+	if !asked {
+		return notComputed
+	}
+	if r == acl.TheCluster && !c.may(acl.Describe, r) {
+		return 0
+	}
+	for _, o := range r.Type.Operations() {
+		if c.may(o, r) {
+			bits |= 1 << o
+		}
+	}
+	return bits
+}
+
+// The codes of denials, as responses hold them.
+const (
+	topicDenied = int16(protocol.TopicAuthorizationFailed)
+	groupDenied = int16(protocol.GroupAuthorizationFailed)
+	txnDenied   = int16(protocol.TransactionalIDAuthorizationFailed)
+)
+
+var denialCodes = map[acl.ResourceType]protocol.ErrorCode{
+	acl.Topic:           protocol.TopicAuthorizationFailed,
+	acl.Group:           protocol.GroupAuthorizationFailed,
+	acl.Cluster:         protocol.ClusterAuthorizationFailed,
+	acl.TransactionalID: protocol.TransactionalIDAuthorizationFailed,
+}
+
+// denial never names the resource, because the client may know only its id.
+func denial(o acl.Operation, t acl.ResourceType) error {
+	return protocol.Errorf(denialCodes[t], "not authorized: this needs the %s permission on the %s", o, t)
+}
+
+// denialLog logs at most one denial a second, so that a client cannot fill the disk.
+type denialLog struct{ second, count atomic.Int64 }
+
+func (d *denialLog) note(log *slog.Logger, c acl.Client, o acl.Operation, r acl.Resource) {
+	d.count.Add(1)
+	if now := time.Now().Unix(); d.second.Swap(now) != now {
+		log.Info("authorization denied", "principal", c.Principal, "host", c.Host, "operation", o.String(),
+			"resource_type", r.Type.String(), "resource", fmt.Sprintf("%.255s", r.Name), "denials", d.count.Swap(0))
+	}
+}

@@ -1,0 +1,72 @@
+package api
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/acl"
+)
+
+func (c access) describeGroups(req *kmsg.DescribeGroupsRequest, next func() *kmsg.DescribeGroupsResponse) *kmsg.DescribeGroupsResponse {
+	resp, denied := without(&req.Groups, next, func(id string) bool { return c.denies(acl.Describe, groupNamed(id)) })
+	for _, id := range denied {
+		resp.Groups = append(resp.Groups, kmsg.DescribeGroupsResponseGroup{Group: id, ErrorCode: groupDenied, AuthorizedOperations: notComputed})
+	}
+	return resp
+}
+
+func (c access) deleteGroups(req *kmsg.DeleteGroupsRequest, next func() *kmsg.DeleteGroupsResponse) *kmsg.DeleteGroupsResponse {
+	resp, denied := without(&req.Groups, next, func(id string) bool { return c.denies(acl.Delete, groupNamed(id)) })
+	for _, id := range denied {
+		resp.Groups = append(resp.Groups, kmsg.DeleteGroupsResponseGroup{Group: id, ErrorCode: groupDenied})
+	}
+	return resp
+}
+
+func (c access) listGroups(req *kmsg.ListGroupsRequest, next func() *kmsg.ListGroupsResponse) *kmsg.ListGroupsResponse {
+	resp := next()
+	if !c.may(acl.Describe, acl.TheCluster) {
+		resp.Groups = slices.DeleteFunc(resp.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return !c.may(acl.Describe, groupNamed(g.Group)) })
+	}
+	return resp
+}
+
+// consumerGroupHeartbeat checks the topics that are named. The coordinator checks those that a
+// regular expression matches.
+func (c access) consumerGroupHeartbeat(req *kmsg.ConsumerGroupHeartbeatRequest) error {
+	if err := c.require(acl.Read, groupNamed(req.Group)); err != nil {
+		return err
+	}
+	for _, name := range req.SubscribedTopicNames {
+		if err := c.require(acl.Describe, topicNamed(name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c access) consumerGroupDescribe(req *kmsg.ConsumerGroupDescribeRequest, next func() *kmsg.ConsumerGroupDescribeResponse) *kmsg.ConsumerGroupDescribeResponse {
+	resp, denied := without(&req.Groups, next, func(id string) bool { return c.denies(acl.Describe, groupNamed(id)) })
+	for i, g := range resp.Groups {
+		if slices.ContainsFunc(g.Members, c.hidesTopicOf) {
+			resp.Groups[i] = kmsg.ConsumerGroupDescribeResponseGroup{
+				Group: g.Group, ErrorCode: topicDenied, AuthorizedOperations: notComputed,
+				ErrorMessage: new("not authorized: this needs the describe permission on every topic of the group"),
+			}
+		}
+	}
+	for _, id := range denied {
+		resp.Groups = append(resp.Groups, kmsg.ConsumerGroupDescribeResponseGroup{Group: id, ErrorCode: groupDenied, AuthorizedOperations: notComputed})
+	}
+	return resp
+}
+
+func (c access) hidesTopicOf(m kmsg.ConsumerGroupDescribeResponseGroupMember) bool {
+	for _, t := range slices.Concat(m.Assignment.TopicPartitions, m.TargetAssignment.TopicPartitions) {
+		if t.Topic != "" && c.hides(t.Topic) { // a deleted topic has no name
+			return true
+		}
+	}
+	return slices.ContainsFunc(m.SubscribedTopics, c.hides)
+}

@@ -1,0 +1,81 @@
+package api
+
+import (
+	"math"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/quota"
+	"github.com/quorate/quorate/protocol"
+)
+
+// The first versions that know THROTTLING_QUOTA_EXCEEDED. Older ones are served and then paused.
+const (
+	createTopicsKnowsQuota     = 6
+	deleteTopicsKnowsQuota     = 5
+	createPartitionsKnowsQuota = 3
+)
+
+var errMutationQuota = protocol.Errorf(protocol.ThrottlingQuotaExceeded, "controller_mutation_rate is exceeded: retry after throttle_time_ms")
+
+// mutations applies controller_mutation_rate to one request (KIP-599). Topics are admitted until
+// the quota is overdrawn, and only partitions that were really created or deleted are charged.
+type mutations struct {
+	meter    meter
+	images   Images
+	before   *metadata.Image
+	strict   bool
+	balance  float64
+	admitted map[string]bool
+}
+
+// mutations begins a request. Only a strict one has topics refused.
+func (a *API) mutations(s *Session, strict bool) *mutations {
+	m := &mutations{meter: a.meter(s, quota.Mutation), images: a.images, before: a.images.Current(), strict: strict}
+	m.meter.conn = 0 // one debt for all connections, because each is refused until all of it is paid
+	if m.meter.limited() {
+		m.balance, m.admitted = m.meter.balance(), map[string]bool{}
+	}
+	return m
+}
+
+// refuses reports whether the quota forbids bringing a topic to a number of partitions.
+func (m *mutations) refuses(topic string, partitions int) bool {
+	if !m.meter.limited() {
+		return false
+	}
+	if m.strict && m.balance < 0 {
+		return true
+	}
+	m.balance -= m.cost(topic, partitions)
+	m.admitted[topic] = true
+	return false
+}
+
+// refusesNew is refuses for a new topic. The default number of partitions is estimated as one.
+func (m *mutations) refusesNew(t kmsg.CreateTopicsRequestTopic) bool {
+	_, exists := m.before.Topic(t.Topic)
+	return !exists && m.refuses(t.Topic, max(int(t.NumPartitions), len(t.ReplicaAssignment), 1))
+}
+
+func (m *mutations) cost(topic string, partitions int) float64 {
+	return math.Abs(float64(partitions - partitionCount(m.before, topic)))
+}
+
+// settle charges what the request has changed, and returns the client's pause.
+func (m *mutations) settle() time.Duration {
+	after, changed := m.images.Current(), 0.0
+	for topic := range m.admitted {
+		changed += m.cost(topic, partitionCount(after, topic))
+	}
+	return m.meter.charge(changed)
+}
+
+func partitionCount(img *metadata.Image, topic string) int {
+	if t, ok := img.Topic(topic); ok {
+		return len(t.Partitions)
+	}
+	return 0
+}
