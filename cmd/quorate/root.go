@@ -23,7 +23,7 @@ follows the contract can take their place.
 	cobra.AddTemplateFunc("flags", flagUsages)
 	root.SetUsageTemplate(usageTemplate)
 	root.SetHelpTemplate("{{with or .Long .Short}}{{.}}\n\n{{end}}{{.UsageString}}")
-	parent(root, newServe(), newInit(), newCertificate(), newUser(), newPlugin(), newConfig(), newTopic(), newProduce(), newConsume(), newGroup(), newTxn(), newBroker(), newCluster(), newConsensus(), newLog(), newBench(), newDemo(), newCompare(), newVersion())
+	parent(root, newServe(), newInit(), newCertificate(), newUser(), newPlugin(), newConfig(), newTopic(), newProduce(), newConsume(), newGroup(), newTxn(), newACL(), newQuota(), newBroker(), newCluster(), newConsensus(), newLog(), newBench(), newDemo(), newCompare(), newVersion())
 	root.InitDefaultHelpCmd()
 	for _, cmd := range allBelow(root) {
 		cmd.InitDefaultHelpFlag()

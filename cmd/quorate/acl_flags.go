@@ -1,0 +1,160 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/quorate/quorate/core/acl"
+)
+
+// aclFlags name the rules, or the request, that an acl command is about.
+type aclFlags struct {
+	user, host                       string
+	topics, groups, transactionalIDs []string
+	cluster, prefix                  bool
+	operationNames                   []string
+	out                              output
+
+	// Set by parse.
+	resources  []acl.Resource
+	operations []acl.Operation
+}
+
+const resourceFlags = "--topic, --group, --transactional-id or --cluster"
+
+func (f *aclFlags) register(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringVar(&f.user, "user", "", "`name` of the user that this is about; log in with --login")
+	flags.StringVar(&f.host, "host", "", "the client's IP `address`")
+	flags.StringSliceVar(&f.operationNames, "operation", nil, "`operations`: read, write, create, delete, alter, describe, describe-configs, alter-configs, cluster-action, idempotent-write or all")
+	flags.StringSliceVar(&f.topics, "topic", nil, "`name` of a topic")
+	flags.StringArrayVar(&f.groups, "group", nil, "`name` of a consumer group")
+	flags.StringArrayVar(&f.transactionalIDs, "transactional-id", nil, "a transactional `id`")
+	flags.BoolVar(&f.cluster, "cluster", false, "the cluster itself")
+	f.out.register(cmd)
+	cmd.Args = arguments(0, 0)
+}
+
+func (f *aclFlags) registerWithPrefix(cmd *cobra.Command) {
+	f.register(cmd)
+	cmd.Flags().BoolVar(&f.prefix, "prefix", false, "the names of resources are prefixes")
+}
+
+// refuseEmptyFlags keeps an unset shell variable from widening a command to everything.
+func refuseEmptyFlags(cmd *cobra.Command) (err error) {
+	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if v := f.Value.String(); f.Changed && (v == "" || v == "[]") {
+			err = usagef("--%s is empty", f.Name)
+		}
+	})
+	return err
+}
+
+func (f *aclFlags) parse(cmd *cobra.Command) error {
+	if err := refuseEmptyFlags(cmd); err != nil {
+		return err
+	}
+	if err := acl.CheckHost(cmp.Or(f.host, acl.Wildcard)); err != nil {
+		return usagef("%w", err)
+	}
+	for _, name := range f.operationNames {
+		o, err := acl.ParseOperation(name)
+		if err != nil {
+			return usagef("%w", err)
+		}
+		f.operations = append(f.operations, o)
+	}
+	for _, name := range f.topics {
+		f.resources = append(f.resources, acl.Resource{Type: acl.Topic, Name: strings.TrimSpace(name)})
+	}
+	for _, name := range f.groups {
+		f.resources = append(f.resources, acl.Resource{Type: acl.Group, Name: name})
+	}
+	for _, id := range f.transactionalIDs {
+		f.resources = append(f.resources, acl.Resource{Type: acl.TransactionalID, Name: id})
+	}
+	if f.prefix && len(f.resources) == 0 {
+		return usagef("--prefix needs --topic, --group or --transactional-id")
+	}
+	if f.cluster {
+		f.resources = append(f.resources, acl.TheCluster)
+	}
+	return nil
+}
+
+// principal accepts alice and User:alice alike.
+func (f *aclFlags) principal() string {
+	return acl.UserPrefix + strings.TrimPrefix(f.user, acl.UserPrefix)
+}
+
+func (f *aclFlags) pattern(r acl.Resource) acl.Pattern {
+	if f.prefix && r != acl.TheCluster {
+		return acl.Pattern{Type: r.Type, Kind: acl.Prefixed, Name: r.Name}
+	}
+	return acl.Pattern{Type: r.Type, Kind: acl.Literal, Name: r.Name}
+}
+
+// bindings returns one rule for each resource and operation.
+func (f *aclFlags) bindings(p acl.Permission) ([]acl.Binding, error) {
+	if f.user == "" || len(f.operations) == 0 || len(f.resources) == 0 {
+		return nil, usagef("acl add needs --user, --operation and one of %s", resourceFlags)
+	}
+	var all []acl.Binding
+	for _, r := range f.resources {
+		if strings.HasSuffix(r.Name, acl.Wildcard) && (r.Name != acl.Wildcard || f.prefix) {
+			return nil, usagef("%s: * is a wildcard only on its own; for a prefix, leave it out and use --prefix", r)
+		}
+		for _, o := range f.operations {
+			b := acl.Binding{Pattern: f.pattern(r), Principal: f.principal(), Host: acl.CanonicalHost(cmp.Or(f.host, acl.Wildcard)), Operation: o, Permission: p}
+			if err := cmp.Or(checkApplies(o, r.Type), b.Check()); err != nil {
+				return nil, usagef("%w", err)
+			}
+			all = append(all, b)
+		}
+	}
+	return all, nil
+}
+
+func checkApplies(o acl.Operation, t acl.ResourceType) error {
+	if o == acl.All || slices.Contains(t.Operations(), o) {
+		return nil
+	}
+	var names []string
+	for _, known := range t.Operations() {
+		names = append(names, known.String())
+	}
+	return fmt.Errorf("a %s has no operation %s: use one of %s", t, o, strings.Join(names, ", "))
+}
+
+// selected returns the rules that the flags select. With covering, a resource's name also selects
+// the prefixes and wildcards that apply to it.
+func (f *aclFlags) selected(all *acl.Set, covering bool) []acl.Binding {
+	filter, within := acl.AnyBinding(), all
+	if len(f.resources) > 0 {
+		within = &acl.Set{}
+	}
+	for _, r := range f.resources {
+		one := acl.AnyBinding()
+		one.Type, one.Kind, one.Name = r.Type, f.pattern(r).Kind, &r.Name
+		if covering && !f.prefix {
+			one.Kind = acl.Match
+		}
+		for _, b := range all.Find(one) {
+			within.Add(b)
+		}
+	}
+	if f.user != "" {
+		filter.Principal = new(f.principal())
+	}
+	if f.host != "" {
+		filter.Host = &f.host
+	}
+	return slices.DeleteFunc(within.Find(filter), func(b acl.Binding) bool {
+		return len(f.operations) > 0 && !slices.Contains(f.operations, b.Operation)
+	})
+}
