@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/quorate/quorate/core/log/filecache"
 	"github.com/quorate/quorate/core/wal/disk"
-	"github.com/quorate/quorate/core/wal/filecache"
 )
 
 // watchedFS is the real file system that counts what is open, and complains about what
