@@ -2,7 +2,6 @@ package replica
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -19,7 +18,7 @@ func (m *Manager) prepareDirectory(assigned map[partitionKey]assignment) error {
 	if m.marks != nil {
 		return nil
 	}
-	if err := os.MkdirAll(m.cfg.DataDir, 0o750); err != nil {
+	if err := m.cfg.fs().MkdirAll(m.cfg.DataDir); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
 	}
 	marks, err := readCheckpoint(m.cfg.fs(), m.cfg.DataDir)
@@ -63,7 +62,7 @@ func (m *Manager) removeStrays(assigned map[partitionKey]assignment) error {
 	for key, a := range assigned {
 		names[m.partitionDir(a.topic.Name, key.partition)] = true
 	}
-	strays, err := findStrays(m.cfg.DataDir, func(id metadata.UUID, topic string, partition int32) bool {
+	strays, err := findStrays(m.cfg.fs(), m.cfg.DataDir, func(id metadata.UUID, topic string, partition int32) bool {
 		a, known := assigned[partitionKey{id, partition}]
 		return known && a.topic.Name == topic
 	})
@@ -79,7 +78,7 @@ func (m *Manager) removeStrays(assigned map[partitionKey]assignment) error {
 		} else {
 			m.log.Info("removing a partition that was deleted or moved away", "topic", s.Topic, "partition", s.Partition, "topic_id", s.TopicID)
 		}
-		if err := os.Rename(s.Dir, to); err != nil {
+		if err := m.cfg.fs().Rename(s.Dir, to); err != nil {
 			return fmt.Errorf("remove stray partition: %w", err)
 		}
 	}

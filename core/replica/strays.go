@@ -8,9 +8,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
-	"github.com/quorate/quorate/core/log"
+	"github.com/quorate/quorate/core/log/logfile"
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/wal/disk"
 )
 
 // Stray is a partition on a broker's disk that an image does not assign to that broker. If the broker
@@ -34,7 +36,7 @@ func Strays(dataDir string, broker int32, img *metadata.Image) ([]Stray, error) 
 	given := func(id metadata.UUID, topic string, partition int32) bool {
 		return whyStray(img, broker, id, topic, partition) == ""
 	}
-	strays, err := findStrays(dataDir, given)
+	strays, err := findStrays(disk.OS{}, dataDir, given)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -73,18 +75,21 @@ func whyStray(img *metadata.Image, broker int32, id metadata.UUID, topic string,
 // findStrays returns the partitions in a data directory that are not given to the
 // broker. A topic that was created again has another id, so the directory of the old
 // one is a stray too. Directories without a topic id are not ours to judge.
-func findStrays(dataDir string, given func(id metadata.UUID, topic string, partition int32) bool) (out []Stray, err error) {
-	entries, err := os.ReadDir(dataDir)
+func findStrays(fsys disk.FS, dataDir string, given func(id metadata.UUID, topic string, partition int32) bool) (out []Stray, err error) {
+	names, err := fsys.ReadDir(dataDir)
 	if err != nil {
 		return nil, fmt.Errorf("list data directory: %w", err)
 	}
-	for _, e := range entries {
-		topic, partition, ok := parsePartitionDir(e.Name())
-		if !ok || !e.IsDir() {
+	for _, name := range names {
+		topic, partition, ok := parsePartitionDir(name)
+		if !ok {
 			continue
 		}
-		dir := filepath.Join(dataDir, e.Name())
-		raw, ok, err := log.ReadTopicID(dir)
+		dir := filepath.Join(dataDir, name)
+		raw, ok, err := logfile.ReadTopicID(fsys, dir)
+		if errors.Is(err, syscall.ENOTDIR) {
+			continue
+		}
 		if err != nil {
 			return nil, fmt.Errorf("read topic id of %s: %w", dir, err)
 		}

@@ -225,7 +225,7 @@ func (m *FS) MkdirAll(dir string) error {
 	return nil
 }
 
-// ReadDir implements disk.FS.
+// ReadDir implements disk.FS. It omits empty directories.
 func (m *FS) ReadDir(dir string) ([]string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -233,10 +233,13 @@ func (m *FS) ReadDir(dir string) ([]string, error) {
 	for name := range m.names {
 		if filepath.Dir(name) == dir {
 			names = append(names, filepath.Base(name))
+		} else if below, ok := strings.CutPrefix(name, dir+"/"); ok {
+			child, _, _ := strings.Cut(below, "/")
+			names = append(names, child)
 		}
 	}
 	slices.Sort(names)
-	return names, nil
+	return slices.Compact(names), nil
 }
 
 // Rename implements disk.FS.
