@@ -25,6 +25,7 @@ gate  race      the packages in which goroutines share state, with the race dete
 gate  mutants   the conformance kit finds the faults planted in backends
 gate  verify    the conformance kit against the real plugin processes
 gate  faults    brokers and plugins killed, paused and cut off, on each backend
+gate  sim       three brokers in one process on simulated time, network and disks; SEEDS=2000
 gate  upgrade   data directories, archives and running clusters of released versions
 gate  service   a node as a service: signals, probes, logs, alerts, the .deb and the tarball
 gate  crash     power cuts: 3000 of each kind in memory, and some under a real node on each backend
@@ -32,6 +33,7 @@ more  hostile   clients that break the protocol, beside 5000 idle ones
 more  tools     Kafka'\''s own command-line tools and MirrorMaker 2
 more  java      the Java client, kafka-go, kafkajs and kafka-python; Kafka reading our files
 more  chaos     random faults, damaged files, lost disks, nodes replaced, backends exchanged
+more  guards    the simulation detects the removal of safety conditions from the broker
 more  compare   the report of quorate compare in a browser, planted faults; quorate demo in a terminal
 more  plugins   the example plugins and a new one, built as a stranger would
 more  fuzz      every fuzzer; FUZZ=60 seconds for each kind of file or frame
@@ -40,7 +42,7 @@ more  soak      steady load on each backend; SOAK=60s
 
 # Tests of test/cluster by stage; those that are not named run in the stage chaos.
 in_cluster='^Test(KillLeader|Serve)$'
-in_faults='^Test(KillPlugin|KillAll|PauseLeader|PauseController|RollingRestart|LeadersReturnAfterARollingRestart|OldLeaderTruncates|ClusterTLS|FailoverTime)$'
+in_faults='^Test(KillPlugin|KillAll|PauseLeader|PauseController|RollingRestart|LeadersReturnAfterARollingRestart|ClusterTLS|FailoverTime)$'
 
 list() { sed 1d <<<"${stages%$'\n'}"; }
 
@@ -112,6 +114,10 @@ stage_crash() {
   done
   integration -skip TestPowerCuts ./test/crash
 }
+
+stage_sim() { integration -run TestSeeds ./test/sim -seeds "${SEEDS:-2000}"; }
+
+stage_guards() { integration -run TestGuards ./test/sim; }
 
 stage_upgrade() { integration ./test/upgrade; }
 

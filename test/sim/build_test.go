@@ -1,0 +1,88 @@
+//go:build integration
+
+package sim
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var (
+	shimmed       = regexp.MustCompile(`\b(?:sync\.(Mutex|RWMutex)|rand\.(N|Uint64))\b`)
+	packageClause = regexp.MustCompile(`(?m)^package \w+`)
+)
+
+// sources maps the absolute paths of Go files to their content.
+type sources map[string]string
+
+// brokerSources reads the packages under core.
+func brokerSources(t *testing.T) sources {
+	t.Helper()
+	root, err := filepath.Abs("../../core")
+	must(t, err)
+	files := sources{}
+	must(t, filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		text, err := os.ReadFile(path)
+		files[path] = string(text)
+		return err
+	}))
+	return files
+}
+
+// withShim redirects a file to package shim. Line numbers stay the same.
+func withShim(text string) string {
+	text = shimmed.ReplaceAllString(text, "shim.$1$2")
+	if !strings.Contains(text, "shim.") {
+		return text
+	}
+	text = packageClause.ReplaceAllString(text, `$0; import "github.com/quorate/quorate/test/sim/shim"`)
+	// No import may be left unused.
+	text += "var _ shim.Mutex\n"
+	if strings.Contains(text, "\"sync\"\n") {
+		text += "var _ sync.Locker\n"
+	}
+	if strings.Contains(text, "\"math/rand/v2\"\n") {
+		text += "var _ rand.Source\n"
+	}
+	return text
+}
+
+// build compiles the simulation against files, and returns the executable. It uses an overlay,
+// so the working tree is not touched.
+func build(t *testing.T, files sources) string {
+	t.Helper()
+	dir := t.TempDir()
+	replace := map[string]string{}
+	for path, text := range files {
+		copied := filepath.Join(dir, fmt.Sprintf("%d.go", len(replace)))
+		must(t, os.WriteFile(copied, []byte(withShim(text)), 0o600))
+		replace[path] = copied
+	}
+	encoded, err := json.Marshal(map[string]any{"Replace": replace})
+	must(t, err)
+	overlay, program := filepath.Join(dir, "overlay.json"), cmp.Or(*keep, filepath.Join(dir, "cluster.test"))
+	must(t, os.WriteFile(overlay, encoded, 0o600))
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-ldflags=-w", "-overlay", overlay, "-o", program, "./cluster")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("build the simulation: %v\n%s", err, out)
+	}
+	return program
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,57 @@
+package cluster
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+)
+
+// seed is the source of all chance in a run.
+type seed uint64
+
+// stream returns a generator for a single goroutine. Different names give independent streams.
+func (s seed) stream(name string) *rand.Rand {
+	key := uint64(0)
+	for _, c := range name {
+		key = key*131 + uint64(c)
+	}
+	return rand.New(rand.NewPCG(uint64(s), key))
+}
+
+// latency returns a duration from most/10 to most. It depends on the keys and the approximate
+// time but not on earlier calls, so the order of goroutines does not affect it.
+func (s seed) latency(most time.Duration, keys ...int) time.Duration {
+	h := uint64(time.Now().UnixMilli() / 100)
+	for _, key := range keys {
+		h = rand.NewPCG(uint64(s), h+uint64(key)).Uint64()
+	}
+	return most/10 + time.Duration(h%uint64(most-most/10))
+}
+
+func between(r *rand.Rand, least, most time.Duration) time.Duration {
+	return least + time.Duration(r.Int64N(int64(most-least)))
+}
+
+func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+
+// sleep lets simulated time pass, and reports whether ctx is still live.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+// period is a condition that ends by itself. The zero value is over.
+type period struct{ end atomic.Int64 }
+
+// extend makes the period last for at least d from now.
+func (p *period) extend(d time.Duration) {
+	p.end.Store(max(p.end.Load(), time.Now().Add(d).UnixNano()))
+}
+
+func (p *period) left() time.Duration {
+	return time.Duration(max(0, p.end.Load()-time.Now().UnixNano()))
+}

@@ -1,0 +1,144 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/consensus/consensustest"
+)
+
+const (
+	brokers      = 3
+	partitions   = 2
+	topic        = "events"
+	offsetsTopic = "__consumer_offsets"
+	group        = "readers"
+	dataDir      = "/simulated" // on each machine's drive
+
+	// patience is how long, in simulated time, a cluster without faults may take for anything.
+	patience = 30 * time.Second
+)
+
+// cluster is one run.
+type cluster struct {
+	seed     seed
+	plan     plan
+	trace    *trace
+	history  *history
+	net      *network
+	quorum   *quorum
+	auditor  *auditor
+	machines []*machine
+
+	// Set before the workload starts.
+	began   time.Time
+	topicID [16]byte
+}
+
+// Run simulates one seed inside a synctest bubble, and returns the first violated invariant. It
+// then writes the relevant events to w; with verbose it always writes all of them.
+func Run(ctx context.Context, number uint64, w io.Writer, verbose bool) error {
+	ctx, abort := context.WithCancelCause(ctx)
+	s := seed(number)
+	c := &cluster{seed: s, plan: newPlan(s), trace: &trace{began: time.Now()}, history: newHistory(abort), net: newNetwork(s)}
+	c.trace.add("plan", anyPartition, "seed %d, segments of %s bytes, %v", s, c.plan.segmentBytes, c.plan.settings)
+	c.quorum = &quorum{consensustest.NewFakeCluster(brokers), c.net, c.trace}
+	c.auditor = &auditor{c: c, mirror: consensustest.NewFake()}
+	var running sync.WaitGroup
+	running.Go(func() { c.quorum.run(ctx, s.stream("quorum")) })
+	for host := 1; host <= brokers; host++ {
+		m := newMachine(c, host)
+		c.machines = append(c.machines, m)
+		running.Go(func() { m.run(ctx) })
+	}
+	running.Go(func() { c.auditor.run(ctx) })
+	c.exercise(ctx)
+	err := context.Cause(ctx)
+	if v, ok := errors.AsType[*violation](err); verbose {
+		c.trace.print(w, anyPartition)
+	} else if ok {
+		c.trace.print(w, v.partition)
+	}
+	abort(nil)
+	running.Wait()
+	return err
+}
+
+// exercise runs the phases. After a violation ctx has ended, and the remaining ones do nothing.
+func (c *cluster) exercise(ctx context.Context) {
+	o := operator{c.newClient(ctx, "operator")}
+	o.insist(ctx, o.createTopics)
+	o.insist(ctx, o.allInSync)
+
+	c.began = time.Now()
+	actors := c.actors(ctx)
+	faulty, calm := context.WithCancel(ctx)
+	var clients sync.WaitGroup
+	for _, a := range actors {
+		clients.Go(func() {
+			for a.pause(faulty, a.pace) {
+				_ = a.step(ctx) // faults make requests fail; the history judges the outcome
+			}
+		})
+	}
+	clients.Go(func() {
+		for c.plan.reassignments && sleep(faulty, between(o.rand, 0, 1500*time.Millisecond)) {
+			_ = o.shuffle(ctx) // like any request, it may fail
+		}
+	})
+	c.injectFaults(ctx)
+	calm()
+	clients.Wait()
+
+	o.insist(ctx, o.converged)
+	o.insist(ctx, o.checkCommits)
+	for _, a := range actors {
+		clients.Go(func() { a.insist(ctx, a.step) })
+	}
+	clients.Wait()
+	o.insist(ctx, o.converged) // the producers have now retried their last batches
+}
+
+// actor is a client that repeats a step.
+type actor struct {
+	*client
+	pace time.Duration // the longest pause between two steps
+	step func(context.Context) error
+}
+
+func (c *cluster) actors(ctx context.Context) []actor {
+	s := &scribbler{client: c.newClient(ctx, "scribbler")}
+	all := []actor{{s.client, 600 * time.Millisecond, s.step}}
+	for i := range int32(partitions) {
+		p := &producer{client: c.newClient(ctx, fmt.Sprint("producer ", i)), partition: i, id: -1}
+		r := &consumer{client: c.newClient(ctx, fmt.Sprint("consumer ", i)), partition: i}
+		m := &member{client: c.newClient(ctx, fmt.Sprint("member ", i))}
+		all = append(all,
+			actor{p.client, 400 * time.Millisecond, p.step},
+			actor{r.client, 400 * time.Millisecond, r.step},
+			actor{m.client, time.Second, m.step})
+	}
+	return all
+}
+
+// insist repeats a step that must eventually succeed in a cluster without faults.
+func (c *client) insist(ctx context.Context, step func(context.Context) error) {
+	deadline := time.Now().Add(patience)
+	for sleep(ctx, between(c.rand, 50*time.Millisecond, 150*time.Millisecond)) {
+		err := step(ctx)
+		_, named := errors.AsType[*violation](err)
+		switch {
+		case err == nil:
+			return
+		case time.Now().Before(deadline):
+		case named:
+			c.history.abort(err)
+		default:
+			c.history.violate(clusterRecovers, anyPartition, "%s still fails after %v without faults: %v", c.name, patience, err)
+		}
+	}
+}

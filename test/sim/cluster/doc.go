@@ -1,0 +1,17 @@
+// Package cluster simulates three brokers and their clients inside a testing/synctest bubble.
+// Run it through the tests of package sim, which compile it with package shim.
+//
+// The brokers are the real ones, started through package node. Everything around them is
+// simulated, and a seed decides the settings, the faults, the workload and every latency:
+//
+//	cluster.go      the phases of a run
+//	faults.go       what goes wrong
+//	history.go      what clients observed, and the invariants that judge it
+//	auditor.go      the invariants that clients cannot observe
+//	machine.go      a host that restarts its broker, with disk.go, network.go and quorum.go
+//	client.go       a Kafka client, used by the producer, consumer, member and operator
+//	trace.go        the timeline that a failure prints
+//
+// The Go scheduler still orders goroutines that wake at the same instant. Every invariant must
+// therefore hold for any such order.
+package cluster

@@ -1,0 +1,213 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// invariant is a promise that no fault may break. docs/simulation.md defines each.
+type invariant string
+
+const (
+	acknowledgedIsDurable invariant = "acknowledged is durable"
+	consumedIsDurable     invariant = "consumed is durable"
+	writtenOnce           invariant = "records are written once"
+	oneLeaderPerEpoch     invariant = "one leader per epoch"
+	offsetsGrow           invariant = "offsets grow"
+	inSyncIsComplete      invariant = "in-sync replicas are complete"
+	replicasAgree         invariant = "replicas agree"
+	groupsNeverShare      invariant = "groups never share a partition"
+	commitsAreDurable     invariant = "committed offsets are durable"
+	brokersStayUp         invariant = "brokers stay up"
+	clusterRecovers       invariant = "the cluster recovers"
+)
+
+// violation is a broken invariant.
+type violation struct {
+	invariant invariant
+	partition int32
+	detail    string
+}
+
+func (v *violation) Error() string {
+	return fmt.Sprintf("invariant %q is violated: %s", v.invariant, v.detail)
+}
+
+// entry is a record in a log. Values are unique in a run.
+type entry struct {
+	offset int64
+	epoch  int32
+	value  string
+}
+
+func (e entry) String() string {
+	return fmt.Sprintf("%q at offset %d in epoch %d", e.value, e.offset, e.epoch)
+}
+
+func decodeEntries(batches []byte) (entries []entry, err error) {
+	for batch, err := range record.Split(batches) {
+		if err != nil {
+			return nil, err
+		}
+		if !batch.CheckCRC() {
+			return nil, fmt.Errorf("the batch at offset %d has a wrong checksum", batch.BaseOffset())
+		}
+		for r, err := range batch.Records(record.DefaultDecompressLimits()) {
+			if err != nil {
+				return nil, err
+			}
+			entries = append(entries, entry{r.Offset, batch.LeaderEpoch(), string(r.Value)})
+		}
+	}
+	return entries, nil
+}
+
+// promise is a record that a client may expect to stay at its offset.
+type promise struct {
+	value     string
+	invariant invariant
+}
+
+// tenure is a time during which a member provably owned a partition: from receiving it to
+// sending an offset commit that the coordinator accepted. A member that is cut off may believe
+// in its assignment for longer, but cannot commit.
+type tenure struct {
+	member   string
+	from, to time.Time
+}
+
+// partitionHistory is what clients have observed of one partition.
+type partitionHistory struct {
+	promises  map[int64]promise // by offset
+	leaders   map[int32]int32   // by epoch
+	writers   map[string]int32  // the broker that appended a value, if known
+	tenures   []tenure
+	committed int64   // the group's last acknowledged commit, or -1
+	inDoubt   []int64 // commits with an unknown outcome
+}
+
+// history checks observations against each other, and ends the run at the first violation.
+type history struct {
+	abort func(error)
+
+	mu         sync.Mutex
+	partitions [partitions]partitionHistory
+}
+
+func newHistory(abort func(error)) *history {
+	h := &history{abort: abort}
+	for p := range h.partitions {
+		h.partitions[p] = partitionHistory{promises: map[int64]promise{}, leaders: map[int32]int32{}, writers: map[string]int32{}, committed: -1}
+	}
+	return h
+}
+
+func (h *history) violate(i invariant, partition int32, format string, args ...any) {
+	h.abort(&violation{i, partition, fmt.Sprintf(format, args...)})
+}
+
+// promised records that a value was acknowledged or consumed at an offset.
+func (h *history) promised(i invariant, p int32, offset int64, value string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	earlier, ok := h.partitions[p].promises[offset]
+	if ok && earlier.value != value {
+		h.violate(earlier.invariant, p, "offset %d of partition %d held %q, and now holds %q", offset, p, earlier.value, value)
+	}
+	if !ok || i == acknowledgedIsDurable {
+		h.partitions[p].promises[offset] = promise{value, i}
+	}
+}
+
+// sent records the only broker that can have appended a value as leader.
+func (h *history) sent(p int32, value string, broker int32) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.partitions[p].writers[value] = broker
+}
+
+// led records that a broker was the leader of an epoch.
+func (h *history) led(p, epoch, broker int32) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if other, ok := h.partitions[p].leaders[epoch]; ok && other != broker {
+		h.violate(oneLeaderPerEpoch, p, "brokers %d and %d both led partition %d in epoch %d", other, broker, p, epoch)
+	}
+	h.partitions[p].leaders[epoch] = broker
+}
+
+// committed records an accepted offset commit, and the tenure that it proves.
+func (h *history) committed(p int32, offset int64, t tenure) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	ph := &h.partitions[p]
+	for _, other := range ph.tenures {
+		if other.member != t.member && other.from.Before(t.to) && t.from.Before(other.to) {
+			h.violate(groupsNeverShare, groupPartition, "%s and %s owned partition %d at the same time", other.member, t.member, p)
+		}
+	}
+	ph.tenures, ph.committed = append(ph.tenures, t), max(ph.committed, offset)
+}
+
+// mayHaveCommitted records an offset commit with an unknown outcome.
+func (h *history) mayHaveCommitted(p int32, offset int64) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.partitions[p].inDoubt = append(h.partitions[p].inDoubt, offset)
+}
+
+// checkCommit judges the group's final offset. All members must have stopped.
+func (h *history) checkCommit(p int32, offset int64) {
+	if ph := &h.partitions[p]; offset != ph.committed && !slices.Contains(ph.inDoubt, offset) {
+		h.violate(commitsAreDurable, groupPartition, "the group committed %d for partition %d, but the coordinator has %d", ph.committed, p, offset)
+	}
+}
+
+// checkLog judges a partition's final log. All clients must have stopped.
+func (h *history) checkLog(p int32, log []entry) {
+	ph, first := &h.partitions[p], map[string]int64{}
+	for i, e := range log {
+		if e.offset != int64(i) || i > 0 && e.epoch < log[i-1].epoch {
+			h.violate(offsetsGrow, p, "record %d of partition %d is out of order: %v", i, p, e)
+		}
+		if offset, ok := first[e.value]; ok {
+			h.violate(writtenOnce, p, "partition %d holds %q at offsets %d and %d", p, e.value, offset, e.offset)
+		}
+		first[e.value] = e.offset
+		if broker, ok := ph.writers[e.value]; ok {
+			h.led(p, e.epoch, broker)
+		}
+	}
+	if offset, lost, ok := h.firstMissing(p, log); ok {
+		h.violate(lost.invariant, p, "partition %d has lost %q at offset %d", p, lost.value, offset)
+	}
+}
+
+// firstMissing returns the first promised record that a log lacks.
+func (h *history) firstMissing(p int32, log []entry) (first int64, lost promise, ok bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for offset, want := range h.partitions[p].promises {
+		if missing := offset >= int64(len(log)) || log[offset].value != want.value; missing && (!ok || offset < first) {
+			first, lost, ok = offset, want, true
+		}
+	}
+	return first, lost, ok
+}
+
+// compareLogs returns the first difference between two replicas.
+func compareLogs(a, b []entry) error {
+	for i := range min(len(a), len(b)) {
+		if a[i] != b[i] {
+			return fmt.Errorf("the first has %v, the second %v", a[i], b[i])
+		}
+	}
+	if len(a) != len(b) {
+		return fmt.Errorf("the first has %d records, the second %d", len(a), len(b))
+	}
+	return nil
+}

@@ -1,0 +1,111 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Events and violations concern a partition of the topic, or one of these.
+const (
+	anyPartition   int32 = -1
+	groupPartition int32 = -2 // the group, and the partition that stores it
+)
+
+// trace is the timeline of a run. Events are formatted only when it is printed.
+type trace struct {
+	began time.Time
+
+	mu     sync.Mutex
+	events []event
+}
+
+type event struct {
+	at        time.Duration
+	actor     string
+	partition int32
+	text      func() string
+}
+
+// add records an event. The arguments must not change afterwards.
+func (t *trace) add(actor string, partition int32, format string, args ...any) {
+	t.record(actor, partition, func() string { return fmt.Sprintf(format, args...) })
+}
+
+func (t *trace) record(actor string, partition int32, text func() string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.events = append(t.events, event{time.Since(t.began), actor, partition, text})
+}
+
+// print writes the events that concern a partition, or all of them for anyPartition.
+func (t *trace) print(w io.Writer, partition int32) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, e := range t.events {
+		if partition == anyPartition || e.partition == anyPartition || e.partition == partition {
+			fmt.Fprintf(w, "%8.4f  %-10s  %s\n", e.at.Seconds(), e.actor, strings.ReplaceAll(e.text(), "\n", "; "))
+		}
+	}
+}
+
+// logger returns a logger that writes to the trace until muted is set.
+func (t *trace) logger(actor string, muted *atomic.Bool) *slog.Logger {
+	return slog.New(traceHandler{trace: t, actor: actor, muted: muted})
+}
+
+type traceHandler struct {
+	trace *trace
+	actor string
+	muted *atomic.Bool
+	attrs []slog.Attr
+}
+
+func (h traceHandler) Enabled(_ context.Context, level slog.Level) bool {
+	return level >= slog.LevelInfo && !h.muted.Load()
+}
+
+func (h traceHandler) WithGroup(string) slog.Handler { return h }
+
+func (h traceHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	h.attrs = slices.Concat(h.attrs, attrs)
+	return h
+}
+
+func (h traceHandler) Handle(_ context.Context, r slog.Record) error {
+	message, attrs := r.Message, slices.AppendSeq(slices.Clone(h.attrs), r.Attrs)
+	h.trace.record(h.actor, partitionOf(attrs), func() string {
+		words := []string{message}
+		for _, a := range attrs {
+			if a.Key != "component" {
+				words = append(words, a.String())
+			}
+		}
+		return strings.Join(words, " ")
+	})
+	return nil
+}
+
+func partitionOf(attrs []slog.Attr) int32 {
+	partition, ours := anyPartition, false
+	for _, a := range attrs {
+		switch {
+		case a.Key == "topic":
+			ours = a.Value.String() == topic
+		case a.Key == "group":
+			return groupPartition
+		case a.Key == "partition" && a.Value.Kind() == slog.KindInt64:
+			partition = int32(a.Value.Int64())
+		}
+	}
+	if partition != anyPartition && !ours {
+		return groupPartition
+	}
+	return partition
+}

@@ -1,0 +1,99 @@
+// Package shim holds what a simulated broker uses instead of parts of sync and math/rand/v2.
+//
+// The clock of testing/synctest stands still while a goroutine waits for a sync.Mutex, so a slow
+// disk under a contended lock would hang the simulation. The locks here wait on a sync.Cond,
+// which lets time pass.
+package shim
+
+import (
+	"math/rand/v2"
+	"os"
+	"sync"
+	"time"
+)
+
+// Mutex replaces sync.Mutex.
+type Mutex = RWMutex
+
+// RWMutex replaces sync.RWMutex. As there, a waiting writer blocks new readers.
+type RWMutex struct {
+	mu       sync.Mutex
+	released sync.Cond
+	locked   bool // a writer holds the lock, or waits only for readers
+	readers  int
+}
+
+// Lock locks m for writing.
+func (m *RWMutex) Lock() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for m.locked {
+		m.wait()
+	}
+	m.locked = true
+	for m.readers > 0 {
+		m.wait()
+	}
+}
+
+// TryLock locks m for writing if it is free, and reports whether it did.
+func (m *RWMutex) TryLock() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.locked || m.readers > 0 {
+		return false
+	}
+	m.locked = true
+	return true
+}
+
+// Unlock undoes Lock.
+func (m *RWMutex) Unlock() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.locked {
+		panic("unlock of unlocked mutex")
+	}
+	m.locked = false
+	m.released.Broadcast()
+}
+
+// RLock locks m for reading.
+func (m *RWMutex) RLock() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for m.locked {
+		m.wait()
+	}
+	m.readers++
+}
+
+// RUnlock undoes RLock.
+func (m *RWMutex) RUnlock() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.readers--
+	m.released.Broadcast()
+}
+
+func (m *RWMutex) wait() {
+	if m.released.L == nil {
+		m.released.L = &m.mu
+	}
+	m.released.Wait()
+}
+
+// Uint64 replaces rand.Uint64. It depends only on the simulated time, and so not on the order
+// in which goroutines call it.
+func Uint64() uint64 { return rand.NewPCG(0, uint64(time.Now().UnixNano())).Uint64() }
+
+// N replaces rand.N.
+func N[T ~int | ~int32 | ~int64](n T) T { return T(Uint64() % uint64(n)) }
+
+// RemovedVariable is the environment variable that names a guard to run the broker without.
+const RemovedVariable = "SIM_REMOVED_GUARD"
+
+var removed = os.Getenv(RemovedVariable)
+
+// Removed reports whether a guard is switched off.
+func Removed(guard string) bool { return guard == removed }
