@@ -24,9 +24,9 @@ func TestJavaConsumerProtocol(t *testing.T) {
 		const topic, group = "modern", "modern-group"
 		must(t, c.CreateTopic(ctx, c.Node(1), topic, 4, 3, nil))
 		consume := func(protocol string, n int) ([]string, error) {
-			return command(ctx, nil, "java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", jars, consoleConsumer,
+			return command(ctx, nil, "java", jvmArgs(jars, consoleConsumer,
 				"--bootstrap-server", c.Node(3).Client, "--topic", topic, "--group", group, "--from-beginning",
-				"--command-property", "group.protocol="+protocol, "--max-messages", fmt.Sprint(n), "--timeout-ms", "60000")
+				"--command-property", "group.protocol="+protocol, "--max-messages", fmt.Sprint(n), "--timeout-ms", "60000")...)
 		}
 		client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 		must(t, err)

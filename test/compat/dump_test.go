@@ -133,7 +133,7 @@ func readCheckpoints(ctx context.Context, t *testing.T, jars, dir string) {
 
 // java runs a class, or a source file, for which a quick start counts more than speed.
 func java(ctx context.Context, jars string, args ...string) ([]string, error) {
-	return combined(ctx, "java", append([]string{"-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", jars}, args...)...)
+	return combined(ctx, "java", jvmArgs(jars, args...)...)
 }
 
 func glob(t *testing.T, dir, pattern string) []string {

@@ -33,10 +33,10 @@ func TestJava(t *testing.T) {
 		var want []string
 		for _, codec := range []string{"none", "lz4", "zstd"} {
 			values := numbered("java-"+codec, 300)
-			_, err := command(ctx, values, "java", "-Xmx256m", "-cp", jars, consoleProducer,
+			_, err := command(ctx, values, "java", jvmArgs(jars, consoleProducer,
 				"--bootstrap-server", c.Node(1).Client, "--topic", topic, "--compression-codec", codec,
 				"--producer-property", "acks=all", "--producer-property", "enable.idempotence=true",
-				"--producer-property", "compression.zstd.level=20") // from there on frames ask for large windows
+				"--producer-property", "compression.zstd.level=20")...) // from there on frames ask for large windows
 			must(t, err)
 			want = append(want, values...)
 		}
@@ -45,9 +45,9 @@ func TestJava(t *testing.T) {
 			must(t, produceTo(ctx, c, topic+"-"+codec, map[string]*string{"compression.type": &codec}, values))
 			want = append(want, values...)
 		}
-		got, err := command(ctx, nil, "java", "-Xmx256m", "-cp", jars, consoleConsumer,
+		got, err := command(ctx, nil, "java", jvmArgs(jars, consoleConsumer,
 			"--bootstrap-server", c.Node(3).Client, "--include", topic+".*", "--group", "java-group",
-			"--from-beginning", "--max-messages", fmt.Sprint(len(want)), "--timeout-ms", "60000")
+			"--from-beginning", "--max-messages", fmt.Sprint(len(want)), "--timeout-ms", "60000")...)
 		must(t, err)
 		same(t, got, want)
 	})

@@ -13,40 +13,52 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// The Java client copies a topic in transactions, of which it aborts some at random. A consumer of
-// committed records gets each once.
-func TestJavaTransactions(t *testing.T) {
-	need(t, "java", "install it with: apt-get install default-jre-headless")
+// kafka-transactions.sh shows an open transaction and aborts it in its partition, which releases
+// the consumers that wait behind it.
+func TestTransactionsTool(t *testing.T) {
+	need(t, "java", installJava)
 	jars := javaClient(t)
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
-		ctx := within(t, 3*time.Minute)
-		for _, topic := range []string{"original", "copy"} {
-			must(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, nil))
-		}
-		client, err := lab.Client(c.Bootstrap()...)
+		ctx := within(t, time.Minute)
+		const tool, topic, id = "TransactionsCommand", "unfinished", "forgetful"
+		must(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, nil))
+		client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(topic), kgo.TransactionalID(id), kgo.TransactionTimeout(15*time.Minute))
 		must(t, err)
 		defer client.Close()
+		must(t, client.BeginTransaction())
+		must(t, client.ProduceSync(ctx, kgo.StringRecord("committed")).FirstErr())
+		must(t, client.EndTransaction(ctx, kgo.TryCommit))
+		must(t, client.BeginTransaction())
+		open, err := client.ProduceSync(ctx, kgo.StringRecord("open")).First()
+		must(t, err)
+
+		tools := startTools(t, jars, c.Node(2).Client)
+		tools.want([]string{id, "Ongoing"}, tool, "list")
+		tools.want([]string{"Ongoing", topic + "-0"}, tool, "describe", "--transactional-id", id)
+		tools.want([]string{fmt.Sprint("\n", open.ProducerID)}, tool, "describe-producers", "--topic", topic, "--partition", "0")
+		if out := tools.run(tool, "find-hanging", "--topic", topic, "--max-transaction-timeout", "0"); strings.Contains(out, topic) {
+			t.Errorf("a transaction that its coordinator knows is shown as hanging:\n%s", out)
+		}
+		tools.run(tool, "abort", "--topic", topic, "--partition", "0", "--start-offset", fmt.Sprint(open.Offset))
+		same(t, readToEnd(ctx, t, c, topic, kgo.ReadCommitted()), []string{"committed"})
+		tools.run(tool, "forceTerminateTransaction", "--transactionalId", id)
+		tools.want([]string{"Empty"}, tool, "describe", "--transactional-id", id)
+	})
+}
+
+// Kafka's own copier moves a topic in transactions, of which it aborts some at random.
+func TestJavaTransactions(t *testing.T) {
+	need(t, "java", installJava)
+	jars := javaClient(t)
+	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
+		ctx := within(t, time.Minute)
 		want := numbered("copied", 300)
-		for _, value := range want {
-			client.Produce(ctx, &kgo.Record{Topic: "original", Value: []byte(value)}, nil)
-		}
-		must(t, client.Flush(ctx))
-		java := func(class string, args ...string) []string {
-			t.Helper()
-			out, err := command(ctx, nil, "java", append([]string{"-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", jars, class}, args...)...)
-			must(t, err)
-			return out
-		}
-		server := strings.Join(c.Bootstrap(), ",")
-		java("org.apache.kafka.tools.TransactionalMessageCopier", "--broker-list", server, "--input-topic", "original", "--input-partition", "0",
-			"--output-topic", "copy", "--transactional-id", "copier", "--transaction-size", "20", "--max-messages", fmt.Sprint(len(want)),
-			"--consumer-group", "copiers", "--group-mode", "--use-group-metadata", "--enable-random-aborts")
-		got := java(consoleConsumer, "--bootstrap-server", server, "--topic", "copy", "--from-beginning",
-			"--isolation-level", "read_committed", "--timeout-ms", "20000")
-		same(t, got, want)
-		listed := java("org.apache.kafka.tools.TransactionsCommand", "--bootstrap-server", server, "list")
-		if out := strings.Join(listed, "\n"); !strings.Contains(out, "copier") || !strings.Contains(out, "Complete") {
-			t.Errorf("kafka-transactions.sh list prints\n%s", out)
-		}
+		must(t, produceTo(ctx, c, "original", nil, want))
+		must(t, c.CreateTopic(ctx, c.Node(1), "copy", 1, 3, nil))
+		_, err := java(ctx, jars, "org.apache.kafka.tools.TransactionalMessageCopier", "--broker-list", strings.Join(c.Bootstrap(), ","),
+			"--input-topic", "original", "--input-partition", "0", "--output-topic", "copy", "--transactional-id", "copier",
+			"--transaction-size", "20", "--consumer-group", "copiers", "--group-mode", "--use-group-metadata", "--enable-random-aborts")
+		must(t, err)
+		same(t, readToEnd(ctx, t, c, "copy", kgo.ReadCommitted()), want)
 	})
 }

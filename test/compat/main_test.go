@@ -21,11 +21,12 @@ import (
 var backends = []string{"etcd-raft", "hashicorp-raft"}
 
 var (
-	binary   string
-	clusters = map[string]*lab.Cluster{}
+	binary    string
+	sharedDir string
+	clusters  = map[string]*lab.Cluster{}
 )
 
-// TestMain starts one cluster per backend, which all tests share.
+// TestMain builds the binary, unless QUORATE_BINARY names one, and stops the shared clusters.
 func TestMain(m *testing.M) { os.Exit(run(m)) }
 
 func run(m *testing.M) int {
@@ -42,24 +43,31 @@ func run(m *testing.M) int {
 			return 1
 		}
 	}
-	for _, backend := range backends {
-		c, err := startCluster(filepath.Join(dir, backend), backend)
-		if c != nil {
-			defer c.Close()
-			clusters[backend] = c
-		}
-		if err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			return 1
-		}
-	}
+	sharedDir = dir
 	code := m.Run()
-	if code != 0 {
-		for backend, c := range clusters {
+	for backend, c := range clusters {
+		if code != 0 {
 			fmt.Fprintf(os.Stderr, "=== %s\n%s", backend, c.Logs(40))
+		}
+		if err := c.Close(); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			code = 1
 		}
 	}
 	return code
+}
+
+// shared returns the backend's cluster that tests share, and starts it on first use.
+func shared(t *testing.T, backend string) *lab.Cluster {
+	t.Helper()
+	if clusters[backend] == nil {
+		c, err := startCluster(filepath.Join(sharedDir, backend), backend)
+		if c != nil {
+			clusters[backend] = c
+		}
+		must(t, err)
+	}
+	return clusters[backend]
 }
 
 func startCluster(dir, backend string) (*lab.Cluster, error) {
@@ -67,24 +75,25 @@ func startCluster(dir, backend string) (*lab.Cluster, error) {
 		return nil, err
 	}
 	c, err := lab.New(lab.Options{Binary: binary, Dir: dir, Backend: backend, Nodes: 3, Kafka: map[string]any{
-		"default.replication.factor":       3,
-		"min.insync.replicas":              2,
-		"num.partitions":                   4,
-		"offsets.topic.num.partitions":     4,
-		"offsets.topic.replication.factor": 3,
-		"log.cleaner.backoff.ms":           200,
+		"default.replication.factor":           3,
+		"min.insync.replicas":                  2,
+		"num.partitions":                       4,
+		"offsets.topic.num.partitions":         4,
+		"offsets.topic.replication.factor":     3,
+		"transaction.state.log.num.partitions": 4,
+		"log.cleaner.backoff.ms":               200,
 	}})
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), lab.Slack*time.Minute)
 	defer cancel()
 	return c, c.Start(ctx)
 }
 
 func forEachBackend(t *testing.T, test func(t *testing.T, c *lab.Cluster)) {
 	for _, backend := range backends {
-		t.Run(backend, func(t *testing.T) { test(t, clusters[backend]) })
+		t.Run(backend, func(t *testing.T) { test(t, shared(t, backend)) })
 	}
 }
 
@@ -106,9 +115,13 @@ func must(t *testing.T, err error) {
 // need skips the test, loudly, if a program is missing; under CI it fails.
 func need(t *testing.T, program, install string) {
 	t.Helper()
-	if _, err := exec.LookPath(program); err == nil {
-		return
+	if _, err := exec.LookPath(program); err != nil {
+		missing(t, program, install)
 	}
+}
+
+func missing(t *testing.T, program, install string) {
+	t.Helper()
 	if os.Getenv("CI") != "" {
 		t.Fatalf("%s is missing; %s", program, install)
 	}

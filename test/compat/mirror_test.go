@@ -43,7 +43,7 @@ func TestMirrorMaker(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := mirrorJars(t)
 	ctx := within(t, 3*time.Minute)
-	source, target := clusters["etcd-raft"], clusters["hashicorp-raft"]
+	source, target := shared(t, "etcd-raft"), shared(t, "hashicorp-raft")
 	must(t, source.CreateTopic(ctx, source.Node(1), "mirrored", 2, 3, map[string]*string{
 		"compression.type": new("zstd"), "cleanup.policy": new("compact"),
 	}))
