@@ -13,6 +13,7 @@ cd "$(dirname "$0")/.."
 GO=${GO:-go}
 export GOFLAGS="${GOFLAGS:-} -trimpath" # one build cache, wherever the checkout is
 export QUORATE_BINARY=$PWD/bin/quorate
+export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$PWD/bin/cargo} # Rust dependencies compile once
 
 # GROUP STAGE  WHAT IT COVERS
 stages='
@@ -29,6 +30,7 @@ gate  sim       three brokers in one process on simulated time, network and disk
 gate  upgrade   data directories, archives and running clusters of released versions
 gate  service   a node as a service: signals, probes, logs, alerts, the .deb and the tarball
 gate  crash     power cuts: 3000 of each kind in memory, and some under a real node on each backend
+gate  rust      a new Rust plugin is built, verified and run, if its inputs have changed
 more  hostile   clients that break the protocol, beside 5000 idle ones
 more  tools     Kafka'\''s own command-line tools and MirrorMaker 2
 more  java      the Java client, kafka-go, kafkajs and kafka-python; Kafka reading our files
@@ -126,6 +128,8 @@ stage_service() {
   have ip iproute2 || true
   integration ./test/service
 }
+
+stage_rust() { integration -run '^TestRust$' ./test/thirdparty -rust.if-changed; }
 
 stage_hostile() { tests -count=1 -timeout 60m -run TestHostileClients ./core -args -idle 5000; }
 
