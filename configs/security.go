@@ -105,7 +105,7 @@ func (l *loader) warnOfBypasses(c *Config) {
 	for _, peers := range []PeerTLS{c.Cluster.TLS, c.Consensus.Peer.TLS} {
 		shared := func(x Listener) bool { return x.TLS.ClientAuth != "none" && x.TLS.CA == peers.CA }
 		if peers.Enabled() && len(peers.AllowedSANs) == 0 && slices.ContainsFunc(c.Listeners, shared) {
-			warn("clients and nodes share the authority " + peers.CA + ", so a client can pose as a node: set allowed_sans for the nodes")
+			warn("clients and nodes share the authority " + peers.CA + ", so a client can pose as a node: give the nodes an authority of their own")
 			return
 		}
 	}

@@ -19,7 +19,7 @@ func newInit() *cobra.Command {
 
   DIR/node-N     the config file and certificate of each node
   DIR/admin      the administrator's password, and files for quorate, Java, librdkafka and franz-go
-  DIR/authority  the key that signs certificates; keep it away from the nodes
+  DIR/authority  the keys that sign certificates; keep them away from the nodes
 
 Each HOST is the name or IP address of a node (default: one on 127.0.0.1). Nodes that share
 a host get consecutive ports. DIR must be new or empty.`,
@@ -104,6 +104,6 @@ func newCertificate() *cobra.Command {
 		Args:    arguments(2, 2),
 		RunE:    issue(func(ca *setup.Authority, args []string) (setup.Files, error) { return ca.Client(args[0]) }),
 	})
-	cmd.PersistentFlags().StringVar(&authority, "authority", "authority", "`directory` with ca.pem and ca.key")
+	cmd.PersistentFlags().StringVar(&authority, "authority", "authority", "`directory` with the signing keys")
 	return cmd
 }

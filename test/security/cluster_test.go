@@ -106,7 +106,7 @@ func writeCredentials(t *testing.T, dir string) {
 func (c *cluster) secureConfigs(t *testing.T) {
 	certificate := func(clientAuth string) section {
 		dir := c.file("right/node-1")
-		return section{"ca": dir + "/ca.pem", "cert": dir + "/node.pem", "key": dir + "/node.key", "client_auth": clientAuth}
+		return section{"ca": dir + "/listener-ca.pem", "cert": dir + "/node.pem", "key": dir + "/node.key", "client_auth": clientAuth}
 	}
 	for i, n := range c.Nodes() {
 		var file section
@@ -177,6 +177,6 @@ func presenting(t *testing.T, cfg *tls.Config, path string) *tls.Config {
 	pair, err := tls.LoadX509KeyPair(path+".pem", path+".key")
 	must(t, err)
 	cfg = cfg.Clone()
-	cfg.Certificates = []tls.Certificate{pair}
+	cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil } // whoever signed it
 	return cfg
 }

@@ -8,16 +8,14 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
 	"regexp"
 	"time"
 )
 
-// nodeName is in every node's certificate and in no client's. Nodes require it of each other.
+// nodeName is the subject of every node's certificate, and a super user.
 const nodeName = "quorate-node"
 
 const (
@@ -25,44 +23,56 @@ const (
 	certificateYears = 2
 )
 
-// Authority signs the certificates of one cluster.
-type Authority struct {
-	pair tls.Certificate
-	pem  []byte
+// Authority signs the certificates of one cluster. Clients have a signer of their own, which
+// the ports between nodes do not trust, so a client cannot pose as a node.
+type Authority struct{ nodes, clients tls.Certificate }
+
+// signers returns the signers by the name of their files.
+func (a *Authority) signers() map[string]*tls.Certificate {
+	return map[string]*tls.Certificate{"ca": &a.nodes, "client-ca": &a.clients}
 }
 
 func newAuthority(cluster string) (*Authority, Files, error) {
-	cert, key, err := issue(&x509.Certificate{
-		Subject:  pkix.Name{Organization: []string{"Quorate"}, CommonName: fmt.Sprintf("%.50s authority", cluster)},
-		NotAfter: time.Now().AddDate(authorityYears, 0, 0),
-		KeyUsage: x509.KeyUsageCertSign, IsCA: true, MaxPathLenZero: true,
-	}, nil)
-	if err != nil {
-		return nil, nil, err
+	a, files := &Authority{}, Files{}
+	for name, signer := range a.signers() {
+		cert, key, err := issue(&x509.Certificate{
+			Subject:  pkix.Name{Organization: []string{"Quorate"}, CommonName: fmt.Sprintf("%.50s %s", cluster, name)},
+			NotAfter: time.Now().AddDate(authorityYears, 0, 0),
+			KeyUsage: x509.KeyUsageCertSign, IsCA: true, MaxPathLenZero: true,
+		}, nil)
+		if err == nil {
+			*signer, err = tls.X509KeyPair(cert, key)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		files[name+".pem"], files[name+".key"] = cert, key
 	}
-	pair, err := tls.X509KeyPair(cert, key)
-	return &Authority{pair, cert}, Files{"ca.pem": cert, "ca.key": key}, err
+	return a, files, nil
 }
 
-// ReadAuthority reads ca.pem and ca.key from a directory.
+// ReadAuthority reads the folder "authority" of a generated cluster.
 func ReadAuthority(dir string) (*Authority, error) {
-	cert, err := os.ReadFile(filepath.Join(dir, "ca.pem"))
-	if err != nil {
-		return nil, err
+	a := &Authority{}
+	for name, signer := range a.signers() {
+		path := filepath.Join(dir, name)
+		var err error
+		if *signer, err = tls.LoadX509KeyPair(path+".pem", path+".key"); err != nil {
+			return nil, err
+		}
+		if !signer.Leaf.IsCA || time.Now().After(signer.Leaf.NotAfter) {
+			return nil, fmt.Errorf("%s.pem has expired or is not an authority", path)
+		}
 	}
-	key, err := os.ReadFile(filepath.Join(dir, "ca.key"))
-	if err != nil {
-		return nil, err
-	}
-	pair, err := tls.X509KeyPair(cert, key)
-	if err != nil {
-		return nil, err
-	}
-	if !pair.Leaf.IsCA || time.Now().After(pair.Leaf.NotAfter) {
-		return nil, errors.New("ca.pem has expired or is not an authority")
-	}
-	return &Authority{pair, cert}, nil
+	return a, nil
 }
+
+func certificatePEM(der []byte) []byte {
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+}
+
+// trusted returns ca.pem, with which anybody can verify a node.
+func (a *Authority) trusted() []byte { return certificatePEM(a.nodes.Leaf.Raw) }
 
 var hostName = regexp.MustCompile(`^\w[\w-]*(\.\w[\w-]*)*$`)
 
@@ -73,11 +83,11 @@ func checkHost(host string) error {
 	return nil
 }
 
-// Node returns node.pem, node.key and ca.pem for a node with these names or IP addresses.
+// Node returns the certificate, key and authorities of a node with these names or IP addresses.
 func (a *Authority) Node(hosts ...string) (Files, error) {
 	cert := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: nodeName},
-		DNSNames:    []string{nodeName, "localhost"},
+		DNSNames:    []string{"localhost"},
 		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, // for commands that run on the node
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
@@ -91,7 +101,12 @@ func (a *Authority) Node(hosts ...string) (Files, error) {
 			cert.DNSNames = append(cert.DNSNames, host)
 		}
 	}
-	return a.sign("node", cert)
+	files, err := a.sign("node", &a.nodes, cert)
+	if err != nil {
+		return nil, err
+	}
+	files["listener-ca.pem"] = append(a.trusted(), certificatePEM(a.clients.Leaf.Raw)...)
+	return files, nil
 }
 
 // Client returns client.pem, client.key and ca.pem for the principal User:CN=name.
@@ -99,16 +114,16 @@ func (a *Authority) Client(name string) (Files, error) {
 	if name == "" || name == nodeName {
 		return nil, fmt.Errorf("the name of a client must not be empty or %s", nodeName)
 	}
-	return a.sign("client", &x509.Certificate{
+	return a.sign("client", &a.clients, &x509.Certificate{
 		Subject:     pkix.Name{CommonName: name},
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	})
 }
 
-func (a *Authority) sign(file string, template *x509.Certificate) (Files, error) {
+func (a *Authority) sign(file string, signer *tls.Certificate, template *x509.Certificate) (Files, error) {
 	template.KeyUsage, template.NotAfter = x509.KeyUsageDigitalSignature, time.Now().AddDate(certificateYears, 0, 0)
-	cert, key, err := issue(template, &a.pair)
-	return Files{"ca.pem": a.pem, file + ".pem": cert, file + ".key": key}, err
+	cert, key, err := issue(template, signer)
+	return Files{"ca.pem": a.trusted(), file + ".pem": cert, file + ".key": key}, err
 }
 
 // issue returns a new certificate and its key as PEM. Without a signer it is self-signed.
@@ -128,5 +143,5 @@ func issue(template *x509.Certificate, signer *tls.Certificate) (cert, key []byt
 	if key, err = x509.MarshalPKCS8PrivateKey(private); err != nil { // the only format that Java reads
 		return nil, nil, fmt.Errorf("encode a key: %w", err)
 	}
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), nil
+	return certificatePEM(cert), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), nil
 }

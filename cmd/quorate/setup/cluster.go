@@ -116,7 +116,7 @@ func (c Cluster) Write() (err error) {
 	}
 	all := Files{}
 	all.add("authority", files)
-	v := values{Cluster: c, Nodes: c.nodes(), NodeName: nodeName, Password: rand.Text(), CA: string(ca.pem)}
+	v := values{Cluster: c, Nodes: c.nodes(), NodeName: nodeName, Password: rand.Text(), CA: string(ca.trusted())}
 	password := []byte(v.Password + "\n")
 	for i, host := range c.Hosts {
 		if files, err = ca.Node(host); err != nil {
@@ -128,7 +128,7 @@ func (c Cluster) Write() (err error) {
 		}
 		all.add(NodeFolder(v.Node.ID), files)
 	}
-	files = Files{"ca.pem": ca.pem, "password": password}
+	files = Files{"ca.pem": ca.trusted(), "password": password}
 	if err := render(files, v, "profile.yaml", "java.properties", "librdkafka.properties", "franz.go"); err != nil {
 		return err
 	}
