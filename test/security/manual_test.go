@@ -1,0 +1,184 @@
+//go:build integration
+
+package security
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/protocol"
+)
+
+// The ports of the first node of quorate init.
+const clientPort, adminPort, clusterPort, pluginPort = 9092, 9644, 7001, 7101
+
+// documented is the cluster of docs/security.md.
+type documented struct{ dir, host string }
+
+func (d documented) address(port int) string { return fmt.Sprintf("%s:%d", d.host, port) }
+
+// followManual runs the page's shell blocks. A loopback address of its own replaces 127.0.0.1, so
+// that the standard ports are free.
+func followManual(t *testing.T, backend string) documented {
+	d := documented{t.TempDir(), fmt.Sprintf("127.%d.%d.1", 1+rand.N(250), rand.N(250))}
+	for _, port := range []int{clientPort, adminPort, clusterPort, pluginPort} {
+		for node := range 3 {
+			l, err := net.Listen("tcp", d.address(port+node))
+			must(t, err)
+			l.Close()
+		}
+	}
+	var steps strings.Builder
+	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(read(t, "../../docs/security.md"), -1) {
+		steps.WriteString(strings.ReplaceAll(block[1], "127.0.0.1", d.host))
+	}
+	must(t, os.Symlink(binary, filepath.Join(d.dir, "quorate")))
+	shell := exec.CommandContext(t.Context(), "bash", "-exc", "trap 'kill $(jobs -p); wait' EXIT\n"+steps.String()+"echo finished; exec >&- 2>&-; read")
+	shell.Env = append(os.Environ(), "PATH="+d.dir+":"+os.Getenv("PATH"), "QUORATE_CONSENSUS__BACKEND="+backend, "QUORATE_KAFKA__BROKER_SESSION_TIMEOUT_MS=9000")
+	_, err := shell.StdinPipe() // the shell, and with it the cluster, ends with this process at the latest
+	must(t, err)
+	output, err := shell.StdoutPipe()
+	must(t, err)
+	shell.Dir, shell.Stderr = d.dir, shell.Stdout
+	shell.Cancel = func() error { return shell.Process.Signal(syscall.SIGTERM) }
+	must(t, shell.Start())
+	t.Cleanup(func() { shell.Wait() })
+	out, err := io.ReadAll(output)
+	if err != nil || !strings.Contains(string(out), "\nhello\n") || !strings.Contains(string(out), "\nfinished\n") {
+		t.Fatalf("%v\n%s\n%s", err, out, read(t, d.dir+"/node-1.log"))
+	}
+	return d
+}
+
+func TestManual(t *testing.T) {
+	for _, backend := range backends {
+		t.Run(backend, func(t *testing.T) {
+			d := followManual(t, backend)
+			for node := range 3 {
+				d.checkClientPort(t, d.address(clientPort+node))
+				d.checkAdminPort(t, d.address(adminPort+node))
+				d.checkNodePort(t, d.address(clusterPort+node))
+				d.checkNodePort(t, d.address(pluginPort+node))
+			}
+		})
+	}
+}
+
+func (d documented) anonymous(t *testing.T) *tls.Config {
+	cfg := trusting(t, d.dir+"/secure/admin/ca.pem")
+	cfg.ServerName = d.host
+	return cfg
+}
+
+// askMetadata sends a request, with TLS unless cfg is nil, and returns the reason why no
+// response came.
+func askMetadata(t *testing.T, address string, cfg *tls.Config) error {
+	t.Helper()
+	conn, err := net.Dial("tcp", address)
+	must(t, err)
+	defer conn.Close()
+	must(t, conn.SetDeadline(time.Now().Add(time.Minute)))
+	if cfg != nil {
+		conn = tls.Client(conn, cfg)
+	}
+	_, sendErr := conn.Write(protocol.AppendRequest(nil, protocol.RequestHeader{}, &kmsg.MetadataRequest{}))
+	_, err = protocol.ReadResponseFrame(conn, 1<<20)
+	if err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Fatalf("%s did not hang up on a stranger: %v", address, err)
+	}
+	return errors.Join(sendErr, err)
+}
+
+func (d documented) checkClientPort(t *testing.T, address string) {
+	askMetadata(t, address, nil)
+	if err := askMetadata(t, address, d.anonymous(t)); !errors.Is(err, io.EOF) {
+		t.Errorf("%s: got %v, want the connection closed after the TLS handshake", address, err)
+	}
+}
+
+// checkNodePort also tries a client's certificate of the same cluster.
+func (d documented) checkNodePort(t *testing.T, address string) {
+	askMetadata(t, address, nil)
+	for _, cfg := range []*tls.Config{d.anonymous(t), presenting(t, d.anonymous(t), d.dir+"/billing-tls/client")} {
+		if err := askMetadata(t, address, cfg); !strings.Contains(err.Error(), "remote error: tls") {
+			t.Errorf("%s: got %v, want the TLS handshake refused", address, err)
+		}
+	}
+}
+
+func (d documented) checkAdminPort(t *testing.T, address string) {
+	client := http.Client{Transport: &http.Transport{TLSClientConfig: d.anonymous(t)}}
+	defer client.CloseIdleConnections()
+	for _, tt := range []struct {
+		user, request string
+		want          int
+	}{
+		{"", "GET /livez", 200},
+		{"", "GET /metrics", 401},
+		{"", "GET /consensus", 401},
+		{"", "GET /consensus/snapshot", 401},
+		{"", "GET /debug/pprof/heap", 401},
+		{"", "POST /consensus/members", 401},
+		{"shop", "GET /metrics", 403},
+		{"prometheus", "GET /metrics", 200},
+		{"prometheus", "GET /consensus/snapshot", 403},
+		{"prometheus", "POST /consensus/transfer-leader", 403},
+	} {
+		method, path, _ := strings.Cut(tt.request, " ")
+		req, err := http.NewRequestWithContext(step(t), method, "https://"+address+path, nil)
+		must(t, err)
+		if tt.user != "" {
+			req.SetBasicAuth(tt.user, strings.TrimSpace(read(t, d.dir+"/"+tt.user+".password")))
+		}
+		resp, err := client.Do(req)
+		must(t, err)
+		if resp.Body.Close(); resp.StatusCode != tt.want {
+			t.Errorf("%s as %q: got %s, want %d", tt.request, tt.user, resp.Status, tt.want)
+		}
+	}
+}
+
+// The client files of quorate init work as they are.
+func TestClientFiles(t *testing.T) {
+	d := followManual(t, backends[0])
+	files := d.dir + "/secure/admin/"
+	t.Run("librdkafka", func(t *testing.T) {
+		need(t, "kcat")
+		if got := run(t, "", "kcat", "-F", files+"librdkafka.properties", "-C", "-e", "-t", "orders"); got != "hello\n" {
+			t.Errorf("got %q", got)
+		}
+	})
+	t.Run("franz-go", func(t *testing.T) {
+		t.Setenv("KAFKA_PASSWORD", strings.TrimSpace(read(t, files+"password")))
+		run(t, "", "go", "run", files+"franz.go")
+	})
+	t.Run("kafka-configs", func(t *testing.T) {
+		configs := func(args ...string) string {
+			return run(t, "", append(java(t, "org.apache.kafka.tools.ConfigCommand", "--bootstrap-server", d.address(clientPort),
+				"--command-config", files+"java.properties", "--entity-type", "users"), args...)...)
+		}
+		configs("--entity-name", "bob", "--alter", "--add-config", "SCRAM-SHA-256=[iterations=8192,password=from-java]")
+		if got := configs("--describe"); !regexp.MustCompile(`'bob'.*SCRAM-SHA-256=iterations=8192`).MatchString(got) {
+			t.Errorf("got %q", got)
+		}
+		for _, mechanism := range []string{"SCRAM-SHA-256", "PLAIN"} {
+			run(t, "from-java", binary, "topic", "list", "--profile", files+"profile.yaml",
+				"--user", "bob", "--password-file", "/dev/stdin", "--sasl-mechanism", mechanism)
+		}
+	})
+}

@@ -1,0 +1,114 @@
+//go:build integration
+
+package security
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate/test/lab"
+)
+
+// awaitPassword waits until every node accepts the password in a folder.
+func (c *cluster) awaitPassword(t *testing.T, dir string) {
+	t.Helper()
+	for _, n := range c.Nodes() {
+		client := c.connect(t, n.Client, "SCRAM-SHA-512", c.file(dir))
+		must(t, lab.Await(step(t), "a login with "+dir, func(ctx context.Context) (bool, string) {
+			err := client.Ping(ctx)
+			return err == nil, fmt.Sprint(err)
+		}))
+	}
+}
+
+func (c *cluster) wantRejected(t *testing.T, dir string) {
+	t.Helper()
+	for _, n := range c.Nodes() {
+		for _, mechanism := range mechanisms[:3] {
+			if err := c.connect(t, n.Client, mechanism, c.file(dir)).Ping(step(t)); !errors.Is(err, kerr.SaslAuthenticationFailed) {
+				t.Errorf("node %d, %s, %s: got %v, want a failed authentication", n.ID, mechanism, dir, err)
+			}
+		}
+	}
+}
+
+// The first user's password is the hard case: the nodes still have a file with the old one.
+func TestPasswordChange(t *testing.T) {
+	const old, changed = "right/admin", "wrong/admin"
+	for i, backend := range backends {
+		t.Run(backend, func(t *testing.T) {
+			c := startCluster(t, backend, 0)
+			open := c.connect(t, c.Node(1).Client, "PLAIN", c.file(old))
+			must(t, produce(step(t), open, "before"))
+
+			c.admin(t, "user", "passwd", "admin", "--new-password-file", c.file(changed+"/password"))
+			began := time.Now()
+			c.awaitPassword(t, changed)
+			t.Logf("logged in to all nodes with the new password after %v", time.Since(began))
+			must(t, produce(step(t), open, "after"))
+			c.wantRejected(t, old)
+
+			for _, migrate := range []bool{false, true} {
+				for _, n := range c.Nodes() {
+					must(t, n.Stop(step(t)))
+				}
+				if migrate {
+					c.migrate(t, backends[1-i])
+				}
+				must(t, c.Start(step(t)))
+				c.awaitPassword(t, changed)
+				c.awaitPassword(t, "right/alice")
+				c.wantRejected(t, old)
+			}
+		})
+	}
+}
+
+func (c *cluster) migrate(t *testing.T, backend string) {
+	everywhere := func(command string) {
+		g, ctx := errgroup.WithContext(step(t)) // at the same time: they need a quorum
+		for _, n := range c.Nodes() {
+			g.Go(func() error {
+				if _, stderr, err := c.Run(ctx, "consensus", command, "--config", n.ConfigFile(), "--file", n.Dir+"/metadata.export"); err != nil {
+					return fmt.Errorf("%s on node %d: %w\n%s", command, n.ID, err, stderr)
+				}
+				return nil
+			})
+		}
+		must(t, g.Wait())
+	}
+	everywhere("export")
+	must(t, c.SetBackend(backend))
+	c.secureConfigs(t)
+	everywhere("import")
+}
+
+func TestDeletedUserCannotReauthenticate(t *testing.T) {
+	c := startCluster(t, backends[0], 3*time.Second)
+	open := c.connect(t, c.Node(1).Client, "SCRAM-SHA-256", c.file("right/alice"))
+	must(t, open.Ping(step(t)))
+	c.admin(t, "user", "delete", "alice")
+	must(t, lab.Await(step(t), "the end of the session", func(ctx context.Context) (bool, string) {
+		err := open.Ping(ctx)
+		return errors.Is(err, kerr.SaslAuthenticationFailed), fmt.Sprint(err)
+	}))
+}
+
+// A founder is missing, and the password file arrives late: the cluster still gets its user.
+func TestFirstUserOfABumpyStart(t *testing.T) {
+	c := newCluster(t, backends[0], 0)
+	must(t, c.Forget(3))
+	file := c.file("right/node-1/admin.password")
+	must(t, os.Rename(file, file+".late"))
+	must(t, c.Start(step(t)))
+	c.wantRejected(t, "right/admin")
+	must(t, os.Rename(file+".late", file))
+	c.awaitPassword(t, "right/admin")
+}

@@ -1,0 +1,53 @@
+"""Makes the attempts of clients_test.go with kafka-python."""
+import logging.handlers
+import sys
+import time
+from pathlib import Path
+
+from kafka import KafkaProducer
+from kafka.sasl.oauth import AbstractTokenProvider
+
+
+class Token(AbstractTokenProvider):
+    def __init__(self, folder):
+        self.path = Path(folder, "token")
+
+    def token(self):
+        return self.path.read_text()
+
+
+def attempt(address, mechanism, folder, value, seconds):
+    if mechanism == "certificate":
+        settings = dict(security_protocol="SSL", ssl_certfile=folder + "/client.pem", ssl_keyfile=folder + "/client.key")
+    else:
+        settings = dict(security_protocol="SASL_SSL", sasl_mechanism=mechanism, sasl_oauth_token_provider=Token(folder),
+                        sasl_plain_username="alice", sasl_plain_password=Path(folder, "password").read_text())
+    patience = 5000 if value.endswith("/wrong") else 60000  # a failure uses all of it
+    producer = KafkaProducer(bootstrap_servers=address, ssl_cafile=folder + "/ca.pem", acks="all",
+                             max_block_ms=patience, api_version_auto_timeout_ms=patience, **settings)
+    try:
+        end = time.monotonic() + int(seconds)
+        while True:
+            for partition in range(3):
+                producer.send("orders", value.encode(), partition=partition).get()
+            if time.monotonic() >= end:
+                return
+            time.sleep(0.05)
+    finally:
+        producer.close()
+
+
+# This client logs an authentication error and retries until its own timeout.
+log = logging.handlers.BufferingHandler(10000)
+log.setLevel(logging.ERROR)
+logging.getLogger("kafka").addHandler(log)
+for line in sys.stdin:
+    log.flush()
+    began = time.time()
+    try:
+        attempt(*line.split("\t"))
+        result, ended = "ok", time.time()
+    except Exception as e:
+        result = [e] + [r.getMessage() for r in log.buffer[:3]]
+        ended = log.buffer[0].created if log.buffer else time.time()
+    print(int(1000 * (ended - began)), result)
