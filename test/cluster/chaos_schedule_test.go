@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/quorate/quorate/test/lab"
 )
 
@@ -158,4 +160,35 @@ func onPlugin(ctx context.Context, n *lab.Node, do func() error) error {
 		err := do()
 		return err == nil, fmt.Sprint(err)
 	})
+}
+
+// The kinds of coordinator, as FindCoordinator numbers them.
+const (
+	groupCoordinator       = 0
+	transactionCoordinator = 1
+)
+
+// killCoordinator kills the node that coordinates a group or a transactional id when the fault begins.
+func killCoordinator(c *lab.Cluster, kind int8, key string) fault {
+	return fault{name: "kill the coordinator of " + key, do: func(ctx context.Context) (func(context.Context) error, error) {
+		client, err := lab.Client(c.Bootstrap()...)
+		if err != nil {
+			return nil, err
+		}
+		defer client.Close()
+		var n *lab.Node
+		err = lab.Await(ctx, "the coordinator of "+key, func(ctx context.Context) (bool, string) {
+			req := kmsg.NewPtrFindCoordinatorRequest()
+			req.CoordinatorType, req.CoordinatorKey = kind, key
+			resp, err := req.RequestWith(ctx, client)
+			if err == nil && resp.ErrorCode == 0 {
+				n = c.Node(int(resp.NodeID))
+			}
+			return n != nil, fmt.Sprint(resp, err)
+		})
+		if err != nil {
+			return nil, err
+		}
+		return kill(n).do(ctx)
+	}}
 }

@@ -8,11 +8,13 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/quorate/quorate/test/lab"
 )
@@ -27,6 +29,8 @@ const (
 	chainPartitions = 3
 	// transactionTimeout is short: what a killed client leaves open holds up its readers.
 	transactionTimeout = 10 * time.Second
+	// chainSession is short for the same reason: a member that could not leave keeps its partitions.
+	chainSession = 12 * time.Second
 )
 
 // TestExactlyOnce runs a chain of three hops in two groups while the cluster is mistreated. Under
@@ -48,7 +52,11 @@ func exactlyOnce(t *testing.T, backend string) {
 			t.Logf("repeat with -transactions %v -seed %d; what was done:\n%v", *transactionsTime, seed, told)
 		}
 	})
-	c := start(t, lab.Options{Backend: backend, Nodes: 3, Proxies: true, Kafka: map[string]any{"transaction.state.log.num.partitions": 4}})
+	c := start(t, lab.Options{Backend: backend, Nodes: 3, Proxies: true, Kafka: map[string]any{
+		"transaction.state.log.num.partitions": 4,
+		"group.consumer.session.timeout.ms":    chainSession.Milliseconds(),
+		"group.consumer.heartbeat.interval.ms": 1000,
+	}})
 	ctx := within(t, *transactionsTime+4*time.Minute)
 	for _, topic := range append([]string{zombieTopic}, chainTopics...) {
 		must(t, c.CreateTopic(ctx, c.Node(1), topic, chainPartitions, 3, nil))
@@ -66,8 +74,16 @@ func exactlyOnce(t *testing.T, backend string) {
 		}
 	}
 	s := newSchedule(c, seed)
-	for begun := time.Now(); time.Since(begun) < *transactionsTime; {
+	aimed := []fault{ // each node also leads partitions of the chain
+		killCoordinator(c, transactionCoordinator, "feeder"), killCoordinator(c, groupCoordinator, "chain-0"), killPlugin(c.Node(1)),
+		killCoordinator(c, transactionCoordinator, "hop-1-1"), killCoordinator(c, groupCoordinator, "chain-1"), killPlugin(c.Node(2)),
+	}
+	for n, begun := 0, time.Now(); time.Since(begun) < *transactionsTime; n++ {
 		st := s.next()
+		if n%3 == 0 {
+			st.faults = []fault{aimed[n/3%len(aimed)]}
+			ch.awaitCommit(ctx, t) // a fault that hits idle clients proves nothing
+		}
 		told.tell(time.Now(), st)
 		must(t, st.run(ctx))
 		must(t, allAlive(c))
@@ -83,7 +99,7 @@ func exactlyOnce(t *testing.T, backend string) {
 	stop()
 	hops.Wait()
 	ch.verify(ctx, t)
-	t.Logf("seed %d, %d transactions fed, %d by hops\n%v", seed, len(ch.outcome), ch.hopped, told)
+	t.Logf("seed %d, %d transactions fed, %d by hops\n%v", seed, len(ch.outcome), ch.hopped.Load(), told)
 }
 
 // The outcomes of a transaction, as its producer knows them. Records say so in their values.
@@ -96,18 +112,27 @@ const (
 // chain is the clients of the test, and what they know.
 type chain struct {
 	bootstrap []string
+	hopped    atomic.Int64 // committed transactions of the hops
 
 	mu      sync.Mutex
 	outcome map[int]string // of the transactions that feed the first topic
-	hopped  int
-	zombies []string // commits of fenced producers that were acknowledged
+	zombies []string       // commits of fenced producers that were acknowledged
 }
 
 func (ch *chain) opts(id string, more ...kgo.Opt) []kgo.Opt {
 	return append([]kgo.Opt{
-		kgo.SeedBrokers(ch.bootstrap...), kgo.MetadataMinAge(50 * time.Millisecond), kgo.TransactionalID(id),
+		kgo.SeedBrokers(ch.bootstrap...), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(50 * time.Millisecond), kgo.TransactionalID(id),
 		kgo.TransactionTimeout(transactionTimeout), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RetryTimeout(15 * time.Second),
 	}, more...)
+}
+
+// awaitCommit waits until a hop commits another transaction.
+func (ch *chain) awaitCommit(ctx context.Context, t *testing.T) {
+	t.Helper()
+	before := ch.hopped.Load()
+	must(t, lab.Await(ctx, "a commit (stuck transaction)", func(context.Context) (bool, string) {
+		return ch.hopped.Load() > before, fmt.Sprint(before, " commits")
+	}))
 }
 
 // feed produces transactions of a record for each partition; every fifth is aborted.
@@ -123,7 +148,7 @@ func (ch *chain) feed(ctx context.Context) {
 			ch.outcome[n] = outcome
 			ch.mu.Unlock()
 			healthy = outcome != unknown
-			pause(ctx, 20*time.Millisecond)
+			pause(ctx, 50*time.Millisecond)
 		}
 		client.Close()
 	}
@@ -150,14 +175,23 @@ func (ch *chain) feedOne(ctx context.Context, client *kgo.Client, n int, commit 
 	return intent
 }
 
-// hop copies records from one topic to the next in transactions; every fourth is aborted. The first
-// two hops share a group, as applications of one team do.
+// hop stamps records and passes them to the next topic in transactions; every fourth is aborted. The first
+// two hops share a classic group, in which one member of each speaks the classic transaction
+// protocol. The last hop's group is one of KIP-848.
 func (ch *chain) hop(ctx context.Context, hop, member int) {
 	group := fmt.Sprintf("chain-%d", hop/2)
+	opts := ch.opts(fmt.Sprintf("hop-%d-%d", hop, member),
+		kgo.ConsumerGroup(group), kgo.ConsumeTopics(chainTopics[hop]), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(time.Second),
+		kgo.SessionTimeout(chainSession), kgo.RebalanceTimeout(chainSession), kgo.HeartbeatInterval(time.Second))
+	switch {
+	case hop == 2:
+		opts = append(opts, kgo.ServerSideBalancer())
+	case member == 1:
+		opts = append(opts, kgo.MaxVersions(kversion.V3_5_0()))
+	}
 	for n := 0; ctx.Err() == nil; {
-		session, err := kgo.NewGroupTransactSession(ch.opts(fmt.Sprintf("hop-%d-%d", hop, member),
-			kgo.ConsumerGroup(group), kgo.ConsumeTopics(chainTopics[hop]), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(time.Second))...)
+		session, err := kgo.NewGroupTransactSession(opts...)
 		if err != nil {
 			panic(err)
 		}
@@ -178,7 +212,7 @@ func (ch *chain) hopOnce(ctx context.Context, session *kgo.GroupTransactSession,
 	}
 	produced := kgo.AbortingFirstErrPromise(session.Client())
 	fetches.EachRecord(func(r *kgo.Record) {
-		value := string(r.Value)
+		value := string(r.Value) + "/" + to
 		if !commit {
 			value = strings.Replace(value, committed, aborted, 1)
 		}
@@ -187,9 +221,7 @@ func (ch *chain) hopOnce(ctx context.Context, session *kgo.GroupTransactSession,
 	ok := produced.Err() == nil
 	did, err := session.End(ctx, kgo.TransactionEndTry(commit && ok))
 	if did {
-		ch.mu.Lock()
-		ch.hopped++
-		ch.mu.Unlock()
+		ch.hopped.Add(1)
 	}
 	return err == nil && ok
 }
@@ -246,9 +278,9 @@ func (ch *chain) settle(ctx context.Context, t *testing.T) {
 			ch.outcome[n] = aborted
 		default:
 			ch.outcome[n] = committed
-			if there[n] < chainPartitions {
-				t.Errorf("torn transaction: %s has %d of %d records of transaction %d", chainTopics[0], there[n], chainPartitions, n)
-			}
+		}
+		if there[n] > 0 && there[n] < chainPartitions {
+			t.Errorf("torn transaction: %s has %d of %d records of transaction %d", chainTopics[0], there[n], chainPartitions, n)
 		}
 	}
 }
@@ -268,7 +300,7 @@ func (ch *chain) awaitEnd(ctx context.Context, t *testing.T) {
 			}
 		}
 	}
-	patience, cancel := context.WithTimeout(ctx, 90*time.Second)
+	patience, cancel := context.WithTimeout(ctx, lab.Slack*time.Minute)
 	defer cancel()
 	for len(missing) > 0 && patience.Err() == nil {
 		consumer.PollFetches(patience).EachRecord(func(r *kgo.Record) {
