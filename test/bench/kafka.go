@@ -83,6 +83,7 @@ log.dirs=%s
 min.insync.replicas=%d
 offsets.topic.num.partitions=1
 offsets.topic.replication.factor=1
+transaction.state.log.num.partitions=3
 `, n.ID, voters, n.Client, n.Broker, n.Raft, n.Client, n.Broker, filepath.Join(n.Dir, "kafka"), min(2, nodes))
 	if variant == kafkaAlways {
 		settings += "log.flush.interval.messages=1\n"
@@ -91,7 +92,7 @@ offsets.topic.replication.factor=1
 	if err := os.WriteFile(file, []byte(settings), 0o644); err != nil {
 		return 0, err
 	}
-	format := exec.CommandContext(ctx, "java", "-cp", r.kafka, "kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", file)
+	format := exec.CommandContext(ctx, "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", r.kafka, "kafka.tools.StorageTool", "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", file)
 	if out, err := format.CombinedOutput(); err != nil {
 		return 0, fmt.Errorf("format Kafka's storage: %w\n%s", err, out)
 	}

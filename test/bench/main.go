@@ -131,6 +131,8 @@ var rows = []row{
 	{"three nodes", "produce 1 KB, RF 3", produceReplicated},
 	{"three nodes", "latency, RF 3", latencyReplicated},
 	{"three nodes", "against Kafka", againstKafka},
+	{"three nodes", "transactions, no fsync", transactions("os")},
+	{"three nodes", "transactions, fsync", transactions("always")},
 	{"consensus", "hop", hop},
 	{"consensus", "commit", commit},
 	{"consensus", "failover", failover},

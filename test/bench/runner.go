@@ -75,7 +75,7 @@ func (r *runner) directory() (string, error) {
 
 // settings are the kafka section of a node with this wal.sync.
 func settings(mode string) map[string]any {
-	s := map[string]any{"offsets.topic.num.partitions": 1}
+	s := map[string]any{"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 3}
 	if mode != "" {
 		s["wal.sync"] = mode
 	}
