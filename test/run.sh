@@ -34,6 +34,8 @@ gate  rust      a new Rust plugin is built, verified and run, if its inputs have
 more  hostile   clients that break the protocol, beside 5000 idle ones
 more  tools     Kafka'\''s own command-line tools and MirrorMaker 2
 more  java      the Java client, kafka-go, kafkajs and kafka-python; Kafka reading our files
+more  eos       transactions of five clients, Streams, Connect; a chain under faults, CHAIN=5m; their cost
+more  groups    200 members join and leave a group in each protocol and in both; CHURN=2m
 more  chaos     random faults, damaged files, lost disks, nodes replaced, backends exchanged
 more  guards    the simulation detects the removal of safety conditions from the broker
 more  compare   the report of quorate compare in a browser, planted faults; quorate demo in a terminal
@@ -48,7 +50,8 @@ in_faults='^Test(KillPlugin|KillAll|PauseLeader|PauseController|RollingRestart|L
 
 list() { sed 1d <<<"${stages%$'\n'}"; }
 
-kafkas_tools='^Test(Tools|MirrorMaker|MetadataQuorumTool)$'
+kafkas_tools='^Test(Tools|MirrorMaker|MetadataQuorumTool|TransactionsTool)$'
+in_eos='^Test(TransactionalClients|JavaTransactions|Streams|Connect|ExactlyOnce)$'
 
 step() { printf '\n=== %s\n' "$*"; }
 
@@ -60,13 +63,18 @@ tests() {
 
 integration() { tests -p 1 -count=1 -tags integration -timeout 60m "$@"; }
 
+# install_package DEBIAN-PACKAGE: installs it if that is allowed.
+install_package() {
+  if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
+    echo "installing $1"
+    { apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$1"; } >"$work/apt.log" 2>&1 || tail -3 "$work/apt.log"
+  fi
+}
+
 # have PROGRAM DEBIAN-PACKAGE: installs it if it is missing and that is allowed.
 have() {
   command -v "$1" >/dev/null && return 0
-  if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
-    echo "installing $2"
-    { apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$2"; } >"$work/apt.log" 2>&1 || tail -3 "$work/apt.log"
-  fi
+  install_package "$2"
   command -v "$1" >/dev/null || { missing+=("$1 is missing: apt-get install $2"); return 1; }
 }
 
@@ -143,10 +151,24 @@ stage_java() {
   have python3 python3-venv || true
   have npm npm || true
   have kcat kcat || true
-  integration -skip "^Test(Kcat|FranzGo)|$kafkas_tools" ./test/compat
+  integration -skip "^Test(Kcat|FranzGo)|$kafkas_tools|$in_eos" ./test/compat
 }
 
-stage_chaos() { integration -skip "$in_cluster|$in_faults|^TestSoak$" ./test/cluster; }
+stage_eos() {
+  have_java_client
+  have python3 python3-venv || true
+  have npm npm || true
+  /usr/bin/python3 -c 'import confluent_kafka' 2>/dev/null || install_package python3-confluent-kafka
+  integration -run "$in_eos" ./test/compat
+  integration -run "$in_eos" ./test/cluster -transactions "${CHAIN:-5m}"
+  local kafka=
+  [ ! -d "${QUORATE_JAVA_CLIENT:-}" ] || kafka="$QUORATE_JAVA_CLIENT/*"
+  $GO run ./test/bench -no-ballast -only 'transactions, fsync' -kafka "$kafka"
+}
+
+stage_groups() { integration -run '^TestGroupChurn$' ./test/cluster -churn "${CHURN:-2m}"; }
+
+stage_chaos() { integration -skip "$in_cluster|$in_faults|$in_eos|^Test(Soak|GroupChurn)$" ./test/cluster; }
 
 stage_compare() {
   have chromium chromium || true

@@ -129,8 +129,11 @@ func clientTable(t *testing.T) string {
 	t.Helper()
 	return "| | version |\n|---|---|\n" +
 		"| franz-go | " + pinned(t, "../../go.mod", `twmb/franz-go v(\d+\.\d+)`) + " |\n" +
-		"| Kafka's Java client, command-line tools and MirrorMaker 2 | " +
+		"| Kafka's Java client, command-line tools, Streams and Connect | " +
 		pinned(t, "../../test/compat/java/pom.xml", `<artifactId>kafka-tools</artifactId>\s*<version>(\d+\.\d+)`) + " |\n" +
+		"| MirrorMaker 2 | " + pinned(t, "../../test/compat/java/mirror/pom.xml", `connect-mirror</artifactId>\s*<version>(\d+\.\d+)`) + " |\n" +
+		"| confluent-kafka-python | " + pinned(t, "../../test/compat/transactional_clients_test.go", `confluent-kafka==(\d+\.\d+)`) + " |\n" +
+		"| kafkajs | " + pinned(t, "../../test/compat/transactional_clients_test.go", `kafkajs@(\d+\.\d+)`) + " |\n" +
 		"| kcat, with librdkafka | the distribution's: 1.7 with 2.0 on Debian 12 |\n"
 }
 
