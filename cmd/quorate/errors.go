@@ -23,10 +23,13 @@ func (e *explainedError) Unwrap() error { return e.err }
 
 // ownWords are said instead of Kafka's, where Kafka's are about its insides.
 var ownWords = map[string]string{
-	"UNKNOWN_TOPIC_OR_PARTITION": "there is no such topic",
-	"GROUP_ID_NOT_FOUND":         "there is no such group",
-	"NON_EMPTY_GROUP":            "it has members; stop them first",
-	"NOT_ENOUGH_REPLICAS":        "fewer replicas are in sync than min.insync.replicas requires",
+	"TOPIC_AUTHORIZATION_FAILED":   "not authorized for the topic; quorate acl explain shows why",
+	"GROUP_AUTHORIZATION_FAILED":   "not authorized for the group; quorate acl explain shows why",
+	"CLUSTER_AUTHORIZATION_FAILED": "not authorized for the cluster; quorate acl explain shows why",
+	"UNKNOWN_TOPIC_OR_PARTITION":   "there is no such topic",
+	"GROUP_ID_NOT_FOUND":           "there is no such group",
+	"NON_EMPTY_GROUP":              "it has members; stop them first",
+	"NOT_ENOUGH_REPLICAS":          "fewer replicas are in sync than min.insync.replicas requires",
 }
 
 // explain says what went wrong: in the broker's own words if it sent some, else
