@@ -5,7 +5,6 @@ package security
 import (
 	"context"
 	"fmt"
-	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -83,28 +82,13 @@ func TestACLsAndQuotasApplyAndSurvive(t *testing.T) {
 
 // restartOn restarts all nodes, with an export and import if the backend is another one.
 func (c *cluster) restartOn(t *testing.T, backend string) {
-	everyNode := func(f func(*lab.Node) error) {
-		var g errgroup.Group
-		for _, n := range c.Nodes() {
-			g.Go(func() error { return f(n) })
-		}
-		must(t, g.Wait())
+	var g errgroup.Group
+	for _, n := range c.Nodes() {
+		g.Go(func() error { return n.Stop(step(t)) })
 	}
-	transfer := func(verb string) {
-		everyNode(func(n *lab.Node) error {
-			out, err := exec.CommandContext(step(t), binary, "consensus", verb, "--config", n.ConfigFile(), "--file", n.Dir+"/export", "--linger", "3s").CombinedOutput()
-			if err != nil {
-				return fmt.Errorf("%s on node %d: %w\n%s", verb, n.ID, err, out)
-			}
-			return nil
-		})
-	}
-	everyNode(func(n *lab.Node) error { return n.Stop(step(t)) })
+	must(t, g.Wait())
 	if backend != c.Backend {
-		transfer("export")
-		must(t, c.SetBackend(backend))
-		c.secureConfigs(t)
-		transfer("import")
+		c.migrate(t, backend)
 	}
 	must(t, c.Start(step(t)))
 	c.admin(t, "cluster", "health", "--wait")
