@@ -28,7 +28,7 @@ gate  verify    the conformance kit against the real plugin processes
 gate  faults    brokers and plugins killed, paused and cut off, on each backend
 gate  sim       three brokers in one process on simulated time, network and disks; SEEDS=2000
 gate  upgrade   data directories, archives and running clusters of released versions
-gate  service   a node as a service: signals, probes, logs, alerts, the .deb and the tarball
+gate  service   a node as a service: signals, probes, logs, alerts, the .deb, the tarball, a secure start
 gate  crash     power cuts: 3000 of each kind in memory, and some under a real node on each backend
 gate  rust      a new Rust plugin is built, verified and run, if its inputs have changed
 more  hostile   clients that break the protocol, beside 5000 idle ones
@@ -36,6 +36,7 @@ more  tools     Kafka'\''s own command-line tools and MirrorMaker 2
 more  java      the Java client, kafka-go, kafkajs and kafka-python; Kafka reading our files
 more  eos       transactions of five clients, Streams, Connect; a chain under faults, CHAIN=5m; their cost
 more  groups    200 members join and leave a group in each protocol and in both; CHURN=2m
+more  security  five clients with every way to authenticate; passwords, ACLs and quotas on real nodes
 more  chaos     random faults, damaged files, lost disks, nodes replaced, backends exchanged
 more  guards    the simulation detects the removal of safety conditions from the broker
 more  compare   the report of quorate compare in a browser, planted faults; quorate demo in a terminal
@@ -135,6 +136,7 @@ stage_service() {
   have promtool prometheus || true
   have ip iproute2 || true
   integration ./test/service
+  integration -run '^TestManual$' ./test/security
 }
 
 stage_rust() { integration -run '^TestRust$' ./test/thirdparty -rust.if-changed; }
@@ -167,6 +169,14 @@ stage_eos() {
 }
 
 stage_groups() { integration -run '^TestGroupChurn$' ./test/cluster -churn "${CHURN:-2m}"; }
+
+stage_security() {
+  have_java_client
+  have python3 python3-venv || true
+  have npm npm || true
+  have kcat kcat || true
+  integration ./test/security
+}
 
 stage_chaos() { integration -skip "$in_cluster|$in_faults|$in_eos|^Test(Soak|GroupChurn)$" ./test/cluster; }
 
