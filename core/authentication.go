@@ -17,7 +17,8 @@ func (b *Broker) buildAuthentication() server.Authentication {
 	}, b.cfg.Tokens)
 	if b.cfg.Admin != nil {
 		b.cfg.Admin.SetUsers(admin.Users{
-			Authenticator: a.Authenticator, Certificates: a.Certificates, FailureDelay: a.FailureDelay, Allowed: b.mayAdminister,
+			Authenticator: a.Authenticator, Certificates: a.Certificates, FailureDelay: a.FailureDelay,
+			CaughtUp: b.caughtUp.Load, Allowed: b.mayAdminister,
 		})
 	}
 	return a
@@ -29,7 +30,7 @@ func (b *Broker) mayAdminister(principal, host string, alter bool) bool {
 	if alter {
 		operation = acl.Alter
 	}
-	if b.brokerEpoch() < 0 {
+	if !b.caughtUp.Load() {
 		policy.AllowIfNoACL = false // the ACLs may not have been read yet
 	}
 	return policy.Decide(b.images.Current().ACLs(), acl.Client{Principal: principal, Host: host}, operation, acl.TheCluster).Allowed

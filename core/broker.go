@@ -69,6 +69,8 @@ type Broker struct {
 
 	// registration is set once the sockets are bound, because it announces their addresses.
 	registration atomic.Pointer[controller.Registration]
+	// caughtUp is set when the broker is first unfenced; its image is current from then on.
+	caughtUp atomic.Bool
 }
 
 // New builds a broker. It starts and binds nothing.

@@ -64,6 +64,7 @@ func (b *Broker) serveClients(ctx context.Context, ready func()) error {
 	if !b.awaitEntry(ctx) {
 		return nil
 	}
+	b.caughtUp.Store(true)
 	founder := &userFounder{FirstUser: b.cfg.FirstUser, images: b.images, decisions: b.decisions, log: b.log.With("component", "auth")}
 	g, ctx := errgroup.WithContext(ctx)
 	if !founder.try(ctx) { // before the first client, which would take a rejection as final

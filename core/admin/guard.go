@@ -17,6 +17,8 @@ import (
 type Users struct {
 	Authenticator *auth.Authenticator
 	Certificates  auth.Rules
+	// CaughtUp reports whether the node has read the metadata log since its start.
+	CaughtUp func() bool
 	// Allowed reports whether a principal at an IP address may describe the cluster or, if
 	// alter is set, alter it.
 	Allowed func(principal, host string, alter bool) bool
@@ -53,7 +55,7 @@ func (g *guard) admit(w http.ResponseWriter, r *http.Request) bool {
 	}
 	id, err := users.identify(r)
 	if err != nil {
-		g.reject(w, r, err, users.FailureDelay)
+		g.reject(w, r, err, users)
 		return false
 	}
 	// Snapshots contain credentials, and profiles slow the node down.
@@ -70,16 +72,20 @@ func (g *guard) admit(w http.ResponseWriter, r *http.Request) bool {
 	return false
 }
 
-func (g *guard) reject(w http.ResponseWriter, r *http.Request, err error, delay time.Duration) {
+func (g *guard) reject(w http.ResponseWriter, r *http.Request, err error, users *Users) {
 	if !errors.Is(err, errNoCredentials) {
 		now, last := time.Now().UnixNano(), g.complained.Load()
 		if time.Duration(now-last) >= complaintPause && g.complained.CompareAndSwap(last, now) {
 			g.log.Warn("authentication failed", "remote", r.RemoteAddr, "error", err)
 		}
 		select {
-		case <-time.After(delay):
+		case <-time.After(users.FailureDelay):
 		case <-r.Context().Done():
 		}
+	}
+	if !users.CaughtUp() { // the password may well be right
+		deny(w, http.StatusServiceUnavailable, "unavailable", "the node has not read its users from the metadata log yet; try again, or use a super user's certificate")
+		return
 	}
 	w.Header().Set("WWW-Authenticate", `Basic realm="quorate", charset="UTF-8"`)
 	deny(w, http.StatusUnauthorized, "unauthenticated", "missing or invalid credentials")

@@ -39,7 +39,9 @@ func TestGuard(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	caughtUp := false
 	s.SetUsers(Users{
+		CaughtUp: func() bool { return caughtUp },
 		Authenticator: auth.New(func(_ string, m metadata.ScramMechanism) (metadata.ScramCredential, bool) {
 			u := req.Upsertions[m-1]
 			return metadata.NewScramCredential(m, u.Salt, u.SaltedPassword, u.Iterations), true
@@ -48,6 +50,8 @@ func TestGuard(t *testing.T) {
 			return host == "127.0.0.1" && (principal == "User:admin" || principal == "User:monitor" && !alter)
 		},
 	})
+	check("admin", "newer", "/metrics", http.StatusServiceUnavailable)
+	caughtUp = true
 	check("", "", "/readyz", http.StatusOK)
 	check("", "", "/metrics", http.StatusUnauthorized)
 	check("", "", "/livez/../metrics", http.StatusUnauthorized)
