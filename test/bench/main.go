@@ -126,6 +126,7 @@ var rows = []row{
 	{"one node", "latency, 1 partition", latency(1)},
 	{"one node", "latency, 1000 partitions", latency(1000)},
 	{"one node", "latency, 10000 partitions", latency(10_000)},
+	{"one node", "security", securityCost},
 	{"one node", "start", start},
 	{"one node", "recovery", recovery},
 	{"three nodes", "produce 1 KB, RF 3", produceReplicated},
