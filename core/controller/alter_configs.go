@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// change is one change of a configuration, whichever request asks for it.
+// change is one configuration change, independent of the request type.
 type change struct {
 	name  string
 	op    kmsg.IncrementalAlterConfigOp
@@ -40,8 +40,8 @@ func (r *round) incrementalAlterConfigs(req *kmsg.IncrementalAlterConfigsRequest
 	return resp
 }
 
-// alterConfigs answers AlterConfigs (key 33), the older form: what it does not
-// name goes back to its default.
+// alterConfigs answers AlterConfigs (key 33), the older form: settings that it omits revert to
+// their defaults.
 func (r *round) alterConfigs(req *kmsg.AlterConfigsRequest) *kmsg.AlterConfigsResponse {
 	resp := kmsg.NewPtrAlterConfigsResponse()
 	seen := map[metadata.ConfigResource]bool{}
@@ -84,7 +84,7 @@ func (r *round) alterConfig(resource metadata.ConfigResource, changes []change, 
 	return r.commit(records...)
 }
 
-// configurable reports why a resource has no configuration that could be changed.
+// configurable returns an error if a resource has no alterable configuration.
 func (r *round) configurable(resource metadata.ConfigResource) error {
 	switch resource.Type {
 	case metadata.TopicResource:
@@ -118,7 +118,7 @@ func (r *round) configurable(resource metadata.ConfigResource) error {
 // settings here, but tools may delete what is not set.
 var freelyNamed = []kmsg.ConfigResourceType{kmsg.ConfigResourceTypeClientMetrics, kmsg.ConfigResourceTypeGroupConfig}
 
-// changeRecords returns the records of the changes; what stays as it is has none.
+// changeRecords returns a record for each change that alters a value.
 func changeRecords(resource metadata.ConfigResource, now map[string]string, changes []change) ([]metadata.Record, error) {
 	var records []metadata.Record
 	for n, c := range changes {
@@ -127,7 +127,7 @@ func changeRecords(resource metadata.ConfigResource, now map[string]string, chan
 		}
 		old, isSet := now[c.name]
 		if isSet && c.op == kmsg.IncrementalAlterConfigOpSet && c.value != nil && *c.value == old {
-			continue // also if it was set when other values were allowed
+			continue // even if it was set when other values were allowed
 		}
 		value, err := c.result(resource, now)
 		if err != nil {
@@ -141,8 +141,8 @@ func changeRecords(resource metadata.ConfigResource, now map[string]string, chan
 	return records, nil
 }
 
-// result returns the value that the change leads to; nil means that none is set. What is
-// deleted need not exist: tools delete whatever a source does not have.
+// result returns the value that the change leads to; nil means that none is set. A deleted setting
+// need not exist: tools delete every setting that their source lacks.
 func (c change) result(resource metadata.ConfigResource, now map[string]string) (*string, error) {
 	if c.op == kmsg.IncrementalAlterConfigOpDelete {
 		return nil, nil
@@ -209,8 +209,8 @@ func badValue(resource metadata.ConfigResource) protocol.ErrorCode {
 	return protocol.InvalidConfig
 }
 
-// checkTogether reports values that contradict each other once the records have changed them.
-// One that was there before is no reason to refuse other changes.
+// checkTogether rejects values that conflict once the records are applied. An existing conflict
+// does not block other changes.
 func (r *round) checkTogether(resource metadata.ConfigResource, records []metadata.Record) error {
 	if !slices.ContainsFunc(records, setsCompactionLag) {
 		return nil
@@ -240,8 +240,8 @@ func setsCompactionLag(rec metadata.Record) bool {
 	return ok && strings.HasSuffix(c.Name, ".compaction.lag.ms")
 }
 
-// checkBroker reports values of a broker, or of all, that contradict each other. all are those
-// that all brokers have. What is in their files is not known here.
+// checkBroker rejects conflicting values of one broker or of the cluster default. all holds the
+// cluster-wide values. The brokers' config files are not known here.
 func checkBroker(values, all map[string]string) error {
 	const from, to = "log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms"
 	lag := func(name string) int64 {
@@ -255,8 +255,8 @@ func checkBroker(values, all map[string]string) error {
 	return nil
 }
 
-// checkTopic reports values of a topic that contradict each other, or the broker's. What
-// brokers have alone is no reason to refuse a topic.
+// checkTopic rejects topic values that conflict with each other or with the broker's. A conflict
+// among broker values alone does not fail the topic.
 func checkTopic(c metadata.TopicConfig) error {
 	_, from, _ := c.Value("min.compaction.lag.ms")
 	_, to, _ := c.Value("max.compaction.lag.ms")

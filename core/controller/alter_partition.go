@@ -9,10 +9,10 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// alterPartition answers AlterPartition (key 56, KIP-497, KIP-841, KIP-903): a
-// leader's wish for another ISR. It is granted only to the leader of the current
-// leader epoch, on the current partition epoch, and only with members that are
-// up and of the registration that the leader knows. Nobody joins without one.
+// alterPartition answers AlterPartition (key 56, KIP-497, KIP-841, KIP-903): a leader's request to
+// change the ISR. It is granted only to the leader of the current leader epoch, on the current
+// partition epoch, and only with members that are up and whose broker epoch matches the one the
+// leader sent. No replica joins without a broker epoch.
 func (r *round) alterPartition(req *kmsg.AlterPartitionRequest) *kmsg.AlterPartitionResponse {
 	resp := kmsg.NewPtrAlterPartitionResponse()
 	if _, err := brokerOfEpoch(r.delta, req.BrokerID, req.BrokerEpoch); err != nil {
@@ -61,8 +61,8 @@ func wishedISR(wish kmsg.AlterPartitionRequestTopicPartition) []kmsg.AlterPartit
 	return members
 }
 
-// checkISR tells why a leader may not have its wish. Epochs beyond ours mean that
-// the leader has heard from a later controller than this one.
+// checkISR validates a requested ISR. Epochs beyond ours mean that the leader has heard from a
+// later controller than this one.
 func checkISR(d *metadata.Delta, leader int32, topic metadata.UUID, wish kmsg.AlterPartitionRequestTopicPartition, members []kmsg.AlterPartitionRequestTopicPartitionNewEpochISR) error {
 	if _, ok := d.TopicByID(topic); !ok {
 		return protocol.Errorf(protocol.UnknownTopicID, "no topic %s", topic)

@@ -13,11 +13,11 @@ import (
 type ask struct {
 	req    kmsg.Request
 	state  atomic.Int32
-	answer chan answer // of one
+	answer chan answer // capacity 1
 }
 
-// The states of an ask. It leaves waiting once: taken by the term, which then
-// answers it for certain, or given up by the one who asked.
+// The states of an ask. It leaves waiting once: either the term takes it and is then certain to
+// answer, or the caller abandons it.
 const (
 	askWaiting int32 = iota
 	askTaken
@@ -28,21 +28,21 @@ type answer struct {
 	resp  kmsg.Response
 	index uint64
 	err   error
-	held  time.Duration // for so long the backend did not take the proposal
+	held  time.Duration // how long the backend refused the proposal
 }
 
 func (a *ask) take() bool   { return a.state.CompareAndSwap(askWaiting, askTaken) }
 func (a *ask) giveUp() bool { return a.state.CompareAndSwap(askWaiting, askGivenUp) }
 
-// reply answers. The one who asked may be gone: the channel has room for it.
+// reply sends the answer. The channel is buffered because the caller may be gone.
 func (a *ask) reply(resp kmsg.Response, index uint64, err error) {
 	a.answer <- answer{resp: resp, index: index, err: err}
 }
 
-// submit hands a request to the term's goroutine and waits for the answer. While
-// the metadata log pushes back, clients that understand it are refused at once,
-// with throttle_time_ms; the others, and brokers, wait for as long as ctx allows.
-// A client's answer that was held back says for how long.
+// submit hands a request to the term's goroutine and waits for the answer. While the metadata log
+// pushes back, clients that understand it are refused at once, with throttle_time_ms; the others,
+// and brokers, wait for as long as ctx allows. A delayed response tells the client the length of
+// the delay.
 func (t *term) submit(ctx context.Context, req kmsg.Request) (kmsg.Response, uint64, error) {
 	if resp := t.refuse(req, time.Now()); resp != nil {
 		return resp, 0, nil
@@ -57,7 +57,7 @@ func (t *term) submit(ctx context.Context, req kmsg.Request) (kmsg.Response, uin
 	return got.resp, got.index, got.err
 }
 
-// post puts an ask into the mailbox, and tells for how long that was full.
+// post puts an ask into the mailbox and returns how long the mailbox was full.
 func (t *term) post(ctx context.Context, a *ask) (blocked time.Duration, err error) {
 	select {
 	case t.mailbox <- a:

@@ -29,16 +29,16 @@ func (b *balance) due(img *metadata.Image, live *liveness, now time.Time) bool {
 	return b.interval > 0 && !now.Before(b.next) && live.reached(img, b.behind)
 }
 
-// returned notes how many leaderships a round has returned. A full batch has another
-// one follow at once.
+// returned records how many leaderships a round moved back. After a full batch the next one is due
+// immediately.
 func (b *balance) returned(n int, now time.Time) {
 	if n < maxReturned {
 		b.next = now.Add(b.interval)
 	}
 }
 
-// returnLeaders has up to limit partitions led by their preferred replicas again, and
-// returns how many.
+// returnLeaders moves the leadership of up to limit partitions back to their preferred replicas and
+// returns the count.
 func (r *round) returnLeaders(limit int) int {
 	var changes []metadata.PartitionChangeRecord
 	for topic := range r.delta.Topics() {

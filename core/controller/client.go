@@ -14,17 +14,17 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// retryPause is the time before the controller is looked for again.
+// retryPause is the delay before looking for the controller again.
 const retryPause = 20 * time.Millisecond
 
-// Forwarder sends a request to another broker. *interbroker.Pool is one. It sets
-// the version of the request.
+// Forwarder sends a request to another broker. *interbroker.Pool implements it. It sets the version
+// of the request.
 type Forwarder interface {
 	Request(ctx context.Context, broker int32, lane string, req kmsg.Request) (kmsg.Response, error)
 }
 
-// Client reaches the active controller from any broker: by a call if it is here,
-// or else on its cluster listener. It may be used concurrently.
+// Client reaches the active controller from any broker: by a direct call if it is local, otherwise
+// through its cluster listener. It is safe for concurrent use.
 type Client struct {
 	self       int32
 	controller *Controller
@@ -34,20 +34,19 @@ type Client struct {
 	log        *slog.Logger
 }
 
-// NewClient returns the client of broker self, which is c's. leader returns the
-// broker whose replica leads the metadata log. A single node has no pool.
+// NewClient returns the client of broker self, which runs c. leader returns the broker whose
+// replica leads the metadata log. A single node has no pool.
 func NewClient(self int32, c *Controller, pool Forwarder, leader func() (int32, bool), images *metadata.Loader, log *slog.Logger) *Client {
 	return &Client{self: self, controller: c, pool: pool, leader: leader, images: images, log: log.With("component", "controller-client")}
 }
 
-// Do has the active controller decide req, and returns its answer once this
-// broker's image has reached the index that the answer stands on: who asks this
-// broker right afterwards finds it here.
+// Do has the active controller decide req, and returns its answer once this broker's image has
+// reached the index that the answer depends on, so a subsequent request to this broker sees the
+// change.
 //
-// It looks for the controller until ctx ends. A request that may have been
-// decided already is repeated only if that does no harm. The error is a
-// *protocol.Error, or maps to REQUEST_TIMED_OUT if nobody knows whether the
-// request was decided.
+// It looks for the controller until ctx ends. A request that may have been decided already is
+// repeated only if that does no harm. The error is a *protocol.Error, or maps to REQUEST_TIMED_OUT
+// if it is unknown whether the request was decided.
 func (c *Client) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	for {
 		resp, index, err := c.try(ctx, req)
@@ -69,7 +68,7 @@ func (c *Client) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error
 
 var errNoLeader = errors.New("the metadata log has no leader that this broker knows of")
 
-// try asks the broker that is the controller as far as this one knows.
+// try sends the request to the last known controller.
 func (c *Client) try(ctx context.Context, req kmsg.Request) (kmsg.Response, uint64, error) {
 	id, ok := c.leader()
 	if !ok {
@@ -84,9 +83,8 @@ func (c *Client) try(ctx context.Context, req kmsg.Request) (kmsg.Response, uint
 	return c.forward(ctx, id, req)
 }
 
-// again tells whether a request may be repeated after err. It may if it was
-// certainly not decided, and brokers' own requests may always: deciding them
-// twice is as good as once.
+// again reports whether a request may be retried after err: if it was certainly not decided, or if
+// it is a broker's own request, since those are idempotent.
 func again(req kmsg.Request, err error) bool {
 	if errors.Is(err, errNoLeader) || errors.Is(err, interbroker.ErrUnreachable) || protocol.CodeOf(err) == protocol.NotController {
 		return true
@@ -98,8 +96,8 @@ func again(req kmsg.Request, err error) bool {
 	return false
 }
 
-// asAnswer is err as it may be shown: an answer that got lost is a timeout, which
-// clients take as "it may have happened".
+// asAnswer converts err for a client. A lost response becomes a timeout, which clients read as "it
+// may have happened".
 func asAnswer(err error) error {
 	if errors.Is(err, interbroker.ErrUncertain) {
 		return protocol.Errorf(protocol.RequestTimedOut, "the controller did not answer; it may or may not have happened")
@@ -107,7 +105,7 @@ func asAnswer(err error) error {
 	return err
 }
 
-// isDirect tells whether a request is a broker's own, which goes as it is.
+// isDirect reports whether a request is a broker's own, which is sent without an Envelope.
 func isDirect(req kmsg.Request) bool {
 	switch req.(type) {
 	case *kmsg.AlterPartitionRequest, *kmsg.BrokerRegistrationRequest, *kmsg.BrokerHeartbeatRequest, *kmsg.AllocateProducerIDsRequest:

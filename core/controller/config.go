@@ -7,15 +7,15 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// Config is the settings of a Controller and of a Registration.
+// Config holds the settings of a Controller and of a Registration.
 type Config struct {
 	// BrokerID is this broker's id.
 	BrokerID int32
-	// Incarnation is that of this process. A Registration makes one if it is zero; a
-	// Controller then has to wait for the end of its own broker's former session.
+	// Incarnation identifies this process. If it is zero, a Registration generates one, and a
+	// Controller has to wait for its own broker's previous session to expire.
 	Incarnation metadata.UUID
-	// Founders are the brokers that a new cluster is made of, as far as this one knows. The
-	// cluster gets its first feature level when all of them have registered.
+	// Founders are the initial brokers of a new cluster, as far as this broker knows. The cluster
+	// gets its first feature level when all of them have registered.
 	Founders []int32
 	// ClusterID names the cluster; a metadata log that belongs to another one is
 	// refused.
@@ -27,21 +27,21 @@ type Config struct {
 	// SessionTimeout is how long after its last heartbeat a broker is fenced
 	// (broker.session.timeout.ms). Default 1.5 s.
 	SessionTimeout time.Duration
-	// ProbeAfter is how long after its last heartbeat a broker's cluster listener
-	// is dialled: if nobody listens there, the broker is fenced at once. Default 250 ms.
+	// ProbeAfter is how long after its last heartbeat a broker's cluster listener is dialled: if
+	// nothing listens there, the broker is fenced at once. Default 250 ms.
 	ProbeAfter time.Duration
 
-	// LeaderBalanceInterval is the time between two looks for partitions that their
-	// first replica could lead and does not (leader.imbalance.check.interval.seconds);
-	// 0 if leaderships stay where they are (auto.leader.rebalance.enable). Default 5 min.
+	// LeaderBalanceInterval is the time between checks for partitions whose preferred replica could
+	// lead but does not (leader.imbalance.check.interval.seconds); 0 if leaderships stay where they
+	// are (auto.leader.rebalance.enable). Default 5 min.
 	LeaderBalanceInterval time.Duration
 
-	// NumPartitions of a topic whose creator did not say (num.partitions). Default 1.
+	// NumPartitions is the default partition count of a new topic (num.partitions). Default 1.
 	NumPartitions int32
-	// DefaultReplicationFactor of a topic whose creator did not say
+	// DefaultReplicationFactor applies to topics created without a replication factor
 	// (default.replication.factor). Default 1.
 	DefaultReplicationFactor int16
-	// Static is what this broker's config file sets.
+	// Static holds the values from this broker's config file.
 	Static metadata.Static
 
 	// MaxPartitionsPerRequest bounds what one topic may ask for at once. Default 10000, as
@@ -62,7 +62,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate reports the first setting that makes no sense.
+// Validate reports the first invalid setting.
 func (c Config) Validate() error {
 	switch {
 	case c.BrokerID < 0:

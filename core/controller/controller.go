@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// Prober finds out whether a broker's process is there. *interbroker.Pool is one.
+// Prober checks whether a broker's process is running. *interbroker.Pool implements it.
 type Prober interface {
 	Probe(ctx context.Context, broker int32) interbroker.ProbeResult
 }
@@ -52,8 +52,8 @@ func (c *Controller) Run(ctx context.Context) error {
 		if err := c.lead(ctx, lead); err != nil {
 			return err
 		}
-		// Usually leadership has changed by now. If it has not, the backend said
-		// no to a proposal of its own leader: it is asked again, but not in a loop.
+		// Usually leadership has changed by now. If it has not, the backend rejected its own leader's
+		// proposal: pause before retrying.
 		wait(ctx, changed, c.cfg.HeartbeatInterval)
 	}
 	return nil
@@ -102,10 +102,9 @@ func (c *Controller) catchUp(ctx context.Context, lead consensus.Leadership) boo
 
 // Handle decides one of the requests that decide.go lists.
 //
-// It returns once the decision is committed and visible in this broker's image;
-// index is the metadata index that the answer stands on, 0 if on none. The error
-// is NOT_CONTROLLER if the request was certainly not decided, and ctx's if it
-// may still be.
+// It returns once the decision is committed and visible in this broker's image; index is the
+// metadata index that the answer depends on, or 0. The error is NOT_CONTROLLER if the request was
+// certainly not decided, and ctx's error if it may still be decided.
 func (c *Controller) Handle(ctx context.Context, req kmsg.Request) (resp kmsg.Response, index uint64, err error) {
 	t := c.active.Load()
 	if t == nil {
@@ -123,7 +122,7 @@ func errNotController() error {
 	return protocol.Errorf(protocol.NotController, "this broker is not the active controller")
 }
 
-// wait returns when changed is closed, d is over or ctx ends.
+// wait returns when changed is closed, d elapses or ctx ends.
 func wait(ctx context.Context, changed <-chan struct{}, d time.Duration) {
 	t := time.NewTimer(d)
 	defer t.Stop()

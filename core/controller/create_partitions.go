@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// hashedTopics are those whose partition is a hash of a key that the broker
-// computes: with another count, what was stored would not be found.
+// hashedTopics are partitioned by a key hash that the broker computes. Changing their partition
+// count would make stored records unreachable.
 var hashedTopics = []string{"__consumer_offsets", "__transaction_state"}
 
 // createPartitions answers CreatePartitions (key 37): one result per topic, in order.

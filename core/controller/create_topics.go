@@ -14,12 +14,12 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// reservedTopic is Kafka's name for its metadata log. Tools would take a topic of
-// that name for it.
+// reservedTopic is Kafka's name for its metadata log. Tools would mistake a topic of that name for
+// it.
 const reservedTopic = "__cluster_metadata"
 
-// createTopics answers CreateTopics (key 19): one result per topic, in order. A
-// topic is created whole or not at all; one that fails does not hinder the others.
+// createTopics answers CreateTopics (key 19): one result per topic, in order. A topic is created
+// whole or not at all; a failure does not affect the other topics.
 func (r *round) createTopics(req *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
 	resp := kmsg.NewPtrCreateTopicsResponse()
 	count := map[string]int{}
@@ -73,7 +73,7 @@ func (r *round) createTopic(topic kmsg.CreateTopicsRequestTopic, validateOnly bo
 	return nil
 }
 
-// checkNewName tells why no topic of that name can be created.
+// checkNewName returns an error if a topic with that name cannot be created.
 func checkNewName(d *metadata.Delta, name string) error {
 	if err := metadata.ValidateTopicName(name); err != nil {
 		return protocol.Errorf(protocol.InvalidTopicException, "%v", err)
@@ -95,8 +95,8 @@ func checkNewName(d *metadata.Delta, name string) error {
 	return nil
 }
 
-// newPartitions returns the records of a new topic's partitions: where the
-// client put them, or where placement does.
+// newPartitions returns the records of a new topic's partitions, assigned either by the client or
+// by placement.
 func (r *round) newPartitions(id metadata.UUID, topic kmsg.CreateTopicsRequestTopic) ([]metadata.Record, error) {
 	if len(topic.ReplicaAssignment) > 0 {
 		if topic.NumPartitions != -1 || topic.ReplicationFactor != -1 {
@@ -166,7 +166,7 @@ func (r *round) assignedPartitions(id metadata.UUID, assignment []kmsg.CreateTop
 	return records, nil
 }
 
-// assignedPartition checks where the client put a partition.
+// assignedPartition checks a client's assignment of one partition.
 func (r *round) assignedPartition(id metadata.UUID, partition int, replicas []int32, factor int) (metadata.Record, error) {
 	if len(replicas) == 0 {
 		return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")
@@ -189,8 +189,8 @@ func (r *round) assignedPartition(id metadata.UUID, partition int, replicas []in
 	return rec, nil
 }
 
-// newTopicConfig returns what is set on a new topic. The last of several values for one
-// setting counts, as in Kafka.
+// newTopicConfig returns the overrides of a new topic. The last of several values for one setting
+// wins, as in Kafka.
 func newTopicConfig(topic kmsg.CreateTopicsRequestTopic) (map[string]string, error) {
 	resource := metadata.ConfigResource{Type: metadata.TopicResource, Name: topic.Topic}
 	values := map[string]string{}

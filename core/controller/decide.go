@@ -7,15 +7,15 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// decision is the answer to a request, good once the records that the request
-// has committed to the round are in the log.
+// decision is the answer to a request, valid once the records that the request has committed to the
+// round are in the log.
 type decision struct {
 	resp    kmsg.Response
 	err     error
 	visible func(index uint64) // see reply
 }
 
-// decide is the list of what a controller decides.
+// decide dispatches every request type that a controller decides.
 func (r *round) decide(req kmsg.Request) (d decision) {
 	switch req := req.(type) {
 	case *kmsg.CreateTopicsRequest:
@@ -63,12 +63,12 @@ func (r *round) decide(req kmsg.Request) (d decision) {
 	return d
 }
 
-// result is an error as responses hold it.
+// result converts an error into response fields.
 func result(err error) (code int16, message *string) {
 	return int16(protocol.CodeOf(err)), protocol.MessageOf(err)
 }
 
-// brokerOfEpoch returns a broker if the epoch is that of its registration.
+// brokerOfEpoch returns a broker if the epoch matches its registration.
 func brokerOfEpoch(d *metadata.Delta, id int32, epoch int64) (*metadata.Broker, error) {
 	b, ok := d.Broker(id)
 	if !ok {
@@ -80,7 +80,7 @@ func brokerOfEpoch(d *metadata.Delta, id int32, epoch int64) (*metadata.Broker, 
 	return b, nil
 }
 
-// up tells whether a broker may lead and be in sync.
+// up reports whether a broker may lead and be in sync.
 func up(d *metadata.Delta, id int32) bool {
 	b, ok := d.Broker(id)
 	return ok && !b.Fenced && !b.InControlledShutdown

@@ -6,10 +6,9 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// reconcile makes the metadata follow from who is alive: brokers that are dead
-// are fenced; brokers that are not up leave ISRs and lead nothing; partitions
-// without a leader get one. It is triggered by the level, not by an edge:
-// whatever the image looks like, it ends in the same state, and in that state it
+// reconcile brings the metadata in line with broker liveness: dead brokers are fenced; brokers that
+// are not up leave ISRs and lead nothing; partitions without a leader get one. It is
+// level-triggered: whatever the image looks like, it ends in the same state, and in that state it
 // does nothing.
 func (r *round) reconcile() {
 	if r.delta.ClusterID() == "" {
@@ -32,8 +31,8 @@ func (r *round) must(rec metadata.Record) {
 	}
 }
 
-// repairAll gives every partition the ISR and the leader it should have, and ends the
-// reassignments that can be ended.
+// repairAll gives every partition the ISR and the leader it should have, and completes the
+// reassignments that are ready.
 func (r *round) repairAll() {
 	alive := r.alive()
 	var changes []metadata.PartitionChangeRecord
@@ -52,13 +51,13 @@ func (r *round) repairAll() {
 	r.finishReassignments()
 }
 
-// unclean reports whether a new leader may lack committed records. Followers that have them
-// give them up then. It is not noted while the cluster has nodes that would not understand.
+// unclean reports whether a new leader may lack committed records. Followers that have them then
+// discard them. The flag is not recorded while the cluster has nodes that do not support it.
 func (r *round) unclean(p *metadata.Partition, leader *int32) bool {
 	return leader != nil && *leader != metadata.NoLeader && !slices.Contains(p.ISR, *leader) && r.delta.FeatureLevel() >= metadata.UncleanElectionLevel
 }
 
-// alive is the brokers that may lead and be in sync.
+// alive is the set of brokers that may lead and be in sync.
 func (r *round) alive() map[int32]bool {
 	alive := map[int32]bool{}
 	for b := range r.delta.Brokers() {
@@ -67,11 +66,10 @@ func (r *round) alive() map[int32]bool {
 	return alive
 }
 
-// repair returns what a partition needs: replicas that are not alive leave the
-// ISR, unless none would stay, because the last ones alone have all records. The
-// leader stays if it can, or else is the first replica of the ISR that is alive,
-// in the order of preference; or none. Only if unclean is allowed, another
-// replica leads when the whole ISR is gone.
+// repair returns the change that a partition needs: replicas that are not alive leave the ISR,
+// unless none would remain, because only the last members have all records. The leader stays if it
+// can, or else is the first replica of the ISR that is alive, in the order of preference; or none.
+// A replica outside the ISR leads only if the whole ISR is gone and unclean election is allowed.
 func repair(p *metadata.Partition, alive map[int32]bool, unclean func() bool) (rec metadata.PartitionChangeRecord, changed bool) {
 	isr := filter(p.ISR, alive)
 	leader := p.Leader

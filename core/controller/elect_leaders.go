@@ -13,9 +13,9 @@ const (
 	uncleanElection   = 1
 )
 
-// electLeaders answers ElectLeaders (key 43, KIP-460): one result per partition that is
-// named. Without names every partition has an election, and those that need none have
-// no result.
+// electLeaders answers ElectLeaders (key 43, KIP-460): one result per named partition. If none is
+// named, all partitions are considered, and those that need no election are omitted from the
+// result.
 func (r *round) electLeaders(req *kmsg.ElectLeadersRequest) *kmsg.ElectLeadersResponse {
 	resp := kmsg.NewPtrElectLeadersResponse()
 	alive := r.alive()
@@ -60,9 +60,9 @@ func electionResult(partition int32, err error) kmsg.ElectLeadersResponseTopicPa
 	return out
 }
 
-// electOne has one election. A preferred one gives the leadership to the first replica
-// if that is in sync; an unclean one gives a partition without a leader to any replica
-// that is alive, at the price of the records that it lacks.
+// electOne runs one election. A preferred one gives the leadership to the first replica if that is
+// in sync; an unclean one gives a partition without a leader to any replica that is alive, at the
+// price of the records that it lacks.
 func (r *round) electOne(topic string, partition int32, election int8, alive map[int32]bool) error {
 	t, ok := r.delta.Topic(topic)
 	if !ok {

@@ -11,16 +11,16 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// indexTag is the tagged field of a response that holds the metadata index which
-// the answer stands on, big endian, eight bytes. Kafka has no such tag; brokers
-// of this kind read it, all others skip it.
+// indexTag is the tagged field of a response that holds the metadata index which the answer depends
+// on, big endian, eight bytes. Kafka has no such tag; Quorate brokers read it and other readers
+// skip it.
 const indexTag = 10000
 
-// reasonTag is the tagged field of a refused registration that says why in words:
-// Kafka's answer has a code only.
+// reasonTag is the tagged field of a refused registration that holds the reason as text. Kafka's
+// response has only a code.
 const reasonTag = 10001
 
-// reasonOf returns the words, "" if there are none.
+// reasonOf returns the reason, or "" if there is none.
 func reasonOf(tags *kmsg.Tags) (reason string) {
 	tags.Each(func(tag uint32, value []byte) {
 		if tag == reasonTag {
@@ -41,7 +41,8 @@ func seal(req kmsg.Request) *kmsg.EnvelopeRequest {
 	return e
 }
 
-// lengthBytes is the length that frames begin with on a socket, and not in an Envelope.
+// lengthBytes is the size of the length prefix, which frames have on a socket but not in an
+// Envelope.
 const lengthBytes = 4
 
 // open takes the answer to req, and the index, out of an Envelope.
@@ -83,8 +84,8 @@ func (c *Client) HandleForwarded(ctx context.Context, e *kmsg.EnvelopeRequest) *
 	return out
 }
 
-// unseal takes the request out of an Envelope. Only what clients may ask of a
-// controller is let through: a broker's own requests do not come this way.
+// unseal takes the request out of an Envelope. Only client requests for the controller are
+// accepted: a broker's own requests do not come this way.
 func unseal(data []byte) (protocol.RequestHeader, kmsg.Request, error) {
 	header, body, err := protocol.ParseHeader(data)
 	if err != nil {
@@ -120,8 +121,8 @@ func (c *Client) HandleDirect(ctx context.Context, req kmsg.Request) kmsg.Respon
 	return resp
 }
 
-// codeOf is the code for err; what has none of its own is logged, because the
-// code says nothing.
+// codeOf returns the code for err. An error without a specific code is logged, because the generic
+// code explains nothing.
 func (c *Client) codeOf(err error, req kmsg.Request) int16 {
 	code := protocol.CodeOf(err)
 	if code == protocol.UnknownServerError {

@@ -36,7 +36,7 @@ func (r *round) allowed(records []metadata.Record) error {
 	return nil
 }
 
-// supportedLevel is the highest feature level that a broker supports, 0 if nobody knows.
+// supportedLevel is the highest feature level that a broker supports, or 0 if unknown.
 func (r *round) supportedLevel(b *metadata.Broker) int16 {
 	if told := r.t.live.level(b.ID); told > 0 {
 		return told
@@ -44,9 +44,8 @@ func (r *round) supportedLevel(b *metadata.Broker) int16 {
 	return b.FeatureLevel
 }
 
-// raiseFirstLevel gives a new cluster the highest level that all its nodes support. It is
-// new while every broker that it was made of has registered, and none of them twice: an
-// upgrade restarts them.
+// raiseFirstLevel gives a new cluster the highest level that all its nodes support. A cluster
+// counts as new if every founder has registered exactly once: an upgrade restarts them.
 func (r *round) raiseFirstLevel() {
 	if r.delta.FeatureLevel() > metadata.FirstFeatureLevel {
 		return
@@ -118,8 +117,8 @@ func (r *round) updateFeatures(req *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeat
 	return resp
 }
 
-// refuseLevel returns why the feature level cannot change as it is asked to, in Kafka's
-// words where it has some, or "".
+// refuseLevel returns why the feature level cannot change as requested, or "". It uses Kafka's
+// wording where possible.
 func (r *round) refuseLevel(feature string, level int16, kind int8) string {
 	current := r.delta.FeatureLevel()
 	switch {
@@ -149,7 +148,7 @@ func (r *round) refuseLevel(feature string, level int16, kind int8) string {
 	return ""
 }
 
-// features are what a registration says of this version.
+// features lists the features that this version advertises when it registers.
 func features() []kmsg.BrokerRegistrationRequestFeature {
 	f := kmsg.NewBrokerRegistrationRequestFeature()
 	f.Name, f.MinSupportedVersion, f.MaxSupportedVersion = metadata.FeatureName, metadata.FirstFeatureLevel, metadata.LatestFeatureLevel
@@ -178,12 +177,12 @@ func (r *round) refuseOldBroker(req *kmsg.BrokerRegistrationRequest) error {
 	return nil
 }
 
-// tellLevel notes in a heartbeat what this version supports.
+// tellLevel adds this version's highest feature level to a heartbeat.
 func tellLevel(req *kmsg.BrokerHeartbeatRequest) {
 	req.UnknownTags.Set(levelTag, binary.BigEndian.AppendUint16(nil, uint16(metadata.LatestFeatureLevel)))
 }
 
-// toldLevel is what a heartbeat says of the broker's version.
+// toldLevel returns the feature level that a heartbeat advertises.
 func toldLevel(req *kmsg.BrokerHeartbeatRequest) int16 {
 	level := metadata.FirstFeatureLevel
 	req.UnknownTags.Each(func(tag uint32, value []byte) {

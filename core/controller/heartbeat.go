@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// noteHeartbeat notes that a broker is alive, and answers at once if there is
-// nothing to decide, which is nearly always. It returns nil if there is. It is
-// called from any goroutine: a proposal under way must not make brokers look dead.
+// noteHeartbeat records that a broker is alive. It answers immediately in the usual case that there
+// is nothing to decide, and returns nil otherwise. It may be called from any goroutine: a proposal
+// in flight must not make brokers look dead.
 func (t *term) noteHeartbeat(req *kmsg.BrokerHeartbeatRequest, now time.Time) kmsg.Response {
 	b, ok := t.c.images.Current().Broker(req.BrokerID)
 	if !ok || b.Epoch != req.BrokerEpoch {
@@ -30,9 +30,9 @@ func (t *term) noteHeartbeat(req *kmsg.BrokerHeartbeatRequest, now time.Time) km
 
 // heartbeat answers BrokerHeartbeat (key 63, KIP-631).
 //
-// A fenced broker is let in once it has applied its own registration and does
-// not want to stay out. A broker that wants to shut down loses its leaderships
-// and its place in ISRs first; when it has none left it is fenced, and may go.
+// A fenced broker is unfenced once it has applied its own registration and does not ask to stay
+// fenced. A broker that wants to shut down loses its leaderships and its place in ISRs first; when
+// it has none left it is fenced and may stop.
 func (r *round) heartbeat(req *kmsg.BrokerHeartbeatRequest) *kmsg.BrokerHeartbeatResponse {
 	resp := kmsg.NewPtrBrokerHeartbeatResponse()
 	b, err := brokerOfEpoch(r.delta, req.BrokerID, req.BrokerEpoch)
@@ -74,9 +74,9 @@ func (r *round) commitState(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequest
 	return r.commit(metadata.BrokerChangeRecord{ID: b.ID, Epoch: b.Epoch, Fenced: new(true)})
 }
 
-// caughtUpAt is the index that a broker must have applied to be let in: that of
-// its registration, or, if an earlier controller registered it, of the beginning
-// of this term, which is behind it.
+// caughtUpAt is the index that a broker must have applied to be unfenced: the index of its
+// registration or, if an earlier controller registered it, the later index at which this term
+// began.
 func (t *term) caughtUpAt(id int32) uint64 {
 	if index, ok := t.registered[id]; ok {
 		return index

@@ -9,33 +9,32 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// liveness is when the controller last heard from each broker. It is memory of
-// one term: a new controller grants every broker a fresh session, and probes
-// all of them at once.
+// liveness tracks when the controller last heard from each broker. It lasts for one term: a new
+// controller grants every broker a fresh session, and probes all of them at once.
 type liveness struct {
 	cfg Config
 
 	mu       sync.Mutex
 	start    time.Time
 	contacts map[int32]contact
-	learned  bool // a broker's level that was not known, since takeLearned
+	learned  bool // a new feature level was reported since takeLearned
 }
 
-// contact is what is known of one broker's process.
+// contact is the known state of one broker's process.
 type contact struct {
 	heard   time.Time // last heartbeat or registration; the term's start at first
 	probed  time.Time // when the last probe began; zero: never
 	probing bool
-	refused bool   // nobody listened there, and nothing was heard since
-	applied uint64 // the metadata index that its last heartbeat named
-	level   int16  // the highest feature level that it supports; 0: not told yet
+	refused bool   // the probe was refused, and nothing was heard since
+	applied uint64 // the metadata index from its last heartbeat
+	level   int16  // the highest feature level that it supports; 0: not reported yet
 }
 
 func newLiveness(cfg Config, start time.Time) *liveness {
 	return &liveness{cfg: cfg, start: start, contacts: map[int32]contact{}}
 }
 
-// restart forgets everything: as if the term began now.
+// restart resets all state, as if the term had just begun.
 func (l *liveness) restart(now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -62,7 +61,7 @@ func (l *liveness) hear(id int32, now time.Time) {
 	l.contacts[id] = c
 }
 
-// apply notes up to which index a broker has applied the metadata.
+// apply records the metadata index that a broker has applied.
 func (l *liveness) apply(id int32, index int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -93,7 +92,7 @@ func (l *liveness) support(id int32, level int16) {
 	l.contacts[id] = c
 }
 
-// level is what support noted, or 0.
+// level returns the level recorded by support, or 0.
 func (l *liveness) level(id int32) int16 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -109,21 +108,21 @@ func (l *liveness) takeLearned() bool {
 	return learned
 }
 
-// silence is how long nothing was heard of a broker.
+// silence returns the time since a broker was last heard from.
 func (l *liveness) silence(id int32, now time.Time) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return now.Sub(l.contactLocked(id).heard)
 }
 
-// heard tells whether anything was heard of a broker in this term.
+// heard reports whether a broker has been heard from in this term.
 func (l *liveness) heard(id int32) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return !l.contactLocked(id).heard.Equal(l.start)
 }
 
-// expired tells whether a broker counts as dead.
+// expired reports whether a broker counts as dead.
 func (l *liveness) expired(id int32, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -131,7 +130,7 @@ func (l *liveness) expired(id int32, now time.Time) bool {
 	return c.refused || now.Sub(c.heard) >= l.cfg.SessionTimeout
 }
 
-// anyExpired tells whether a broker has to be fenced.
+// anyExpired reports whether any broker has to be fenced.
 func (l *liveness) anyExpired(img *metadata.Image, now time.Time) bool {
 	for b := range img.Brokers() {
 		if !b.Fenced && l.expired(b.ID, now) {
@@ -141,8 +140,8 @@ func (l *liveness) anyExpired(img *metadata.Image, now time.Time) bool {
 	return false
 }
 
-// beginProbe tells whether a broker has to be probed now, and that it is being
-// probed. A broker that nothing was heard of in this term is due at once.
+// beginProbe reports whether a broker is due for a probe, and if so marks the probe as running. A
+// broker not yet heard from in this term is due immediately.
 func (l *liveness) beginProbe(id int32, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -156,7 +155,7 @@ func (l *liveness) beginProbe(id int32, now time.Time) bool {
 	return true
 }
 
-// endProbe notes what a probe found. A heartbeat that came meanwhile counts more.
+// endProbe records a probe's result. A heartbeat received in the meantime takes precedence.
 func (l *liveness) endProbe(id int32, result interbroker.ProbeResult) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -184,7 +183,7 @@ func (t *term) probeSilent(ctx context.Context) {
 			t.live.endProbe(id, t.c.prober.Probe(ctx, id))
 			select {
 			case t.poke <- struct{}{}:
-			default: // somebody else has poked already
+			default: // a poke is already pending
 			}
 		})
 	}

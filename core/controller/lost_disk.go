@@ -12,12 +12,12 @@ import (
 // maxNamed bounds the partitions that a refusal names.
 const maxNamed = 5
 
-// forgetLostDisk prepares for a broker that comes back with another disk: it is in
-// sync with nothing any more, whatever the metadata says, and as a leader it would
-// have the others cut off what was acknowledged. So it leaves every ISR.
+// forgetLostDisk removes a broker that returns with a different disk from every ISR. It is no
+// longer in sync, whatever the metadata says, and as leader it would make its followers truncate
+// acknowledged records.
 //
-// Where it is the last of an ISR nobody else is known to have every record. It is
-// refused then, and somebody has to decide what is to be lost.
+// If it is the last member of an ISR, no other replica is known to have every record. The
+// registration is then refused, and an operator has to decide which data to discard.
 func (r *round) forgetLostDisk(rec metadata.RegisterBrokerRecord) error {
 	b, ok := r.delta.Broker(rec.ID)
 	if !ok || b.Replica == 0 || rec.Replica == b.Replica {
@@ -49,8 +49,8 @@ func (r *round) forgetLostDisk(rec metadata.RegisterBrokerRecord) error {
 	return nil
 }
 
-// withoutReplica takes a replica out of an ISR that has others. Who leads instead
-// is decided afterwards.
+// withoutReplica removes a replica from an ISR that has other members. The new leader is chosen
+// later.
 func withoutReplica(topic metadata.UUID, partition int32, p *metadata.Partition, id int32) metadata.PartitionChangeRecord {
 	rec := metadata.PartitionChangeRecord{TopicID: topic, Partition: partition}
 	rec.ISR = slices.DeleteFunc(slices.Clone(p.ISR), func(member int32) bool { return member == id })

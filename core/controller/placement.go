@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// placement is the brokers in the order in which replicas are put on them.
+// placement lists the brokers in the order in which they are assigned replicas.
 type placement struct {
 	alive  []*metadata.Broker // racks take turns
 	fenced []*metadata.Broker // take replicas only when the others are not enough
@@ -50,7 +50,7 @@ func rackOrder(brokers []*metadata.Broker) []*metadata.Broker {
 	return brokers
 }
 
-// check tells why a replication factor can not be had.
+// check returns an error if a replication factor cannot be satisfied.
 func (p *placement) check(factor int) error {
 	switch all := len(p.alive) + len(p.fenced); {
 	case factor > all:
@@ -61,9 +61,9 @@ func (p *placement) check(factor int) error {
 	return nil
 }
 
-// replicas returns the replicas of a partition, the leader first. Leaders go
-// round the brokers; the others follow the leader at a distance that grows with
-// each round, so that what one broker leads is not all followed by the same.
+// replicas returns the replicas of a partition, the leader first. Leaders rotate over the brokers;
+// the others follow the leader at a distance that grows with each round, so that the partitions
+// that one broker leads do not all have the same followers.
 func (p *placement) replicas(partition, factor int) []int32 {
 	n := len(p.alive)
 	leader := (p.start + partition) % n
@@ -77,8 +77,8 @@ func (p *placement) replicas(partition, factor int) []int32 {
 	return spread(append(order, p.fenced...), n, factor)
 }
 
-// spread picks factor brokers: always the next one of a rack that has the fewest
-// replicas yet, and none of the fenced, behind alive, before all others.
+// spread picks factor brokers, each time the next one in a rack with the fewest replicas so far.
+// Fenced brokers, which follow the live ones in the list, are picked last.
 func spread(order []*metadata.Broker, alive, factor int) []int32 {
 	var out []int32
 	used, racks := map[int32]bool{}, map[string]int{}
@@ -100,8 +100,8 @@ func spread(order []*metadata.Broker, alive, factor int) []int32 {
 	return out
 }
 
-// newPartition is the record of a partition on replicas: those that are up are in
-// sync, the first of them leads. ok is false if none is.
+// newPartition returns the record for a partition on replicas. The replicas that are up form the
+// ISR, and the first of them leads. ok is false if none is up.
 func newPartition(d *metadata.Delta, topic metadata.UUID, partition int32, replicas []int32) (rec metadata.PartitionRecord, ok bool) {
 	var isr []int32
 	for _, id := range replicas {

@@ -10,28 +10,28 @@ import (
 )
 
 const (
-	// pressureGrace is how long the backend may push back before requests are
-	// refused: a burst that it digests is no reason to.
+	// pressureGrace is how long the backend may push back before requests are refused, so that a
+	// short burst is tolerated.
 	pressureGrace = 100 * time.Millisecond
-	// minThrottle and maxThrottle bound what a client is told to wait. Kafka's
-	// bound is the length of its quota's window, a second by default.
+	// minThrottle and maxThrottle bound how long a client is told to wait. Kafka's bound is the
+	// length of its quota's window, a second by default.
 	minThrottle = 10 * time.Millisecond
 	maxThrottle = time.Second
 )
 
-// pressure is since when the metadata log takes proposals slower than they come:
-// the backend answers OVERLOADED. It may be used concurrently.
+// pressure tracks how long the backend has been answering OVERLOADED because proposals arrive
+// faster than it accepts them. It is safe for concurrent use.
 type pressure struct {
-	since atomic.Int64 // Unix nanoseconds; 0 = it takes them
+	since atomic.Int64 // Unix nanoseconds; 0: no pressure
 }
 
-// note says that a proposal was pushed back, and reports whether it is the first.
+// note records that a proposal was pushed back, and reports whether it is the first.
 func (p *pressure) note(now time.Time) (first bool) { return p.since.CompareAndSwap(0, now.UnixNano()) }
 
-// ease says that a proposal was taken, and reports whether there was pressure.
+// ease records that a proposal was accepted, and reports whether there was pressure.
 func (p *pressure) ease() bool { return p.since.Swap(0) != 0 }
 
-// lasts is for how long the backend has pushed back.
+// lasts returns how long the backend has been pushing back.
 func (p *pressure) lasts(now time.Time) time.Duration {
 	since := p.since.Load()
 	if since == 0 {
@@ -40,7 +40,7 @@ func (p *pressure) lasts(now time.Time) time.Duration {
 	return max(now.Sub(time.Unix(0, since)), 1)
 }
 
-// throttle is what a client is told to wait whose request was held back for d.
+// throttle returns the throttle time for a client whose request was delayed by d.
 func throttle(d time.Duration) time.Duration {
 	if d <= 0 {
 		return 0
@@ -48,8 +48,7 @@ func throttle(d time.Duration) time.Duration {
 	return min(max(d, minThrottle), maxThrottle)
 }
 
-// slowDown writes into the answer to a client how long it was held back; brokers
-// are not told to wait.
+// slowDown adds the delay to a client's response. Brokers are not throttled.
 func slowDown(resp kmsg.Response, held time.Duration) {
 	if resp == nil || isDirect(resp.RequestKind()) {
 		return
@@ -59,9 +58,9 @@ func slowDown(resp kmsg.Response, held time.Duration) {
 	}
 }
 
-// throttled is the answer to a request that is not taken because too many wait: each
-// of its topics gets THROTTLING_QUOTA_EXCEEDED. It is nil for requests, and
-// versions of them, that do not know the code (KIP-599): they wait.
+// throttled is the answer to a request that is refused because too many are queued: each of its
+// topics gets THROTTLING_QUOTA_EXCEEDED. It is nil for requests, and versions of them, that do not
+// know the code (KIP-599): they wait.
 func throttled(req kmsg.Request) kmsg.Response {
 	code, message := result(protocol.Errorf(protocol.ThrottlingQuotaExceeded,
 		"the metadata log does not take changes as fast as they come; nothing was changed, try again after throttle_time_ms"))
@@ -108,8 +107,8 @@ func throttled(req kmsg.Request) kmsg.Response {
 	return nil
 }
 
-// refuse returns the answer to a request that is not taken, with how long to wait;
-// nil takes it.
+// refuse returns the response, with a throttle time, for a refused request, or nil to accept the
+// request.
 func (t *term) refuse(req kmsg.Request, now time.Time) kmsg.Response {
 	held := t.pressure.lasts(now)
 	if len(t.mailbox) < cap(t.mailbox) && held < pressureGrace {

@@ -10,33 +10,33 @@ import (
 )
 
 const (
-	// maxProposalBytes keeps a proposal in the size that every backend is good
-	// at. It is also the size at which a round is full.
+	// maxProposalBytes keeps a proposal within a size that every backend handles well every backend
+	// is good at. It is also the size at which a round is full.
 	maxProposalBytes = 512<<10 - 64
 	// maxStepBytes bounds what has to be committed together. It may be a proposal of its
 	// own, which every backend takes up to 1 MiB (rule P7), envelope included.
 	maxStepBytes = 1<<20 - 64
-	// overloadPause is the time before a backend that is full is asked again.
+	// overloadPause is the delay before retrying an overloaded backend.
 	overloadPause = 10 * time.Millisecond
-	// resolvePause is how long an unknown proposal is watched for before it is
-	// made again, under the same name.
+	// resolvePause is how long to watch for a proposal with an unknown outcome before repeating it
+	// with the same term and sequence.
 	resolvePause = time.Second
 )
 
 // errLost means that a proposal is certainly not in the log and never will be.
 var errLost = errors.New("the proposal was not committed")
 
-// flight is what became of a round's proposals.
+// flight is the outcome of a round's proposals.
 type flight struct {
-	indexes []uint64 // one for each that is committed: an index at which it is visible
-	// held is for how long the backend did not take a proposal.
+	indexes []uint64 // per committed proposal, an index at which it is visible
+	// held is how long the backend refused proposals.
 	held time.Duration
-	// err is why the next one is not: errLost, or what kept it from being known.
+	// err is why the next proposal is not committed: errLost, or the error that left its outcome
+	// unknown.
 	err error
 }
 
-// propose makes the proposals, one after the other: a proposal is made when the
-// one before it is committed and visible.
+// propose submits the proposals in order, each once the previous one is committed and visible.
 func (t *term) propose(ctx context.Context, sequence uint64, payloads [][]byte) flight {
 	var f flight
 	for _, payload := range payloads {
@@ -51,11 +51,10 @@ func (t *term) propose(ctx context.Context, sequence uint64, payloads [][]byte) 
 	return f
 }
 
-// settle makes one proposal and returns when it is decided on the log, which
-// alone counts: what the backend answers is advice. While the outcome is unknown
-// the proposal is made again and again under the same (term, sequence): the gate
-// admits it once, however often it is appended. The time for which the backend was
-// too busy to take it is added to held.
+// settle makes one proposal and returns when the log has decided it. Only the log is authoritative;
+// the backend's answer is a hint. While the outcome is unknown the proposal is repeated under the
+// same (term, sequence): the gate admits it once, however often it is appended. The time for which
+// the backend was too busy to take it is added to held.
 func (t *term) settle(ctx context.Context, sequence uint64, payload []byte, held *time.Duration) (uint64, error) {
 	envelope := consensus.Envelope{ExpectedTerm: t.number, Sequence: sequence, Payload: payload}
 	p := consensus.Proposal{Group: consensus.Metadata, Term: t.number, Sequence: sequence, Data: envelope.Append(nil)}
@@ -87,8 +86,7 @@ func (t *term) settle(ctx context.Context, sequence uint64, payload []byte, held
 	}
 }
 
-// pushedBack waits before a backend that is full is asked again, and returns for
-// how long.
+// pushedBack pauses before an overloaded backend is retried and returns the time waited.
 func (t *term) pushedBack(ctx context.Context) time.Duration {
 	begun := time.Now()
 	if t.pressure.note(begun) {
@@ -98,8 +96,8 @@ func (t *term) pushedBack(ctx context.Context) time.Duration {
 	return time.Since(begun)
 }
 
-// resolve watches for a proposal: to the end if it is known to be committed, for
-// a while otherwise.
+// resolve watches for a proposal: until it appears if it is known to be committed, for a while
+// otherwise.
 func (t *term) resolve(ctx context.Context, sequence uint64, committed bool) (index uint64, decided bool, err error) {
 	watch, cancel := ctx, context.CancelFunc(func() {})
 	if !committed {

@@ -11,8 +11,8 @@ import (
 
 // alterPartitionReassignments answers AlterPartitionReassignments (key 45, KIP-455).
 //
-// The new replicas are added to the old ones, and catch up. Once all of them are in
-// sync the old ones go, which reconcile finds out by itself: see reassigned.
+// The new replicas are added to the old ones, and catch up. Once all of them are in sync the old
+// ones are removed. reconcile detects this; see reassigned.
 func (r *round) alterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRequest) *kmsg.AlterPartitionAssignmentsResponse {
 	resp := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	resp.AllowReplicationFactorChange = req.AllowReplicationFactorChange
@@ -28,7 +28,7 @@ func (r *round) alterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsR
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
-	r.repairAll() // what needs no new replica is done at once
+	r.repairAll() // reassignments that add no replica complete immediately
 	return resp
 }
 
@@ -54,11 +54,11 @@ func (r *round) reassign(topic string, wish kmsg.AlterPartitionAssignmentsReques
 	adding := without(wish.Replicas, original)
 	rec.Replicas = slices.Concat(wish.Replicas, removing)
 	rec.Reassignment = &metadata.Reassignment{Adding: adding, Removing: removing}
-	// Those that an earlier reassignment was adding, and this one does not want, go now.
+	// Drop the replicas that an earlier reassignment was adding and this one does not need.
 	return r.shrinkTo(rec, p)
 }
 
-// checkTarget tells why a partition may not be put on these replicas.
+// checkTarget validates the target replicas of a partition.
 func (r *round) checkTarget(replicas []int32, size int, mayResize bool) error {
 	if len(replicas) == 0 {
 		return protocol.Errorf(protocol.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")
@@ -83,8 +83,8 @@ func (r *round) settle(rec metadata.PartitionChangeRecord, p *metadata.Partition
 	return r.shrinkTo(rec, p)
 }
 
-// shrinkTo commits rec, with an ISR and a leader among its replicas. It is refused if
-// nobody who is in sync would be left.
+// shrinkTo commits rec, with an ISR and a leader among its replicas. It is refused if no in-sync
+// replica would remain.
 func (r *round) shrinkTo(rec metadata.PartitionChangeRecord, p *metadata.Partition) error {
 	isr := slices.DeleteFunc(slices.Clone(p.ISR), func(id int32) bool { return !slices.Contains(rec.Replicas, id) })
 	if len(isr) == 0 {
@@ -134,8 +134,8 @@ func (r *round) finishReassignments() {
 	}
 }
 
-// reassigned tells whether all that are to be added are in sync, and somebody who
-// stays could lead.
+// reassigned reports whether all added replicas are in sync and one of the remaining replicas can
+// lead.
 func (r *round) reassigned(p *metadata.Partition) bool {
 	for _, id := range p.Adding {
 		if !slices.Contains(p.ISR, id) {
@@ -146,7 +146,7 @@ func (r *round) reassigned(p *metadata.Partition) bool {
 	return r.nextLeader(staying, staying) != metadata.NoLeader
 }
 
-// without returns ids less those in others, in order, in memory of its own.
+// without returns a new slice of the ids that are not in others, in order.
 func without(ids, others []int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(others, id) })
 }

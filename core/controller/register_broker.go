@@ -15,14 +15,14 @@ const ClusterListener = "cluster"
 
 // registerBroker answers BrokerRegistration (key 62, KIP-631).
 //
-// Every registration begins fenced, with a new epoch. What the broker's former
-// process led is led by others in the same batch, or by nobody: if it comes back
-// to lead, that is a new leader epoch, even if it is the only replica. A process
-// that repeats its registration gets the same epoch again.
+// Every registration begins fenced, with a new epoch. In the same batch, the partitions that the
+// broker's previous process led get another leader or none. If the broker leads them again, it does
+// so in a new leader epoch, even if it is the only replica. A process that repeats its registration
+// gets the same epoch again.
 //
-// A broker that comes with another disk has none of the records that it had: it
-// leaves every ISR first (see lost_disk.go). Why a registration is refused is said
-// in a tag of the answer, for the log of the one who asked.
+// A broker that comes with another disk has none of the records that it had: it leaves every ISR
+// first (see lost_disk.go). The reason for a refusal is returned in a tagged field, so that the
+// requesting broker can log it.
 func (r *round) registerBroker(req *kmsg.BrokerRegistrationRequest) decision {
 	resp := kmsg.NewPtrBrokerRegistrationResponse()
 	resp.BrokerEpoch = -1
@@ -56,8 +56,7 @@ func (r *round) registerBroker(req *kmsg.BrokerRegistrationRequest) decision {
 	return decision{resp: resp, visible: func(index uint64) { r.t.registered[rec.ID] = index }}
 }
 
-// registration returns the record of a registration, and whether it stands
-// already.
+// registration returns the record of a registration, and whether it is already in effect.
 func (r *round) registration(req *kmsg.BrokerRegistrationRequest) (rec metadata.RegisterBrokerRecord, known bool, err error) {
 	rec = registrationRecord(req, r.delta.NextBrokerEpoch())
 	if r.delta.FeatureLevel() > metadata.FirstFeatureLevel {
@@ -99,17 +98,17 @@ func (r *round) registration(req *kmsg.BrokerRegistrationRequest) (rec metadata.
 	return rec, false, nil
 }
 
-// ownLastLife tells whether a registration is that of the controller's own process,
-// and nothing was heard of another one in this term. Then what is registered is an
-// earlier life of this broker, which has ended: this process has the lock of its data
-// directory. Nobody waits for its session to end.
+// ownLastLife reports whether a registration comes from the controller's own process, and no other
+// incarnation was heard from in this term. The registered incarnation must then have exited,
+// because this process holds the data directory's lock. There is no need to wait for its session to
+// expire.
 func (r *round) ownLastLife(rec metadata.RegisterBrokerRecord) bool {
 	return rec.ID == r.cfg.BrokerID && rec.Incarnation == r.cfg.Incarnation && !r.t.live.heard(rec.ID)
 }
 
-// unheard returns another broker of which nobody knows yet in this term if it is alive.
-// A broker that registers again leaves its ISRs, and those that are dead must leave them
-// first: else the last in an ISR may be one that never comes back.
+// unheard returns another broker whose liveness is not yet known in this term. A broker that
+// registers again leaves its ISRs, and dead brokers must leave them first. Otherwise the last
+// member of an ISR may be one that never comes back.
 func (r *round) unheard(id int32) (other int32, ok bool) {
 	for b := range r.delta.Brokers() {
 		if b.ID != id && !b.Fenced && !r.t.live.heard(b.ID) && !r.t.live.expired(b.ID, r.now) {

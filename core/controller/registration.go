@@ -18,20 +18,20 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// RegistrationConfig is what a broker says of itself.
+// RegistrationConfig describes a broker to the controller.
 type RegistrationConfig struct {
 	Config
 	Rack      string
 	Listeners []metadata.Endpoint // for clients
 	Cluster   metadata.Endpoint   // for brokers; zero for a single node
-	// Replica is this broker's replica of the metadata log, which names its disk.
+	// Replica is this broker's replica of the metadata log, which identifies its disk.
 	Replica uint64
 	// Ready is closed once this broker can lead; until then it asks to stay fenced.
 	// Nil: from the start.
 	Ready <-chan struct{}
 }
 
-// Leadership tells who leads the metadata log. A consensus.Client does.
+// Leadership reports the leader of the metadata log. consensus.Client implements it.
 type Leadership interface {
 	LeaderFor(g consensus.GroupID) (consensus.Leadership, <-chan struct{})
 }
@@ -50,7 +50,7 @@ type Registration struct {
 
 	epoch   atomic.Int64
 	fenced  atomic.Bool
-	refusal refusal // of the registrations since the last one that was accepted; Run's
+	refusal refusal // since the last accepted registration; owned by Run
 
 	leave     chan struct{} // closed by Leave
 	left      chan struct{} // closed when the controller lets this broker go
@@ -75,13 +75,13 @@ func NewRegistration(cfg RegistrationConfig, client *Client, leadership Leadersh
 // Epoch returns the epoch of the registration, -1 if there is none.
 func (r *Registration) Epoch() int64 { return r.epoch.Load() }
 
-// Fenced tells whether this broker is fenced as far as it knows: before it is let
-// in, and when its controller has told it so.
+// Fenced reports whether this broker is fenced as far as it knows: before it is first admitted, and
+// when its controller has told it so.
 func (r *Registration) Fenced() bool { return r.fenced.Load() }
 
-// Leave asks the controller to move leaderships away from this broker, and
-// returns when that is done and the broker may stop without an outage, or with
-// ctx's error. Run must be running, and goes on until its own context ends.
+// Leave asks the controller to move leaderships away from this broker, and returns when that is
+// done and the broker may stop without an outage, or with ctx's error. Run must be running, and
+// continues until its own context ends.
 func (r *Registration) Leave(ctx context.Context) error {
 	r.leaveOnce.Do(func() { close(r.leave) })
 	select {
@@ -125,7 +125,7 @@ func (r *Registration) gone() bool {
 	}
 }
 
-// ready tells whether this broker can lead.
+// ready reports whether this broker can lead.
 func (r *Registration) ready() bool {
 	if r.cfg.Ready == nil {
 		return true
@@ -148,8 +148,8 @@ func (r *Registration) Leaving() bool {
 	}
 }
 
-// rest waits for the next heartbeat. A change of controller ends it at once, and
-// so do the wish to leave and the end of the start, each once.
+// rest waits for the next heartbeat. A change of controller ends the wait immediately. So do a call
+// to Leave and the end of startup, once each.
 func (r *Registration) rest(ctx context.Context, changed <-chan struct{}, well bool) {
 	leave, ready := r.leave, r.cfg.Ready
 	if r.Leaving() || !well {
@@ -169,8 +169,8 @@ func (r *Registration) rest(ctx context.Context, changed <-chan struct{}, well b
 	}
 }
 
-// attempt bounds an exchange: it is given up when the controller changes, because
-// the former one may hang, and when a session would have ended.
+// attempt bounds an exchange: it is abandoned when the controller changes, because the former one
+// may hang, and when a session would have ended.
 func (r *Registration) attempt(ctx context.Context, changed <-chan struct{}, exchange func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.SessionTimeout)
 	var watcher sync.WaitGroup
@@ -190,16 +190,16 @@ func (r *Registration) attempt(ctx context.Context, changed <-chan struct{}, exc
 	return err
 }
 
-// refusal is why the controller does not let this broker in.
+// refusal is the controller's reason for rejecting this broker.
 type refusal struct {
 	code  protocol.ErrorCode
 	since time.Time
 	told  bool
 }
 
-// tellRefusal logs a refusal once, not with every attempt. A broker that starts soon
-// after its end is refused until the session of its last life is over, which is as it
-// should be; longer than that, another process is this broker.
+// tellRefusal logs a refusal once, not with every attempt. A broker that restarts quickly is
+// expected to be refused until its previous session expires. A longer refusal means that another
+// process is using this broker id.
 func (r *Registration) tellRefusal(code protocol.ErrorCode, reason string) {
 	if r.refusal.code != code {
 		r.refusal = refusal{code: code, since: time.Now()}
@@ -270,7 +270,7 @@ func (r *Registration) registrationRequest() *kmsg.BrokerRegistrationRequest {
 // errUnregistered means that the controller knows nothing of this registration.
 var errUnregistered = errors.New("no longer registered")
 
-// beat sends a heartbeat and takes in what the controller says.
+// beat sends a heartbeat and applies the controller's response.
 func (r *Registration) beat(ctx context.Context) error {
 	req := kmsg.NewPtrBrokerHeartbeatRequest()
 	req.BrokerID, req.BrokerEpoch = r.cfg.BrokerID, r.Epoch()

@@ -9,12 +9,12 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// nextReplicaTag is the tagged field of a refused AddRaftVoter that holds the id
-// that would have been right, big endian, eight bytes.
+// nextReplicaTag is the tagged field of a refused AddRaftVoter that holds the expected id, big
+// endian, eight bytes.
 const nextReplicaTag = 10002
 
-// reserveReplica decides an AddRaftVoter's id of the replica: it must be one that
-// nobody had, and nobody gets it again (rule M1). The replica is not added here.
+// reserveReplica reserves the replica id of an AddRaftVoter request. The id must be unused and is
+// never reused (rule M1). The replica is not added here.
 func (r *round) reserveReplica(req *kmsg.AddRaftVoterRequest) *kmsg.AddRaftVoterResponse {
 	resp := kmsg.NewPtrAddRaftVoterResponse()
 	id, next := ReplicaOf(req.VoterID, req.VoterDirectoryID), r.delta.NextReplicaID()
@@ -28,8 +28,8 @@ func (r *round) reserveReplica(req *kmsg.AddRaftVoterRequest) *kmsg.AddRaftVoter
 	return resp
 }
 
-// ReplicaOf returns the replica of the metadata log that Kafka's requests name by a
-// node and its directory. Without a directory it is that with the node's id.
+// ReplicaOf returns the replica of the metadata log that Kafka's requests name by a node and its
+// directory. Without a directory it is the replica with the node's id.
 func ReplicaOf(node int32, directory [16]byte) uint64 {
 	if replica, ok := protocol.ReplicaOfDirectory(directory); ok {
 		return replica
@@ -37,12 +37,12 @@ func ReplicaOf(node int32, directory [16]byte) uint64 {
 	return uint64(max(node, 0))
 }
 
-// SetNextReplica notes the id that would have been right in a refusal.
+// SetNextReplica adds the expected id to a refusal.
 func SetNextReplica(tags *kmsg.Tags, next uint64) {
 	tags.Set(nextReplicaTag, binary.BigEndian.AppendUint64(nil, next))
 }
 
-// NextReplica returns what SetNextReplica noted, 0 if nothing.
+// NextReplica returns the id set by SetNextReplica, or 0.
 func NextReplica(tags *kmsg.Tags) (next uint64) {
 	tags.Each(func(tag uint32, value []byte) {
 		if tag == nextReplicaTag && len(value) == 8 {

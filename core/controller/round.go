@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// round is the deciding between two proposals. Decisions see the committed image
-// and what the round has decided before them, through delta.
+// round holds the decisions made between two proposals. Decisions see the committed image and what
+// the round has decided before them, through delta.
 type round struct {
 	t     *term
 	cfg   Config
@@ -23,7 +23,7 @@ type round struct {
 	random *rand.Rand
 
 	steps   [][]metadata.Record // each is committed whole or not at all
-	sizes   []int               // of steps, encoded
+	sizes   []int               // encoded size of each step
 	bytes   int
 	replies []reply
 	broken  error
@@ -46,7 +46,7 @@ func newRound(t *term, img *metadata.Image, now time.Time) *round {
 	return &round{t: t, cfg: t.c.cfg, delta: metadata.NewDelta(img), now: now, random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))}
 }
 
-// brokerConfig is this broker's configuration, as of what the round has decided.
+// brokerConfig is this broker's configuration, including the round's decisions so far.
 func (r *round) brokerConfig() metadata.BrokerConfig {
 	return r.delta.BrokerConfig(r.cfg.BrokerID, r.cfg.Static)
 }
@@ -69,9 +69,8 @@ func (r *round) decideAll(asks []*ask) (rest []*ask) {
 	return nil
 }
 
-// commit adds records that belong together, so that later decisions see them.
-// The error, a *protocol.Error, says that they are too many; nothing is changed
-// then.
+// commit adds records that belong together, so that later decisions see them. The error, a
+// *protocol.Error, means that there are too many records; nothing has changed in that case.
 func (r *round) commit(records ...metadata.Record) error {
 	size := 0
 	for _, rec := range records {
@@ -131,8 +130,8 @@ func (r *round) payloads() ([][]byte, error) {
 	return payloads, nil
 }
 
-// count turns the reply's steps into proposals. A reply without steps needs those
-// before it all the same: they may be what it was decided on.
+// count turns the reply's steps into proposals. A reply without steps still waits for the earlier
+// ones, because its decision may depend on them.
 func (p *reply) count(at []int) {
 	switch {
 	case p.from < p.to:
@@ -143,8 +142,8 @@ func (p *reply) count(at []int) {
 	}
 }
 
-// answer gives every reply, given what became of the proposals. index is where a
-// reply that needs none of them stands.
+// answer sends every reply according to the outcome of the proposals. index is used for replies
+// that depend on none of them.
 func (r *round) answer(f flight, index uint64) {
 	for _, p := range r.replies {
 		switch {

@@ -10,20 +10,19 @@ import (
 )
 
 const (
-	// mailboxLength bounds the requests that wait at the door. When it is full
-	// the connections that brought them wait.
+	// mailboxLength bounds the queue of incoming requests. When it is full, their connections block.
 	mailboxLength = 256
 	// maxWaiting bounds the requests of the next round. When it is full, they
 	// stay in the mailbox.
 	maxWaiting = 1024
 )
 
-// term is one term of deciding. Its goroutine, in run, owns everything but the
+// term is one term as the active controller. Its goroutine, in run, owns everything but the
 // mailbox, over, live and pressure.
 //
-// A round decides everything that waits, on the committed image plus what the
-// round has decided so far, and reconciles. Its records are proposed by one
-// goroutine at a time; meanwhile requests gather for the next round.
+// A round decides all waiting requests, on the committed image plus what the round has decided so
+// far, and reconciles. Its records are proposed by one goroutine at a time; meanwhile requests
+// gather for the next round.
 type term struct {
 	c          *Controller
 	number     uint64
@@ -32,20 +31,20 @@ type term struct {
 	mailbox chan *ask
 	over    chan struct{} // closed when the term takes no more requests
 	live    *liveness
-	// pressure is noted by the proposer and read by those who ask.
+	// pressure is written by the proposer and read by request goroutines.
 	pressure pressure
-	poke     chan struct{} // of one: a probe found something out
+	poke     chan struct{} // capacity 1; signals a probe result
 
 	sequence   uint64 // of the last proposal
 	waiting    []*ask
 	flying     *round           // nil if there is no proposal
-	landed     chan flight      // what became of flying
+	landed     chan flight      // the outcome of flying
 	registered map[int32]uint64 // index of the registrations of this term
 	balance    balance
 	reconciled *metadata.Image // the image that the last round saw
-	closed     bool            // over is
+	closed     bool            // whether over is closed
 	failed     bool            // a proposal was refused
-	turned     time.Time       // when the loop last turned
+	turned     time.Time       // time of the last loop iteration
 	helpers    sync.WaitGroup  // the proposer and the probes
 }
 
@@ -110,8 +109,8 @@ func (t *term) run(ctx context.Context) {
 	}
 }
 
-// noticeSleep grants every broker a fresh session if this process stood still:
-// heartbeats may have been on their way all the time.
+// noticeSleep grants every broker a fresh session if this process was stalled, because heartbeats
+// may have been waiting all along.
 func (t *term) noticeSleep(now time.Time) {
 	if gap := now.Sub(t.turned); gap > t.c.cfg.SessionTimeout/2 && !t.turned.IsZero() {
 		t.c.log.Warn("controller stood still, sessions begin anew", "for", gap)
@@ -120,11 +119,11 @@ func (t *term) noticeSleep(now time.Time) {
 	t.turned = now
 }
 
-// tick is how often the silence of brokers is looked at.
+// tick is the interval between checks for silent brokers.
 func (c Config) tick() time.Duration { return c.HeartbeatInterval / 3 }
 
-// leading tells whether this replica still leads in the term. The channel is nil
-// once it does not: there is nothing more to learn.
+// leading reports whether this replica still leads in the term. The channel is nil once it does
+// not: there is nothing more to learn.
 func (t *term) leading() (changed <-chan struct{}, ok bool) {
 	now, changed := t.c.client.LeaderFor(consensus.Metadata)
 	if now.Role != consensus.LeaderReady || now.Term != t.number {
@@ -147,8 +146,8 @@ func (t *term) take(a *ask) {
 	}
 }
 
-// close ends the taking of requests. Those that no proposal holds are told to
-// look elsewhere; those in the mailbox find out by themselves.
+// close stops accepting requests. Those that are not part of a proposal are told to find the new
+// controller; those in the mailbox notice by themselves.
 func (t *term) close() {
 	if t.closed {
 		return
@@ -162,8 +161,8 @@ func (t *term) close() {
 	t.waiting = nil
 }
 
-// startRound decides what waits and what has to be reconciled, and sends the
-// records off. A round without records is answered at once.
+// startRound decides the waiting requests, reconciles, and proposes the records. A round without
+// records is answered at once.
 func (t *term) startRound(ctx context.Context) {
 	img, now := t.c.images.Current(), time.Now()
 	balance, learned := t.balance.due(img, t.live, now), t.live.takeLearned()
@@ -193,7 +192,7 @@ func (t *term) startRound(ctx context.Context) {
 	t.helpers.Go(func() { t.landed <- t.propose(ctx, first, payloads) })
 }
 
-// finishRound answers what the proposals decided.
+// finishRound answers the round's requests once its proposals are resolved.
 func (t *term) finishRound(f flight) {
 	r := t.flying
 	t.flying = nil

@@ -17,7 +17,7 @@ const (
 	SourceBroker         ConfigSource = 2 // set on one broker at run time
 	SourceClusterDefault ConfigSource = 3 // set on all brokers at run time
 	SourceStatic         ConfigSource = 4 // in the broker's config file
-	SourceDefault        ConfigSource = 5 // of the table of settings
+	SourceDefault        ConfigSource = 5 // from the settings table
 )
 
 // ConfigSynonym is one place that a value may come from.
@@ -27,12 +27,12 @@ type ConfigSynonym struct {
 	Source ConfigSource
 }
 
-// Static is what one broker's config file sets, by the names of package settings. What it
-// does not name has its default.
+// Static holds the values from one broker's config file, keyed by the names in package settings.
+// Omitted settings have their defaults.
 type Static map[string]string
 
-// BrokerConfig is one broker's configuration as of one image: what was set for it, else what
-// was set for all brokers, else what is in its file, else the default of package settings.
+// BrokerConfig is one broker's configuration as of one image. In order of precedence: its own
+// dynamic values, the cluster-wide values, its config file, and the defaults of package settings.
 type BrokerConfig struct{ layers [3]layer }
 
 // layer is one place that sets values.
@@ -65,14 +65,14 @@ func (c BrokerConfig) Value(name string) (string, ConfigSource) {
 	return def.Default, SourceDefault
 }
 
-// Dynamic returns the value that was set at run time, for this broker or for all; ok is false
-// if there is none, and what the broker was started with holds.
+// Dynamic returns the value that was set at run time, for this broker or for all; ok is false if
+// there is none, in which case the startup value applies.
 func (c BrokerConfig) Dynamic(name string) (value string, ok bool) {
 	value, source := c.Value(name)
 	return value, source == SourceBroker || source == SourceClusterDefault
 }
 
-// DynamicInt64 is Int64 of a value that was set at run time, or else static.
+// DynamicInt64 returns the integer that was set at run time, or static if there is none.
 func (c BrokerConfig) DynamicInt64(name string, static int64) int64 {
 	if _, ok := c.Dynamic(name); ok {
 		return c.Int64(name)
@@ -80,7 +80,7 @@ func (c BrokerConfig) DynamicInt64(name string, static int64) int64 {
 	return static
 }
 
-// Synonyms returns every place that has a value for the setting, the one that counts first.
+// Synonyms returns every place that has a value for the setting, in order of precedence.
 func (c BrokerConfig) Synonyms(name string) (all []ConfigSynonym) {
 	for _, l := range c.layers {
 		if v, ok := l.values[name]; ok {
@@ -93,14 +93,14 @@ func (c BrokerConfig) Synonyms(name string) (all []ConfigSynonym) {
 	return all
 }
 
-// Int64 returns the value of a whole number.
+// Int64 returns the value of an integer setting.
 func (c BrokerConfig) Int64(name string) int64 {
 	v, _ := c.Value(name)
 	return wholeNumber(v)
 }
 
-// Duration returns n units of time. What a time.Duration cannot hold, which is some 292
-// years, becomes the longest: settings say forever with the largest number there is.
+// Duration returns n units of time. It saturates at the longest time.Duration, about 292 years,
+// because settings use the largest integer to mean unlimited.
 func Duration(n int64, unit time.Duration) time.Duration {
 	if n > math.MaxInt64/int64(unit) {
 		return math.MaxInt64
@@ -108,14 +108,14 @@ func Duration(n int64, unit time.Duration) time.Duration {
 	return time.Duration(n) * unit
 }
 
-// Float64 returns the value of a number.
+// Float64 returns the value of a floating-point setting.
 func (c BrokerConfig) Float64(name string) float64 {
 	v, _ := c.Value(name)
 	f, _ := strconv.ParseFloat(v, 64) // checked when it was set
 	return f
 }
 
-// Bool returns the value of a switch.
+// Bool returns the value of a boolean setting.
 func (c BrokerConfig) Bool(name string) bool {
 	v, _ := c.Value(name)
 	return v == "true"

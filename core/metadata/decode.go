@@ -10,9 +10,9 @@ import (
 	"github.com/quorate/quorate/core/metadata/metadatapb"
 )
 
-// DecodeRecords reads what EncodeRecords wrote. It refuses what it does not
-// know, unknown fields included: a record half understood would make this
-// replica differ from the others. The records own their memory.
+// DecodeRecords reads what EncodeRecords wrote. It refuses anything unknown, including fields: a
+// partly understood record would make this replica differ from the others. The records own their
+// memory.
 func DecodeRecords(data []byte) ([]Record, error) {
 	if len(data) > MaxBatchBytes {
 		return nil, fmt.Errorf("decode metadata records: %d bytes, the limit is %d", len(data), MaxBatchBytes)

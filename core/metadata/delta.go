@@ -31,13 +31,13 @@ type owned struct {
 	config                   map[ConfigResource]bool
 }
 
-// NewDelta returns a delta that changes nothing of base yet.
+// NewDelta returns a delta on base with no changes.
 func NewDelta(base *Image) *Delta {
 	return &Delta{next: *base}
 }
 
-// Image returns what the delta has become, as of the given log position. The
-// delta may go on; it copies again what it changes then.
+// Image returns the resulting image at the given log position. The delta remains usable; later
+// changes copy again.
 func (d *Delta) Image(index, term uint64, gate consensus.Gate) *Image {
 	d.next.Index, d.next.Term, d.next.Gate = index, term, gate
 	d.owned = owned{}
@@ -152,7 +152,7 @@ func (d *Delta) mutableConfig(r ConfigResource) map[string]string {
 	return d.next.configs[r]
 }
 
-// clone is maps.Clone that makes a map of none.
+// clone is like maps.Clone but never returns nil.
 func clone[K comparable, V any](m map[K]V) map[K]V {
 	if m == nil {
 		return map[K]V{}
@@ -169,7 +169,7 @@ func (d *Delta) NextBrokerEpoch() int64 { return d.next.NextBrokerEpoch }
 // NextReplicaID is Image.NextReplicaID.
 func (d *Delta) NextReplicaID() uint64 { return d.next.NextReplicaID }
 
-// NextProducerID returns the first producer id that no broker was given yet.
+// NextProducerID returns the first unallocated producer id.
 func (d *Delta) NextProducerID() int64 { return d.next.NextProducerID }
 
 // Broker is Image.Broker.

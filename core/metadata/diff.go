@@ -9,22 +9,22 @@ import (
 	"strings"
 )
 
-// Difference is one thing that two images do not have alike.
+// Difference is one mismatch between two images.
 type Difference struct {
 	// Kind is topic, partition, config, broker, cluster, producer ids, user, acl, quota, or
 	// records for what this version cannot name.
 	Kind string `json:"kind"`
 	Name string `json:"name"` // orders, orders-3, topic orders, 1
-	// Field is what of it differs, as in a record: "leader epoch". Empty: all of it,
-	// since one image has none.
+	// Field names the differing field as in a record: "leader epoch". It is empty if one image lacks
+	// the whole object.
 	Field string `json:"field,omitempty"`
-	// A and B are what the images have; nil is nothing.
+	// A and B are the values in the two images; nil means absent.
 	A *string `json:"a"`
 	B *string `json:"b"`
 }
 
-// Diff returns in what two images differ, ordered by kind and name. It is empty
-// exactly if SameRecords: where in their logs the images stand is not compared.
+// Diff returns the differences between two images, ordered by kind and name. It is empty exactly if
+// SameRecords is true: log positions are not compared.
 func Diff(a, b *Image) []Difference {
 	left, right := describe(a), describe(b)
 	names := maps.Clone(left)
@@ -45,7 +45,7 @@ func Diff(a, b *Image) []Difference {
 	return out
 }
 
-// thing is what has fields. Its rank orders kinds, its number the partitions of a topic.
+// thing is an object with fields. Its rank orders kinds, its number the partitions of a topic.
 type thing struct {
 	rank   int
 	name   string
@@ -66,7 +66,7 @@ const (
 
 var kinds = [...]string{"cluster", "broker", "topic", "partition", "config", "producer ids", "user", "acl", "quota"}
 
-// fields are a thing's, in the order in which they are shown.
+// fields lists a thing's fields in display order.
 type fields []field
 
 type field struct{ name, value string }
@@ -93,7 +93,7 @@ func (t thing) compare(a, b fields) (out []Difference) {
 	if t.rank == aPartition {
 		d.Name = fmt.Sprintf("%s-%d", t.name, t.number)
 	}
-	whole := t.rank != aConfig // settings are told one by one
+	whole := t.rank != aConfig // settings are reported one by one
 	switch {
 	case whole && a == nil:
 		d.B = new(b.String())
@@ -124,7 +124,7 @@ func union(a, b fields) (names []string) {
 	return names
 }
 
-// describe is an image as things with fields.
+// describe converts an image into things with fields.
 func describe(i *Image) map[thing]fields {
 	out := map[thing]fields{
 		{rank: theCluster}: {
@@ -198,7 +198,7 @@ func endpoints(list ...Endpoint) string {
 	return strings.Join(words, " ")
 }
 
-// String returns the resource as people name it.
+// String returns a human-readable name of the resource.
 func (r ConfigResource) String() string {
 	switch {
 	case r.Type == TopicResource:

@@ -12,7 +12,7 @@ import (
 // stays under half of it.
 const MaxBatchBytes = 1 << 20
 
-// EncodeRecords returns a proposal's payload: records that apply all or none.
+// EncodeRecords returns a proposal's payload: records that apply atomically.
 func EncodeRecords(records []Record) ([]byte, error) {
 	batch := &metadatapb.RecordBatch{Records: make([]*metadatapb.Record, len(records))}
 	for i, rec := range records {
@@ -29,8 +29,7 @@ func EncodeRecords(records []Record) ([]byte, error) {
 	return data, nil
 }
 
-// EncodedSize returns about how many bytes rec adds to an encoded batch: never
-// less than it does.
+// EncodedSize estimates how many bytes rec adds to an encoded batch. It never underestimates.
 func EncodedSize(rec Record) int {
 	r, err := encodeRecord(rec)
 	if err != nil {

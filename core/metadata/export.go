@@ -63,15 +63,13 @@ func complete(ctx context.Context, client consensus.Client, g consensus.GroupID,
 	}
 }
 
-// ErrNotEmpty means that a log that something is to be imported into has
-// metadata already, and other than what is to be imported.
+// ErrNotEmpty is returned when the target log of an import already holds different metadata.
 var ErrNotEmpty = errors.New("the metadata log is not empty")
 
-// Import puts an image, which AheadOfLogs has returned, into the empty log of a
-// group, and returns what is there when this replica has it. Every replica imports
-// the same image; the one that leads proposes it, the others watch, and get the
-// leader's epochs and producer ids. What was imported completely before is left as
-// it is; what was imported in part is refused with ErrNotEmpty.
+// Import writes an image returned by AheadOfLogs into a group's empty log, and returns the result
+// once this replica has applied it. Every replica imports the same image: the leader proposes it,
+// and the others watch and get the leader's epochs and producer ids. A complete earlier import is
+// left unchanged; a partial one fails with ErrNotEmpty.
 func Import(ctx context.Context, client consensus.Client, g consensus.GroupID, img *Image, log *slog.Logger) (*Image, error) {
 	var arrived *Image
 	err := follow(ctx, client, g, log, func(ctx context.Context, l *Loader) (err error) {

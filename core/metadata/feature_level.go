@@ -7,9 +7,9 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// A feature level is what may be in the metadata log. A version of quorate refuses
-// kinds of records, and fields, that it does not know, so a cluster stays at the level
-// that all its nodes support until an operator raises it.
+// A feature level determines what may be written to the metadata log. A version of quorate refuses
+// kinds of records, and fields, that it does not know, so a cluster stays at the level that all its
+// nodes support until an operator raises it.
 //
 // A new kind or field gets an entry in neededLevel and, unless the newest level has not
 // been released yet, a new LatestFeatureLevel.
@@ -18,12 +18,11 @@ const (
 	FirstFeatureLevel int16 = 1
 	// LatestFeatureLevel is the highest level that this version supports.
 	LatestFeatureLevel int16 = 3
-	// UncleanElectionLevel is the level from which on PartitionChangeRecord.Unclean may be set.
+	// UncleanElectionLevel is the first level at which PartitionChangeRecord.Unclean may be set.
 	UncleanElectionLevel int16 = 2
-	// TransactionsLevel is the level from which on brokers write transaction markers for each
-	// other.
+	// TransactionsLevel is the first level at which brokers write transaction markers for each other.
 	TransactionsLevel int16 = 2
-	// ConsumerGroupsLevel is the level from which on a group's partitions may be assigned by its
+	// ConsumerGroupsLevel is the first level at which a group's partitions may be assigned by its
 	// coordinator (KIP-848): older brokers do not know the records of such groups.
 	ConsumerGroupsLevel int16 = 2
 	// SecurityLevel is the first level with SCRAM credentials, ACLs and client quotas.
@@ -35,12 +34,11 @@ const (
 // FeatureName is the name of the feature level in Kafka's protocol.
 const FeatureName = "quorate.version"
 
-// ErrNewer is in the error for records that a newer version of Quorate wrote.
+// ErrNewer is wrapped in the error for records that a newer version of Quorate wrote.
 var ErrNewer = errors.New("start this node with a newer version of quorate")
 
-// neededLevel is the only list of what is not in the first level: by its name in
-// records.proto, each kind of record, which is a field of Record, and each field of a
-// record, with the level that it needs.
+// neededLevel is the only list of additions since the first level. It maps each record kind (a
+// field of Record) and each record field, by its name in records.proto, to the level it requires.
 var neededLevel = map[protoreflect.FullName]int16{
 	"quorate.metadata.v1.Record.feature_level":         2,
 	"quorate.metadata.v1.RegisterBroker.feature_level": 2,

@@ -19,14 +19,13 @@ const NoLeader int32 = -1
 // Image is the cluster's metadata at one index of the metadata log. It is never
 // changed after it was published; readers keep it as long as they like.
 type Image struct {
-	// Index and Term are of the last entry that was applied, void and internal
-	// entries included.
+	// Index and Term identify the last entry that was applied, void and internal entries included.
 	Index, Term uint64
 	// Gate is the envelope state; it belongs to the replicated state.
 	Gate consensus.Gate
 
 	ClusterID string
-	// FeatureLevel is what may be written to the metadata log.
+	// FeatureLevel determines what may be written to the metadata log.
 	FeatureLevel int16
 
 	brokers map[int32]*Broker
@@ -37,12 +36,12 @@ type Image struct {
 	acls    acl.Set
 	quotas  quota.Table
 
-	// NextProducerID is the first producer id that no broker was given yet.
+	// NextProducerID is the first unallocated producer id.
 	NextProducerID int64
 	// NextBrokerEpoch is the epoch that the next registration gets.
 	NextBrokerEpoch int64
-	// NextReplicaID is the first id that no replica of the metadata log had yet,
-	// as far as brokers have registered; ids are never used again (rule M1).
+	// NextReplicaID is the first unused id for a metadata log replica, as far as registrations show.
+	// Ids are never reused (rule M1).
 	NextReplicaID uint64
 }
 
@@ -57,11 +56,11 @@ type Broker struct {
 	// Fenced brokers lead nothing and are not shown to clients.
 	Fenced               bool
 	InControlledShutdown bool
-	// Replica is the broker's replica of the metadata log, 0 if it was not told. It
-	// names the disk, too: a broker that lost its disk comes back with another one,
-	// and with none of its partitions.
+	// Replica is the broker's replica of the metadata log, or 0 if not reported. It also identifies
+	// the disk: a broker that lost its disk comes back with another one, and with none of its
+	// partitions.
 	Replica uint64
-	// FeatureLevel is the highest that the broker's version supports, 0 if it was not told.
+	// FeatureLevel is the highest level that the broker's version supports, or 0 if not reported.
 	FeatureLevel int16
 }
 
@@ -80,27 +79,27 @@ type Topic struct {
 	Partitions []*Partition
 }
 
-// Partition is who holds a partition, and who leads it.
+// Partition describes a partition's replicas and leader.
 type Partition struct {
 	Replicas, ISR  []int32
 	Leader         int32 // NoLeader if there is none
 	LeaderEpoch    int32 // grows with every change of leader, also to none
 	PartitionEpoch int32 // grows with every change
-	// Adding and Removing are replicas that come and go in the reassignment that is
-	// under way (KIP-455). Both are among Replicas, and empty if there is none.
+	// Adding and Removing are the replicas that the current reassignment adds and removes (KIP-455).
+	// Both are among Replicas, and empty if there is none.
 	Adding, Removing []int32
-	// UncleanEpoch is the leader epoch that the last unclean election began, 0 if there was
-	// none: of records of earlier epochs, committed ones may be gone.
+	// UncleanEpoch is the leader epoch that the last unclean election began, 0 if there was none.
+	// Committed records of earlier epochs may have been lost.
 	UncleanEpoch int32
 }
 
-// ConfigResource is what a configuration belongs to.
+// ConfigResource identifies the owner of a configuration.
 type ConfigResource struct {
 	Type ResourceType
 	Name string // of the topic; the broker's id, or "" for all brokers
 }
 
-// ResourceOf returns the resource that a client names: broker 1 whether it says 1 or 01.
+// ResourceOf returns the resource that a client names, normalised: 1 and 01 are the same broker.
 func ResourceOf(kind ResourceType, name string) ConfigResource {
 	if id, err := strconv.ParseInt(name, 10, 32); err == nil && kind == BrokerResource {
 		name = strconv.Itoa(int(id))
@@ -168,9 +167,8 @@ func (i *Image) Partition(id UUID, partition int32) *Partition {
 	return t.Partitions[partition]
 }
 
-// LeaderFor returns who leads a partition and in which epoch; ok is false if
-// there is no such partition. It is what a produce or fetch to the wrong broker
-// is answered from.
+// LeaderFor returns a partition's leader and leader epoch; ok is false if there is no such
+// partition. It is used to answer a produce or fetch sent to the wrong broker.
 func (i *Image) LeaderFor(topic string, partition int32) (leader, epoch int32, ok bool) {
 	t, found := i.names[topic]
 	if !found || partition < 0 || int(partition) >= len(t.Partitions) {

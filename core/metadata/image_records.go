@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/core/quota"
 )
 
-// firstBrokerEpoch is the epoch of a cluster's first registration. Kafka's
-// protocol means "unknown" by -1, and some clients mean it by 0.
+// firstBrokerEpoch is the epoch of a cluster's first registration. Kafka's protocol uses -1 for
+// "unknown", and some clients use 0.
 const firstBrokerEpoch = 1
 
 // Empty returns the image of an empty log.

@@ -26,13 +26,13 @@ func DefaultLoaderConfig() LoaderConfig {
 	return LoaderConfig{RetryPause: 100 * time.Millisecond}
 }
 
-// Loader follows the metadata log: it installs the newest snapshot, replays
-// every entry behind it and publishes the images. Nothing of it is on the
-// broker's disk; a restart begins with the backend's snapshot again.
+// Loader follows the metadata log: it installs the newest snapshot, replays every entry after it
+// and publishes the images. It stores nothing on the broker's disk; a restart begins with the
+// backend's snapshot again.
 //
-// One goroutine, in Run, owns the state. Current is an atomic load. AwaitIndex,
-// Changed and Resolve speak of images that every publisher has seen already.
-// All methods but OnImage may be called concurrently.
+// One goroutine, in Run, owns the state. Current is an atomic load. AwaitIndex, Changed and Resolve
+// refer to images that every publisher has seen already. All methods but OnImage may be called
+// concurrently.
 type Loader struct {
 	client     consensus.Client
 	group      consensus.GroupID
@@ -69,9 +69,9 @@ func NewLoader(client consensus.Client, group consensus.GroupID, cfg LoaderConfi
 	return l
 }
 
-// OnImage adds a publisher, before Run. Publishers are called in the order in
-// which they were added, from the loader's goroutine, with the image before and
-// the new one. They must not wait for a later image.
+// OnImage adds a publisher, before Run. Publishers are called in the order in which they were
+// added, from the loader's goroutine, with the previous and the new image. They must not wait for a
+// later image.
 func (l *Loader) OnImage(name string, f func(old, new *Image)) {
 	l.publishers = append(l.publishers, publisher{name, f})
 }
@@ -107,9 +107,9 @@ func (l *Loader) AwaitIndex(ctx context.Context, index uint64) error {
 	}
 }
 
-// Run follows the log until ctx ends, and then returns nil. Any other return is
-// final: the log does not make sense, or the backend failed for good. The broker
-// must stop then, because its metadata would go stale without a sign.
+// Run follows the log until ctx ends, and then returns nil. Any other return is final: the log is
+// inconsistent, or the backend failed permanently. The broker must stop then, because its metadata
+// would silently go stale.
 func (l *Loader) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return l.follow(ctx) })
@@ -132,7 +132,7 @@ func (l *Loader) follow(ctx context.Context) error {
 	}
 }
 
-// endOf returns nil if ctx ended, whatever came of that.
+// endOf returns nil if ctx ended, whatever error that caused.
 func endOf(ctx context.Context, err error) error {
 	select {
 	case <-ctx.Done():
@@ -142,8 +142,8 @@ func endOf(ctx context.Context, err error) error {
 	}
 }
 
-// apply replays a batch of entries and publishes what comes of it. A batch is
-// one image; the terms that end within it are judged entry by entry.
+// apply replays a batch of entries and publishes the result. A batch is one image; the terms that
+// end within it are judged entry by entry.
 func (l *Loader) apply(b consensus.Batch) error {
 	if len(b.Entries) == 0 {
 		return nil
@@ -180,8 +180,8 @@ func (d *Delta) applyEntry(gate *consensus.Gate, e consensus.Entry) error {
 	return d.ReplayAll(records)
 }
 
-// publish makes img the current image, tells the publishers, and then whoever
-// waits. judge is called with the lock held, together with the change.
+// publish makes img the current image, then notifies the publishers and finally the waiters. judge
+// is called with the lock held, together with the change.
 func (l *Loader) publish(old, img *Image, judge func()) {
 	l.current.Store(img)
 	for _, p := range l.publishers {

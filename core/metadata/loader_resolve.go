@@ -8,16 +8,16 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// ErrForgotten means that a proposal can not be judged any more: this replica
-// got the entries of its term as part of a snapshot, or very many terms ago.
+// ErrForgotten means that a proposal's outcome can no longer be determined: this replica got the
+// entries of its term as part of a snapshot, or very many terms ago.
 var ErrForgotten = errors.New("the proposal's term was passed without being watched")
 
-// maxEndedTerms bounds what is remembered of terms that are over. A proposer
-// resolves a proposal within a term or two.
+// maxEndedTerms bounds the history of past terms. A proposer resolves a proposal within a term or
+// two.
 const maxEndedTerms = 1024
 
-// endedTerms is how far the sequences of past terms got, ascending by term. It
-// is what outlives the gate, which knows its own term only.
+// endedTerms records the last sequence of past terms, in ascending order of term. The gate itself
+// knows only its current term.
 type endedTerms struct {
 	floor uint64 // terms below were not watched
 	gates []consensus.Gate
@@ -31,12 +31,12 @@ func (t *endedTerms) add(gates []consensus.Gate) {
 	}
 }
 
-// restart forgets all: the state jumped to a gate.
+// restart clears the history after the state has jumped to a new gate.
 func (t *endedTerms) restart(at consensus.Gate) {
 	*t = endedTerms{floor: at.Term}
 }
 
-// judge tells what became of a proposal, given the gate that was reached.
+// judge returns the outcome of a proposal, given the gate that was reached.
 func (t *endedTerms) judge(at consensus.Gate, term, sequence uint64) (consensus.Outcome, error) {
 	if term >= at.Term {
 		return at.Resolve(term, sequence), nil
@@ -52,10 +52,9 @@ func (t *endedTerms) judge(at consensus.Gate, term, sequence uint64) (consensus.
 	return consensus.Rejected, nil
 }
 
-// Resolve waits until the proposal (term, sequence) is decided on the log and
-// says how: Committed, with an index at or behind the proposal's that is
-// published, or Rejected: an entry of a later term came first, so it never will
-// be. It is Unknown with an error: ctx's, or ErrForgotten.
+// Resolve waits until the proposal (term, sequence) is decided on the log and returns the outcome:
+// Committed, with a published index at or after the proposal's, or Rejected if an entry of a later
+// term came first, so it can never commit. Unknown comes with ctx's error or ErrForgotten.
 //
 // Every entry is watched on its own: one batch may hold the proposal, the end of
 // its term, and another term's entry with the same sequence.

@@ -22,8 +22,8 @@ func (l *Loader) install(ctx context.Context) error {
 			l.publish(l.Current(), img, func() { l.ended.restart(img.Gate) })
 			return nil
 		case err == nil:
-			// Nothing newer: the backend compacted past us and has yet to show
-			// the snapshot that it did it for.
+			// Nothing newer: the backend compacted past us and has yet to expose the corresponding
+			// snapshot.
 			l.log.Warn("metadata log is compacted but its snapshot is old", "index", img.Index)
 			return pause(ctx, l.cfg.RetryPause)
 		case errors.Is(err, consensus.ErrUnavailable), errors.Is(err, consensus.ErrTimeout):
@@ -62,9 +62,8 @@ func readSnapshotAs(meta consensus.SnapshotMeta, r io.Reader) (*Image, error) {
 	return img, nil
 }
 
-// saveSnapshots saves the newest image whenever the backend wants a snapshot
-// that it covers: one at a time, from an image that nobody changes, while the
-// log goes on.
+// saveSnapshots saves the newest image whenever the backend wants a snapshot that it covers: one at
+// a time, from an immutable image, while the log advances.
 func (l *Loader) saveSnapshots(ctx context.Context) error {
 	saved := uint64(0)
 	for ctx.Err() == nil {
@@ -86,8 +85,8 @@ func (l *Loader) saveSnapshots(ctx context.Context) error {
 	return nil
 }
 
-// trySave saves img and returns the index that is saved now. After a failure it
-// pauses: the backend goes on wanting a snapshot.
+// trySave saves img and returns the index that is saved now. After a failure it pauses, because the
+// backend keeps requesting a snapshot.
 func (l *Loader) trySave(ctx context.Context, img *Image, saved uint64) uint64 {
 	err := l.saveSnapshot(ctx, img)
 	if err == nil {
@@ -103,7 +102,7 @@ func (l *Loader) trySave(ctx context.Context, img *Image, saved uint64) uint64 {
 	return saved
 }
 
-// saveSnapshot streams img to the backend. A newer one there is as good.
+// saveSnapshot streams img to the backend. It also succeeds if the backend has a newer snapshot.
 func (l *Loader) saveSnapshot(ctx context.Context, img *Image) error {
 	var writer sync.WaitGroup
 	defer writer.Wait()

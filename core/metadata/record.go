@@ -7,16 +7,16 @@ import (
 	"github.com/quorate/quorate/core/quota"
 )
 
-// Record is one change of the metadata, as it is decided, committed and
-// replayed. The types of this file are all there are. Slices in a record belong
-// to the image after it was replayed and must not be changed.
+// Record is one change of the metadata, as it is decided, committed and replayed. This file defines
+// every record type. Slices in a record belong to the image after it was replayed and must not be
+// changed.
 type Record interface{ isRecord() }
 
 // ClusterRecord names the cluster. It is the first record of a log.
 type ClusterRecord struct{ ID string }
 
-// RegisterBrokerRecord registers a broker's process, over an earlier
-// registration of the same id if there is one.
+// RegisterBrokerRecord registers a broker's process, replacing an earlier registration of the same
+// id if there is one.
 type RegisterBrokerRecord struct {
 	ID          int32
 	Epoch       int64 // at least Image.NextBrokerEpoch
@@ -27,8 +27,8 @@ type RegisterBrokerRecord struct {
 	// Fenced is true and InControlledShutdown false except in snapshots.
 	Fenced               bool
 	InControlledShutdown bool
-	Replica              uint64 // of the metadata log; 0 if it was not told
-	FeatureLevel         int16  // the highest that the broker supports; 0 if it was not told
+	Replica              uint64 // of the metadata log; 0 if not reported
+	FeatureLevel         int16  // the highest that the broker supports; 0 if not reported
 }
 
 // BrokerChangeRecord changes a registration. Nil fields stay as they are.
@@ -49,14 +49,14 @@ type UnregisterBrokerRecord struct {
 // where the newest registration may be gone.
 type BrokerEpochRecord struct{ Next int64 }
 
-// ReplicaIDRecord gives the ids of replicas of the metadata log from
-// Image.NextReplicaID up to its own to somebody who joins.
+// ReplicaIDRecord reserves metadata log replica ids for a joining node, from Image.NextReplicaID up
+// to the record's value.
 type ReplicaIDRecord struct{ Next uint64 }
 
 // FeatureLevelRecord raises the feature level.
 type FeatureLevelRecord struct{ Level int16 }
 
-// TopicRecord creates a topic without partitions. Name and ID are unused.
+// TopicRecord creates a topic without partitions. Name and ID must not be in use.
 type TopicRecord struct {
 	Name string
 	ID   UUID
@@ -75,8 +75,8 @@ type PartitionRecord struct {
 	UncleanEpoch     int32 // zero except in snapshots
 }
 
-// PartitionChangeRecord changes a partition: its partition epoch grows, and its
-// leader epoch if the leader is another. Nil and empty fields stay as they are.
+// PartitionChangeRecord changes a partition: its partition epoch grows, and its leader epoch if the
+// leader changes. Nil and empty fields stay as they are.
 type PartitionChangeRecord struct {
 	TopicID       UUID
 	Partition     int32
@@ -88,7 +88,7 @@ type PartitionChangeRecord struct {
 	Unclean bool
 }
 
-// Reassignment is what a reassignment of a partition still has to do.
+// Reassignment is the remaining work of a partition reassignment.
 type Reassignment struct{ Adding, Removing []int32 }
 
 // RemoveTopicRecord removes a topic with its partitions and configuration.
@@ -101,7 +101,8 @@ type ConfigRecord struct {
 	Value    *string
 }
 
-// ProducerIDsRecord gives the ids from Image.NextProducerID up to its own to a broker.
+// ProducerIDsRecord allocates the ids from Image.NextProducerID up to the record's value to a
+// broker.
 type ProducerIDsRecord struct {
 	BrokerID       int32 // -1 in snapshots
 	BrokerEpoch    int64

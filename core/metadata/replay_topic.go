@@ -74,7 +74,7 @@ func (d *Delta) replayPartitionChange(rec PartitionChangeRecord) error {
 	return nil
 }
 
-// check holds a partition to what every reader relies on.
+// check verifies the partition invariants that every reader relies on.
 func (p *Partition) check() error {
 	if len(p.Replicas) == 0 || len(p.ISR) == 0 {
 		return fmt.Errorf("%d replicas, %d of them in sync", len(p.Replicas), len(p.ISR))

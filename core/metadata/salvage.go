@@ -7,10 +7,9 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// Salvage returns the image that a replica's remains give: its newest snapshot and
-// every entry behind it, whether it is known to be committed or not. What the lost
-// majority had acknowledged and this replica has is in it, which leaving out the
-// undecided entries would not guarantee.
+// Salvage builds an image from a surviving replica: its newest snapshot and every later entry,
+// whether known to be committed or not. The image thus holds every entry on this replica that the
+// lost majority acknowledged, which skipping undecided entries would not guarantee.
 func Salvage(r consensus.Remains) (*Image, error) {
 	img, err := salvageSnapshot(r)
 	if err != nil {

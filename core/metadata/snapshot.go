@@ -23,11 +23,11 @@ const SnapshotFormat = "quorate.metadata.v1"
 //	{ length (4) | encoded records } …
 //	0 (4)
 //
-// in big endian, without anything behind. The magic's last byte is the version.
+// in big endian, with no trailing data. The magic's last byte is the version.
 const (
 	snapshotMagic      = "QUOMETA\x01"
 	snapshotHeader     = len(snapshotMagic) + 4*8
-	snapshotChunkBytes = 256 << 10 // aim of the writer; MaxBatchBytes binds the reader
+	snapshotChunkBytes = 256 << 10 // the writer's target; MaxBatchBytes limits the reader
 )
 
 // WriteSnapshot writes the image. It holds one chunk in memory at a time.
@@ -72,8 +72,7 @@ func (i *Image) chunks() iter.Seq[[]Record] {
 	}
 }
 
-// SameRecords reports whether two images hold the same metadata, wherever in
-// their logs they stand.
+// SameRecords reports whether two images hold the same metadata, regardless of log position.
 func (i *Image) SameRecords(other *Image) bool {
 	a, b := i.Records(), other.Records()
 	return len(a) == len(b) && reflect.DeepEqual(a, b)
@@ -141,7 +140,7 @@ func readChunk(r io.Reader) ([]Record, error) {
 	if n > MaxBatchBytes {
 		return nil, fmt.Errorf("chunk of %d bytes, the limit is %d", n, MaxBatchBytes)
 	}
-	var data bytes.Buffer // grows with what is there, not with what the length claims
+	var data bytes.Buffer // grows with the data read, not with the declared length
 	if _, err := io.CopyN(&data, r, int64(n)); err != nil {
 		return nil, fmt.Errorf("chunk of %d bytes: %w", n, err)
 	}

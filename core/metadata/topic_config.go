@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/core/settings"
 )
 
-// TopicConfig is a topic's configuration as of one image: what was set on the topic, else
-// what the broker's configuration has for it, else the default of package settings.
+// TopicConfig is a topic's configuration as of one image. In order of precedence: the topic's
+// overrides, the broker's configuration, and the defaults of package settings.
 type TopicConfig struct {
 	topic  map[string]string
 	broker BrokerConfig
@@ -39,8 +39,8 @@ func (c TopicConfig) Value(name string) (value string, source ConfigSource, ok b
 	return def.Default, SourceDefault, true
 }
 
-// Synonyms returns every place that has a value for the setting, the one that
-// counts first. Values are as they were set there: hours in log.retention.hours.
+// Synonyms returns every place that has a value for the setting, in order of precedence. Values
+// keep their original unit: hours in log.retention.hours.
 func (c TopicConfig) Synonyms(name string) (all []ConfigSynonym) {
 	def, ok := settings.Topic(name)
 	if !ok {
@@ -64,7 +64,7 @@ func (c TopicConfig) Synonyms(name string) (all []ConfigSynonym) {
 	return all
 }
 
-// places yields the values that are set for a setting of topics, the one that counts first.
+// places yields the values that are set for a topic setting, in order of precedence.
 func (c TopicConfig) places(def settings.Setting) iter.Seq[ConfigSynonym] {
 	return func(yield func(ConfigSynonym) bool) {
 		if v, ok := c.topic[def.Name]; ok && !yield(ConfigSynonym{def.Name, v, SourceTopic}) {
@@ -81,8 +81,8 @@ func (c TopicConfig) places(def settings.Setting) iter.Seq[ConfigSynonym] {
 	}
 }
 
-// long returns a number of the table. Values were validated when they were set;
-// one that is no number all the same counts as not set.
+// long returns an integer setting. Values are validated when set; one that still fails to parse
+// counts as unset.
 func (c TopicConfig) long(name string) int64 {
 	def, _ := settings.Topic(name)
 	for s := range c.places(def) {
@@ -106,12 +106,12 @@ func (c TopicConfig) MinISR() int { return max(1, int(c.long("min.insync.replica
 // maxBatchBytes is the largest batch that a log holds, whatever is set.
 const maxBatchBytes = 100 << 20
 
-// MaxMessageBytes bounds a record batch; at least 1, which no batch has.
+// MaxMessageBytes bounds a record batch. It is at least 1, a limit that no batch meets.
 func (c TopicConfig) MaxMessageBytes() int {
 	return min(max(1, int(c.long("max.message.bytes"))), maxBatchBytes)
 }
 
-// RetentionMillis is how long records are kept; -1 means for ever.
+// RetentionMillis is how long records are kept; -1 means indefinitely.
 func (c TopicConfig) RetentionMillis() int64 { return c.long("retention.ms") }
 
 // RetentionBytes is how large a partition grows; -1 means without limit.
@@ -131,7 +131,7 @@ func (c TopicConfig) SegmentMillis() int64 { return c.long("segment.ms") }
 // IndexIntervalBytes is the distance between entries of a segment's index, at least 1.
 func (c TopicConfig) IndexIntervalBytes() int { return max(1, int(c.long("index.interval.bytes"))) }
 
-// SegmentJitterMillis is by how much at most SegmentMillis is shortened.
+// SegmentJitterMillis is the maximum by which SegmentMillis is shortened.
 func (c TopicConfig) SegmentJitterMillis() int64 { return c.long("segment.jitter.ms") }
 
 // SegmentIndexBytes is the size of an index at which a segment is rolled.
@@ -140,7 +140,7 @@ func (c TopicConfig) SegmentIndexBytes() int { return int(c.long("segment.index.
 // DeleteRetentionMillis is how long compaction keeps tombstones.
 func (c TopicConfig) DeleteRetentionMillis() int64 { return c.long("delete.retention.ms") }
 
-// MinCompactionLagMillis is how long a record stays uncompacted at least.
+// MinCompactionLagMillis is the minimum time that a record stays uncompacted.
 func (c TopicConfig) MinCompactionLagMillis() int64 { return c.long("min.compaction.lag.ms") }
 
 // MaxCompactionLagMillis is the age at which a record is due to be compacted.
@@ -149,7 +149,7 @@ func (c TopicConfig) MaxCompactionLagMillis() int64 { return c.long("max.compact
 // DurabilitySync says when an append may be acknowledged: always, interval or os.
 func (c TopicConfig) DurabilitySync() string { return c.text("durability.sync") }
 
-// FlushMessages is after how many records the log is synced.
+// FlushMessages is the number of records after which the log is synced.
 func (c TopicConfig) FlushMessages() int64 { return c.long("flush.messages") }
 
 // FlushMillis is the age in milliseconds at which records are synced.
@@ -163,17 +163,17 @@ func (c TopicConfig) TimestampBeforeMaxMillis() int64 {
 // TimestampAfterMaxMillis is how far in the future a record's time may be.
 func (c TopicConfig) TimestampAfterMaxMillis() int64 { return c.long("message.timestamp.after.max.ms") }
 
-// Compacts tells whether the log keeps the last record of every key.
+// Compacts reports whether the log keeps the last record of every key.
 func (c TopicConfig) Compacts() bool { return slices.Contains(c.list("cleanup.policy"), "compact") }
 
-// Deletes tells whether old segments are deleted.
+// Deletes reports whether old segments are deleted.
 func (c TopicConfig) Deletes() bool { return slices.Contains(c.list("cleanup.policy"), "delete") }
 
-// LogAppendTime tells whether records get the broker's time.
+// LogAppendTime reports whether records get the broker's time.
 func (c TopicConfig) LogAppendTime() bool { return c.text("message.timestamp.type") == "LogAppendTime" }
 
-// UncleanLeaderElection tells whether a replica outside the ISR may lead if no
-// other can, at the price of records.
+// UncleanLeaderElection reports whether a replica outside the ISR may lead if no other can, at the
+// risk of losing records.
 func (c TopicConfig) UncleanLeaderElection() bool {
 	return c.text("unclean.leader.election.enable") == "true"
 }

@@ -10,7 +10,7 @@ import (
 // is the name of a directory.
 const maxTopicName = 249
 
-// ValidateTopicName tells why a topic can not have this name, in Kafka's words.
+// ValidateTopicName returns an error, in Kafka's wording, if a topic name is invalid.
 func ValidateTopicName(name string) error {
 	switch {
 	case name == "":
@@ -32,8 +32,7 @@ func legalInTopicName(r rune) bool {
 	return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '.' || r == '_' || r == '-'
 }
 
-// TopicNamesCollide tells whether two names are one in metric names, where '.'
-// becomes '_'.
+// TopicNamesCollide reports whether two names are identical in metric names, where '.' becomes '_'.
 func TopicNamesCollide(a, b string) bool {
 	return strings.ReplaceAll(a, ".", "_") == strings.ReplaceAll(b, ".", "_")
 }
