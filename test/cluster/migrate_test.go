@@ -67,7 +67,7 @@ func setOnBrokers(ctx context.Context, t *testing.T, c *lab.Cluster) {
 	for _, x := range []struct {
 		name, value string
 		brokers     []int32
-	}{{"log.cleaner.threads", "2", []int32{2}}, {"max.connections", "900", nil}} {
+	}{{"log.cleaner.threads", "2", []int32{3}}, {"max.connections", "900", nil}} {
 		altered, err := adm.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: x.name, Value: &x.value}}, x.brokers...)
 		must(t, err)
 		for _, a := range altered {
@@ -90,7 +90,7 @@ func move(ctx context.Context, t *testing.T, c *lab.Cluster, to, older string) {
 	refusesOlder(ctx, t, c, c.Node(1), older)
 	dryRun(ctx, t, c.Node(1), file(c.Node(1)), "would import into "+to+": ")
 	onEveryNode(ctx, t, c, func(n *lab.Node) []string { return []string{"import", "--file", file(n)} })
-	dryRun(ctx, t, c.Node(1), file(c.Node(1)), "node 1 is on "+to+" already")
+	dryRun(ctx, t, c.Node(1), file(c.Node(1)), "node 1 already uses "+to)
 	again := func(n *lab.Node) string { return file(n) + "-again" }
 	onEveryNode(ctx, t, c, func(n *lab.Node) []string { return []string{"export", "--file", again(n)} })
 	for _, n := range c.Nodes() {
@@ -188,7 +188,7 @@ func whatClientsSee(ctx context.Context, t *testing.T, bootstrap ...string) map[
 			}
 		}
 	}
-	brokers, err := adm.DescribeBrokerConfigs(ctx, 2)
+	brokers, err := adm.DescribeBrokerConfigs(ctx, 3)
 	must(t, err)
 	for _, r := range brokers {
 		for _, setting := range r.Configs {
@@ -198,7 +198,7 @@ func whatClientsSee(ctx context.Context, t *testing.T, bootstrap ...string) map[
 		}
 	}
 	if len(out) != 4 {
-		t.Errorf("broker 2 does not show its settings: %v", out)
+		t.Errorf("broker 3 does not show its settings: %v", out)
 	}
 	ends, err := adm.ListEndOffsets(ctx, "moved")
 	must(t, err)

@@ -54,7 +54,7 @@ func TestRecoverFromLostMajority(t *testing.T) {
 			refusesToGuess(ctx, t, survivor)
 			looksAtOthers(ctx, t, c, survivor)
 			recovered := recoverNode(ctx, t, survivor, "yes\nlab\n")
-			for _, want := range append(absent, "What may be lost", "Taken from node 3", "lost (1,2)", "recovered: cluster lab") {
+			for _, want := range append(absent, "What may be lost", "Taken from node 3", "lost nodes (1,2)", "recovered: cluster lab") {
 				if !strings.Contains(recovered, want) {
 					t.Errorf("recover does not tell of %q:\n%s", want, recovered)
 				}
@@ -206,7 +206,7 @@ func looksAtOthers(ctx context.Context, t *testing.T, c *lab.Cluster, n *lab.Nod
 	other := filepath.Join(c.Dir, "node-1-as-it-was")
 	out, errs, code, err := runRecover(ctx, n, "", "--dry-run", "--survivor", other)
 	must(t, err)
-	if code != 0 || !strings.Contains(out, other) || !strings.Contains(out, n.DataDir()) || !strings.Contains(out, "lost (2)") {
+	if code != 0 || !strings.Contains(out, other) || !strings.Contains(out, n.DataDir()) || !strings.Contains(out, "lost nodes (2)") {
 		t.Errorf("with another survivor: exit code %d\n%s%s", code, out, errs)
 	}
 	for dir, want := range map[string]string{
