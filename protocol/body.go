@@ -13,18 +13,18 @@ import (
 // topic names have 249 at most.
 const maxName = 4 << 10
 
-// timeSlice is how many bytes of a request are decoded at a stretch as they arrive: a
-// flood of tiny elements, which take much longer than their bytes, must not make others
-// wait for ten milliseconds.
+// timeSlice is how many bytes of a request are decoded before yielding the CPU. Tiny elements are
+// slow to decode for their size, and a flood of them must not delay other requests for ten
+// milliseconds.
 const timeSlice = 16 << 10
 
-// body reads a request from its first byte to its last, out of memory or as it
-// arrives. After the first thing that is not there it has failed and reads zeros.
+// body reads a request sequentially, from memory or as it arrives. After the first short read it
+// has failed and returns zeros.
 type body struct {
-	src  []byte        // what is here
-	in   *bufio.Reader // what is to come; nil: nothing
+	src  []byte        // bytes in memory
+	in   *bufio.Reader // the rest of the stream, or nil
 	left int           // bytes that are still to come from in
-	// stretch is how many bytes were taken since others got the CPU.
+	// stretch is the number of bytes read since the last yield.
 	stretch int
 	err     error
 }
@@ -36,7 +36,7 @@ func (b *body) fail(err error) {
 	b.src, b.left = nil, 0
 }
 
-// refuse fails because of what the bytes say.
+// refuse fails the body because its content is invalid.
 func (b *body) refuse(err error) { b.fail(fmt.Errorf("%w: %w", ErrMalformed, err)) }
 
 // rest is how many bytes of the request were not read yet.
@@ -68,7 +68,7 @@ func (b *body) take(n int) []byte {
 		b.fail(midFrame(err))
 		return nil
 	}
-	_, _ = b.in.Discard(n) // what was peeked is there
+	_, _ = b.in.Discard(n) // cannot fail after Peek
 	return taken
 }
 
@@ -156,7 +156,7 @@ func (b *body) length(flexible bool) int {
 	return int(b.int32())
 }
 
-// count reads the length of an array whose elements take at least so many bytes each.
+// count reads the length of an array whose elements have the given minimum size in bytes.
 func (b *body) count(flexible bool, least int) int {
 	n := b.length(flexible)
 	if n > b.rest()/least {

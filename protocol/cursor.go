@@ -2,8 +2,8 @@ package protocol
 
 import "encoding/binary"
 
-// cursor reads Kafka's primitive types off a byte slice. After the first thing that
-// is not there it is bad and reads zeros. It never allocates.
+// cursor reads Kafka's primitive types off a byte slice. After the first short read it is marked
+// bad and returns zeros. It never allocates.
 type cursor struct {
 	src []byte
 	bad bool
@@ -68,7 +68,7 @@ func (c *cursor) uvarint() uint32 {
 	return uint32(v)
 }
 
-// length reads the length of a string, -1 for null.
+// stringLength reads the length of a string, -1 for null.
 func (c *cursor) stringLength(flexible bool) int {
 	if flexible {
 		return int(c.uvarint()) - 1
@@ -84,8 +84,8 @@ func (c *cursor) length(flexible bool) int {
 	return int(c.int32())
 }
 
-// maxTags is how many tagged fields one struct may have (KIP-482). Kafka's own have a few;
-// half a million of them in one request would only be work.
+// maxTags is how many tagged fields one struct may have (KIP-482). Kafka's own have a few; half a
+// million of them in one request would only waste CPU.
 const maxTags = 1000
 
 // tagCount reads the count of a tag section. Each tag needs two bytes at least.

@@ -6,9 +6,9 @@ import "encoding/binary"
 // reserved ids have zeros there.
 var directoryMark = [8]byte{'q', 'u', 'o', 'r', 'a', 't', 'e', 1}
 
-// DirectoryID is what Kafka's protocol calls the disk of a replica of the metadata
-// log (KIP-853). Kafka draws it at random; here it is the replica's id, which is
-// never used again either.
+// DirectoryID returns the id that Kafka's protocol uses for the disk of a replica of the metadata
+// log (KIP-853). Kafka draws it at random; here it is the replica's id, which is never reused
+// either.
 func DirectoryID(replica uint64) [16]byte {
 	var id [16]byte
 	copy(id[:], directoryMark[:])

@@ -2,7 +2,7 @@ package protocol
 
 import "encoding/binary"
 
-// Endpoint is where a leader is reached.
+// Endpoint is a leader's address.
 type Endpoint struct {
 	ID   int32
 	Host string
@@ -57,8 +57,7 @@ func (e *encoder) noTags() {
 	}
 }
 
-// brokers appends the tags of a response: where the leaders are that it names
-// (KIP-951).
+// brokers appends the tags of a response: the endpoints of the leaders that it names (KIP-951).
 func (e *encoder) brokers(brokers []Endpoint) {
 	if len(brokers) == 0 {
 		e.noTags()

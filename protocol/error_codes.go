@@ -1,6 +1,6 @@
 package protocol
 
-// ErrorCode is a Kafka error code as it stands on the wire.
+// ErrorCode is a Kafka error code as it appears on the wire.
 type ErrorCode int16
 
 // Kafka's error codes, by the names in its protocol documentation.

@@ -16,7 +16,8 @@ type Error struct {
 	Message string
 }
 
-// Errorf returns an Error. A %w verb is not unwrapped: what a client may see ends here.
+// Errorf returns an Error. A %w verb is not unwrapped, so that the cause stays hidden behind the
+// client-visible error.
 func Errorf(code ErrorCode, format string, args ...any) *Error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
 }

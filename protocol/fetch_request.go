@@ -5,8 +5,8 @@ import (
 	"unsafe"
 )
 
-// FetchRequest is a Fetch request, version 4 to 18. What a version does not have
-// holds what means "unknown" in later ones.
+// FetchRequest is a Fetch request, version 4 to 18. Fields that a version lacks hold the value that
+// means "unknown" in later versions.
 type FetchRequest struct {
 	Version      int16
 	ReplicaID    int32 // -1: a consumer
@@ -20,10 +20,10 @@ type FetchRequest struct {
 	Forgotten               []ForgottenTopic
 	Rack                    string
 
-	memory, limit int // bytes of the lists so far, and that they may have
+	memory, limit int // bytes used by the lists so far, and their limit
 }
 
-// Memory is what the request takes, in bytes.
+// Memory returns the request's size in memory, in bytes.
 func (r *FetchRequest) Memory() int { return int(unsafe.Sizeof(*r)) + r.memory }
 
 // FetchTopic is one topic of a FetchRequest: by name up to v12, then by id.
@@ -39,24 +39,23 @@ type FetchPartition struct {
 	CurrentLeaderEpoch int32 // -1: unknown
 	LastFetchedEpoch   int32 // -1: unknown
 	MaxBytes           int32
-	// PartitionEpoch is the latest one that a follower that is a broker of Quorate had
-	// applied when it was at Offset; -1: it did not say.
+	// PartitionEpoch is the latest partition epoch that a Quorate follower had applied when it was at
+	// Offset, or -1 if not sent.
 	PartitionEpoch   int32
 	Offset, LogStart int64
-	// DurableEnd is the end of what such a follower has on stable storage, at most
-	// Offset; -1: it did not say.
+	// DurableEnd is the end of what such a follower has on stable storage, at most Offset, or -1 if
+	// not sent.
 	DurableEnd int64
-	// KnownMark is the high watermark that such a follower was told last; -1: none, or
-	// it did not say.
+	// KnownMark is the high watermark that such a follower last received, or -1 if there is none or
+	// it was not sent.
 	KnownMark int64
 }
 
 // FollowerTag is the tag of a partition's DurableEnd and KnownMark, an int64 each, and its
-// PartitionEpoch, an int32. Kafka has no such field: brokers of Quorate say it to each
-// other, and nobody else reads it.
+// PartitionEpoch, an int32. Kafka has no such field: only Quorate brokers send and read it.
 const FollowerTag = 10000
 
-// ForgottenTopic is partitions that leave a session.
+// ForgottenTopic lists partitions that leave a session.
 type ForgottenTopic struct {
 	Name       string
 	ID         [16]byte
@@ -71,12 +70,12 @@ func DecodeFetch(version int16, src []byte) (*FetchRequest, error) {
 	return decodeFetch(version, &body{src: src})
 }
 
-// FetchWeight is the memory in bytes that a decoded request of size bytes may take.
-// What honest clients send stays below: every topic that they name has a partition.
+// FetchWeight is the memory in bytes that a decoded request of size bytes may take. Well-behaved
+// clients stay below it: every topic that they name has a partition.
 func FetchWeight(size int) int { return min(5*size, size+maxDecoded) + 256 }
 
-// StreamFetch reads a request of which size bytes are still to come. The result
-// takes at most FetchWeight, or there is none.
+// StreamFetch reads a request of which size bytes are still to come. The result takes at most
+// FetchWeight; a larger request fails.
 func StreamFetch(version int16, in *bufio.Reader, size int) (*FetchRequest, error) {
 	return decodeFetch(version, &body{in: in, left: size})
 }
@@ -109,13 +108,13 @@ func decodeFetch(version int16, b *body) (*FetchRequest, error) {
 		b.tags(r.tag)
 	}
 	if b.err == nil {
-		b.skip(b.rest()) // a longer body is a later client's
+		b.skip(b.rest()) // newer clients may send a longer body
 	}
 	return r, b.error("Fetch", version)
 }
 
-// tag reads what is tagged at the end of the request: the replica, from v15 on. The
-// cluster's id (tag 0) is of no use here.
+// tag reads a tagged field at the end of the request: the replica, from v15 on. The cluster's id
+// (tag 0) is of no use here.
 func (r *FetchRequest) tag(tag uint32, field *body) {
 	if tag == 1 && r.Version >= 15 {
 		r.ReplicaID, r.ReplicaEpoch = field.int32(), field.int64()
@@ -123,7 +122,7 @@ func (r *FetchRequest) tag(tag uint32, field *body) {
 	}
 }
 
-// leastPartition is the fewest bytes that a partition takes in a version.
+// leastPartition is the minimum encoded size of a partition in a version.
 func leastPartition(version int16) int {
 	least := 16
 	if version >= 5 {
@@ -138,8 +137,8 @@ func leastPartition(version int16) int {
 	return least
 }
 
-// list reads the length of a list whose elements take at least so many bytes there
-// and exactly so many in memory.
+// list reads the length of a list whose elements have the given minimum size on the wire and exact
+// size in memory.
 func list[T any](r *FetchRequest, b *body, flexible bool, least int) []T {
 	n := b.count(flexible, least)
 	if n == 0 {

@@ -7,8 +7,8 @@ import (
 	"math"
 )
 
-// Records are the record batches of one partition in a response: bytes in memory,
-// or a part of a file. Whoever has them calls Release once.
+// Records are the record batches of one partition in a response: bytes in memory, or a part of a
+// file. Their owner calls Release once.
 type Records interface {
 	Size() int
 	// ReadAt reads from position at of the records, not of the file.
@@ -56,11 +56,11 @@ type FetchedPartition struct {
 	Partition                           int32
 	ErrorCode                           int16
 	HighWatermark, LastStable, LogStart int64
-	// DivergingEpoch and DivergingEnd are -1, or where the follower's log leaves the
-	// leader's (KIP-595).
+	// DivergingEpoch and DivergingEnd are -1, or where the follower's log diverges from the leader's
+	// (KIP-595).
 	DivergingEpoch int32
 	DivergingEnd   int64
-	// Leader and LeaderEpoch are -1, or whom to ask instead (KIP-951).
+	// Leader and LeaderEpoch are -1, or the leader to ask instead (KIP-951).
 	Leader, LeaderEpoch int32
 	// Aborted is nil for readers of uncommitted records.
 	Aborted []AbortedTransaction
@@ -69,8 +69,8 @@ type FetchedPartition struct {
 	ReadFrom *int32
 }
 
-// AbortedTransaction is a transaction whose records a reader of committed ones skips:
-// those of the producer from First on, up to its next marker.
+// AbortedTransaction is a transaction whose records a read_committed consumer skips: those of the
+// producer from First on, up to its next marker.
 type AbortedTransaction struct{ ProducerID, First int64 }
 
 // NewFetchedPartition returns an answer without records and offsets.
@@ -88,7 +88,7 @@ func (*FetchResponse) Key() int16 { return 1 }
 // SetVersion sets the version to encode.
 func (r *FetchResponse) SetVersion(version int16) { r.Version = version }
 
-// IsFlexible tells if the version has tagged fields.
+// IsFlexible reports whether the version has tagged fields.
 func (r *FetchResponse) IsFlexible() bool { return r.Version >= flexibleFetch }
 
 // Throttle returns throttle_time_ms, and whether the client pauses by itself (KIP-219).
@@ -99,7 +99,7 @@ func (r *FetchResponse) Throttle() (millis int32, afterwards bool) {
 // SetThrottle sets throttle_time_ms.
 func (r *FetchResponse) SetThrottle(millis int32) { r.ThrottleMillis = millis }
 
-// Release lets go of all records.
+// Release releases all records.
 func (r *FetchResponse) Release() {
 	for i := range r.Topics {
 		for j := range r.Topics[i].Partitions {
@@ -112,7 +112,7 @@ func (r *FetchResponse) Release() {
 	}
 }
 
-// RecordsSize is the bytes of all records.
+// RecordsSize returns the total size of the records in bytes.
 func (r *FetchResponse) RecordsSize() (n int) {
 	for i := range r.Topics {
 		for j := range r.Topics[i].Partitions {
@@ -124,14 +124,14 @@ func (r *FetchResponse) RecordsSize() (n int) {
 	return n
 }
 
-// Insert says that records belong into an encoded response at a position.
+// Insert marks the position in an encoded response at which records belong.
 type Insert struct {
 	At      int
 	Records Records
 }
 
-// AppendFetchResponse appends a whole response, its length first, without the
-// records: where they belong is appended to inserts.
+// AppendFetchResponse appends a whole response, its length first, without the records: their
+// positions are appended to inserts.
 func AppendFetchResponse(dst []byte, inserts []Insert, correlationID int32, r *FetchResponse) ([]byte, []Insert, error) {
 	start := len(dst)
 	dst = append(dst, 0, 0, 0, 0)

@@ -7,15 +7,15 @@ import (
 	"io"
 )
 
-// ErrMalformed is wrapped by every error about bytes that are not the protocol. The
-// stream that they came from has no next frame to look for: it must be closed.
+// ErrMalformed is wrapped by every error about bytes that violate the protocol. The stream cannot
+// be resynchronised and must be closed.
 var ErrMalformed = errors.New("malformed")
 
 // readStep bounds what a frame's announced length alone makes ReadFrame allocate;
 // beyond it the buffer at most doubles what has really arrived.
 const readStep = 64 << 10
 
-// requestPrefix is the part of a request that tells which one it is: key and version.
+// requestPrefix is the part of a request that identifies it: key and version.
 const requestPrefix = 4
 
 // Admit decides whether a frame may be read, from its size and the key and version
@@ -23,9 +23,9 @@ const requestPrefix = 4
 // ReadRequestFrame, which returns it unchanged.
 type Admit func(key, version int16, size int) error
 
-// ReadRequestHead reads what tells a request: its size, without the length itself but
-// with the key and version that it begins with, and those two. The error is io.EOF,
-// bare, if the stream ended between two frames.
+// ReadRequestHead reads a request's size, key and version. The size includes the key and version
+// but not the length prefix. The error is an unwrapped io.EOF if the stream ended between two
+// frames.
 func ReadRequestHead(r io.Reader) (key, version int16, size int, err error) {
 	var head [4 + requestPrefix]byte
 	if _, err := io.ReadFull(r, head[:4]); err != nil {
@@ -45,9 +45,9 @@ func ReadRequestHead(r io.Reader) (key, version int16, size int, err error) {
 
 // ReadRequestFrame reads one request without its length: the header and the body.
 //
-// It asks admit once it has the first four bytes, before it allocates anything for
-// the rest, and allocates in step with what arrives. The error is io.EOF, bare, if
-// the stream ended between two frames.
+// It asks admit once it has the first four bytes, before it allocates anything for the rest, and
+// allocates in step with what arrives. The error is an unwrapped io.EOF if the stream ended between
+// two frames.
 func ReadRequestFrame(r io.Reader, admit Admit) ([]byte, error) {
 	key, version, size, err := ReadRequestHead(r)
 	if err != nil {
@@ -111,7 +111,7 @@ func ReadResponseRest(r io.Reader, correlationID int32, size int, buffer []byte)
 	return frame, nil
 }
 
-// readRest reads a frame of size bytes that begins with what is read already.
+// readRest reads a frame of size bytes that begins with the bytes already read.
 func readRest(r io.Reader, begun []byte, size int) ([]byte, error) {
 	frame := make([]byte, min(size, readStep))
 	read := copy(frame, begun)
@@ -130,7 +130,7 @@ func readRest(r io.Reader, begun []byte, size int) ([]byte, error) {
 	}
 }
 
-// midFrame turns an end of the stream into one that was too early.
+// midFrame turns io.EOF into io.ErrUnexpectedEOF.
 func midFrame(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF

@@ -85,8 +85,7 @@ func (g *guard) walk(s *shape) {
 	}
 }
 
-// array checks that as many elements as announced can be there, before anything is
-// decoded for them.
+// array checks that the announced number of elements can fit, before any is decoded.
 func (g *guard) array(elem *shape) {
 	n := g.length(g.flexible)
 	if n <= 0 || g.bad {

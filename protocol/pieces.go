@@ -1,16 +1,16 @@
 package protocol
 
-// largestPiece is the most elements of a piece.
+// largestPiece is the maximum number of elements in a piece.
 const largestPiece = 256
 
-// Pieces is a list that grows without being copied, so that it takes what was asked for
-// and no more, and pointers to its elements stay valid.
+// Pieces is a list that grows without being copied, so that it uses only the memory requested, and
+// pointers to its elements stay valid.
 type Pieces[T any] struct {
 	full [][]T
 	last []T
 }
 
-// Len is how many elements there are.
+// Len returns the number of elements.
 func (l *Pieces[T]) Len() int {
 	n := len(l.last)
 	for _, piece := range l.full {
@@ -19,8 +19,8 @@ func (l *Pieces[T]) Len() int {
 	return n
 }
 
-// Next is how many elements the next piece is to have if about so many are to come, at
-// least one: zero while there is room.
+// Next returns the capacity of the next piece, at least one, given an estimate of the remaining
+// elements. It returns zero while there is still room.
 func (l *Pieces[T]) Next(toCome int) int {
 	if len(l.last) < cap(l.last) {
 		return 0
@@ -39,7 +39,7 @@ func (l *Pieces[T]) Grow(n int) {
 	l.last = make([]T, 0, n)
 }
 
-// Add appends an element. There is room for it: see Next.
+// Add appends an element. There must be room for it: see Next.
 func (l *Pieces[T]) Add(v T) *T {
 	l.last = append(l.last, v)
 	return &l.last[len(l.last)-1]

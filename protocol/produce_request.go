@@ -9,8 +9,8 @@ import (
 // ProduceRequest is a Produce request that is read partition by partition, so that
 // no more than one of them is in memory. Version 0 to 13.
 //
-// Call Next until io.EOF; between, Records reads what belongs to the partition or
-// nothing does, and it is passed over. Finish passes over what is left.
+// Call Next until io.EOF. Between calls, Records reads the current partition's records; unread
+// records are skipped. Finish skips the rest of the request.
 type ProduceRequest struct {
 	Version       int16
 	TransactionID *string
@@ -19,7 +19,7 @@ type ProduceRequest struct {
 
 	body       body
 	memory     ProduceMemory // nil: the request is in memory
-	given      time.Time     // when the caller got records; zero: it asked for more since
+	given      time.Time     // when the caller last got records; zero once it asks for more
 	part       ProducePartition
 	topics     int // still to come, the current one not counted
 	partitions int // still to come in the current topic
@@ -28,19 +28,18 @@ type ProduceRequest struct {
 	done       bool
 }
 
-// ProduceMemory is the memory of a request that is still arriving. What its methods
-// return as an error ends the request.
+// ProduceMemory manages the memory of a request that is still arriving. An error from any of its
+// methods ends the request.
 type ProduceMemory interface {
-	// Records takes n bytes of records out of the stream that are more than it has
-	// buffered. They are the request's until its next method is called.
+	// Records reads n bytes of records, more than the stream has buffered. They belong to the request
+	// until its next method call.
 	Records(n int) ([]byte, error)
-	// Expect ends a request at once that is going to keep n bytes more than it does, if
-	// none may.
+	// Expect fails a request early if keeping n more bytes would exceed what any request may hold.
 	Expect(n int) error
-	// Keep takes n bytes until the request is answered, and waits for them if it must.
+	// Keep reserves n bytes until the request is answered, and waits for them if it must.
 	Keep(n int) error
-	// Resume is called before the request is read on after its reader was busy with
-	// records for a while: the sender is not to blame for that time.
+	// Resume is called before reading continues after the reader spent a while on records, so that
+	// this time is not charged to the sender.
 	Resume() error
 }
 
@@ -54,7 +53,7 @@ type ProducePartition struct {
 	NewTopic  bool     // the first partition of its entry in the list of topics
 	Partition int32
 	Size      int // of the records, in bytes; -1: null
-	ToCome    int // partitions of the same entry behind this one, if the client is right
+	ToCome    int // partitions left in this topic entry, according to the client
 }
 
 // flexibleProduce is the first version of Produce with tagged fields.
@@ -88,11 +87,11 @@ func (r *ProduceRequest) begin() error {
 	return r.Err()
 }
 
-// Err is why the request cannot be read on, or nil.
+// Err returns the error that stopped reading, or nil.
 func (r *ProduceRequest) Err() error { return r.body.error("Produce", r.Version) }
 
-// Next moves to the next partition. The error is io.EOF, bare, after the last one.
-// The partition is valid until the next call.
+// Next moves to the next partition. The error is an unwrapped io.EOF after the last one. The
+// partition is valid until the next call.
 func (r *ProduceRequest) Next() (*ProducePartition, error) {
 	r.resume()
 	r.endPartition()
@@ -120,7 +119,7 @@ func (r *ProduceRequest) Next() (*ProducePartition, error) {
 	return &r.part, r.Err()
 }
 
-// resume tells the memory if the caller took long for the records that it had.
+// resume notifies the memory if the caller spent a long time on the last records.
 func (r *ProduceRequest) resume() {
 	if !r.given.IsZero() && r.memory != nil && time.Since(r.given) > busy {
 		if err := r.memory.Resume(); err != nil {
@@ -191,9 +190,8 @@ func (r *ProduceRequest) Records() ([]byte, error) {
 	return p, nil
 }
 
-// Keep takes n bytes of memory for what is to be remembered of the request until it is
-// answered. Whoever reads the request calls it before it allocates them, so that many
-// tiny partitions do not take more than there is for all requests.
+// Keep reserves n bytes for state that is kept until the request is answered. Call it before
+// allocating, so that many tiny partitions cannot exceed the memory shared by all requests.
 func (r *ProduceRequest) Keep(n int) error {
 	if r.memory == nil || n == 0 {
 		return r.Err()
@@ -204,8 +202,8 @@ func (r *ProduceRequest) Keep(n int) error {
 	return r.Err()
 }
 
-// Expect says how much Keep is going to be called for, so that a request for which there
-// is never enough ends before anything was done for it.
+// Expect announces how much Keep will reserve, so that a request that can never fit fails before
+// any work is done.
 func (r *ProduceRequest) Expect(n int) error {
 	if r.memory == nil {
 		return r.Err()
@@ -216,11 +214,11 @@ func (r *ProduceRequest) Expect(n int) error {
 	return r.Err()
 }
 
-// Finish passes over what was not read, and tells if the request was whole.
+// Finish skips the unread part and checks that the request was complete.
 func (r *ProduceRequest) Finish() error {
 	for {
 		if _, err := r.Next(); err == io.EOF { //nolint:errorlint // bare, by contract
-			r.body.skip(r.body.rest()) // a longer body is a later client's
+			r.body.skip(r.body.rest()) // newer clients may send a longer body
 			return r.Err()
 		} else if err != nil {
 			return err

@@ -1,6 +1,6 @@
 package protocol
 
-// ProduceResponse is a Produce response, version 0 to 12. It takes little for each
+// ProduceResponse is a Produce response, version 0 to 12. It takes little memory for each
 // partition, however many a request names.
 type ProduceResponse struct {
 	Version        int16
@@ -23,18 +23,18 @@ type ProducedPartition struct {
 	// AppendTime is -1 if the records have the times that their producer gave them.
 	AppendTime int64
 	LogStart   int64
-	// Leader and LeaderEpoch are -1, or whom to ask instead (KIP-951).
+	// Leader and LeaderEpoch are -1, or the leader to ask instead (KIP-951).
 	Leader, LeaderEpoch int32
 	Fault               *ProduceFault // nil: the code says it all
 }
 
-// ProduceFault says in words why records were not taken (KIP-467).
+// ProduceFault explains why records were rejected (KIP-467).
 type ProduceFault struct {
 	Message *string
 	Records []RejectedRecord
 }
 
-// RejectedRecord is one record that kept its batch from being taken.
+// RejectedRecord is one record that caused its batch to be rejected.
 type RejectedRecord struct {
 	Index  int32 // in the batch
 	Reason string
@@ -51,10 +51,10 @@ func (*ProduceResponse) Key() int16 { return KeyProduce }
 // SetVersion sets the version to encode.
 func (r *ProduceResponse) SetVersion(version int16) { r.Version = version }
 
-// IsFlexible tells if the version has tagged fields.
+// IsFlexible reports whether the version has tagged fields.
 func (r *ProduceResponse) IsFlexible() bool { return r.Version >= flexibleProduce }
 
-// Throttle returns throttle_time_ms, and if the client keeps to it by itself (KIP-219).
+// Throttle returns throttle_time_ms, and whether the client pauses by itself (KIP-219).
 func (r *ProduceResponse) Throttle() (millis int32, afterwards bool) {
 	return r.ThrottleMillis, r.Version >= 6
 }

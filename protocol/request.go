@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// KeyProduce, KeyFetch and KeyAPIVersions are the keys of the requests that the
-// framing itself treats in a way of their own.
+// KeyProduce, KeyFetch and KeyAPIVersions are the keys of the requests that the framing itself
+// treats specially.
 const (
 	KeyProduce     int16 = 0
 	KeyFetch       int16 = 1
@@ -25,17 +25,16 @@ type RequestHeader struct {
 	ClientID *string
 }
 
-// A decoded request weighs at most its frame times one of these, plus weightFloor.
-// What honest clients send stays far below: a produce request is mostly records,
-// which are shared with the frame, and the most that small structs make of their
-// bytes is about the factor of eight.
+// A decoded request weighs at most its frame times one of these, plus weightFloor. Well-behaved
+// clients stay far below: a produce request is mostly records, which are shared with the frame, and
+// small structs expand by a factor of about eight at most.
 const (
 	produceWeight = 3
 	requestWeight = 16
 	weightFloor   = 4 << 10
 
-	// maxDecoded bounds what a large request becomes beside its frame, in bytes: a Metadata
-	// request of 100 000 names takes 10 MB.
+	// maxDecoded bounds the decoded size of a large request, excluding its frame, in bytes: a
+	// Metadata request of 100 000 names takes 10 MB.
 	maxDecoded = 16 << 20
 )
 
@@ -53,8 +52,8 @@ func RequestWeight(key int16, size int) int64 {
 // ParseHeader splits a frame into the request's header and body. Both share the
 // frame's bytes, except ClientID.
 //
-// The header of a key that kmsg does not know has no known format: that is an error.
-// The version need not be one that anybody knows.
+// The header of a key that kmsg does not know has no known format: that is an error. The version
+// may be unknown.
 func ParseHeader(frame []byte) (RequestHeader, []byte, error) {
 	c := cursor{src: frame}
 	h := RequestHeader{Key: c.int16(), Version: c.int16(), CorrelationID: c.int32()}
@@ -92,7 +91,7 @@ func StreamHeader(in *bufio.Reader, key, version int16, size int) (h RequestHead
 	return h, b.left, nil
 }
 
-// flexibleRequest says whether a request has tagged fields at a version.
+// flexibleRequest reports whether a request has tagged fields at a version.
 func flexibleRequest(key, version int16) (flexible, known bool) {
 	req := kmsg.RequestForKey(key)
 	if req == nil {
@@ -133,8 +132,8 @@ func ParseRequestSize(h RequestHeader, body []byte) (req kmsg.Request, memory in
 	return req, memory, nil
 }
 
-// decode calls kmsg's decoder. kmsg has no known way to panic; if it has an unknown
-// one, it costs the sender a connection and not the broker its life.
+// decode calls kmsg's decoder. kmsg is not known to panic; if it does, the sender loses its
+// connection and the broker survives.
 func decode(into interface{ ReadFrom([]byte) error }, body []byte) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -144,8 +143,8 @@ func decode(into interface{ ReadFrom([]byte) error }, body []byte) (err error) {
 	return into.ReadFrom(body)
 }
 
-// AppendRequest appends a whole request, its length first, at the version that is
-// set in req. Key and Version of h are not looked at.
+// AppendRequest appends a whole request, its length first, at the version that is set in req. Key
+// and Version of h are ignored.
 func AppendRequest(dst []byte, h RequestHeader, req kmsg.Request) []byte {
 	start := len(dst)
 	dst = append(dst, 0, 0, 0, 0)

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// kind is how a value lies on the wire.
+// kind is how a value is encoded on the wire.
 type kind uint8
 
 const (
@@ -23,7 +23,7 @@ const (
 type shape struct {
 	kind   kind
 	size   int               // of kindFixed
-	least  int               // bytes that every value has on the wire
+	least  int               // minimum size on the wire, in bytes
 	memory int               // bytes of the decoded value itself, without what it points to
 	elem   *shape            // of kindArray and kindOption
 	fields []*shape          // of kindStruct: those on the wire, in order
@@ -31,12 +31,12 @@ type shape struct {
 	tagged bool              // of kindStruct: ends with a tag section
 }
 
-// flat says that a value has the same length always, and that nothing in it allocates.
+// flat reports whether a value has a fixed length and allocates nothing.
 func (s *shape) flat() bool { return s.kind == kindFixed }
 
 type shapeKey struct{ key, version int16 }
 
-// shapes holds the shapes that were asked for: one for each key and version, at most.
+// shapes caches the requested shapes: one for each key and version, at most.
 var shapes = struct {
 	sync.RWMutex
 	known map[shapeKey]*shape
@@ -159,8 +159,8 @@ func (p *prober) inlineStruct(s *shape, f reflect.Value) {
 	}
 }
 
-// addTag adds a tagged field, whose number stands behind the count of its section:
-// the first byte in which the two encodings differ.
+// addTag adds a tagged field, whose number follows the count of its section: the first byte in
+// which the two encodings differ.
 func (s *shape) addTag(without, with []byte, tag *shape) {
 	at := 0
 	for at < len(without) && without[at] == with[at] {

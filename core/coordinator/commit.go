@@ -8,8 +8,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// answer answers a turn that wrote nothing, at once if it saw nothing that is
-// not committed.
+// answer replies to a turn that wrote nothing, immediately if everything it saw is committed.
 func (t *term[M]) answer(turn *Turn, timeout time.Duration) {
 	if len(turn.committed) == 0 {
 		return
@@ -21,7 +20,7 @@ func (t *term[M]) answer(turn *Turn, timeout time.Duration) {
 	call(turn.committed, nil)
 }
 
-// seenBy returns the end of what an event with this key may have seen.
+// seenBy returns the end offset of the records that an event with this key may have seen.
 func (t *term[M]) seenBy(key string) int64 {
 	if key == "" {
 		return t.allEnd
@@ -42,15 +41,15 @@ func (t *term[M]) park(turn *Turn, end int64, timeout time.Duration) {
 	})
 }
 
-// awaited is a helper's message that the partition has committed up to end, or
-// that it does not.
+// awaited is a helper's message that the partition has committed up to end, or that the wait
+// failed.
 type awaited[M Machine] struct {
 	term *term[M]
 	end  int64
 	err  error
 }
 
-// await has one helper wait for the oldest of what is parked.
+// await starts a helper that waits for the oldest parked turn to commit.
 func (s *Shard[M]) await() {
 	t := s.term
 	if t == nil || t.awaiting || len(t.parked) == 0 {
@@ -69,7 +68,7 @@ func (s *Shard[M]) await() {
 	})
 }
 
-// release answers what the helper's message is about, and has the next awaited.
+// release answers the turns that the helper's message covers and starts waiting for the next.
 func (s *Shard[M]) release(a awaited[M]) {
 	t := s.term
 	if t != a.term {

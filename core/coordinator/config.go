@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Config is the settings of every shard of a topic.
+// Config holds the settings of every shard of a topic.
 type Config struct {
 	// MailboxLength is how many events may wait for a shard. An event that finds the
 	// mailbox full is answered COORDINATOR_NOT_AVAILABLE, which clients retry.

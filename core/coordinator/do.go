@@ -32,13 +32,12 @@ func (r Reply[R]) SendCommitted(t *Turn, value R) {
 func (r Reply[R]) send(res result[R]) {
 	select {
 	case r.to <- res:
-	default: // it was answered before
+	default: // already answered
 	}
 }
 
-// Do has run decide on a partition's machine and waits for the answer it gives
-// through the Reply, or for ctx to end. An answer that comes later is lost; what
-// the event did is not.
+// Do calls run on a partition's machine and waits for its answer through the Reply, or for ctx to
+// end. A late answer is dropped, but the event's effects remain.
 func Do[M Machine, R any](ctx context.Context, s *Shards[M], partition int32, key string, run func(m M, t *Turn, r Reply[R])) (R, error) {
 	r := Reply[R]{to: make(chan result[R], 1)}
 	s.Submit(partition, Event[M]{

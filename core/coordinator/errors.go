@@ -7,13 +7,13 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// What an event that cannot run is refused with. Clients retry all of them; the
-// first makes them look for the coordinator again.
+// Errors for events that cannot run. Clients retry all of them; the first makes them look for the
+// coordinator again.
 var (
 	ErrNotCoordinator = protocol.Errorf(protocol.NotCoordinator, "this broker does not lead the partition that is asked for")
 	ErrLoading        = protocol.Errorf(protocol.CoordinatorLoadInProgress, "the coordinator is reading its partition")
 	ErrBusy           = protocol.Errorf(protocol.CoordinatorNotAvailable, "the coordinator has too much to do")
-	// ErrUncertain is given for records that may or may not be committed.
+	// ErrUncertain is returned for records that may or may not be committed.
 	ErrUncertain = protocol.Errorf(protocol.CoordinatorNotAvailable, "the write was not committed in time; it may be later")
 )
 
@@ -26,7 +26,7 @@ const (
 	uncertain                // the records may be in the log
 )
 
-// refusals are the answers of a partition that took nothing.
+// refusals are the partition errors that mean nothing was written.
 var refusals = map[protocol.ErrorCode]bool{
 	protocol.NotEnoughReplicas:        true,
 	protocol.MessageTooLarge:          true,
@@ -43,8 +43,8 @@ var refusals = map[protocol.ErrorCode]bool{
 	protocol.TopicAuthorizationFailed: true,
 }
 
-// producerRefusals are the answers of a partition that took nothing because of the producer
-// whose transaction the records belong to. The producer is told.
+// producerRefusals mean that nothing was written because of the transactional producer that the
+// records belong to. They are passed on to that producer.
 var producerRefusals = map[protocol.ErrorCode]bool{
 	protocol.InvalidProducerEpoch:         true,
 	protocol.InvalidTxnState:              true,
@@ -77,8 +77,8 @@ func isSlow(err error) bool {
 		protocol.CodeOf(err) == protocol.RequestTimedOut
 }
 
-// answerFor is what a client is told of an append that the partition refused:
-// an error it retries, or that it wrote too much.
+// answerFor maps a refused append to the client's error: either a retriable one, or that it wrote
+// too much.
 func answerFor(err error) error {
 	switch code := protocol.CodeOf(err); {
 	case code == protocol.MessageTooLarge, code == protocol.RecordListTooLarge, producerRefusals[code]:

@@ -18,8 +18,8 @@ type loaded[M Machine] struct {
 	err     error
 }
 
-// load replays the log into the term's machine and waits until all of it is
-// committed. It is the only one who touches the machine meanwhile.
+// load replays the log into the term's machine and waits until all of it is committed. Nothing else
+// touches the machine meanwhile.
 func (s *Shard[M]) load(ctx context.Context, t *term[M]) {
 	began := time.Now()
 	start, end := t.partition.Bounds()
@@ -33,8 +33,8 @@ func (s *Shard[M]) load(ctx context.Context, t *term[M]) {
 	}
 }
 
-// replayLog replays everything from start to end. Nobody appends meanwhile: the
-// epoch is this shard's, and it does not serve yet.
+// replayLog replays everything from start to end. Nothing appends meanwhile: the epoch is this
+// shard's, and it does not serve yet.
 func (s *Shard[M]) replayLog(ctx context.Context, t *term[M], start, end int64) (records int, err error) {
 	for at := start; at < end; {
 		if err := ctx.Err(); err != nil {
@@ -106,7 +106,7 @@ func replayBatch(m Machine, batch record.Batch, from int64) (records int, err er
 	return records, nil
 }
 
-// replayMarker replays a control batch. Those of other kinds say nothing of transactions.
+// replayMarker replays a control batch. Other kinds of control batch do not affect transactions.
 func replayMarker(m Machine, batch record.Batch) error {
 	marker, ok, err := batch.Marker()
 	if err != nil || !ok {

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// Images is where the metadata comes from.
+// Images provides the metadata.
 type Images interface {
 	Current() *metadata.Image
 }
@@ -43,8 +43,8 @@ func (r replicas) OnLeadership(f func(partition int32, leader bool, epoch int32)
 // led is a partition that this broker leads.
 type led struct{ *replica.Partition }
 
-// Append is fenced by the epoch: what was decided on the state of one leadership
-// never lands in the log of another.
+// Append is fenced by the epoch: a decision made on the state of one leadership never lands in the
+// log of another.
 func (p led) Append(epoch int32, batch []byte, guard *replica.TransactionGuard) (int64, error) {
 	a, err := p.Partition.Append(batch, replica.AcksAll, replica.AppendOptions{Internal: true, LeaderEpoch: &epoch, Transaction: guard})
 	return a.End, err

@@ -13,7 +13,7 @@ import (
 func (s *Shard[M]) round(ev Event[M]) {
 	s.event(ev)
 	for range min(len(s.mailbox), s.cfg.MailboxLength) {
-		s.event(<-s.mailbox) // nobody else takes from it
+		s.event(<-s.mailbox) // this goroutine is the only receiver
 	}
 	s.flush()
 }
@@ -47,8 +47,8 @@ func (s *Shard[M]) fire() {
 	s.flush()
 }
 
-// settle makes sure that an event with this key sees what those before it wrote:
-// records are in the machine only once they are in the log.
+// settle makes sure that an event with this key sees what earlier events wrote: records are in the
+// machine only once they are in the log.
 func (s *Shard[M]) settle(key string) {
 	if !s.serves() || len(s.term.batch) == 0 {
 		return
@@ -134,7 +134,7 @@ func (s *Shard[M]) refuse(err error) {
 	}
 }
 
-// build makes the batch. It is the term's own until the next one.
+// build encodes the batch. The term owns its memory and reuses it for the next batch.
 func (t *term[M]) build() []byte {
 	t.builder.Reset()
 	if p := t.batch[0].producer; p != nil {

@@ -21,11 +21,11 @@ type Shard[M Machine] struct {
 	wanted  atomic.Pointer[leadership]
 	wake    chan struct{} // wanted has changed
 
-	stopping sync.RWMutex // held to put into the mailbox
-	stopped  bool         // nothing is put into the mailbox any more
+	stopping sync.RWMutex // held while sending to the mailbox
+	stopped  bool         // the mailbox accepts no more events
 
-	// What follows belongs to Run's goroutine.
-	current *leadership // that term stands for, or stood for until it failed
+	// The remaining fields belong to Run's goroutine.
+	current *leadership // the leadership of term; kept after term fails
 	term    *term[M]    // nil while this broker does not serve
 	retryAt time.Time   // when to try again, if term failed
 	loaded  chan loaded[M]
@@ -85,8 +85,7 @@ func (s *Shard[M]) put(ev Event[M]) error {
 	}
 }
 
-// Run serves whenever this broker leads, until ctx ends. Then it answers all
-// that waits.
+// Run serves whenever this broker leads, until ctx ends. Then it answers all pending events.
 func (s *Shard[M]) Run(ctx context.Context) {
 	clock := time.NewTimer(0)
 	defer clock.Stop()
@@ -110,7 +109,7 @@ func (s *Shard[M]) Run(ctx context.Context) {
 	}
 }
 
-// open is the mailbox, or nil while too much waits to be committed.
+// open returns the mailbox, or nil while too many turns are waiting to commit.
 func (s *Shard[M]) open() <-chan Event[M] {
 	if s.term != nil && len(s.term.parked) >= s.cfg.MaxParked {
 		return nil
@@ -118,7 +117,7 @@ func (s *Shard[M]) open() <-chan Event[M] {
 	return s.mailbox
 }
 
-// follow brings the shard into line with what is wanted of it.
+// follow brings the shard into line with the latest leadership.
 func (s *Shard[M]) follow(ctx context.Context) {
 	wanted := s.wanted.Load()
 	if wanted != s.current && (s.current == nil || *wanted != *s.current) {
@@ -133,7 +132,7 @@ func (s *Shard[M]) follow(ctx context.Context) {
 
 func (s *Shard[M]) leads() bool { return s.current != nil && s.current.leader }
 
-// arm sets the clock to the next thing that is due.
+// arm sets the timer to the next deadline.
 func (s *Shard[M]) arm(clock *time.Timer) {
 	at, ok := s.retryAt, s.leads() && s.term == nil
 	if s.serves() {
@@ -147,7 +146,7 @@ func (s *Shard[M]) arm(clock *time.Timer) {
 
 func (s *Shard[M]) serves() bool { return s.term != nil && s.term.serving }
 
-// stop ends the term and refuses every event, now and from now on.
+// stop ends the term and refuses all queued and future events.
 func (s *Shard[M]) stop() {
 	s.end(ErrNotCoordinator)
 	s.stopping.Lock()

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// Shards is every shard of one internal topic.
+// Shards holds every shard of one internal topic.
 type Shards[M Machine] struct {
 	cfg        Config
 	source     Source
@@ -16,7 +16,7 @@ type Shards[M Machine] struct {
 	mu       sync.Mutex
 	shards   map[int32]*Shard[M]
 	unborn   []*Shard[M]   // not running yet
-	born     chan struct{} // there is an unborn one
+	born     chan struct{} // signals that unborn is not empty
 	finished bool          // Run has ended
 }
 
@@ -35,7 +35,7 @@ func NewShards[M Machine](cfg Config, source Source, newMachine func(*Timers) M,
 	return s
 }
 
-// Run serves what this broker leads until ctx ends.
+// Run serves the partitions that this broker leads until ctx ends.
 func (s *Shards[M]) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -107,7 +107,7 @@ func (s *Shards[M]) takeUnborn() []*Shard[M] {
 	return unborn
 }
 
-// finish refuses what is waiting in shards that never ran.
+// finish refuses the events waiting in shards that never ran.
 func (s *Shards[M]) finish() {
 	s.mu.Lock()
 	s.finished = true

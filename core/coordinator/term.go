@@ -13,13 +13,13 @@ import (
 type term[M Machine] struct {
 	epoch     int32
 	partition Partition
-	machine   M // the loader's until serving
+	machine   M // owned by the loader until serving
 	timers    *Timers
 	serving   bool
 	// help runs f on a goroutine of its own, with a context that ends with the term.
 	help    func(f func(ctx context.Context))
 	cancel  context.CancelFunc
-	helpers sync.WaitGroup // the loader, then whoever awaits a commit
+	helpers sync.WaitGroup // the loader, then the commit waiter
 
 	batch     []*Turn // not appended yet
 	batchKeys map[string]struct{}
@@ -28,14 +28,14 @@ type term[M Machine] struct {
 
 	parked   []parked // in order of their end
 	awaiting bool     // a helper waits for the first of them
-	// unsettled is, by key, the end of what was last appended; keys are taken out
-	// when it is committed, at the latest when they are asked for.
+	// unsettled maps each key to the end offset of its last append. A key is removed once that is
+	// committed, at the latest when it is looked up.
 	unsettled map[string]int64
-	allEnd    int64 // the end of all that was appended
+	allEnd    int64 // end offset of the last append
 	settled   int64 // everything before it is committed
 }
 
-// parked is the answers of a turn that wait for the partition to commit up to end.
+// parked holds the answers of a turn that wait for the partition to commit up to end.
 type parked struct {
 	key      string
 	end      int64
@@ -68,7 +68,7 @@ func (s *Shard[M]) begin(ctx context.Context, epoch int32) {
 	t.help(func(ctx context.Context) { s.load(ctx, t) })
 }
 
-// end ends the term, if there is one, and answers what waits in it with err.
+// end ends the term, if there is one, and answers its pending events with err.
 func (s *Shard[M]) end(err error) {
 	t := s.term
 	if t == nil {
@@ -91,8 +91,8 @@ func (s *Shard[M]) end(err error) {
 	s.log.Info("the coordinator has stopped to serve its partition", "leader_epoch", t.epoch)
 }
 
-// fail ends the term because what is in memory may not be what is in the log. It
-// is loaded again soon, unless another broker leads by then.
+// fail ends the term because its state in memory may differ from the log. It is loaded again soon,
+// unless another broker leads by then.
 func (s *Shard[M]) fail(why string, err, answer error) {
 	s.log.Warn("the coordinator has to load its partition again", "reason", why, "error", err, "leader_epoch", s.term.epoch)
 	s.end(answer)

@@ -18,12 +18,12 @@ type Timer struct {
 	index  int // in the heap; -1 if not set
 }
 
-// New returns a timer that is not set. key is that of the event it makes.
+// New returns a timer that is not set. key is the key of the event that it fires.
 func (ts *Timers) New(key string, run func(t *Turn)) *Timer {
 	return &Timer{timers: ts, key: key, run: run, index: -1}
 }
 
-// Set makes the timer run at a time, and no more at the one it was set to before.
+// Set schedules the timer, replacing any earlier deadline.
 func (t *Timer) Set(at time.Time) {
 	t.at = at
 	if t.index < 0 {
@@ -33,7 +33,7 @@ func (t *Timer) Set(at time.Time) {
 	heap.Fix(&t.timers.heap, t.index)
 }
 
-// Stop makes the timer not run. It may be set again.
+// Stop cancels the timer. It may be set again.
 func (t *Timer) Stop() {
 	if t.index >= 0 {
 		heap.Remove(&t.timers.heap, t.index)
@@ -69,14 +69,14 @@ func (h timerHeap) Swap(i, j int) {
 	h[i].index, h[j].index = i, j
 }
 
-// Push is for package heap.
+// Push implements heap.Interface.
 func (h *timerHeap) Push(x any) {
 	t := x.(*Timer) //nolint:errcheck // only Set pushes
 	t.index = len(*h)
 	*h = append(*h, t)
 }
 
-// Pop is for package heap.
+// Pop implements heap.Interface.
 func (h *timerHeap) Pop() any {
 	last := len(*h) - 1
 	t := (*h)[last]

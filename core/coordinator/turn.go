@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// Machine is the state that a shard keeps in memory: a function of the records in
-// its partition, and whatever it needs beside them that may be lost.
+// Machine is the state that a shard keeps in memory: a function of the records in its partition,
+// plus any soft state that may be lost.
 //
 // A new one is made for each leadership. Except for Replay while the log is
 // loaded, which comes first, the shard's goroutine calls every method.
@@ -25,8 +25,8 @@ type Machine interface {
 	Stop(err error)
 }
 
-// TransactionalMachine is a Machine whose partition takes part in the transactions of
-// producers. Its records of a transaction count once that is committed.
+// TransactionalMachine is a Machine whose partition takes part in the transactions of producers. A
+// transaction's records take effect when it commits.
 type TransactionalMachine interface {
 	Machine
 	// ReplayPending is Replay for a record of a transaction that is not decided yet.
@@ -40,8 +40,8 @@ type Event[M Machine] struct {
 	// Key is what the event reads and writes: a group id. An event with the empty key
 	// may touch everything.
 	Key string
-	// Run decides. It sees every record that events before it wrote, may change what
-	// of the machine is not in the log, and must not block.
+	// Run decides. It sees every record that events before it wrote, may change machine state that is
+	// not in the log, and must not block.
 	Run func(m M, t *Turn)
 	// Refuse is called instead of Run, from any goroutine, if Run never will be.
 	Refuse func(err error)
@@ -52,7 +52,7 @@ type Event[M Machine] struct {
 type Turn struct {
 	// Now is when the turn began.
 	Now time.Time
-	// LeaderEpoch is the one that the machine was loaded in.
+	// LeaderEpoch is the epoch that the machine was loaded in.
 	LeaderEpoch int32
 
 	key       string
@@ -66,14 +66,14 @@ type Turn struct {
 
 type pair struct{ key, value []byte }
 
-// producer is whose transaction a turn writes to.
+// producer identifies the transaction that a turn writes to.
 type producer struct {
 	id    int64
 	epoch int16
 	guard replica.TransactionGuard
 }
 
-// recordOverhead is what a record costs in a batch beside its key and value, at most.
+// recordOverhead is the maximum size of a record in a batch, excluding its key and value.
 const recordOverhead = 32
 
 // Write adds a record, a tombstone if value is nil. The records of a turn are in
@@ -98,14 +98,14 @@ func (t *Turn) EndTransaction(producerID int64, epoch int16, m record.Marker, gu
 // writes reports whether the turn has something for the log.
 func (t *Turn) writes() bool { return len(t.records) > 0 || t.marker != nil }
 
-// OnApplied has f called when the turn's records are in the log and were
-// replayed, before any other event of the same key; or with the reason why they
-// are not, and then nothing was replayed. Without records f is called with nil.
+// OnApplied registers f to be called once the turn's records are appended and replayed, before any
+// other event with the same key. On failure f receives the error and nothing was replayed. If the
+// turn has no records, f is called with nil.
 func (t *Turn) OnApplied(f func(err error)) { t.applied = append(t.applied, f) }
 
-// OnCommitted has f called when everything that the turn wrote, and that it may
-// have seen under its key, is committed; or with an error that the client may be
-// given, and then the records may be committed later or never.
+// OnCommitted registers f to be called once everything that the turn wrote, or may have seen under
+// its key, is committed. On failure f receives an error suitable for the client, and the records
+// may or may not commit later.
 func (t *Turn) OnCommitted(f func(err error)) { t.committed = append(t.committed, f) }
 
 func call(fs []func(error), err error) {

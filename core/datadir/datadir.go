@@ -233,7 +233,7 @@ func (d *Dir) stampWith(id Identity, r Replica) error {
 	content += r.properties()
 	path := filepath.Join(d.Path, metaFile)
 	if now, err := os.ReadFile(path); err == nil && string(now) == content {
-		return nil // a full disk must not keep a node from starting that changes nothing
+		return nil // skip the write, so that an unchanged node can start on a full disk
 	}
 	if err := sdkdir.WriteFile(path, []byte(content)); err != nil {
 		return unusable(d.Path, err)

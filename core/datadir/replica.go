@@ -40,7 +40,7 @@ const (
 	Joined       ReplicaOrigin = "join"      // later; its id was given to it
 )
 
-// ReplicaState is how far a replica has come.
+// ReplicaState is a replica's progress in joining the cluster.
 type ReplicaState string
 
 // The states, in their order. Up to Added the log may be missing; from then on it

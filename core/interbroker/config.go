@@ -10,20 +10,20 @@ import (
 	"time"
 )
 
-// Config is the settings of a Pool. DefaultConfig has the defaults.
+// Config holds the settings of a Pool. DefaultConfig has the defaults.
 type Config struct {
 	SelfID   int32       // of this broker, for the log
 	ClientID string      // in every request header. Default "quorate".
 	TLS      *tls.Config // nil: plaintext. ServerName is the host that is dialled, if empty.
-	// TLSNow, if it is set, is looked up for every connection, in TLS's place:
-	// certificates are renewed while the broker runs.
+	// TLSNow, if set, replaces TLS and is loaded for every connection, because certificates are
+	// renewed while the broker runs.
 	TLSNow *atomic.Pointer[tls.Config]
 
 	// Dial connects to an address; nil means TCP.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 	// DialTimeout bounds a connection attempt with its TLS handshake. Default 1 s.
 	DialTimeout time.Duration
-	// WriteTimeout is how long the socket may not take a request. Default 10 s.
+	// WriteTimeout bounds the time to write a request to the socket. Default 10 s.
 	WriteTimeout time.Duration
 	// BackoffMin and BackoffMax bound the pause between connection attempts, which
 	// doubles with each failure. Defaults 50 ms and 1 s. Within the pause requests
@@ -49,7 +49,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// withDefaults returns c with the defaults in the place of zeros.
+// withDefaults returns c with zero fields set to their defaults.
 func (c Config) withDefaults() Config {
 	d := DefaultConfig()
 	c.ClientID = cmp.Or(c.ClientID, d.ClientID)
@@ -70,7 +70,7 @@ func dialTCP(ctx context.Context, address string) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", address)
 }
 
-// Validate says whether New can work with c; zeros stand for defaults.
+// Validate checks whether New can work with c; zeros stand for defaults.
 func (c Config) Validate() error {
 	if c.DialTimeout < 0 || c.WriteTimeout < 0 || c.BackoffMin < 0 || c.BackoffMax < 0 {
 		return errors.New("a timeout or back-off is negative")

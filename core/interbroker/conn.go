@@ -33,7 +33,7 @@ type conn struct {
 	pending map[int32]*call // sent, not answered; nil when the connection is gone
 }
 
-// The states of a call. Whoever moves it away from queued decides whether it is sent.
+// The states of a call. The goroutine that moves it out of queued decides whether it is sent.
 const (
 	queued    int32 = iota
 	sent            // the writer took it
@@ -44,10 +44,10 @@ const (
 type call struct {
 	id     int32
 	frame  []byte
-	buffer []byte // for the answer; the reader's from when the call is sent
+	buffer []byte // for the response; owned by the reader once the call is sent
 	state  atomic.Int32
-	sentAt time.Time   // set by the writer before the state is read by anybody else as sent
-	answer chan []byte // of one
+	sentAt time.Time   // set by the writer before another goroutine sees the state sent
+	answer chan []byte // capacity 1
 }
 
 func newConn(l *lane, socket net.Conn) *conn {
@@ -62,7 +62,7 @@ func newConn(l *lane, socket net.Conn) *conn {
 	}
 }
 
-// start runs the goroutines; it is false if the pool is closed.
+// start runs the goroutines; it returns false if the pool is closed.
 func (c *conn) start() bool {
 	return c.lane.pool.start(func() {
 		var wg sync.WaitGroup
@@ -109,9 +109,9 @@ func (c *conn) afterDeath(k *call) ([]byte, error) {
 	}
 }
 
-// giveUp ends a call whose caller does not wait longer. If nothing at all was heard
-// since the call was sent, the connection is taken for dead: a peer that vanished
-// without a word would otherwise hold it until TCP gives up, minutes later.
+// giveUp ends a call whose caller has stopped waiting. If nothing at all was heard since the call
+// was sent, the connection is considered dead: a peer that vanished silently would otherwise hold
+// it until TCP gives up, minutes later.
 func (c *conn) giveUp(ctx context.Context, k *call) ([]byte, error) {
 	if k.state.CompareAndSwap(queued, abandoned) {
 		return nil, fmt.Errorf("%w: not sent in time: %w", ErrUnreachable, ctx.Err())
@@ -122,7 +122,7 @@ func (c *conn) giveUp(ctx context.Context, k *call) ([]byte, error) {
 	return nil, fmt.Errorf("%w: %w", ErrUncertain, ctx.Err())
 }
 
-// silentSince says whether no answer came since k, which is sent, was sent.
+// silentSince reports whether no response has arrived since k was sent. k must have been sent.
 func (c *conn) silentSince(k *call) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

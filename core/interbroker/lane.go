@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// errNoAddress is why a broker that nobody knows cannot be dialled.
+// errNoAddress is returned for a broker whose address is unknown.
 var errNoAddress = errors.New("its address is not known")
 
 // lane is one connection to one broker: the current one, or the attempt to make it,
@@ -32,7 +32,7 @@ type lane struct {
 	good     string        // the address that answered last
 	backoff  time.Duration // of the pause that retryAt ends
 	retryAt  time.Time
-	attempts int // failed ones in a row
+	attempts int // consecutive failures
 }
 
 // roundTrip sends req over the lane's connection. A connection that broke before it
@@ -52,8 +52,8 @@ func (l *lane) roundTrip(ctx context.Context, req kmsg.Request, buffer []byte) (
 	}
 }
 
-// connection returns the lane's connection and makes it first if there is none. One
-// attempt serves all that wait.
+// connection returns the lane's connection and dials if there is none. All waiters share one
+// attempt.
 func (l *lane) connection(ctx context.Context) (*conn, error) {
 	for {
 		l.mu.Lock()

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// The lanes. Others may be invented; each costs a connection per broker.
+// The lanes. Others may be added; each costs a connection per broker.
 const (
 	LaneFetch   = "fetch"   // follower fetches: wait at the leader
 	LaneControl = "control" // registration, heartbeats, ISR changes: never wait behind anything
@@ -28,7 +28,7 @@ var ErrUnreachable = errors.New("broker is unreachable")
 // came: it may or may not have happened.
 var ErrUncertain = errors.New("no answer from broker")
 
-// Pool is the connections to the other brokers.
+// Pool holds the connections to the other brokers.
 type Pool struct {
 	cfg     Config
 	resolve func(id int32) []string
@@ -50,8 +50,8 @@ type laneKey struct {
 	name   string
 }
 
-// New returns a pool that dials what resolve says, host:port, the first address that
-// answers; none if the broker is not known. It dials nothing yet. Zero fields of cfg
+// New returns a pool that dials the host:port addresses from resolve and uses the first that
+// answers. resolve returns none for an unknown broker. New dials nothing yet. Zero fields of cfg
 // take their default.
 func New(cfg Config, resolve func(id int32) []string, log *slog.Logger) *Pool {
 	ctx, cancel := context.WithCancel(context.Background())
@@ -76,10 +76,10 @@ func (p *Pool) Request(ctx context.Context, broker int32, lane string, req kmsg.
 	return resp, err
 }
 
-// Fetch is Request for a Fetch, whose answer may be large: it is read into buffer if
-// that has the capacity, else into new memory. The records of the response lie in what
-// is returned beside it, which can be given to the next Fetch once they are not needed
-// any more. buffer belongs to the pool from the call on, for good if it fails.
+// Fetch is Request for a Fetch, whose answer may be large: it is read into buffer if that has the
+// capacity, else into new memory. The response's records alias the returned buffer, which may be
+// passed to the next Fetch once they are no longer needed. The call takes ownership of buffer and
+// does not give it back on failure.
 func (p *Pool) Fetch(ctx context.Context, broker int32, lane string, req *kmsg.FetchRequest, buffer []byte) (*kmsg.FetchResponse, []byte, error) {
 	resp, frame, err := p.request(ctx, broker, lane, req, buffer)
 	if err != nil {
@@ -107,8 +107,8 @@ func (p *Pool) request(ctx context.Context, broker int32, lane string, req kmsg.
 	return resp, frame, nil
 }
 
-// lane returns the lane to a broker, made at need. There are as many as brokers
-// times lane names, so they are never removed.
+// lane returns the lane to a broker, creating it on demand. There are as many as brokers times lane
+// names, so they are never removed.
 func (p *Pool) lane(broker int32, name string) (*lane, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -6,14 +6,14 @@ import (
 	"syscall"
 )
 
-// ProbeResult is what a Probe found out.
+// ProbeResult is the outcome of a Probe.
 type ProbeResult int
 
 // The results of a probe.
 const (
 	Unclear ProbeResult = iota // no answer in time, or no address: the broker may be alive
 	Alive                      // something accepted the connection
-	Refused                    // the host is there and nobody listens: the process is gone
+	Refused                    // the host is up but nothing listens: the process is gone
 )
 
 // String returns the result in lower case.
@@ -28,8 +28,8 @@ func (r ProbeResult) String() string {
 	}
 }
 
-// Probe dials a broker and hangs up. It waits until ctx ends, DialTimeout at most for
-// each address of the broker. Refused is one that every address of it refuses.
+// Probe dials a broker and hangs up. It waits until ctx ends, DialTimeout at most for each address
+// of the broker. The result is Refused only if every address refuses.
 func (p *Pool) Probe(ctx context.Context, broker int32) ProbeResult {
 	result := Unclear
 	for n, address := range p.resolve(broker) {

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// pinned is the version of each request that brokers send to each other. Raising one
-// needs two releases: the first takes it, the second sends it.
+// pinned is the version of each request that brokers send to each other. Raising one needs two
+// releases: the first accepts it, the second sends it.
 var pinned = map[kmsg.Key]int16{
 	kmsg.Fetch:                      17, // topic ids, replica state with epoch (KIP-903)
 	kmsg.ListOffsets:                7,
@@ -19,7 +19,7 @@ var pinned = map[kmsg.Key]int16{
 	kmsg.InitProducerID:             4,
 	kmsg.OffsetForLeaderEpoch:       4,
 	kmsg.AddPartitionsToTxn:         4,
-	kmsg.WriteTxnMarkers:            2, // tells late markers by the epoch (KIP-1228)
+	kmsg.WriteTxnMarkers:            2, // detects late markers by the epoch (KIP-1228)
 	kmsg.DescribeConfigs:            4,
 	kmsg.AlterConfigs:               2,
 	kmsg.IncrementalAlterConfigs:    1,
@@ -40,8 +40,7 @@ var pinned = map[kmsg.Key]int16{
 	kmsg.RemoveRaftVoter:            0,
 }
 
-// pin sets the version of req. A request that is not in the table is a mistake in
-// this program.
+// pin sets the version of req. A request that is not in the table is a programming error.
 func pin(req kmsg.Request) error {
 	version, ok := pinned[kmsg.Key(req.Key())]
 	if !ok {

@@ -56,8 +56,8 @@ const (
 	knownAttributeSet = codecMask | logAppendTimeBit | transactionalBit | controlBit | deleteHorizonBit
 )
 
-// ErrShort says that the bytes end before the batch does: what a fetch limited
-// by bytes, or a torn write, leaves at the end.
+// ErrShort is returned when the bytes end before the batch does, as after a size-limited fetch or a
+// torn write.
 var ErrShort = errors.New("record batch is cut short")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -66,14 +66,14 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // It owns nothing and is valid as long as the bytes are.
 type Batch []byte
 
-// BaseOffset is the offset of the first record (of the first one there ever was,
-// if compaction has removed it).
+// BaseOffset is the offset of the first record (the original first record, if compaction has
+// removed it).
 func (b Batch) BaseOffset() int64 { return int64(binary.BigEndian.Uint64(b[baseOffsetAt:])) }
 
 // Length is the length field: bytes after the length field itself.
 func (b Batch) Length() int32 { return int32(binary.BigEndian.Uint32(b[lengthAt:])) }
 
-// Size is the number of bytes of the whole batch by its length field.
+// Size is the number of bytes of the whole batch according to its length field.
 func (b Batch) Size() int { return int(b.Length()) + LogOverhead }
 
 // LeaderEpoch is the epoch of the leader that appended the batch.
@@ -106,7 +106,7 @@ func (b Batch) ProducerEpoch() int16 { return int16(binary.BigEndian.Uint16(b[pr
 // BaseSequence is the sequence number of the first record, or NoSequence.
 func (b Batch) BaseSequence() int32 { return int32(binary.BigEndian.Uint32(b[baseSequenceAt:])) }
 
-// Count is the number of records by the header.
+// Count is the number of records according to the header.
 func (b Batch) Count() int32 { return int32(binary.BigEndian.Uint32(b[countAt:])) }
 
 // LastOffset is the offset of the last record.
@@ -121,16 +121,16 @@ func (b Batch) LastSequence() int32 {
 	return AddSequence(first, b.LastOffsetDelta())
 }
 
-// HasProducerID tells if an idempotent producer made the batch.
+// HasProducerID reports whether an idempotent producer made the batch.
 func (b Batch) HasProducerID() bool { return b.ProducerID() != NoProducerID }
 
-// IsControl tells if the batch holds a control record (a transaction marker).
+// IsControl reports whether the batch holds a control record (a transaction marker).
 func (b Batch) IsControl() bool { return b.Attributes()&controlBit != 0 }
 
-// IsTransactional tells if the batch belongs to a transaction.
+// IsTransactional reports whether the batch belongs to a transaction.
 func (b Batch) IsTransactional() bool { return b.Attributes()&transactionalBit != 0 }
 
-// IsLogAppendTime tells if MaxTimestamp is the broker's time and holds for every record.
+// IsLogAppendTime reports whether MaxTimestamp is the broker's time and holds for every record.
 func (b Batch) IsLogAppendTime() bool { return b.Attributes()&logAppendTimeBit != 0 }
 
 // Codec is how the records are compressed.
@@ -149,16 +149,15 @@ func (b Batch) SetLeaderEpoch(epoch int32) {
 	binary.BigEndian.PutUint32(b[leaderEpochAt:], uint32(epoch))
 }
 
-// SetLogAppendTime gives every record of the batch the broker's time, in
-// milliseconds, and makes the CRC right again, which reads the whole batch.
+// SetLogAppendTime gives every record of the batch the broker's time, in milliseconds, and
+// recomputes the CRC, which reads the whole batch.
 func (b Batch) SetLogAppendTime(millis int64) {
 	binary.BigEndian.PutUint16(b[attributesAt:], uint16(b.Attributes())|logAppendTimeBit)
 	binary.BigEndian.PutUint64(b[maxTimestampAt:], uint64(millis))
 	b.sign()
 }
 
-// SetMaxTimestamp corrects what the header says is the largest timestamp, in
-// milliseconds, and makes the CRC right again.
+// SetMaxTimestamp corrects the header's max timestamp, in milliseconds, and recomputes the CRC.
 func (b Batch) SetMaxTimestamp(millis int64) {
 	binary.BigEndian.PutUint64(b[maxTimestampAt:], uint64(millis))
 	b.sign()
@@ -169,7 +168,7 @@ func (b Batch) sign() {
 	binary.BigEndian.PutUint32(b[crcAt:], crc32.Checksum(b[attributesAt:], castagnoli))
 }
 
-// CheckCRC tells if the stored CRC is the one of the bytes.
+// CheckCRC reports whether the stored CRC matches the bytes.
 func (b Batch) CheckCRC() bool { return crc32.Checksum(b[attributesAt:], castagnoli) == b.CRC() }
 
 // Next cuts the first batch off b. It reads the length only: ErrShort if b ends

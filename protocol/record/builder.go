@@ -36,7 +36,7 @@ func (b *Builder) Reset() {
 	}
 }
 
-// SetProducer makes the batch one of an idempotent producer.
+// SetProducer attributes the batch to an idempotent producer.
 func (b *Builder) SetProducer(id int64, epoch int16, baseSequence int32) {
 	b.producer, b.epoch, b.sequence = id, epoch, baseSequence
 }

@@ -8,18 +8,18 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// Rules is what a topic asks of the records of a producer's batch.
+// Rules holds a topic's requirements for the records of a producer's batch.
 type Rules struct {
-	// Keyed wants a key in every record: cleanup.policy has compact.
+	// Keyed requires a key in every record: cleanup.policy has compact.
 	Keyed bool
 	// Earliest and Latest bound the records' timestamps, in milliseconds. A record
 	// without one is within every bound.
 	Earliest, Latest int64
-	// Limits bounds what a compressed batch may become.
+	// Limits bounds the decompressed size of a batch.
 	Limits DecompressLimits
 }
 
-// DefaultRules asks only that the records can be read.
+// DefaultRules requires only that the records can be read.
 func DefaultRules() Rules {
 	return Rules{Earliest: math.MinInt64, Latest: math.MaxInt64, Limits: DefaultDecompressLimits()}
 }
@@ -27,20 +27,20 @@ func DefaultRules() Rules {
 // maxRejections bounds how many records a RejectedError names.
 const maxRejections = 100
 
-// RejectedError says which records of a batch a topic does not take.
+// RejectedError says which records of a batch a topic rejects.
 type RejectedError struct {
 	Code    protocol.ErrorCode // INVALID_TIMESTAMP or INVALID_RECORD
 	Records []Rejection        // the first maxRejections of them, ascending
 	Total   int
 }
 
-// Rejection is one record that is not taken.
+// Rejection is one rejected record.
 type Rejection struct {
 	Index  int32 // in the batch
 	Reason string
 }
 
-// Error says what is wrong with the first one.
+// Error describes the first rejection.
 func (e *RejectedError) Error() string { return e.Unwrap().Error() }
 
 // Unwrap returns what a client sees for the whole batch.
@@ -63,8 +63,8 @@ func (e *RejectedError) add(index int32, code protocol.ErrorCode, format string,
 // none. It decompresses as a stream and keeps nothing, so its memory does not grow
 // with the batch, except for raw snappy, which is one block.
 //
-// It wants as many records as the header counts, each of the length that it says,
-// with offset deltas that count up from zero, and not a byte behind them.
+// It requires as many records as the header counts, each of its declared length, with offset deltas
+// that count up from zero, and no trailing bytes.
 //
 // Errors are *protocol.Error: INVALID_RECORD for a batch that consumers could not
 // read, MESSAGE_TOO_LARGE for one that decompresses to more than the limits allow
@@ -93,7 +93,7 @@ func (b Batch) check(w *window, rules Rules) (maxTimestamp int64, err error) {
 	return c.maxTimestamp, nil
 }
 
-// unreadable is what a client sees of an error that wraps ErrMalformed.
+// unreadable converts an error that wraps ErrMalformed into the client's error.
 func unreadable(err error) error {
 	switch {
 	case errors.Is(err, ErrTooLarge):
@@ -104,16 +104,16 @@ func unreadable(err error) error {
 	return err
 }
 
-// bombError is MESSAGE_TOO_LARGE for what is too large only once it is decompressed.
+// bombError is MESSAGE_TOO_LARGE for a batch that is too large only once it is decompressed.
 type bombError struct{ err *protocol.Error }
 
 func (e *bombError) Error() string { return e.err.Error() }
 
 func (e *bombError) Unwrap() error { return e.err }
 
-// Unreadable tells if err, of Validate or CheckRecords, is about a batch that nobody could
-// read, or that becomes larger than anybody decompresses: no client that works sends one. A
-// batch that is too large as it came, or breaks a topic's rules, is not.
+// Unreadable reports whether err, from Validate or CheckRecords, describes a batch that is
+// malformed or exceeds the decompression limit, which a correct client never sends. It is false for
+// a batch that is too large as received or breaks a topic's rules.
 func Unreadable(err error) bool {
 	if _, ok := errors.AsType[*RejectedError](err); ok {
 		return false

@@ -11,8 +11,7 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
-// xerialBlock is how much goes into one block of xerial framing, in bytes: what
-// Java's library takes.
+// xerialBlock is how much goes into one block of xerial framing, in bytes, as in Java's library.
 const xerialBlock = 32 << 10
 
 var (

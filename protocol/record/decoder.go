@@ -12,15 +12,13 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
-// decoder reads what a payload was before it was compressed. Its memory is pooled:
-// close it.
+// decoder decompresses a payload. Its memory is pooled: close it.
 type decoder interface {
 	io.Reader
 	close()
 }
 
-// openDecoder returns a decoder of src. A block that says its own size may not say more
-// than the limits.
+// openDecoder returns a decoder of src. A block's declared size must be within the limits.
 func openDecoder(codec Codec, src []byte, limits decoderLimits) (decoder, error) {
 	switch codec {
 	case Gzip:
@@ -103,8 +101,8 @@ const (
 
 var errLZ4Frame = errors.New("not one LZ4 frame of independent blocks, which is all that Java's consumer reads")
 
-// checkLZ4 tells if src is exactly one frame, of the kind that every client reads.
-// It looks at the sizes of the blocks, not into them.
+// checkLZ4 checks that src is exactly one frame, of the kind that every client reads. It looks at
+// the sizes of the blocks, not into them.
 func checkLZ4(src []byte) error {
 	if len(src) < 7 || binary.LittleEndian.Uint32(src) != lz4Magic {
 		return errLZ4Frame

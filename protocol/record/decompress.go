@@ -7,29 +7,28 @@ import (
 	"io"
 )
 
-// DecompressLimits bounds what a compressed batch may become.
+// DecompressLimits bounds the decompressed size of a batch.
 type DecompressLimits struct {
-	// MaxBytes is the largest result. How many times the compressed size that is does not
-	// count: text that repeats compresses without bound, and nobody has to mean harm by that.
+	// MaxBytes is the largest result. The compression ratio is not limited, because harmless
+	// repetitive text can reach any ratio.
 	MaxBytes int
 }
 
-// decoderLimits is what one reading of a batch may use.
+// decoderLimits bounds one pass over a batch.
 type decoderLimits struct {
 	DecompressLimits
 	wide bool // gives zstd the window that it asks for: see wideLane
 }
 
-// ErrTooLarge says that a batch would decompress to more than the limits allow.
-// It wraps ErrMalformed.
+// ErrTooLarge is returned when a batch would decompress to more than the limits allow. It wraps
+// ErrMalformed.
 var ErrTooLarge = fmt.Errorf("%w: decompressed size is above the limit", ErrMalformed)
 
 // DefaultDecompressLimits is 128 MiB.
 func DefaultDecompressLimits() DecompressLimits { return DecompressLimits{MaxBytes: 128 << 20} }
 
-// Decompress returns what src was before codec compressed it. The result of None
-// is src itself. It takes memory as the result grows, never by a length that src
-// claims; errors wrap ErrMalformed.
+// Decompress decompresses src with codec. The result of None is src itself. It allocates as the
+// result grows, never by a length that src claims; errors wrap ErrMalformed.
 func Decompress(codec Codec, src []byte, limits DecompressLimits) ([]byte, error) {
 	if codec == None {
 		return src, nil

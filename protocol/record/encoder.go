@@ -55,7 +55,7 @@ func (e gzipEncoder) release() {
 
 type lz4Encoder struct{ *lz4.Writer }
 
-// lz4DefaultLevel is where Kafka takes the fast compressor instead of a level.
+// lz4DefaultLevel is the level at which Kafka uses the fast compressor.
 const lz4DefaultLevel = 9
 
 func openLZ4Encoder(level int, out io.Writer) (encoder, error) {

@@ -7,30 +7,30 @@ import (
 	"math"
 )
 
-// Filter says what stays of a batch when a log is compacted.
+// Filter selects the parts of a batch to keep when a log is compacted.
 type Filter struct {
-	// Keep tells whether a record stays. It may not hold on to it.
+	// Keep reports whether to keep a record. It must not retain the record.
 	Keep func(Record) bool
 	// DeleteHorizon, in milliseconds since 1970, is given to a batch that has no
 	// horizon and keeps a tombstone (a record without a value): the time from
 	// which tombstones need not stay (KIP-534).
 	DeleteHorizon int64
-	// KeepEmpty keeps the header of a batch of which no record stays: the last
-	// one of a producer, whose sequence number would be forgotten.
+	// KeepEmpty keeps the header of a batch with no remaining records: the last one of a producer,
+	// whose sequence number would be forgotten.
 	KeepEmpty bool
 }
 
-// DeleteHorizon is when the batch's tombstones may go, in milliseconds since
-// 1970, if a compaction has said so.
+// DeleteHorizon is when the batch's tombstones may be removed, in milliseconds since 1970, if a
+// compaction has set that time.
 func (b Batch) DeleteHorizon() (millis int64, ok bool) {
 	return b.FirstTimestamp(), b.Attributes()&deleteHorizonBit != 0
 }
 
-// Filter appends to dst what stays of the batch, and tells how many records do:
-// the batch's own bytes if that is all of them, nothing if it is none. Offsets and
-// timestamps of records do not change, nor does the range of offsets that the
-// header covers, the producer or the codec. It decompresses within limits. On an
-// error, which wraps ErrMalformed if the records cannot be read, dst is as it was.
+// Filter appends to dst the retained part of the batch and returns its record count. It appends the
+// original bytes if all records are kept, and nothing if none is. Offsets and timestamps of records
+// do not change, nor does the range of offsets that the header covers, the producer or the codec.
+// It decompresses within limits. On an error, which wraps ErrMalformed if the records cannot be
+// read, dst is unchanged.
 func (b Batch) Filter(dst []byte, f Filter, limits DecompressLimits) (out []byte, kept int32, err error) {
 	r := rewrite{base: b.FirstTimestamp(), attributes: b.Attributes(), max: NoTimestamp}
 	var tombstones bool

@@ -7,17 +7,16 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// quickLane and bombLane bound how many batches are decompressed for clients at a time:
-// each holds memory, up to the window of zstd or a block of snappy. A batch that becomes
-// more than quickRatio times as large, and more than quickBytes, begins again in the bombs'
-// lane, so that nobody waits behind them who sends none. Bombs share the slow lane of
-// protocol with other work that takes long, and let that go first.
+// quickLane and bombLane bound how many batches are decompressed for clients at a time: each holds
+// memory, up to the window of zstd or a block of snappy. A batch that becomes more than quickRatio
+// times as large, and more than quickBytes, restarts in bombLane, so that ordinary batches never
+// wait behind decompression bombs. Bombs share protocol's slow lane with other slow work, and yield
+// to it.
 var (
 	quickLane = make(chan struct{}, 2*runtime.GOMAXPROCS(0))
 	bombLane  = make(chan struct{}, protocol.SlowLaneWidth())
 
-	// wideLane is for one batch of the process at a time that needs a window of zstd above
-	// zstdWindow.
+	// wideLane admits one batch at a time, process-wide, that needs a zstd window above zstdWindow.
 	wideLane = make(chan struct{}, 1)
 )
 
@@ -26,9 +25,9 @@ const (
 	quickBytes = 1 << 20
 )
 
-// read calls f with a window onto the records of b, once they may be decompressed. It calls
-// it again, from their beginning, if they become larger than most or need a larger window. The error is that of
-// f, or wraps ErrMalformed.
+// read calls f with a window onto the records of b, once they may be decompressed. It calls it
+// again, from their beginning, if they turn out unusually large or need a larger window. The error
+// is that of f, or wraps ErrMalformed.
 func (b Batch) read(limits DecompressLimits, f func(*window) error) error {
 	if b.Codec() == None {
 		return b.readWith(decoderLimits{limits, false}, runtime.Gosched, f)
@@ -46,8 +45,8 @@ func (b Batch) read(limits DecompressLimits, f func(*window) error) error {
 	return err
 }
 
-// enterWideLane waits for the turn to read with decoderLimits.wide. It comes before the other
-// lanes: whoever is in it may have to wait for those.
+// enterWideLane waits for the turn to read with decoderLimits.wide. Enter it before the other
+// lanes: its holder may have to wait for them.
 func enterWideLane() (leave func()) {
 	wideLane <- struct{}{}
 	return func() { <-wideLane }

@@ -21,7 +21,7 @@ type Marker struct {
 	CoordinatorEpoch int32 // leader epoch of the coordinator's partition
 }
 
-// Sizes in bytes of what a marker's record has at least.
+// Minimum sizes in bytes of a marker record's key and value.
 const (
 	markerKeySize   = 4 // version int16, type int16
 	markerValueSize = 6 // version int16, coordinator epoch int32
@@ -39,9 +39,9 @@ func NewMarker(m Marker, producerID int64, producerEpoch int16, timestampMillis 
 	return Batch(b.Bytes())
 }
 
-// Marker returns the marker of a control batch. ok is false if the batch has none: it
-// is no control batch, or its control record is of another kind, which ends no
-// transaction. The error wraps ErrMalformed. It allocates nothing.
+// Marker returns the marker of a control batch. ok is false if the batch has none: it is not a
+// control batch, or its control record is of another kind, which ends no transaction. The error
+// wraps ErrMalformed. It allocates nothing.
 func (b Batch) Marker() (m Marker, ok bool, err error) {
 	if !b.IsControl() || !b.HasProducerID() {
 		return m, false, nil

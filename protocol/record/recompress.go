@@ -16,10 +16,10 @@ type Recompression struct {
 	Level int
 	// MaxBatchBytes bounds the new batch, header included. 0 means no limit.
 	MaxBatchBytes int
-	// Limits bounds what the batch may become in between, which is never in memory as a whole.
+	// Limits bounds the decompressed batch, which is never entirely in memory.
 	Limits DecompressLimits
-	// Reserve waits for memory for the new batch, and returns what gives it back. It may be called
-	// again after that. Nil: none is counted.
+	// Reserve waits for memory for the new batch, and returns a function that releases it. It may be
+	// called again after that. If nil, memory is not accounted for.
 	Reserve func() (release func())
 }
 
@@ -80,7 +80,7 @@ func (b Batch) recompress(w *window, r Recompression) (Batch, error) {
 	return n, nil
 }
 
-// limitedBuffer is what was written to it, up to a limit.
+// limitedBuffer is a buffer with a size limit.
 type limitedBuffer struct {
 	b     []byte
 	limit int // 0: none

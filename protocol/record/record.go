@@ -10,8 +10,8 @@ import (
 // minRecordSize is the smallest record: a length and six fields of one byte.
 const minRecordSize = 7
 
-// ErrMalformed says that the records of a batch are not what its header or their
-// own lengths say. Decompression errors wrap it too.
+// ErrMalformed is returned when a batch's records do not match its header or their own lengths.
+// Decompression errors wrap it too.
 var ErrMalformed = errors.New("malformed records")
 
 // Record is one record of a batch. Key, Value and header values alias the batch,
@@ -125,8 +125,8 @@ func (p *parser) nullable() []byte {
 	return p.bytes(n)
 }
 
-// headers takes the headers. Each takes two bytes at least, which bounds what a
-// count that lies can allocate.
+// headers takes the headers. Each takes two bytes at least, which bounds what a false count can
+// allocate.
 func (p *parser) headers() []Header {
 	n := p.varint()
 	if n < 0 || n > int64(len(p.b)/2) {

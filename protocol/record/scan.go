@@ -5,9 +5,9 @@ import (
 	"math"
 )
 
-// scanRecord reads the record that b begins with if all of it is there and nothing
-// is wrong with it, and returns its size, timestamp delta, and if it has a key. Else
-// the size is 0 and somebody slower has to say why.
+// scanRecord reads the first record of b if it is complete and valid, and returns its size, its
+// timestamp delta and whether it has a key. Otherwise the size is 0, and the slow path has to find
+// the reason.
 func scanRecord(b []byte, delta int64) (size int, timestamp int64, keyed bool) {
 	length, at := varintAt(b, 0)
 	if length < minRecordSize-1 || length > int64(len(b)-at) {
@@ -41,8 +41,8 @@ func scanRecord(b []byte, delta int64) (size int, timestamp int64, keyed bool) {
 	return at, timestamp, key >= 0
 }
 
-// beyond is the position after a varint that is not there: no position is in
-// reach from it, and nothing is added to it without a look.
+// beyond is the position after a missing varint. It is out of range, and is always checked before
+// anything is added to it.
 const beyond = math.MaxInt
 
 // varintAt reads a zigzag varint at a position and returns the one after it. Most

@@ -2,11 +2,11 @@ package record
 
 import "fmt"
 
-// FirstSince returns the offset and the timestamp of the first record of b, in its order,
-// that has at least those asked for; ok is false if there is none. Its memory does not
-// grow with what the batch decompresses to, as that of Records does.
+// FirstSince returns the offset and the timestamp of the first record of b, in its order, whose
+// offset and timestamp are at least the given ones; ok is false if there is none. Unlike Records,
+// its memory use does not grow with the decompressed size.
 //
-// The error wraps ErrMalformed; what lies behind the record that is found is not looked at.
+// The error wraps ErrMalformed. Records after the match are not examined.
 func (b Batch) FirstSince(offset, timestamp int64, limits DecompressLimits) (foundOffset, foundTimestamp int64, ok bool, err error) {
 	err = b.read(limits, func(w *window) error {
 		for i := range b.Count() {

@@ -18,8 +18,8 @@ const xerialHeaderSize = 16
 // keepSnappy is the largest block whose memory stays in the pool, in bytes.
 const keepSnappy = 1 << 20
 
-// snappyDecoder reads a raw snappy block, as librdkafka and Go write, or xerial
-// framing, as Java does. A block is decoded as a whole, as the format wants it.
+// snappyDecoder reads a raw snappy block, as librdkafka and Go write, or xerial framing, as Java
+// does. A block is decoded as a whole, as the format requires.
 type snappyDecoder struct {
 	src    []byte
 	framed bool

@@ -21,14 +21,13 @@ type Limits struct {
 	AllowCompacted bool
 }
 
-// Validate checks the batches of a records field: that each is whole, of magic 2,
-// within the limits, has the CRC of its bytes, and a header whose numbers agree
-// with each other. It reads no record and decompresses nothing.
+// Validate checks the batches of a records field: that each is complete, of magic 2, within the
+// limits, has a correct CRC, and a consistent header. It reads no record and decompresses nothing.
 //
-// Errors are *protocol.Error: CORRUPT_MESSAGE if bytes were damaged or lengths
-// lie, UNSUPPORTED_FOR_MESSAGE_FORMAT for magic 0 and 1, MESSAGE_TOO_LARGE above
-// MaxBatchBytes, INVALID_RECORD for a batch that is whole but says what it may
-// not, UNSUPPORTED_COMPRESSION_TYPE for a codec that does not exist.
+// Errors are *protocol.Error: CORRUPT_MESSAGE if bytes were damaged or lengths are wrong,
+// UNSUPPORTED_FOR_MESSAGE_FORMAT for magic 0 and 1, MESSAGE_TOO_LARGE above MaxBatchBytes,
+// INVALID_RECORD for a batch that is intact but invalid, UNSUPPORTED_COMPRESSION_TYPE for a codec
+// that does not exist.
 func Validate(b []byte, limits Limits) error {
 	if len(b) == 0 {
 		return protocol.Errorf(protocol.InvalidRecord, "there must be at least one record batch")
@@ -71,7 +70,7 @@ func validateNext(b []byte, limits Limits) (rest []byte, err error) {
 	return rest, validateHeader(batch, limits)
 }
 
-// validateHeader checks that the numbers of a whole batch agree with each other.
+// validateHeader checks that the header fields of a complete batch are consistent.
 func validateHeader(b Batch, limits Limits) error {
 	count, delta := b.Count(), b.LastOffsetDelta()
 	switch {
@@ -99,8 +98,8 @@ func validateHeader(b Batch, limits Limits) error {
 	return nil
 }
 
-// validateProducer checks the fields of a batch with a producer id. What a coordinator
-// writes for a producer, offsets in its transaction, has no sequence.
+// validateProducer checks the fields of a batch with a producer id. Transactional offsets, which a
+// coordinator writes on a producer's behalf, have no sequence.
 func validateProducer(b Batch, limits Limits) error {
 	unnumbered := b.IsControl() || limits.AllowControl && b.IsTransactional() && b.BaseSequence() == NoSequence
 	switch {

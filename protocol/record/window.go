@@ -19,14 +19,14 @@ const timeSlice = 256 << 10
 // compressed are read where they are; others come through a decoder, a window at a
 // time. After the first error it reads zeros.
 type window struct {
-	buf    []byte // what is here and not read yet
+	buf    []byte // buffered, unread bytes
 	before int64  // bytes before buf, read or skipped
 	codec  Codec
 	source decoder // nil if there is none, or nothing more comes from it
 	opened decoder // to close
 	limit  int64   // bytes that source may still give
 	slice  int     // bytes that it may give before pause is called
-	pause  func()  // lets others have the CPU
+	pause  func()  // yields the CPU
 	err    error   // wraps ErrMalformed
 	mem    []byte
 }
@@ -69,7 +69,7 @@ func (w *window) fail(err error) {
 	w.buf, w.source = nil, nil
 }
 
-// fill brings n bytes into buf if there are as many, n being small against a window.
+// fill buffers n bytes if that many remain. n must be much smaller than a window.
 func (w *window) fill(n int) {
 	if w.source == nil || len(w.buf) >= n {
 		return
@@ -98,7 +98,7 @@ func (w *window) fill(n int) {
 	w.buf = w.mem[:have]
 }
 
-// more tells if another byte comes. At the end the decoder has checked its sums.
+// more reports whether another byte follows. At the end, the decoder has verified its checksums.
 func (w *window) more() bool {
 	w.fill(1)
 	return len(w.buf) > 0
@@ -152,8 +152,8 @@ func (w *window) skipNullable() int64 {
 	return n
 }
 
-// skipHeaders passes over a record's headers. Each takes two bytes, so a count that
-// lies ends with the batch.
+// skipHeaders passes over a record's headers. Each takes two bytes, so a false count ends with the
+// batch.
 func (w *window) skipHeaders() {
 	n := w.varint()
 	if n < 0 {

@@ -11,13 +11,13 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// A zstd frame says how far back its matches may lie, and a decoder takes that much memory
-// before the first byte comes out. Levels above 19 ask for 32 to 128 MiB, whatever the size
-// of the batch. So frames are read with zstdWindow first, which is enough for all that become
-// no larger, and with the window that they ask for only once a match lies further back.
+// A zstd frame says how far back its matches may lie, and a decoder takes that much memory before
+// the first byte comes out. Levels above 19 ask for 32 to 128 MiB, whatever the size of the batch.
+// So frames are read with zstdWindow first, which is enough for any frame that decompresses to at
+// most that size, and with the window that they ask for only once a match lies further back.
 const (
 	zstdWindow = 8 << 20 // what level 19 uses
-	// zstdMaxWindow is the largest window that consumers take.
+	// zstdMaxWindow is the largest window that consumers accept.
 	zstdMaxWindow = 128 << 20
 )
 
@@ -82,7 +82,7 @@ func (d *zstdDecoder) close() {
 		return
 	}
 	d.src = nil
-	_ = d.Reset(nil) // lets go of the source; says only that there is none
+	_ = d.Reset(nil) // releases the source; the error only reports that there is none
 	zstdDecoders.Put(d)
 }
 
@@ -149,8 +149,8 @@ func narrowHeader(header []byte, window uint64) []byte {
 	return append(out, rest...)
 }
 
-// frameEnd returns where the frame ends whose first block is at a position, or -1 if src ends
-// before.
+// frameEnd returns the end of the frame whose first block is at the given position, or -1 if src is
+// truncated.
 func frameEnd(src []byte, at int, checksum bool) int {
 	const last, rle = 1, 1
 	for at+3 <= len(src) {

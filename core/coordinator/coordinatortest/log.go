@@ -1,6 +1,5 @@
-// Package coordinatortest is an internal topic in memory, with switches for what
-// can go wrong, for tests of coordinators. It knows no disk and no replicas: what
-// is committed is what the test says.
+// Package coordinatortest is an internal topic in memory, with switches for what can go wrong, for
+// tests of coordinators. It has no disk or replicas: the test decides what is committed.
 package coordinatortest
 
 import (
@@ -13,13 +12,13 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// Topic is the partitions of an internal topic, as one broker sees them.
+// Topic holds the partitions of an internal topic, as one broker sees them.
 type Topic struct {
 	Partitions []*Log
 	listeners  []func(partition int32, leader bool, epoch int32)
 }
 
-// NewTopic returns a topic with empty partitions that nobody leads.
+// NewTopic returns a topic with empty, leaderless partitions.
 func NewTopic(partitions int) *Topic {
 	t := &Topic{}
 	for range partitions {
@@ -28,7 +27,7 @@ func NewTopic(partitions int) *Topic {
 	return t
 }
 
-// OnLeadership has f called by Lead and Depose.
+// OnLeadership registers f to be called by Lead and Depose.
 func (t *Topic) OnLeadership(f func(partition int32, leader bool, epoch int32)) {
 	t.listeners = append(t.listeners, f)
 }
@@ -62,13 +61,13 @@ type Log struct {
 	appends   int
 }
 
-// fault is what the next append meets.
+// fault is the failure injected into the next append.
 type fault struct {
 	err   error
 	wrote bool
 }
 
-// NewLog returns an empty log that commits at once what is appended.
+// NewLog returns an empty log that commits appends immediately.
 func NewLog() *Log { return &Log{changed: make(chan struct{})} }
 
 // Hold makes appends stay uncommitted until Release.
@@ -76,23 +75,22 @@ func (l *Log) Hold() {
 	l.change(func() { l.held = true })
 }
 
-// Release commits what is there and what will be appended.
+// Release commits all pending and future appends.
 func (l *Log) Release() {
 	l.change(func() { l.held, l.committed = false, l.end() })
 }
 
-// FailAppend makes the next append return err; wrote says whether it is in the
-// log all the same.
+// FailAppend makes the next append return err; wrote says whether the batch reaches the log anyway.
 func (l *Log) FailAppend(err error, wrote bool) {
 	l.change(func() { l.fault = &fault{err: err, wrote: wrote} })
 }
 
-// Heal takes every fault back and releases.
+// Heal clears all faults and releases held appends.
 func (l *Log) Heal() {
 	l.change(func() { l.fault, l.held, l.committed = nil, false, l.end() })
 }
 
-// Write appends a record as another broker would have, when it led.
+// Write appends a record as a previous leader would have.
 func (l *Log) Write(timestampMillis int64, key, value []byte) {
 	l.change(func() {
 		b := record.NewBuilder()
@@ -108,7 +106,7 @@ func (l *Log) Appends() int {
 	return l.appends
 }
 
-// Append is coordinator.Partition's. It knows nothing of producers.
+// Append implements coordinator.Partition. It does not track producers.
 func (l *Log) Append(epoch int32, batch []byte, _ *replica.TransactionGuard) (end int64, err error) {
 	l.change(func() {
 		if !l.leads(epoch) {
@@ -128,7 +126,7 @@ func (l *Log) Append(epoch int32, batch []byte, _ *replica.TransactionGuard) (en
 	return end, err
 }
 
-// AwaitCommitted is coordinator.Partition's.
+// AwaitCommitted implements coordinator.Partition.
 func (l *Log) AwaitCommitted(ctx context.Context, epoch int32, end int64) error {
 	for {
 		l.mu.Lock()
@@ -148,7 +146,7 @@ func (l *Log) AwaitCommitted(ctx context.Context, epoch int32, end int64) error 
 	}
 }
 
-// ReadLocal is coordinator.Partition's.
+// ReadLocal implements coordinator.Partition.
 func (l *Log) ReadLocal(from int64, maxBytes int) ([]byte, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -165,7 +163,7 @@ func (l *Log) ReadLocal(from int64, maxBytes int) ([]byte, error) {
 	return out, nil
 }
 
-// Bounds is coordinator.Partition's.
+// Bounds implements coordinator.Partition.
 func (l *Log) Bounds() (start, end int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
