@@ -39,7 +39,7 @@ type Config struct {
 	ClusterID string
 	Rack      string
 	DataDir   string
-	// Static is what the config file sets of the settings in package settings.
+	// Static holds the config file's values for the settings in package settings.
 	Static metadata.Static
 
 	Listeners []Listener
@@ -58,8 +58,7 @@ type Config struct {
 	ReplicaAddress string
 	// ClusterServerTLS and ClusterClientTLS secure the traffic between brokers; nil: plaintext.
 	ClusterServerTLS, ClusterClientTLS *tls.Config
-	// ClusterClientTLSNow, if it is set, is looked up for every connection, in
-	// ClusterClientTLS's place.
+	// ClusterClientTLSNow, if set, replaces ClusterClientTLS and is loaded for every connection.
 	ClusterClientTLSNow *atomic.Pointer[tls.Config]
 
 	// Admin serves /metrics and /readyz, and may be nil. The caller runs it, because it outlives

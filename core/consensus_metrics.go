@@ -13,18 +13,18 @@ import (
 )
 
 const (
-	// pluginMetricsWait bounds the question to the plugin within one scrape.
+	// pluginMetricsWait bounds the request to the plugin within one scrape.
 	pluginMetricsWait = time.Second
 	// maxPluginSeries bounds what one plugin can add to a scrape.
 	maxPluginSeries = 2000
 )
 
-// consensusMetrics shows the consensus plugin's process, and what the backend
-// itself has to show, as quorate_consensus_… with the backend as a label.
+// consensusMetrics exports metrics of the consensus plugin's process, and the backend's own, as
+// quorate_consensus_… with the backend as a label.
 type consensusMetrics struct{ client consensus.Client }
 
-// Describe implements prometheus.Collector. What a backend shows is not known in
-// advance, which is what no description means.
+// Describe implements prometheus.Collector. It sends nothing, because a backend's metrics are not
+// known in advance.
 func (consensusMetrics) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
@@ -56,7 +56,7 @@ func (c consensusMetrics) Collect(out chan<- prometheus.Metric) {
 	defer cancel()
 	own, err := c.client.Metrics(ctx)
 	if err != nil {
-		return // it has none, or is away, which plugin_up says
+		return // it has no metrics, or is down, which plugin_up shows
 	}
 	summaries, others := summarize(own[:min(len(own), maxPluginSeries)])
 	for _, id := range slices.Sorted(maps.Keys(summaries)) {
@@ -67,8 +67,8 @@ func (c consensusMetrics) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// series sends metrics, leaving out what would spoil the scrape for all others:
-// names that are none, the same series twice, one name with different labels.
+// series sends metrics, leaving out those that would fail the whole scrape: invalid names,
+// duplicate series, one name with different labels.
 type series struct {
 	out     chan<- prometheus.Metric
 	backend string

@@ -27,7 +27,7 @@ sent, whether it could be sent then or not.`,
 	}, newBenchProduce(), newBenchConsume(), newBenchEndToEnd(), newBenchSink())
 }
 
-// benchFlags are those of every workload.
+// benchFlags are the flags that all workloads share.
 type benchFlags struct {
 	conn        connection
 	connections int
@@ -75,7 +75,7 @@ func (f *benchFlags) tell(w io.Writer) func(bench.Progress) {
 // benchResult is what a workload measured.
 type benchResult interface{ Print(w io.Writer) }
 
-// print prints a result; lost records are an error after it.
+// print prints a result, and then returns an error if records were lost.
 func (f *benchFlags) print(cmd *cobra.Command, r benchResult, lost int64) error {
 	var err error
 	switch w := cmd.OutOrStdout(); f.output.format {
@@ -97,7 +97,7 @@ func (f *benchFlags) print(cmd *cobra.Command, r benchResult, lost int64) error 
 	return err
 }
 
-// was is "1 record was", "2 records were".
+// was formats a count with its verb: "1 record was", "2 records were".
 func was(n int64, noun string) string {
 	if n == 1 {
 		return plural(n, noun) + " was"
@@ -105,7 +105,7 @@ func was(n int64, noun string) string {
 	return plural(n, noun) + " were"
 }
 
-// failed puts an error of a workload into words.
+// failed explains a workload's error.
 func (f *benchFlags) failed(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return quietly(ctx, err)
@@ -116,7 +116,7 @@ func (f *benchFlags) failed(ctx context.Context, err error) error {
 	return explain(err, "")
 }
 
-// ping tells in words if nobody is there.
+// ping returns a readable error if no broker answers.
 func (f *benchFlags) ping(ctx context.Context) error {
 	client, err := f.conn.client()
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/bench"
 )
 
-// benchProduceFlags are those of workloads that produce.
+// benchProduceFlags are the flags of workloads that produce.
 type benchProduceFlags struct {
 	benchFlags
 	partitions   int32

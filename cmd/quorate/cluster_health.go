@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// healthPause is the time between two looks of --wait.
+	// healthPause is the time between two polls of --wait.
 	healthPause = 500 * time.Millisecond
 	// shownProblems is how many problems of a rule the table has; -o json has all.
 	shownProblems = 5
@@ -63,8 +63,8 @@ Exit codes: 0 healthy, with or without warnings; 1 not healthy, or not within --
 	return cmd
 }
 
-// health returns the cluster's health: that of now, or with wait the first good one, and
-// the last one if there is none in time.
+// health returns the cluster's current health. With wait it returns the first healthy report, or
+// the last report on timeout.
 func (c *connection) health(ctx context.Context, wait bool) (health.Report, error) {
 	client, err := c.client()
 	if err != nil {

@@ -83,8 +83,8 @@ func raiseLevel(ctx context.Context, out io.Writer, client *kgo.Client, to int16
 	return err
 }
 
-// featureLevels returns the cluster's level, and the highest that each broker supports.
-// Brokers of the first release tell neither, and are at the first level.
+// featureLevels returns the cluster's level, and the highest that each broker supports. Brokers of
+// the first release report neither, and are at the first level.
 func featureLevels(brokers kadm.BrokersApiVersions) (current int16, supported map[int32]int16) {
 	current, supported = metadata.FirstFeatureLevel, map[int32]int16{}
 	for id, b := range brokers {

@@ -58,7 +58,7 @@ func (n *adminNodes) register(cmd *cobra.Command) {
 	n.login.register(cmd)
 }
 
-// dialer returns what requests are made with, and the scheme of their addresses.
+// dialer returns the transport and URL scheme for requests.
 func (n *adminNodes) dialer() (http.RoundTripper, string, error) {
 	n.prepare.Do(func() {
 		secure, err := n.tls.config()
@@ -79,8 +79,8 @@ type answered struct {
 	err     error
 }
 
-// ask asks every node at once, and returns the answers in the order of the
-// addresses. The error is that nobody answered.
+// ask asks every node at once, and returns the answers in the order of the addresses. It fails if
+// no node answers.
 func (n *adminNodes) ask(ctx context.Context) ([]answered, error) {
 	all := make([]answered, len(n.addresses))
 	done := make(chan struct{})
@@ -183,7 +183,7 @@ func (n *adminNodes) request(ctx context.Context, method, address, path string, 
 	return nil, &explainedError{fmt.Sprintf("no node answers at %s: %s; is it running, and is --admin right?", address, reason(err)), err}
 }
 
-// refusal is what a node said instead of doing what it was asked to, for people.
+// refusal turns a node's refusal into a readable message.
 func refusal(address, status string, content []byte) error {
 	var e admin.ConsensusError
 	if err := json.Unmarshal(content, &e); err != nil || e.Message == "" {

@@ -103,7 +103,7 @@ func changeByID(cmd *cobra.Command, nodes *adminNodes, arg, op, done string) err
 }
 
 func replicaID(arg string) (uint64, error) {
-	id, err := strconv.ParseUint(arg, 10, 31) // as far as ids of brokers go
+	id, err := strconv.ParseUint(arg, 10, 31) // the range of broker ids
 	if err != nil || id == 0 {
 		return 0, usagef("%q is not a replica id; ids are numbers from 1", arg)
 	}

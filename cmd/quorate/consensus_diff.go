@@ -82,7 +82,7 @@ func (c compared) print(w io.Writer, out *output, has string) error {
 	return out.print(w, c, []string{"kind", "name", "field", "A", "B"}, rows)
 }
 
-// valueOrDash shows what is not there as a dash, and what is empty as empty.
+// valueOrDash shows an absent value as a dash, and an empty value as empty.
 func valueOrDash(s *string) string {
 	switch {
 	case s == nil:

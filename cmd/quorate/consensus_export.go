@@ -23,7 +23,7 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// offline is the flags of commands that run a stopped node's backend.
+// offline holds the flags of commands that run a stopped node's backend.
 type offline struct {
 	config  string
 	timeout time.Duration
@@ -38,15 +38,15 @@ func (o *offline) register(cmd *cobra.Command) {
 	must(cmd.MarkFlagRequired("config"))
 }
 
-// must is for mistakes in the code of a command.
+// must is for programming errors in a command.
 func must(err error) {
 	if err != nil {
 		panic(err)
 	}
 }
 
-// run launches the node's backend, alone, does f with it, and stays a little for
-// the others' sake.
+// run launches only the node's backend, calls f with it, and lingers so that the other nodes can
+// finish.
 func (o *offline) run(ctx context.Context, cfg configs.Config, log *slog.Logger, f func(context.Context, consensus.Client) error) error {
 	spec, err := node.HostSpec(cfg)
 	if err != nil {
@@ -127,7 +127,7 @@ writes that to the file. Every node writes the same file.`,
 	return cmd
 }
 
-// writeExport makes the file appear whole, or not at all.
+// writeExport writes the file atomically.
 func writeExport(file string, img *metadata.Image) error {
 	f, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file)+".*")
 	if err != nil {
@@ -140,7 +140,7 @@ func writeExport(file string, img *metadata.Image) error {
 	return os.Rename(f.Name(), file)
 }
 
-// inventory is what an image holds, in a line.
+// inventory summarises an image in one line.
 func inventory(img *metadata.Image) string {
 	topics, partitions, brokers := 0, 0, 0
 	for t := range img.Topics() {
@@ -154,8 +154,8 @@ func inventory(img *metadata.Image) string {
 		img.ClusterID, plural(topics, "topic"), plural(partitions, "partition"), plural(brokers, "broker"), img.NextProducerID, img.NextBrokerEpoch, img.FeatureLevel)
 }
 
-// readExport reads an export and checks that nothing of it would be lost: what
-// was read, written again, is the same file.
+// readExport reads an export and checks that nothing of it would be lost: encoding it again must
+// reproduce the file.
 func readExport(file string) (*metadata.Image, []byte, error) {
 	content, err := os.ReadFile(file)
 	if err != nil {

@@ -36,7 +36,7 @@ of %s first`, cfg.Node.DataDir)
 	return fmt.Errorf("%s", b.String())
 }
 
-// strayLines names partitions, as many as can be read.
+// strayLines names partitions, up to a readable number.
 func strayLines(strays []replica.Stray, file string) []string {
 	var lines []string
 	for _, s := range strays[:min(len(strays), maxNamed)] {
@@ -48,7 +48,7 @@ func strayLines(strays []replica.Stray, file string) []string {
 	return lines
 }
 
-// wouldImport tells what an import would do.
+// wouldImport describes what an import would do.
 func wouldImport(w io.Writer, cfg configs.Config, img *metadata.Image) error {
 	has, err := datadir.CheckImport(cfg.Node.DataDir, node.Identity(cfg))
 	if err != nil {

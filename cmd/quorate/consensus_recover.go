@@ -143,7 +143,7 @@ func (r *recovery) tell(cmd *cobra.Command, report recoveryReport) error {
 	return report.print(cmd.OutOrStdout())
 }
 
-// recover makes the new log, and then puts it into the place of the old one.
+// recover builds the new log and replaces the old one with it.
 func (r *recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir.Recovery, img *metadata.Image, log *slog.Logger, stdout io.Writer) error {
 	img, err := img.AheadOfLogs(time.Now())
 	if err != nil {
@@ -181,7 +181,7 @@ func (r *recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir
 	return err
 }
 
-// newIncarnation names the time after a recovery.
+// newIncarnation names the cluster's incarnation after a recovery.
 func newIncarnation() (string, error) {
 	var b [6]byte
 	if _, err := rand.Read(b[:]); err != nil {
@@ -190,7 +190,7 @@ func newIncarnation() (string, error) {
 	return hex.EncodeToString(b[:]), nil
 }
 
-// afterwards is what is left to do.
+// afterwards describes the operator's remaining steps.
 func afterwards(cfg configs.Config, incarnation string) string {
 	return fmt.Sprintf(`this is now incarnation %s of cluster %s. Start node %d. Nodes that join it need an empty
 data directory, and in their config file:
@@ -200,7 +200,7 @@ data directory, and in their config file:
 `, incarnation, cfg.Cluster.ID, cfg.Node.ID, incarnation)
 }
 
-// ask asks the two questions. The error is that the answers are not yes.
+// ask asks the two questions. It fails unless both are confirmed.
 func (r recoveryReport) ask(in io.Reader, out io.Writer) error {
 	lines := bufio.NewScanner(in)
 	for _, q := range []struct{ question, want string }{

@@ -89,7 +89,7 @@ func (r *recoveryReport) addPartitions(img *metadata.Image, alive []int32) {
 	slices.Sort(r.OutOfSync)
 }
 
-// others are the nodes that must not come back with what they had.
+// others are the nodes that must not come back with their old data.
 func (r recoveryReport) others() string {
 	if len(r.Lost) == 0 {
 		return "the other nodes"
@@ -118,7 +118,7 @@ func (r recoveryReport) print(w io.Writer) error {
 	return err
 }
 
-// losses are sentences.
+// losses describes the losses in sentences.
 func (r recoveryReport) losses() []string {
 	i := slices.IndexFunc(r.Survivors, func(s survivorReport) bool { return s.Node == r.From })
 	from := r.Survivors[i]

@@ -119,8 +119,8 @@ func salvage(s consensus.Salvager, cfg configs.Config, who survivor, log string)
 	return who, nil
 }
 
-// copyTree copies what is in from into the directory to, and returns when a file of
-// it was written last.
+// copyTree copies the contents of from into the directory to, and returns the latest modification
+// time of its files.
 func copyTree(from, to string) (written time.Time, err error) {
 	err = filepath.WalkDir(from, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {

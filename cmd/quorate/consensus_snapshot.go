@@ -68,7 +68,7 @@ and "quorate consensus recover --archive" take it.`,
 	return cmd
 }
 
-// saveArchive makes the file appear whole, or not at all.
+// saveArchive writes the file atomically.
 func saveArchive(ctx context.Context, nodes *adminNodes, address, path, file string) error {
 	f, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file)+".*")
 	if err != nil {
@@ -88,7 +88,7 @@ func saveArchive(ctx context.Context, nodes *adminNodes, address, path, file str
 	return os.Rename(f.Name(), file)
 }
 
-// fetch reads an answer that is no JSON.
+// fetch reads an answer that is not JSON.
 func (n *adminNodes) fetch(ctx context.Context, address, path string, take func(io.Reader) error) error {
 	ctx, cancel := context.WithTimeout(ctx, n.timeout)
 	defer cancel()
@@ -132,7 +132,7 @@ func readArchive(file string) (*archive.Reader, *metadata.Image, error) {
 	}
 	img, err := metadata.ReadSnapshot(r)
 	if err == nil {
-		_, err = io.Copy(io.Discard, r) // to its end, which proves the rest
+		_, err = io.Copy(io.Discard, r) // reading to the end verifies the archive
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", file, err)

@@ -41,8 +41,8 @@ var statusHeader = []string{
 	"node", "replica", "role", "term", "last", "commit", "applied", "lag", "drops", "backend", "sha256", "pid", "restarts", "state", "hop p50", "hop p99", "commit p99", "fsync p99",
 }
 
-// statusRows has a row for each node that answered, and one for each other
-// replica that the leader among them tells of.
+// statusRows has a row for each node that answered, and one for each other replica that the leader
+// among them reports.
 func statusRows(statuses []admin.ConsensusStatus) [][]any {
 	var rows [][]any
 	var commit uint64
@@ -98,7 +98,7 @@ func replicaOn(s admin.ConsensusStatus) any {
 	return id
 }
 
-// peerRows tells of replicas that were not asked, as far as the leader knows.
+// peerRows describes replicas that were not asked, as far as the leader knows.
 func peerRows(leader admin.ConsensusStatus, asked map[uint64]bool) [][]any {
 	var rows [][]any
 	for _, p := range leader.Peers {
@@ -125,7 +125,7 @@ func short(sum string) string {
 	return sum[:min(len(sum), 12)]
 }
 
-// milliseconds is a duration of the table; 0 is one that is not known.
+// milliseconds formats a duration for the table; 0 means unknown.
 func milliseconds(ms float64) string {
 	if ms == 0 {
 		return "-"

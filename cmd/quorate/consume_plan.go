@@ -32,8 +32,7 @@ func parseOffset(s string) (position, error) {
 	return position{n: n}, nil
 }
 
-// in returns the offset to begin at in a partition that has those from start up
-// to end.
+// in returns the offset to begin at in a partition with offsets from start up to end.
 func (p position) in(start, end int64) int64 {
 	at := p.n
 	if p.fromEnd {
@@ -54,8 +53,8 @@ func (p position) offset() kgo.Offset {
 	}
 }
 
-// remaining is which partitions have not been read to their end yet: the next
-// offset that counts as the end, by topic and partition.
+// remaining tracks which partitions have not been read to their end yet: the next offset that
+// counts as the end, by topic and partition.
 type remaining map[string]map[int32]int64
 
 func (r remaining) empty() bool {

@@ -26,7 +26,7 @@ const flushWait = 5 * time.Second
 // or fails, whether or not something reads them.
 type daemon struct {
 	stdout, stderr *logqueue.Writer
-	terminal       bool                        // stderr is one
+	terminal       bool                        // stderr is a terminal
 	log            atomic.Pointer[configs.Log] // how lines look; nil until the config is read
 	// hangups has a value after a SIGHUP.
 	hangups chan os.Signal
@@ -37,7 +37,8 @@ type daemon struct {
 func asDaemon(cmd *cobra.Command, run func(*daemon) error) error {
 	d := &daemon{terminal: isatty.IsTerminal(os.Stderr.Fd()), hangups: make(chan os.Signal, 1)}
 	signal.Notify(d.hangups, syscall.SIGHUP)
-	// Caught, a write to a closed pipe is an error; ignored, plugins would inherit it.
+	// Catch the signal so that a write to a closed pipe is an error. Ignoring it would be inherited
+	// by plugins.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	crashWithoutReader(os.Stderr)
 	d.stderr = logqueue.New(os.Stderr, d.missing)
@@ -64,7 +65,7 @@ func (d *daemon) logger(cfg configs.Log) (*slog.Logger, error) {
 	return log, err
 }
 
-// missing is the line that tells of lines that were dropped.
+// missing returns the log line that reports dropped lines.
 func (d *daemon) missing(lines uint64) []byte {
 	var line bytes.Buffer
 	if cfg := d.log.Load(); cfg != nil {
@@ -79,7 +80,7 @@ func (d *daemon) missing(lines uint64) []byte {
 	return line.Bytes()
 }
 
-// isTerminal reports whether w is one.
+// isTerminal reports whether w is a terminal.
 func isTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	return ok && isatty.IsTerminal(f.Fd())

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// explainedError is an error of a cluster or of the way to it, in words for people.
+// explainedError is a cluster or connection error with a readable message.
 type explainedError struct {
 	text string
 	err  error
@@ -21,7 +21,7 @@ type explainedError struct {
 func (e *explainedError) Error() string { return e.text }
 func (e *explainedError) Unwrap() error { return e.err }
 
-// ownWords are said instead of Kafka's, where Kafka's are about its insides.
+// ownWords replace those Kafka messages that refer to its internals.
 var ownWords = map[string]string{
 	"TOPIC_AUTHORIZATION_FAILED":   "not authorized for the topic; quorate acl explain shows why",
 	"GROUP_AUTHORIZATION_FAILED":   "not authorized for the group; quorate acl explain shows why",

@@ -103,7 +103,7 @@ func describeGroup(ctx context.Context, adm *kadm.Client, name string) (groupDes
 		return groupDescription{}, explain(err, "")
 	}
 	l, ok := lags[name]
-	if ok && l.State == "Dead" { // so says DescribeGroups of a group whose partitions the broker assigns, too
+	if ok && l.State == "Dead" { // DescribeGroups also reports broker-assigned groups as dead
 		if d, err := describeConsumers(ctx, adm, name, l.Lag); err == nil {
 			return d, nil
 		} else if !errors.Is(err, kerr.GroupIDNotFound) && !errors.Is(err, kerr.UnsupportedVersion) {
@@ -112,7 +112,7 @@ func describeGroup(ctx context.Context, adm *kadm.Client, name string) (groupDes
 	}
 	if err := l.Error(); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 		return groupDescription{}, fmt.Errorf("group %s: %w", name, explain(err, ""))
-	} else if err != nil || !ok || l.State == "Dead" { // which is how Kafka says that there is none
+	} else if err != nil || !ok || l.State == "Dead" { // Kafka's state for a group that does not exist
 		return groupDescription{}, fmt.Errorf("there is no group %q", name)
 	}
 	d := groupDescription{

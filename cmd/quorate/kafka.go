@@ -23,7 +23,7 @@ import (
 // defaultBootstrap is where `quorate serve --dev` listens.
 const defaultBootstrap = "127.0.0.1:9092"
 
-// connection is the flags of every command that talks to a cluster.
+// connection holds the flags of every command that talks to a cluster.
 type connection struct {
 	bootstrap []string
 	timeout   time.Duration
@@ -94,7 +94,7 @@ func (c *connection) client(opts ...kgo.Opt) (*kgo.Client, error) {
 	return client, nil
 }
 
-// check reports flags that make no sense. An address may go without a port.
+// check reports invalid flags. An address may omit the port.
 func (c *connection) check() error {
 	if c.timeout <= 0 {
 		return usagef("--timeout is %v; it must be positive", c.timeout)
@@ -139,7 +139,7 @@ func (c *connection) talk(ctx context.Context, f func(ctx context.Context, clien
 	return err
 }
 
-// unreachable says where nobody answered, and what to look at.
+// unreachable says which addresses did not answer, and what to check.
 func (c *connection) unreachable(err error) error {
 	if errors.Is(err, context.Canceled) {
 		return err

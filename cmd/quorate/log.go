@@ -99,7 +99,7 @@ func dumpsOf(named []string) (dumps []logDump, err error) {
 	return dumps, nil
 }
 
-// dumpOf tells if dir is a partition's or a commit log's.
+// dumpOf determines whether dir is a partition's or a commit log's.
 func dumpOf(dir string) (d logDump, ok bool, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -117,7 +117,7 @@ func dumpOf(dir string) (d logDump, ok bool, err error) {
 	return d, false, nil
 }
 
-// dumpsWithin is everything that a data directory has, its own checkpoint too.
+// dumpsWithin returns all dumps in a data directory, including its checkpoint.
 func dumpsWithin(dir string) (dumps []logDump, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

@@ -39,8 +39,7 @@ func (e *exitError) Error() string {
 
 func (e *exitError) Unwrap() error { return e.err }
 
-// quietly makes an interruption the only thing that is told, by the exit code, if
-// there was one.
+// quietly reports an interruption, if there was one, by the exit code alone.
 func quietly(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() != nil {
 		return &exitError{exitInterrupted, nil}

@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/core/datadir"
 )
 
-// reportOptions tells what was found in the settings, in the form of every other problem
-// of a config file. Warnings are printed; errors end the command.
+// reportOptions reports diagnostics of the settings in the same format as every other problem of a
+// config file. Warnings are printed; errors end the command.
 func reportOptions(cfg configs.Config, file string, diagnostics []consensus.Diagnostic, stderr io.Writer) error {
 	problems := configs.Problems{File: file}
 	for _, d := range diagnostics {
@@ -36,8 +36,8 @@ func reportOptions(cfg configs.Config, file string, diagnostics []consensus.Diag
 	return &exitError{exitUsage, nil}
 }
 
-// startChecker is a backend that tells before its start what it would refuse beyond its
-// options. Paths are below "consensus".
+// startChecker is a backend that reports before it starts what it would refuse beyond its options.
+// Paths are below "consensus".
 type startChecker interface {
 	CheckStart(timing consensus.Timing, first []consensus.Member) []consensus.Diagnostic
 }
@@ -68,7 +68,7 @@ func diagnoseBuiltIn(cfg configs.Config) ([]consensus.Diagnostic, error) {
 	return diagnostics, nil
 }
 
-// firstMembers are those that the metadata log begins with, if it is yet to begin.
+// firstMembers returns the initial members of a metadata log that does not exist yet.
 func firstMembers(cfg configs.Config, spec host.Spec) ([]consensus.Member, error) {
 	replica, err := datadir.ReplicaOf(cfg.Node.DataDir, node.Identity(cfg))
 	if err != nil || replica.ID != 0 || cfg.Cluster.Join {
@@ -77,7 +77,7 @@ func firstMembers(cfg configs.Config, spec host.Spec) ([]consensus.Member, error
 	return spec.Groups[0].Members, nil
 }
 
-// below makes the paths of diagnostics whole keys.
+// below expands the paths of diagnostics to full keys.
 func below(section string, diagnostics []consensus.Diagnostic) []consensus.Diagnostic {
 	for i := range diagnostics {
 		diagnostics[i].Path = strings.TrimSuffix(section+"/"+diagnostics[i].Path, "/")
@@ -85,8 +85,8 @@ func below(section string, diagnostics []consensus.Diagnostic) []consensus.Diagn
 	return diagnostics
 }
 
-// diagnoseExternal asks somebody's backend in a process of its own, which ends
-// with the answer. Nothing is left behind.
+// diagnoseExternal asks an external backend in a process of its own, which ends with the answer.
+// Nothing is left behind.
 func diagnoseExternal(ctx context.Context, cfg configs.Config) ([]consensus.Diagnostic, error) {
 	dir, err := os.MkdirTemp("", "quorate-validate-")
 	if err != nil {

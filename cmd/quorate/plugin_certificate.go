@@ -22,8 +22,8 @@ func certificateIn(path, executable, backend string) string {
 	return path
 }
 
-// certificateOf is the certificate beside the executable of a backend: one of level 0
-// if there is none, and why if there is one of something else.
+// certificateOf returns the certificate beside the executable of a backend. It returns level 0 if
+// there is none, with a reason if the certificate is for something else.
 func certificateOf(executable, backend, sha256 string) (c kit.Certificate, problem string) {
 	c, err := kit.ReadCertificate(kit.CertificatePath(executable, backend), backend, sha256)
 	if err != nil && !errors.Is(err, kit.ErrNoCertificate) {
@@ -32,13 +32,13 @@ func certificateOf(executable, backend, sha256 string) (c kit.Certificate, probl
 	return c, problem
 }
 
-// certifiedLevel is from which level on an external plugin counts as judged: one
-// of three replicas has been killed, cut off and frozen.
+// certifiedLevel is the lowest level at which an external plugin counts as verified: one of three
+// replicas has been killed, cut off and frozen.
 const certifiedLevel = 3
 
-// warnUncertified logs a warning if the metadata log is about to be entrusted to
-// a backend that is not ours and has not shown that it keeps the contract. It
-// stops nobody: who runs a plugin of their own knows why.
+// warnUncertified logs a warning if the metadata log is about to be entrusted to a backend that is
+// not ours and has not shown that it keeps the contract. It never blocks the start, because running
+// a custom plugin is a deliberate choice.
 func warnUncertified(cfg configs.Consensus, backend string, log *slog.Logger) {
 	if cfg.Backend != host.External {
 		return

@@ -149,7 +149,7 @@ var capabilityNames = map[consensus.Capability]string{
 	consensus.CapGroupQuiesce:      "group-quiesce",
 }
 
-// capabilityName names one that this broker does not know by its number.
+// capabilityName falls back to the number for a capability that this broker does not know.
 func capabilityName(c consensus.Capability) string {
 	if name, ok := capabilityNames[c]; ok {
 		return name

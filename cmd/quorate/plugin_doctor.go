@@ -51,7 +51,7 @@ func newPluginDoctor() *cobra.Command {
 	return cmd
 }
 
-// printFindings says what was found, and under what is wrong, what to do.
+// printFindings prints the findings, with the remedy below each failure.
 func printFindings(w io.Writer, findings []doctor.Finding) {
 	for _, f := range findings {
 		mark := "ok  "

@@ -38,7 +38,7 @@ func newPluginInfo() *cobra.Command {
 	return cmd
 }
 
-// print shows the plugin to people.
+// print describes the plugin in readable form.
 func (p describedPlugin) print(w io.Writer, args []string) error {
 	rows := [][]any{
 		{"name", p.Name},
@@ -79,7 +79,7 @@ func (p describedPlugin) printSettings(w io.Writer) error {
 	return printTable(w, []string{"setting", "type", "default", "allowed", "meaning"}, rows)
 }
 
-// configSection is what belongs into a config file, to be pasted.
+// configSection returns a section to paste into a config file.
 func (p describedPlugin) configSection(args []string) string {
 	if p.Source == builtIn {
 		return fmt.Sprintf("consensus:\n  backend: %s\n", p.Name)

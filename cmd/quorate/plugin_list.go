@@ -21,7 +21,7 @@ type listedPlugin struct {
 	NoLevel string `json:"certificate_problem,omitempty"`
 	// Durability is "judged", or why the certificate does not cover it.
 	Durability string `json:"durability,omitempty"`
-	// Carried is the largest of everything that the kit has seen it work with.
+	// Carried holds the largest sizes that the kit has verified.
 	Carried kit.Carried `json:"carried,omitzero"`
 	InUse   bool        `json:"in_use"`
 	Error   string      `json:"error,omitempty"` // why it could not be asked
@@ -78,7 +78,7 @@ func listPlugins(cmd *cobra.Command, cfg configs.Consensus) ([]listedPlugin, err
 	e := cfg.External
 	p, err := describePlugin(cmd.Context(), e.Path, host.Spec{SHA256: e.SHA256, Args: e.Args, Env: e.Env})
 	external := listedPlugin{describedPlugin: p, Level: "-", InUse: true}
-	if err != nil { // it is listed all the same: this is where one looks
+	if err != nil { // list it anyway, because users look here for the problem
 		external.Name, external.Source, external.SHA256, external.Error = host.External, e.Path, e.SHA256, err.Error()
 	} else {
 		external = listed(p, p.Source, true)

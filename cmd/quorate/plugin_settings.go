@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// setting is one of a backend's own settings, as its JSON Schema tells of it.
+// setting is one of a backend's own settings, as its JSON Schema describes it.
 type setting struct {
 	Name    string `json:"name"`
 	Type    string `json:"type"`

@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 )
 
-// verification is what `plugin verify` is asked for.
+// verification holds the options of `plugin verify`.
 type verification struct {
 	options     kit.Options
 	sha256      string

@@ -18,7 +18,7 @@ const maxLine = 16 << 20
 // ends, which is no error.
 type source func(ctx context.Context, f func(value string)) error
 
-// valuesOf has the values as they are, line feeds included.
+// valuesOf yields the values as they are, line feeds included.
 func valuesOf(values []string) source {
 	return func(ctx context.Context, f func(string)) error {
 		for _, v := range values {
@@ -31,8 +31,8 @@ func valuesOf(values []string) source {
 	}
 }
 
-// linesOf has the lines of r. They are read in a goroutine of their own, since a
-// read from a terminal does not end when ctx does; it ends with the process.
+// linesOf yields the lines of r. They are read in a goroutine of their own, since a read from a
+// terminal does not end when ctx does; it ends with the process.
 func linesOf(r io.Reader) source {
 	return func(ctx context.Context, f func(string)) error {
 		lines, end := make(chan string), make(chan error, 1)

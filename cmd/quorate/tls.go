@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/certificates"
 )
 
-// tlsFlags are the flags of every command that dials: where the other side's
-// certificate must come from, and what this side shows.
+// tlsFlags are the flags of every command that dials: which authorities to trust, and which
+// certificate to present.
 type tlsFlags struct {
 	on, insecure              bool
 	ca, cert, key, serverName string

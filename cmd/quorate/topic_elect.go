@@ -46,8 +46,8 @@ becomes leader, and the records that it lacks are lost.`,
 	return cmd
 }
 
-// elect has elections in the topics that are named, or in all. It returns how many
-// partitions have a new leader, and an error for each that has none and needs one.
+// elect runs elections in the topics that are named, or in all. It returns how many partitions have
+// a new leader, and an error for each that has none and needs one.
 func elect(ctx context.Context, adm *kadm.Client, names []string, unclean bool) (elected int, failed []error, err error) {
 	topics, err := partitionsOf(ctx, adm, names...)
 	if err != nil {
@@ -57,7 +57,8 @@ func elect(ctx context.Context, adm *kadm.Client, names []string, unclean bool) 
 	if unclean {
 		how = kadm.ElectLiveReplica
 	}
-	// Every partition is named: what goes wrong as a whole is only in the results of those.
+	// Name every partition, because a request-wide error appears only in the results of named
+	// partitions.
 	results, err := adm.ElectLeaders(ctx, how, topics.TopicsSet())
 	if err != nil {
 		return 0, nil, explain(err, "")

@@ -22,10 +22,10 @@ const (
 // topicIDs are topics by name, as the controller answered for them.
 type topicIDs map[string]kadm.TopicID
 
-// shownEverywhere waits until every live broker shows the topics, or, if there is
-// false, none does: the controller answers once it knows, the others learn of it a
-// moment later, and the next command may ask any of them. Brokers that take too long
-// are named to w; it is no error, for the change is made.
+// shownEverywhere waits until every live broker lists the topics or, if the argument there is
+// false, until none does. The other brokers learn of a change slightly after the controller, and
+// the next command may ask any of them. Slow brokers are reported to w; that is not an error,
+// because the change is committed.
 func shownEverywhere(ctx context.Context, client *kgo.Client, w io.Writer, topics topicIDs, there bool) error {
 	if len(topics) == 0 {
 		return nil
@@ -82,8 +82,8 @@ func metadataOf(topics topicIDs) *kmsg.MetadataRequest {
 	return req
 }
 
-// shown tells if a broker's answer has all of the topics, or, if there is false, none:
-// another topic of the same name is not the one.
+// shown reports whether a broker's answer has all of the topics, or, if the argument there is
+// false, none: another topic of the same name does not count.
 func shown(resp *kmsg.MetadataResponse, topics topicIDs, there bool) bool {
 	return !slices.ContainsFunc(resp.Topics, func(t kmsg.MetadataResponseTopic) bool {
 		has := t.Topic != nil && t.ErrorCode == 0 && topics[*t.Topic] == kadm.TopicID(t.TopicID)

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// reassignPoll is how often it is looked whether reassignments are over.
+// reassignPoll is the interval between checks for finished reassignments.
 const reassignPoll = 200 * time.Millisecond
 
-// reassignment is the flags of `topic reassign`.
+// reassignment holds the flags of `topic reassign`.
 type reassignment struct {
 	conn     *connection
 	from, to int32
@@ -105,8 +105,8 @@ func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, adm *kadm.Cl
 	return err
 }
 
-// target is replicas with the one broker in the place of the other. A broker that has
-// a replica already can not get another one: then the one that goes is not replaced.
+// target returns replicas with one broker replaced by the other. A broker cannot hold two replicas,
+// so if the new broker already has one, the departing broker is not replaced.
 func (r *reassignment) target(replicas []int32) ([]int32, bool) {
 	at := slices.Index(replicas, r.from)
 	if at < 0 {

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// trimming is the flags of `topic trim`.
+// trimming holds the flags of `topic trim`.
 type trimming struct {
 	partitions []int32
 	before     string

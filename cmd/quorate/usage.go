@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// usagef is an error of whoever typed the command.
+// usagef returns a usage error.
 func usagef(format string, args ...any) error {
 	return &exitError{exitUsage, fmt.Errorf(format, args...)}
 }
@@ -35,8 +35,8 @@ func arguments(least, most int) cobra.PositionalArgs {
 	}
 }
 
-// parent makes a command that only has others below it: without one it shows
-// what there is, and an unknown one is an error.
+// parent makes a command that only has subcommands: without one it lists them, and an unknown one
+// is an error.
 func parent(cmd *cobra.Command, children ...*cobra.Command) *cobra.Command {
 	cmd.AddCommand(children...)
 	cmd.Args = cobra.ArbitraryArgs
@@ -116,7 +116,7 @@ func flagUsages(flags *pflag.FlagSet) string {
 	return strings.Join(lines, "\n")
 }
 
-// flagDefault tells a flag's default, if it is worth telling.
+// flagDefault formats a flag's default, if it is worth showing.
 func flagDefault(f *pflag.Flag) string {
 	switch v := strings.Trim(f.DefValue, "[]"); v {
 	case "", "false", "0", "-1":

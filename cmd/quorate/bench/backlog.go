@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// backlog is the records that are due and not sent yet, by partition. Workers take
-// for one broker at a time, the partition first that has waited for the longest.
+// backlog holds the records that are due and not sent yet, by partition. Workers take records for
+// one broker at a time, starting with the partition that has waited longest.
 type backlog struct {
 	mu         sync.Mutex
 	partitions []waiting
@@ -16,21 +16,21 @@ type backlog struct {
 	closed     bool
 }
 
-// waiting is the records of one partition.
+// waiting holds the records of one partition.
 type waiting struct {
 	indexes []int64
-	head    int   // of indexes: what is before it was taken
+	head    int   // position in indexes; earlier entries were taken
 	home    int32 // the broker whose workers take it
 	queued  bool  // in its home's ready
 }
 
-// home is what waits for one broker.
+// home is the queue of one broker.
 type home struct {
 	ready []int32 // partitions with records, each once
 	wake  *sync.Cond
 }
 
-// portion is records of one partition.
+// portion holds records of one partition.
 type portion struct {
 	partition int32
 	indexes   []int64
@@ -58,7 +58,7 @@ func (b *backlog) rehome(leaders []int32) {
 		if _, known := b.homes[leaders[p]]; known {
 			w.home = leaders[p]
 		} else if _, known := b.homes[w.home]; !known {
-			for id := range b.homes { // of anybody: it is sent to whoever leads by then
+			for id := range b.homes { // any broker will do: the batch goes to the leader at sending time
 				w.home = id
 				break
 			}
@@ -68,7 +68,7 @@ func (b *backlog) rehome(leaders []int32) {
 	}
 }
 
-// enqueue has a partition's home look at it. The caller holds mu.
+// enqueue adds a partition to its home's ready queue. The caller holds mu.
 func (b *backlog) enqueue(p int32) {
 	w := &b.partitions[p]
 	if w.queued || w.head == len(w.indexes) {
@@ -141,7 +141,7 @@ func (b *backlog) take(broker int32, perRequest, perBatch int) []portion {
 	return out
 }
 
-// close says that nothing more is pushed.
+// close signals that no more records will be pushed.
 func (b *backlog) close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -149,7 +149,7 @@ func (b *backlog) close() {
 	b.wakeAll()
 }
 
-// wakeAll lets everybody look again. The caller holds mu.
+// wakeAll wakes all waiters. The caller holds mu.
 func (b *backlog) wakeAll() {
 	b.roomy.Broadcast()
 	for _, h := range b.homes {

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// Where the fields of a batch are that compression changes.
+// Positions of the batch fields that compression changes.
 const (
 	batchLengthAt     = 8
 	batchCRCAt        = 17
@@ -30,7 +30,7 @@ const stampBytes = 16
 // payloadBytes is how much random text the values are cut from.
 const payloadBytes = 1 << 20
 
-// recordOverhead is what a record takes besides key and value, about.
+// recordOverhead is the approximate size of a record without its key and value.
 const recordOverhead = 12
 
 // batcher builds record batches. It has scratch memory: one per worker.

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// ConsumeConfig is a consume workload. It ends with Duration, if that is set, else
-// with Records, if that is set, else where the topic ended when it began.
+// ConsumeConfig is a consume workload. It ends after Duration if set, otherwise after Records if
+// set, otherwise at the end offsets that the topic had at the start.
 type ConsumeConfig struct {
 	Topic    string
 	FromEnd  bool // only what is produced meanwhile; else everything
@@ -23,8 +23,7 @@ type ConsumeConfig struct {
 	Warmup   time.Duration // the first part of the run; it is not measured
 	// Connections share the partitions among them.
 	Connections int
-	// PartitionBytes and FetchBytes bound what a fetch returns of a partition and
-	// altogether.
+	// PartitionBytes and FetchBytes bound what a fetch returns per partition and in total.
 	PartitionBytes, FetchBytes int32
 	Timeout                    time.Duration // without a record, before the end
 	ServerPIDs                 []int
@@ -33,7 +32,7 @@ type ConsumeConfig struct {
 	ProgressEvery              time.Duration
 }
 
-// span is where a partition is read from and, if that ends the run, to.
+// span is a partition's start offset and, if the run ends there, its end offset.
 type span struct{ from, to int64 }
 
 // consumer is one run.
@@ -107,8 +106,8 @@ func (k *consumer) prepare(ctx context.Context) error {
 	return nil
 }
 
-// spansOf is what is to be read of every partition. Brokers that do not know yet that
-// they lead one are asked again.
+// spansOf returns the range to read in every partition. Brokers that do not know yet that they lead
+// one are asked again.
 func spansOf(ctx context.Context, client *kgo.Client, topic string, fromEnd bool) (map[int32]span, error) {
 	pause := time.NewTicker(refreshEvery)
 	defer pause.Stop()
@@ -150,7 +149,7 @@ func spansNow(ctx context.Context, client *kgo.Client, topic string, fromEnd boo
 	return spans, nil
 }
 
-// untilEnd says whether the end of the topic ends the run.
+// untilEnd reports whether the end of the topic ends the run.
 func (k *consumer) untilEnd() bool { return k.Duration == 0 && k.Records == 0 }
 
 func (k *consumer) run(ctx context.Context) (*ConsumeResult, error) {

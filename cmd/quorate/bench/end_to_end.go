@@ -12,14 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// MinEndToEndBytes is the smallest value that an end-to-end workload can send: it
-// says which record it is.
+// MinEndToEndBytes is the smallest value that an end-to-end workload can send: the value identifies
+// its record.
 const MinEndToEndBytes = stampBytes
 
 // set is a set of record numbers.
 type set []uint64
 
-// add says whether i is new.
+// add reports whether i is new.
 func (s *set) add(i int64) bool {
 	word, bit := int(i/64), uint64(1)<<(i%64)
 	for len(*s) <= word {
@@ -39,7 +39,7 @@ type arrivals struct {
 	from   time.Time
 	failed failures
 
-	mu           sync.Mutex // of all below
+	mu           sync.Mutex // guards the fields below
 	latency      *hdr.Histogram
 	acked, seen  set
 	wanted       int64 // acknowledged and not seen
@@ -123,7 +123,7 @@ func (a *arrivals) note(fetches kgo.Fetches) {
 		i, ok := stampOf(a.stamp, r.Value)
 		switch {
 		case !ok:
-			return // somebody else's
+			return // not from this run
 		case !a.seen.add(i):
 			a.twice++
 			return

@@ -41,7 +41,7 @@ func (f *failures) count() map[string]int64 {
 	return maps.Clone(f.kinds)
 }
 
-// kindOf is Kafka's name of an error, or what became of the connection.
+// kindOf returns Kafka's name for an error, or the kind of connection failure.
 func kindOf(err error) string {
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		return code.Message
@@ -58,8 +58,8 @@ func kindOf(err error) string {
 	return err.Error()
 }
 
-// mayPass says whether to try again after an error: if a broker says so, or if it
-// did not say anything.
+// mayPass reports whether to retry after an error: if it is retriable, or the broker did not
+// answer.
 func mayPass(err error) bool {
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		return code.Retriable
@@ -67,7 +67,7 @@ func mayPass(err error) bool {
 	return !errors.Is(err, context.Canceled)
 }
 
-// LostError says that records were not acknowledged, or not read again.
+// LostError reports that records were not acknowledged, or not read back.
 type LostError struct{ Records int64 }
 
 func (e *LostError) Error() string {

@@ -47,7 +47,7 @@ func (k *keys) partition(key []byte, partitions int) int32 {
 	return int32(k.partitioner.Partition(&kgo.Record{Key: key}, partitions))
 }
 
-// scatter is splitmix64: numbers in order become numbers without.
+// scatter is splitmix64: it maps consecutive numbers to pseudo-random ones.
 func scatter(i int64) uint64 {
 	z := uint64(i) + 0x9e3779b97f4a7c15
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9

@@ -7,8 +7,8 @@ import (
 	hdr "github.com/HdrHistogram/hdrhistogram-go"
 )
 
-// Latencies are recorded in microseconds, with three significant digits. What is
-// beyond the longest counts as the longest.
+// Latencies are recorded in microseconds, with three significant digits. Values above
+// longestLatency are clamped.
 const longestLatency = int64(10 * time.Minute / time.Microsecond)
 
 func newHistogram() *hdr.Histogram { return hdr.New(1, longestLatency, 3) }

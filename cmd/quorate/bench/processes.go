@@ -16,7 +16,7 @@ import (
 // clockTicks is USER_HZ: the unit of times in /proc, the same on every Linux.
 const clockTicks = 100
 
-// Server is what the processes of the server used.
+// Server is the resource usage of the server's processes.
 type Server struct {
 	PIDs []int `json:"pids"` // with their children: a broker's plugin
 	// CPUSeconds are user and system time of all of them, in the measured time.
@@ -53,7 +53,7 @@ func usageOf(roots []int) (usage, error) {
 	return u, nil
 }
 
-// processTree is every process's children.
+// processTree maps every process to its children.
 func processTree() (map[int][]int, error) {
 	files, err := filepath.Glob("/proc/[0-9]*/stat")
 	if err != nil {
@@ -135,7 +135,7 @@ func memoryOf(pid int) (rss, peak int64, err error) {
 	return rss, peak, nil
 }
 
-// between is what was used from a to b for so many bytes.
+// between returns the usage from a to b for the given number of bytes.
 func between(a, b usage, bytes int64) *Server {
 	if len(b.pids) == 0 {
 		return nil

@@ -18,17 +18,17 @@ type ProduceConfig struct {
 	RecordBytes int // of each value
 	// Rate is records per second, an open loop; 0: as many as the server takes.
 	Rate float64
-	// Records ends the run, and so does Duration; 0: it does not. One of them must.
+	// Records and Duration each end the run unless 0. At least one must be set.
 	Records  int64
 	Duration time.Duration
 	// Warmup is the first part of Duration. It is not measured.
 	Warmup time.Duration
-	// Acks is -1 for all in-sync replicas, 1 for the leader, 0 for nobody.
+	// Acks is -1 for all in-sync replicas, 1 for the leader, 0 for no acknowledgement.
 	Acks int16
 	// Connections to each broker, and requests in flight on each of them.
 	Connections, InFlight int
-	// BatchBytes and RequestBytes bound the values of a batch and of a request. In the
-	// closed loop they are what batches and requests have. One record always fits.
+	// BatchBytes and RequestBytes bound the values of a batch and of a request. In the closed loop
+	// batches and requests are filled to these sizes. One record always fits.
 	BatchBytes, RequestBytes int
 	Compression              string // none, gzip, snappy, lz4, zstd
 	// Keys is how many different keys there are; 0: none, and records go to the
@@ -41,14 +41,14 @@ type ProduceConfig struct {
 	ServerPIDs []int
 	// Client makes a client; one is made for each connection.
 	Client func(...kgo.Opt) (*kgo.Client, error)
-	// Progress is told about the run every ProgressEvery; nil: nobody is.
+	// Progress, if not nil, is called every ProgressEvery.
 	Progress      func(Progress)
 	ProgressEvery time.Duration
 }
 
-// Progress is what happened since the last one.
+// Progress covers the interval since the previous report.
 type Progress struct {
-	What           string // was done to the records: sent or read
+	What           string // "sent" or "read"
 	Records, Bytes int64
 	For            time.Duration
 	Latency        Latency
@@ -70,7 +70,7 @@ type producer struct {
 	full    []byte    // the batch that is sent over and over then
 	next    []atomic.Int64
 	issued  atomic.Int64
-	ended   chan struct{} // nothing more is begun
+	ended   chan struct{} // closed when no more records are to be started
 	endOnce sync.Once
 	// stamp is in front of every value, if it is not 0, and observe is called with
 	// the numbers of records that were acknowledged.
@@ -88,7 +88,7 @@ type producer struct {
 	recent *hdr.Histogram // since the last progress
 }
 
-// perBatch and perRequest are how many records they take.
+// perBatch and perRequest return the number of records in a batch and in a request.
 func (c ProduceConfig) perBatch() int { return max(1, c.BatchBytes/(c.RecordBytes+recordOverhead)) }
 
 func (c ProduceConfig) perRequest() int {
@@ -142,7 +142,7 @@ func (p *producer) close() {
 	}
 }
 
-// run runs the workload to its end, or until ctx ends; then it reports what there is.
+// run runs the workload to its end, or until ctx ends, and reports the results so far.
 func (p *producer) run(ctx context.Context) (*ProduceResult, error) {
 	workers, err := p.workers()
 	if err != nil {
@@ -152,9 +152,9 @@ func (p *producer) run(ctx context.Context) (*ProduceResult, error) {
 	return p.carry(ctx, workers)
 }
 
-// carry is run after begin.
+// carry is the part of run that follows begin.
 func (p *producer) carry(ctx context.Context, workers []*worker) (*ProduceResult, error) {
-	// Records that were begun are carried to their end, whatever ends the run.
+	// Records in flight are completed, however the run ends.
 	sending := context.WithoutCancel(ctx)
 	var wg sync.WaitGroup
 	for _, w := range workers {
@@ -194,7 +194,7 @@ func (p *producer) begin() {
 	}
 }
 
-// workers makes what sends, and what it takes its records from.
+// workers creates the senders and their source of records.
 func (p *producer) workers() ([]*worker, error) {
 	if p.Rate > 0 || p.Keys > 0 {
 		limit := int64(mostWaiting)
@@ -248,7 +248,7 @@ func (p *producer) feed(ctx context.Context) {
 
 // feedAll hands over records as fast as they are taken.
 func (p *producer) feedAll(ctx context.Context) {
-	stop := context.AfterFunc(ctx, p.backlog.close) // wakes whoever waits for room
+	stop := context.AfterFunc(ctx, p.backlog.close) // wakes a feeder that is waiting for room
 	defer stop()
 	partition, step := p.partitionOf(), int64(p.perRequest())
 	for next := int64(0); next < p.plan.count && ctx.Err() == nil; {
@@ -258,7 +258,7 @@ func (p *producer) feedAll(ctx context.Context) {
 	}
 }
 
-// partitionOf tells every record's partition. The function is not for concurrent use.
+// partitionOf returns a function that maps a record to its partition. It is not for concurrent use.
 func (p *producer) partitionOf() func(int64) int32 {
 	n := int64(p.top.partitions())
 	if p.keys == nil {
@@ -271,7 +271,7 @@ func (p *producer) partitionOf() func(int64) int32 {
 	}
 }
 
-// measurement is what was read at the two ends of the measured time.
+// measurement holds the readings at the start and end of the measured time.
 type measurement struct {
 	begun, ended       usage
 	ownBegun, ownEnded time.Duration
@@ -279,8 +279,8 @@ type measurement struct {
 	acked              int64
 }
 
-// watch reads the clocks at the ends of the measured time, tells the progress, and
-// ends the run when its time is up.
+// watch reads the clocks at the ends of the measured time, reports progress, and ends the run when
+// its time is up.
 func (p *producer) watch(ctx context.Context, done <-chan struct{}, stop func()) (m measurement, err error) {
 	progress := time.NewTicker(max(p.ProgressEvery, time.Millisecond))
 	defer progress.Stop()
@@ -326,7 +326,7 @@ func (p *producer) watch(ctx context.Context, done <-chan struct{}, stop func())
 	}
 }
 
-// end has nothing more begun.
+// end stops new records from being started.
 func (p *producer) end() { p.endOnce.Do(func() { close(p.ended) }) }
 
 // finish reads the clocks at the end of the measured time.
@@ -348,7 +348,7 @@ func (p *producer) tell(last int64, at time.Time) (int64, time.Time) {
 	l, err := latencyOf(p.recent)
 	p.recent.Reset()
 	p.mu.Unlock()
-	if err == nil { // else the end will tell
+	if err == nil { // otherwise the error is reported at the end
 		p.Progress(Progress{What: "sent", Records: records - last, Bytes: (records - last) * int64(p.RecordBytes), For: now.Sub(at), Latency: l})
 	}
 	return records, now

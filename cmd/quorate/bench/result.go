@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Throughput is how much went how fast. Bytes are those of values.
+// Throughput holds totals and rates. Bytes count values only.
 type Throughput struct {
 	Records          int64   `json:"records"`
 	Bytes            int64   `json:"bytes"`
@@ -43,7 +43,7 @@ type ProduceResult struct {
 	// LatencyMillis is from the intended time to the acknowledgement; in the closed
 	// loop from the sending of the request.
 	LatencyMillis Latency          `json:"latency_ms"`
-	Errors        map[string]int64 `json:"errors"`  // by kind: batches that failed, also those that went well later
+	Errors        map[string]int64 `json:"errors"`  // failed batches by kind, including those that succeeded on a retry
 	Retried       int64            `json:"retried"` // records
 	Lost          int64            `json:"lost"`    // records that were never acknowledged
 	ClientCPU     float64          `json:"client_cpu_seconds"`
@@ -88,7 +88,7 @@ func (p Progress) Line() string {
 	return line + "."
 }
 
-// Print prints the line of kafka-producer-perf-test and what else there is to say.
+// Print prints the line of kafka-producer-perf-test and further details.
 func (r *ProduceResult) Print(w io.Writer) {
 	fmt.Fprintf(w, "%d records sent, %.1f records/sec (%.2f MB/sec), %s.\n", r.Records, r.RecordsPerSecond, r.BytesPerSecond/mebibyte, r.LatencyMillis.line())
 	printErrors(w, r.Errors, r.Retried, r.Lost)
@@ -132,8 +132,8 @@ type ConsumeResult struct {
 	Server    *Server          `json:"server,omitempty"`
 }
 
-// Print prints the lines of kafka-consumer-perf-test and what else there is to say.
-// There is no rebalance: partitions are assigned by hand.
+// Print prints the lines of kafka-consumer-perf-test and further details. There is no rebalance:
+// partitions are assigned by hand.
 func (r *ConsumeResult) Print(w io.Writer) {
 	const layout = "2006-01-02 15:04:05:000"
 	mb, s := float64(r.Bytes)/mebibyte, max(r.Seconds, 1e-9)

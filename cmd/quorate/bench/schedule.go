@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// tick is the least time between two looks at the schedule. Records that fall due
-// within one are handed over together.
+// tick is the minimum interval between checks of the schedule. Records that fall due within one are
+// handed over together.
 const tick = 100 * time.Microsecond
 
 // schedule is when records are due: record i at i/rate after the start.
@@ -25,8 +25,8 @@ func (s schedule) dueAt(now time.Time) int64 {
 	return min(s.count, int64(now.Sub(s.start).Seconds()*s.rate)+1)
 }
 
-// run calls hand with each range [from, to) of records when it is due, until all
-// were or ctx ends. It never waits for anything but time.
+// run calls hand with each range [from, to) of records when it is due, until all are handed over or
+// ctx ends. It never waits for anything but time.
 func (s schedule) run(ctx context.Context, hand func(from, to int64)) {
 	p := newPacer()
 	defer p.stop()

@@ -33,10 +33,9 @@ var sinkVersions = map[int16][2]int16{
 // mostSinkBytes bounds a request.
 const mostSinkBytes = 100 << 20
 
-// Sink is a broker that acknowledges and forgets: what a client reaches against it is
-// what the client, the protocol and the network can do. It reads every request whole
-// and looks at nothing but its structure. It leads every partition of every topic that
-// was created, and has one node, 1.
+// Sink is a broker that acknowledges and discards records, to measure the limits of the client, the
+// protocol and the network. It reads every request whole and looks at nothing but its structure. It
+// leads every partition of every topic that was created, and has one node, 1.
 type Sink struct {
 	listener net.Listener
 	host     string

@@ -17,8 +17,8 @@ import (
 // Topic is what to load.
 type Topic struct {
 	Name string
-	// Partitions and Replicas are those of a topic that does not exist yet; -1 is the
-	// broker's default. Of one that does, Partitions must be right or -1.
+	// Partitions and Replicas apply to a topic that does not exist yet; -1 is the broker's default.
+	// For an existing topic, Partitions must match or be -1.
 	Partitions int32
 	Replicas   int16
 	Configs    map[string]*string
@@ -27,20 +27,20 @@ type Topic struct {
 // refreshEvery bounds how often the leaders are asked for.
 const refreshEvery = 50 * time.Millisecond
 
-// topology is who leads the partitions of a topic.
+// topology tracks the leaders of the partitions of a topic.
 type topology struct {
 	client  *kgo.Client
 	topic   string
 	id      kadm.TopicID
 	brokers []int32
-	leaders atomic.Pointer[[]int32] // by partition; -1: nobody
+	leaders atomic.Pointer[[]int32] // by partition; -1: no leader
 	onMove  func(leaders []int32)
 
 	mu   sync.Mutex // one refresh at a time
 	last time.Time
 }
 
-// prepare makes the topic unless it exists, and waits until every partition is led.
+// prepare makes the topic unless it exists, and waits until every partition has a leader.
 func prepare(ctx context.Context, client *kgo.Client, t Topic, patience time.Duration) (*topology, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -52,7 +52,7 @@ func prepare(ctx context.Context, client *kgo.Client, t Topic, patience time.Dur
 	if err == nil && t.Partitions > 0 && top.partitions() != int(t.Partitions) {
 		return nil, fmt.Errorf("topic %s has %d partitions, not %d", t.Name, top.partitions(), t.Partitions)
 	}
-	if err == nil { // its leaders may not know yet that they are
+	if err == nil { // the leaders may not have learned of their role yet
 		_, err = spansOf(ctx, client, t.Name, true)
 	}
 	return top, err
@@ -87,7 +87,7 @@ func create(ctx context.Context, adm *kadm.Client, t Topic) (made int32, err err
 	return made, nil
 }
 
-// discover waits until a topic has at least so many partitions and all are led.
+// discover waits until a topic has at least the given number of partitions, all with a leader.
 func discover(ctx context.Context, client *kgo.Client, topic string, least int32) (*topology, error) {
 	top := &topology{client: client, topic: topic}
 	pause := time.NewTicker(refreshEvery)
@@ -130,14 +130,14 @@ func (t *topology) ask(ctx context.Context) error {
 	return nil
 }
 
-// refresh asks again, after a broker said that it does not lead, or did not say
-// anything. It waits rather than asking too often.
+// refresh asks again, after a broker said that it does not lead, or did not answer. It waits rather
+// than asking too often.
 func (t *topology) refresh(ctx context.Context) error {
 	asked := time.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.last.After(asked) {
-		return nil // somebody else did meanwhile
+		return nil // another worker refreshed in the meantime
 	}
 	pause := time.NewTimer(time.Until(t.last.Add(refreshEvery)))
 	defer pause.Stop()

@@ -70,7 +70,7 @@ func (w *worker) repeat(ctx context.Context) []parcel {
 	var out []parcel
 	now := time.Now()
 	for i := range count {
-		// What goes beyond the last record is sent all the same, but for whole batches.
+		// The last batch is sent in full even if it exceeds the count; further batches are not sent.
 		if w.p.issued.Add(perBatch) > w.p.plan.count+perBatch-1 {
 			w.p.issued.Add(-perBatch)
 			w.p.end()
@@ -82,7 +82,7 @@ func (w *worker) repeat(ctx context.Context) []parcel {
 	return out
 }
 
-// lookAgain is how often a worker looks whether its broker leads something by now.
+// lookAgain is how often a worker checks whether its broker has become a leader.
 const lookAgain = 100 * time.Millisecond
 
 // awaitLed waits until the worker's broker leads partitions, and returns them; or
@@ -97,7 +97,7 @@ func (w *worker) awaitLed(ctx context.Context) []int32 {
 		if led := w.led(); len(led) > 0 {
 			return led
 		}
-		if slices.Max(*w.p.top.leaders.Load()) < 0 { // else those who send ask
+		if slices.Max(*w.p.top.leaders.Load()) < 0 { // otherwise the active workers refresh
 			if err := w.p.top.refresh(ctx); err != nil {
 				w.p.failed.add(fmt.Errorf("metadata: %w", err), 1)
 			}
@@ -122,7 +122,7 @@ func (w *worker) led() []int32 {
 	return out
 }
 
-// deliver sends until everything is acknowledged, given up or refused for good.
+// deliver sends until everything is acknowledged, abandoned or permanently refused.
 func (w *worker) deliver(ctx context.Context, parcels []parcel) {
 	if w.p.backlog != nil {
 		for _, x := range parcels {
@@ -145,7 +145,7 @@ func (w *worker) deliver(ctx context.Context, parcels []parcel) {
 	}
 }
 
-// byLeader groups batches by who leads their partitions now.
+// byLeader groups batches by their partitions' current leader.
 func (w *worker) byLeader(parcels []parcel) map[int32][]parcel {
 	out := make(map[int32][]parcel, 1)
 	for _, x := range parcels {
@@ -294,7 +294,7 @@ func (p *producer) noteBoth(x parcel, now time.Time) int64 {
 	return counted
 }
 
-// sum is how many records batches have.
+// sum returns the number of records in the batches.
 func sum(parcels []parcel) (n int64) {
 	for _, x := range parcels {
 		n += x.count

@@ -1,10 +1,9 @@
-// Package certificates watches certificate files while a node runs and hands what
-// is new in them to whoever uses them, for the connections to come.
+// Package certificates watches certificate files while a node runs and passes changed contents to
+// their users, for future connections.
 //
-// The files are read again and again, every [Interval], instead of waiting for the
-// file system to tell: that works for files that are overwritten, renamed into place,
-// or replaced by switching a symbolic link above them, as Kubernetes does, on any
-// file system. Something that cannot be used is told in the log and changes nothing.
+// The files are polled every [Interval] instead of relying on file system notifications: that works
+// for files that are overwritten, renamed into place, or replaced by switching a symbolic link
+// above them, as Kubernetes does, on any file system. Unusable contents are logged and ignored.
 package certificates
 
 import (
@@ -25,18 +24,18 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Interval is the time between two looks at the files.
+// Interval is the time between two polls of the files.
 const Interval = 2 * time.Second
 
 // maxFileBytes bounds what is read of a file; a bundle of authorities has some
 // hundred kilobytes.
 const maxFileBytes = 4 << 20
 
-// Files are the places of a certificate, its key, and the authorities that sign
-// others. An empty path is no file.
+// Files are the paths of a certificate, its key, and the authorities that sign others. An empty
+// path means no file.
 type Files struct{ CA, Cert, Key string }
 
-// Material is what is in the files, in PEM.
+// Material is the content of the files, in PEM.
 type Material struct{ CA, Cert, Key []byte }
 
 // Read reads the files.
@@ -146,7 +145,7 @@ func (m Material) CheckPeer() error {
 type Watcher struct {
 	interval time.Duration
 	log      *slog.Logger
-	asked    chan struct{} // has room for one: look now
+	asked    chan struct{} // capacity 1; requests an immediate poll
 
 	mu      sync.Mutex
 	watched []*watched // only grows
@@ -158,33 +157,32 @@ type watched struct {
 	files   Files
 	use     func(context.Context, Material) error
 	current Material
-	problem string // of the last look
-	told    bool   // it is in the log
+	problem string // found by the last poll
+	told    bool   // problem has been logged
 }
 
-// NewWatcher returns a watcher that looks every interval.
+// NewWatcher returns a watcher that polls every interval.
 func NewWatcher(interval time.Duration, log *slog.Logger) *Watcher {
 	return &Watcher{interval: interval, log: log.With("component", "certificates"), asked: make(chan struct{}, 1)}
 }
 
-// Add watches files, which hold current now. use is called, from Run, with anything
-// else that they hold; an error means that it goes on with what it has, and is asked
-// again at the next look.
+// Add watches files whose present content is current. Run calls use when the content changes. If
+// use fails, the old material stays in effect and use is called again at the next poll.
 func (w *Watcher) Add(name string, files Files, current Material, use func(context.Context, Material) error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.watched = append(w.watched, &watched{name: name, files: files, use: use, current: current})
 }
 
-// LookNow has Run look at the files at once.
+// LookNow makes Run poll the files immediately.
 func (w *Watcher) LookNow() {
 	select {
 	case w.asked <- struct{}{}:
-	default: // it is about to
+	default: // a poll is already pending
 	}
 }
 
-// Run looks at the files until ctx ends.
+// Run polls the files until ctx ends.
 func (w *Watcher) Run(ctx context.Context) error {
 	tick := time.NewTicker(w.interval)
 	defer tick.Stop()
@@ -225,8 +223,8 @@ func (w *Watcher) look(ctx context.Context, f *watched) {
 	}
 }
 
-// complain tells of a problem once, and not before it was seen twice: certificate and
-// key are rarely replaced in one moment.
+// complain logs a problem once, and not before it was seen twice: certificate and key are rarely
+// replaced atomically.
 func (w *Watcher) complain(f *watched, err error) {
 	if f.problem != err.Error() {
 		f.problem, f.told = err.Error(), false
@@ -240,7 +238,7 @@ func (w *Watcher) complain(f *watched, err error) {
 		"ca", f.files.CA, "error", err, "valid_until", f.current.until())
 }
 
-// until is when the certificate expires, for people; empty if it cannot be read.
+// until formats the certificate's expiry, or returns "" if it cannot be read.
 func (m Material) until() string {
 	pair, err := tls.X509KeyPair(m.Cert, m.Key)
 	if err != nil {

@@ -15,10 +15,10 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 )
 
-// Plugin is what is to be examined.
+// Plugin is the plugin to examine.
 type Plugin struct {
 	Path    string // of the executable
-	SHA256  string // what it should be, in hexadecimal; empty: whatever it is
+	SHA256  string // expected checksum in hexadecimal; empty: not checked
 	Args    []string
 	Env     map[string]string
 	Timeout time.Duration // for the handshake line; 10 s if zero
@@ -40,7 +40,7 @@ func bad(check, fix, format string, args ...any) Finding {
 	return Finding{Check: check, Says: fmt.Sprintf(format, args...), Fix: fix}
 }
 
-// Healthy reports whether every check found what it wanted.
+// Healthy reports whether every check passed.
 func Healthy(findings []Finding) bool {
 	for _, f := range findings {
 		if !f.OK {
@@ -81,7 +81,7 @@ func Examine(ctx context.Context, p Plugin, ask func(context.Context) (string, e
 	return e.findings, e.end()
 }
 
-// goesOn reports whether the checks after a failure still tell something.
+// goesOn reports whether the checks after a failure are still meaningful.
 func (f Finding) goesOn() bool {
 	return f.Check == "" || f.Check == checkChecksum || f.Check == checkCookie || f.Check == checkStdout || f.Check == checkSignals
 }
@@ -153,7 +153,7 @@ func (e *examination) checksum(context.Context) (Finding, error) {
 	return good(checkChecksum, "%s", sum), nil
 }
 
-// cookie starts the plugin as somebody would by hand. It must refuse.
+// cookie starts the plugin as a user would by hand. It must refuse.
 func (e *examination) cookie(context.Context) (Finding, error) {
 	p, err := startProcess(e.plugin, e.dir, nil)
 	if err != nil {
@@ -213,8 +213,8 @@ func (e *examination) noLine(inTime bool) Finding {
 	}
 }
 
-// stdout wants silence after the line (rule L7): a broker reads what follows as
-// lines of something else, or drops it.
+// stdout requires silence after the line (rule L7): a broker reads what follows as lines of
+// something else, or drops it.
 func (e *examination) stdout(context.Context) (Finding, error) {
 	if said := e.running.chatter.String(); said != "" {
 		return bad(checkStdout, "write messages for people to stderr, as lines of JSON",

@@ -27,7 +27,7 @@ func (e *examination) signals(context.Context) (Finding, error) {
 // hostDeath closes the pipe, as the system does when a broker dies (rule L4).
 func (e *examination) hostDeath(context.Context) (Finding, error) {
 	if e.running.hasEnded(0) {
-		return Finding{}, nil // that was said
+		return Finding{}, nil // already reported
 	}
 	e.running.closePipe()
 	if !e.running.hasEnded(deathWait) {

@@ -19,7 +19,7 @@ import (
 // process is a plugin that the doctor has started.
 type process struct {
 	cmd    *exec.Cmd
-	pipe   *os.File    // its write end is the life of the host
+	pipe   *os.File    // closing this write end signals the host's death
 	lines  chan string // the first line on stdout; closed when there is none
 	ended  chan struct{}
 	stderr tail
@@ -63,7 +63,7 @@ func startProcess(p Plugin, dir string, id *host.Identity) (*process, error) {
 // maxLine is more than a handshake line needs.
 const maxLine = 64 << 10
 
-// read takes the first line, and whatever follows away, until the end.
+// read reads the first line and drains the rest.
 func (p *process) read(stdout io.Reader) {
 	r := bufio.NewReaderSize(stdout, maxLine)
 	text, _ := r.ReadSlice('\n') // at the end of file without a line there is none
@@ -123,10 +123,10 @@ func (p *process) state() string {
 	return p.cmd.ProcessState.String()
 }
 
-// ending is what tells one end from another.
+// ending summarises how the process ended, for comparison.
 func (p *process) ending() string { return p.state() + "\n" + p.stderr.String() }
 
-// lastWords is the last line on stderr, to be put behind a sentence.
+// lastWords is the last line on stderr, to be appended to a sentence.
 func (p *process) lastWords() string {
 	lines := strings.Split(strings.TrimSpace(p.stderr.String()), "\n")
 	if last := lines[len(lines)-1]; last != "" {

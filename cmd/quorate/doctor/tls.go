@@ -14,9 +14,8 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 )
 
-// tls connects with the broker's kind of certificate, and with a stranger's. If
-// the first fails it tries one of P-256 on a plugin of its own, to know whose fault
-// it is.
+// tls connects with the broker's kind of certificate, and with a stranger's. If the first fails it
+// tries a P-256 certificate on a fresh plugin process, to locate the fault.
 func (e *examination) tls(ctx context.Context) (Finding, error) {
 	err := connect(ctx, e.line, e.identity)
 	switch {

@@ -40,7 +40,7 @@ func Ask(ctx context.Context, client *kgo.Client) (f Facts, err error) {
 			continue
 		}
 		if v, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, client.Broker(int(b.NodeID))); err == nil {
-			f.Versions[b.NodeID] = v // one that has gone since is told by the rules for brokers soon
+			f.Versions[b.NodeID] = v // the broker rules will soon report a broker that has gone since
 		}
 	}
 	return f, ctx.Err()

@@ -43,16 +43,17 @@ func Unreachable(err error) Report {
 }
 
 const (
-	// silent is how long a voter may be silent towards the leader, who hears from it
-	// several times a second.
+	// silent is how long a voter may go unheard by the leader, which normally hears from it several
+	// times a second.
 	silent = 5 * time.Second
-	// enoughVoters is how many replicas of the metadata log a cluster lets vote by itself.
+	// enoughVoters is how many replicas of the metadata log a cluster promotes to voters
+	// automatically.
 	enoughVoters = 5
 	// behind is how many entries a voter may lack: some are always under way.
 	behind = 1000
 )
 
-// Facts are what a cluster says of itself.
+// Facts are what a cluster reports about itself.
 type Facts struct {
 	Brokers []kmsg.DescribeClusterResponseBroker // the fenced ones too
 	Topics  kadm.TopicDetails
@@ -126,7 +127,7 @@ func metadataLeader(f Facts) []string {
 	return nil
 }
 
-// metadataVoters asks for every voter of the metadata log to keep up.
+// metadataVoters requires every voter of the metadata log to keep up.
 func metadataVoters(f Facts) (problems []string) {
 	if f.Quorum == nil {
 		return []string{"not known without a leader"}
@@ -149,7 +150,7 @@ func metadataVoters(f Facts) (problems []string) {
 	return problems
 }
 
-// metadataLearners tells of replicas that do not vote although more voters are wanted.
+// metadataLearners reports replicas that do not vote although more voters are wanted.
 func metadataLearners(f Facts) (problems []string) {
 	if f.Quorum == nil || len(f.Quorum.CurrentVoters) >= enoughVoters {
 		return nil
@@ -160,8 +161,8 @@ func metadataLearners(f Facts) (problems []string) {
 	return problems
 }
 
-// brokersUnfenced asks for every broker that is known to serve: one that is registered,
-// has a replica of a partition or of the metadata log.
+// brokersUnfenced requires every known broker to be serving. A broker is known if it is registered
+// or has a replica of a partition or of the metadata log.
 func brokersUnfenced(f Facts) (problems []string) {
 	known := map[int32]string{}
 	f.Topics.EachPartition(func(p kadm.PartitionDetail) {
@@ -200,7 +201,7 @@ func partitions(check func(Facts, kadm.PartitionDetail) string) func(Facts) []st
 	}
 }
 
-// sameVersion compares what brokers support: the Kafka protocol does not tell versions.
+// sameVersion compares what brokers support: the Kafka protocol does not report release versions.
 func sameVersion(f Facts) []string {
 	groups := map[string][]int32{}
 	for _, id := range slices.Sorted(maps.Keys(f.Versions)) {
@@ -219,7 +220,7 @@ func sameVersion(f Facts) []string {
 	return []string{"these brokers run different versions: " + strings.Join(parts, " and ")}
 }
 
-// featureLevel tells of levels that every broker supports and that are not in use.
+// featureLevel reports levels that every broker supports and that are not in use.
 func featureLevel(f Facts) (problems []string) {
 	highest, inUse := map[string]int16{}, map[string]int16{}
 	for _, v := range f.Versions {

@@ -10,14 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Faults are the promises that were broken.
+// Faults counts violated guarantees.
 type Faults struct {
 	Lost    int // acknowledged, and not there
 	Doubled int // there again, or out of order
 }
 
-// ledger compares what was acknowledged with what can be read. It holds only the records
-// of which one of the two is missing, so it stays small however long the load runs.
+// ledger compares what was acknowledged with what can be read. It holds only the records that are
+// acknowledged or read but not both, so it stays small however long the load runs.
 type ledger struct {
 	mu         sync.Mutex
 	partitions []account
@@ -83,7 +83,7 @@ func (l *ledger) consume(partition int32, offset, number int64) {
 	a.position = offset + 1
 }
 
-// miss notes that what was promised at the position is not there.
+// miss records that the acknowledged record at the position is missing.
 func (l *ledger) miss(a *account) {
 	if _, ok := a.acked[a.position]; ok {
 		delete(a.acked, a.position)
@@ -133,8 +133,8 @@ func (l *ledger) reached(ends []int64) bool {
 	return true
 }
 
-// settle waits until everything that is acknowledged by now was read, and returns what
-// was broken so far.
+// settle waits until everything that is acknowledged by now was read, and returns the faults found
+// so far.
 func (l *ledger) settle(ctx context.Context) (Faults, error) {
 	ends := l.ends()
 	tick := time.NewTicker(20 * time.Millisecond)

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// recent is the time that Figures look back on.
+// recent is the window that Figures covers.
 const recent = 5 * time.Second
 
 // Config says what to write, and where.
@@ -72,8 +72,8 @@ func patient(bootstrap []string) []kgo.Opt {
 	}
 }
 
-// Run produces and reads until ctx ends. It returns an error if the records cannot be read
-// for a reason that does not pass.
+// Run produces and reads until ctx ends. It returns an error if the records cannot be read because
+// of a permanent failure.
 func (l *Load) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { l.produce(ctx); return nil })

@@ -1,6 +1,6 @@
-// Package scratch gives a command a temporary folder that does not outlive it, however
-// it ends, kill -9 included: with the folder go the processes that were started with
-// Env, frozen ones too, and what is mounted below it.
+// Package scratch gives a command a temporary folder that does not outlive it, however it ends,
+// kill -9 included. Processes started with Env, even frozen ones, are killed with it, and mounts
+// below it are unmounted.
 //
 // A process that is killed cannot clean up. So New starts another one of the same
 // program, the sweeper, in a session of its own. Its standard input is a pipe whose
@@ -33,7 +33,7 @@ const patience = 30 * time.Second
 // Folder is a temporary folder with its sweeper.
 type Folder struct {
 	Dir     string
-	alive   *os.File // the pipe's end that says that this process lives
+	alive   *os.File // the pipe end that stays open while this process lives
 	sweeper *exec.Cmd
 }
 
@@ -62,7 +62,7 @@ func (f *Folder) startSweeper() error {
 	defer func() { _ = read.Close() }() // the sweeper has its own
 	cmd := exec.Command(self, Command, f.Dir)
 	cmd.Stdin, cmd.Dir = read, "/"
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // a Ctrl-C is not for it
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // keep Ctrl-C from reaching it
 	if err := cmd.Start(); err != nil {
 		return errors.Join(err, write.Close())
 	}
@@ -74,7 +74,7 @@ func (f *Folder) startSweeper() error {
 // the folder must have in their environment.
 func (f *Folder) Mark() (name, value string) { return key, f.Dir }
 
-// Env is Mark as an environment has it.
+// Env returns Mark as an environment entry.
 func (f *Folder) Env() string { return key + "=" + f.Dir }
 
 // Remove removes the folder and what belongs to it, and waits for that.
@@ -118,9 +118,8 @@ func clear(dir string) error {
 	return errors.Join(unmountBelow(dir), os.RemoveAll(dir))
 }
 
-// processesOf lists the processes that were started with the folder's Env. Where there
-// is no /proc it finds none: then only those are left that do not notice by
-// themselves that nobody is there any more.
+// processesOf lists the processes that were started with the folder's Env. Where there is no /proc
+// it finds none: processes that do not notice their parent's exit are then left running.
 func processesOf(dir string) (pids []int) {
 	entries, err := os.ReadDir("/proc")
 	if err != nil {

@@ -20,23 +20,22 @@ type module struct{ dir string }
 // executable is what a module was built into.
 type executable struct{ path, sha256 string }
 
-// check tells whether there is something to build.
+// check verifies that there is something to build.
 func (m module) check(ctx context.Context) error {
 	out, err := m.goCommand(ctx, "list", "-e", "-f", "{{.Name}}", ".").CombinedOutput()
 	name := string(bytes.TrimSpace(out))
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s is not a folder of a Go module: %w\n%s", m.dir, err, name)
-	case name != "main" && name != "": // without a name it does not parse, which the build tells better
+	case name != "main" && name != "": // without a name it does not parse, which the build reports more clearly
 		return fmt.Errorf("%s holds package %s: name the folder of the plugin's main package", m.dir, name)
 	default:
 		return nil
 	}
 }
 
-// build builds the module into a file in dir. The error is what the compiler says.
-// It leaves out the state of the version control, with which the same source would
-// give another file.
+// build builds the module into a file in dir. The error is what the compiler says. It leaves out
+// version control information, which would make the same source produce a different file.
 func (m module) build(ctx context.Context, dir string) (executable, error) {
 	path := filepath.Join(dir, "draft")
 	cmd := m.goCommand(ctx, "build", "-buildvcs=false", "-o", path, ".")
@@ -52,8 +51,8 @@ func (m module) build(ctx context.Context, dir string) (executable, error) {
 	return built, os.Rename(path, built.path)
 }
 
-// localPackages prints the folders of packages that somebody may edit: those of
-// the module, and of modules that a replace directive takes from a folder.
+// localPackages prints the folders of packages that the user may edit: those of the module, and of
+// modules that a replace directive takes from a folder.
 const localPackages = `{{with .Module}}{{if or .Main (and .Replace (not .Replace.Version))}}{{$.Dir}}{{end}}{{end}}`
 
 // sources returns the folders that the module is made from. One that does not

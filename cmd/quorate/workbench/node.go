@@ -32,7 +32,7 @@ type node struct {
 	dir                         string
 	clients, brokers, raft, ops string // addresses
 	cmd                         *exec.Cmd
-	ended                       chan struct{} // closed when cmd has; nil if it was never started
+	ended                       chan struct{} // closed when cmd has exited; nil if it was never started
 	err                         error         // of cmd; after ended
 }
 
@@ -90,7 +90,7 @@ func (n *node) start(program, config, mark string, log io.Writer) error {
 	n.cmd = exec.Command(program, "serve", "--config", config)
 	n.cmd.Env = append(os.Environ(), mark)
 	n.cmd.Stdout, n.cmd.Stderr = log, log
-	n.cmd.WaitDelay = stopPatience // a plugin that outlives it must not keep its pipe open for ever
+	n.cmd.WaitDelay = stopPatience // a plugin that outlives it must not keep its pipe open indefinitely
 	if err := n.cmd.Start(); err != nil {
 		n.ended = nil
 		return fmt.Errorf("start node %d: %w", n.id, err)

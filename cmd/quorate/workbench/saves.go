@@ -10,8 +10,8 @@ import (
 	"github.com/fsnotify/fsnotify"
 )
 
-// quiet is how long nothing must be saved before a save is told: editors write
-// several files, and a checkout writes hundreds.
+// quiet is the time without changes after which a save is reported: editors write several files,
+// and a checkout writes hundreds.
 const quiet = 150 * time.Millisecond
 
 // saves watches folders. Folders that are watched already cost nothing to watch
@@ -44,7 +44,7 @@ func (s *saves) watch(dirs []string) error {
 	return nil
 }
 
-// run tells of saves until ctx ends, and returns why the watcher failed.
+// run reports saves until ctx ends, and returns why the watcher failed.
 func (s *saves) run(ctx context.Context) error {
 	defer func() { _ = s.watcher.Close() }() // nothing more is wanted of it
 	var settled <-chan time.Time
@@ -71,8 +71,8 @@ func (s *saves) run(ctx context.Context) error {
 	}
 }
 
-// matters tells whether a change may be one of the source. What editors leave
-// beside a file while it is open is not, nor is a test.
+// matters reports whether a change may affect the source. Editors' temporary files and tests do
+// not.
 func matters(e fsnotify.Event) bool {
 	name := filepath.Base(e.Name)
 	switch {

@@ -20,21 +20,21 @@ import (
 // Described is what a plugin says of itself, as far as it matters here.
 type Described struct {
 	Name, Version string
-	MaxMembers    uint32 // 0: it leaves that open
+	MaxMembers    uint32 // 0: unspecified
 }
 
 // Config says what to run.
 type Config struct {
 	Dir      string          // of the plugin's main package
 	Quorate  string          // the executable of the broker
-	Command  string          // what its user calls that
+	Command  string          // the name by which the user runs it
 	Nodes    int             // 0: three, or as many as the plugin takes if that is fewer
 	Options  json.RawMessage // the backend's own settings, an object or nothing
 	LogLevel string          // of nodes and plugins
 	Fresh    bool            // a new build begins without data
 	// Describe starts an executable as a broker does and asks what it is.
 	Describe func(ctx context.Context, path string) (Described, error)
-	Out      io.Writer // what is said; the nodes' logs go there as well
+	Out      io.Writer // receives messages and the nodes' logs
 }
 
 // Run builds and runs the plugin until ctx ends, and leaves nothing behind, even if
@@ -65,12 +65,12 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	return g.Wait()
 }
 
-// bench is what one Run works on. Only its goroutine touches it.
+// bench is the state of one Run. Only its goroutine touches it.
 type bench struct {
 	cfg    Config
 	module module
 	dir    string
-	mark   string // in the environment of what ends with it
+	mark   string // environment entry of the processes that end with it
 	out    *lines
 	saves  *saves
 
@@ -116,8 +116,8 @@ func (b *bench) remains() string {
 	return "the nodes keep running"
 }
 
-// renew builds the plugin and starts the nodes with it. An error has changed
-// nothing: the nodes run what they ran before.
+// renew builds the plugin and starts the nodes with it. On an error the nodes keep running the
+// previous build.
 func (b *bench) renew(ctx context.Context) error {
 	// First, so that what is saved during the build is not missed.
 	dirs, err := b.module.sources(ctx)
@@ -196,7 +196,7 @@ func (b *bench) allRun() bool {
 	return true
 }
 
-// start starts every node with a plugin, and tells when they are ready.
+// start starts every node with a plugin, and reports when they are ready.
 func (b *bench) start(ctx context.Context, plugin executable) error {
 	b.plugin = plugin
 	ctx, b.waiting = context.WithCancel(ctx)
@@ -234,7 +234,7 @@ func (b *bench) tellReady(ctx context.Context) {
 	var addresses []string
 	for _, n := range b.nodes {
 		if !n.awaitReady(ctx) {
-			return // its end is told, or there are others already
+			return // its exit is reported, or the nodes have been replaced
 		}
 		addresses = append(addresses, n.clients)
 	}
@@ -250,7 +250,7 @@ func (b *bench) stop() {
 	}
 	b.watches.Wait()
 	select {
-	case <-b.ends: // it ended of itself, and begins again
+	case <-b.ends: // it exited by itself and will be restarted
 	default:
 	}
 	var stopping sync.WaitGroup
