@@ -12,8 +12,7 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// check looks for what is wrong between keys. Keys that are wrong in themselves have
-// been reported.
+// check looks for conflicts between keys. Individually invalid keys have already been reported.
 func (l *loader) check(c *Config) {
 	l.inThemselves = len(l.problems.List)
 	for _, f := range []func(*Config){
@@ -24,18 +23,18 @@ func (l *loader) check(c *Config) {
 	}
 }
 
-// wrong adds a problem with a key at the place where it, or what it follows from, stands.
+// wrong adds a problem at the position of a key, or of the key that it is derived from.
 func (l *loader) wrong(key, format string, args ...any) {
 	for _, p := range l.problems.List[:l.inThemselves] {
 		if p.Key != "" && below(key, p.Key) {
-			return // wrong in itself: that was said
+			return // already reported as invalid
 		}
 	}
 	l.complain(key, l.place(key), fmt.Sprintf(format, args...))
 }
 
-// tainted says whether something under key is wrong in itself, so that conclusions
-// from it would be noise.
+// tainted reports whether a value under key is invalid, so that further checks would only add
+// noise.
 func (l *loader) tainted(key string) bool {
 	return slices.ContainsFunc(l.problems.List[:l.inThemselves], func(p Problem) bool { return below(p.Key, key) })
 }
@@ -69,7 +68,7 @@ func (l *loader) checkStamp(key, text string) {
 	}
 }
 
-// checkJoin wants somebody to ask, and an address that the others can dial.
+// checkJoin requires a peer to contact, and an address that the others can dial.
 func (l *loader) checkJoin(c *Config) {
 	others := len(c.Cluster.Peers)
 	if _, ok := c.Cluster.Peers[c.Node.ID]; ok {
@@ -134,7 +133,7 @@ func (l *loader) checkSockets(c *Config) {
 	for i, x := range all {
 		for _, y := range all[:i] {
 			if strings.HasPrefix(x.key, "listeners/") && x.bind == y.bind {
-				continue // checkListeners has said it
+				continue // already reported by checkListeners
 			}
 			if overlap(x.bind, y.bind) {
 				l.wrong(x.key, "%s is also used by %s, %s: set one of them to another port", x.bind, y.key, y.bind)
@@ -205,8 +204,8 @@ func (l *loader) checkPeers(c *Config) {
 	}
 }
 
-// checkOwnPorts refuses a listener on another port than the one at which the other
-// nodes dial this one, unless what they dial was said: then something forwards.
+// checkOwnPorts refuses a listener whose port differs from the one that other nodes dial, unless
+// the advertised address is set explicitly, which implies forwarding.
 func (l *loader) checkOwnPorts(c *Config) {
 	for _, x := range []struct{ listen, bind, peers, dialled, advertise string }{
 		{"cluster/bind", c.Cluster.Bind, "cluster/peers", c.Cluster.Peers[c.Node.ID], "cluster/advertise"},
@@ -269,7 +268,7 @@ func (l *loader) checkConsensus(c *Config) {
 
 func (l *loader) checkKafka(c *Config) {
 	k := c.Kafka.Values()
-	if !l.tainted("cluster/peers") && !c.Cluster.Join { // the size of the cluster is not known to who joins
+	if !l.tainted("cluster/peers") && !c.Cluster.Join { // a joining node does not know the cluster's size
 		l.checkReplication(k, int64(len(c.Cluster.Peers)))
 	}
 	for _, x := range []struct{ low, high, how string }{
@@ -331,11 +330,11 @@ func (l *loader) checkAdmin(c *Config) {
 	}
 }
 
-// loopback says whether an address is reachable from this machine only.
+// loopback reports whether an address is reachable from this machine only.
 func loopback(addr string) bool {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
-		return true // wrong in itself: that was said
+		return true // already reported as invalid
 	}
 	ip := net.ParseIP(host)
 	return host == "localhost" || ip != nil && ip.IsLoopback()

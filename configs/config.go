@@ -4,8 +4,8 @@ import "time"
 
 // Config is everything that an operator can set.
 //
-// The tags are the schema: koanf names the key, kind says what a value must look like
-// (values.go), doc is what Explain and quorate.yaml tell.
+// The tags are the schema: koanf names the key, kind says what a value must look like (values.go),
+// doc is what Explain and quorate.yaml show.
 type Config struct {
 	Node      Node       `koanf:"node"      doc:"This node."`
 	Listeners []Listener `koanf:"listeners" doc:"Where Kafka clients connect."`
@@ -16,11 +16,12 @@ type Config struct {
 	Kafka     Kafka      `koanf:"kafka"     doc:"Kafka's broker settings, by Kafka's names."`
 	Log       Log        `koanf:"log"       doc:"The broker's log, on stderr."`
 
-	// Origins tells where the value of a key comes from: file, environment or flag.
-	// A key with its default is missing.
+	// Origins records where the value of a key comes from: file, environment or flag. A key with its
+	// default is omitted.
 	Origins map[string]Origin `koanf:"-"`
 
-	// Warnings are for the operator, one sentence each: what is allowed, and may not be meant.
+	// Warnings are for the operator, one sentence each: settings that are valid but may be
+	// unintended.
 	Warnings []string `koanf:"-"`
 }
 
@@ -49,7 +50,7 @@ type ListenerTLS struct {
 	ClientAuth string `koanf:"client_auth" kind:"choice" of:"none request require" doc:"Whether clients need a certificate: none, request (optional) or require."`
 }
 
-// Enabled says whether the listener speaks TLS.
+// Enabled reports whether the listener speaks TLS.
 func (t ListenerTLS) Enabled() bool { return t.Cert != "" && t.Key != "" }
 
 // PeerTLS is the identity of this node towards the others. Both sides are verified.
@@ -61,10 +62,10 @@ type PeerTLS struct {
 	AllowedSANs []string `koanf:"allowed_sans" kind:"list" doc:"If set, only certificates with one of these names are accepted."`
 }
 
-// Enabled says whether the nodes speak TLS with each other.
+// Enabled reports whether the nodes speak TLS with each other.
 func (t PeerTLS) Enabled() bool { return t.CA != "" && t.Cert != "" && t.Key != "" }
 
-// Cluster is the brokers that form the cluster.
+// Cluster describes the brokers that form the cluster.
 type Cluster struct {
 	ID            string           `koanf:"id"        kind:"text" doc:"Name of the cluster. A node refuses to join a cluster with another name."`
 	Join          bool             `koanf:"join"      kind:"bool" doc:"Whether this node joins a running cluster instead of starting a new one with its peers. It can stay true afterwards."`

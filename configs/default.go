@@ -2,7 +2,7 @@ package configs
 
 import "time"
 
-// Default returns what holds for every key that is set nowhere.
+// Default returns the default of every key.
 func Default() Config {
 	return Config{
 		Node:      Node{ID: 1, DataDir: "data"},

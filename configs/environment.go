@@ -38,9 +38,9 @@ func (l *loader) variable(into layer, name, text string) {
 	l.assign(into, key, text, at, envName)
 }
 
-// notAKey judges a variable that cannot be a key, because no section has a value of its
-// own. Other programs may have their variables under our prefix; but one that is a key
-// with an underscore too few is a mistake.
+// notAKey judges a variable that cannot be a key, because no section has a value of its own. Other
+// programs may have their variables under our prefix; but one that is a key with a missing
+// underscore is a mistake.
 func (l *loader) notAKey(name string, at Origin) {
 	for _, key := range schema.keys("") {
 		if strings.ReplaceAll(envName(key), "__", "_") == name {
@@ -52,7 +52,7 @@ func (l *loader) notAKey(name string, at Origin) {
 
 // assign sets a key from a source that has text only.
 func (l *loader) assign(into layer, key, text string, at Origin, show func(string) string) {
-	text = strings.TrimSuffix(text, "\r") // docker --env-file with a file of Windows
+	text = strings.TrimSuffix(text, "\r") // docker --env-file with a Windows file
 	n := schema.find(key)
 	switch {
 	case n == nil:
@@ -79,7 +79,7 @@ func (l *loader) assign(into layer, key, text string, at Origin, show func(strin
 	}
 }
 
-// split returns the key around a key, and the last part.
+// split returns a key's parent and its last part.
 func split(key string) (parent, name string) {
 	i := strings.LastIndex(key, "/")
 	return key[:max(i, 0)], key[i+1:]

@@ -8,7 +8,7 @@ import (
 // Entry is a key, explained.
 type Entry struct {
 	Key     string `json:"key"     yaml:"key"`
-	Value   string `json:"value"   yaml:"value"`  // as it would stand in the file
+	Value   string `json:"value"   yaml:"value"`  // as it would appear in the file
 	Origin  string `json:"origin"  yaml:"origin"` // "default", "file:line", "environment variable X", "flag --x", "derived"
 	Meaning string `json:"meaning" yaml:"meaning"`
 }

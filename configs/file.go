@@ -71,7 +71,7 @@ func (l *loader) parseFile() *yaml.Node {
 	return doc.Content[0]
 }
 
-// checkRest wants nothing behind the first document but empty ones, which templates leave.
+// checkRest allows only empty documents, which templates leave, after the first.
 func (l *loader) checkRest(decoder *yaml.Decoder, content []byte) {
 	for {
 		var doc yaml.Node
@@ -112,7 +112,7 @@ func (w *walker) origin(n *yaml.Node) Origin {
 func (w *walker) walk(s *node, key string, n *yaml.Node) {
 	n = target(n)
 	if n.Kind == yaml.ScalarNode && n.Tag == "!!null" {
-		return // "tls:" with nothing behind it: not set
+		return // "tls:" with no value: not set
 	}
 	switch s.kind {
 	case section, dictionary:
@@ -207,7 +207,7 @@ func (w *walker) leaf(s *node, key string, n *yaml.Node) {
 		list, ok := w.items(key, n)
 		switch {
 		case !ok:
-		case kafkaList: // Kafka has them in one text
+		case kafkaList: // Kafka keeps them in one string
 			w.set(w.into, s, key, strings.Join(list, separator), w.origin(n))
 		default:
 			w.into[key], w.origins[key] = list, w.origin(n)

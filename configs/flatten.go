@@ -49,7 +49,7 @@ func (s *leaves) add(key string, v reflect.Value, doc string) {
 	}
 }
 
-// sortedKeys returns the keys of a map, numbers by their size.
+// sortedKeys returns the keys of a map, with numbers in numeric order.
 func sortedKeys(m reflect.Value) []reflect.Value {
 	return slices.SortedFunc(slices.Values(m.MapKeys()), func(a, b reflect.Value) int {
 		if a.CanInt() {
@@ -67,7 +67,7 @@ func (s leaves) layer() layer {
 	return l
 }
 
-// text returns a value as it would stand in the file.
+// text returns a value as it would appear in the file.
 func text(v any) string {
 	switch v := v.(type) {
 	case time.Duration:
@@ -105,12 +105,12 @@ func list[T any](values []T) string {
 	return "[" + strings.Join(items, ", ") + "]"
 }
 
-// plainAddress says whether an address can stand in YAML without quotes.
+// plainAddress reports whether an address can appear in YAML without quotes.
 func plainAddress(v string) bool {
 	return address(v, true) == nil && !strings.ContainsAny(v, "[] ")
 }
 
-// shortDuration is 10s and not 10s, 1m and not 1m0s.
+// shortDuration formats a duration without trailing zero units: 1m rather than 1m0s.
 func shortDuration(d time.Duration) string {
 	s := d.String()
 	if strings.HasSuffix(s, "m0s") {

@@ -12,14 +12,14 @@ import (
 	"github.com/quorate/quorate/core/settings"
 )
 
-// Kafka is the settings of package settings that the sources set, and those that Quorate
-// has chosen itself, such as the replication factor. All others have their defaults.
+// Kafka holds the settings of package settings that the sources set, and those that Quorate has
+// chosen itself, such as the replication factor. All others have their defaults.
 type Kafka map[string]string
 
 var kafkaType = reflect.TypeFor[Kafka]()
 
-// Static returns what brokers are to take as set in their file. What Quorate has chosen
-// counts only if it is not the default.
+// Static returns the values that brokers treat as set in their file. A value chosen by Quorate is
+// included only if it differs from the default.
 func (c *Config) Static() metadata.Static {
 	static := metadata.Static{}
 	for name, value := range c.Kafka {
@@ -48,8 +48,8 @@ func kafkaNode(doc string) *node {
 	return n
 }
 
-// listed reports whether a setting is one to choose: it is a key of this section and has more
-// than one value.
+// listed reports whether a setting offers a choice: it is a key of this section and has more than
+// one value.
 func listed(s settings.Setting) bool { return s.Key == "" && !s.Fixed() }
 
 // valueOf says what a setting must look like in the file.
@@ -131,7 +131,7 @@ func (s *leaves) addKafka(key string, k Kafka) {
 	}
 }
 
-// inFile is a value as the file has it.
+// inFile returns a value in its config file form.
 func inFile(s settings.Setting, value string) any {
 	switch s.Type {
 	case settings.Boolean:

@@ -27,23 +27,23 @@ func (o Origin) String() string {
 // layer is what one source sets: keys of leaves to their values.
 type layer map[string]any
 
-// loader reads the sources, one after the other, and collects what is wrong.
+// loader reads the sources, one after the other, and collects their problems.
 type loader struct {
 	src      Source
 	problems Problems
 	origins  map[string]Origin // of values
 	sections map[string]Origin // of what holds values, in the file
-	blank    bool              // the file has not even a comment
+	blank    bool              // the file is empty, without even a comment
 
-	// advertised are the keys of what other nodes dial that were set, before what was
-	// not set is filled in.
+	// advertised holds the keys of advertised addresses that were set explicitly, before defaults are
+	// filled in.
 	advertised map[string]bool
 
 	// inThemselves is how many of the problems are about one value alone.
 	inThemselves int
 }
 
-// complain adds a problem with a key, at its origin. message does not have the key.
+// complain adds a problem with a key, at its origin. message does not include the key.
 func (l *loader) complain(key string, at Origin, message string) {
 	l.add(key, at, key+": "+message)
 }
@@ -76,13 +76,13 @@ func (l *loader) set(into layer, n *node, key, text string, at Origin) {
 	l.origins[key] = at
 }
 
-// below says whether a key is prefix or lies under it.
+// below reports whether a key is prefix or lies under it.
 func below(key, prefix string) bool {
 	return key == prefix || strings.HasPrefix(key, prefix+"/")
 }
 
-// place returns where to complain about a key: where it stands, or the nearest section
-// or list item around it that stands somewhere.
+// place returns the position at which to report a key: its own, or that of the nearest enclosing
+// section or list item that has one.
 func (l *loader) place(key string) Origin {
 	for {
 		if o, ok := l.origins[key]; ok {

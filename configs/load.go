@@ -25,7 +25,7 @@ type Source struct {
 	Dev bool
 }
 
-// defaults returns what holds for keys that are set nowhere.
+// defaults returns the values of unset keys.
 func (s Source) defaults() Config {
 	if s.Dev {
 		return devDefault()
@@ -49,7 +49,7 @@ func Load(src Source) (Config, error) {
 	return cfg, nil
 }
 
-// load returns the merged configuration. What is wrong is in l.problems.
+// load returns the merged configuration. Problems are collected in l.problems.
 func (l *loader) load() Config {
 	k := koanf.New("/")
 	l.merge(k, flatten(l.src.defaults()).layer())
@@ -115,8 +115,8 @@ func (l *loader) unmarshal(k *koanf.Koanf) Config {
 	return cfg
 }
 
-// inOrder turns {"0": a, "1": b} into [a, b]. Lists are merged item by item and
-// therefore kept by number. What comes behind a gap is a problem.
+// inOrder turns {"0": a, "1": b} into [a, b]. Lists are merged item by item and therefore kept by
+// number. Items after a gap are reported as problems.
 func (l *loader) inOrder(key string, items any) []any {
 	byNumber, ok := items.(map[string]any)
 	if !ok {
@@ -134,7 +134,7 @@ func (l *loader) inOrder(key string, items any) []any {
 	return list
 }
 
-// gap complains about every value of a list's items behind the one that is missing.
+// gap complains about every value of a list's items after a missing item.
 func (l *loader) gap(key string, missing int) {
 	for _, set := range slices.Sorted(maps.Keys(l.origins)) {
 		number, _, _ := strings.Cut(strings.TrimPrefix(set, key+"/"), "/")

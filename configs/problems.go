@@ -20,8 +20,8 @@ type Problem struct {
 	Message string
 }
 
-// Problem returns a problem with a key that was found after Load, at the place where the
-// key or the section around it was set. message does not have the key.
+// Problem returns a problem with a key that was found after Load, at the place where the key or the
+// section around it was set. message does not include the key.
 func (c *Config) Problem(key, message string) Problem {
 	p := Problem{Key: key, Message: key + ": " + message}
 	at, ok := c.Origins[key]

@@ -6,13 +6,13 @@ import (
 	"strconv"
 )
 
-// raftPortOffset is what lies between the port of a broker and that of its backend.
+// raftPortOffset is the offset between the port of a broker and that of its backend.
 const raftPortOffset = 100
 
 // anyPort is where a single node listens for peers that it does not have.
 const anyPort = "127.0.0.1:0"
 
-// Single says whether the cluster is this node alone.
+// Single reports whether the cluster is this node alone.
 func (c *Config) Single() bool { return len(c.Cluster.Peers) <= 1 && !c.Cluster.Join }
 
 // resolve fills in what was left empty and follows from other keys.
@@ -56,8 +56,8 @@ func (c *Config) resolveConsensus() {
 	}
 }
 
-// dialledReplica is where the backend listens unless it is said: on the host of the
-// cluster listener, at the port at which the others dial it.
+// dialledReplica is where the backend listens by default: on the host of the cluster listener, at
+// the port at which the others dial it.
 func (c *Config) dialledReplica() string {
 	host, _, err := net.SplitHostPort(c.Cluster.Bind)
 	_, port, dialledErr := net.SplitHostPort(c.Consensus.Peers[c.Node.ID])
@@ -67,8 +67,8 @@ func (c *Config) dialledReplica() string {
 	return net.JoinHostPort(host, port)
 }
 
-// advertisedReplica is where the backend of a node that joins is dialled, unless it is
-// said: on the host of its cluster listener, at the port that it listens on.
+// advertisedReplica is where the backend of a node that joins is dialled by default: on the host of
+// its cluster listener, at the port that it listens on.
 func (c *Config) advertisedReplica() string {
 	host, _, err := net.SplitHostPort(c.Cluster.Advertise)
 	_, port, listenErr := net.SplitHostPort(c.Consensus.Peer.Listen)
@@ -78,7 +78,7 @@ func (c *Config) advertisedReplica() string {
 	return net.JoinHostPort(host, port)
 }
 
-// raftAddress is where the backend of a broker listens unless it is said.
+// raftAddress is where the backend of a broker listens by default.
 func raftAddress(addr string) string {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {

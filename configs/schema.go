@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// node is a place in the schema: a section with named children, a list or dictionary
-// whose children have all one form, or a single value.
+// node is a place in the schema: a section with named children, a list or dictionary whose children
+// all have the same form, or a single value.
 type node struct {
 	kind     nodeKind
 	doc      string
@@ -30,7 +30,7 @@ const (
 	free                // anything: the backend's own
 )
 
-// schema is Config's.
+// schema is the schema of Config.
 var schema = newNode(reflect.TypeFor[Config](), "")
 
 func newNode(t reflect.Type, tag reflect.StructTag) *node {

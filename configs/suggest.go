@@ -41,7 +41,7 @@ func nearestKey(key string) string {
 	return nearest(key, all)
 }
 
-// distance is Levenshtein's, over bytes.
+// distance returns the Levenshtein distance over bytes.
 func distance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {

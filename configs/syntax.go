@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// encoding says what is wrong with the encoding of a file, and where; "" is nothing. A
-// file with a byte order mark is left to the YAML parser, which knows UTF-16 by it.
+// encoding says what is wrong with the encoding of a file, and where; "" means no problem. A file
+// with a byte order mark is left to the YAML parser, which uses it to detect UTF-16.
 func encoding(content []byte) (at Origin, problem string) {
 	if bytes.HasPrefix(content, []byte{0xFF, 0xFE}) || bytes.HasPrefix(content, []byte{0xFE, 0xFF}) {
 		return at, ""
@@ -63,8 +63,8 @@ func lineOf(number, text string) int {
 	return line
 }
 
-// stray finds what editors, web pages and chats leave in a file and the parser's message
-// does not name. It is asked only about files that are not YAML.
+// stray finds what editors, web pages and chats leave in a file and the parser's message does not
+// name. It is called only for files that fail to parse.
 func stray(content []byte) (line int, cause string) {
 	for text := range bytes.Lines(content) {
 		line++

@@ -130,7 +130,7 @@ func address(text string, bind bool) error {
 	return nil
 }
 
-// wildcard says whether a host stands for every address of the machine.
+// wildcard reports whether a host stands for every address of the machine.
 func wildcard(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "" || ip != nil && ip.IsUnspecified()

@@ -40,11 +40,11 @@ func (x *expander) leave(n *yaml.Node) { delete(x.open, n) }
 // entry is a key of a mapping and its value.
 type entry struct {
 	name, value *yaml.Node
-	merged      bool // it comes from a merge key, and gives way to the mapping's own
+	merged      bool // from a merge key; the mapping's own keys take precedence
 }
 
-// entries returns the keys of a mapping in their order, and then what its merge keys
-// (<<: *name) bring. Merge keys are of YAML 1.1, but anchors are of little use without.
+// entries returns the keys of a mapping in their order, and then what its merge keys (<<: *name)
+// bring. Merge keys come from YAML 1.1, but anchors are of little use without them.
 func (x *expander) entries(n *yaml.Node) ([]entry, error) {
 	if err := x.enter(n); err != nil {
 		return nil, err
@@ -70,8 +70,8 @@ func isMerge(name *yaml.Node) bool {
 	return name.Kind == yaml.ScalarNode && name.ShortTag() == "!!merge"
 }
 
-// merge returns what a merge key brings: the entries of one mapping or of several, of
-// which the first counts that has a key.
+// merge returns what a merge key brings: the entries of one mapping or of several. For each key,
+// the first mapping that has it wins.
 func (x *expander) merge(n *yaml.Node) ([]entry, error) {
 	from := []*yaml.Node{target(n)}
 	if from[0].Kind == yaml.SequenceNode {
@@ -93,7 +93,7 @@ func (x *expander) merge(n *yaml.Node) ([]entry, error) {
 	return all, nil
 }
 
-// target is what an alias stands for, and every other node itself.
+// target resolves an alias, and returns any other node unchanged.
 func target(n *yaml.Node) *yaml.Node {
 	if n.Kind == yaml.AliasNode {
 		return n.Alias
@@ -162,7 +162,7 @@ func (x *expander) dictionary(n *yaml.Node) (any, error) {
 	return all, nil
 }
 
-// scalar returns a single value. What stands in quotes is text.
+// scalar returns a single value. A quoted value is text.
 func scalar(n *yaml.Node) (any, error) {
 	const quoted = yaml.DoubleQuotedStyle | yaml.SingleQuotedStyle | yaml.LiteralStyle | yaml.FoldedStyle
 	switch tag := n.ShortTag(); {
@@ -222,11 +222,11 @@ var (
 	infinite = regexp.MustCompile(`^([-+]?\.(inf|Inf|INF)|\.(nan|NaN|NAN))$`)
 )
 
-// maxExact is the largest whole number below which a floating-point number has them all.
+// maxExact is the bound below which a floating-point number represents every integer exactly.
 const maxExact = 1 << 53
 
-// integer reads a whole number: 010 is ten, 0x1F and 0o17 are as in the core schema, and
-// digits may be grouped as in 67_108_864. So is 6.7108864e+07, as templates write it.
+// integer reads a whole number: 010 is ten, 0x1F and 0o17 are as in the core schema, and digits may
+// be grouped as in 67_108_864. It also accepts 6.7108864e+07, as templates write it.
 func integer(text string) (int64, bool) {
 	if based.MatchString(text) {
 		i, err := strconv.ParseInt(text, 0, 64)

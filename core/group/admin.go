@@ -32,7 +32,7 @@ func passes(filter []string, value string) bool {
 	return len(filter) == 0 || slices.ContainsFunc(filter, func(f string) bool { return strings.EqualFold(f, value) })
 }
 
-// describe returns a group; one that there is none of is dead.
+// describe describes a group. An unknown group is reported as dead.
 func (m *machine) describe(id string) kmsg.DescribeGroupsResponseGroup {
 	dg := kmsg.NewDescribeGroupsResponseGroup()
 	dg.Group = id
@@ -114,7 +114,7 @@ func (g *group) removeOffset(t *coordinator.Turn, tp topicPartition) {
 	}
 }
 
-// subscriptions is which topics the members of a group consume.
+// subscriptions holds the topics that the members of a group consume.
 type subscriptions struct {
 	topics  map[string]struct{}
 	regexes []*regexp.Regexp

@@ -24,8 +24,8 @@ type topicSizes map[metadata.UUID]int32
 
 func (t topicSizes) has(p partition) bool { return p.index >= 0 && p.index < t[p.topic] }
 
-// assignor gives every partition of the topics to one of the members that subscribe to it. Both
-// have the result depend on their arguments alone.
+// assignor gives every partition of the topics to one of the members that subscribe to it. Its
+// result depends only on its arguments.
 type assignor func(members []assignee) map[string]partitions
 
 // assignors are those that a member may ask for, by Kafka's names.
@@ -65,16 +65,16 @@ func targetsOf(members []assignee, given map[string][]partition) map[string]part
 	return out
 }
 
-// pool is topics that have the same subscribers.
+// pool is a set of topics that have the same subscribers.
 type pool struct {
 	topics  topicSizes
 	members []int // indexes
-	// held and free are the partitions of those topics, by member and without one.
+	// held and free are the partitions of those topics, by owner and unowned respectively.
 	held map[int][]partition
 	free []partition
 }
 
-// poolsOf sorts the topics by who subscribes to them, those with the fewest subscribers first.
+// poolsOf groups the topics by their subscribers, those with the fewest subscribers first.
 func poolsOf(members []assignee) []*pool {
 	kinds := map[*topicSizes]int{} // of subscription
 	for _, m := range members {
@@ -152,7 +152,7 @@ func assignUniformly(members []assignee) map[string]partitions {
 	return targetsOf(members, given)
 }
 
-// keep leaves the pool's partitions where they are, if they still may be there.
+// keep leaves the pool's partitions where they are, if that is still allowed.
 func (p *pool) keep(members []assignee, load []int) {
 	var kept []partition
 	taken := map[partition]struct{}{}

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/core/coordinator"
 )
 
-// Config is the group coordinator's settings. Kafka's name stands in brackets.
+// Config holds the group coordinator's settings. Kafka's name is in brackets.
 type Config struct {
 	// Authorization limits a regular expression to the topics that its member may describe. The
 	// caller makes all other checks.
@@ -25,12 +25,11 @@ type Config struct {
 	// NewMemberJoinTimeout is the session of a member that has joined and waits for
 	// its first rebalance to end. Default 5 min, as in Kafka.
 	NewMemberJoinTimeout time.Duration
-	// MaxGroupSize is how many members a group may have, those included that only
-	// got their member id [group.max.size]. Default 10000.
+	// MaxGroupSize is how many members a group may have, including those that have only received
+	// their member id [group.max.size]. Default 10000.
 	MaxGroupSize int
-	// MaxGroupBytes bounds what the members of a group tell their leader about
-	// themselves, all together; whoever would exceed it is answered
-	// GROUP_MAX_SIZE_REACHED. Default 64 MiB.
+	// MaxGroupBytes bounds the total metadata that a group's members send to their leader; a member
+	// that would exceed it is answered GROUP_MAX_SIZE_REACHED. Default 64 MiB.
 	MaxGroupBytes int
 	// MaxGroups is how many groups one partition of __consumer_offsets may hold;
 	// further ones are answered COORDINATOR_NOT_AVAILABLE. Default 100000.
@@ -44,12 +43,12 @@ type Config struct {
 	// MaxConsumers is how many of those members a group may have [group.consumer.max.size].
 	// Default 10000.
 	MaxConsumers int
-	// Assignors is what members may ask for, the preset first [group.consumer.assignors]. Default
-	// uniform, range.
+	// Assignors lists the assignors that members may request, the default first
+	// [group.consumer.assignors]. Default uniform, range.
 	Assignors []string
 	// Upgrade lets a member of the new protocol join a classic group that has members, which then
-	// becomes one of the new kind. Downgrade has it become a classic one again when the last such
-	// member leaves [group.consumer.migration.policy]. Both are on by default.
+	// becomes a consumer group. Downgrade converts it back when the last such member leaves
+	// [group.consumer.migration.policy]. Both are on by default.
 	Upgrade, Downgrade bool
 	// MaxOffsetMetadataBytes bounds the string that a commit may carry
 	// [offset.metadata.max.bytes]. Default 4096.
@@ -58,10 +57,10 @@ type Config struct {
 	// or, without a group or for a topic that its group no longer subscribes to, after the
 	// commit [offsets.retention.minutes]. Default 7 days.
 	OffsetsRetention time.Duration
-	// OffsetsRetentionCheckInterval is how often it is looked for expired offsets
+	// OffsetsRetentionCheckInterval is the interval between checks for expired offsets
 	// [offsets.retention.check.interval.ms]. Default 10 min.
 	OffsetsRetentionCheckInterval time.Duration
-	// Shard is the settings of the machinery below.
+	// Shard configures the underlying coordinator shards.
 	Shard coordinator.Config
 }
 

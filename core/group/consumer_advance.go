@@ -85,7 +85,7 @@ func (s standing) same(other standing) bool {
 }
 
 // retarget begins a new epoch if the members or their topics have changed, and assigns the
-// partitions if the last epoch has no target yet. It returns that of the step's member.
+// partitions if the last epoch has no target yet. It returns the target of the step's member.
 func (m *machine) retarget(t *coordinator.Turn, id string, c *consumerGroup, s memberStep, img *metadata.Image) target {
 	mine := s.id
 	if s.before != nil {
@@ -164,7 +164,7 @@ func (c *consumerGroup) after(s memberStep) []*consumerMember {
 	return members
 }
 
-// writeGone deletes all that the log has of a member.
+// writeGone deletes all records of a member.
 func writeGone(t *coordinator.Turn, group, member string) {
 	for _, version := range memberKeys {
 		t.Write(consumerKey(version, group, member), nil)
@@ -183,7 +183,7 @@ func (m *machine) watch(now time.Time, g *group, mem *consumerMember) {
 	mem.session.Set(now.Add(session))
 }
 
-// watchAll begins the sessions of all members, when how they stood is not known.
+// watchAll begins the sessions of all members, when their previous state is unknown.
 func (m *machine) watchAll(now time.Time, g *group) {
 	for _, mem := range g.consumer.members {
 		m.watch(now, g, mem)
@@ -191,7 +191,7 @@ func (m *machine) watchAll(now time.Time, g *group) {
 	}
 }
 
-// limitRevocation gives the member as long as it asked for to give partitions up.
+// limitRevocation gives the member its requested time to revoke partitions.
 func (m *machine) limitRevocation(now time.Time, g *group, mem *consumerMember, moved bool) {
 	switch {
 	case mem.state == revoking && (moved || mem.deadline == nil || !mem.deadline.IsSet()):
@@ -208,7 +208,7 @@ func (m *machine) limit(now time.Time, g *group, mem *consumerMember) {
 	mem.deadline.Set(now.Add(mem.rebalanceTimeout))
 }
 
-// expireConsumer removes a member; again after a pause if the log refuses.
+// expireConsumer removes a member, and retries after a pause if the log refuses.
 func (m *machine) expireConsumer(t *coordinator.Turn, g *group, mem *consumerMember, why string) {
 	if g.consumer == nil || g.consumer.members[mem.id] != mem {
 		return

@@ -12,10 +12,10 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// A group is of one kind at a time: the records that make it one of the other kind, and those that
-// end the former, are in one batch.
+// A group is of one kind at a time: the records that create the new kind and those that delete the
+// old kind are in one batch.
 
-// errConverted has a request decided again, now that its group is of the other kind.
+// errConverted causes a request to be decided again, now that its group is of the other kind.
 var errConverted = errors.New("the group was converted")
 
 // converted answers a request once the records of a conversion are in the log.
@@ -29,7 +29,7 @@ func converted(t *coordinator.Turn, fail func(error)) {
 }
 
 // upgrade makes a classic group one whose partitions the coordinator assigns. Its members keep what
-// they own, and go on in the classic protocol.
+// they own, and continue to use the classic protocol.
 func (m *machine) upgrade(t *coordinator.Turn, g *group, fail func(error)) {
 	members, err := m.upgraded(g)
 	if err != nil {
@@ -162,8 +162,8 @@ func writeAssignment(img *metadata.Image, ps partitions) []byte {
 	return a.AppendTo(nil)
 }
 
-// downgrade makes a group a classic one if without those who go all its members speak the classic
-// protocol. They rebalance at once.
+// downgrade converts a group to a classic one if all remaining members speak the classic protocol.
+// They rebalance at once.
 func (m *machine) downgrade(t *coordinator.Turn, g *group, gone []*consumerMember) bool {
 	stay := slices.DeleteFunc(g.consumer.inOrder(), func(mem *consumerMember) bool { return slices.Contains(gone, mem) })
 	speaksNew := func(mem *consumerMember) bool { return mem.classic == nil }

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// consumerGroup is what a group has beside its offsets if the coordinator assigns the partitions
-// (KIP-848). It belongs to the shard's goroutine, and follows the log.
+// consumerGroup is a group's state, apart from its offsets, if the coordinator assigns the
+// partitions (KIP-848). It belongs to the shard's goroutine, and follows the log.
 //
 // The group's epoch grows when a member or a topic comes, goes or changes. The target is the
 // assignment of an epoch. Each member then moves to its part of it at its own pace.
@@ -38,7 +38,7 @@ type consumerMember struct {
 	subscribed bool // there is a record of the subscription
 
 	session *coordinator.Timer
-	// deadline is by when the member has to give partitions up.
+	// deadline is when the member must have revoked its partitions.
 	deadline *coordinator.Timer
 }
 
@@ -51,7 +51,7 @@ func newConsumerGroup() *consumerGroup {
 	}
 }
 
-// unused reports whether the log has nothing of the group.
+// unused reports whether the log has no records of the group.
 func (c *consumerGroup) unused() bool {
 	return c.epoch == 0 && c.targetEpoch == 0 && len(c.targets) == 0 && len(c.members) == 0
 }
@@ -61,7 +61,7 @@ func (c *consumerGroup) inOrder() []*consumerMember {
 	return slices.SortedFunc(maps.Values(c.members), func(a, b *consumerMember) int { return cmp.Compare(a.id, b.id) })
 }
 
-// member returns a member, and makes it if there is none.
+// member returns a member, creating it if necessary.
 func (c *consumerGroup) member(id string) *consumerMember {
 	m := c.members[id]
 	if m == nil {
@@ -103,7 +103,7 @@ func (c *consumerGroup) move(m *consumerMember, s standing) {
 	}
 }
 
-// forget drops a member that the log has nothing of.
+// forget drops a member that has no records in the log.
 func (c *consumerGroup) forget(m *consumerMember) {
 	if m.subscribed || m.epoch != 0 || len(m.assigned)+len(m.revoked) > 0 {
 		return
@@ -125,7 +125,7 @@ func (c *consumerGroup) settled(m *consumerMember) bool {
 	return m.state == following && m.epoch == c.targetEpoch
 }
 
-// state returns Kafka's name for where the group stands.
+// state returns Kafka's name for the group's state.
 func (c *consumerGroup) state() string {
 	switch {
 	case len(c.members) == 0:
@@ -157,7 +157,7 @@ func preferredAssignor(members []*consumerMember, offered []string) string {
 	return best
 }
 
-// eraseConsumers deletes all that the log has of a group beside its offsets.
+// eraseConsumers deletes all records of a group except its offsets.
 func eraseConsumers(id string, c *consumerGroup, write func(key []byte)) {
 	members := map[string]struct{}{}
 	for member := range c.members {

@@ -12,19 +12,19 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// The epochs with which a member says something else than where it is.
+// Member epochs with a special meaning.
 const (
 	epochToJoin  = 0
 	epochToLeave = -1
-	// epochOfLeaving is that of a static member that will be back.
+	// epochOfLeaving is sent by a static member that will be back.
 	epochOfLeaving = -2
 )
 
-// heartbeatVersionWithIDs is the version of ConsumerGroupHeartbeat from which on members choose
+// heartbeatVersionWithIDs is the first version of ConsumerGroupHeartbeat in which members choose
 // their ids.
 const heartbeatVersionWithIDs = 1
 
-// checkHeartbeat refuses what is wrong with a request whatever the group is.
+// checkHeartbeat validates the parts of a request that do not depend on the group.
 func checkHeartbeat(req *kmsg.ConsumerGroupHeartbeatRequest, offered []string) error {
 	invalid := func(format string, args ...any) error {
 		return protocol.Errorf(protocol.InvalidRequest, format, args...)
@@ -61,8 +61,8 @@ func checkHeartbeat(req *kmsg.ConsumerGroupHeartbeatRequest, offered []string) e
 	return nil
 }
 
-// consumerHeartbeat is all that a member of the new protocol ever asks for: to join, to go on, to
-// leave. The answer has what it may consume, if that is new to it.
+// consumerHeartbeat handles joining, staying and leaving in the new protocol. The response includes
+// the member's assignment if it is new to the member.
 func (m *machine) consumerHeartbeat(t *coordinator.Turn, req *kmsg.ConsumerGroupHeartbeatRequest, client ClientInfo, r coordinator.Reply[*kmsg.ConsumerGroupHeartbeatResponse]) {
 	g, err := m.consumersOf(req)
 	if err != nil {
@@ -104,7 +104,7 @@ func (m *machine) heartbeatResponse(member string, epoch int32) *kmsg.ConsumerGr
 	return resp
 }
 
-// consumersOf finds the group that a request is for. One that joins makes it.
+// consumersOf finds the group that a request is for. A join creates the group.
 func (m *machine) consumersOf(req *kmsg.ConsumerGroupHeartbeatRequest) (*group, error) {
 	g := m.groups[req.Group]
 	switch {
@@ -150,7 +150,7 @@ func (m *machine) stepOf(g *group, req *kmsg.ConsumerGroupHeartbeatRequest, clie
 	return s, m.checkSize(g, s)
 }
 
-// checkSize refuses what would make the group larger than it may be.
+// checkSize refuses a change that would exceed the group's size limits.
 func (m *machine) checkSize(g *group, s memberStep) error {
 	size := s.subscription.size()
 	if g.consumer == nil || s.before != nil && size <= s.before.size() {
@@ -211,7 +211,7 @@ func ownedOf(req *kmsg.ConsumerGroupHeartbeatRequest) ownership {
 	return &owned
 }
 
-// update takes over what a request says. What it leaves out stays.
+// update applies a request's fields. Omitted fields keep their values.
 func (s *subscription) update(req *kmsg.ConsumerGroupHeartbeatRequest, client ClientInfo) {
 	s.clientID, s.clientHost, s.classic = client.ID, client.Host, nil
 	if req.InstanceID != nil {

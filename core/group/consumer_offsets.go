@@ -10,11 +10,11 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// commitHasMemberEpoch is the version of OffsetCommit that members of the new protocol must use: only
-// from there on can they be told that their epoch is old.
+// commitHasMemberEpoch is the version of OffsetCommit that members of the new protocol must use:
+// earlier versions cannot report a stale epoch.
 const commitHasMemberEpoch = 9
 
-// checkConsumerCommit says whether the sender may commit for a consumer group that has members.
+// checkConsumerCommit checks whether the sender may commit for a consumer group that has members.
 func (m *machine) checkConsumerCommit(t *coordinator.Turn, g *group, req *kmsg.OffsetCommitRequest) protocol.ErrorCode {
 	mem, code := g.consumer.committer(req, m.images.Current())
 	switch {
@@ -28,7 +28,7 @@ func (m *machine) checkConsumerCommit(t *coordinator.Turn, g *group, req *kmsg.O
 	return protocol.None
 }
 
-// checkConsumerTxnCommit is checkConsumerCommit for offsets in a transaction. Producers know an old
+// checkConsumerTxnCommit is checkConsumerCommit for offsets in a transaction. Producers see an old
 // epoch as an old generation.
 func (m *machine) checkConsumerTxnCommit(t *coordinator.Turn, g *group, req *kmsg.OffsetCommitRequest) protocol.ErrorCode {
 	mem, code := g.consumer.committer(req, m.images.Current())
@@ -67,7 +67,7 @@ func (s standing) ownedThroughout(req *kmsg.OffsetCommitRequest, img *metadata.I
 	return true
 }
 
-// inEpoch returns the member that speaks of offsets, if it is where it says.
+// inEpoch returns the member of an offset request if its epoch matches.
 func (c *consumerGroup) inEpoch(id string, instance *string, epoch int32) (*consumerMember, protocol.ErrorCode) {
 	mem, err := c.find(id, instance, false)
 	switch {
@@ -82,8 +82,8 @@ func (c *consumerGroup) inEpoch(id string, instance *string, epoch int32) (*cons
 	}
 }
 
-// checkFetch says whether a member may fetch the offsets of its group: one with an old epoch may not
-// own the partitions any more. Whoever names no member may.
+// checkFetch checks whether a member may fetch the offsets of its group: one with an old epoch may
+// not own the partitions any more. A request that names no member is allowed.
 func (m *machine) checkFetch(rg *kmsg.OffsetFetchRequestGroup) protocol.ErrorCode {
 	g := m.groups[rg.Group]
 	switch {
@@ -103,7 +103,7 @@ func (c *Coordinator) checkFetch(ctx context.Context, rg *kmsg.OffsetFetchReques
 		r.Send(m.checkFetch(rg))
 	})
 	if err != nil {
-		return protocol.None // fetching fails in the same way, and knows what to say
+		return protocol.None // the fetch fails in the same way and reports the error
 	}
 	return code
 }

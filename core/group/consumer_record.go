@@ -29,7 +29,7 @@ func consumerKey(version int16, ids ...string) []byte {
 	return k
 }
 
-// valueVersion is that of all values here.
+// valueVersion is the version of all values here.
 const valueVersion = 0
 
 func newValue() []byte { return kbin.AppendInt16(nil, valueVersion) }

@@ -13,16 +13,16 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// OffsetsTopic is the internal topic that groups and offsets are kept in. The
-// number of its partitions says where a group lives and is fixed for life.
+// OffsetsTopic is the internal topic that groups and offsets are kept in. The number of its
+// partitions determines where a group lives and never changes.
 const OffsetsTopic = "__consumer_offsets"
 
-// Images is where the metadata comes from.
+// Images provides the metadata.
 type Images interface {
 	Current() *metadata.Image
 }
 
-// ClientInfo is who sent a request, as DescribeGroups shows it.
+// ClientInfo identifies the sender of a request, as DescribeGroups shows it.
 type ClientInfo struct {
 	ID        string // client.id
 	Host      string // the address, without port
@@ -35,7 +35,7 @@ type Coordinator struct {
 	images  Images
 	shards  *coordinator.Shards[*machine]
 	log     *slog.Logger
-	deleted chan struct{} // a topic was; of length 1
+	deleted chan struct{} // capacity 1; signals a deleted topic
 }
 
 // New returns a coordinator on this broker's partitions of __consumer_offsets. It
@@ -124,7 +124,7 @@ func partitionFor(group string, partitions int32) int32 {
 	return (h & 0x7fffffff) % partitions
 }
 
-// on has run decide on the groups of a group's partition.
+// on calls run on the shard of a group's partition.
 func on[R any](ctx context.Context, c *Coordinator, group string, run func(m *machine, t *coordinator.Turn, r coordinator.Reply[R])) (R, error) {
 	partition := c.PartitionFor(group)
 	if partition < 0 {
@@ -134,7 +134,7 @@ func on[R any](ctx context.Context, c *Coordinator, group string, run func(m *ma
 	return coordinator.Do(ctx, c.shards, partition, group, run)
 }
 
-// codeOf is what a client is told of a request that could not be decided on.
+// codeOf returns the error code for a request that could not be decided.
 func (c *Coordinator) codeOf(err error) protocol.ErrorCode {
 	code := groupCode(err)
 	if code == protocol.RequestTimedOut { // our own clock, or the connection is gone

@@ -16,8 +16,7 @@ import (
 type group struct {
 	id string
 
-	// What the group's record in the log says; memory may be ahead of it while the
-	// group rebalances.
+	// State from the group's record in the log; memory may be ahead of it while the group rebalances.
 	recorded     bool // there is such a record
 	protocolType string
 	generation   int32
@@ -26,11 +25,11 @@ type group struct {
 	since        time.Time
 	members      map[string]*member
 	offsets      map[topicPartition]offset
-	// consumer is set if the coordinator assigns the partitions. Then the group has none of what
-	// is above, its offsets excepted, and no members below.
+	// consumer is set if the coordinator assigns the partitions. The fields above, except the
+	// offsets, and the members below are then unused.
 	consumer *consumerGroup
 
-	// What is not in the log.
+	// State that is not in the log.
 	state, previous state
 	instances       map[string]string             // instance id to member id
 	pending         map[string]*coordinator.Timer // member ids that were given out and did not join yet
@@ -78,7 +77,7 @@ func (g *group) add(m *member) {
 	}
 }
 
-// drop takes a member out and answers what it waits for with code.
+// drop removes a member and answers its pending requests with code.
 func (g *group) drop(m *member, code protocol.ErrorCode) {
 	delete(g.members, m.id)
 	delete(g.unsynced, m.id)
@@ -99,7 +98,7 @@ func (g *group) drop(m *member, code protocol.ErrorCode) {
 	}
 }
 
-// check says whether a request that names a member may speak for it (KIP-345).
+// check verifies that a request that names a member may speak for it (KIP-345).
 func (g *group) check(id string, instance *string) (*member, protocol.ErrorCode) {
 	if instance != nil {
 		current, ok := g.instances[*instance]
@@ -128,7 +127,7 @@ func (g *group) joining() int {
 	return n
 }
 
-// bytesWithout returns how much the other members tell their leader.
+// bytesWithout returns the size of the other members' metadata.
 func (g *group) bytesWithout(id string) int {
 	n := 0
 	for _, m := range g.members {
@@ -142,7 +141,7 @@ func (g *group) bytesWithout(id string) int {
 	return n
 }
 
-// allJoined reports whether nobody is missing in the rebalance.
+// allJoined reports whether every member has joined the rebalance.
 func (g *group) allJoined() bool { return len(g.pending) == 0 && g.joining() == len(g.members) }
 
 // rebalanceTimeout is the longest that any member asks for.
@@ -173,9 +172,8 @@ func (g *group) everybodySupports(name string) bool {
 	return true
 }
 
-// choose has every member vote for the first of its protocols that all of them
-// support, and returns the one with the most votes. Of equals the first by name
-// wins, so that a group does not change its mind without reason.
+// choose has every member vote for the first of its protocols that all of them support, and returns
+// the one with the most votes. Ties are broken by name, to keep the choice stable.
 func (g *group) choose() string {
 	votes := map[string]int{}
 	candidates := map[string]bool{}
@@ -201,8 +199,7 @@ func (g *group) choose() string {
 	return best
 }
 
-// elect makes sure that the leader is one who takes part in the rebalance. It
-// reports whether there is one.
+// elect makes sure that the leader takes part in the rebalance. It reports whether there is one.
 func (g *group) elect() bool {
 	if leader := g.members[g.leader]; leader != nil && leader.join != nil {
 		return true
@@ -216,7 +213,7 @@ func (g *group) elect() bool {
 	return false
 }
 
-// unused reports whether nothing is left that a group is kept for.
+// unused reports whether the group has no state left to keep.
 func (g *group) unused() bool {
 	return !g.recorded && g.consumer == nil && len(g.members) == 0 && len(g.pending) == 0 && len(g.offsets) == 0
 }

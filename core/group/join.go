@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// Versions of JoinGroup at which what it says changed.
+// Versions of JoinGroup at which its behaviour changed.
 const (
 	joinNeedsMemberID    = 4 // a new member is first given its id (KIP-394)
 	joinSkipsAssignment  = 9 // the leader can be told not to assign (KIP-814)
@@ -48,14 +48,14 @@ func (m *machine) join(t *coordinator.Turn, req *kmsg.JoinGroupRequest, client C
 	m.forgetUnused(g)
 }
 
-// hasRoom reports whether a member may join. Those who were only given an id
-// count too: else their number would have no bound.
+// hasRoom reports whether a member may join. Pending members, which only have an id, count too;
+// otherwise their number would be unbounded.
 func (m *machine) hasRoom(g *group, id string) bool {
 	mem := g.members[id]
 	switch {
 	case mem != nil && (g.state != preparing || mem.join != nil):
 		return true
-	case g.state == preparing: // whoever does not rejoin makes room
+	case g.state == preparing: // members that do not rejoin make room
 		return g.joining()+len(g.pending) < m.cfg.MaxGroupSize || g.pending[id] != nil && g.joining() < m.cfg.MaxGroupSize
 	case g.pending[id] != nil:
 		return len(g.members) < m.cfg.MaxGroupSize
@@ -89,7 +89,7 @@ func (m *machine) joinNew(t *coordinator.Turn, g *group, req *kmsg.JoinGroupRequ
 	reply.fail(id, protocol.MemberIDRequired)
 }
 
-// afterPending goes on without somebody who was given an id.
+// afterPending continues the rebalance after a pending member is gone.
 func (m *machine) afterPending(t *coordinator.Turn, g *group) {
 	if g.state == preparing {
 		m.completeIfJoined(t, g)
@@ -113,8 +113,8 @@ func (m *machine) joinKnown(t *coordinator.Turn, g *group, req *kmsg.JoinGroupRe
 	m.rejoin(t, g, mem, req, client, reply)
 }
 
-// rejoin begins a rebalance if the member has something to say that the group
-// does not know. Otherwise its last answer was lost, and it gets it again.
+// rejoin begins a rebalance if the member has new information for the group. Otherwise its last
+// answer was lost, and it gets it again.
 func (m *machine) rejoin(t *coordinator.Turn, g *group, mem *member, req *kmsg.JoinGroupRequest, client ClientInfo, reply *joinReply) {
 	leads := mem.id == g.leader
 	switch {

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// leave removes members, one code for each. Those who stay rebalance.
+// leave removes members, one code for each. The remaining members rebalance.
 func (m *machine) leave(t *coordinator.Turn, group string, members []kmsg.LeaveGroupRequestMember) []protocol.ErrorCode {
 	codes := make([]protocol.ErrorCode, len(members))
 	g := m.groups[group]

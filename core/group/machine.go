@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// machine is the groups of one partition of __consumer_offsets. Its files are
-// named for what is done to a group; record.go is how it is kept.
+// machine holds the groups of one partition of __consumer_offsets. Its files are named after the
+// operations on a group; record.go has the stored format.
 type machine struct {
 	cfg    Config
 	images Images
@@ -27,8 +27,8 @@ func newMachine(cfg Config, images Images, timers *coordinator.Timers, log *slog
 	return m
 }
 
-// Start gives every member a whole session from now: how long ago it was heard
-// of is not in the log.
+// Start gives every member a whole session from now: the time of its last heartbeat is not in the
+// log.
 func (m *machine) Start(t *coordinator.Turn) {
 	for _, g := range m.groups {
 		for _, mem := range g.members {
@@ -41,7 +41,7 @@ func (m *machine) Start(t *coordinator.Turn) {
 	m.sweep.Set(t.Now.Add(m.cfg.OffsetsRetentionCheckInterval))
 }
 
-// Stop answers everybody who waits for a rebalance.
+// Stop answers all requests that are waiting for a rebalance.
 func (m *machine) Stop(err error) {
 	code := protocol.CodeOf(err)
 	for _, g := range m.groups {
@@ -52,7 +52,7 @@ func (m *machine) Stop(err error) {
 	}
 }
 
-// open returns a group, and makes it if there is none.
+// open returns a group, creating it if necessary.
 func (m *machine) open(id string) *group {
 	g := m.groups[id]
 	if g == nil {
@@ -62,7 +62,7 @@ func (m *machine) open(id string) *group {
 	return g
 }
 
-// found is open for what clients ask for: it does not make more groups than it may.
+// found is like open, but for client requests: it enforces the limit on the number of groups.
 func (m *machine) found(id string) (*group, protocol.ErrorCode) {
 	if m.groups[id] == nil && len(m.groups) >= m.cfg.MaxGroups {
 		m.log.Warn("a client's new group is refused: this partition holds as many as it may", "group", id, "max_groups", m.cfg.MaxGroups)
@@ -71,7 +71,7 @@ func (m *machine) found(id string) (*group, protocol.ErrorCode) {
 	return m.open(id), protocol.None
 }
 
-// forgetUnused drops a group that nothing is left of.
+// forgetUnused drops a group that has no state left.
 func (m *machine) forgetUnused(g *group) {
 	if !g.unused() || m.groups[g.id] != g {
 		return
@@ -85,7 +85,7 @@ func (m *machine) forgetUnused(g *group) {
 	}
 }
 
-// touch begins the member's session anew.
+// touch restarts the member's session.
 func (m *machine) touch(now time.Time, g *group, mem *member) {
 	m.touchFor(now, g, mem, mem.sessionTimeout)
 }
@@ -97,8 +97,8 @@ func (m *machine) touchFor(now time.Time, g *group, mem *member, session time.Du
 	mem.session.Set(now.Add(session))
 }
 
-// expireSession removes a member that was not heard of. One that waits for an
-// answer from here is not expected to be, unless it has just come.
+// expireSession removes a silent member. A member that is waiting for the coordinator's response is
+// exempt, unless it is new.
 func (m *machine) expireSession(t *coordinator.Turn, g *group, mem *member) {
 	if g.members[mem.id] != mem || !mem.fresh && (mem.join != nil || mem.sync != nil) {
 		return
@@ -108,7 +108,7 @@ func (m *machine) expireSession(t *coordinator.Turn, g *group, mem *member) {
 	m.afterLeaving(t, g)
 }
 
-// afterLeaving goes on without members that are gone.
+// afterLeaving continues without members that are gone.
 func (m *machine) afterLeaving(t *coordinator.Turn, g *group) {
 	switch g.state {
 	case stable, completing:

@@ -12,24 +12,24 @@ import (
 
 // member is one member of a group. It belongs to the shard's goroutine.
 type member struct {
-	// What is in the log, of the protocols only the one that was chosen.
+	// State that is in the log. Of the protocols, only the chosen one is stored.
 	id                               string
 	instance                         *string // of a static member (KIP-345)
 	clientID, clientHost             string
 	rebalanceTimeout, sessionTimeout time.Duration
 	protocols                        []protocolMetadata // in order of preference
 	assignment                       []byte
-	order                            uint64 // in which members came; leaders are chosen by it
+	order                            uint64 // join order, which decides the leader
 
-	// What is not.
+	// State that is not in the log.
 	fresh   bool // waits for its first rebalance; it may time out while it waits
 	join    *joinReply
 	sync    *syncReply
 	session *coordinator.Timer
 }
 
-// protocolMetadata is a way of assigning that a member supports, and what it
-// tells the leader about itself for it.
+// protocolMetadata is an assignment protocol that a member supports, with the member's metadata for
+// the leader.
 type protocolMetadata struct {
 	name     string
 	metadata []byte
@@ -47,8 +47,8 @@ type syncReply struct {
 	to      coordinator.Reply[*kmsg.SyncGroupResponse]
 }
 
-// maxIDPrefix bounds what of a client's id goes into the member id, which has to
-// fit into a string of the protocol.
+// maxIDPrefix bounds how much of a client's id goes into the member id, which has to fit into a
+// string of the protocol.
 const maxIDPrefix = 255
 
 func newMemberID(client ClientInfo, instance *string) string {
@@ -59,7 +59,7 @@ func newMemberID(client ClientInfo, instance *string) string {
 	return prefix[:min(len(prefix), maxIDPrefix)] + "-" + uuid.NewString()
 }
 
-// update takes over what a JoinGroup says about the member.
+// update applies a JoinGroup request to the member.
 func (m *member) update(req *kmsg.JoinGroupRequest, client ClientInfo) {
 	m.clientID, m.clientHost = client.ID, client.Host
 	m.sessionTimeout = time.Duration(req.SessionTimeoutMillis) * time.Millisecond

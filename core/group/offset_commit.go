@@ -57,8 +57,8 @@ func commitBytes(req *kmsg.OffsetCommitRequest) (n int) {
 	return n
 }
 
-// checkCommit says whether the sender may commit for the group. Without a group
-// or in an empty one a consumer may that assigns its partitions itself.
+// checkCommit checks whether the sender may commit for the group. A consumer that assigns its own
+// partitions may commit if the group is empty or does not exist.
 func (m *machine) checkCommit(t *coordinator.Turn, req *kmsg.OffsetCommitRequest) (*group, protocol.ErrorCode) {
 	anonymous := req.Generation < 0 && req.MemberID == "" && req.InstanceID == nil
 	g := m.groups[req.Group]
@@ -94,7 +94,7 @@ func (m *machine) commitTopic(t *coordinator.Turn, g *group, req *kmsg.OffsetCom
 		switch {
 		case !ok || p.Partition < 0 || int(p.Partition) >= len(topic.Partitions):
 			codes[i] = protocol.UnknownTopicOrPartition
-		case len(deref(p.Metadata)) > min(m.cfg.MaxOffsetMetadataBytes, math.MaxInt16): // older clients read no longer string
+		case len(deref(p.Metadata)) > min(m.cfg.MaxOffsetMetadataBytes, math.MaxInt16): // older clients cannot read a longer string
 			codes[i] = protocol.OffsetMetadataTooLarge
 		default:
 			o := offset{
@@ -111,7 +111,7 @@ func (m *machine) commitTopic(t *coordinator.Turn, g *group, req *kmsg.OffsetCom
 	return codes
 }
 
-// expiry is when the offsets of a request may go, if it says so: v2 to v4 can.
+// expiry returns when a request's offsets expire, if it specifies that, which v2 to v4 can.
 func expiry(now time.Time, req *kmsg.OffsetCommitRequest) time.Time {
 	if req.Version >= commitHasNoRetention || req.RetentionTimeMillis < 0 {
 		return time.Time{}
@@ -120,7 +120,7 @@ func expiry(now time.Time, req *kmsg.OffsetCommitRequest) time.Time {
 	return time.UnixMilli(at)
 }
 
-// commitCode is what a client is told of a commit that may not be in the log.
+// commitCode returns the error code for a commit that may not be in the log.
 func commitCode(err error) protocol.ErrorCode {
 	switch code := protocol.CodeOf(err); code {
 	case protocol.MessageTooLarge, protocol.RecordListTooLarge:

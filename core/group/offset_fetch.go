@@ -14,9 +14,9 @@ import (
 // noOffset is the answer for a partition that nothing was committed for.
 const noOffset = -1
 
-// fetch returns a group's offsets: those asked for, or all if topics is nil. A
-// group that there is none of has no offsets, which is no error. With stable, an offset that an
-// open transaction may change has an error instead (KIP-447).
+// fetch returns a group's offsets: those asked for, or all if topics is nil. An unknown group has
+// no offsets, which is not an error. With stable, an offset that an open transaction may change has
+// an error instead (KIP-447).
 func (m *machine) fetch(group string, topics []kmsg.OffsetFetchRequestGroupTopic, stable bool, img *metadata.Image) []kmsg.OffsetFetchResponseGroupTopic {
 	g := m.groups[group]
 	if topics == nil {

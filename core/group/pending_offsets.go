@@ -1,8 +1,8 @@
 package group
 
-// pendingOffsets is the offsets that producers have sent in transactions that are still open. Of
-// two commits for the same partition the one that is later in the log counts, whichever
-// transaction ends first: a compaction would decide the same.
+// pendingOffsets holds the offsets that producers have sent in transactions that are still open. Of
+// two commits for the same partition the one that is later in the log counts, whichever transaction
+// ends first: a compaction would decide the same.
 type pendingOffsets struct {
 	byProducer map[int64]map[groupPartition]pendingOffset
 	count      map[groupPartition]int // of producers that have one
@@ -44,7 +44,8 @@ func (p *pendingOffsets) end(producerID int64) map[groupPartition]pendingOffset 
 	return offsets
 }
 
-// overtake is called for an offset that counts at once: it is later than all that are pending.
+// overtake is called for an offset that takes effect immediately: it is later than all that are
+// pending.
 func (p *pendingOffsets) overtake(k groupPartition) { p.overtakeBefore(k, p.written+1) }
 
 func (p *pendingOffsets) overtakeBefore(k groupPartition, order uint64) {

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// rebalance begins one, or ends the one that is under way if nobody is missing.
+// rebalance starts a rebalance, or completes the current one if all members have joined.
 func (m *machine) rebalance(t *coordinator.Turn, g *group) {
 	if g.state == preparing {
 		m.completeIfJoined(t, g)
@@ -43,7 +43,7 @@ func (m *machine) prepare(t *coordinator.Turn, g *group) {
 	g.rebalance.Set(t.Now.Add(g.rebalanceTimeout()))
 }
 
-// abandonSync answers those who wait for an assignment that will not come.
+// abandonSync answers the members that are waiting for an assignment that will not come.
 func (m *machine) abandonSync(now time.Time, g *group, code protocol.ErrorCode) {
 	for _, mem := range g.members {
 		mem.assignment = nil
@@ -54,8 +54,8 @@ func (m *machine) abandonSync(now time.Time, g *group, code protocol.ErrorCode) 
 	}
 }
 
-// rebalanceTimeout ends the wait for members, unless it is the first one and
-// somebody has come meanwhile.
+// rebalanceTimeout ends the wait for members, unless it is the first rebalance and a member has
+// joined in the meantime.
 func (m *machine) rebalanceTimeout(t *coordinator.Turn, g *group) {
 	if g.state != preparing {
 		return
@@ -69,16 +69,16 @@ func (m *machine) rebalanceTimeout(t *coordinator.Turn, g *group) {
 	m.complete(t, g)
 }
 
-// completeIfJoined ends the rebalance if nobody is missing. The first one always
-// takes its time.
+// completeIfJoined ends the rebalance if all members have joined. The first rebalance always waits
+// for its full delay.
 func (m *machine) completeIfJoined(t *coordinator.Turn, g *group) {
 	if g.previous != empty && g.allJoined() {
 		m.complete(t, g)
 	}
 }
 
-// complete ends the wait for members: those who did not rejoin are out, the
-// others begin the next generation. Static members may be away.
+// complete ends the wait for members: those that did not rejoin are removed, and the others begin
+// the next generation. Static members may be away.
 func (m *machine) complete(t *coordinator.Turn, g *group) {
 	g.rebalance.Stop()
 	for _, mem := range g.inOrder() {
@@ -144,9 +144,9 @@ func (m *machine) syncTimeout(t *coordinator.Turn, g *group) {
 // emptyRetry is the pause before the record of an empty group is written again.
 const emptyRetry = time.Second
 
-// becomeEmpty begins a generation without members. Memory does not wait for the
-// log here: there is nobody left who could be told otherwise, and after a
-// failover the members that the log still has time out once more.
+// becomeEmpty begins a generation without members. Memory does not wait for the log here: no member
+// is left to observe a difference, and after a failover the members that the log still has time out
+// once more.
 func (m *machine) becomeEmpty(t *coordinator.Turn, g *group) {
 	g.generation++
 	g.protocol, g.leader = "", ""

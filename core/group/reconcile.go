@@ -6,7 +6,7 @@ type memberState int8
 const (
 	// following members have what the group's target gave them, or will be told of a newer one.
 	following memberState = 0
-	// revoking members still have partitions to give up before they may go on.
+	// revoking members must revoke partitions before they can advance.
 	revoking memberState = 1
 	// awaiting members are to get partitions that others still own.
 	awaiting memberState = 2
@@ -15,10 +15,10 @@ const (
 // standing is what a member owns, and the epoch it has reached (KIP-848).
 type standing struct {
 	epoch    int32
-	previous int32 // the epoch before, in which a member is that did not get the last answer
+	previous int32 // the previous epoch, still used by a member that missed the last response
 	state    memberState
 	assigned partitions // what it may consume
-	revoked  partitions // what it has to give up, and owns until it says that it did
+	revoked  partitions // partitions to revoke; owned until the member confirms
 	// since is the epoch in which each assigned or revoked partition was given to the member
 	// (KIP-1251). It is never changed in place.
 	since map[partition]int32
@@ -41,7 +41,7 @@ type target struct {
 // ownership is what a member says it owns; nil if it does not say.
 type ownership = *partitions
 
-// reconcile takes a member one step towards its target, or leaves it where it is. isFree says
+// reconcile takes a member one step towards its target, or leaves it where it is. isFree reports
 // whether no other member owns a partition.
 //
 // A partition goes from one member to the next through the group alone: first the former owner
@@ -85,7 +85,8 @@ func reconcile(s standing, to target, owned ownership, isFree func(partition) bo
 	return next
 }
 
-// owns reports whether a member may still own some of ps. Without its word it does.
+// owns reports whether a member may still own some of ps. If it has not reported its partitions, it
+// is assumed to.
 func owns(owned ownership, ps partitions) bool {
 	return owned == nil || len(ps.and(*owned)) > 0
 }

@@ -195,7 +195,7 @@ func (m *machine) replayGroup(key, value []byte) error {
 	return nil
 }
 
-// dissolve is what a group's tombstone does: the offsets have their own.
+// dissolve applies a group's tombstone. Offsets have tombstones of their own.
 func (g *group) dissolve() {
 	for _, m := range g.inOrder() {
 		g.drop(m, protocol.UnknownMemberID)
@@ -204,8 +204,8 @@ func (g *group) dissolve() {
 	g.become(empty)
 }
 
-// restore makes the group what its record says. While serving, members that are
-// in both keep what only memory knows of them.
+// restore sets the group's state from its record. While serving, members that are both in memory
+// and in the record keep their in-memory state.
 func (m *machine) restore(g *group, v *kmsg.GroupMetadataValue) {
 	g.recorded = true
 	g.protocolType, g.generation, g.protocol = v.ProtocolType, v.Generation, deref(v.Protocol)

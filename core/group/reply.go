@@ -24,8 +24,8 @@ func (r *joinReply) fail(memberID string, code protocol.ErrorCode) {
 	r.to.Send(resp)
 }
 
-// current is what a member is told of the group's generation. Only the leader
-// of a rebalance gets the members, and then has to assign.
+// current returns a member's JoinGroup response for the group's generation. Only the leader of a
+// rebalance gets the members, and then has to assign.
 func (r *joinReply) current(g *group, m *member, withMembers bool) *kmsg.JoinGroupResponse {
 	resp := newJoinResponse(r.version)
 	resp.Generation = g.generation
@@ -64,7 +64,7 @@ func (r *syncReply) fail(code protocol.ErrorCode) {
 	r.to.Send(resp)
 }
 
-// assigned is what a member has to do in the group's generation.
+// assigned returns a member's assignment in the group's generation.
 func (r *syncReply) assigned(g *group, m *member) *kmsg.SyncGroupResponse {
 	resp := newSyncResponse(r.version)
 	resp.ProtocolType = new(g.protocolType)

@@ -32,8 +32,7 @@ func (c *Coordinator) ListGroups(ctx context.Context, req *kmsg.ListGroupsReques
 	return resp
 }
 
-// DescribeGroups answers DescribeGroups (key 15), v0 to v5. A group that there is
-// none of is described as dead.
+// DescribeGroups answers DescribeGroups (key 15), v0 to v5. An unknown group is described as dead.
 func (c *Coordinator) DescribeGroups(ctx context.Context, req *kmsg.DescribeGroupsRequest) *kmsg.DescribeGroupsResponse {
 	resp := kmsg.NewPtrDescribeGroupsResponse()
 	resp.Version = req.Version
@@ -63,7 +62,7 @@ func (c *Coordinator) DeleteGroups(ctx context.Context, req *kmsg.DeleteGroupsRe
 	return resp
 }
 
-// removal is what one turn of a deletion has come to.
+// removal is the result of one turn of a deletion.
 type removal struct {
 	code protocol.ErrorCode
 	more bool

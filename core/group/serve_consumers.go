@@ -45,7 +45,8 @@ func checkLevel(img *metadata.Image) error {
 	return nil
 }
 
-// onEither is on for requests that may convert their group, which are then decided on again.
+// onEither is like on, but for requests that may convert their group, which are then decided on
+// again.
 func onEither[R any](ctx context.Context, c *Coordinator, group string, run func(m *machine, t *coordinator.Turn, r coordinator.Reply[R])) (R, error) {
 	for {
 		resp, err := on(ctx, c, group, run)

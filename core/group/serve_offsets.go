@@ -62,7 +62,7 @@ func (c *Coordinator) fetch(ctx context.Context, group string, topics []kmsg.Off
 	}
 	code := c.codeOf(err)
 	if code == protocol.CoordinatorNotAvailable {
-		// Consumers take this for final here, and a lost coordinator for what it is.
+		// Consumers treat that code as fatal here, but recover from a lost coordinator.
 		code = protocol.NotCoordinator
 	}
 	return nil, code

@@ -78,8 +78,8 @@ func (m *machine) commitInTransaction(t *coordinator.Turn, req *kmsg.OffsetCommi
 	m.writeOffsets(t, g, req, img, r)
 }
 
-// checkTxnCommit says whether the sender may commit for the group. Who does not say whether it is a
-// member is an older producer, which the transactional id fences.
+// checkTxnCommit checks whether the sender may commit for the group. A sender without member
+// information is an older producer, which the transactional id fences.
 func (m *machine) checkTxnCommit(t *coordinator.Turn, req *kmsg.OffsetCommitRequest) (*group, protocol.ErrorCode) {
 	g := m.groups[req.Group]
 	if req.MemberID == "" && req.InstanceID == nil && req.Generation < 0 {

@@ -1,6 +1,6 @@
 package group
 
-// state is where a group stands.
+// state is a group's lifecycle state.
 type state int8
 
 const (
@@ -12,7 +12,7 @@ const (
 	completing
 	// stable groups have an assignment that is in the log.
 	stable
-	// dead groups are gone; only what still points to one sees this.
+	// dead groups are gone; only stale references see this state.
 	dead
 )
 

@@ -7,9 +7,9 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// replaceStatic gives the place of a static member to its next incarnation, with
-// a new member id; whoever still uses the old one is fenced (KIP-345). A stable
-// group goes on as it is if the newcomer does not change what it agreed on.
+// replaceStatic gives the place of a static member to its next incarnation, with a new member id;
+// any client that still uses the old one is fenced (KIP-345). A stable group continues unchanged if
+// the newcomer does not change what it agreed on.
 func (m *machine) replaceStatic(t *coordinator.Turn, g *group, old *member, id string, req *kmsg.JoinGroupRequest, client ClientInfo, reply *joinReply) {
 	successor := &member{
 		id:         id,
@@ -91,9 +91,8 @@ func successorRecord(rm kmsg.GroupMetadataValueMember, g *group, successor *memb
 	return rm
 }
 
-// welcomeBack answers a static member's return without a rebalance. If it is the
-// leader it must not assign again: a client that cannot be told so is told that
-// its former self leads.
+// welcomeBack answers a static member's return without a rebalance. If it is the leader it must not
+// assign again: a client that cannot be told so is told that its previous member id leads.
 func welcomeBack(g *group, successor *member, oldLeader string, reply *joinReply) *kmsg.JoinGroupResponse {
 	leads := g.leader == successor.id
 	if reply.version < joinSkipsAssignment {

@@ -43,7 +43,7 @@ func (s *subscription) key() string {
 	return key
 }
 
-// size is about what the subscription takes in memory.
+// size estimates the subscription's memory.
 func (s *subscription) size() int {
 	n := len(s.regex) + len(s.principal) + len(s.clientID)
 	for _, t := range s.topics {

@@ -24,8 +24,8 @@ func (ts *tombstones) write(key []byte) {
 	ts.bytes += len(key)
 }
 
-// sweepOffsets deletes the offsets that have expired, those of topics that are
-// gone, and the groups that nothing is left of.
+// sweepOffsets deletes the offsets that have expired, those of topics that are gone, and the groups
+// that have no state left.
 func (m *machine) sweepOffsets(t *coordinator.Turn) {
 	ts := &tombstones{turn: t}
 	img := m.images.Current()
@@ -74,16 +74,16 @@ func (m *machine) sweepGroup(ts *tombstones, g *group, img *metadata.Image) {
 	}
 }
 
-// keepsSubscribed reports whether a group has members that keep the offsets of the topics
-// they subscribe to, and no others: in a rebalance, and with other types of protocol, nobody
-// knows which topics those are (KIP-211).
+// keepsSubscribed reports whether a group has members that keep the offsets of the topics they
+// subscribe to, and no others: in a rebalance, and with other types of protocol, those topics are
+// unknown (KIP-211).
 func (g *group) keepsSubscribed() bool {
 	return g.consumer != nil || g.state == stable && g.protocolType == consumerProtocol
 }
 
-// isExpired reports whether an offset may go that no member subscribes to. The time of an empty
-// group begins when it became empty, that of all others, and of consumers without a group,
-// with the commit.
+// isExpired reports whether an offset that no member subscribes to has expired. For an empty group,
+// retention counts from when it became empty. For other groups, and consumers without a group, it
+// counts from the commit.
 func (m *machine) isExpired(g *group, o offset, now time.Time) bool {
 	if g.state != empty && !g.keepsSubscribed() {
 		return false

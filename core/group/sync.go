@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// sync brings the leader's assignment, or fetches one's own.
+// sync delivers the leader's assignment, or fetches a member's own.
 func (m *machine) sync(t *coordinator.Turn, req *kmsg.SyncGroupRequest, r coordinator.Reply[*kmsg.SyncGroupResponse]) {
 	reply := &syncReply{version: req.Version, to: r}
 	if g := m.groups[req.Group]; g != nil && g.consumer != nil {
@@ -58,7 +58,7 @@ func (m *machine) checkSync(req *kmsg.SyncGroupRequest) (*group, *member, protoc
 	return g, mem, protocol.None
 }
 
-// differs reports whether a client names something else than what is.
+// differs reports whether a client names a value other than the actual one.
 func differs(named *string, is string) bool { return named != nil && *named != is }
 
 // assign writes the leader's assignment into the log. The group is stable as soon
@@ -103,7 +103,7 @@ func assignedOrFailed(r *syncReply, resp *kmsg.SyncGroupResponse) func(error) {
 	}
 }
 
-// groupCode is what a client is told of a failed write of its group.
+// groupCode returns the error code for a failed write of the group.
 func groupCode(err error) protocol.ErrorCode {
 	switch code := protocol.CodeOf(err); code {
 	case protocol.MessageTooLarge, protocol.RecordListTooLarge: // it cannot be told to send less

@@ -21,7 +21,7 @@ func Client(bootstrap ...string) (*kgo.Client, error) {
 	)
 }
 
-// CreateTopic creates a topic and waits until every running node shows it, led.
+// CreateTopic creates a topic and waits until every running node shows it with leaders.
 func (c *Cluster) CreateTopic(ctx context.Context, via *Node, topic string, partitions int32, replicas int16, configs map[string]*string) error {
 	client, err := Client(via.Client)
 	if err != nil {

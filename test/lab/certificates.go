@@ -163,15 +163,15 @@ func (c *Cluster) Renew() error {
 	return nil
 }
 
-// Shown returns the certificate that a listener shows to somebody with the
-// certificate of the given name.
+// Shown returns the certificate that a listener presents to a client with the certificate of the
+// given name.
 func (c *Certificates) Shown(address, as string) (*x509.Certificate, error) {
 	pair, err := tls.LoadX509KeyPair(c.Cert(as), c.Key(as))
 	if err != nil {
 		return nil, err
 	}
 	dialer := &net.Dialer{Timeout: 5 * time.Second}
-	// What is shown is the question, whoever signed it.
+	// Only the presented certificate matters, not its signer.
 	conn, err := tls.DialWithDialer(dialer, "tcp", address, &tls.Config{
 		MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, Certificates: []tls.Certificate{pair}, //nolint:gosec // see above
 	})
@@ -181,7 +181,7 @@ func (c *Certificates) Shown(address, as string) (*x509.Certificate, error) {
 	return conn.ConnectionState().PeerCertificates[0], conn.Close()
 }
 
-// SignedByNewest says whether the newest authority signed a certificate.
+// SignedByNewest reports whether the newest authority signed a certificate.
 func (c *Certificates) SignedByNewest(cert *x509.Certificate) bool {
 	return cert.CheckSignatureFrom(c.authorities[0].cert) == nil
 }

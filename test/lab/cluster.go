@@ -162,7 +162,7 @@ func (c *Cluster) Bootstrap() []string {
 	return out
 }
 
-// Close kills what runs. It returns what could not be ended.
+// Close kills all running nodes. The error lists what could not be stopped.
 func (c *Cluster) Close() error {
 	var errs []error
 	for _, n := range c.Nodes() {
@@ -183,8 +183,8 @@ func (c *Cluster) Logs(lines int) string {
 	return b.String()
 }
 
-// Slack is how many times longer than it should take a test waits for something before it
-// gives up: that ends one that hangs, and must not judge how fast a machine is.
+// Slack multiplies the expected duration to give a test's timeout. A timeout exists to end a hung
+// test, and must not depend on the machine's speed.
 const Slack = 5
 
 // Await polls until ok reports true, or ctx ends; then the error says what was

@@ -41,7 +41,7 @@ func (n *Node) writeConfig() error {
 		consensus["peers"] = rafts
 		consensus["peer"] = peer
 		if n.cluster.Proxies {
-			cluster["advertise"] = loopback(1) // nobody listens: there is no way around the proxies
+			cluster["advertise"] = loopback(1) // nothing listens: there is no way around the proxies
 		}
 		if n.join != nil {
 			seeds := map[int]string{}

@@ -46,7 +46,7 @@ func (c *Cluster) Run(ctx context.Context, args ...string) (stdout, stderr strin
 	return out.String(), errs.String(), err
 }
 
-// Reign watches who leads the metadata log in which term.
+// Reign watches the leader of the metadata log in each term.
 type Reign struct {
 	stop func()
 	done chan struct{}
@@ -56,7 +56,7 @@ type Reign struct {
 	wrong   []string
 }
 
-// WatchReign asks every node again and again until Stop.
+// WatchReign polls every node until Stop.
 func (c *Cluster) WatchReign(ctx context.Context) *Reign {
 	ctx, cancel := context.WithCancel(ctx)
 	r := &Reign{stop: cancel, done: make(chan struct{}), leaders: make(map[uint64]int32)}

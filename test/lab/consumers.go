@@ -12,23 +12,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Consumers are the members of a consumer group that read one topic, commit what
-// they have read, and note when the group or the log breaks its word: a member
-// that is handed a partition below what was committed before, or a record that
-// later is another one.
+// Consumers are the members of a consumer group that read one topic, commit what they have read,
+// and note when the group or the log violates a guarantee: a member that is handed a partition
+// below what was committed before, or a record that later changes.
 type Consumers struct {
 	group, topic string
 	stop         func()
 	done         sync.WaitGroup
 
-	mu        sync.Mutex // of all below
+	mu        sync.Mutex // guards the fields below
 	committed map[int32]int64
 	seen      map[int32]map[int64]string // values by partition and offset
 	failures  []error
 }
 
-// StartConsumers starts the members of a group. Their session outlasts every
-// pause of a node: a coordinator that sleeps for longer may answer from before.
+// StartConsumers starts the members of a group. Their session outlasts every pause of a node: a
+// coordinator that sleeps for longer may answer from stale state.
 func StartConsumers(ctx context.Context, bootstrap []string, group, topic string, members int) (*Consumers, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	c := &Consumers{group: group, topic: topic, stop: cancel, committed: map[int32]int64{}, seen: map[int32]map[int64]string{}}
@@ -60,7 +59,7 @@ func StartConsumers(ctx context.Context, bootstrap []string, group, topic string
 	return c, nil
 }
 
-// assigned compares where a member is to go on with what was committed.
+// assigned compares a member's starting offsets with the committed ones.
 func (c *Consumers) assigned(_ context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -83,7 +82,7 @@ func (c *Consumers) poll(ctx context.Context, client *kgo.Client) {
 		}
 	})
 	if len(committed) == 0 || client.CommitRecords(ctx, committed...) != nil {
-		return // a group that is rebalanced refuses; whoever is next reads them again
+		return // a rebalancing group refuses; the next owner reads them again
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -114,8 +113,8 @@ func (c *Consumers) note(fetches kgo.Fetches) {
 	})
 }
 
-// AwaitProgress waits until the group has committed count more records than now. A
-// client that was away while all brokers changed has nobody left to ask.
+// AwaitProgress waits until the group has committed count more records than now. A client that was
+// away while all brokers changed has no broker left to ask.
 func (c *Consumers) AwaitProgress(ctx context.Context, count int64) error {
 	want := c.total() + count
 	return Await(ctx, fmt.Sprintf("group %s to go on", c.group), func(context.Context) (bool, string) {
@@ -167,8 +166,8 @@ func (c *Consumers) Stop() error {
 	return errors.Join(c.failures...)
 }
 
-// Verify wants, through the given brokers, every committed offset where it was
-// acknowledged, and at every offset the record that the members read there.
+// Verify checks through the given brokers that every acknowledged offset commit is in place, and
+// that every offset holds the record that the members read there.
 func (c *Consumers) Verify(ctx context.Context, bootstrap ...string) error {
 	client, err := Client(bootstrap...)
 	if err != nil {

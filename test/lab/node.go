@@ -26,7 +26,7 @@ type Node struct {
 	Stderr                      *os.File // what Start gives the process; nil: a log file in the cluster's directory
 	Binary                      string   // the node's own executable; empty: the cluster's
 	cluster                     *Cluster
-	join                        []*Node // whom a node that joins asks; nil for the first ones
+	join                        []*Node // the seeds of a joining node; nil for founders
 	cmd                         *exec.Cmd
 	exited                      chan struct{} // closed once cmd has ended
 	waitErr                     error         // of cmd, once exited is closed
@@ -92,7 +92,7 @@ func (n *Node) Kill() error {
 	return nil
 }
 
-// End is Kill of a broker that may have ended, or be about to end, by itself.
+// End is like Kill, for a broker that may have ended, or be about to end, by itself.
 func (n *Node) End() error {
 	if !n.Running() {
 		return nil
@@ -120,14 +120,14 @@ func (n *Node) Stop(ctx context.Context) error {
 // Signal sends the broker a signal.
 func (n *Node) Signal(s syscall.Signal) error { return n.cmd.Process.Signal(s) }
 
-// Pause stops the broker with SIGSTOP; Resume lets it go on.
+// Pause stops the broker with SIGSTOP; Resume lets it continue.
 func (n *Node) Pause() error { return n.cmd.Process.Signal(syscall.SIGSTOP) }
 
-// Resume lets a paused broker go on.
+// Resume lets a paused broker continue.
 func (n *Node) Resume() error { return n.cmd.Process.Signal(syscall.SIGCONT) }
 
-// isPlugin tells a plugin's command line from a broker's. What an external plugin
-// runs as is its own affair.
+// isPlugin tells a plugin's command line from a broker's. An external plugin may have any command
+// line.
 func (c *Cluster) isPlugin(commandLine []byte) bool {
 	if c.External != "" {
 		return !bytes.Contains(commandLine, []byte("serve\x00--config"))
@@ -166,8 +166,8 @@ func (n *Node) KillPlugin() error {
 	return syscall.Kill(pid, syscall.SIGKILL)
 }
 
-// PausePlugin stops the plugin with SIGSTOP and returns what lets it go on. The
-// broker may have ended it by then, which is no error.
+// PausePlugin stops the plugin with SIGSTOP and returns a function that resumes it. The broker may
+// have ended it by then, which is not an error.
 func (n *Node) PausePlugin() (resume func() error, err error) {
 	pid, err := n.PluginPID()
 	if err != nil {
@@ -260,7 +260,7 @@ func (n *Node) tail(lines int) string {
 	return strings.Join(all[max(0, len(all)-lines):], "\n")
 }
 
-// Log returns what the node has logged so far, over all its lives.
+// Log returns what the node has logged so far, across restarts.
 func (n *Node) Log() (string, error) {
 	b, err := os.ReadFile(n.logFile())
 	return string(b), err

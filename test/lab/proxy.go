@@ -8,10 +8,10 @@ import (
 	"sync"
 )
 
-// Traffic is what becomes of the bytes on a link.
+// Traffic is what happens to the bytes on a link.
 type Traffic int
 
-// What can become of them.
+// The states of a link.
 const (
 	Flowing Traffic = iota
 	// Frozen bytes stop where they are and connections stay open, new ones too: a
@@ -30,7 +30,7 @@ func (t Traffic) String() string {
 // another node's addresses.
 type link struct{ from, to int }
 
-// network is the proxies between all nodes.
+// network holds the proxies between all nodes.
 type network map[link][]*proxy
 
 // newNetwork puts proxies between every two nodes, for their brokers and for
@@ -76,9 +76,9 @@ func (c *Cluster) peers(of int) (brokers, rafts map[int]string) {
 	return brokers, rafts
 }
 
-// Cut stops what one node sends to another, and nothing of what it receives:
-// frozen bytes do not pass, whoever dialled; refused are the connections that
-// from dials. The cluster must have been made with Options.Proxies.
+// Cut stops what one node sends to another, but not what it receives. Frozen holds back its bytes,
+// whichever side dialled; Refused affects the connections that from dials. The cluster must have
+// been made with Options.Proxies.
 func (c *Cluster) Cut(from, to int, how Traffic) error {
 	var errs []error
 	for _, p := range c.network[link{from, to}] {
@@ -111,7 +111,7 @@ func (c *Cluster) HangUp(from, to int) {
 	}
 }
 
-// Heal mends every link.
+// Heal restores every link.
 func (c *Cluster) Heal() error {
 	var errs []error
 	for _, proxies := range c.network {
@@ -126,7 +126,7 @@ func (c *Cluster) Heal() error {
 type direction int
 
 const (
-	requests direction = iota // from who dialled
+	requests direction = iota // from the dialling side
 	answers
 )
 
@@ -134,7 +134,7 @@ const (
 type proxy struct {
 	address, target string
 
-	mu       sync.Mutex // of all below
+	mu       sync.Mutex // guards the fields below
 	listener net.Listener
 	open     map[net.Conn]struct{}      // both ends of what is forwarded
 	gates    [answers + 1]chan struct{} // closed while bytes flow
@@ -170,7 +170,7 @@ func (p *proxy) listen() error {
 	return nil
 }
 
-// set says what becomes of the bytes in one direction from now on.
+// set decides what happens to the bytes in one direction from now on.
 func (p *proxy) set(d direction, how Traffic) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -241,7 +241,7 @@ func (p *proxy) forward(dialled net.Conn) {
 	<-p.gate(requests)
 	target, err := net.Dial("tcp", p.target)
 	if err != nil {
-		return // nobody listens there
+		return // nothing listens there
 	}
 	if !p.admit(target) {
 		return
@@ -280,8 +280,8 @@ func (p *proxy) gate(d direction) <-chan struct{} {
 	return p.gates[d]
 }
 
-// pump forwards one direction, the end of the stream included. What is read
-// while nothing flows waits; an end in disorder ends both directions.
+// pump forwards one direction, the end of the stream included. Bytes read while the link is frozen
+// are held; an abnormal close ends both directions.
 func (p *proxy) pump(to, from net.Conn, d direction) {
 	buf := make([]byte, 32<<10)
 	for {

@@ -20,7 +20,7 @@ type Workload struct {
 	partitions int32
 	clients    []*kgo.Client
 
-	mu       sync.Mutex // of all below; never held while producing
+	mu       sync.Mutex // guards the fields below; never held while producing
 	acked    []map[RecordID]int64
 	last     []time.Time // of each partition's last acknowledgement
 	longest  time.Duration
@@ -40,7 +40,7 @@ type Outage struct {
 	For       time.Duration
 }
 
-// shortestOutage is what Outages tells of.
+// shortestOutage is the minimum duration that Outages reports.
 const shortestOutage = time.Second
 
 // RecordID is a record's value: "PRODUCER NUMBER".
@@ -100,7 +100,7 @@ func (w *Workload) run(ctx context.Context, client *kgo.Client, producer int64, 
 		}
 		id := RecordID{producer, n}
 		r := &kgo.Record{Partition: int32(n % int64(w.partitions)), Value: []byte(id.String())}
-		// Records that were begun are carried to their end, stopped or not.
+		// Records in flight are completed even after Stop.
 		client.Produce(context.WithoutCancel(ctx), r, w.acknowledged(id))
 	}
 }
@@ -164,9 +164,8 @@ func (w *Workload) AwaitProgress(ctx context.Context, count int) error {
 	})
 }
 
-// Stop ends the producing and waits until every record is acknowledged or
-// failed. A record that failed is an error: an idempotent producer goes on for
-// as long as its cluster lives.
+// Stop stops producing and waits until every record is acknowledged or failed. A record that failed
+// is an error: an idempotent producer retries for as long as its cluster lives.
 func (w *Workload) Stop(ctx context.Context) error {
 	w.stop()
 	w.done.Wait()
@@ -260,7 +259,7 @@ func ReadPartition(ctx context.Context, bootstrap []string, topic string, partit
 	return out, nil
 }
 
-// fatal returns the first error that polling again will not mend.
+// fatal returns the first error that polling again will not resolve.
 func fatal(fetches kgo.Fetches) error {
 	for _, e := range fetches.Errors() {
 		if !kerr.IsRetriable(e.Err) {
