@@ -20,10 +20,10 @@ const maxFetchWait = 5 * time.Minute
 
 // beginFetch answers Fetch (key 1), v4 to v17.
 //
-// It waits until min_bytes are there over all partitions, or max_wait has
-// passed, or a partition has an error. The first batch comes whole even above
-// max_bytes (KIP-74). With isolation_level 1 it ends at the last stable offset, and has the
-// aborted transactions among the records.
+// It waits until min_bytes are available across all partitions, or max_wait has passed, or a
+// partition has an error. The first batch is returned in full even above max_bytes (KIP-74). With
+// isolation_level 1 it ends at the last stable offset, and lists the aborted transactions among the
+// records.
 //
 // Replicas fetch on the cluster listener only; a client that claims to be one
 // is refused.
@@ -215,8 +215,8 @@ func (f *fetching) read(p *protocol.FetchPartition) replica.ReadRequest {
 	}
 }
 
-// minBytes is 0 when something failed already, for an error is answered at once; and when a
-// consumer asks for nothing, as one does that ends its session.
+// minBytes is 0 if a partition has already failed, because errors are returned immediately, and if
+// a consumer asks for no partitions, as it does to close its session.
 func (f *fetching) minBytes() int {
 	if f.failed || len(f.parts) == 0 && f.reader == nil {
 		return 0

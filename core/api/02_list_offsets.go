@@ -20,8 +20,8 @@ import (
 //	          -6  the first offset to be copied there (v11, KIP-1023): there is none
 //	    0 and up  the first offset with a timestamp at or after it
 //
-// To find a timestamp a batch may have to be decompressed. A partition that is named again
-// is refused, as Kafka does, or a request of a megabyte could ask for that for minutes.
+// To find a timestamp a batch may have to be decompressed. A partition that is named twice is
+// refused, as Kafka does; otherwise a one-megabyte request could cause minutes of decompression.
 func (a *API) listOffsets(ctx context.Context, _ *Session, req *kmsg.ListOffsetsRequest) (*kmsg.ListOffsetsResponse, error) {
 	img := a.images.Current()
 	resp := kmsg.NewPtrListOffsetsResponse()
@@ -37,7 +37,7 @@ func (a *API) listOffsets(ctx context.Context, _ *Session, req *kmsg.ListOffsets
 			err := error(protocol.Errorf(protocol.UnknownTopicOrPartition, "no topic %q", t.Topic))
 			switch {
 			case ctx.Err() != nil:
-				return nil, ctx.Err() // nobody waits for the answer
+				return nil, ctx.Err() // the client is no longer waiting
 			case named[partitionName{t.Topic, p.Partition}] > 1:
 				err = protocol.Errorf(protocol.InvalidRequest, "%s-%d is named more than once", t.Topic, p.Partition)
 			case ok:

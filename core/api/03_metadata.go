@@ -194,7 +194,7 @@ func (a *API) autoCreate(ctx context.Context, s *Session, req *kmsg.MetadataRequ
 	return time.Duration(held) * time.Millisecond
 }
 
-// createMissing has topics created once, however many requests want them.
+// createMissing creates topics once, however many requests want them.
 func (a *API) createMissing(ctx context.Context, topics []kmsg.CreateTopicsRequestTopic) (throttleMillis int32) {
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Version = 7

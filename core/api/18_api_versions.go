@@ -11,10 +11,10 @@ import (
 
 // beginAPIVersions answers ApiVersions (key 18), v0 to v4, from the table.
 //
-// A version that is not known gets a v0 body with UNSUPPORTED_VERSION and the
-// range of this API alone, so that the client asks again (KIP-511). Given every range, franz-go
-// would continue without the feature levels and without naming its software. From v3 on the answer has
-// the feature level, what this broker supports and what the cluster is at (KIP-584).
+// A version that is not known gets a v0 body with UNSUPPORTED_VERSION and the range of this API
+// alone, so that the client asks again (KIP-511). Given every range, franz-go would continue
+// without the feature levels and without naming its software. From v3 on the answer includes the
+// feature levels that this broker supports and the cluster's current level (KIP-584).
 func beginAPIVersions(_ context.Context, a *API, s *Session, r *Request) Answer {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	resp.Version = r.Version
@@ -41,9 +41,9 @@ const (
 	latestTransactions int16 = 2
 )
 
-// addFeatures says which feature levels this broker supports, and which one the cluster
-// has. There is no metadata.version here: those levels are of Kafka's own records. By
-// transaction.version clients decide whether their epoch grows with each transaction (KIP-890).
+// addFeatures says which feature levels this broker supports, and which one the cluster has. There
+// is no metadata.version here: those levels describe Kafka's own records. Clients use
+// transaction.version to decide whether their epoch grows with each transaction (KIP-890).
 func (a *API) addFeatures(resp *kmsg.ApiVersionsResponse) {
 	supported := kmsg.NewApiVersionsResponseSupportedFeature()
 	supported.Name = metadata.FeatureName

@@ -19,11 +19,11 @@ type deletion struct {
 	before int64 // offset
 }
 
-// deleteRecords answers DeleteRecords (key 21), v0 to v2, as the partitions' leader:
-// records before an offset are gone, -1 for all that are committed.
+// deleteRecords answers DeleteRecords (key 21), v0 to v2, as the partitions' leader: it deletes the
+// records before an offset, or all committed records for -1.
 //
-// The answer waits until every replica on a live broker has its start there, within the
-// request's timeout; then LowWatermark is where the last of them starts.
+// The answer waits until every replica on a live broker has advanced its start offset, within the
+// request's timeout; then LowWatermark is the lowest start offset among them.
 func (a *API) deleteRecords(ctx context.Context, _ *Session, req *kmsg.DeleteRecordsRequest) (*kmsg.DeleteRecordsResponse, error) {
 	timeout := a.cfg.RequestTimeout
 	if req.TimeoutMillis > 0 {

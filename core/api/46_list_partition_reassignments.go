@@ -9,9 +9,8 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// listPartitionReassignments answers ListPartitionReassignments (key 46), v0
-// (KIP-455), from this broker's image: of the partitions that are asked for, or of
-// all, those that are being reassigned.
+// listPartitionReassignments answers ListPartitionReassignments (key 46), v0 (KIP-455), from this
+// broker's image. It lists the ongoing reassignments of the requested partitions, or of all.
 func (a *API) listPartitionReassignments(_ context.Context, _ *Session, req *kmsg.ListPartitionReassignmentsRequest) (*kmsg.ListPartitionReassignmentsResponse, error) {
 	img := a.images.Current()
 	resp := kmsg.NewPtrListPartitionReassignmentsResponse()

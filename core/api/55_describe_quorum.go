@@ -82,7 +82,7 @@ func quorumPartition(s consensus.Status, members consensus.Membership, now time.
 	return out
 }
 
-// replicaState is a replica as the leader sees it; about itself it knows all.
+// replicaState is a replica as the leader sees it. The leader's own state is always known.
 func replicaState(m consensus.Member, s consensus.Status, now time.Time) kmsg.DescribeQuorumResponseTopicPartitionReplicaState {
 	out := kmsg.NewDescribeQuorumResponseTopicPartitionReplicaState()
 	out.ReplicaID, out.ReplicaDirectoryID, out.LogEndOffset = m.BrokerID, protocol.DirectoryID(m.ReplicaID), -1

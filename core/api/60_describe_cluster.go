@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// The endpoint types. Controllers have no endpoints of their own: brokers, who may
-// ask on the cluster listener, are told where that is on every broker.
+// The endpoint types. Controllers have no endpoints of their own: a broker that asks on the cluster
+// listener gets every broker's cluster address.
 const (
 	brokerEndpoints     = 1
 	controllerEndpoints = 2

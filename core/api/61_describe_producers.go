@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// describeProducers answers DescribeProducers (key 61), v0 (KIP-664): who writes to partitions that
-// this broker leads, and which transactions are open there.
+// describeProducers answers DescribeProducers (key 61), v0 (KIP-664): the producers of the
+// partitions that this broker leads, and which transactions are open there.
 func (a *API) describeProducers(_ context.Context, _ *Session, req *kmsg.DescribeProducersRequest) (*kmsg.DescribeProducersResponse, error) {
 	resp := kmsg.NewPtrDescribeProducersResponse()
 	for _, rt := range req.Topics {

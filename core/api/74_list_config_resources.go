@@ -16,8 +16,8 @@ var configResourceTypes = []kmsg.ConfigResourceType{
 	kmsg.ConfigResourceTypeClientMetrics, kmsg.ConfigResourceTypeGroupConfig,
 }
 
-// listConfigResources answers ListConfigResources (key 74), v0 and v1: what has a configuration.
-// Groups and loggers have none here, and v0 is about client metrics alone.
+// listConfigResources answers ListConfigResources (key 74), v0 and v1: the resources that have a
+// configuration. Groups and loggers have none here, and v0 is about client metrics alone.
 func (a *API) listConfigResources(_ context.Context, _ *Session, req *kmsg.ListConfigResourcesRequest) (*kmsg.ListConfigResourcesResponse, error) {
 	resp := kmsg.NewPtrListConfigResourcesResponse()
 	if req.Version == 0 {

@@ -15,19 +15,18 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// catchUpPoll is how often a learner's progress is looked at.
+// catchUpPoll is how often a learner's progress is checked.
 const catchUpPoll = 50 * time.Millisecond
 
-// addRaftVoter answers AddRaftVoter (key 80), v0 and v1 (KIP-853): the replicas that
-// the node had before are removed, the new one is added as a learner, and promoted
-// once it has what was committed when it came. A node and its directory name the
-// replica (see protocol.DirectoryID); without a directory it has the node's id. A new
-// replica's id must be one that nobody had.
+// addRaftVoter answers AddRaftVoter (key 80), v0 and v1 (KIP-853): the replicas that the node had
+// before are removed, the new one is added as a learner, and promoted once it has what was
+// committed when it joined. A node and its directory name the replica (see protocol.DirectoryID);
+// without a directory it has the node's id. A new replica's id must never have been used.
 //
 //	v1  with ack_when_committed=false the answer comes when it is a learner, and it
 //	    is not promoted: a replica that has not started yet asks so
 //
-// Run again after a timeout it goes on where it was.
+// If repeated after a timeout, it resumes where it stopped.
 func (a *API) addRaftVoter(ctx context.Context, s *Session, req *kmsg.AddRaftVoterRequest) (*kmsg.AddRaftVoterResponse, error) {
 	resp, err := byLeader(ctx, a, s, req, func(ctx context.Context) (*kmsg.AddRaftVoterResponse, error) {
 		ctx, cancel := context.WithTimeout(ctx, wait(req.TimeoutMillis, a.cfg.RequestTimeout))
@@ -92,8 +91,8 @@ func (a *API) addVoter(ctx context.Context, req *kmsg.AddRaftVoterRequest) (*kms
 	return done, err
 }
 
-// mayJoin refuses a second replica of a node that is alive, and reserves the new
-// replica's id. What is refused is answered as it is.
+// mayJoin refuses a second replica of a node that is alive, and reserves the new replica's id. A
+// refusal is passed on unchanged.
 func (a *API) mayJoin(ctx context.Context, req *kmsg.AddRaftVoterRequest, m consensus.Member) (refused *kmsg.AddRaftVoterResponse, err error) {
 	if b, ok := a.images.Current().Broker(m.BrokerID); ok && !b.Fenced && b.Replica != m.ReplicaID {
 		return nil, protocol.Errorf(protocol.DuplicateBrokerRegistration, "node %d is alive with replica %d: stop it before it is replaced, or give the new node an id of its own", b.ID, b.Replica)
@@ -112,10 +111,9 @@ func (a *API) mayJoin(ctx context.Context, req *kmsg.AddRaftVoterRequest, m cons
 	return nil, nil
 }
 
-// removeFormer removes the replicas that a node had before, on disks that are gone,
-// as Kafka's controllers do that join (KIP-1186). They count for the quorum and do not
-// answer, so that the cluster is no worse off without them; and a backend may refuse
-// two members at one address.
+// removeFormer removes the replicas that a node had before, on disks that are gone, as joining
+// Kafka controllers do (KIP-1186). They count for the quorum and do not answer, so that the cluster
+// is no worse off without them; and a backend may refuse two members at one address.
 func (a *API) removeFormer(ctx context.Context, members consensus.Membership, node int32) (consensus.Membership, error) {
 	for _, m := range members.Members {
 		if m.BrokerID != node {

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/core/settings"
 )
 
-// What parts of an answer take in memory, in bytes, before and after they are encoded.
+// Memory used by parts of a response, in bytes, before and after encoding.
 const (
 	topicAnswer     = 250
 	partitionAnswer = 200

@@ -23,13 +23,12 @@ import (
 // Config is what the APIs need to know of their broker.
 type Config struct {
 	BrokerID int32
-	// Static is what the broker's config file sets.
+	// Static holds the values from the broker's config file.
 	Static metadata.Static
 	// AutoCreateTopics lets Metadata create topics that do not exist
 	// (auto.create.topics.enable).
 	AutoCreateTopics bool
-	// OffsetsPartitions and OffsetsReplicationFactor are those of
-	// __consumer_offsets when it is created.
+	// OffsetsPartitions and OffsetsReplicationFactor apply to __consumer_offsets when it is created.
 	OffsetsPartitions        int32
 	OffsetsReplicationFactor int16
 	// Transactions is how __transaction_state is created.
@@ -41,7 +40,7 @@ type Config struct {
 	// not be sent whole; 0 for none. Default 1000. Kafka:
 	// max.incremental.fetch.session.cache.slots.
 	FetchSessionSlots int
-	// RequestTimeout bounds what a request without a timeout of its own may wait.
+	// RequestTimeout bounds how long a request without a timeout of its own may wait.
 	RequestTimeout time.Duration
 	// Authorization decides what clients may do.
 	Authorization acl.Policy
@@ -60,12 +59,12 @@ func DefaultConfig() Config {
 	}
 }
 
-// Images is where the metadata comes from.
+// Images provides the metadata.
 type Images interface {
 	Current() *metadata.Image
 }
 
-// Controller takes what only the active controller decides, here or elsewhere.
+// Controller handles the requests that only the active controller decides, locally or remotely.
 type Controller interface {
 	// Do returns once the decision is committed and visible in this broker's image.
 	Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
@@ -100,7 +99,7 @@ type API struct {
 	creating sync.Map
 }
 
-// New joins the APIs to the rooms below them.
+// New connects the APIs to the components that they use.
 func New(cfg Config, images Images, replicas *replica.Manager, c Controller, groups *group.Coordinator, txns *txn.Coordinator, markers *txn.Markers, quorum Quorum, receiver *telemetry.Receiver, log *slog.Logger) *API {
 	a := &API{
 		cfg:        cfg,

@@ -9,13 +9,13 @@ import (
 
 // fetchSession is what one reader asked for. fetchSessions.mu guards it.
 type fetchSession struct {
-	id        int32 // 0: not kept yet
-	epoch     int32 // that the next request must have
+	id        int32 // 0: not stored yet
+	epoch     int32 // expected in the next request
 	owner     fetchReader
 	byTopicID bool
 	used      time.Time
 	byKey     map[fetchKey]*sessionPartition
-	order     []*sessionPartition // in which they are read; those that gave records go to the end
+	order     []*sessionPartition // read order; partitions that returned records move to the end
 }
 
 // fetchReader identifies the owner of a session. No other reader may continue or close it, because
@@ -34,22 +34,22 @@ type fetchKey struct {
 	partition int32
 }
 
-// sessionPartition is what was asked for of a partition, and what was answered.
+// sessionPartition holds the last request and response state of a partition.
 type sessionPartition struct {
 	key            fetchKey
 	ask            protocol.FetchPartition
-	mark, logStart int64 // that the reader was told; -1: nothing, or an error
+	mark, logStart int64 // last sent to the reader; -1: none, or an error
 	gone           bool  // not part of the session any more
 }
 
-// newFetchSession returns the session that a whole request begins.
+// newFetchSession returns the session that a full fetch begins.
 func newFetchSession(owner fetchReader, req *protocol.FetchRequest) *fetchSession {
 	s := &fetchSession{owner: owner, byTopicID: usesTopicIDs(req.Version), byKey: map[fetchKey]*sessionPartition{}}
 	s.update(req)
 	return s
 }
 
-// update takes what a request adds, changes and forgets.
+// update applies a request's added, changed and forgotten partitions.
 func (s *fetchSession) update(req *protocol.FetchRequest) {
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
@@ -110,8 +110,8 @@ func (s *fetchSession) topics() []protocol.FetchTopic {
 	return topics
 }
 
-// answered remembers what the reader is told. Unless it asked for the whole, it is
-// told only what has records, an error, or other offsets than the last time.
+// answered records what is sent to the reader. An incremental response includes only the partitions
+// with records, an error or changed offsets.
 func (s *fetchSession) answered(resp *protocol.FetchResponse, whole bool) {
 	gave := map[*sessionPartition]bool{}
 	topics := resp.Topics[:0]
@@ -136,7 +136,8 @@ func (s *fetchSession) answered(resp *protocol.FetchResponse, whole bool) {
 	}
 }
 
-// note tells if an answer is news, and remembers it. After an error everything is.
+// note records a result and reports whether it differs from the last one. After an error, every
+// result counts as changed.
 func (p *sessionPartition) note(answer *protocol.FetchedPartition) bool {
 	news := answer.Records != nil || answer.ErrorCode != 0 || answer.DivergingEnd != -1 || answer.ReadFrom != nil ||
 		answer.HighWatermark != p.mark || answer.LogStart != p.logStart

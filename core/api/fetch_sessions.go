@@ -23,9 +23,9 @@ const sessionIdle = 2 * time.Minute
 // 200 bytes.
 const maxSessionPartitions = 100_000
 
-// fetchSessions remembers what readers asked for, so that they need to send only what
-// changes and are sent only what changed (KIP-227). There are so many places; who gets
-// none is served all the same, by whole requests.
+// fetchSessions remembers what readers asked for, so that they need to send only what changes and
+// are sent only what changed (KIP-227). The number of slots is limited; a reader without one is
+// still served, with full fetches.
 type fetchSessions struct {
 	slots int
 	now   func() time.Time
@@ -99,7 +99,7 @@ func (s *fetchSessions) end(session *fetchSession, resp *protocol.FetchResponse)
 	session.answered(resp, whole)
 }
 
-// add gives a session a place and an id. s.mu is held.
+// add gives a session a slot and an id. s.mu is held.
 func (s *fetchSessions) add(session *fetchSession) bool {
 	if len(session.byKey) == 0 || s.partitions+len(session.byKey) > maxSessionPartitions {
 		return false
@@ -120,8 +120,8 @@ func (s *fetchSessions) add(session *fetchSession) bool {
 	return true
 }
 
-// evictable returns the session that was used the longest ago, if it may go: it is
-// idle, or a consumer's and a follower wants its place.
+// evictable returns the least recently used session if it may be evicted: it is idle, or it belongs
+// to a consumer and a follower needs the slot.
 func (s *fetchSessions) evictable(kind Kind) *fetchSession {
 	var oldest *fetchSession
 	for _, other := range s.byID {
@@ -142,7 +142,7 @@ func (s *fetchSessions) remove(session *fetchSession) {
 	s.partitions -= len(session.byKey)
 }
 
-// nextSessionEpoch counts from 1, and from there again after the largest.
+// nextSessionEpoch counts from 1 and wraps around to 1.
 func nextSessionEpoch(epoch int32) int32 {
 	if epoch == math.MaxInt32 {
 		return 1
@@ -150,5 +150,5 @@ func nextSessionEpoch(epoch int32) int32 {
 	return epoch + 1
 }
 
-// usesTopicIDs tells if a version of Fetch names topics by id (KIP-516).
+// usesTopicIDs reports whether a version of Fetch names topics by id (KIP-516).
 func usesTopicIDs(version int16) bool { return version >= 13 }

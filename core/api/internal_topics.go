@@ -10,19 +10,19 @@ import (
 	"github.com/quorate/quorate/core/txn"
 )
 
-// InternalTopic is how a topic of the broker's own is created.
+// InternalTopic holds the settings that an internal topic is created with.
 type InternalTopic struct {
 	Partitions        int32
 	ReplicationFactor int16
-	MinISR            int // 0: that of other topics
+	MinISR            int // 0: the same as for other topics
 	SegmentBytes      int
 }
 
 // isInternal reports whether a topic is the broker's own.
 func isInternal(topic string) bool { return topic == group.OffsetsTopic || topic == txn.StateTopic }
 
-// newTopic is how a topic is created that a client only mentioned: with the
-// broker's defaults, or, if it is an internal one, as that has to be.
+// newTopic describes an automatically created topic: the broker's defaults, or the required
+// settings for an internal topic.
 func (a *API) newTopic(name string) kmsg.CreateTopicsRequestTopic {
 	t := kmsg.NewCreateTopicsRequestTopic()
 	t.Topic = name
@@ -52,7 +52,7 @@ func (a *API) newTopic(name string) kmsg.CreateTopicsRequestTopic {
 	return t
 }
 
-// ensureInternal creates an internal topic if there is none: by the first request that needs it.
+// ensureInternal creates an internal topic if it is missing, on the first request that needs it.
 func (a *API) ensureInternal(ctx context.Context, name string) {
 	if _, ok := a.images.Current().Topic(name); !ok {
 		a.createMissing(ctx, []kmsg.CreateTopicsRequestTopic{a.newTopic(name)})

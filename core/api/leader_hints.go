@@ -7,14 +7,14 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// leaderHints collects who leads what, for answers that send a client to another
-// broker (KIP-951). Every leader that is named gets its endpoint; a leader whose
-// endpoint is not known is not named.
+// leaderHints collects partition leaders for answers that send a client to another broker
+// (KIP-951). Every leader that is named gets its endpoint; a leader whose endpoint is not known is
+// not named.
 type leaderHints struct {
 	img      *metadata.Image // may be replaced by a later one
 	listener string          // the endpoint's, so that the client can reach it
-	// endpoints are those of the leaders that were named. They are taken when a leader is:
-	// a later image may not have them any more.
+	// endpoints belong to the named leaders. Each is saved when its leader is named, because a later
+	// image may lack it.
 	endpoints []protocol.Endpoint
 }
 

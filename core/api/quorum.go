@@ -10,9 +10,9 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// Quorum is the replicas of the metadata log, whatever backend keeps it.
+// Quorum represents the replicas of the metadata log, whatever backend keeps it.
 type Quorum interface {
-	// Leads tells whether this broker's replica leads.
+	// Leads reports whether this broker's replica leads.
 	Leads() bool
 	// AskLeader sends req to the broker whose replica leads.
 	AskLeader(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
@@ -21,8 +21,8 @@ type Quorum interface {
 	ChangeMembers(ctx context.Context, expectConfigIndex uint64, changes []consensus.Change) (consensus.Membership, error)
 }
 
-// byLeader has the broker that leads the metadata log answer req: here, with f,
-// or there. A request from another broker is not passed on again.
+// byLeader has the broker that leads the metadata log answer req: locally with f, or remotely. A
+// request from another broker is not passed on again.
 func byLeader[Resp kmsg.Response](ctx context.Context, a *API, s *Session, req kmsg.Request, f func(context.Context) (Resp, error)) (resp Resp, err error) {
 	ctx, cancel := context.WithTimeout(ctx, a.cfg.RequestTimeout)
 	defer cancel()
@@ -51,7 +51,7 @@ var quorumErrors = []struct {
 	{consensus.ErrNotLeader, protocol.NotLeaderOrFollower},
 	{consensus.ErrUnavailable, protocol.NotLeaderOrFollower},
 	{consensus.ErrUnsupported, protocol.UnsupportedVersion},
-	{consensus.ErrStaleConfig, protocol.RequestTimedOut}, // retriable: somebody was faster
+	{consensus.ErrStaleConfig, protocol.RequestTimedOut}, // retriable: a concurrent change won
 	{consensus.ErrConfigPending, protocol.RequestTimedOut},
 	{consensus.ErrTimeout, protocol.RequestTimedOut},
 	{consensus.ErrLeadershipLost, protocol.RequestTimedOut},

@@ -6,9 +6,9 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// dropRepeated makes a request name once what it names again and again. A name of a few
-// bytes may have an answer of a megabyte: a request that repeats it often enough would
-// take all memory. Kafka drops repeated topics of Metadata, too.
+// dropRepeated removes duplicate names from a request. A name of a few bytes may have an answer of
+// a megabyte: a request that repeats it often enough would take all memory. Kafka drops repeated
+// topics of Metadata, too.
 //
 // Where the answer to a name is about as large as the name nothing needs to be dropped.
 func dropRepeated(req kmsg.Request) {

@@ -25,8 +25,8 @@ func (a *API) transactional() *protocol.Error {
 	return nil
 }
 
-// The versions from which on a request makes its partition part of the transaction (KIP-890),
-// and knows TRANSACTION_ABORTABLE.
+// The first versions in which a request makes its partition part of the transaction (KIP-890), and
+// knows TRANSACTION_ABORTABLE.
 const (
 	produceAdds        = 12
 	produceKnowsAborts = 11
@@ -70,8 +70,8 @@ func (pr *production) verify(ctx context.Context, m txn.Member) (replica.Transac
 	return g, err
 }
 
-// unverified is what a client is told whose transaction could not be verified. retry is what it
-// takes as a reason to repeat the request.
+// unverified returns the error for a client whose transaction could not be verified. retry is the
+// code that makes that client repeat the request.
 func unverified(err error, retry protocol.ErrorCode, knowsAborts bool) error {
 	code := protocol.CodeOf(err)
 	switch code {

@@ -7,28 +7,27 @@ import (
 	"time"
 )
 
-// Bounds of what is known of addresses.
+// Limits on the state kept about addresses.
 const (
 	maxAddresses = 10_000           // that are remembered; beyond it an arbitrary one is forgotten
-	forgiveness  = 10 * time.Second // after which a violation counts half
+	forgiveness  = 10 * time.Second // half-life of a violation
 )
 
-// How long connections of an address wait that broke the protocol.
+// Delays for connections from an address that violated the protocol.
 const (
 	penaltyFirst = 50 * time.Millisecond
-	penaltyNew   = 2 * time.Second  // at most, of a new connection: it may be somebody else's
-	penaltyMost  = 30 * time.Second // at most, of the one that sent the broken request
+	penaltyNew   = 2 * time.Second  // maximum for a new connection, which may be another client's
+	penaltyMost  = 30 * time.Second // maximum for the connection that sent the malformed request
 )
 
-// addresses remembers of each client's address how many connections it made lately, and
-// how often it broke the protocol.
+// addresses tracks recent connections and protocol violations for each client address.
 type addresses struct {
 	mu    sync.Mutex
 	rate  float64 // connections a second that one address may make; 0: no limit
 	known map[netip.Addr]*address
 }
 
-// address is one of them.
+// address is the state of one client address.
 type address struct {
 	made       bucket
 	violations float64 // as of counted
@@ -56,9 +55,9 @@ func (a *addresses) connect(ip netip.Addr, now time.Time) (ok bool) {
 	return a.of(ip, now).made.take(a.rate, now) == 0
 }
 
-// penalty is how long a connection of an address is to wait: twice as long with each
-// violation, up to most, and less as time forgives. It is somewhere between half of that
-// and all of it, so that those that wait together do not come back together.
+// penalty returns the delay for a connection from an address. It doubles with each violation, up to
+// most, and decays over time. The result is jittered between half and all of that value, so that
+// delayed clients do not return together.
 func (a *addresses) penalty(ip netip.Addr, now time.Time, most time.Duration) time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -78,7 +77,7 @@ func (a *addresses) penalty(ip netip.Addr, now time.Time, most time.Duration) ti
 	return half + rand.N(half)
 }
 
-// violated counts a request, or what came instead of one, that no client sends that works.
+// violated counts a request, or other input, that a correct client never sends.
 func (a *addresses) violated(ip netip.Addr, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -86,7 +85,7 @@ func (a *addresses) violated(ip netip.Addr, now time.Time) {
 	k.violations = min(k.fade(now)+1, 16)
 }
 
-// fade lets time forgive, and returns what is left.
+// fade decays the violation count and returns the result.
 func (k *address) fade(now time.Time) float64 {
 	for now.Sub(k.counted) >= forgiveness && k.violations > 0 {
 		k.violations /= 2
@@ -101,7 +100,7 @@ func (k *address) fade(now time.Time) float64 {
 	return k.violations
 }
 
-// of returns what is known of an address, from now on.
+// of returns an address's state, creating it if necessary.
 func (a *addresses) of(ip netip.Addr, now time.Time) *address {
 	if k := a.known[ip]; k != nil {
 		return k
@@ -117,13 +116,13 @@ func (a *addresses) of(ip netip.Addr, now time.Time) *address {
 	return k
 }
 
-// bucket allows so many events a second, and as many at once after a quiet second.
+// bucket is a token bucket whose burst is one second's worth of events.
 type bucket struct {
 	left float64
 	at   time.Time // when left was counted; zero: never
 }
 
-// until is how long it is until there is one to take.
+// until returns the time until a token is available.
 func (b *bucket) until(rate float64, now time.Time) time.Duration {
 	if b.at.IsZero() {
 		b.left = rate
@@ -137,7 +136,7 @@ func (b *bucket) until(rate float64, now time.Time) time.Duration {
 	return time.Duration((1-b.left)/rate*float64(time.Second)) + time.Nanosecond
 }
 
-// take takes one, or returns how long it is until there is one.
+// take takes a token, or returns the time until one is available.
 func (b *bucket) take(rate float64, now time.Time) time.Duration {
 	wait := b.until(rate, now)
 	if wait == 0 {

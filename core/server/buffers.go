@@ -23,7 +23,7 @@ func bufferClass(n int) int {
 	return max(bits.Len(uint(max(n, 1)-1))-minBufferBits, 0)
 }
 
-// bufferSize is what a buffer for n bytes takes.
+// bufferSize returns the capacity of a buffer for n bytes.
 func bufferSize(n int) int {
 	if class := bufferClass(n); class < len(buffers) {
 		return 1 << (class + minBufferBits)
@@ -44,15 +44,15 @@ func getBuffer(n int) *buffer {
 
 // putBuffer gives a buffer back, which may have grown.
 func putBuffer(b *buffer) {
-	class := bits.Len(uint(cap(b.b))) - 1 - minBufferBits // whose size it has at least
+	class := bits.Len(uint(cap(b.b))) - 1 - minBufferBits // the largest class that it can serve
 	if class >= 0 && class < len(buffers) {
 		b.b = b.b[:0]
 		buffers[class].Put(b)
 	}
 }
 
-// readerSize is how much of a connection's input is buffered, in bytes. Records that
-// are there as a whole are used in place.
+// readerSize is how much of a connection's input is buffered, in bytes. Fully buffered records are
+// used in place.
 const readerSize = 16 << 10
 
 // readers are the input buffers of connections that are not idle.

@@ -38,10 +38,9 @@ type Authentication struct {
 
 // Limits bound the client connections. The cluster listener has no limits.
 type Limits struct {
-	// MaxConnections bounds the open client connections; zero: no limit. The broker makes it
-	// less if the process may not open so many files (ulimit -n). Default 10000, which takes
-	// about 300 MB when all are busy at once and 120 MB when they are idle. Kafka:
-	// max.connections.
+	// MaxConnections bounds the open client connections; zero: no limit. The broker lowers it if the
+	// process may not open that many files (ulimit -n). Default 10000, which takes about 300 MB when
+	// all are busy at once and 120 MB when they are idle. Kafka: max.connections.
 	MaxConnections int
 	// MaxConnectionsPerIP bounds those of one address; zero: no limit. Default 0.
 	// Kafka: max.connections.per.ip.
@@ -57,7 +56,7 @@ type Limits struct {
 	MaxConnectionRatePerIP int
 }
 
-// Config is the server's settings. DefaultConfig has the defaults.
+// Config holds the server's settings. DefaultConfig has the defaults.
 type Config struct {
 	Listeners []ListenerConfig
 	// Listen binds an address; nil means TCP.
@@ -70,12 +69,12 @@ type Config struct {
 	// MaxInflight is how many requests of one connection may be begun and not yet
 	// answered; the next one stays in the socket. Default 16.
 	MaxInflight int
-	// RequestMemory bounds what all requests in work and the answers to fetches may
-	// occupy together, in bytes; half of it is for producers: their records, and what is
-	// remembered of each partition until it is acknowledged. When it is used
-	// up the sockets are not read: TCP slows the clients down. Requests above 1 MiB, of which
-	// only administrators of large clusters send many, have half as much again, and so have
-	// answers that are much larger than their requests. A listener for brokers has its own. Default 64 MiB. Kafka: queued.max.request.bytes.
+	// RequestMemory bounds the total memory of requests in progress and fetch responses, in bytes;
+	// half of it is for producers: their records, and the state kept for each partition until it is
+	// acknowledged. When it is used up the sockets are not read: TCP slows the clients down. Requests
+	// above 1 MiB, of which only administrators of large clusters send many, have a separate budget
+	// of half this size, and so do answers that are much larger than their requests. A listener for
+	// brokers has its own. Default 64 MiB. Kafka: queued.max.request.bytes.
 	RequestMemory int64
 
 	// Limits are the limits of connections at the start; SetLimits changes them.
@@ -116,7 +115,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate says what is wrong with the settings, all of it.
+// Validate returns every problem with the settings at once.
 func (c Config) Validate() error {
 	var errs []error
 	names := make(map[string]bool, len(c.Listeners))

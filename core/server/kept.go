@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// keptFree is what a produce request may keep without being counted, in bytes: that of
-// a few partitions, so that the small ones wait for nobody.
+// keptFree is what a produce request may keep without being counted, in bytes: enough for a few
+// partitions, so that small requests never wait.
 const keptFree = 1 << 10
 
 // leastWide is what any produce request may keep, in bytes, however small the budget is.
@@ -17,19 +17,18 @@ const leastWide = 1 << 20
 // errTooWide refuses a request.
 var errTooWide = errors.New("it names more partitions than a request may have")
 
-// kept is the memory for what produce requests keep of their partitions until they are
-// answered. A request takes it piece by piece while it arrives, and gives back all of it
-// in the end. Who waits for more keeps what it has, so all could wait for each other;
-// hence one request at a time may take more than there is: it goes on to its end, where
-// it gives back, and is not waited for in vain.
+// kept is the budget for the per-partition state that produce requests hold until they are
+// answered. A request acquires it incrementally as it arrives and releases it all at the end. A
+// waiting request keeps what it holds, which could deadlock. One request at a time may therefore
+// overdraw the budget, so that it can finish and release its memory.
 type kept struct {
 	size int64 // bytes
 	most int64 // of one request
 
 	mu      sync.Mutex
-	free    int64 // negative if beyond took more than there was
+	free    int64 // negative if beyond has overdrawn the budget
 	beyond  *share
-	waiting []*keptWait // those that hold something first
+	waiting []*keptWait // requests that already hold memory come first
 }
 
 // share is what one request keeps. The reader takes and the writer gives back, one
@@ -47,7 +46,7 @@ type keptWait struct {
 
 func newKept(bytes int64) *kept { return &kept{size: bytes, free: bytes, most: max(bytes, leastWide)} }
 
-// expect is errTooWide for a request that is never going to get n bytes more.
+// expect returns errTooWide if a request can never get n more bytes.
 func (k *kept) expect(s *share, n int64) error {
 	if s.asked+n > k.most {
 		return errTooWide
@@ -86,7 +85,7 @@ func (k *kept) wait(ctx context.Context, s *share, n int64) error {
 	w := &keptWait{s, n, make(chan struct{})}
 	k.mu.Lock()
 	at := len(k.waiting)
-	if s.held > 0 { // who has something is done sooner
+	if s.held > 0 { // a request that already holds memory finishes sooner
 		at = slices.IndexFunc(k.waiting, func(other *keptWait) bool { return other.share.held == 0 })
 		if at < 0 {
 			at = len(k.waiting)
@@ -109,7 +108,7 @@ func (k *kept) wait(ctx context.Context, s *share, n int64) error {
 	return ctx.Err()
 }
 
-// give gives back all that a request has.
+// give releases all of a request's memory.
 func (k *kept) give(s *share) {
 	if s.held > 0 {
 		k.mu.Lock()
@@ -123,7 +122,7 @@ func (k *kept) give(s *share) {
 	*s = share{}
 }
 
-// serve lets those go on that need not wait any more. k.mu is held.
+// serve wakes the waiters that can now proceed. k.mu is held.
 func (k *kept) serve() {
 	for len(k.waiting) > 0 && k.grant(k.waiting[0].share, k.waiting[0].n) {
 		close(k.waiting[0].ready)

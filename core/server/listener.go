@@ -62,7 +62,7 @@ func (s *Server) awaitRate(kind Kind) time.Duration {
 	return s.made.until(float64(s.limits.MaxConnectionRate), time.Now())
 }
 
-// sleep waits for d; it is false if ctx ended first.
+// sleep waits for d; it returns false if ctx ended first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return ctx.Err() == nil
@@ -101,7 +101,7 @@ func (l *listener) admit(ctx context.Context, socket net.Conn, wg *sync.WaitGrou
 
 // closeSocket closes a socket whose peer is not owed an error.
 func closeSocket(socket net.Conn) {
-	_ = socket.Close() // nobody could do anything about it
+	_ = socket.Close() // the error is not actionable
 }
 
 func remoteAddr(socket net.Conn) netip.AddrPort {
@@ -143,7 +143,7 @@ func (s *Server) take(kind Kind, ip netip.Addr) (reason string) {
 	return ""
 }
 
-// give takes back what take counted.
+// give undoes take.
 func (s *Server) give(kind Kind, ip netip.Addr) {
 	if kind == Cluster {
 		return

@@ -19,7 +19,7 @@ const (
 	maxLoginRequests = 10
 )
 
-// errLogin is in every error that ends a connection for lack of authentication.
+// errLogin is wrapped in every error that ends a connection for lack of authentication.
 var errLogin = errors.New("authentication failed")
 
 // login is the SASL state of a connection. It decides; sasl.go does the I/O. Only the

@@ -6,11 +6,11 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// memory is what requests and answers of one kind of listener may occupy: together
-// Config.RequestMemory, half of that again each for huge requests and for huge answers, and
-// as much for huge requests that wait for the members of a group. It has several parts, so
-// that heartbeats and the like wait neither for records nor for large requests, records not
-// for acknowledgements, nor producers for consumers that do not read.
+// memory holds the budgets for the requests and responses of one kind of listener: together
+// Config.RequestMemory, half of that again each for huge requests and for huge answers, and as much
+// for huge requests that wait for the members of a group. It has several parts, so that heartbeats
+// and the like wait neither for records nor for large requests, records do not wait for
+// acknowledgements, and producers do not wait for consumers that are not reading.
 type memory struct {
 	requests               budget // other than the records in them, until they are answered
 	decoding               budget // of large requests, until they are decoded: see budgetFor
@@ -23,7 +23,7 @@ type memory struct {
 	recordsMax, answersMax int64 // bytes
 }
 
-// budget is what requests take from.
+// budget is a pool of memory that requests reserve from.
 type budget struct {
 	free *semaphore.Weighted
 	most int64 // bytes
@@ -31,10 +31,10 @@ type budget struct {
 
 func newBudget(bytes int64) budget { return budget{semaphore.NewWeighted(bytes), bytes} }
 
-// newMemory gives a half to producers, a quarter of that to what they keep of their
-// partitions, of which one request may take half; a quarter to answers; and of the last one
-// three quarters to requests, the rest to large ones that are being decoded. Huge requests and
-// answers come on top: they are rare, and one may need more than a part has.
+// newMemory divides the memory. Producers get half; a quarter of their share is for per-partition
+// state, of which one request may take half. Responses get a quarter. Of the last quarter, three
+// quarters go to requests and the rest to large requests being decoded. Huge requests and responses
+// have additional budgets: they are rare, and one may need more than a whole part.
 func newMemory(bytes int64) *memory {
 	quarter, sixteenth := bytes/4, bytes/16
 	records := bytes - 2*quarter - 2*sixteenth
@@ -48,11 +48,11 @@ func newMemory(bytes int64) *memory {
 	}
 }
 
-// budgetFor is what a request of size bytes takes from until it is decoded. A large one may
-// need all there is, and whoever comes later waits behind it: that must not be the
-// one that others hold theirs for, such as the last JoinGroup of a rebalance. What it
-// really weighs, a large one takes from where the others do. Huge ones are apart from all
-// others to their end, since one may weigh more than others have together.
+// budgetFor returns the budget that a request of size bytes uses until it is decoded. A large
+// request may need a whole budget and block later requests. It must not block one that others are
+// waiting for while they hold memory, such as the last JoinGroup of a rebalance. Once decoded, a
+// large request takes its actual weight from the common budget. Huge requests stay separate
+// throughout, because one may outweigh all others together.
 func (m *memory) budgetFor(size int) *budget {
 	switch {
 	case size > hugeRequest:
@@ -63,8 +63,8 @@ func (m *memory) budgetFor(size int) *budget {
 	return &m.requests
 }
 
-// take takes a request's share and waits for it if it must. A request heavier than
-// all there is takes it all and is alone.
+// take takes a request's share and waits for it if it must. A request heavier than the whole budget
+// takes all of it and runs alone.
 func (b *budget) take(ctx context.Context, weight int64) (taken int64, err error) {
 	taken = min(weight, b.most)
 	if err := b.free.Acquire(ctx, taken); err != nil {
@@ -106,7 +106,7 @@ func (m *memory) tryChunk(h *held) bool {
 	return true
 }
 
-// give gives back what was taken, if anything was.
+// give releases the held memory, if any.
 func (h *held) give() {
 	if h.buffer == nil {
 		return

@@ -27,7 +27,7 @@ type metrics struct {
 	duration        *prometheus.HistogramVec
 	inFlight        prometheus.Gauge
 	stages          *prometheus.HistogramVec
-	// stageOf has the observers of stages of the requests that are looked at closely.
+	// stageOf holds the stage observers of the requests that are timed in detail.
 	stageOf map[int16]*[stageCount]prometheus.Observer
 }
 
@@ -37,7 +37,7 @@ type stage int
 // The stages of a request, in their order.
 const (
 	stageRequestQueue  stage = iota // from its first byte until it is begun: decoding, and room in memory
-	stageBegin                      // what its order on the connection demands: a Produce is read, validated and appended
+	stageBegin                      // work that must happen in request order: a Produce is read, validated and appended
 	stageResponseQueue              // until it is its answer's turn on the connection
 	stageWait                       // for acknowledgements, or for something to read
 	stageSend                       // until the client has taken the answer

@@ -41,8 +41,8 @@ func (q *quiet) allow(subject string) (*slog.Logger, bool) {
 	return q.log, ok
 }
 
-// pass says whether a line about subject may be written now, and how many were not
-// since the last one.
+// pass reports whether a line about subject may be written now, and how many were suppressed since
+// the last one.
 func (q *quiet) pass(subject string, now time.Time) (dropped int, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -14,8 +14,8 @@ const (
 	scantChunk = 4 << 10
 )
 
-// sendFetch sends a fetch response and returns its size. The records come from
-// wherever they lie, a chunk at a time, so that an answer of any size takes little.
+// sendFetch sends a fetch response and returns its size. The records are read a chunk at a time, so
+// that an answer of any size needs little memory.
 func (c *conn) sendFetch(x *exchange, resp *protocol.FetchResponse) (int, error) {
 	head := getBuffer(minResponse)
 	defer func() { putBuffer(head) }()
@@ -51,7 +51,7 @@ type sender struct {
 	sent int
 }
 
-// room makes sure that there is room in out and returns what there is.
+// room makes sure that there is room in out and returns the free space.
 func (s *sender) room() ([]byte, error) {
 	if s.out == nil {
 		if m := s.conn.server.memory[s.conn.kind]; m.tryChunk(&s.held) {
@@ -81,8 +81,8 @@ func (s *sender) bytes(p []byte) error {
 	return nil
 }
 
-// records lets the kernel send records, or reads them into the buffer. What cannot be
-// read ends the connection: the length is promised already.
+// records lets the kernel send records, or reads them into the buffer. A read error ends the
+// connection, because the length is already announced.
 func (s *sender) records(r protocol.Records) error {
 	if socket, file, at, ok := s.conn.sendable(r); ok {
 		if err := s.flush(); err != nil {

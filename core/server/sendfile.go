@@ -11,15 +11,14 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// sendfileFrom is the size of records from which the kernel sends them out of their
-// file, in bytes. For less, putting them behind what comes before is cheaper than a
-// system call of their own.
+// sendfileFrom is the size of records from which the kernel sends them out of their file, in bytes.
+// Below it, copying them into the buffer is cheaper than a system call of their own.
 const sendfileFrom = 32 << 10
 
-// sendfileChunk bounds what one deadline is for, in bytes.
+// sendfileChunk bounds the bytes sent under one deadline.
 const sendfileChunk = 1 << 20
 
-// inFile is records that lie in a file.
+// inFile is implemented by records that are stored in a file.
 type inFile interface {
 	// File returns the file and where in it they begin; ok is false if the kernel cannot
 	// read from it. The file's own position is neither used nor moved.
@@ -43,8 +42,8 @@ func (c *conn) sendable(r protocol.Records) (socket *net.TCPConn, file syscall.C
 	return socket, file, at, ok
 }
 
-// sendFile sends size bytes of a file from position at on. It returns how many went:
-// less than size is an error, and the end of the connection.
+// sendFile sends size bytes of a file from position at on. It returns the number of bytes sent:
+// less than size is an error and ends the connection.
 func (c *conn) sendFile(socket *net.TCPConn, file syscall.Conn, at int64, size int) (sent int, err error) {
 	out, err := socket.SyscallConn()
 	if err != nil {
@@ -68,8 +67,8 @@ func (c *conn) sendFile(socket *net.TCPConn, file syscall.Conn, at int64, size i
 	return sent, nil
 }
 
-// sendChunkOf makes one call of sendfile that sends something, and waits for room in
-// the socket if it must. The file cannot be closed under its hands: that waits for Control.
+// sendChunkOf makes one call of sendfile that sends something, and waits for room in the socket if
+// it must. The file cannot be closed meanwhile, because Close waits for Control.
 func sendChunkOf(out, in syscall.RawConn, at int64, size int) (n int, err error) {
 	waitErr := out.Write(func(socket uintptr) bool {
 		for {

@@ -12,9 +12,9 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// writeAnswers answers what the reader has begun, in order, until the ring is closed. After
-// the first failure it returns, and every answer that is left is called with a
-// context that has ended, so that it lets go of what it holds.
+// writeAnswers answers what the reader has begun, in order, until the ring is closed. After the
+// first failure it returns, and every answer that is left is called with a context that has ended,
+// so that it releases what it holds.
 func (c *conn) writeAnswers(ctx context.Context) {
 	for x := range c.ring {
 		err := c.answer(ctx, x)
@@ -35,7 +35,7 @@ func (c *conn) abandon(ctx context.Context) {
 	cancel()
 	closeSocket(c.socket)
 	for x := range c.ring {
-		resp, _ := x.answer(ended) // nobody is there to hear it
+		resp, _ := x.answer(ended) // the response is discarded
 		releaseResponse(resp)
 		c.finish(x)
 	}
@@ -95,8 +95,8 @@ func (c *conn) unanswered(x *exchange, resp protocol.Response, err error) error 
 	return nil
 }
 
-// send sends one response and returns its size. It gives back what the request held
-// before: a client that does not read must not hold it.
+// send sends one response and returns its size. It first releases the request's memory, so that a
+// client that does not read cannot pin it.
 func (c *conn) send(x *exchange, resp protocol.Response) (int, error) {
 	if resp, ok := resp.(*kmsg.SASLAuthenticateResponse); ok && x.bare {
 		return c.sendBare(resp)
@@ -109,7 +109,7 @@ func (c *conn) send(x *exchange, resp protocol.Response) (int, error) {
 	case protocol.WholeResponse:
 		b := getBuffer(max(minResponse, int(min(x.answerBytes/encodedShare, firstHuge))))
 		defer func() { putBuffer(b) }()
-		b.b = protocol.AppendResponse(b.b, x.header, resp) // the last that resp is needed for
+		b.b = protocol.AppendResponse(b.b, x.header, resp) // the last use of resp
 		c.release(x)
 		if x.answerBytes > 0 {
 			return len(b.b), c.sendSteadily(b.b, hugeStep)
@@ -119,9 +119,9 @@ func (c *conn) send(x *exchange, resp protocol.Response) (int, error) {
 	return 0, fmt.Errorf("%s was answered with a %T", x.api, resp)
 }
 
-// sendWhole sends a response that lies in memory. A large one needs a share of that for
-// answers; if there is none left, because others do not read theirs, the client must
-// take it at once, as one that works does.
+// sendWhole sends a response that is in memory. A large one needs a share of the response budget.
+// If other clients have exhausted it by not reading, this client must read immediately, as a
+// healthy one does.
 func (c *conn) sendWhole(p []byte) error {
 	if len(p) <= sendChunk {
 		return c.write(p)
@@ -146,9 +146,9 @@ func (c *conn) sendSteadily(p []byte, step int) error {
 	return nil
 }
 
-// hugeAnswer is the estimated size from which on answers take from a budget of their own
-// before they are made, in bytes, and hugeStep how much of one a client must take within
-// each stepTime, since others wait for that memory.
+// hugeAnswer is the estimated size at which answers take from a budget of their own before they are
+// made, in bytes, and hugeStep how much of one a client must take within each stepTime, since
+// others wait for that memory.
 const (
 	hugeAnswer = 1 << 20
 	// encodedShare is about how many times smaller a huge answer is once it is encoded.
@@ -192,7 +192,7 @@ func (*conn) writeError(err error, n int) error {
 	return classify(err)
 }
 
-// releaseResponse lets go of the records of an answer, if it has any.
+// releaseResponse releases the records of an answer, if it has any.
 func releaseResponse(resp protocol.Response) {
 	if r, ok := resp.(*protocol.FetchResponse); ok && r != nil {
 		r.Release()
@@ -205,8 +205,8 @@ const (
 	resultSilent = "SILENT" // no answer was wanted: acks=0
 )
 
-// resultOf returns the name of the error code of a whole response. Codes of topics
-// and partitions inside are not looked at.
+// resultOf returns the name of the error code of a whole response. Codes of topics and partitions
+// inside are ignored.
 func resultOf(resp protocol.Response) string {
 	return protocol.ErrorCode(topCode(resp)).String()
 }
