@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"reflect"
 	"sync"
 	"testing"
 	"time"
@@ -386,7 +387,7 @@ func TestPinned(t *testing.T) {
 
 func TestConfig(t *testing.T) {
 	t.Parallel()
-	if got := (Config{}).withDefaults(); got != DefaultConfig() {
+	if got := (Config{}).withDefaults(); !reflect.DeepEqual(got, DefaultConfig()) {
 		t.Errorf("got %+v, want the defaults", got)
 	}
 	if err := (Config{DialTimeout: -1}).Validate(); err == nil {
