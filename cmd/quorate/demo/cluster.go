@@ -31,11 +31,13 @@ const (
 type cluster struct {
 	lab  *lab.Cluster
 	load *load.Load
+	turn sync.Mutex // held while a command runs, so that the end can wait for it
 
 	mu         sync.Mutex
 	backend    string
 	conditions map[int]condition
 	resume     map[int]func() error // of paused nodes
+	isolated   map[int]bool         // until heal, whatever else happens to the node
 }
 
 // connected returns the nodes that run and reach each other.
@@ -59,7 +61,19 @@ func (c *cluster) condition(node int) condition {
 func (c *cluster) become(node int, to condition) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.isolated[node] = c.isolated[node] || to == cutOff
+	if to == up && c.isolated[node] {
+		to = cutOff
+	}
 	c.conditions[node] = to
+}
+
+// reconnect mends every link.
+func (c *cluster) reconnect() error {
+	c.mu.Lock()
+	clear(c.isolated)
+	c.mu.Unlock()
+	return c.lab.Heal()
 }
 
 // kill ends a node's process with SIGKILL.
@@ -179,7 +193,7 @@ func (c *cluster) verdict(ctx context.Context) string {
 func (c *cluster) heal(ctx context.Context) (string, error) {
 	var back []string
 	begun := time.Now()
-	if err := c.lab.Heal(); err != nil {
+	if err := c.reconnect(); err != nil {
 		return "", err
 	}
 	for _, n := range c.lab.Nodes() {
@@ -236,6 +250,9 @@ func (c *cluster) restart(ctx context.Context, node int) (string, error) {
 		return "", err
 	}
 	c.become(node, up)
+	if c.condition(node) == cutOff {
+		return what + "; it stays cut off until heal", nil
+	}
 	return c.rejoined(ctx, begun, what), nil
 }
 
@@ -269,7 +286,7 @@ func (c *cluster) switchTo(ctx context.Context, backend string) (string, error) 
 		return "", fmt.Errorf("the cluster is on %s already", backend)
 	}
 	begun := time.Now()
-	if err := c.lab.Heal(); err != nil {
+	if err := c.reconnect(); err != nil {
 		return "", err
 	}
 	for _, n := range c.lab.Nodes() { // each must have all of the metadata
@@ -291,6 +308,11 @@ func (c *cluster) switchTo(ctx context.Context, backend string) (string, error) 
 		}
 	}
 	if err := c.move(waiting, backend); err != nil {
+		for _, n := range c.lab.Nodes() {
+			if !n.Running() {
+				c.become(n.ID, killed)
+			}
+		}
 		return "", err
 	}
 	c.mu.Lock()

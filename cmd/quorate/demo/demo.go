@@ -62,9 +62,11 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		return printLines(running, cfg, c)
 	})
 	err = g.Wait()
+	c.turn.Lock()
+	defer c.turn.Unlock()
 	_, _, total := c.load.Figures(time.Now())
 	f := c.load.Broken()
-	fmt.Fprintf(cfg.Out, "%d records were acknowledged; %d lost, %d doubled\n", total, f.Lost, f.Doubled)
+	fmt.Fprintf(cfg.Out, "%d records were acknowledged and checked; %d lost, %d doubled\n", total-c.load.Open(), f.Lost, f.Doubled)
 	return err
 }
 
@@ -76,7 +78,7 @@ func startCluster(ctx context.Context, cfg Config, folder *scratch.Folder) (*clu
 	if err != nil {
 		return nil, err
 	}
-	c := &cluster{lab: l, backend: cfg.Backend, conditions: map[int]condition{}, resume: map[int]func() error{}}
+	c := &cluster{lab: l, backend: cfg.Backend, conditions: map[int]condition{}, resume: map[int]func() error{}, isolated: map[int]bool{}}
 	for _, n := range l.Nodes() {
 		c.conditions[n.ID] = up
 	}
@@ -108,6 +110,11 @@ func (c *cluster) loaded(ctx context.Context) error {
 
 // do carries out one command line and returns the sentence that tells what happened.
 func (c *cluster) do(ctx context.Context, line string) (string, error) {
+	c.turn.Lock()
+	defer c.turn.Unlock()
+	if err := ctx.Err(); err != nil {
+		return "", err
+	}
 	words := strings.Fields(strings.ToLower(line))
 	if len(words) == 0 {
 		return "", nil
