@@ -165,7 +165,9 @@ func newCompareReport() *cobra.Command {
 			return err
 		}
 		if page != "" {
-			return writeReport(r, page)
+			if err := writeReport(r, page); err != nil || !cmd.Flags().Changed("output") {
+				return err
+			}
 		}
 		return printComparison(cmd.OutOrStdout(), r, form)
 	}

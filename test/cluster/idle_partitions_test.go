@@ -11,9 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/test/lab"
 )
@@ -30,11 +28,11 @@ func TestPausedLeaderOfIdlePartitions(t *testing.T) {
 		must(t, err)
 		defer client.Close()
 		leadsNew := func(topic string) {
-			createOn(ctx, t, c, topic, 1, paused)
+			must(t, c.CreateTopicOn(ctx, topic, 1, paused))
 			must(t, paused.AwaitTopic(ctx, topic, 1))
 			must(t, client.ProduceSync(ctx, &kgo.Record{Topic: topic}).FirstErr())
 		}
-		createOn(ctx, t, c, "idle", partitions, paused, other)
+		must(t, c.CreateTopicOn(ctx, "idle", partitions, paused, other))
 		leadsNew("before") // images are applied in order: it leads the idle partitions too
 
 		must(t, paused.Pause())
@@ -63,30 +61,4 @@ func TestPausedLeaderOfIdlePartitions(t *testing.T) {
 			t.Errorf("it wrote to %d of %d idle partitions, want none of %d", written, len(dirs), partitions)
 		}
 	})
-}
-
-// createOn creates a topic whose partitions all have the given replicas, the first as their leader.
-// It waits for replicas that are fenced.
-func createOn(ctx context.Context, t *testing.T, c *lab.Cluster, topic string, partitions int32, replicas ...*lab.Node) {
-	t.Helper()
-	client, err := lab.Client(c.Bootstrap()...)
-	must(t, err)
-	defer client.Close()
-	var ids []int32
-	for _, n := range replicas {
-		ids = append(ids, int32(n.ID))
-	}
-	asked := kmsg.CreateTopicsRequestTopic{Topic: topic, NumPartitions: -1, ReplicationFactor: -1}
-	for p := range partitions {
-		asked.ReplicaAssignment = append(asked.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: ids})
-	}
-	must(t, lab.Await(ctx, "topic "+topic, func(ctx context.Context) (bool, string) {
-		req := kmsg.NewPtrCreateTopicsRequest()
-		req.Topics = append(req.Topics, asked)
-		resp, err := req.RequestWith(ctx, client)
-		if err == nil && resp.Topics[0].ErrorCode != kerr.TopicAlreadyExists.Code {
-			err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
-		}
-		return err == nil, fmt.Sprint(err)
-	}))
 }

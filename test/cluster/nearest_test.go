@@ -36,7 +36,7 @@ func TestNearestReplica(t *testing.T) {
 			controller, err := c.Controller(ctx, c.Node(1))
 			must(t, err)
 			leader, follower := c.Node(controller).Others()[0], c.Node(controller).Others()[1]
-			createOn(ctx, t, c, "orders", 1, leader, follower, c.Node(controller))
+			must(t, c.CreateTopicOn(ctx, "orders", 1, leader, follower, c.Node(controller)))
 			must(t, leader.AwaitTopic(ctx, "orders", 3))
 			var source lastSource
 			client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.WithHooks(&source), kgo.Rack(fmt.Sprint("rack-", follower.ID)),

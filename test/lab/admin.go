@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Client returns a Kafka client that starts from the given addresses.
@@ -140,4 +141,31 @@ func (c *Cluster) Controller(ctx context.Context, via *Node) (int, error) {
 	defer client.Close()
 	meta, err := kadm.NewClient(client).BrokerMetadata(ctx)
 	return int(meta.Controller), err
+}
+
+// CreateTopicOn creates a topic whose partitions all have the given replicas, the first as their leader.
+// It waits for replicas that are fenced.
+func (c *Cluster) CreateTopicOn(ctx context.Context, topic string, partitions int32, replicas ...*Node) error {
+	client, err := Client(c.Bootstrap()...)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	var ids []int32
+	for _, n := range replicas {
+		ids = append(ids, int32(n.ID))
+	}
+	asked := kmsg.CreateTopicsRequestTopic{Topic: topic, NumPartitions: -1, ReplicationFactor: -1}
+	for p := range partitions {
+		asked.ReplicaAssignment = append(asked.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: ids})
+	}
+	return Await(ctx, "topic "+topic, func(ctx context.Context) (bool, string) {
+		req := kmsg.NewPtrCreateTopicsRequest()
+		req.Topics = append(req.Topics, asked)
+		resp, err := req.RequestWith(ctx, client)
+		if err == nil && resp.Topics[0].ErrorCode != kerr.TopicAlreadyExists.Code {
+			err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
+		}
+		return err == nil, fmt.Sprint(err)
+	})
 }

@@ -180,7 +180,7 @@ func (r *run) measureCost(ctx context.Context, v visit, c *lab.Cluster) error {
 func (r *run) underLoad(ctx context.Context, v visit, c *lab.Cluster, topic string, rate int, do func(context.Context, *load.Load) error) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*patience)
 	defer cancel()
-	if err := c.CreateTopic(ctx, c.Node(1), topic, 1, replicas, nil); err != nil {
+	if err := createOnController(ctx, c, topic); err != nil {
 		return err
 	}
 	l, err := load.New(load.Config{Bootstrap: c.Bootstrap(), Topic: topic, Partitions: 1, Rate: rate})
@@ -199,15 +199,34 @@ func (r *run) underLoad(ctx context.Context, v visit, c *lab.Cluster, topic stri
 		err = do(ctx, l)
 	}
 	if err == nil {
-		var broken load.Faults
-		if broken, err = l.Settle(ctx); broken != (load.Faults{}) {
-			err = nil
-			r.result.Faults = append(r.result.Faults, Fault{
-				Contender: v.contender, Round: v.round, During: topic,
-				What: fmt.Sprintf("%d acknowledged records were lost, %d were doubled or out of order", broken.Lost, broken.Doubled),
-			})
-		}
+		_, err = l.Settle(ctx)
+	}
+	if broken := l.Broken(); broken != (load.Faults{}) { // it outweighs any failure that followed
+		err = nil
+		r.result.Faults = append(r.result.Faults, Fault{
+			Contender: v.contender, Round: v.round, During: topic,
+			What: fmt.Sprintf("%d acknowledged records were lost, %d were doubled or out of order", broken.Lost, broken.Doubled),
+		})
 	}
 	stop()
 	return errors.Join(err, <-ended)
+}
+
+// createOnController creates a topic that the active controller leads. Every outage of its leader
+// then includes an election in the backend; that of any other node would not.
+func createOnController(ctx context.Context, c *lab.Cluster, topic string) error {
+	id, err := c.Controller(ctx, c.Node(1))
+	if err != nil {
+		return err
+	}
+	nodes := append([]*lab.Node{c.Node(id)}, c.Node(id).Others()...)
+	if err := c.CreateTopicOn(ctx, topic, 1, nodes...); err != nil {
+		return err
+	}
+	for _, n := range nodes {
+		if err := n.AwaitTopic(ctx, topic, replicas); err != nil {
+			return err
+		}
+	}
+	return nil
 }

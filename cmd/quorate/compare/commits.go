@@ -27,18 +27,16 @@ func (r *run) measureGroup(ctx context.Context, v visit) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, g.stop()) }()
-	if _, err := g.propose(ctx, small, 1, window/2); err != nil { // creates its files and opens its connections
-		return err
+	err = r.measureCommits(ctx, v, g)
+	if err == nil && (r.cfg.asks(bytes) || r.cfg.asks(cost)) {
+		err = errors.Join(r.measureBytes(ctx, v, g, 1, 256), r.measureBytes(ctx, v, g, 16, 64))
 	}
-	if err := r.measureCommits(ctx, v, g); err != nil {
-		return err
+	var wrong string
+	if err == nil {
+		wrong, err = g.witness.judge(ctx)
+	} else {
+		wrong = g.witness.broken()
 	}
-	if r.cfg.asks(bytes) || r.cfg.asks(cost) {
-		if err := errors.Join(r.measureBytes(ctx, v, g, 1, 256), r.measureBytes(ctx, v, g, 16, 64)); err != nil {
-			return err
-		}
-	}
-	wrong, err := g.witness.judge(ctx)
 	if wrong != "" {
 		r.result.Faults = append(r.result.Faults, Fault{Contender: v.contender, Round: v.round, During: "proposals", What: wrong})
 	}
@@ -46,6 +44,9 @@ func (r *run) measureGroup(ctx context.Context, v visit) (err error) {
 }
 
 func (r *run) measureCommits(ctx context.Context, v visit, g *group) error {
+	if _, err := g.propose(ctx, small, 1, window/2); err != nil { // creates its files and opens its connections
+		return err
+	}
 	hop, err := g.hop(ctx)
 	if err != nil {
 		return err

@@ -150,12 +150,13 @@ func (r *run) rounds(ctx context.Context) error {
 			r.tell(limit, float64(round)+float64(n+1)/float64(len(turns)))
 		}
 		r.result.Rounds++
-	}
-	now, err := readProcessors()
-	if err == nil {
+		now, err := readProcessors()
+		if err != nil {
+			return err
+		}
 		_, r.result.Machine.Steal = now.since(began)
 	}
-	return err
+	return nil
 }
 
 // turn measures one contender, and keeps its values if all of it went well.

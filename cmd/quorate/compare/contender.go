@@ -66,7 +66,7 @@ func (s Source) contenders(arguments []string) ([]Contender, error) {
 			if c.Backend, c.Version, err = s.Describe(c.Path); err != nil {
 				return nil, fmt.Errorf("%s is neither a built-in backend nor a plugin: %w", name, err)
 			}
-			c.Label = filepath.Base(argument)
+			c.Label = filepath.Base(name) + strings.TrimPrefix(argument, name)
 		}
 		if c.SHA256, err = checksum(program); err != nil {
 			return nil, err

@@ -26,6 +26,7 @@ func PrintDiff(w io.Writer, before, after *Result) error {
 	}
 	var changes []change
 	var p []float64
+	best := 1.0
 	for old, a := range before.Contenders {
 		for now, b := range after.Contenders {
 			if a.Label != b.Label {
@@ -39,11 +40,16 @@ func PrintDiff(w io.Writer, before, after *Result) error {
 				noise := max(before.noise(m.Key), after.noise(m.Key))
 				changes = append(changes, change{measure: m, old: old, new: now, noise: noise})
 				p = append(p, differ(x, y))
+				best = min(best, smallestP(len(x), len(y)))
 			}
 		}
 	}
 	if len(changes) == 0 {
 		_, err := fmt.Fprintln(w, "The two runs have no figures of the same backend.")
+		return err
+	}
+	if best*float64(len(changes)) > significant {
+		_, err := fmt.Fprintln(w, tooFewRounds)
 		return err
 	}
 	t, found := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0), 0

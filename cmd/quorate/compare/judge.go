@@ -1,7 +1,9 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -107,17 +109,21 @@ func (r *Result) distrust() (out []string) {
 	return out
 }
 
-// decidable reports whether the run has enough samples for any difference to be significant.
+// decidable reports whether every pair of contenders has enough samples for some difference to be
+// significant.
 func decidable(findings []Finding) bool {
-	best, comparisons := 1.0, 0
+	best, comparisons := map[[2]int]float64{}, 0
 	for _, f := range findings {
 		for _, p := range f.Pairs {
 			comparisons++
-			best = min(best, smallestP(f.Estimates[p.A].Count, f.Estimates[p.B].Count))
+			pair := [2]int{p.A, p.B}
+			best[pair] = min(cmp.Or(best[pair], 1), smallestP(f.Estimates[p.A].Count, f.Estimates[p.B].Count))
 		}
 	}
-	return comparisons > 0 && best*float64(comparisons) <= significant
+	return comparisons > 0 && slices.Max(slices.Collect(maps.Values(best)))*float64(comparisons) <= significant
 }
+
+const tooFewRounds = "Too few rounds to decide every comparison: measure with --rounds 10."
 
 // verdict says in sentences what a run has shown, the most important first.
 func verdict(r *Result, findings []Finding) []string {
@@ -125,8 +131,8 @@ func verdict(r *Result, findings []Finding) []string {
 	for _, f := range clearest(findings) {
 		out = append(out, f.sentence(r))
 	}
-	if len(out) == 0 && !decidable(findings) {
-		return []string{"Too few rounds for a verdict: run it again with --rounds 7 or more."}
+	if len(r.Faults) == 0 && !decidable(findings) {
+		return append(out, tooFewRounds)
 	}
 	if len(out) == 0 {
 		return []string{"No difference that is larger than the noise."}

@@ -75,6 +75,8 @@ func (g *group) proposeToLeader(ctx context.Context, size, inFlight int, d time.
 				g.witness.answer(oldest.serial, r.Index)
 			} else if l, _ := g.leader.LeaderFor(consensus.Metadata); l.Term != g.term || l.Role != consensus.LeaderReady {
 				err = fmt.Errorf("the leader changed during a burst of proposals: %w", r.Err)
+			} else if len(b.times) == 0 {
+				err = fmt.Errorf("the leader refuses proposals of %d bytes: %w", size, r.Err)
 			}
 		}
 	}

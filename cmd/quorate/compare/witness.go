@@ -115,13 +115,14 @@ func (w *witness) judge(ctx context.Context) (string, error) {
 	}
 }
 
+// broken judges what has been delivered so far.
 func (w *witness) broken() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for n, d := range w.replicas {
 		lost := 0
 		for serial, index := range w.committed {
-			if d.index[serial] != index {
+			if index <= d.reached && d.index[serial] != index {
 				lost++
 			}
 		}
