@@ -171,8 +171,7 @@ cluster: { insecure_peers: true, peers: { 1: "b1:7001", 2: "b2:7001", 3: "[::1]:
 	}
 }
 
-// A node that joins names somebody to ask; it need not know everybody, nor itself be
-// known.
+// A joining node names a peer to contact. It need not know all nodes, nor be known to them.
 func TestJoin(t *testing.T) {
 	a := txtar.Parse([]byte(`
 -- quorate.yaml --

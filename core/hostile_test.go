@@ -68,7 +68,7 @@ func hang(ctx context.Context, conn net.Conn) {
 	_, _ = io.Copy(io.Discard, conn)
 }
 
-// bombBytes is what a bomb says that it becomes: more than anybody takes.
+// bombBytes is a bomb's declared decompressed size, which exceeds every limit.
 const bombBytes = 160 << 20
 
 // snappyBytes is how much of it is there with snappy, which makes nothing smaller than a
@@ -257,8 +257,8 @@ func idleConnections(t *testing.T, addr string, n int) {
 	}
 }
 
-// pace is how often an honest client produces a record: it meets all that goes on in a
-// while, instead of the first moments only.
+// pace is how often an honest client produces a record, so that it samples the whole run instead of
+// only its start.
 const pace = 5 * time.Millisecond
 
 // honest produces n records one by one, each waited for, or as many as half a minute has
@@ -300,8 +300,8 @@ var idleFlag = flag.Int("idle", 500, "idle connections of TestHostileClients")
 // attacks: the address, and how many connections are to be idle.
 const hostileEnv = "QUORATE_TEST_HOSTILE"
 
-// wantedRatio is how much longer the p99 of an honest producer may be beside hostile
-// clients. It is a goal that the test tells of: a busy machine must not fail it.
+// wantedRatio is how much longer the p99 of an honest producer may be beside hostile clients. It is
+// a goal that the test only reports: a busy machine must not fail it.
 const wantedRatio = 2
 
 // TestHostileClients wants honest clients served and the memory bounded, whatever
@@ -322,7 +322,7 @@ func TestHostileClients(t *testing.T) {
 	_, err := kadm.NewClient(b.client(t)).CreateTopics(within(t, time.Minute), 1, 1, nil, "orders", "calm", "stormy")
 	must(t, err)
 	filler := bytes.Repeat([]byte("0123456789abcdef"), 32<<10)
-	for range 40 { // for those who fetch and do not read
+	for range 40 { // for clients that fetch and do not read
 		raw(t, b.addr, versioned(produce("orders", 0, 1, batch(string(filler))), 9))
 	}
 	const records = 3000
@@ -379,8 +379,8 @@ func cpuTime(t *testing.T) time.Duration {
 // connections: seconds of CPU with the race detector.
 const attackReady = 8 * time.Minute
 
-// startAttack starts the hostile process, and returns once its idle connections are
-// open; the attacks go on until end.
+// startAttack starts the hostile process, and returns once its idle connections are open; the
+// attacks continue until end.
 func startAttack(t *testing.T, addr string, idle int) (end func()) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0], "-test.run=^TestHostileProcess$", "-test.v", "-test.timeout=30m")
@@ -407,8 +407,8 @@ func startAttack(t *testing.T, addr string, idle int) (end func()) {
 	if !ready {
 		t.Fatalf("the hostile process ended: %v", cmd.Wait())
 	}
-	// The attackers' work is done elsewhere, where they are real: from now on it has the time
-	// that nobody else wants (SCHED_IDLE).
+	// Real attackers use their own machines, so from now on this process gets only idle CPU time
+	// (SCHED_IDLE).
 	must(t, exec.Command("chrt", "-a", "-i", "-p", "0", strconv.Itoa(cmd.Process.Pid)).Run())
 	return func() {
 		must(t, in.Close())

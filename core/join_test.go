@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/core/membership"
 )
 
-// freeAddress is an address that nobody listens at.
+// freeAddress returns an address that nothing listens on.
 func freeAddress(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -63,8 +63,8 @@ func manyPartitions(topic string, partitions int, records []byte) *kmsg.ProduceR
 	return req
 }
 
-// TestProduceWithoutRecords: no client that works sends partitions without a batch. Who
-// does waits, whatever the partitions are.
+// TestProduceWithoutRecords: a correct client never sends partitions without a batch. A client that
+// does is throttled, whatever the partitions are.
 func TestProduceWithoutRecords(t *testing.T) {
 	b := startBroker(t, nil)
 	for _, tt := range []struct {
@@ -120,8 +120,8 @@ func TestProduceToTooManyAppendsNothing(t *testing.T) {
 	}
 }
 
-// TestManyPartitionsTakeLittle sends requests for partitions that do not exist, all at
-// once, with records that nobody looks at: what they take stays within the budget, whatever a request is answered.
+// TestManyPartitionsTakeLittle sends requests for partitions that do not exist, all at once, with
+// records that are never read. Their memory stays within the budget, whatever the response is.
 func TestManyPartitionsTakeLittle(t *testing.T) {
 	const connections, partitions = 20, 40_000
 	b := startBroker(t, nil)

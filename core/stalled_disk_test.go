@@ -79,9 +79,9 @@ func (f stallingFile) WritevAt(pieces [][]byte, at int64) (int64, error) {
 	return f.File.WritevAt(pieces, at)
 }
 
-// TestStalledDiskPushesBack stops the disk under many producers of wide requests. The
-// broker may take what its budget is for, and no more: the rest stays in the sockets.
-// When the disk goes on everything is acknowledged.
+// TestStalledDiskPushesBack stops the disk under many producers of wide requests. The broker may
+// use its budget and no more: the rest stays in the sockets. When the disk resumes, everything is
+// acknowledged.
 func TestStalledDiskPushesBack(t *testing.T) {
 	// The budget of requests and that of the commit log.
 	stallDisk(t, stall{clients: 20, requests: 60, recordSize: 1000, mostMiB: 64 + 64, pushesBack: true})

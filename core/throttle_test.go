@@ -35,9 +35,9 @@ func createTopic(name string) *kmsg.CreateTopicsRequest {
 	return req
 }
 
-// While the metadata log pushes back, a connection that asked for a change is told
-// for how long it was held back, and is not read for as long again: whoever does
-// not wait by itself waits in its socket.
+// While the metadata log pushes back, a connection that asked for a change is told how long it was
+// held back, and is not read for as long again: a client that does not wait by itself waits in its
+// socket.
 func TestPushedBackConnectionWaits(t *testing.T) {
 	b := startBroker(t, nil)
 	ctx := within(t, time.Minute)

@@ -169,7 +169,7 @@ func TestProduceAgreesWithKmsg(t *testing.T) {
 	}
 }
 
-// TestProduceSkips: records that nobody asks for are passed over, whatever comes next.
+// TestProduceSkips: unread records are skipped, whatever comes next.
 func TestProduceSkips(t *testing.T) {
 	random := rand.New(rand.NewPCG(3, 4))
 	for version := int16(3); version <= 13; version++ {

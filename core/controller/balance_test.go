@@ -19,7 +19,7 @@ func TestReturnLeaders(t *testing.T) {
 		on(1, []int32{1, 2}, 1, 2),           // 1: is there
 		on(2, []int32{2}, 1, 2),              // 2: broker 1 is not in sync
 		on(2, []int32{2, 4}, 4, 2),           // 3: broker 4 is fenced
-		on(metadata.NoLeader, []int32{4}, 4), // 4: nobody is alive
+		on(metadata.NoLeader, []int32{4}, 4), // 4: no replica is alive
 		reassigned,                           // 5: the new replica copies
 		on(3, []int32{1, 2, 3}, 1, 2, 3),     // 6: goes back
 	)...), fence(4))...))

@@ -20,7 +20,7 @@ func TestAlterPartition(t *testing.T) {
 		name           string
 		topic          metadata.UUID
 		partition      int32
-		leader         int32 // who asks; 0 = 1
+		leader         int32 // the requesting broker; 0 means 1
 		leaderEpoch    int32
 		partitionEpoch int32
 		isr            isr

@@ -38,7 +38,7 @@ func TestElectLeaders(t *testing.T) {
 		on(1, []int32{1, 2}, 1, 2),                 // 1
 		on(2, []int32{2}, 1, 2),                    // 2: broker 1 is not in sync
 		on(metadata.NoLeader, []int32{4}, 4, 2, 1), // 3: the ISR is gone
-		on(metadata.NoLeader, []int32{4}, 4),       // 4: everybody is gone
+		on(metadata.NoLeader, []int32{4}, 4),       // 4: all replicas are gone
 		on(2, []int32{2, 4}, 4, 2),                 // 5: the preferred leader is gone
 	)...)
 	records = append(records, fence(4))

@@ -51,8 +51,8 @@ func TestHeldBackRequestsAreSlowedDown(t *testing.T) {
 	}
 }
 
-// While the backend goes on refusing, a client that knows the code is refused at
-// once, and nothing of what it asked for happens; an older one waits.
+// While the backend keeps refusing, a client that knows the code is refused at once, and its
+// request has no effect; an older one waits.
 func TestLastingPressureRefuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1)

@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// A broker that starts soon after its end waits for its own old session, which is
-// nobody's concern; one that is somebody else's double is.
+// A broker that restarts quickly waits for its old session, which is normal. A duplicate of another
+// broker is a problem.
 func TestRefusalsAreToldOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer

@@ -96,7 +96,7 @@ func TestReconcile(t *testing.T) {
 	tests := []struct {
 		name    string
 		records []metadata.Record
-		dead    []int32 // nobody listens there
+		dead    []int32 // nothing listens there
 		want    []metadata.Record
 	}{{
 		name:    "nothing to do",

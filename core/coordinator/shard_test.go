@@ -127,7 +127,7 @@ func TestLeadership(t *testing.T) {
 func TestAStaleLeaderWritesNothing(t *testing.T) {
 	run(t, nil, func(t *testing.T, b *bubble) {
 		wantCode(t, "put", b.put(t.Context(), "a", "1"), protocol.None)
-		listeners := coordinatortest.NewTopic(0) // nobody listens
+		listeners := coordinatortest.NewTopic(0) // no listener is registered
 		listeners.Partitions = b.Partitions
 		listeners.Depose(0)
 		listeners.Lead(0)

@@ -72,8 +72,8 @@ func TestAssignors(t *testing.T) {
 }
 
 // Whatever members subscribe to: each partition has one subscriber, as long as there is one. With
-// equal subscriptions the uniform assignor leaves nobody two partitions behind, and moves only what
-// that takes.
+// equal subscriptions the uniform assignor leaves no member two partitions behind, and moves only
+// what that takes.
 func TestAssignorsAnyGroup(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		subs := []*topicSizes{

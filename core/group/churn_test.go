@@ -41,7 +41,7 @@ func (l *ledger) release(id string, ps partitions) {
 	}
 }
 
-// client is one process that consumes: it joins, goes on until its life is over, and leaves or dies.
+// client is one process that consumes: it joins, runs until its life is over, and leaves or dies.
 type client interface {
 	// step does what comes next, and returns how long the client then waits.
 	step() time.Duration
@@ -206,7 +206,7 @@ func TestChurn(t *testing.T) {
 					time.Sleep(25 * time.Second)
 					b.failover()
 				}
-				time.Sleep(5 * time.Minute) // the sessions of those who crashed are over, and all have rejoined
+				time.Sleep(5 * time.Minute) // the sessions of crashed members have expired, and all have rejoined
 				l.mu.Lock()
 				if len(l.of) != partitionCount {
 					t.Errorf("%d of %d partitions are consumed", len(l.of), partitionCount)

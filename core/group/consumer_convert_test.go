@@ -17,7 +17,7 @@ func (b *broker) oldClient() *classicClient {
 	return &classicClient{consumer: c, ledger: &ledger{t: b.t, of: map[partition]string{}}, topic: "orders", size: 3}
 }
 
-// until has clients go on until one of their group's states is as wanted.
+// until runs clients until their group reaches a wanted state.
 func until(t *testing.T, what string, done func() bool, clients ...func()) {
 	t.Helper()
 	for range 100 {

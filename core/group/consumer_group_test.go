@@ -229,7 +229,7 @@ func TestConsumerGroupAdmin(t *testing.T) {
 		if g.AssignorName != "range" || len(g.Members) != 1 || g.Members[0].MemberType != speaksConsumer || g.Members[0].Assignment.TopicPartitions[0].Topic != "orders" {
 			t.Errorf("described as %+v", g)
 		}
-		b.wantState(dead) // to those who ask for classic groups
+		b.wantState(dead) // to clients that ask for classic groups
 		list := kmsg.NewPtrListGroupsRequest()
 		list.Version, list.TypesFilter = 5, []string{"Consumer"}
 		listed := b.ListGroups(t.Context(), list).Groups

@@ -82,7 +82,7 @@ func (c *consumer) join() protocol.ErrorCode {
 	return code
 }
 
-// sync assigns "for <member id>" to everybody if it leads.
+// sync assigns "for <member id>" to every member if it leads.
 func (c *consumer) sync() protocol.ErrorCode {
 	req := kmsg.NewPtrSyncGroupRequest()
 	req.Version, req.Group, req.MemberID, req.InstanceID, req.Generation = 3, c.group, c.id, c.instance, c.generation
@@ -156,8 +156,7 @@ func want(t *testing.T, what string, got, want protocol.ErrorCode) {
 	}
 }
 
-// join brings all consumers into one stable generation: those who are new join,
-// the others rejoin.
+// join brings all consumers into one stable generation: new ones join, the others rejoin.
 func join(t *testing.T, consumers ...*consumer) {
 	t.Helper()
 	var calls []call
@@ -170,7 +169,7 @@ func join(t *testing.T, consumers ...*consumer) {
 	syncAll(t, consumers...)
 }
 
-// syncAll has everybody fetch the assignment, the leader last.
+// syncAll has every member fetch the assignment, the leader last.
 func syncAll(t *testing.T, consumers ...*consumer) {
 	t.Helper()
 	calls := map[*consumer]call{}

@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// After a failover the members of a stable group go on with the ids and the
-// generation they have, and their sessions begin anew.
+// After a failover the members of a stable group keep their ids and generation, and their sessions
+// restart.
 func TestFailover(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		first, second := b.consumer(), b.consumer()
@@ -257,8 +257,8 @@ func (w *world) disturb(what string) {
 	}
 }
 
-// settle has every consumer do what clients do until the group is stable, but
-// not for ever: there are faults.
+// settle has every consumer do what clients do until the group is stable, with a limit because of
+// the injected faults.
 func (w *world) settle(consumers []*consumer) {
 	for range 3 {
 		var calls []call
@@ -284,7 +284,7 @@ func (w *world) settle(consumers []*consumer) {
 	}
 }
 
-// commit commits as a member of the group, or as nobody.
+// commit commits as a member of the group, or without membership.
 func (w *world) commit(group int, c *consumer) {
 	if c == nil {
 		c = w.b.consumer()

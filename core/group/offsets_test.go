@@ -125,8 +125,8 @@ func TestACommitThatFails(t *testing.T) {
 	}
 }
 
-// While a commit is not replicated nobody may see it, and nobody is told that
-// there is none: a consumer would begin from the start.
+// An unreplicated commit must not be visible. Nor may a client be told that there is no offset,
+// because a consumer would start from the beginning.
 func TestFetchSeesWhatIsCommitted(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		want(t, "commit", b.consumer().commit("orders", 0, 1), protocol.None)

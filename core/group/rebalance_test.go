@@ -244,8 +244,8 @@ func TestMembersWithTooMuchToSay(t *testing.T) {
 	})
 }
 
-// A follower that joins a stable group again with nothing new to say lost an
-// answer; it must not make everybody rebalance. A leader means it.
+// A follower that rejoins a stable group unchanged has lost a response, and must not trigger a
+// rebalance. A leader that rejoins does trigger one.
 func TestRejoiningAStableGroup(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		first, second := b.consumer(), b.consumer()

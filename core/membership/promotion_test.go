@@ -115,7 +115,7 @@ func TestPromotion(t *testing.T) {
 	}
 }
 
-// A replica that is no member waits: nobody may take it for settled.
+// A replica that is not a member waits, and must not be considered settled.
 func TestPromotionWithoutPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader := &leaderOf{members: voters(2, 3)}

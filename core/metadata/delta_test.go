@@ -61,7 +61,7 @@ func diff(a, b *Image) string {
 	return cmp.Diff(x, y, imageEqual)
 }
 
-// withMaps makes no map an empty one: readers can not tell them apart.
+// withMaps replaces nil maps with empty ones, because readers cannot tell them apart.
 func withMaps(i *Image) *Image {
 	c := *i
 	c.brokers, c.topics, c.names, c.configs = clone(c.brokers), clone(c.topics), clone(c.names), clone(c.configs)

@@ -102,8 +102,7 @@ func TestImportIntoOtherMetadata(t *testing.T) {
 	}
 }
 
-// Without a leader nobody knows what is committed: an export waits, and says why
-// when it gives up.
+// Without a leader it is unknown what is committed: an export waits, and says why when it gives up.
 func TestExportWithoutLeader(t *testing.T) {
 	from := logWith(exportTestContext(t), t, 1, someRecords()...)
 	from.Depose()

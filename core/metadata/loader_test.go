@@ -179,7 +179,7 @@ func TestLoaderResolvesPerEntry(t *testing.T) {
 			{1, 3, consensus.Rejected},
 			{2, 1, consensus.Committed},
 			{2, 2, consensus.Rejected},
-			{3, 1, consensus.Rejected}, // a term that nobody saw
+			{3, 1, consensus.Rejected}, // a term that was never observed
 		}
 		for _, tt := range tests {
 			if _, o, err := l.Resolve(t.Context(), tt.term, tt.sequence); o != tt.want || err != nil {

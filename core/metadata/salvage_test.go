@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// remains of a replica that nobody runs.
+// remains of a replica that is not running.
 type remains struct {
 	snapshot *metadata.Image
 	format   string

@@ -39,8 +39,8 @@ func TestPenaltyGrowsAndFades(t *testing.T) {
 	check("after an hour", now.Add(time.Hour), penaltyMost, 0)
 }
 
-// Connections that begin to wait at the same moment do not go on at the same moment,
-// however many they are.
+// Connections that begin to wait at the same moment do not resume at the same moment, however many
+// there are.
 func TestPenaltiesAreSpread(t *testing.T) {
 	a := newAddresses(0)
 	bad, now := netip.MustParseAddr("192.0.2.1"), time.Unix(1000, 0)

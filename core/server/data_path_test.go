@@ -160,7 +160,7 @@ func TestParkedIsIdle(t *testing.T) {
 // counted are records that count their releases and may fail.
 type counted struct {
 	protocol.Bytes
-	failAt   int // position from which on reads fail; 0: never
+	failAt   int // position at which reads start to fail; 0: never
 	released *atomic.Int32
 }
 

@@ -29,8 +29,8 @@ func wantFree(t *testing.T, k *kept, want int64) {
 	}
 }
 
-// Two requests that hold all there is and want more do not wait for each other: one goes
-// beyond, and the other one goes on once that is done.
+// Two requests that hold the whole budget and need more do not deadlock: one overdraws it, and the
+// other continues once the first is done.
 func TestKeptIsNotADeadlock(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

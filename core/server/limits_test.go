@@ -165,8 +165,8 @@ func TestSlowSmallRequestHoldsNothing(t *testing.T) {
 	}
 }
 
-// A large request that is announced and does not come keeps nobody from being served,
-// although it may weigh all that there is.
+// A large request that is announced but never arrives blocks no other client, although it may weigh
+// as much as the whole budget.
 func TestLargeRequestThatDoesNotComeHoldsNothing(t *testing.T) {
 	t.Parallel()
 	h := start(t, func(c *Config) { c.ReadTimeout = time.Minute })
@@ -183,8 +183,8 @@ func TestLargeRequestThatDoesNotComeHoldsNothing(t *testing.T) {
 	}
 }
 
-// Nor does one that came, while others hold what they have until somebody else is served,
-// as the members of a group do who wait for the last one.
+// Nor does one that has arrived while other requests hold memory until a further client is served,
+// as group members do while they wait for the last one.
 func TestLargeRequestKeepsNobodyWaiting(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)

@@ -418,7 +418,7 @@ func TestFailedAnswerCloses(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
 	h.handler.fail[1] = errors.New("cannot go on")
-	h.handler.hold[2] = make(chan struct{}) // would wait for ever
+	h.handler.hold[2] = make(chan struct{}) // would wait indefinitely
 	c := h.dial(t, "clients")
 	c.send(request(1, &kmsg.MetadataRequest{}, 9), request(2, &kmsg.MetadataRequest{}, 9))
 	c.wantClosed()

@@ -240,8 +240,8 @@ func TestCheckRecordsPoison(t *testing.T) {
 	})
 }
 
-// TestCheckRecordsThatRepeat takes what a producer makes of a line that it logs again and
-// again: batch.size bounds what is left of it only.
+// TestCheckRecordsThatRepeat accepts a batch of one repeated log line: batch.size bounds only the
+// compressed size.
 func TestCheckRecordsThatRepeat(t *testing.T) {
 	line := strings.Repeat(`{"level":"info","msg":"health check ok","status":200,"path":"/healthz"}`, 600)
 	var records []rawRecord

@@ -69,7 +69,7 @@ func TestFirstSinceOfMalformed(t *testing.T) {
 	}
 }
 
-// TestFirstSinceMemory wants the memory not to grow with the batch: whoever asks for
+// TestFirstSinceMemory checks that memory does not grow with the batch: a client that asks for
 // timestamps may have produced bombs before.
 func TestFirstSinceMemory(t *testing.T) {
 	b := rawBatch(t, Zstd, 1, payloadOf(rawRecord{value: string(make([]byte, 64<<20))}))

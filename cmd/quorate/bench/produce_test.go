@@ -143,7 +143,7 @@ func TestLost(t *testing.T) {
 	}
 }
 
-// A closed loop outlives a time in which nobody leads anything.
+// A closed loop survives a period without any leader.
 func TestLeaderless(t *testing.T) {
 	c := workload(sinkFor(t))
 	c.Duration, c.Timeout = time.Second, 10*time.Second

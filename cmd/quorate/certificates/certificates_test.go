@@ -184,7 +184,7 @@ func TestWatch(t *testing.T) {
 		looks(1)
 		uses("new files", second)
 
-		// The certificate comes before its key, and nobody needs to know.
+		// The certificate comes before its key, and that must not be reported.
 		third := ca.issue(t, -time.Hour, 300*time.Hour)
 		must(t, os.WriteFile(files.Cert, third.Cert, 0o600))
 		looks(1)

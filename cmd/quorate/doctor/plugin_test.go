@@ -125,7 +125,7 @@ func pluginTLS(fault string, id tls.Certificate) *tls.Config {
 	return config
 }
 
-// answer sends something to whoever was let in, as a server of HTTP/2 does.
+// answer sends a reply to every admitted client, as an HTTP/2 server does.
 func answer(listener net.Listener, fault string) {
 	for {
 		conn, err := listener.Accept()

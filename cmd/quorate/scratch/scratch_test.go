@@ -106,7 +106,7 @@ func TestKilled(t *testing.T) {
 	eventually(t, "its frozen process is gone", func() bool { return !runs(pid) })
 }
 
-// runs tells whether a process is there that is no zombie.
+// runs reports whether a process exists and is not a zombie.
 func runs(pid int) bool {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	return err == nil && !strings.Contains(string(stat), ") Z ")
