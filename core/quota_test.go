@@ -1,6 +1,7 @@
 package core_test
 
 import (
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -10,11 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/protocol"
 )
 
+// setQuota removes the quota if the rate is 0.
 func (b *securedBroker) setQuota(t *testing.T, key string, rate float64, entity ...kadm.ClientQuotaEntityComponent) {
 	t.Helper()
-	altered, err := b.adm.AlterClientQuotas(b.ctx, []kadm.AlterClientQuotaEntry{{Entity: entity, Ops: []kadm.AlterClientQuotaOp{{Key: key, Value: rate}}}})
+	altered, err := b.adm.AlterClientQuotas(b.ctx, []kadm.AlterClientQuotaEntry{{Entity: entity, Ops: []kadm.AlterClientQuotaOp{{Key: key, Value: rate, Remove: rate == 0}}}})
 	must(t, err)
 	must(t, altered[0].Err)
 }
@@ -52,9 +55,72 @@ func TestProduceQuotaMutes(t *testing.T) {
 	if took := time.Since(begun); took < 500*time.Millisecond {
 		t.Errorf("half a second over the quota, and the next record arrived after %v", took)
 	}
-	b.setQuota(t, "producer_byte_rate", 1, userAlice)
-	matches(t, b.ask(t, b.as(t, "alice"), kmsg.NewPtrProduceRequest()), throttled)
-	matches(t, b.ask(t, b.as(t, "bob"), kmsg.NewPtrProduceRequest()), notThrottled)
+}
+
+// produceOf returns a request of a little more than size bytes.
+func produceOf(size int) *kmsg.ProduceRequest {
+	return &kmsg.ProduceRequest{Version: 7, Acks: 1, Topics: []kmsg.ProduceRequestTopic{
+		{Topic: "missing", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: make([]byte, size)}}},
+	}}
+}
+
+func TestProduceQuotaSurvivesReconnecting(t *testing.T) {
+	b := startLimited(t, "producer_byte_rate", 10_000)
+	begun := time.Now()
+	for _, size := range []int{20_000, 100} {
+		b.ask(t, b.as(t, "alice"), produceOf(size))
+	}
+	if took := time.Since(begun); took < time.Second {
+		t.Errorf("a second over the quota, and a new connection was served after %v", took)
+	}
+	matches(t, b.ask(t, b.as(t, "alice"), produceOf(60_000)), `"ThrottleMillis":(\d{3}|10\d\d),`) // of 5 to 6 s
+	matches(t, b.ask(t, b.as(t, "bob"), produceOf(60_000)), notThrottled)
+}
+
+// The client is a bare connection, because franz-go would sleep for throttle_time_ms.
+func TestChangedQuotaEndsAPause(t *testing.T) {
+	b, everyUser := startSecured(t), kadm.ClientQuotaEntityComponent{Type: "user"}
+	create := &kmsg.CreateTopicsRequest{Version: 4, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "a", NumPartitions: 1, ReplicationFactor: 1}}}
+	for _, tt := range []struct {
+		key      string
+		from, to float64
+		req      kmsg.Request
+	}{
+		{"producer_byte_rate", 1, 1e12, produceOf(100)},
+		{"producer_byte_rate", 1, 0, produceOf(100)},
+		{"controller_mutation_rate", 0.001, 0, create},
+	} {
+		conn, err := net.Dial("tcp", b.open.addr)
+		must(t, err)
+		t.Cleanup(func() { conn.Close() })
+		send := func() {
+			_, err := conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, tt.req, 1))
+			must(t, err)
+		}
+		receive := func() string {
+			must(t, conn.SetDeadline(time.Now().Add(20*time.Second))) // the pause would last 30 s
+			frame, err := protocol.ReadResponseFrame(conn, 1<<20)
+			must(t, err)
+			resp := tt.req.ResponseKind()
+			must(t, resp.ReadFrom(frame[4:])) // after the correlation id
+			return shown(resp)
+		}
+		b.setQuota(t, tt.key, tt.from, everyUser)
+		send()
+		matches(t, receive(), `"ThrottleMillis":\d{6}`)
+		send()
+		b.setQuota(t, tt.key, tt.to, everyUser)
+		matches(t, receive(), notThrottled)
+	}
+}
+
+func TestConsumerPausesInSteps(t *testing.T) {
+	b := startLimited(t, "consumer_byte_rate", 7) // the batch costs 9 s
+	alice := b.as(t, "alice", upTo(12))
+	matches(t, b.ask(t, alice, fetchFrom("orders", 0)), `"ThrottleMillis":500,.*"RecordBatches":"\w`)
+	matches(t, b.ask(t, alice, fetchFrom("orders", 0)), `"ThrottleMillis":500,.*"Topics":null`)
+	b.setQuota(t, "consumer_byte_rate", 0, userAlice)
+	matches(t, b.ask(t, alice, fetchFrom("orders", 0)), notThrottled+`.*"RecordBatches":"\w`)
 }
 
 func TestFetchQuotaSurvivesReconnecting(t *testing.T) {

@@ -33,6 +33,7 @@ type production struct {
 	timed       bool          // the client has a request quota
 	work        time.Duration // spent appending, if timed
 	pausedUntil time.Time     // by a quota
+	lifted      func() bool   // reports whether that quota has changed; nil without a pause
 }
 
 // produceTopic is a topic of the request.
@@ -61,6 +62,9 @@ func beginProduce(ctx context.Context, a *API, s *Session, r *Request) Answer {
 			return nil, fmt.Errorf("request of key %d decoded as %T", r.Key, r.Body)
 		}
 	}
+	if err := a.holdNewProducer(ctx, s, r); err != nil {
+		return func(context.Context) (protocol.Response, error) { return nil, err }
+	}
 	img, requestTime := a.images.Current(), a.meter(s, quota.Request)
 	pr := &production{
 		api: a, access: a.access(s, img), version: r.Version, acks: req.Acks, transactionalID: req.TransactionID,
@@ -75,7 +79,8 @@ func beginProduce(ctx context.Context, a *API, s *Session, r *Request) Answer {
 
 	// Muting cannot wait for the response: more requests would be appended in the meantime.
 	if pause := max(a.meter(s, quota.Produce).charge(float64(r.Size)), requestTime.chargeTime(pr.work+waitingCost)); pause > 0 {
-		pr.pausedUntil = time.Now().Add(pause)
+		pr.pausedUntil, pr.lifted = time.Now().Add(pause), a.quotasChanged(s, img)
+		r.UnmuteWhen(pr.lifted)
 		r.Mute(pause)
 	}
 	return pr.answer
@@ -172,8 +177,8 @@ func (pr *production) answer(ctx context.Context) (protocol.Response, error) {
 		}
 	}
 	resp := pr.results.response()
-	if !pr.pausedUntil.IsZero() {
-		throttle(resp, time.Until(pr.pausedUntil))
+	if pr.lifted != nil && !pr.lifted() {
+		throttle(resp, producerThrottle(time.Until(pr.pausedUntil)))
 	}
 	return resp, nil
 }

@@ -46,26 +46,26 @@ func beginFetch(_ context.Context, a *API, s *Session, r *Request) Answer {
 // meteredFetch applies the client's quotas to a fetch.
 func (a *API) meteredFetch(ctx context.Context, s *Session, req *protocol.FetchRequest) *protocol.FetchResponse {
 	bytes := a.meter(s, quota.Fetch)
-	maxBytes, ok := bytes.fetchAllowance(min(int(req.MaxBytes), a.cfg.MaxFetchBytes))
-	if !ok {
-		return a.overdrawnFetch(s, req)
+	maxBytes, pause := bytes.fetchAllowance(min(int(req.MaxBytes), a.cfg.MaxFetchBytes))
+	if pause > 0 {
+		return a.overdrawnFetch(s, req, pause)
 	}
 	resp := a.fetch(ctx, s, req, maxBytes)
 	if bytes = a.meter(s, quota.Fetch); bytes.limited() { // the quota may have changed during the wait
-		throttle(resp, bytes.charge(float64(resp.RecordsSize())))
+		throttle(resp, min(bytes.charge(float64(resp.RecordsSize())), pauseStep))
 	}
 	throttle(resp, a.meter(s, quota.Request).chargeTime(waitingCost))
 	return resp
 }
 
 // overdrawnFetch answers without any partitions, as Kafka does. A session still advances.
-func (a *API) overdrawnFetch(s *Session, req *protocol.FetchRequest) *protocol.FetchResponse {
+func (a *API) overdrawnFetch(s *Session, req *protocol.FetchRequest, pause time.Duration) *protocol.FetchResponse {
 	session, _, err := a.sessions.begin(readerOf(s), req)
 	resp := &protocol.FetchResponse{ErrorCode: int16(protocol.CodeOf(err))}
 	if req.SessionEpoch != initialSessionEpoch { // a new session needs a full response
 		a.sessions.end(session, resp)
 	}
-	throttle(resp, overdrawnPause)
+	throttle(resp, pause)
 	return resp
 }
 

@@ -120,13 +120,16 @@ func handle[Req kmsg.Request, Resp kmsg.Response](f func(*API, context.Context, 
 			if !ok {
 				return nil, fmt.Errorf("request of key %d decoded as %T", r.Key, r.Body)
 			}
-			begun := time.Now()
+			begun, img := time.Now(), a.images.Current()
 			resp, err := a.guarded(s, req, func() (kmsg.Response, error) { return f(a, ctx, s, req) })
 			if err != nil {
 				return nil, err
 			}
 			resp.SetVersion(r.Version)
 			throttle(resp, a.meter(s, quota.Request).chargeTime(workOf(kmsg.Key(r.Key), time.Since(begun))))
+			if isThrottled(resp) {
+				r.UnmuteWhen(a.quotasChanged(s, img))
+			}
 			return resp, nil
 		}
 	}

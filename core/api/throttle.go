@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"math"
 	"strings"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/quota"
 	"github.com/quorate/quorate/protocol"
 )
@@ -28,6 +30,13 @@ func (a *API) meter(s *Session, k quota.Kind) meter {
 		return meter{}
 	}
 	return meter{a.limiter, limit, s.ID}
+}
+
+// quotasChanged returns a function that reports whether a client's quotas differ from those in since.
+func (a *API) quotasChanged(s *Session, since *metadata.Image) func() bool {
+	user := strings.TrimPrefix(s.Principal, acl.UserPrefix)
+	before := since.Quotas().Effective(user, s.ClientID)
+	return func() bool { return a.images.Current().Quotas().Effective(user, s.ClientID) != before }
 }
 
 func (m meter) limited() bool { return m.limiter != nil }
@@ -71,6 +80,15 @@ func throttle(resp protocol.Response, pause time.Duration) {
 	}
 }
 
+func isThrottled(resp kmsg.Response) bool {
+	r, ok := resp.(kmsg.ThrottleResponse)
+	if !ok {
+		return false
+	}
+	millis, _ := r.Throttle()
+	return millis > 0
+}
+
 // waitingCost is the most request time that is charged for a step that waits for records, other
 // members, replicas or the controller. Go does not measure the CPU time of a goroutine.
 const waitingCost = 100 * time.Microsecond
@@ -87,21 +105,57 @@ func workOf(key kmsg.Key, elapsed time.Duration) time.Duration {
 }
 
 const (
-	// fetchSeconds is how much of its rate a consumer gets in one response. Small responses keep
-	// pauses short, so that a changed quota applies soon.
-	fetchSeconds = 0.25
-	// maxDebtSeconds is how far a quota can be overdrawn before fetches return nothing. This stops
-	// consumers that reconnect instead of pausing.
-	maxDebtSeconds = 10
-	// overdrawnPause is the pause after such an empty response.
-	overdrawnPause = time.Second
+	// pauseStep is how much of a pause a client is told at a time. Clients sleep for
+	// throttle_time_ms, and the broker cannot wake them when the quota changes.
+	pauseStep = 500 * time.Millisecond
+	// maxUntold bounds the rest of a producer's pause, during which its requests wait unread.
+	// Five pipelined requests then stay within the usual request timeout of 30 s.
+	maxUntold = 5 * time.Second
+	// maxHold bounds the wait of a new producer. One that timed out would reconnect and never get in.
+	maxHold = 10 * time.Second
 )
 
-// fetchAllowance lowers the size of a response to what the quota allows. If ok is false, the
-// response must be empty.
-func (m meter) fetchAllowance(maxBytes int) (allowed int, ok bool) {
-	if !m.limited() {
-		return maxBytes, true
+// producerThrottle returns the part of a producer's pause that goes into throttle_time_ms.
+func producerThrottle(pause time.Duration) time.Duration {
+	return max(min(pause, pauseStep), pause-maxUntold)
+}
+
+// holdNewProducer delays a connection's first Produce request by the time that its quota is
+// overdrawn. Otherwise a producer could skip every pause by reconnecting.
+func (a *API) holdNewProducer(ctx context.Context, s *Session, r *Request) error {
+	if !r.FirstProduce {
+		return nil
 	}
-	return int(min(float64(maxBytes), math.Ceil(m.limit.Rate*fetchSeconds))), m.balance() >= -m.limit.Rate*maxDebtSeconds
+	img, m := a.images.Current(), a.meter(s, quota.Produce)
+	if !m.limited() {
+		return nil
+	}
+	seconds := min(max(0, -m.balance()/m.limit.Rate), maxHold.Seconds())
+	r.UnmuteWhen(a.quotasChanged(s, img))
+	return r.Hold(ctx, time.Duration(seconds*float64(time.Second)))
+}
+
+const (
+	// fetchSeconds is how much of its rate a consumer gets in one response, to keep pauses short.
+	fetchSeconds = 0.25
+	// maxDebtSeconds is how far a quota can be overdrawn before all its fetches return nothing.
+	// This stops consumers that reconnect instead of pausing.
+	maxDebtSeconds = 10
+	// fetchSlack is the rest of a pause that is added to the next one, to save an empty response.
+	fetchSlack = 50 * time.Millisecond
+)
+
+// fetchAllowance lowers the size of a response to what the quota allows. If the consumer still
+// has to pause, the response must be empty.
+func (m meter) fetchAllowance(maxBytes int) (allowed int, pause time.Duration) {
+	if !m.limited() {
+		return maxBytes, 0
+	}
+	if m.balance() < -m.limit.Rate*maxDebtSeconds {
+		return 0, pauseStep
+	}
+	if rest := m.charge(0); rest > fetchSlack {
+		return 0, min(rest, pauseStep)
+	}
+	return int(min(float64(maxBytes), math.Ceil(m.limit.Rate*fetchSeconds))), 0
 }

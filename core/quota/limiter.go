@@ -64,8 +64,11 @@ func (l *Limiter) bucket(now time.Time, limit Limit) *bucket {
 		b = &bucket{updated: now, credit: burst}
 		l.buckets[key] = b
 	}
-	b.rate, b.burst, b.credit = limit.Rate, burst, min(b.credit, burst)
+	// The rate may have changed at any time since the last use. Assuming the higher one keeps a
+	// lowered quota from reviving a debt that the client has already waited for.
+	b.rate, b.burst, b.credit = max(b.rate, limit.Rate), burst, min(b.credit, burst)
 	b.advance(now)
+	b.rate = limit.Rate
 	return b
 }
 

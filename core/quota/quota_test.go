@@ -69,6 +69,7 @@ func TestCharge(t *testing.T) {
 		{"another user", 5 * time.Second, megabyte("b"), 1e6, 0},
 		{"debts survive a sweep", 25 * time.Second, megabyte("a"), 0, 10 * time.Second},
 		{"a raised quota pays faster", 25 * time.Second, raised, 0, time.Second},
+		{"a lowered quota revives no debt", 26 * time.Second, megabyte("a"), 0, 0},
 		{"a tiny rate", time.Minute, Limit{Kind: Mutation, Rate: 1e-300}, 1, maxPause},
 	} {
 		if got := l.Charge(start.Add(step.at), step.limit, 1, step.amount); got.Round(time.Millisecond) != step.want {

@@ -58,6 +58,15 @@ func (t Table) Entities() []Entity {
 	})
 }
 
+// Effective returns the rates that apply to a client.
+func (t Table) Effective(user, clientID string) (rates Rates) {
+	for k := range rates {
+		limit, _ := t.Limit(Kind(k), user, clientID)
+		rates[k] = limit.Rate
+	}
+	return rates
+}
+
 // Limit is the quota that applies to a client.
 type Limit struct {
 	Kind Kind

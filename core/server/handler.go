@@ -59,6 +59,8 @@ type Request struct {
 	// Begin has appended stay appended.
 	Produce *protocol.ProduceRequest
 	Fetch   *protocol.FetchRequest
+	// FirstProduce marks the first Produce request of a connection.
+	FirstProduce bool
 	// Unsupported marks an ApiVersions request of an unknown version. Its body was not
 	// decoded, and the response is sent as version 0 (KIP-511).
 	Unsupported bool
@@ -82,6 +84,27 @@ func (r *Request) Mute(d time.Duration) {
 	}
 }
 
+// UnmuteWhen ends the connection's throttle as soon as lifted returns true. It replaces any
+// earlier condition. The connection's reader polls lifted, which must not block.
+func (r *Request) UnmuteWhen(lifted func() bool) {
+	if r.conn != nil {
+		r.conn.mute.lifted.Store(&lifted)
+	}
+}
+
+// Hold is Mute for the rest of this Produce request: it returns when that may be read. Only Begin
+// may call it, and only before it reads a partition, so that the wait holds no records in memory.
+func (r *Request) Hold(ctx context.Context, d time.Duration) error {
+	if r.conn == nil {
+		return nil
+	}
+	r.Mute(d)
+	if err := r.conn.awaitUnmuted(ctx); err != nil {
+		return err
+	}
+	return r.conn.allow(ctx, r.Size)
+}
+
 // Answer waits for and returns the response to a request. The connection's writer
 // calls it exactly once, in the order of the requests. A nil response sends nothing (acks=0);
 // an error is logged and closes the connection. The response is one of kmsg's or a
@@ -98,7 +121,7 @@ type Handler interface {
 	Versions(kind Kind, key int16) (minVersion, maxVersion int16, ok bool)
 	// Begin starts a request. The connection's reader calls it, in the order of the
 	// requests: it does what must happen in that order and must not wait for other
-	// brokers or for time to pass. It never returns nil.
+	// brokers or, except in Request.Hold, for time to pass. It never returns nil.
 	//
 	// The request may be kept, and its bytes are not reused, except those of Produce.
 	Begin(ctx context.Context, s *Session, r *Request) Answer

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -9,8 +10,49 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// maxMute bounds what an answer can make its connection wait.
-const maxMute = 30 * time.Second
+const (
+	// maxMute bounds how long one response can mute its connection.
+	maxMute = 30 * time.Second
+	// liftInterval is how often a waiting reader checks whether its throttle was lifted.
+	liftInterval = 100 * time.Millisecond
+)
+
+// mute says when a connection may be read again. It is safe for concurrent use.
+type mute struct {
+	throttle, penalty deadline
+	// lifted ends the throttle early, but never the penalty.
+	lifted atomic.Pointer[func() bool]
+}
+
+func (m *mute) left() time.Duration { return max(m.throttle.left(), m.penalty.left()) }
+
+func (m *mute) liftIfDue() {
+	if lifted := m.lifted.Load(); lifted != nil && (*lifted)() && m.lifted.CompareAndSwap(lifted, nil) {
+		m.throttle.unixNanos.Store(0)
+	}
+}
+
+// deadline is the end of a wait.
+type deadline struct{ unixNanos atomic.Int64 }
+
+// extend makes the wait last at least d from now.
+func (t *deadline) extend(d time.Duration) {
+	until := time.Now().Add(d).UnixNano()
+	for {
+		was := t.unixNanos.Load()
+		if was >= until || t.unixNanos.CompareAndSwap(was, until) {
+			return
+		}
+	}
+}
+
+func (t *deadline) left() time.Duration {
+	until := t.unixNanos.Load()
+	if until == 0 {
+		return 0
+	}
+	return max(0, time.Until(time.Unix(0, until)))
+}
 
 // throttle stops reading a client's requests for d, whether or not the client honours
 // throttle_time_ms (KIP-219). Requests that were already read are answered.
@@ -19,21 +61,10 @@ func (c *conn) throttle(api string, d time.Duration) {
 		return
 	}
 	d = min(d, maxMute)
-	if extra := d - max(0, c.muted()); extra > 0 { // overlapping delays count once
+	if extra := d - c.mute.left(); extra > 0 { // overlapping delays count once
 		c.server.metrics.throttled.WithLabelValues(api).Add(extra.Seconds())
 	}
-	c.muteFor(d)
-}
-
-// muteFor lets nothing be read for a time.
-func (c *conn) muteFor(d time.Duration) {
-	until := time.Now().Add(d).UnixNano()
-	for {
-		was := c.mutedUntil.Load()
-		if was >= until || c.mutedUntil.CompareAndSwap(was, until) {
-			return
-		}
-	}
+	c.mute.throttle.extend(d)
 }
 
 // punish lets nothing be read from a client's connection for as long as its address has
@@ -45,7 +76,7 @@ func (c *conn) punish(most time.Duration) time.Duration {
 	d := c.server.addresses.penalty(c.remote.Addr(), time.Now(), most)
 	if d > 0 {
 		c.server.metrics.penalties.WithLabelValues(c.listener.cfg.Name).Add(d.Seconds())
-		c.muteFor(d)
+		c.mute.penalty.extend(d)
 	}
 	return d
 }
@@ -80,27 +111,15 @@ func throttleOf(resp protocol.Response) time.Duration {
 // to arrive its time.
 func (c *conn) awaitUnmuted(ctx context.Context) error {
 	muted := false
-	for d := c.muted(); d > 0; d = c.muted() {
+	for d := c.mute.left(); d > 0; d = c.mute.left() {
 		muted = true
-		t := time.NewTimer(d)
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			t.Stop()
+		if !sleep(ctx, min(d, liftInterval)) {
 			return ctx.Err()
 		}
+		c.mute.liftIfDue()
 	}
 	if !muted {
 		return nil
 	}
 	return c.setReadDeadline(ctx, time.Now().Add(c.server.cfg.ReadTimeout))
-}
-
-// muted is for how long nothing may be read.
-func (c *conn) muted() time.Duration {
-	until := c.mutedUntil.Load()
-	if until == 0 {
-		return 0
-	}
-	return time.Until(time.Unix(0, until))
 }

@@ -148,16 +148,35 @@ func TestClusterIsNotMuted(t *testing.T) {
 	c.answer()
 }
 
+func TestLiftingEndsOneThrottleAndNoPenalty(t *testing.T) {
+	t.Parallel()
+	c, lifted := &conn{}, false
+	want := func(left time.Duration) {
+		t.Helper()
+		if c.mute.liftIfDue(); c.mute.left().Round(time.Hour) != left {
+			t.Errorf("muted for %v, want %v", c.mute.left(), left)
+		}
+	}
+	(&Request{conn: c}).UnmuteWhen(func() bool { return lifted })
+	c.mute.penalty.extend(time.Hour)
+	c.mute.throttle.extend(2 * time.Hour)
+	want(2 * time.Hour)
+	lifted = true
+	want(time.Hour)
+	c.mute.throttle.extend(3 * time.Hour)
+	want(3 * time.Hour)
+}
+
 func TestMuteIsBounded(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
 	c := newConn(h.listeners[0], nil, netip.AddrPort{})
 	c.throttle("Metadata", time.Hour)
-	if d := c.muted(); d > maxMute || d < maxMute/2 {
+	if d := c.mute.left(); d > maxMute || d < maxMute/2 {
 		t.Errorf("muted for %v, want %v", d, maxMute)
 	}
 	(&Request{conn: c}).Mute(time.Millisecond) // the longer wait counts
-	if d := c.muted(); d < maxMute/2 {
+	if d := c.mute.left(); d < maxMute/2 {
 		t.Errorf("muted for %v after a shorter wait", d)
 	}
 	ctx, cancel := context.WithCancel(t.Context())

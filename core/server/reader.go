@@ -199,7 +199,8 @@ func (c *conn) takeProduce(ctx context.Context, x *exchange, version int16, size
 		return err
 	}
 	x.header = header
-	c.begin(ctx, x, &Request{Produce: req}, size)
+	c.begin(ctx, x, &Request{Produce: req, FirstProduce: !c.produced}, size)
+	c.produced = true
 	err = req.Finish()
 	x.records.give()
 	return err

@@ -75,7 +75,7 @@ func TestACLsAndQuotasApplyAndSurvive(t *testing.T) {
 				}
 			}
 			c.admin(t, "quota", "remove", "--user", "alice")
-			onEveryBroker(t, brokers, "quota removed, and its last pause over", isThrottled, false)
+			onEveryBroker(t, brokers, "quota removed", isThrottled, false)
 		})
 	}
 }
