@@ -26,12 +26,16 @@ func (b *Broker) buildAuthentication() server.Authentication {
 
 // mayAdminister implements admin.Users.Allowed.
 func (b *Broker) mayAdminister(principal, host string, alter bool) bool {
-	policy, operation := b.cfg.API.Authorization, acl.Describe
-	if alter {
-		operation = acl.Alter
+	return mayAdminister(b.cfg.API.Authorization, b.caughtUp.Load(), b.images.Current().ACLs(), acl.Client{Principal: principal, Host: host}, alter)
+}
+
+// mayAdminister distrusts the ACLs of a node that has not caught up. They may be missing, or come
+// from a snapshot that predates a revocation; that is good enough only for monitoring.
+func mayAdminister(policy acl.Policy, caughtUp bool, rules *acl.Set, client acl.Client, alter bool) bool {
+	policy.AllowIfNoACL = policy.AllowIfNoACL && caughtUp
+	if !alter {
+		return policy.Decide(rules, client, acl.Describe, acl.TheCluster).Allowed
 	}
-	if !b.caughtUp.Load() {
-		policy.AllowIfNoACL = false // the ACLs may not have been read yet
-	}
-	return policy.Decide(b.images.Current().ACLs(), acl.Client{Principal: principal, Host: host}, operation, acl.TheCluster).Allowed
+	d := policy.Decide(rules, client, acl.Alter, acl.TheCluster)
+	return d.Allowed && (caughtUp || d.Reason != acl.Rule)
 }

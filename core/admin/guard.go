@@ -53,6 +53,7 @@ func (g *guard) admit(w http.ResponseWriter, r *http.Request) bool {
 		deny(w, http.StatusServiceUnavailable, "unavailable", "the node is starting and does not know its users yet; see /readyz")
 		return false
 	}
+	caughtUp := users.CaughtUp()
 	id, err := users.identify(r)
 	if err != nil {
 		g.reject(w, r, err, users)
@@ -61,8 +62,14 @@ func (g *guard) admit(w http.ResponseWriter, r *http.Request) bool {
 	// Snapshots contain credentials, and profiles slow the node down.
 	alter := r.URL.Path != "/metrics" && r.URL.Path != "/consensus"
 	remote, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err == nil && users.Allowed(id.Principal(), remote.Addr().Unmap().String(), alter) {
+	_, _, byPassword := r.BasicAuth()
+	stale := alter && byPassword && !caughtUp // the node's snapshot may predate a password change
+	if err == nil && !stale && users.Allowed(id.Principal(), remote.Addr().Unmap().String(), alter) {
 		return true
+	}
+	if !caughtUp {
+		denyForNow(w)
+		return false
 	}
 	operation := "describe"
 	if alter {
@@ -84,11 +91,15 @@ func (g *guard) reject(w http.ResponseWriter, r *http.Request, err error, users 
 		}
 	}
 	if !users.CaughtUp() { // the password may well be right
-		deny(w, http.StatusServiceUnavailable, "unavailable", "the node has not read its users from the metadata log yet; try again, or use a super user's certificate")
+		denyForNow(w)
 		return
 	}
 	w.Header().Set("WWW-Authenticate", `Basic realm="quorate", charset="UTF-8"`)
 	deny(w, http.StatusUnauthorized, "unauthenticated", "missing or invalid credentials")
+}
+
+func denyForNow(w http.ResponseWriter) {
+	deny(w, http.StatusServiceUnavailable, "unavailable", "the node has not read its users from the metadata log yet; try again, or use a super user's certificate")
 }
 
 func deny(w http.ResponseWriter, status int, code, message string) {

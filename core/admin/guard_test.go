@@ -51,6 +51,8 @@ func TestGuard(t *testing.T) {
 		},
 	})
 	check("admin", "newer", "/metrics", http.StatusServiceUnavailable)
+	check("admin", "pw", "/debug/pprof/", http.StatusServiceUnavailable)
+	check("monitor", "pw", "/metrics", http.StatusOK)
 	caughtUp = true
 	check("", "", "/readyz", http.StatusOK)
 	check("", "", "/metrics", http.StatusUnauthorized)

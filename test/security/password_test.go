@@ -85,6 +85,11 @@ func (c *cluster) migrate(t *testing.T, backend string) {
 		must(t, g.Wait())
 	}
 	everywhere("export")
+	info, err := os.Stat(c.Node(1).Dir + "/metadata.export")
+	must(t, err)
+	if info.Mode().Perm() != 0o600 {
+		t.Errorf("the export holds credentials, but its mode is %v", info.Mode())
+	}
 	must(t, c.SetBackend(backend))
 	c.secureConfigs(t)
 	everywhere("import")
