@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// maxProposalBytes keeps a proposal within a size that every backend handles well every backend
-	// is good at. It is also the size at which a round is full.
+	// maxProposalBytes keeps a proposal within a size that every backend handles well. It is also the
+	// size at which a round is full.
 	maxProposalBytes = 512<<10 - 64
 	// maxStepBytes bounds what has to be committed together. It may be a proposal of its
 	// own, which every backend takes up to 1 MiB (rule P7), envelope included.

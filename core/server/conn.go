@@ -44,7 +44,7 @@ type conn struct {
 	produced bool
 }
 
-// exchange is a request that was begun and its answer to be.
+// exchange is a request that was begun and its pending answer.
 type exchange struct {
 	header      protocol.RequestHeader
 	unsupported bool
@@ -56,11 +56,11 @@ type exchange struct {
 	kept        share         // by a Produce request, until its answer is encoded
 	decoded     int64         // of the memory for what huge requests are decoded to
 	answerBytes int64         // estimated, of a huge answer; 0 for all others
-	penalty     time.Duration // that the connection waits because the request was broken
+	penalty     time.Duration // the connection's delay for a malformed request
 	api         string
-	seen        time.Time // when its first byte was there
+	seen        time.Time // when its first byte arrived
 	arrived     time.Time // when it was begun
-	begun       time.Time // when that was over
+	begun       time.Time // when Begin returned
 }
 
 func newConn(l *listener, socket net.Conn, remote netip.AddrPort) *conn {
@@ -80,7 +80,7 @@ func newConn(l *listener, socket net.Conn, remote netip.AddrPort) *conn {
 	}
 }
 
-// errPeerGone means that nobody is there to read what answers are still to come.
+// errPeerGone means that the peer has disconnected and will not read the remaining responses.
 var errPeerGone = errors.New("the peer hung up")
 
 // serve owns the connection from the handshake to the close.
@@ -99,7 +99,7 @@ func (c *conn) serve(ctx context.Context) {
 	}
 	defer c.dropReader()
 
-	// answers is what the answers wait with: it outlives ctx by DrainTimeout.
+	// answers is the context of pending answers: it outlives ctx by DrainTimeout.
 	answers, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	var wg sync.WaitGroup
@@ -153,8 +153,7 @@ func (c *conn) report(ctx context.Context, err error) {
 	c.complain(&c.session.ClientID, err)
 }
 
-// complain logs why a connection is closed on a peer. A peer that earns it again and
-// again gets a line now and then.
+// complain logs why a peer's connection is closed. Lines about a repeat offender are rate-limited.
 func (c *conn) complain(clientID *string, err error) {
 	log, ok := c.server.quiet.allow("closed on " + c.remote.Addr().String())
 	if !ok {
@@ -166,7 +165,7 @@ func (c *conn) complain(clientID *string, err error) {
 	log.Warn("connection closed", "listener", c.listener.cfg.Name, "remote", c.remote, "error", err)
 }
 
-// handshake does the TLS handshake, if the listener has one, and learns who it is.
+// handshake does the TLS handshake, if the listener has one, and identifies the peer.
 func (c *conn) handshake(ctx context.Context) error {
 	cfg := c.listener.cfg.TLS
 	if cfg == nil {
@@ -195,7 +194,7 @@ func (c *conn) handshake(ctx context.Context) error {
 	return nil
 }
 
-// gone says whether err is the end of a connection that nobody broke.
+// gone reports whether err is an ordinary disconnect.
 func gone(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || isReset(err)
 }

@@ -115,9 +115,9 @@ type Answer func(ctx context.Context) (protocol.Response, error)
 
 // Handler is what the server serves.
 type Handler interface {
-	// Versions returns the range of versions that a listener of this kind takes of
-	// the request with this key. The server closes a connection that asks for
-	// anything else, ApiVersions excepted.
+	// Versions returns the range of versions that a listener of this kind accepts for the request
+	// with this key. The server closes a connection that asks for anything else, ApiVersions
+	// excepted.
 	Versions(kind Kind, key int16) (minVersion, maxVersion int16, ok bool)
 	// Begin starts a request. The connection's reader calls it, in the order of the
 	// requests: it does what must happen in that order and must not wait for other
