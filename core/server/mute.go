@@ -67,8 +67,7 @@ func (c *conn) throttle(api string, d time.Duration) {
 	c.mute.throttle.extend(d)
 }
 
-// punish lets nothing be read from a client's connection for as long as its address has
-// earned, and returns how long that is.
+// punish mutes a client's connection for its address's penalty, and returns that duration.
 func (c *conn) punish(most time.Duration) time.Duration {
 	if c.kind != Client {
 		return 0
@@ -81,7 +80,7 @@ func (c *conn) punish(most time.Duration) time.Duration {
 	return d
 }
 
-// violated makes the connection wait whose request was broken. Its answer will say so.
+// violated delays a connection that sent a malformed request. The response reports the delay.
 func (c *conn) violated(x *exchange) {
 	if c.kind != Client {
 		return
@@ -90,7 +89,7 @@ func (c *conn) violated(x *exchange) {
 	x.penalty = c.punish(penaltyMost)
 }
 
-// tellPenalty raises throttle_time_ms of an answer to what its connection waits.
+// tellPenalty raises a response's throttle_time_ms to its connection's penalty.
 func tellPenalty(resp protocol.Response, penalty time.Duration) {
 	if r, ok := resp.(kmsg.SetThrottleResponse); ok && penalty > throttleOf(resp) {
 		r.SetThrottle(int32(penalty.Milliseconds()))
@@ -107,8 +106,8 @@ func throttleOf(resp protocol.Response) time.Duration {
 	return time.Duration(millis) * time.Millisecond
 }
 
-// awaitUnmuted waits until requests may be read, and gives the one that has begun
-// to arrive its time.
+// awaitUnmuted waits until requests may be read, then renews the deadline of the request that has
+// begun to arrive.
 func (c *conn) awaitUnmuted(ctx context.Context) error {
 	muted := false
 	for d := c.mute.left(); d > 0; d = c.mute.left() {

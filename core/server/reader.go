@@ -14,12 +14,12 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// slowestRate is how fast a peer must send or take a large message, in bytes per
-// second, after the time that any message has.
+// slowestRate is how fast a peer must send or receive a large message, in bytes per second, beyond
+// the base timeout.
 const slowestRate = 256 << 10
 
-// recordsStep and stepTime are how fast records must arrive once memory is held for
-// them: so many bytes within each such time.
+// recordsStep and stepTime are how fast records must arrive once memory is held for them:
+// recordsStep bytes within each stepTime.
 const (
 	recordsStep = 64 << 10
 	stepTime    = 2 * time.Second
@@ -38,8 +38,8 @@ var (
 	errTooSlow = errors.New("the request did not arrive in time")
 )
 
-// read begins requests until the connection ends, and returns why it does. answers
-// ends when the writer has given up.
+// read begins requests until the connection ends, and returns the reason. answers ends when the
+// writer has given up.
 func (c *conn) read(ctx, answers context.Context) error {
 	for {
 		select {
@@ -105,8 +105,8 @@ func (c *conn) take(ctx context.Context, x *exchange) error {
 	return c.takeOther(ctx, x, version, size)
 }
 
-// giveUp undoes what was taken for a request that did not come whole. What was begun
-// of it is told, as every Answer is.
+// giveUp releases the resources of an incomplete request. If it was begun, its Answer is still
+// called, like every Answer.
 func (c *conn) giveUp(ctx context.Context, x *exchange) {
 	c.release(x)
 	if x.answer == nil {
@@ -114,7 +114,7 @@ func (c *conn) giveUp(ctx context.Context, x *exchange) {
 	}
 	ended, cancel := context.WithCancel(ctx)
 	cancel()
-	resp, _ := x.answer(ended) // nobody is there to hear it
+	resp, _ := x.answer(ended) // the response is discarded
 	releaseResponse(resp)
 }
 
@@ -216,8 +216,8 @@ type arriving struct {
 
 // Records reads the records of one partition.
 //
-// It takes memory once as much has arrived as the connection's own buffer holds: a
-// peer must send something to hold something, and go on sending to keep it.
+// It takes memory once as much has arrived as the connection's own buffer holds: a peer must send
+// something to hold something, and continue sending to keep it.
 func (a *arriving) Records(n int) ([]byte, error) {
 	c := a.conn
 	m := c.server.memory[c.kind]
@@ -245,7 +245,7 @@ func (a *arriving) Expect(n int) error {
 	return a.conn.server.memory[a.conn.kind].kept.expect(&a.x.kept, int64(n))
 }
 
-// Resume gives what is still to come its time, from now on: the disk took some of it.
+// Resume restarts the deadline for the rest of the request, because the disk used part of its time.
 func (a *arriving) Resume() error { return a.conn.allow(a.ctx, a.size) }
 
 // Keep takes memory until the request is answered.
@@ -254,7 +254,7 @@ func (a *arriving) Keep(n int) error {
 	if ok, err := k.try(&a.x.kept, int64(n)); ok || err != nil {
 		return err
 	}
-	a.x.records.give() // those that have to end before this goes on may need it
+	a.x.records.give() // requests that must finish before this one continues may need it
 	if err := k.wait(a.ctx, &a.x.kept, int64(n)); err != nil {
 		return err
 	}
@@ -317,7 +317,7 @@ func (c *conn) takeOther(ctx context.Context, x *exchange, version int16, size i
 	return nil
 }
 
-// complete decodes a request that is here, and has it hold what it really weighs.
+// complete decodes a fully read request and adjusts its reservation to its actual weight.
 func (c *conn) complete(ctx context.Context, x *exchange, req *Request, body []byte, size int) (err error) {
 	if size > hugeRequest {
 		return c.decodeHuge(ctx, x, req, body, size)
@@ -331,8 +331,8 @@ func (c *conn) complete(ctx context.Context, x *exchange, req *Request, body []b
 	return c.settle(ctx, x, int64(memory+size))
 }
 
-// decodeHuge decodes a request that has paid for its frame only. It pays for what that may
-// become, and keeps what it really is.
+// decodeHuge decodes a request that has reserved only its frame. It reserves the maximum decoded
+// size, then keeps the actual size.
 func (c *conn) decodeHuge(ctx context.Context, x *exchange, req *Request, body []byte, size int) (err error) {
 	m := c.server.memory[c.kind]
 	if x.decoded, err = m.hugeDecoded.take(ctx, protocol.RequestWeight(x.header.Key, size)-int64(size)); err != nil {
@@ -353,8 +353,8 @@ func (c *conn) decodeHuge(ctx context.Context, x *exchange, req *Request, body [
 	return nil
 }
 
-// awaitMembers has a huge request that is going to wait for the members of a group hold memory that
-// only such requests need: the members' own requests may be as large.
+// awaitMembers moves a huge request that will wait for a group's members to a separate budget,
+// because the members' own requests may be just as large.
 func (c *conn) awaitMembers(ctx context.Context, x *exchange, size int) error {
 	waiting, cancel := context.WithTimeout(ctx, c.server.cfg.ReadTimeout) // other huge requests wait meanwhile
 	defer cancel()
@@ -367,8 +367,8 @@ func (c *conn) awaitMembers(ctx context.Context, x *exchange, size int) error {
 	return nil
 }
 
-// decode decodes a request that is here. Large ones of clients, which may hold a CPU for
-// long, leave one to others.
+// decode decodes a fully read request. Large client requests, which can be slow to decode, leave
+// one CPU free for others.
 func (c *conn) decode(header protocol.RequestHeader, body []byte) (kmsg.Request, int, error) {
 	if len(body) > reserveFirst && c.kind == Client {
 		defer protocol.EnterSlowLane()()
@@ -376,9 +376,9 @@ func (c *conn) decode(header protocol.RequestHeader, body []byte) (kmsg.Request,
 	return protocol.ParseRequestSize(header, body)
 }
 
-// reserveArriving is reserve for a large request of which about size bytes are still to
-// come. What it may weigh can be all that there is for requests, so it must be on its way
-// before it takes that, and then come without a pause.
+// reserveArriving is like reserve, for a large request of which about size bytes are still to come.
+// It may reserve the whole request budget, so it must have started arriving first, and must then
+// arrive without pausing.
 func (c *conn) reserveArriving(ctx context.Context, x *exchange, weight int64, size int) error {
 	if _, err := c.in.Peek(min(size, c.in.Size())); err != nil {
 		return err
@@ -398,7 +398,7 @@ func (c *conn) steady(ctx context.Context, size int) io.Reader {
 	return &steadyReader{ctx, c, time.Now().Add(allowance(stepTime, size))}
 }
 
-// steadyReader wants recordsStep bytes within each stepTime, and all by a time.
+// steadyReader requires recordsStep bytes within each stepTime, and everything by a deadline.
 type steadyReader struct {
 	ctx  context.Context // of the call that reads the request, which this does not outlive
 	conn *conn
@@ -417,8 +417,8 @@ func (r *steadyReader) Read(p []byte) (int, error) {
 	return io.ReadFull(r.conn.in, p[:min(len(p), recordsStep)])
 }
 
-// reserve takes what a request of size bytes may weigh, waits for it if it must, and
-// then gives the rest of the request its time.
+// reserve reserves the maximum weight of a request of size bytes, waiting if necessary, and then
+// sets the deadline for the rest of the request.
 func (c *conn) reserve(ctx context.Context, x *exchange, weight int64, size int) (err error) {
 	if x.weight, err = x.from.take(ctx, weight); err != nil {
 		return err
@@ -426,8 +426,8 @@ func (c *conn) reserve(ctx context.Context, x *exchange, weight int64, size int)
 	return c.allow(ctx, size)
 }
 
-// settle makes what a request holds what it really weighs, now that it is decoded: a
-// long poll holds it for minutes.
+// settle adjusts a decoded request's reservation to its actual weight, because a long poll holds it
+// for minutes.
 func (c *conn) settle(ctx context.Context, x *exchange, weight int64) error {
 	to := &c.server.memory[c.kind].requests
 	if x.from == &c.server.memory[c.kind].huge {
@@ -444,7 +444,7 @@ func (c *conn) settle(ctx context.Context, x *exchange, weight int64) error {
 	return c.move(ctx, x, to, weight)
 }
 
-// move has a request hold memory of another budget instead of what it holds.
+// move transfers a request's reservation to another budget.
 func (*conn) move(ctx context.Context, x *exchange, to *budget, weight int64) error {
 	taken, err := to.take(ctx, weight)
 	if err != nil {
@@ -457,12 +457,12 @@ func (*conn) move(ctx context.Context, x *exchange, to *budget, weight int64) er
 	return nil
 }
 
-// allow gives what is left of a request of size bytes its time to arrive.
+// allow sets the read deadline for the rest of a request of size bytes.
 func (c *conn) allow(ctx context.Context, size int) error {
 	return c.setReadDeadline(ctx, time.Now().Add(allowance(c.server.cfg.ReadTimeout, size)))
 }
 
-// release gives back what was taken for a request.
+// release frees a request's reservations.
 func (c *conn) release(x *exchange) {
 	m := c.server.memory[c.kind]
 	x.records.give()
@@ -516,12 +516,12 @@ func (c *conn) introduce(req *Request) {
 	}
 }
 
-// allowance is the time that a message of size bytes has.
+// allowance returns the time allowed for a message of size bytes.
 func allowance(base time.Duration, size int) time.Duration {
 	return base + time.Duration(size)*time.Second/slowestRate
 }
 
-// classify turns the ways in which a socket says that the peer is gone into one.
+// classify maps the various disconnect errors of a socket to one error.
 func classify(err error) error {
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
