@@ -15,6 +15,9 @@ trap 'rm -f "$report"' EXIT
 
 # A mutant may allocate in an endless loop. In KiB; macOS does not support the limit.
 if [ "$(uname)" = Linux ]; then ulimit -S -d $((3 << 20)); fi
+# A mutant may also spin. Gremlins' timeout grows with the machine's load and ends only
+# "go test", not the test binary, so the kernel limits each process's CPU time.
+ulimit -t "${CPU_SECONDS:-60}"
 # Gremlins derives its timeout from a first test run, which must not come from the test
 # cache. GODEBUG is part of the cache key, and unknown settings are ignored.
 export GODEBUG=${GODEBUG:+$GODEBUG,}mutationrun=$$
