@@ -16,7 +16,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use crate::group::Groups;
 use crate::process::host::Lease;
-use crate::{Backend, ErrorCode, or_default, pb};
+use crate::{Backend, or_default, pb};
 use lifecycle::Lifecycle;
 use stream::Stream;
 
@@ -184,6 +184,12 @@ impl pb::consensus_server::Consensus for Service {
     }
 
     async fn get_metrics(&self, _: Request<pb::GetMetricsRequest>) -> Answer<pb::GetMetricsResponse> {
-        Err(ErrorCode::Unsupported.because("this backend reports its figures through GetStatus").into())
+        let metrics = self.groups.all().into_iter().map(|group| pb::Metric {
+            name: "log_syncs_total".into(), // the name that `quorate compare` reads
+            counter: true,
+            value: group.storage.writer_status().syncs.total as f64,
+            labels: [("group".into(), group.id.to_string())].into(),
+        });
+        Ok(pb::GetMetricsResponse { metrics: metrics.collect() }.into())
     }
 }
