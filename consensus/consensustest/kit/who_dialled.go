@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -37,7 +39,8 @@ func whoDialled(conn net.Conn, pids map[uint64]int) uint64 {
 	return 0
 }
 
-// holdsSocket tells whether the process has the socket among its descriptors.
+// holdsSocket reports whether the process or one of its descendants has the socket
+// open. A plugin may be a launcher that runs the backend as its child.
 func holdsSocket(pid int, inode uint32) bool {
 	dir := fmt.Sprintf("/proc/%d/fd", pid)
 	entries, err := os.ReadDir(dir)
@@ -50,7 +53,20 @@ func holdsSocket(pid int, inode uint32) bool {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(childrenOf(pid), func(child int) bool { return holdsSocket(child, inode) })
+}
+
+func childrenOf(pid int) (children []int) {
+	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid)) // the pattern is valid
+	for _, list := range lists {
+		text, _ := os.ReadFile(list) // a thread that has ended has none
+		for field := range strings.FieldsSeq(string(text)) {
+			if child, err := strconv.Atoi(field); err == nil {
+				children = append(children, child)
+			}
+		}
+	}
+	return children
 }
 
 // inodeInTables finds the socket that is bound to dialler and connected to proxy in

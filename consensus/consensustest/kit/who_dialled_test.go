@@ -4,11 +4,17 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"os/exec"
 	"runtime"
 	"testing"
 )
 
 func TestWhoDialled(t *testing.T) {
+	bystander := exec.CommandContext(t.Context(), "sleep", "600")
+	if err := bystander.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = bystander.Wait() }) // the end of the test's context kills it
 	if runtime.GOOS != "linux" {
 		t.Skip("who dials is found by /proc")
 	}
@@ -28,10 +34,13 @@ func TestWhoDialled(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer served.Close()
-		if got := whoDialled(served, map[uint64]int{7: os.Getpid(), 8: os.Getppid()}); got != 7 {
+		if got := whoDialled(served, map[uint64]int{7: os.Getpid(), 8: bystander.Process.Pid}); got != 7 {
 			t.Errorf("%s: replica %d dialled, want 7", network, got)
 		}
-		if got := whoDialled(served, map[uint64]int{8: os.Getppid()}); got != 0 {
+		if got := whoDialled(served, map[uint64]int{9: os.Getppid()}); got != 9 {
+			t.Errorf("replica %d dialled, want 9, whose child holds the socket", got)
+		}
+		if got := whoDialled(served, map[uint64]int{8: bystander.Process.Pid}); got != 0 {
 			t.Errorf("%s: replica %d dialled, want nobody that is known", network, got)
 		}
 		here, there := addrPort(t, served.RemoteAddr()), addrPort(t, served.LocalAddr())
