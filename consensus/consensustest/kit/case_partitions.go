@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -15,6 +16,7 @@ var partitionCases = []Case{
 	{Number: 14, Name: "slow links that break", Level: 3, Nodes: 3, Rules: []string{"S5", "S6", "D3", "P3"}, Links: true, run: slowLinks},
 	{Number: 19, Name: "linearizability under crashes", Level: 3, Nodes: 3, Rules: []string{"R1", "P3", "D3"}, run: func(l *lab) { linearizable(l, crashes) }},
 	{Number: 19, Name: "linearizability under partitions", Level: 3, Nodes: 3, Rules: []string{"R1", "P3", "D3"}, Links: true, run: func(l *lab) { linearizable(l, partitions) }},
+	{Number: 21, Name: "a leader is replaced unawares", Level: 3, Nodes: 3, Rules: []string{"R1"}, Process: true, Links: true, Needs: consensus.CapLeaderTransfer, run: replacedUnawares},
 }
 
 // ways of losing the network; bytes that were frozen arrive late, over old
@@ -46,6 +48,44 @@ func cutOff(l *lab) {
 		l.load.commit(10, 4)
 		l.load.converge()
 	}
+}
+
+// replacedUnawares reads from a leader that has handed over but has not heard the result.
+// A transfer is faster than an election timeout, so this catches reads without a quorum
+// even in a leader that steps down on time. A partition alone never does, and a frozen
+// leader only if it wakes to the read before its timer.
+func replacedUnawares(l *lab) {
+	timing := consensus.Timing{Heartbeat: 50 * time.Millisecond, ElectionTimeout: time.Second}
+	l.cluster.timing = timing
+	l.cluster.startAll(consensus.OpenBootstrap)
+	for range l.scale(2, 6, 30) {
+		l.load.commit(10, 4)
+		l.load.converge()
+		l.pause(2 * timing.Heartbeat) // a transfer waits until the leader knows that its target has caught up
+		old, _ := l.cluster.leader()
+		rest, client := l.cluster.others(old), old.client()
+		for _, n := range rest {
+			l.cluster.links.set(n, old, traffic{frozen: true})
+		}
+		l.load.background.Go(func() {
+			ctx, cancel := context.WithTimeout(l.ctx, timing.ElectionTimeout)
+			defer cancel()
+			_ = client.TransferLeadership(ctx, consensus.Metadata, rest[0].id) // it cannot learn the result
+		})
+		var next *node
+		var at consensus.Leadership
+		l.cluster.eventually("T5", "the others replace a leader that cannot hear them", func() bool {
+			next, at = readyAmong(rest)
+			return next != nil
+		})
+		l.load.pipeline(next, at, 1, 1)
+		highest := l.checks.highestCommitted()
+		if index, _, err := old.readIndex(4 * timing.Heartbeat); err == nil && index < highest {
+			l.checks.breaks("R1", "a replaced leader gives read index %d after its successor has committed %d", index, highest)
+		}
+		l.cluster.links.heal()
+	}
+	l.load.converge()
 }
 
 // followerCutOff wants that a replica which cannot be elected does not drive the
