@@ -91,11 +91,10 @@ func (o outage) happen(ctx context.Context, c *lab.Cluster, l *load.Load) (time.
 // killController kills the backend's process on the active controller, and measures how long
 // no topic can be created and no record is acknowledged.
 func (r *run) killController(ctx context.Context, v visit, c *lab.Cluster, l *load.Load) error {
-	id, err := c.Controller(ctx, c.Node(1))
+	controller, err := controllerOf(ctx, c)
 	if err != nil {
 		return err
 	}
-	controller := c.Node(id)
 	client, err := lab.Client(controller.Others()[0].Client)
 	if err != nil {
 		return err
