@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"strings"
 	"time"
 
@@ -108,6 +109,14 @@ func killAll(c *lab.Cluster) fault {
 
 func stop(n *lab.Node) fault {
 	return fault{fmt.Sprintf("stop node %d", n.ID), []int{n.ID}, func(ctx context.Context) (func(context.Context) error, error) {
+		// A process that was started a moment ago has no signal handler yet.
+		err := lab.Await(ctx, fmt.Sprintf("the admin listener of node %d", n.ID), func(ctx context.Context) (bool, string) {
+			conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", n.Admin)
+			return err == nil && conn.Close() == nil, fmt.Sprint(err)
+		})
+		if err != nil {
+			return nil, err
+		}
 		return func(context.Context) error { return n.Start() }, n.Stop(ctx)
 	}}
 }

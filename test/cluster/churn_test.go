@@ -6,6 +6,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"sync"
 	"testing"
@@ -43,7 +44,7 @@ func churn(t *testing.T, c *lab.Cluster, group string, classic int) {
 	var members, churning sync.WaitGroup
 	defer members.Wait()
 	defer stop()
-	o := &owners{t: t, of: map[int32]*kgo.Client{}}
+	o := &owners{t: t, of: map[int32]*kgo.Client{}, stopped: map[*kgo.Client]bool{}}
 	end := time.Now().Add(*churnTime)
 	for i := range churnMembers {
 		opts := []kgo.Opt{
@@ -85,6 +86,7 @@ type owners struct {
 	t               *testing.T
 	mu              sync.Mutex
 	of              map[int32]*kgo.Client
+	stopped         map[*kgo.Client]bool
 	clients, claims int
 }
 
@@ -102,6 +104,16 @@ func (o *owners) member(ctx context.Context, opts []kgo.Opt) {
 	for ctx.Err() == nil {
 		client.PollFetches(ctx) // errors are expected while a broker is down
 	}
+	o.stop(client)
+}
+
+// stop releases the partitions of a client that has polled for the last time. If franz-go is closed
+// in the middle of a revocation, it leaves the group without a callback for those partitions.
+func (o *owners) stop(client *kgo.Client) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.stopped[client] = true
+	maps.DeleteFunc(o.of, func(_ int32, owner *kgo.Client) bool { return owner == client })
 }
 
 func (o *owners) claim(_ context.Context, client *kgo.Client, assigned map[string][]int32) {
@@ -111,7 +123,9 @@ func (o *owners) claim(_ context.Context, client *kgo.Client, assigned map[strin
 		if other := o.of[p]; other != nil && other != client {
 			o.t.Errorf("partition %d is assigned to %s while %s owns it", p, memberName(client), memberName(other))
 		}
-		o.of[p] = client
+		if !o.stopped[client] {
+			o.of[p] = client
+		}
 		o.claims++
 	}
 }
