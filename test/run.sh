@@ -51,7 +51,7 @@ in_faults='^Test(KillPlugin|KillAll|PauseLeader|PauseController|RollingRestart|L
 
 list() { sed 1d <<<"${stages%$'\n'}"; }
 
-kafkas_tools='^Test(Tools|MirrorMaker|MetadataQuorumTool|TransactionsTool)$'
+kafkas_tools='^Test(Tools|MirrorMaker|MetadataQuorumTool|TransactionsTool|ClientMetrics)$'
 in_eos='^Test(TransactionalClients|JavaTransactions|Streams|Connect|ExactlyOnce)$'
 
 step() { printf '\n=== %s\n' "$*"; }

@@ -145,7 +145,7 @@ func TestReadSecretFile(t *testing.T) {
 		t.Errorf("a missing file: got %v", err)
 	}
 	for content, want := range map[string]string{
-		"pw": "pw", " p w \n": " p w ", "\ufeffpw\r\n": "pw", "\xff\xfep\x00w\x00\r\x00\n\x00": "pw",
+		"pw": "pw", " p w \n": " p w ", "\ufeffpw\r\n": "pw", "\xff\xfep\x00w\x00\r\x00\n\x00": "pw", //nolint:gocritic // blanks belong to the password
 		"": "", "\n": "", "alice\npw\n": "", strings.Repeat("x", maxSecretBytes+1): "",
 	} {
 		must(t, os.WriteFile(path, []byte(content), 0o600))

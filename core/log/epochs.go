@@ -150,8 +150,8 @@ func (c *epochCache) endOf(asked int32, logEnd int64) (epoch int32, end int64, o
 // beginsWith reports whether b is the first batch of its leader epoch. Compaction keeps that header.
 // Otherwise a replica that copies the log would see the epoch start too late, and miss a divergence in
 // the previous one.
-func (e *epochCache) beginsWith(b record.Batch) bool {
-	all := e.all()
+func (c *epochCache) beginsWith(b record.Batch) bool {
+	all := c.all()
 	i := sort.Search(len(all), func(i int) bool { return all[i].Start >= b.BaseOffset() })
 	return i < len(all) && all[i].Start == b.BaseOffset()
 }

@@ -104,7 +104,7 @@ func handshake(l *lab) {
 }
 
 // byHand is the plugin's command, for cases that need a process.
-func byHand(l *lab, ctx context.Context, env ...string) (*exec.Cmd, error) {
+func byHand(ctx context.Context, l *lab, env ...string) (*exec.Cmd, error) {
 	c, ok := l.cluster.front.(commander)
 	if !ok {
 		return nil, errors.New("the front has no command")
@@ -116,7 +116,7 @@ func byHand(l *lab, ctx context.Context, env ...string) (*exec.Cmd, error) {
 func refusedByHand(l *lab) {
 	ctx, cancel := context.WithTimeout(l.ctx, l.opts.Patience)
 	defer cancel()
-	cmd, err := byHand(l, ctx)
+	cmd, err := byHand(ctx, l)
 	l.must(err)
 	stdout, err := cmd.Output()
 	if ctx.Err() != nil {
@@ -137,7 +137,7 @@ func shakesHands(l *lab) {
 	l.must(os.Mkdir(sockets, 0o700))
 	id, err := host.NewIdentity(elliptic.P521())
 	l.must(err)
-	cmd, err := byHand(l, ctx, append(host.Greeting(sockets), "PLUGIN_CLIENT_CERT="+string(id.PEM))...)
+	cmd, err := byHand(ctx, l, append(host.Greeting(sockets), "PLUGIN_CLIENT_CERT="+string(id.PEM))...)
 	l.must(err)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr // read once the plugin has ended

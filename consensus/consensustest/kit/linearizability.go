@@ -99,7 +99,7 @@ func linearizable(l *lab, faults func(*lab)) {
 			for i := 0; ctx.Err() == nil; i++ {
 				op := randomOperation(random, fmt.Sprintf("%d.%d", id, i))
 				call := time.Since(begin)
-				r, took := operate(l, ctx, op, fmt.Sprintf("%d.%d", id, i), random)
+				r, took := operate(ctx, l, op, fmt.Sprintf("%d.%d", id, i), random)
 				if !took {
 					wait(ctx, 10*time.Millisecond)
 					continue // it certainly did nothing
@@ -160,7 +160,7 @@ func randomOperation(random *rand.Rand, value string) operation {
 
 // operate does op, through whoever says that it leads. took is false if it
 // certainly has no effect.
-func operate(l *lab, ctx context.Context, op operation, id string, random *rand.Rand) (r reply, took bool) {
+func operate(ctx context.Context, l *lab, op operation, id string, random *rand.Rand) (r reply, took bool) {
 	ctx, cancel := context.WithTimeout(ctx, opDeadline)
 	defer cancel()
 	nodes := l.cluster.everybody()
