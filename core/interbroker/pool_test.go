@@ -387,7 +387,9 @@ func TestPinned(t *testing.T) {
 
 func TestConfig(t *testing.T) {
 	t.Parallel()
-	if got := (Config{}).withDefaults(); !reflect.DeepEqual(got, DefaultConfig()) {
+	got := Config{}.withDefaults()
+	got.Dial = nil // functions cannot be compared
+	if !reflect.DeepEqual(got, DefaultConfig()) {
 		t.Errorf("got %+v, want the defaults", got)
 	}
 	if err := (Config{DialTimeout: -1}).Validate(); err == nil {
