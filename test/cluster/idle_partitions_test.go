@@ -29,7 +29,9 @@ func TestPausedLeaderOfIdlePartitions(t *testing.T) {
 		defer client.Close()
 		leadsNew := func(topic string) {
 			must(t, c.CreateTopicOn(ctx, topic, 1, paused))
-			must(t, paused.AwaitTopic(ctx, topic, 1))
+			for _, n := range c.Nodes() { // the client may ask any of them
+				must(t, n.AwaitTopic(ctx, topic, 1))
+			}
 			must(t, client.ProduceSync(ctx, &kgo.Record{Topic: topic}).FirstErr())
 		}
 		must(t, c.CreateTopicOn(ctx, "idle", partitions, paused, other))

@@ -37,7 +37,9 @@ func TestNearestReplica(t *testing.T) {
 			must(t, err)
 			leader, follower := c.Node(controller).Others()[0], c.Node(controller).Others()[1]
 			must(t, c.CreateTopicOn(ctx, "orders", 1, leader, follower, c.Node(controller)))
-			must(t, leader.AwaitTopic(ctx, "orders", 3))
+			for _, n := range c.Nodes() {
+				must(t, n.AwaitTopic(ctx, "orders", 3))
+			}
 			var source lastSource
 			client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.WithHooks(&source), kgo.Rack(fmt.Sprint("rack-", follower.ID)),
 				kgo.DefaultProduceTopic("orders"), kgo.ConsumeTopics("orders"))
