@@ -53,13 +53,17 @@ func (n *Node) AwaitTopic(ctx context.Context, topic string, isr int) error {
 	}
 	defer client.Close()
 	return Await(ctx, fmt.Sprintf("topic %s on node %d with %d in-sync replicas", topic, n.ID, isr), func(ctx context.Context) (bool, string) {
-		t, err := n.describe(ctx, client, topic)
+		req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
+		resp, err := req.RequestWith(ctx, client.SeedBrokers()[0]) // the client itself would ask any node
+		if err == nil {
+			err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
+		}
 		if err != nil {
 			return false, err.Error()
 		}
-		for _, p := range t.Partitions {
-			if p.Err != nil || p.Leader < 0 || len(p.ISR) < isr {
-				return false, fmt.Sprintf("partition %d: leader %d, in sync %v, error %v", p.Partition, p.Leader, p.ISR, p.Err)
+		for _, p := range resp.Topics[0].Partitions {
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil || p.Leader < 0 || len(p.ISR) < isr {
+				return false, fmt.Sprintf("partition %d: leader %d, in sync %v, error %v", p.Partition, p.Leader, p.ISR, err)
 			}
 		}
 		return true, "all in sync"
