@@ -65,7 +65,7 @@ func TestDeleteRecords(t *testing.T) {
 func TestFollowedStartLocksNoPartition(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}}, "durability.sync", "os")
 	imgs.replay(t, metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Leader: new(int32(2))})
-	m.OnImage(nil, imgs.img)
+	m.OnImage(nil, imgs.Current())
 	pos, ok := p.follower.position(2)
 	if !ok {
 		t.Fatal("it does not follow")
@@ -78,7 +78,7 @@ func TestFollowedStartLocksNoPartition(t *testing.T) {
 		go func() {
 			defer close(elected)
 			imgs.replay(t, metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Leader: new(int32(1))})
-			m.OnImage(nil, imgs.img)
+			m.OnImage(nil, imgs.Current())
 		}()
 		select {
 		case <-elected:

@@ -86,7 +86,7 @@ func TestAppendThatWaitedWhileTheSyncModeChanged(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1}, ISR: []int32{1}})
 	before := p.leadership.Load()
 	imgs.replay(t, metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}, Name: "durability.sync", Value: new("os")})
-	m.OnImage(nil, imgs.img)
+	m.OnImage(nil, imgs.Current())
 	a, err := p.log.AppendAsLeader(before.epoch, batchOf("a"))
 	if err != nil {
 		t.Fatal(err)
@@ -102,7 +102,7 @@ func TestAppendThatWaitedWhileTheSyncModeChanged(t *testing.T) {
 func TestFullCommitLogLocksNoPartition(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}})
 	imgs.replay(t, metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Leader: new(int32(2))})
-	m.OnImage(nil, imgs.img)
+	m.OnImage(nil, imgs.Current())
 	release := m.cfg.FS.(*faultFS).hold()
 	defer release()
 	follow := func(value string) error {
@@ -147,7 +147,7 @@ func TestFullCommitLogLocksNoPartition(t *testing.T) {
 func TestFollowerTakesNoLaterEpoch(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}})
 	imgs.replay(t, metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Leader: new(int32(2))})
-	m.OnImage(nil, imgs.img)
+	m.OnImage(nil, imgs.Current())
 	for _, tt := range []struct {
 		epochs []int32
 		end    int64
@@ -173,7 +173,7 @@ func TestFollowerTakesNoLaterEpoch(t *testing.T) {
 func TestFlushMessagesOfAFollower(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}}, "durability.sync", "os", "flush.messages", "3")
 	imgs.replay(t, metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Leader: new(int32(2))})
-	m.OnImage(nil, imgs.img)
+	m.OnImage(nil, imgs.Current())
 	m.syncs.pop() // that of the new leader
 	p.flusher.queued.Store(false)
 	follow := func(answer func(*kmsg.FetchResponseTopicPartition)) {

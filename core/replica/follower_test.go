@@ -233,7 +233,7 @@ func TestReportOfAnEpochThatIsOver(t *testing.T) {
 	p.flusher.syncLog(t.Context())
 	for _, leader := range []int32{2, 1} {
 		imgs.replay(t, metadata.PartitionChangeRecord{TopicID: p.key.topic, Leader: &leader})
-		m.OnImage(nil, imgs.img)
+		m.OnImage(nil, imgs.Current())
 	}
 	r := fetchOf(2, 2, 1, 1)
 	r.CurrentLeaderEpoch = 0
@@ -304,7 +304,7 @@ func TestMarkIsNotHeldByWhoComesBack(t *testing.T) {
 				imgs.replay(t, metadata.RegisterBrokerRecord{ID: 2, Epoch: tt.epoch, Incarnation: metadata.UUID{9}})
 			}
 			imgs.replay(t, metadata.PartitionChangeRecord{TopicID: p.key.topic, ISR: []int32{1}})
-			m.OnImage(nil, imgs.img)
+			m.OnImage(nil, imgs.Current())
 			step(0, 4)
 			step(1, 5)
 			step(3, 5)
@@ -352,9 +352,9 @@ func TestReplicaThatWasMadeAgain(t *testing.T) {
 			before := p.leadership.Load().partitionEpoch
 			wanted(before, 3)
 			for _, records := range tt.images {
-				old := imgs.img
+				old := imgs.Current()
 				imgs.replay(t, records...)
-				m.OnImage(old, imgs.img)
+				m.OnImage(old, imgs.Current())
 			}
 			now := p.leadership.Load().partitionEpoch
 			alone := []int32{1}

@@ -42,7 +42,7 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}}, tt.configs...)
 			imgs.replay(t, metadata.PartitionChangeRecord{TopicID: p.key.topic, Leader: new(int32(2))})
-			m.OnImage(nil, imgs.img)
+			m.OnImage(nil, imgs.Current())
 			follow := func(resp kmsg.FetchResponseTopicPartition) error {
 				pos, ok := p.follower.position(2)
 				if !ok {
@@ -81,7 +81,7 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 					t.Errorf("in the ISR: %v, %+v", err, p.State())
 				}
 				imgs.replay(t, metadata.PartitionChangeRecord{TopicID: p.key.topic, ISR: []int32{2}})
-				m.OnImage(nil, imgs.img)
+				m.OnImage(nil, imgs.Current())
 			}
 			err := follow(lost)
 			if errors.Is(err, errDiverged) != tt.refused || err != nil && !strings.Contains(err.Error(), p.dir) {

@@ -3,6 +3,7 @@ package replica
 import (
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -12,17 +13,19 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-type images struct{ img *metadata.Image }
+type images struct {
+	img atomic.Pointer[metadata.Image]
+}
 
-func (i *images) Current() *metadata.Image { return i.img }
+func (i *images) Current() *metadata.Image { return i.img.Load() }
 
 func (i *images) replay(t *testing.T, records ...metadata.Record) {
 	t.Helper()
-	d := metadata.NewDelta(i.img)
+	d := metadata.NewDelta(i.Current())
 	if err := d.ReplayAll(records); err != nil {
 		t.Fatal(err)
 	}
-	i.img = d.Image(i.img.Index+1, 1, consensus.Gate{})
+	i.img.Store(d.Image(i.Current().Index+1, 1, consensus.Gate{}))
 }
 
 // leaderOnly is broker 1 with one partition that it leads, and nothing that runs:
@@ -30,7 +33,8 @@ func (i *images) replay(t *testing.T, records ...metadata.Record) {
 // the broker's id as their epoch.
 func leaderOnly(t *testing.T, part metadata.PartitionRecord, configs ...string) (*Manager, *Partition, *images) {
 	t.Helper()
-	imgs := &images{metadata.Empty()}
+	imgs := &images{}
+	imgs.img.Store(metadata.Empty())
 	for id := int64(1); id <= 3; id++ {
 		imgs.replay(t, metadata.RegisterBrokerRecord{ID: int32(id), Epoch: id, Incarnation: metadata.UUID{byte(id)}})
 	}
@@ -43,7 +47,7 @@ func leaderOnly(t *testing.T, part metadata.PartitionRecord, configs ...string) 
 	cfg := DefaultConfig()
 	cfg.BrokerID, cfg.DataDir, cfg.FS = 1, t.TempDir(), &faultFS{}
 	m := NewManager(cfg, imgs, nil, nil, nil, slog.New(slog.DiscardHandler), nil)
-	m.OnImage(nil, imgs.img)
+	m.OnImage(nil, imgs.Current())
 	p, err := m.Partition(part.TopicID, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -229,7 +233,7 @@ func TestISRAnswers(t *testing.T) {
 				t.Errorf("asks again: %v, want %v", ok, tt.stays)
 			}
 			imgs.replay(t, metadata.PartitionChangeRecord{TopicID: p.key.topic, ISR: []int32{1, 2}})
-			m.OnImage(nil, imgs.img)
+			m.OnImage(nil, imgs.Current())
 			if p.leader.followers.Proposed() != nil {
 				t.Error("the image did not end the change")
 			}

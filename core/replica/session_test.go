@@ -201,7 +201,7 @@ func TestSessionThatIsGoneBeginsAnew(t *testing.T) {
 func TestSession(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}})
 	imgs.replay(t, metadata.PartitionChangeRecord{TopicID: p.key.topic, Leader: new(int32(2))})
-	m.OnImage(nil, imgs.img)
+	m.OnImage(nil, imgs.Current())
 	at := func(offset, safe, known int64) map[*followerRole]position {
 		return map[*followerRole]position{&p.follower: {leader: 2, epoch: 1, offset: offset, safe: safe, known: known}}
 	}

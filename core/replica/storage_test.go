@@ -77,10 +77,10 @@ func TestFailedReconfigurationIsFinal(t *testing.T) {
 	if err := os.RemoveAll(p.dir); err != nil {
 		t.Fatal(err)
 	}
-	old := imgs.img
+	old := imgs.Current()
 	r := metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}
 	imgs.replay(t, metadata.ConfigRecord{Resource: r, Name: "durability.sync", Value: new("always")})
-	m.OnImage(old, imgs.img)
+	m.OnImage(old, imgs.Current())
 	if err := p.failure.Load(); err == nil || !errors.Is(*err, log.ErrFailed) {
 		t.Error("the partition goes on")
 	}
@@ -114,7 +114,7 @@ func TestRetentionOfACopy(t *testing.T) {
 		want int64
 	}{{[]int32{2}, 0}, {[]int32{1, 2}, 3}} {
 		imgs.replay(t, metadata.PartitionChangeRecord{TopicID: p.key.topic, Leader: new(int32(2)), ISR: tt.isr})
-		m.OnImage(nil, imgs.img)
+		m.OnImage(nil, imgs.Current())
 		p.retain(t.Context())
 		if got := p.State().Start; got != tt.want {
 			t.Errorf("with ISR %v the log starts at %d, want %d", tt.isr, got, tt.want)
