@@ -175,6 +175,9 @@ func (c *conn) handshake(ctx context.Context) error {
 	defer cancel()
 	secure := tls.Server(c.socket, cfg)
 	if err := secure.HandshakeContext(ctx); err != nil {
+		if _, plaintext := errors.AsType[tls.RecordHeaderError](err); !plaintext {
+			linger(c.socket)
+		}
 		return err
 	}
 	c.socket = secure
@@ -192,6 +195,15 @@ func (c *conn) handshake(ctx context.Context) error {
 	}
 	c.authenticated(id.Principal())
 	return nil
+}
+
+// linger gives a rejected client time to read the TLS alert. Closing a socket with unread input resets
+// it, and the client would report a broken connection instead of its bad certificate.
+func linger(socket net.Conn) {
+	const maxBytes, maxTime = 64 << 10, 500 * time.Millisecond
+	if socket.SetReadDeadline(time.Now().Add(maxTime)) == nil {
+		_, _ = io.CopyN(io.Discard, socket, maxBytes) // the connection is closed however this ends
+	}
 }
 
 // gone reports whether err is an ordinary disconnect.
