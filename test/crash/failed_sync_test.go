@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -76,8 +77,19 @@ func failSyncUnderLoad(t *testing.T, backend string) {
 	must(w.AwaitProgress(ctx, 200))
 
 	disk.failSync("/wal/")
+	// The failure may hit an empty spare file, which the node discards. It then prepares no other
+	// for a minute, so the next failure hits records.
+	must(lab.Await(ctx, "a sync to fail", func(context.Context) (bool, string) {
+		log, err := hurt.Log()
+		spare := strings.Contains(log, "cannot prepare a file of the commit log")
+		if spare {
+			disk.failSync("/wal/")
+		}
+		return spare || !hurt.Running(), fmt.Sprint(err)
+	}))
 	code, err := hurt.AwaitEnd(ctx)
 	must(err)
+	disk.failSync("")
 	if code != consensus.ExitStorage {
 		t.Errorf("the node ended with exit code %d, want %d", code, consensus.ExitStorage)
 	}
