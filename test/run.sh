@@ -204,6 +204,9 @@ names() {
   done <<<"$stages"
 }
 
+# outcomes ACTION: the number of tests in all stages that ended with it.
+outcomes() { find "$work" -name '*.json' -exec sed -n "/\"Action\":\"$1\".*\"Test\":/p" {} + | wc -l; }
+
 report() {
   local status=$?
   [ -n "$finished" ] || [ $status != 0 ] || status=1 # it was interrupted
@@ -218,6 +221,7 @@ report() {
     printf '\n*** not tested:\n'
     printf '%s\n' "${missing[@]}" | sed 's/^/***   /'
   fi
+  printf '\n%d passed, %d failed, %d skipped\n' "$(outcomes pass)" "$(outcomes fail)" "$(outcomes skip)"
   rm -rf "$work"
   [ $status = 0 ] && printf '\nall of these passed\n' || printf '\nFAILED in the stage %s\n' "$stage"
   exit $status
