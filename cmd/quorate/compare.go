@@ -92,6 +92,9 @@ The quick run takes at most six minutes for two backends. Ctrl-C keeps the finis
 			return errors.Join(err, cmd.Context().Err(), errors.New(strings.Join(reasons, "\n")))
 		}
 		err = errors.Join(err, printComparison(cmd.OutOrStdout(), result, form))
+		if len(result.Faults) > 0 {
+			err = errors.Join(err, errors.New("a backend lost, doubled or reordered data; see the verdict"))
+		}
 		if page == "" {
 			return err
 		}

@@ -87,7 +87,7 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 	if v.settings != "" {
 		v.options.Backend = []byte(v.settings)
 	}
-	folder, err := scratch.New("quorate-verify-")
+	folder, err := scratch.Enter("quorate-verify-")
 	if err != nil {
 		return err
 	}

@@ -62,8 +62,8 @@ func TestPlantedFaults(t *testing.T) {
 		t.Errorf("an unknown backend: %v\n%s", err, out)
 	}
 	all, err := exec.Command(binary, "compare", "etcd-raft", plant(t, "slow"), plant(t, "lossy"), "--rounds", "7", "--only", "commits", "-o", "json").Output()
-	if err != nil {
-		t.Fatal(err)
+	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 1 {
+		t.Fatalf("a loss ends with %v, want exit code 1", err)
 	}
 	if err := os.WriteFile(result, all, 0o600); err != nil {
 		t.Fatal(err)
@@ -98,7 +98,7 @@ func TestBackendAgainstItself(t *testing.T) {
 }
 
 // One round of the full run has every measure, also for a backend inside its brokers. Ctrl-C in the
-// second round keeps the first, and leaves no data.
+// second round keeps the first, and leaves no file.
 func TestFullRunInterrupted(t *testing.T) {
 	dir := t.TempDir()
 	var stdout, stderr bytes.Buffer
@@ -130,8 +130,7 @@ func TestFullRunInterrupted(t *testing.T) {
 			}
 		}
 	}
-	// Below a path this long, plugins get socket directories of their own, and those stay.
-	if left, err := filepath.Glob(filepath.Join(dir, "quorate-compare-*")); err != nil || len(left) > 0 {
+	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
 }

@@ -46,12 +46,16 @@ func (c Config) quick() time.Duration { return quickShare * time.Duration(len(c.
 const (
 	// quickShare is the quick run's time for each backend, and for the first one's second half.
 	quickShare = 112 * time.Second
+	// overtime is how far the quick run's last round may exceed its estimate.
+	overtime   = 14 * time.Second
 	fullRounds = 20
 	// patience is for everything that a healthy cluster does in a second or two.
 	patience = time.Minute
 	// tries is how often a contender may fail before the run ends.
 	tries = 3
 )
+
+var errOvertime = errors.New("the quick run is out of time")
 
 // run is a comparison under way. One goroutine works on it.
 type run struct {
@@ -82,7 +86,7 @@ func Run(ctx context.Context, cfg Config) (_ *Result, err error) {
 	if err != nil {
 		return nil, err
 	}
-	folder, err := scratch.New("quorate-compare-")
+	folder, err := scratch.Enter("quorate-compare-")
 	if err != nil {
 		return nil, err
 	}
@@ -143,11 +147,13 @@ func (r *run) rounds(ctx context.Context) error {
 			turns = append(turns, visit{contender: c, round: round})
 		}
 		random.Shuffle(len(turns), func(a, b int) { turns[a], turns[b] = turns[b], turns[a] })
-		for n, v := range turns {
-			if err := r.turn(ctx, v); err != nil {
-				return err
-			}
-			r.tell(limit, float64(round)+float64(n+1)/float64(len(turns)))
+		var deadline time.Time
+		if limit == 0 && round > 0 { // without a first round there is nothing to report
+			deadline = r.result.Began.Add(r.cfg.quick() + overtime)
+		}
+		finished, err := r.round(ctx, turns, limit, deadline)
+		if !finished {
+			return err
 		}
 		r.result.Rounds++
 		now, err := readProcessors()
@@ -157,6 +163,28 @@ func (r *run) rounds(ctx context.Context) error {
 		_, r.result.Machine.Steal = now.since(began)
 	}
 	return nil
+}
+
+// round takes the turns in order. If it is still running at the deadline, which may be zero, it
+// stops and discards its samples, so that every contender has the same number.
+func (r *run) round(ctx context.Context, turns []visit, limit int, deadline time.Time) (finished bool, err error) {
+	if !deadline.IsZero() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadlineCause(ctx, deadline, errOvertime)
+		defer cancel()
+	}
+	before := len(r.result.Samples)
+	for n, v := range turns {
+		if err := r.turn(ctx, v); err != nil {
+			if errors.Is(context.Cause(ctx), errOvertime) {
+				r.result.Samples = r.result.Samples[:before]
+				return false, nil
+			}
+			return false, err
+		}
+		r.tell(limit, float64(v.round)+float64(n+1)/float64(len(turns)))
+	}
+	return true, nil
 }
 
 // turn measures one contender, and keeps its values if all of it went well.

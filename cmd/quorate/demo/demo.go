@@ -37,7 +37,7 @@ var errQuit = errors.New("quit")
 
 // Run shows a cluster until quit, the end of the input or the end of ctx.
 func Run(ctx context.Context, cfg Config) (err error) {
-	folder, err := scratch.New("quorate-demo-")
+	folder, err := scratch.Enter("quorate-demo-")
 	if err != nil {
 		return err
 	}

@@ -35,17 +35,23 @@ type Folder struct {
 	Dir     string
 	alive   *os.File // the pipe end that stays open while this process lives
 	sweeper *exec.Cmd
+
+	outerTemp string // TMPDIR before Enter
 }
 
 // New makes a folder in the system's temporary folder, and starts its sweeper.
 func New(prefix string) (*Folder, error) {
-	dir, err := os.MkdirTemp("", prefix)
+	parent, err := filepath.Abs(os.TempDir()) // the sweeper has another working directory
+	if err != nil {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp(parent, prefix)
 	if err != nil {
 		return nil, err
 	}
 	f := &Folder{Dir: dir}
 	if err := f.startSweeper(); err != nil {
-		return nil, errors.Join(fmt.Errorf("start what cleans up: %w", err), os.RemoveAll(dir))
+		return nil, errors.Join(fmt.Errorf("start the sweeper: %w", err), os.RemoveAll(dir))
 	}
 	return f, nil
 }
@@ -78,7 +84,10 @@ func (f *Folder) Mark() (name, value string) { return key, f.Dir }
 func (f *Folder) Env() string { return key + "=" + f.Dir }
 
 // Remove removes the folder and what belongs to it, and waits for that.
-func (f *Folder) Remove() error {
+func (f *Folder) Remove() (err error) {
+	if f.outerTemp != "" {
+		defer func() { err = errors.Join(err, os.Setenv("TMPDIR", f.outerTemp)) }()
+	}
 	if err := f.alive.Close(); err != nil {
 		return err
 	}
@@ -91,7 +100,7 @@ func (f *Folder) Remove() error {
 // Sweep waits until alive ends, and cleans up after the process that had its other end.
 func Sweep(dir string, alive io.Reader) error {
 	if !filepath.IsAbs(dir) {
-		return fmt.Errorf("%s is no absolute path", dir)
+		return fmt.Errorf("%s is not an absolute path", dir)
 	}
 	if _, err := io.Copy(io.Discard, alive); err != nil {
 		return err
@@ -115,7 +124,7 @@ func clear(dir string) error {
 		}
 		<-time.After(5 * time.Millisecond)
 	}
-	return errors.Join(unmountBelow(dir), os.RemoveAll(dir))
+	return errors.Join(removeLink(dir), unmountBelow(dir), os.RemoveAll(dir))
 }
 
 // processesOf lists the processes that were started with the folder's Env. Where there is no /proc

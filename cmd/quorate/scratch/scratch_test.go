@@ -3,6 +3,7 @@ package scratch
 import (
 	"bufio"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -58,7 +59,7 @@ func sleeper(f *Folder) *exec.Cmd {
 	return cmd
 }
 
-// started runs the holder and tells its folder and its process.
+// started runs the holder and returns its folder and its process.
 func started(t *testing.T) (holder *exec.Cmd, dir string, pid int) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])
@@ -85,7 +86,7 @@ func eventually(t *testing.T, what string, done func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("in vain: %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
@@ -177,5 +178,32 @@ func TestUnmounts(t *testing.T) {
 	table, err := os.ReadFile("/proc/self/mountinfo")
 	if err != nil || strings.Contains(string(table), f.Dir) {
 		t.Errorf("it is still mounted: %v", err)
+	}
+}
+
+func TestTemporaryFilesGoWithTheFolder(t *testing.T) {
+	outer := filepath.Join(t.TempDir(), strings.Repeat("long", 30))
+	if err := os.Mkdir(outer, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("TMPDIR", outer)
+	f, err := Enter("quorate-test-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	inner := os.TempDir()
+	socket, err := net.Listen("unix", filepath.Join(inner, "socket"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer socket.Close()
+	if err := f.Remove(); err != nil {
+		t.Fatal(err)
+	}
+	if left, err := os.ReadDir(outer); err != nil || len(left) > 0 {
+		t.Errorf("left behind: %v, %v", left, err)
+	}
+	if _, err := os.Lstat(inner); !os.IsNotExist(err) || os.TempDir() != outer {
+		t.Errorf("%s is still there (%v), or TMPDIR is still %s", inner, err, os.TempDir())
 	}
 }

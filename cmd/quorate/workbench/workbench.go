@@ -43,7 +43,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	if err := (module{cfg.Dir}).check(ctx); err != nil {
 		return err
 	}
-	folder, err := scratch.New("quorate-plugin-run-")
+	folder, err := scratch.Enter("quorate-plugin-run-")
 	if err != nil {
 		return err
 	}
