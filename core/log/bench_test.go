@@ -25,7 +25,7 @@ func openBench(b *testing.B) *Log {
 	return l
 }
 
-// kilobyte is a batch of one record of 1 KB, of producer id if that is not negative.
+// kilobyte returns a batch with one 1 KB record, from producer id unless id is negative.
 func kilobyte(id int64) record.Batch {
 	r := record.NewBuilder()
 	if id >= 0 {
@@ -46,7 +46,7 @@ func BenchmarkAppend(b *testing.B) {
 			b.SetBytes(int64(len(batch)))
 			b.ReportAllocs()
 			for i := uint64(0); b.Loop(); i++ {
-				if idempotent { // an epoch of its own for each batch: all begin at sequence 0
+				if idempotent { // a new epoch for each batch, so that all start at sequence 0
 					binary.BigEndian.PutUint64(batch[43:], i>>15)
 					binary.BigEndian.PutUint16(batch[51:], uint16(i&0x7fff))
 				}

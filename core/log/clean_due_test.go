@@ -7,16 +7,16 @@ import (
 	"time"
 )
 
-// TestCleanIsDue has a log of segments of one record each, every one as large as the
-// others and as old as the case says, the last one active. Clean then does what Dirt said.
+// TestCleanIsDue builds a log of equally sized one-record segments with the given ages; the last is active. Clean must
+// then do what Dirt predicted.
 func TestCleanIsDue(t *testing.T) {
 	const lots = 1000 * time.Hour
 	ages := func(hours ...int) []int { return hours }
 	tests := []struct {
 		name   string
-		clean  int   // segments that a compaction has seen
-		ages   []int // of the others, in hours
-		open   bool  // the last but one has a transaction that is open
+		clean  int   // segments that are already compacted
+		ages   []int // ages of the other segments, in hours
+		open   bool  // the second-to-last segment has an open transaction
 		policy CleanPolicy
 		dirty  int // segments that may be compacted now
 		due    bool
@@ -88,14 +88,14 @@ func TestCleanIsDue(t *testing.T) {
 	}
 }
 
-// A log with cleanup.policy=compact,delete: the newest record of a key survives
-// compaction, and goes with its segment when that is too old. Offsets stay.
+// With cleanup.policy=compact,delete, the newest record of a key survives compaction and is deleted when its segment
+// expires. Offsets do not change.
 func TestCompactedAndRetained(t *testing.T) {
 	now := time.UnixMilli(1e12)
 	clock := WithClock(func() time.Time { return now })
 	dir := t.TempDir()
 	cfg := smallConfig()
-	cfg.SegmentBytes = 250 // three records, and compaction joins no more
+	cfg.SegmentBytes = 250 // three records; compaction merges no more than that
 	l := open(t, dir, cfg, clock)
 	write := func(name string, keys ...string) {
 		for _, k := range keys {

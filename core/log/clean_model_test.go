@@ -14,8 +14,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// choices is where a model takes its decisions from: a seed, or rapid, which can
-// shrink them.
+// choices supplies a model's decisions, either from a seed or from rapid, which can shrink them.
 type choices interface{ IntN(n int) int }
 
 // cleanModel is a compacted log and what was written to it.
@@ -29,14 +28,14 @@ type cleanModel struct {
 	log  *Log
 	c    *wal.Committer // nil: the log syncs itself
 
-	written   []record.Record // in order; offsets that were lost or truncated are not in it
+	written   []record.Record // in order, without lost or truncated offsets
 	acked     int64
-	committed int64 // the high watermark that Clean was told of
+	committed int64 // the high watermark passed to Clean
 	epoch     int32
-	sequence  map[int64]int32     // next one of each producer
+	sequence  map[int64]int32     // each producer's next sequence
 	wrote     map[int64]int64     // the last offset of each producer
-	met       map[int64]time.Time // tombstones: when a compaction may first have met them
-	unsure    bool                // a Reset or Delete was cut off
+	met       map[int64]time.Time // the earliest time a compaction may have seen each tombstone
+	unsure    bool                // a Reset or Delete was interrupted
 	made      int
 }
 
@@ -51,8 +50,7 @@ func newCleanModel(fail func(string, ...any), pick choices) *cleanModel {
 	}
 }
 
-// open opens the log and brings the model in line with what a crash may have taken.
-// false: the power is cut.
+// open opens the log and adjusts the model for records that a crash may have lost. It returns false after a power cut.
 func (m *cleanModel) open(opts ...Option) bool {
 	m.log = nil
 	l, err := Open(m.dir, m.cfg, slog.New(slog.DiscardHandler), append(opts, WithFS(m.fs), WithTopicID([16]byte{1}), WithFiles(filecache.New(5)),
@@ -74,7 +72,7 @@ func (m *cleanModel) open(opts ...Option) bool {
 	return true
 }
 
-// lose drops from the model what the log does not have.
+// lose removes records from the model that are no longer in the log.
 func (m *cleanModel) lose(end int64) {
 	m.written = slices.DeleteFunc(m.written, func(r record.Record) bool { return r.Offset >= end })
 	m.acked, m.committed = min(m.acked, end), min(m.committed, end)
@@ -85,8 +83,8 @@ func (m *cleanModel) lose(end int64) {
 	}
 }
 
-// resync takes what is there for what was written: a prefix of a compacted log lacks
-// what was compacted for the sake of records that are gone.
+// resync resets the model to the log's contents. A prefix of a compacted log lacks records that were superseded by
+// later ones, which are now gone too.
 func (m *cleanModel) resync() {
 	m.unsure = false
 	have := m.records(m.log)
@@ -97,7 +95,7 @@ func (m *cleanModel) resync() {
 	m.acked, m.committed = m.log.End(), m.log.End()
 }
 
-// records reads the log from its start, and looks at its order, batches and epochs.
+// records reads the whole log and checks its order, batches and epochs.
 func (m *cleanModel) records(l *Log) (all []record.Record) {
 	next := l.Start()
 	for at := l.Start(); at < l.End(); {
@@ -127,7 +125,7 @@ func (m *cleanModel) records(l *Log) (all []record.Record) {
 	return all
 }
 
-// checkWritten wants every record as it was written.
+// checkWritten checks that every record matches what was written.
 func (m *cleanModel) checkWritten(have []record.Record) {
 	last := int64(-1)
 	i := 0
@@ -146,7 +144,7 @@ func (m *cleanModel) checkWritten(have []record.Record) {
 	}
 }
 
-// check holds l, the log or a copy of it, against the model.
+// check compares l, which is the log or a copy of it, with the model.
 func (m *cleanModel) check(l *Log) {
 	have := m.records(l)
 	m.checkWritten(have)
@@ -197,7 +195,7 @@ func (m *cleanModel) checkReads(l *Log, have []record.Record) {
 	}
 }
 
-// checkNextRecord wants a consumer at from to get the first record from there on at once.
+// checkNextRecord checks that a single read at from returns the first record at or after that offset.
 func (m *cleanModel) checkNextRecord(l *Log, have []record.Record, from int64) {
 	next, err := l.NextRecord(from, l.End())
 	want := slices.IndexFunc(have, func(r record.Record) bool { return r.Offset >= from })
@@ -222,11 +220,11 @@ func (m *cleanModel) checkNextRecord(l *Log, have []record.Record, from int64) {
 	m.fail("a consumer at %d is served from %d and gets no record", from, next)
 }
 
-// checkProducers wants the next sequence of every producer.
+// checkProducers checks every producer's next sequence.
 func (m *cleanModel) checkProducers(l *Log) {
 	for id, want := range m.sequence {
 		if m.wrote[id] < l.Start() {
-			continue // a copy that begins later does not know it
+			continue // a copy that starts later has never seen this producer
 		}
 		if p := findProducer(l.Producers(), id); p == nil || record.AddSequence(p.LastSequence, 1) != want {
 			m.fail("producer %d: %+v, want sequence %d next", id, p, want)
@@ -253,7 +251,7 @@ func (m *cleanModel) append() error {
 		b.Add(r.Timestamp, r.Key, r.Value)
 		records = append(records, r)
 	}
-	m.written = append(m.written, records...) // also if it fails: it may be there
+	m.written = append(m.written, records...) // even a failed append may have been written
 	_, err := m.log.AppendAsLeader(m.epoch, b.Bytes())
 	if err == nil && id >= 0 {
 		m.sequence[id] += int32(len(records))
@@ -274,7 +272,7 @@ func (m *cleanModel) sync() error {
 	return nil
 }
 
-// clean compacts what is durable, as far as there is room for some keys.
+// clean compacts the durable records, with room for only a few keys.
 func (m *cleanModel) clean(l *Log) error { return m.cleanWith(l, (2+m.pick.IntN(9))*24) }
 
 func (m *cleanModel) cleanWith(l *Log, mapBytes int) error {
@@ -290,7 +288,7 @@ func (m *cleanModel) cleanWith(l *Log, mapBytes int) error {
 	return err
 }
 
-// truncate drops what no high watermark has reached.
+// truncate drops records above the high watermark.
 func (m *cleanModel) truncate() error {
 	to := m.committed + int64(m.pick.IntN(int(m.log.End()-m.committed)+1))
 	to = max(to, m.log.Start())

@@ -16,14 +16,14 @@ import (
 
 func contextOf(*cleanModel) context.Context { return context.Background() }
 
-// drawn makes rapid choices.
+// drawn implements choices with rapid.
 type drawn struct{ t *rapid.T }
 
 func (d drawn) IntN(n int) int { return rapid.IntRange(0, n-1).Draw(d.t, "n") }
 
-// Whatever is written, compacted, truncated, deleted and opened again, on a leader and
-// on a follower that copies from it: the newest record of every key survives with its
-// offset, order stays, a deleted key does not come back, and producers go on.
+// Under any sequence of writes, compactions, truncations, deletions and reopens, on both a leader and its follower: the
+// newest record of every key keeps its offset, order is preserved, deleted keys stay deleted, and producers can
+// continue.
 func TestCleanModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		m := newCleanModel(rt.Fatalf, drawn{rt})
@@ -59,7 +59,7 @@ func TestCleanModel(t *testing.T) {
 			},
 			"restart follower": func(*rapid.T) { must(f.log.Close()); f.open() },
 			"wait": func(*rapid.T) {
-				f.copy() // one that is away for longer than tombstones are kept misses them
+				f.copy() // a follower that is away for longer than the tombstone retention misses tombstones
 				m.now = m.now.Add(time.Duration(10+m.pick.IntN(80)) * time.Minute)
 			},
 			"": func(*rapid.T) { m.check(m.log) },
@@ -113,7 +113,7 @@ func (f *follower) copy() {
 			f.m.fail("start of follower: %v", err)
 		}
 	}
-	for epoch := range leader.LatestEpoch() + 1 { // exact, or late records would be taken for everybody's
+	for epoch := range leader.LatestEpoch() + 1 { // must be exact, or late records would count as replicated
 		e1, end1, ok1 := leader.EndOffsetForEpoch(epoch)
 		e2, end2, ok2 := f.log.EndOffsetForEpoch(epoch)
 		if ok1 && ok2 && e1 == e2 && end1 != end2 && end1 > f.log.Start() && end2 > f.log.Start() {
@@ -127,8 +127,8 @@ var cleanSeeds = flag.Uint64("clean.seeds", 150, "how many seeds TestCleanCrash 
 
 var cleanSeed = flag.Uint64("clean.seed", 0, "the first seed of TestCleanCrash")
 
-// TestCleanCrash does the same to a log, cuts the power at a random call to the file
-// system, and opens the log again: whatever state a compaction was interrupted in.
+// TestCleanCrash runs the same operations, cuts the power at a random file system call and reopens the log. Recovery
+// must work wherever a compaction was interrupted.
 func TestCleanCrash(t *testing.T) {
 	for _, committed := range []bool{false, true} {
 		for seed := *cleanSeed; seed < *cleanSeed+*cleanSeeds; seed++ {
@@ -142,7 +142,7 @@ func newCleanWorld(t *testing.T, seed uint64, committed bool) *cleanWorld {
 	return &cleanWorld{cleanModel: newCleanModel(failing(t, seed), rnd), rnd: rnd, committed: committed}
 }
 
-// cleanWorld is a log, maybe with a commit log, on a disk whose power is cut.
+// cleanWorld is a log, with or without a commit log, on a disk that can lose power.
 type cleanWorld struct {
 	*cleanModel
 	rnd       *rand.Rand
@@ -161,7 +161,7 @@ func (w *cleanWorld) run() {
 		}
 		w.crash()
 		if rnd.IntN(2) == 0 {
-			w.fs.Budget = rnd.IntN(60) // again, while it recovers
+			w.fs.Budget = rnd.IntN(60) // crash again during recovery
 			if w.open() {
 				w.fs.Budget = -1
 			}
@@ -211,7 +211,7 @@ func (w *cleanWorld) open() bool {
 	return w.pick.IntN(2) == 0 || w.lives(c.SavePoints())
 }
 
-// lives reports whether the power is there.
+// lives reports whether the disk still has power.
 func (w *cleanWorld) lives(err error) bool {
 	if err != nil && !endsProcess(err) {
 		w.fail("%v", err)
@@ -254,7 +254,7 @@ func (w *cleanWorld) step() bool {
 	}
 }
 
-// checkpoint frees what is full of the commit log.
+// checkpoint frees the commit log's full files.
 func (w *cleanWorld) checkpoint() error {
 	if w.c == nil {
 		return nil
@@ -262,7 +262,7 @@ func (w *cleanWorld) checkpoint() error {
 	return w.c.Checkpoint()
 }
 
-// reopen opens the log of a committer that goes on.
+// reopen reopens the log while its committer keeps running.
 func (w *cleanWorld) reopen() bool {
 	if w.c == nil {
 		return w.cleanModel.open()

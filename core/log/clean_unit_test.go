@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// keyed makes a batch with a record for each key, whose value is name.
+// keyed returns a batch with one record per key, each with name as its value.
 func keyed(name string, keys ...string) record.Batch {
 	b := record.NewBuilder()
 	for _, k := range keys {
@@ -30,7 +30,7 @@ func keyed(name string, keys ...string) record.Batch {
 	return b.Bytes()
 }
 
-// contents is "key=value" of every record by offset.
+// contents returns each record as "key=value", by offset.
 func contents(t *testing.T, l *Log) map[int64]string {
 	t.Helper()
 	all := map[int64]string{}
@@ -83,7 +83,7 @@ func TestCleanGroups(t *testing.T) {
 		}
 		return before, len(l.pub.view.Load().segments)
 	}
-	round() // leaves small segments, which the next round joins
+	round() // leaves small segments, which the next round merges
 	if before, after := round(); after >= before {
 		t.Errorf("%d segments of %d", after, before)
 	}
@@ -134,8 +134,8 @@ func TestCleanKeepsOffsetRange(t *testing.T) {
 	}
 }
 
-// What an aborted transaction wrote goes, and hides nothing; what a committed one wrote
-// counts; what an open one wrote, or one whose marker may still be lost, stays.
+// Aborted records are removed and supersede nothing. Committed records are compacted normally. Records are kept while
+// their transaction is open or its marker may still be lost.
 func TestCleanTransactions(t *testing.T) {
 	data := func(id int64, sequence int32, name string, keys ...string) record.Batch {
 		b := record.NewBuilder()
@@ -170,7 +170,7 @@ func TestCleanTransactions(t *testing.T) {
 	mustAppend(t, l, 0, keyed("new", "y"))
 
 	p := everything(l)
-	p.UpTo = markerAt // the marker of 3 may be truncated, and be another one then
+	p.UpTo = markerAt // the marker of 3 may still be truncated and replaced by a different one
 	mustClean(t, l, p)
 	got := contents(t, l)
 	for offset, want := range map[int64]string{0: "a=old", 1: "", 2: "c=old", 3: "d=old", 4: "", 5: "b=committed", late: "c=late"} {
@@ -196,8 +196,8 @@ func TestCleanTransactions(t *testing.T) {
 	}
 }
 
-// Readers beside compactions, with fewer open files than segments, see whole batches in
-// order, and every record that must be there.
+// Readers that run during compactions, with fewer open files than segments, see whole batches in order and every record
+// that must survive.
 func TestReadersBesideClean(t *testing.T) {
 	cfg := smallConfig()
 	l := open(t, t.TempDir(), cfg, WithFiles(filecache.New(4)))
@@ -247,11 +247,11 @@ func TestReadersBesideClean(t *testing.T) {
 	}
 }
 
-// openFS counts the open files of segments, with those that have no name any more.
+// openFS counts open segment files, including unlinked ones.
 type openFS struct {
 	*disktest.FS
 	open, most int
-	last       int // when the last compacted segment was begun
+	last       int // when the last compacted segment was created
 	closing    func()
 }
 
@@ -282,8 +282,8 @@ func (f openFile) Close() error {
 	return f.File.Close()
 }
 
-// What was replaced is closed at once, or it keeps its space on the disk until all of the
-// log is compacted; and what is not being read is not held open.
+// A replaced segment is closed immediately; otherwise it would occupy disk space until the whole log is compacted.
+// Segments are held open only while they are read.
 func TestCleanHoldsFewFiles(t *testing.T) {
 	for name, limit := range map[string]int{"few may be open": 4, "all may be open": 1000} {
 		t.Run(name, func(t *testing.T) {
@@ -294,7 +294,7 @@ func TestCleanHoldsFewFiles(t *testing.T) {
 			}
 			mustSync(t, l)
 			fsys.most = 0
-			if limit > 4 { // else files are also closed to open others
+			if limit > 4 { // otherwise the cache also closes files to make room
 				fsys.closing = func() {
 					if !l.mu.TryLock() {
 						t.Error("space is freed while a checkpoint of the commit log may wait")
@@ -309,15 +309,15 @@ func TestCleanHoldsFewFiles(t *testing.T) {
 			if fsys.most > limit+2 { // one is held, and one is opened before another is closed
 				t.Errorf("%d files were open at a time, want about %d at most", fsys.most, limit)
 			}
-			if fsys.last > 4 { // the last group, what it becomes, and the active segment
+			if fsys.last > 4 { // the last group, its replacement and the active segment
 				t.Errorf("%d files were open when all but the last group had been replaced", fsys.last)
 			}
 		})
 	}
 }
 
-// A segment that is deleted while it is read ends the compaction, and is no damage: its file
-// may have to be opened again, and has no name any more.
+// Deleting a segment while a compaction reads it ends the compaction. The unlinked file cannot be reopened, but that
+// must not be reported as corruption.
 func TestDeletedWhileCompacted(t *testing.T) {
 	fsys := &renameFS{FS: disktest.New(), suffix: logfile.LogSuffix + logfile.DeletedSuffix}
 	l := open(t, "/t-0", DefaultConfig(), WithFS(fsys), WithFiles(filecache.New(1)))
@@ -347,7 +347,7 @@ func TestDeletedWhileCompacted(t *testing.T) {
 	}
 }
 
-// Without room on the disk for the new segment the log stays as it is, and usable.
+// If the disk has no space for the new segment, the log remains unchanged and usable.
 func TestCleanWithoutSpace(t *testing.T) {
 	fsys := disktest.New()
 	l, err := Open("/t", smallConfig(), slog.New(slog.DiscardHandler), WithFS(fsys))
@@ -388,7 +388,7 @@ func TestCleanWithoutSpace(t *testing.T) {
 	}
 }
 
-// Close does not wait for a compaction that is slowed down.
+// Close does not wait for a throttled compaction.
 func TestCloseInterruptsClean(t *testing.T) {
 	l := open(t, t.TempDir(), DefaultConfig())
 	for i := range 3 {
@@ -420,8 +420,7 @@ func TestCloseInterruptsClean(t *testing.T) {
 	}
 }
 
-// Base offsets are in no CRC. One that is damaged in a log that was closed cleanly is
-// refused, and does not make the next roll fail.
+// No CRC covers base offsets. A corrupt one in a cleanly closed log is rejected and does not make the next roll fail.
 func TestDamagedBaseOffsetIsRefused(t *testing.T) {
 	dir := t.TempDir()
 	cfg := DefaultConfig()
@@ -448,7 +447,7 @@ func TestDamagedBaseOffsetIsRefused(t *testing.T) {
 	}
 }
 
-// A gap is only taken from a leader, and known to recovery before it is in a file.
+// An offset gap is accepted only from a leader, and is recorded for recovery before it reaches a segment.
 func TestFollowerTakesGaps(t *testing.T) {
 	dir := t.TempDir()
 	l := open(t, dir, smallConfig())

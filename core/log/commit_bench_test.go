@@ -13,13 +13,13 @@ import (
 	"github.com/quorate/quorate/core/wal"
 )
 
-// benchLogs is logs in a directory, with a committer or without.
+// benchLogs is a set of logs in one directory, with or without a committer.
 type benchLogs struct {
 	c    *wal.Committer
 	logs []*Log
 }
 
-// openBenchLogs opens n logs. mode "logs" has an fdatasync for each log.
+// openBenchLogs opens n logs. In mode "logs", each log calls fdatasync itself.
 func openBenchLogs(b *testing.B, mode string, n int) *benchLogs {
 	b.Helper()
 	dir := b.TempDir()
@@ -51,7 +51,7 @@ func openBenchLogs(b *testing.B, mode string, n int) *benchLogs {
 	}
 	b.Cleanup(func() {
 		for _, l := range w.logs {
-			if err := l.Delete(); err != nil { // nothing of it need be synced
+			if err := l.Delete(); err != nil { // none of this needs to be synced
 				b.Error(err)
 			}
 		}
@@ -75,8 +75,8 @@ func (w *benchLogs) commitOne(b *testing.B, l *Log, batch []byte) {
 	}
 }
 
-// BenchmarkCommit has 64 writers that each append 1 KB to a partition and wait for
-// it, before the next one. The modes take turns, as the disk is shared with others:
+// BenchmarkCommit runs 64 writers, each of which appends 1 KB to a partition and waits for the commit before appending
+// again. The modes alternate because other processes share the disk:
 //
 //	go test -run xxx -bench Commit/partitions -benchtime 2000x -count 3 ./core/wal
 func BenchmarkCommit(b *testing.B) {

@@ -13,16 +13,14 @@ import (
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-// The same flags as in package ring: a small number for every day, 10000 and more to
-// find what is rare.
+// These flags match those in package ring. The default suits everyday runs; use 10000 or more to find rare failures.
 var (
 	crashPoints = flag.Uint64("crash.points", 600, "how many power cuts TestCrash and TestCommitCrash try each")
 	crashSeed   = flag.Uint64("crash.seed", 0, "the seed of the first power cut")
 )
 
-// TestCommitCrash has some logs share a commit log, does to them whatever may be done,
-// cuts the power at a random call to the file system, and opens everything again.
-// Nothing that was committed may be lost, doubled or out of order.
+// TestCommitCrash runs random operations on logs that share a commit log, cuts the power at a random file system call
+// and reopens everything. No committed record may be lost, duplicated or reordered.
 func TestCommitCrash(t *testing.T) {
 	cuts := uint64(0)
 	for seed := *crashSeed; cuts < *crashPoints; seed++ {
@@ -32,8 +30,8 @@ func TestCommitCrash(t *testing.T) {
 	}
 }
 
-// TestBusyCommitCrash is TestCommitCrash with the committer's own goroutines, which run
-// rounds, checkpoints and syncs of many logs beside the appends.
+// TestBusyCommitCrash is TestCommitCrash with the committer's own goroutines, which run rounds, checkpoints and syncs
+// of many logs concurrently with the appends.
 func TestBusyCommitCrash(t *testing.T) {
 	cuts := uint64(0)
 	for seed := *crashSeed; cuts < (*crashPoints+3)/4; seed++ {
@@ -48,8 +46,8 @@ func TestBusyCommitCrash(t *testing.T) {
 	}
 }
 
-// crashWorld is logs with a committer that runs only when it is told to, so that a
-// seed says everything; unless it is busy.
+// crashWorld is a set of logs and their committer. Unless busy is set, the committer runs only on request, so the seed
+// determines the whole run.
 type crashWorld struct {
 	t    *testing.T
 	rnd  *rand.Rand
@@ -57,7 +55,7 @@ type crashWorld struct {
 	c    *wal.Committer
 	logs []*crashModel
 	cuts uint64
-	busy bool // the committer runs by itself
+	busy bool // the committer runs in the background
 }
 
 func newCrashWorld(t *testing.T, seed uint64) *crashWorld {
@@ -73,7 +71,7 @@ func newCrashWorld(t *testing.T, seed uint64) *crashWorld {
 		}
 		switch w.rnd.IntN(5) {
 		case 0:
-			m.cfg.Sync = SyncInterval // with callers who wait it is the same
+			m.cfg.Sync = SyncInterval // waiting callers make no difference
 		case 1:
 			m.cfg.Sync = SyncOS
 		}
@@ -102,7 +100,7 @@ func (w *crashWorld) run() {
 			w.fs.Crash(w.rnd)
 		}
 		if w.rnd.IntN(2) == 0 {
-			w.fs.Budget = w.rnd.IntN(60) // again, while it recovers
+			w.fs.Budget = w.rnd.IntN(60) // crash again during recovery
 			if w.open() && !w.busy {
 				w.fs.Budget = -1
 			}
@@ -122,15 +120,15 @@ func (w *crashWorld) run() {
 	}
 }
 
-// halt cuts the power, if it is not yet, and waits for the goroutines of a busy committer.
+// halt cuts the power if it is still on, and waits for a busy committer's goroutines.
 func (w *crashWorld) halt() {
 	if w.busy && w.c != nil {
 		w.fs.Cut()
-		_ = w.c.Close() // it has no power
+		_ = w.c.Close() // the power is off
 	}
 }
 
-// open opens everything; false means that the power is cut.
+// open opens everything. It returns false after a power cut.
 func (w *crashWorld) open() bool {
 	w.c = nil
 	if err := RemoveDeleted(w.t.Context(), w.fs, "/data"); err != nil {
@@ -174,7 +172,7 @@ func (w *crashWorld) lives(err error) bool {
 	return false
 }
 
-// step does one thing; false means that the power is cut.
+// step performs one operation. It returns false after a power cut.
 func (w *crashWorld) step() bool {
 	if !w.busy && w.c.Stats().Blocked && !w.do(w.checkpoint) {
 		return false
@@ -184,7 +182,7 @@ func (w *crashWorld) step() bool {
 	case n < 85:
 		return m.step()
 	case n < 90:
-		return w.busy || w.do(w.c.Prepare) // a busy committer does it by itself
+		return w.busy || w.do(w.c.Prepare) // a busy committer does this on its own
 	case n < 96:
 		return w.do(w.checkpoint)
 	case n < 97:
@@ -207,7 +205,7 @@ func (w *crashWorld) checkpoint() error {
 	return w.c.Checkpoint()
 }
 
-// flush commits, and then everything that goes through the commit log is durable.
+// flush commits, which makes all writes to the commit log durable.
 func (w *crashWorld) flush() error {
 	if err := w.c.Commit(); err != nil {
 		return err
@@ -224,7 +222,7 @@ func (w *crashWorld) flush() error {
 	return nil
 }
 
-// flushLogs makes durable what does not go through the commit log.
+// flushLogs syncs the writes that bypass the commit log.
 func (w *crashWorld) flushLogs() error {
 	if err := w.c.FlushLogs(); err != nil {
 		return err
@@ -261,7 +259,7 @@ func (w *crashWorld) closeAll() {
 	}
 }
 
-// remove deletes the log and makes another one of the same topic in its place.
+// remove deletes the log and recreates it for the same topic.
 func (m *crashModel) remove() error {
 	m.acked, m.start, m.resets = 0, 0, true
 	if err := m.log.Delete(); err != nil {

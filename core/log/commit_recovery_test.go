@@ -47,13 +47,13 @@ func (f limitFile) Close() error {
 	return f.File.Close()
 }
 
-// nothing is a crash that leaves only what was synced.
+// nothing simulates a crash that loses all unsynced writes.
 type nothing struct{}
 
 func (nothing) IntN(int) int { return 0 }
 
-// TestMoreLogsThanOpenFilesAreRedone crashes with frames of more logs than the process may
-// have files open. Each is redone, and synced once, not once for each frame.
+// TestMoreLogsThanOpenFilesAreRedone crashes with frames for more logs than the open file limit allows. Each log is
+// redone and then synced once, not once per frame.
 func TestMoreLogsThanOpenFilesAreRedone(t *testing.T) {
 	const most = 100
 	const logs, rounds = 2*most + 10, 3
@@ -92,8 +92,8 @@ func TestMoreLogsThanOpenFilesAreRedone(t *testing.T) {
 	must(t, c.Close())
 }
 
-// TestCompactedSegmentsAreNotRedone: neither after a later compaction that went less far,
-// because min.compaction.lag.ms was raised meanwhile.
+// TestCompactedSegmentsAreNotRedone also covers a later compaction that stopped earlier because min.compaction.lag.ms
+// was raised in the meantime.
 func TestCompactedSegmentsAreNotRedone(t *testing.T) {
 	fsys := disktest.New()
 	w := openCommitted(t, fsys, 1, nil)
@@ -145,9 +145,9 @@ func TestCompactedSegmentsAreNotRedone(t *testing.T) {
 	}
 }
 
-// TestRecordsOfAnEpochBeforeAnEmptyOne stops a leader that has written nothing in its epoch.
-// The next leader has records of an earlier one there: they are acknowledged through the
-// commit log, and the file with the epochs must not contradict them after a crash.
+// TestRecordsOfAnEpochBeforeAnEmptyOne stops a leader that wrote nothing in its epoch. The next leader has records from
+// an earlier epoch at that offset. They are acknowledged through the commit log, and the epoch file must not contradict
+// them after a crash.
 func TestRecordsOfAnEpochBeforeAnEmptyOne(t *testing.T) {
 	fsys := disktest.New()
 	w := openCommitted(t, fsys, 1, nil)

@@ -22,7 +22,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// committed is logs that share a commit log.
+// committed is a set of logs that share a commit log.
 type committed struct {
 	c      *wal.Committer
 	cfg    wal.CommitConfig
@@ -30,7 +30,7 @@ type committed struct {
 	points []wal.Point // where the recovery of each log began
 }
 
-// openCommitted opens n logs below /data.
+// openCommitted opens n logs under /data.
 func openCommitted(t testing.TB, fsys disk.FS, n int, change func(*wal.CommitConfig), opts ...Option) *committed {
 	t.Helper()
 	w, err := tryCommitted(fsys, n, change, opts...)
@@ -72,11 +72,11 @@ func (w *committed) close() (err error) {
 	return errors.Join(err, w.c.Close())
 }
 
-// die ends a committer and its logs as a crash of the process does. The kernel has what they
-// wrote, unless the power is cut too: then Crash comes next.
+// die stops a committer and its logs as a process crash would. Their writes remain in the page cache; call Crash
+// afterwards to simulate a power cut too.
 func (w *committed) die(fsys *disktest.FS) {
 	fsys.Cut()
-	_ = w.close() // it has no power
+	_ = w.close() // the power is off
 	fsys.Kill()
 }
 
@@ -84,7 +84,7 @@ func (w *committed) queued() int64 {
 	return w.c.Stats().QueuedBytes
 }
 
-// gateFS holds syncs of the commit log back until the gate is open, or fails them.
+// gateFS blocks commit log syncs until the gate opens, or makes them fail.
 type gateFS struct {
 	*disktest.FS
 	mu    sync.Mutex
@@ -139,8 +139,8 @@ func (f *gateFS) hold() (release func()) {
 	})
 }
 
-// TestCommitIsShared stops the disk until appends to many logs wait, and wants one
-// more sync to do for all of them.
+// TestCommitIsShared stalls the disk until appends to many logs are waiting, and expects one more sync to cover them
+// all.
 func TestCommitIsShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := &gateFS{FS: disktest.New()}
@@ -149,7 +149,7 @@ func TestCommitIsShared(t *testing.T) {
 		var wg sync.WaitGroup
 		for i, l := range w.logs {
 			if i == 1 {
-				synctest.Wait() // the first one's round is on its way
+				synctest.Wait() // the first append's round is in flight
 			}
 			end := mustAppend(t, l, 0, batchOf(1, "r", 1)).End
 			wg.Go(func() {
@@ -176,11 +176,11 @@ func TestCommitIsShared(t *testing.T) {
 	})
 }
 
-// TestSyncModes says what each mode waits for.
+// TestSyncModes checks what each mode waits for.
 func TestSyncModes(t *testing.T) {
 	for _, tt := range []struct {
 		mode        SyncMode
-		safe, after int64 // at once, durable after the interval
+		safe, after int64 // acknowledged immediately, durable after the interval
 	}{{SyncAlways, 0, 1}, {SyncInterval, 1, 1}, {SyncOS, 1, 0}} {
 		t.Run(fmt.Sprint(tt.mode), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -208,7 +208,7 @@ func TestSyncModes(t *testing.T) {
 				if l.Durable() != 2 {
 					t.Errorf("durable is %d after Sync, want 2", l.Durable())
 				}
-				// To a stricter mode: what is there is durable before anything is framed.
+				// Switching to a stricter mode syncs the existing records before any frame is written.
 				mustAppend(t, l, 0, batchOf(1, "r", 1))
 				if err := l.Reconfigure(DefaultConfig()); err != nil || tt.mode != SyncAlways && l.Durable() != 3 {
 					t.Errorf("durable is %d after the mode became stricter: %v", l.Durable(), err)
@@ -221,7 +221,7 @@ func TestSyncModes(t *testing.T) {
 	}
 }
 
-// TestIntervalIsBoundByBytes wants a round as soon as enough bytes wait.
+// TestIntervalIsBoundByBytes expects a round as soon as enough bytes are queued.
 func TestIntervalIsBoundByBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := openCommitted(t, disktest.New(), 1, func(c *wal.CommitConfig) { c.SyncInterval, c.SyncIntervalBytes = time.Hour, 1000 })
@@ -272,8 +272,8 @@ func TestAwaitCommitCancelled(t *testing.T) {
 	})
 }
 
-// TestFailedCommitIsFinal breaks the disk of the commit log: nothing that waited is
-// ever acknowledged, of any log, although the disk works again.
+// TestFailedCommitIsFinal makes the commit log's disk fail. No pending append to any log is ever acknowledged, even
+// after the disk recovers.
 func TestFailedCommitIsFinal(t *testing.T) {
 	fsys := &gateFS{FS: disktest.New()}
 	told := make(chan struct{}, 10)
@@ -299,7 +299,7 @@ func TestFailedCommitIsFinal(t *testing.T) {
 	if err := w.close(); !errors.Is(err, ErrFailed) {
 		t.Errorf("close: got %v", err)
 	}
-	// What a start finds is what was acknowledged at least.
+	// A restart finds at least the acknowledged records.
 	fsys.Kill()
 	w = openCommitted(t, fsys, 2, nil)
 	if w.logs[0].End() < 1 {
@@ -310,7 +310,7 @@ func TestFailedCommitIsFinal(t *testing.T) {
 	}
 }
 
-// TestDamagedCommitLogIsRefused flips a bit in a round that another one followed.
+// TestDamagedCommitLogIsRefused flips a bit in a round that is not the last.
 func TestDamagedCommitLogIsRefused(t *testing.T) {
 	fsys := disktest.New()
 	w := openCommitted(t, fsys, 2, nil)
@@ -338,9 +338,8 @@ func TestDamagedCommitLogIsRefused(t *testing.T) {
 	}
 }
 
-// TestDamageInAcknowledgedSegmentIsRefused flips a bit of the active segment, where a
-// torn write would be. What is in the commit log mends it; what a checkpoint has made
-// durable is known to have been there.
+// TestDamageInAcknowledgedSegmentIsRefused flips a bit in the active segment, where it looks like a torn write. Records
+// still in the commit log are repaired; checkpointed records are known to have been durable.
 func TestDamageInAcknowledgedSegmentIsRefused(t *testing.T) {
 	fsys := disktest.New()
 	w := openCommitted(t, fsys, 1, nil)
@@ -357,7 +356,7 @@ func TestDamageInAcknowledgedSegmentIsRefused(t *testing.T) {
 	if got := offsets(t, w.logs[0]); len(got) != 3 {
 		t.Errorf("batches at %v, want 3 of them mended", got)
 	}
-	// After a checkpoint the frames are gone, and a header that is wrong is damage.
+	// After a checkpoint the frames are gone, so a bad header is corruption.
 	l = w.logs[0]
 	mustAppend(t, l, 0, batchOf(2, "r", 1))
 	mustSync(t, l)
@@ -386,8 +385,8 @@ func flipByte(t *testing.T, fsys disk.FS, name string, at int64) {
 	}
 }
 
-// TestCommitConcurrently has writers, truncations, retention, checkpoints and readers
-// at once on a small ring, then opens what is left.
+// TestCommitConcurrently runs writers, truncations, retention, checkpoints and readers concurrently on a small ring,
+// then reopens the logs.
 func TestCommitConcurrently(t *testing.T) {
 	fsys := disktest.New()
 	w := openCommitted(t, fsys, 4, func(c *wal.CommitConfig) {
@@ -438,8 +437,8 @@ func TestCommitConcurrently(t *testing.T) {
 	}
 }
 
-// TestFailedLogKeepsItsFrames closes a log whose own disk failed: its frames must be
-// there for the next start, as its files were never synced.
+// TestFailedLogKeepsItsFrames closes a log whose own disk failed. Its files were never synced, so its frames must be
+// kept for the next start.
 func TestFailedLogKeepsItsFrames(t *testing.T) {
 	fsys := disktest.New()
 	w := openCommitted(t, fsys, 2, nil)
@@ -465,8 +464,8 @@ func TestFailedLogKeepsItsFrames(t *testing.T) {
 	}
 }
 
-// TestFailedOpenOfALogThatComesBack has a log deleted and made again, which commits a
-// barrier; then the disk refuses its first file. A checkpoint finds nothing to sync of it.
+// TestFailedOpenOfALogThatComesBack deletes and recreates a log, which commits a barrier, and then fails the creation
+// of its first file. A checkpoint has nothing to sync for that log.
 func TestFailedOpenOfALogThatComesBack(t *testing.T) {
 	var broken atomic.Bool
 	full := errors.New("no space left on device")
@@ -488,9 +487,8 @@ func TestFailedOpenOfALogThatComesBack(t *testing.T) {
 	must(t, w.close())
 }
 
-// TestLargestTimestampBeforeThePointIsKept has the largest timestamp come first, so that
-// the time index stays short while the offset index outgrows its tail: retention and
-// lookups by time must know it after a crash too.
+// TestLargestTimestampBeforeThePointIsKept writes the largest timestamp first, so that the time index stays short while
+// the offset index outgrows its tail. Retention and time lookups must still see that timestamp after a crash.
 func TestLargestTimestampBeforeThePointIsKept(t *testing.T) {
 	fsys := disktest.New()
 	w := openCommitted(t, fsys, 1, nil)
@@ -517,8 +515,8 @@ func TestLargestTimestampBeforeThePointIsKept(t *testing.T) {
 	must(t, w.close())
 }
 
-// TestIndexBeforeThePointIsKept cuts the power after a checkpoint of a log with more
-// index entries than stay in memory: those in the file are used again, and right.
+// TestIndexBeforeThePointIsKept cuts the power after checkpointing a log with more index entries than are kept in
+// memory. The entries on disk must be reused and correct.
 func TestIndexBeforeThePointIsKept(t *testing.T) {
 	for seed := range uint64(20) {
 		fsys := disktest.New()

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// TestReadersBesideEverything reads while the log grows, rolls, shrinks and is
-// deleted from. Readers see whole batches with the right offsets, or a refusal.
+// TestReadersBesideEverything reads during appends, rolls, truncations and deletions. Readers get either whole batches
+// with the right offsets or an error.
 func TestReadersBesideEverything(t *testing.T) {
 	l := open(t, t.TempDir(), smallConfig(), WithFiles(filecache.New(3)))
 	var stop atomic.Bool

@@ -26,28 +26,28 @@ type crashModel struct {
 	log     *Log
 	now     time.Time
 	cfg     Config
-	batches []record.Batch // all that were appended and not truncated, with their offsets
-	acked   int64          // everything before is durable
-	start   int64          // what Start must be at least
+	batches []record.Batch // all batches appended and not truncated, with their offsets
+	acked   int64          // all earlier offsets are durable
+	start   int64          // lower bound for Start
 	epoch   int32
 	next    map[int64]int32 // producer's next sequence
 	made    int
-	resets  bool // a Reset was cut off: it may have happened
+	resets  bool // a Reset was interrupted and may have taken effect
 
 	dir     string
 	options []Option
-	sync    func() error // makes durable, and moves acked
+	sync    func() error // syncs the log and advances acked
 }
 
-// TestCrash appends, syncs, truncates, deletes and closes at random, cuts the
-// power or has the disk fail at a random call to the file system, and opens again.
+// TestCrash appends, syncs, truncates, deletes and closes at random, injects a power cut or disk failure at a random
+// file system call, and reopens the log.
 func TestCrash(t *testing.T) {
 	for seed := *crashSeed; seed < *crashSeed+max(1, *crashPoints/cutsOfASeed); seed++ {
 		replayable(t, seed, crashFlags, func() { runCrashSeed(t, seed, nil) })
 	}
 }
 
-// cutsOfASeed is how often a seed cuts the power.
+// cutsOfASeed is the number of power cuts per seed.
 const cutsOfASeed = 6
 
 func runCrashSeed(t *testing.T, seed uint64, trace io.Writer) {
@@ -85,7 +85,7 @@ func runCrashSeed(t *testing.T, seed uint64, trace io.Writer) {
 	}
 }
 
-// newCrashModel returns that of a log without a commit log, not opened yet.
+// newCrashModel returns the model for an unopened log without a commit log.
 func newCrashModel(t *testing.T, seed uint64) *crashModel {
 	m := &crashModel{
 		t: t, seed: seed, rnd: rand.New(rand.NewPCG(seed, 7)), fs: disktest.New(), cfg: smallConfig(),
@@ -93,7 +93,7 @@ func newCrashModel(t *testing.T, seed uint64) *crashModel {
 		dir: "/data/t-0",
 	}
 	if seed%2 == 1 {
-		m.options = []Option{WithFiles(filecache.New(2))} // which closes them all the time
+		m.options = []Option{WithFiles(filecache.New(2))} // so files are evicted constantly
 	}
 	m.sync = func() error {
 		err := m.log.Sync(t.Context(), m.log.End())
@@ -105,7 +105,7 @@ func newCrashModel(t *testing.T, seed uint64) *crashModel {
 	return m
 }
 
-// open opens the log; it may fail only because of what the test does to the disk.
+// open opens the log. Only an injected fault may make it fail.
 func (m *crashModel) open() {
 	m.log = nil
 	l, err := Open(m.dir, m.cfg, slog.New(slog.DiscardHandler), append(m.options, WithFS(m.fs), WithTopicID([16]byte{1}),
@@ -122,15 +122,15 @@ func (m *crashModel) open() {
 	}
 	m.resets = false
 	m.forget(l.End())
-	m.acked = l.Durable() // whatever was there before, now it must stay
+	m.acked = l.Durable() // everything that was recovered must now be kept
 }
 
-// endsProcess reports whether err is what a test does to the disk: the process ends.
+// endsProcess reports whether err is an injected disk fault, which ends the process.
 func endsProcess(err error) bool {
 	return errors.Is(err, disktest.ErrPower) || errors.Is(err, disktest.ErrDisk)
 }
 
-// forget drops from the model what the log does not have.
+// forget removes batches from the model that are no longer in the log.
 func (m *crashModel) forget(end int64) {
 	n := 0
 	for n < len(m.batches) && m.batches[n].BaseOffset() < end {
@@ -139,7 +139,7 @@ func (m *crashModel) forget(end int64) {
 	m.batches = m.batches[:n]
 }
 
-// step does one thing; false means that the process has ended.
+// step performs one operation. It returns false if the process has ended.
 func (m *crashModel) step() bool {
 	var err error
 	switch n := m.rnd.IntN(100); {
@@ -187,7 +187,7 @@ func (m *crashModel) append() error {
 	a, err := m.log.AppendAsLeader(m.epoch, b)
 	if err != nil {
 		if b.LeaderEpoch() != record.NoLeaderEpoch {
-			m.batches = append(m.batches, b) // it may be there after all
+			m.batches = append(m.batches, b) // it may have been written anyway
 		}
 		return err
 	}
@@ -198,7 +198,7 @@ func (m *crashModel) append() error {
 	return nil
 }
 
-// transactional is a batch of a producer that writes in transactions, or their marker.
+// transactional returns a transactional batch or a transaction marker.
 func (m *crashModel) transactional(n int, name string, id int64) record.Batch {
 	p := findProducer(m.model().Describe(), id)
 	if p == nil {
@@ -303,7 +303,7 @@ func (m *crashModel) readSomething() {
 	}
 }
 
-// model is the producers' state by everything that was ever appended and is there.
+// model computes the producer state from all surviving appends.
 func (m *crashModel) model() *producer.State {
 	ps := producer.NewState(m.cfg.producerLimits())
 	for _, b := range m.batches {
@@ -315,8 +315,7 @@ func (m *crashModel) model() *producer.State {
 	return ps
 }
 
-// aborted is the aborted transactions by everything that was ever appended and is
-// there, and the last stable offset.
+// aborted computes the aborted transactions and the last stable offset from all surviving appends.
 func (m *crashModel) aborted() (aborted []AbortedTransaction, lastStable int64) {
 	open := map[int64]int64{} // producer to first offset
 	stable := func(end int64) int64 {

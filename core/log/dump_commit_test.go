@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-// TestDumpCommitLog prints a commit log that a crash left: its frames are needed; then
-// one in which a committed frame and the checkpoint are damaged.
+// TestDumpCommitLog prints a commit log left by a crash, whose frames are still needed, and then one with a corrupt
+// committed frame and a corrupt checkpoint.
 func TestDumpCommitLog(t *testing.T) {
 	fsys := disktest.New()
 	w := openCommitted(t, fsys, 2, nil)
@@ -54,7 +54,7 @@ func TestDumpCommitLog(t *testing.T) {
 	}
 }
 
-// TestDumpAsJSON wants an object on every line, with everything that text has.
+// TestDumpAsJSON expects one object per line, with all the information of the text format.
 func TestDumpAsJSON(t *testing.T) {
 	_, files, _ := damagedLog(t)
 	fsys := disktest.New()

@@ -100,7 +100,7 @@ func TestFollower(t *testing.T) {
 	if _, err := copyInto(follower, b); !errors.Is(err, ErrNotContiguous) {
 		t.Errorf("again: got %v", err)
 	}
-	// A leader's start may lie within a batch.
+	// A leader's start offset may fall inside a batch.
 	if err := leader.SetStart(4); err != nil {
 		t.Fatal(err)
 	}
@@ -115,8 +115,8 @@ func TestFollower(t *testing.T) {
 	}
 }
 
-// An epoch in the file that its records deny is damage, that of the first record too:
-// a follower would refuse everything that its leader sends.
+// An epoch file that contradicts the records, even just the first, is corrupt: a follower would reject everything its
+// leader sends.
 func TestDamagedFirstEpochIsRefused(t *testing.T) {
 	dir := t.TempDir()
 	l := open(t, dir, smallConfig())
@@ -134,8 +134,8 @@ func TestDamagedFirstEpochIsRefused(t *testing.T) {
 	}
 }
 
-// TestIdleEpochCostsNoWrite lets a leader come and go that writes nothing: its epoch was
-// never in the file, so that nothing has to be taken out of it.
+// TestIdleEpochCostsNoWrite elects and replaces a leader that writes nothing. Its epoch never reaches the file, so
+// nothing has to be removed from it.
 func TestIdleEpochCostsNoWrite(t *testing.T) {
 	for _, records := range []int{0, 1} {
 		fsys := disktest.New()
@@ -160,7 +160,7 @@ func TestIdleEpochCostsNoWrite(t *testing.T) {
 		fsys.Fail = nil
 
 		lead(3)
-		must(t, l.maintain(l.syncer.sync)) // now the file has it
+		must(t, l.maintain(l.syncer.sync)) // now the epoch is in the file
 		must(t, l.Truncate(l.End()))
 		epochs, err := logfile.ReadEpochs(fsys, l.dir.path)
 		if err != nil || len(epochs) != records {

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-// losses is what a power cut may do to what was not synced.
+// losses lists the ways a power cut can affect unsynced writes.
 var losses = []struct {
 	name   string
 	chance func(calls int) disktest.Chance // nil: the process died, and nothing is lost
@@ -34,15 +34,15 @@ type chance func(n int) int
 
 func (c chance) IntN(n int) int { return c(n) }
 
-// work is a short life of some logs. Its steps are the same each time it is made.
+// work is a short, deterministic workload on a few logs.
 type work struct {
 	fs    *disktest.FS
-	open  func() bool // false: the power is cut
+	open  func() bool // returns false after a power cut
 	steps []func() error
 	check func()
 }
 
-// live does the work; false means that the process has ended.
+// live runs the workload. It returns false if the process has ended.
 func (w *work) live(t *testing.T) bool {
 	if !w.open() {
 		return false
@@ -57,10 +57,9 @@ func (w *work) live(t *testing.T) bool {
 	return true
 }
 
-// TestCrashAtEveryCall cuts the power after the first call to the file system that
-// changes something, then after the second, and so on until the work is done. Each time
-// all is lost that was not synced, and in turns nothing, the bytes, or some; with many
-// -crash.points each time all of these.
+// TestCrashAtEveryCall cuts the power after the first mutating file system call, then after the second, and so on until
+// the workload completes. Each point is tested with all unsynced writes lost, and with one other loss in rotation:
+// nothing, the file contents, or a random part. A large -crash.points tests every loss at every point.
 func TestCrashAtEveryCall(t *testing.T) {
 	for name, begin := range map[string]func(t *testing.T) *work{
 		"commit log":                commitWork,
@@ -82,8 +81,8 @@ func TestCrashAtEveryCall(t *testing.T) {
 	}
 }
 
-// cutAfter does the work with power for so many calls, and opens and checks what is left.
-// It reports whether that was enough for all of the work.
+// cutAfter runs the workload, cuts the power after the given number of calls, then reopens and checks the logs. It
+// reports whether the workload completed.
 func cutAfter(t *testing.T, calls, loss int, begin func(*testing.T) *work) (done bool) {
 	seedNames(t, 0)
 	w := begin(t)
@@ -106,7 +105,7 @@ func cutAfter(t *testing.T, calls, loss int, begin func(*testing.T) *work) (done
 	done = w.live(t)
 	w.fs.Fail = nil
 	if losses[loss].fails {
-		done = !w.fs.Failed // who can do without the call goes on
+		done = !w.fs.Failed // a caller that can do without the call continues
 		w.fs.Kill()
 		if !w.open() {
 			t.Fatal("cannot be opened after the disk had failed")
@@ -127,7 +126,7 @@ func cutAfter(t *testing.T, calls, loss int, begin func(*testing.T) *work) (done
 	return done
 }
 
-// commitWork is three logs that share a commit log, and everything that changes their files.
+// commitWork runs every operation that changes files on three logs that share a commit log.
 func commitWork(t *testing.T) *work {
 	w := newCrashWorld(t, 5)
 	logs := w.logs
@@ -189,7 +188,7 @@ func ownWork(t *testing.T) *work {
 	}
 }
 
-// cleanWork is a log that is compacted again and again.
+// cleanWork is a log that is compacted repeatedly.
 func cleanWork(t *testing.T, committed bool) *work {
 	w := newCleanWorld(t, 5, committed)
 	appends := func(n int) func() error {
@@ -207,7 +206,7 @@ func cleanWork(t *testing.T, committed bool) *work {
 		fs: w.fs, open: w.open,
 		steps: []func() error{
 			appends(3), appends(1), appends(1), appends(1), appends(1), w.checkpoint,
-			appends(12), // of the second segment the commit log has the end only
+			appends(12), // the commit log holds only the end of the second segment
 			clean, appends(3), w.truncate, appends(10), w.setStart, clean, w.close,
 			func() error {
 				if !w.reopen() {

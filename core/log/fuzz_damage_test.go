@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// directoryFiles is the files of a log, by name.
+// directoryFiles holds a log's files by name.
 func directoryFiles(t testing.TB, fsys disk.FS, dir string) (names []string, files map[string][]byte) {
 	t.Helper()
 	names, err := fsys.ReadDir(dir)
@@ -33,7 +33,7 @@ func directoryFiles(t testing.TB, fsys disk.FS, dir string) (names []string, fil
 // damagedEpoch is the latest leader epoch of damagedLog.
 const damagedEpoch = 2
 
-// damagedLog is a log of some segments, with every kind of file, that was closed cleanly.
+// damagedLog returns a cleanly closed log with several segments and every kind of file.
 func damagedLog(t testing.TB) (names []string, files map[string][]byte, want [][]byte) {
 	t.Helper()
 	fsys := disktest.New()
@@ -65,9 +65,8 @@ func damagedLog(t testing.TB) (names []string, files map[string][]byte, want [][
 	return names, files, want
 }
 
-// FuzzDamage changes bytes of a log that was closed cleanly. Whatever it then gives to
-// readers is what was appended, every batch of it; else it refuses with a
-// *CorruptError that names the file.
+// FuzzDamage corrupts bytes in a cleanly closed log. The log must either return every batch exactly as appended or fail
+// with a *CorruptError that names the file.
 func FuzzDamage(f *testing.F) {
 	names, files, want := damagedLog(f)
 	f.Add([]byte{2, 0, 20, 1})
@@ -78,7 +77,7 @@ func FuzzDamage(f *testing.F) {
 		for name, b := range files {
 			changed[name] = slices.Clone(b)
 		}
-		for flip := range slices.Chunk(flips, 4) { // file, position, what is changed there
+		for flip := range slices.Chunk(flips, 4) { // file, position, change
 			if len(flip) < 4 {
 				break
 			}
@@ -105,8 +104,7 @@ func FuzzDamage(f *testing.F) {
 				return
 			}
 		}
-		// The leader epoch of a batch is told by one other file: if both are damaged nobody
-		// can tell what it was.
+		// Only one other file records a batch's leader epoch, so the epoch cannot be recovered if both are corrupt.
 		same := slices.Equal[[]byte]
 		if !slices.Equal(changed[logfile.EpochsFile], files[logfile.EpochsFile]) {
 			same = sameButEpoch
@@ -117,7 +115,7 @@ func FuzzDamage(f *testing.F) {
 		} else if served && marked {
 			wantAborted(t, aborted, l.Start(), want)
 		}
-		// Whatever was found, appends go on, or are refused for good.
+		// Either appends continue or they are rejected permanently.
 		end := l.End()
 		if a, err := l.AppendAsLeader(1<<30, batchOf(1, "new", 1)); err != nil {
 			t.Fatalf("append: %v", err)
@@ -138,8 +136,7 @@ func FuzzDamage(f *testing.F) {
 	})
 }
 
-// wantAborted compares transactions with the batches of a log, in which each producer has one
-// at most.
+// wantAborted compares transactions with the batches of a log that has at most one per producer.
 func wantAborted(t *testing.T, got []AbortedTransaction, start int64, batches [][]byte) {
 	t.Helper()
 	first := map[int64]int64{}
@@ -177,8 +174,8 @@ func wantRefused(t *testing.T, err error) {
 	}
 }
 
-// readAgainst reads all of l, in two ways; false if it refused to give something. With
-// all nothing may be missing at the end.
+// readAgainst reads all of l in two ways, and returns false if a read was refused. If all is set, no batches may be
+// missing at the end.
 func readAgainst(t *testing.T, l *Log, want [][]byte, all bool, same func(a, b []byte) bool) bool {
 	t.Helper()
 	at := 0

@@ -23,7 +23,7 @@ import (
 
 func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)) }
 
-// sealed has the checksum made right of a small file that ends with one.
+// sealed fixes the trailing checksum of a small file.
 func sealed(b []byte) []byte {
 	at := bytes.LastIndex(b, []byte("crc "))
 	if at < 0 {
@@ -32,7 +32,7 @@ func sealed(b []byte) []byte {
 	return fmt.Appendf(slices.Clone(b[:at]), "crc %08x\n", checksum(b[:at]))
 }
 
-// sealedSnapshot is sealed for a producer snapshot.
+// sealedSnapshot fixes the checksum of a producer snapshot.
 func sealedSnapshot(b []byte) []byte {
 	const snapshotCRCAt, snapshotBodyAt = 2, 6
 	if len(b) < snapshotBodyAt {
@@ -43,7 +43,7 @@ func sealedSnapshot(b []byte) []byte {
 	return b
 }
 
-// sealedLog is sealed for batches.
+// sealedLog fixes the checksums of batches.
 func sealedLog(b []byte) []byte {
 	const crcAt, coveredAt = 17, 21
 	b = slices.Clone(b)
@@ -55,9 +55,8 @@ func sealedLog(b []byte) []byte {
 	return b
 }
 
-// FuzzRecovery opens a log whose files hold anything; seal has their checksums made right
-// first, so that what lies behind them is reached. It must open or refuse; what it then
-// has must be readable and take appends.
+// FuzzRecovery opens a log with arbitrary file contents. With seal, the checksums are fixed first so that the input
+// reaches the code behind them. The log must either be rejected, or be readable and accept appends.
 func FuzzRecovery(f *testing.F) {
 	two := append(append([]byte(nil), batchOf(2, "r", 1)...), batchOf(1, "s", 2)...)
 	record.Batch(two[len(batchOf(2, "r", 1)):]).SetBaseOffset(2)
@@ -96,7 +95,7 @@ func FuzzRecovery(f *testing.F) {
 		}
 		end := l.End()
 		if _, err := l.Read(l.Start(), end, 1<<16, true); err != nil {
-			t.Logf("read: %v", err) // a clean log is believed, its damage is found when read
+			t.Logf("read: %v", err) // a clean log is trusted; corruption is detected on read
 		}
 		if _, err := l.AppendAsLeader(math.MaxInt32, batchOf(1, "new", 1)); err != nil {
 			t.Fatalf("append: %v", err)
@@ -110,7 +109,7 @@ func FuzzRecovery(f *testing.F) {
 	})
 }
 
-// FuzzDecoders reads anything as each of the small files, their checksums made right.
+// FuzzDecoders decodes arbitrary bytes, with a valid checksum, as each of the small files.
 func FuzzDecoders(f *testing.F) {
 	f.Add(producer.NewState(DefaultConfig().producerLimits()).Snapshot())
 	f.Add([]byte("0\n2\n1 0\n3 17\n"))
@@ -145,7 +144,7 @@ func FuzzDecoders(f *testing.F) {
 	})
 }
 
-// FuzzTxnIndex reads a transaction index whose file holds anything.
+// FuzzTxnIndex reads a transaction index with arbitrary contents.
 func FuzzTxnIndex(f *testing.F) {
 	e := AbortedTransaction{ProducerID: 1, First: 2, Last: 5, LastStable: 6}.Encode()
 	f.Add(e[:], int64(3))
@@ -177,14 +176,14 @@ func FuzzTxnIndex(f *testing.F) {
 	})
 }
 
-// FuzzIndex looks up in indexes whose files hold anything: by themselves, and in a log that
-// was closed cleanly. That log has all that was appended: its indexes are made anew if need be.
+// FuzzIndex searches indexes with arbitrary contents, both standalone and in a cleanly closed log. The log must return
+// all appended records, rebuilding its indexes if necessary.
 func FuzzIndex(f *testing.F) {
 	names, files, want := damagedLog(f)
 	offsets, times := "/t/"+names[slices.IndexFunc(names, isIndex(logfile.IndexSuffix))], "/t/"+names[slices.IndexFunc(names, isIndex(logfile.TimeIndexSuffix))]
 	f.Add([]byte{0, 0, 0, 2, 0, 0, 0, 80, 0, 0, 0, 9, 0, 0, 1, 0}, []byte{}, uint32(5))
 	f.Add(files[filepath.Base(offsets)], files[filepath.Base(times)], uint32(3))
-	f.Add(bytes.Repeat([]byte{0, 0, 0, 7, 0, 0, 0, 90}, 3*pageEntries), []byte{}, uint32(7)) // more than is read at once
+	f.Add(bytes.Repeat([]byte{0, 0, 0, 7, 0, 0, 0, 90}, 3*pageEntries), []byte{}, uint32(7)) // more than one read returns
 	f.Fuzz(func(t *testing.T, offsetIndex, timeIndex []byte, at uint32) {
 		lookUp(t, offsetIndex, logfile.OffsetEntrySize, at)
 		lookUp(t, timeIndex, logfile.TimeEntrySize, at)
@@ -199,7 +198,7 @@ func FuzzIndex(f *testing.F) {
 			t.Fatal(err)
 		}
 		if offset, _, _, found, err := l.OffsetForTime(int64(at)); err != nil || found != (at <= 1000) || found && offset != 0 {
-			t.Fatalf("time %d is at offset %d, %v, %v", at, offset, found, err) // all records are of time 1000
+			t.Fatalf("time %d is at offset %d, %v, %v", at, offset, found, err) // all records have timestamp 1000
 		}
 		if !readAgainst(t, l, want, true, slices.Equal[[]byte]) {
 			t.Fatal("refused to read for the sake of an index")
@@ -215,7 +214,7 @@ func isIndex(suffix string) func(name string) bool {
 	return func(name string) bool { return strings.HasSuffix(name, suffix) }
 }
 
-// lookUp searches an index that is by itself, and appends to it.
+// lookUp searches a standalone index and appends to it.
 func lookUp(t *testing.T, b []byte, width int, at uint32) {
 	t.Helper()
 	fsys := disktest.New()

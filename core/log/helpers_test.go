@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// batchOf makes a batch of n records whose values name it.
+// batchOf returns a batch of n records whose values identify the batch.
 func batchOf(n int, name string, timestamp int64) record.Batch {
 	b := record.NewBuilder()
 	for i := range n {
@@ -22,7 +22,7 @@ func batchOf(n int, name string, timestamp int64) record.Batch {
 	return record.Batch(b.Bytes())
 }
 
-// producerBatchOf is batchOf by an idempotent producer.
+// producerBatchOf is batchOf for an idempotent producer.
 func producerBatchOf(n int, name string, id int64, epoch int16, sequence int32) record.Batch {
 	b := record.NewBuilder()
 	b.SetProducer(id, epoch, sequence)

@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-// TestIndexSearch looks everything up in indexes of sizes around those where
-// entries move to the file and where a search reads more than a page.
+// TestIndexSearch looks up every entry in indexes sized around two thresholds: where entries move to the file, and
+// where a search reads more than a page.
 func TestIndexSearch(t *testing.T) {
 	for _, n := range []int{0, 1, 7, 8, 9, tailEntries - 1, tailEntries, tailEntries + 1, 2*tailEntries + 3, 5 * tailEntries} {
 		x := newIndex(filecache.New(1).LazyCreate(disktest.New(), "/i"), logfile.OffsetEntrySize, 0)
@@ -41,11 +41,10 @@ func TestIndexSearch(t *testing.T) {
 	}
 }
 
-// TestIndexIsAheadOfTheLog reads while an append is under way: it has made its entries, and
-// its bytes are not published. That must not be taken for a damaged index, without which
-// every read begins at the beginning of the segment.
+// TestIndexIsAheadOfTheLog reads while an append has written its index entries but not yet published its bytes. The
+// index must not be mistaken for corrupt, or every read would scan from the start of the segment.
 func TestIndexIsAheadOfTheLog(t *testing.T) {
-	for _, again := range []bool{false, true} { // opened again: its entries are compared with the log
+	for _, again := range []bool{false, true} { // after reopening, the entries are checked against the log
 		fsys := disktest.New()
 		cfg := smallConfig()
 		cfg.SegmentBytes = 1 << 20

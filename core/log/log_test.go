@@ -128,7 +128,7 @@ func TestDamageInSyncedSegmentIsRefused(t *testing.T) {
 	}
 }
 
-// Kafka's tools open the .index beside a .timeindex, and fail if there is none.
+// Kafka's tools open the .index next to a .timeindex, and fail if there is none.
 func TestSmallLogLeavesBothIndexes(t *testing.T) {
 	dir := t.TempDir()
 	l := open(t, dir, DefaultConfig())

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// sent is one batch of producer 7 and what must come of it.
+// sent is one batch from producer 7 and its expected result.
 type sent struct {
 	epoch    int16
 	sequence int32
@@ -124,7 +124,7 @@ func TestProducerExpiresAndIsEvicted(t *testing.T) {
 		t.Errorf("got %+v, want producers 2 to 5", ps)
 	}
 	now = now.Add(cfg.ProducerExpiry)
-	// Known too long ago: as if it were new.
+	// An expired producer is treated as new.
 	mustAppend(t, l, 0, producerBatchOf(1, "r", 5, 0, 9))
 	l.ExpireProducers()
 	if ps := l.Producers(); len(ps) != 1 || ps[0].LastSequence != 9 {
@@ -148,8 +148,8 @@ func TestTruncateTakesProducersBack(t *testing.T) {
 	}
 }
 
-// TestSnapshotWithinBecomesAHead lets a segment end where a checkpoint wrote a snapshot
-// within it, and go: that snapshot is the only trace of the producer, and stays.
+// TestSnapshotWithinBecomesAHead ends a segment exactly where a checkpoint wrote a snapshot, then deletes the segment.
+// The snapshot is the only trace of the producer and must be kept.
 func TestSnapshotWithinBecomesAHead(t *testing.T) {
 	fsys := disktest.New()
 	w := openCommitted(t, fsys, 1, nil)

@@ -9,25 +9,25 @@ import (
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-// What repeats one seed, of the tests that cut the power and of TestCleanCrash.
+// Flags that replay one seed of the power cut tests and of TestCleanCrash.
 const (
 	crashFlags = "-crash.seed %d -crash.points 1"
 	cleanFlags = "-clean.seed %d -clean.seeds 1"
 )
 
-// replayable calls run, in which seed decides everything, and ends the test if it has
-// failed: with the command that makes the same calls to the file system again.
+// replayable calls run, which must be fully determined by seed. On failure it stops the test and prints a command that
+// repeats the same file system calls.
 func replayable(t *testing.T, seed uint64, flags string, run func()) {
 	t.Helper()
 	seedNames(t, seed)
 	holds(t, fmt.Sprintf("seed %d repeats it, call by call", seed), "-count=1", fmt.Sprintf(flags, seed), run)
 }
 
-// holds calls run. If the test has failed it ends it, and says how to run it again.
+// holds calls run. On failure it stops the test and explains how to rerun it.
 func holds(t *testing.T, promise, count, flags string, run func()) {
 	t.Helper()
 	held := false
-	defer func() { // also if run ends the test
+	defer func() { // even if run stops the test
 		if !held {
 			t.Logf("%s: go test ./core/log %s -run '^%s$' %s", promise, count, t.Name(), flags)
 		}
@@ -38,10 +38,10 @@ func holds(t *testing.T, promise, count, flags string, run func()) {
 	}
 }
 
-// seedNames has seed decide what deleted logs are called.
+// seedNames derives the names of deleted logs from seed.
 func seedNames(t *testing.T, seed uint64) { cryptotest.SetGlobalRandom(t, seed) }
 
-// TestCrashSeedsRepeat holds the crash tests to what replayable says.
+// TestCrashSeedsRepeat checks that the crash tests are deterministic, as replayable promises.
 func TestCrashSeedsRepeat(t *testing.T) {
 	for seed := range uint64(8) {
 		repeats := func(run func(trace io.Writer)) {

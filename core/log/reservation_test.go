@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-// TestFullQueueHoldsAppendsBack stops the disk and wants appends to wait instead of
-// filling the memory; one that is larger than the queue is let in alone.
+// TestFullQueueHoldsAppendsBack stalls the disk and expects appends to block instead of filling memory. An append
+// larger than the queue is admitted on its own.
 func TestFullQueueHoldsAppendsBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := &gateFS{FS: disktest.New()}
@@ -56,7 +56,7 @@ func copyInto(l *Log, batches []byte) (Appended, error) {
 	return l.AppendAsFollower(batches, &room)
 }
 
-// TestReserveWaits: followers find room before they lock anything, and tell others that they wait.
+// TestReserveWaits checks that followers reserve space before taking any lock, and signal that they are waiting.
 func TestReserveWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := &gateFS{FS: disktest.New()}
@@ -107,7 +107,7 @@ func TestReserveWaits(t *testing.T) {
 	})
 }
 
-// TestRefusedAppendsGiveTheirRoomBack counts what was admitted and never queued.
+// TestRefusedAppendsGiveTheirRoomBack counts the bytes that were admitted but never queued.
 func TestRefusedAppendsGiveTheirRoomBack(t *testing.T) {
 	w := openCommitted(t, disktest.New(), 1, nil)
 	l := w.logs[0]

@@ -77,8 +77,7 @@ func TestRetain(t *testing.T) {
 	}
 }
 
-// Records without a timestamp, and segments of which compaction left no record, do not
-// keep the log for ever.
+// Records without a timestamp and segments emptied by compaction do not block retention forever.
 func TestRetentionWithoutTimestamps(t *testing.T) {
 	now := time.UnixMilli(1e12)
 	l := open(t, t.TempDir(), smallConfig(), WithClock(func() time.Time { return now }))
@@ -93,7 +92,7 @@ func TestRetentionWithoutTimestamps(t *testing.T) {
 	now = now.Add(time.Hour)
 	mustAppend(t, l, 0, keyedAt(now, "new", "a"))
 	mustRoll(t, l)
-	l.writer.cfg.SegmentBytes = 1 // nothing is joined
+	l.writer.cfg.SegmentBytes = 1 // nothing is merged
 	mustClean(t, l, everything(l))
 	l.writer.cfg.SegmentBytes = smallConfig().SegmentBytes
 	now = now.Add(270 * time.Minute)
@@ -129,9 +128,8 @@ func TestSetStart(t *testing.T) {
 	}
 }
 
-// The producer's only batch lies before the start, and the first segment that remains
-// has begun after the start moved: its snapshot is the only trace of the producer, and
-// not on disk yet.
+// The producer's only batch is below the start offset, and the first remaining segment was created after the start
+// moved. Its snapshot is the only trace of the producer and is not on disk yet.
 func producerBeforeStart(t *testing.T, fsys disk.FS) *Log {
 	l := open(t, "/t-0", smallConfig(), WithFS(fsys))
 	mustAppend(t, l, 0, producerBatchOf(3, "r", 7, 0, 0))
@@ -163,7 +161,7 @@ func TestProducersOutliveTheirSegments(t *testing.T) {
 	}
 }
 
-// deletions are the ways to delete old segments, of a log with some before offset 20.
+// deletions lists the ways to delete old segments from a log that has some below offset 20.
 var deletions = map[string]func(l *Log) error{
 	"Retain": func(l *Log) error {
 		_, err := l.Retain(context.Background(), RetentionPolicy{MaxAge: -1, MaxBytes: 1, UpTo: l.End()})
@@ -175,8 +173,8 @@ var deletions = map[string]func(l *Log) error{
 	},
 }
 
-// A checkpoint of the commit log waits for the log's lock, and appends of all logs may wait
-// for the checkpoint: none is held while the disk frees space.
+// A commit log checkpoint waits for the log's lock, and appends to all logs may wait for the checkpoint, so no lock is
+// held while the disk frees space.
 func TestDeletionLocksNothing(t *testing.T) {
 	for name, deletion := range deletions {
 		t.Run(name, func(t *testing.T) {
@@ -205,8 +203,8 @@ func TestDeletionLocksNothing(t *testing.T) {
 	}
 }
 
-// TestInterruptedDeletion cuts the power at every call of a deletion: the log has all that it
-// must have, and no file is left that is of no use.
+// TestInterruptedDeletion cuts the power at every call during a deletion. The log keeps all required records and leaves
+// no orphaned files.
 func TestInterruptedDeletion(t *testing.T) {
 	for name, deletion := range deletions {
 		for budget, done := 0, false; !done; budget++ {
@@ -246,14 +244,14 @@ func TestInterruptedDeletion(t *testing.T) {
 	}
 }
 
-// TestInterruptedReset cuts the power at every call of a Reset: the log is as it was,
-// or empty, or in between; but never has records whose producers it has forgotten.
+// TestInterruptedReset cuts the power at every call during a Reset. The log may be unchanged, empty or in between, but
+// never has records whose producers it has forgotten.
 func TestInterruptedReset(t *testing.T) {
 	for budget, done := 0, false; !done; budget++ {
 		for seed := range uint64(20) {
 			fsys := disktest.New()
 			l := producerBeforeStart(t, fsys)
-			for range 4 { // of which some may be there after the cut
+			for range 4 { // some of these may survive the power cut
 				mustAppend(t, l, 0, batchOf(2, "r", 1))
 			}
 			fsys.Budget = budget
@@ -335,7 +333,7 @@ func TestDelete(t *testing.T) {
 	if err := again.Close(); err != nil || again.End() != 0 {
 		t.Errorf("made again: end %d, %v", again.End(), err)
 	}
-	if err := os.Mkdir(dir+logfile.DeletedSuffix, 0o700); err != nil { // of an earlier version
+	if err := os.Mkdir(dir+logfile.DeletedSuffix, 0o700); err != nil { // from an earlier version
 		t.Fatal(err)
 	}
 	if err := RemoveDeleted(t.Context(), disk.OS{}, data); err != nil {
@@ -387,7 +385,7 @@ func TestCleanCloseIsNotScanned(t *testing.T) {
 	if _, ts, _, _, _ := l.MaxTimestamp(); ts != 19 {
 		t.Errorf("max timestamp is %d", ts)
 	}
-	// A marker that a power cut brought back must not be believed.
+	// A marker that a power cut brought back must not be trusted.
 	marker, err := os.ReadFile(filepath.Join(dir, logfile.CleanFile))
 	if err != nil {
 		t.Fatal(err)

@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-// TestFailedSyncAndRestartLoseNothingLater has the disk fail, restarts, and cuts the power
-// later. The second process served what the first could not write, so it has to be there.
+// TestFailedSyncAndRestartLoseNothingLater fails the disk, restarts, and later cuts the power. The second process
+// served records that the first could not sync, so they must survive.
 func TestFailedSyncAndRestartLoseNothingLater(t *testing.T) {
 	for _, mode := range []SyncMode{SyncAlways, SyncInterval, SyncOS} {
 		t.Run(fmt.Sprintf("mode %d", mode), func(t *testing.T) {
@@ -47,7 +47,7 @@ func TestFailedSyncAndRestartLoseNothingLater(t *testing.T) {
 				for range 20 {
 					_, err := l.AppendAsLeader(0, batchOf(3, "some", 1))
 					if errors.Is(err, disktest.ErrDisk) {
-						return // the commit log did not wait for the call of sync
+						return // the commit log did not wait for the sync call
 					}
 					if err != nil {
 						t.Fatal(err)
@@ -91,8 +91,8 @@ func TestFailedSyncAndRestartLoseNothingLater(t *testing.T) {
 	}
 }
 
-// TestStartRewritesWhatWasNotFlushed kills a process whose log of SyncOS is large. The next one
-// writes again what came since the last flush, not the log.
+// TestStartRewritesWhatWasNotFlushed kills a process with a large SyncOS log. The next process rewrites only the data
+// since the last flush, not the whole log.
 func TestStartRewritesWhatWasNotFlushed(t *testing.T) {
 	fsys := disktest.New()
 	begin := func() (*committed, *Log) {

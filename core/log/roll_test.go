@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// Segments are begun at the size of the index too.
+// A full index also rolls the segment.
 func TestRollByIndexSize(t *testing.T) {
 	cfg := smallConfig()
 	cfg.SegmentBytes, cfg.IndexIntervalBytes, cfg.SegmentIndexBytes = 1<<20, 1, 3*logfile.OffsetEntrySize
@@ -30,8 +30,7 @@ func TestRollByIndexSize(t *testing.T) {
 	}
 }
 
-// With a jitter, logs that were made together roll at different times, none later than
-// without.
+// With jitter, logs created together roll at different times, but never later than without it.
 func TestRollJitter(t *testing.T) {
 	now := time.UnixMilli(1_000_000)
 	cfg := smallConfig()
@@ -63,9 +62,8 @@ func TestRollJitter(t *testing.T) {
 	}
 }
 
-// Imported history is split by the time of its records, so that it expires as if it had been
-// written when it happened: on the leader, on a follower that copies many batches at once,
-// and after a restart, clean or not.
+// Imported history is split by record timestamp, so it expires as if it had been written in real time. This holds on
+// the leader, on a follower that copies many batches at once, and after a clean or unclean restart.
 func TestRollByRecordTime(t *testing.T) {
 	const day = 24 * time.Hour
 	now := time.UnixMilli(1_700_000_000_000)
@@ -116,7 +114,7 @@ func TestRollByRecordTime(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := load(t, open(t, t.TempDir(), cfg, WithClock(func() time.Time { return now.Add(time.Minute) })))
-			// Two records that are a day apart share a segment: it is more than a day that counts.
+			// Records exactly one day apart share a segment; only a larger gap rolls it.
 			if n := len(l.pub.view.Load().segments); n != 10 {
 				t.Errorf("%d segments, want 10", n)
 			}
@@ -130,8 +128,7 @@ func TestRollByRecordTime(t *testing.T) {
 	}
 }
 
-// The time between records decides, not the clock, and the clock where the first record has
-// no time.
+// Record timestamps decide when to roll. The clock is used only if the first record has no timestamp.
 func TestRollAge(t *testing.T) {
 	const none, base = record.NoTimestamp, int64(1_000_000)
 	hour := time.Hour.Milliseconds()

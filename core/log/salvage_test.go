@@ -16,9 +16,8 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// TestUnsafeTruncate changes, shortens or removes files of a log that was closed cleanly,
-// and opens what is left at any price: it has the batches before the first damage, all of
-// them if no segment was hit; and opens as any other afterwards.
+// TestUnsafeTruncate corrupts, shortens or removes files of a cleanly closed log and forces it open. The log keeps the
+// batches before the first corruption, or all of them if no segment was hit, and opens normally afterwards.
 func TestUnsafeTruncate(t *testing.T) {
 	names, files, want := damagedLog(t)
 	for seed := range uint64(2000) {
@@ -28,8 +27,8 @@ func TestUnsafeTruncate(t *testing.T) {
 		for range 1 + rnd.IntN(3) {
 			hurt[names[rnd.IntN(len(names))]] = true
 		}
-		delete(hurt, logfile.MetadataFile) // whose records these are nothing else tells
-		if hurt[logfile.CheckpointFile] {  // it says if offsets may be missing: without it a damaged one is believed
+		delete(hurt, logfile.MetadataFile) // nothing else identifies the owner of these records
+		if hurt[logfile.CheckpointFile] {  // records whether offsets may have gaps; without it a corrupt offset is trusted
 			hurt = map[string]bool{logfile.CheckpointFile: true}
 		}
 		lost := seed%50 == 0 // all segments
@@ -67,7 +66,7 @@ func TestUnsafeTruncate(t *testing.T) {
 			t.Errorf("seed %d, %v: the log ends at %d, nothing is wrong before %d", seed, hurt, l.End(), whole)
 		}
 		end := l.End()
-		if seed%4 == 0 { // a crash at once
+		if seed%4 == 0 { // crash immediately
 			fsys.Kill()
 			if l, err = open(); err != nil || l.End() != end {
 				t.Fatalf("seed %d, %v: after a crash: %v", seed, hurt, err)
@@ -97,9 +96,8 @@ func must(t *testing.T, err error) {
 
 func segmentName(base int64) string { return filepath.Base(logfile.Name("", base, logfile.LogSuffix)) }
 
-// TestUnsafeTruncateForgetsFrames damages what a checkpoint has made durable: the log is
-// refused, and says how to go on; then it ends there, and neither its point nor frames of
-// the commit log bring back or demand what is lost.
+// TestUnsafeTruncateForgetsFrames corrupts checkpointed data. Opening fails with an error that explains how to proceed.
+// Once the log is truncated, neither its recovery point nor commit log frames restore or require the lost records.
 func TestUnsafeTruncateForgetsFrames(t *testing.T) {
 	fsys := disktest.New()
 	w := openCommitted(t, fsys, 1, nil)
@@ -138,8 +136,8 @@ func TestUnsafeTruncateForgetsFrames(t *testing.T) {
 	must(t, w.close())
 }
 
-// TestUnsafeTruncateWithoutCheckpoint damages the log-checkpoint before frames are redone:
-// the log then begins with its first segment, and those that were deleted stay away.
+// TestUnsafeTruncateWithoutCheckpoint corrupts the log-checkpoint before frames are redone. The log then starts at its
+// first segment, and deleted segments stay deleted.
 func TestUnsafeTruncateWithoutCheckpoint(t *testing.T) {
 	fsys := disktest.New()
 	w := openCommitted(t, fsys, 1, nil)
@@ -163,8 +161,8 @@ func TestUnsafeTruncateWithoutCheckpoint(t *testing.T) {
 	must(t, w.close())
 }
 
-// TestUnsafeTruncateDropsADamagedSwap has a crash leave a compacted segment that is
-// damaged, beside what it was to replace.
+// TestUnsafeTruncateDropsADamagedSwap simulates a crash that leaves a corrupt compacted segment next to the segments it
+// was meant to replace.
 func TestUnsafeTruncateDropsADamagedSwap(t *testing.T) {
 	fsys := disktest.New()
 	l := open(t, "/t", smallConfig(), WithFS(fsys))

@@ -24,8 +24,8 @@ func content(t testing.TB, s *Span) []byte {
 	return b
 }
 
-// TestSpanIsWhatReadReads compares both for every offset of a log of many segments,
-// twice: the second time positions are remembered.
+// TestSpanIsWhatReadReads compares spans with Read at every offset of a multi-segment log. A second pass uses the
+// cached positions.
 func TestSpanIsWhatReadReads(t *testing.T) {
 	l := open(t, t.TempDir(), smallConfig())
 	random := rand.New(rand.NewPCG(1, 2))
@@ -66,7 +66,7 @@ func TestSpanIsWhatReadReads(t *testing.T) {
 	}
 }
 
-// TestSpanAfterTruncate: what was remembered of a log that was cut is forgotten.
+// TestSpanAfterTruncate checks that truncation invalidates cached positions.
 func TestSpanAfterTruncate(t *testing.T) {
 	l := open(t, t.TempDir(), DefaultConfig())
 	for range 10 {
@@ -101,7 +101,7 @@ func TestSpanAfterTruncate(t *testing.T) {
 	}
 }
 
-// TestSpanOutlivesItsSegment deletes a segment, and the whole log, under a span.
+// TestSpanOutlivesItsSegment deletes a segment, and the whole log, while a span is open.
 func TestSpanOutlivesItsSegment(t *testing.T) {
 	for name, remove := range map[string]func(*Log) error{
 		"retention": func(l *Log) error { return l.SetStart(l.End() - 1) },
@@ -129,7 +129,7 @@ func TestSpanOutlivesItsSegment(t *testing.T) {
 				t.Errorf("%d bytes, want %d", len(got), len(want))
 			}
 			s.Release()
-			s.Release() // the second time does nothing
+			s.Release() // the second call is a no-op
 			if _, err := s.ReadAt(make([]byte, 1), 0); !errors.Is(err, fs.ErrClosed) {
 				t.Errorf("the file is still open after the release: %v", err)
 			}
@@ -137,8 +137,8 @@ func TestSpanOutlivesItsSegment(t *testing.T) {
 	}
 }
 
-// TestSpansBesideEverything is TestReadersBesideEverything for spans, without what
-// takes away records that readers were promised.
+// TestSpansBesideEverything is TestReadersBesideEverything for spans, without the operations that remove records
+// already promised to readers.
 func TestSpansBesideEverything(t *testing.T) {
 	l := open(t, t.TempDir(), smallConfig(), WithFiles(filecache.New(3)))
 	var stop atomic.Bool
@@ -178,7 +178,7 @@ func TestSpansBesideEverything(t *testing.T) {
 	wg.Wait()
 }
 
-// BenchmarkSpan is a reader at the tail, and one anywhere, beside BenchmarkRead.
+// BenchmarkSpan measures tail reads and random reads, for comparison with BenchmarkRead.
 func BenchmarkSpan(b *testing.B) {
 	l := openBench(b)
 	for range 20_000 {

@@ -14,8 +14,7 @@ import (
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-// TestSyncIsShared stops the first fdatasync until many callers wait, and wants
-// all of them done by one more.
+// TestSyncIsShared blocks the first fdatasync until many callers are waiting, and expects one more to cover them all.
 func TestSyncIsShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := disktest.New()
@@ -44,7 +43,7 @@ func TestSyncIsShared(t *testing.T) {
 	})
 }
 
-// gatedFile holds every Sync back until the gate is open.
+// gatedFile blocks every Sync until the gate opens.
 type gatedFile struct {
 	disk.File
 	gate chan struct{}
@@ -65,7 +64,7 @@ func (g gatedFS) OpenFile(name string, flag int) (disk.File, error) {
 	return &gatedFile{f, g.gate}, err
 }
 
-// gateSyncs holds the syncs of the active segment back.
+// gateSyncs blocks syncs of the active segment.
 func gateSyncs(l *Log, gate chan struct{}) {
 	s := l.pub.view.Load().active()
 	s.file = l.dir.files.Lazy(gatedFS{l.dir.fsys, gate}, s.name)
@@ -86,7 +85,7 @@ func TestSyncCancelled(t *testing.T) {
 			}
 		})
 		synctest.Wait()
-		// All who wait for the second round give up; the next one must run it.
+		// All waiters for the second round give up, so the next caller must run it.
 		ctx, cancel := context.WithCancel(t.Context())
 		mustAppend(t, l, 0, batchOf(1, "r", 1))
 		for range 3 {

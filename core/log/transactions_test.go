@@ -67,8 +67,8 @@ func TestLastStableOffsetAndAbortedTransactions(t *testing.T) {
 		{commitOf(1, 0, 5), 8},                // 7
 		{txnBatchOf(1, "b", 2, 0, 1), 8},      // 8
 		{abortOf(2, 1, 5), 10},                // 9: and the producer is fenced
-		{commitOf(4, 0, 5), 11},               // 10: of nothing
-		{abortOf(1, 0, 5), 12},                // 11: of nothing
+		{commitOf(4, 0, 5), 11},               // 10: no open transaction
+		{abortOf(1, 0, 5), 12},                // 11: no open transaction
 		{txnBatchOf(1, "b", 2, 1, 0), 12},     // 12
 	} {
 		mustAppend(t, l, 0, step.batch)
@@ -137,8 +137,7 @@ func glob(t *testing.T, dir, pattern string) []string {
 	return names
 }
 
-// A marker that the high watermark has not passed may be lost with this leader: what it
-// decided is not stable before.
+// A marker above the high watermark may be lost with this leader, so its transaction is not stable yet.
 func TestLastStableOffsetWaitsForTheMarker(t *testing.T) {
 	l := open(t, t.TempDir(), smallConfig())
 	mustAppend(t, l, 0, txnBatchOf(2, "a", 1, 0, 0)) // 0, 1
@@ -192,7 +191,7 @@ func TestMarkersAreFenced(t *testing.T) {
 	}
 }
 
-// Producers with an open transaction are neither forgotten after a while nor for room.
+// Producers with an open transaction are neither expired nor evicted.
 func TestOpenTransactionsAreNotForgotten(t *testing.T) {
 	cfg := smallConfig()
 	cfg.MaxProducers = 2
@@ -221,7 +220,7 @@ func TestOpenTransactionsAreNotForgotten(t *testing.T) {
 	}
 }
 
-// Segments take their index with them.
+// Deleting a segment deletes its index.
 func TestTransactionIndexesGoWithTheirSegments(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "t-0")
 	l := open(t, dir, smallConfig())
@@ -245,7 +244,7 @@ func TestTransactionIndexesGoWithTheirSegments(t *testing.T) {
 	}
 }
 
-// An index that cannot be right is made anew at open, also after a clean close.
+// An invalid index is rebuilt on open, even after a clean close.
 func TestDamagedTransactionIndexIsMadeAnew(t *testing.T) {
 	for name, damage := range map[string]func([]byte) []byte{
 		"torn":     func(b []byte) []byte { return b[:len(b)-1] },
@@ -288,8 +287,8 @@ func TestDamagedTransactionIndexIsMadeAnew(t *testing.T) {
 	}
 }
 
-// Entries have no checksum: whatever bit of one is wrong, also while it could be right, readers
-// of any offsets are told what was aborted. The file is mended.
+// Entries have no checksum. Whichever bit is flipped, even if the entry still looks valid, reads at every offset report
+// the right aborted transactions and the file is repaired.
 func TestEntriesOfTransactionsAreComparedWithTheLog(t *testing.T) {
 	_, files, batches := damagedLog(t)
 	for name, index := range files {
@@ -323,7 +322,7 @@ func flipBit(t *testing.T, fsys disk.FS, name string, bit int) {
 	putFile(t, fsys, name, b)
 }
 
-// TestTransactionIndexFormat holds the bytes of an entry still: they are Kafka's.
+// TestTransactionIndexFormat pins the entry encoding, which is Kafka's.
 func TestTransactionIndexFormat(t *testing.T) {
 	a := AbortedTransaction{ProducerID: 7, First: 10, Last: 12, LastStable: 13}
 	e := a.Encode()

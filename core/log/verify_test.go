@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-// TestDamageIsNotServed flips a bit of each file of a log that was closed cleanly. The
-// log then is as it was, made anew from what is right, or refuses, and names a file.
+// TestDamageIsNotServed flips a bit in each file of a cleanly closed log. The log must either rebuild its original
+// state from intact data or fail with an error that names a file.
 func TestDamageIsNotServed(t *testing.T) {
 	names, files, want := damagedLog(t)
 	for _, name := range names {
@@ -66,8 +66,8 @@ func TestDamageIsNotServed(t *testing.T) {
 	}
 }
 
-// TestWhatWasReadIsNotReadAgain damages a segment that was read already: the bytes are
-// remembered to have been right. Nor is what this process wrote read.
+// TestWhatWasReadIsNotReadAgain corrupts a segment that has already been verified, to show that it is not verified
+// twice. Data written by this process is not verified either.
 func TestWhatWasReadIsNotReadAgain(t *testing.T) {
 	_, files, want := damagedLog(t)
 	fsys := disktest.New()
@@ -96,8 +96,7 @@ func TestWhatWasReadIsNotReadAgain(t *testing.T) {
 	}
 }
 
-// TestDamageIsFoundWhileServing wants the place of a damaged batch of a sealed segment
-// named by whoever would have had it.
+// TestDamageIsFoundWhileServing checks that any read of a corrupt batch in a sealed segment reports its location.
 func TestDamageIsFoundWhileServing(t *testing.T) {
 	fsys := disktest.New()
 	_, files, want := damagedLog(t)

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-// TestNewerCheckpointIsNotDamaged opens a log whose checkpoint a later version wrote: going on
-// without it, as after damage, would lose what it says.
+// TestNewerCheckpointIsNotDamaged opens a log whose checkpoint was written by a newer version. Ignoring it as corrupt
+// would lose its contents.
 func TestNewerCheckpointIsNotDamaged(t *testing.T) {
 	fsys := disktest.New()
 	putFile(t, fsys, "/data/t-0/"+logfile.CheckpointFile, sealed(fmt.Appendf(nil, "%d\n%scrc ", logfile.Version+1, "start 7\nsomething new\n")))

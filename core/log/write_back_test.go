@@ -15,10 +15,10 @@ import (
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-// writeBackStep is how many bytes the committer lets pass between two write-backs.
+// writeBackStep is the number of bytes between two write-backs by the committer.
 const writeBackStep = 4 << 20
 
-// rangesFS remembers what it was told to begin to write, by file.
+// rangesFS records the write-back ranges requested for each file.
 type rangesFS struct {
 	*disktest.FS
 	mu     sync.Mutex
@@ -53,8 +53,8 @@ func (f *rangesFS) of(name string) [][2]int64 {
 	return slices.Clone(f.ranges[name])
 }
 
-// TestWriteBack lets one log grow much and another one little: the disk is told of each
-// byte of the first once, in its order, but for an end that is to be written again.
+// TestWriteBack appends a lot to one log and a little to another. Each byte of the first is written back once and in
+// order, except for a tail that will be rewritten.
 func TestWriteBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := &rangesFS{FS: disktest.New(), ranges: map[string][][2]int64{}}
@@ -81,8 +81,7 @@ func TestWriteBack(t *testing.T) {
 	})
 }
 
-// TestWriteBackIsNotNeeded has a system without the call: it is not asked again, and
-// nothing else is different.
+// TestWriteBackIsNotNeeded simulates a system without the call. It is not tried again, and nothing else changes.
 func TestWriteBackIsNotNeeded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := &rangesFS{FS: disktest.New(), ranges: map[string][][2]int64{}, err: errors.ErrUnsupported}
@@ -97,8 +96,8 @@ func TestWriteBackIsNotNeeded(t *testing.T) {
 	})
 }
 
-// TestFailedWriteBackIsFinal has the disk fail where a system without the call would say
-// so: nothing is acknowledged any more.
+// TestFailedWriteBackIsFinal fails the write-back with a disk error rather than as unsupported. Nothing is acknowledged
+// afterwards.
 func TestFailedWriteBackIsFinal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := &rangesFS{FS: disktest.New(), ranges: map[string][][2]int64{}, err: unix.EIO}
@@ -113,8 +112,7 @@ func TestFailedWriteBackIsFinal(t *testing.T) {
 	})
 }
 
-// grow appends about n bytes, and waits until each batch is durable and nobody has
-// anything left to do.
+// grow appends about n bytes, and waits until each batch is durable and all goroutines are idle.
 func grow(t *testing.T, l *Log, n int64) {
 	t.Helper()
 	value := strings.Repeat("v", 100<<10)

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-// slowFS holds syncs of segments back until the gate is open.
+// slowFS blocks segment syncs until the gate opens.
 type slowFS struct {
 	*disktest.FS
 	mu   sync.Mutex
@@ -85,9 +85,8 @@ func TestOneCheckpointAtATime(t *testing.T) {
 	})
 }
 
-// TestPointsOfDeletedLogsGo deletes a log that has a recovery point on disk. One that is
-// made in its place before others are written must not be measured by it, and nothing
-// stays in memory of logs that are gone.
+// TestPointsOfDeletedLogsGo deletes a log that has a recovery point on disk. That point must not apply to a log
+// recreated before the points are next written, and deleted logs must leave nothing in memory.
 func TestPointsOfDeletedLogsGo(t *testing.T) {
 	fsys := disktest.New()
 	w := openCommitted(t, fsys, 1, nil)
@@ -110,8 +109,8 @@ func TestPointsOfDeletedLogsGo(t *testing.T) {
 	must(t, w.c.Close())
 }
 
-// TestQueuedFramesOfADeletedLog deletes a log whose last records are not committed yet, and
-// makes it again after its point is forgotten. They are committed now, and belong to nobody.
+// TestQueuedFramesOfADeletedLog deletes a log whose last records are uncommitted, and recreates it after its recovery
+// point is dropped. The records are committed by then but belong to no log.
 func TestQueuedFramesOfADeletedLog(t *testing.T) {
 	fsys := disktest.New()
 	cfg := wal.DefaultCommitConfig()
@@ -150,8 +149,8 @@ func TestDeletedLogDoesNotComeBackInPart(t *testing.T) {
 	}
 }
 
-// TestRoundLargerThanTheRing commits more at once than all files are to have: nobody
-// waits for a file to be full that nobody may write to, nor for CheckpointInterval.
+// TestRoundLargerThanTheRing commits a round larger than all files together. The committer must not wait for an
+// unwritable file to fill up, nor for CheckpointInterval.
 func TestRoundLargerThanTheRing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := openCommitted(t, disktest.New(), 1, func(c *wal.CommitConfig) { c.CheckpointInterval = time.Hour })
@@ -170,13 +169,13 @@ func TestRoundLargerThanTheRing(t *testing.T) {
 	})
 }
 
-// countFS holds syncs of segments back, and counts those that wait.
+// countFS blocks segment syncs and counts the waiters.
 type countFS struct {
 	*disktest.FS
 	mu      sync.Mutex
 	holds   bool
 	waiting int
-	let     chan struct{} // closed to let those that wait go on
+	let     chan struct{} // closed to release the waiters
 }
 
 type countFile struct {
@@ -205,7 +204,7 @@ func (f countFile) Sync() error {
 	return f.File.Sync()
 }
 
-// release lets those that wait go on, and returns how many there were.
+// release unblocks the waiters and returns their number.
 func (f *countFS) release() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -216,8 +215,8 @@ func (f *countFS) release() int {
 	return n
 }
 
-// TestCheckpointHurriesOnlyIfItMust has a checkpoint of many logs: two are synced at a
-// time, and SyncParallel from when half of the ring is used on.
+// TestCheckpointHurriesOnlyIfItMust checkpoints many logs. It syncs two at a time, or SyncParallel at a time once the
+// ring is half full.
 func TestCheckpointHurriesOnlyIfItMust(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := &countFS{FS: disktest.New(), let: make(chan struct{})}
@@ -245,7 +244,7 @@ func TestCheckpointHurriesOnlyIfItMust(t *testing.T) {
 			mustAppend(t, w.logs[0], 0, batchOf(1, value, 1))
 			mustSync(t, w.logs[0])
 		}
-		for range 2 { // those that began before, and the one that was next
+		for range 2 { // the syncs already started, plus the next one
 			synctest.Wait()
 			fsys.release()
 		}
@@ -281,8 +280,8 @@ func (f *renameFS) Rename(from, to string) error {
 	return err
 }
 
-// A log that is made again commits a barrier before it has any file. A checkpoint that
-// comes then has nothing to sync of it, and must not look at it.
+// A recreated log commits a barrier before it has any files. A checkpoint at that moment has nothing to sync for it and
+// must not touch it.
 func TestCheckpointWhileLogIsMadeAgain(t *testing.T) {
 	fsys := &renameFS{FS: disktest.New(), suffix: logfile.MetadataFile}
 	cfg := wal.DefaultCommitConfig()

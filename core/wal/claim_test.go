@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-// crashedLog is a log whose one record only the commit log has, after a power cut.
+// crashedLog returns a log after a power cut, with its single record only in the commit log.
 func crashedLog(t *testing.T) *disktest.FS {
 	t.Helper()
 	fsys := disktest.New()
@@ -36,8 +36,8 @@ func wantRecord(t *testing.T, fsys disk.FS, change func(*wal.CommitConfig)) {
 	must(t, w.close())
 }
 
-// TestCommitLogMustBeThere starts after a crash without the commit log, or with another one,
-// as when its disk is not mounted. Nothing is made there, and nothing cut off.
+// TestCommitLogMustBeThere restarts after a crash with a missing or different commit log, as when its disk is not
+// mounted. Nothing is created or truncated.
 func TestCommitLogMustBeThere(t *testing.T) {
 	fsys := crashedLog(t)
 	w := openCommitted(t, fsys, 0, func(c *wal.CommitConfig) { c.Dir, c.DataDir = "/other/wal", "/other" })
@@ -61,8 +61,8 @@ func TestCommitLogMustBeThere(t *testing.T) {
 	must(t, w.close())
 }
 
-// TestCommitLogOfAnotherIsLeftAlone starts another node with a commit log that has records:
-// they stay for the one that they belong to.
+// TestCommitLogOfAnotherIsLeftAlone starts a different node on a commit log that has records. They are preserved for
+// their owner.
 func TestCommitLogOfAnotherIsLeftAlone(t *testing.T) {
 	fsys := crashedLog(t)
 	for _, unsafe := range []bool{false, true} {
@@ -74,8 +74,8 @@ func TestCommitLogOfAnotherIsLeftAlone(t *testing.T) {
 	wantRecord(t, fsys, nil)
 }
 
-// TestCommitLogMovesAfterACleanStop needs no more than another setting, there and back.
-// What the first one knows of the log is not true any more.
+// TestCommitLogMovesAfterACleanStop moves the commit log away and back by changing only the setting. By then the first
+// commit log's view of the partition log is stale.
 func TestCommitLogMovesAfterACleanStop(t *testing.T) {
 	fsys := crashedLog(t)
 	wantRecord(t, fsys, nil)
@@ -88,8 +88,8 @@ func TestCommitLogMovesAfterACleanStop(t *testing.T) {
 	must(t, w.close())
 }
 
-// TestPowerCutWhileTheCommitLogIsClaimed cuts the power at every call of a start that binds a
-// commit log to its data directory. The next start is never refused, and has the record.
+// TestPowerCutWhileTheCommitLogIsClaimed cuts the power at every call of a start that binds a commit log to its data
+// directory. The next start is never refused, and recovers the record.
 func TestPowerCutWhileTheCommitLogIsClaimed(t *testing.T) {
 	for name, c := range map[string]struct {
 		dir    string
@@ -117,7 +117,7 @@ func TestPowerCutWhileTheCommitLogIsClaimed(t *testing.T) {
 	}
 }
 
-// TestCommitLogIsLocked wants one process at a time in a directory.
+// TestCommitLogIsLocked checks that only one process at a time can use a directory.
 func TestCommitLogIsLocked(t *testing.T) {
 	cfg := wal.DefaultCommitConfig()
 	cfg.Dir, cfg.DataDir = t.TempDir(), t.TempDir()

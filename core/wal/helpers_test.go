@@ -15,14 +15,14 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// committed is logs that share a commit log.
+// committed is a set of logs that share a commit log.
 type committed struct {
 	c    *wal.Committer
 	cfg  wal.CommitConfig
 	logs []*log.Log
 }
 
-// openCommitted opens n logs below /data.
+// openCommitted opens n logs under /data.
 func openCommitted(t testing.TB, fsys disk.FS, n int, change func(*wal.CommitConfig)) *committed {
 	t.Helper()
 	w, err := tryCommitted(fsys, n, change)
@@ -62,15 +62,15 @@ func (w *committed) close() (err error) {
 	return errors.Join(err, w.c.Close())
 }
 
-// die ends a committer and its logs as a crash of the process does. The kernel has what they
-// wrote, unless the power is cut too: then Crash comes next.
+// die stops a committer and its logs as a process crash would. Their writes remain in the page cache; call Crash
+// afterwards to simulate a power cut too.
 func (w *committed) die(fsys *disktest.FS) {
 	fsys.Cut()
-	_ = w.close() // it has no power
+	_ = w.close() // the power is off
 	fsys.Kill()
 }
 
-// batchOf makes a batch of n records whose values name it.
+// batchOf returns a batch of n records whose values identify the batch.
 func batchOf(n int, name string, timestamp int64) record.Batch {
 	b := record.NewBuilder()
 	for i := range n {
@@ -113,7 +113,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// nothing is a crash that leaves only what was synced.
+// nothing simulates a crash that loses all unsynced writes.
 type nothing struct{}
 
 func (nothing) IntN(int) int { return 0 }

@@ -13,15 +13,15 @@ import (
 
 const retention = time.Hour
 
-// model is a log in memory, with what was ever written to it.
+// model is an in-memory log together with its full write history.
 type model struct {
 	batches []record.Batch
 	written map[string][]record.Record // by key, in order
 	end     int64
-	clean   int64 // everything before was compacted once
+	clean   int64 // all earlier offsets have been compacted
 	now     time.Time
 	last    map[int64]int64 // producers' last offsets
-	dead    map[int64]int64 // tombstones by offset: when a pass first met them, in milliseconds
+	dead    map[int64]int64 // when a pass first saw each tombstone, in milliseconds, by offset
 }
 
 func newModel() *model {
@@ -55,7 +55,7 @@ func (m *model) write(t *rapid.T) {
 	}
 }
 
-// compact runs a pass over all but the last batch, as over all but the active segment.
+// compact runs a pass over all batches but the last, which stands in for the active segment.
 func (m *model) compact(t *rapid.T) {
 	if len(m.batches) < 2 {
 		return
@@ -97,7 +97,7 @@ func (m *model) compact(t *rapid.T) {
 	m.batches = kept
 }
 
-// note remembers when tombstones were met for the first time.
+// note records when each tombstone was first seen.
 func (m *model) note(t *rapid.T, batches []record.Batch) {
 	for _, b := range batches {
 		for _, r := range m.records(t, b) {
@@ -118,7 +118,7 @@ func (m *model) records(t *rapid.T, b record.Batch) (records []record.Record) {
 	return records
 }
 
-// check holds the log against what was written.
+// check compares the log with the write history.
 func (m *model) check(t *rapid.T) {
 	next := int64(0)
 	left := map[string][]record.Record{}
@@ -149,7 +149,7 @@ func (m *model) check(t *rapid.T) {
 	}
 }
 
-// checkKey wants the newest record of a key, and nothing that was never written.
+// checkKey checks that the log has a key's newest record, and no record that was never written.
 func (m *model) checkKey(t *rapid.T, key string, written, left []record.Record) {
 	at := map[int64]record.Record{}
 	for _, r := range written {
@@ -174,8 +174,8 @@ func (m *model) checkKey(t *rapid.T, key string, written, left []record.Record) 
 	}
 }
 
-// Whatever is written and compacted, the newest record of every key survives with
-// its offset, order stays, tombstones live long enough, and producers go on.
+// Under any sequence of writes and compactions, the newest record of every key keeps its offset, order is preserved,
+// tombstones live long enough, and producers can continue.
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := newModel()
@@ -190,7 +190,7 @@ func TestModel(t *testing.T) {
 	})
 }
 
-// With room for all keys a pass leaves one record of each, and later no tombstones.
+// With room for all keys, a pass leaves one record per key, and a later pass removes the tombstones.
 func TestPassLeavesOneOfEach(t *testing.T) {
 	b := record.NewBuilder()
 	for i := range 1000 {

@@ -17,15 +17,14 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// watchedFS is the real file system that counts what is open, and complains about what
-// would lose a write unseen.
+// watchedFS wraps the real file system, counts open files and reports any use that could silently lose a write.
 type watchedFS struct {
 	disk.OS
 	t        *testing.T
 	open     atomic.Int64
 	most     atomic.Int64
 	failSync atomic.Bool
-	noMore   atomic.Int64 // how many files are refused for want of descriptors
+	noMore   atomic.Int64 // number of opens that fail for lack of descriptors
 }
 
 type watchedFile struct {
@@ -73,7 +72,7 @@ func (f *watchedFile) Close() error {
 }
 
 func TestFewFilesAreOpen(t *testing.T) {
-	for _, limit := range []int{4, 100} { // files that are synced one by one, and many at a time
+	for _, limit := range []int{4, 100} { // files synced individually and in bulk
 		t.Run(fmt.Sprint(limit), func(t *testing.T) { testFewFilesAreOpen(t, limit) })
 	}
 }
@@ -143,7 +142,7 @@ func TestHeldFilesStayOpen(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// The name may be another file's by now: who holds has the old one.
+	// The name may refer to another file by now; the holder still has the old one.
 	if err := errors.Join(held.Close(), os.Remove(held.Name())); err != nil {
 		t.Fatal(err)
 	}
@@ -159,7 +158,7 @@ func TestHeldFilesStayOpen(t *testing.T) {
 	}
 }
 
-// A write whose sync fails while the file makes room must not be forgotten.
+// A sync failure during eviction must not be forgotten.
 func TestFailedSyncIsRemembered(t *testing.T) {
 	w := &watchedFS{t: t}
 	dir := t.TempDir()
@@ -170,7 +169,7 @@ func TestFailedSyncIsRemembered(t *testing.T) {
 	}
 	w.failSync.Store(true)
 	if err := c.LazyCreate(w, filepath.Join(dir, "other")).Truncate(0); err != nil {
-		t.Fatal(err) // the other file is none the worse
+		t.Fatal(err) // the other file is unaffected
 	}
 	w.failSync.Store(false)
 	if err := f.Sync(); !errors.Is(err, errDisk) {
@@ -218,8 +217,8 @@ func TestReadingMakesNoFile(t *testing.T) {
 	}
 }
 
-// Many use few descriptors at once. Each writer owns its files; readers see what was
-// written, and no file is ever closed under anybody's hands.
+// Many goroutines share a few descriptors. Each writer owns its files. Readers see what was written, and no file is
+// closed while in use.
 func TestConcurrentUse(t *testing.T) {
 	w := &watchedFS{t: t}
 	dir := t.TempDir()
@@ -249,7 +248,7 @@ func TestConcurrentUse(t *testing.T) {
 						t.Error(err)
 					}
 				}
-				// Another's file.
+				// Another writer's file.
 				f, n := files[(i+1)%writers][j], written[(i+1)%writers][j].Load()
 				if n == 0 {
 					continue

@@ -32,7 +32,7 @@ func apply(t *testing.T, ps *State, b record.Batch, offset int64) {
 	}
 }
 
-// TestSnapshotFormat holds the bytes of a snapshot still: they are Kafka's.
+// TestSnapshotFormat pins the snapshot encoding, which is Kafka's.
 func TestSnapshotFormat(t *testing.T) {
 	ps := NewState(testLimits)
 	for i := range int32(2) {

@@ -11,12 +11,12 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// A directory is taken if its file is locked, which is all that another machine sees, or
-// if it is locked itself, which is all that versions without the file do.
+// A directory is in use if its lock file is locked, the only lock that other machines see, or if the directory itself
+// is locked, the only lock that versions without the file take.
 func TestLock(t *testing.T) {
 	tests := []struct {
 		name   string
-		locked string // what the other process has locked, below the directory
+		locked string // the path locked by the other process, relative to the directory
 		want   error
 	}{
 		{"the directory", ".", datadir.ErrLocked},

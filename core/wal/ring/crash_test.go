@@ -12,14 +12,13 @@ import (
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-// crashPoints is kept small for every day; 10000 and more find what is rare.
+// crashPoints is small for everyday runs; use 10000 or more to find rare failures.
 var crashPoints = flag.Uint64("crash.points", 400, "how many power cuts TestCrash tries")
 
-// crashSeed begins at another point: the seed that a failure names.
+// crashSeed sets the first seed, to replay a reported failure.
 var crashSeed = flag.Uint64("crash.seed", 0, "the seed of the first power cut")
 
-// TestCrash commits, checkpoints and makes files at random, cuts the power at a
-// random call to the file system, and replays.
+// TestCrash commits, checkpoints and creates files at random, cuts the power at a random file system call, and replays.
 func TestCrash(t *testing.T) {
 	for seed := *crashSeed; seed < *crashSeed+*crashPoints; seed++ {
 		runCrash(t, seed, nil)
@@ -44,12 +43,12 @@ type crashModel struct {
 	frames []Frame        // since the last checkpoint that is known to be durable
 	firsts map[uint64]int // where each file begins in frames
 	acked  int            // how many of them were committed
-	drop   int            // how many a checkpoint under way drops
+	drop   int            // how many the running checkpoint drops
 	made   int
 }
 
 func runCrash(t *testing.T, seed uint64, trace io.Writer) {
-	cryptotest.SetGlobalRandom(t, seed) // numbers of files are random
+	cryptotest.SetGlobalRandom(t, seed) // file numbers are random
 	rnd := rand.New(rand.NewPCG(seed, 11))
 	m := &crashModel{t: t, rnd: rnd, fs: disktest.New(), firsts: map[uint64]int{}}
 	m.fs.Trace = trace
@@ -67,7 +66,7 @@ func runCrash(t *testing.T, seed uint64, trace io.Writer) {
 	m.open()
 }
 
-// open replays and compares; false means that the power is cut again.
+// open replays the ring and compares it with the model. It returns false after another power cut.
 func (m *crashModel) open() bool {
 	r, err := Open(m.fs, testDir, smallConfig(), false, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -104,7 +103,7 @@ func (m *crashModel) open() bool {
 	return true
 }
 
-// check wants what was committed, in order, and no more than was tried.
+// check expects all committed frames in order, and none that was never attempted.
 func (m *crashModel) check(got []Frame) {
 	want := m.frames
 	if m.drop > 0 && (len(got) == 0 || !same(got[0], want[0])) {
@@ -129,7 +128,7 @@ func (m *crashModel) lives(err error) bool {
 	return false
 }
 
-// step does one thing; false means that the power is cut.
+// step performs one operation. It returns false after a power cut.
 func (m *crashModel) step() bool {
 	var err error
 	switch n := m.rnd.IntN(10); {

@@ -10,9 +10,9 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// TestClientsCannotForgeFrames has a client write barriers into a record, which the next
-// run leaves behind its first round. It knows every LSN, and about how often the node was
-// started: neither are they replayed, nor do they prove that what they follow is damaged.
+// TestClientsCannotForgeFrames embeds barriers in a client's record, which remains on disk after the next run's first
+// round. The client knows every LSN and roughly how often the node has started. The forged frames must neither be
+// replayed nor count as evidence that the data before them is corrupt.
 func TestClientsCannotForgeFrames(t *testing.T) {
 	end, _ := crashAfterRecord(t, nil)
 	next := []place{{sequence: 2<<32 | 1, lsn: end, durable: end}}
@@ -27,16 +27,15 @@ func TestClientsCannotForgeFrames(t *testing.T) {
 	}
 }
 
-// crashAfterRecord commits a record with a barrier of each place at the beginnings of
-// blocks, starts again, commits a frame over the first block, and wants it replayed alone.
-// It returns where the log then ends.
+// crashAfterRecord commits a record that has a barrier for each place at a block boundary. It then restarts, commits a
+// frame over the first block and expects only that frame to be replayed. It returns the resulting end of the log.
 func crashAfterRecord(t *testing.T, forged []place) (end uint64, err error) {
 	t.Helper()
 	cryptotest.SetGlobalRandom(t, 1)
 	fsys, cfg := disktest.New(), Config{SegmentBytes: 128 * blockSize, SizeBytes: 256 * blockSize}
 	r, _ := begin(t, fsys, cfg)
 	value := make([]byte, 120*blockSize)
-	before := HeaderSize + len(batchWith(value)) - len(value) - 1 // a record ends with how many headers it has
+	before := HeaderSize + len(batchWith(value)) - len(value) - 1 // a record ends with its header count
 	for i, p := range forged {
 		h := value[(i+1)*blockSize-before:][:HeaderSize]
 		encodeFrame(h, &Frame{Type: Barrier}, 0)

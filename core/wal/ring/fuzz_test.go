@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-// ringFiles is what a directory of a ring holds.
+// ringFiles holds the contents of a ring's directory.
 func ringFiles(t testing.TB, fsys disk.FS) map[string][]byte {
 	t.Helper()
 	names, err := fsys.ReadDir(testDir)
@@ -32,8 +32,8 @@ func ringFiles(t testing.TB, fsys disk.FS) map[string][]byte {
 	return files
 }
 
-// written returns a ring of some rounds over several files, and its frames: rounds[i]
-// is how many of them the first i+1 rounds have.
+// written returns a ring with several rounds across several files, and its frames. rounds[i] is the number of frames in
+// the first i+1 rounds.
 func written(t testing.TB) (files map[string][]byte, frames []Frame, rounds []int) {
 	t.Helper()
 	fsys := disktest.New()
@@ -55,7 +55,7 @@ func written(t testing.TB) (files map[string][]byte, frames []Frame, rounds []in
 	return ringFiles(t, fsys), frames, rounds
 }
 
-// put writes files and opens the ring that they are.
+// put writes files and opens them as a ring.
 func put(t testing.TB, files map[string][]byte, unsafe bool) (*disktest.FS, *Ring, error) {
 	t.Helper()
 	fsys := disktest.New()
@@ -71,9 +71,8 @@ func put(t testing.TB, files map[string][]byte, unsafe bool) (*disktest.FS, *Rin
 	return fsys, r, err
 }
 
-// FuzzDamage changes bytes of a ring that was committed to. What it then replays are
-// its frames, a prefix of them, and of one change only the last round may be missing
-// without an error: a torn write looks the same.
+// FuzzDamage corrupts bytes in a ring with committed rounds. Replay must return a prefix of the frames. A single change
+// may silently drop only the last round, because a torn write looks the same.
 func FuzzDamage(f *testing.F) {
 	files, frames, rounds := written(f)
 	names := make([]string, 0, len(files))
@@ -88,7 +87,7 @@ func FuzzDamage(f *testing.F) {
 		for name, b := range files {
 			changed[name] = slices.Clone(b)
 		}
-		for flip := range slices.Chunk(flips, 5) { // file, position, what is changed there
+		for flip := range slices.Chunk(flips, 5) { // file, position, change
 			if len(flip) < 5 {
 				break
 			}
@@ -121,7 +120,7 @@ func FuzzDamage(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// What says that a round was durable is the next one: each change may take away one.
+		// Only the next round proves that a round was durable, so each change may drop one round.
 		missing := max(1, len(flips)/5)
 		if missing < len(rounds) && n < rounds[len(rounds)-1-missing] {
 			t.Fatalf("%d of %d frames, and no error", n, len(frames))
@@ -129,9 +128,8 @@ func FuzzDamage(f *testing.F) {
 	})
 }
 
-// FuzzRing opens a ring of anything, its files packed; sealed has the CRCs of headers made
-// right first, so that what lies behind them is reached. It must refuse or replay, twice the
-// same, and then keep what is committed.
+// FuzzRing opens a ring with arbitrary packed files. With sealed, header CRCs are fixed first so that the input reaches
+// the code behind them. The ring must either be rejected, or replay the same frames twice and then keep new commits.
 func FuzzRing(f *testing.F) {
 	files, _, _ := written(f)
 	f.Add(files[checkpointName], packed(files["0000.ring"]), packed(files["0001.ring"]), true)
@@ -206,10 +204,9 @@ func wantDamage(t *testing.T, err error) {
 	}
 }
 
-// laterWithin reports whether a file that does not begin with a frame of a later run than the
-// checkpoint has one further behind. That takes an old checkpoint and a damaged first
-// block together, since each run writes its files from their beginning; and only reading
-// the whole ring at every start would find it.
+// laterWithin reports whether a file has a frame from a run later than the checkpoint, but does not start with one.
+// Each run writes its files from the start, so this takes both a stale checkpoint and a corrupt first block. Detecting
+// it would require reading the whole ring at every start.
 func laterWithin(check, b []byte) bool {
 	c, ok := decodeCheckpoint(check)
 	later := func(at int) bool {
@@ -231,8 +228,8 @@ func laterWithin(check, b []byte) bool {
 	return false
 }
 
-// packed has each run of zeros as one, and how many more follow. Most of a ring is
-// padding: files as they are make inputs that are slow to change and too large to keep.
+// packed encodes each run of zeros as one zero and a count of the rest. A ring is mostly padding, so raw files would be
+// slow to mutate and too large to keep as inputs.
 func packed(b []byte) (out []byte) {
 	for len(b) > 0 {
 		out = append(out, b[0])
@@ -247,7 +244,7 @@ func packed(b []byte) (out []byte) {
 	return out
 }
 
-// unpacked is what packed was made from, but no more than 64 KiB.
+// unpacked reverses packed, up to 64 KiB.
 func unpacked(b []byte) []byte {
 	const most = 64 << 10
 	var out []byte
@@ -263,7 +260,7 @@ func unpacked(b []byte) []byte {
 	return out[:min(len(out), most)]
 }
 
-// reseal makes the CRCs of the headers right that follow each other from the beginning.
+// reseal fixes the CRCs of consecutive headers from the start of the file.
 func reseal(b []byte) {
 	for len(b) >= HeaderSize {
 		d, ok := decodeHeader(b)

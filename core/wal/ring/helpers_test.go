@@ -13,7 +13,7 @@ const testDir = "/data/wal"
 
 func smallConfig() Config { return Config{SegmentBytes: 3 * blockSize, SizeBytes: 12 * blockSize} }
 
-// begin opens the ring, replays it and begins; it returns what was replayed.
+// begin opens and replays the ring, calls Begin and returns the replayed frames.
 func begin(t *testing.T, fsys *disktest.FS, cfg Config) (*Ring, []Frame) {
 	t.Helper()
 	r, err := Open(fsys, testDir, cfg, false, slog.New(slog.DiscardHandler))
@@ -27,7 +27,7 @@ func begin(t *testing.T, fsys *disktest.FS, cfg Config) (*Ring, []Frame) {
 	return r, frames
 }
 
-// replayed replays twice: the second time as whoever redoes it does.
+// replayed replays twice, the second time as the redo pass does.
 func replayed(t *testing.T, r *Ring) (frames []Frame) {
 	t.Helper()
 	if err := r.Replay(false, func(f Frame) error {
@@ -50,7 +50,7 @@ func replayed(t *testing.T, r *Ring) (frames []Frame) {
 	return frames
 }
 
-// frameOf makes a frame of a batch whose value names it.
+// frameOf returns a frame with a batch whose value identifies it.
 func frameOf(n, bytes int) Frame {
 	b := record.NewBuilder()
 	b.Add(int64(n), nil, fmt.Appendf(nil, "%d/%0*d", n, bytes, n))

@@ -19,7 +19,7 @@ func TestCommitAndReplay(t *testing.T) {
 	r, _ := begin(t, fsys, smallConfig())
 	want := []Frame{frameOf(1, 10), frameOf(2, 5000), {Type: Barrier, Owner: Owner{ID: [16]byte{9}, Part: 3}}, frameOf(3, 1)}
 	mustCommit(t, r, want[:2]...)
-	mustCommit(t, r) // an empty round is nothing
+	mustCommit(t, r) // an empty round is a no-op
 	mustCommit(t, r, want[2:]...)
 	if err := r.Close(); err != nil {
 		t.Fatal(err)
@@ -162,8 +162,7 @@ func TestNothingIsUsedWithoutACheckpoint(t *testing.T) {
 	wantFrames(t, got, []Frame{frameOf(2, 10)})
 }
 
-// TestFullDiskIsNotFilledAgain fails to make a file ahead: the next round does not want it
-// tried at once, but a minute later it is.
+// TestFullDiskIsNotFilledAgain fails the preallocation of a file. It is retried a minute later, not by the next round.
 func TestFullDiskIsNotFilledAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := disktest.New()
@@ -232,8 +231,8 @@ func flip(t *testing.T, fsys *disktest.FS, name string, at int64, bit int) {
 	}
 }
 
-// TestFlippedBits flips every bit of the frames of committed rounds. In a round
-// that a later one follows it must be found; in the last it ends the log there.
+// TestFlippedBits flips every bit in the frames of committed rounds. A flip in the last round ends the log there; in
+// any earlier round it must be reported.
 func TestFlippedBits(t *testing.T) {
 	fsys := disktest.New()
 	r, _ := begin(t, fsys, smallConfig())
@@ -291,15 +290,15 @@ func TestFlippedBits(t *testing.T) {
 	}
 }
 
-// A checkpoint of an earlier run beside files of a later one is refused, and what was
-// committed later never comes back behind new frames.
+// A checkpoint from an earlier run is rejected if the files are from a later one, and the later commits never reappear
+// after new frames.
 func TestCheckpointOfAnEarlierRunIsRefused(t *testing.T) {
 	fsys := disktest.New()
 	r, _ := begin(t, fsys, smallConfig())
 	old := ringFiles(t, fsys)[checkpointName]
 	must(t, r.Close())
 	r, _ = begin(t, fsys, smallConfig())
-	for i := range 3 { // the first round is written over below, by one of the same length
+	for i := range 3 { // the first round is overwritten below by one of the same length
 		mustCommit(t, r, frameOf(i, 50))
 	}
 	must(t, r.Close())

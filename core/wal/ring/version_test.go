@@ -12,11 +12,10 @@ import (
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-// TestNewerFramesAreRefused has a later version of the format continue the log at each place
-// where a round can begin. Taken for the end of the log, what that version acknowledged
-// would be lost.
+// TestNewerFramesAreRefused continues the log in a newer format version at each position where a round can start.
+// Mistaking such a frame for the end of the log would lose acknowledged records.
 func TestNewerFramesAreRefused(t *testing.T) {
-	for name, newer := range map[string]int{ // the first round that has the later version
+	for name, newer := range map[string]int{ // the first round in the newer version
 		"whole run":           0,
 		"within a file":       1,
 		"with the next file":  3, // smallConfig has three blocks in a file
