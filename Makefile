@@ -71,9 +71,10 @@ crash-memory:
 fuzz:
 	FUZZ=$(FUZZ) ./test/fuzz.sh
 
-## mutate: change one operator at a time and see whether the tests notice; MUTATE=core/txn:decide.go, WORKERS=1, SCORE=90
+## mutate: change one operator at a time and see whether the tests notice; MUTATE=core/txn:decide.go, SCORE=90, MUTATE_FLAGS=-resume
 mutate:
-	GO=$(GO) ./tools/mutate/run.sh $(MUTATE)
+	$(GO) -C tools build -o ../bin/mutate/mutate ./mutate
+	bin/mutate/mutate -score $(or $(SCORE),90) $(MUTATE_FLAGS) $(MUTATE)
 
 ## verify: both built-in backends by the conformance kit, level 3, the quick form; SEED=1 repeats its choices
 verify: build

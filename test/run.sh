@@ -91,6 +91,7 @@ have_java_client() {
 stage_unit() {
   # Power cuts in memory and the kit's mutants are stages of their own.
   tests -timeout 30m -skip '^Test(Mutants|CrashAtEveryCall|CrashSeedsRepeat|CleanCrash|CommitCrash|HostileClients)$' ./...
+  $GO -C tools test ./mutate/... # a module of its own
 }
 
 stage_cluster() { integration -run "$in_cluster" ./test/cluster; }
