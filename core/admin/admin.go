@@ -75,7 +75,7 @@ type Option func(*http.ServeMux, *slog.Logger)
 
 // WithConsensus serves the state of a node's metadata log, and changes of its
 // membership and leadership, below /consensus. applied is the index that the node
-// has applied; reserve takes the id of a replica that is to be added, for ever, and
+// has applied; reserve takes the id of a replica that is to be added, permanently, and
 // refuses one that was used before (rule M1) with ErrInvalidArgument.
 func WithConsensus(node int32, client consensus.Client, applied func() uint64, reserve func(context.Context, consensus.Member) error) Option {
 	return func(mux *http.ServeMux, log *slog.Logger) {
@@ -102,6 +102,7 @@ func New(cfg Config, reg *prometheus.Registry, log *slog.Logger) (*Server, error
 		ReadTimeout:       10 * time.Second,
 		WriteTimeout:      2 * time.Minute, // a CPU profile takes its time
 		IdleTimeout:       time.Minute,
+		ConnState:         noteHandshake,
 		MaxHeaderBytes:    16 << 10,
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 	}
@@ -161,7 +162,7 @@ func (s *Server) Listen() error {
 		return fmt.Errorf("admin/bind: %w", err)
 	}
 	if s.socket = socket; s.cfg.TLS != nil {
-		s.socket = tls.NewListener(socket, s.cfg.TLS)
+		s.socket = tls.NewListener(lingeringListener{socket}, s.cfg.TLS)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/peertls"
+	"github.com/quorate/quorate/consensus/sdk/tlsalert"
 )
 
 const (
@@ -186,7 +187,7 @@ func (t *transport) receiveHello(conn net.Conn) (hello, net.Conn, error) {
 			return hello{}, nil, err
 		}
 		secured = tls.Server(conn, cfg)
-		if err := secured.HandshakeContext(t.ctx); err != nil {
+		if err := tlsalert.Handshake(t.ctx, secured); err != nil {
 			return hello{}, nil, err
 		}
 		conn = secured

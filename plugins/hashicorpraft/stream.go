@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/tlsalert"
 )
 
 // peerProtocol is the version of the preamble, and so of all that follows it.
@@ -172,7 +173,7 @@ func (s *streams) greet(c *tracked) error {
 	var secure *tls.Conn
 	if who != nil {
 		secure = tls.Server(c.Conn, who.server)
-		if err := secure.HandshakeContext(s.ctx); err != nil {
+		if err := tlsalert.Handshake(s.ctx, secure); err != nil {
 			return err
 		}
 		c.Conn = secure

@@ -24,7 +24,7 @@ var floors = []struct {
 	floor    float64
 	packages []string
 }{
-	{0, []string{"protocol", "protocol/record", "consensus", "consensus/sdk/datadir"}},
+	{0, []string{"protocol", "protocol/record", "consensus", "consensus/sdk/datadir", "consensus/sdk/tlsalert"}},
 	{0.3, []string{"core/settings", "core/acl", "core/quota"}},
 	{0.35, []string{"core/wal/disk", "core/log/producer", "core/log/compaction"}},
 	{0.4, []string{"core/wal", "core/log/logfile", "core/log/filecache"}},
@@ -76,9 +76,9 @@ var Rules = []Rule{{
 	Tests:   true,
 }, {
 	Name:    "core sees the contract only",
-	Because: "the core runs in tests without files or processes, and knows no backend; it shares only what every data directory needs (consensus/sdk/datadir)",
+	Because: "the core runs in tests without files or processes, and knows no backend; it shares only what every data directory and TLS listener needs (consensus/sdk/datadir and tlsalert)",
 	Forbids: func(from, to string) bool {
-		return under(from, "core") && (strings.HasPrefix(to, "consensus/") && to != "consensus/sdk/datadir" || under(to, "configs") || under(to, "plugins"))
+		return under(from, "core") && (strings.HasPrefix(to, "consensus/") && to != "consensus/sdk/datadir" && to != "consensus/sdk/tlsalert" || under(to, "configs") || under(to, "plugins"))
 	},
 	Example: [2]string{"core/controller", "consensus/host"},
 }, {
