@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/consensus/sdk/tlsalert"
 	"github.com/quorate/quorate/core/auth"
 	"github.com/quorate/quorate/protocol"
 )
@@ -50,11 +51,7 @@ type exchange struct {
 	unsupported bool
 	bare        bool // a SASL message without a request around it
 	answer      Answer
-	from        *budget       // the memory for requests like this
-	weight      int64         // of that memory, given back when it is over
-	records     held          // of a Produce request that is being read
-	kept        share         // by a Produce request, until its answer is encoded
-	decoded     int64         // of the memory for what huge requests are decoded to
+	reserved    reservation
 	answerBytes int64         // estimated, of a huge answer; 0 for all others
 	penalty     time.Duration // the connection's delay for a malformed request
 	api         string
@@ -174,10 +171,7 @@ func (c *conn) handshake(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, c.server.cfg.HandshakeTimeout)
 	defer cancel()
 	secure := tls.Server(c.socket, cfg)
-	if err := secure.HandshakeContext(ctx); err != nil {
-		if _, plaintext := errors.AsType[tls.RecordHeaderError](err); !plaintext {
-			linger(c.socket)
-		}
+	if err := tlsalert.Handshake(ctx, secure); err != nil {
 		return err
 	}
 	c.socket = secure
@@ -195,15 +189,6 @@ func (c *conn) handshake(ctx context.Context) error {
 	}
 	c.authenticated(id.Principal())
 	return nil
-}
-
-// linger gives a rejected client time to read the TLS alert. Closing a socket with unread input resets
-// it, and the client would report a broken connection instead of its bad certificate.
-func linger(socket net.Conn) {
-	const maxBytes, maxTime = 64 << 10, 500 * time.Millisecond
-	if socket.SetReadDeadline(time.Now().Add(maxTime)) == nil {
-		_, _ = io.CopyN(io.Discard, socket, maxBytes) // the connection is closed however this ends
-	}
 }
 
 // gone reports whether err is an ordinary disconnect.

@@ -43,7 +43,7 @@ func (c *conn) abandon(ctx context.Context) {
 
 // finish gives back what an exchange held.
 func (c *conn) finish(x *exchange) {
-	c.release(x)
+	x.reserved.release()
 	c.lastDone.Store(time.Now().UnixNano()) // before open: see idleSince
 	c.open.Add(-1)
 	c.server.metrics.inFlight.Dec()
@@ -104,13 +104,13 @@ func (c *conn) send(x *exchange, resp protocol.Response) (int, error) {
 	switch resp := resp.(type) {
 	case *protocol.FetchResponse:
 		defer resp.Release()
-		c.release(x)
+		x.reserved.release()
 		return c.sendFetch(x, resp)
 	case protocol.WholeResponse:
 		b := getBuffer(max(minResponse, int(min(x.answerBytes/encodedShare, firstHuge))))
 		defer func() { putBuffer(b) }()
 		b.b = protocol.AppendResponse(b.b, x.header, resp) // the last use of resp
-		c.release(x)
+		x.reserved.release()
 		if x.answerBytes > 0 {
 			return len(b.b), c.sendSteadily(b.b, hugeStep)
 		}

@@ -1,0 +1,127 @@
+package server
+
+import (
+	"context"
+	"io"
+	"time"
+)
+
+// slowestRate is how fast a peer must send or receive a large message, in bytes per second, beyond
+// the base timeout.
+const slowestRate = 256 << 10
+
+// recordsStep and stepTime are how fast records must arrive once memory is held for them:
+// recordsStep bytes within each stepTime.
+const (
+	recordsStep = 64 << 10
+	stepTime    = 2 * time.Second
+)
+
+// setReadDeadline sets a deadline and makes sure that it does not undo the
+// interruption when ctx ends.
+func (c *conn) setReadDeadline(ctx context.Context, t time.Time) error {
+	if err := c.socket.SetReadDeadline(t); err != nil {
+		return classify(err)
+	}
+	return ctx.Err()
+}
+
+// allow sets the read deadline for the rest of a request of size bytes.
+func (c *conn) allow(ctx context.Context, size int) error {
+	return c.setReadDeadline(ctx, time.Now().Add(allowance(c.server.cfg.ReadTimeout, size)))
+}
+
+// allowance returns the time allowed for a message of size bytes.
+func allowance(base time.Duration, size int) time.Duration {
+	return base + time.Duration(size)*time.Second/slowestRate
+}
+
+// reserveArriving reserves memory for a large request of which about size bytes are still to come.
+// It may reserve the whole request budget, so it must have started arriving first, and must then
+// arrive without pausing.
+func (c *conn) reserveArriving(ctx context.Context, x *exchange, weight int64, size int) error {
+	if _, err := c.in.Peek(min(size, c.in.Size())); err != nil {
+		return err
+	}
+	if err := x.reserved.take(ctx, weight); err != nil {
+		return err
+	}
+	return c.setReadDeadline(ctx, time.Now().Add(allowance(min(stepTime, c.server.cfg.ReadTimeout), size)))
+}
+
+// steady returns what the rest of a request of size bytes is read from. A huge one has taken
+// memory that other huge ones wait for, so it must come without a pause, like records.
+func (c *conn) steady(ctx context.Context, size int) io.Reader {
+	if size <= hugeRequest {
+		return c.in
+	}
+	return &steadyReader{ctx, c, time.Now().Add(allowance(stepTime, size))}
+}
+
+// steadyReader requires recordsStep bytes within each stepTime, and everything by a deadline.
+type steadyReader struct {
+	ctx  context.Context // of the call that reads the request, which this does not outlive
+	conn *conn
+	by   time.Time
+}
+
+// Read implements io.Reader.
+func (r *steadyReader) Read(p []byte) (int, error) {
+	by := time.Now().Add(min(stepTime, r.conn.server.cfg.ReadTimeout))
+	if r.by.Before(by) {
+		by = r.by
+	}
+	if err := r.conn.setReadDeadline(r.ctx, by); err != nil {
+		return 0, err
+	}
+	return io.ReadFull(r.conn.in, p[:min(len(p), recordsStep)])
+}
+
+// arriving is the memory of a Produce request of size bytes that is being read.
+type arriving struct {
+	ctx      context.Context // of the call that reads the request, which this does not outlive
+	conn     *conn
+	reserved *reservation
+	size     int
+}
+
+// Records reads the records of one partition.
+//
+// It takes memory once as much has arrived as the connection's own buffer holds: a peer must send
+// something to hold something, and continue sending to keep it.
+func (a *arriving) Records(n int) ([]byte, error) {
+	c := a.conn
+	a.reserved.releaseRecords() // of the previous partition
+	if _, err := c.in.Peek(min(n, c.in.Size())); err != nil {
+		return nil, err
+	}
+	p, err := a.reserved.takeRecords(a.ctx, n)
+	if err != nil {
+		return nil, err
+	}
+	for at := 0; at < n; at += recordsStep {
+		if err := c.setReadDeadline(a.ctx, time.Now().Add(min(stepTime, c.server.cfg.ReadTimeout))); err != nil {
+			return nil, err
+		}
+		if _, err := io.ReadFull(c.in, p[at:min(n, at+recordsStep)]); err != nil {
+			return nil, err
+		}
+	}
+	return p, c.allow(a.ctx, a.size)
+}
+
+// Expect says how much Keep will be asked for.
+func (a *arriving) Expect(n int) error {
+	return a.reserved.expectKept(int64(n))
+}
+
+// Resume restarts the deadline for the rest of the request, because the disk used part of its time.
+func (a *arriving) Resume() error { return a.conn.allow(a.ctx, a.size) }
+
+// Keep takes memory until the request is answered.
+func (a *arriving) Keep(n int) error {
+	if waited, err := a.reserved.keep(a.ctx, int64(n)); !waited || err != nil {
+		return err
+	}
+	return a.Resume()
+}
