@@ -109,7 +109,7 @@ func (b *bubble) peek(t *testing.T) map[string]string {
 	return got
 }
 
-// later runs f beside the test and returns where its error will be.
+// later runs f in a goroutine and returns a channel for its error.
 func later(f func() error) <-chan error {
 	c := make(chan error, 1)
 	go func() { c <- f() }()

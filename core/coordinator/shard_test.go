@@ -149,8 +149,7 @@ func TestABadLogIsNotServed(t *testing.T) {
 	})
 }
 
-// What waits in the mailbox together is appended together, unless it is about
-// the same key.
+// Queued events share a batch unless they have the same key.
 func TestARoundIsOneBatch(t *testing.T) {
 	tests := []struct {
 		name    string

@@ -109,8 +109,7 @@ func TestDeleteGroups(t *testing.T) {
 	})
 }
 
-// Kafka's clients and tools compute nothing here, but operators do, and groups of
-// a cluster must be found where they are.
+// Groups must hash to the same partitions as in Kafka, because operators rely on that.
 func TestPartitionFor(t *testing.T) {
 	tests := []struct {
 		group string
@@ -129,7 +128,7 @@ func TestPartitionFor(t *testing.T) {
 	}
 }
 
-// partitionOfJava computes it in another way: exactly, and cut to 32 bits at the end.
+// partitionOfJava is an independent implementation with 64-bit arithmetic.
 func partitionOfJava(s string, partitions int64) int32 {
 	var h int64
 	for _, r := range s { // characters outside of the basic plane are two in Java

@@ -69,13 +69,13 @@ func (a *agent) send(req *kmsg.ConsumerGroupHeartbeatRequest) (assigned ownershi
 	return &got, protocol.None
 }
 
-// join joins, and takes what it gets.
+// join joins the group and accepts the assignment.
 func (a *agent) join() protocol.ErrorCode {
 	a.epoch, a.owned = epochToJoin, nil
 	return a.take(a.full())
 }
 
-// beat sends what it owns, and takes what it gets.
+// beat reports the owned partitions and accepts the assignment.
 func (a *agent) beat() protocol.ErrorCode { return a.take(a.full()) }
 
 func (a *agent) take(req *kmsg.ConsumerGroupHeartbeatRequest) protocol.ErrorCode {
@@ -130,7 +130,7 @@ func (b *broker) wantConsumers(state string) {
 	}
 }
 
-// settle has all agents send heartbeats until nothing changes any more.
+// settleAgents sends heartbeats until the group is stable.
 func settleAgents(t *testing.T, agents ...*agent) {
 	t.Helper()
 	for range 10 {

@@ -71,9 +71,8 @@ func TestAssignors(t *testing.T) {
 	}
 }
 
-// Whatever members subscribe to: each partition has one subscriber, as long as there is one. With
-// equal subscriptions the uniform assignor leaves no member two partitions behind, and moves only
-// what that takes.
+// Every subscribed partition goes to exactly one subscriber. With equal subscriptions, the uniform
+// assignor balances the members to within one partition, with the fewest moves.
 func TestAssignorsAnyGroup(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		subs := []*topicSizes{

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// ledger is who consumes which partition, as the clients see it.
+// ledger records the consumer of each partition, as the clients see it.
 type ledger struct {
 	t  *testing.T
 	mu sync.Mutex
@@ -84,7 +84,7 @@ func (c *newClient) step() time.Duration {
 	if len(lost)+len(gained) == 0 {
 		return 5 * time.Second
 	}
-	_, _ = c.send(c.full()) // says at once what it has now
+	_, _ = c.send(c.full()) // acknowledge the assignment
 	return time.Second
 }
 
@@ -95,7 +95,7 @@ func (c *newClient) end(crash bool) {
 	}
 }
 
-// classicClient speaks the classic protocol. Before it joins again it gives up what it has.
+// classicClient speaks the classic protocol. It revokes all its partitions before it rejoins.
 type classicClient struct {
 	*consumer
 	ledger *ledger

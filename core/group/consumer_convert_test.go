@@ -68,7 +68,7 @@ func TestUpgradeAndDowngrade(t *testing.T) {
 	})
 }
 
-// An empty group takes whatever joins it.
+// An empty group accepts either protocol.
 func TestEmptyGroupsChangeTheirKind(t *testing.T) {
 	scenario(t, func(c *Config) { c.Upgrade, c.Downgrade = false, false }, func(t *testing.T, b *broker) {
 		a, old := b.agent("orders"), b.oldClient()
@@ -94,14 +94,14 @@ func TestStaticMembersChangeTheirProtocol(t *testing.T) {
 		next.instance = old.instance
 		want(t, "join", next.join(), protocol.None)
 		next.wantOwned(parts(1, 0, 1, 2))
-		want(t, "heartbeat of the former", old.heartbeat(), protocol.FencedInstanceID)
+		want(t, "heartbeat of the predecessor", old.heartbeat(), protocol.FencedInstanceID)
 		again := b.oldClient()
 		again.instance = old.instance
 		again.step()
 		if !slices.Equal(again.owned, parts(1, 0, 1, 2)) {
 			t.Errorf("the classic member owns %v", again.owned)
 		}
-		want(t, "heartbeat of the former", next.beat(), protocol.UnknownMemberID)
+		want(t, "heartbeat of the predecessor", next.beat(), protocol.UnknownMemberID)
 		b.wantState(stable)
 	})
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// A partition goes from one member to the next only after the first has given it up.
+// A partition moves to another member only after its owner has revoked it.
 func TestConsumersHandOver(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		first, second := b.agent("orders"), b.agent("orders")
@@ -30,7 +30,7 @@ func TestConsumersHandOver(t *testing.T) {
 			t.Fatalf("to be revoked: %v, want one partition", lost)
 		}
 		want(t, "heartbeat", second.beat(), protocol.None)
-		second.wantOwned(nil) // the first has not said yet that it gave it up
+		second.wantOwned(nil) // the first has not confirmed the revocation
 		want(t, "heartbeat", first.beat(), protocol.None)
 		want(t, "heartbeat", second.beat(), protocol.None)
 		second.wantOwned(lost)
@@ -120,8 +120,7 @@ func TestMemberEpochs(t *testing.T) {
 	})
 }
 
-// A member that is silent for a session is removed; so is one that does not give up in time what
-// others shall have.
+// A member is removed if its session expires, or if it does not revoke partitions in time.
 func TestConsumersExpire(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		silent, other := b.agent("orders"), b.agent("orders")
@@ -148,7 +147,7 @@ func TestConsumersExpire(t *testing.T) {
 	})
 }
 
-// The partitions of a static member wait for it, and its place is its own until it leaves.
+// A static member keeps its partitions across a restart, and its instance id until it leaves.
 func TestStaticConsumers(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		other, first, next := b.agent("orders"), b.agent("orders"), b.agent("orders")
@@ -166,13 +165,13 @@ func TestStaticConsumers(t *testing.T) {
 			t.Errorf("epoch %d, want %d as before: nothing has changed", got, epoch)
 		}
 		first.epoch = epoch
-		want(t, "heartbeat of the former", first.beat(), protocol.FencedInstanceID)
+		want(t, "heartbeat of the predecessor", first.beat(), protocol.FencedInstanceID)
 		want(t, "heartbeat", other.beat(), protocol.None)
 		b.wantConsumers("Stable")
 	})
 }
 
-// Topics that come, grow and go change the assignment without anything that a member does.
+// Creating or deleting a topic changes the assignment.
 func TestConsumersFollowTopics(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		named, matching := b.agent("later"), b.agent()
@@ -193,7 +192,7 @@ func TestConsumersFollowTopics(t *testing.T) {
 	})
 }
 
-// What is committed survives a failover; what could not be written did not happen.
+// Committed changes survive a failover, and refused ones have no effect.
 func TestConsumersFailover(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		first, second := b.agent("orders"), b.agent("orders")
@@ -251,7 +250,7 @@ func TestConsumerGroupAdmin(t *testing.T) {
 	})
 }
 
-// While a broker may be there that does not know consumer groups there are none.
+// Consumer groups are refused until every broker supports them.
 func TestConsumersNeedTheFeatureLevel(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		b.images.Store(nil)

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/core/coordinator"
 )
 
-// What is written is what is read, and the bytes are Kafka's.
+// Records survive a round trip, and use Kafka's encoding.
 func TestConsumerRecords(t *testing.T) {
 	sub := subscription{
 		instance: new("i"), rack: new("r"), clientID: "c", clientHost: "h", topics: []string{"a", "b"}, regex: "x.*",

@@ -60,7 +60,7 @@ func (c *consumer) joinRequest() *kmsg.JoinGroupRequest {
 	return req
 }
 
-// joinOnce sends one JoinGroup and takes over what it learns.
+// joinOnce sends one JoinGroup and stores the response's fields.
 func (c *consumer) joinOnce() protocol.ErrorCode {
 	resp := c.b.JoinGroup(c.b.t.Context(), c.joinRequest(), ClientInfo{ID: "client", Host: "127.0.0.1"})
 	if resp.MemberID != "" {
@@ -131,7 +131,7 @@ func (c *consumer) commitRequest(topic string, partition int32, at int64) *kmsg.
 // call is a request that may wait.
 type call <-chan protocol.ErrorCode
 
-// begin sends a request and returns when everything stands still.
+// begin sends a request and returns once all goroutines are blocked.
 func begin(f func() protocol.ErrorCode) call {
 	c := make(chan protocol.ErrorCode, 1)
 	go func() { c <- f() }()

@@ -36,7 +36,7 @@ func TestFailover(t *testing.T) {
 	})
 }
 
-// What waits is answered when the leadership is lost, wherever it waits.
+// Losing the leadership answers all waiting requests.
 func TestFailoverAnswersAll(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		leader, follower, other := b.consumer(), b.consumer(), b.consumer()
@@ -57,8 +57,7 @@ func TestFailoverAnswersAll(t *testing.T) {
 	})
 }
 
-// An assignment that is not replicated is not handed out; one that is refused
-// has the members begin again.
+// An assignment is handed out only once it is replicated. A refused one restarts the rebalance.
 func TestAnAssignmentThatIsNotCommitted(t *testing.T) {
 	tests := []struct {
 		name    string
@@ -132,7 +131,7 @@ func (m *machine) snapshot() string {
 	return strings.Join(out, "\n")
 }
 
-// twoKinds is in a snapshot that must not be.
+// twoKinds marks an invalid snapshot.
 const twoKinds = " is a classic group and a consumer group"
 
 func (c *consumerGroup) snapshot(id string) []string {
@@ -299,7 +298,7 @@ func (w *world) commit(group int, c *consumer) {
 // check compares memory with what a new leader makes of the log.
 func (w *world) check() error {
 	w.b.log.Heal()
-	time.Sleep(2 * w.b.cfg.Shard.LoadBackoff) // whatever is loading now, has
+	time.Sleep(2 * w.b.cfg.Shard.LoadBackoff) // let any load finish
 	synctest.Wait()
 	before := peek(w.b.t, w.b, (*machine).snapshot)
 	rebalancing := peek(w.b.t, w.b, func(m *machine) map[string]bool {

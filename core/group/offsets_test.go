@@ -204,7 +204,7 @@ func TestExpiry(t *testing.T) {
 		},
 		left: map[topicPartition]int64{tp("orders", 0): 1},
 	}, {
-		name: "a failover does not begin the time anew",
+		name: "a failover does not restart the retention",
 		run: func(t *testing.T, b *broker) {
 			want(t, "commit", b.consumer().commit("orders", 0, 1), protocol.None)
 			time.Sleep(retention - time.Hour)
@@ -244,7 +244,7 @@ func TestExpiry(t *testing.T) {
 		run:  func(t *testing.T, b *broker) { stay(t, b, &consumer{topics: []string{"orders"}}, retention-time.Hour) },
 		left: map[topicPartition]int64{tp("orders", 0): 1, tp("clicks", 0): 1},
 	}, {
-		name: "so it is where the coordinator assigns the partitions",
+		name: "a consumer group keeps its subscribed topics",
 		run: func(t *testing.T, b *broker) {
 			a := b.agent("orders")
 			want(t, "join", a.join(), protocol.None)
@@ -267,7 +267,7 @@ func TestExpiry(t *testing.T) {
 		run:  func(t *testing.T, b *broker) { stay(t, b, &consumer{}, retention+time.Hour) },
 		left: map[topicPartition]int64{tp("orders", 0): 1, tp("clicks", 0): 1},
 	}, {
-		name: "a request may say that it is never",
+		name: "a request may disable expiry",
 		run: func(t *testing.T, b *broker) {
 			req := b.consumer().commitRequest("orders", 0, 1)
 			req.Version, req.RetentionTimeMillis = 3, math.MaxInt64
@@ -277,7 +277,7 @@ func TestExpiry(t *testing.T) {
 		},
 		left: map[topicPartition]int64{tp("orders", 0): 1},
 	}, {
-		name: "a request may say when",
+		name: "a request may set the retention",
 		run: func(t *testing.T, b *broker) {
 			req := b.consumer().commitRequest("orders", 0, 1)
 			req.Version, req.RetentionTimeMillis = 3, time.Hour.Milliseconds()

@@ -46,7 +46,7 @@ func TestTwoMembersRebalance(t *testing.T) {
 		want(t, "leave", second.leave(), protocol.None)
 		want(t, "heartbeat after a leave", first.heartbeat(), protocol.RebalanceInProgress)
 		join(t, first)
-		want(t, "heartbeat of one who left", second.heartbeat(), protocol.UnknownMemberID)
+		want(t, "heartbeat after leaving", second.heartbeat(), protocol.UnknownMemberID)
 		want(t, "last leave", first.leave(), protocol.None)
 		b.wantState(empty)
 	})
@@ -84,7 +84,7 @@ func TestASessionExpires(t *testing.T) {
 			}
 		}
 		want(t, "heartbeat after the other's session", first.heartbeat(), protocol.RebalanceInProgress)
-		want(t, "heartbeat of the dead", second.heartbeat(), protocol.UnknownMemberID)
+		want(t, "heartbeat of the expired member", second.heartbeat(), protocol.UnknownMemberID)
 		join(t, first)
 		if len(first.members) != 1 {
 			t.Errorf("members %v, want only the first", first.members)
@@ -94,7 +94,7 @@ func TestASessionExpires(t *testing.T) {
 	})
 }
 
-func TestWhoDoesNotRejoinIsOut(t *testing.T) {
+func TestMemberThatDoesNotRejoinIsRemoved(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		first, second, third := b.consumer(), b.consumer(), b.consumer()
 		join(t, first, second)
@@ -107,15 +107,15 @@ func TestWhoDoesNotRejoinIsOut(t *testing.T) {
 		}
 		want(t, "join", <-joining, protocol.None)
 		want(t, "rejoin", <-rejoining, protocol.None)
-		want(t, "heartbeat of who is out", first.heartbeat(), protocol.UnknownMemberID)
+		want(t, "heartbeat of the removed member", first.heartbeat(), protocol.UnknownMemberID)
 		if second.leader == first.id {
-			t.Errorf("the one who is out still leads")
+			t.Errorf("the removed member still leads")
 		}
 		syncAll(t, second, third)
 	})
 }
 
-func TestWhoDoesNotSyncIsOut(t *testing.T) {
+func TestMemberThatDoesNotSyncIsRemoved(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		first, second := b.consumer(), b.consumer()
 		one, two := begin(first.join), begin(second.join)
@@ -129,11 +129,11 @@ func TestWhoDoesNotSyncIsOut(t *testing.T) {
 		}
 		want(t, "the follower's sync", <-follower, protocol.RebalanceInProgress)
 		join(t, second)
-		want(t, "heartbeat of who is out", first.heartbeat(), protocol.UnknownMemberID)
+		want(t, "heartbeat of the removed member", first.heartbeat(), protocol.UnknownMemberID)
 	})
 }
 
-func TestAPendingMemberHoldsUpNobodyForEver(t *testing.T) {
+func TestPendingMemberExpires(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		first, pending := b.consumer(), b.consumer()
 		join(t, first)
@@ -145,7 +145,7 @@ func TestAPendingMemberHoldsUpNobodyForEver(t *testing.T) {
 		want(t, "rejoin", first.join(), protocol.None)
 		want(t, "join", <-joining, protocol.None)
 		if took := time.Since(began); took != session {
-			t.Errorf("took %v, want the session of the one who never came, %v", took, session)
+			t.Errorf("took %v, want the pending member's session, %v", took, session)
 		}
 		syncAll(t, first, rejoin)
 		want(t, "join too late", pending.joinOnce(), protocol.UnknownMemberID)
@@ -220,7 +220,7 @@ func TestRefusedJoins(t *testing.T) {
 	})
 }
 
-// Who was only given an id takes a place too: else their number has no bound.
+// Pending members count towards the limit; otherwise their number would be unbounded.
 func TestAFullGroup(t *testing.T) {
 	scenario(t, func(c *Config) { c.MaxGroupSize = 2 }, func(t *testing.T, b *broker) {
 		first, second, third := b.consumer(), b.consumer(), b.consumer()
@@ -235,7 +235,7 @@ func TestAFullGroup(t *testing.T) {
 	})
 }
 
-func TestMembersWithTooMuchToSay(t *testing.T) {
+func TestGroupMetadataIsBounded(t *testing.T) {
 	scenario(t, func(c *Config) { c.MaxGroupBytes = 60 }, func(t *testing.T, b *broker) {
 		first, second, third := b.consumer(), b.consumer(), b.consumer() // 22 bytes each
 		join(t, first, second)

@@ -10,8 +10,7 @@ import (
 	"github.com/quorate/quorate/core/coordinator"
 )
 
-// Records that older brokers wrote are read, those of other kinds of group are
-// left alone.
+// Records from older brokers are read, and those of unknown group types are skipped.
 func TestRecordsOfOthers(t *testing.T) {
 	older := kmsg.NewOffsetCommitValue()
 	older.Version, older.Offset, older.CommitTimestamp = 2, 5, time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()

@@ -42,7 +42,7 @@ func openDisk(t *testing.T, dir string, imgs *images) *disk {
 	return &disk{broker: &broker{Coordinator: c, t: t, images: imgs}, stop: stop}
 }
 
-// await repeats what is refused while the partition is being loaded.
+// await retries f until the partition has loaded.
 func (d *disk) await(what string, f func() protocol.ErrorCode) {
 	d.t.Helper()
 	deadline := time.Now().Add(time.Minute)

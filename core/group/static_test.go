@@ -43,18 +43,18 @@ func TestAStaticMemberComesBack(t *testing.T) {
 				}
 				want(t, "sync", reborn.sync(), protocol.None)
 				if reborn.assignment != "for "+old.id {
-					t.Errorf("assigned %q, want what its former self had", reborn.assignment)
+					t.Errorf("assigned %q, want its predecessor's assignment", reborn.assignment)
 				}
 				want(t, "heartbeat of the other", other.heartbeat(), protocol.None)
-				want(t, "heartbeat of the former self", old.heartbeat(), protocol.FencedInstanceID)
-				want(t, "commit of the former self", old.commit("orders", 0, 1), protocol.FencedInstanceID)
-				want(t, "sync of the former self", old.sync(), protocol.FencedInstanceID)
-				want(t, "rejoin of the former self", old.join(), protocol.FencedInstanceID)
+				want(t, "heartbeat of the predecessor", old.heartbeat(), protocol.FencedInstanceID)
+				want(t, "commit of the predecessor", old.commit("orders", 0, 1), protocol.FencedInstanceID)
+				want(t, "sync of the predecessor", old.sync(), protocol.FencedInstanceID)
+				want(t, "rejoin of the predecessor", old.join(), protocol.FencedInstanceID)
 				want(t, "commit", reborn.commit("orders", 0, 1), protocol.None)
 
 				b.failover()
 				want(t, "heartbeat after failover", reborn.heartbeat(), protocol.None)
-				want(t, "heartbeat of the former self after failover", old.heartbeat(), protocol.FencedInstanceID)
+				want(t, "heartbeat of the predecessor after failover", old.heartbeat(), protocol.FencedInstanceID)
 			})
 		})
 	}
@@ -81,13 +81,13 @@ func TestAStaticMemberComesBackChanged(t *testing.T) {
 	})
 }
 
-func TestAStaticMemberFencesItsFormerSelf(t *testing.T) {
+func TestAStaticMemberFencesItsPredecessor(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		old := b.static("one")
 		joining := begin(old.join)
 		reborn := b.static("one")
 		again := begin(reborn.join)
-		want(t, "join of the former self", <-joining, protocol.FencedInstanceID)
+		want(t, "join of the predecessor", <-joining, protocol.FencedInstanceID)
 		want(t, "join", <-again, protocol.None)
 		syncAll(t, reborn)
 	})
@@ -121,7 +121,7 @@ func TestLeave(t *testing.T) {
 		{"another's instance", "one", new("two"), protocol.FencedInstanceID},
 		{"no such instance", "", new("three"), protocol.UnknownMemberID},
 		{"no such member", "three", nil, protocol.UnknownMemberID},
-		{"nobody", "", nil, protocol.UnknownMemberID},
+		{"no member id", "", nil, protocol.UnknownMemberID},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

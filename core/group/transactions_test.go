@@ -114,7 +114,7 @@ func TestPendingOffsetsDoNotExpire(t *testing.T) {
 	})
 }
 
-// A member that was replaced must not commit, in a transaction neither.
+// A former member cannot commit offsets in a transaction.
 func TestTransactionsOfFormerMembers(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		c := b.consumer()
@@ -130,7 +130,7 @@ func TestTransactionsOfFormerMembers(t *testing.T) {
 			{"member", c.id, c.generation, protocol.None},
 			{"an older generation", c.id, c.generation - 1, protocol.IllegalGeneration},
 			{"another member", "x", c.generation, protocol.UnknownMemberID},
-			{"nobody", "", -1, protocol.None},
+			{"no member id", "", -1, protocol.None},
 		} {
 			req.MemberID, req.Generation = tt.member, tt.generation
 			want(t, tt.name, b.pendAs(req, 0, 1), tt.want)
@@ -138,7 +138,7 @@ func TestTransactionsOfFormerMembers(t *testing.T) {
 	})
 }
 
-// The log refuses a producer's old epoch. That costs the request, and not the coordinator.
+// An old producer epoch fails the request without disturbing the coordinator.
 func TestRefusedProducer(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		c := b.consumer()

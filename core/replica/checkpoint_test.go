@@ -119,12 +119,12 @@ func TestDecodeCheckpoint(t *testing.T) {
 		{name: "of a later version", text: "3\n0\n", wantErr: "version is 3"},
 		{name: "without its checksum", text: "2\n0\n", wantErr: "checksum is missing"},
 		{name: "without an id", text: "1\n1\norders 0 1\n", wantErr: "not a topic"},
-		{name: "with an id that is none", text: "1\n1\norders 0 1 x\n", wantErr: "not a topic id"},
+		{name: "with an invalid id", text: "1\n1\norders 0 1 x\n", wantErr: "not a topic id"},
 		{name: "Kafka's", text: "0\n1\norders 0 1\n"},
 		{name: "without a count", text: "0\n", wantErr: "number of entries is missing"},
 		{name: "cut short", text: "0\n2\norders 0 1\n", wantErr: "1 entries instead of 2"},
-		{name: "with a line that is none", text: "0\n1\norders 0\n", wantErr: "not a topic"},
-		{name: "with an offset that is none", text: "0\n1\norders 0 x\n", wantErr: "not a topic"},
+		{name: "with a short line", text: "0\n1\norders 0\n", wantErr: "not a topic"},
+		{name: "with an invalid offset", text: "0\n1\norders 0 x\n", wantErr: "not a topic"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -136,7 +136,7 @@ func TestDecodeCheckpoint(t *testing.T) {
 	}
 }
 
-// Damage is never taken for other high watermarks: one that is too high would be served.
+// A damaged checkpoint must not decode: a high watermark that is too high exposes uncommitted records.
 func TestDamagedCheckpointIsRefused(t *testing.T) {
 	whole := encodeCheckpoint(map[checkpointKey]int64{{"orders", 0, metadata.UUID{1}}: 17, {"orders", 1, metadata.UUID{1}}: 4})
 	for at := range whole {
@@ -153,8 +153,7 @@ func TestDamagedCheckpointIsRefused(t *testing.T) {
 	}
 }
 
-// FuzzDecodeCheckpoint reads anything as the file of high watermarks. Its checksum is made
-// right, or the fuzzer would never come past it.
+// FuzzDecodeCheckpoint repairs the input's checksum so that the fuzzer reaches the parser.
 func FuzzDecodeCheckpoint(f *testing.F) {
 	f.Add("0\n1\norders 0 17\n")
 	f.Add("1\n1\norders 0 17 01000000000000000000000000000000\n")
@@ -190,8 +189,8 @@ func TestHighWatermarkSurvivesARestart(t *testing.T) {
 	}
 }
 
-// A broker that does nothing leaves the disk alone, and one that does something does not.
-func TestCheckpointOfNothingNewIsNotWritten(t *testing.T) {
+// The checkpoint is written only after a change.
+func TestUnchangedCheckpointIsNotWritten(t *testing.T) {
 	c := testCluster(t, 1, func(cfg *Config) { cfg.CheckpointInterval = time.Hour })
 	topic := c.topic("orders", 1, []int32{1})
 	c.mustProduce(c.on(1, topic), AcksAll, "a")
@@ -222,8 +221,7 @@ func TestCheckpointOfNothingNewIsNotWritten(t *testing.T) {
 	}
 }
 
-// A topic that is deleted and made again begins with no mark, also if the broker dies
-// before it has written a checkpoint since.
+// A recreated topic starts at high watermark 0, even if the broker crashes before its next checkpoint.
 func TestHighWatermarkOfADeletedTopicIsNotInherited(t *testing.T) {
 	c := testCluster(t, 2, func(cfg *Config) { cfg.ReplicaLagTimeMax, cfg.CheckpointInterval = time.Hour, time.Hour })
 	old := c.topic("orders", 1, []int32{1, 2})
@@ -304,8 +302,8 @@ func TestConfigValidate(t *testing.T) {
 	}{
 		{name: "defaults", change: func(*Config) {}},
 		{name: "no directory", change: func(c *Config) { c.DataDir = "" }, wantErr: "data directory is empty"},
-		{name: "back-off upside down", change: func(c *Config) { c.BackoffMax = 1 }, wantErr: "below the minimum"},
-		{name: "nothing at a time", change: func(c *Config) { c.SyncParallel = 0 }, wantErr: "sync parallelism is 0"},
+		{name: "maximum back-off below the minimum", change: func(c *Config) { c.BackoffMax = 1 }, wantErr: "below the minimum"},
+		{name: "no sync parallelism", change: func(c *Config) { c.SyncParallel = 0 }, wantErr: "sync parallelism is 0"},
 		{name: "no lag", change: func(c *Config) { c.ReplicaLagTimeMax = 0 }, wantErr: "replica lag time is 0s"},
 		{name: "log", change: func(c *Config) { c.Log.SegmentBytes = 0 }, wantErr: "segment bytes"},
 	}

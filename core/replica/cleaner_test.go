@@ -39,7 +39,7 @@ func TestCompactedLogIsReplicated(t *testing.T) {
 	topic := c.topic("state", 1, []int32{1, 2, 3}, "cleanup.policy", "compact", "segment.bytes", "400", "min.cleanable.dirty.ratio", "0.01")
 	c.isolate(3, true)
 	leader := c.on(1, topic)
-	c.mustAppendLocal(leader, keyed("key0", "first")) // what the third has not
+	c.mustAppendLocal(leader, keyed("key0", "first")) // makes broker 3 lag
 	c.awaitISR(topic, 1, 2)
 	want := map[string]string{}
 	put := func(p *Partition, i int) {
@@ -82,12 +82,12 @@ func TestCompactedLogIsReplicated(t *testing.T) {
 	}
 }
 
-// A log that cannot be compacted is set aside, and only that.
+// The cleaner skips a log that it cannot compact, and the log keeps serving.
 func TestUncleanableLogIsSetAside(t *testing.T) {
 	c := testCluster(t, 1, nil)
 	topic := c.topic("state", 1, []int32{1}, "cleanup.policy", "compact")
 	p := c.on(1, topic)
-	p.compactor.cleanFailed(errors.New("a batch that nobody can read"))
+	p.compactor.cleanFailed(errors.New("unreadable batch"))
 	if due, _ := p.m.dirtyLogs(); !p.compactor.uncleanable.Load() || len(due) > 0 {
 		t.Errorf("set aside: %v, due: %d", p.compactor.uncleanable.Load(), len(due))
 	}
@@ -114,7 +114,7 @@ func TestThrottle(t *testing.T) {
 	}
 }
 
-// What operators set at run time takes effect at once, and ends when it is deleted.
+// Dynamic settings take effect immediately, and so does deleting them.
 func TestCleanerSettings(t *testing.T) {
 	c := testCluster(t, 1, func(cfg *Config) { cfg.CleanerBackoff = time.Hour })
 	topic := c.topic("state", 1, []int32{1}, "cleanup.policy", "compact", "segment.bytes", "400", "min.cleanable.dirty.ratio", "0.01")
@@ -137,6 +137,6 @@ func TestCleanerSettings(t *testing.T) {
 	})
 	set("", "log.cleaner.backoff.ms", nil)
 	if got := p.m.cleaner.settings.Load().backoff; got != time.Hour {
-		t.Errorf("back-off %s, want that of the file", got)
+		t.Errorf("back-off %s, want the static value", got)
 	}
 }

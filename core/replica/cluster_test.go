@@ -21,23 +21,23 @@ type tester interface {
 	Logf(format string, args ...any)
 }
 
-// cluster is managers in one process: a shared image instead of consensus, and
-// calls instead of a network.
+// cluster runs several managers in one process. A shared image replaces consensus, and function calls
+// replace the network.
 type cluster struct {
 	t      tester
 	config func(*Config)
 	root   string
 	listen func(*Manager) // before the first image
 
-	publishing sync.Mutex // images reach everybody in order
+	publishing sync.Mutex // delivers images in order
 	image      atomic.Pointer[metadata.Image]
 	nodes      map[int32]*node
 	restarts   int
 
 	fetching atomic.Int32 // fetches under way
-	carries  atomic.Int64 // bytes of records that an answer may have to arrive in time; 0: any
+	carries  atomic.Int64 // responses with more record bytes time out; 0 means no limit
 
-	mu          sync.Mutex        // of cut, the sessions and node.m
+	mu          sync.Mutex        // guards cut, the sessions and node.m
 	cut         map[[2]int32]bool // from, to
 	sessions    map[int32]*leaderSession
 	lastSession int32
@@ -56,7 +56,7 @@ type node struct {
 	done  chan error
 }
 
-// newCluster returns brokers that are registered and run.
+// newCluster registers and starts the brokers.
 func newCluster(t tester, root string, brokers int32, config func(*Config)) *cluster {
 	c := &cluster{t: t, config: config, root: root, nodes: map[int32]*node{}, cut: map[[2]int32]bool{}, sessions: map[int32]*leaderSession{}, names: map[int32]map[partitionKey]int{}}
 	c.image.Store(metadata.Empty())
@@ -115,7 +115,7 @@ func (n *node) halt() {
 	}
 }
 
-// manager is m for other goroutines than the test's.
+// manager returns m, and may be called from any goroutine.
 func (n *node) manager() *Manager {
 	n.c.mu.Lock()
 	defer n.c.mu.Unlock()
@@ -126,7 +126,7 @@ type nodeImages struct{ c *cluster }
 
 func (i nodeImages) Current() *metadata.Image { return i.c.image.Load() }
 
-// commit replays records and publishes the image to all that live.
+// commit replays records and publishes the image to all live brokers.
 func (c *cluster) commit(records ...metadata.Record) {
 	c.t.Helper()
 	c.publishing.Lock()

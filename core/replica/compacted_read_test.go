@@ -8,10 +8,8 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// A consumer of a compacted log gets a record from every offset before the last one, however
-// many batches without records and markers lie between. The aborted transactions that it is
-// told of are those among the records it gets: one whose marker was passed over would hide
-// what its producer committed later.
+// A read of a compacted log skips empty batches and markers. It must not list an aborted transaction
+// whose marker it skipped, or the consumer would discard the producer's later records.
 func TestConsumersOfCompactedLogs(t *testing.T) {
 	c := testCluster(t, 1, func(cfg *Config) { cfg.CleanerBackoff = 5 * time.Millisecond })
 	topic := c.topic("state", 1, []int32{1}, "cleanup.policy", "compact", "segment.bytes", "400", "min.cleanable.dirty.ratio", "0.01")

@@ -13,7 +13,7 @@ import (
 // crash ends a broker as a power cut does: what was not synced is gone.
 func (c *cluster) crash(id int32) {
 	n := c.nodes[id]
-	n.dead.Store(true) // nothing that it says from here on is heard
+	n.dead.Store(true) // drops its requests and responses
 	c.restarts++
 	dir := fmt.Sprintf("%s/%d-%d", c.root, id, c.restarts)
 	for _, p := range *n.m.partitions.Load() {
@@ -21,7 +21,7 @@ func (c *cluster) crash(id int32) {
 	}
 	n.stop()
 	if disk, ok := n.m.cfg.FS.(*faultFS); ok {
-		disk.letGo() // or it would wait for ever
+		disk.letGo() // otherwise Run would never return
 	}
 	if err := <-n.done; err != nil {
 		c.t.Errorf("broker %d: Run: %v", id, err)

@@ -15,7 +15,7 @@ import (
 )
 
 func TestDeleteRecords(t *testing.T) {
-	c := testCluster(t, 3, func(cfg *Config) { cfg.FetchMaxWait = 20 * time.Second }) // followers are told, not left to wait
+	c := testCluster(t, 3, func(cfg *Config) { cfg.FetchMaxWait = 20 * time.Second }) // a new start must end the long poll
 	topic := c.topic("orders", 1, []int32{1, 2, 3}, "segment.bytes", "400")
 	p := c.on(1, topic)
 	for i := range 40 {
@@ -59,16 +59,14 @@ func TestDeleteRecords(t *testing.T) {
 	}
 }
 
-// TestFollowedStartLocksNoPartition has the disk move a follower's start, and the follower
-// become the leader meanwhile: that waits for nothing, and neither does who tells of durable
-// records.
+// A follower can become the leader while it waits for the disk to move its log start.
 func TestFollowedStartLocksNoPartition(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}}, "durability.sync", "os")
 	imgs.replay(t, metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Leader: new(int32(2))})
 	m.OnImage(nil, imgs.Current())
 	pos, ok := p.follower.position(2)
 	if !ok {
-		t.Fatal("it does not follow")
+		t.Fatal("the partition is not following")
 	}
 	elected := make(chan struct{})
 	m.cfg.FS.(*faultFS).renaming = func(to string) {
@@ -105,7 +103,7 @@ func keyed(key, value string) []byte {
 	return b.Bytes()
 }
 
-// mustAppendLocal appends without waiting for anybody.
+// mustAppendLocal appends without waiting for an acknowledgement.
 func (c *cluster) mustAppendLocal(p *Partition, batch []byte) {
 	c.t.Helper()
 	if _, err := p.Append(batch, AcksLeader, AppendOptions{}); err != nil {
@@ -160,7 +158,7 @@ func TestDeleteRecordsRefuses(t *testing.T) {
 			if err != nil || tt.want == 0 {
 				return
 			}
-			// Broker 2 does not answer: the wait ends with the time, and the start stays.
+			// Broker 2 is cut off, so the wait times out.
 			ctx, cancel := contextWithin(50 * time.Millisecond)
 			defer cancel()
 			low, err := p.AwaitLowWatermark(ctx, got)

@@ -18,10 +18,10 @@ type faultFS struct {
 	gate chan struct{} // syncs of the commit log wait until it is closed; nil: they do not
 	err  error         // of syncs of the commit log
 
-	renaming func(to string) // is called before a file is renamed; set it while nobody uses the file system
+	renaming func(to string) // is called before a file is renamed; set it while the file system is idle
 
 	release func()        // closes gate
-	slow    time.Duration // that a sync of the commit log takes at most, drawn by lot
+	slow    time.Duration // maximum random delay of a commit log sync
 }
 
 // hold stops the commit log until the returned function is called.
@@ -34,7 +34,7 @@ func (f *faultFS) hold() (release func()) {
 	return f.release
 }
 
-// letGo is what hold returned last.
+// letGo ends the latest hold.
 func (f *faultFS) letGo() {
 	f.mu.Lock()
 	release := f.release
@@ -78,7 +78,7 @@ func (f faultFile) Sync() error {
 		<-gate
 	}
 	f.fs.mu.Lock()
-	err, slow := f.fs.err, f.fs.slow // a disk that breaks while it is held back is broken
+	err, slow := f.fs.err, f.fs.slow // the disk may have broken during the hold
 	f.fs.mu.Unlock()
 	if err != nil {
 		return err

@@ -11,13 +11,12 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// TestFlushOfThePageCache says when a log is synced that acknowledges from the page
-// cache, and that it acknowledges at once.
+// With durability.sync=os, a log acknowledges immediately and syncs after flush.ms or a roll.
 func TestFlushOfThePageCache(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		configs []string
-		after   time.Duration // when the second look is
+		after   time.Duration // time until the second check
 		want    bool
 	}{
 		{"never by itself", nil, time.Hour, false},
@@ -52,11 +51,10 @@ func TestFlushOfThePageCache(t *testing.T) {
 	}
 }
 
-// TestFlushMessages has the log synced after a number of records; one at a time means
-// before each is acknowledged.
+// The log is synced every flush.messages records. A value of 1 syncs before each acknowledgement.
 func TestFlushMessages(t *testing.T) {
 	m, p, _ := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1}, ISR: []int32{1}}, "durability.sync", "os", "flush.messages", "3")
-	m.syncs.pop() // that of the new leader
+	m.syncs.pop() // the new leader's sync
 	p.flusher.queued.Store(false)
 	for i := range 4 {
 		if _, err := produce(p, AcksLeader, "a"); err != nil {
@@ -80,8 +78,8 @@ func TestFlushMessages(t *testing.T) {
 	}
 }
 
-// TestAppendThatWaitedWhileTheSyncModeChanged: what is acknowledged from the page cache by
-// then is acknowledged by the append itself, as the commit log will not tell of it.
+// If the topic switches to durability.sync=os during an append, the append must advance the high
+// watermark itself, because it bypasses the commit log.
 func TestAppendThatWaitedWhileTheSyncModeChanged(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1}, ISR: []int32{1}})
 	before := p.leadership.Load()
@@ -97,8 +95,7 @@ func TestAppendThatWaitedWhileTheSyncModeChanged(t *testing.T) {
 	}
 }
 
-// TestFullCommitLogLocksNoPartition: what a follower copies may have to wait until the disk
-// has caught up. Others need its partition meanwhile, such as the next leader's epoch.
+// A follower that waits for space in the commit log must not hold the partition's mutex.
 func TestFullCommitLogLocksNoPartition(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}})
 	imgs.replay(t, metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Leader: new(int32(2))})
@@ -108,7 +105,7 @@ func TestFullCommitLogLocksNoPartition(t *testing.T) {
 	follow := func(value string) error {
 		pos, ok := p.follower.position(2)
 		if !ok {
-			t.Error("it does not follow")
+			t.Error("the partition is not following")
 		}
 		b := record.Batch(batchOf(value))
 		b.SetBaseOffset(pos.offset)
@@ -133,7 +130,7 @@ func TestFullCommitLogLocksNoPartition(t *testing.T) {
 		time.Sleep(time.Millisecond)
 	}
 	if len(followed) > 0 {
-		t.Error("it did not wait: this tests nothing")
+		t.Error("the append did not wait for the commit log")
 	}
 	release()
 	if err := <-followed; err != nil || p.log.End() != 2 {
@@ -141,9 +138,8 @@ func TestFullCommitLogLocksNoPartition(t *testing.T) {
 	}
 }
 
-// TestFollowerTakesNoLaterEpoch: a leader that was replaced may have copied from its successor
-// by the time that it sends an answer. Behind a tail that the successor does not have, its
-// records would hide that the logs differ.
+// A deposed leader may send batches that it copied from its successor. Appending them after a
+// divergent tail would hide the divergence.
 func TestFollowerTakesNoLaterEpoch(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}})
 	imgs.replay(t, metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Leader: new(int32(2))})
@@ -154,7 +150,7 @@ func TestFollowerTakesNoLaterEpoch(t *testing.T) {
 	}{{[]int32{1, 1, 2, 2}, 2}, {[]int32{2}, 2}, {[]int32{1}, 3}} {
 		pos, ok := p.follower.position(2)
 		if !ok {
-			t.Fatal("it does not follow")
+			t.Fatal("the partition is not following")
 		}
 		resp := kmsg.NewFetchResponseTopicPartition()
 		for i, epoch := range tt.epochs {
@@ -169,18 +165,18 @@ func TestFollowerTakesNoLaterEpoch(t *testing.T) {
 	}
 }
 
-// TestFlushMessagesOfAFollower counts what it copies, and what it has left after a truncation.
+// A follower counts copied records towards flush.messages, and restarts the count after a truncation.
 func TestFlushMessagesOfAFollower(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}}, "durability.sync", "os", "flush.messages", "3")
 	imgs.replay(t, metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Leader: new(int32(2))})
 	m.OnImage(nil, imgs.Current())
-	m.syncs.pop() // that of the new leader
+	m.syncs.pop() // the new leader's sync
 	p.flusher.queued.Store(false)
 	follow := func(answer func(*kmsg.FetchResponseTopicPartition)) {
 		t.Helper()
 		pos, ok := p.follower.position(2)
 		if !ok {
-			t.Fatal("it does not follow")
+			t.Fatal("the partition is not following")
 		}
 		resp := kmsg.NewFetchResponseTopicPartition()
 		answer(&resp)
@@ -203,7 +199,7 @@ func TestFlushMessagesOfAFollower(t *testing.T) {
 	}{{records, false}, {records, false}, {records, true}, {truncate, false}, {records, false}, {records, false}, {records, true}} {
 		follow(step.answer)
 		if queued := p.flusher.queued.Swap(false); queued != step.queued {
-			t.Errorf("step %d: to be synced is %v, the log ends at %d", i+1, queued, p.log.End())
+			t.Errorf("step %d: sync queued is %v, the log ends at %d", i+1, queued, p.log.End())
 		}
 	}
 }

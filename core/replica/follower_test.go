@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// fetchOf is what a follower says in a fetch; a negative durable end is not said.
+// fetchOf returns a follower's request. A negative durable end means that it reports none.
 func fetchOf(id int32, epoch, offset, durable int64) ReadRequest {
 	r := readAt(offset)
 	r.Replica, r.DurableEnd = &Follower{ID: id, Epoch: epoch}, durable
@@ -22,7 +22,7 @@ func fetchOf(id int32, epoch, offset, durable int64) ReadRequest {
 // heldDisks gives every broker a disk of its own, which can be held.
 func heldDisks(disks map[int32]*faultFS) func(*Config) {
 	return func(cfg *Config) {
-		cfg.FetchMaxWait, cfg.ReplicaLagTimeMax = time.Hour, 4*time.Hour // nothing happens by time
+		cfg.FetchMaxWait, cfg.ReplicaLagTimeMax = time.Hour, 4*time.Hour // no timeout fires
 		if disks[cfg.BrokerID] == nil {
 			disks[cfg.BrokerID] = &faultFS{}
 		}
@@ -59,8 +59,7 @@ func TestFollowersFetchAheadOfTheirDisks(t *testing.T) {
 	c.awaitMark(2, topic, last.End)
 }
 
-// TestSlowLink: a follower behind a link that carries a fraction of the largest answer in time
-// catches up all the same.
+// A follower catches up even if full-size responses time out on its link.
 func TestSlowLink(t *testing.T) {
 	c := testCluster(t, 2, func(cfg *Config) { cfg.FetchTimeout = 20 * time.Millisecond })
 	topic := c.topic("orders", 1, []int32{1, 2})
@@ -100,10 +99,8 @@ func TestLink(t *testing.T) {
 	}
 }
 
-// TestPowerCutBetweenPageCacheAndDisk cuts a follower's power after it has fetched
-// records and before they are durable, so shortly that it still is in the ISR, and
-// makes it the leader with what it has left. Nothing may have been acknowledged that it
-// lost.
+// A follower loses power before its fetched records are durable, restarts while still in the ISR, and
+// becomes the leader. None of the lost records may have been acknowledged.
 func TestPowerCutBetweenPageCacheAndDisk(t *testing.T) {
 	disks := map[int32]*faultFS{}
 	c := testCluster(t, 3, heldDisks(disks))
@@ -134,8 +131,7 @@ func TestPowerCutBetweenPageCacheAndDisk(t *testing.T) {
 	}
 }
 
-// TestOtherPartitionsAreReportedMeanwhile has a follower wait for its disk because of one
-// partition, when records of another become durable: their producer does not wait too.
+// While a fetcher waits for the disk on one partition, it still reports the progress of the others.
 func TestOtherPartitionsAreReportedMeanwhile(t *testing.T) {
 	var waits atomic.Pointer[func()]
 	disks := map[int32]*faultFS{2: {renaming: func(to string) {
@@ -179,12 +175,12 @@ func TestPageCacheCountsWhereTheTopicSaysSo(t *testing.T) {
 	}
 }
 
-// A follower that lost what was not durable says less in its next life, and what its
-// last one said late does not count.
+// A follower counts by its durable end, and only if its process is current and its log has not
+// diverged.
 func TestDurableEndOfAFollower(t *testing.T) {
 	type fetch struct {
 		epoch, offset, durable int64
-		lastEpoch              int32 // -1: not said
+		lastEpoch              int32 // -1 if unknown
 	}
 	tests := []struct {
 		name    string
@@ -193,13 +189,13 @@ func TestDurableEndOfAFollower(t *testing.T) {
 	}{
 		{name: "the log's end does not count", fetches: []fetch{{2, 3, 0, -1}}, want: 0},
 		{name: "the durable end does", fetches: []fetch{{2, 3, 2, -1}}, want: 2},
-		{name: "one that does not say it asks from there", fetches: []fetch{{2, 3, -1, -1}}, want: 3},
+		{name: "it defaults to the fetch offset", fetches: []fetch{{2, 3, -1, -1}}, want: 3},
 		{name: "no more than it has", fetches: []fetch{{2, 1, 3, -1}}, want: 1},
-		{name: "a report that comes late takes nothing back", fetches: []fetch{{2, 2, 1, -1}, {2, 3, 3, -1}, {2, 2, 2, -1}}, want: 3},
-		{name: "a process that was replaced is not heard", fetches: []fetch{{3, 1, 1, -1}, {2, 3, 3, -1}}, want: 1},
+		{name: "a late report lowers nothing", fetches: []fetch{{2, 2, 1, -1}, {2, 3, 3, -1}, {2, 2, 2, -1}}, want: 3},
+		{name: "a replaced process is ignored", fetches: []fetch{{3, 1, 1, -1}, {2, 3, 3, -1}}, want: 1},
 		{name: "another log is not counted", fetches: []fetch{{2, 3, 3, 7}}, want: 0},
 		{name: "the same log is", fetches: []fetch{{2, 3, 3, 0}}, want: 3},
-		{name: "nor one that is longer", fetches: []fetch{{2, 4, 3, 0}}, want: 0},
+		{name: "a longer log is not", fetches: []fetch{{2, 4, 3, 0}}, want: 0},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -224,7 +220,7 @@ func TestDurableEndOfAFollower(t *testing.T) {
 	}
 }
 
-// A fetch of an epoch that is over says nothing about the log of now.
+// A fetch from an earlier leader epoch does not move the high watermark.
 func TestReportOfAnEpochThatIsOver(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}})
 	if _, err := produce(p, AcksLeader, "a"); err != nil {
@@ -245,13 +241,12 @@ func TestReportOfAnEpochThatIsOver(t *testing.T) {
 	}
 }
 
-// A follower outside of the ISR that was about to join and died holds the high
-// watermark for no longer than one that lives may be silent.
+// A follower outside the ISR stops delaying the high watermark once it goes silent.
 func TestMarkIsNotHeldByTheSilent(t *testing.T) {
 	m, p, _ := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1}})
 	l := p.leadership.Load()
 	begun := *l
-	begun.epochStart = 1 // it lacks a record of before, and cannot join yet
+	begun.epochStart = 1 // the follower lacks an earlier record and cannot join yet
 	p.leadership.Store(&begun)
 	now := time.Now()
 	p.leader.followerFetched(&begun, fetchOf(2, 2, 0, -1), now)
@@ -269,9 +264,8 @@ func TestMarkIsNotHeldByTheSilent(t *testing.T) {
 	}
 }
 
-// A follower that was away for a moment holds the high watermark again when it has what was
-// there when it came back, and not while it copies that.
-func TestMarkIsNotHeldByWhoComesBack(t *testing.T) {
+// A returning follower delays the high watermark only after it has copied the records it missed.
+func TestMarkIsNotHeldByAReturningFollower(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		epoch int64 // of its registration when it is back; it was 2
@@ -313,15 +307,15 @@ func TestMarkIsNotHeldByWhoComesBack(t *testing.T) {
 	}
 }
 
-// TestReplicaThatWasMadeAgain takes a follower's replica away and gives it back, while its
-// process lives on: it begins with nothing, and joins the ISR when it has everything.
+// A replica that is removed and added again on a running broker starts empty, and must catch up before
+// it joins the ISR.
 func TestReplicaThatWasMadeAgain(t *testing.T) {
 	away := metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Replicas: []int32{1}, ISR: []int32{1}}
 	back := metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Replicas: []int32{1, 2}}
 	tests := []struct {
 		name   string
 		images [][]metadata.Record // that the leader sees
-		late   bool                // a fetch of the replica before comes after them
+		late   bool                // a fetch of the previous replica comes after them
 	}{
 		{name: "in one image", images: [][]metadata.Record{{away, back}}},
 		{name: "in one image, with a late fetch", images: [][]metadata.Record{{away, back}}, late: true},
@@ -363,7 +357,7 @@ func TestReplicaThatWasMadeAgain(t *testing.T) {
 			}
 			if tt.late {
 				if got := wanted(before, 3); !slices.Equal(got, alone) {
-					t.Errorf("the leader asks for ISR %v after a fetch of the replica before", got)
+					t.Errorf("the leader asks for ISR %v after a fetch of the previous replica", got)
 				}
 			}
 			if got := wanted(now, 2); !slices.Equal(got, alone) {

@@ -14,8 +14,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// TestLeaderLacksCommittedRecords: a follower gives them up where the topic's settings permit
-// that they are lost, and nowhere else.
+// A follower discards committed records only if the topic's settings allow them to be lost.
 func TestLeaderLacksCommittedRecords(t *testing.T) {
 	pageCache := []string{"durability.sync", "os"}
 	tests := []struct {
@@ -25,7 +24,7 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 		start     int64   // before which they were deleted
 		leaderEnd int64   // the leader's log begins at 0
 		refused   bool
-		anew      bool // copied anew, and not while it is in the ISR
+		recopied  bool // copied from scratch after leaving the ISR
 
 		wantStart, wantEnd int64 // which is the high watermark too
 	}{
@@ -33,10 +32,10 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 		{name: "os", configs: pageCache, offsets: []int64{0, 1, 2}, leaderEnd: 1, wantEnd: 1},
 		{name: "interval", configs: []string{"durability.sync", "interval"}, offsets: []int64{0, 1, 2}, leaderEnd: 1, wantEnd: 1},
 		{name: "unclean elections", configs: []string{"unclean.leader.election.enable", "true"}, offsets: []int64{0, 1, 2}, leaderEnd: 1, wantEnd: 1},
-		{name: "what the leader has was deleted here", configs: pageCache, offsets: []int64{0, 1, 2}, start: 2, leaderEnd: 1, anew: true},
+		{name: "what the leader has was deleted here", configs: pageCache, offsets: []int64{0, 1, 2}, start: 2, leaderEnd: 1, recopied: true},
 		{name: "everything was deleted here", configs: pageCache, offsets: []int64{0, 1, 2}, start: 3, leaderEnd: 1},
 		{name: "everything was deleted here, and synced", offsets: []int64{0, 1, 2}, start: 3, leaderEnd: 1},
-		{name: "compacted because of what goes", configs: pageCache, offsets: []int64{1, 2}, leaderEnd: 2, anew: true},
+		{name: "compacted in favor of the lost records", configs: pageCache, offsets: []int64{1, 2}, leaderEnd: 2, recopied: true},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -46,7 +45,7 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 			follow := func(resp kmsg.FetchResponseTopicPartition) error {
 				pos, ok := p.follower.position(2)
 				if !ok {
-					t.Fatal("it does not follow")
+					t.Fatal("the partition is not following")
 				}
 				return p.follower.follow(pos, &resp)
 			}
@@ -76,7 +75,7 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 			} else {
 				lost.DivergingEpoch.Epoch, lost.DivergingEpoch.EndOffset = 1, tt.leaderEnd
 			}
-			if tt.anew {
+			if tt.recopied {
 				if err := follow(lost); !errors.Is(err, errDiverged) || p.State().HighWatermark != 3 {
 					t.Errorf("in the ISR: %v, %+v", err, p.State())
 				}
@@ -99,8 +98,8 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 	}
 }
 
-// TestEmptyFollowerBeginsAtTheStart: all that a crash left of a log is its end. It does not join
-// the ISR with that, although it lacks nothing that comes next. A member has deleted the rest.
+// A crash can leave an empty log at the leader's end offset. Such a follower must copy the log before
+// it joins the ISR. An ISR member is exempt, because it deleted the records legitimately.
 func TestEmptyFollowerBeginsAtTheStart(t *testing.T) {
 	for _, tt := range []struct {
 		name string
@@ -127,8 +126,7 @@ func TestEmptyFollowerBeginsAtTheStart(t *testing.T) {
 	}
 }
 
-// TestPowerCutOfALeaderThatTrustsThePageCache: it comes back with less than its follower has,
-// and leads again.
+// The leader restarts with fewer records than its follower, and leads again.
 func TestPowerCutOfALeaderThatTrustsThePageCache(t *testing.T) {
 	c := testCluster(t, 2, func(cfg *Config) { cfg.ReplicaLagTimeMax = time.Hour })
 	topic := c.topic("orders", 1, []int32{1, 2}, "durability.sync", "os")
@@ -148,9 +146,8 @@ func TestPowerCutOfALeaderThatTrustsThePageCache(t *testing.T) {
 	}
 }
 
-// TestFollowerAfterAnUncleanElection has a leader come back that was alone in the ISR, after
-// another replica was elected without its records. It gives them up, although the topic does
-// not allow unclean elections: somebody has asked for this one.
+// After an operator forces an unclean election, the former leader discards the lost records, even
+// though the topic does not enable unclean elections.
 func TestFollowerAfterAnUncleanElection(t *testing.T) {
 	c := testCluster(t, 2, func(cfg *Config) { cfg.ReplicaLagTimeMax = time.Hour })
 	topic := c.topic("orders", 1, []int32{1, 2})

@@ -81,7 +81,7 @@ func (c *cluster) mustProduce(p *Partition, acks int16, values ...string) Append
 	return a
 }
 
-// contentOf reads and releases what a fetch gave.
+// contentOf is like readAll, but panics on error.
 func contentOf(s *log.Span) []byte {
 	b, err := readAll(s)
 	if err != nil {
@@ -90,7 +90,7 @@ func contentOf(s *log.Span) []byte {
 	return b
 }
 
-// readAll reads and releases what a fetch gave. It fails if the log was truncated since.
+// readAll reads and releases a span. It fails if the log has been truncated.
 func readAll(s *log.Span) ([]byte, error) {
 	if s == nil {
 		return nil, nil
@@ -150,7 +150,7 @@ func wantCode(t testing.TB, err error, want protocol.ErrorCode) {
 	}
 }
 
-// contextWithin ends after d, also in tests' clean-ups.
+// contextWithin returns a context that ends after d and, unlike t.Context, works during cleanup.
 func contextWithin(d time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), d)
 }

@@ -28,9 +28,8 @@ func (i *images) replay(t *testing.T, records ...metadata.Record) {
 	i.img.Store(d.Image(i.Current().Index+1, 1, consensus.Gate{}))
 }
 
-// leaderOnly is broker 1 with one partition that it leads, and nothing that runs:
-// logs are synced and time passes only when the test says so. Registrations have
-// the broker's id as their epoch.
+// leaderOnly returns broker 1 as the leader of one partition, without calling Run. Each broker's epoch
+// equals its id.
 func leaderOnly(t *testing.T, part metadata.PartitionRecord, configs ...string) (*Manager, *Partition, *images) {
 	t.Helper()
 	imgs := &images{}
@@ -122,7 +121,7 @@ func TestISRProposal(t *testing.T) {
 			}
 			start := time.Now()
 			l := p.leadership.Load()
-			// As if it had begun with what is there now.
+			// Pretend that the leader epoch began after these records.
 			begun := *l
 			begun.epochStart = 3
 			p.mu.Lock()
@@ -144,8 +143,7 @@ func TestISRProposal(t *testing.T) {
 	}
 }
 
-// The replicas that a reassignment adds are copying: what acks=all promises, and when it is
-// refused, is as before until they are done.
+// Replicas that a reassignment is adding do not raise the effective min.insync.replicas.
 func TestMinISRWhileReassigned(t *testing.T) {
 	type ids = []int32
 	tests := []struct {
@@ -192,7 +190,7 @@ func TestHighWatermarkCountsTheLargestISR(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.flusher.syncLog(t.Context())
-	later := now.Add(time.Hour) // nobody is caught up any more
+	later := now.Add(time.Hour) // the follower has gone silent
 	p.leader.advanceHighWatermark(later)
 	if got := p.State().HighWatermark; got != 0 {
 		t.Errorf("high watermark is %d without the follower that may have joined", got)

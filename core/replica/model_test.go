@@ -20,7 +20,7 @@ import (
 // of the network and changes of leader. In the end every record that acks=all
 // acknowledged is there once, and the replicas are equal byte for byte.
 func TestNoAcknowledgedRecordIsLost(t *testing.T) {
-	lag := max(50*time.Millisecond, 10*slowestSync(t)) // else nobody is in the ISR for long
+	lag := max(50*time.Millisecond, 10*slowestSync(t)) // otherwise followers keep leaving the ISR
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			c := testCluster(t, 3, func(cfg *Config) {
@@ -49,7 +49,7 @@ func TestNoAcknowledgedRecordIsLost(t *testing.T) {
 	}
 }
 
-// slowestSync is how long the disk takes for a few bytes, at most of some times.
+// slowestSync returns the longest of several small fsyncs.
 func slowestSync(t *testing.T) (longest time.Duration) {
 	t.Helper()
 	f, err := os.Create(filepath.Join(t.TempDir(), "f"))
@@ -70,7 +70,7 @@ func slowestSync(t *testing.T) (longest time.Duration) {
 	return longest
 }
 
-// workload is producers that remember what was acknowledged.
+// workload produces records and remembers the acknowledged ones.
 type workload struct {
 	c     *cluster
 	topic metadata.UUID
@@ -86,7 +86,7 @@ func (w *workload) runs() bool {
 	return len(w.acked) > 0
 }
 
-// produce appends to whoever leads until ctx ends.
+// produce appends to the current leader until ctx ends.
 func (w *workload) produce(ctx context.Context, producer int) {
 	for i := 0; ctx.Err() == nil; i++ {
 		n := w.c.nodes[w.c.image.Load().Partition(w.topic, 0).Leader]
@@ -124,7 +124,7 @@ func (w *workload) burst(ctx context.Context, n *node, value string) (ok bool) {
 	return len(appended) > 0
 }
 
-// check brings one more record through, then compares.
+// check commits a final record and compares the replicas.
 func (w *workload) check(t *testing.T) {
 	leader := w.c.image.Load().Partition(w.topic, 0).Leader
 	var last Appended
@@ -161,7 +161,7 @@ func (w *workload) last(ctx context.Context, p *Partition) (Appended, bool) {
 	return a, err == nil && p.AwaitAcks(ctx, a, AcksAll) == nil
 }
 
-// faults is what goes wrong, decided by a seed.
+// faults injects seeded random faults.
 type faults struct {
 	c      *cluster
 	topic  metadata.UUID
@@ -190,8 +190,7 @@ func (f *faults) next() {
 	}
 }
 
-// blink cuts a follower's power for so short a time that it is in the ISR still, and
-// makes it the leader with what it has left.
+// blink cuts a follower's power, restarts it before it leaves the ISR, and elects it.
 func (f *faults) blink(id int32) {
 	if f.c.image.Load().Partition(f.topic, 0).Leader == id {
 		return
@@ -205,7 +204,7 @@ func (f *faults) blink(id int32) {
 	}
 }
 
-// heal ends all faults and waits until everybody is in sync.
+// heal ends all faults and waits until all replicas are in sync.
 func (f *faults) heal() {
 	for _, id := range slices.Sorted(maps.Keys(f.c.nodes)) {
 		f.c.isolate(id, false)
@@ -231,7 +230,7 @@ func (c *cluster) electMissing() {
 	}
 }
 
-// electOther makes any member of the ISR that lives the leader.
+// electOther elects a random live ISR member.
 func (c *cluster) electOther(topic metadata.UUID, random *rand.Rand) {
 	c.publishing.Lock()
 	defer c.publishing.Unlock()

@@ -34,8 +34,7 @@ var errCut = errors.New("no route to broker")
 // peersOf is the Peers of one node.
 type peersOf struct{ *node }
 
-// The records of an answer lie in the buffer that it came with, which is overwritten
-// by the next one, as with real connections.
+// Fetch reuses buffer for the records, as a real connection does.
 func (p peersOf) Fetch(ctx context.Context, broker int32, _ string, fetch *kmsg.FetchRequest, buffer []byte) (*kmsg.FetchResponse, []byte, error) {
 	to := p.c.nodes[broker]
 	if !p.c.reachable(p.node, to) {
@@ -65,7 +64,7 @@ func (p peersOf) Fetch(ctx context.Context, broker int32, _ string, fetch *kmsg.
 // moveRecords puts the records of an answer into a buffer.
 func moveRecords(resp *kmsg.FetchResponse, buffer []byte) []byte {
 	for i := range buffer[:cap(buffer)] {
-		buffer[:cap(buffer)][i] = 0xdd // whoever still reads it sees nonsense
+		buffer[:cap(buffer)][i] = 0xdd // exposes any use after reuse
 	}
 	size := 0
 	for _, t := range resp.Topics {
@@ -128,7 +127,7 @@ func serveFetch(ctx context.Context, m *Manager, req *kmsg.FetchRequest) *kmsg.F
 	return resp
 }
 
-// followerTag is what a follower says to have on stable storage, and to know.
+// followerTag decodes the tagged field of a follower's fetch.
 func followerTag(p *kmsg.FetchRequestTopicPartition) (durable, known int64, partitionEpoch int32) {
 	durable, known, partitionEpoch = -1, -1, -1
 	p.UnknownTags.Each(func(tag uint32, value []byte) {

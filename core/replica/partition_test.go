@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// read is a consumer's ReadRequest that believes in nothing.
+// readAt returns a consumer's request with all epochs unknown.
 func readAt(offset int64) ReadRequest {
 	return ReadRequest{Offset: offset, MaxBytes: 1 << 20, MinOne: true, CurrentLeaderEpoch: -1, LastFetchedEpoch: -1, DurableEnd: -1, KnownMark: -1, PartitionEpoch: -1}
 }
@@ -55,7 +55,7 @@ func TestRead(t *testing.T) {
 		{name: "a follower reads up to the end", on: 1, req: replicaAt(2, 2), want: 1},
 		{name: "the first batch is whole", on: 1, req: with(readAt(0), func(r *ReadRequest) { r.MaxBytes = 1 }), want: 1},
 		{name: "a batch is never cut", on: 1, req: with(readAt(0), func(r *ReadRequest) { r.MaxBytes, r.MinOne = 1, false })},
-		{name: "a broker that is no replica", on: 1, req: replicaAt(7, 0), code: protocol.NotLeaderOrFollower},
+		{name: "an unassigned broker", on: 1, req: replicaAt(7, 0), code: protocol.NotLeaderOrFollower},
 		{name: "a process that was replaced", on: 1, req: with(replicaAt(2, 0), func(r *ReadRequest) { r.Replica.Epoch = 0 }), code: protocol.NotLeaderOrFollower},
 		{name: "a follower does not serve", on: 2, req: readAt(0), code: protocol.NotLeaderOrFollower},
 		{name: "the current epoch", on: 1, req: with(readAt(0), func(r *ReadRequest) { r.CurrentLeaderEpoch = 3 }), want: 1},
@@ -155,8 +155,7 @@ func TestFetchWaits(t *testing.T) {
 	}
 }
 
-// TestFetchMinBytesOverAll: what is waited for is counted over all partitions, and a
-// partition that was not what woke the fetch keeps its records.
+// MinBytes counts all partitions, and unchanged partitions keep their records across a wake-up.
 func TestFetchMinBytesOverAll(t *testing.T) {
 	c := testCluster(t, 1, nil)
 	first, second := c.topic("first", 1, []int32{1}), c.topic("second", 2, []int32{1})
@@ -190,7 +189,7 @@ func TestFetchMinBytesOverAll(t *testing.T) {
 	got[0].Records.Release()
 }
 
-// TestFetchDoesNotWaitForWhatIsThere: a consumer that catches up gets what fits, at once.
+// A fetch that a limit cuts short does not wait for MinBytes.
 func TestFetchDoesNotWaitForWhatIsThere(t *testing.T) {
 	c := testCluster(t, 1, nil)
 	size := len(batchOf("a"))
@@ -281,7 +280,7 @@ func TestAppendIsRefused(t *testing.T) {
 	}
 }
 
-// poison is a batch with a true header and CRC whose payload is not what its codec says.
+// poison returns a batch with a valid header and CRC, but a payload that cannot be decompressed.
 func poison() []byte {
 	b := &kmsg.RecordBatch{
 		PartitionLeaderEpoch: -1, Magic: 2, Attributes: int16(record.Zstd), FirstTimestamp: 1, MaxTimestamp: 1,
@@ -293,7 +292,7 @@ func poison() []byte {
 	return raw
 }
 
-// TestAppendChecksRecords is about what the header of a batch does not tell.
+// Append validates the records as well as the batch header.
 func TestAppendChecksRecords(t *testing.T) {
 	tests := []struct {
 		name   string
@@ -333,7 +332,7 @@ func batchAt(when time.Time) []byte {
 	return b.Bytes()
 }
 
-// TestMaxTimestampIsTrue: the time index believes the header, so that must not lie.
+// Append corrects the header's maximum timestamp, because the time index relies on it.
 func TestMaxTimestampIsTrue(t *testing.T) {
 	c := testCluster(t, 1, nil)
 	p := c.on(1, c.topic("orders", 1, []int32{1}))
@@ -385,7 +384,7 @@ func TestListOffset(t *testing.T) {
 			}
 		})
 	}
-	// A new leader does not know if what the other one acknowledged ends here.
+	// A new leader does not yet know how far its predecessor committed.
 	c.elect(topic, -1)
 	c.elect(topic, 1)
 	for _, timestamp := range []int64{LatestTimestamp, 301, 1_000_000} {
@@ -397,7 +396,7 @@ func TestListOffset(t *testing.T) {
 	}
 }
 
-func TestLeadershipIsTold(t *testing.T) {
+func TestLeadershipCallbacks(t *testing.T) {
 	c := testCluster(t, 0, nil)
 	c.nodes[1] = &node{c: c, id: 1, dir: t.TempDir()}
 	type call struct {

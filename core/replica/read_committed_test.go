@@ -50,8 +50,8 @@ func committedAt(offset int64) ReadRequest {
 	return r
 }
 
-// committed is the values that a consumer of committed records gets, and what it was
-// told of aborted transactions, as clients do it.
+// committed returns the values that a read_committed consumer sees after filtering aborted
+// transactions.
 func committed(t *testing.T, p *Partition, maxBytes int) (values []string) {
 	t.Helper()
 	for at := p.log.Start(); ; {
@@ -99,7 +99,7 @@ func TestReadCommitted(t *testing.T) {
 	)
 	want := []string{"a0", "a1", "plain", "a2"}
 	for leader := int32(1); leader <= 3; leader++ {
-		if leader > 1 { // what a follower copied is the same state
+		if leader > 1 { // followers derive the same state
 			c.elect(topic, leader)
 			c.awaitMark(leader, topic, 9)
 		}
@@ -152,7 +152,7 @@ func TestReadCommittedLongPoll(t *testing.T) {
 	contentOf(res[0].Records)
 }
 
-// An answer does not name more aborted transactions than it may: it has fewer records.
+// A response that would list too many aborted transactions carries fewer records instead.
 func TestReadCommittedBoundsTheList(t *testing.T) {
 	_, p, _ := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1}, ISR: []int32{1}})
 	var batches []byte

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// The leader stores batches in the topic's codec; a producer that sends one again is told
-// where it is, and followers copy what the leader has.
+// The leader converts batches to the topic's codec. It still detects duplicates, and followers copy
+// the converted batch.
 func TestCompressionType(t *testing.T) {
 	for value, want := range map[string]record.Codec{
 		"gzip": record.Gzip, "snappy": record.Snappy, "lz4": record.LZ4, "zstd": record.Zstd, "uncompressed": record.None, "producer": record.None,

@@ -66,8 +66,7 @@ func TestThrottledLists(t *testing.T) {
 	}
 }
 
-// TestThrottledReplicaWaits holds a follower that copies to 0 bytes a second, on either side,
-// while everything else goes on. A higher rate holds at once.
+// A rate of 0 on either side stops a throttled replica and no other. A new rate applies immediately.
 func TestThrottledReplicaWaits(t *testing.T) {
 	for _, side := range []string{"leader", "follower"} {
 		t.Run(side, func(t *testing.T) {

@@ -19,7 +19,7 @@ func testCluster(t *testing.T, brokers int32, config func(*Config)) *cluster {
 }
 
 func TestFollowersCopyTheLeader(t *testing.T) {
-	c := testCluster(t, 3, func(cfg *Config) { cfg.ReplicaLagTimeMax = time.Hour }) // who is slow stays
+	c := testCluster(t, 3, func(cfg *Config) { cfg.ReplicaLagTimeMax = time.Hour }) // slow followers stay in the ISR
 	topic := c.topic("orders", 1, []int32{1, 2, 3})
 	leader := c.on(1, topic)
 	var last Appended
@@ -61,8 +61,7 @@ func TestAcksAllWaitsForTheISR(t *testing.T) {
 	}
 }
 
-// TestSyncModesMayDiffer: while brokers are restarted one by one with another wal.sync, those
-// that have it already and those that do not replicate each other, whoever leads.
+// Brokers with different wal.sync modes replicate from each other, as in a rolling restart.
 func TestSyncModesMayDiffer(t *testing.T) {
 	for _, modes := range [][]string{{"always", "os"}, {"os", "always"}, {"always", "interval"}} {
 		t.Run(modes[0]+" leads "+modes[1], func(t *testing.T) {
@@ -267,7 +266,7 @@ func TestHistoryIsIgnored(t *testing.T) {
 	epoch := int64(-1)
 	m := NewManager(cfg, nodeImages{c}, peersOf{n}, isrOf{n}, func() int64 { return epoch }, n.m.log, nil)
 	m.OnImage(metadata.Empty(), metadata.Empty()) // before the topic existed
-	m.OnImage(metadata.Empty(), now)              // led by the process before
+	m.OnImage(metadata.Empty(), now)              // led by the previous process
 	if _, err := m.Partition(topic, 0); err == nil {
 		t.Error("a broker without registration leads by an old image")
 	}

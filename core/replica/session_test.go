@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// leaderSession is a fetch session as core/api keeps it, with another heart.
+// leaderSession is a simplified version of core/api's fetch session.
 type leaderSession struct {
 	c     *cluster
 	from  [2]int32 // follower and leader
@@ -54,7 +54,7 @@ func (p peersOf) sessionOf(to *node, req *kmsg.FetchRequest) (s *leaderSession, 
 	return s, true
 }
 
-// forgetSessions is what a leader does that needs the room.
+// forgetSessions evicts all fetch sessions.
 func (c *cluster) forgetSessions() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -82,7 +82,7 @@ func (c *cluster) namings() map[int32]map[partitionKey]int {
 	return all
 }
 
-// update takes what a request says.
+// update applies a request to the session.
 func (s *leaderSession) update(req *kmsg.FetchRequest) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -105,7 +105,7 @@ func (s *leaderSession) update(req *kmsg.FetchRequest) {
 	}
 }
 
-// whole is the request that says all that the session knows.
+// whole expands an incremental request to all partitions of the session.
 func (s *leaderSession) whole(req *kmsg.FetchRequest) *kmsg.FetchRequest {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -129,7 +129,7 @@ func (s *leaderSession) whole(req *kmsg.FetchRequest) *kmsg.FetchRequest {
 	return &all
 }
 
-// answered leaves out of an answer what is no news.
+// answered removes unchanged partitions from a response.
 func (s *leaderSession) answered(resp *kmsg.FetchResponse, whole bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -163,9 +163,8 @@ func TestIdlePartitionsAreNotNamed(t *testing.T) {
 		a := c.mustProduce(c.on(1, topic), AcksAll, fmt.Sprint(i))
 		c.awaitMark(2, topic, a.End)
 	}
-	// A fetch of a session that was given up may have been under way, and a partition may
-	// have paused, because the follower knew of it before its leader: some namings belong
-	// to the beginning, but none to a record.
+	// Idle partitions may be named a few times at startup, by an abandoned fetch or after a pause, but not
+	// once per record.
 	carried, begun := 0, 0
 	for id, of := range c.namings() {
 		if before[id] == nil {
@@ -188,7 +187,7 @@ func TestIdlePartitionsAreNotNamed(t *testing.T) {
 	}
 }
 
-func TestSessionThatIsGoneBeginsAnew(t *testing.T) {
+func TestEvictedSessionIsReplaced(t *testing.T) {
 	c := testCluster(t, 2, nil)
 	topic := c.topic("orders", 1, []int32{1, 2})
 	for i := range 5 {
@@ -222,7 +221,7 @@ func TestSession(t *testing.T) {
 		{name: "what pauses is forgotten", do: func(s *session) { s.answered(ok(7)) }, id: 7, epoch: 5, forgetting: 1},
 		{name: "once", do: func(s *session) { s.answered(ok(7)) }, id: 7, epoch: 6},
 		{name: "and comes back", do: func(s *session) { s.answered(ok(7)) }, positions: at(2, 0, 2), id: 7, epoch: 7, partitions: 1},
-		{name: "what was made again is named, not forgotten", do: func(s *session) { s.answered(ok(7)) }, positions: map[*followerRole]position{again: {leader: 2}}, id: 7, epoch: 8, partitions: 1},
+		{name: "a recreated replica is named, not forgotten", do: func(s *session) { s.answered(ok(7)) }, positions: map[*followerRole]position{again: {leader: 2}}, id: 7, epoch: 8, partitions: 1},
 		{name: "after a failure all is named", do: (*session).lost, positions: at(2, 0, 2), id: 7, partitions: 1},
 		{name: "epochs begin again", do: func(s *session) { s.answered(ok(8)); s.epoch = math.MaxInt32; s.answered(ok(8)) }, positions: at(2, 0, 2), id: 8, epoch: 1},
 		{name: "a leader that keeps none", do: func(s *session) { s.answered(ok(0)) }, positions: at(2, 0, 2), partitions: 1},
@@ -241,10 +240,10 @@ func TestSession(t *testing.T) {
 	}
 	over := protocol.Errorf(protocol.FetchSessionIDNotFound, "no such session")
 	if s.sessionOver(over) {
-		t.Error("a whole request that fails for its session is asked again at once")
+		t.Error("a full request with a session error is retried without backoff")
 	}
 	s.answered(ok(9))
 	if !s.sessionOver(over) || s.sessionOver(errors.New("connection reset")) {
-		t.Error("a session that is over is not told from a failure")
+		t.Error("an evicted session is not distinguished from a failed fetch")
 	}
 }

@@ -53,7 +53,7 @@ func TestFailedCommitIsNeverAcknowledged(t *testing.T) {
 	release()
 	wantCode(t, p.AwaitAcks(t.Context(), a, AcksAll), protocol.KafkaStorageError)
 	wantCode(t, p.AwaitAcks(t.Context(), a, AcksLeader), protocol.KafkaStorageError)
-	// The disk works again, and is not believed: what was lost is lost.
+	// The failure is permanent, even if the disk recovers.
 	fsys.breakDisk(nil)
 	_, err = produce(q, AcksLeader, "b")
 	wantCode(t, err, protocol.KafkaStorageError)
@@ -82,7 +82,7 @@ func TestFailedReconfigurationIsFinal(t *testing.T) {
 	imgs.replay(t, metadata.ConfigRecord{Resource: r, Name: "durability.sync", Value: new("always")})
 	m.OnImage(old, imgs.Current())
 	if err := p.failure.Load(); err == nil || !errors.Is(*err, log.ErrFailed) {
-		t.Error("the partition goes on")
+		t.Error("the partition has not failed")
 	}
 }
 
@@ -99,7 +99,7 @@ func TestLogErrors(t *testing.T) {
 	}
 }
 
-// TestRetentionOfACopy: a follower that is still copying deletes nothing by itself.
+// A follower outside the ISR does not apply retention.
 func TestRetentionOfACopy(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1}},
 		"segment.bytes", "100", "retention.bytes", "1")

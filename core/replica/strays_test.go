@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// partitionOnDisk makes a directory as a partition has it, with a few bytes.
+// partitionOnDisk creates a partition directory with a small segment.
 func partitionOnDisk(t *testing.T, dataDir, name string, id *metadata.UUID) {
 	t.Helper()
 	dir := filepath.Join(dataDir, name)
@@ -31,7 +31,7 @@ func partitionOnDisk(t *testing.T, dataDir, name string, id *metadata.UUID) {
 	}
 }
 
-// What a start would remove is told before, and told why.
+// Strays lists the partitions that starting the broker would remove, with the reason for each.
 func TestStrays(t *testing.T) {
 	orders, old, late := metadata.UUID{1}, metadata.UUID{2}, metadata.UUID{3}
 	delta := metadata.NewDelta(metadata.Empty())
@@ -81,8 +81,7 @@ func TestStrays(t *testing.T) {
 	}
 }
 
-// A partition whose partition.metadata names another topic is not removed: it may be
-// damaged, and then these are the records.
+// A partition with another topic's id is kept, because its partition.metadata may merely be damaged.
 func TestPartitionOfAnotherTopicIsSetAside(t *testing.T) {
 	c := testCluster(t, 2, nil)
 	topic := c.topic("orders", 1, []int32{1, 2})

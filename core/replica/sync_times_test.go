@@ -34,7 +34,7 @@ func TestSyncTimes(t *testing.T) {
 	}
 }
 
-// What an acknowledgement waits for is told apart: this disk, or the followers.
+// The metrics separate the wait for the local disk from the wait for followers.
 func TestStagesOfAnAcknowledgement(t *testing.T) {
 	for _, tt := range []struct {
 		name string
