@@ -184,7 +184,7 @@ func TestOffsetsOfDeletedTopics(t *testing.T) {
 }
 
 func TestExpiry(t *testing.T) {
-	retention := DefaultConfig().OffsetsRetention
+	const retention = 3 * time.Hour
 	tests := []struct {
 		name string
 		run  func(t *testing.T, b *broker)
@@ -289,7 +289,7 @@ func TestExpiry(t *testing.T) {
 	}}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			scenario(t, nil, func(t *testing.T, b *broker) {
+			scenario(t, func(c *Config) { c.OffsetsRetention = retention }, func(t *testing.T, b *broker) {
 				tt.run(t, b)
 				synctest.Wait()
 				b.wantOffsets("g", tt.left)
