@@ -161,3 +161,18 @@ func TestUpgradePrefersAssignments(t *testing.T) {
 		t.Errorf("the members own %v and %v", members[0].assigned, members[1].assigned)
 	}
 }
+
+// The retry of an empty classic group's record must not resurrect the group after an upgrade.
+func TestUpgradeCancelsTheEmptyRecord(t *testing.T) {
+	scenario(t, nil, func(t *testing.T, b *broker) {
+		old := b.consumer()
+		join(t, old)
+		b.refuseNextWrite()
+		want(t, "leave", old.leave(), protocol.None)
+		want(t, "join", b.agent("orders").join(), protocol.None)
+		time.Sleep(2 * emptyRetry)
+		if peek(t, b, func(m *machine) bool { return m.groups["g"].recorded }) {
+			t.Error("the consumer group also has a classic group's record")
+		}
+	})
+}

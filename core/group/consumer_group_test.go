@@ -60,6 +60,7 @@ func TestHeartbeatRefuses(t *testing.T) {
 		{"away without an instance", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.MemberEpoch = -2 }, protocol.InvalidRequest},
 		{"assignor", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.ServerAssignor = new("sticky") }, protocol.UnsupportedAssignor},
 		{"regular expression", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.SubscribedTopicRegex = new("(") }, protocol.InvalidRegularExpression},
+		{"unbalanced parentheses", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.SubscribedTopicRegex = new("a)|(b") }, protocol.InvalidRegularExpression},
 		{"a member that is not there", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.MemberEpoch = 4 }, protocol.UnknownMemberID},
 		{"leaves and is not there", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.MemberEpoch = -1 }, protocol.UnknownMemberID},
 	}
@@ -279,6 +280,9 @@ func TestAdministratorRemovesAConsumer(t *testing.T) {
 		a, admin := b.agent("orders"), b.consumer()
 		want(t, "join", a.join(), protocol.None)
 		admin.id = a.id
+		b.refuseNextWrite()
+		want(t, "removal that the log refuses", admin.leave(), protocol.CoordinatorNotAvailable)
+		b.wantConsumers("Stable")
 		want(t, "remove", admin.leave(), protocol.None)
 		b.wantConsumers("Empty")
 	})
@@ -309,7 +313,7 @@ func TestStaticConsumerIsReconfigured(t *testing.T) {
 
 func TestLargeGroupsBatchAssignments(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
-		const members = 2000
+		const members = 3 * largeGroup
 		b.images.apply(t, topicRecords(7, "many", members)...)
 		agents := make([]*agent, members)
 		for i := range agents {

@@ -99,7 +99,7 @@ func (c *Coordinator) sweepDeleted(ctx context.Context) {
 		for _, p := range c.shards.Partitions() {
 			c.shards.Submit(p, coordinator.Event[*machine]{
 				Run:    func(m *machine, t *coordinator.Turn) { m.sweep.Set(t.Now) },
-				Refuse: func(error) {}, // it sweeps when it begins to serve, and every now and then
+				Refuse: func(error) {}, // the periodic sweep catches up
 			})
 		}
 	}

@@ -159,3 +159,8 @@ func peek[R any](t *testing.T, b *broker, f func(*machine) R) R {
 	}
 	return got
 }
+
+// refuseNextWrite makes the log refuse one batch, which clients see as COORDINATOR_NOT_AVAILABLE.
+func (b *broker) refuseNextWrite() {
+	b.log.FailAppend(protocol.Errorf(protocol.NotEnoughReplicas, "one of two"), false)
+}

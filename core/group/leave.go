@@ -7,13 +7,10 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// leave removes members, one code for each. The remaining members rebalance.
+// leave removes members of a classic group, one code for each. The remaining members rebalance.
 func (m *machine) leave(t *coordinator.Turn, group string, members []kmsg.LeaveGroupRequestMember) []protocol.ErrorCode {
 	codes := make([]protocol.ErrorCode, len(members))
 	g := m.groups[group]
-	if g != nil && g.consumer != nil {
-		return m.leaveClassic(t, g, members)
-	}
 	left := false
 	for i := range members {
 		codes[i] = protocol.UnknownMemberID

@@ -163,7 +163,7 @@ func (m *machine) writeEmpty(t *coordinator.Turn, g *group) {
 			return
 		}
 		again := m.timers.New(g.id, func(t *coordinator.Turn) {
-			if m.groups[g.id] == g && g.state == empty {
+			if m.groups[g.id] == g && g.state == empty && g.consumer == nil {
 				m.writeEmpty(t, g)
 			}
 		})

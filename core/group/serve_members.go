@@ -96,6 +96,10 @@ func (c *Coordinator) LeaveGroup(ctx context.Context, req *kmsg.LeaveGroupReques
 		members = []kmsg.LeaveGroupRequestMember{only}
 	}
 	codes, err := on(ctx, c, req.Group, func(m *machine, t *coordinator.Turn, r coordinator.Reply[[]protocol.ErrorCode]) {
+		if g := m.groups[req.Group]; g != nil && g.consumer != nil { // the removal is a write, which may fail
+			r.SendCommitted(t, m.leaveClassic(t, g, members))
+			return
+		}
 		r.Send(m.leave(t, req.Group, members))
 	})
 	switch {

@@ -1,11 +1,13 @@
 package group
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"hash/fnv"
 	"maps"
 	"regexp"
+	"regexp/syntax"
 	"slices"
 	"strings"
 	"time"
@@ -59,8 +61,9 @@ func (s *subscription) size() int {
 
 // compileTopics returns the regular expression for whole names of topics.
 func compileTopics(regex string) (*regexp.Regexp, error) {
+	_, syntaxErr := syntax.Parse(regex, syntax.Perl) // the added parentheses would balance "a)|(b"
 	re, err := regexp.Compile(`\A(?:` + regex + `)\z`)
-	if err != nil {
+	if err := cmp.Or(syntaxErr, err); err != nil {
 		return nil, protocol.Errorf(protocol.InvalidRegularExpression, "regular expression %q: %v", regex, err)
 	}
 	return re, nil
