@@ -14,14 +14,14 @@ import (
 
 // register is a machine that remembers the last value of every key.
 type register struct {
-	values map[string]string
-	timers *Timers
-	parked []Reply[string]
-	starts int
+	values  map[string]string
+	timers  *Timers
+	parked  []Reply[string]
+	pending map[int64]map[string]string // by producer
 }
 
 func newRegister(timers *Timers) *register {
-	return &register{values: map[string]string{}, timers: timers}
+	return &register{values: map[string]string{}, pending: map[int64]map[string]string{}, timers: timers}
 }
 
 func (r *register) Replay(key, value []byte) error {
@@ -36,7 +36,23 @@ func (r *register) Replay(key, value []byte) error {
 	return nil
 }
 
-func (r *register) Start(*Turn) { r.starts++ }
+func (r *register) ReplayPending(producer int64, key, value []byte) error {
+	if r.pending[producer] == nil {
+		r.pending[producer] = map[string]string{}
+	}
+	r.pending[producer][string(key)] = string(value)
+	return nil
+}
+
+func (r *register) ReplayMarker(producer int64, commit bool) error {
+	if commit {
+		maps.Copy(r.values, r.pending[producer])
+	}
+	delete(r.pending, producer)
+	return nil
+}
+
+func (r *register) Start(*Turn) {}
 
 func (r *register) Stop(err error) {
 	for _, p := range r.parked {
@@ -130,5 +146,48 @@ func wantCode(t *testing.T, what string, err error, want protocol.ErrorCode) {
 	t.Helper()
 	if got := protocol.CodeOf(err); got != want {
 		t.Errorf("%s: got %v (%v), want %v", what, got, err, want)
+	}
+}
+
+// try runs f as an event and waits for its commit.
+func (b *bubble) try(ctx context.Context, key string, f func(*register, *Turn)) error {
+	_, err := Do(ctx, b.shards, 0, key, func(m *register, turn *Turn, r Reply[string]) {
+		f(m, turn)
+		r.SendCommitted(turn, "")
+	})
+	return err
+}
+
+// do is like try, but expects success.
+func (b *bubble) do(t *testing.T, key string, f func(*register, *Turn)) {
+	t.Helper()
+	wantCode(t, "event", b.try(t.Context(), key, f), protocol.None)
+}
+
+// inOneRound queues the requests in order while the shard is busy, and returns their errors.
+func (b *bubble) inOneRound(requests ...func() error) (errs []error) {
+	block := make(chan struct{})
+	b.shards.Submit(0, Event[*register]{Run: func(*register, *Turn) { <-block }, Refuse: func(error) {}})
+	var answers []<-chan error
+	for _, request := range requests {
+		answers = append(answers, later(request))
+	}
+	close(block)
+	for _, answer := range answers {
+		errs = append(errs, <-answer)
+	}
+	return errs
+}
+
+// reload starts a new leader epoch, which replays the log.
+func (b *bubble) reload() {
+	b.Lead(0)
+	synctest.Wait()
+}
+
+func (b *bubble) wantValues(t *testing.T, want map[string]string) {
+	t.Helper()
+	if got := b.peek(t); !maps.Equal(got, want) {
+		t.Errorf("state %v, want %v", got, want)
 	}
 }

@@ -39,8 +39,9 @@ func (s *Shard[M]) fire() {
 		if timer == nil {
 			break
 		}
-		s.settle(timer.key)
-		if s.serves() {
+		s.settle(timer.key) // its callbacks may stop or move the timer
+		if s.serves() && s.term.timers.due(now) == timer {
+			timer.Stop()
 			s.turn(timer.key, timer.run)
 		}
 	}

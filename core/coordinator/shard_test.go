@@ -50,12 +50,11 @@ func TestASlowCommitIsUncertainAndKept(t *testing.T) {
 
 func TestAFailedAppendLeavesNothingBehind(t *testing.T) {
 	tests := []struct {
-		name   string
-		err    error
-		wrote  bool
-		want   protocol.ErrorCode
-		starts int               // of machines that followed
-		state  map[string]string // in memory afterwards
+		name  string
+		err   error
+		wrote bool
+		want  protocol.ErrorCode
+		state map[string]string // in memory afterwards
 	}{{
 		name:  "refused before the append",
 		err:   protocol.Errorf(protocol.NotEnoughReplicas, "one of two"),
@@ -247,5 +246,25 @@ func TestEverythingIsAnsweredAtTheEnd(t *testing.T) {
 			t.Errorf("Run: %v", err)
 		}
 		wantCode(t, "put after the end", b.put(t.Context(), "a", "3"), protocol.NotCoordinator)
+	})
+}
+
+// A timer that is due can still be stopped by the write of an earlier timer with the same key.
+func TestDueTimerCanBeStopped(t *testing.T) {
+	run(t, nil, func(t *testing.T, b *bubble) {
+		b.do(t, "a", func(m *register, turn *Turn) {
+			second := m.timers.New("a", func(*Turn) { t.Error("a stopped timer fired") })
+			first := m.timers.New("a", func(turn *Turn) {
+				turn.Write([]byte("a"), []byte("fired"))
+				turn.OnApplied(func(error) { second.Stop() })
+			})
+			first.Set(turn.Now.Add(-time.Second))
+			second.Set(turn.Now)
+			if !first.IsSet() {
+				t.Error("IsSet is false after Set")
+			}
+		})
+		synctest.Wait()
+		b.wantValues(t, map[string]string{"a": "fired"})
 	})
 }

@@ -51,12 +51,12 @@ func (ts *Timers) next() (at time.Time, ok bool) {
 	return ts.heap[0].at, true
 }
 
-// due takes out a timer whose deadline has passed, or returns nil.
+// due returns the earliest timer if its deadline has passed, or nil.
 func (ts *Timers) due(now time.Time) *Timer {
 	if len(ts.heap) == 0 || ts.heap[0].at.After(now) {
 		return nil
 	}
-	return heap.Pop(&ts.heap).(*Timer) //nolint:errcheck // the heap holds nothing else
+	return ts.heap[0]
 }
 
 type timerHeap []*Timer
