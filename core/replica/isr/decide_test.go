@@ -70,6 +70,7 @@ func TestDecide(t *testing.T) {
 		{"a member at the lag limit stays", all, func(l *leader) { l.wait(l.MaxLag) }, Decision{10, false, nil}},
 		{"a member counts until it has left", all, func(l *leader) { l.wait(l.MaxLag + 1); l.propose() }, Decision{10, false, two}},
 		{"a follower that keeps up joins", two, func(l *leader) { l.wait(l.MaxSilence) }, Decision{10, true, all}},
+		{"at the minimum ISR", all, func(l *leader) { l.MinISR = 3 }, Decision{10, false, nil}},
 		{"below the minimum ISR", two, func(l *leader) { l.MinISR = 3 }, Decision{5, false, all}},
 		{"behind the high watermark", two, func(l *leader) { l.HighWatermark = 11 }, Decision{11, true, nil}},
 		{"behind the epoch's start", two, func(l *leader) { l.EpochStart = 11 }, Decision{10, true, nil}},
