@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/quorate/quorate/core/metadata"
@@ -97,21 +98,23 @@ func TestUncleanableLogIsSetAside(t *testing.T) {
 }
 
 func TestThrottle(t *testing.T) {
-	l := throttle{perSecond: 1 << 20}
-	began := time.Now()
-	for range 4 {
-		if err := l.wait(t.Context(), 16<<10); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		l := throttle{perSecond: 1 << 20}
+		began := time.Now()
+		for range 4 {
+			if err := l.wait(t.Context(), 16<<10); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	if took := time.Since(began); took < 60*time.Millisecond {
-		t.Errorf("64 KiB at 1 MiB/s took %s", took)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	if err := l.wait(ctx, 1<<30); !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v", err)
-	}
+		if took := time.Since(began); took != time.Second/16 {
+			t.Errorf("64 KiB at 1 MiB/s took %s", took)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		if err := l.wait(ctx, 1<<30); !errors.Is(err, context.Canceled) {
+			t.Errorf("got %v", err)
+		}
+	})
 }
 
 // Dynamic settings take effect immediately, and so does deleting them.

@@ -78,8 +78,7 @@ func (c *cluster) close() {
 // start registers a broker in a new process and runs it.
 func (c *cluster) start(id int32) {
 	n := c.nodes[id]
-	cfg := DefaultConfig()
-	cfg.BrokerID, cfg.DataDir = id, n.dir
+	cfg := testConfig(id, n.dir)
 	cfg.ReplicaLagTimeMax = 300 * time.Millisecond
 	cfg.FetchMaxWait = 50 * time.Millisecond
 	cfg.BackoffMin, cfg.BackoffMax = time.Millisecond, 20*time.Millisecond

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"math/rand/v2"
+	"os"
 	"strings"
 	"sync"
 	"time"
@@ -10,7 +11,7 @@ import (
 )
 
 // faultFS is the operating system's file system with a commit log that can be held
-// back, or fail.
+// back, or fail. It skips the real fsyncs, because cluster.crash simulates power cuts.
 type faultFS struct {
 	disk.OS
 
@@ -59,11 +60,23 @@ func (f *faultFS) Rename(from, to string) error {
 
 func (f *faultFS) OpenFile(name string, flag int) (disk.File, error) {
 	file, err := f.OS.OpenFile(name, flag)
-	if err != nil || !strings.HasSuffix(name, ".ring") {
-		return file, err
+	switch {
+	case err != nil:
+		return nil, err
+	case strings.HasSuffix(name, ".ring"):
+		return faultFile{file, f}, nil
 	}
-	return faultFile{file, f}, nil
+	return unsyncedFile{file}, nil
 }
+
+func (f *faultFS) SyncDir(dir string) error {
+	_, err := os.Stat(dir)
+	return err
+}
+
+type unsyncedFile struct{ disk.File }
+
+func (unsyncedFile) Sync() error { return nil }
 
 type faultFile struct {
 	disk.File
@@ -86,5 +99,5 @@ func (f faultFile) Sync() error {
 	if slow > 0 {
 		time.Sleep(rand.N(slow))
 	}
-	return f.File.Sync()
+	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/quorate/quorate/core/metadata"
@@ -61,16 +62,18 @@ func TestFollowersFetchAheadOfTheirDisks(t *testing.T) {
 
 // A follower catches up even if full-size responses time out on its link.
 func TestSlowLink(t *testing.T) {
-	c := testCluster(t, 2, func(cfg *Config) { cfg.FetchTimeout = 20 * time.Millisecond })
-	topic := c.topic("orders", 1, []int32{1, 2})
-	c.isolate(2, true)
-	leader := c.on(1, topic)
-	for range 40 {
-		c.mustProduce(leader, AcksLeader, strings.Repeat("x", 20_000))
-	}
-	c.carries.Store(100_000)
-	c.isolate(2, false)
-	c.await("the follower has everything", func() bool { return c.on(2, topic).log.End() == 40 })
+	synctest.Test(t, func(t *testing.T) {
+		c := testCluster(t, 2, func(cfg *Config) { cfg.FetchTimeout = 20 * time.Millisecond })
+		topic := c.topic("orders", 1, []int32{1, 2})
+		c.isolate(2, true)
+		leader := c.on(1, topic)
+		for range 40 {
+			c.mustProduce(leader, AcksLeader, strings.Repeat("x", 20_000))
+		}
+		c.carries.Store(100_000)
+		c.isolate(2, false)
+		c.await("the follower has everything", func() bool { return c.on(2, topic).log.End() == 40 })
+	})
 }
 
 func TestLink(t *testing.T) {

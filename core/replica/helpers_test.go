@@ -154,3 +154,11 @@ func wantCode(t testing.TB, err error, want protocol.ErrorCode) {
 func contextWithin(d time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), d)
 }
+
+// testConfig returns the defaults with a faultFS and a commit log that is cheap to create and to fill.
+func testConfig(id int32, dir string) Config {
+	cfg := DefaultConfig()
+	cfg.BrokerID, cfg.DataDir, cfg.FS = id, dir, &faultFS{}
+	cfg.Commit.SegmentBytes, cfg.Commit.QueueBytes = 64<<10, 1<<20
+	return cfg
+}

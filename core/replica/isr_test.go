@@ -43,8 +43,7 @@ func leaderOnly(t *testing.T, part metadata.PartitionRecord, configs ...string) 
 		r := metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}
 		imgs.replay(t, metadata.ConfigRecord{Resource: r, Name: configs[i], Value: new(configs[i+1])})
 	}
-	cfg := DefaultConfig()
-	cfg.BrokerID, cfg.DataDir, cfg.FS = 1, t.TempDir(), &faultFS{}
+	cfg := testConfig(1, t.TempDir())
 	m := NewManager(cfg, imgs, nil, nil, nil, slog.New(slog.DiscardHandler), nil)
 	m.OnImage(nil, imgs.Current())
 	p, err := m.Partition(part.TopicID, 0)

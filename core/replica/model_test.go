@@ -25,6 +25,7 @@ func TestNoAcknowledgedRecordIsLost(t *testing.T) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			c := testCluster(t, 3, func(cfg *Config) {
 				cfg.ReplicaLagTimeMax = lag
+				cfg.FS, cfg.Commit = nil, DefaultConfig().Commit
 				if seed%2 == 1 { // disks that are behind what followers fetch
 					cfg.FS = &faultFS{slow: 10 * time.Millisecond}
 				}

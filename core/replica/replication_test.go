@@ -4,6 +4,7 @@ import (
 	"context"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/quorate/quorate/core/log"
@@ -19,22 +20,24 @@ func testCluster(t *testing.T, brokers int32, config func(*Config)) *cluster {
 }
 
 func TestFollowersCopyTheLeader(t *testing.T) {
-	c := testCluster(t, 3, func(cfg *Config) { cfg.ReplicaLagTimeMax = time.Hour }) // slow followers stay in the ISR
-	topic := c.topic("orders", 1, []int32{1, 2, 3})
-	leader := c.on(1, topic)
-	var last Appended
-	for _, v := range []string{"a", "b", "c"} {
-		last = c.mustProduce(leader, AcksAll, v)
-	}
-	for id := range c.nodes {
-		if got := c.on(id, topic).log.Durable(); got < last.End {
-			t.Errorf("broker %d: acknowledged %d, durable only %d", id, last.End, got)
+	synctest.Test(t, func(t *testing.T) {
+		c := testCluster(t, 3, func(cfg *Config) { cfg.ReplicaLagTimeMax = time.Hour }) // slow followers stay in the ISR
+		topic := c.topic("orders", 1, []int32{1, 2, 3})
+		leader := c.on(1, topic)
+		var last Appended
+		for _, v := range []string{"a", "b", "c"} {
+			last = c.mustProduce(leader, AcksAll, v)
 		}
-		c.awaitMark(id, topic, last.End)
-		if got := valuesOf(t, c.on(id, topic), last.End); len(got) != 3 || got[2] != "c" {
-			t.Errorf("broker %d: records are %q", id, got)
+		for id := range c.nodes {
+			if got := c.on(id, topic).log.Durable(); got < last.End {
+				t.Errorf("broker %d: acknowledged %d, durable only %d", id, last.End, got)
+			}
+			c.awaitMark(id, topic, last.End)
+			if got := valuesOf(t, c.on(id, topic), last.End); len(got) != 3 || got[2] != "c" {
+				t.Errorf("broker %d: records are %q", id, got)
+			}
 		}
-	}
+	})
 }
 
 func TestAcksAllWaitsForTheISR(t *testing.T) {
@@ -81,32 +84,34 @@ func TestSyncModesMayDiffer(t *testing.T) {
 }
 
 func TestISRShrinksAndGrows(t *testing.T) {
-	c := testCluster(t, 3, func(cfg *Config) { cfg.ReplicaLagTimeMax = 3 * time.Second }) // but not who is just slow
-	topic := c.topic("orders", 1, []int32{1, 2, 3}, "min.insync.replicas", "2")
-	leader := c.on(1, topic)
-	c.mustProduce(leader, AcksAll, "a")
-	c.isolate(3, true)
-	c.mustProduce(leader, AcksAll, "b") // as soon as 3 is out
-	c.awaitISR(topic, 1, 2)
+	synctest.Test(t, func(t *testing.T) {
+		c := testCluster(t, 3, nil)
+		topic := c.topic("orders", 1, []int32{1, 2, 3}, "min.insync.replicas", "2")
+		leader := c.on(1, topic)
+		c.mustProduce(leader, AcksAll, "a")
+		c.isolate(3, true)
+		c.mustProduce(leader, AcksAll, "b") // as soon as 3 is out
+		c.awaitISR(topic, 1, 2)
 
-	c.isolate(2, true)
-	waiting, err := produce(leader, AcksAll, "c")
-	if err != nil {
-		t.Fatal(err)
-	}
-	wantCode(t, leader.AwaitAcks(t.Context(), waiting, AcksAll), protocol.NotEnoughReplicasAfterAppend)
-	_, err = produce(leader, AcksAll, "refused")
-	wantCode(t, err, protocol.NotEnoughReplicas)
-	if got := leader.State().HighWatermark; got != 2 {
-		t.Errorf("high watermark under min.insync.replicas is %d, want 2", got)
-	}
-	c.mustProduce(leader, AcksLeader, "d")
+		c.isolate(2, true)
+		waiting, err := produce(leader, AcksAll, "c")
+		if err != nil {
+			t.Fatal(err)
+		}
+		wantCode(t, leader.AwaitAcks(t.Context(), waiting, AcksAll), protocol.NotEnoughReplicasAfterAppend)
+		_, err = produce(leader, AcksAll, "refused")
+		wantCode(t, err, protocol.NotEnoughReplicas)
+		if got := leader.State().HighWatermark; got != 2 {
+			t.Errorf("high watermark under min.insync.replicas is %d, want 2", got)
+		}
+		c.mustProduce(leader, AcksLeader, "d")
 
-	c.isolate(2, false)
-	c.isolate(3, false)
-	c.awaitISR(topic, 1, 2, 3)
-	c.awaitMark(1, topic, 4)
-	c.mustProduce(leader, AcksAll, "e")
+		c.isolate(2, false)
+		c.isolate(3, false)
+		c.awaitISR(topic, 1, 2, 3)
+		c.awaitMark(1, topic, 4)
+		c.mustProduce(leader, AcksAll, "e")
+	})
 }
 
 func TestFormerLeaderTruncatesByEpoch(t *testing.T) {
