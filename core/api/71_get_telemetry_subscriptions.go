@@ -36,6 +36,6 @@ func (a *API) maxTelemetryBytes() int {
 func telemetryClient(s *Session, instance [16]byte) telemetry.Client {
 	return telemetry.Client{
 		Instance: instance, ID: s.ClientID, Software: s.SoftwareName, SoftwareVersion: s.SoftwareVersion,
-		Host: s.Host, Port: strconv.Itoa(int(s.Remote.Port())),
+		Host: s.Host, Port: strconv.Itoa(int(s.Remote.Port())), Principal: s.Principal,
 	}
 }

@@ -19,25 +19,26 @@ const (
 	maxDepth    = 16
 )
 
-func decode(codec record.Codec, payload []byte, maxBytes int) (*otlp.MetricsData, error) {
+// decode returns the metrics of a payload and its decompressed size.
+func decode(codec record.Codec, payload []byte, maxBytes int) (*otlp.MetricsData, int, error) {
 	if uint8(codec) > uint8(record.Zstd) {
-		return nil, protocol.Errorf(protocol.UnsupportedCompressionType, "unknown compression type %d", codec)
+		return nil, 0, protocol.Errorf(protocol.UnsupportedCompressionType, "unknown compression type %d", codec)
 	}
 	data := &otlp.MetricsData{}
 	if len(payload) == 0 {
-		return data, nil
+		return data, 0, nil
 	}
 	plain, err := record.Decompress(codec, payload, record.DecompressLimits{MaxBytes: maxBytes})
 	if len(payload) > maxBytes || errors.Is(err, record.ErrTooLarge) || countMessages(plain, data.ProtoReflect().Descriptor(), maxDepth) > maxMessages {
-		return nil, protocol.Errorf(protocol.TelemetryTooLarge, "the push exceeds telemetry.max.bytes (%d) or %d messages", maxBytes, maxMessages)
+		return nil, 0, protocol.Errorf(protocol.TelemetryTooLarge, "the push exceeds telemetry.max.bytes (%d) or %d messages", maxBytes, maxMessages)
 	}
 	if err == nil {
 		err = proto.UnmarshalOptions{DiscardUnknown: true, RecursionLimit: maxDepth}.Unmarshal(plain, data)
 	}
 	if err != nil {
-		return nil, protocol.Errorf(protocol.InvalidRecord, "decode client metrics: %v", err)
+		return nil, 0, protocol.Errorf(protocol.InvalidRecord, "decode client metrics: %v", err)
 	}
-	return data, nil
+	return data, len(plain), nil
 }
 
 // countMessages counts an encoded message and those nested in it. It stops where Unmarshal fails.

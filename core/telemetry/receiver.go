@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/quota"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -15,6 +16,7 @@ import (
 // Receiver tells clients what to push and takes their pushes.
 type Receiver struct {
 	rules  atomic.Pointer[rules]
+	intake intake
 	store  *store
 	pushes *prometheus.CounterVec
 	log    *slog.Logger
@@ -23,7 +25,8 @@ type Receiver struct {
 // NewReceiver returns a receiver without subscriptions, which exports to reg.
 func NewReceiver(log *slog.Logger, reg prometheus.Registerer) *Receiver {
 	r := &Receiver{
-		store: newStore(storeBytes),
+		intake: intake{limiter: quota.NewLimiter()},
+		store:  newStore(storeBytes),
 		pushes: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_telemetry_pushes_total",
 			Help: "Pushes of client metrics, by the error that they were answered with.",
@@ -80,15 +83,12 @@ func (r *Receiver) receive(p Push, maxBytes int) error {
 	if len(s.Prefixes) == 0 {
 		return nil
 	}
-	next := report{at: time.Now(), interval: s.Interval, terminating: p.Terminating, subscription: p.Subscription}
+	next := report{sender: p.Client.sender(), at: time.Now(), interval: s.Interval, terminating: p.Terminating, subscription: p.Subscription}
 	if err := r.store.admit(p.Client.Instance, next); err != nil {
 		return err
 	}
-	data, err := decode(p.Codec, p.Payload, maxBytes)
-	if err != nil {
-		return err
-	}
-	if next.series, next.bytes, err = convert(data, p.Client, s); err != nil {
+	var err error
+	if next.series, next.bytes, err = r.intake.read(p, s, maxBytes); err != nil {
 		return err
 	}
 	return r.store.put(p.Client.Instance, next)

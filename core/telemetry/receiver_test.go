@@ -153,6 +153,61 @@ func TestFullStoreKeepsItsClients(t *testing.T) {
 	})
 }
 
+func TestDecodingIsRateLimited(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change func(*Push, int)
+		burst  int
+		want   protocol.ErrorCode
+	}{
+		"invalid pushes":   {func(p *Push, _ int) { p.Payload = p.Payload[:5] }, senderRate / failureCost, protocol.InvalidRecord},
+		"new instance ids": {func(p *Push, i int) { copy(p.Client.Instance[1:], fmt.Sprint(i)) }, senderRate / minCost, protocol.None},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := subscribed(t, map[string]string{"metrics": "*"})
+				p, other := f.push(1, gauge("a", 1)), f.push(2, gauge("a", 1))
+				for i := range tt.burst {
+					tt.change(&p, i)
+					f.answers(p, tt.want)
+				}
+				tt.change(&p, tt.burst)
+				f.answers(p, protocol.ThrottlingQuotaExceeded)
+				other.Client.Principal = "User:bob"
+				f.answers(other, protocol.None)
+				time.Sleep(time.Second)
+				f.answers(p, tt.want)
+			})
+		})
+	}
+}
+
+func TestOneSenderCannotFillTheStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := subscribed(t, map[string]string{"metrics": "*", "interval.ms": "1000"})
+		large := gauge("a", 1, "label", strings.Repeat("x", 1_000_000)) // takes 2 MB
+		push := func(instance byte, host string, want protocol.ErrorCode) {
+			t.Helper()
+			p := f.push(instance, large)
+			p.Client.Host = host
+			f.answers(p, want)
+			time.Sleep(time.Second)
+		}
+		for i := range byte(8) {
+			push(1+i, "a", protocol.None)
+		}
+		push(9, "a", protocol.TelemetryTooLarge)
+		push(1, "a", protocol.None)
+		push(10, "b", protocol.None)
+		push(10, "a", protocol.TelemetryTooLarge)
+		push(1, "b", protocol.None) // makes room on a
+		push(9, "a", protocol.None)
+		time.Sleep(2 * minLifetime)
+		if f.shows(); f.store.free != storeBytes || len(f.store.used) > 0 {
+			t.Errorf("the empty store has %d bytes free, and senders use %v", f.store.free, f.store.used)
+		}
+	})
+}
+
 func TestOddNamesKeepThePageValid(t *testing.T) {
 	f := subscribed(t, map[string]string{"metrics": "*"})
 	p := f.push(1, gauge("a.b", 1), gauge("a-b", 2, "empty", ""), gauge("c", 3, "__name__", "x", "client.id", "other", "", "y"))

@@ -14,12 +14,15 @@ import (
 const (
 	// storeBytes bounds the memory of all reports: about 60 000 series.
 	storeBytes = 64 << 20
+	// senderBytes is one sender's share of the store.
+	senderBytes = storeBytes / 4
 	// minLifetime lets Prometheus scrape even a short-lived client once.
 	minLifetime = time.Minute
 )
 
 // report is a client's latest push. It is never changed once stored.
 type report struct {
+	sender       string
 	at           time.Time
 	interval     time.Duration
 	terminating  bool
@@ -50,11 +53,14 @@ func (r *report) keepSums(last report) {
 type store struct {
 	mu      sync.Mutex
 	reports map[[16]byte]report
-	free    int // bytes
+	free    int            // bytes
+	used    map[string]int // bytes by sender
 	swept   time.Time
 }
 
-func newStore(bytes int) *store { return &store{reports: map[[16]byte]report{}, free: bytes} }
+func newStore(bytes int) *store {
+	return &store{reports: map[[16]byte]report{}, free: bytes, used: map[string]int{}}
+}
 
 // admit refuses a push that comes too early, before it is decoded. Clients shorten an interval by
 // up to half, at random.
@@ -76,14 +82,30 @@ func (s *store) put(instance [16]byte, next report) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sweep(next.at)
-	next.keepSums(s.reports[instance])
-	growth := next.bytes - s.reports[instance].bytes
-	if growth > s.free {
+	last := s.reports[instance]
+	next.keepSums(last)
+	used := s.used[next.sender] + next.bytes
+	if last.sender == next.sender { // a client keeps its instance id when its address changes
+		used -= last.bytes
+	}
+	switch {
+	case used > senderBytes:
+		return protocol.Errorf(protocol.TelemetryTooLarge, "%s has used its share of the memory for client metrics: subscribe to fewer metrics", next.sender)
+	case next.bytes-last.bytes > s.free:
 		return protocol.Errorf(protocol.TelemetryTooLarge, "the memory for client metrics is full: subscribe to fewer metrics or clients")
 	}
 	s.reports[instance] = next
-	s.free -= growth
+	s.account(last.sender, -last.bytes)
+	s.account(next.sender, next.bytes)
 	return nil
+}
+
+// account adds to the memory that a sender uses. s.mu is held.
+func (s *store) account(sender string, bytes int) {
+	s.free -= bytes
+	if s.used[sender] += bytes; s.used[sender] == 0 {
+		delete(s.used, sender)
+	}
 }
 
 // sweep removes expired reports, at most once a second. s.mu is held.
@@ -95,7 +117,7 @@ func (s *store) sweep(now time.Time) {
 	for instance, r := range s.reports {
 		if r.expired(now) {
 			delete(s.reports, instance)
-			s.free += r.bytes
+			s.account(r.sender, -r.bytes)
 		}
 	}
 }

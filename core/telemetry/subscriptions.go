@@ -21,7 +21,12 @@ type Client struct {
 	ID                        string
 	Software, SoftwareVersion string
 	Host, Port                string
+	Principal                 string
 }
+
+// sender is the unit that limits apply to. Instance ids and client ids would not do, because a
+// client can invent any number of them.
+func (c Client) sender() string { return c.Principal + "@" + c.Host }
 
 // instance returns the instance id as Kafka's clients print it.
 func (c Client) instance() string { return base64.RawURLEncoding.EncodeToString(c.Instance[:]) }
