@@ -30,8 +30,8 @@ type Stray struct {
 func (s Stray) String() string { return fmt.Sprintf("%s-%d", s.Topic, s.Partition) }
 
 // Strays returns, sorted by name, the partitions in a data directory that img does not assign to
-// broker. It changes nothing, and skips deleted directories and those without a topic ID. A missing
-// data directory has no strays.
+// broker. It changes nothing, and skips symbolic links, deleted directories and those without a
+// topic ID. A missing data directory has no strays.
 func Strays(dataDir string, broker int32, img *metadata.Image) ([]Stray, error) {
 	given := func(id metadata.UUID, topic string, partition int32) bool {
 		return whyStray(img, broker, id, topic, partition) == ""
@@ -74,7 +74,7 @@ func whyStray(img *metadata.Image, broker int32, id metadata.UUID, topic string,
 
 // findStrays returns the partitions in a data directory that are not given to the
 // broker. A topic that was created again has another id, so the directory of the old
-// one is a stray too. Directories without a topic id are not ours to judge.
+// one is a stray too. Symbolic links and directories without a topic id belong to the operator.
 func findStrays(fsys disk.FS, dataDir string, given func(id metadata.UUID, topic string, partition int32) bool) (out []Stray, err error) {
 	names, err := fsys.ReadDir(dataDir)
 	if err != nil {
@@ -82,10 +82,10 @@ func findStrays(fsys disk.FS, dataDir string, given func(id metadata.UUID, topic
 	}
 	for _, name := range names {
 		topic, partition, ok := parsePartitionDir(name)
-		if !ok {
+		dir := filepath.Join(dataDir, name)
+		if !ok || isSymlink(dir) {
 			continue
 		}
-		dir := filepath.Join(dataDir, name)
 		raw, ok, err := logfile.ReadTopicID(fsys, dir)
 		if errors.Is(err, syscall.ENOTDIR) {
 			continue
@@ -98,6 +98,12 @@ func findStrays(fsys disk.FS, dataDir string, given func(id metadata.UUID, topic
 		}
 	}
 	return out, nil
+}
+
+// isSymlink bypasses disk.FS, because simulated file systems have no links.
+func isSymlink(path string) bool {
+	info, err := os.Lstat(path)
+	return err == nil && info.Mode()&fs.ModeSymlink != 0
 }
 
 func sizeOf(dir string) (bytes int64, err error) {

@@ -54,6 +54,9 @@ func TestStrays(t *testing.T) {
 	partitionOnDisk(t, dir, "foreign-0", nil)
 	partitionOnDisk(t, dir, log.GoneName("late-1"), &late)
 	partitionOnDisk(t, dir, "consensus", nil)
+	if err := os.Symlink("orders-0", filepath.Join(dir, "link-0")); err != nil {
+		t.Fatal(err)
+	}
 
 	strays, err := Strays(dir, 1, img)
 	if err != nil {
