@@ -98,6 +98,34 @@ func TestTokens(t *testing.T) {
 	}
 }
 
+// The test is not parallel, because it replaces the default transport to trust its provider.
+func TestKeysOverHTTPS(t *testing.T) {
+	key, mux := newKey(t, "one"), http.NewServeMux()
+	provider, plain := httptest.NewTLSServer(mux), httptest.NewServer(mux)
+	defer provider.Close()
+	defer plain.Close()
+	mux.HandleFunc("/keys", func(w http.ResponseWriter, _ *http.Request) { w.Write(published(t, key)) })
+	for path, to := range map[string]string{"/moved": "/keys", "/loop": "/loop", "/downgrade": plain.URL + "/keys"} {
+		mux.Handle(path, http.RedirectHandler(to, http.StatusFound))
+	}
+	check := func(path, want string) {
+		t.Helper()
+		id, err := verifier(t, provider.URL+path, "kafka").CheckToken(t.Context(), mint(t, key, nil))
+		if got := fmt.Sprint(id.User, " ", err); !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want %q", path, got, want)
+		}
+	}
+	check("/keys", "failed to verify certificate")
+
+	defer func(system http.RoundTripper) { http.DefaultTransport = system }(http.DefaultTransport)
+	http.DefaultTransport = provider.Client().Transport
+	check("/keys", "alice <nil>")
+	check("/moved", "alice <nil>")
+	check("/loop", "redirected too often")
+	check("/downgrade", "without TLS")
+	check("/missing", "404 Not Found")
+}
+
 func TestKeyRotation(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "keys.json")
