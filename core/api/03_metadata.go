@@ -87,17 +87,11 @@ func findAsked(c access, asked *kmsg.MetadataRequestTopic, creates bool) (*metad
 		}
 		name = &t.Name
 	}
-	switch t, exists := c.img.Topic(*name); {
-	case c.denies(acl.Describe, topicNamed(*name)):
-		return nil, protocol.TopicAuthorizationFailed
-	case exists:
-		return t, protocol.None
-	case metadata.ValidateTopicName(*name) != nil:
-		return nil, protocol.InvalidTopicException
-	case creates && c.deniesCreating(*name):
+	t, code := c.findTopic(*name)
+	if code == protocol.UnknownTopicOrPartition && creates && c.deniesCreating(*name) {
 		return nil, protocol.TopicAuthorizationFailed
 	}
-	return nil, protocol.UnknownTopicOrPartition
+	return t, code
 }
 
 func describeTopic(img *metadata.Image, t *metadata.Topic, listener string, version int16) kmsg.MetadataResponseTopic {

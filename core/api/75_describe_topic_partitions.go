@@ -6,7 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/acl"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/protocol"
 )
@@ -31,13 +30,9 @@ func (a *API) describeTopicPartitions(_ context.Context, s *Session, req *kmsg.D
 	}
 	room := a.pageSize(img, req)
 	for _, name := range names[at:] {
-		if c.denies(acl.Describe, topicNamed(name)) {
-			resp.Topics = append(resp.Topics, undescribedTopic(name, protocol.TopicAuthorizationFailed))
-			continue
-		}
-		t, ok := img.Topic(name)
-		if !ok {
-			resp.Topics = append(resp.Topics, undescribedTopic(name, missingTopic(name)))
+		t, code := c.findTopic(name)
+		if code != protocol.None {
+			resp.Topics = append(resp.Topics, undescribedTopic(name, code))
 			continue
 		}
 		from := 0
@@ -79,14 +74,6 @@ func topicsToDescribe(c access, req *kmsg.DescribeTopicPartitionsRequest) (names
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
-}
-
-// missingTopic is the error for a topic that does not exist.
-func missingTopic(name string) protocol.ErrorCode {
-	if metadata.ValidateTopicName(name) != nil {
-		return protocol.InvalidTopicException
-	}
-	return protocol.UnknownTopicOrPartition
 }
 
 func undescribedTopic(name string, code protocol.ErrorCode) kmsg.DescribeTopicPartitionsResponseTopic {

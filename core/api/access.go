@@ -64,6 +64,19 @@ func (c access) require(o acl.Operation, r acl.Resource) error {
 	return nil
 }
 
+// findTopic returns a topic that the client may describe. A denial does not reveal whether it exists.
+func (c access) findTopic(name string) (*metadata.Topic, protocol.ErrorCode) {
+	switch t, exists := c.img.Topic(name); {
+	case c.denies(acl.Describe, topicNamed(name)):
+		return nil, protocol.TopicAuthorizationFailed
+	case exists:
+		return t, protocol.None
+	case metadata.ValidateTopicName(name) != nil:
+		return nil, protocol.InvalidTopicException
+	}
+	return nil, protocol.UnknownTopicOrPartition
+}
+
 // deniesCreating is denies for a new topic, which Create on the cluster also allows.
 func (c access) deniesCreating(topic string) bool {
 	return !c.may(acl.Create, acl.TheCluster) && c.denies(acl.Create, topicNamed(topic))

@@ -5,15 +5,12 @@ import (
 	"github.com/quorate/quorate/core/settings"
 )
 
-// followerReadsLevel is the first feature level at which every broker serves consumers as a follower.
-const followerReadsLevel = 2
-
 // nearby returns the brokers in a consumer's rack that it may read from (KIP-392).
 //
 // A follower serves its own rack whatever replica.selector.class says: the leader's setting may
 // differ, and the two would send the consumer back and forth.
 func (a *API) nearby(img *metadata.Image, rack, listener string) (ids []int32) {
-	if rack == "" || img.FeatureLevel < followerReadsLevel {
+	if rack == "" || img.FeatureLevel < metadata.FollowerReadsLevel {
 		return nil
 	}
 	selector, _ := img.BrokerConfig(a.cfg.BrokerID, a.cfg.Static).Value("replica.selector.class")

@@ -25,6 +25,8 @@ const (
 	// ConsumerGroupsLevel is the first level at which a group's partitions may be assigned by its
 	// coordinator (KIP-848): older brokers do not know the records of such groups.
 	ConsumerGroupsLevel int16 = 2
+	// FollowerReadsLevel is the first level at which every broker serves consumers as a follower.
+	FollowerReadsLevel int16 = 2
 	// SecurityLevel is the first level with SCRAM credentials, ACLs and client quotas.
 	SecurityLevel int16 = 3
 	// ClientMetricsLevel is the first level with configurations of ClientMetricsResource.
