@@ -1,7 +1,6 @@
 package core_test
 
 import (
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -11,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/acl"
-	"github.com/quorate/quorate/protocol"
 )
 
 // setQuota removes the quota if the rate is 0.
@@ -73,44 +71,54 @@ func TestProduceQuotaSurvivesReconnecting(t *testing.T) {
 	if took := time.Since(begun); took < time.Second {
 		t.Errorf("a second over the quota, and a new connection was served after %v", took)
 	}
-	matches(t, b.ask(t, b.as(t, "alice"), produceOf(60_000)), `"ThrottleMillis":(\d{3}|10\d\d),`) // of 5 to 6 s
+	matches(t, b.ask(t, b.as(t, "alice"), produceOf(60_000)), `"ThrottleMillis":\d{3},`)
 	matches(t, b.ask(t, b.as(t, "bob"), produceOf(60_000)), notThrottled)
 }
 
-// The client is a bare connection, because franz-go would sleep for throttle_time_ms.
+// franz-go sleeps for throttle_time_ms, so it must be told little of a debt that lasts for hours.
 func TestChangedQuotaEndsAPause(t *testing.T) {
-	b, everyUser := startSecured(t), kadm.ClientQuotaEntityComponent{Type: "user"}
-	create := &kmsg.CreateTopicsRequest{Version: 4, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "a", NumPartitions: 1, ReplicationFactor: 1}}}
+	b := startLimited(t, "consumer_byte_rate", 1e12)
+	create := func(topic string) kmsg.Request {
+		return &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: 1, ReplicationFactor: 1}}}
+	}
 	for _, tt := range []struct {
-		key      string
-		from, to float64
-		req      kmsg.Request
+		name, key string
+		from, to  float64
+		version   int16
+		req       kmsg.Request
+		muted     bool
 	}{
-		{"producer_byte_rate", 1, 1e12, produceOf(100)},
-		{"producer_byte_rate", 1, 0, produceOf(100)},
-		{"controller_mutation_rate", 0.001, 0, create},
+		{"raised for a producer", "producer_byte_rate", 1, 1e12, 7, produceOf(10_000), true},
+		{"removed for a producer", "producer_byte_rate", 1, 0, 7, produceOf(10_000), true},
+		{"topic changes are refused", "controller_mutation_rate", 0.0001, 0, 7, create("a"), false},
+		{"topic changes are delayed", "controller_mutation_rate", 0.0001, 0, 4, create("b"), true},
 	} {
-		conn, err := net.Dial("tcp", b.open.addr)
-		must(t, err)
-		t.Cleanup(func() { conn.Close() })
-		send := func() {
-			_, err := conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, tt.req, 1))
-			must(t, err)
-		}
-		receive := func() string {
-			must(t, conn.SetDeadline(time.Now().Add(20*time.Second))) // the pause would last 30 s
-			frame, err := protocol.ReadResponseFrame(conn, 1<<20)
-			must(t, err)
-			resp := tt.req.ResponseKind()
-			must(t, resp.ReadFrom(frame[4:])) // after the correlation id
-			return shown(resp)
-		}
-		b.setQuota(t, tt.key, tt.from, everyUser)
-		send()
-		matches(t, receive(), `"ThrottleMillis":\d{6}`)
-		send()
-		b.setQuota(t, tt.key, tt.to, everyUser)
-		matches(t, receive(), notThrottled)
+		t.Run(tt.name, func(t *testing.T) {
+			alice := b.as(t, "alice", upTo(tt.version))
+			b.setQuota(t, tt.key, tt.from, userAlice)
+			matches(t, b.ask(t, alice, tt.req), `"ThrottleMillis":500,`)
+			paused := time.Now()
+			var resp kmsg.Response
+			done := make(chan error, 1)
+			again := func() {
+				var err error
+				resp, err = alice.SeedBrokers()[0].Request(b.ctx, tt.req)
+				done <- err
+			}
+			if tt.muted {
+				go again()
+				time.Sleep(700 * time.Millisecond) // unless muted, the request is now answered under the old quota
+			}
+			b.setQuota(t, tt.key, tt.to, userAlice)
+			if !tt.muted {
+				again()
+			}
+			must(t, <-done)
+			matches(t, shown(resp), notThrottled)
+			if took := time.Since(paused); took > 5*time.Second {
+				t.Errorf("the pause ran its course of %v", took)
+			}
+		})
 	}
 }
 
@@ -150,12 +158,12 @@ func TestMutationQuota(t *testing.T) {
 	}}
 	matches(t, ask(7, create), notThrottled+`.*"ErrorCode":0.*"ErrorCode":0`)
 	create.ValidateOnly = false
-	matches(t, ask(7, create), `"ThrottleMillis":19\d{5},.*"a".*"ErrorCode":0.*"b".*"ErrorCode":89`)
+	matches(t, ask(7, create), `"ThrottleMillis":500,.*"a".*"ErrorCode":0.*"b".*"ErrorCode":89`)
 	matches(t, ask(3, &kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "a", Count: 3}}}), throttled+`.*"ErrorCode":89`)
 	matches(t, ask(12, &kmsg.MetadataRequest{AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: new("c")}}}), `"ErrorCode":3,`)
 	remove := &kmsg.DeleteTopicsRequest{TopicNames: []string{"a"}}
 	matches(t, ask(5, remove), throttled+`.*"ErrorCode":89`)
-	matches(t, ask(4, remove), `"ThrottleMillis":39\d{5},.*"ErrorCode":0`) // too old to be refused
+	matches(t, ask(4, remove), `"ThrottleMillis":500,.*"ErrorCode":0`) // too old to be refused
 }
 
 func TestDescribeClientQuotas(t *testing.T) {

@@ -78,7 +78,7 @@ func beginProduce(ctx context.Context, a *API, s *Session, r *Request) Answer {
 	r.Broken = pr.malformed || pr.results.missing > maxMissing
 
 	// Muting cannot wait for the response: more requests would be appended in the meantime.
-	if pause := max(a.meter(s, quota.Produce).charge(float64(r.Size)), requestTime.chargeTime(pr.work+waitingCost)); pause > 0 {
+	if pause := max(a.meter(s, quota.Produce).chargeProduced(r.Size), requestTime.chargeTime(pr.work+waitingCost)); pause > 0 {
 		pr.pausedUntil, pr.lifted = time.Now().Add(pause), a.quotasChanged(s, img)
 		r.UnmuteWhen(pr.lifted)
 		r.Mute(pause)

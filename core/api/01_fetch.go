@@ -39,7 +39,10 @@ func beginFetch(_ context.Context, a *API, s *Session, r *Request) Answer {
 		if r.Fetch == nil {
 			return nil, fmt.Errorf("request of key %d decoded as %T", r.Key, r.Body)
 		}
-		return a.meteredFetch(ctx, s, r.Fetch), nil
+		img := a.images.Current()
+		resp := a.meteredFetch(ctx, s, r.Fetch)
+		a.makeLiftable(s, r, img, resp)
+		return resp, nil
 	}
 }
 

@@ -18,6 +18,9 @@ const (
 	createPartitionsKnowsQuota = 3
 )
 
+// maxMutationPause keeps an older client's next request within the usual request timeout of 30 s.
+const maxMutationPause = 20 * time.Second
+
 var errMutationQuota = protocol.Errorf(protocol.ThrottlingQuotaExceeded, "controller_mutation_rate is exceeded: retry after throttle_time_ms")
 
 // mutations applies controller_mutation_rate to one request (KIP-599). Topics are admitted until
@@ -70,7 +73,11 @@ func (m *mutations) settle() time.Duration {
 	for topic := range m.admitted {
 		changed += m.cost(topic, partitionCount(after, topic))
 	}
-	return m.meter.charge(changed)
+	pause := m.meter.charge(changed)
+	if m.strict || changed == 0 { // refusals enforce the quota, or there was nothing to limit
+		return min(pause, pauseStep)
+	}
+	return min(pause, maxMutationPause)
 }
 
 func partitionCount(img *metadata.Image, topic string) int {

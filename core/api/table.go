@@ -127,9 +127,7 @@ func handle[Req kmsg.Request, Resp kmsg.Response](f func(*API, context.Context, 
 			}
 			resp.SetVersion(r.Version)
 			throttle(resp, a.meter(s, quota.Request).chargeTime(workOf(kmsg.Key(r.Key), time.Since(begun))))
-			if isThrottled(resp) {
-				r.UnmuteWhen(a.quotasChanged(s, img))
-			}
+			a.makeLiftable(s, r, img, resp)
 			return resp, nil
 		}
 	}

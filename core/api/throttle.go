@@ -67,26 +67,32 @@ func (m meter) chargeTime(d time.Duration) time.Duration {
 
 func (m meter) balance() float64 { return m.limiter.Balance(time.Now(), m.limit) }
 
+type throttledResponse interface {
+	kmsg.ThrottleResponse
+	kmsg.SetThrottleResponse
+}
+
 // throttle raises a response's throttle_time_ms to the pause. The server mutes the connection for
 // that long when it sends the response (KIP-219).
 func throttle(resp protocol.Response, pause time.Duration) {
-	r, ok := resp.(interface {
-		kmsg.ThrottleResponse
-		kmsg.SetThrottleResponse
-	})
-	if ok && pause > 0 {
+	if r, ok := resp.(throttledResponse); ok && pause > 0 {
 		millis, _ := r.Throttle()
 		r.SetThrottle(max(millis, int32(pause.Milliseconds())))
 	}
 }
 
-func isThrottled(resp kmsg.Response) bool {
-	r, ok := resp.(kmsg.ThrottleResponse)
-	if !ok {
-		return false
+// makeLiftable lets a change of the client's quotas end the pause that a response announces. The
+// client is told one step of it, and muting enforces the rest.
+func (a *API) makeLiftable(s *Session, r *Request, since *metadata.Image, resp protocol.Response) {
+	told, ok := resp.(throttledResponse)
+	if !ok || s.Kind == Cluster {
+		return
 	}
-	millis, _ := r.Throttle()
-	return millis > 0
+	if millis, _ := told.Throttle(); millis > 0 {
+		r.UnmuteWhen(a.quotasChanged(s, since))
+		r.Mute(time.Duration(millis) * time.Millisecond)
+		told.SetThrottle(min(millis, int32(pauseStep.Milliseconds())))
+	}
 }
 
 // waitingCost is the most request time that is charged for a step that waits for records, other
@@ -111,9 +117,19 @@ const (
 	// maxUntold bounds the rest of a producer's pause, during which its requests wait unread.
 	// Five pipelined requests then stay within the usual request timeout of 30 s.
 	maxUntold = 5 * time.Second
+	// maxProducerPause bounds the pause of a producer that maxUntold cannot hold to its rate.
+	maxProducerPause = 30 * time.Second
 	// maxHold bounds the wait of a new producer. One that timed out would reconnect and never get in.
 	maxHold = 10 * time.Second
 )
+
+// chargeProduced is charge for the produce quota. It prefers pauses that the broker can end.
+func (m meter) chargeProduced(bytes int) time.Duration {
+	if !m.limited() {
+		return 0
+	}
+	return m.limiter.ChargeInSteps(time.Now(), m.limit, m.conn, float64(bytes), pauseStep+maxUntold, maxProducerPause)
+}
 
 // producerThrottle returns the part of a producer's pause that goes into throttle_time_ms.
 func producerThrottle(pause time.Duration) time.Duration {

@@ -71,6 +71,23 @@ func (b *bucket) charge(conn uint64, amount float64) time.Duration {
 	return time.Duration(seconds * float64(time.Second))
 }
 
+// forgive lowers a connection's debt to what its share pays off within most, and reports whether
+// it has a debt.
+func (b *bucket) forgive(conn uint64, most time.Duration) bool {
+	at := slices.IndexFunc(b.debts, func(d debt) bool { return d.conn == conn })
+	if at < 0 {
+		return false
+	}
+	if limit := b.share() * most.Seconds(); b.debts[at].amount > limit {
+		b.debts = slices.Delete(b.debts, at, at+1)
+		b.charge(conn, limit)
+	}
+	return true
+}
+
+// share is the rate at which each debt is paid.
+func (b *bucket) share() float64 { return b.rate / float64(max(1, len(b.debts))) }
+
 func (b *bucket) balance() float64 {
 	sum := b.credit
 	for _, d := range b.debts {

@@ -41,6 +41,21 @@ func (l *Limiter) Charge(now time.Time, limit Limit, conn uint64, amount float64
 	return l.bucket(now, limit).charge(conn, amount)
 }
 
+// ChargeInSteps is like Charge, but pauses a connection for at most step and carries the rest of
+// its debt over to its next request. Such pauses cannot hold the rate if an indebted connection
+// adds more than a step pays off; then it pauses for up to most. No more than that is carried over.
+func (l *Limiter) ChargeInSteps(now time.Time, limit Limit, conn uint64, amount float64, step, most time.Duration) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	b := l.bucket(now, limit)
+	indebted := b.forgive(conn, most)
+	pause := b.charge(conn, amount)
+	if indebted && amount > b.share()*step.Seconds() {
+		return min(pause, most)
+	}
+	return min(pause, step)
+}
+
 // Balance returns how much can be used without a pause. It is negative if the limit is overdrawn.
 func (l *Limiter) Balance(now time.Time, limit Limit) float64 {
 	l.mu.Lock()

@@ -38,13 +38,15 @@ func TestPrecedence(t *testing.T) {
 }
 
 func TestBusyConnectionsGetEqualShares(t *testing.T) {
-	const seconds = 300
-	for _, sizes := range [][]float64{{2e3}, {5e6}, {1e4, 1e6}, {5e3, 16e3, 1e5, 1e6}, slices.Repeat([]float64{1e5}, 50)} {
+	const seconds = 900
+	for _, sizes := range [][]float64{
+		{2e3}, {5e6}, {2e7}, {1e4, 1e6}, {1e4, 5e6}, {5e3, 16e3, 1e5, 1e6}, slices.Repeat([]float64{1e5}, 50), slices.Repeat([]float64{1e6}, 20),
+	} {
 		l, next, sent := NewLimiter(), make([]time.Duration, len(sizes)), make([]float64, len(sizes))
 		for at := time.Duration(0); at < seconds*time.Second; at = slices.Min(next) {
 			c := slices.Index(next, at)
 			sent[c] += sizes[c]
-			next[c] += max(l.Charge(start.Add(at), megabyte("a"), uint64(c), sizes[c]), 100*time.Microsecond)
+			next[c] += max(l.ChargeInSteps(start.Add(at), megabyte("a"), uint64(c), sizes[c], 5*time.Second, 30*time.Second), 100*time.Microsecond)
 		}
 		for c := range sent {
 			if share := sent[c] * float64(len(sizes)) / (seconds * 1e6); math.Abs(share-1) > 0.05 {
@@ -74,6 +76,24 @@ func TestCharge(t *testing.T) {
 	} {
 		if got := l.Charge(start.Add(step.at), step.limit, 1, step.amount); got.Round(time.Millisecond) != step.want {
 			t.Errorf("%s: pause %v, want %v", step.name, got, step.want)
+		}
+	}
+}
+
+func TestChargeInSteps(t *testing.T) {
+	for name, tt := range map[string]struct{ megabytes, seconds []float64 }{
+		"one large request is paid in steps": {[]float64{14, 1, 1, 1}, []float64{5, 5, 5, 1}},
+		"another one needs a long pause":     {[]float64{11, 10, 1}, []float64{5, 15, 1}},
+		"pauses and debts are bounded":       {[]float64{1000, 1000, 0, 0, 0, 0, 0, 0, 0}, []float64{5, 30, 5, 5, 5, 5, 5, 5, 0}},
+	} {
+		l, now := NewLimiter(), start
+		var got []float64
+		for _, size := range tt.megabytes {
+			pause := l.ChargeInSteps(now, megabyte("a"), 1, size*1e6, 5*time.Second, 30*time.Second)
+			now, got = now.Add(pause), append(got, pause.Seconds())
+		}
+		if !slices.Equal(got, tt.seconds) {
+			t.Errorf("%s: pauses of %v s, want %v", name, got, tt.seconds)
 		}
 	}
 }
