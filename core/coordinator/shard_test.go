@@ -197,11 +197,12 @@ func TestTimers(t *testing.T) {
 		_, err := Do(t.Context(), b.shards, 0, "", func(m *register, now *Turn, r Reply[string]) {
 			timer := func(name string) *Timer {
 				return m.timers.New(name, func(t *Turn) {
-					fired[name] = t.Now.Sub(began)
+					fired[name] += t.Now.Sub(began)
 					t.Write([]byte(name), []byte("fired"))
 				})
 			}
 			late, early, stopped, moved := timer("late"), timer("early"), timer("stopped"), timer("moved")
+			late.Set(now.Now)
 			late.Set(now.Now.Add(time.Minute))
 			early.Set(now.Now.Add(time.Second))
 			stopped.Set(now.Now.Add(time.Second))

@@ -137,3 +137,15 @@ func TestAssignorsAnyGroup(t *testing.T) {
 		}
 	})
 }
+
+// Partitions have to move along a chain of overlapping subscriptions, which takes several passes.
+func TestUniformAssignorLevelsAcrossSubscriptions(t *testing.T) {
+	got := assignUniformly([]assignee{
+		{id: "a", topics: sizes(map[byte]int32{1: 4}), current: parts(1, 0, 1, 2, 3)},
+		{id: "b", topics: sizes(map[byte]int32{1: 4, 2: 4}), current: parts(2, 0, 1, 2, 3)},
+		{id: "c", topics: sizes(map[byte]int32{2: 4})},
+	})
+	if len(got["a"]) != 3 || len(got["b"]) != 3 || len(got["c"]) != 2 {
+		t.Errorf("got %v, want 3, 3 and 2 partitions", got)
+	}
+}

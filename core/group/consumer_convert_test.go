@@ -34,7 +34,7 @@ func until(t *testing.T, what string, done func() bool, clients ...func()) {
 
 // A live group changes to the new protocol member by member, and back, and keeps its offsets.
 func TestUpgradeAndDowngrade(t *testing.T) {
-	scenario(t, nil, func(t *testing.T, b *broker) {
+	scenario(t, func(c *Config) { c.MaxGroupSize = 1 }, func(t *testing.T, b *broker) {
 		old := b.oldClient()
 		old.step()
 		if !slices.Equal(old.owned, parts(1, 0, 1, 2)) {
@@ -86,7 +86,7 @@ func TestEmptyGroupsChangeTheirKind(t *testing.T) {
 
 // Static members are replaced one by one by processes with the other protocol.
 func TestStaticMembersChangeTheirProtocol(t *testing.T) {
-	scenario(t, nil, func(t *testing.T, b *broker) {
+	scenario(t, func(c *Config) { c.MaxConsumers = 1 }, func(t *testing.T, b *broker) {
 		old := b.oldClient()
 		old.instance = new("i")
 		old.step()

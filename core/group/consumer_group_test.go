@@ -3,7 +3,6 @@ package group
 import (
 	"errors"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -257,6 +256,8 @@ func TestConsumersNeedTheFeatureLevel(t *testing.T) {
 		b.images.Store(nil)
 		b.images.apply(t, slices.Concat(topicRecords(9, OffsetsTopic, 1), topicRecords(1, "orders", 3))...)
 		want(t, "join", b.agent("orders").join(), protocol.UnsupportedVersion)
+		b.images.apply(t, metadata.FeatureLevelRecord{Level: metadata.ConsumerGroupsLevel})
+		want(t, "join", b.agent("orders").join(), protocol.None)
 	})
 }
 
@@ -330,14 +331,5 @@ func TestLargeGroupsBatchAssignments(t *testing.T) {
 				t.Fatalf("member %s owns %v, want one partition", a.id, a.owned)
 			}
 		}
-	})
-}
-
-func TestCommitIsBounded(t *testing.T) {
-	scenario(t, nil, func(t *testing.T, b *broker) {
-		req := b.consumer().commitRequest("orders", 0, 1)
-		req.Group, req.Topics = strings.Repeat("g", 30_000), slices.Repeat(req.Topics, 600)
-		code := b.OffsetCommit(t.Context(), req).Topics[0].Partitions[0].ErrorCode
-		want(t, "commit", protocol.ErrorCode(code), protocol.InvalidCommitOffsetSize)
 	})
 }

@@ -83,11 +83,10 @@ func (c *consumerGroup) inEpoch(id string, instance *string, epoch int32) (*cons
 }
 
 // checkFetch checks whether a member may fetch the offsets of its group: one with an old epoch may
-// not own the partitions any more. A request that names no member is allowed.
+// not own the partitions any more.
 func (m *machine) checkFetch(rg *kmsg.OffsetFetchRequestGroup) protocol.ErrorCode {
 	g := m.groups[rg.Group]
-	switch {
-	case rg.MemberID == nil && rg.MemberEpoch < 0, g == nil, g.consumer == nil:
+	if g == nil || g.consumer == nil {
 		return protocol.None
 	}
 	_, code := g.consumer.inEpoch(deref(rg.MemberID), nil, rg.MemberEpoch)

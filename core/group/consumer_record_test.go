@@ -33,6 +33,9 @@ func TestConsumerRecords(t *testing.T) {
 	if !reflect.DeepEqual(mem.subscription, sub) || !mem.same(stands) || c.epoch != 9 || c.topicsHash != -3 || c.targetEpoch != 8 || !reflect.DeepEqual(c.targets["m"], parts(1, 5)) {
 		t.Errorf("read %+v of %+v", mem, c)
 	}
+	if len(mem.since) != 4 {
+		t.Errorf("assignment epochs are %v, want one for each of 4 partitions", mem.since)
+	}
 	want := []byte{
 		0, 0, // version
 		0, 0, 0, 7, 0, 0, 0, 6, 1, // epochs, state

@@ -110,8 +110,12 @@ func (c *consumer) leave() protocol.ErrorCode {
 
 // commit commits one offset with metadata and leader epoch 7.
 func (c *consumer) commit(topic string, partition int32, at int64) protocol.ErrorCode {
-	resp := c.b.OffsetCommit(c.b.t.Context(), c.commitRequest(topic, partition, at))
-	return protocol.ErrorCode(resp.Topics[0].Partitions[0].ErrorCode)
+	return c.b.sendCommit(c.commitRequest(topic, partition, at))
+}
+
+// sendCommit returns the code of the request's first partition.
+func (b *broker) sendCommit(req *kmsg.OffsetCommitRequest) protocol.ErrorCode {
+	return protocol.ErrorCode(b.OffsetCommit(b.t.Context(), req).Topics[0].Partitions[0].ErrorCode)
 }
 
 func (c *consumer) commitRequest(topic string, partition int32, at int64) *kmsg.OffsetCommitRequest {
@@ -191,4 +195,15 @@ func syncAll(t *testing.T, consumers ...*consumer) {
 			t.Errorf("%s was assigned %q", c.id, c.assignment)
 		}
 	}
+}
+
+// wantRemovedAfter sends a heartbeat every second, and expects the member to last exactly for d.
+func wantRemovedAfter(t *testing.T, d time.Duration, heartbeat func() protocol.ErrorCode) {
+	t.Helper()
+	for range d / time.Second {
+		want(t, "heartbeat before the deadline", heartbeat(), protocol.None)
+		time.Sleep(time.Second)
+	}
+	synctest.Wait()
+	want(t, "heartbeat at the deadline", heartbeat(), protocol.UnknownMemberID)
 }

@@ -164,3 +164,8 @@ func peek[R any](t *testing.T, b *broker, f func(*machine) R) R {
 func (b *broker) refuseNextWrite() {
 	b.log.FailAppend(protocol.Errorf(protocol.NotEnoughReplicas, "one of two"), false)
 }
+
+// reconfigure changes the machine's settings, as a restart would.
+func (b *broker) reconfigure(change func(*Config)) {
+	peek(b.t, b, func(m *machine) any { change(&m.cfg); return nil })
+}

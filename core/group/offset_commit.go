@@ -60,7 +60,6 @@ func commitBytes(req *kmsg.OffsetCommitRequest) (n int) {
 // checkCommit checks whether the sender may commit for the group. A consumer that assigns its own
 // partitions may commit if the group is empty or does not exist.
 func (m *machine) checkCommit(t *coordinator.Turn, req *kmsg.OffsetCommitRequest) (*group, protocol.ErrorCode) {
-	anonymous := req.Generation < 0 && req.MemberID == "" && req.InstanceID == nil
 	g := m.groups[req.Group]
 	switch {
 	case g == nil && req.Generation >= 0:
@@ -71,8 +70,6 @@ func (m *machine) checkCommit(t *coordinator.Turn, req *kmsg.OffsetCommitRequest
 		return g, m.checkConsumerCommit(t, g, req)
 	case req.Generation < 0 && g.state == empty:
 		return g, protocol.None
-	case anonymous:
-		return nil, protocol.UnknownMemberID
 	}
 	mem, code := g.check(req.MemberID, req.InstanceID)
 	switch {

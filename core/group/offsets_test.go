@@ -322,12 +322,63 @@ func TestOffsetDelete(t *testing.T) {
 		want(t, "commit", c.commit("orders", 1, 1), protocol.None)
 		req := kmsg.NewPtrOffsetDeleteRequest()
 		req.Group = "g"
-		req.Topics = []kmsg.OffsetDeleteRequestTopic{{Topic: "orders", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: 0}, {Partition: 9}}}}
+		req.Topics = []kmsg.OffsetDeleteRequestTopic{{Topic: "orders", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: 0}, {Partition: 3}}}}
 		resp := b.OffsetDelete(t.Context(), req)
 		want(t, "delete", protocol.ErrorCode(resp.Topics[0].Partitions[0].ErrorCode), protocol.None)
 		want(t, "delete of no partition", protocol.ErrorCode(resp.Topics[0].Partitions[1].ErrorCode), protocol.UnknownTopicOrPartition)
 		b.wantOffsets("g", map[topicPartition]int64{tp("orders", 1): 1})
 		req.Group = "other"
 		want(t, "no group", protocol.ErrorCode(b.OffsetDelete(t.Context(), req).ErrorCode), protocol.GroupIDNotFound)
+	})
+}
+
+func TestOffsetsInUseAreNotDeleted(t *testing.T) {
+	scenario(t, nil, func(t *testing.T, b *broker) {
+		classic, connect, matching := b.oldClient(), b.consumer(), b.agent()
+		connect.group, connect.kind, matching.group, matching.regex = "connect", "connect", "regex", new("ord.*")
+		classic.step()
+		join(t, connect)
+		want(t, "join", matching.join(), protocol.None)
+		remove := func(group, topic string) protocol.ErrorCode {
+			topics := []kmsg.OffsetDeleteRequestTopic{{Topic: topic, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{}}}}
+			resp := b.OffsetDelete(t.Context(), &kmsg.OffsetDeleteRequest{Group: group, Topics: topics})
+			if resp.ErrorCode != 0 {
+				return protocol.ErrorCode(resp.ErrorCode)
+			}
+			return protocol.ErrorCode(resp.Topics[0].Partitions[0].ErrorCode)
+		}
+		for _, group := range []string{"g", "regex"} {
+			want(t, group, remove(group, "orders"), protocol.GroupSubscribedToTopic)
+			want(t, group, remove(group, "clicks"), protocol.None)
+		}
+		want(t, "connect", remove("connect", "clicks"), protocol.NonEmptyGroup)
+	})
+}
+
+func TestCommitFromOutsideAGroupNeedsANegativeGeneration(t *testing.T) {
+	scenario(t, nil, func(t *testing.T, b *broker) {
+		req := b.consumer().commitRequest("orders", 0, 1)
+		req.Generation = 0
+		want(t, "unknown group", b.sendCommit(req), protocol.IllegalGeneration)
+		want(t, "in a transaction", b.pendAs(&kmsg.TxnOffsetCommitRequest{Group: "g"}, 0, 1), protocol.IllegalGeneration)
+		a := b.agent("orders")
+		want(t, "join", a.join(), protocol.None)
+		want(t, "leave", a.leave(epochToLeave), protocol.None)
+		want(t, "empty group", b.sendCommit(req), protocol.UnknownMemberID)
+		req.Generation = -1
+		want(t, "empty group, without a generation", b.sendCommit(req), protocol.None)
+	})
+}
+
+func TestOffsetFetchV1ReportsErrorsPerPartition(t *testing.T) {
+	scenario(t, nil, func(t *testing.T, b *broker) {
+		b.topic.Depose(0)
+		synctest.Wait()
+		req := &kmsg.OffsetFetchRequest{Version: 1, Group: "g", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "orders", Partitions: []int32{0}}}}
+		want(t, "v1", protocol.ErrorCode(b.OffsetFetch(t.Context(), req).Topics[0].Partitions[0].ErrorCode), protocol.NotCoordinator)
+		req.Version = 2
+		if resp := b.OffsetFetch(t.Context(), req); resp.ErrorCode != int16(protocol.NotCoordinator) || len(resp.Topics) != 0 {
+			t.Errorf("v2: got %+v, want only a top-level error", resp)
+		}
 	})
 }

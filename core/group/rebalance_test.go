@@ -161,6 +161,8 @@ func TestProtocolsAreVotedOn(t *testing.T) {
 	}{
 		{"the only common one", [][]string{{"a", "b"}, {"c", "b"}}, "b", protocol.None},
 		{"the majority's first", [][]string{{"a", "b"}, {"b", "a"}, {"b", "a"}}, "b", protocol.None},
+		{"a majority for the first name", [][]string{{"a", "b"}, {"a", "b"}, {"b", "a"}}, "a", protocol.None},
+		{"a tie goes to the first name", [][]string{{"b", "a"}, {"a", "b"}}, "a", protocol.None},
 		{"nothing in common", [][]string{{"a"}, {"b"}}, "a", protocol.InconsistentGroupProtocol},
 		{"no protocols", [][]string{{}}, "", protocol.InconsistentGroupProtocol},
 	}
@@ -236,7 +238,7 @@ func TestAFullGroup(t *testing.T) {
 }
 
 func TestGroupMetadataIsBounded(t *testing.T) {
-	scenario(t, func(c *Config) { c.MaxGroupBytes = 60 }, func(t *testing.T, b *broker) {
+	scenario(t, func(c *Config) { c.MaxGroupBytes = 44 }, func(t *testing.T, b *broker) {
 		first, second, third := b.consumer(), b.consumer(), b.consumer() // 22 bytes each
 		join(t, first, second)
 		want(t, "third", third.joinOnce(), protocol.GroupMaxSizeReached)
@@ -280,5 +282,46 @@ func TestStaleRequests(t *testing.T) {
 		want(t, "stranger's leave", stranger.leave(), protocol.UnknownMemberID)
 		anonymous := b.consumer()
 		want(t, "commit from outside of an active group", anonymous.commit("orders", 0, 1), protocol.UnknownMemberID)
+	})
+}
+
+func TestFirstRebalanceEndsAtTheRebalanceTimeout(t *testing.T) {
+	scenario(t, nil, func(t *testing.T, b *broker) {
+		for range rebalanceTimeout / time.Second {
+			begin(b.consumer().join)
+			b.wantState(preparing)
+			time.Sleep(time.Second)
+		}
+		time.Sleep(time.Millisecond)
+		b.wantState(completing)
+	})
+}
+
+func TestFollowerMustSyncAfterTheLeaderHas(t *testing.T) {
+	scenario(t, nil, func(t *testing.T, b *broker) {
+		leader, follower := b.consumer(), b.consumer()
+		joining := begin(leader.join)
+		want(t, "join", follower.join(), protocol.None)
+		want(t, "join", <-joining, protocol.None)
+		want(t, "sync", leader.sync(), protocol.None)
+		wantRemovedAfter(t, rebalanceTimeout, func() protocol.ErrorCode {
+			leader.heartbeat()
+			return follower.heartbeat()
+		})
+	})
+}
+
+func TestRefusedEmptyRecordIsRetried(t *testing.T) {
+	scenario(t, nil, func(t *testing.T, b *broker) {
+		c, next := b.consumer(), b.consumer()
+		join(t, c)
+		b.refuseNextWrite()
+		want(t, "leave", c.leave(), protocol.None)
+		time.Sleep(2 * emptyRetry)
+		b.failover()
+		b.wantState(empty)
+		if join(t, next); next.generation != c.generation+2 {
+			t.Errorf("generation %d, want %d", next.generation, c.generation+2)
+		}
 	})
 }

@@ -20,6 +20,7 @@ func TestRecordsOfOthers(t *testing.T) {
 		b.topic.Depose(0)
 		b.log.Write(0, key.AppendTo(nil), older.AppendTo(nil))
 		b.log.Write(0, []byte{0, 17, 1, 2, 3}, []byte{0, 0})
+		b.log.Write(0, []byte{0, 18}, nil)
 		b.topic.Lead(0)
 		synctest.Wait()
 		got := peek(t, b, func(m *machine) offset { return m.groups["g"].offsets[tp("orders", 0)] })
@@ -40,6 +41,7 @@ func TestReplayRefusesNonsense(t *testing.T) {
 		{"cut offset key", valid[:len(valid)-1], []byte{0, 3}},
 		{"empty offset value", valid, []byte{}},
 		{"cut group key", []byte{0, 2, 0, 9, 'g'}, nil},
+		{"cut target", consumerKey(targetKey, "g", "m"), targetValue(parts(1, 0))[:9]},
 		{"empty group value", groupKey("g"), []byte{}},
 	}
 	for _, tt := range tests {
@@ -75,4 +77,20 @@ func FuzzReplay(f *testing.F) {
 			t.Errorf("a tombstone left %v", m.groups)
 		}
 	})
+}
+
+func TestOffsetsHaveLeaderEpochsFromVersion3(t *testing.T) {
+	v := kmsg.OffsetCommitValue{Version: 3, LeaderEpoch: 7}
+	if got, err := offsetOf(groupPartition{}, v.AppendTo(nil)); err != nil || got.leaderEpoch != 7 {
+		t.Errorf("got %+v, %v; want leader epoch 7", got, err)
+	}
+}
+
+func TestMissingRebalanceTimeoutDefaultsToTheSession(t *testing.T) {
+	for millis, want := range map[int32]time.Duration{-1: time.Second, 0: 0} {
+		m := memberOf(&kmsg.GroupMetadataValueMember{SessionTimeoutMillis: 1000, RebalanceTimeoutMillis: millis}, "range")
+		if m.rebalanceTimeout != want {
+			t.Errorf("stored as %d: got %v, want %v", millis, m.rebalanceTimeout, want)
+		}
+	}
 }

@@ -149,3 +149,29 @@ func TestLeave(t *testing.T) {
 		})
 	}
 }
+
+func TestLeaderChangesOnlyIfItIsAbsent(t *testing.T) {
+	g := newGroup("g")
+	for _, id := range []string{"a", "b", "c"} {
+		g.add(&member{id: id, instance: &id})
+	}
+	wantLeader := func(when, id string) {
+		t.Helper()
+		if !g.elect() || g.leader != id {
+			t.Errorf("%s: the leader is %q, want %q", when, g.leader, id)
+		}
+	}
+	if g.elect() {
+		t.Error("a leader was elected although no member has rejoined")
+	}
+	g.members["b"].join = &joinReply{}
+	wantLeader("the leader is away", "b")
+	g.members["a"].join = &joinReply{}
+	wantLeader("the former leader is back", "b")
+	g.drop(g.members["c"], protocol.UnknownMemberID)
+	wantLeader("a follower has left", "b")
+	g.succeed(g.members["b"], &member{id: "b2", instance: new("b"), order: 2, join: &joinReply{}})
+	wantLeader("the leader has restarted", "b2")
+	_, code := g.check("c2", new("c"))
+	want(t, "the instance id of the member that left", code, protocol.UnknownMemberID)
+}

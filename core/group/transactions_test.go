@@ -149,3 +149,13 @@ func TestRefusedProducer(t *testing.T) {
 		want(t, "commit", c.commit("orders", 0, 1), protocol.None)
 	})
 }
+
+func TestOvertakingLeavesTheRestOfATransaction(t *testing.T) {
+	scenario(t, nil, func(t *testing.T, b *broker) {
+		b.pend(1, "g", 0, 10)
+		b.pend(1, "g", 1, 10)
+		want(t, "commit", b.consumer().commit("orders", 0, 20), protocol.None)
+		b.end(1, true)
+		b.wantOffsets("g", map[topicPartition]int64{tp("orders", 0): 20, tp("orders", 1): 10})
+	})
+}

@@ -104,3 +104,15 @@ func TestNewLogStartIsAnnouncedOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAReplacedFollowerLosesItsStanding(t *testing.T) {
+	for next, want := range map[Position]bool{{PartitionEpoch: 1}: true, {BrokerEpoch: 1}: false} {
+		l := newLeader(1, 2)
+		l.Tracker = NewTracker(&l.View) // members start out caught up
+		l.Record(2, Position{}, &l.View)
+		l.Record(2, next, &l.View)
+		if stays := l.Decide(&l.View).ISR == nil; stays != want {
+			t.Errorf("after %+v: staying in the ISR is %v, want %v", next, stays, want)
+		}
+	}
+}
