@@ -6,10 +6,9 @@ import (
 	"time"
 )
 
-// Client is the contract as the broker sees it: one consensus backend, in
-// whatever process it lives. It outlives that process: while a crashed plugin is
-// being restarted, LeaderFor reports no leader, proposals are Unknown or
-// Rejected with ErrUnavailable, and Subscribe waits.
+// Client is the contract as the broker sees it: one consensus backend, wherever it runs. It outlives the backend's
+// process: while a crashed plugin is being restarted, LeaderFor reports no leader, proposals are Unknown or Rejected
+// with ErrUnavailable, and Subscribe waits.
 //
 // All methods may be called concurrently.
 type Client interface {
@@ -32,23 +31,21 @@ type Client interface {
 	ReadIndex(ctx context.Context, g GroupID) (index, term uint64, err error)
 	// SaveSnapshot: see Group.SaveSnapshot.
 	SaveSnapshot(ctx context.Context, g GroupID, m SnapshotMeta, r io.Reader) error
-	// Snapshot opens the newest snapshot of g, or returns ErrNoSnapshot. The
-	// reader fails unless size and checksum were right when it reaches EOF.
+	// Snapshot opens the newest snapshot of g, or returns ErrNoSnapshot. The reader returns an error instead of EOF if
+	// the size or checksum is wrong.
 	Snapshot(ctx context.Context, g GroupID) (SnapshotMeta, io.ReadCloser, error)
-	// SnapshotWanted returns the index that a wanted snapshot of g must at least
-	// cover (0 = none wanted) and a channel closed at the next change.
+	// SnapshotWanted returns the minimum index that a requested snapshot of g must cover (0 = none requested), and a
+	// channel that is closed at the next change.
 	SnapshotWanted(g GroupID) (minIndex uint64, changed <-chan struct{})
 	// Members returns the group's membership as this replica knows it.
 	Members(ctx context.Context, g GroupID) (Membership, error)
 	// Status returns the group as this replica sees it.
 	Status(ctx context.Context, g GroupID) (Status, error)
-	// ChangeMembers applies changes to the membership of g that has the given
-	// config index, and returns the membership after it. It returns once the change
-	// is committed and out of any joint configuration. Only the leader can: others
-	// return ErrNotLeader. ErrStaleConfig means that the membership has changed
-	// since it was read, ErrConfigPending that another change is under way,
-	// ErrUnsupported that the backend cannot. After ErrTimeout or ErrUnavailable
-	// the change may have happened: read Members.
+	// ChangeMembers applies changes to the membership of g that has the given config index, and returns the resulting
+	// membership. It returns once the change is committed and out of any joint configuration. Replicas other than the
+	// leader return ErrNotLeader. ErrStaleConfig means that the membership has changed since it was read,
+	// ErrConfigPending that another change is under way, ErrUnsupported that the backend does not support the change.
+	// After ErrTimeout or ErrUnavailable the change may have happened: read Members.
 	ChangeMembers(ctx context.Context, g GroupID, expectConfigIndex uint64, changes []Change) (Membership, error)
 	// TransferLeadership asks this replica, g's leader, to hand over to the given voter,
 	// or to the most up-to-date one for NoLeader. It returns once that voter leads or the
@@ -56,8 +53,8 @@ type Client interface {
 	TransferLeadership(ctx context.Context, g GroupID, to uint64) error
 	// Metrics returns the backend's own metrics, or ErrUnsupported.
 	Metrics(ctx context.Context) ([]Metric, error)
-	// ReloadPeerTLS gives the backend new certificates for new connections to its
-	// peers, now and after every restart of the plugin; or returns ErrUnsupported.
+	// ReloadPeerTLS gives the backend new certificates for new connections to its peers, now and after every restart of
+	// the plugin. It returns ErrUnsupported if the backend cannot reload them.
 	ReloadPeerTLS(ctx context.Context, tls PeerTLS) error
 	// Health returns the state of the plugin's process without calling the plugin.
 	Health() Health
@@ -69,7 +66,7 @@ type Health struct {
 	PID      int    // 0 in process
 	Restarts int
 	Since    time.Time // of State
-	LastExit string    // why the process ended last time, in words
+	LastExit string    // why the process last exited
 	// LastLines is the process's final stderr output before that exit.
 	LastLines []string
 	// CrashLoop is set after repeated crashes, until the process has stayed up for a
@@ -87,10 +84,10 @@ type Health struct {
 	// Hops and HopTime are the lifetime count and total duration of those checks.
 	Hops    uint64
 	HopTime time.Duration
-	// LoopAge is the time since the plugin's slowest loop turned, and SyncAge how long
-	// a sync has been in progress (0 = none), as of the newest answer.
+	// LoopAge is the time since the last iteration of the plugin's slowest loop, and SyncAge is how long the current
+	// sync has been running (0 = none), both as of the latest health check.
 	LoopAge, SyncAge time.Duration
-	// SHA256 is the checksum of the plugin's executable, in hexadecimal; empty until it
-	// is known, and in process.
+	// SHA256 is the hexadecimal checksum of the plugin's executable. It is empty until known, and for in-process
+	// backends.
 	SHA256 string
 }

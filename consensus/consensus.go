@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// GroupID names one replicated log. The host gives them out and never reuses one.
+// GroupID identifies one replicated log. The host assigns ids and never reuses them.
 type GroupID uint64
 
 // Metadata is the group that holds the cluster's metadata log.
@@ -26,7 +26,7 @@ type Entry struct {
 	Data     []byte
 }
 
-// Role is what a replica is in one group.
+// Role is a replica's role in one group.
 type Role int
 
 // The roles. A Leader must not act before it is LeaderReady (rule T4).
@@ -80,7 +80,7 @@ func (o Outcome) String() string {
 	return outcomeNames[o]
 }
 
-// Result is the one answer to a proposal.
+// Result is the final outcome of a proposal.
 type Result struct {
 	Outcome Outcome
 	Index   uint64 // with Committed
@@ -91,14 +91,14 @@ type Result struct {
 // identifies it permanently; sequences count 1, 2, 3 … within a term.
 type Proposal struct {
 	Group    GroupID
-	Term     uint64 // the term in which the caller knew this replica to lead
+	Term     uint64 // the term in which the caller believes this replica is the leader
 	Sequence uint64
 	Data     []byte // an Envelope's bytes; not retained by the caller after Propose
 }
 
 // Batch is a run of committed entries.
 type Batch struct {
-	// Entries are dense and ascending; none means progress only.
+	// Entries are dense and ascending; an empty batch only reports progress.
 	Entries []Entry
 	// Commit is the highest index known to be committed here. It may start lower
 	// after a restart than it was before.
@@ -148,7 +148,7 @@ type Membership struct {
 	Pending     bool
 }
 
-// OpenMode says what a group's data is expected to be.
+// OpenMode specifies whether a group is expected to have data already.
 type OpenMode int
 
 const (
@@ -166,7 +166,7 @@ type GroupSpec struct {
 	ID      GroupID
 	Name    string
 	Mode    OpenMode
-	Members []Member // the initial ones, with OpenBootstrap
+	Members []Member // the initial members, for OpenBootstrap
 	Tuning  GroupTuning
 }
 
@@ -178,7 +178,7 @@ type GroupTuning struct {
 	SnapshotRequestBytes   uint64
 }
 
-// Capability is something that a backend may or may not offer.
+// Capability is an optional feature of a backend.
 type Capability int
 
 // The capabilities, numbered as in consensus.proto.
@@ -244,29 +244,29 @@ type StartConfig struct {
 	ClusterID string
 	ReplicaID uint64 // non-zero
 	BrokerID  int32
-	DataDir   string // exists, mode 0700, exclusively the backend's; locked by the SDK
+	DataDir   string // exists with mode 0700, for the backend's use only; locked by the SDK
 	Peer      PeerEndpoint
-	Options   json.RawMessage // the backend's own settings, an object or nothing
+	Options   json.RawMessage // backend-specific settings: a JSON object, or empty
 	Timing    Timing
-	SessionID string // of the host, for logs
+	SessionID string // identifies the host in logs
 	HostLease time.Duration
 	Required  []Capability
 }
 
-// PeerEndpoint is where a backend listens for its peers, and what they dial.
+// PeerEndpoint holds the address a backend listens on and the address its peers dial.
 type PeerEndpoint struct {
 	Listen, Advertise string
-	TLS               *PeerTLS // nil: plaintext; the host has checked that this was asked for
+	TLS               *PeerTLS // nil: plaintext, which the host allows only on explicit request
 }
 
-// PeerTLS is the identity of a replica towards its peers: TLS 1.3, both sides verified.
+// PeerTLS is the identity that a replica presents to its peers. Connections use mutual TLS 1.3.
 type PeerTLS struct {
 	CA, Cert, Key []byte // PEM
 	ServerName    string
 	AllowedSANs   []string
 }
 
-// Timing is what the host asks for; a backend maps it onto its own timers.
+// Timing holds the timeouts that the host requests; a backend maps them onto its own timers.
 type Timing struct {
 	Heartbeat       time.Duration // default 50 ms
 	ElectionTimeout time.Duration // default 500 ms
@@ -299,12 +299,12 @@ type Status struct {
 	Peers                                             []PeerStatus
 }
 
-// Backend is one consensus implementation in one process. Abilities beyond this
-// interface are found by type assertion, like io.ReaderFrom.
+// Backend is one consensus implementation in one process. Optional features are discovered by type assertion, like
+// io.ReaderFrom.
 type Backend interface {
 	// Describe has no side effects and may be called before Start.
 	Describe() Description
-	// Validate checks options and reports every problem, not the first.
+	// Validate checks options and reports every problem, not just the first.
 	Validate(options json.RawMessage) []Diagnostic
 	// Start binds, recovers and returns once groups can be opened.
 	Start(ctx context.Context, cfg StartConfig) error
@@ -332,18 +332,18 @@ type Group interface {
 	// ReadIndex returns an index such that a host that has applied it sees every
 	// write that finished before the call.
 	ReadIndex(ctx context.Context) (index, term uint64, err error)
-	// SaveSnapshot stores what r yields durably, all or nothing; afterwards the
-	// log up to m.Index, less the retention, may be dropped.
+	// SaveSnapshot stores the contents of r durably and atomically. Afterwards the log may be compacted up to m.Index,
+	// minus the retention.
 	SaveSnapshot(ctx context.Context, m SnapshotMeta, r io.Reader) error
 	// Snapshot opens the newest snapshot, or returns ErrNoSnapshot. The caller closes it.
 	Snapshot(ctx context.Context) (SnapshotMeta, io.ReadCloser, error)
-	// SnapshotWanted returns the index that a wanted snapshot must at least cover
-	// (0 = none wanted) and a channel closed at the next change. It never blocks.
+	// SnapshotWanted returns the minimum index that a requested snapshot must cover (0 = none requested), and a channel
+	// that is closed at the next change. It never blocks.
 	SnapshotWanted() (minIndex uint64, changed <-chan struct{})
 	Members() Membership
 	Status() Status
-	// LoopAge is the time since the group's loop last turned, and the age of a
-	// sync in progress. It takes no lock that the loop may hold.
+	// LoopAge returns the time since the last iteration of the group's loop, and the age of the current sync. It takes
+	// no lock that the loop may hold.
 	LoopAge() (loop, sync time.Duration)
 	Close() error
 	Destroy() error
@@ -374,7 +374,7 @@ type MembershipChanger interface {
 	ChangeMembers(ctx context.Context, expectConfigIndex uint64, changes []Change) (Membership, error)
 }
 
-// LeadershipTransferer is a Group whose leader can hand over.
+// LeadershipTransferer is a Group that supports leadership transfer.
 type LeadershipTransferer interface {
 	TransferLeadership(ctx context.Context, to uint64) error
 }

@@ -45,5 +45,5 @@ const (
 	ExitBug     = 70
 	ExitStorage = 74 // log or vote could not be written: the disk cannot be trusted
 	ExitLocked  = 75 // another process holds the data directory
-	ExitConfig  = 78 // bad settings, or data of another backend, cluster or replica
+	ExitConfig  = 78 // bad settings, or data from another backend, cluster or replica
 )

@@ -9,8 +9,7 @@ import (
 	"runtime"
 )
 
-// maxName bounds strings in requests that are read as they arrive, in bytes. Kafka's
-// topic names have 249 at most.
+// maxName bounds strings in streamed requests, in bytes. Kafka's topic names have 249 at most.
 const maxName = 4 << 10
 
 // timeSlice is how many bytes of a request are decoded before yielding the CPU. Tiny elements are
@@ -39,7 +38,7 @@ func (b *body) fail(err error) {
 // refuse fails the body because its content is invalid.
 func (b *body) refuse(err error) { b.fail(fmt.Errorf("%w: %w", ErrMalformed, err)) }
 
-// rest is how many bytes of the request were not read yet.
+// rest returns the number of unread bytes in the request.
 func (b *body) rest() int { return len(b.src) + b.left }
 
 // take returns the next n bytes, valid until the next call.
@@ -79,7 +78,7 @@ func (b *body) fill(p []byte) {
 	}
 }
 
-// skip passes over n bytes.
+// skip discards n bytes.
 func (b *body) skip(n int) {
 	if n < 0 || n > b.rest() {
 		b.refuse(errTruncated)
@@ -148,7 +147,7 @@ func (b *body) uvarint() uint32 {
 	return 0
 }
 
-// length reads the length of bytes or of an array, -1 for null.
+// length reads the length of a byte field or array, -1 for null.
 func (b *body) length(flexible bool) int {
 	if flexible {
 		return int(b.uvarint()) - 1
@@ -193,8 +192,7 @@ func (b *body) string(flexible bool) string {
 	return s
 }
 
-// tags reads a section of tagged fields (KIP-482). known may read a field, out of a
-// body of its own, and may be nil.
+// tags reads a section of tagged fields (KIP-482). If known is not nil, it receives each field as a separate body.
 func (b *body) tags(known func(tag uint32, field *body)) {
 	n := int(b.uvarint())
 	if n > min(maxTags, b.rest()/2) {
@@ -217,7 +215,7 @@ func (b *body) tags(known func(tag uint32, field *body)) {
 	}
 }
 
-// error is b.err with the name of the request.
+// error returns b.err annotated with the request's name.
 func (b *body) error(name string, version int16) error {
 	if b.err == nil {
 		return nil

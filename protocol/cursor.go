@@ -13,7 +13,7 @@ func (c *cursor) fail() {
 	c.src, c.bad = nil, true
 }
 
-// skip passes over n bytes.
+// skip discards n bytes.
 func (c *cursor) skip(n int) {
 	if n < 0 || n > len(c.src) {
 		c.fail()
@@ -76,7 +76,7 @@ func (c *cursor) stringLength(flexible bool) int {
 	return int(c.int16())
 }
 
-// length reads the length of bytes or of an array, -1 for null.
+// length reads the length of a byte field or array, -1 for null.
 func (c *cursor) length(flexible bool) int {
 	if flexible {
 		return int(c.uvarint()) - 1
@@ -88,7 +88,7 @@ func (c *cursor) length(flexible bool) int {
 // million of them in one request would only waste CPU.
 const maxTags = 1000
 
-// tagCount reads the count of a tag section. Each tag needs two bytes at least.
+// tagCount reads the count of a tag section. Each tag needs at least two bytes.
 func (c *cursor) tagCount() int {
 	n := int(c.uvarint())
 	if n > min(maxTags, len(c.src)/2) {
@@ -98,7 +98,7 @@ func (c *cursor) tagCount() int {
 	return n
 }
 
-// skipTags passes over a section of tagged fields (KIP-482).
+// skipTags skips a section of tagged fields (KIP-482).
 func (c *cursor) skipTags() {
 	for range c.tagCount() {
 		c.uvarint()

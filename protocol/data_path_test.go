@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// produced is what one reading of a ProduceRequest gave.
+// produced is the result of reading a ProduceRequest.
 type produced struct {
 	TransactionID *string
 	Acks          int16
@@ -35,8 +35,7 @@ type producedPartition struct {
 	Records   []byte
 }
 
-// readProduce reads a request to its end. skip tells which partitions' records are
-// passed over.
+// readProduce reads a request to its end. skip selects the partitions whose records are skipped.
 func readProduce(r *ProduceRequest, err error, skip func() bool) (produced, error) {
 	if err != nil {
 		return produced{}, err
@@ -68,8 +67,7 @@ func readProduce(r *ProduceRequest, err error, skip func() bool) (produced, erro
 
 func never() bool { return false }
 
-// fromKmsg is what kmsg read, in the same form. Topics without partitions are left out:
-// nothing happens to them.
+// fromKmsg converts kmsg's result to the same form. It omits topics without partitions, which have no effect.
 func fromKmsg(k *kmsg.ProduceRequest) produced {
 	out := produced{TransactionID: k.TransactionID, Acks: k.Acks, TimeoutMillis: k.TimeoutMillis}
 	for _, t := range k.Topics {
@@ -89,7 +87,7 @@ func streamed(version int16, body []byte, wrap func(io.Reader) io.Reader) (*Prod
 	return StreamProduce(version, in, len(body), endless{in})
 }
 
-// endless is memory for everything.
+// endless is an unlimited memory budget.
 type endless struct{ in io.Reader }
 
 func (m endless) Records(n int) ([]byte, error) {
@@ -104,7 +102,7 @@ func (endless) Expect(int) error { return nil }
 
 func (endless) Resume() error { return nil }
 
-// someProduce is a request with everything in it that the version has.
+// someProduce returns a request with every field of the version set.
 func someProduce(random *rand.Rand, version int16) *kmsg.ProduceRequest {
 	req := kmsg.NewPtrProduceRequest()
 	req.Version, req.Acks, req.TimeoutMillis = version, int16(random.IntN(3)-1), random.Int32()
@@ -195,8 +193,8 @@ func TestProduceSkips(t *testing.T) {
 	}
 }
 
-// TestProduceThatDoesNotArrive: a stream that ends or fails within a request is the
-// peer's end, not a lie.
+// TestProduceThatDoesNotArrive checks that a stream that ends or fails mid-request counts as a disconnect, not as a
+// malformed request.
 func TestProduceThatDoesNotArrive(t *testing.T) {
 	body := someProduce(rand.New(rand.NewPCG(9, 9)), 9).AppendTo(nil)
 	for cut := range len(body) {
@@ -279,7 +277,7 @@ func TestFetchAgreesWithKmsg(t *testing.T) {
 	for version := int16(4); version <= new(kmsg.FetchRequest).MaxVersion(); version++ {
 		for range 20 {
 			body := someFetch(random, version).AppendTo(nil)
-			again := kmsg.NewPtrFetchRequest() // without what the version does not have
+			again := kmsg.NewPtrFetchRequest() // without the fields that the version lacks
 			again.Version = version
 			if err := again.ReadFrom(body); err != nil {
 				t.Fatal(err)
@@ -309,7 +307,7 @@ func TestFetchAgreesWithKmsg(t *testing.T) {
 	}
 }
 
-// someFetched is a response, and the same as kmsg has it.
+// someFetched returns a response and its kmsg equivalent.
 func someFetched(random *rand.Rand, version int16) (*FetchResponse, *kmsg.FetchResponse) {
 	r := &FetchResponse{Version: version, ThrottleMillis: random.Int32()}
 	k := kmsg.NewPtrFetchResponse()
@@ -364,7 +362,7 @@ func someFetched(random *rand.Rand, version int16) (*FetchResponse, *kmsg.FetchR
 	return r, k
 }
 
-// spliced is a response with its records in it, as it goes to the client.
+// spliced returns a response with its records inlined, as the client receives it.
 func spliced(t *testing.T, id int32, r *FetchResponse) []byte {
 	t.Helper()
 	head, inserts, err := AppendFetchResponse(nil, nil, id, r)
@@ -385,7 +383,7 @@ func spliced(t *testing.T, id int32, r *FetchResponse) []byte {
 	return append(out, head[from:]...)
 }
 
-// TestFetchResponseAgreesWithKmsg wants the same bytes as kmsg writes, in every version.
+// TestFetchResponseAgreesWithKmsg expects the same bytes as kmsg writes, in every version.
 func TestFetchResponseAgreesWithKmsg(t *testing.T) {
 	random := rand.New(rand.NewPCG(7, 8))
 	for version := int16(4); version <= new(kmsg.FetchResponse).MaxVersion(); version++ {
@@ -399,7 +397,7 @@ func TestFetchResponseAgreesWithKmsg(t *testing.T) {
 	}
 }
 
-// someAnswer is a response to a Produce request, and the same as kmsg has it.
+// someAnswer returns a Produce response and its kmsg equivalent.
 func someAnswer(random *rand.Rand, version int16) (*ProduceResponse, *kmsg.ProduceResponse) {
 	r := &ProduceResponse{Version: version, ThrottleMillis: random.Int32()}
 	k := kmsg.NewPtrProduceResponse()
@@ -437,7 +435,7 @@ func someAnswer(random *rand.Rand, version int16) (*ProduceResponse, *kmsg.Produ
 	return r, k
 }
 
-// TestProduceResponseAgreesWithKmsg wants the same bytes as kmsg writes, in every version.
+// TestProduceResponseAgreesWithKmsg expects the same bytes as kmsg writes, in every version.
 func TestProduceResponseAgreesWithKmsg(t *testing.T) {
 	random := rand.New(rand.NewPCG(5, 6))
 	for version := range int16(13) {
@@ -451,7 +449,7 @@ func TestProduceResponseAgreesWithKmsg(t *testing.T) {
 	}
 }
 
-// FuzzProduceRequest: what kmsg reads, this reads the same, and nothing more.
+// FuzzProduceRequest checks that this decoder agrees with kmsg and accepts nothing that kmsg rejects.
 func FuzzProduceRequest(f *testing.F) {
 	random := rand.New(rand.NewPCG(1, 1))
 	for version := int16(0); version <= 13; version++ {
@@ -487,7 +485,7 @@ func FuzzProduceRequest(f *testing.F) {
 	})
 }
 
-// FuzzFetchRequest: the same for Fetch.
+// FuzzFetchRequest does the same for Fetch.
 func FuzzFetchRequest(f *testing.F) {
 	random := rand.New(rand.NewPCG(2, 2))
 	for version := int16(4); version <= 18; version++ {
@@ -510,7 +508,7 @@ func FuzzFetchRequest(f *testing.F) {
 		k := kmsg.NewPtrFetchRequest()
 		k.Version = version
 		if err := k.ReadFrom(body); err != nil {
-			return // it looks into tags that this passes over
+			return // kmsg parses tags that this decoder skips
 		}
 		got.memory, got.limit = 0, 0
 		if want := fetchFromKmsg(k, version); !cmp.Equal(got, want, cmp.AllowUnexported(FetchRequest{})) {
@@ -519,8 +517,7 @@ func FuzzFetchRequest(f *testing.F) {
 	})
 }
 
-// BenchmarkProduceDecode is a request of 1000 partitions, by kmsg behind its guard and
-// by this package.
+// BenchmarkProduceDecode decodes a 1000-partition request with guarded kmsg and with this package.
 func BenchmarkProduceDecode(b *testing.B) {
 	req := kmsg.NewPtrProduceRequest()
 	req.Version = 9
@@ -555,7 +552,7 @@ func BenchmarkProduceDecode(b *testing.B) {
 	})
 }
 
-// BenchmarkProduceEncode is the answer of 1000 partitions.
+// BenchmarkProduceEncode encodes a 1000-partition response.
 func BenchmarkProduceEncode(b *testing.B) {
 	r, k := &ProduceResponse{Version: 9}, kmsg.NewPtrProduceResponse()
 	k.Version = 9
@@ -580,7 +577,7 @@ func BenchmarkProduceEncode(b *testing.B) {
 	}
 }
 
-// BenchmarkFetchDecode and BenchmarkFetchEncode are a fetch of 1000 partitions.
+// BenchmarkFetchDecode and BenchmarkFetchEncode measure a fetch of 1000 partitions.
 func BenchmarkFetchDecode(b *testing.B) {
 	req := kmsg.NewPtrFetchRequest()
 	req.Version = 17

@@ -16,8 +16,8 @@ func DirectoryID(replica uint64) [16]byte {
 	return id
 }
 
-// ReplicaOfDirectory is the reverse of DirectoryID; ok is false for an id that
-// stands for no replica, such as none.
+// ReplicaOfDirectory is the reverse of DirectoryID; ok is false for an id that stands for no replica, such as the zero
+// id.
 func ReplicaOfDirectory(id [16]byte) (replica uint64, ok bool) {
 	if [8]byte(id[:8]) != directoryMark {
 		return 0, false

@@ -22,7 +22,7 @@ func (e *encoder) int32(v int32) { e.dst = binary.BigEndian.AppendUint32(e.dst, 
 func (e *encoder) int64(v int64) { e.dst = binary.BigEndian.AppendUint64(e.dst, uint64(v)) }
 func (e *encoder) uvarint(v int) { e.dst = binary.AppendUvarint(e.dst, uint64(v)) }
 
-// length appends the length of an array or of bytes.
+// length appends the length of an array or byte field.
 func (e *encoder) length(n int) {
 	if e.flexible {
 		e.uvarint(n + 1)
@@ -72,7 +72,7 @@ func (e *encoder) brokers(brokers []Endpoint) {
 		field.nullableString(b.Rack)
 		field.noTags()
 	}
-	e.dst = append(e.dst, 1, 0) // one tag, the first
+	e.dst = append(e.dst, 1, 0) // one tag, number 0
 	e.uvarint(len(field.dst))
 	e.dst = append(e.dst, field.dst...)
 }

@@ -62,7 +62,7 @@ type FetchedPartition struct {
 	DivergingEnd   int64
 	// Leader and LeaderEpoch are -1, or the leader to ask instead (KIP-951).
 	Leader, LeaderEpoch int32
-	// Aborted is nil for readers of uncommitted records.
+	// Aborted is nil for read_uncommitted consumers.
 	Aborted []AbortedTransaction
 	Records Records // nil: none
 	// ReadFrom is nil, or the replica that the consumer should read from (v11, KIP-392).
@@ -73,7 +73,7 @@ type FetchedPartition struct {
 // producer from First on, up to its next marker.
 type AbortedTransaction struct{ ProducerID, First int64 }
 
-// NewFetchedPartition returns an answer without records and offsets.
+// NewFetchedPartition returns a response with no records or offsets.
 func NewFetchedPartition(partition int32, code int16) FetchedPartition {
 	return FetchedPartition{
 		Partition: partition, ErrorCode: code,

@@ -11,8 +11,8 @@ import (
 // be resynchronised and must be closed.
 var ErrMalformed = errors.New("malformed")
 
-// readStep bounds what a frame's announced length alone makes ReadFrame allocate;
-// beyond it the buffer at most doubles what has really arrived.
+// readStep is the most that ReadFrame allocates based on a frame's declared length alone. Beyond that, the buffer is at
+// most twice the size of the data received.
 const readStep = 64 << 10
 
 // requestPrefix is the part of a request that identifies it: key and version.
@@ -95,8 +95,8 @@ func ReadResponseHead(r io.Reader, limit int) (size int, correlationID int32, er
 	return int(n), int32(binary.BigEndian.Uint32(head[4:])), nil
 }
 
-// ReadResponseRest reads what ReadResponseHead has left, and returns what
-// ReadResponseFrame does: in buffer if it is large enough, else in new memory.
+// ReadResponseRest reads the remainder after ReadResponseHead and returns the same frame as ReadResponseFrame. It uses
+// buffer if that is large enough, and allocates otherwise.
 func ReadResponseRest(r io.Reader, correlationID int32, size int, buffer []byte) ([]byte, error) {
 	var begun [4]byte
 	binary.BigEndian.PutUint32(begun[:], uint32(correlationID))

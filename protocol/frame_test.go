@@ -13,7 +13,7 @@ import (
 
 func admitAll(int16, int16, int) error { return nil }
 
-// framed puts a length in front of b.
+// framed prefixes b with its length.
 func framed(length uint32, b []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(nil, length), b...)
 }
@@ -79,8 +79,7 @@ func TestReadResponseFrame(t *testing.T) {
 	}
 }
 
-// FuzzReadRequestFrame reads frames one after the other, as a connection does. What is
-// read are the bytes that came, each once.
+// FuzzReadRequestFrame reads consecutive frames, as a connection does. Each input byte must be returned exactly once.
 func FuzzReadRequestFrame(f *testing.F) {
 	f.Add(framed(6, []byte{0, 18, 0, 3, 1, 2}))
 	f.Add(framed(1<<31-1, []byte{0, 0}))

@@ -62,7 +62,7 @@ func (g *guard) walk(s *shape) {
 			return
 		}
 		g.skip(max(n, 0))
-		g.charge(max(n, 0) + 16) // the header counts where a pointer leads to it
+		g.charge(max(n, 0) + 16) // the header counts if it is reached through a pointer
 	case kindBytes:
 		g.skip(max(g.length(g.flexible), 0))
 	case kindArray:
@@ -108,7 +108,7 @@ func (g *guard) array(elem *shape) {
 	}
 }
 
-// tags walks a tag section: into the fields that the decoder knows, over the others.
+// tags walks a tag section, descending into the fields that the decoder knows and skipping the others.
 func (g *guard) tags(s *shape) {
 	unknown := 0
 	for range g.tagCount() {

@@ -27,7 +27,7 @@ func eachRequest(f func(req kmsg.Request)) {
 	}
 }
 
-// populate fills v with random values, fewer of them the deeper it is.
+// populate fills v with random values, using fewer at deeper levels.
 func populate(rng *rand.Rand, v reflect.Value, depth int) {
 	switch v.Kind() {
 	case reflect.Struct:
@@ -76,8 +76,8 @@ func setTags(rng *rand.Rand, v reflect.Value) {
 	}
 }
 
-// The guard follows kmsg's encoding of every request in every version to its last
-// byte, so no honest request is refused and no array escapes it.
+// The guard follows kmsg's encoding of every request in every version to its last byte, so no valid request is refused
+// and no array escapes it.
 func TestGuardFollowsEveryRequest(t *testing.T) {
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(1, 2)) // repeatable on purpose
@@ -103,9 +103,8 @@ func TestGuardFollowsEveryRequest(t *testing.T) {
 	})
 }
 
-// allocated returns the bytes that f allocates: the least of several counts,
-// because the runtime counts the whole process and allocates for itself now and
-// then.
+// allocated returns the bytes that f allocates: the minimum of several runs, because the runtime counts the whole
+// process and allocates for itself now and then.
 func allocated(f func()) int {
 	least := math.MaxInt
 	for range 5 {
@@ -187,7 +186,7 @@ func TestParseRequestRefusesLies(t *testing.T) {
 	}
 }
 
-// The densest honest request that each key can make fits the weight.
+// The densest valid request for each key stays within the weight.
 func TestWeightHasRoom(t *testing.T) {
 	t.Parallel()
 	worst, which := 0.0, ""

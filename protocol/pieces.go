@@ -28,7 +28,7 @@ func (l *Pieces[T]) Next(toCome int) int {
 	return min(max(toCome, l.Len(), 1), largestPiece)
 }
 
-// Grow makes room for a piece of n elements; for none it does nothing.
+// Grow reserves a piece of n elements. It does nothing if n is 0.
 func (l *Pieces[T]) Grow(n int) {
 	if n == 0 {
 		return

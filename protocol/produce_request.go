@@ -21,8 +21,8 @@ type ProduceRequest struct {
 	memory     ProduceMemory // nil: the request is in memory
 	given      time.Time     // when the caller last got records; zero once it asks for more
 	part       ProducePartition
-	topics     int // still to come, the current one not counted
-	partitions int // still to come in the current topic
+	topics     int // remaining, excluding the current one
+	partitions int // remaining in the current topic
 	unread     int // of the current partition's records, in bytes
 	begun      bool
 	done       bool
@@ -65,8 +65,7 @@ func DecodeProduce(version int16, src []byte) (*ProduceRequest, error) {
 	return r, r.begin()
 }
 
-// StreamProduce begins to read a request of which size bytes are still to come from
-// in, with memory to put them into.
+// StreamProduce starts reading a request with size bytes remaining in in. Its buffers come from memory.
 func StreamProduce(version int16, in *bufio.Reader, size int, memory ProduceMemory) (*ProduceRequest, error) {
 	r := &ProduceRequest{Version: version, body: body{in: in, left: size}, memory: memory}
 	return r, r.begin()
@@ -129,7 +128,7 @@ func (r *ProduceRequest) resume() {
 	r.given = time.Time{}
 }
 
-// endPartition passes over what is left of the current partition.
+// endPartition skips the rest of the current partition.
 func (r *ProduceRequest) endPartition() {
 	if !r.begun {
 		return

@@ -20,12 +20,12 @@ type ProducedPartition struct {
 	Partition  int32
 	ErrorCode  int16
 	BaseOffset int64
-	// AppendTime is -1 if the records have the times that their producer gave them.
+	// AppendTime is -1 if the records keep their producer's timestamps.
 	AppendTime int64
 	LogStart   int64
 	// Leader and LeaderEpoch are -1, or the leader to ask instead (KIP-951).
 	Leader, LeaderEpoch int32
-	Fault               *ProduceFault // nil: the code says it all
+	Fault               *ProduceFault // nil: no detail beyond the code
 }
 
 // ProduceFault explains why records were rejected (KIP-467).
@@ -40,7 +40,7 @@ type RejectedRecord struct {
 	Reason string
 }
 
-// NewProducedPartition returns an answer without offsets.
+// NewProducedPartition returns a response without offsets.
 func NewProducedPartition(partition int32) ProducedPartition {
 	return ProducedPartition{Partition: partition, BaseOffset: -1, AppendTime: -1, LogStart: -1, Leader: -1, LeaderEpoch: -1}
 }
@@ -120,7 +120,7 @@ func (e *encoder) leader(id, epoch int32) {
 		e.noTags()
 		return
 	}
-	e.dst = append(e.dst, 1, 0, 9) // one tag, the first, and its size
+	e.dst = append(e.dst, 1, 0, 9) // one tag, number 0, and its size
 	e.int32(id)
 	e.int32(epoch)
 	e.noTags()

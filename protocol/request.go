@@ -104,17 +104,16 @@ func flexibleRequest(key, version int16) (flexible, known bool) {
 // ParseRequest decodes the body that belongs to h. The records and other byte fields
 // of the request share body's memory; strings are copied.
 //
-// Before kmsg sees the body, a walk over it checks every length, count and tag
-// section against what is there, and that the result fits RequestWeight. kmsg alone
-// takes a count of one-byte elements for granted and allocates structs of up to a few
-// hundred bytes for each, and it believes any number of tags.
+// Before kmsg sees the body, a walk over it checks every length, count and tag section against the available bytes, and
+// that the result fits RequestWeight. kmsg alone trusts a count of one-byte elements and allocates structs of up to a
+// few hundred bytes for each, and it accepts any number of tags.
 func ParseRequest(h RequestHeader, body []byte) (kmsg.Request, error) {
 	req, _, err := ParseRequestSize(h, body)
 	return req, err
 }
 
-// ParseRequestSize is ParseRequest; it also returns the memory that the request takes
-// beside its body, in bytes.
+// ParseRequestSize is like ParseRequest, but also returns the bytes of memory that the request uses in addition to its
+// body.
 func ParseRequestSize(h RequestHeader, body []byte) (req kmsg.Request, memory int, err error) {
 	req = kmsg.RequestForKey(h.Key)
 	if req == nil || h.Version < 0 || h.Version > req.MaxVersion() {
@@ -165,6 +164,6 @@ func AppendRequest(dst []byte, h RequestHeader, req kmsg.Request) []byte {
 
 // setLength writes the length of the frame that begins at start.
 func setLength(dst []byte, start int) []byte {
-	binary.BigEndian.PutUint32(dst[start:], uint32(len(dst)-start-4)) // frames are bounded far below
+	binary.BigEndian.PutUint32(dst[start:], uint32(len(dst)-start-4)) // the frame size limit is far lower
 	return dst
 }

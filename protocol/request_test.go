@@ -54,7 +54,7 @@ func TestParseHeader(t *testing.T) {
 	}
 }
 
-// TestParseHeaderCountsTags: a megabyte of empty tags would keep a CPU for ten milliseconds.
+// TestParseHeaderCountsTags checks the tag limit: a megabyte of empty tags would occupy a CPU for ten milliseconds.
 func TestParseHeaderCountsTags(t *testing.T) {
 	t.Parallel()
 	for n, want := range map[uint32]error{maxTags: nil, maxTags + 1: ErrMalformed} {
@@ -107,7 +107,7 @@ func TestRoundTrips(t *testing.T) {
 	})
 }
 
-// The header of an ApiVersions response is version 0 always (KIP-511).
+// The header of an ApiVersions response is always version 0 (KIP-511).
 func TestAPIVersionsResponseHeader(t *testing.T) {
 	t.Parallel()
 	tests := []struct {

@@ -7,15 +7,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Response is what answers a request: one of kmsg's types, a ProduceResponse or a
-// FetchResponse.
+// Response is the response to a request: one of kmsg's types, a ProduceResponse or a FetchResponse.
 type Response interface {
 	Key() int16
 	SetVersion(version int16)
 	IsFlexible() bool
 }
 
-// WholeResponse is a response that is encoded at once: every one but Fetch's.
+// WholeResponse is a response that is encoded in one piece, which is every response except Fetch.
 type WholeResponse interface {
 	Response
 	// AppendTo appends the response without its header.
@@ -50,9 +49,8 @@ func CorrelationID(frame []byte) (int32, error) {
 	return id, nil
 }
 
-// ParseResponse decodes the response frame that answers req. Byte fields share the
-// frame's memory. It is meant for answers of brokers of this cluster: counts are
-// checked as kmsg does, not as ParseRequest does.
+// ParseResponse decodes the response frame that answers req. Byte fields share the frame's memory. It is meant for
+// responses from brokers in this cluster: counts are checked as kmsg does, not as ParseRequest does.
 func ParseResponse(frame []byte, req kmsg.Request) (kmsg.Response, error) {
 	resp := req.ResponseKind()
 	resp.SetVersion(req.GetVersion())

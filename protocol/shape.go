@@ -58,9 +58,8 @@ func shapeOf(req kmsg.Request) *shape {
 	return s
 }
 
-// prober learns the shape of a request from kmsg's own encoder: kmsg's types tell
-// the fields and their order, but not which of them a version has. The prober sets
-// one field after the other in an empty request and looks at what changes in the
+// prober learns the shape of a request from kmsg's own encoder: kmsg's types give the fields and their order, but not
+// which of them a version has. The prober sets one field at a time in an empty request and looks at what changes in the
 // encoding. So the guard cannot drift away from the decoder when kmsg is upgraded.
 type prober struct {
 	req      kmsg.Request
@@ -95,7 +94,7 @@ func (p *prober) structure(v reflect.Value) *shape {
 	return s
 }
 
-// seal computes what follows from the fields.
+// seal computes the values derived from the fields.
 func (s *shape) seal() {
 	fixed := !s.tagged
 	for _, f := range s.fields {
@@ -128,7 +127,7 @@ func (p *prober) field(s *shape, f reflect.Value) {
 	}
 	grow(f, 2)
 	two := p.encode()
-	grow(f, 1) // so that what is inside can be probed
+	grow(f, 1) // so that its contents can be probed
 
 	shape := p.value(f)
 	// A tagged field adds its number and size when it is no longer the default.
@@ -143,7 +142,7 @@ func (p *prober) field(s *shape, f reflect.Value) {
 	s.addTag(base, one, shape)
 }
 
-// inlineStruct is field for a struct that is a part of the struct, not pointed to.
+// inlineStruct is like field, for a struct held by value.
 func (p *prober) inlineStruct(s *shape, f reflect.Value) {
 	inner := p.structure(f)
 	switch {

@@ -39,8 +39,8 @@ func wide(flexible bool, fixed int) int {
 	return fixed
 }
 
-// typeShape returns the shape of a struct all of whose fields are on the wire. It
-// serves for tagged structs, which exist in flexible versions only.
+// typeShape returns the shape of a struct all of whose fields are on the wire. It is used for tagged structs, which
+// exist in flexible versions only.
 func typeShape(t reflect.Type) *shape {
 	s := &shape{kind: kindStruct, memory: int(t.Size())}
 	for f := range t.Fields() {

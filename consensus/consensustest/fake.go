@@ -10,16 +10,15 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// fakeBatch is how many entries a Fake delivers at once, at most.
+// fakeBatch is the maximum number of entries that a Fake delivers at once.
 const fakeBatch = 64
 
-// Fake is a consensus.Client over a log in memory, steered by a test. It has
-// one group, consensus.Metadata.
+// Fake is a consensus.Client over an in-memory log, controlled by a test. It has one group, consensus.Metadata.
 type Fake struct {
 	c  *FakeCluster
 	id uint64
 
-	// All below is guarded by c.mu.
+	// The fields below are guarded by c.mu.
 	down       bool
 	paused     bool
 	leadership consensus.Leadership
@@ -59,9 +58,8 @@ func (f *Fake) Depose() { f.c.Depose() }
 // NextOutcome is FakeCluster.NextOutcome.
 func (f *Fake) NextOutcome(fault Fault) { f.c.NextOutcome(fault) }
 
-// SetDown tells whether this replica's backend is down, as while a crashed
-// plugin restarts: no leader is known, proposals are unavailable, subscriptions
-// wait. A leader that goes down is deposed.
+// SetDown sets whether this replica's backend is down, as while a crashed plugin restarts: no leader is known,
+// proposals are unavailable, subscriptions wait. A leader that goes down is deposed.
 func (f *Fake) SetDown(down bool) {
 	f.c.mu.Lock()
 	defer f.c.mu.Unlock()
@@ -73,8 +71,7 @@ func (f *Fake) SetDown(down bool) {
 	f.c.leadershipLocked()
 }
 
-// SetPaused tells whether delivery to this replica's subscribers stands still,
-// as on a follower that lags.
+// SetPaused pauses or resumes delivery to this replica's subscribers, to simulate a lagging follower.
 func (f *Fake) SetPaused(paused bool) {
 	f.c.mu.Lock()
 	defer f.c.mu.Unlock()
@@ -82,9 +79,8 @@ func (f *Fake) SetPaused(paused bool) {
 	f.c.signalLocked()
 }
 
-// Compact drops this replica's entries up to and including index to. A snapshot
-// that covers them must exist; another replica's is taken over if this one has
-// none, as if the leader had sent it.
+// Compact drops this replica's entries up to and including index to. A snapshot that covers them must exist; another
+// replica's is copied if this one has none, as if the leader had sent it.
 func (f *Fake) Compact(to uint64) error {
 	f.c.mu.Lock()
 	defer f.c.mu.Unlock()

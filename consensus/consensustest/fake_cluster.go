@@ -28,7 +28,7 @@ const (
 // methods may be called concurrently, also while clients are in use.
 type FakeCluster struct {
 	mu       sync.Mutex
-	changed  chan struct{} // closed and replaced at every change of anything below
+	changed  chan struct{} // closed and replaced whenever a field below changes
 	entries  []consensus.Entry
 	term     uint64
 	leader   uint64
@@ -57,9 +57,8 @@ func NewFakeCluster(n int) *FakeCluster {
 // Replica returns the client of a replica; ids count from 1.
 func (c *FakeCluster) Replica(id uint64) *Fake { return c.replicas[id-1] }
 
-// Elect makes replica the leader of term, ready at once: the term's internal
-// entry is committed before it returns. It panics if term is not higher than
-// every term before: a test that asks for that is wrong.
+// Elect makes replica the leader of term, ready at once: the term's internal entry is committed before it returns. It
+// panics if term is not higher than every earlier term, which is a bug in the test.
 func (c *FakeCluster) Elect(replica, term uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -86,26 +85,26 @@ func (c *FakeCluster) Depose() {
 	c.leadershipLocked()
 }
 
-// NextOutcome makes fault befall the next proposal that would be accepted.
-// Several calls befall as many proposals, in order.
+// NextOutcome injects fault into the next proposal that would be accepted. Repeated calls queue faults for successive
+// proposals.
 func (c *FakeCluster) NextOutcome(fault Fault) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.faults = append(c.faults, fault)
 }
 
-// NoFaults takes back what NextOutcome has ordered and has not happened yet.
+// NoFaults cancels the faults queued by NextOutcome.
 func (c *FakeCluster) NoFaults() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.faults = nil
 }
 
-// Hold makes proposals wait, neither appended nor answered, until Release. A
-// leadership that ends meanwhile makes them Unknown, and lost.
+// Hold makes proposals wait, neither appended nor answered, until Release. If the leader is deposed in the meantime,
+// they are dropped with the outcome Unknown.
 func (c *FakeCluster) Hold() { c.setHeld(true) }
 
-// Release lets held proposals go on.
+// Release lets held proposals proceed.
 func (c *FakeCluster) Release() { c.setHeld(false) }
 
 func (c *FakeCluster) setHeld(held bool) {
@@ -115,8 +114,8 @@ func (c *FakeCluster) setHeld(held bool) {
 	c.signalLocked()
 }
 
-// AppendRaw commits an entry as it is, past every check: for entries that a
-// broken or foreign writer would make. Its index is set and returned.
+// AppendRaw commits an entry without any checks, to simulate a faulty or foreign writer. It assigns and returns the
+// entry's index.
 func (c *FakeCluster) AppendRaw(e consensus.Entry) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -127,8 +126,8 @@ func (c *FakeCluster) AppendRaw(e consensus.Entry) uint64 {
 	return e.Index
 }
 
-// Entries returns a copy of the whole log, what was compacted included: entries
-// are kept for all replicas, only reading is refused below a replica's first.
+// Entries returns a copy of the whole log, including compacted entries. Compaction only stops a replica from reading
+// below its first index.
 func (c *FakeCluster) Entries() []consensus.Entry {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -164,8 +163,7 @@ func (c *FakeCluster) takeFaultLocked() Fault {
 	return f
 }
 
-// newestSnapshotLocked is what a leader would send to a replica that lacks
-// entries up to index.
+// newestSnapshotLocked returns the snapshot that a leader would send to a replica that lacks entries up to index.
 func (c *FakeCluster) newestSnapshotLocked(index uint64) *fakeSnapshot {
 	var best *fakeSnapshot
 	for _, r := range c.replicas {

@@ -64,7 +64,7 @@ func (f *Fake) tryPropose(p consensus.Proposal, waited bool) (consensus.Result, 
 	return f.countLocked(f.decideLocked(p)), nil
 }
 
-// refuseLocked returns why p can not be accepted: the checks that the SDK makes.
+// refuseLocked applies the SDK's checks and returns the reason for rejecting p, if any.
 func (f *Fake) refuseLocked(p consensus.Proposal) error {
 	switch c := f.c; {
 	case f.down:

@@ -8,9 +8,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// ChangeMembers implements consensus.Client: the membership in memory changes
-// and gets an internal entry of its own. Who votes and who leads is up to the
-// test as before.
+// ChangeMembers implements consensus.Client. It updates the in-memory membership and appends an internal entry. The
+// test still controls elections.
 func (f *Fake) ChangeMembers(_ context.Context, g consensus.GroupID, expectConfigIndex uint64, changes []consensus.Change) (consensus.Membership, error) {
 	f.c.mu.Lock()
 	defer f.c.mu.Unlock()
@@ -40,7 +39,7 @@ func (c *FakeCluster) membershipLocked() consensus.Membership {
 	return consensus.Membership{Members: slices.Clone(c.members), ConfigIndex: c.configIndex}
 }
 
-// peersLocked are the members beside the leader, who all have the whole log.
+// peersLocked returns the members other than the leader, all fully caught up.
 func (c *FakeCluster) peersLocked() []consensus.PeerStatus {
 	var peers []consensus.PeerStatus
 	for _, m := range c.members {
@@ -51,7 +50,7 @@ func (c *FakeCluster) peersLocked() []consensus.PeerStatus {
 	return peers
 }
 
-// changed returns members after c.
+// changed returns members with c applied.
 func changed(members []consensus.Member, c consensus.Change) ([]consensus.Member, error) {
 	i := slices.IndexFunc(members, func(m consensus.Member) bool { return m.ReplicaID == c.Member.ReplicaID })
 	if (i < 0) != (c.Op == consensus.AddLearner) {
@@ -76,7 +75,7 @@ func changed(members []consensus.Member, c consensus.Change) ([]consensus.Member
 	return members, nil
 }
 
-// TransferLeadership implements consensus.Client: to leads in the next term.
+// TransferLeadership implements consensus.Client. The target becomes the leader in the next term.
 func (f *Fake) TransferLeadership(_ context.Context, g consensus.GroupID, to uint64) error {
 	f.c.mu.Lock()
 	defer f.c.mu.Unlock()

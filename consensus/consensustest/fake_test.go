@@ -69,7 +69,7 @@ func TestFakeOutcomes(t *testing.T) {
 			if r.Outcome != tt.want || !errors.Is(r.Err, tt.wantErr) {
 				t.Fatalf("got %v, %v, want %v, %v", r.Outcome, r.Err, tt.want, tt.wantErr)
 			}
-			f.Elect(4) // an entry of a higher term decides what is still unknown
+			f.Elect(4) // an entry from a higher term resolves the unknown outcomes
 			last := uint64(len(f.Cluster().Entries()))
 			if got := strings.Join(admitted(t, f, 1, last), ","); got != tt.wantLog {
 				t.Fatalf("log has %q, want %q", got, tt.wantLog)
@@ -139,7 +139,7 @@ func TestFakeSnapshotAndCompaction(t *testing.T) {
 	if err := f.SaveSnapshot(t.Context(), consensus.Metadata, meta, strings.NewReader("state")); !errors.Is(err, consensus.ErrSnapshotStale) {
 		t.Fatalf("saved twice: %v", err)
 	}
-	for id := uint64(1); id <= 2; id++ { // the second gets the first one's
+	for id := uint64(1); id <= 2; id++ { // the second replica receives the first one's snapshot
 		f := c.Replica(id)
 		if err := f.Compact(3); err != nil {
 			t.Fatal(err)

@@ -8,36 +8,36 @@ import (
 	"github.com/quorate/quorate/consensus/consensustest/kit"
 )
 
-// Config says what Run is to judge.
+// Config specifies what Run tests.
 type Config struct {
 	// New returns a backend that has not been started. Required.
 	New func() consensus.Backend
-	// Name is how the backend is called in the report; what it says of itself if empty.
+	// Name is the backend's name in the report. It defaults to the name in its description.
 	Name string
 	// Nodes is the largest cluster to form, 1 or 3; as many as the backend's
 	// Limits.MaxMembers allow if 0.
 	Nodes int
 	// Options are passed to Start.
 	Options json.RawMessage
-	// Timing is passed to Start; 20 ms and 200 ms if zero. Nothing is judged by the clock.
+	// Timing is passed to Start; 20 ms and 200 ms if zero. No result depends on speed.
 	Timing consensus.Timing
 	// PeerTLS is the identity of every node, if not nil. Its certificate must be for 127.0.0.1.
 	PeerTLS *consensus.PeerTLS
-	// Kill ends a backend as abruptly as it can be done in one process, and
-	// releases its port. Stop, with a context that has ended, if nil.
+	// Kill stops a backend as abruptly as is possible in process, and releases its port. If it is nil, Stop is called
+	// with a cancelled context.
 	Kill func(consensus.Backend)
 	// Only, if not empty, runs only the cases that have it in their name.
 	Only string
-	// Level is how far the kit goes, 1 to 4; see package kit. 2 if 0.
+	// Level is the conformance level, 1 to 4; see package kit. It defaults to 2.
 	Level int
 	// Full asks for the long form of every case. The short one is for unit tests.
 	Full bool
-	// Seed decides what is random.
+	// Seed determines all random choices.
 	Seed uint64
 }
 
-// Run judges the backend that cfg.New makes, in this process, over real sockets
-// on 127.0.0.1 and real directories. Every case is a subtest.
+// Run tests the backend that cfg.New returns, in this process, over real sockets on 127.0.0.1 and real directories.
+// Every case is a subtest.
 func Run(t *testing.T, cfg Config) {
 	front := kit.InProcess{New: cfg.New, KillBackend: cfg.Kill}
 	d := cfg.New().Describe()

@@ -17,35 +17,33 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// fileBackend is a backend of one replica that leads at once, in a new term each
-// time its group is opened, and keeps its log in a file. What a proposal says
-// makes it misbehave.
+// fileBackend is a single-replica backend that keeps its log in a file and becomes leader in a new term whenever its
+// group is opened. Special proposals make it misbehave.
 type fileBackend struct {
 	dir     string
 	options struct {
 		StartError string `json:"start_error"`
 		FailGroup  bool   `json:"fail_group"` // every time it is opened
-		Transfer   string `json:"transfer"`   // "works" or "hangs"; otherwise there is nobody to hand over to
+		Transfer   string `json:"transfer"`   // "works" or "hangs"; otherwise there is no successor
 		SlowMillis int    `json:"slow_ms"`    // until a proposal is committed
-		Endless    int    `json:"endless"`    // the log has entries of so many bytes without end
+		Endless    int    `json:"endless"`    // entry size of an endless log, in bytes
 	}
 }
 
-// Proposals that are orders to the backend.
+// Proposals that the backend treats as commands.
 const (
 	orderCrash   = "crash"           // the process exits at once
-	orderPanic   = "panic"           // a goroutine of its own panics
+	orderPanic   = "panic"           // a background goroutine panics
 	orderStorage = "storage"         // the log cannot be written
 	orderReject  = "reject"          // rejected, and not appended
 	orderHold    = "hold"            // never decided
 	orderDeaf    = "stop-reading-in" // the loop's age grows
-	orderSync    = "sync"            // a sync begins and does not end
+	orderSync    = "sync"            // a sync starts and never finishes
 	orderSynced  = "synced"          // it ends
 	orderFail    = "fail-group"      // the group fails, the process does not
 )
 
-// windowKey is the environment variable that changes how many proposals may be in
-// flight, which are few otherwise.
+// windowKey is the environment variable that overrides the small default limit on proposals in flight.
 const windowKey = "FILE_BACKEND_WINDOW"
 
 func (b *fileBackend) Describe() consensus.Description {
@@ -112,7 +110,7 @@ type fileGroup struct {
 	deafSince time.Time
 	syncSince time.Time
 	given     bool   // leadership was handed over
-	read      uint64 // bytes, of an endless log
+	read      uint64 // entry size of an endless log
 }
 
 func (g *fileGroup) open(mode consensus.OpenMode) error {
@@ -141,7 +139,7 @@ func (g *fileGroup) open(mode consensus.OpenMode) error {
 	return err
 }
 
-// append writes an entry of the current term; the caller holds mu, or is alone.
+// append writes an entry in the current term. The caller holds mu or has exclusive access.
 func (g *fileGroup) append(e consensus.Entry) (uint64, error) {
 	e.Index, e.Term = g.first+uint64(len(g.entries)), g.term
 	line, err := json.Marshal(e)

@@ -8,12 +8,11 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// backoff spaces restarts out, and decides when waiting for a lock has been
-// long enough.
+// backoff spaces out restarts and decides when to stop waiting for a lock.
 type backoff struct {
 	limits  Supervision
 	wait    time.Duration
-	crashes []time.Time // of the last minute
+	crashes []time.Time // within the last minute
 	loop    bool        // in a crash loop
 	locked  time.Time   // when the data directory was first found locked
 }
@@ -26,7 +25,7 @@ func (b *backoff) lived(d time.Duration) {
 	b.locked = time.Time{}
 }
 
-// note counts end, and makes it final if a lock has been waited for too long.
+// note records end, and marks it final if the wait for a lock has timed out.
 func (b *backoff) note(end *attemptError) *attemptError {
 	now := time.Now()
 	b.crashes = slices.DeleteFunc(b.crashes, func(t time.Time) bool { return now.Sub(t) > time.Minute })
@@ -48,11 +47,10 @@ func (b *backoff) note(end *attemptError) *attemptError {
 	return finalError(consensus.ExitLocked, "%w: end that process, or give this broker another data directory", end.err)
 }
 
-// looping reports whether there were more crashes in a minute than the limit, and
-// no instance has lived for long since.
+// looping reports whether crashes exceeded the per-minute limit and no instance has stayed up for long since.
 func (b *backoff) looping() bool { return b.loop }
 
-// next returns how long to wait now, with up to a fifth of jitter.
+// next returns the next delay, with up to 20% jitter.
 func (b *backoff) next() time.Duration {
 	b.wait = min(max(2*b.wait, b.limits.BackoffMin), b.limits.BackoffMax)
 	return b.wait + rand.N(b.wait/5+1)

@@ -57,13 +57,13 @@ func LaunchBare(ctx context.Context, spec Spec, log *slog.Logger, dial ...grpc.D
 	return b, nil
 }
 
-// PID is the process's id.
+// PID returns the process id.
 func (b *Bare) PID() int { return b.proc.pid() }
 
 // Signal sends a signal to the process.
 func (b *Bare) Signal(sig os.Signal) error { return b.proc.cmd.Process.Signal(sig) }
 
-// Exited is closed when the process has ended and has been waited for.
+// Exited is closed once the process has exited and been reaped.
 func (b *Bare) Exited() <-chan struct{} { return b.proc.exited }
 
 // ExitCode returns the exit code once Exited is closed; -1 if a signal ended it.
@@ -73,8 +73,7 @@ func (b *Bare) ExitCode() int { return b.proc.exitCode() }
 // stderr line if there were none.
 func (b *Bare) LastWords() []string { return b.proc.stderr.complaints() }
 
-// HangUp closes the pipe that tells the plugin that its host lives, as the
-// kernel does when the host dies.
+// HangUp closes the pipe that tells the plugin its host is alive, as the kernel does when the host dies.
 func (b *Bare) HangUp() { _ = b.proc.death.Close() }
 
 // Kill sends SIGKILL and frees the process's resources. It may be called repeatedly.
@@ -84,8 +83,8 @@ func (b *Bare) Kill() {
 	b.release()
 }
 
-// Stop asks the plugin to stop and returns once its process has ended; it is
-// killed if it does not end in time. An exit code other than 0 is an error.
+// Stop asks the plugin to stop and returns once its process has exited, killing it after a timeout. An exit code other
+// than 0 is an error.
 func (b *Bare) Stop(grace time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), grace)
 	defer cancel()

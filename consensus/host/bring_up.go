@@ -36,7 +36,7 @@ func (c *client) bringUp(ctx context.Context, conn grpc.ClientConnInterface, sta
 	return openSession(ctx, conn, c)
 }
 
-// checkOptions logs warnings and returns the errors, all of them, as one.
+// checkOptions logs the warnings and returns all errors, joined.
 func (c *client) checkOptions(ds []consensus.Diagnostic) error {
 	var problems []string
 	for _, d := range ds {

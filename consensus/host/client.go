@@ -13,15 +13,15 @@ import (
 	"github.com/quorate/quorate/consensus/internal/wire"
 )
 
-// client is the consensus.Client that outlives sessions: it holds what is known
-// of every group, and the current session if there is one.
+// client is the consensus.Client that outlives sessions: it holds the last known state of every group, and the current
+// session if there is one.
 type client struct {
 	log         *slog.Logger
 	description atomic.Pointer[consensus.Description]
 	groups      map[consensus.GroupID]*groupState // fixed
-	failures    *failures                         // groups that the current session gave up on
+	failures    *failures                         // groups that failed in the current session
 	commits     *latency                          // of this replica's proposals
-	peerTLS     atomic.Pointer[consensus.PeerTLS] // newer than what the process was started with
+	peerTLS     atomic.Pointer[consensus.PeerTLS] // replaces the certificates that the process started with
 
 	mu      sync.Mutex
 	session *session
@@ -58,8 +58,7 @@ func (c *client) attach(s *session) {
 	c.broadcast()
 }
 
-// detach ends the use of s, whose goroutines have ended: no group has a leader
-// until another session says so.
+// detach removes s, whose goroutines have exited. No group has a leader until a new session reports one.
 func (c *client) detach(s *session) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,7 +77,7 @@ func leaderless(l consensus.Leadership) consensus.Leadership {
 	return consensus.Leadership{Term: l.Term, Role: consensus.Follower}
 }
 
-// fail says that there will be no further session. The first reason counts.
+// fail records that there will be no more sessions. The first reason wins.
 func (c *client) fail(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -178,7 +177,7 @@ func (c *client) Describe() consensus.Description { return *c.description.Load()
 func (c *client) LeaderFor(id consensus.GroupID) (consensus.Leadership, <-chan struct{}) {
 	g := c.groups[id]
 	if g == nil {
-		return consensus.Leadership{}, nil // a nil channel: nothing will ever be known
+		return consensus.Leadership{}, nil // a nil channel: this will never change
 	}
 	return g.leadership.get()
 }

@@ -21,17 +21,16 @@ import (
 	"github.com/quorate/quorate/consensus/sdk"
 )
 
-// hostFD is the number that the first of ExtraFiles has in the child.
+// hostFD is the child's descriptor number for the first of ExtraFiles.
 const hostFD = "3"
 
 // passedOn lists the environment variables that a plugin inherits. All others are withheld
 // because they may hold secrets.
 var passedOn = []string{"PATH", "TMPDIR", "TZ", "GOMAXPROCS", "GOMEMLIMIT", "GOTRACEBACK", "QUORATE_PLUGIN_FAULT_DIR"}
 
-// command returns the plugin's command, not started yet. socketDir is where it
-// makes its socket.
+// command returns the plugin's unstarted command. The plugin creates its socket in socketDir.
 func (s Spec) command(socketDir string, log *slog.Logger) (*exec.Cmd, error) {
-	cmd := &exec.Cmd{SysProcAttr: &syscall.SysProcAttr{Setpgid: true}} // a Ctrl-C is for the host
+	cmd := &exec.Cmd{SysProcAttr: &syscall.SysProcAttr{Setpgid: true}} // Ctrl-C should reach only the host
 	if s.Name == External {
 		if err := checkExecutable(s.Path); err != nil {
 			return nil, err
@@ -48,7 +47,7 @@ func (s Spec) command(socketDir string, log *slog.Logger) (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// selfPath is this very program, even if its file has been replaced since.
+// selfPath returns a path to the running executable that works even if its file has been replaced.
 func selfPath() (string, error) {
 	if runtime.GOOS == "linux" {
 		return "/proc/self/exe", nil
@@ -56,8 +55,8 @@ func selfPath() (string, error) {
 	return os.Executable()
 }
 
-// environment makes the plugin's environment. Of two values the last one counts,
-// so that Env cannot change what the SDK relies on.
+// environment builds the plugin's environment. The last value of a variable wins, so Env cannot override those that the
+// SDK relies on.
 func (s Spec) environment(socketDir string, log *slog.Logger) []string {
 	env := []string{}
 	for _, key := range passedOn {
@@ -93,8 +92,8 @@ func checkExecutable(path string) error {
 	}
 }
 
-// secureConfig returns a fresh check of the checksum: go-plugin's is good for
-// one launch only. nil means that no checksum is asked for.
+// secureConfig returns a new checksum verifier, because go-plugin's works for only one launch. It returns nil if no
+// checksum is configured.
 func (s Spec) secureConfig() *plugin.SecureConfig {
 	if s.Name != External || s.SHA256 == "" {
 		return nil
@@ -116,7 +115,7 @@ func (s Spec) sha256() string {
 	case s.Name != External:
 		return selfSum()
 	case s.SHA256 != "":
-		return strings.ToLower(s.SHA256) // it is not started with another one
+		return strings.ToLower(s.SHA256) // it would not start with a different checksum
 	}
 	if sum := fileSum(s.Path); sum != unreadable {
 		return sum
@@ -124,7 +123,7 @@ func (s Spec) sha256() string {
 	return ""
 }
 
-// selfSum is the checksum of this very program.
+// selfSum is the checksum of the running executable.
 var selfSum = sync.OnceValue(func() string {
 	path, err := selfPath()
 	if err != nil {

@@ -2,9 +2,8 @@
 // starts the backend's process through go-plugin. [Host.Run] supervises it: it restarts the
 // process after a crash, kills it when it hangs, and gives up when another start would not help.
 //
-// Neither process outlives the other. If the host dies, the plugin sees the end of the pipe that it
-// inherited, and exits. If Run's context ends, the plugin is asked to stop, and is killed if it
-// does not.
+// Neither process outlives the other. If the host dies, the plugin sees EOF on an inherited pipe and exits. If Run's
+// context ends, the plugin is asked to stop, and is killed if it does not.
 //
 // [InProcess] provides the same client over the same server code without a process, for tests.
 package host

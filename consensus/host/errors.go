@@ -19,7 +19,7 @@ type ExitError struct {
 func (e *ExitError) Error() string { return e.Reason }
 func (e *ExitError) Unwrap() error { return e.Err }
 
-// FailedError is why Run gave up on a backend that had been running.
+// FailedError explains why Run gave up on a backend that had been running.
 type FailedError struct {
 	ExitCode int
 	Reason   string
@@ -29,7 +29,7 @@ type FailedError struct {
 func (e *FailedError) Error() string { return e.Reason }
 func (e *FailedError) Unwrap() error { return e.Err }
 
-// exitFailure is the exit code of failures that have none of their own.
+// exitFailure is the exit code for failures without a more specific one.
 const exitFailure = 1
 
 // attemptError reports why one start or run of the process ended.
@@ -42,7 +42,7 @@ type attemptError struct {
 func (e *attemptError) Error() string { return e.err.Error() }
 func (e *attemptError) Unwrap() error { return e.err }
 
-// finalError is an attempt's error that needs an operator.
+// finalError returns a start error that requires operator action.
 func finalError(code int, format string, args ...any) *attemptError {
 	return &attemptError{err: fmt.Errorf(format, args...), code: code, final: true}
 }
@@ -63,7 +63,7 @@ func judge(err error, exit int) *attemptError {
 	return &attemptError{err: err, code: code, final: final}
 }
 
-// codeOf returns the exit code that the contract's error stands for.
+// codeOf maps a contract error to an exit code.
 func codeOf(err error) int {
 	switch {
 	case errors.Is(err, consensus.ErrStorageFailed):

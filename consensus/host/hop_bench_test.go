@@ -12,9 +12,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// BenchmarkHop is the way from this process to the plugin's and back, with
-// proposals of 256 bytes that are refused at the door: what the boundary costs, and
-// nothing of consensus. At one in flight it tells the latency, at many the CPU.
+// BenchmarkHop measures the round trip to the plugin's process with 256-byte proposals that are rejected immediately,
+// so it excludes consensus itself. One proposal in flight shows the latency; many show the CPU cost.
 //
 //	go test -run xxx -bench Hop -benchmem -count 5 ./consensus/host
 func BenchmarkHop(b *testing.B) {

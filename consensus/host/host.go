@@ -11,19 +11,18 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// Host is a supervised backend, and its client. Its methods of consensus.Client
-// may be called concurrently, from Launch on and also while the process is being
-// restarted.
+// Host supervises a backend and acts as its client. Its consensus.Client methods may be called concurrently at any time
+// after Launch, including during a restart.
 type Host struct {
 	*client
 	spec      Spec
 	log       *slog.Logger
-	pluginLog *slog.Logger // for what the plugin logs, which names its own component
+	pluginLog *slog.Logger // for the plugin's log lines, which name their own component
 	state     state
 	hops      *latency    // latencies of health checks
-	opened    atomic.Bool // the groups have been opened once, so that data must exist from now on
+	opened    atomic.Bool // the groups have been opened once, so their data must exist from now on
 
-	first *instance // from Launch, for Run
+	first *instance // passed from Launch to Run
 }
 
 // Launch starts the backend and returns once its groups are open. It retries transient
@@ -101,7 +100,7 @@ func (h *Host) Run(ctx context.Context) error {
 	}
 }
 
-// watch waits for i's end and returns true, or false if ctx ends first.
+// watch waits for i to exit and returns true, or returns false if ctx ends first.
 func (h *Host) watch(ctx context.Context, i *instance, b *backoff) bool {
 	healthy := time.NewTimer(time.Until(i.started.Add(h.spec.Supervision.BackoffReset)))
 	defer healthy.Stop()
@@ -136,9 +135,8 @@ func (h *Host) stopped() {
 	h.fail(consensus.ErrShuttingDown)
 }
 
-// start starts an instance, after end if there was one before, and tries again
-// until it is up, the failure is final, attempts (0 = no limit) are used up, or
-// ctx ends.
+// start starts an instance; end describes how the previous one exited, if any. It retries until the instance is up, the
+// failure is final, the attempts (0 = unlimited) are exhausted, or ctx ends.
 func (h *Host) start(ctx context.Context, b *backoff, attempts int, end *attemptError) (*instance, *attemptError) {
 	for n := 0; ; n++ {
 		if end != nil {

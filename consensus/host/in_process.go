@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk"
 )
 
-// inProcess is a client whose backend lives in this process.
+// inProcess is a client whose backend runs in this process.
 type inProcess struct {
 	*client
 	since time.Time
@@ -32,17 +32,16 @@ func (p *inProcess) Health() consensus.Health {
 	return consensus.Health{State: state, Since: p.since}
 }
 
-// InProcess starts b in this process and returns a client for it: the server of
-// the SDK and the client of the host over an in-memory connection. stop stops
-// the backend and must be called; it may be called more than once. The
-// connection is made with dial.
+// InProcess starts b in this process and returns a client for it: the SDK's server and the host's client, over an
+// in-memory connection. stop stops the backend and must be called; it may be called more than once. dial holds extra
+// connection options.
 func InProcess(ctx context.Context, b consensus.Backend, start consensus.StartConfig, groups []consensus.GroupSpec, dial ...grpc.DialOption) (consensus.Client, func(), error) {
 	s := sdk.NewServer(b)
 	g := grpc.NewServer(s.Options()...)
 	s.Register(g)
 	lis := bufconn.Listen(1 << 20)
 	var serving sync.WaitGroup
-	serving.Go(func() { _ = g.Serve(lis) }) // ends with g.Stop, and has nothing else to say
+	serving.Go(func() { _ = g.Serve(lis) }) // returns on g.Stop, with no other error to report
 	stopServer := func() {
 		g.Stop()
 		serving.Wait()

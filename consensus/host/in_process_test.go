@@ -88,7 +88,7 @@ func TestWindowOverflow(t *testing.T) {
 	}
 }
 
-// collect subscribes until n entries have come and returns them.
+// collect subscribes until n entries have arrived and returns them.
 func collect(ctx context.Context, c consensus.Client, from uint64, n int) ([]consensus.Entry, error) {
 	var got []consensus.Entry
 	enough := errors.New("enough")

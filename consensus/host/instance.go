@@ -15,11 +15,9 @@ import (
 )
 
 const (
-	// exitWait is how long a process may take to exit after it has said that it
-	// would, or after its streams have broken.
+	// exitWait is how long a process may take to exit after announcing its exit, or after its streams have broken.
 	exitWait = 2 * time.Second
-	// sessionAttempts is how often streams are opened again to a process that
-	// lives, before it is killed.
+	// sessionAttempts is how many times the streams to a live process are reopened before it is killed.
 	sessionAttempts = 3
 )
 
@@ -30,17 +28,16 @@ type instance struct {
 	log      *slog.Logger
 	started  time.Time
 	stopping atomic.Bool
-	killed   atomic.Pointer[string] // why, if the supervisor did it
+	killed   atomic.Pointer[string] // the reason, if the supervisor killed it
 
-	watched       context.Context // ends when the process needs no watching any more
+	watched       context.Context // ends when the process no longer needs monitoring
 	cancelMonitor context.CancelFunc
 	background    sync.WaitGroup
 	done          chan struct{} // closed when the process is gone and reaped
 	end           *attemptError // why it ended; valid once done is closed
 }
 
-// startInstance brings a backend up: process, start, groups, session. After an
-// error nothing of it is left.
+// startInstance brings a backend up: process, start, groups, session. On error it releases everything.
 func (h *Host) startInstance(ctx context.Context) (*instance, *attemptError) {
 	h.state.set(StateStarting, 0)
 	proc, err := startProcess(h.spec, h.pluginLog)
@@ -50,7 +47,7 @@ func (h *Host) startInstance(ctx context.Context) (*instance, *attemptError) {
 	h.state.set(StateStarting, proc.pid())
 	i := &instance{host: h, proc: proc, log: h.log.With("pid", proc.pid()), started: time.Now(), done: make(chan struct{})}
 	i.startMonitor()
-	h.failures.take() // they were another process's
+	h.failures.take() // they belonged to the previous process
 	s, err := h.bringUp(ctx, proc.conn, h.spec.Start, h.groups())
 	if err != nil {
 		return nil, i.abort(ctx, err)
@@ -78,7 +75,7 @@ func (i *instance) startMonitor() {
 	})
 }
 
-// startRepair looks after groups that fail while the process lives.
+// startRepair starts reopening groups that fail while the process is running.
 func (i *instance) startRepair() {
 	r := newRepair(i.proc.conn, i.host.spec.Groups, i.host.failures, i.log)
 	i.background.Go(func() {
@@ -154,8 +151,7 @@ func (i *instance) run(s *session) {
 	close(i.done)
 }
 
-// reopen opens the streams again. If that does not help, the process is killed
-// and there is no session.
+// reopen reopens the streams. If that fails, it kills the process and returns no session.
 func (i *instance) reopen(attempt int) *session {
 	if attempt <= sessionAttempts {
 		s, err := openSession(context.Background(), i.proc.conn, i.host.client)

@@ -25,7 +25,7 @@ func (l *latency) record(d time.Duration) {
 	l.sum += d
 }
 
-// rotate begins a new window and returns the one that is full.
+// rotate starts a new window and returns the completed one.
 func (l *latency) rotate() metrics.Histogram {
 	l.mu.Lock()
 	defer l.mu.Unlock()

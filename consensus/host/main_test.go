@@ -15,8 +15,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk"
 )
 
-// TestMain is also the main of the processes that the tests start: the plugin,
-// and a host to be killed.
+// TestMain is also the entry point of the tests' child processes: the plugin, and a host to be killed.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 2 && os.Args[1] == "plugin" && os.Args[2] == "serve" {
 		sdk.Serve(&fileBackend{}, sdk.WithLockWait(50*time.Millisecond))
@@ -27,7 +26,7 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// runHost runs a host on dir until it is killed, and tells the plugin's pid.
+// runHost runs a host on dir until it is killed, and prints the plugin's pid.
 func runHost(dir string) {
 	h, err := Launch(context.Background(), specIn(dir), discard())
 	if err != nil {
@@ -42,7 +41,7 @@ func runHost(dir string) {
 
 func discard() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// impatient is a supervision for tests.
+// impatient returns supervision settings with short timeouts.
 func impatient() Supervision {
 	s := DefaultSupervision()
 	s.HealthInterval, s.HealthTimeout = 50*time.Millisecond, time.Second
@@ -65,7 +64,7 @@ func specIn(dir string) Spec {
 	}
 }
 
-// launched is a host under test and the end of its Run.
+// launched is a host under test and the result of its Run.
 type launched struct {
 	*Host
 	stop  context.CancelFunc

@@ -11,12 +11,12 @@ import (
 	"github.com/quorate/quorate/consensus/consensuspb"
 )
 
-// monitor asks a process for its health until it counts as hung.
+// monitor polls a process's health to detect hangs.
 type monitor struct {
 	rpc    consensuspb.ConsensusClient
 	limits Supervision
 	log    *slog.Logger
-	slow   func(bool) // told when a long sync begins and ends
+	slow   func(bool) // called when a slow sync starts and ends
 	// answered receives each response's latency and the ages it reports.
 	answered func(took, loop, sync time.Duration)
 
@@ -28,7 +28,7 @@ func newMonitor(conn grpc.ClientConnInterface, limits Supervision, log *slog.Log
 	return &monitor{rpc: consensuspb.NewConsensusClient(conn), limits: limits, log: log, slow: slow, answered: answered}
 }
 
-// run returns why the process counts as hung, or "" when ctx ends.
+// run returns why the process is considered hung, or "" when ctx ends.
 func (m *monitor) run(ctx context.Context) string {
 	tick := time.NewTicker(m.limits.HealthInterval)
 	defer tick.Stop()
@@ -44,7 +44,7 @@ func (m *monitor) run(ctx context.Context) string {
 	}
 }
 
-// ask asks once and returns why the process counts as hung, if it does.
+// ask runs one health check and returns why the process is considered hung, if it is.
 func (m *monitor) ask(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, m.limits.HealthTimeout)
 	defer cancel()

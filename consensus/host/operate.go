@@ -72,7 +72,7 @@ func (c *client) ReloadPeerTLS(ctx context.Context, tls consensus.PeerTLS) error
 	return nil
 }
 
-// withPeerTLS returns start with the newest certificates there are.
+// withPeerTLS returns start with the latest certificates.
 func (c *client) withPeerTLS(start consensus.StartConfig) consensus.StartConfig {
 	if tls := c.peerTLS.Load(); tls != nil {
 		start.Peer.TLS = tls

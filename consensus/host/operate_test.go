@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// What a backend does not offer is refused by name, and costs nothing else.
+// An unsupported operation fails with an error that names it, and has no other effect.
 func TestOperate(t *testing.T) {
 	c := inProc(t)
 	term := leader(t, c, 0).Term

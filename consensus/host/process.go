@@ -26,14 +26,14 @@ type process struct {
 	plugin  *plugin.Client
 	conn    *grpc.ClientConn
 	sockets string          // the directory of its socket
-	exited  <-chan struct{} // closed when the process has been waited for
-	death   *os.File        // the pipe's write end: the plugin ends when it is closed, also by the kernel
+	exited  <-chan struct{} // closed when the process has been reaped
+	death   *os.File        // the pipe's write end; the plugin exits when the host or the kernel closes it
 	stderr  *stderrLog
 	dial    []grpc.DialOption
 }
 
-// startProcess starts the plugin and connects to it. After an error nothing of
-// it is left. What the plugin logs goes to log. An error that needs an operator is an *attemptError.
+// startProcess starts the plugin, connects to it and forwards its log output to log. On error it releases everything.
+// Errors that require operator action have type *attemptError.
 func startProcess(spec Spec, log *slog.Logger, dial ...grpc.DialOption) (*process, error) {
 	socketDir, err := prepareRunDir(spec.RunDir)
 	if err != nil {
@@ -51,7 +51,7 @@ func startProcess(spec Spec, log *slog.Logger, dial ...grpc.DialOption) (*proces
 	p := &process{cmd: cmd, sockets: socketDir, death: write, stderr: &stderrLog{log: log}, dial: dial}
 	p.plugin = plugin.NewClient(p.clientConfig(spec))
 	err = p.connect(spec)
-	_ = read.Close() // the child has its own; here it is of no use
+	_ = read.Close() // the child has its own copy
 	if err != nil {
 		p.reap()
 		return nil, p.startFailure(spec, err)
@@ -72,17 +72,17 @@ func (p *process) clientConfig(spec Spec) *plugin.ClientConfig {
 		GRPCDialOptions:  append([]grpc.DialOption{grpc.WithInitialWindowSize(wire.StreamWindow), grpc.WithInitialConnWindowSize(wire.ConnWindow)}, p.dial...),
 		SkipHostEnv:      true,
 		StartTimeout:     spec.Supervision.StartTimeout,
-		Stderr:           p.stderr, // which is the adapter to slog; go-plugin's own log has nothing to add
+		Stderr:           p.stderr, // the adapter to slog; go-plugin's own log adds nothing
 		Logger:           hclog.New(&hclog.LoggerOptions{Level: hclog.Off}),
 	}
 }
 
-// connect does what go-plugin can: start, handshake, connection.
+// connect uses go-plugin to start the process, perform the handshake and connect.
 func (p *process) connect(spec Spec) error {
 	if _, err := p.plugin.Start(); err != nil {
 		return err
 	}
-	// From here on go-plugin waits without a limit of its own.
+	// From here on, go-plugin has no timeout of its own.
 	watchdog := time.AfterFunc(spec.Supervision.StartTimeout, func() { _ = p.cmd.Process.Kill() })
 	defer watchdog.Stop()
 	rpc, err := p.plugin.Client()
@@ -101,7 +101,7 @@ func (p *process) connect(spec Spec) error {
 	return nil
 }
 
-// startFailure says in one sentence why the process did not come up.
+// startFailure explains in one sentence why the process did not come up.
 func (p *process) startFailure(spec Spec, err error) error {
 	if errors.Is(err, plugin.ErrChecksumsDoNotMatch) {
 		return spec.wrongChecksum()
@@ -122,7 +122,7 @@ func (p *process) startFailure(spec Spec, err error) error {
 		name = spec.Path
 	}
 	how := fmt.Sprintf("ended during its start (%s)", p.cmd.ProcessState)
-	if p.exitCode() < 0 { // by go-plugin, if it was not what it should be
+	if p.exitCode() < 0 { // by go-plugin, after a bad handshake
 		how = "was stopped during its start"
 	}
 	return judge(fmt.Errorf("the consensus plugin %s %s: %w", name, how, err), p.exitCode())
@@ -157,7 +157,7 @@ func (p *process) hasExited(wait time.Duration) bool {
 	}
 }
 
-// kill ends the process by its pid. It never asks the plugin, which may hang.
+// kill kills the process by pid. It never calls the plugin, which may be hung.
 func (p *process) kill() {
 	_ = p.cmd.Process.Kill() // fails only if it is gone
 	<-p.exited
@@ -171,23 +171,23 @@ func (p *process) killHung(grace time.Duration) {
 	}
 }
 
-// reap frees what belongs to a process that has ended, or that never came up.
+// reap releases the resources of a process that has exited or failed to start.
 func (p *process) reap() {
 	p.plugin.Kill() // the process is gone: this only closes the connection
 	_ = p.death.Close()
-	_ = removeSockets(p.sockets) // what is left is removed at the next start
+	_ = removeSockets(p.sockets) // leftovers are removed at the next start
 }
 
 // dialedPlugin is the host's half of a go-plugin plugin.
 type dialedPlugin struct{ plugin.NetRPCUnsupportedPlugin }
 
-// dialed is what a go-plugin client knows of a process that runs.
+// dialed is a go-plugin client's handle on a running process.
 type dialed struct {
 	conn   *grpc.ClientConn
 	exited <-chan struct{}
 }
 
-// GRPCClient implements plugin.GRPCPlugin. ctx ends when the process has.
+// GRPCClient implements plugin.GRPCPlugin. ctx ends when the process exits.
 func (dialedPlugin) GRPCClient(ctx context.Context, _ *plugin.GRPCBroker, conn *grpc.ClientConn) (any, error) {
 	return dialed{conn: conn, exited: ctx.Done()}, nil
 }

@@ -58,8 +58,7 @@ func TestLaunchAndStop(t *testing.T) {
 	}
 }
 
-// TestCrash kills the plugin in every way it can die, under a subscription that
-// must not notice.
+// TestCrash kills the plugin in every possible way. An open subscription must be unaffected.
 func TestCrash(t *testing.T) {
 	t.Parallel()
 	h := launch(t, specIn(t.TempDir()))
@@ -131,8 +130,8 @@ func TestCrash(t *testing.T) {
 	}
 }
 
-// The Go runtime ends a process that panics with 2, which nobody can change: the
-// reason says that it is a bug, and the process is started again as after a 70.
+// The Go runtime always exits with 2 after a panic. The host reports it as a bug and restarts the process, as for exit
+// code 70.
 func TestPanic(t *testing.T) {
 	t.Parallel()
 	h := launch(t, specIn(t.TempDir()))
@@ -248,8 +247,7 @@ func TestHostDies(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = cmd.Wait() // killed
-	// The orphan's new parent may not wait for it; a lock that is free says as
-	// much as a pid that is.
+	// The orphan's new parent may not reap it, but a released lock proves just as well that it has exited.
 	eventually(t, "the plugin follows its host", func() bool { return gone(pid) || zombie(pid) })
 	launch(t, specIn(dir))
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/consensus/internal/wire"
 )
 
-// proposer carries the proposals of one session over its stream and matches the
-// answers. What it holds is bounded by the plugin's window.
+// proposer sends one session's proposals over its stream and matches the responses. Its memory is bounded by the
+// plugin's window.
 type proposer struct {
 	maxProposalBytes uint64
 	maxProposals     int
@@ -94,7 +94,7 @@ func (p *proposer) enqueue(proposal consensus.Proposal) (*pending, error) {
 	return e, nil
 }
 
-// send is the one goroutine that writes to the stream.
+// send is the only goroutine that writes to the stream.
 func (p *proposer) send(ctx context.Context, stream consensuspb.Consensus_ProposeClient) error {
 	for {
 		select {
@@ -129,7 +129,7 @@ func (p *proposer) next() *pending {
 	return e
 }
 
-// receive is the one goroutine that reads from the stream.
+// receive is the only goroutine that reads from the stream.
 func (p *proposer) receive(stream consensuspb.Consensus_ProposeClient) error {
 	for received := 1; ; received++ { // the first was the window
 		resp, err := stream.Recv()
@@ -138,7 +138,7 @@ func (p *proposer) receive(stream consensuspb.Consensus_ProposeClient) error {
 		}
 		outcome := resp.GetOutcome()
 		if outcome == nil {
-			continue // appended: only the outcome is of use here
+			continue // an append notification; only the outcome matters here
 		}
 		r := wire.ResultFromProto(outcome)
 		if r.Outcome != consensus.Committed && r.Err == nil {

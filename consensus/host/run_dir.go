@@ -11,15 +11,14 @@ import (
 )
 
 const (
-	// maxSocketPath is below what a socket's address can hold (107 bytes, 103 on
-	// some systems).
+	// maxSocketPath is below the limit for a socket address (107 bytes, 103 on some systems).
 	maxSocketPath = 100
-	// socketNameLength is what go-plugin's socket names need: "/plugin" and digits.
+	// socketNameLength is the length of go-plugin's socket names: "/plugin" and digits.
 	socketNameLength = 18
 )
 
-// prepareRunDir makes dir, or a short stand-in for it, and removes the sockets
-// that killed plugins have left there. It returns the directory to use.
+// prepareRunDir creates dir, or a short stand-in for it, and removes the sockets left by killed plugins. It returns the
+// directory to use.
 func prepareRunDir(dir string) (string, error) {
 	abs, err := filepath.Abs(dir)
 	if err != nil {
@@ -41,8 +40,8 @@ func prepareRunDir(dir string) (string, error) {
 	return abs, removeSockets(abs)
 }
 
-// checkOwner refuses a directory that another user could put a socket into; the
-// stand-in below the temporary directory has a name that can be guessed.
+// checkOwner rejects a directory in which another user could create a socket. The stand-in under the temporary
+// directory has a predictable name.
 func checkOwner(dir string) error {
 	info, err := os.Lstat(dir)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/consensus/internal/wire"
 )
 
-// windowWait is how long a plugin may take to open the stream of proposals.
+// windowWait is how long a plugin may take to open the proposal stream.
 const windowWait = 5 * time.Second
 
 // session is one connection to a started backend, with its two permanent streams. It ends
@@ -116,7 +116,7 @@ func streamEnded(name string, received int, err error) error {
 
 func (s *session) saveSnapshot(ctx context.Context, g consensus.GroupID, m consensus.SnapshotMeta, r io.Reader) error {
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // a reader that fails must not leave half a stream behind
+	defer cancel() // a failing reader must not leave the stream half open
 	stream, err := s.rpc.SaveSnapshot(ctx)
 	if err != nil {
 		return callError(ctx, "save snapshot", err)

@@ -10,7 +10,7 @@ import (
 const (
 	// fewCommits is the minimum sample for judging a window.
 	fewCommits = 10
-	// handOverWait bounds one transfer of leadership.
+	// handOverWait bounds one leadership transfer.
 	handOverWait = 2 * time.Second
 )
 

@@ -12,10 +12,9 @@ import (
 // External is the name of backends that are not built in.
 const External = "external"
 
-// Spec says which backend to run, and how.
+// Spec specifies which backend to run, and how.
 type Spec struct {
-	// Name is a built-in backend, run as "plugin serve NAME" of this very
-	// executable, or External.
+	// Name is either External or a built-in backend, which is run as "plugin serve NAME" with the current executable.
 	Name string
 	// Path is the executable of an external backend.
 	Path string
@@ -29,13 +28,11 @@ type Spec struct {
 	// missing. If its path is too long for a socket, a temporary directory is used
 	// instead.
 	RunDir string
-	// Start is what the backend is started with. A HostLease of zero means
-	// DefaultHostLease.
+	// Start is the backend's start configuration. A HostLease of zero means DefaultHostLease.
 	Start consensus.StartConfig
-	// Groups are opened at every start; after the first one with OpenRecover.
+	// Groups are opened at every start, with OpenRecover after the first.
 	Groups []consensus.GroupSpec
-	// Supervision is how the process is watched. The zero value means
-	// DefaultSupervision.
+	// Supervision controls how the process is monitored. The zero value means DefaultSupervision.
 	Supervision Supervision
 	// Retrying, if it is set, is called with the reason whenever the backend could not be
 	// started and another attempt follows.
@@ -46,7 +43,7 @@ type Spec struct {
 // signals a dead host sooner, but not a frozen one.
 const DefaultHostLease = 10 * time.Second
 
-// Supervision is how a plugin's process is watched and restarted.
+// Supervision controls how a plugin's process is monitored and restarted.
 type Supervision struct {
 	StartTimeout   time.Duration // for the handshake; default 10 s
 	HealthInterval time.Duration // between health checks; default 500 ms
@@ -60,15 +57,15 @@ type Supervision struct {
 	BackoffMin     time.Duration // before the first restart, doubled each time; default 100 ms
 	BackoffMax     time.Duration // default 30 s
 	BackoffReset   time.Duration // uptime that resets the backoff; default 60 s
-	LockWait       time.Duration // how long a locked data directory is waited for; default 30 s
-	CrashLimit     int           // more per minute: the back-off stays at its maximum; default 5
-	SlowCommit     time.Duration // a leader whose 99th percentile is above hands over; default 100 ms, at least the election timeout
+	LockWait       time.Duration // how long to wait for a locked data directory; default 30 s
+	CrashLimit     int           // crashes per minute above which the back-off stays at its maximum; default 5
+	SlowCommit     time.Duration // p99 commit latency above which a leader hands over; default 100 ms, at least the election timeout
 	SlowCommitFor  time.Duration // the window for SlowCommit; default 30 s
 	HandOverRest   time.Duration // between two such hand-overs; default 10 min
 	LaunchAttempts int           // attempts by Launch on transient failures; default 3
 }
 
-// DefaultSupervision is how plugins are supervised in production.
+// DefaultSupervision returns the production settings.
 func DefaultSupervision() Supervision {
 	return Supervision{
 		StartTimeout:   10 * time.Second,
@@ -92,7 +89,7 @@ func DefaultSupervision() Supervision {
 	}
 }
 
-// Validate reports every setting that cannot work.
+// Validate reports every invalid setting.
 func (s Supervision) Validate() error {
 	var errs []error
 	for _, d := range []struct {
@@ -124,7 +121,7 @@ func (s Supervision) Validate() error {
 	return errors.Join(errs...)
 }
 
-// complete fills in defaults and reports what cannot work.
+// complete fills in defaults and reports invalid settings.
 func (s Spec) complete() (Spec, error) {
 	if s.Supervision == (Supervision{}) {
 		s.Supervision = DefaultSupervision()
@@ -132,7 +129,7 @@ func (s Spec) complete() (Spec, error) {
 	if s.Start.HostLease == 0 {
 		s.Start.HostLease = DefaultHostLease
 	}
-	// A loop must be given a few elections before it counts as hung.
+	// Allow a few election timeouts before treating a loop as hung.
 	s.Supervision.HangAfter = max(s.Supervision.HangAfter, 3*s.Start.Timing.ElectionTimeout)
 	// An election is not worthwhile for a delay shorter than the election itself.
 	s.Supervision.SlowCommit = max(s.Supervision.SlowCommit, s.Start.Timing.ElectionTimeout)

@@ -11,9 +11,9 @@ import (
 const (
 	StateStarting = "starting"
 	StateRunning  = "running"
-	StateSlow     = "slow"    // a sync takes long; the disk is to blame, and a restart would not help
+	StateSlow     = "slow"    // a sync is slow; the disk is to blame, and a restart would not help
 	StateHung     = "hung"    // about to be killed
-	StateBackoff  = "backoff" // waits before the next start
+	StateBackoff  = "backoff" // waiting to restart
 	StateFailed   = "failed"  // will not be started again
 	StateStopped  = "stopped"
 )
@@ -28,7 +28,7 @@ func (s *state) set(name string, pid int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.health.PID != pid {
-		s.health.LoopAge, s.health.SyncAge = 0, 0 // they were another process's
+		s.health.LoopAge, s.health.SyncAge = 0, 0 // they belonged to the previous process
 	}
 	if s.health.State != name || s.health.PID != pid {
 		s.health.State, s.health.PID, s.health.Since = name, pid, time.Now()

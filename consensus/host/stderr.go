@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	tailLines    = 50 // kept for the message about an exit
+	tailLines    = 50 // kept for the exit message
 	worstLines   = 5
 	maxLineBytes = 64 << 10 // the rest of a longer line is dropped
-	maxTailBytes = 1 << 10  // of one kept line
+	maxTailBytes = 1 << 10  // per kept line
 )
 
 // stderrLog forwards a plugin's stderr to slog and keeps the last lines. Lines in hclog's
@@ -26,7 +26,7 @@ type stderrLog struct {
 	mu       sync.Mutex
 	line     []byte
 	panicked bool
-	crash    string   // what a panic began with
+	crash    string   // the first line of a panic
 	tail     []string // at most tailLines, oldest first
 	worst    []string // at most worstLines warnings and errors, formatted for people
 }
@@ -123,8 +123,8 @@ func (s *stderrLog) take(line []byte) {
 	s.log.Log(context.Background(), level, "plugin wrote to stderr", "line", text)
 }
 
-// parseHclog reads one line as hclog writes it in JSON. Attributes come in the
-// order of their names; the time is dropped, since slog sets its own.
+// parseHclog parses one line of hclog's JSON. Attributes are sorted by name. The timestamp is dropped, since slog sets
+// its own.
 func parseHclog(line []byte) (slog.Level, string, []slog.Attr, bool) {
 	var fields map[string]any
 	if line[0] != '{' || json.Unmarshal(line, &fields) != nil {

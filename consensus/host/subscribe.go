@@ -11,8 +11,7 @@ import (
 	"github.com/quorate/quorate/consensus/internal/wire"
 )
 
-// resubscribePause is how long a subscription waits before it tries again on a
-// session that is still there.
+// resubscribePause is how long a subscription waits before retrying on a live session.
 const resubscribePause = 200 * time.Millisecond
 
 // errBroken marks a delivery that a new stream can resume.
@@ -78,11 +77,11 @@ func (sub *subscription) deliver(ctx context.Context, s *session) error {
 	}
 }
 
-// streamError keeps what the caller must act on and marks the rest as broken.
+// streamError passes on errors that the caller must handle, and treats the rest as a broken stream.
 func (sub *subscription) streamError(err error) error {
 	err = wire.FromStatus(err)
 	if sub.ours && errors.Is(err, consensus.ErrGroupNotFound) {
-		return fmt.Errorf("%w: %w", errBroken, err) // it is being opened again
+		return fmt.Errorf("%w: %w", errBroken, err) // the group is being reopened
 	}
 	for _, lasting := range []error{
 		consensus.ErrAheadOfLog, consensus.ErrCompacted, consensus.ErrGroupNotFound, consensus.ErrInvalidArgument,
@@ -94,8 +93,7 @@ func (sub *subscription) streamError(err error) error {
 	return fmt.Errorf("%w: %w", errBroken, err)
 }
 
-// check verifies rule D2 and moves on: a backend that leaves a gap must not get
-// any further.
+// check enforces rule D2 and advances the position. Delivery must stop if a backend leaves a gap.
 func (sub *subscription) check(entries []consensus.Entry) error {
 	for _, e := range entries {
 		if e.Index != sub.next {

@@ -23,7 +23,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// with returns a spec in a directory of its own, with options for the backend.
+// with returns a spec with its own directory and the given backend options.
 func with(t *testing.T, opts map[string]any, changes ...func(*Spec)) Spec {
 	t.Helper()
 	spec := specIn(t.TempDir())
@@ -34,7 +34,7 @@ func with(t *testing.T, opts map[string]any, changes ...func(*Spec)) Spec {
 	return spec
 }
 
-// order gives an order to the backend that has no outcome, or none to wait for.
+// order sends the backend a command without waiting for an outcome.
 func order(t *testing.T, h *launched, term, sequence uint64, what string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
@@ -65,8 +65,7 @@ func TestCrashLoop(t *testing.T) {
 	eventually(t, "the crash loop is over", func() bool { return !h.Health().CrashLoop })
 }
 
-// A sync that takes long makes a plugin slow, and is no reason to kill it; one
-// that never ends is.
+// A long sync marks a plugin as slow. The plugin is killed only if the sync never finishes.
 func TestDiskStall(t *testing.T) {
 	t.Parallel()
 	h := launch(t, with(t, nil, func(s *Spec) {
@@ -94,7 +93,7 @@ func TestDiskStall(t *testing.T) {
 	leader(t, h, term)
 }
 
-// A full window is refused at once, and nobody restarts the plugin for it.
+// A full window rejects proposals immediately and does not cause a restart.
 func TestSlowPluginIsOverloaded(t *testing.T) {
 	t.Parallel()
 	h := launch(t, specIn(t.TempDir()))
@@ -129,8 +128,7 @@ func TestSlowCommitsHandOver(t *testing.T) {
 	}
 }
 
-// A plugin reads its log when the host has room, and keeps nothing for a host
-// that does not read.
+// A plugin reads its log only as fast as the host consumes it, and buffers nothing for a stalled host.
 func TestSlowCore(t *testing.T) {
 	t.Parallel()
 	const entry = 1 << 20
@@ -150,7 +148,7 @@ func TestSlowCore(t *testing.T) {
 	eventually(t, "five entries", func() bool { return taken.Load() == 5 })
 	var before uint64
 	eventually(t, "the plugin stops reading its log", func() bool {
-		time.Sleep(50 * time.Millisecond) // what is read without end grows in this time
+		time.Sleep(50 * time.Millisecond) // long enough for unbounded reading to show
 		s, err := h.Status(t.Context(), consensus.Metadata)
 		if err != nil {
 			t.Fatal(err)
@@ -168,8 +166,7 @@ func TestSlowCore(t *testing.T) {
 	}
 }
 
-// A group that fails is opened again, under a subscription that does not notice;
-// one that fails again costs the process its life.
+// A failed group is reopened without affecting subscriptions. If it fails again, the process is killed.
 func TestGroupFailed(t *testing.T) {
 	t.Parallel()
 	h := launch(t, specIn(t.TempDir()))
@@ -206,7 +203,7 @@ func TestGroupFailed(t *testing.T) {
 	<-subscribed
 }
 
-// A group that fails whenever it is opened makes a crash loop, not a busy one.
+// A group that fails whenever it is opened causes a crash loop, not a busy loop.
 func TestGroupFailsAlways(t *testing.T) {
 	t.Parallel()
 	h := launch(t, with(t, map[string]any{"fail_group": true}, func(s *Spec) { s.Supervision.CrashLimit = 1 }))
@@ -250,7 +247,7 @@ func TestGracefulStop(t *testing.T) {
 	}
 }
 
-// Whoever answers on the socket without the plugin's key is not talked to.
+// The host does not talk to a process on the socket that lacks the plugin's key.
 func TestForeignProcessOnTheSocket(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -304,7 +301,7 @@ func TestLockedAtRestart(t *testing.T) {
 	defer lock.Close()
 	pid := h.Health().PID
 	taken := make(chan error, 1)
-	go func() { taken <- syscall.Flock(int(lock.Fd()), syscall.LOCK_EX) }() // waits for the plugin's end
+	go func() { taken <- syscall.Flock(int(lock.Fd()), syscall.LOCK_EX) }() // waits for the plugin to exit
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
@@ -317,7 +314,7 @@ func TestLockedAtRestart(t *testing.T) {
 	}
 }
 
-// A lock that another process holds for a moment longer is waited for.
+// The host waits for a lock that another process holds briefly.
 func TestLockReleasedInTime(t *testing.T) {
 	t.Parallel()
 	spec := specIn(t.TempDir())
@@ -340,7 +337,7 @@ func TestLockReleasedInTime(t *testing.T) {
 		up <- launch{h, err}
 	}()
 	select {
-	case <-tries.first: // it was refused once, and told so
+	case <-tries.first: // the first attempt failed and was logged
 	case l := <-up:
 		t.Fatalf("launched beside the lock: %v", l.err)
 	}
@@ -358,7 +355,7 @@ func TestLockReleasedInTime(t *testing.T) {
 	}
 }
 
-// triesLog is a log in which the first refusal for a lock is looked for.
+// triesLog watches the log for the first failure to take the lock.
 type triesLog struct {
 	first chan struct{}
 	once  sync.Once
@@ -371,8 +368,7 @@ func (l *triesLog) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// A stream that breaks is opened again, to the same process. One whose streams break
-// again and again is of no use.
+// A broken stream is reopened to the same process. A process whose streams keep breaking is replaced.
 func TestStreamBreaks(t *testing.T) {
 	t.Parallel()
 	h := launch(t, specIn(t.TempDir()))

@@ -1,9 +1,8 @@
-// Package peertls makes the TLS configurations that consensus backends use
-// among themselves: TLS 1.3 only, both sides verified against the same CA, and
-// both sides' names checked if names were configured.
+// Package peertls builds the TLS configurations that consensus backends use among themselves: TLS 1.3 only, both sides
+// verified against the same CA, and both sides' names checked if names were configured.
 //
-// A certificate is used to dial and to answer, so it needs both extended key
-// usages, client and server authentication.
+// A certificate is used both to dial and to accept, so it needs both extended key usages, client and server
+// authentication.
 package peertls
 
 import (
@@ -18,12 +17,12 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// ErrNameNotAllowed is in the error of a handshake with a peer whose certificate
-// the CA signed, but holds none of the allowed names.
+// ErrNameNotAllowed is wrapped by the handshake error when a peer's certificate is signed by the CA but has none of the
+// allowed names.
 var ErrNameNotAllowed = errors.New("the peer's certificate holds none of the allowed names")
 
-// Server returns the configuration to accept peers with. A peer must show a
-// certificate of t.CA which holds one of t.AllowedSANs, if there are any.
+// Server returns the configuration for accepting peers. A peer must present a certificate issued by t.CA that includes
+// one of t.AllowedSANs, if any are set.
 func Server(t *consensus.PeerTLS) (*tls.Config, error) {
 	c, pool, err := base(t)
 	if err != nil {
@@ -33,10 +32,9 @@ func Server(t *consensus.PeerTLS) (*tls.Config, error) {
 	return c, nil
 }
 
-// Client returns the configuration to dial the peer at address (host:port)
-// with. The peer must show a certificate of t.CA for t.ServerName, or for
-// address's host if that is empty, which holds one of t.AllowedSANs, if there
-// are any.
+// Client returns the configuration for dialling the peer at address (host:port). The peer must present a certificate
+// issued by t.CA for t.ServerName, which defaults to the host in address. It must also include one of t.AllowedSANs, if
+// any are set.
 func Client(t *consensus.PeerTLS, address string) (*tls.Config, error) {
 	c, pool, err := base(t)
 	if err != nil {
@@ -93,8 +91,7 @@ func verifier(allowed []string) func(tls.ConnectionState) error {
 	}
 }
 
-// sans returns every subject alternative name of c in text; the common name
-// does not count.
+// sans returns every subject alternative name of c as text; the common name does not count.
 func sans(c *x509.Certificate) []string {
 	names := slices.Clone(c.DNSNames)
 	for _, ip := range c.IPAddresses {

@@ -176,7 +176,7 @@ func TestHandshake(t *testing.T) {
 	}}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if len(tt.client.CA) == 0 { // trusts the server, but shows a foreign certificate
+			if len(tt.client.CA) == 0 { // trusts the server, but presents a certificate from another CA
 				tt.client = other.issue(t, later, "127.0.0.1")
 				tt.client.CA = ca.pem
 			}

@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// TestBurst sends much, pauses, and sends little: the end of the first is told once, when
-// nothing has come for a while, and there is nothing to wait for else. A trickle is no burst.
+// TestBurst sends a lot, pauses, and sends a little. The end of the burst is reported once, after a quiet period;
+// otherwise there is nothing to wait for. A trickle is not a burst.
 func TestBurst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		entries := func(bytes int) []consensus.Entry { return []consensus.Entry{{Data: make([]byte, bytes)}} }
@@ -45,7 +45,7 @@ func TestBurst(t *testing.T) {
 		}
 		b.sent(entries(burstBytes))
 		time.Sleep(burstOver)
-		b.sent(entries(1)) // before anybody asked
+		b.sent(entries(1)) // before the first query
 		time.Sleep(burstOver)
 		if !b.over() {
 			t.Error("the end of a burst was never told")

@@ -23,7 +23,7 @@ const (
 	// metaFormat is the version of META.json and of the directory around it.
 	metaFormat = 1
 
-	defaultLockWait = 10 * time.Second // for a predecessor that is dying
+	defaultLockWait = 10 * time.Second // for a previous process that is still exiting
 	lockRetry       = 20 * time.Millisecond
 )
 
@@ -37,7 +37,7 @@ type meta struct {
 
 // dataDir is a data directory locked by this process.
 type dataDir struct {
-	lock *os.File // O_CLOEXEC: a grandchild must not keep the lock (trap: it would outlive us)
+	lock *os.File // O_CLOEXEC: a grandchild that inherited the lock would hold it after we exit
 }
 
 // openDataDir locks path, waiting up to wait, and checks or writes META.json.

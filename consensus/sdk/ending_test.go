@@ -7,8 +7,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// A log that is being closed under a reader is no storage that failed, which
-// would end the process.
+// Closing a log during a read is not a storage failure, which would end the process.
 func TestEnding(t *testing.T) {
 	failed := errors.Join(consensus.ErrStorageFailed, errors.New("file already closed"))
 	tests := []struct {

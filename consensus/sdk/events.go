@@ -79,7 +79,7 @@ func (g *group) watch(ctx context.Context, box *eventBox) {
 			config = members.ConfigIndex
 			box.putMembership(g.id, members)
 		}
-		// The term must not go back on a stream, whatever the backend says.
+		// The term must never decrease on a stream, whatever the backend reports.
 		if first || (newLead != lead && newLead.Term >= lead.Term) {
 			lead = newLead
 			box.putLeadership(g.id, lead, members)
@@ -107,7 +107,7 @@ func (g *group) watch(ctx context.Context, box *eventBox) {
 	}
 }
 
-// failure says why g has failed.
+// failure returns why g has failed.
 func (g *group) failure() error {
 	err := errors.New("the backend gave no reason")
 	if f, ok := g.log.(consensus.Failer); ok && f.Err() != nil {
@@ -129,7 +129,7 @@ const (
 	eventFailed
 )
 
-// eventBox holds the newest event per key, in the order in which the keys came.
+// eventBox holds the newest event per key, in the order in which the keys first appeared.
 type eventBox struct {
 	wake chan struct{} // cap 1: something is in the box
 

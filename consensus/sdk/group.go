@@ -18,7 +18,7 @@ type group struct {
 	closed chan struct{}   // closed with the group, which ends its streams
 	failed <-chan struct{} // closed when the group has failed; nil if it never does
 
-	order     sync.Mutex // held across log.Propose: one proposal after the other
+	order     sync.Mutex // held across log.Propose to serialize proposals
 	sequence  sequence
 	delivered atomic.Uint64 // the last index sent to a subscriber
 }

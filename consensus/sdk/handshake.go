@@ -1,7 +1,7 @@
 package sdk
 
-// The handshake between host and plugin, as go-plugin understands it. The cookie
-// keeps a plugin from being started by hand, and is no secret.
+// The handshake between host and plugin, as go-plugin understands it. The cookie keeps a plugin from being started by
+// hand, and is not a secret.
 const (
 	CookieKey   = "QUORATE_CONSENSUS_PLUGIN"
 	CookieValue = "5f6e2b5c-8a1d-4a55-9c3e-quorate-consensus"

@@ -18,15 +18,15 @@ const hostPoll = 200 * time.Millisecond
 // default lease, this equals the controller's broker session timeout.
 const silentShare = 6
 
-// watchHost returns a channel that yields why the host counts as dead: EOF on
-// the descriptor named by fd, another parent, or a lease that has run out.
+// watchHost returns a channel that receives the reason once the host is considered dead: EOF on the descriptor named by
+// fd, a change of parent process, or an expired lease.
 func watchHost(s *Server, fd string) <-chan string {
 	gone := make(chan string, 2)
 	if n, err := strconv.Atoi(fd); err == nil && n > 2 {
 		syscall.CloseOnExec(n)
 		go func() {
 			f := os.NewFile(uintptr(n), "host")
-			_, _ = io.Copy(io.Discard, f) // the host never writes: this ends with it, by EOF or error
+			_, _ = io.Copy(io.Discard, f) // the host never writes, so this returns only when it exits
 			gone <- "its end of the pipe was closed"
 		}()
 	}

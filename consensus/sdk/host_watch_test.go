@@ -12,14 +12,13 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// TestHostPipe: the end of the pipe must be seen by itself, since it is much
-// earlier than a new parent.
+// TestHostPipe checks that EOF on the pipe is enough, since it comes much earlier than the change of parent.
 func TestHostPipe(t *testing.T) {
 	r, w, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
 	}
-	fd, err := syscall.Dup(int(r.Fd())) // watchHost keeps what it is given
+	fd, err := syscall.Dup(int(r.Fd())) // watchHost takes ownership of the descriptor
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +34,7 @@ func TestHostPipe(t *testing.T) {
 	}
 }
 
-// handedOver is a led group that tells whom it was handed to.
+// handedOver is a leader's group that reports the target of a transfer.
 type handedOver struct {
 	ledGroup
 	to chan uint64
@@ -46,8 +45,7 @@ func (g handedOver) TransferLeadership(_ context.Context, to uint64) error {
 	return nil
 }
 
-// A host that hangs keeps its plugin, but not the leadership: for as long as the
-// lease nobody would decide anything.
+// A hung host keeps its plugin but loses leadership; otherwise nothing would be decided until the lease expired.
 func TestSilentHostHandsOver(t *testing.T) {
 	g := handedOver{to: make(chan uint64, 1)}
 	for id := range uint64(3) {

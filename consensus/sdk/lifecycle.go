@@ -23,8 +23,7 @@ func (s *Server) ValidateConfig(_ context.Context, req *consensuspb.ValidateConf
 	return &consensuspb.ValidateConfigResponse{Diagnostics: wire.DiagnosticsToProto(ds)}, nil
 }
 
-// Start implements the service: capabilities, lock, META.json, then the backend.
-// A failure that another attempt would not change ends the process.
+// Start implements the service: capabilities, lock, META.json, then the backend. A permanent failure ends the process.
 func (s *Server) Start(ctx context.Context, req *consensuspb.StartRequest) (*consensuspb.StartResponse, error) {
 	s.lifecycle.Lock()
 	defer s.lifecycle.Unlock()

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/consensus/internal/wire"
 )
 
-// transferWait bounds one transfer of leadership during a stop.
+// transferWait bounds one leadership transfer during a stop.
 const transferWait = 2 * time.Second
 
 // LeaderFor implements the service.
@@ -69,7 +69,7 @@ func (s *Server) ChangeMembership(ctx context.Context, req *consensuspb.ChangeMe
 	defer cancel()
 	m, err := c.ChangeMembers(ctx, req.GetExpectedConfigIndex(), wire.ChangesFromProto(req.GetChanges()))
 	if err != nil {
-		return nil, err // the host says of what
+		return nil, err // the host adds the context
 	}
 	return &consensuspb.ChangeMembershipResponse{Membership: wire.MembershipToProto(m)}, nil
 }

@@ -13,8 +13,7 @@ import (
 	"github.com/quorate/quorate/consensus/internal/wire"
 )
 
-// Propose implements the service. This goroutine sends, another one receives,
-// so that neither side's reading waits for its writing.
+// Propose implements the service. This goroutine sends while another receives, so reads never wait for writes.
 func (s *Server) Propose(stream consensuspb.Consensus_ProposeServer) error {
 	if s.currentState() != consensuspb.HealthResponse_STATE_RUNNING {
 		return wire.ToStatus(fmt.Errorf("propose: %w: the backend is not running", consensus.ErrUnavailable))
@@ -87,8 +86,7 @@ func (s *Server) receiveProposals(stream consensuspb.Consensus_ProposeServer, w 
 	}
 }
 
-// propose hands p to its group, or rejects it. It returns false if too many
-// answers wait to be read.
+// propose hands p to its group, or rejects it. It returns false if too many responses are unread.
 func (s *Server) propose(p consensus.Proposal, w *window) bool {
 	if uint64(len(p.Data)) > s.description.Limits.MaxProposalBytes {
 		return w.reject(p, fmt.Errorf("%w: %d bytes", consensus.ErrTooLarge, len(p.Data)))
@@ -103,7 +101,7 @@ func (s *Server) propose(p consensus.Proposal, w *window) bool {
 	var answered atomic.Bool
 	g.propose(p, func(r consensus.Result) {
 		if answered.Swap(true) {
-			return // a backend that answers twice must not upset the window
+			return // a backend that answers twice must not corrupt the window
 		}
 		if errors.Is(r.Err, consensus.ErrStorageFailed) {
 			s.fail(consensus.ExitStorage, r.Err)

@@ -12,14 +12,14 @@ type sequence struct {
 	mu   sync.Mutex
 	term uint64
 	last uint64 // the last one accepted in term
-	run  uint64 // counts the steps back
+	run  uint64 // number of rewinds
 	// undecided maps each undecided sequence to the run that last accepted it. The window
 	// limits its size.
 	undecided map[uint64]uint64
 }
 
-// accept takes (term, n) if it is the next one. The caller has checked that the
-// replica leads in term, so a term that is not the last one starts at 1.
+// accept accepts (term, n) if it is next in sequence. The caller has checked that the replica leads in term, so a new
+// term starts at 1.
 func (s *sequence) accept(term, n uint64) (run uint64, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

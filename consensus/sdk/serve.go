@@ -37,9 +37,9 @@ func WithLockWait(d time.Duration) Option {
 	return func(o *options) { o.lockWait = d }
 }
 
-// Serve is a plugin's main. It never returns: the process exits with one of the
-// codes of package consensus. It sets slog's default logger to one that writes
-// what the host understands on stderr. Nothing may be written to stdout before.
+// Serve is a plugin's main. It never returns: the process exits with one of the codes of package consensus. It sets
+// slog's default logger to one that writes to stderr in the host's format. Nothing may be written to stdout before
+// calling it.
 func Serve(b consensus.Backend, opts ...Option) {
 	os.Exit(serve(b, opts))
 }
@@ -94,7 +94,7 @@ func servePlugin(s *Server, logs io.Writer) (initialized bool) {
 	return initialized
 }
 
-// waitForEnd waits for whatever ends the process and returns the exit code.
+// waitForEnd waits for a reason to exit, and returns the exit code.
 func (s *Server) waitForEnd(gone <-chan string, served <-chan bool) int {
 	select {
 	case <-s.stopped:

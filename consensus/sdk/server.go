@@ -19,12 +19,11 @@ import (
 	"github.com/quorate/quorate/consensus/internal/wire"
 )
 
-// maxMessageBytes bounds one gRPC message that the plugin takes.
+// maxMessageBytes bounds one gRPC message that the plugin receives.
 const maxMessageBytes = 16 << 20
 
-// Server serves one backend over gRPC. It lives from NewServer until Stopped is
-// closed: after a Stop that was asked for, or after a failure that ends the
-// process. All methods may be called concurrently.
+// Server serves one backend over gRPC. It lives from NewServer until Stopped is closed: after a Stop request, or after
+// a failure that ends the process. All methods may be called concurrently.
 type Server struct {
 	consensuspb.UnimplementedConsensusServer
 
@@ -32,14 +31,14 @@ type Server struct {
 	backend     consensus.Backend
 	description consensus.Description
 	log         *slog.Logger
-	lastCall    atomic.Int64 // nanoseconds since born; of any unary call
+	lastCall    atomic.Int64 // time of the last unary call, in nanoseconds since born
 	born        time.Time
 	handingOver atomic.Bool // because the host is silent
 
 	lifecycle sync.Mutex // serializes Start, OpenGroup, CloseGroup, DestroyGroup and shutdown
 	dir       *dataDir   // guarded by lifecycle
 
-	proposing chan struct{} // holds a token while a stream of proposals is read
+	proposing chan struct{} // holds a token while a proposal stream is being read
 
 	stopping chan struct{} // closed when shutdown begins: ends every stream
 	stopped  chan struct{} // closed when there is nothing more to serve
@@ -78,7 +77,7 @@ func NewServer(b consensus.Backend, opts ...Option) *Server {
 
 // completeLimits fills in unset limits and caps a proposal at the gRPC message size.
 func completeLimits(l consensus.Limits) consensus.Limits {
-	const frame = 64 << 10 // what a message may hold besides the data
+	const frame = 64 << 10 // allowance for message overhead
 	or := func(v *uint64, otherwise uint64) {
 		if *v == 0 {
 			*v = otherwise
@@ -97,7 +96,7 @@ func completeLimits(l consensus.Limits) consensus.Limits {
 	return l
 }
 
-// Options returns how a gRPC server for s must be set up.
+// Options returns the gRPC server options that s requires.
 func (s *Server) Options() []grpc.ServerOption {
 	return []grpc.ServerOption{
 		grpc.MaxRecvMsgSize(maxMessageBytes),
@@ -110,15 +109,14 @@ func (s *Server) Options() []grpc.ServerOption {
 // Register adds s to g.
 func (s *Server) Register(g *grpc.Server) { consensuspb.RegisterConsensusServer(g, s) }
 
-// intercept notes that the host is alive, gives errors their wire form and acts
-// on those that end the process.
+// intercept notes that the host is alive, converts errors to their wire form and handles fatal ones.
 func (s *Server) intercept(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
 	s.lastCall.Store(int64(time.Since(s.born)))
 	resp, err := handle(ctx, req)
 	return resp, s.callError(err)
 }
 
-// callError gives err its wire form, after acting on it if it ends the process.
+// callError handles err if it is fatal, and converts it to its wire form.
 func (s *Server) callError(err error) error {
 	if errors.Is(err, consensus.ErrStorageFailed) {
 		s.fail(consensus.ExitStorage, err)
@@ -224,7 +222,7 @@ func (s *Server) group(id uint64) (*group, error) {
 	return g, nil
 }
 
-// setGroup adds g under id, or removes what is there if g is nil.
+// setGroup adds g under id, or removes the entry if g is nil.
 func (s *Server) setGroup(id consensus.GroupID, g *group) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

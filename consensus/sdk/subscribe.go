@@ -19,8 +19,8 @@ const (
 	progressEvery = 500 * time.Millisecond
 )
 
-// Subscribe implements the service. It reads the log when the stream has room
-// and holds nothing in memory; a host that does not read is waited for.
+// Subscribe implements the service. It reads the log when the stream has room and holds nothing in memory; it blocks if
+// the host stops reading.
 func (s *Server) Subscribe(req *consensuspb.SubscribeRequest, stream consensuspb.Consensus_SubscribeServer) error {
 	g, err := s.group(req.GetGroupId())
 	if err == nil {

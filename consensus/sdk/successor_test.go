@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// ledGroup is a group that only knows who is in it.
+// ledGroup is a stub group that only reports its members.
 type ledGroup struct {
 	consensus.Group
 	members []consensus.Member

@@ -16,7 +16,7 @@ const unreadAnswers = 4
 // answers even if the host does not read.
 type window struct {
 	limits consensus.Limits
-	wake   chan struct{} // cap 1: answers wait
+	wake   chan struct{} // cap 1: responses are queued
 
 	mu        sync.Mutex
 	proposals uint32
@@ -42,8 +42,7 @@ func (w *window) reserve(p consensus.Proposal) bool {
 	return true
 }
 
-// reject answers p, which takes no part of the window. It returns false if the
-// host does not read its answers.
+// reject responds to p without using the window. It returns false if the host is not reading its responses.
 func (w *window) reject(p consensus.Proposal, err error) bool {
 	w.mu.Lock()
 	unread := len(w.answers)

@@ -25,8 +25,8 @@ func (noBackend) OpenGroup(context.Context, consensus.GroupSpec) (consensus.Grou
 	return nil, errors.New("no groups")
 }
 
-// TestUnreadAnswersAreBounded: a host that floods and does not read loses its
-// stream, not our memory.
+// TestUnreadAnswersAreBounded checks that a host that floods without reading loses its stream instead of exhausting
+// memory.
 func TestUnreadAnswersAreBounded(t *testing.T) {
 	s := NewServer(noBackend{})
 	w := &window{limits: s.description.Limits, wake: make(chan struct{}, 1)}
@@ -51,7 +51,7 @@ func TestWindow(t *testing.T) {
 	if !w.reserve(five) || w.reserve(six) || !w.reserve(five) || w.reserve(consensus.Proposal{}) {
 		t.Error("the window takes too much or too little")
 	}
-	for _, p := range []consensus.Proposal{six, five} { // one was refused, the other one taken
+	for _, p := range []consensus.Proposal{six, five} { // one was rejected and the other accepted
 		w.answer(p, consensus.Result{}, len(p.Data) == 5)
 	}
 	if w.reserve(consensus.Proposal{}) {

@@ -55,8 +55,8 @@ var (
 	_ consensus.TLSReloader = (*Backend)(nil)
 )
 
-// New returns a backend that logs to slog.Default and ends the process when its
-// storage fails (exit code 74) or raft finds itself broken (70).
+// New returns a backend that logs to slog.Default and ends the process when its storage fails (exit code 74) or raft
+// detects an internal error (70).
 func New() consensus.Backend { return newBackend(os.Exit, seglog.OS()) }
 
 func newBackend(exit func(int), fs seglog.FS) *Backend {

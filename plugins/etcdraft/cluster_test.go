@@ -15,13 +15,13 @@ import (
 	"github.com/quorate/quorate/plugins/seglog"
 )
 
-// seeds is how many random runs a test does that has them.
+// seeds is the number of runs in each randomized test.
 var seeds = flag.Int("seeds", 1, "how many random runs to do")
 
-// smallSegments spares the disk: spare segments are filled with zeros ahead.
+// smallSegments reduces disk writes, since spare segments are zero-filled in advance.
 const smallSegments = `{"log_segment_bytes": 1048576}`
 
-// patience is how long a test waits for what must happen at some time.
+// patience is how long a test waits for something that must eventually happen.
 const patience = 30 * time.Second
 
 func eventually(t *testing.T, what string, done func() bool) {
@@ -33,7 +33,7 @@ func eventually(t *testing.T, what string, done func() bool) {
 	}
 }
 
-// cluster is some replicas in this process, over real sockets and directories.
+// cluster is a set of replicas in this process, over real sockets and directories.
 type cluster struct {
 	t        *testing.T
 	options  string
@@ -44,13 +44,12 @@ type cluster struct {
 	groups   []consensus.Group
 	dirs     []string
 	listen   []string
-	joined   []bool // later, by a change of membership
+	joined   []bool // added later by a membership change
 	tls      func(replica uint64) *consensus.PeerTLS
 	address  func(replica int, listen string) string
 }
 
-// newCluster binds n replicas. address, if given, tells where the others dial a
-// replica that listens at an address.
+// newCluster binds n replicas. If address is given, it maps a replica's listen address to the address its peers dial.
 func newCluster(t *testing.T, n int, options string, address func(replica int, listen string) string) *cluster {
 	t.Helper()
 	return newBoundCluster(t, n, nil, func(c *cluster) { c.options = options }, func(c *cluster) { c.address = address })
@@ -95,7 +94,7 @@ func (c *cluster) bind(i int) {
 		cfg.Peer.TLS = c.tls(cfg.ReplicaID)
 	}
 	cfg.Options = json.RawMessage(cmp.Or(c.options, smallSegments))
-	eventually(c.t, fmt.Sprintf("the port of replica %d to be free", i+1), func() bool { // a connection of somebody may have taken it
+	eventually(c.t, fmt.Sprintf("the port of replica %d to be free", i+1), func() bool { // another connection may have taken the port
 		err := b.Start(c.t.Context(), cfg)
 		if err != nil && !errors.Is(err, syscall.EADDRINUSE) {
 			c.t.Fatalf("start replica %d: %v", i+1, err)
@@ -127,7 +126,7 @@ func (c *cluster) openAll() {
 	}
 }
 
-// join starts one more replica, which is a member of nothing yet.
+// join starts one more replica, which is not a member yet.
 func (c *cluster) join() (i int) {
 	c.t.Helper()
 	i = len(c.backends)
@@ -174,14 +173,14 @@ func (c *cluster) leader(groups []consensus.Group) (int, consensus.Leadership) {
 	return found, at
 }
 
-// propose returns what became of data.
+// propose proposes data and returns the result.
 func propose(g consensus.Group, term uint64, data []byte) consensus.Result {
 	results := make(chan consensus.Result, 1)
 	g.Propose(term, data, func(r consensus.Result) { results <- r })
 	return <-results
 }
 
-// commit proposes until data is committed, through whoever leads.
+// commit proposes until data is committed, through the current leader.
 func (c *cluster) commit(data []byte) consensus.Result {
 	c.t.Helper()
 	var r consensus.Result

@@ -22,8 +22,7 @@ func TestConformance(t *testing.T) {
 	})
 }
 
-// mortal is a backend that can die like a process: from one moment on nothing
-// reaches the disk any more.
+// mortal is a backend that can simulate a crash, after which nothing reaches the disk.
 type mortal struct {
 	*Backend
 	disk *mortalFS

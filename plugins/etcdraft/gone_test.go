@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// patientCluster has its first election because a test wants it, and no other one
-// because of the election timeout, which is longer than any test.
+// patientCluster holds its first election on request. Its election timeout is longer than any test, so it never
+// triggers another.
 func patientCluster(t *testing.T, n int) *cluster {
 	t.Helper()
 	c := newBoundCluster(t, n, nil, func(c *cluster) {
@@ -25,13 +25,12 @@ func patientCluster(t *testing.T, n int) *cluster {
 	return c
 }
 
-// A leader whose process is gone is replaced at once, and not when it has been silent
-// for an election timeout.
+// A leader whose process has exited is replaced immediately, without waiting for an election timeout.
 func TestLeaderGone(t *testing.T) {
 	for _, n := range []int{3, 5} {
 		c := patientCluster(t, n)
 		before := c.commit([]byte("before"))
-		// All have heard of the leader: an election needs a majority that forgets it.
+		// All replicas know the leader, so an election requires a majority to forget it.
 		for _, g := range c.groups {
 			eventually(t, "all have what is committed", func() bool {
 				commit, _ := g.(*group).view.delivered.Get()

@@ -26,7 +26,7 @@ type inboxItems struct {
 	proposals   []proposal
 	reads       []*readRequest
 	unreachable map[uint64]struct{}
-	calls       []func(*loop) // anything rare, run by the loop
+	calls       []func(*loop) // infrequent operations, run by the loop
 }
 
 // receivedMessage is a message from a peer; done gives its budget back.
@@ -44,7 +44,7 @@ type written struct {
 
 type proposal struct {
 	term uint64
-	data []byte // with the mark in front
+	data []byte // prefixed with the mark
 	done func(consensus.Result)
 }
 

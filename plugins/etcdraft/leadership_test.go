@@ -26,7 +26,7 @@ func TestReadIndexOnEveryReplica(t *testing.T) {
 			}
 		}
 	}
-	for i := range 2 { // nobody can confirm anything
+	for i := range 2 { // no peer can confirm anything
 		c.stop((i + 1) % 3)
 	}
 	for _, g := range c.groups {
@@ -49,7 +49,7 @@ func TestTransferLeadership(t *testing.T) {
 	tests := []struct {
 		name string
 		to   func(leader int) uint64
-		want error // nil = the leadership is there
+		want error // nil = the transfer succeeds
 	}{
 		{"to the best", func(int) uint64 { return consensus.NoLeader }, nil},
 		{"to a voter", func(leader int) uint64 { return id(leader + 1) }, nil},

@@ -60,8 +60,7 @@ func TestStoppedPeerDelaysNobody(t *testing.T) {
 		c.commit(data)
 	}
 	i, _ := c.leader(c.groups)
-	// Heartbeats alone fill the connection and then the queue, without anybody
-	// waiting: flood what is left.
+	// Heartbeats alone would fill the connection and then the queue without blocking. Flood the remaining space.
 	p := c.backends[i].transport.peer(3)
 	g := c.groups[i].(*group)
 	eventually(t, "messages to the stopped peer are dropped and counted", func() bool {

@@ -9,8 +9,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// load proposes all the time until it is stopped. Whatever was committed must be
-// in the log, once.
+// load proposes continuously until stopped. Every committed proposal must appear in the log exactly once.
 type load struct {
 	c      *cluster
 	mu     sync.Mutex
@@ -47,7 +46,7 @@ func startLoad(c *cluster) *load {
 	return l
 }
 
-// see tells the load which replicas there are.
+// see updates the load's list of replicas.
 func (l *load) see() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -59,7 +58,7 @@ func (l *load) see() {
 	}
 }
 
-// check ends the load and looks for what was committed in the log of replica i.
+// check stops the load and verifies that replica i's log has every committed proposal.
 func (l *load) check(i int) {
 	l.c.t.Helper()
 	l.stop()

@@ -8,20 +8,19 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// member returns replica i as a change names it.
+// member returns replica i as a member for use in a change.
 func (c *cluster) member(i int) consensus.Member {
 	return consensus.Member{ReplicaID: uint64(i + 1), BrokerID: int32(i + 1), Address: c.listen[i]}
 }
 
-// membership is the one that the leader knows.
+// membership returns the leader's view of the membership.
 func (c *cluster) membership() consensus.Membership {
 	c.t.Helper()
 	i, _ := c.leader(c.groups)
 	return c.groups[i].Members()
 }
 
-// change makes changes through whoever leads. What a leader that was lost left
-// open is looked up.
+// change applies changes through the current leader. If that leader is lost, it looks up the outcome.
 func (c *cluster) change(changes ...consensus.Change) consensus.Membership {
 	c.t.Helper()
 	var m consensus.Membership

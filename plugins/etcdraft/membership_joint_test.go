@@ -26,7 +26,7 @@ func TestReplaceTwoAtOnce(t *testing.T) {
 	c.awaitCaughtUp(3)
 	c.awaitCaughtUp(4)
 	leader, _ := c.leader(c.groups)
-	// The leader and another one go, whoever they are by then.
+	// Remove the current leader and one other replica.
 	other := (leader + 1) % 3
 	m := c.change(change(consensus.Promote, 3), change(consensus.Promote, 4), change(consensus.Remove, leader), change(consensus.Demote, other))
 	if len(m.Members) != 4 {
@@ -39,7 +39,7 @@ func TestReplaceTwoAtOnce(t *testing.T) {
 	c.wantAddresses(4)
 }
 
-// saveSnapshot saves one of replica i at what it has delivered.
+// saveSnapshot saves a snapshot on replica i at its last delivered index.
 func (c *cluster) saveSnapshot(i int, content string) consensus.SnapshotMeta {
 	c.t.Helper()
 	g := c.groups[i]
@@ -105,8 +105,8 @@ func TestRestartInTheMiddleOfAJointChange(t *testing.T) {
 		m := c.membership()
 		return !m.Pending && made(m, changes) && len(m.Members) == 3
 	})
-	// Raft sends nothing to who is removed, and may have waited for an answer of it
-	// (Raft thesis, 4.2.3): then the others tell it.
+	// Raft sends nothing to a removed replica, and may have been waiting for its response (Raft thesis, 4.2.3). The
+	// other replicas then notify it.
 	c.awaitRole(leader, consensus.Removed)
 	c.awaitRole(other, consensus.Removed)
 	c.commit([]byte("without it"))
@@ -125,8 +125,7 @@ func TestJoinBySnapshot(t *testing.T) {
 		c.awaitCaughtUp(i)
 		c.saveSnapshot(i, "the state")
 	}
-	// The new replica is in neither the snapshot's configuration nor in the
-	// next one.
+	// The new replica is in neither the snapshot's configuration nor the next one.
 	leader, _ := c.leader(c.groups)
 	moved := (leader + 1) % 3
 	c.listen[moved] = "localhost" + strings.TrimPrefix(c.listen[moved], "127.0.0.1")
@@ -157,7 +156,7 @@ func TestJoinBySnapshot(t *testing.T) {
 	c.awaitCaughtUp(i)
 }
 
-// TestAwayWhileAllOthersWereReplaced: it knows none of the addresses to answer to.
+// TestAwayWhileAllOthersWereReplaced restarts a replica that knows none of the current members' addresses.
 func TestAwayWhileAllOthersWereReplaced(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, "", nil)

@@ -107,7 +107,7 @@ func TestRemoveAFollowerThatIsDown(t *testing.T) {
 	for range 50 {
 		c.commit([]byte("y"))
 	}
-	c.awaitRole(down, consensus.Removed) // the others say so
+	c.awaitRole(down, consensus.Removed) // the others notify it
 	c.groups[down] = nil
 	if _, after := c.leader(c.groups); after.Term != before.Term {
 		t.Logf("the term went from %d to %d", before.Term, after.Term)
@@ -128,7 +128,7 @@ func TestSetAddress(t *testing.T) {
 	c.stop(moved)
 	c.listen[moved] = "" // another port
 	c.bind(moved)
-	c.members[moved].Address = "127.0.0.1:1" // what its host believes of itself does not matter
+	c.members[moved].Address = "127.0.0.1:1" // its host's view of it does not matter
 	c.groups[moved] = c.open(moved, consensus.Metadata)
 	before := c.membership()
 	m := c.change(consensus.Change{Op: consensus.SetAddress, Member: consensus.Member{ReplicaID: uint64(moved + 1), Address: c.listen[moved]}})

@@ -41,7 +41,7 @@ func TestMetrics(t *testing.T) {
 		name     string
 		labels   map[string]string
 		counter  bool
-		positive bool // in the end; otherwise it only has to be there
+		positive bool // eventually; otherwise it only has to exist
 	}{
 		{"log_written_bytes_total", nil, true, true},
 		{"log_syncs_total", nil, true, true},

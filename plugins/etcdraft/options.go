@@ -11,7 +11,7 @@ type Options struct {
 	// LogSegmentBytes is the size of a log segment. The log uses two to three segments
 	// more than its retention requires. Default 64 MiB.
 	LogSegmentBytes int64
-	// LogCacheBytes is how much of the newest entries stays in memory. Default 16 MiB.
+	// LogCacheBytes is the size of the in-memory cache of recent entries. Default 16 MiB.
 	LogCacheBytes int64
 	// MaxMessageBytes bounds the entries in one message to a peer; a single entry
 	// may be larger. Default 1 MiB.

@@ -12,8 +12,8 @@ import (
 // peer sends raft messages to one other replica, in order, from one goroutine,
 // so that a slow replica delays neither a loop nor any other replica.
 //
-// It never blocks and never sends again: raft is built on a network that loses
-// messages, and a message sent late is worse than one not sent.
+// It never blocks and never retransmits: raft assumes a network that loses messages, and a message sent late is worse
+// than one not sent.
 type peer struct {
 	id        uint64
 	transport *transport

@@ -87,7 +87,7 @@ func (p *proposals) stepEntries(n *node, ps []proposal) error {
 	}
 	err := n.Step(&raftpb.Message{Type: raftpb.MsgProp.Enum(), From: new(n.self), Entries: entries})
 	if errors.Is(err, raft.ErrProposalDropped) {
-		// The one reason left: too many bytes without a quorum.
+		// The only remaining cause is too many uncommitted bytes.
 		return fmt.Errorf("%w: %w", consensus.ErrOverloaded, err)
 	}
 	if err != nil {

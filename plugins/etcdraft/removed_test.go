@@ -13,8 +13,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// deafen lets nobody reach replica i any more, until it starts again; it still
-// reaches the others.
+// deafen makes replica i unreachable until it restarts. It can still reach the others.
 func (c *cluster) deafen(i int) {
 	c.t.Helper()
 	t := c.backends[i].transport
@@ -26,7 +25,7 @@ func (c *cluster) deafen(i int) {
 	}
 }
 
-// TestRemovedWhileCutOff: the commit that removes a replica cannot reach it.
+// TestRemovedWhileCutOff removes a replica that cannot receive the commit of its own removal.
 func TestRemovedWhileCutOff(t *testing.T) {
 	t.Parallel()
 	for _, role := range []consensus.Role{consensus.Follower, consensus.Learner} {
@@ -60,7 +59,7 @@ func TestRemovedWhileCutOff(t *testing.T) {
 	}
 }
 
-// TestRemovalOutlivesSnapshots: who never saw the removal itself knows of it, too.
+// TestRemovalOutlivesSnapshots checks that replicas that never saw the removal entry still know about it.
 func TestRemovalOutlivesSnapshots(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, "", nil)
@@ -115,7 +114,7 @@ func TestWhoIsToldOfARemoval(t *testing.T) {
 	}
 }
 
-// TestWhoKnowsBetterIsNotTold: what a replica's own log says goes before a peer's word.
+// TestWhoKnowsBetterIsNotTold checks that a replica's own log takes precedence over a peer's notice.
 func TestWhoKnowsBetterIsNotTold(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, "", nil)
@@ -135,9 +134,8 @@ func TestWhoKnowsBetterIsNotTold(t *testing.T) {
 	}
 }
 
-// TestNoticesOnTheWire: a removed replica is told on the connection that it has
-// dialled, and one that does not read, as replicas did before there were notices, is
-// written no more than its buffers hold and keeps its connection.
+// TestNoticesOnTheWire checks that a removed replica is notified on the connection it dialled. An older replica that
+// does not read notices is sent no more than its buffers hold, and keeps its connection.
 func TestNoticesOnTheWire(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, "", nil)

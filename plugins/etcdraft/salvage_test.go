@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/plugins/seglog"
 )
 
-// What was only appended is salvaged like what is known to be committed.
+// Entries that were only appended are salvaged just like those known to be committed.
 func TestSalvageTakesTheUndecidedEnd(t *testing.T) {
 	dir := t.TempDir()
 	b := newBackend(nil, seglog.OS())

@@ -72,7 +72,7 @@ func (s *snapshotSender) send(ctx context.Context, p *peer, m *raftpb.Message) e
 	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stop()
-	defer func() { _ = conn.Close() }() // the answer is what counts
+	defer func() { _ = conn.Close() }() // only the response matters
 	out := &deadlineConn{conn, snapshotIdle}
 	if _, err := out.Write(head); err != nil {
 		return err

@@ -56,7 +56,7 @@ func (s *receivedSnapshot) mark() *seglog.Mark {
 	at := s.position()
 	data, err := s.meta.encode()
 	if err != nil {
-		panic(err) // it was made from JSON
+		panic(err) // it was decoded from JSON
 	}
 	return &seglog.Mark{Index: at.Index, Term: at.Term, CompactedIndex: at.Index, CompactedTerm: at.Term, Data: data}
 }

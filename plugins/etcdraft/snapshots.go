@@ -112,8 +112,7 @@ func (s *snapshots) check(m consensus.SnapshotMeta) error {
 	return nil
 }
 
-// commit makes the file and then the mark durable. Until the mark is, the
-// file does not count.
+// commit makes the file durable and then the mark. The file is ignored until the mark is durable.
 func (s *snapshots) commit(m consensus.SnapshotMeta, meta snapshotMeta, file *snapshot.Draft) error {
 	data, err := meta.encode()
 	if err != nil {

@@ -119,8 +119,8 @@ func logEntries(entries []*raftpb.Entry) []seglog.Entry {
 	return result
 }
 
-// proposalMark is the first byte of the data of an entry that the host
-// proposed. It tells an empty proposal from raft's own empty entries.
+// proposalMark is the first byte of the data of an entry that the host proposed. It distinguishes an empty proposal
+// from raft's own empty entries.
 const proposalMark = 1
 
 // hostEntry returns a log entry as the host sees it.

@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// identity makes certificates that one CA signs.
+// identity issues certificates from one CA.
 type identity struct {
 	t   *testing.T
 	ca  *x509.Certificate

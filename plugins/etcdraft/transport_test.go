@@ -74,7 +74,7 @@ func TestEnqueueNeverBlocks(t *testing.T) {
 	p := tr.peer(2)
 	reports := 0
 	m := bigMessage(1, 2)
-	for range 2000 { // 500 MB to somebody who reads nothing
+	for range 2000 { // 500 MB to a peer that never reads
 		p.enqueue(1, m, func(uint64) { reports++ })
 	}
 	if dropped := int(p.dropped.Load()); dropped < 1000 || reports == 0 || reports > dropped {
@@ -89,7 +89,7 @@ func TestMessagesFromBeforeAReconnectionAreNotSent(t *testing.T) {
 		t.Fatal(err)
 	}
 	address := l.Addr().String()
-	_ = l.Close() // nobody listens
+	_ = l.Close() // nothing is listening
 	tr, host := newTestTransport(t, 1, 64)
 	tr.setGroup(1, config{Members: []consensus.Member{{ReplicaID: 2, Address: address}}}, nil)
 	p := tr.peer(2)

@@ -186,7 +186,7 @@ func FuzzReadFrame(f *testing.F) {
 	})
 }
 
-// FuzzStep gives raft what passes the checks of the transport and the loop.
+// FuzzStep feeds raft arbitrary messages that pass the checks of the transport and the loop.
 func FuzzStep(f *testing.F) {
 	body, err := appendFrame(nil, 1, heartbeat(2, 1, 0))
 	if err != nil {

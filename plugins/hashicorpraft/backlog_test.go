@@ -11,8 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// What the host reads is the log, entry by entry, within the bytes that it asks for,
-// and never less than one entry.
+// A read returns consecutive log entries within the requested size, but always at least one.
 func TestEntries(t *testing.T) {
 	onBothStores(t, func(t *testing.T, name string) {
 		s := openStore(t, name, t.TempDir())
@@ -62,7 +61,7 @@ func TestEntries(t *testing.T) {
 	})
 }
 
-// BenchmarkBacklog reads entries of 128 bytes as the host does that comes back.
+// BenchmarkBacklog reads 128-byte entries, as a restarted host does.
 func BenchmarkBacklog(b *testing.B) {
 	for _, name := range []string{storeSegments, storeRaftWAL} {
 		b.Run(name, func(b *testing.B) {

@@ -16,7 +16,7 @@ import (
 
 const patience = 60 * time.Second // far longer than anything healthy takes
 
-// cluster is some replicas over real sockets, and what was acknowledged to them.
+// cluster is a set of replicas on real sockets, and the proposals they have acknowledged.
 type cluster struct {
 	t      *testing.T
 	tuning consensus.GroupTuning
@@ -66,7 +66,7 @@ func (c *cluster) start(replica uint64, broker int32) *node {
 		ClusterID: "c", ReplicaID: replica, BrokerID: broker, DataDir: c.t.TempDir(),
 		Peer:   consensus.PeerEndpoint{Listen: "127.0.0.1:0"},
 		Timing: cmp.Or(c.timing, consensus.Timing{Heartbeat: 20 * time.Millisecond, ElectionTimeout: 300 * time.Millisecond}),
-		// Small segments are made faster.
+		// Small segments are faster to create.
 		Options: fmt.Appendf(nil, `{"log_segment_bytes": 1048576, "log_store": %q}`, cmp.Or(c.store, storeSegments)),
 	}); err != nil {
 		c.t.Fatal(err)
@@ -146,7 +146,7 @@ func (c *cluster) eventually(what string, done func() bool) {
 	}
 }
 
-// leader waits for one that is ready.
+// leader waits for a ready leader.
 func (c *cluster) leader() (leader *node, at consensus.Leadership) {
 	c.t.Helper()
 	c.eventually("a leader", func() bool {
@@ -239,8 +239,8 @@ func (n *node) applied(payload string) int {
 	return n.state.Counts[payload]
 }
 
-// load proposes, up to window at a time, through whoever leads, until it is
-// stopped. The returned function stops it, and returns how many it was.
+// load keeps up to window proposals in flight through the current leader. The returned function stops it and returns
+// the count.
 func (c *cluster) load(window int) (stop func() int) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
@@ -268,9 +268,8 @@ func (c *cluster) load(window int) (stop func() int) {
 	})
 }
 
-// propose sends a window of proposals behind sequence, and returns how many were
-// committed before the first that was not. Those behind a rejected one do not
-// count: there is a gap before them.
+// propose sends a window of proposals after sequence and returns how many were committed before the first failure.
+// Proposals after a rejected one follow a gap and do not count.
 func (c *cluster) propose(leader *node, term, sequence uint64, serial *int, window int) uint64 {
 	results := make([]chan consensus.Result, window)
 	payloads := make([]string, window)
@@ -294,7 +293,7 @@ func (c *cluster) propose(leader *node, term, sequence uint64, serial *int, wind
 	return good
 }
 
-// more waits until n more proposals were acknowledged.
+// more waits until n more proposals have been acknowledged.
 func (c *cluster) more(n int) {
 	c.t.Helper()
 	count := func() int {
@@ -306,7 +305,7 @@ func (c *cluster) more(n int) {
 	c.eventually("proposals are committed", func() bool { return count() >= want })
 }
 
-// check waits until every node has applied what was acknowledged, once.
+// check waits until every node has applied each acknowledged proposal exactly once.
 func (c *cluster) check() {
 	c.t.Helper()
 	c.mu.Lock()
@@ -329,7 +328,7 @@ func (c *cluster) check() {
 	}
 }
 
-// change makes a change through whoever leads. It goes on after what may happen.
+// change applies a change through the current leader, retrying after transient errors.
 func (c *cluster) change(op consensus.ChangeOp, m consensus.Member, done func(consensus.Membership) bool) {
 	c.t.Helper()
 	c.eventually(fmt.Sprintf("change %d of replica %d", op, m.ReplicaID), func() bool {
@@ -355,7 +354,7 @@ func (c *cluster) change(op consensus.ChangeOp, m consensus.Member, done func(co
 	})
 }
 
-// hasMember wants m to be a member as it is, or with role 0 none.
+// hasMember checks that m is a member exactly as given, or is absent if its role is 0.
 func hasMember(m consensus.Member) func(consensus.Membership) bool {
 	return func(all consensus.Membership) bool {
 		for _, one := range all.Members {
@@ -367,7 +366,7 @@ func hasMember(m consensus.Member) func(consensus.Membership) bool {
 	}
 }
 
-// add brings n in: as a learner, and once it has caught up as a voter.
+// add adds n as a learner and promotes it once it has caught up.
 func (c *cluster) add(n *node) {
 	c.t.Helper()
 	learner := n.member

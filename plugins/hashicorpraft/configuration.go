@@ -39,7 +39,7 @@ func (c *configurations) start(first configuration, index uint64) {
 	*c = append(configurations{first}, later...)
 }
 
-// at returns the one that is in force at index.
+// at returns the configuration in force at index.
 func (c configurations) at(index uint64) configuration {
 	for _, one := range slices.Backward(c) {
 		if one.index <= index {

@@ -14,8 +14,8 @@ func members(ids ...raft.ServerID) raft.Configuration {
 	return c
 }
 
-// The members follow the log: what is appended counts at once, and no more once
-// it was cut off; a snapshot's take the place of those before it.
+// Membership follows the log: a configuration applies once appended and is reverted if truncated. A snapshot's
+// configuration replaces earlier ones.
 func TestConfigurationsFollowTheLog(t *testing.T) {
 	s := openStore(t, storeSegments, t.TempDir())
 	t.Cleanup(func() {

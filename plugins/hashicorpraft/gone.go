@@ -100,7 +100,7 @@ func (g *group) reload(timing raft.ReloadableConfig) {
 	}
 }
 
-// addressOf is where a member listens.
+// addressOf returns a member's address.
 func (g *group) addressOf(replica uint64) (string, bool) {
 	server, known := serverOf(g.store.configuration().Configuration, replica)
 	if !known {

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// A leader whose process is gone is found to be, and another one is elected.
+// The exit of a leader's process is detected, and a new leader is elected.
 func TestLeaderGone(t *testing.T) {
 	for range 5 {
 		c := bootstrap(t, 3)
@@ -39,7 +39,7 @@ func TestLeaderGone(t *testing.T) {
 	t.Error("nobody found that the leader was gone")
 }
 
-// A leader that lives is not taken for gone because a connection ends.
+// A live leader is not presumed dead just because a connection closes.
 func TestLeaderLives(t *testing.T) {
 	c := bootstrap(t, 3)
 	n, _ := c.leader()

@@ -26,7 +26,7 @@ const (
 	maxReadIndexes       = 64 // at a time
 )
 
-// group is the one replicated log.
+// group is the backend's only replicated log.
 //
 // It runs five goroutines besides the library's: watch publishes leadership, pulse probes
 // the library's main loop, succeed reacts to a dead leader, and the proposer's submit and
@@ -51,7 +51,7 @@ type group struct {
 	stopWatch chan struct{}
 	running   sync.WaitGroup // watch, pulse, submit and succeed
 	verifying chan struct{}  // slots
-	changing  chan struct{}  // one change of members at a time
+	changing  chan struct{}  // one membership change at a time
 	failed    chan struct{}  // closed when the group must be opened again
 	failing   sync.Once
 	saving    sync.Mutex // one SaveSnapshot at a time

@@ -37,8 +37,8 @@ func (f failing) StoreLogs(logs []*raft.Log) error {
 	return f.wal.StoreLogs(logs)
 }
 
-// A failed write of the log ends the process with nothing acknowledged, though
-// the library would make the leader a follower and go on.
+// A failed log write ends the process with nothing acknowledged, though the library would make the leader a follower
+// and continue.
 func TestFailedWriteIsFatal(t *testing.T) {
 	t.Parallel()
 	b := newBackend()

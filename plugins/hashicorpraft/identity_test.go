@@ -81,8 +81,7 @@ func listenAs(t *testing.T, replica uint64, who *consensus.PeerTLS) *layer {
 	return listenWith(t, consensus.StartConfig{ClusterID: "c", ReplicaID: replica, Peer: consensus.PeerEndpoint{Listen: "127.0.0.1:0", TLS: who}})
 }
 
-// connects reports whether from and to come to an understanding. from knows to as
-// replica 2.
+// connects reports whether a handshake between from and to succeeds. from knows to as replica 2.
 func connects(t *testing.T, from, to *layer) bool {
 	t.Helper()
 	from.owner = func(raft.ServerAddress) uint64 { return 2 }
@@ -90,7 +89,7 @@ func connects(t *testing.T, from, to *layer) bool {
 	if err != nil {
 		return false
 	}
-	defer func() { _ = conn.Close() }() // it was good for one byte
+	defer func() { _ = conn.Close() }() // only needed for one byte
 	echoed := make(chan struct{})
 	go func() {
 		defer close(echoed)
@@ -138,7 +137,7 @@ func TestCertificateOfAnotherReplica(t *testing.T) {
 	}
 }
 
-// New certificates count for new connections, and bad ones change nothing.
+// New certificates apply to new connections, and invalid ones change nothing.
 func TestReloadPeerTLS(t *testing.T) {
 	t.Parallel()
 	before, after := newAuthority(t), newAuthority(t)

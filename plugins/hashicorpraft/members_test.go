@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// One node becomes three. The log of the first is compacted, so the second gets
-// its members by snapshot; the third has another id than its broker.
+// One node grows to three. The first node's log is compacted, so the second learns the membership from a snapshot. The
+// third has a replica id that differs from its broker id.
 func TestGrow(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -44,7 +44,7 @@ func TestGrow(t *testing.T) {
 		})
 	}
 
-	// What was learned outlives a restart, without the host's list.
+	// The membership survives a restart without the host's list.
 	second.end()
 	spec := consensus.GroupSpec{ID: consensus.Metadata, Mode: consensus.OpenRecover}
 	cfg := second.backend.cfg
@@ -64,7 +64,7 @@ func TestGrow(t *testing.T) {
 	}
 }
 
-// Every node is replaced by another, one after the other, the leader among them.
+// Every node, including the leader, is replaced in turn.
 func TestReplaceEveryNodeUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := bootstrap(t, 3)
@@ -170,7 +170,7 @@ func TestDemoteMoveAndPending(t *testing.T) {
 	c.eventually("the demoted knows", other.is(consensus.Learner))
 	c.more(10)
 	moved := learner
-	moved.Address = "127.0.0.1:1" // nobody is there
+	moved.Address = "127.0.0.1:1" // nothing is listening there
 	c.change(consensus.SetAddress, moved, hasMember(moved))
 	c.change(consensus.SetAddress, learner, hasMember(learner))
 	c.change(consensus.Promote, consensus.Member{ReplicaID: learner.ReplicaID}, hasMember(other.member))

@@ -10,9 +10,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// Who joins a cluster whose log is compacted is sent a snapshot with the members of
-// its position, who are the others. It was not removed: it waits for the entry that
-// adds it, also after a restart.
+// A replica that joins a compacted log receives a snapshot that lists only the other members. It must not consider
+// itself removed, and waits for the entry that adds it, even across a restart.
 func TestJoinBySnapshotIsNotRemoved(t *testing.T) {
 	onBothStores(t, func(t *testing.T, store string) {
 		c := newCluster(t)
@@ -43,8 +42,7 @@ func TestJoinBySnapshotIsNotRemoved(t *testing.T) {
 	})
 }
 
-// A replica that was removed, and whose log no longer holds that it was a member,
-// still knows.
+// A removed replica remembers its removal after its log no longer shows that it was a member.
 func TestRemovedIsRememberedWithoutTheLog(t *testing.T) {
 	onBothStores(t, func(t *testing.T, store string) {
 		c := newCluster(t)
@@ -73,7 +71,7 @@ func TestRemovedIsRememberedWithoutTheLog(t *testing.T) {
 	})
 }
 
-// again stops n and opens it on the same data, as nodes are after a restart.
+// again restarts n on the same data.
 func (n *node) again() *node {
 	n.c.t.Helper()
 	n.end()

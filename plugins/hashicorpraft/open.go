@@ -74,8 +74,8 @@ func (g *group) checkSelf() error {
 	return nil
 }
 
-// bootstrap writes the first entry, the members, into an empty log. The
-// library's own way would be stuck after a crash between its two writes.
+// bootstrap writes the first entry, the members, into an empty log. The library's own bootstrap would be stuck after a
+// crash between its two writes.
 func (g *group) bootstrap() error {
 	last, err := g.store.LastIndex()
 	if err != nil || last > 0 || g.snapshots.newest.Index > 0 {

@@ -6,8 +6,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// A group that is closed and opened again in the same process, as after a failure,
-// hears its peers and is heard. The library closes its transport with itself.
+// A group reopened in the same process, as after a failure, can still talk to its peers, although the library closes
+// its transport on shutdown.
 func TestOpenAgain(t *testing.T) {
 	t.Parallel()
 	c := bootstrap(t, 3)

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// A leader goes on without its quorum for no longer than its followers wait, and for
-// half of that by default, which is what a leader that is gone costs; the library takes every timing that the host may ask for.
+// A leader without a quorum steps down within its followers' timeout, and by default within half of it, which is also
+// the delay after a leader dies. The library accepts every timing that the host may request.
 func TestLeaderLease(t *testing.T) {
 	const election = 200 * time.Millisecond
 	for _, test := range []struct {

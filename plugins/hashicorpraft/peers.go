@@ -32,7 +32,7 @@ type peers struct {
 
 	mu       sync.Mutex
 	byID     map[raft.ServerID]*peer
-	answered chan struct{} // closed and replaced when an answer has come
+	answered chan struct{} // closed and replaced when a response arrives
 }
 
 type peer struct {

@@ -20,7 +20,7 @@ func answer(p *peers, id raft.ServerID, round, term uint64, entries ...uint64) {
 	p.appended(id, round, req, &raft.AppendEntriesResponse{Term: term, Success: true, LastLog: 10}, nil)
 }
 
-// What confirms a read: voters, in answers to what was sent since it began.
+// Only voters confirm a read, and only by responding to requests sent after it began.
 func TestConfirmed(t *testing.T) {
 	servers := []raft.Server{{ID: "1"}, {ID: "2"}, {ID: "3"}, {ID: "4", Suffrage: raft.Nonvoter}}
 	tests := []struct {
@@ -55,7 +55,7 @@ func TestConfirmed(t *testing.T) {
 func TestPeerStatus(t *testing.T) {
 	servers := []raft.Server{{ID: "3"}, {ID: "2"}, {ID: "1"}}
 	p := newPeers(slog.New(slog.DiscardHandler))
-	answer(p, "2", 0, 4) // a heartbeat: where the logs agree is not known yet
+	answer(p, "2", 0, 4) // a heartbeat: the match index is not known yet
 	answer(p, "3", 0, 4, 7, 8)
 	answer(p, "3", 0, 4)
 	p.setState("3", stateReplicate)
@@ -97,7 +97,7 @@ func TestReadIndexIsConfirmed(t *testing.T) {
 	}
 }
 
-// A main loop that is stuck shows, and as a sync in progress.
+// A stuck main loop is reported, along with the sync in progress.
 func TestLoopAge(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
@@ -131,7 +131,7 @@ func TestLoopAge(t *testing.T) {
 	}
 }
 
-// stalling is a log whose first write of data waits.
+// stalling is a log whose first data write blocks.
 type stalling struct {
 	wal
 	stuck, release chan struct{}

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// When an answer is no success the library stops reading answers, while it may be
-// in the middle of sending, with a full pipeline. It must not stay there.
+// After an unsuccessful response the library stops reading responses, possibly while it is sending into a full
+// pipeline. The sender must not block forever.
 func TestPipelineEndsWhileTheSenderWaitsForRoom(t *testing.T) {
 	t.Parallel()
 	from, to := listenFor(t, "c"), listenFor(t, "c")
@@ -46,7 +46,7 @@ func TestPipelineEndsWhileTheSenderWaitsForRoom(t *testing.T) {
 	}()
 	<-full
 	close(refuse)
-	if answer := <-p.Consumer(); answer.Response().Success { // the library's reader, which goes now
+	if answer := <-p.Consumer(); answer.Response().Success { // the library's reader, which now exits
 		t.Fatal("the first answer should be the refusal")
 	}
 	select {
@@ -59,7 +59,7 @@ func TestPipelineEndsWhileTheSenderWaitsForRoom(t *testing.T) {
 	}
 }
 
-// What a peer accepted through a pipeline is known, and answers come in order.
+// Entries that a peer accepts through a pipeline are tracked, and responses arrive in order.
 func TestPipelineTellsWhatMatches(t *testing.T) {
 	t.Parallel()
 	from, to := listenFor(t, "c"), listenFor(t, "c")

@@ -42,11 +42,10 @@ type ownedLog struct {
 // Close closes both.
 func (l ownedLog) Close() error { return errors.Join(l.WAL.Close(), l.meta.Close()) }
 
-// filer opens segments that were sealed without an index. raft-wal makes one
-// whenever it cuts off the end of its newest segment, as happens to a leader
-// that lost its term, and cannot read it after a restart
-// (https://github.com/hashicorp/raft-wal/issues/31). Its recovery of the newest
-// segment finds the entries by reading them, and serves for these as well.
+// filer opens segments that were sealed without an index. raft-wal creates one whenever it truncates its newest
+// segment, as happens to a leader that lost its term, and cannot read it after a restart
+// (https://github.com/hashicorp/raft-wal/issues/31). Its recovery of the newest segment finds the entries by reading
+// them, and works for these as well.
 type filer struct {
 	types.SegmentFiler
 	dir string

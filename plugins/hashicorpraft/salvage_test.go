@@ -9,8 +9,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// The library does not write down what is committed: whatever was appended is
-// salvaged.
+// The library does not persist the commit index, so all appended entries are salvaged.
 func TestSalvageTakesTheUndecidedEnd(t *testing.T) {
 	dir := t.TempDir()
 	s := openStore(t, storeSegments, groupDir(dir, 1))

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// What the library keeps comes back as it was, from memory and from the disk.
+// The library's data reads back unchanged from both memory and disk.
 func TestLogKeepsWhatItIsGiven(t *testing.T) { onBothStores(t, logKeepsWhatItIsGiven) }
 
 func logKeepsWhatItIsGiven(t *testing.T, name string) {
@@ -79,8 +79,7 @@ func logKeepsWhatItIsGiven(t *testing.T, name string) {
 	}
 }
 
-// The store outlives its segments: what is kept beside the log, and where the log
-// begins, is found when the segments that said so are gone.
+// The stable values and the log's first index survive the deletion of the segments that recorded them.
 func TestLogAfterItsFirstSegments(t *testing.T) { onBothStores(t, logAfterItsFirstSegments) }
 
 func logAfterItsFirstSegments(t *testing.T, name string) {
@@ -112,7 +111,7 @@ func logAfterItsFirstSegments(t *testing.T, name string) {
 	}
 }
 
-// A byte of the newest write that goes bad is found, and not taken for the end.
+// A corrupt byte in the latest write is detected and not mistaken for the end of the log.
 func TestDamageToTheNewestWrite(t *testing.T) {
 	last := &raft.Log{Index: 4, Term: 1, Data: []byte("the newest entry")}
 	writes := map[string]func(*store) error{
@@ -150,7 +149,7 @@ func TestDamageToTheNewestWrite(t *testing.T) {
 	}
 }
 
-// A directory keeps what its log was made with.
+// A directory keeps the store it was created with.
 func TestLogStoreOfADirectory(t *testing.T) {
 	both := []string{storeSegments, storeRaftWAL}
 	for _, made := range both {
@@ -169,7 +168,7 @@ func TestLogStoreOfADirectory(t *testing.T) {
 					t.Errorf("opened with %s: %v", asked, err)
 				}
 			}
-			s = openStore(t, "", dir) // nothing is asked for
+			s = openStore(t, "", dir) // no store is specified
 			wantTerms(t, s, 1, 3, func(uint64) uint64 { return 1 })
 			if err := s.wal.Close(); err != nil {
 				t.Fatal(err)
@@ -191,7 +190,7 @@ func TestLogStoreOfADirectory(t *testing.T) {
 				}
 				return
 			}
-			if err != nil { // as from before there was a mark
+			if err != nil { // as in a directory that predates the mark
 				t.Fatal(err)
 			}
 			if last, err := w.LastIndex(); err != nil || last != 3 {

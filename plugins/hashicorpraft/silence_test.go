@@ -12,8 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A peer that is down is spoken of once, and once when it is back, however many
-// requests go unanswered.
+// An unreachable peer is logged once when it goes down and once when it returns, however many requests fail.
 func TestSilenceIsSaidOnce(t *testing.T) {
 	var log bytes.Buffer
 	to := slog.New(slog.NewTextHandler(&log, nil))
@@ -67,7 +66,7 @@ func TestSilenceComesAndGoes(t *testing.T) {
 	}
 }
 
-// Other errors of the library stay what they are.
+// The library's other errors are logged unchanged.
 func TestLibraryErrorsAreLogged(t *testing.T) {
 	var log bytes.Buffer
 	logger{to: slog.New(slog.NewTextHandler(&log, nil))}.Log(hclog.Error, "failed to persist vote", "error", "no")

@@ -72,7 +72,7 @@ func readMeta(f *os.File) (m raft.SnapshotMeta, err error) {
 	if _, err := io.ReadFull(f, head); err != nil {
 		return m, err
 	}
-	const version = len(snapshotMagic) - 2 // where it begins
+	const version = len(snapshotMagic) - 2 // offset of the version
 	if magic := string(head[:len(snapshotMagic)]); magic[:version] == snapshotMagic[:version] && magic > snapshotMagic {
 		return m, fmt.Errorf("%w: it has format version %s: start this node with the newer version of quorate that wrote it", consensus.ErrDataIncompatible, magic[version:])
 	}

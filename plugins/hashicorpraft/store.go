@@ -47,7 +47,7 @@ type store struct {
 
 var _ raft.MonotonicLogStore = (*store)(nil)
 
-// write runs f, which changes what is on the disk.
+// write runs f, which changes data on disk.
 func (s *store) write(what string, f func() error) error {
 	if failed := s.failed.Load(); failed != nil {
 		return *failed
@@ -284,7 +284,7 @@ func readRange(r ranged, from, last uint64, maxBytes int) ([]consensus.Entry, er
 	return entries, nil
 }
 
-// hostEntry is an entry as the host gets it.
+// hostEntry converts an entry to the host's form.
 func hostEntry(l *raft.Log) consensus.Entry {
 	e := consensus.Entry{Index: l.Index, Term: l.Term, Internal: l.Type != raft.LogCommand}
 	if !e.Internal {
@@ -315,8 +315,7 @@ func (s *store) recoverMembers() error {
 // its index is 0 if there is none.
 func (s *store) configuration() configuration { return s.configurationAt(math.MaxUint64) }
 
-// configurationAt returns the one in force at index, which is not below the
-// newest snapshot.
+// configurationAt returns the configuration in force at index, which is not below the newest snapshot.
 func (s *store) configurationAt(index uint64) configuration {
 	s.mu.Lock()
 	defer s.mu.Unlock()

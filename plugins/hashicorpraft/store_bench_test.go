@@ -11,11 +11,9 @@ import (
 
 const benchSegment = 16 << 20
 
-// BenchmarkCommits has rounds of proposals of 256 bytes committed on two groups of
-// one replica, one on each store, in turn: what else the machine does meets both.
-// It reports, per store, how long a round took and what it comes to per second. The
-// first segments are written before: those of a new segment log grow, and only the
-// ones after are prepared ahead.
+// BenchmarkCommits commits rounds of 256-byte proposals on two single-replica groups, one per store. The groups
+// alternate so that background load affects both equally. It reports each store's round time and throughput. The first
+// segments are filled beforehand, because a new segment log preallocates only the later ones.
 func BenchmarkCommits(b *testing.B) {
 	stores := []string{storeSegments, storeRaftWAL}
 	for _, inflight := range []int{1, 16, 256} {

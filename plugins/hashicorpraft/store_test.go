@@ -11,14 +11,14 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// onBothStores runs a test on everything that the log can be kept in.
+// onBothStores runs a test on each log store.
 func onBothStores(t *testing.T, test func(t *testing.T, name string)) {
 	for _, name := range []string{storeSegments, storeRaftWAL} {
 		t.Run(name, func(t *testing.T) { test(t, name) })
 	}
 }
 
-// smallLog has segments that are made fast.
+// smallLog has segments that are quick to create.
 func smallLog(name string) Options { return Options{LogStore: name, LogSegmentBytes: 1 << 20} }
 
 // openStore opens the store in a group's folder; it fails the test if the store
@@ -92,8 +92,8 @@ func snapshotAndLog(t *testing.T, name string) {
 		name        string
 		last        uint64 // the log has entries 1 to last, of term 1
 		index, term uint64 // of the snapshot
-		first, end  uint64 // what is left of the log if the snapshot is found at the start
-		installed   uint64 // where what is left begins if it is installed; 0 = nothing is left
+		first, end  uint64 // what remains of the log if the snapshot is found at startup
+		installed   uint64 // first remaining index if the snapshot is installed; 0 = none
 	}{
 		{name: "of the same history", last: 20, index: 10, term: 1, first: 1, end: 20, installed: 11},
 		{name: "beyond the end", last: 5, index: 10, term: 1},
@@ -119,7 +119,7 @@ func snapshotAndLog(t *testing.T, name string) {
 			if first, err := s.firstReadable(); err != nil || first <= tt.index {
 				t.Fatalf("entry %d is readable, %v, before the log was cleared", first, err)
 			}
-			first, last, err := s.bounds() // what the library asks for is to clear the log
+			first, last, err := s.bounds() // the library asks to clear the log
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -136,8 +136,7 @@ func snapshotAndLog(t *testing.T, name string) {
 	}
 }
 
-// goesOn checks that the log takes an entry behind last, and that the snapshot's
-// own position has its term.
+// goesOn checks that the log accepts an entry after last, and that the snapshot's own position has its term.
 func goesOn(t *testing.T, s *store, last, index, term uint64) {
 	t.Helper()
 	var l raft.Log
@@ -171,7 +170,7 @@ func compactKeepsTheLastEntry(t *testing.T, name string) {
 	}
 }
 
-// A stop is no failure: whoever still reads then does not end the process.
+// Stopping is not a failure: a late read must not end the process.
 func TestUseAfterCloseIsNotFatal(t *testing.T) { onBothStores(t, useAfterCloseIsNotFatal) }
 
 func useAfterCloseIsNotFatal(t *testing.T, name string) {

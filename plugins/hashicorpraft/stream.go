@@ -32,8 +32,7 @@ const (
 // replica. Without the last, a replaced replica that still listens at the address could be
 // mistaken for its successor.
 //
-// A certificate that names a replica of this cluster is good for that one only;
-// see identity.checkOwner.
+// A certificate that names a replica of this cluster is valid only for that replica; see identity.checkOwner.
 //
 // Handshakes run outside the accept loop, and at most maxPeerConns accepted connections
 // are open. After its handshake, a connection goes to the open group's layer, or is closed
@@ -91,7 +90,7 @@ func listen(cfg consensus.StartConfig) (*streams, error) {
 	return s, nil
 }
 
-// Addr is what peers dial.
+// Addr returns the address that peers dial.
 func (s *streams) Addr() net.Addr { return s.advertise }
 
 // accept takes connections and hands each to its own handshake.
@@ -119,7 +118,7 @@ func (s *streams) accept() {
 	}
 }
 
-// welcome makes the handshake and hands the connection over.
+// welcome performs the handshake and hands the connection over.
 func (s *streams) welcome(raw net.Conn) {
 	conn := s.track(raw)
 	if err := s.greet(conn); err != nil {
@@ -227,7 +226,7 @@ type tracked struct {
 	once    sync.Once
 	forget  func()
 	stall   time.Duration
-	asking  atomic.Bool // a request has begun, and no answer yet
+	asking  atomic.Bool // a request has started and is not answered yet
 	limited atomic.Bool // a read deadline is set
 }
 

@@ -56,8 +56,8 @@ func TestPeerOfTheSameClusterIsAccepted(t *testing.T) {
 	if _, err := io.ReadFull(in, got); err != nil || string(got) != "hello" {
 		t.Fatalf("got %q, %v", got, err)
 	}
-	// Close ends what was accepted and what was dialled, though the library still
-	// holds it, and not the listener: the group may be opened again.
+	// Close closes accepted and dialled connections even if the library still holds them. The listener stays open,
+	// since the group may be reopened.
 	back := dial(t, b, a)
 	if err := b.Close(); err != nil {
 		t.Fatal(err)
@@ -80,7 +80,7 @@ func TestPeerOfTheSameClusterIsAccepted(t *testing.T) {
 	}
 }
 
-// A replica that listens where another should does not answer for it.
+// A replica that listens on another replica's address does not answer in its place.
 func TestAnotherReplicaIsMeant(t *testing.T) {
 	t.Parallel()
 	endpoint := consensus.PeerEndpoint{Listen: "127.0.0.1:0"}

@@ -51,7 +51,7 @@ func TestPlaintextIsRefusedWhereTLSIsAsked(t *testing.T) {
 	if _, err := io.ReadAll(conn); err != nil {
 		t.Logf("closed with %v", err)
 	}
-	if err := s.streams.Close(); err != nil { // nobody was handed over, so nothing is left to accept
+	if err := s.streams.Close(); err != nil { // no connection was handed over, so there is nothing to accept
 		t.Fatal(err)
 	}
 	select {

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// The lead goes round under load: proposals are rejected meanwhile, and those
-// that were sent behind a rejected one must not be applied before it, or twice.
+// Leadership rotates under load, which rejects some proposals. Those sent after a rejected one must not be applied
+// before it, or twice.
 func TestTransferUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := bootstrap(t, 3)
@@ -63,7 +63,7 @@ func TestTransferTo(t *testing.T) {
 	if err := leader.group.TransferLeadership(t.Context(), dead.member.ReplicaID); err == nil {
 		t.Error("handed over to a dead replica")
 	}
-	c.more(20) // and proposals are taken again
+	c.more(20) // and proposals are accepted again
 	if err := handOver(t, c); err != nil {
 		t.Errorf("to whoever is best: %v", err)
 	}
@@ -72,7 +72,7 @@ func TestTransferTo(t *testing.T) {
 	c.check()
 }
 
-// handOver hands over to whoever is best, again if that fails.
+// handOver transfers leadership to the best candidate, retrying on failure.
 func handOver(t *testing.T, c *cluster) (err error) {
 	for range 20 {
 		leader, _ := c.leader()
@@ -98,8 +98,8 @@ func (g gated) StoreLogs(logs []*raft.Log) error {
 	return g.wal.StoreLogs(logs)
 }
 
-// While proposals are in flight the library is not asked: it would reject some,
-// and take later ones. If they stay in flight nothing has changed.
+// The transfer does not start while proposals are in flight, because the library would reject some and accept later
+// ones. If they never finish, nothing changes.
 func TestTransferWaitsForProposalsInFlight(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)

@@ -16,7 +16,7 @@ type transport struct {
 	peers *peers
 }
 
-// rpcTimeout is how long a peer has for an answer.
+// rpcTimeout is how long a peer has to respond.
 func rpcTimeout(t consensus.Timing) time.Duration { return max(2*time.Second, 4*t.ElectionTimeout) }
 
 var (

@@ -8,11 +8,10 @@ import (
 
 // Config has the settings of a Log.
 type Config struct {
-	// SegmentBytes is the size at which a segment is closed and the next one is
-	// begun; a batch that is larger makes a segment larger. Default 64 MiB.
+	// SegmentBytes is the size at which a segment is closed and the next one is started; an oversized batch makes its
+	// segment larger. Default 64 MiB.
 	SegmentBytes int64
-	// CacheBytes is how much entry data, the newest of all groups, is kept in
-	// memory. Default 16 MiB.
+	// CacheBytes is the size of the cache of recent entry data, shared by all groups. Default 16 MiB.
 	CacheBytes int64
 	// MaxRecordBytes bounds one record, when it is written and when it is read
 	// back. Default 32 MiB.
@@ -21,8 +20,8 @@ type Config struct {
 	// filled with zeros in the background. Overwriting is twice as fast as
 	// extending. 0 prepares none. Default 1.
 	Spares int
-	// FillStep and FillPause pace the filling of a new spare, which would slow
-	// the syncs of the log otherwise. Default 1 MiB, 10 ms.
+	// FillStep and FillPause pace the filling of a new spare, which would otherwise slow down the log's syncs. Default
+	// 1 MiB, 10 ms.
 	FillStep  int
 	FillPause time.Duration
 }
@@ -39,7 +38,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate returns all problems of c, joined.
+// Validate returns all problems with c, joined.
 func (c Config) Validate() error {
 	var errs []error
 	between := func(name string, v, low, high int64) {

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// seeds is how many random runs there are; more find more.
+// seeds is the number of random runs; raise it to find rarer failures.
 var seeds = flag.Int("seeds", 100, "how many random runs to do")
 
 var quiet = slog.New(slog.DiscardHandler)
@@ -108,21 +108,21 @@ func (m model) steps(w Write) (steps []model) {
 	return steps
 }
 
-// randomWrite makes up something that raft could ask for.
+// randomWrite generates a write that raft could request.
 func randomWrite(rng *rand.Rand, m model, id uint64) Write {
 	g, w := m[id], Write{Group: id}
 	if rng.IntN(40) == 0 && id == 3 {
 		w.Delete = true
 		return w
 	}
-	if rng.IntN(6) == 0 && len(g.entries) > 0 { // a snapshot, the log compacted behind it
+	if rng.IntN(6) == 0 && len(g.entries) > 0 { // a local snapshot, followed by compaction
 		at := g.entries[rng.IntN(len(g.entries))]
 		if at.Index >= g.mark.Index {
 			behind := g.entries[rng.IntN(int(at.Index-g.mark.CompactedIndex))]
 			w.Mark = &Mark{at.Index, at.Term, behind.Index, behind.Term, []byte("saved")}
 			g.entries, g.mark = g.entries[behind.Index-g.mark.CompactedIndex:], *w.Mark
 		}
-	} else if rng.IntN(15) == 0 { // one of a leader, which replaces the log
+	} else if rng.IntN(15) == 0 { // a leader's snapshot, which replaces the log
 		at := g.last() + rng.Uint64N(5) + 1
 		w.Mark = &Mark{at, g.state.Term, at, g.state.Term, []byte("installed")}
 		g.entries, g.mark = nil, *w.Mark

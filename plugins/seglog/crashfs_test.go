@@ -16,10 +16,9 @@ var (
 	errDisk     = errors.New("the disk has failed for a moment")
 )
 
-// crashFS is a file system in memory that loses what was not synced. After
-// budget changes every call fails; crash then returns what a disk would hold:
-// of each file the synced content and any subset, torn at sectors, of the
-// writes after it; of the directory a prefix of the changes after its sync.
+// crashFS is an in-memory file system that loses unsynced writes. Every call fails after budget changes, and crash then
+// returns what a disk would hold. Each file has its synced content plus any subset of later writes, torn at sector
+// boundaries. The directory has a prefix of its unsynced changes.
 //
 // After healthy changes one call fails, once. If that is a sync, what it should
 // have written counts as clean, as on Linux with ext4: readers get it, later
@@ -47,7 +46,7 @@ type crashOp struct {
 	truncate bool
 }
 
-const sector = 64 // small, so that records of tests are torn too
+const sector = 64 // small enough to tear the tests' records
 
 func newCrashFS(rng *rand.Rand) *crashFS {
 	return &crashFS{rng: rng, budget: 1 << 30, healthy: 1 << 30, names: map[string]*crashInode{}, durable: map[string]*crashInode{}}

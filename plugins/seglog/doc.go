@@ -84,5 +84,5 @@
 //     sync without writing them. The file is dropped from the page cache first, or
 //     ext4 would not take the blocks for initialized.
 //
-// Damage to the very last batch cannot be told from a torn write.
+// Damage to the very last batch cannot be distinguished from a torn write.
 package seglog

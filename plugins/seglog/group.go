@@ -8,7 +8,7 @@ import (
 // Entry is one entry of a group's log.
 type Entry struct {
 	Index, Term uint64
-	Type        uint8 // the caller's own
+	Type        uint8 // defined by the caller
 	Data        []byte
 }
 
@@ -24,7 +24,7 @@ type Mark struct {
 	// CompactedIndex is the last dropped entry, at most Index. If the log has no entry of
 	// CompactedTerm there, the whole log is dropped and resumes after CompactedIndex.
 	CompactedIndex, CompactedTerm uint64
-	Data                          []byte // the caller's own
+	Data                          []byte // defined by the caller
 }
 
 // group is the in-memory state of one group. Log.mu guards it.
@@ -32,7 +32,7 @@ type group struct {
 	id      uint64
 	state   State
 	mark    Mark
-	entries []position // entries[i] is that of index mark.CompactedIndex+1+i
+	entries []position // entries[i] has index mark.CompactedIndex+1+i
 	bytes   int64      // of entries' data
 }
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// sizeOf is the size of the active segment.
+// sizeOf returns the size of the active segment.
 func sizeOf(t *testing.T, l *Log) int64 {
 	t.Helper()
 	size, err := l.active.file.Size()
@@ -15,9 +15,8 @@ func sizeOf(t *testing.T, l *Log) int64 {
 	return size
 }
 
-// A segment without a spare grows in steps, not with every batch; it goes on where it
-// was after a restart, and never beyond the size of a segment but for a batch that is
-// larger.
+// A segment without a spare grows in steps rather than with every batch, and resumes at the same size after a restart.
+// Only an oversized batch takes it beyond the segment size.
 func TestGrowsInSteps(t *testing.T) {
 	cfg := DefaultConfig()
 	cfg.SegmentBytes, cfg.Spares = 3*growStep+1000, 0

@@ -44,8 +44,8 @@ type Log struct {
 	active  *segment
 	head    int64 // of active; up to the end of the base records
 	end     int64 // of active
-	synced  int64 // of active; what is before it is on stable storage
-	filled  int64 // of active: its size
+	synced  int64 // offset in active up to which data is on stable storage
+	filled  int64 // size of active
 	buf     []byte
 	spares  spares
 

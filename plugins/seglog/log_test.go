@@ -210,8 +210,8 @@ func TestDamageIsRefusedWithFileAndOffset(t *testing.T) {
 	}
 }
 
-// A batch of which only a later part reached the disk must not come back to
-// life once something of the same length was written where it was torn.
+// If only a later part of a batch reached the disk, the batch must not reappear when a write of the same length fills
+// the torn part.
 func TestTornBatchDoesNotComeBack(t *testing.T) {
 	dir := t.TempDir()
 	l := mustOpen(t, dir, testConfig(), OS())
@@ -348,11 +348,11 @@ func FuzzDecodeRecord(f *testing.F) {
 			t.Fatalf("%x decoded and encoded is %x", b[:n], again)
 		}
 		g := &group{id: r.group}
-		_ = g.apply(&r, &segment{}, 0) // whatever it says, no panic
+		_ = g.apply(&r, &segment{}, 0) // any result is fine, as long as it does not panic
 	})
 }
 
-// FuzzRecovery gives Open a last segment with any content behind its header.
+// FuzzRecovery gives Open a last segment with arbitrary content after its header.
 func FuzzRecovery(f *testing.F) {
 	f.Add([]byte{}, []byte{})
 	a := record{kind: kindEntry, group: 1, index: 1, term: 1, data: []byte("a")}

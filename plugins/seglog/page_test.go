@@ -33,8 +33,8 @@ func (f countingFile) WriteAt(p []byte, off int64) (int, error) {
 	return f.File.WriteAt(p, off)
 }
 
-// A backlog that is on the disk only is read in pages, over segments, between other
-// groups' entries, and around entries that are larger than a page.
+// An uncached backlog is read in pages: across segments, between other groups' entries, and around entries larger than
+// a page.
 func TestBacklogIsReadInPages(t *testing.T) {
 	disk := &countingFS{FS: OS()}
 	cfg := DefaultConfig()

@@ -20,8 +20,8 @@ const (
 	kindLimit
 )
 
-// markReplaces is the type of a mark record that drops the whole log before it.
-// One record says both, so that no crash can come in between.
+// markReplaces is the type of a mark record that drops the whole log before it. A single record does both, so a crash
+// cannot separate them.
 const markReplaces = 1
 
 const (

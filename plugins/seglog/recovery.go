@@ -22,7 +22,7 @@ func Open(dir string, cfg Config, fs FS, log *slog.Logger) (*Log, error) {
 	return l, nil
 }
 
-// open is Open without the filling of spares in the background.
+// open is like Open, but does not fill spares in the background.
 func open(dir string, cfg Config, fs FS, log *slog.Logger) (*Log, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("segment log: %w", err)

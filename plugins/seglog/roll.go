@@ -22,8 +22,8 @@ func (l *Log) roll() error {
 	return l.begin(l.active.sequence + 1)
 }
 
-// begin makes a new active segment. Its header and base records are durable
-// before its name is, and its name before anything is appended to it.
+// begin creates a new active segment. Its header and base records are durable before its name is, and its name before
+// anything is appended to it.
 func (l *Log) begin(sequence uint64) error {
 	spare, err := l.spares.take(l)
 	if err != nil {

@@ -65,7 +65,7 @@ func (s *spares) adopt(l *Log, names []string) error {
 	return nil
 }
 
-// take returns a spare, made on the spot if none is ready.
+// take returns a spare, creating one if none is ready.
 func (s *spares) take(l *Log) (spare, error) {
 	s.mu.Lock()
 	if n := len(s.ready); n > 0 {
@@ -113,7 +113,7 @@ func (s *spares) put(l *Log, seg *segment) error {
 	return nil
 }
 
-// start fills spares in the background, at the pace of the configuration.
+// start fills spares in the background, at the configured pace.
 func (s *spares) start(l *Log) {
 	if l.cfg.Spares == 0 {
 		return

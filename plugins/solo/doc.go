@@ -1,6 +1,5 @@
-// Package solo is a consensus backend of one node: a log on one disk, without
-// replication, elections or peers. It is for development, for tests, and for
-// authors of backends: a whole backend in little code. Copy it.
+// Package solo is a single-node consensus backend: a log on one disk, without replication, elections or peers. It is
+// for development, for tests, and for backend authors, who can copy it as a small but complete starting point.
 //
 //	backend.go    what the backend says of itself
 //	group.go      a group: leadership, proposals, delivery
@@ -15,11 +14,9 @@
 //	consensus/sdk/options    settings, their schema and their check
 //	plugins/seglog           the log: entries, votes, marks; cuts a torn tail, refuses damage
 //
-// It keeps the rules of the package consensus that one node can break: an entry is
-// on stable storage before it is COMMITTED (S1), nothing is written after a failed
-// write (S2: the SDK ends the process), a torn tail is cut and other damage refused
-// (S3), snapshots appear whole or not at all (S4), and every start leads in a new
-// term (T3).
+// It follows the rules of package consensus that apply to a single node: an entry is on stable storage before it is
+// COMMITTED (S1), nothing is written after a failed write (S2: the SDK ends the process), a torn tail is cut and other
+// damage refused (S3), snapshots appear atomically (S4), and every start leads in a new term (T3).
 //
 // # On disk
 //

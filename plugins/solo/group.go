@@ -40,7 +40,7 @@ type proposal struct {
 	done func(consensus.Result)
 }
 
-// openGroup recovers the log, and leads when it returns.
+// openGroup recovers the log. The replica is the leader when it returns.
 func openGroup(dir string, self consensus.Member, spec consensus.GroupSpec) (*group, error) {
 	if spec.Mode == consensus.OpenJoin {
 		return nil, fmt.Errorf("%w: this backend is one node and joins nobody", consensus.ErrUnsupported)
@@ -54,7 +54,7 @@ func openGroup(dir string, self consensus.Member, spec consensus.GroupSpec) (*gr
 		return nil, err
 	}
 	cfg := seglog.DefaultConfig()
-	cfg.Spares = 0 // less disk for a little more time
+	cfg.Spares = 0 // trades a little time for disk space
 	if g.log, err = seglog.Open(dir, cfg, seglog.OS(), slog.Default()); err != nil {
 		return nil, err
 	}

@@ -20,7 +20,7 @@ func TestConformance(t *testing.T) {
 	consensustest.Run(t, consensustest.Config{New: New})
 }
 
-// open opens the group in a data directory; the test closes it if nobody has.
+// open opens the group in a data directory and closes it at the end of the test if necessary.
 func open(t *testing.T, dir string) (*group, error) {
 	t.Helper()
 	b := New()
@@ -82,8 +82,7 @@ func (f brokenFile) Sync() error {
 	return f.File.Sync()
 }
 
-// After a failed sync nothing is acknowledged, and nothing is written any more,
-// although the disk works again.
+// After a failed sync nothing more is acknowledged or written, even if the disk recovers.
 func TestFailedSync(t *testing.T) {
 	g := mustOpen(t, t.TempDir())
 	if err := g.log.Close(); err != nil {
@@ -114,7 +113,7 @@ func TestFailedSync(t *testing.T) {
 	}
 }
 
-// Every start leads in a term of its own, also when the log is empty.
+// Every start leads in a new term, even when the log is empty.
 func TestTerms(t *testing.T) {
 	dir := t.TempDir()
 	for term := uint64(1); term <= 4; term++ {
@@ -130,8 +129,7 @@ func TestTerms(t *testing.T) {
 	}
 }
 
-// A crash may come between the snapshot and what it does to the log, never
-// before it: then entries would be missing.
+// A crash may fall between saving a snapshot and compacting the log. The reverse order would lose entries.
 func TestCrashBesideASnapshot(t *testing.T) {
 	const entries = 5
 	tests := []struct {
@@ -182,7 +180,7 @@ func TestCrashBesideASnapshot(t *testing.T) {
 	}
 }
 
-// Data of a former format is in a file where the folder belongs.
+// An older format has a file in place of the directory.
 func TestFormerData(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "group-1"), []byte("former"), 0o600); err != nil {

@@ -11,7 +11,7 @@ import (
 
 // Sizes in bytes of a v2 batch's parts.
 const (
-	// HeaderSize is the whole header: a batch without records is as long as this.
+	// HeaderSize is the size of the whole header, and thus of an empty batch.
 	HeaderSize = 61
 	// LogOverhead is the part of the header that Length does not count: the base
 	// offset and the length field itself.
@@ -91,7 +91,7 @@ func (b Batch) Attributes() int16 { return int16(binary.BigEndian.Uint16(b[attri
 // LastOffsetDelta is the last offset minus the base offset.
 func (b Batch) LastOffsetDelta() int32 { return int32(binary.BigEndian.Uint32(b[lastOffsetDeltaAt:])) }
 
-// FirstTimestamp is what the records' timestamp deltas count from, in milliseconds.
+// FirstTimestamp is the base for the records' timestamp deltas, in milliseconds.
 func (b Batch) FirstTimestamp() int64 { return int64(binary.BigEndian.Uint64(b[firstTimestampAt:])) }
 
 // MaxTimestamp is the largest timestamp of the records, in milliseconds, or NoTimestamp.
@@ -191,8 +191,7 @@ func Next(b []byte) (batch Batch, rest []byte, err error) {
 	return Batch(b[:size:size]), b[size:], nil
 }
 
-// Split yields the batches of b one after the other. At the first one that
-// cannot be cut off it yields the error of [Next] and ends.
+// Split yields the batches of b in order. If [Next] fails, it yields the error and stops.
 func Split(b []byte) iter.Seq2[Batch, error] {
 	return func(yield func(Batch, error) bool) {
 		for len(b) > 0 {
@@ -205,8 +204,7 @@ func Split(b []byte) iter.Seq2[Batch, error] {
 	}
 }
 
-// AddSequence is sequence + n, wrapped around from math.MaxInt32 to 0 as
-// producers count.
+// AddSequence returns sequence + n, wrapping from math.MaxInt32 to 0 as producers do.
 func AddSequence(sequence, n int32) int32 {
 	if sequence > math.MaxInt32-n {
 		return n - (math.MaxInt32 - sequence) - 1

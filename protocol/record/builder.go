@@ -5,9 +5,8 @@ import (
 	"math"
 )
 
-// Builder makes one uncompressed batch: the broker's own records, for instance of
-// internal topics. The zero value is not ready; use [NewBuilder]. Not for
-// concurrent use.
+// Builder builds one uncompressed batch of the broker's own records, for example for internal topics. The zero value is
+// not ready; use [NewBuilder]. Not for concurrent use.
 type Builder struct {
 	b        []byte
 	count    int32
@@ -27,8 +26,8 @@ func NewBuilder() *Builder {
 	return b
 }
 
-// Reset empties the Builder and keeps its memory, so bytes that Bytes gave out
-// are overwritten by what is added next. It forgets the producer too.
+// Reset empties the Builder and clears its producer. It reuses the memory, so later additions overwrite the slice that
+// Bytes returned.
 func (b *Builder) Reset() {
 	*b = Builder{
 		b: append(b.b[:0], make([]byte, HeaderSize)...), body: b.body[:0],
@@ -47,7 +46,7 @@ func (b *Builder) SetTransactional() { b.attrs |= transactionalBit }
 // SetControl makes the batch a control batch.
 func (b *Builder) SetControl() { b.attrs |= controlBit }
 
-// Add appends a record and copies what it is given. nil key and value are Kafka's null.
+// Add appends a record and copies its arguments. nil key and value are Kafka's null.
 func (b *Builder) Add(timestampMillis int64, key, value []byte, headers ...Header) {
 	if b.count == 0 {
 		b.first = timestampMillis
@@ -60,7 +59,7 @@ func (b *Builder) Add(timestampMillis int64, key, value []byte, headers ...Heade
 	b.count++
 }
 
-// Count is how many records were added.
+// Count returns the number of records added.
 func (b *Builder) Count() int { return int(b.count) }
 
 // Len is the size of the batch so far, in bytes, header included.
@@ -89,7 +88,7 @@ func (b *Builder) Bytes() []byte {
 	return b.b
 }
 
-// appendBody appends a record without its length in front.
+// appendBody appends a record without its length prefix.
 func appendBody(dst []byte, r Record, timestampDelta, offsetDelta int64) []byte {
 	dst = append(dst, 0) // attributes
 	dst = binary.AppendVarint(dst, timestampDelta)
@@ -105,7 +104,7 @@ func appendBody(dst []byte, r Record, timestampDelta, offsetDelta int64) []byte 
 	return dst
 }
 
-// appendNullable appends v with its length in front, -1 for nil.
+// appendNullable appends v with a length prefix, -1 for nil.
 func appendNullable(b, v []byte) []byte {
 	if v == nil {
 		return binary.AppendVarint(b, -1)

@@ -66,10 +66,9 @@ func (e *RejectedError) add(index int32, code protocol.ErrorCode, format string,
 // It requires as many records as the header counts, each of its declared length, with offset deltas
 // that count up from zero, and no trailing bytes.
 //
-// Errors are *protocol.Error: INVALID_RECORD for a batch that consumers could not
-// read, MESSAGE_TOO_LARGE for one that decompresses to more than the limits allow
-// (Java's producer then splits it); or a *RejectedError by the rules, with
-// INVALID_TIMESTAMP or INVALID_RECORD.
+// Errors are *protocol.Error: INVALID_RECORD for a batch that consumers could not read, MESSAGE_TOO_LARGE for one that
+// decompresses to more than the limits allow (Java's producer then splits it); or a *RejectedError for a rule
+// violation, with INVALID_TIMESTAMP or INVALID_RECORD.
 func (b Batch) CheckRecords(rules Rules) (maxTimestamp int64, err error) {
 	if b.IsLogAppendTime() {
 		return NoTimestamp, protocol.Errorf(protocol.InvalidTimestamp, "producers may not set the timestamp type LogAppendTime")
@@ -148,8 +147,8 @@ func (c *checker) records() error {
 	return c.window.err
 }
 
-// record reads the record with an index: at once if all of it is in the window, as
-// most are, else field by field.
+// record reads the record at an index: in one step if it lies entirely within the window, as most do, and otherwise
+// field by field.
 func (c *checker) record(index int32) error {
 	w := c.window
 	if n, timestamp, keyed := scanRecord(w.buf, int64(index)); n > 0 {
@@ -178,7 +177,7 @@ func (c *checker) record(index int32) error {
 	return nil
 }
 
-// judge applies the rules to a record that is whole.
+// judge applies the rules to a well-formed record.
 func (c *checker) judge(index int32, timestamp int64, keyed bool) {
 	switch {
 	case c.rules.Keyed && !keyed:

@@ -53,14 +53,14 @@ func compress(t testing.TB, codec Codec, payload []byte) []byte {
 	return out.Bytes()
 }
 
-// rawRecord is a record whose fields may lie.
+// rawRecord is a record whose fields may be inconsistent.
 type rawRecord struct {
-	length     int64 // added to the true one
+	length     int64 // added to the correct value
 	timestamp  int64
 	delta      int64
 	keyLength  int64 // -1: null; else key
 	key, value string
-	headers    int64 // announced; none are there unless headerKey is
+	headers    int64 // declared count; none are written unless headerKey is set
 	headerKey  int64 // length of the only header's key, written if headers is 1
 	tail       string
 }
@@ -83,7 +83,7 @@ func (r rawRecord) bytes() []byte {
 	return append(binary.AppendVarint(nil, int64(len(b))+r.length), b...)
 }
 
-// rawBatch is a batch with a true CRC and a payload that may lie.
+// rawBatch returns a batch with a valid CRC and a possibly malformed payload.
 func rawBatch(t testing.TB, codec Codec, count int, payload []byte) Batch {
 	return signed(kmsg.RecordBatch{
 		PartitionLeaderEpoch: -1, Magic: 2, Attributes: int16(codec), LastOffsetDelta: int32(count - 1),
@@ -179,7 +179,7 @@ func TestCheckRecords(t *testing.T) {
 	}
 }
 
-// TestCheckRecordsPoison is payloads that one client or another could not read.
+// TestCheckRecordsPoison covers payloads that at least one client cannot read.
 func TestCheckRecordsPoison(t *testing.T) {
 	payload := payloadOf(rawRecord{value: strings.Repeat("value", 100)})
 	frame := compress(t, LZ4, payload)
@@ -254,7 +254,7 @@ func TestCheckRecordsThatRepeat(t *testing.T) {
 	}
 }
 
-// TestCheckRecordsMemory wants the memory of a check not to grow with the batch.
+// TestCheckRecordsMemory checks that memory use does not grow with the batch.
 func TestCheckRecordsMemory(t *testing.T) {
 	payload := payloadOf(rawRecord{value: string(make([]byte, 32<<20))})
 	for _, codec := range []Codec{Gzip, LZ4, Zstd} {
@@ -272,10 +272,10 @@ func TestCheckRecordsMemory(t *testing.T) {
 	}
 }
 
-// TestBombsWaitForEachOther: a batch that is no bomb is checked while the slow lane is full.
+// TestBombsWaitForEachOther checks that an ordinary batch is still validated while the slow lane is full.
 func TestBombsWaitForEachOther(t *testing.T) {
 	var leave []func()
-	for range max(1, runtime.GOMAXPROCS(0)-1) { // as wide as it is
+	for range max(1, runtime.GOMAXPROCS(0)-1) { // fill the whole lane
 		leave = append(leave, protocol.EnterSlowLane())
 	}
 	small := rawBatch(t, Zstd, 1, payloadOf(rawRecord{value: strings.Repeat("value", 1000)}))
@@ -355,7 +355,7 @@ func FuzzCheckRecords(f *testing.F) {
 	})
 }
 
-// BenchmarkCheck is what a produce pays: "validate" is header and CRC alone.
+// BenchmarkCheck measures the cost to a Produce request. "validate" covers only the header and CRC.
 func BenchmarkCheck(b *testing.B) {
 	var records []rawRecord
 	for i := range 200 {

@@ -11,9 +11,8 @@ import (
 type Filter struct {
 	// Keep reports whether to keep a record. It must not retain the record.
 	Keep func(Record) bool
-	// DeleteHorizon, in milliseconds since 1970, is given to a batch that has no
-	// horizon and keeps a tombstone (a record without a value): the time from
-	// which tombstones need not stay (KIP-534).
+	// DeleteHorizon, in milliseconds since 1970, is assigned to a batch that has no horizon and keeps a tombstone (a
+	// record without a value): the time after which tombstones may be removed (KIP-534).
 	DeleteHorizon int64
 	// KeepEmpty keeps the header of a batch with no remaining records: the last one of a producer,
 	// whose sequence number would be forgotten.
@@ -66,7 +65,7 @@ func (b Batch) Filter(dst []byte, f Filter, limits DecompressLimits) (out []byte
 	return out, int32(len(r.kept)), nil
 }
 
-// rewrite makes a batch out of some of another's records.
+// rewrite builds a batch from a subset of another batch's records.
 type rewrite struct {
 	kept       []Record
 	attributes int16

@@ -31,7 +31,7 @@ func TestCompress(t *testing.T) {
 			if err != nil || !bytes.Equal(got, src) {
 				t.Errorf("%s of %d bytes: %d come back, error %v", codec, n, len(got), err)
 			}
-			if codec != None && n > 0 { // another hand's reader; it knows no empty payload
+			if codec != None && n > 0 { // an independent reader, which cannot handle an empty payload
 				if got, err = kgo.DefaultDecompressor().Decompress(compressed, kgo.CompressionCodecType(codec)); err != nil || !bytes.Equal(got, src) {
 					t.Errorf("%s of %d bytes: franz-go reads %d, error %v", codec, n, len(got), err)
 				}
@@ -73,8 +73,7 @@ func TestFilter(t *testing.T) {
 	}
 }
 
-// checkFiltered compares a filtered batch with the one it was made of, and with
-// the records that should be left.
+// checkFiltered compares a filtered batch with its source and with the records that should be left.
 func checkFiltered(t *testing.T, from, b Batch, want []Record, horizon int64) {
 	t.Helper()
 	if got := recordsOf(t, b); !equalRecords(got, want) {
@@ -99,7 +98,7 @@ func checkFiltered(t *testing.T, from, b Batch, want []Record, horizon int64) {
 	}
 }
 
-// A horizon is given once.
+// A horizon is assigned only once.
 func TestFilterKeepsHorizon(t *testing.T) {
 	records := someRecords(3)
 	records[1].Value = nil
@@ -122,7 +121,7 @@ func TestFilterKeepsHorizon(t *testing.T) {
 	checkFiltered(t, raw, third, recordsOf(t, raw)[1:], 1000)
 }
 
-// What cannot be read is an error, and nothing is written.
+// An unreadable batch is an error, and nothing is written.
 func TestFilterMalformed(t *testing.T) {
 	raw := franzBatch(t, someRecords(3), kgo.GzipCompression(), nil)
 	raw[HeaderSize+12] ^= 0x55

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// franzBatch makes a batch with franz-go's types: another hand than this package's.
+// franzBatch builds a batch with franz-go's types, independently of this package.
 func franzBatch(t testing.TB, records []Record, codec kgo.CompressionCodec, change func(*kmsg.RecordBatch)) []byte {
 	t.Helper()
 	var payload []byte
@@ -127,7 +127,7 @@ func TestReadsXerialSnappy(t *testing.T) {
 func TestBuilderWritesWhatFranzDoes(t *testing.T) {
 	records := someRecords(20)
 	b := NewBuilder()
-	for range 2 { // the second time in used memory
+	for range 2 { // the second pass reuses memory
 		b.Reset()
 		b.SetProducer(9, 2, 40)
 		b.SetTransactional()

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// MarkerType is what a transaction marker says, numbered as in the control record's key.
+// MarkerType is the outcome in a transaction marker, numbered as in the control record's key.
 type MarkerType int16
 
 // The markers.

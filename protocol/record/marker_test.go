@@ -22,7 +22,7 @@ func TestMarker(t *testing.T) {
 	}
 }
 
-// TestMarkerFormat holds the bytes of a marker's record still: they are Kafka's.
+// TestMarkerFormat pins the encoding of a marker record, which is Kafka's.
 func TestMarkerFormat(t *testing.T) {
 	b := NewMarker(Marker{Commit, 7}, 42, 3, 1000)
 	const want = "20" + "00" + "00" + "00" + "08" + "00000001" + "0c" + "0000" + "00000007" + "00"

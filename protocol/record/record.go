@@ -87,14 +87,13 @@ func (b Batch) nextRecord(payload []byte) (r Record, rest []byte, err error) {
 	return r, rest, nil
 }
 
-// parser takes fields off the front of b; after the first that does not fit it
-// has failed and gives zeros.
+// parser consumes fields from the front of b. After the first failure it returns zeros.
 type parser struct {
 	b      []byte
 	failed bool
 }
 
-// varint takes a zigzag varint.
+// varint reads a zigzag varint.
 func (p *parser) varint() int64 {
 	v, n := binary.Varint(p.b)
 	if n <= 0 {
@@ -105,7 +104,7 @@ func (p *parser) varint() int64 {
 	return v
 }
 
-// bytes takes n bytes.
+// bytes reads n bytes.
 func (p *parser) bytes(n int64) []byte {
 	if n < 0 || n > int64(len(p.b)) {
 		p.failed, p.b = true, nil
@@ -116,7 +115,7 @@ func (p *parser) bytes(n int64) []byte {
 	return v
 }
 
-// nullable takes bytes with a length in front, -1 for null.
+// nullable reads length-prefixed bytes; length -1 is null.
 func (p *parser) nullable() []byte {
 	n := p.varint()
 	if n == -1 {

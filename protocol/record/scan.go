@@ -45,8 +45,7 @@ func scanRecord(b []byte, delta int64) (size int, timestamp int64, keyed bool) {
 // anything is added to it.
 const beyond = math.MaxInt
 
-// varintAt reads a zigzag varint at a position and returns the one after it. Most
-// have one byte.
+// varintAt reads a zigzag varint at a position and returns the next position. Most varints are one byte.
 func varintAt(b []byte, at int) (v int64, next int) {
 	if at < len(b) && b[at] < 0x80 {
 		return int64(b[at]>>1) ^ -int64(b[at]&1), at + 1

@@ -24,7 +24,7 @@ func (b Batch) FirstSince(offset, timestamp int64, limits DecompressLimits) (fou
 	return foundOffset, foundTimestamp, ok, err
 }
 
-// nextPlace reads a record's offset and timestamp, and passes over the rest of it.
+// nextPlace reads a record's offset and timestamp, and skips the rest of it.
 func (b Batch) nextPlace(w *window) (offset, timestamp int64) {
 	length := w.varint()
 	end := w.position() + length

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// TestFirstSince compares it with a reader of whole records.
+// TestFirstSince compares the result with that of a full record reader.
 func TestFirstSince(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, codec := range codecs {
@@ -84,7 +84,7 @@ func TestFirstSinceMemory(t *testing.T) {
 	}
 }
 
-// TestBombsLetOthersGoFirst: a request that is decoded in the slow lane holds memory that
+// TestBombsLetOthersGoFirst checks that bombs yield. A request that is decoded in the slow lane holds memory that
 // others need, so it must not wait for whole bombs.
 func TestBombsLetOthersGoFirst(t *testing.T) {
 	bomb := rawBatch(t, Zstd, 1, payloadOf(rawRecord{value: string(make([]byte, 100<<20))}))

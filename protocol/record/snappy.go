@@ -98,7 +98,7 @@ func (d *snappyDecoder) decode(block []byte) error {
 	if err != nil {
 		return err
 	}
-	// A block expands at most 64 bytes from 3 (a copy), so a claim beyond that is a lie.
+	// A block expands at most 64 bytes from 3 (a copy), so a larger declared size is invalid.
 	if n > d.limit || n > len(block)*22+64 {
 		return ErrTooLarge
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// Limits is what Validate accepts.
+// Limits defines what Validate accepts.
 type Limits struct {
 	// MaxBatchBytes is the largest batch, header included: Kafka's
 	// max.message.bytes. 0 means no limit.
@@ -16,8 +16,8 @@ type Limits struct {
 	// AllowControl accepts control batches (transaction markers): from other
 	// brokers, never from clients.
 	AllowControl bool
-	// AllowCompacted accepts batches that lack some of their records, or all of them:
-	// what a compaction leaves. From other brokers, never from clients.
+	// AllowCompacted accepts batches from which compaction has removed some or all records. Set it for other brokers,
+	// never for clients.
 	AllowCompacted bool
 }
 
@@ -47,8 +47,7 @@ func Validate(b []byte, limits Limits) error {
 
 // validateNext validates the first batch of b and returns what follows it.
 func validateNext(b []byte, limits Limits) (rest []byte, err error) {
-	// Old formats have the magic at the same place but a shorter header, so this
-	// comes before their length is judged by the new one.
+	// Old formats have the magic at the same place but a shorter header, so check the magic before the length.
 	if len(b) > magicAt && b[magicAt] < magicV2 {
 		return nil, protocol.Errorf(protocol.UnsupportedForMessageFormat,
 			"record batches must be of format v2, not of magic %d: use a client of Kafka 0.11 or later", b[magicAt])

@@ -121,8 +121,8 @@ func TestAddSequence(t *testing.T) {
 	}
 }
 
-// FuzzBatch takes anything for a records field. The CRCs are made right, or the
-// fuzzer would never come past them. What CheckRecords takes the iterator reads.
+// FuzzBatch treats arbitrary bytes as a records field. It fixes the CRCs, or the fuzzer would never get past them. The
+// iterator must be able to read whatever CheckRecords accepts.
 func FuzzBatch(f *testing.F) {
 	for _, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()} {
 		f.Add(franzBatch(f, someRecords(5), codec, nil))

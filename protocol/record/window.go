@@ -8,24 +8,22 @@ import (
 	"sync"
 )
 
-// windowSize is how much of a compressed batch is in memory at a time, in bytes,
-// beside what the decoder holds.
+// windowSize is how much of a compressed batch is in memory at a time, in bytes, excluding the decoder's buffers.
 const windowSize = 32 << 10
 
 // timeSlice is how much is decompressed at a stretch, in bytes.
 const timeSlice = 256 << 10
 
-// window reads the records of a batch from front to back. Bytes that are not
-// compressed are read where they are; others come through a decoder, a window at a
-// time. After the first error it reads zeros.
+// window reads the records of a batch from front to back. Uncompressed bytes are read in place; others come through a
+// decoder, a window at a time. After the first error it reads zeros.
 type window struct {
 	buf    []byte // buffered, unread bytes
 	before int64  // bytes before buf, read or skipped
 	codec  Codec
-	source decoder // nil if there is none, or nothing more comes from it
+	source decoder // nil if absent or exhausted
 	opened decoder // to close
-	limit  int64   // bytes that source may still give
-	slice  int     // bytes that it may give before pause is called
+	limit  int64   // bytes that may still be read from source
+	slice  int     // bytes that may be read before pause is called
 	pause  func()  // yields the CPU
 	err    error   // wraps ErrMalformed
 	mem    []byte
@@ -33,7 +31,7 @@ type window struct {
 
 var windows = sync.Pool{New: func() any { return &window{mem: make([]byte, windowSize)} }}
 
-// openWindow begins to read a payload. Close the window.
+// openWindow starts reading a payload. The caller must close the window.
 func openWindow(codec Codec, payload []byte, limits decoderLimits, pause func()) (*window, error) {
 	w := windows.Get().(*window) //nolint:errcheck // the pool holds nothing else
 	*w = window{mem: w.mem, codec: codec}
@@ -121,7 +119,7 @@ func (w *window) varint() int64 {
 
 var errEndsEarly = fmt.Errorf("%w: the batch ends within it", ErrMalformed)
 
-// skip passes over n bytes.
+// skip discards n bytes.
 func (w *window) skip(n int64) {
 	for {
 		if step := int64(len(w.buf)); n > step {
@@ -140,7 +138,7 @@ func (w *window) skip(n int64) {
 	}
 }
 
-// skipNullable passes over bytes with their length in front and returns it, -1 for null.
+// skipNullable skips length-prefixed bytes and returns the length, -1 for null.
 func (w *window) skipNullable() int64 {
 	n := w.varint()
 	switch {

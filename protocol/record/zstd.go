@@ -34,8 +34,7 @@ type zstdDecoder struct {
 	out      int64 // bytes that came out
 }
 
-// zstdDecoders holds *zstdDecoder without goroutines, so that the collector may
-// take them.
+// zstdDecoders holds *zstdDecoder without goroutines, so that the garbage collector can free them.
 var zstdDecoders sync.Pool
 
 // openZstd returns a decoder of src. With wide it takes the memory that the frames ask for:

@@ -38,7 +38,7 @@ func (f file) index() string {
 	return b.String()
 }
 
-// messages is the page of what no call has for itself.
+// messages renders the page of types that belong to no single call.
 func (f file) messages(own map[string]string) string {
 	var b strings.Builder
 	b.WriteString("# Messages and enums\n\n" + mark + "\n\nWhat several [calls](README.md) have in common.\n")

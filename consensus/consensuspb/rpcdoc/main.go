@@ -1,8 +1,6 @@
-// Command rpcdoc writes docs/plugins/rpc from the comments of consensus.proto: a
-// page per call, one for the messages that several calls share, and an index. It
-// reads the file's text, one line after the other, and relies on the way it is
-// formatted: one declaration a line, its comment above it. The rules that a call
-// names are quoted from contract.md.
+// Command rpcdoc writes docs/plugins/rpc from the comments of consensus.proto: a page per call, one for the messages
+// that several calls share, and an index. It parses the file line by line and relies on its formatting: one declaration
+// per line, with its comment above it. The rules that a call names are quoted from contract.md.
 package main
 
 import (
@@ -12,7 +10,7 @@ import (
 	"strings"
 )
 
-// mark is in every page that was generated, and in no other.
+// mark identifies generated pages.
 const mark = "<!-- Generated from consensus/consensuspb/consensus.proto; change that, and run: make generate -->"
 
 func main() {
@@ -66,7 +64,7 @@ func read(from, contract string) (map[string]string, error) {
 	return pages, nil
 }
 
-// removeOld removes generated pages of calls that are no more.
+// removeOld removes generated pages of calls that no longer exist.
 func removeOld(dir string, pages map[string]string) error {
 	old, err := filepath.Glob(filepath.Join(dir, "*.md"))
 	if err != nil {

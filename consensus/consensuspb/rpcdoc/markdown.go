@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// pages are all of them, by file name.
+// pages returns all pages by file name.
 func (f file) pages(law map[string]string) (map[string]string, error) {
 	own := f.owners()
 	pages := map[string]string{indexPage: f.index(), messagesPage: f.messages(own)}
@@ -43,8 +43,7 @@ func (f file) page(r rpc, own, law map[string]string) (string, error) {
 	return b.String(), nil
 }
 
-// owners says of each type which call alone reaches it; of others, and of what a
-// call answers but shares with others, nothing.
+// owners maps each type that only one call uses to that call. Shared types, including shared responses, have no owner.
 func (f file) owners() map[string]string {
 	own := map[string]string{}
 	for _, r := range f.rpcs {
@@ -145,8 +144,7 @@ func (f file) resolve(d *declared, kind string) string {
 	return kind
 }
 
-// link points at a heading, by the rule that renderers of Markdown share, on the
-// page itself or on the one of what is shared.
+// link returns a link to a heading on this page or the shared page, using the usual Markdown anchor convention.
 func link(name string, here map[string]bool) string {
 	page := messagesPage
 	if here[name] {

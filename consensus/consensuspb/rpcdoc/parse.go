@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// file is what is declared in a .proto.
+// file holds the declarations of a .proto file.
 type file struct {
 	rpcs  []rpc
-	types []*declared // messages and enums, in order, those inside others as Outer.Inner
+	types []*declared // messages and enums in order; nested ones are named Outer.Inner
 }
 
 type rpc struct {
@@ -138,5 +138,5 @@ func (p *parser) declare(s string) error {
 	return fmt.Errorf("cannot read %q", s)
 }
 
-// said is the comment above the line.
+// said returns the comment above the current line.
 func (p *parser) said() string { return strings.Join(p.comment, " ") }

@@ -145,7 +145,7 @@ func consensusFile(t *testing.T) file {
 	return f
 }
 
-// Every call says all that a page needs, and every field has a comment.
+// Every call's comment has all the sections of a page, and every field has a comment.
 func TestEverythingIsSaid(t *testing.T) {
 	f := consensusFile(t)
 	for _, r := range f.rpcs {
@@ -162,8 +162,7 @@ func TestEverythingIsSaid(t *testing.T) {
 	}
 }
 
-// Every rule of the contract is on the page of a call, but for V3, which is a
-// promise of the broker.
+// Every rule of the contract appears on some call's page, except V3, which applies to the broker.
 func TestEveryRuleIsNamed(t *testing.T) {
 	contract, err := os.ReadFile(contractFile)
 	if err != nil {
@@ -181,7 +180,7 @@ func TestEveryRuleIsNamed(t *testing.T) {
 	}
 }
 
-// The examples are messages of the service as it is: no field of them is unknown.
+// The examples are valid messages of the current service, with no unknown fields.
 func TestExamplesAreMessages(t *testing.T) {
 	methods := consensuspb.File_consensus_consensuspb_consensus_proto.Services().Get(0).Methods()
 	failure := (&consensuspb.Error{}).ProtoReflect().Descriptor()
@@ -203,7 +202,7 @@ func TestExamplesAreMessages(t *testing.T) {
 	}
 }
 
-// errorCode is the code of an Error, or of the one in the outcome of a proposal.
+// errorCode returns the code of an Error, or of the Error in a proposal's outcome.
 func errorCode(m *dynamicpb.Message) string {
 	text := protojson.MarshalOptions{UseProtoNames: true}.Format(m)
 	_, after, ok := strings.Cut(text, "ERROR_CODE_")
@@ -214,7 +213,7 @@ func errorCode(m *dynamicpb.Message) string {
 	return code
 }
 
-// What is checked in is what the .proto says, no page more and none less.
+// The checked-in pages match the .proto, with none missing and none extra.
 func TestUpToDate(t *testing.T) {
 	want, err := read(protoFile, contractFile)
 	if err != nil {
@@ -240,7 +239,7 @@ func TestUpToDate(t *testing.T) {
 	}
 }
 
-// A page of a call that is no more goes; what somebody wrote by hand stays.
+// The page of a removed call is deleted; handwritten files are kept.
 func TestGenerateRemovesOldPages(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "rpc")
 	if err := os.Mkdir(dir, 0o755); err != nil {

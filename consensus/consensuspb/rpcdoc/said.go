@@ -6,21 +6,21 @@ import (
 	"strings"
 )
 
-// said is the comment above a call: words, then lines that begin with a label.
+// said is the comment above a call: a description followed by labelled lines.
 type said struct {
 	words    string
-	rules    []string // of contract.md
-	errors   []string // of ErrorCode, without the prefix; empty = none of the contract
+	rules    []string // from contract.md
+	errors   []string // ErrorCode names without the prefix; empty = no contract errors
 	examples []example
 }
 
-// example is what is said, and what goes over the wire for it.
+// example is a title and the messages that are exchanged.
 type example struct {
 	title string
 	lines []exampleLine
 }
 
-// exampleLine is one message: who says it, and what, in proto3 JSON.
+// exampleLine is one message: its sender and its content in proto3 JSON.
 type exampleLine struct {
 	who  byte // '>' the host, '<' the plugin, '!' the plugin, with an Error
 	json string

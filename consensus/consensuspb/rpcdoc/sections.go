@@ -47,8 +47,7 @@ func (f file) writeErrors(b *strings.Builder, r rpc) error {
 	return nil
 }
 
-// outcomeOf takes the letter off a code's comment that says which outcome it
-// comes with.
+// outcomeOf splits a code's comment into the outcome that its leading letter stands for, and the remaining text.
 func outcomeOf(comment string) (outcome, text string) {
 	letter, rest, _ := strings.Cut(comment, ": ")
 	switch letter {
@@ -90,7 +89,7 @@ func (r rpc) writeExamples(b *strings.Builder) error {
 	return nil
 }
 
-// pretty breaks what is too long for a line.
+// pretty indents JSON that is too long for one line.
 func pretty(text string) (string, error) {
 	if len(text) <= 90 {
 		return text, nil

@@ -15,10 +15,10 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// peerName is what the certificates of peers must be for, besides 127.0.0.1.
+// peerName is the name that peer certificates must cover, in addition to 127.0.0.1.
 const peerName = "brokers.kit.quorate"
 
-// authority signs certificates of replicas.
+// authority signs replica certificates.
 type authority struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
@@ -49,7 +49,7 @@ func encodePEM(kind string, der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
 }
 
-// subject is whose certificate is signed, and for how long.
+// subject describes a certificate's owner and validity period.
 type subject struct {
 	names  []string
 	ips    []net.IP
@@ -57,7 +57,7 @@ type subject struct {
 	ends   time.Time
 }
 
-// replicaSubject is a replica as its peers should find it.
+// replicaSubject returns the subject that a replica's peers expect.
 func replicaSubject(cluster string, id uint64) subject {
 	return subject{
 		names: []string{peerName, fmt.Sprintf("replica-%d.%s", id, cluster)}, ips: []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback},
@@ -65,7 +65,7 @@ func replicaSubject(cluster string, id uint64) subject {
 	}
 }
 
-// issue signs a certificate; trusted are the authorities that its owner believes.
+// issue signs a certificate. Its owner trusts the authorities in trusted.
 func (a *authority) issue(s subject, trusted ...*authority) (*consensus.PeerTLS, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -22,18 +22,17 @@ const stopGrace = 10 * time.Second
 // Binary is the front for real plugins: every replica is a process behind the
 // real handshake, in any language.
 type Binary struct {
-	// Plugin names what to run; of its fields Name, Path, SHA256, Args and Env count.
+	// Plugin specifies what to run. Only Name, Path, SHA256, Args and Env are used.
 	Plugin host.Spec
-	// Executable is what "plugin serve NAME" is run of for a built-in backend;
-	// this very program if empty.
+	// Executable is run with "plugin serve NAME" for a built-in backend. It defaults to the current program.
 	Executable string
 	// Gatekeeper is a program that calls syncgate.Exec when its first argument is
 	// syncgate.Command. Without one the syncs of plugins cannot be held back, and
 	// whether they wait for the disk is not judged.
 	Gatekeeper string
-	// ScratchDir is where sockets and the like may be put.
+	// ScratchDir holds sockets and other temporary files.
 	ScratchDir string
-	// Log gets what the plugins say.
+	// Log receives the plugins' log output.
 	Log *slog.Logger
 }
 
@@ -144,7 +143,7 @@ func executable(s host.Spec) (path string, args []string, err error) {
 	return self, []string{"plugin", "serve", s.Name}, nil
 }
 
-// process is a host.Bare as a Process.
+// process adapts a host.Bare to Process.
 type process struct {
 	*host.Bare
 	syncs *syncgate.Gate // nil: they are not held back

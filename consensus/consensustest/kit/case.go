@@ -17,42 +17,41 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// Options says how strict the kit is, and how the backend is configured.
+// Options controls how strict the kit is, and how the backend is configured.
 type Options struct {
-	// Level is how far the kit goes: 1 a single replica, 2 three of them and
-	// crashes, 3 partitions, pauses and linearizability, 4 all of it for long.
+	// Level selects the cases: 1 tests a single replica; 2 adds three replicas and crashes; 3 adds partitions, pauses
+	// and linearizability; 4 runs everything for a long time.
 	Level int
 	// Quick asks for the short form of every case.
 	Quick bool
-	// Seed decides what is random. A case with the same seed makes the same choices.
+	// Seed determines all random choices. A case makes the same choices for the same seed.
 	Seed uint64
-	// Only, if not empty, is what a case must have in its name.
+	// Only, if not empty, selects the cases whose name contains it.
 	Only string
-	// Skip, if not empty, is what a case must not have in its name: a deviation
-	// that is known. There is no certificate then.
+	// Skip, if not empty, excludes the cases whose name contains it, for known deviations. Such a run earns no
+	// certificate.
 	Skip string
-	// Nodes bounds the clusters that are formed; 0 = what the backend takes.
+	// Nodes is the maximum cluster size; 0 = the backend's limit.
 	Nodes int
 	// Backend is passed to the backend as its options.
 	Backend json.RawMessage
 	// Timing is passed to the backend; 20 ms and 200 ms if zero.
 	Timing consensus.Timing
-	// PeerTLS is the identity of every replica, if not nil; for 127.0.0.1.
+	// PeerTLS, if not nil, is the identity of every replica. It must be valid for 127.0.0.1.
 	PeerTLS *consensus.PeerTLS
-	// Previous is an earlier version of the backend, which is upgraded from; nil:
-	// there is none, and upgrades are not judged.
+	// Previous is an earlier version of the backend to upgrade from. If it is nil, upgrades are not tested.
 	Previous Front
-	// Parallel is how many cases run at the same time, each with replicas of its
-	// own; 1 if zero. Cases that measure run alone.
+	// Parallel is how many cases run at the same time, each with its own replicas; 1 if zero. Performance cases run
+	// alone.
 	Parallel int
-	// Soak is how long the random mix of faults of level 4 goes on; 30 min if zero.
+	// Soak is the duration of level 4's random mix of faults; 30 min if zero.
 	Soak time.Duration
-	// Patience is how long the kit waits for what must happen at some time; 30 s if
-	// zero. Nothing is judged by the clock but what hangs.
+	// Patience is how long the kit waits for something that must eventually happen; 30 s if zero. The clock is used
+	// only to detect hangs.
 	Patience time.Duration
 	// Dir is where replicas keep their data; the system's temporary directory if empty.
 	Dir string
-	// Log gets what the kit does; nil: nothing.
+	// Log, if not nil, receives the kit's progress.
 	Log *slog.Logger
 }
 
@@ -67,26 +66,25 @@ func (o Options) complete() Options {
 	return o
 }
 
-// Case is one experiment. What it finds wrong it reports under the name of the
-// rule that is broken; Rules are those it judges.
+// Case is one conformance test. It reports each violation under the name of the rule; Rules lists the rules it checks.
 type Case struct {
 	Number  int // in the design's list of cases
 	Name    string
 	Level   int // the lowest level that it belongs to
 	Nodes   int
 	Rules   []string
-	Process bool // it needs replicas that are processes
-	Links   bool // it needs proxies between replicas
-	Faults  bool // it spoils the storage of replicas; see package faults
-	Upgrade bool // it needs an earlier version
+	Process bool // requires replicas in separate processes
+	Links   bool // requires proxies between replicas
+	Faults  bool // injects storage faults; see package faults
+	Upgrade bool // requires an earlier version
 	Gate    bool // it holds back the syncs of replicas; see gate
-	Alone   bool // it measures, so nothing else may run
-	Members int  // it needs so many members at once, if that is more than Nodes
+	Alone   bool // measures performance, so it must run alone
+	Members int  // peak number of members, if greater than Nodes
 	Needs   consensus.Capability
 	run     func(*lab)
 }
 
-// String is the case's number and name, as Options.Only looks at it.
+// String returns the case's number and name, which Options.Only is matched against.
 func (c Case) String() string { return fmt.Sprintf("%02d %s", c.Number, c.Name) }
 
 // Cases returns every case, in the order in which they run.
@@ -101,7 +99,7 @@ func Cases() []Case {
 type Result struct {
 	Case     Case
 	Findings []Finding
-	Skipped  string // why it was not run, or not to its end, if so
+	Skipped  string // why the case was skipped or cut short, if it was
 	Duration time.Duration
 	Figures  map[string]float64
 	// Carried is what the backend worked with, if the case passed.
@@ -118,7 +116,7 @@ type Result struct {
 // Failed reports whether the case found a rule broken.
 func (r Result) Failed() bool { return len(r.Findings) > 0 }
 
-// skip says why c cannot be run, or "".
+// skip returns why c cannot be run, or "".
 func skip(front Front, o Options, c Case, d consensus.Description) string {
 	_, processes := front.(commander)
 	spoils, ok := front.(spoiler)
@@ -155,8 +153,7 @@ func noGate(front Front) string {
 	return ""
 }
 
-// tooSmall reports whether the clusters that the backend forms, or that were asked
-// for, are too small for c.
+// tooSmall reports whether c needs a larger cluster than the backend or the options allow.
 func tooSmall(c Case, o Options, d consensus.Description) bool {
 	return max(c.Nodes, c.Members) > int(d.Limits.MaxMembers) || o.Nodes > 0 && c.Nodes > o.Nodes
 }
@@ -183,7 +180,7 @@ func RunCase(ctx context.Context, front Front, o Options, c Case, d consensus.De
 		report(Finding{Rule: "kit", What: err.Error()})
 		return result
 	}
-	defer func() { _ = os.RemoveAll(dir) }() // what is left is the system's to clean up
+	defer func() { _ = os.RemoveAll(dir) }() // the system cleans up any leftovers
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	t := &trial{ctx: ctx, opts: o, log: o.Log, checks: newChecks(report), figures: result.Figures}
@@ -216,10 +213,8 @@ func seedOf(c Case) uint64 {
 // can pass then.
 const patienceWithLeaders = 2
 
-// Run runs every case of the level that o asks for, and tells done about each,
-// one after the other. It ends early if the first cases find no leader; the rest is
-// not run then. The error is about the backend as a whole: it does not even describe
-// itself.
+// Run runs every case of the level selected by o and calls done for each, one at a time. It skips the remaining cases
+// if the first ones elect no leader. It returns an error only if the backend cannot even describe itself.
 func Run(ctx context.Context, front Front, o Options, done func(Result)) (*Report, error) {
 	o = o.complete()
 	d, err := front.Describe(ctx)

@@ -44,10 +44,9 @@ func elections(l *lab) {
 	}
 }
 
-// readsWhatIsCommitted wants a read index that covers everything committed so far.
-// An index that does not is wrong whoever gives it, and whatever changes meanwhile. A
-// refusal is not: who leads may be just losing the lead, and be the first to know.
-// But somebody must give one at last.
+// readsWhatIsCommitted expects a read index that covers everything committed so far. A lower index is always a
+// violation. A refusal is not, because the leader may be stepping down, but some replica must eventually return an
+// index.
 func readsWhatIsCommitted(l *lab) {
 	highest := l.checks.highestCommitted()
 	var last error
@@ -110,7 +109,7 @@ func allDie(l *lab) {
 	}
 }
 
-// withoutFollowers takes a leader's followers away.
+// withoutFollowers stops all of a leader's followers.
 func withoutFollowers(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	l.load.commit(10, 4)
@@ -139,8 +138,8 @@ func withoutFollowers(l *lab) {
 // staleReads is how many reads a leader is asked for while it is frozen.
 const staleReads = 8
 
-// frozenLeader stops the leader's process, lets the others go on, and wakes it:
-// it must notice that it does not lead any more before it does anything.
+// frozenLeader suspends the leader's process, lets the others continue, and resumes it. It must notice that it has been
+// deposed before it acts.
 func frozenLeader(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	for range l.scale(3, 8, 30) {
@@ -149,12 +148,12 @@ func frozenLeader(l *lab) {
 		p := leader.process()
 		l.must(p.Signal(syscall.SIGSTOP))
 		awake := false
-		defer func() { // a frozen process would not even stop
+		defer func() { // a frozen process could not be stopped
 			if !awake {
 				_ = p.Signal(syscall.SIGCONT)
 			}
 		}()
-		stale := l.load.propose(leader, at.Term, l.load.command()) // it waits in the socket
+		stale := l.load.propose(leader, at.Term, l.load.command()) // the request waits in the socket
 		var next *node
 		var term consensus.Leadership
 		l.cluster.eventually("T5", "the others elect a leader", func() bool {
@@ -182,7 +181,7 @@ func frozenLeader(l *lab) {
 				l.checks.breaks("R1", "a leader that was frozen gives read index %d, and %d was committed meanwhile", index, highest)
 			}
 		}
-		// What left before the process stood still may have been committed below the next term.
+		// Entries sent before the process froze may have been committed before the next term.
 		if r := l.load.await(stale); r.Outcome == consensus.Committed && r.Index >= term.ReadyIndex {
 			l.checks.breaks("P1", "a leader that was frozen commits at %d in term %d, and term %d began at %d", r.Index, at.Term, term.Term, term.ReadyIndex)
 		}
@@ -200,7 +199,7 @@ func readyAmong(nodes []*node) (*node, consensus.Leadership) {
 	return nil, consensus.Leadership{}
 }
 
-// transfer hands the leadership round, to replicas that are up, down, and itself.
+// transfer transfers leadership to running replicas, to stopped replicas and to the leader itself.
 func transfer(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	l.load.commit(10, 4)

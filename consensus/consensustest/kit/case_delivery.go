@@ -62,7 +62,7 @@ func positions(l *lab) {
 		entries, err := readEntries(l, n.client(), consensus.Metadata, last+1, 1, l.opts.Patience)
 		next <- answer{entries, err}
 	})
-	l.pause(20 * time.Millisecond) // so that it waits at the end, most of the time
+	l.pause(20 * time.Millisecond) // so that it is usually waiting at the end of the log
 	l.load.commit(1, 1)
 	if a := <-next; a.err != nil || len(a.entries) == 0 || a.entries[0].Index != last+1 {
 		l.checks.breaks("D1", "a subscriber at the end of the log gets %d entries: %v", len(a.entries), a.err)
@@ -103,7 +103,7 @@ func slowReader(l *lab) {
 			l.giveUp("P6", "%d MiB were committed while a subscriber did not read, and the process grew from %d to %d MiB",
 				(done+1)*step/16, before>>20, after>>20)
 		}
-		if done > 0 { // a host that is alive saves snapshots, whoever does not read
+		if done > 0 { // a live host saves snapshots even if a subscriber is stalled
 			l.load.converge()
 			mustSave(l, n, 0)
 		}
@@ -111,7 +111,7 @@ func slowReader(l *lab) {
 	l.load.converge()
 }
 
-// residentBytes is the memory of a process, 0 where that cannot be told.
+// residentBytes returns a process's resident memory, or 0 if it is unavailable.
 func residentBytes(pid int) int {
 	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
 	if f := strings.Fields(string(data)); err == nil && len(f) > 1 {

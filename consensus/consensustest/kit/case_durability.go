@@ -83,9 +83,8 @@ func copied(l *lab) {
 	l.load.converge()
 }
 
-// damagedFiles flips a bit in one file after the other. The replica may find the
-// damage and refuse to start, with 74, or not be hurt by it; it must not deliver
-// what was never written.
+// damagedFiles flips a bit in each file in turn. The replica may detect the corruption and exit with 74, or be
+// unaffected, but it must not deliver data that was never written.
 func damagedFiles(l *lab) {
 	n := l.cluster.nodes[0]
 	n.start(consensus.OpenBootstrap)
@@ -126,7 +125,7 @@ func afterDamage(l *lab, n *node, file string) {
 	if err != nil {
 		return
 	}
-	// What it delivers is compared with what was there before, as always.
+	// As always, delivered entries are compared with earlier deliveries.
 	p := n.process()
 	l.within(2*time.Second, func() bool {
 		select {
@@ -145,7 +144,7 @@ func damageFile(l *lab, path string, cut bool) {
 	l.must(err)
 	used := len(data)
 	for used > 1 && data[used-1] == 0 {
-		used-- // the rest is space kept ready
+		used-- // the rest is preallocated space
 	}
 	if cut {
 		data = data[:used-min(1+l.random.IntN(20), used)]

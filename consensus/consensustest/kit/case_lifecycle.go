@@ -91,7 +91,7 @@ func handshake(l *lab) {
 	}
 	l.load.commit(10, 1)
 	l.load.converge()
-	n.shutDown() // breaks L6 unless it exits with 0
+	n.shutDown() // violates L6 unless it exits with 0
 	n.lives++
 	launch := n.launch(consensus.OpenRecover)
 	launch.Start.Options = json.RawMessage(`{"no_such_option": 1}`)
@@ -103,7 +103,7 @@ func handshake(l *lab) {
 	}
 }
 
-// byHand is the plugin's command, for cases that need a process.
+// byHand returns the plugin's command, for cases that need a process.
 func byHand(ctx context.Context, l *lab, env ...string) (*exec.Cmd, error) {
 	c, ok := l.cluster.front.(commander)
 	if !ok {
@@ -112,7 +112,7 @@ func byHand(ctx context.Context, l *lab, env ...string) (*exec.Cmd, error) {
 	return c.command(ctx, env...)
 }
 
-// refusedByHand starts the plugin without the cookie: it must say what it is and go.
+// refusedByHand starts the plugin without the cookie. It must identify itself and exit.
 func refusedByHand(l *lab) {
 	ctx, cancel := context.WithTimeout(l.ctx, l.opts.Patience)
 	defer cancel()
@@ -129,7 +129,7 @@ func refusedByHand(l *lab) {
 	}
 }
 
-// shakesHands starts the plugin as a host does, reads its stdout, and dies.
+// shakesHands starts the plugin as a host does, reads its stdout, and then simulates the host's death.
 func shakesHands(l *lab) {
 	ctx, cancel := context.WithTimeout(l.ctx, l.opts.Patience)
 	defer cancel()
@@ -147,7 +147,7 @@ func shakesHands(l *lab) {
 	stdout, err := cmd.StdoutPipe()
 	l.must(err)
 	l.must(cmd.Start())
-	_ = read.Close() // the child has its own
+	_ = read.Close() // the child has its own copy
 	lines := bufio.NewReader(stdout)
 	line, readErr := lines.ReadString('\n')
 	_ = write.Close() // the host is dead
@@ -194,7 +194,7 @@ func hostDies(l *lab) {
 		l.load.commit(10, 1)
 		p := n.process()
 		n.ending.Store(true)
-		n.stop() // and with it everything that the host asks
+		n.stop() // which also stops all calls from the host
 		n.running.Wait()
 		way.die(p)
 		if !l.within(l.opts.Patience, func() bool {
@@ -260,12 +260,12 @@ func openModes(l *lab) {
 	n.start(consensus.OpenBootstrap)
 	l.load.commit(3, 1)
 	n.shutDown()
-	n.start(consensus.OpenBootstrap) // with data there, it recovers too
+	n.start(consensus.OpenBootstrap) // this mode also recovers existing data
 	l.load.commit(3, 1)
 	l.load.converge()
 }
 
-// health wants answers while the backend works.
+// health expects health checks to be answered under load.
 func health(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	l.cluster.leader()
@@ -280,11 +280,10 @@ func health(l *lab) {
 	}
 }
 
-// answerWithin is how long a replica may take to say how it is, on a machine
-// however busy.
+// answerWithin is the time limit for a health check, with room for a very busy machine.
 const answerWithin = 5 * time.Second
 
-// healthy asks a replica once how it is.
+// healthy checks a replica's health once.
 func healthy(l *lab, n *node) bool {
 	ctx, cancel := context.WithTimeout(l.ctx, answerWithin)
 	defer cancel()

@@ -21,7 +21,7 @@ var longCases = []Case{
 	{Number: 27, Name: "soak: all faults at random", Level: 4, Nodes: 3, Rules: []string{"T1", "T2", "T3", "P3", "D3", "S1", "S5", "L9"}, Links: true, run: soak},
 }
 
-// card measures commits; it judges nothing but that they happen.
+// card measures commit performance. It only requires that commits succeed.
 func card(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	l.load.commit(20, 1)
@@ -65,8 +65,8 @@ func measureReplay(l *lab) {
 	}
 }
 
-// measureHop measures how long the way to the plugin and back takes: a proposal of a term
-// that is not is refused without anybody else being asked.
+// measureHop measures the round trip to the plugin. It proposes in a nonexistent term, which the plugin rejects without
+// contacting its peers.
 func measureHop(l *lab) {
 	n, at := l.cluster.leader()
 	var times []float64
@@ -80,7 +80,7 @@ func measureHop(l *lab) {
 	l.figure("hop_p99_ms", times[len(times)*99/100])
 }
 
-// soak does everything to a cluster, by chance.
+// soak injects every kind of fault into a cluster at random.
 func soak(l *lab) {
 	for _, n := range l.cluster.nodes {
 		n.withFaults()
@@ -101,7 +101,7 @@ func soak(l *lab) {
 	grewLittle(l, before)
 }
 
-// mistreat does one thing to n, or to the network.
+// mistreat injects one fault into n or the network.
 func mistreat(l *lab, n *node) {
 	switch l.random.IntN(8) {
 	case 0:
@@ -122,7 +122,7 @@ func mistreat(l *lab, n *node) {
 		_, _ = n.save(0) // a newer one may have come from the leader
 	case 4:
 		l.cluster.links.hangUp()
-	case 5: // nothing happens if the plugin takes no faults
+	case 5: // no effect unless the plugin supports fault injection
 		n.fault(faults.Sync, fmt.Sprintf("delay %dms", 10+l.random.IntN(200)))
 		l.pause(time.Duration(l.random.IntN(2000)) * time.Millisecond)
 		n.fault(faults.Sync, "")
@@ -139,7 +139,7 @@ func mistreat(l *lab, n *node) {
 	}
 }
 
-// footprint is what a replica takes of the machine.
+// footprint is a replica's resource usage.
 type footprint struct{ memory, descriptors, disk int }
 
 func footprints(l *lab) []footprint {
@@ -152,18 +152,18 @@ func footprints(l *lab) []footprint {
 	return all
 }
 
-// How much a replica may have grown in a soak, once its host has saved a snapshot.
-// Segments that are kept ready, caches and the kit's own snapshots are in it.
+// Limits on a replica's growth during a soak, measured after its host has saved a snapshot. They allow for preallocated
+// segments, caches and the kit's own snapshots.
 const (
 	memoryGrowth      = 192 << 20
 	descriptorsGrowth = 64
 	diskGrowth        = 512 << 20
 )
 
-// grewLittle wants that what replicas take does not follow how long they ran.
+// grewLittle checks that resource usage does not grow with running time.
 func grewLittle(l *lab, before []footprint) {
 	for _, n := range l.cluster.nodes {
-		_, _ = n.save(0) // one may be as new
+		_, _ = n.save(0) // an equally recent one may exist
 	}
 	var worst footprint
 	for i, now := range footprints(l) {
@@ -178,7 +178,7 @@ func grewLittle(l *lab, before []footprint) {
 	l.figure("disk_mib", float64(worst.disk>>20))
 }
 
-// openFiles counts a process's descriptors, 0 where that cannot be told.
+// openFiles returns the number of descriptors that a process has open, or 0 if it is unavailable.
 func openFiles(pid int) int {
 	entries, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))
 	if err != nil {
@@ -187,7 +187,7 @@ func openFiles(pid int) int {
 	return len(entries)
 }
 
-// sizeOf is what a directory holds. Files may vanish while it is looked at.
+// sizeOf returns the total size of a directory. Files may vanish during the walk.
 func sizeOf(l *lab, dir string) (size int) {
 	l.must(filepath.WalkDir(dir, func(_ string, d fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {

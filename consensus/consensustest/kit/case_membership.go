@@ -18,15 +18,15 @@ var membershipCases = []Case{
 	{Number: 20, Name: "every replica is replaced under load", Level: 3, Nodes: 3, Members: 4, Rules: []string{"M1", "M2", "M3", "M4", "D3", "P3", "S1"}, Needs: consensus.CapLearners, run: replaceAll},
 }
 
-// quiet is how many election timeouts a replica is watched that should do nothing.
+// quiet is the number of election timeouts for which a replica must stay idle.
 const quiet = 10
 
 func of(op consensus.ChangeOp, n *node) consensus.Change {
 	return consensus.Change{Op: op, Member: consensus.Member{ReplicaID: n.id, BrokerID: int32(n.id)}}
 }
 
-// startJoiner starts a replica that waits to be added. It must wait: who campaigns
-// without a log would found a cluster of its own.
+// startJoiner starts a replica that waits to be added. If it campaigned without a log, it would form a separate
+// cluster.
 func startJoiner(l *lab) *node {
 	l.cluster.addNodes(1)
 	n := l.cluster.nodes[len(l.cluster.nodes)-1]
@@ -47,8 +47,8 @@ func wantJoinerWaits(l *lab, n *node) {
 	})
 }
 
-// addVoter makes a joined replica a learner and waits until it has what was committed
-// when it was added: there may be load, and so there may always be more.
+// addVoter adds a joined replica as a learner and waits until it has the entries that were committed at that time.
+// Under load it may never catch up completely.
 func addVoter(l *lab, n *node) {
 	leader, _ := l.cluster.leader()
 	l.members.change(consensus.Change{Op: consensus.AddLearner, Member: l.cluster.member(leader, n, consensus.LearnerMember)})
@@ -63,13 +63,13 @@ func addVoter(l *lab, n *node) {
 	})
 }
 
-// grow makes three replicas of one, and takes the first away.
+// grow expands one replica to three, then removes the first.
 func grow(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	first := l.cluster.nodes[0]
 	l.load.commit(50, 16)
 	l.load.converge()
-	mustSave(l, first, 0) // so that who joins needs the snapshot, which does not know it
+	mustSave(l, first, 0) // so that a joiner needs the snapshot, which does not list it
 	l.load.commit(20, 4)
 	second := startJoiner(l)
 	wantJoinerWaits(l, second)
@@ -98,10 +98,10 @@ func grow(l *lab) {
 	l.load.converge()
 }
 
-// withoutLearner wants commits while a learner is down.
+// withoutLearner expects commits while a learner is down.
 func withoutLearner(l *lab) {
 	l.cluster.eventually("LEARNERS", "a leader, while a learner is down and all voters are up", func() bool { n, _ := l.cluster.ready(); return n != nil })
-	// A leader may lose its office for reasons of its own meanwhile: the next one commits.
+	// The leader may step down for unrelated reasons; its successor then commits.
 	var leader *node
 	l.cluster.eventually("LEARNERS", "a committed proposal, while a learner is down and all voters are up", func() bool {
 		n, at := l.cluster.ready()
@@ -126,17 +126,16 @@ func removeMember(l *lab, n *node) {
 	leader, _ := l.cluster.leader()
 	removal := l.members.of(leader).ConfigIndex
 	said := l.within(l.opts.Patience, func() bool { return n.leadership().Role == consensus.Removed })
-	// If the lead was lost meanwhile, the next leader may have found the change in its
-	// log, and has nothing to say to a replica that is no member: that one may not know.
+	// If leadership changed, the new leader may have found the change in its log. It sends nothing to non-members, so
+	// the replica may never learn of its removal.
 	if _, now := l.checks.elections(); !said && (now == before || n.applied() >= removal) {
 		l.giveUp("M3", "in vain for %s: replica %d, which was removed, says so%s", l.opts.Patience, n.id, l.cluster.status())
 	}
 	isQuiet(l, n)
 }
 
-// isQuiet wants that a replica which is no member any more does not disturb the
-// others. Terms also rise where replicas get no processor and elect in vain: it is
-// the removed one's fault if its own term rises with them.
+// isQuiet checks that a removed replica does not disrupt the others. CPU starvation also causes failed elections, so
+// the removed replica is blamed only if its own term rises too.
 func isQuiet(l *lab, n *node) {
 	l.cluster.persists("M3", func() (what string, stalled bool) {
 		l.cluster.leader()
@@ -156,7 +155,7 @@ func isQuiet(l *lab, n *node) {
 	})
 }
 
-// compareAndSet wants that only who knows the configuration changes it, one at a time.
+// compareAndSet checks that changes apply one at a time and only to the current configuration.
 func compareAndSet(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	l.load.commit(10, 4)
@@ -175,8 +174,8 @@ func compareAndSet(l *lab) {
 	l.load.converge()
 }
 
-// staleIsRefused wants STALE_CONFIG for a change of a configuration that is not the
-// newest. A leader may just lose the lead, and say that instead: then it is asked again.
+// staleIsRefused expects STALE_CONFIG for a change to an outdated configuration. It retries if the leader reports that
+// it has stepped down.
 func staleIsRefused(l *lab, offset int64, change consensus.Change) {
 	l.cluster.eventually("M1", "a change of a configuration that is not the newest is answered STALE_CONFIG", func() bool {
 		leader, _ := l.cluster.ready()
@@ -193,8 +192,8 @@ func staleIsRefused(l *lab, offset int64, change consensus.Change) {
 	})
 }
 
-// followersRefuse wants that only a leader changes the members. Who follows may have
-// become the leader by the time it is asked, and its term tells.
+// followersRefuse checks that only a leader changes the membership. A follower may have been elected by the time it is
+// asked; its term shows whether it was.
 func followersRefuse(l *lab, guest func(id uint64) consensus.Change) {
 	leader, at := l.cluster.leader()
 	before := l.members.of(leader)
@@ -209,7 +208,7 @@ func followersRefuse(l *lab, guest func(id uint64) consensus.Change) {
 	}
 }
 
-// oneAtATime wants that who does not claim joint consensus refuses two changes at once.
+// oneAtATime checks that a backend without joint consensus rejects two changes in one request.
 func oneAtATime(l *lab, changes ...consensus.Change) {
 	if slices.Contains(l.described.Capabilities, consensus.CapJointConsensus) {
 		return
@@ -224,7 +223,7 @@ func oneAtATime(l *lab, changes ...consensus.Change) {
 			return true
 		}
 		if err != nil && isPassing(err) {
-			return false // it may just lose the lead
+			return false // it may be stepping down
 		}
 		l.checks.breaks("JOINT_CONSENSUS", "the capability is not claimed, and two changes at once give %+v, %v", m, err)
 		return true
@@ -275,7 +274,7 @@ func raceChanges(l *lab, change func(i int) consensus.Change) {
 	}
 }
 
-// demoteAndRemove takes members out in every way, and puts one in their place.
+// demoteAndRemove demotes and removes members in every possible way, and adds a replacement.
 func demoteAndRemove(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	l.load.commit(50, 16)
@@ -323,7 +322,7 @@ func demoteAndRemove(l *lab) {
 	l.load.converge()
 }
 
-// joint replaces two of three members by one change.
+// joint replaces two of three members in a single change.
 func joint(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	l.load.commit(50, 16)
@@ -363,8 +362,7 @@ func joint(l *lab) {
 	l.load.converge()
 }
 
-// replaceAll replaces every one of three replicas, while there is load and while
-// others die.
+// replaceAll replaces all three replicas, under load and with crashes.
 func replaceAll(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	l.load.commit(20, 4)

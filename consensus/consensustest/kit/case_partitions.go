@@ -19,8 +19,7 @@ var partitionCases = []Case{
 	{Number: 21, Name: "a leader is replaced unawares", Level: 3, Nodes: 3, Rules: []string{"R1"}, Process: true, Links: true, Needs: consensus.CapLeaderTransfer, run: replacedUnawares},
 }
 
-// ways of losing the network; bytes that were frozen arrive late, over old
-// connections, when new ones are up already.
+// The kinds of network failure. Frozen bytes arrive late over old connections, after new ones are up.
 var lost = []traffic{{cut: true}, {frozen: true}}
 
 func cutOff(l *lab) {
@@ -88,9 +87,8 @@ func replacedUnawares(l *lab) {
 	l.load.converge()
 }
 
-// followerCutOff wants that a replica which cannot be elected does not drive the
-// terms up, nor the leader out when it comes back. Rounds in which this process stood
-// still do not count: others may have stood for election, too.
+// followerCutOff checks that an isolated replica neither raises the term nor deposes the leader when it returns. Rounds
+// in which this process stalled are ignored, because other replicas may have campaigned too.
 func followerCutOff(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	l.load.commit(10, 4)
@@ -119,7 +117,7 @@ func followerCutOff(l *lab) {
 	}
 }
 
-// oddPartitions breaks links so that replicas disagree on who is there.
+// oddPartitions breaks links so that replicas disagree about which peers are reachable.
 func oddPartitions(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	stop := l.load.start(8)
@@ -129,17 +127,17 @@ func oddPartitions(l *lab) {
 		rest := l.cluster.others(leader)
 		t := lost[i%2]
 		switch i % 4 {
-		case 0: // the leader is heard by nobody
+		case 0: // no replica hears the leader
 			for _, n := range rest {
 				l.cluster.links.set(leader, n, t)
 			}
-		case 1: // a bridge: the leader and one follower see each other through the third only
+		case 1: // a bridge: the leader and one follower see each other only through the third
 			l.cluster.links.split(leader, rest[0], t)
-		case 2: // a ring: everybody hears one of the others
+		case 2: // a ring: each replica hears exactly one other
 			l.cluster.links.set(leader, rest[0], t)
 			l.cluster.links.set(rest[0], rest[1], t)
 			l.cluster.links.set(rest[1], leader, t)
-		case 3: // the leader hears nobody
+		case 3: // the leader hears no replica
 			for _, n := range rest {
 				l.cluster.links.set(n, leader, t)
 			}

@@ -18,7 +18,7 @@ var peerCases = []Case{
 	{Number: 25, Name: "certificates are changed under load", Level: 3, Nodes: 3, Rules: []string{"TLS_RELOAD", "PEER_TLS", "P3", "D3"}, Links: true, Needs: consensus.CapTLSReload, run: rotation},
 }
 
-// withTLS gives every replica a certificate of a.
+// withTLS gives every replica a certificate issued by a.
 func withTLS(l *lab, a *authority, trusted ...*authority) {
 	for _, n := range l.cluster.nodes {
 		n.tls = mustIssue(l, a, replicaSubject(l.cluster.id, n.id), trusted...)
@@ -37,8 +37,7 @@ func mustAuthority(l *lab, name string) *authority {
 	return a
 }
 
-// impostor is an identity that nobody may believe. One without an identity speaks
-// plaintext.
+// impostor is an identity that every replica must reject. An impostor without a certificate uses plaintext.
 type impostor struct {
 	what string
 	tls  *consensus.PeerTLS
@@ -62,8 +61,7 @@ func newImpostors(l *lab, ours *authority, id uint64) []impostor {
 	}
 }
 
-// impostors lets a follower come back with identities that nobody may believe,
-// and has everybody dialled with the same.
+// impostors restarts a follower with untrusted identities, and also dials every replica with them.
 func impostors(l *lab) {
 	ours := mustAuthority(l, "kit")
 	withTLS(l, ours, ours)
@@ -93,7 +91,7 @@ func impostors(l *lab) {
 	}
 }
 
-// pretends starts n with an identity that nobody may believe: it must get nothing.
+// pretends starts n with an untrusted identity. It must receive nothing.
 func pretends(l *lab, n *node, who impostor) {
 	highest := l.checks.highestCommitted()
 	if n.tls = who.tls; n.tls == nil {
@@ -101,7 +99,7 @@ func pretends(l *lab, n *node, who impostor) {
 	}
 	defer func() { n.plaintext = false }()
 	if err := n.tryStart(consensus.OpenRecover); err != nil {
-		return // it sees itself what is wrong with its certificate
+		return // it rejected its own certificate
 	}
 	l.load.commit(10, 4)
 	until := time.Now().Add(quiet / 2 * l.cluster.timing.ElectionTimeout)
@@ -117,17 +115,15 @@ func pretends(l *lab, n *node, who impostor) {
 	n.kill()
 }
 
-// dialTime is how long a replica may take to look at a certificate, and to close
-// a connection on which nobody says anything.
+// dialTime is how long a replica may take to check a certificate or to close a silent connection.
 const dialTime = 10 * time.Second
 
-// dialPeer makes a connection to n's port for peers, as identity. It returns nil
-// if n believes it: it says nothing against it for as long as patience. Who should
-// not be believed waits for dialTime, since n may get no processor for a while.
+// dialPeer connects to n's peer port as identity. It returns nil if n does not reject the connection within patience.
+// Callers that expect a rejection pass dialTime, since n may be starved of CPU.
 func dialPeer(l *lab, n *node, identity *consensus.PeerTLS, patience time.Duration) error {
 	conn, err := net.DialTimeout("tcp", n.listen, dialTime)
 	l.must(err)
-	defer func() { _ = conn.Close() }() // whatever is left of it
+	defer func() { _ = conn.Close() }() // it may be closed already
 	if identity == nil {
 		return dialPlaintext(l, conn)
 	}
@@ -138,7 +134,7 @@ func dialPeer(l *lab, n *node, identity *consensus.PeerTLS, patience time.Durati
 	if err := secure.HandshakeContext(ctx); err != nil {
 		return err
 	}
-	// With TLS 1.3 the client's certificate is looked at after its handshake is over.
+	// In TLS 1.3 the server checks the client's certificate after the client has finished its handshake.
 	l.must(secure.SetReadDeadline(time.Now().Add(patience)))
 	if _, err = secure.Read(make([]byte, 1)); errors.Is(err, os.ErrDeadlineExceeded) {
 		return nil
@@ -146,19 +142,17 @@ func dialPeer(l *lab, n *node, identity *consensus.PeerTLS, patience time.Durati
 	return err
 }
 
-// alertWait is long enough for an alert on this machine, and short enough to be
-// waited for with a good certificate, when there is none.
+// alertWait is long enough for a local alert to arrive, yet short enough to wait out when the certificate is valid.
 func alertWait(l *lab) time.Duration { return max(time.Second, 3*l.cluster.timing.ElectionTimeout) }
 
-// isAlert reports whether the other side has said, by an alert of TLS, that it does
-// not believe.
+// isAlert reports whether the peer rejected the connection with a TLS alert.
 func isAlert(err error) bool {
 	remote, ok := errors.AsType[*net.OpError](err)
 	return ok && remote.Op == "remote error"
 }
 
-// dialPlaintext says something that is no handshake. A replica that asks for TLS
-// answers with an alert, or closes the connection.
+// dialPlaintext sends bytes that are not a handshake. A replica that requires TLS responds with an alert or closes the
+// connection.
 func dialPlaintext(l *lab, conn net.Conn) error {
 	if _, err := conn.Write([]byte("GET / HTTP/1.0\r\n\r\n")); err != nil {
 		return err
@@ -177,7 +171,7 @@ func dialPlaintext(l *lab, conn net.Conn) error {
 	}
 }
 
-// alertRecord is the first byte of an alert of TLS.
+// alertRecord is the first byte of a TLS alert.
 const alertRecord = 21
 
 func secured(conn net.Conn, identity *consensus.PeerTLS) (*tls.Conn, error) {
@@ -190,8 +184,7 @@ func secured(conn net.Conn, identity *consensus.PeerTLS) (*tls.Conn, error) {
 	return tls.Client(conn, &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: pool, ServerName: peerName, MinVersion: tls.VersionTLS13}), nil
 }
 
-// rotation changes authority and certificates of all replicas under load, in the
-// order in which operators do it.
+// rotation replaces the CA and the certificates of all replicas under load, in the order an operator would.
 func rotation(l *lab) {
 	old, fresh := mustAuthority(l, "old"), mustAuthority(l, "fresh")
 	withTLS(l, old, old)
@@ -245,7 +238,7 @@ func reloadTLS(l *lab, n *node) error {
 func wantCertificate(l *lab, n *node, when string) {
 	conn, err := net.DialTimeout("tcp", n.listen, dialTime)
 	l.must(err)
-	defer func() { _ = conn.Close() }() // nothing was said on it
+	defer func() { _ = conn.Close() }() // nothing was sent on it
 	secure, err := secured(conn, n.tls)
 	l.must(err)
 	ctx, cancel := context.WithTimeout(l.ctx, dialTime)
@@ -259,7 +252,7 @@ func wantCertificate(l *lab, n *node, when string) {
 	}
 }
 
-// serialOf names a certificate by its issuer and number.
+// serialOf identifies a certificate by its issuer and serial number.
 func serialOf(pemBytes []byte) string {
 	pair, err := parseCertificate(pemBytes)
 	if err != nil {

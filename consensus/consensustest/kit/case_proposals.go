@@ -82,8 +82,7 @@ func followersReject(l *lab) {
 	l.load.converge()
 }
 
-// brokenStreams breaks the streams at random moments under load: what the plugin
-// says it accepted last must be true.
+// brokenStreams breaks the streams at random under load. The plugin must report its last accepted sequence correctly.
 func brokenStreams(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	n, at := l.cluster.leader()
@@ -110,8 +109,8 @@ func brokenStreams(l *lab) {
 	l.load.converge()
 }
 
-// resume makes the sequencer go on after last: what the plugin accepted must be
-// delivered, and what it did not must never be.
+// resume continues the sequencer after last. Proposals that the plugin accepted must be delivered; the others never may
+// be.
 func resume(l *lab, n *node, term, last uint64) {
 	l.cluster.eventually("P5", "everything that was accepted before the stream broke is delivered", func() bool {
 		n.mu.Lock()

@@ -20,7 +20,7 @@ var snapshotCases = []Case{
 	{Number: 12, Name: "killed while it installs a snapshot", Level: 3, Nodes: 3, Rules: []string{"S4", "S5", "D5", "D3"}, run: killedWhileInstalling},
 }
 
-// mustSave has n save its state.
+// mustSave saves a snapshot of n's state.
 func mustSave(l *lab, n *node, size int) consensus.SnapshotMeta {
 	meta, err := n.save(size)
 	if err != nil {
@@ -29,7 +29,7 @@ func mustSave(l *lab, n *node, size int) consensus.SnapshotMeta {
 	return meta
 }
 
-// noSnapshot wants that none is visible.
+// noSnapshot checks that no snapshot is visible.
 func noSnapshot(l *lab, n *node, when string) {
 	if _, r, err := n.client().Snapshot(l.ctx, consensus.Metadata); !errors.Is(err, consensus.ErrNoSnapshot) {
 		if err == nil {
@@ -68,7 +68,7 @@ func wholeSnapshots(l *lab) {
 	wantSnapshot(l, n, meta)
 }
 
-// wantSnapshot checks that want is the newest snapshot, and what it should be.
+// wantSnapshot checks that want is the newest snapshot, and that its content is correct.
 func wantSnapshot(l *lab, n *node, want consensus.SnapshotMeta) {
 	meta, r, err := n.client().Snapshot(l.ctx, consensus.Metadata)
 	if err != nil {
@@ -137,8 +137,8 @@ func snapshotWanted(l *lab) {
 	l.cluster.eventually("S6", "the wish is gone once it is fulfilled", func() bool { return wanted() == 0 })
 }
 
-// killedWhileSaving kills a replica at random moments of a save. It comes back
-// with the snapshot or without it, and with the log in any case.
+// killedWhileSaving kills a replica at random points during a save. It may restart with or without the snapshot, but
+// must keep its log.
 func killedWhileSaving(l *lab) {
 	n := l.cluster.nodes[0]
 	n.start(consensus.OpenBootstrap)
@@ -148,7 +148,7 @@ func killedWhileSaving(l *lab) {
 		saved := make(chan struct{})
 		l.load.background.Go(func() {
 			defer close(saved)
-			_, _ = n.save(2 << 20) // it may be cut off
+			_, _ = n.save(2 << 20) // it may be interrupted
 		})
 		l.pause(time.Duration(l.random.IntN(30)) * time.Millisecond)
 		n.kill()
@@ -159,7 +159,7 @@ func killedWhileSaving(l *lab) {
 	}
 }
 
-// fallBehind takes a follower down until the log behind it is compacted away.
+// fallBehind stops a follower until the entries it needs have been compacted.
 func fallBehind(l *lab, size int) *node {
 	l.load.commit(50, 16)
 	l.load.converge()
@@ -190,15 +190,15 @@ func laggard(l *lab) {
 		}
 		l.load.commit(50, 16)
 		l.load.converge()
-		down.kill() // what it was given must outlive it
+		down.kill() // the installed snapshot must survive a restart
 		down.start(consensus.OpenRecover)
 		l.load.commit(10, 4)
 		l.load.converge()
 	}
 }
 
-// olderSnapshots saves states that are older than what the log holds by then: a
-// backend that labels them with its own position loses entries.
+// olderSnapshots saves snapshots that lag behind the log. A backend that labels them with its own position loses
+// entries.
 func olderSnapshots(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	l.load.commit(50, 16)
@@ -223,7 +223,7 @@ func olderSnapshots(l *lab) {
 	l.load.converge()
 }
 
-// killedWhileInstalling kills a replica that is being given a snapshot.
+// killedWhileInstalling kills a replica that is receiving a snapshot.
 func killedWhileInstalling(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	for range l.scale(1, 3, 20) {

@@ -22,13 +22,13 @@ var storageCases = []Case{
 	{Number: 17, Name: "slow disks elect nobody", Level: 3, Nodes: 3, Rules: []string{"T7", "P3"}, Faults: true, Alone: true, run: slowDisks},
 }
 
-// withFaults gives n a directory for its faults, from its next life on.
+// withFaults gives n a fault directory, effective from its next start.
 func (n *node) withFaults() {
 	n.faults = filepath.Join(n.cluster.dir, fmt.Sprintf("faults-%d", n.id))
 	n.t.must(os.MkdirAll(n.faults, 0o700))
 }
 
-// fault makes an operation of n's storage go wrong, or right again if what is empty.
+// fault injects a fault into one of n's storage operations, or clears it if what is empty.
 func (n *node) fault(operation, what string) {
 	path := filepath.Join(n.faults, operation)
 	if what == "" {
@@ -42,16 +42,15 @@ func (n *node) fault(operation, what string) {
 	n.t.must(os.Rename(draft, path))
 }
 
-// requireArmed ends the case unless n looks for faults: a plugin need not, and what is
-// not injected proves nothing.
+// requireArmed skips the case unless n supports fault injection. Support is optional, and without it the case proves
+// nothing.
 func requireArmed(l *lab, n *node) {
 	if _, err := os.Stat(filepath.Join(n.faults, faults.Armed)); err != nil {
 		l.notRun("the plugin does not look for faults in %s", faults.DirKey)
 	}
 }
 
-// overrun proposes more than the window takes while the disk is slow: what is
-// beyond it must be refused at once, and nothing else.
+// overrun overfills the window while the disk is slow. Exactly the excess proposals must be rejected, immediately.
 func overrun(l *lab) {
 	n := l.cluster.nodes[0]
 	n.withFaults()
@@ -67,7 +66,7 @@ func overrun(l *lab) {
 		last := l.load.await(results[len(results)-1])
 		select {
 		case r := <-results[0]:
-			// The disk was faster than the proposals, or the plugin has waited for it.
+			// The disk was faster than the proposals, or the plugin waited for it.
 			l.log.Warn("the window was not overrun in time", "first", r.Outcome.String())
 			results[0] = answered(r)
 			slow = min(2*slow, l.opts.Patience/2)
@@ -94,8 +93,7 @@ func answered(r consensus.Result) <-chan consensus.Result {
 	return results
 }
 
-// flood proposes count commands in one go, with sequences that follow on what
-// the sequencer has had committed, and without its patience.
+// flood proposes count commands without waiting, continuing from the sequencer's last committed sequence.
 func flood(l *lab, n *node, term uint64, count int) []<-chan consensus.Result {
 	l.load.sequences.mu.Lock()
 	next := max(l.load.sequences.next[term], 1)
@@ -120,8 +118,7 @@ func flood(l *lab, n *node, term uint64, count int) []<-chan consensus.Result {
 	return results
 }
 
-// withinWindow wants that what fitted into the window was committed, and lets
-// the sequencer go on behind it.
+// withinWindow checks that the proposals that fit the window were committed, and resumes the sequencer after them.
 func withinWindow(l *lab, term uint64, window []<-chan consensus.Result, limit int) {
 	committed, refused := 0, 0
 	for i, results := range window {
@@ -144,8 +141,8 @@ func withinWindow(l *lab, term uint64, window []<-chan consensus.Result, limit i
 	l.load.sequences.next[term] = max(l.load.sequences.next[term], 1) + uint64(committed)
 }
 
-// failingStorage makes writes and syncs fail: nothing is committed from then on,
-// the process ends with 74, and what was committed before is there afterwards.
+// failingStorage makes writes and syncs fail. Nothing more is committed, the process exits with 74, and earlier commits
+// survive.
 func failingStorage(l *lab) {
 	n := l.cluster.nodes[0]
 	n.withFaults()
@@ -171,8 +168,8 @@ func failingStorage(l *lab) {
 	l.load.converge()
 }
 
-// storageExit wants that n ends with 74. In one process nothing ends: there it
-// must not take anything any more, even if the disk works again.
+// storageExit expects n to exit with 74. An in-process replica cannot exit, so it must reject all proposals instead,
+// even after the disk recovers.
 func storageExit(l *lab, n *node, why string) {
 	p := n.process()
 	if p == nil {
@@ -203,8 +200,8 @@ func hasExited(p Process) bool {
 	}
 }
 
-// failingReads makes recovery impossible: it must be refused with 74, and a
-// later one must find everything.
+// failingReads makes reads fail during recovery. The replica must exit with 74, and a later start must recover
+// everything.
 func failingReads(l *lab) {
 	n := l.cluster.nodes[0]
 	n.withFaults()
@@ -235,12 +232,11 @@ func failingReads(l *lab) {
 	l.load.converge()
 }
 
-// tmpfsBytes is the size of the file system that is filled up. It takes a few of
-// the segments that logs are kept in.
+// tmpfsBytes is the size of the file system to fill. It holds a few log segments.
 const tmpfsBytes = 256 << 20
 
-// fullFileSystem fills the file system under a replica up. It must end with 74,
-// or go on with what it has; what it committed is there when there is room again.
+// fullFileSystem fills a replica's file system. The replica must exit with 74 or continue in the space it has. Its
+// commits must be intact once space is freed.
 func fullFileSystem(l *lab) {
 	n := l.cluster.nodes[0]
 	if err := mountTmpfs(n.dir, tmpfsBytes); err != nil {
@@ -294,8 +290,7 @@ func fillFileSystem(l *lab, path string) {
 	l.must(f.Close())
 }
 
-// leadersDiskFails lets the leader's disk fail: the others go on, and it comes
-// back with everything that it has promised.
+// leadersDiskFails makes the leader's disk fail. The others continue, and it restarts with everything it acknowledged.
 func leadersDiskFails(l *lab) {
 	for _, n := range l.cluster.nodes {
 		n.withFaults()
@@ -320,8 +315,7 @@ func leadersDiskFails(l *lab) {
 	l.load.converge()
 }
 
-// slowSyncsAreSeen wants a sync that takes long to show in the health, and the
-// loop to turn meanwhile.
+// slowSyncsAreSeen checks that a slow sync shows up in the health check and does not block the loop.
 func slowSyncsAreSeen(l *lab) {
 	n := l.cluster.nodes[0]
 	n.withFaults()
@@ -351,8 +345,7 @@ func slowSyncsAreSeen(l *lab) {
 	l.load.converge()
 }
 
-// slowDisks wants that disks which are slow, but faster than an election timeout,
-// cost time and no leader.
+// slowDisks checks that disk delays below the election timeout add latency but cause no election.
 func slowDisks(l *lab) {
 	l.cluster.timing = consensus.Timing{Heartbeat: 100 * time.Millisecond, ElectionTimeout: time.Second}
 	for _, n := range l.cluster.nodes {

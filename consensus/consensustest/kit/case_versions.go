@@ -19,8 +19,8 @@ var versionCases = []Case{
 	{Number: 26, Name: "a rolling upgrade under load", Level: 3, Nodes: 3, Rules: []string{"V2", "V5", "S1", "D3", "P3"}, Upgrade: true, run: rollingUpgrade},
 }
 
-// strangeFieldsIgnored makes every call of the contract that does not need other
-// replicas, with fields that nobody knows in every message.
+// strangeFieldsIgnored makes every call of the contract that does not need other replicas, with unknown fields in every
+// message.
 func strangeFieldsIgnored(l *lab) {
 	l.cluster.strange = true
 	n := l.cluster.nodes[0]
@@ -50,7 +50,7 @@ func strangeFieldsIgnored(l *lab) {
 	}
 }
 
-// asksStrangely makes the calls that only ask.
+// asksStrangely makes the read-only calls.
 func asksStrangely(l *lab, n *node) {
 	ctx, cancel := context.WithTimeout(l.ctx, l.opts.Patience)
 	defer cancel()
@@ -87,8 +87,8 @@ func asksStrangely(l *lab, n *node) {
 // laterValue is an enum value that no version of the contract has.
 const laterValue = 99
 
-// strangeValues asks for what a later version may know: what an unspecified
-// value means is an error wherever something would be changed.
+// strangeValues sends enum values from a hypothetical later version. They count as unspecified, which is an error in
+// any call that changes state.
 func strangeValues(l *lab) {
 	n := l.cluster.nodes[0]
 	launch := n.launch(consensus.OpenBootstrap)
@@ -153,7 +153,7 @@ func upgradeInPlace(l *lab) {
 	mustSave(l, n, 1<<20)
 	l.load.commit(50, 16)
 	acknowledged := l.checks.acknowledged()
-	n.kill() // a version that is replaced need not have stopped in order
+	n.kill() // the old version may not have stopped cleanly
 	upgradeNode(l, n)
 	l.cluster.leader()
 	l.cluster.eventually("V5", fmt.Sprintf("%d entries, which the earlier version committed, are delivered after the upgrade", len(acknowledged)), func() bool {
@@ -169,8 +169,7 @@ func upgradeInPlace(l *lab) {
 	l.load.converge()
 }
 
-// rollingUpgrade replaces one replica after the other. In between, both versions
-// lead in turn.
+// rollingUpgrade upgrades one replica at a time. In between, the two versions take turns as leader.
 func rollingUpgrade(l *lab) {
 	said := speaksWithEarlier(l)
 	startEarlier(l)
@@ -197,8 +196,8 @@ func rollingUpgrade(l *lab) {
 	l.load.converge()
 }
 
-// speaksWithEarlier ends the case if both versions say that they refuse each other,
-// which is allowed (V5). It reports whether they have said that they do not.
+// speaksWithEarlier skips the case if the two versions declare themselves incompatible, which V5 allows. It reports
+// whether they declare themselves compatible.
 func speaksWithEarlier(l *lab) (said bool) {
 	earlier, err := l.opts.Previous.Describe(l.ctx)
 	if err != nil {
@@ -211,7 +210,7 @@ func speaksWithEarlier(l *lab) (said bool) {
 	return theirs == ours
 }
 
-// followsLoad wants that n, which was upgraded, is given what was committed without it.
+// followsLoad checks that the upgraded n receives the entries committed while it was down.
 func followsLoad(l *lab, n *node, said bool) {
 	target := l.checks.highestCommitted()
 	switch {
@@ -223,7 +222,7 @@ func followsLoad(l *lab, n *node, said bool) {
 	}
 }
 
-// bothLead takes the lead from whoever has it, so that others must be followed.
+// bothLead deposes the current leader so that other replicas get to lead.
 func bothLead(l *lab) {
 	leader, _ := l.cluster.leader()
 	leader.kill()

@@ -10,12 +10,12 @@ import (
 	"time"
 )
 
-// Certificate says that one version of a backend passed. It is a statement and
-// no signature: what it is worth depends on where it was found.
+// Certificate records that one version of a backend passed. It is not signed, so it is only as trustworthy as its
+// source.
 type Certificate struct {
 	Backend  string `json:"backend"`
 	Version  string `json:"version"`
-	SHA256   string `json:"sha256"` // of the executable that was judged
+	SHA256   string `json:"sha256"` // of the tested executable
 	Contract string `json:"contract"`
 	Level    int    `json:"level"`
 	Quick    bool   `json:"quick"`
@@ -26,13 +26,13 @@ type Certificate struct {
 	Durability string `json:"durability,omitempty"`
 	// Carried is the largest of everything that the backend worked with.
 	Carried Carried `json:"carried,omitzero"`
-	// NotRun are the cases of the level that could not be run, with the reason.
+	// NotRun lists the cases of the level that could not be run, with the reason.
 	NotRun []string `json:"not_run,omitempty"`
 }
 
-// Certificate returns what the report is worth: an error unless every case of
-// the level was asked for, and all that could be run passed. Its level is lower
-// than the report's if the backend takes fewer replicas than that needs.
+// Certificate returns the certificate that the report earns. It fails unless every case of the level was selected and
+// all runnable cases passed. The certificate's level is lower than the report's if the backend supports too few
+// replicas for that level.
 func (r *Report) Certificate() (Certificate, error) {
 	switch {
 	case r.Partial:
@@ -46,7 +46,7 @@ func (r *Report) Certificate() (Certificate, error) {
 		switch {
 		case one.Skipped == "":
 		case one.Case.Nodes > r.Members:
-			level = min(level, one.Case.Level-1) // a backend of one node goes no further
+			level = min(level, one.Case.Level-1) // the highest level for a single-node backend
 		default:
 			notRun = append(notRun, one.Case.String()+": "+one.Skipped)
 		}
@@ -62,19 +62,17 @@ func (r *Report) Certificate() (Certificate, error) {
 	}, nil
 }
 
-// CertificatePath is where the certificate of a backend belongs that executable
-// is, or contains: beside it.
+// CertificatePath returns the path of a backend's certificate, next to its executable.
 func CertificatePath(executable, backend string) string {
 	return executable + "." + backend + ".certificate.json"
 }
 
-// ErrNoCertificate means that there is none.
+// ErrNoCertificate is returned when the certificate file does not exist.
 var ErrNoCertificate = errors.New("there is no certificate")
 
-// ReadCertificate reads the certificate in path, and holds it against the backend
-// and the checksum of the executable that it is asked for. The error is
-// ErrNoCertificate if the file does not exist, and says what does not fit if
-// another version, or something else, was judged.
+// ReadCertificate reads the certificate at path and checks it against the given backend and executable checksum. It
+// returns ErrNoCertificate if the file does not exist, and describes the mismatch if the certificate is for another
+// version or backend.
 func ReadCertificate(path, backend, sha256 string) (Certificate, error) {
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -105,7 +103,7 @@ const durabilityJudged = "judged"
 // answers nor delivers before a sync.
 func (c Certificate) Durable() bool { return c.Durability == durabilityJudged }
 
-// Grade is the level as tables show it.
+// Grade formats the level for tables.
 func (c Certificate) Grade() string {
 	if c.Quick {
 		return fmt.Sprintf("%d (quick)", c.Level)
@@ -113,7 +111,7 @@ func (c Certificate) Grade() string {
 	return fmt.Sprint(c.Level)
 }
 
-// Write writes the certificate to a file, whole or not at all.
+// Write atomically writes the certificate to a file.
 func (c Certificate) Write(path string) error {
 	data, err := json.MarshalIndent(c, "", "  ")
 	if err != nil {

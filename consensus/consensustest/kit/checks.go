@@ -8,24 +8,24 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// maxFindings is how many findings a case keeps per rule; the rest say no more.
+// maxFindings is how many findings a case keeps per rule; more would add nothing.
 const maxFindings = 5
 
-// Finding is one way in which a rule was broken.
+// Finding is one violation of a rule.
 type Finding struct {
 	Rule string `json:"rule"`
 	What string `json:"what"`
 }
 
-// checks is what must hold over all replicas and all their lives in one case.
-// Every mini-host tells it everything that it sees.
+// checks verifies the invariants of one case across all replicas and restarts. Every mini-host reports all its
+// observations to it.
 type checks struct {
 	report func(Finding)
 
 	mu        sync.Mutex
-	found     map[string]int              // rule to how often it was broken
-	chains    map[uint64]link             // index to what the log is up to there
-	leaders   map[uint64]life             // term to who led in it
+	found     map[string]int              // rule to number of violations
+	chains    map[uint64]link             // index to the log's digest at that index
+	leaders   map[uint64]life             // term to its leader
 	terms     map[uint64]uint64           // replica to its highest term
 	firsts    map[uint64]uint64           // term to the first index seen in it
 	ready     map[uint64]uint64           // term to the ReadyIndex that was reported
@@ -37,10 +37,10 @@ type checks struct {
 	delivered map[string]uint64           // command to index
 	through   map[string]ask              // command to who was asked to append it
 	astray    map[life]bool               // replicas that have delivered what was not committed
-	order     map[uint64]uint64           // term to the last sequence that was admitted; of the longest log
+	order     map[uint64]uint64           // term to the last admitted sequence, in the longest log
 	orderedTo uint64
 	leaving   map[uint64]bool // the replicas that were removed, or are about to be
-	torn      uint64          // != 0: entries of terms above it may be where others were, since the log has lost its tail
+	torn      uint64          // if not 0, the log lost its tail, so entries of higher terms may replace earlier ones
 }
 
 type life struct {
@@ -70,7 +70,7 @@ func newChecks(report func(Finding)) *checks {
 	}
 }
 
-// breaks reports that a rule does not hold.
+// breaks reports a violation of a rule.
 func (c *checks) breaks(rule, format string, args ...any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -83,7 +83,7 @@ func (c *checks) breaksLocked(rule, format string, args ...any) {
 	}
 }
 
-// term takes the term of a replica, in the order in which it was seen.
+// term records a replica's term. Calls must be in the order of observation.
 func (c *checks) term(who life, term uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -93,21 +93,21 @@ func (c *checks) term(who life, term uint64) {
 	c.terms[who.replica] = max(c.terms[who.replica], term)
 }
 
-// termOf is the newest term of n that was seen.
+// termOf returns the latest term observed on n.
 func (c *checks) termOf(n *node) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.terms[n.id]
 }
 
-// leaves says that a replica is removed from now on.
+// leaves marks a replica as removed.
 func (c *checks) leaves(replica uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.leaving[replica] = true
 }
 
-// leadership takes what a replica reports of itself.
+// leadership records the leadership that a replica reports.
 func (c *checks) leadership(who life, l consensus.Leadership) {
 	if l.Role == consensus.Removed {
 		c.mu.Lock()
@@ -138,7 +138,7 @@ func (c *checks) leadership(who life, l consensus.Leadership) {
 	}
 }
 
-// entry takes an entry that a replica delivered, with the digest of its log.
+// entry records an entry that a replica delivered, with the digest of its log.
 func (c *checks) entry(who life, e consensus.Entry, chain [32]byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -197,8 +197,8 @@ func (c *checks) commandLocked(e consensus.Entry, env consensus.Envelope) {
 	}
 	c.orderedTo = e.Index
 	if env.ExpectedTerm != e.Term {
-		// A backend that checks its term before it appends may lose that race; the
-		// gate voids the entry. But nobody else may have appended it.
+		// A backend that checks its term before it appends may lose that race; the gate voids the entry. But no other
+		// replica may have appended it.
 		if leader, known := c.leaders[e.Term]; known && leader.replica != c.through[name].replica {
 			c.breaksLocked("P4", "%q was proposed to replica %d in term %d, and replica %d appended it in term %d",
 				name, c.through[name].replica, env.ExpectedTerm, leader.replica, e.Term)
@@ -218,7 +218,7 @@ func (c *checks) proposed(command string, replica, term uint64) {
 	c.through[nameOf(command)] = ask{replica, term, len(command)}
 }
 
-// result takes the outcome of a proposal.
+// result records the outcome of a proposal.
 func (c *checks) result(command string, r consensus.Result) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -283,7 +283,7 @@ func (c *checks) undelivered(applied map[string]uint64, last uint64) (name strin
 	return "", 0
 }
 
-// acknowledged returns a copy of what was COMMITTED, and where.
+// acknowledged returns a copy of the COMMITTED commands and their indexes.
 func (c *checks) acknowledged() map[string]uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -297,11 +297,9 @@ func (c *checks) count() int {
 	return len(c.committed)
 }
 
-// tear prepares for a log that may have lost its tail: new terms may then write
-// other entries where those of the terms so far were. Which terms those are is read
-// from the entries: a term that is sampled from a replica's status may be seen late,
-// or not at all, and then what the next term writes would be taken for a change of
-// what was there.
+// tear allows for a log that may have lost its tail, so that new terms may overwrite entries from earlier ones. The
+// earlier terms are read from the entries. A term sampled from a replica's status may be seen late or never, and the
+// next term's entries would then be reported as altering the log.
 func (c *checks) tear() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -311,7 +309,7 @@ func (c *checks) tear() {
 	}
 }
 
-// elections returns in how many terms somebody led, and the highest term.
+// elections returns the number of terms that had a leader, and the highest term.
 func (c *checks) elections() (won int, highest uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -344,8 +342,7 @@ func (c *checks) finish() {
 	}
 }
 
-// forget makes the checks forget what was only written after the copy began: to
-// the replica in the copy it never happened.
+// forget discards everything written after the copy began, which the copied replica never saw.
 func (c *checks) forget(acknowledged map[string]uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

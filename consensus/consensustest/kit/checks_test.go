@@ -6,8 +6,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// A log that has lost its tail is written anew by a higher term. The terms so far are
-// those of the entries: none may have been sampled yet.
+// A higher term rewrites the lost tail of a log. The earlier terms come from the entries, since none may have been
+// sampled yet.
 func TestTornLog(t *testing.T) {
 	entry := func(index, term uint64, internal bool, what string) consensus.Entry {
 		e := consensus.Entry{Index: index, Term: term, Internal: internal}

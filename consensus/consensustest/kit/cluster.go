@@ -90,7 +90,7 @@ func (cl *cluster) freePort() string {
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(reserved.Numbers[0]))
 }
 
-// advertised is where n's peers dial it.
+// advertised returns the address that n's peers dial.
 func (cl *cluster) advertised(n *node) string {
 	if cl.links != nil {
 		return cl.links.address(n, n)
@@ -115,7 +115,7 @@ func (cl *cluster) groups(n *node, mode consensus.OpenMode) []consensus.GroupSpe
 	return specs
 }
 
-// member is m as it is known to n.
+// member returns m as n sees it.
 func (cl *cluster) member(n, m *node, role consensus.MemberRole) consensus.Member {
 	address := m.listen
 	if cl.links != nil {

@@ -29,7 +29,7 @@ func (cl *cluster) eventually(rule, what string, done func() bool) {
 	}
 }
 
-// status is what every replica says of itself, for reports.
+// status returns every replica's status, for reports.
 func (cl *cluster) status() string {
 	var b bytes.Buffer
 	for _, n := range cl.nodes {

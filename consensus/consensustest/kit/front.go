@@ -11,20 +11,20 @@ import (
 	"github.com/quorate/quorate/consensus/consensuspb"
 )
 
-// Front brings replicas of the backend under test to life. The kit sees a
-// backend through nothing else: [InProcess] and [Binary] are the two that exist.
+// Front starts replicas of the backend under test, and is the kit's only access to it. The implementations are
+// [InProcess] and [Binary].
 type Front interface {
-	// Name says where the replicas live: "in process" or "binary".
+	// Name returns where the replicas run: "in process" or "binary".
 	Name() string
-	// Describe asks the backend what it is, without starting it.
+	// Describe returns the backend's description without starting it.
 	Describe(ctx context.Context) (consensus.Description, error)
-	// Validate asks the backend what it thinks of options, without starting it.
+	// Validate checks options without starting the backend.
 	Validate(ctx context.Context, options json.RawMessage) ([]consensus.Diagnostic, error)
 	// Launch starts a replica and opens its groups.
 	Launch(ctx context.Context, l Launch) (Replica, error)
 }
 
-// Launch says how one replica is started.
+// Launch specifies how to start one replica.
 type Launch struct {
 	Start  consensus.StartConfig
 	Groups []consensus.GroupSpec
@@ -33,7 +33,7 @@ type Launch struct {
 	Env map[string]string
 	// Gated asks for a process whose syncs can be held back.
 	Gated bool
-	// Strange puts fields into every message that no version of the contract has.
+	// Strange adds fields to every message that no version of the contract defines.
 	Strange bool
 }
 
@@ -42,20 +42,20 @@ type Replica interface {
 	consensus.Client
 	// Enqueue proposes without waiting; see host.
 	Enqueue(p consensus.Proposal) <-chan consensus.Result
-	// RPC is the wire, for what no host says.
+	// RPC returns the raw gRPC client, for calls that a host would never make.
 	RPC() (consensuspb.ConsensusClient, error)
-	// Kill ends it as abruptly as the front can.
+	// Kill stops the replica as abruptly as the front allows.
 	Kill()
-	// Stop ends it in order, and reports a backend that does not end well.
+	// Stop stops the replica gracefully, and returns an error if it does not exit cleanly.
 	Stop() error
 }
 
-// Process is a Replica that lives in a process of its own.
+// Process is a Replica that runs in its own process.
 type Process interface {
 	Replica
 	PID() int
 	Signal(sig os.Signal) error
-	// HangUp is what the plugin sees when its host dies.
+	// HangUp simulates the death of the plugin's host.
 	HangUp()
 	Exited() <-chan struct{}
 	// ExitCode is valid once Exited is closed.
@@ -66,12 +66,11 @@ type Process interface {
 	Broken() error
 	// LastWords are the last things that the plugin complained about on stderr.
 	LastWords() []string
-	// Ask asks for the age of the loop and of a sync in progress.
+	// Ask returns the age of the loop and of a sync in progress.
 	Ask(ctx context.Context) (loop, sync time.Duration, err error)
 }
 
-// spoiler is a front whose backends may look into their environment, and so at
-// the faults that are put there; see package faults.
+// spoiler is a front whose backends can receive injected faults through their environment; see package faults.
 type spoiler interface{ passesEnvironment() bool }
 
 // gatekeeper is a front that can hold back the syncs of its replicas. The error says
@@ -90,6 +89,6 @@ type gate interface {
 
 // commander is a front whose backend can also be started by hand.
 type commander interface {
-	// command is the bare command of the plugin, with nothing but env around it.
+	// command returns the plugin's command, with env as its entire environment.
 	command(ctx context.Context, env ...string) (*exec.Cmd, error)
 }

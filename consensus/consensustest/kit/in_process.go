@@ -17,13 +17,12 @@ import (
 type InProcess struct {
 	// New returns a backend that has not been started.
 	New func() consensus.Backend
-	// KillBackend ends a backend as abruptly as it can be done in one process and
-	// releases its port. Stop, with a context that has ended, if nil.
+	// KillBackend stops a backend as abruptly as is possible in process, and releases its port. If it is nil, Stop is
+	// called with a cancelled context.
 	KillBackend func(consensus.Backend)
-	// Environment gives a backend what a process would find in its environment,
-	// before it is started. nil: it does not look there.
+	// Environment passes environment variables to a backend before it starts. It may be nil if the backend reads none.
 	Environment func(b consensus.Backend, env map[string]string)
-	// Dial is added to how the backend's server is reached.
+	// Dial holds extra options for connecting to the backend's server.
 	Dial []grpc.DialOption
 }
 
@@ -40,7 +39,7 @@ func (f InProcess) Validate(_ context.Context, options json.RawMessage) ([]conse
 	return f.New().Validate(options), nil
 }
 
-// enqueuer is what the clients of package host can do besides consensus.Client.
+// enqueuer is what package host's clients implement in addition to consensus.Client.
 type enqueuer interface {
 	consensus.Client
 	Enqueue(p consensus.Proposal) <-chan consensus.Result
@@ -82,7 +81,7 @@ func (p *inProcess) Kill() {
 	} else {
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
-		_ = p.backend.Stop(ctx) // what it says of its abrupt end does not matter
+		_ = p.backend.Stop(ctx) // errors from an abrupt stop do not matter
 	}
 	p.stop()
 }

@@ -20,21 +20,21 @@ const (
 	opDeadline    = 3 * time.Second
 )
 
-// operation is what a client asks of a register.
+// operation is a client's request to a register.
 type operation struct {
 	kind     string // "set", "cas" or "get"
 	key      string
 	old, new string
 }
 
-// reply is what it was told. An operation without one may have taken place.
+// reply is the response to an operation. An operation without one may still have taken effect.
 type reply struct {
 	known   bool
 	value   string // of a get
 	swapped bool   // of a cas
 }
 
-// asked and told undo what porcupine's any hides; there is nothing else in it.
+// asked and told convert porcupine's untyped values, which never hold another type.
 func asked(input any) operation {
 	op, _ := input.(operation)
 	return op
@@ -82,8 +82,7 @@ var register = porcupine.Model{
 	DescribeOperation: func(input, output any) string { return fmt.Sprintf("%+v -> %+v", input, output) },
 }
 
-// linearizable lets clients work with registers while faults happen, and wants
-// that there is one order of everything that explains what they were told.
+// linearizable runs register clients during faults and checks that a single order of operations explains all replies.
 func linearizable(l *lab, faults func(*lab)) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	l.load.commit(5, 1)
@@ -102,11 +101,11 @@ func linearizable(l *lab, faults func(*lab)) {
 				r, took := operate(ctx, l, op, fmt.Sprintf("%d.%d", id, i), random)
 				if !took {
 					wait(ctx, 10*time.Millisecond)
-					continue // it certainly did nothing
+					continue // it definitely had no effect
 				}
 				end := time.Since(begin)
 				if !r.known {
-					end = time.Hour // it may take place at any time from now on
+					end = time.Hour // it may take effect at any time from now on
 				}
 				mu.Lock()
 				history = append(history, porcupine.Operation{ClientId: id, Input: op, Call: int64(call), Output: r, Return: int64(end)})
@@ -125,7 +124,7 @@ func linearizable(l *lab, faults func(*lab)) {
 }
 
 func judgeHistory(l *lab, history []porcupine.Operation) {
-	// Reads without an answer say nothing.
+	// Unanswered reads carry no information.
 	history = slices.DeleteFunc(history, func(o porcupine.Operation) bool { return asked(o.Input).kind == "get" && !told(o.Output).known })
 	known := 0
 	for _, o := range history {
@@ -158,8 +157,7 @@ func randomOperation(random *rand.Rand, value string) operation {
 	return op
 }
 
-// operate does op, through whoever says that it leads. took is false if it
-// certainly has no effect.
+// operate runs op on any replica that claims to be the leader. took is false if op definitely had no effect.
 func operate(ctx context.Context, l *lab, op operation, id string, random *rand.Rand) (r reply, took bool) {
 	ctx, cancel := context.WithTimeout(ctx, opDeadline)
 	defer cancel()
@@ -218,7 +216,7 @@ func linearizableGet(ctx context.Context, n *node, op operation) (reply, bool) {
 	return reply{known: true, value: n.state.Registers[op.key]}, true
 }
 
-// crashes kills whoever leads, and now and then somebody else.
+// crashes kills the leader, and occasionally another replica.
 func crashes(l *lab) {
 	for range l.scale(4, 12, 60) {
 		l.pause(300 * time.Millisecond)
@@ -232,7 +230,7 @@ func crashes(l *lab) {
 	}
 }
 
-// partitions cuts off whoever leads, and now and then somebody else.
+// partitions isolates the leader, and occasionally another replica.
 func partitions(l *lab) {
 	for i := range l.scale(4, 12, 60) {
 		l.pause(300 * time.Millisecond)

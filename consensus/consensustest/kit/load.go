@@ -22,8 +22,7 @@ type workload struct {
 // command returns a new, unique command.
 func (w *workload) command() string { return fmt.Sprintf("add %07d", w.serials.Add(1)) }
 
-// propose proposes command through n in term and returns where its one result
-// will come.
+// propose proposes command through n in term and returns a channel for its result.
 func (w *workload) propose(n *node, term uint64, command string) <-chan consensus.Result {
 	results := make(chan consensus.Result, 1)
 	c := n.client()
@@ -50,7 +49,7 @@ func (w *workload) propose(n *node, term uint64, command string) <-chan consensu
 	return results
 }
 
-// raw proposes with a sequence of the case's own choice, past the sequencer.
+// raw proposes with an explicit sequence, bypassing the sequencer.
 func (w *workload) raw(n *node, p consensus.Proposal, command string) consensus.Result {
 	w.t.checks.proposed(command, n.id, p.Term)
 	p.Group = consensus.Metadata
@@ -73,8 +72,7 @@ func (w *workload) await(results <-chan consensus.Result) consensus.Result {
 	}
 }
 
-// commit has count commands committed, up to inflight at a time, whatever
-// happens to leaders meanwhile. None is ever proposed twice.
+// commit commits count commands, up to inflight at a time, across any leader changes. No command is proposed twice.
 func (w *workload) commit(count, inflight int) {
 	want := w.t.checks.count() + count
 	progress, last := time.Now(), 0
@@ -120,9 +118,8 @@ func (w *workload) mustCommit(results <-chan consensus.Result) {
 	}
 }
 
-// converge waits until every node that is up has applied everything that was
-// COMMITTED. A backlog takes as long as it takes: the kit loses its patience with a
-// node that does not move on.
+// converge waits until every node that is up has applied everything that was COMMITTED. It times out only if a node
+// stops making progress, however long the backlog.
 func (w *workload) converge() {
 	target := w.t.checks.highestCommitted()
 	for _, n := range w.cluster.nodes {
@@ -157,8 +154,8 @@ func (w *workload) somebodyHas(index uint64) bool {
 	return false
 }
 
-// missing returns a command that was COMMITTED, up to the index last, and that n has
-// not applied. It looks through all of them, and n stands still meanwhile.
+// missing returns a command that was COMMITTED, up to the index last, and that n has not applied. It scans all
+// commands, and blocks n while it does.
 func (w *workload) missing(n *node, last uint64) (command string, index uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -207,7 +204,7 @@ func (w *workload) startPaced(inflight int, pause time.Duration) (stop func() in
 	}
 }
 
-// advance waits until the load in the background has committed count more.
+// advance waits until the background load has committed count more commands.
 func (w *workload) advance(count int) {
 	want := w.t.checks.count() + count
 	w.cluster.eventually("P3", "the load goes on", func() bool { return w.t.checks.count() >= want })

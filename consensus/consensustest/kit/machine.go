@@ -17,9 +17,8 @@ import (
 // snapshotFormat is the kit's name for the content of its snapshots.
 const snapshotFormat = "quorate-kit"
 
-// machine is the state that a mini-host builds from the log: a digest of every
-// entry, the commands that the gate admitted, and registers. Its JSON is its
-// snapshot. A command is any payload; those below do something besides:
+// machine is the state that a mini-host builds from the log: a digest of every entry, the commands that the gate
+// admitted, and registers. Its JSON is its snapshot. Any payload is a command; the following ones also have an effect:
 //
 //	set KEY VALUE ID        the register KEY becomes VALUE
 //	cas KEY OLD NEW ID      it becomes NEW if it is OLD
@@ -29,14 +28,14 @@ type machine struct {
 	Gate        consensus.Gate
 	Applied     map[string]uint64 // command to index
 	Registers   map[string]string
-	Done        map[string]bool // of each cas, by its id: whether it took place
+	Done        map[string]bool // whether each cas succeeded, by id
 }
 
 func newMachine() *machine {
 	return &machine{Applied: map[string]uint64{}, Registers: map[string]string{}, Done: map[string]bool{}}
 }
 
-// apply takes the next entry. An error means that no host could go on.
+// apply applies the next entry. An error would be fatal to any host.
 func (m *machine) apply(e consensus.Entry) error {
 	if e.Index != m.Index+1 || e.Term < m.Term {
 		return fmt.Errorf("entry %d of term %d after entry %d of term %d", e.Index, e.Term, m.Index, m.Term)
@@ -75,7 +74,7 @@ func (m *machine) execute(command string, index uint64) {
 	}
 }
 
-// nameOf is what a command is known by: itself, or its digest if it is long.
+// nameOf returns a command's identifier: the command itself, or its digest if it is long.
 func nameOf(command string) string {
 	if len(command) <= 64 {
 		return command
@@ -93,7 +92,7 @@ func (m *machine) meta() consensus.SnapshotMeta {
 	return consensus.SnapshotMeta{Index: m.Index, Term: m.Term, Format: snapshotFormat}
 }
 
-// bytes is the machine's snapshot, of at least size bytes.
+// bytes returns the machine's snapshot, padded to at least size bytes.
 func (m *machine) bytes(size int) ([]byte, error) {
 	data, err := json.Marshal(m)
 	if n := size - len(data); n > 0 {
@@ -102,7 +101,7 @@ func (m *machine) bytes(size int) ([]byte, error) {
 	return data, err
 }
 
-// readMachine reads a snapshot that a backend gave back.
+// readMachine reads a snapshot returned by a backend.
 func readMachine(meta consensus.SnapshotMeta, r io.ReadCloser) (*machine, error) {
 	data, err := io.ReadAll(r)
 	if err := errors.Join(err, r.Close()); err != nil {

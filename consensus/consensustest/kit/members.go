@@ -41,11 +41,11 @@ func (r *roster) tryChange(n *node, expect uint64, changes ...consensus.Change) 
 	return c.ChangeMembers(ctx, consensus.Metadata, expect, changes)
 }
 
-// change has changes made, by the current leader, however long that takes. Whether a
-// change with an uncertain outcome was made is read from the configuration.
+// change applies changes through the current leader, retrying as needed. After an uncertain outcome it reads the
+// configuration to see whether the change was made.
 func (r *roster) change(changes ...consensus.Change) { r.changeBy("M2", changes...) }
 
-// changeBy is change for a case that judges rule by it.
+// changeBy is like change, but reports failures under rule.
 func (r *roster) changeBy(rule string, changes ...consensus.Change) {
 	for _, c := range changes {
 		if c.Op == consensus.Remove {
@@ -83,7 +83,7 @@ func (r *roster) changeBy(rule string, changes ...consensus.Change) {
 	})
 }
 
-// passing are the errors of a change after which it is tried again.
+// passing lists the transient errors after which a change is retried.
 var passing = []error{
 	consensus.ErrNotLeader, consensus.ErrLeaderNotReady, consensus.ErrStaleConfig, consensus.ErrConfigPending, consensus.ErrTransferPending,
 	consensus.ErrTimeout, consensus.ErrLeadershipLost, consensus.ErrUnavailable, consensus.ErrNoQuorum, context.DeadlineExceeded,
@@ -115,7 +115,7 @@ func isMade(m consensus.Membership, changes []consensus.Change) bool {
 	return true
 }
 
-// roleIn is what a replica counts as in m; 0 if it is no member.
+// roleIn returns a replica's role in m, or 0 if it is not a member.
 func roleIn(m consensus.Membership, id uint64) consensus.MemberRole {
 	for _, one := range m.Members {
 		if one.ReplicaID == id {

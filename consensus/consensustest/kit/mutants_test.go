@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/faults"
 )
 
-// judge runs the cases that have one of only in their name, or all, width at a
-// time, and returns the rules that were found broken, and where.
+// judge runs the cases whose name matches one of only, or all cases, width at a time. It returns the violated rules and
+// where they were found.
 func judge(t *testing.T, width int, seed uint64, patience time.Duration, wrong mutation, only ...string) (rules []string, report *kit.Report) {
 	r, before := newReference(wrong)
 	front := kit.InProcess{New: r.New, Environment: func(b consensus.Backend, env map[string]string) {
@@ -63,11 +63,10 @@ func judge(t *testing.T, width int, seed uint64, patience time.Duration, wrong m
 	return rules, report
 }
 
-// withoutNetwork are the cases of level 3 that the reference can take part in: it
-// has no links between its replicas that could be cut.
+// withoutNetwork lists the level 3 cases that apply to the reference, which has no network links to cut.
 var withoutNetwork = []int{17, 20, 25, 26}
 
-// refuseStrange is a server that wants to know every field.
+// refuseStrange makes a server reject unknown fields.
 var refuseStrange = []grpc.DialOption{grpc.WithChainUnaryInterceptor(
 	func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 		if m, ok := req.(proto.Message); ok && len(m.ProtoReflect().GetUnknown()) > 0 {
@@ -76,23 +75,21 @@ var refuseStrange = []grpc.DialOption{grpc.WithChainUnaryInterceptor(
 		return invoke(ctx, method, req, reply, cc, opts...)
 	})}
 
-// The reference keeps every rule: what the kit finds in a mutant is the mutation.
+// The reference obeys every rule, so any finding in a mutant is due to the mutation.
 func TestReferencePasses(t *testing.T) {
 	if rules, report := judge(t, 4, 1, time.Minute, mutation{}); len(rules) > 0 {
 		t.Fatalf("the reference breaks %v:\n%s", rules, report.Text())
 	}
 }
 
-// What a leader refuses while it is losing the lead breaks nothing, if somebody
-// answers at last.
+// A leader that is stepping down may refuse requests, as long as some replica eventually answers.
 func TestRefusalsAreNoBreach(t *testing.T) {
 	if rules, report := judge(t, 2, 1, time.Minute, mutation{refuses: true}, "09 elections", "20 changes are compared"); len(rules) > 0 {
 		t.Fatalf("a reference that refuses every other time breaks %v:\n%s", rules, report.Text())
 	}
 }
 
-// Versions that say that they refuse each other are not judged by how they work
-// together, and the report says why.
+// Versions that declare themselves incompatible are not tested together, and the report says why.
 func TestVersionsThatRefuseEachOther(t *testing.T) {
 	this, before := newReference(mutation{})
 	this.protocol = 2
@@ -107,7 +104,7 @@ func TestVersionsThatRefuseEachOther(t *testing.T) {
 	}
 }
 
-// Whatever ends first, a report has the cases in their order, each once.
+// A report lists each case once and in order, whichever finishes first.
 func TestRunInParallel(t *testing.T) {
 	r, _ := newReference(mutation{})
 	o := kit.Options{Level: 1, Quick: true, Seed: 1, Dir: t.TempDir(), Parallel: 3}
@@ -145,9 +142,8 @@ func TestRunWithoutLeaders(t *testing.T) {
 	}
 }
 
-// A mutant that was missed is tried again with other seeds: a kill has to hit a
-// moment for some of them, and a machine that stands still hides others. There are
-// enough seeds for bad luck, and an end if the kit itself is what misses them.
+// A missed mutant is retried with other seeds: some need a well-timed kill, and a stalled machine hides others. The
+// limits allow for bad luck but still end the test if the kit itself is at fault.
 const (
 	maxSeeds  = 10
 	retryTime = 4 * time.Minute // for all of them
@@ -221,7 +217,7 @@ func TestMutants(t *testing.T) {
 		})
 	}
 	running.Wait()
-	// Who is tried again has the machine alone.
+	// Retries run one at a time.
 	for seed, began := uint64(2), time.Now(); seed <= maxSeeds; seed++ {
 		for i, m := range mutants {
 			if !slices.Contains(found[i], m.rule) && time.Since(began) < retryTime {

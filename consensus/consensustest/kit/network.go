@@ -8,31 +8,28 @@ import (
 	"time"
 )
 
-// way is a directed link between two replicas: what one sends to the other,
-// whoever dialled.
+// way is one direction of traffic between two replicas, regardless of which one dialled.
 type way struct{ from, to uint64 }
 
-// traffic is what becomes of the bytes on a way. The zero value lets them pass.
+// traffic describes how a way treats its bytes. The zero value forwards them.
 type traffic struct {
-	cut    bool          // connections are reset, and new ones too
-	frozen bool          // bytes stop where they are, and arrive late
-	delay  time.Duration // of every read of up to 32 KiB
+	cut    bool          // existing and new connections are reset
+	frozen bool          // bytes are held and arrive late
+	delay  time.Duration // per read of up to 32 KiB
 }
 
-// network is the proxies between replicas. Members are known to each other by
-// the proxies' addresses.
+// network is the set of proxies between replicas. Members know each other by their proxy addresses.
 //
-// Where replicas are processes, a member has one address for all, as the
-// contract wants it, and the proxy finds out who dials. In one process nobody
-// can tell: there every replica knows the others by proxies of its own.
+// When replicas are processes, each member has a single address, as the contract requires, and the proxy identifies the
+// dialling process. That is impossible within one process, so there each replica gets its own proxies to the others.
 type network struct {
 	shared  bool
 	pids    func() map[uint64]int
 	mu      sync.Mutex
 	ways    map[way]traffic
 	changed chan struct{}
-	proxies map[way]net.Listener // from 0: everybody's
-	open    map[net.Conn]way     // both ends of what is forwarded, with who dialled whom
+	proxies map[way]net.Listener // from 0: shared by all replicas
+	open    map[net.Conn]way     // both ends of each forwarded connection, with its direction
 	running sync.WaitGroup
 }
 
@@ -43,7 +40,7 @@ func newNetwork(shared bool, pids func() map[uint64]int) *network {
 	}
 }
 
-// connect makes the proxies that nodes do not have yet.
+// connect creates any missing proxies for nodes.
 func (w *network) connect(nodes []*node) error {
 	for _, from := range nodes {
 		for _, to := range nodes {
@@ -69,7 +66,7 @@ func (w *network) key(from, to uint64) way {
 	return way{from, to}
 }
 
-// address is where from dials to.
+// address returns the address at which one node dials another.
 func (w *network) address(from, to *node) string {
 	if p := w.proxies[w.key(from.id, to.id)]; p != nil {
 		return p.Addr().String()
@@ -77,7 +74,7 @@ func (w *network) address(from, to *node) string {
 	return to.listen
 }
 
-// set changes what becomes of the bytes from one node to another.
+// set changes how traffic from one node to another is treated.
 func (w *network) set(from, to *node, t traffic) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -108,7 +105,7 @@ func (w *network) isolate(n *node, t traffic) {
 	}
 }
 
-// heal lets everything pass again.
+// heal restores all links.
 func (w *network) heal() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -152,7 +149,7 @@ func (w *network) accept(lis net.Listener, key way, target string) {
 	}
 }
 
-// forward carries one connection to its end.
+// forward proxies one connection until it closes.
 func (w *network) forward(dialled net.Conn, key way, target string) {
 	if key.from == 0 {
 		key.from = whoDialled(dialled, w.pids())
@@ -164,7 +161,7 @@ func (w *network) forward(dialled net.Conn, key way, target string) {
 	w.pass(key)
 	served, err := net.DialTimeout("tcp", target, time.Second)
 	if err != nil {
-		return // nobody listens there
+		return // nothing is listening
 	}
 	if !w.admit(served, key) {
 		return
@@ -176,7 +173,7 @@ func (w *network) forward(dialled net.Conn, key way, target string) {
 	both.Wait()
 }
 
-// admit notes an open connection, unless it is cut.
+// admit registers an open connection, unless its link is cut.
 func (w *network) admit(conn net.Conn, between way) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -195,7 +192,7 @@ func (w *network) forget(conn net.Conn) {
 	_ = conn.Close()
 }
 
-// pass waits while the way is frozen, and as long as it delays.
+// pass blocks while the way is frozen, and applies its delay.
 func (w *network) pass(on way) {
 	for {
 		w.mu.Lock()
@@ -227,7 +224,7 @@ func (w *network) pump(to, from net.Conn, on way) {
 			continue
 		case errors.Is(err, io.EOF):
 			if tcp, ok := to.(*net.TCPConn); ok {
-				_ = tcp.CloseWrite() // the other direction notices if it can not
+				_ = tcp.CloseWrite() // the other direction notices a failure
 			}
 		default:
 			_ = to.Close()

@@ -19,27 +19,27 @@ import (
 // samplePeriod is how often a replica is asked for its term.
 const samplePeriod = 50 * time.Millisecond
 
-// startPatience is the least that a replica gets to start, however impatient the
-// kit is otherwise: a busy machine is no fault of the backend.
+// startPatience is the minimum startup timeout, regardless of Options.Patience. A busy machine is not the backend's
+// fault.
 const startPatience = 30 * time.Second
 
-// node is one replica and the mini-host that goes with it: it applies what the
-// backend delivers, as a broker would, and forgets everything between lives.
+// node is one replica and its mini-host, which applies delivered entries as a broker would and keeps no state across
+// restarts.
 type node struct {
 	t       *trial
 	cluster *cluster
 	id      uint64
 	dir     string
-	listen  string // its own address for its peers
+	listen  string // its real peer address
 	lives   int
 
-	front     Front              // what it is, if that is not what the others are
-	tls       *consensus.PeerTLS // its identity, if it is not Options.PeerTLS
+	front     Front              // set if it runs a different version from the others
+	tls       *consensus.PeerTLS // overrides Options.PeerTLS
 	plaintext bool               // it has none
-	faults    string             // the directory of what spoils its storage, if that may be
+	faults    string             // fault injection directory, if enabled
 	gated     bool               // its syncs can be held back
-	joined    bool               // it is none of the first members
-	removed   bool               // it is no member any more
+	joined    bool               // not an initial member
+	removed   bool               // no longer a member
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -49,10 +49,10 @@ type node struct {
 	words   []string // the last things that it complained about on stderr
 	replica Replica  // nil while it is down
 	state   *machine
-	moved   chan struct{} // closed when state has moved on
+	moved   chan struct{} // closed when state advances
 }
 
-// launch is how the node is started.
+// launch returns the node's launch parameters.
 func (n *node) launch(mode consensus.OpenMode) Launch {
 	start := consensus.StartConfig{
 		ClusterID: n.cluster.id, ReplicaID: n.id, BrokerID: int32(n.id), DataDir: n.dir, Options: n.t.opts.Backend,
@@ -112,7 +112,7 @@ func (n *node) tryStart(mode consensus.OpenMode) error {
 
 func lifeOf(n *node) life { return life{n.id, n.lives} }
 
-// end ends the replica with how, and the host after it.
+// end stops the replica by calling how, then stops the host.
 func (n *node) end(how func(Replica)) {
 	n.mu.Lock()
 	r := n.replica
@@ -151,14 +151,14 @@ func (n *node) shutDown() {
 	})
 }
 
-// client is the replica's client, or nil while it is down.
+// client returns the replica's client, or nil while it is down.
 func (n *node) client() Replica {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.replica
 }
 
-// process is the replica as a process; cases that need one run only where it is.
+// process returns the replica as a Process. Cases that call it run only on fronts that use processes.
 func (n *node) process() Process {
 	p, _ := n.client().(Process)
 	return p
@@ -166,7 +166,7 @@ func (n *node) process() Process {
 
 func (n *node) up() bool { return n.client() != nil }
 
-// watch reports every leadership that is seen.
+// watch reports every observed leadership.
 func (n *node) watch(ctx context.Context, c consensus.Client, who life) {
 	for ctx.Err() == nil {
 		l, newer := c.LeaderFor(consensus.Metadata)
@@ -178,8 +178,7 @@ func (n *node) watch(ctx context.Context, c consensus.Client, who life) {
 	}
 }
 
-// sample asks for the replica's term again and again: what the host keeps of
-// events would hide a term that falls.
+// sample polls the replica's term, because the host's event cache would hide a decrease.
 func (n *node) sample(ctx context.Context, c consensus.Client, who life) {
 	tick := time.NewTicker(samplePeriod)
 	defer tick.Stop()
@@ -220,7 +219,7 @@ func (n *node) follow(ctx context.Context, c consensus.Client, who life, ending 
 	n.t.checks.breaks(rule, "replica %d, after index %d: %v", n.id, n.applied(), err)
 }
 
-// errTold ends a delivery whose fault has been reported.
+// errTold ends a subscription after its violation has been reported.
 var errTold = errors.New("the delivery breaks a rule")
 
 // take applies a batch.
@@ -246,7 +245,7 @@ func (n *node) take(who life, b consensus.Batch) error {
 	return nil
 }
 
-// install replaces the state by the newest snapshot.
+// install replaces the state with the newest snapshot.
 func (n *node) install(ctx context.Context, c consensus.Client) error {
 	meta, r, err := c.Snapshot(ctx, consensus.Metadata)
 	if err != nil {
@@ -318,7 +317,7 @@ func (n *node) leadership() consensus.Leadership {
 	return l
 }
 
-// save has the backend save the state as it is now, padded to size bytes.
+// save saves a snapshot of the current state, padded to size bytes.
 func (n *node) save(size int) (consensus.SnapshotMeta, error) {
 	state := n.copyState()
 	data, err := state.bytes(size)
@@ -348,7 +347,7 @@ func (n *node) saveFrom(meta consensus.SnapshotMeta, r io.Reader) error {
 	return c.SaveSnapshot(ctx, consensus.Metadata, meta, r)
 }
 
-// readIndex asks n for a read index and gives it d.
+// readIndex asks n for a read index with timeout d.
 func (n *node) readIndex(d time.Duration) (index, term uint64, err error) {
 	c := n.client()
 	if c == nil {

@@ -108,7 +108,7 @@ func (d *slowDisk) write(term uint64, data []byte, done func(consensus.Result)) 
 	d.b.propose(term, data, done)
 }
 
-// giveUp takes the lead from the replica.
+// giveUp makes the replica step down.
 func (d *slowDisk) giveUp() {
 	c := d.b.c
 	c.mu.Lock()
@@ -118,7 +118,7 @@ func (d *slowDisk) giveUp() {
 	}
 	c.leader = 0
 	if c.wrong.electsWhenSlow {
-		c.term += 4 // so many elections that no machine is to blame
+		c.term += 4 // too many elections to blame on the machine
 	}
 	if d.failed {
 		delete(c.up, d.b.id)

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// role is what a replica counts as; 0 if it is no member. The caller holds mu.
+// role returns a replica's role, or 0 if it is not a member. The caller holds mu.
 func (c *cluster) role(id uint64) consensus.MemberRole {
 	for _, m := range c.members {
 		if m.ReplicaID == id {
@@ -20,10 +20,10 @@ func (c *cluster) role(id uint64) consensus.MemberRole {
 
 func (c *cluster) isMember(id uint64) bool { return c.role(id) != 0 }
 
-// counts tells whether a replica votes.
+// counts reports whether a replica votes.
 func (c *cluster) counts(id uint64) bool { return c.role(id) == consensus.Voter }
 
-// quorum tells whether a majority of the voters is up and connected.
+// quorum reports whether a majority of the voters is up and connected.
 func (c *cluster) quorum() bool {
 	all, here := 0, 0
 	connected := c.connected()
@@ -60,7 +60,7 @@ func (c *cluster) connected() map[uint64]*replica {
 	return best
 }
 
-// stranger sets what a replica says that is no voter, and returns true.
+// stranger sets the leadership that a non-voter reports, and returns true for a non-voter.
 func (b *replica) stranger(l *consensus.Leadership) bool {
 	c := b.c
 	switch {
@@ -85,7 +85,7 @@ func (b *replica) stranger(l *consensus.Leadership) bool {
 	return true
 }
 
-// peersOf is what the leader says of the others.
+// peersOf returns the leader's view of its peers.
 func (c *cluster) peersOf(id uint64) (peers []consensus.PeerStatus) {
 	if c.leader != id {
 		return nil
@@ -124,13 +124,13 @@ func (b *replica) ChangeMembers(_ context.Context, expect uint64, changes []cons
 		}
 	}
 	c.config = c.append(consensus.Entry{Internal: true})
-	c.settle() // who is taken out helps to commit that
+	c.settle() // a replica helps to commit its own removal
 	c.members = members
 	c.settle()
 	return consensus.Membership{Members: slices.Clone(c.members), ConfigIndex: c.config}, nil
 }
 
-// with makes one change.
+// with applies one change.
 func (c *cluster) with(members []consensus.Member, change consensus.Change) ([]consensus.Member, error) {
 	i := slices.IndexFunc(members, func(m consensus.Member) bool { return m.ReplicaID == change.Member.ReplicaID })
 	if (i < 0) != (change.Op == consensus.AddLearner) {

@@ -13,8 +13,7 @@ import (
 	"github.com/quorate/quorate/consensus/peertls"
 )
 
-// peerPort is where a replica of the reference can be dialled. Nothing is ever
-// said there: what it says is who it is, and whom it believes.
+// peerPort is a reference replica's peer listener. It carries no data; it only presents and checks certificates.
 type peerPort struct {
 	identity atomic.Pointer[consensus.PeerTLS]
 	listener net.Listener
@@ -55,7 +54,7 @@ func (p *peerPort) accept() {
 		p.conns = append(p.conns, conn)
 		p.mu.Unlock()
 		p.open.Go(func() {
-			_, _ = conn.Read(make([]byte, 1)) // until the other side goes, or is not believed
+			_, _ = conn.Read(make([]byte, 1)) // until the peer disconnects or is rejected
 			_ = conn.Close()
 		})
 	}
@@ -71,7 +70,7 @@ func (p *peerPort) close() {
 	p.open.Wait()
 }
 
-// believes tells whether p takes other for a peer. nil is who speaks plaintext.
+// believes reports whether p accepts other as a peer. nil stands for a plaintext peer.
 func (p *peerPort) believes(other *peerPort) bool {
 	if p == nil || other == nil {
 		return p == other

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/faults"
 )
 
-// mutation is what is wrong with a reference backend; the zero value nothing.
+// mutation is a bug injected into the reference backend. The zero value is no bug.
 type mutation struct {
 	skipFsync          bool // a kill loses the entries since the last one
 	ackBeforeSync      bool // COMMITTED before the entry is durable; a kill in between loses it
@@ -24,58 +24,57 @@ type mutation struct {
 	forgetsVote        bool // a vote counts before it is on disk
 	electsNobody       bool // there is never a leader
 	deliverUncommitted bool // readers see an entry before it is committed
-	reuseTerm          bool // a new leader takes the term of the last one
+	reuseTerm          bool // a new leader reuses the previous leader's term
 	termFalls          bool // a restarted replica starts with term 1
-	forward            bool // what is in flight when the leader dies goes to the next one
+	forward            bool // proposals in flight when the leader dies go to the next leader
 	labelAhead         bool // a snapshot is labelled with the end of the log
 	commitRejected     bool // COMMITTED for a proposal that is thrown away
 	rejectCommitted    bool // REJECTED for a proposal that is appended
 	hungHealth         bool // the status is never answered once there is load
 	gap                bool // one index in ten is not delivered
-	twoLeaders         bool // a follower says that it leads as well
+	twoLeaders         bool // a follower also claims to be the leader
 	appendTwice        bool // every tenth proposal is appended twice
 	noAnswer           bool // every fiftieth proposal has no outcome
 	readyEarly         bool // ready before an entry of the term is committed
 	neverStepsDown     bool // a leader without followers stays leader
-	staleReads         bool // a read index without asking anybody
-	halfSnapshots      bool // a snapshot that broke off is visible
+	staleReads         bool // a read index without a quorum check
+	halfSnapshots      bool // a partial snapshot is visible
 	keepsNothing       bool // a snapshot drops entries above it
-	reorder            bool // neighbouring proposals change places
-	divergent          bool // one replica delivers other data
-	anyOptions         bool // unknown options are called valid
-	smallProposals     bool // 64 KiB and no more
+	reorder            bool // adjacent proposals are swapped
+	divergent          bool // one replica delivers different data
+	anyOptions         bool // unknown options are accepted
+	smallProposals     bool // proposals are limited to 64 KiB
 	smallWindow        bool // OVERLOADED long before the window is full
 	refusesStrange     bool // messages with unknown fields are refused
-	ignoresFaults      bool // after a failed sync it goes on
-	electsWhenSlow     bool // a slow sync costs the lead
-	strangeChanges     bool // a change that nobody knows removes the member
-	anyConfig          bool // changes are made whatever configuration they are of
-	makesNoChange      bool // a change is said to be made, and is not
-	removedFollows     bool // who was removed says that it follows
-	removedStands      bool // who was removed has elections held that nobody wins
-	joinerRemoved      bool // who waits to be added says that it was removed
-	joinerStands       bool // who waits to be added stands for election
+	ignoresFaults      bool // it continues after a failed sync
+	electsWhenSlow     bool // a slow sync deposes the leader
+	strangeChanges     bool // an unknown change removes the member
+	anyConfig          bool // changes to stale configurations are accepted
+	makesNoChange      bool // a change is acknowledged but not made
+	removedFollows     bool // a removed replica claims to be a follower
+	removedStands      bool // a removed replica causes failed elections
+	joinerRemoved      bool // a joining replica claims to be removed
+	joinerStands       bool // a joining replica campaigns
 	learnersCount      bool // learners count for the quorum
-	halfJoint          bool // of several changes only the first is made
-	believesAll        bool // every certificate is good
-	keepsCertificate   bool // new certificates are taken, and not used
-	forgetsOldData     bool // data of an earlier version is not read
+	halfJoint          bool // only the first of several changes is made
+	believesAll        bool // every certificate is accepted
+	keepsCertificate   bool // new certificates are accepted but not used
+	forgetsOldData     bool // data from an earlier version is not read
 
 	// These are allowed.
-	refuses bool // every other read index and change is refused, as by a leader that is just losing the lead
+	refuses bool // every other read index and change is refused, as by a leader that is stepping down
 }
 
-// reference is an ensemble of replicas in one process: what is durable of each
-// replica, who is up, and a leader whom everybody obeys. It is no consensus, but
-// it keeps every rule unless it is told not to.
+// reference simulates replicas in one process: their durable state, which of them are up, and an appointed leader. It
+// runs no consensus protocol, but obeys every rule unless mutated.
 type reference struct {
 	wrong    mutation
 	version  string
-	protocol uint32 // that replicas say they speak
+	protocol uint32 // the protocol that replicas declare
 	*ensembles
 }
 
-// ensembles is what all versions of the reference share.
+// ensembles is the state that all versions of the reference share.
 type ensembles struct {
 	mu       sync.Mutex
 	clusters map[string]*cluster
@@ -88,38 +87,38 @@ func newReference(wrong mutation) (this, previous *reference) {
 
 func (r *reference) New() consensus.Backend { return &replica{r: r} }
 
-// cluster is all that its replicas share.
+// cluster is the state shared by its replicas.
 type cluster struct {
 	mu       sync.Mutex
 	wrong    mutation
 	disks    map[uint64]*disk
 	up       map[uint64]*replica
 	members  []consensus.Member
-	config   uint64 // the index of the members
+	config   uint64 // the configuration index
 	removed  map[uint64]bool
 	term     uint64
 	leader   uint64
 	ready    uint64
 	commit   uint64
 	proposed int
-	asked    int           // how often something could have been refused
+	asked    int           // number of chances to refuse so far
 	stuck    int           // how many disks stand still; see notice
-	changed  chan struct{} // closed at every change of anything
+	changed  chan struct{} // closed at every change
 }
 
-// refuses tells whether what a leader is asked now is refused, which is allowed.
+// refuses reports whether the leader refuses the current request, as it is allowed to.
 func (c *cluster) refuses() bool {
 	c.asked++
 	return c.wrong.refuses && c.asked%2 == 1
 }
 
-// disk is what outlives a replica.
+// disk is the state that survives a restart.
 type disk struct {
 	version  string
 	term     uint64
 	first    uint64 // index of entries[0]
 	entries  []consensus.Entry
-	durable  uint64 // what a kill leaves
+	durable  uint64 // what survives a kill
 	meta     consensus.SnapshotMeta
 	snapshot []byte
 }
@@ -261,8 +260,7 @@ func (b *replica) Stop(ctx context.Context) error {
 	return nil
 }
 
-// settle elects a leader if there is none and brings everybody up to it. The
-// caller holds mu.
+// settle elects a leader if there is none and catches up all replicas. The caller holds mu.
 func (c *cluster) settle() {
 	quorum := c.quorum()
 	if c.leader != 0 && (!quorum || c.connected()[c.leader] == nil || !c.counts(c.leader)) && !c.wrong.neverStepsDown {
@@ -309,7 +307,7 @@ func (c *cluster) append(e consensus.Entry) uint64 {
 	return e.Index
 }
 
-// replicate makes everybody who is up equal to the leader.
+// replicate copies the leader's state to all running replicas.
 func (c *cluster) replicate() {
 	l := c.disks[c.leader]
 	reached := c.connected()

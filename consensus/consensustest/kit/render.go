@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// resultJSON is a Result as it is written for programs.
+// resultJSON is the JSON form of a Result.
 type resultJSON struct {
 	Number   int                `json:"number"`
 	Name     string             `json:"name"`
@@ -41,7 +41,7 @@ func (r Result) json() resultJSON {
 	return out
 }
 
-// reportJSON is a Report as it is written for programs. Fields are only added.
+// reportJSON is the JSON form of a Report. Fields may be added but never removed.
 type reportJSON struct {
 	Backend  string       `json:"backend"`
 	Version  string       `json:"version"`
@@ -52,7 +52,7 @@ type reportJSON struct {
 	Quick    bool         `json:"quick"`
 	Seed     uint64       `json:"seed"`
 	Passed   bool         `json:"passed"`
-	Partial  bool         `json:"partial"` // not every case of the level was asked for
+	Partial  bool         `json:"partial"` // not every case of the level was selected
 	Started  time.Time    `json:"started"`
 	Finished time.Time    `json:"finished"`
 	Carried  Carried      `json:"carried"` // the largest of everything in cases that passed
@@ -60,7 +60,7 @@ type reportJSON struct {
 	Cases    []resultJSON `json:"cases"`
 }
 
-// WriteJSON writes the report for programs.
+// WriteJSON writes the report as JSON.
 func (r *Report) WriteJSON(w io.Writer) error {
 	out := reportJSON{
 		Backend: r.Backend, Version: r.Version, Contract: r.Contract, SHA256: r.SHA256, Front: r.Front, Level: r.Level, Quick: r.Quick, Seed: r.Seed,
@@ -102,8 +102,7 @@ type junitProperty struct {
 	Value string `xml:"value,attr"`
 }
 
-// junitCase has one failure at most, whatever was found: that is what readers of
-// the format expect.
+// junitCase has at most one failure regardless of the number of findings, as JUnit parsers expect.
 type junitCase struct {
 	Name    string     `xml:"name,attr"`
 	Class   string     `xml:"classname,attr"`
@@ -119,8 +118,7 @@ type junitNote struct {
 	Text    string `xml:",chardata"`
 }
 
-// WriteJUnit writes the report as JUnit's XML, which every CI shows. The rules
-// that are broken are a failure's type.
+// WriteJUnit writes the report as JUnit XML for CI systems. A failure's type lists the violated rules.
 func (r *Report) WriteJUnit(w io.Writer) error {
 	suite := junitSuite{
 		Name: r.Backend + " " + r.Version, Tests: len(r.Results), Seconds: r.Finished.Sub(r.Started).Seconds(),
@@ -183,7 +181,7 @@ func (r Result) junit(backend string) junitCase {
 	return c
 }
 
-// page is the report for a browser, in one file that fetches nothing.
+// page is the template for a self-contained HTML report.
 var page = template.Must(template.New("report").Funcs(template.FuncMap{
 	"names": func(m map[string]float64) []string { return slices.Sorted(maps.Keys(m)) },
 	"round": func(d time.Duration) time.Duration { return d.Round(10 * time.Millisecond) },
@@ -226,5 +224,5 @@ SHA-256 <code>{{.SHA256}}</code></p>
 </html>
 `))
 
-// WriteHTML writes the report as a page.
+// WriteHTML writes the report as an HTML page.
 func (r *Report) WriteHTML(w io.Writer) error { return page.Execute(w, r) }

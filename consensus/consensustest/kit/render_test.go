@@ -15,7 +15,7 @@ import (
 
 var update = flag.Bool("update", false, "write what is printed into testdata; read the diff")
 
-// Every form of a report, as it was when somebody last looked at it.
+// Every report format matches its golden file.
 func TestReportGolden(t *testing.T) {
 	for name, write := range map[string]func(*Report, io.Writer) error{
 		"json":  (*Report).WriteJSON,
@@ -47,7 +47,7 @@ func TestReportGolden(t *testing.T) {
 	}
 }
 
-// A program must find in the JSON what it decides by, and a case for each that was asked for.
+// The JSON must have the fields that a program acts on, and an entry for every selected case.
 func TestReportJSON(t *testing.T) {
 	for _, report := range []*Report{sampleReport(), failedReport(), {Backend: "empty"}} {
 		var b bytes.Buffer
@@ -89,7 +89,7 @@ func TestReportJSON(t *testing.T) {
 	}
 }
 
-// What CI systems read of JUnit's XML must be there, and add up.
+// The JUnit fields that CI systems read must be present, and the totals must add up.
 func TestReportJUnit(t *testing.T) {
 	var b bytes.Buffer
 	if err := failedReport().WriteJUnit(&b); err != nil {
@@ -134,7 +134,7 @@ var (
 	closing = regexp.MustCompile(`</(table|tr|td|th|p|b|h1|h2|html|style|code|title)>`)
 )
 
-// The page must be whole, fetch nothing, and show what a backend says as text.
+// The page must be complete and self-contained, and must escape the backend's output.
 func TestReportHTML(t *testing.T) {
 	var b bytes.Buffer
 	if err := failedReport().WriteHTML(&b); err != nil {

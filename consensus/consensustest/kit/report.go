@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// Report is what the kit found out about one backend.
+// Report holds the kit's results for one backend.
 type Report struct {
 	Backend  string
 	Version  string
@@ -20,9 +20,9 @@ type Report struct {
 	Level    int
 	Quick    bool
 	Seed     uint64
-	Partial  bool // not every case of the level was asked for
+	Partial  bool // not every case of the level was selected
 	Hopeless bool // the run ended early, since no leader ever became ready
-	Members  int  // of the largest cluster that the backend forms
+	Members  int  // size of the largest cluster that the backend supports
 	// Limits and Capabilities are what the backend says of itself.
 	Limits       consensus.Limits
 	Capabilities []consensus.Capability
@@ -55,29 +55,29 @@ func Selected(o Options) []Case {
 // Add adds the result of one case.
 func (r *Report) Add(one Result) { r.Results = append(r.Results, one) }
 
-// Passed tells whether every case that was run found nothing, and at least one was.
+// Passed reports whether at least one case ran and none found a violation.
 func (r *Report) Passed() bool {
 	return !r.Idle() && !slices.ContainsFunc(r.Results, Result.Failed)
 }
 
-// Idle tells whether no case was run.
+// Idle reports whether no case was run.
 func (r *Report) Idle() bool {
 	return !slices.ContainsFunc(r.Results, func(one Result) bool { return one.Skipped == "" })
 }
 
-// RuleResult is what became of one rule.
+// RuleResult is the result for one rule.
 type RuleResult struct {
 	Rule   string   `json:"rule"`
-	Judged int      `json:"judged"` // by so many cases
+	Judged int      `json:"judged"` // number of cases that checked it
 	Broken []string `json:"broken_in,omitempty"`
 	// NotJudged is why the rule is not known to hold although cases that judge it
 	// found nothing: none of them could see whether data was on disk.
 	NotJudged string `json:"not_judged,omitempty"`
-	// NotRun are the reasons why cases that judge it were not run, each once.
+	// NotRun lists the distinct reasons why cases that check the rule were skipped.
 	NotRun []string `json:"not_run,omitempty"`
 }
 
-// Verdict is the result in a few words.
+// Verdict summarizes the result in a few words.
 func (r RuleResult) Verdict() string {
 	switch {
 	case len(r.Broken) > 0:
@@ -93,8 +93,7 @@ func (r RuleResult) Verdict() string {
 	}
 }
 
-// Rules returns the rules of all cases, in order: those that were judged, and
-// those that could not be.
+// Rules returns the rules of all cases in order, whether or not they could be checked.
 func (r *Report) Rules() []RuleResult {
 	byRule := map[string]*RuleResult{}
 	get := func(rule string) *RuleResult {
@@ -156,7 +155,7 @@ func (r *Report) diskNotSeen(rule string) (why string) {
 	return why
 }
 
-// BrokenRules returns the rules that the case found broken, each once.
+// BrokenRules returns the distinct rules that the case found violated.
 func (r Result) BrokenRules() []string {
 	broken := map[string]bool{}
 	for _, f := range r.Findings {

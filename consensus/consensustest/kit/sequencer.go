@@ -9,14 +9,13 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// errTermSpent means that nothing more can be proposed in a term: an outcome in
-// it is unknown, so that what follows might be void.
+// errTermSpent means that nothing more can be proposed in a term: one outcome is unknown, so later proposals might be
+// void.
 var errTermSpent = errors.New("a proposal of this term is undecided")
 
-// sequencer numbers the proposals of every term, as a broker does: in order and
-// without gaps. After a rejection it waits for what is in flight and goes on
-// where the rejected one was; after an unknown outcome it waits to see it, or for
-// a higher term.
+// sequencer numbers the proposals of every term, as a broker does: in order and without gaps. After a rejection it
+// waits for the proposals in flight and resumes at the rejected sequence. After an unknown outcome it waits for that
+// entry or a higher term.
 type sequencer struct {
 	mu       sync.Mutex
 	decided  sync.Cond

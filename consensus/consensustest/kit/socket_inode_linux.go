@@ -13,8 +13,8 @@ import (
 // sockDiagByFamily is the request of sock_diag(7).
 const sockDiagByFamily = 20
 
-// inodeOf asks the kernel (sock_diag(7)) for the socket that is bound to dialler and
-// connected to proxy, and for no other. 0: there is none.
+// inodeOf uses sock_diag(7) to look up just the socket that is bound to dialler and connected to proxy. It returns 0 if
+// there is none.
 func inodeOf(dialler, proxy netip.AddrPort) (inode uint32, err error) {
 	if !dialler.Addr().Unmap().Is4() || !proxy.Addr().Unmap().Is4() {
 		return 0, errors.New("the proxies are of IPv4")
@@ -24,7 +24,7 @@ func inodeOf(dialler, proxy netip.AddrPort) (inode uint32, err error) {
 		return 0, fmt.Errorf("open a socket for sock_diag: %w", err)
 	}
 	defer func() { err = errors.Join(err, unix.Close(fd)) }()
-	// The kernel answers before it returns from the request; this is for one that does not.
+	// The kernel normally answers synchronously; this guards against one that does not.
 	limit := unix.NsecToTimeval(time.Second.Nanoseconds())
 	if err := unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &limit); err != nil {
 		return 0, err
@@ -40,8 +40,8 @@ func inodeOf(dialler, proxy netip.AddrPort) (inode uint32, err error) {
 	return inetDiagInode(buf[:n])
 }
 
-// inetDiagRequest is a nlmsghdr with an inet_diag_req_v2 (linux/inet_diag.h) that
-// names one socket. One of IPv6 with such addresses is found by it, too.
+// inetDiagRequest is a nlmsghdr with an inet_diag_req_v2 (linux/inet_diag.h) that names one socket. It also matches an
+// IPv6 socket with IPv4-mapped addresses.
 func inetDiagRequest(dialler, proxy netip.AddrPort) []byte {
 	const length = unix.SizeofNlMsghdr + 56
 	b := make([]byte, 0, length)
@@ -49,10 +49,10 @@ func inetDiagRequest(dialler, proxy netip.AddrPort) []byte {
 	b = binary.NativeEndian.AppendUint16(b, sockDiagByFamily)
 	b = binary.NativeEndian.AppendUint16(b, unix.NLM_F_REQUEST)
 	b = append(b, make([]byte, 8)...)                              // sequence, port
-	b = append(b, unix.AF_INET, unix.IPPROTO_TCP, 0, 0)            // nothing beside the base
-	b = binary.NativeEndian.AppendUint32(b, 0xffffffff)            // in whatever state
+	b = append(b, unix.AF_INET, unix.IPPROTO_TCP, 0, 0)            // no extensions
+	b = binary.NativeEndian.AppendUint32(b, 0xffffffff)            // in any state
 	b = binary.BigEndian.AppendUint16(b, dialler.Port())           // its own port
-	b = binary.BigEndian.AppendUint16(b, proxy.Port())             // the other side's
+	b = binary.BigEndian.AppendUint16(b, proxy.Port())             // the remote end
 	for _, a := range []netip.Addr{dialler.Addr(), proxy.Addr()} { // 16 bytes each
 		four := a.Unmap().As4()
 		b = append(append(b, four[:]...), make([]byte, 12)...)
@@ -61,7 +61,7 @@ func inetDiagRequest(dialler, proxy netip.AddrPort) []byte {
 	return binary.NativeEndian.AppendUint64(b, 0xffffffff_ffffffff) // no cookie
 }
 
-// inetDiagInode takes the inode from the answer, which is an inet_diag_msg or an error.
+// inetDiagInode extracts the inode from the response, which is an inet_diag_msg or an error.
 func inetDiagInode(answer []byte) (uint32, error) {
 	const inodeAt = unix.SizeofNlMsghdr + 68
 	if len(answer) < unix.SizeofNlMsghdr+4 {

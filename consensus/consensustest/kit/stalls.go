@@ -2,21 +2,19 @@ package kit
 
 import "time"
 
-// A replica that gets no processor for a while looks like one that disturbs the
-// others, or that is disturbed. So elections that should not be are held against a
-// backend only if they are there in wrongWindows windows of time, and none of the
-// windows between them was quiet. Those in which the machine may be to blame do not
-// count, and maxWindows are tried.
+// A replica that is starved of CPU looks disruptive, or disrupted. Unexpected elections therefore count against a
+// backend only if they occur in wrongWindows time windows with no quiet window in between. Windows in which the machine
+// may be to blame are ignored, and at most maxWindows are tried.
 const (
 	wrongWindows = 3
 	maxWindows   = 10
 )
 
-// standsStill is why a case is not run to its end on such a machine.
+// standsStill is the reason given for cutting a case short on such a machine.
 const standsStill = "the machine stands still again and again"
 
-// persists ends the case if window finds something wrong with the elections again
-// and again. It returns what that is, or "", and whether this process stood still.
+// persists fails the case if window repeatedly finds unexpected elections. window returns the problem, or "", and
+// whether this process stalled.
 func (cl *cluster) persists(rule string, window func() (what string, stalled bool)) {
 	wrong := 0
 	for range maxWindows {
@@ -27,7 +25,7 @@ func (cl *cluster) persists(rule string, window func() (what string, stalled boo
 			return
 		}
 		_, after := cl.t.checks.elections()
-		// Nobody stands more than once in an election timeout, however the machine behaves.
+		// No replica campaigns more than once per election timeout, however the machine behaves.
 		possible := len(cl.nodes) * int(time.Since(began)/cl.timing.ElectionTimeout)
 		if stalled && after-before <= uint64(possible) {
 			continue
@@ -39,9 +37,8 @@ func (cl *cluster) persists(rule string, window func() (what string, stalled boo
 	cl.t.notRun(standsStill)
 }
 
-// watch looks again and again for d, and reports whether this process got no
-// processor meanwhile. Of the time in which it stood still only little is part of
-// d, since nothing happened in it.
+// watch polls for d and reports whether this process stalled in the meantime. Little of a stall counts towards d, since
+// nothing could happen during it.
 func (cl *cluster) watch(d time.Duration, look func()) (stalled bool) {
 	limit := cl.timing.ElectionTimeout / 4
 	for last := time.Now(); d > 0; {

@@ -9,15 +9,14 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// stallCluster returns a cluster in which only elections are judged, and the rules that it finds
-// broken.
+// stallCluster returns a cluster that checks only elections, and the rules it finds violated.
 func stallCluster(t *testing.T) (cl *cluster, broken *[]string) {
 	broken = new([]string)
 	run := &trial{ctx: t.Context(), checks: newChecks(func(f Finding) { *broken = append(*broken, f.Rule) })}
 	return &cluster{t: run, timing: consensus.Timing{ElectionTimeout: time.Second}, nodes: make([]*node, 3)}, broken
 }
 
-// Elections are held against a backend if they go on, and the machine cannot be why.
+// Elections count against a backend if they persist and the machine cannot be the cause.
 func TestPersists(t *testing.T) {
 	type window struct {
 		elections uint64 // in ten election timeouts
@@ -26,7 +25,7 @@ func TestPersists(t *testing.T) {
 	quiet, bad, excused, wild := window{}, window{elections: 10}, window{10, true}, window{100, true}
 	for _, tt := range []struct {
 		name    string
-		windows []window // the last one again and again
+		windows []window // the last one repeats
 		want    []string
 		notRun  bool
 	}{
@@ -63,7 +62,7 @@ func TestPersists(t *testing.T) {
 	}
 }
 
-// Time in which this process stood still is noticed, and does not count.
+// Stalls of this process are detected and do not count.
 func TestWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cl, _ := stallCluster(t)

@@ -21,7 +21,7 @@ var strangeFields = func() []byte {
 	return protowire.AppendBytes(protowire.AppendTag(b, 20004, protowire.BytesType), []byte("of a later version"))
 }()
 
-// strange returns a copy of m with strange fields, in the messages inside as well.
+// strange returns a copy of m with unknown fields added, including in nested messages.
 func strange(m proto.Message) proto.Message {
 	m = proto.Clone(m)
 	estrange(m.ProtoReflect())
@@ -44,12 +44,12 @@ func estrange(m protoreflect.Message) {
 	m.SetUnknown(append(m.GetUnknown(), strangeFields...))
 }
 
-// ours tells the contract's calls from go-plugin's.
+// ours distinguishes the contract's calls from go-plugin's.
 func ours(method string) bool {
 	return strings.HasPrefix(method, "/"+consensuspb.Consensus_ServiceDesc.ServiceName+"/")
 }
 
-// dial is how the replica is reached.
+// dial returns the options for connecting to the replica.
 func (l Launch) dial() []grpc.DialOption {
 	if !l.Strange {
 		return nil

@@ -8,8 +8,7 @@ import (
 	"github.com/quorate/quorate/consensus/consensuspb"
 )
 
-// Strange fields must be in every message, at every depth, and change nothing
-// that the receiver knows.
+// Unknown fields must appear in every message at every depth, and leave the known fields unchanged.
 func TestStrange(t *testing.T) {
 	m := &consensuspb.OpenGroupRequest{
 		GroupId: 7, InitialMembers: []*consensuspb.Member{{ReplicaId: 1}, {ReplicaId: 2}}, Tuning: &consensuspb.GroupTuning{RetainBytes: 3},

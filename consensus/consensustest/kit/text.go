@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Text is the report as people read it: the rules, what was found, and figures.
+// Text returns the human-readable report: rules, findings and measurements.
 func (r *Report) Text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s %s, %s, level %d, seed %d\n\n", r.Backend, r.Version, r.Front, r.Level, r.Seed)
@@ -64,7 +64,7 @@ func (r Result) Details() string {
 	return b.String()
 }
 
-// Line is one result in one line.
+// Line formats a result as one line.
 func (r Result) Line() string {
 	verdict := "ok"
 	switch {

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mountTmpfs mounts a file system in memory; only root may.
+// mountTmpfs mounts an in-memory file system. It requires root.
 func mountTmpfs(dir string, size int) error {
 	return unix.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%d,mode=0700", size))
 }

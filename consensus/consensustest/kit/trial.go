@@ -42,8 +42,7 @@ func (t *trial) giveUp(rule, format string, args ...any) {
 	panic(abandoned{})
 }
 
-// notRun ends the case, which judges nothing; why goes into the report. Only the
-// case's own goroutine calls it.
+// notRun ends the case without a verdict; why goes into the report. Only the case's own goroutine calls it.
 func (t *trial) notRun(format string, args ...any) {
 	t.skipped = fmt.Sprintf(format, args...)
 	panic(abandoned{})
@@ -63,7 +62,7 @@ func (t *trial) checkMachine(err error) {
 	}
 }
 
-// recovered makes a finding of a panic that is not giveUp's.
+// recovered turns any panic other than giveUp's into a finding.
 func (t *trial) recovered() {
 	switch p := recover().(type) {
 	case nil, abandoned:
@@ -72,8 +71,7 @@ func (t *trial) recovered() {
 	}
 }
 
-// scale is how often something is done: in the quick form, in the full one, and
-// at level 4.
+// scale picks a repeat count for the quick form, the full form or level 4.
 func (t *trial) scale(quick, full, long int) int {
 	switch {
 	case t.opts.Level >= 4:
@@ -103,8 +101,7 @@ func (t *trial) within(d time.Duration, done func() bool) bool {
 	return true
 }
 
-// whileProgress waits for done as long as value moves on at least once in the time of
-// the kit's patience.
+// whileProgress waits for done, as long as value advances at least once per Options.Patience.
 func (t *trial) whileProgress(value func() uint64, done func() bool) bool {
 	last, moved := value(), time.Now()
 	ended := false
@@ -123,7 +120,7 @@ func (t *trial) whileProgress(value func() uint64, done func() bool) bool {
 // pause lets time pass, for rules that only time can test.
 func (t *trial) pause(d time.Duration) { t.within(d, func() bool { return false }) }
 
-// figure notes a number for the performance card.
+// figure records a measurement for the performance card.
 func (t *trial) figure(name string, value float64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -12,9 +12,8 @@ import (
 	"strings"
 )
 
-// whoDialled returns which of the processes holds the other end of conn, or 0.
-// The kernel is asked for that one socket; where it does not answer, the tables of
-// /proc are searched, and where there are none, nobody is known.
+// whoDialled returns which of the processes holds the other end of conn, or 0. It queries the kernel for that socket
+// and falls back to the tables in /proc. Without either, it returns 0.
 func whoDialled(conn net.Conn, pids map[uint64]int) uint64 {
 	dialler, err := netip.ParseAddrPort(conn.RemoteAddr().String())
 	if err != nil {
@@ -69,8 +68,8 @@ func childrenOf(pid int) (children []int) {
 	return children
 }
 
-// inodeInTables finds the socket that is bound to dialler and connected to proxy in
-// the list of all sockets; 0 if it is not there. On a machine with many that is slow.
+// inodeInTables finds the socket that is bound to dialler and connected to proxy in the list of all sockets; 0 if it is
+// not there. This is slow on a machine with many sockets.
 func inodeInTables(dialler, proxy netip.AddrPort) uint32 {
 	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
 		if inode := searchTable(table, fmt.Sprintf(":%04X", dialler.Port()), fmt.Sprintf(":%04X", proxy.Port())); inode != 0 {

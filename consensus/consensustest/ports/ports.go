@@ -1,11 +1,9 @@
-// Package ports gives tests TCP ports of 127.0.0.1 that stay theirs while nobody
-// listens on them: what a replica listens on is there again after its restart.
+// Package ports reserves TCP ports on 127.0.0.1 for tests. A port stays reserved while nothing listens on it, so a
+// replica can bind it again after a restart.
 //
-// A port of the system's own choice (":0") is not: as soon as it is closed, the
-// system may give it to anybody who dials or listens. So ports are taken from
-// outside that range, and every one is held against all who use this package, in
-// this process and in others. What is held is released when the process ends,
-// however it ends.
+// An ephemeral port (":0") has no such guarantee: once it is closed, the system may assign it to any socket. This
+// package picks ports outside the ephemeral range and locks each against its other users, in this and other processes.
+// The locks are released when the process exits, even if it crashes.
 package ports
 
 import (
@@ -17,18 +15,18 @@ import (
 	"strconv"
 )
 
-// Set is some ports, all different. It is good until Release.
+// Set is a set of distinct ports, reserved until Release.
 type Set struct {
 	Numbers []int
 	holds   []io.Closer
 }
 
-// Reserve holds count ports that nobody listens on.
+// Reserve reserves count unused ports.
 func Reserve(count int) (*Set, error) {
 	s := &Set{}
 	from, to := choice()
 	size := to - from
-	start := rand.IntN(size) // so that runs beside each other do not try the same ones first
+	start := rand.IntN(size) // so that concurrent runs start at different ports
 	for i := 0; i < size && len(s.Numbers) < count; i++ {
 		port := from + (start+i)%size
 		held, err := take(port)
@@ -45,7 +43,7 @@ func Reserve(count int) (*Set, error) {
 	return s, nil
 }
 
-// take holds a port; nil if somebody else has it, or listens on it.
+// take reserves a port. It returns nil if the port is reserved or in use.
 func take(port int) (io.Closer, error) {
 	held, err := hold(port)
 	if held == nil || err != nil {
@@ -53,7 +51,7 @@ func take(port int) (io.Closer, error) {
 	}
 	l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 	if err != nil {
-		return nil, held.Close() // whatever the reason is, nobody else can listen there either
+		return nil, held.Close() // whatever the reason, the caller could not listen there either
 	}
 	if err := l.Close(); err != nil {
 		return nil, errors.Join(err, held.Close())
@@ -71,17 +69,16 @@ func (s *Set) Release() error {
 	return errors.Join(errs...)
 }
 
-// What the system gives to those who do not ask for a port, where it does not say.
+// The ephemeral range to assume if the system does not report one.
 const defaultFirst, defaultLast = 32768, 65535
 
-// lowest is where our own choice begins: below it are services with a name.
+// lowest is the first candidate port; well-known services use the ports below it.
 const lowest = 10000
 
-// enough is how many ports a choice must have.
+// enough is the minimum size of the candidate range.
 const enough = 1000
 
-// choice is the ports to choose from, without the last: those that the system does
-// not give to anybody by itself, if there are enough of them.
+// choice returns the half-open range of candidate ports: the non-ephemeral ones, if there are enough.
 func choice() (from, to int) {
 	first, last := ephemeral()
 	switch {
@@ -90,6 +87,6 @@ func choice() (from, to int) {
 	case 65535-last >= enough:
 		return last + 1, 65536
 	default:
-		return lowest, 65536 // held against each other, at least
+		return lowest, 65536 // users of this package still exclude each other
 	}
 }

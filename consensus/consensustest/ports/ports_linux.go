@@ -9,9 +9,8 @@ import (
 	"syscall"
 )
 
-// hold takes a name that goes with the port: an abstract socket, which is as wide
-// as the ports themselves, one network namespace, and ends with its process. nil:
-// somebody has it.
+// hold locks a port by binding an abstract socket named after it. The socket is scoped to the network namespace, like
+// the port, and disappears with its process. hold returns nil if the lock is taken.
 func hold(port int) (io.Closer, error) {
 	l, err := net.Listen("unix", fmt.Sprintf("@quorate-test-port-%d", port))
 	if errors.Is(err, syscall.EADDRINUSE) {
@@ -23,7 +22,7 @@ func hold(port int) (io.Closer, error) {
 	return l, nil
 }
 
-// ephemeral is the first and the last port that the system gives by itself.
+// ephemeral returns the first and last ephemeral port.
 func ephemeral() (first, last int) {
 	data, err := os.ReadFile("/proc/sys/net/ipv4/ip_local_port_range")
 	if err != nil {

@@ -7,8 +7,7 @@ import (
 	"sync"
 )
 
-// held are the ports of this process. Others are only kept out while somebody
-// listens.
+// held is the set of ports reserved by this process. Other processes are excluded only while a port has a listener.
 var held sync.Map
 
 type holding int

@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 			panic(err)
 		}
 		_, _ = fmt.Fprintln(os.Stdout, strings.Trim(fmt.Sprint(s.Numbers), "[]")) // the parent notices
-		_, _ = os.Stdin.Read(make([]byte, 1))                                     // until the parent goes
+		_, _ = os.Stdin.Read(make([]byte, 1))                                     // until the parent exits
 		os.Exit(0)
 	}
 	os.Exit(m.Run())
@@ -56,7 +56,7 @@ func TestReserve(t *testing.T) {
 	}
 }
 
-// Somebody who listens and does not know this package keeps his port.
+// A listener that does not use this package keeps its port.
 func TestTakeIsRefusedWhereSomebodyListens(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -68,7 +68,7 @@ func TestTakeIsRefusedWhereSomebodyListens(t *testing.T) {
 	}
 }
 
-// What another process holds is not given, and is free again when that is killed.
+// Ports reserved by another process are skipped, and become free when it is killed.
 func TestHeldAgainstOtherProcesses(t *testing.T) {
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), childKey+"=3")

@@ -49,13 +49,13 @@ func CapabilitiesToProto(cs []consensus.Capability) []consensuspb.Capability {
 	return each(cs, func(c consensus.Capability) consensuspb.Capability { return consensuspb.Capability(c) })
 }
 
-// CapabilitiesFromProto is the reverse of CapabilitiesToProto. Unknown ones are
-// kept: a host may name them in its complaint.
+// CapabilitiesFromProto is the reverse of CapabilitiesToProto. Unknown ones are kept so that a host can name them in an
+// error.
 func CapabilitiesFromProto(ps []consensuspb.Capability) []consensus.Capability {
 	return each(ps, func(p consensuspb.Capability) consensus.Capability { return consensus.Capability(p) })
 }
 
-// DiagnosticsToProto translates the problems of a configuration.
+// DiagnosticsToProto translates configuration diagnostics.
 func DiagnosticsToProto(ds []consensus.Diagnostic) []*consensuspb.Diagnostic {
 	return each(ds, func(d consensus.Diagnostic) *consensuspb.Diagnostic {
 		return &consensuspb.Diagnostic{Error: !d.Warning, Path: d.Path, Message: d.Message}

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/consensus/consensuspb"
 )
 
-// An enum value of a later minor version is taken for unspecified (rule V2).
+// An enum value from a later minor version is treated as unspecified (rule V2).
 func TestUnknownEnumValues(t *testing.T) {
 	spec := GroupSpecFromProto(&consensuspb.OpenGroupRequest{Mode: 99, InitialMembers: []*consensuspb.Member{{Role: 99}}})
 	if spec.Mode != 0 || spec.Members[0].Role != 0 {

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/consensus/consensuspb"
 )
 
-// sentinels pairs every error of the contract with its code and with the gRPC
-// status that carries it. Of two that match, the first counts.
+// sentinels pairs every error of the contract with its code and with the gRPC status that carries it. The first match
+// wins.
 var sentinels = []struct {
 	err    error
 	code   consensuspb.ErrorCode
@@ -49,11 +49,10 @@ var sentinels = []struct {
 	{context.DeadlineExceeded, consensuspb.ErrorCode_ERROR_CODE_TIMEOUT, codes.DeadlineExceeded},
 }
 
-// retryAfter is what a host is told to wait after OVERLOADED.
+// retryAfter is how long a host is told to wait after OVERLOADED.
 const retryAfter = 10 * time.Millisecond
 
-// remoteError is an error from the other side: its words, and the sentinel that
-// errors.Is finds.
+// remoteError is an error from the other side: its message, and the sentinel that errors.Is finds.
 type remoteError struct {
 	message  string
 	sentinel error
@@ -62,8 +61,7 @@ type remoteError struct {
 func (e *remoteError) Error() string { return e.message }
 func (e *remoteError) Unwrap() error { return e.sentinel }
 
-// ErrorToProto translates err; nil gives nil. What is not an error of the
-// contract becomes INTERNAL with err's text.
+// ErrorToProto translates err; nil gives nil. An error outside the contract becomes INTERNAL with err's text.
 func ErrorToProto(err error) *consensuspb.Error {
 	if err == nil {
 		return nil
@@ -102,8 +100,8 @@ func orElse(s, otherwise string) string {
 	return s
 }
 
-// ToStatus makes err the error of a gRPC call, with the contract's error as a
-// detail. nil gives nil; a status stays as it is.
+// ToStatus converts err to a gRPC status with the contract's error as a detail. nil and existing statuses are returned
+// unchanged.
 func ToStatus(err error) error {
 	if err == nil {
 		return nil
@@ -125,9 +123,8 @@ func ToStatus(err error) error {
 	return st.Err()
 }
 
-// FromStatus is the reverse of ToStatus, for the error of a gRPC call. Errors
-// that gRPC itself made become ErrUnavailable, ErrTimeout or ErrUnsupported
-// where that is what they mean.
+// FromStatus is the reverse of ToStatus, for the error of a gRPC call. Errors from gRPC itself become ErrUnavailable,
+// ErrTimeout or ErrUnsupported as appropriate.
 func FromStatus(err error) error {
 	if err == nil {
 		return nil

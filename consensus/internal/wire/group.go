@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/consensus/consensuspb"
 )
 
-// GroupSpecToProto translates the opening of a group.
+// GroupSpecToProto translates a request to open a group.
 func GroupSpecToProto(s consensus.GroupSpec) *consensuspb.OpenGroupRequest {
 	return &consensuspb.OpenGroupRequest{
 		GroupId:        uint64(s.ID),

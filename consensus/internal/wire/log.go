@@ -32,8 +32,7 @@ func ResultToProto(r consensus.Result) *consensuspb.Result {
 	return p
 }
 
-// ResultFromProto is the reverse of ResultToProto. An outcome that is not known
-// is Unknown.
+// ResultFromProto is the reverse of ResultToProto. An unrecognized outcome becomes Unknown.
 func ResultFromProto(p *consensuspb.Result) consensus.Result {
 	r := consensus.Result{Err: ErrorFromProto(p.GetError())}
 	switch p.GetOutcome() {

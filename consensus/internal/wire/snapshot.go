@@ -29,8 +29,8 @@ func SnapshotMetaFromProto(p *consensuspb.SnapshotMeta) consensus.SnapshotMeta {
 	return consensus.SnapshotMeta{Index: p.GetIndex(), Term: p.GetTerm(), Format: p.GetFormat(), Size: p.GetSize()}
 }
 
-// SendSnapshot sends header, chunks and trailer of what r yields. An error of r
-// or of send is returned as it is; no trailer has been sent then.
+// SendSnapshot sends the contents of r as a header, chunks and a trailer. If r or send fails, it returns that error
+// unchanged and sends no trailer.
 func SendSnapshot(g consensus.GroupID, m consensus.SnapshotMeta, r io.Reader, send func(*consensuspb.SnapshotPart) error) error {
 	header := SnapshotMetaToProto(g, m)
 	if err := send(&consensuspb.SnapshotPart{Part: &consensuspb.SnapshotPart_Header{Header: header}}); err != nil {
@@ -69,7 +69,7 @@ type SnapshotReader struct {
 	size   uint64
 	ready  []byte // may be handed out
 	held   []byte // withheld until the next part arrives
-	err    error  // ends the content: io.EOF once the trailer was right
+	err    error  // terminal error: io.EOF once the trailer is verified
 }
 
 // ReceiveSnapshot reads the header from recv, which returns io.EOF at the end of
@@ -91,8 +91,8 @@ func (r *SnapshotReader) Group() consensus.GroupID { return consensus.GroupID(r.
 // Meta returns the header. Size is 0 if the sender did not know it.
 func (r *SnapshotReader) Meta() consensus.SnapshotMeta { return SnapshotMetaFromProto(r.header) }
 
-// Read implements io.Reader. At io.EOF the content was complete and right;
-// ErrSnapshotInvalid says that it was not.
+// Read implements io.Reader. It returns io.EOF if the content was complete and intact, and ErrSnapshotInvalid
+// otherwise.
 func (r *SnapshotReader) Read(p []byte) (int, error) {
 	for len(r.ready) == 0 {
 		if r.err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/consensus/consensuspb"
 )
 
-// parts returns a snapshot as it goes over the wire.
+// parts returns a snapshot's wire messages.
 func parts(t *testing.T, m consensus.SnapshotMeta, content []byte) []*consensuspb.SnapshotPart {
 	t.Helper()
 	var ps []*consensuspb.SnapshotPart
@@ -53,7 +53,7 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	}
 }
 
-// TestSnapshotDamage: whatever happens on the way, nobody gets the whole content.
+// TestSnapshotDamage checks that a snapshot corrupted in transit is never delivered in full.
 func TestSnapshotDamage(t *testing.T) {
 	content := bytes.Repeat([]byte("abc"), chunkBytes)
 	tests := []struct {

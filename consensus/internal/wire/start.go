@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/consensus/consensuspb"
 )
 
-// StartToProto translates a start. Durations are rounded up to milliseconds.
+// StartToProto translates a start configuration. Durations are rounded up to milliseconds.
 func StartToProto(c consensus.StartConfig) *consensuspb.StartRequest {
 	return &consensuspb.StartRequest{
 		ClusterId:     c.ClusterID,

@@ -23,7 +23,7 @@ var members = []consensus.Member{
 	{ReplicaID: 3, BrokerID: 13, Address: "c:1", Role: consensus.WitnessMember},
 }
 
-// over sends m through its bytes, as the network does.
+// over marshals and unmarshals m, as sending it would.
 func over[M proto.Message](t *testing.T, m M) M {
 	t.Helper()
 	b, err := proto.Marshal(m)
@@ -47,7 +47,7 @@ func same[T any](t *testing.T, want, got T) {
 	}
 }
 
-// TestRoundTrip sends every value of the contract, fully set, there and back.
+// TestRoundTrip round-trips every type in the contract with all fields set.
 func TestRoundTrip(t *testing.T) {
 	d := consensus.Description{
 		PeerProtocol: 3,
@@ -116,7 +116,7 @@ func TestLeadershipNamesTheLeader(t *testing.T) {
 	}
 }
 
-// TestUnknownEnums: what a newer peer may send must come out harmless (rule V2).
+// TestUnknownEnums checks that values from a newer peer decode harmlessly (rule V2).
 func TestUnknownEnums(t *testing.T) {
 	if l := LeadershipFromProto(&consensuspb.Leadership{Role: 99}); l.Role != consensus.Follower {
 		t.Errorf("role: got %s", l.Role)

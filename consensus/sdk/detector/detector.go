@@ -16,7 +16,7 @@ import (
 
 const (
 	attempts    = 10
-	between     = 10 * time.Millisecond // a process that dies closes one descriptor after the other
+	between     = 10 * time.Millisecond // a dying process closes its descriptors one at a time
 	dialTimeout = 100 * time.Millisecond
 )
 

@@ -23,7 +23,7 @@ func TestGone(t *testing.T) {
 		t.Fatal(err)
 	}
 	dying := listen(t)
-	go func() { // it takes one more connection before it is gone
+	go func() { // it accepts one more connection before it exits
 		conn, err := dying.Accept()
 		if err == nil {
 			_ = conn.Close()

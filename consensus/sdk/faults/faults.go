@@ -30,7 +30,7 @@ import (
 // DirKey is the variable that names the directory.
 const DirKey = "QUORATE_PLUGIN_FAULT_DIR"
 
-// Armed is the file that the plugin makes there.
+// Armed is the file that the plugin creates there.
 const Armed = "armed"
 
 // File names of the operations.
@@ -40,26 +40,25 @@ const (
 	Read  = "read"
 )
 
-// process is the injector of this process.
+// process is this process's injector.
 var process = sync.OnceValue(func() *Injector { return In(os.Getenv(DirKey)) })
 
-// BeforeWrite is called before a write to log or vote.
+// BeforeWrite is called before a write to the log or the vote.
 func BeforeWrite() error { return process().Before(Write) }
 
-// BeforeSync is called before what was written is made durable.
+// BeforeSync is called before a sync.
 func BeforeSync() error { return process().Before(Sync) }
 
 // BeforeRead is called before the log is read, at recovery or later.
 func BeforeRead() error { return process().Before(Read) }
 
-// Injector looks for faults in one directory. Its methods may be called
-// concurrently, also on nil.
+// Injector looks for faults in one directory. Its methods may be called concurrently, and on a nil receiver.
 type Injector struct {
 	dir   string
 	armed sync.Once
 }
 
-// In returns an injector for dir; nil, which injects nothing, if that is empty.
+// In returns an injector for dir. If dir is empty it returns nil, which injects nothing.
 func In(dir string) *Injector {
 	if dir == "" {
 		return nil

@@ -39,7 +39,7 @@ type Set struct {
 	fields []field
 }
 
-// field is one setting. set takes a value or says what is wrong with it.
+// field is one setting. set stores a value or explains why it is invalid.
 type field struct {
 	name   string
 	schema property
@@ -56,7 +56,7 @@ type property struct {
 	Description string   `json:"description"`
 }
 
-// Int declares a whole number from low to high.
+// Int declares an integer from low to high.
 func (s *Set) Int(to *int64, name string, value, low, high int64, about string) {
 	*to = value
 	s.add(name, property{Type: "integer", Minimum: &low, Maximum: &high, Default: value, Description: about}, func(raw json.RawMessage) string {

@@ -58,7 +58,7 @@ func TestRead(t *testing.T) {
 	}
 }
 
-// A backend without settings takes none.
+// A backend without settings accepts none.
 func TestNoSettings(t *testing.T) {
 	if problems := new(Set).Read(nil); problems != nil {
 		t.Errorf("nothing: %v", problems)

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// What gathers while a batch is handled comes as one batch, in order.
+// Items that arrive while a batch is being handled form the next batch, in order.
 func TestBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := New[int](8)
@@ -31,7 +31,7 @@ func TestBatches(t *testing.T) {
 			}
 		}
 		put(1)
-		synctest.Wait() // the reader is at the first
+		synctest.Wait() // the reader is handling the first item
 		put(2, 3, 4)
 		close(goOn)
 		q.Close()
@@ -41,7 +41,7 @@ func TestBatches(t *testing.T) {
 	})
 }
 
-// A queue that is full, or closed, refuses at once.
+// A full or closed queue rejects items immediately.
 func TestRefusals(t *testing.T) {
 	q := New[int](2)
 	for n := range 2 {
@@ -85,7 +85,7 @@ func TestAge(t *testing.T) {
 	})
 }
 
-// Whatever was taken is handled once, whenever the queue is closed.
+// Every accepted item is handled once, no matter when the queue is closed.
 func TestNothingIsLost(t *testing.T) {
 	for range 50 {
 		q := New[int](16)
@@ -106,7 +106,7 @@ func TestNothingIsLost(t *testing.T) {
 				}
 			})
 		}
-		for taken.Load() < 100 { // let them run into each other
+		for taken.Load() < 100 { // make them race
 			time.Sleep(10 * time.Microsecond)
 		}
 		q.Close()

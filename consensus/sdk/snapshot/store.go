@@ -53,9 +53,8 @@ func (s *Store) Newest() consensus.SnapshotMeta {
 	return s.newest
 }
 
-// Open opens the newest snapshot, or returns consensus.ErrNoSnapshot. It stays
-// readable when a newer one replaces it. Instead of ending, the reader fails with
-// consensus.ErrSnapshotInvalid if the content is not what was stored.
+// Open opens the newest snapshot, or returns consensus.ErrNoSnapshot. It stays readable when a newer one replaces it.
+// If the content is corrupt, the reader returns consensus.ErrSnapshotInvalid instead of io.EOF.
 func (s *Store) Open() (consensus.SnapshotMeta, io.ReadCloser, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -79,7 +78,7 @@ func (s *Store) Save(ctx context.Context, m consensus.SnapshotMeta, r io.Reader)
 	if err := s.save(ctx, m, r); err != nil {
 		return fmt.Errorf("save snapshot at %d: %w", m.Index, err)
 	}
-	if err := s.dir.RemoveBelow(m.Index); err != nil { // the next one tries again
+	if err := s.dir.RemoveBelow(m.Index); err != nil { // the next Save tries again
 		slog.Warn("an old snapshot could not be removed", "error", err)
 	}
 	return nil

@@ -80,7 +80,7 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// What was opened is read to its end, whatever comes meanwhile.
+// An open snapshot remains readable after it is replaced.
 func TestReplacedWhileItIsRead(t *testing.T) {
 	s := open(t, t.TempDir())
 	s.mustSave(t, 1, "the old one")
@@ -95,7 +95,7 @@ func TestReplacedWhileItIsRead(t *testing.T) {
 	}
 }
 
-// A save that fails leaves what was there and no more.
+// A failed save leaves the directory unchanged.
 func TestFailedSave(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
@@ -132,7 +132,7 @@ func TestFailedSave(t *testing.T) {
 	}
 }
 
-// A crash leaves drafts and older snapshots; what is not the store's stays.
+// Recovery removes the drafts and older snapshots left by a crash, and keeps unrelated files.
 func TestRecovery(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
@@ -158,7 +158,7 @@ func TestRecovery(t *testing.T) {
 	}
 }
 
-// Every damaged byte, and every cut, is refused: at the start or when it is read.
+// Every corrupt byte and every truncation is detected, on open or on read.
 func TestDamage(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)

@@ -6,8 +6,8 @@ package watched
 
 import "sync"
 
-// Value is a value that is watched. The zero Value holds the zero T. All methods
-// may be called concurrently, and none blocks.
+// Value is a value whose changes can be awaited. The zero Value holds the zero T. All methods may be called
+// concurrently, and none blocks.
 type Value[T comparable] struct {
 	mu      sync.Mutex
 	value   T

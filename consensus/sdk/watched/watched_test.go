@@ -43,7 +43,7 @@ func TestValue(t *testing.T) {
 	}
 }
 
-// Whoever follows a value sees the last one, however fast it changes.
+// A watcher always sees the final value, however fast it changes.
 func TestFollowersSeeTheLastOne(t *testing.T) {
 	const last = 1000
 	var v Value[int]
