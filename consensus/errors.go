@@ -10,7 +10,7 @@ var (
 	ErrLeaderNotReady  = errors.New("the leader has not committed an entry of its term yet")
 	ErrOutOfSequence   = errors.New("the proposal's sequence is not the next one")
 	ErrOverloaded      = errors.New("too many proposals in flight")
-	ErrTooLarge        = errors.New("the proposal is larger than the backend takes")
+	ErrTooLarge        = errors.New("the proposal exceeds the backend's size limit")
 	ErrTransferPending = errors.New("a transfer of leadership is under way")
 
 	ErrLeadershipLost = errors.New("leadership was lost before the proposal was decided")
@@ -21,7 +21,7 @@ var (
 
 	ErrGroupNotFound    = errors.New("no such group")
 	ErrGroupExists      = errors.New("the group is open already")
-	ErrGroupLimit       = errors.New("the backend takes no more groups")
+	ErrGroupLimit       = errors.New("the backend has reached its group limit")
 	ErrAheadOfLog       = errors.New("the position is beyond the end of the log: the log has lost entries")
 	ErrCompacted        = errors.New("the position was compacted away: read the snapshot first")
 	ErrNoSnapshot       = errors.New("no snapshot")

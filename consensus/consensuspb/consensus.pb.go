@@ -4,14 +4,13 @@
 // 	protoc        (unknown)
 // source: consensus/consensuspb/consensus.proto
 
-// The contract between the broker and a consensus backend, as it goes over the
-// wire. The broker is always the gRPC client and the plugin always the server;
-// what a plugin has to say goes out on streams that the broker opened.
+// The wire contract between the broker and a consensus backend. The broker is always the gRPC
+// client and the plugin always the server; a plugin sends its notifications on streams that the
+// broker opens.
 //
-// The rules that both sides keep (T1, P2, D5, ...) are in the documentation of
-// the Go package github.com/quorate/quorate/consensus. Within this major version
-// there are only additions; a receiver ignores fields that it does not know and
-// takes an unknown enum value for UNSPECIFIED.
+// The rules that both sides follow (T1, P2, D5, ...) are in the documentation of the Go package
+// github.com/quorate/quorate/consensus. Within this major version there are only additions; a
+// receiver ignores fields that it does not know and treats an unknown enum value as UNSPECIFIED.
 
 package consensuspb
 
@@ -30,8 +29,8 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// ErrorCode says what went wrong. The codes marked R come only with
-// OUTCOME_REJECTED (nothing was appended), those marked U only with OUTCOME_UNKNOWN.
+// ErrorCode identifies a failure. The codes marked R come only with OUTCOME_REJECTED (nothing was
+// appended), those marked U only with OUTCOME_UNKNOWN.
 type ErrorCode int32
 
 const (
@@ -45,27 +44,27 @@ const (
 	ErrorCode_ERROR_CODE_LEADER_NOT_READY ErrorCode = 3
 	// R: the sequence is not the last accepted one plus one.
 	ErrorCode_ERROR_CODE_OUT_OF_SEQUENCE ErrorCode = 4
-	// R: beyond the window; retry_after_ms is set.
+	// R: the window is full; retry_after_ms is set.
 	ErrorCode_ERROR_CODE_OVERLOADED ErrorCode = 5
 	// R: larger than Limits.max_proposal_bytes.
 	ErrorCode_ERROR_CODE_TOO_LARGE ErrorCode = 6
-	// R: a transfer of leadership is under way.
+	// R: a leadership transfer is in progress.
 	ErrorCode_ERROR_CODE_TRANSFER_PENDING ErrorCode = 7
 	// U: leadership was lost before the proposal was decided.
 	ErrorCode_ERROR_CODE_LEADERSHIP_LOST ErrorCode = 8
-	// U: time ran out; a plain failure of calls other than Propose.
+	// U: the call timed out. For calls other than Propose this is an ordinary failure.
 	ErrorCode_ERROR_CODE_TIMEOUT ErrorCode = 9
 	// The group is not open.
 	ErrorCode_ERROR_CODE_GROUP_NOT_FOUND ErrorCode = 10
-	// The group is open already.
+	// The group is already open.
 	ErrorCode_ERROR_CODE_GROUP_EXISTS ErrorCode = 11
-	// The backend takes no more groups.
+	// The backend has reached its group limit.
 	ErrorCode_ERROR_CODE_GROUP_LIMIT ErrorCode = 12
-	// from_index is beyond the last index plus one: the log lost data, an operator must act.
+	// from_index is beyond the last index plus one: the log lost data, and an operator must act.
 	ErrorCode_ERROR_CODE_AHEAD_OF_LOG ErrorCode = 13
-	// Checksum, size or header are wrong; nothing was stored.
+	// The checksum, size or header is wrong; nothing was stored.
 	ErrorCode_ERROR_CODE_SNAPSHOT_INVALID ErrorCode = 14
-	// A newer one is stored already; harmless.
+	// A newer snapshot is already stored; harmless.
 	ErrorCode_ERROR_CODE_SNAPSHOT_STALE ErrorCode = 15
 	// Another membership change is pending.
 	ErrorCode_ERROR_CODE_CONFIG_CHANGE_PENDING ErrorCode = 16
@@ -75,13 +74,13 @@ const (
 	ErrorCode_ERROR_CODE_NO_QUORUM ErrorCode = 18
 	// The capability is not offered.
 	ErrorCode_ERROR_CODE_UNSUPPORTED ErrorCode = 19
-	// Log or vote could not be written. Last words: the process exits 74 right after.
+	// The log or vote could not be written. The process exits with 74 right after sending this.
 	ErrorCode_ERROR_CODE_STORAGE_FAILED ErrorCode = 20
 	// Another process holds the data directory; exits 75.
 	ErrorCode_ERROR_CODE_DATA_DIR_LOCKED ErrorCode = 21
-	// The data is of another backend, cluster, replica or format; exits 78.
+	// The data belongs to another backend, cluster, replica or format; exits 78.
 	ErrorCode_ERROR_CODE_DATA_INCOMPATIBLE ErrorCode = 22
-	// A field of the request is wrong.
+	// A request field is invalid.
 	ErrorCode_ERROR_CODE_INVALID_ARGUMENT ErrorCode = 23
 	// Stop was called.
 	ErrorCode_ERROR_CODE_SHUTTING_DOWN ErrorCode = 24
@@ -188,7 +187,7 @@ func (ErrorCode) EnumDescriptor() ([]byte, []int) {
 	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{0}
 }
 
-// Capability is something that a backend may or may not offer.
+// Capability is an optional feature of a backend.
 type Capability int32
 
 const (
@@ -196,7 +195,7 @@ const (
 	Capability_CAPABILITY_UNSPECIFIED Capability = 0
 	// More than one group.
 	Capability_CAPABILITY_MULTI_GROUP Capability = 1
-	// Members that receive but do not count for the quorum.
+	// Members that receive entries but do not count towards the quorum.
 	Capability_CAPABILITY_LEARNERS Capability = 2
 	// More than one membership change at a time.
 	Capability_CAPABILITY_JOINT_CONSENSUS Capability = 3
@@ -277,15 +276,15 @@ func (Capability) EnumDescriptor() ([]byte, []int) {
 	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{1}
 }
 
-// MemberRole is what a member counts as.
+// MemberRole is a member's part in the group.
 type MemberRole int32
 
 const (
 	// Not set.
 	MemberRole_MEMBER_ROLE_UNSPECIFIED MemberRole = 0
-	// Counts for the quorum.
+	// Counts towards the quorum.
 	MemberRole_MEMBER_ROLE_VOTER MemberRole = 1
-	// Only receives.
+	// Only receives entries.
 	MemberRole_MEMBER_ROLE_LEARNER MemberRole = 2
 	// Votes, but keeps no data.
 	MemberRole_MEMBER_ROLE_WITNESS MemberRole = 3
@@ -334,7 +333,7 @@ func (MemberRole) EnumDescriptor() ([]byte, []int) {
 	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{2}
 }
 
-// OpenMode says what a group's data is expected to be.
+// OpenMode specifies whether a group is expected to have data already.
 type OpenMode int32
 
 const (
@@ -391,7 +390,7 @@ func (OpenMode) EnumDescriptor() ([]byte, []int) {
 	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{3}
 }
 
-// Role is what a replica is in a group.
+// Role is a replica's role in a group.
 type Role int32
 
 const (
@@ -405,9 +404,9 @@ const (
 	Role_ROLE_LEADER Role = 3
 	// An entry of this term is committed.
 	Role_ROLE_LEADER_READY Role = 4
-	// Receives only.
+	// Only receives entries.
 	Role_ROLE_LEARNER Role = 5
-	// Is not a member any more.
+	// No longer a member.
 	Role_ROLE_REMOVED Role = 6
 )
 
@@ -460,13 +459,13 @@ func (Role) EnumDescriptor() ([]byte, []int) {
 	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{4}
 }
 
-// Outcome is what became of a proposal.
+// Outcome is the fate of a proposal.
 type Outcome int32
 
 const (
 	// Not set.
 	Outcome_OUTCOME_UNSPECIFIED Outcome = 0
-	// Durable on a quorum, the index is final.
+	// Durable on a quorum; the index is final.
 	Outcome_OUTCOME_COMMITTED Outcome = 1
 	// In no replica's log, and never will be.
 	Outcome_OUTCOME_REJECTED Outcome = 2
@@ -517,7 +516,7 @@ func (Outcome) EnumDescriptor() ([]byte, []int) {
 	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{5}
 }
 
-// EntryKind says who wrote an entry.
+// EntryKind is the origin of an entry.
 type EntryKind int32
 
 const (
@@ -570,7 +569,7 @@ func (EntryKind) EnumDescriptor() ([]byte, []int) {
 	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{6}
 }
 
-// State is where in its life the backend is.
+// State is the backend's lifecycle state.
 type HealthResponse_State int32
 
 const (
@@ -643,9 +642,9 @@ const (
 	MemberChange_OP_PROMOTE MemberChange_Op = 2
 	// Make a voter a learner.
 	MemberChange_OP_DEMOTE MemberChange_Op = 3
-	// Take it out.
+	// Remove it.
 	MemberChange_OP_REMOVE MemberChange_Op = 4
-	// Give it another address.
+	// Change its address.
 	MemberChange_OP_SET_ADDRESS MemberChange_Op = 5
 )
 
@@ -696,16 +695,16 @@ func (MemberChange_Op) EnumDescriptor() ([]byte, []int) {
 	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{33, 0}
 }
 
-// Error goes in-band in streams and as a status detail of unary calls.
+// Error is sent in-band in streams and as a status detail of unary calls.
 type Error struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What went wrong.
 	Code ErrorCode `protobuf:"varint,1,opt,name=code,proto3,enum=consensus.v1.ErrorCode" json:"code,omitempty"`
-	// One sentence for a human being.
+	// One human-readable sentence.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	// The group concerned; 0 = none.
 	GroupId uint64 `protobuf:"varint,3,opt,name=group_id,json=groupId,proto3" json:"group_id,omitempty"`
-	// The leader as far as known; 0 = unknown.
+	// The last known leader; 0 = unknown.
 	LeaderReplicaId uint64 `protobuf:"varint,4,opt,name=leader_replica_id,json=leaderReplicaId,proto3" json:"leader_replica_id,omitempty"`
 	// The term in which the error arose; 0 = not set.
 	Term uint64 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
@@ -792,7 +791,7 @@ type DescribeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The broker's version, for logs.
 	HostVersion string `protobuf:"bytes,1,opt,name=host_version,json=hostVersion,proto3" json:"host_version,omitempty"`
-	// The newest minor of this contract that the host knows.
+	// The newest minor version of this contract that the host knows.
 	HostContractMinor uint32 `protobuf:"varint,2,opt,name=host_contract_minor,json=hostContractMinor,proto3" json:"host_contract_minor,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -842,23 +841,23 @@ func (x *DescribeRequest) GetHostContractMinor() uint32 {
 	return 0
 }
 
-// DescribeResponse is what a backend says of itself.
+// DescribeResponse describes a backend.
 type DescribeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its name, such as "etcd-raft"; stamped into data_dir/META.json.
 	Backend string `protobuf:"bytes,1,opt,name=backend,proto3" json:"backend,omitempty"`
-	// Its own version, for humans.
+	// Its human-readable version.
 	Version string `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
-	// The newest minor of this contract that the plugin knows.
+	// The newest minor version of this contract that the plugin knows.
 	ContractMinor uint32 `protobuf:"varint,3,opt,name=contract_minor,json=contractMinor,proto3" json:"contract_minor,omitempty"`
-	// What it offers beyond the base.
+	// Its optional features.
 	Capabilities []Capability `protobuf:"varint,4,rep,packed,name=capabilities,proto3,enum=consensus.v1.Capability" json:"capabilities,omitempty"`
 	// Its bounds.
 	Limits *Limits `protobuf:"bytes,5,opt,name=limits,proto3" json:"limits,omitempty"`
 	// The JSON Schema of StartRequest.backend_config.
 	ConfigJsonSchema []byte `protobuf:"bytes,6,opt,name=config_json_schema,json=configJsonSchema,proto3" json:"config_json_schema,omitempty"`
-	// What replicas speak to each other. Versions with different numbers refuse each
-	// other; a cluster is stopped to go from one to the other. 0 = it does not say.
+	// The version of the protocol between replicas. Replicas with different versions reject each
+	// other, so changing it requires stopping the cluster. 0 = not declared.
 	PeerProtocol  uint32 `protobuf:"varint,7,opt,name=peer_protocol,json=peerProtocol,proto3" json:"peer_protocol,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -943,7 +942,7 @@ func (x *DescribeResponse) GetPeerProtocol() uint32 {
 	return 0
 }
 
-// Limits are a backend's bounds; what is beyond them is rejected, never queued.
+// Limits are a backend's bounds. Requests beyond them are rejected, never queued.
 type Limits struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// How many groups can be open at once.
@@ -1025,10 +1024,10 @@ func (x *Limits) GetMaxInflightBytes() uint64 {
 	return 0
 }
 
-// ValidateConfigRequest asks about a configuration.
+// ValidateConfigRequest carries a configuration to check.
 type ValidateConfigRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// JSON, an object or nothing.
+	// A JSON object, or empty.
 	BackendConfig []byte `protobuf:"bytes,1,opt,name=backend_config,json=backendConfig,proto3" json:"backend_config,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1074,7 +1073,7 @@ func (x *ValidateConfigRequest) GetBackendConfig() []byte {
 // ValidateConfigResponse lists every problem found.
 type ValidateConfigResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty = the configuration is good.
+	// Empty = the configuration is valid.
 	Diagnostics   []*Diagnostic `protobuf:"bytes,1,rep,name=diagnostics,proto3" json:"diagnostics,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1117,14 +1116,14 @@ func (x *ValidateConfigResponse) GetDiagnostics() []*Diagnostic {
 	return nil
 }
 
-// Diagnostic is one problem of a configuration.
+// Diagnostic is one problem in a configuration.
 type Diagnostic struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Whether it prevents a start; otherwise it is a warning.
 	Error bool `protobuf:"varint,1,opt,name=error,proto3" json:"error,omitempty"`
-	// Where, slash-separated below the options.
+	// The slash-separated path within the options.
 	Path string `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
-	// What, in one sentence.
+	// The problem, in one sentence.
 	Message       string `protobuf:"bytes,3,opt,name=message,proto3" json:"message,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1190,19 +1189,19 @@ type StartRequest struct {
 	ReplicaId uint64 `protobuf:"varint,2,opt,name=replica_id,json=replicaId,proto3" json:"replica_id,omitempty"`
 	// The broker's id, for logs and memberships.
 	BrokerId int32 `protobuf:"varint,3,opt,name=broker_id,json=brokerId,proto3" json:"broker_id,omitempty"`
-	// Exists, mode 0700, exclusively the plugin's.
+	// Exists with mode 0700, for the plugin's use only.
 	DataDir string `protobuf:"bytes,4,opt,name=data_dir,json=dataDir,proto3" json:"data_dir,omitempty"`
-	// Where peers meet this replica.
+	// How peers reach this replica.
 	Peer *PeerEndpoint `protobuf:"bytes,5,opt,name=peer,proto3" json:"peer,omitempty"`
-	// The backend's own settings: JSON, an object or nothing.
+	// Backend-specific settings: a JSON object, or empty.
 	BackendConfig []byte `protobuf:"bytes,6,opt,name=backend_config,json=backendConfig,proto3" json:"backend_config,omitempty"`
 	// The timers that the host asks for.
 	Timing *Timing `protobuf:"bytes,7,opt,name=timing,proto3" json:"timing,omitempty"`
 	// Names this run of the host in logs.
 	HostSessionId string `protobuf:"bytes,8,opt,name=host_session_id,json=hostSessionId,proto3" json:"host_session_id,omitempty"`
-	// No call from the host for so long: stop leading and exit 0. 0 = no lease.
+	// If the host makes no call for this long, stop leading and exit with 0. 0 = no lease.
 	HostLeaseMs uint32 `protobuf:"varint,9,opt,name=host_lease_ms,json=hostLeaseMs,proto3" json:"host_lease_ms,omitempty"`
-	// What the host cannot do without; one missing gives UNSUPPORTED.
+	// Capabilities that the host requires; Start fails with UNSUPPORTED if one is missing.
 	Required      []Capability `protobuf:"varint,10,rep,packed,name=required,proto3,enum=consensus.v1.Capability" json:"required,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1308,14 +1307,14 @@ func (x *StartRequest) GetRequired() []Capability {
 	return nil
 }
 
-// PeerEndpoint is where a replica listens, and what its peers dial.
+// PeerEndpoint holds the address a replica listens on and the address its peers dial.
 type PeerEndpoint struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// host:port to bind.
 	ListenAddress string `protobuf:"bytes,1,opt,name=listen_address,json=listenAddress,proto3" json:"listen_address,omitempty"`
 	// host:port that peers dial.
 	AdvertiseAddress string `protobuf:"bytes,2,opt,name=advertise_address,json=advertiseAddress,proto3" json:"advertise_address,omitempty"`
-	// Absent = plaintext; the host has checked that this was asked for.
+	// Absent = plaintext, which the host allows only on explicit request.
 	Tls           *PeerTLS `protobuf:"bytes,3,opt,name=tls,proto3" json:"tls,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1372,7 +1371,7 @@ func (x *PeerEndpoint) GetTls() *PeerTLS {
 	return nil
 }
 
-// PeerTLS is a replica's identity towards its peers; both sides are verified.
+// PeerTLS is the identity that a replica presents to its peers; both sides are verified.
 type PeerTLS struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The authorities that peers are verified against, PEM.
@@ -1385,7 +1384,7 @@ type PeerTLS struct {
 	ServerName string `protobuf:"bytes,4,opt,name=server_name,json=serverName,proto3" json:"server_name,omitempty"`
 	// When set, a peer's certificate must have one of these names.
 	AllowedSans []string `protobuf:"bytes,5,rep,name=allowed_sans,json=allowedSans,proto3" json:"allowed_sans,omitempty"`
-	// The lowest TLS version taken, as on the wire (0x0304); 0 = 1.3.
+	// The lowest TLS version accepted, as on the wire (0x0304); 0 = 1.3.
 	MinVersion    uint32 `protobuf:"varint,6,opt,name=min_version,json=minVersion,proto3" json:"min_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1463,14 +1462,14 @@ func (x *PeerTLS) GetMinVersion() uint32 {
 	return 0
 }
 
-// Timing is what the host asks for; a backend maps it onto its own timers.
+// Timing holds the timeouts that the host requests; a backend maps them onto its own timers.
 type Timing struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Between two heartbeats of a leader.
+	// The interval between a leader's heartbeats.
 	HeartbeatMs uint32 `protobuf:"varint,1,opt,name=heartbeat_ms,json=heartbeatMs,proto3" json:"heartbeat_ms,omitempty"`
-	// Without a leader for so long, a follower campaigns.
+	// A follower campaigns after this long without a leader.
 	ElectionTimeoutMs uint32 `protobuf:"varint,2,opt,name=election_timeout_ms,json=electionTimeoutMs,proto3" json:"election_timeout_ms,omitempty"`
-	// How long a leader leads without its quorum; a hint; 0 = half the election timeout.
+	// A hint for how long a leader stays leader without its quorum; 0 = half the election timeout.
 	LeaderLeaseMs uint32 `protobuf:"varint,3,opt,name=leader_lease_ms,json=leaderLeaseMs,proto3" json:"leader_lease_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1527,12 +1526,12 @@ func (x *Timing) GetLeaderLeaseMs() uint32 {
 	return 0
 }
 
-// StartResponse tells what was recovered.
+// StartResponse reports what was recovered.
 type StartResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The groups with data in data_dir, as far as known before they are opened.
 	Groups []*GroupPosition `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
-	// What peers can dial, for a listen address with port 0.
+	// The address that peers can dial, for a listen address with port 0.
 	BoundPeerAddress string `protobuf:"bytes,2,opt,name=bound_peer_address,json=boundPeerAddress,proto3" json:"bound_peer_address,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -1582,7 +1581,7 @@ func (x *StartResponse) GetBoundPeerAddress() string {
 	return ""
 }
 
-// GroupPosition is how far a group's log goes.
+// GroupPosition describes the range of a group's log.
 type GroupPosition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The group.
@@ -1701,16 +1700,16 @@ func (*HealthRequest) Descriptor() ([]byte, []int) {
 	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{13}
 }
 
-// HealthResponse is answered without the locks of the loops it tells about.
+// HealthResponse is produced without taking the locks of the loops it reports on.
 type HealthResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The state.
 	State HealthResponse_State `protobuf:"varint,1,opt,name=state,proto3,enum=consensus.v1.HealthResponse_State" json:"state,omitempty"`
-	// Since the slowest group's loop last turned.
+	// The time since the last iteration of the slowest group's loop.
 	MaxLoopAgeMs uint64 `protobuf:"varint,2,opt,name=max_loop_age_ms,json=maxLoopAgeMs,proto3" json:"max_loop_age_ms,omitempty"`
 	// The age of the oldest fsync in progress; 0 = none.
 	CurrentSyncMs uint64 `protobuf:"varint,3,opt,name=current_sync_ms,json=currentSyncMs,proto3" json:"current_sync_ms,omitempty"`
-	// Words for the log.
+	// Free text for the log.
 	Detail        string `protobuf:"bytes,4,opt,name=detail,proto3" json:"detail,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1774,7 +1773,7 @@ func (x *HealthResponse) GetDetail() string {
 	return ""
 }
 
-// StopRequest asks for an orderly end.
+// StopRequest asks for a graceful shutdown.
 type StopRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// How long it may take.
@@ -1869,7 +1868,7 @@ func (*StopResponse) Descriptor() ([]byte, []int) {
 // ReloadPeerTLSRequest carries new certificates.
 type ReloadPeerTLSRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// All of them, not only what changed.
+	// The complete set, not only the changes.
 	Tls           *PeerTLS `protobuf:"bytes,1,opt,name=tls,proto3" json:"tls,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1958,7 +1957,7 @@ type Member struct {
 	BrokerId int32 `protobuf:"varint,2,opt,name=broker_id,json=brokerId,proto3" json:"broker_id,omitempty"`
 	// Where its peers dial it.
 	Address string `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`
-	// What it counts as.
+	// Its role.
 	Role          MemberRole `protobuf:"varint,4,opt,name=role,proto3,enum=consensus.v1.MemberRole" json:"role,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2098,15 +2097,15 @@ func (x *Membership) GetPending() bool {
 // OpenGroupRequest opens one group.
 type OpenGroupRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// 1 = metadata; given out by the host, never reused.
+	// 1 = metadata; assigned by the host, never reused.
 	GroupId uint64 `protobuf:"varint,1,opt,name=group_id,json=groupId,proto3" json:"group_id,omitempty"`
 	// For logs.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	// What data is expected.
+	// Whether data is expected.
 	Mode OpenMode `protobuf:"varint,3,opt,name=mode,proto3,enum=consensus.v1.OpenMode" json:"mode,omitempty"`
-	// With BOOTSTRAP.
+	// The initial members, for BOOTSTRAP.
 	InitialMembers []*Member `protobuf:"bytes,4,rep,name=initial_members,json=initialMembers,proto3" json:"initial_members,omitempty"`
-	// Bounds of the log.
+	// Limits on the log.
 	Tuning        *GroupTuning `protobuf:"bytes,5,opt,name=tuning,proto3" json:"tuning,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2184,7 +2183,7 @@ type GroupTuning struct {
 	RetainEntries uint64 `protobuf:"varint,1,opt,name=retain_entries,json=retainEntries,proto3" json:"retain_entries,omitempty"`
 	// The same in bytes.
 	RetainBytes uint64 `protobuf:"varint,2,opt,name=retain_bytes,json=retainBytes,proto3" json:"retain_bytes,omitempty"`
-	// The host is asked for a snapshot after so many entries.
+	// The host is asked for a snapshot after this many entries.
 	SnapshotRequestEntries uint64 `protobuf:"varint,3,opt,name=snapshot_request_entries,json=snapshotRequestEntries,proto3" json:"snapshot_request_entries,omitempty"`
 	// The same in bytes.
 	SnapshotRequestBytes uint64 `protobuf:"varint,4,opt,name=snapshot_request_bytes,json=snapshotRequestBytes,proto3" json:"snapshot_request_bytes,omitempty"`
@@ -2250,10 +2249,10 @@ func (x *GroupTuning) GetSnapshotRequestBytes() uint64 {
 	return 0
 }
 
-// OpenGroupResponse tells what was recovered.
+// OpenGroupResponse reports what was recovered.
 type OpenGroupResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How far the log goes.
+	// The range of the log.
 	Position *GroupPosition `protobuf:"bytes,1,opt,name=position,proto3" json:"position,omitempty"`
 	// The configuration as this replica knows it.
 	Membership    *Membership `protobuf:"bytes,2,opt,name=membership,proto3" json:"membership,omitempty"`
@@ -2511,7 +2510,7 @@ func (*ListGroupsRequest) Descriptor() ([]byte, []int) {
 // ListGroupsResponse lists the open groups.
 type ListGroupsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One each, by ascending id.
+	// One per group, by ascending id.
 	Groups        []*GroupPosition `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2651,7 +2650,7 @@ type ChangeMembershipRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The group.
 	GroupId uint64 `protobuf:"varint,1,opt,name=group_id,json=groupId,proto3" json:"group_id,omitempty"`
-	// Compare-and-set: the config_index that the changes were decided on.
+	// Compare-and-set: the config_index that the changes are based on.
 	ExpectedConfigIndex uint64 `protobuf:"varint,2,opt,name=expected_config_index,json=expectedConfigIndex,proto3" json:"expected_config_index,omitempty"`
 	// More than one needs JOINT_CONSENSUS.
 	Changes []*MemberChange `protobuf:"bytes,3,rep,name=changes,proto3" json:"changes,omitempty"`
@@ -2724,7 +2723,7 @@ type MemberChange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What to do.
 	Op MemberChange_Op `protobuf:"varint,1,opt,name=op,proto3,enum=consensus.v1.MemberChange_Op" json:"op,omitempty"`
-	// With whom.
+	// The member to change.
 	Member        *Member `protobuf:"bytes,2,opt,name=member,proto3" json:"member,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2833,7 +2832,7 @@ type Leadership struct {
 	LeaderBrokerId int32 `protobuf:"varint,4,opt,name=leader_broker_id,json=leaderBrokerId,proto3" json:"leader_broker_id,omitempty"`
 	// Empty = unknown.
 	LeaderAddress string `protobuf:"bytes,5,opt,name=leader_address,json=leaderAddress,proto3" json:"leader_address,omitempty"`
-	// Of this replica.
+	// This replica's role.
 	Role Role `protobuf:"varint,6,opt,name=role,proto3,enum=consensus.v1.Role" json:"role,omitempty"`
 	// With LEADER_READY: act once the host has applied it.
 	ReadyIndex    uint64 `protobuf:"varint,7,opt,name=ready_index,json=readyIndex,proto3" json:"ready_index,omitempty"`
@@ -3015,7 +3014,7 @@ func (x *LeaderForResponse) GetLeadership() *Leadership {
 // WatchEventsRequest opens the stream of events.
 type WatchEventsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Empty = all groups, those opened later too.
+	// Empty = all groups, including those opened later.
 	GroupIds      []uint64 `protobuf:"varint,1,rep,packed,name=group_ids,json=groupIds,proto3" json:"group_ids,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3063,7 +3062,7 @@ type Event struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The group.
 	GroupId uint64 `protobuf:"varint,1,opt,name=group_id,json=groupId,proto3" json:"group_id,omitempty"`
-	// What it is now.
+	// The new state.
 	//
 	// Types that are valid to be assigned to Event:
 	//
@@ -3161,12 +3160,12 @@ type isEvent_Event interface {
 }
 
 type Event_Leadership struct {
-	// A newer leadership; the term never goes back.
+	// A newer leadership; the term never decreases.
 	Leadership *Leadership `protobuf:"bytes,2,opt,name=leadership,proto3,oneof"`
 }
 
 type Event_SnapshotRequested struct {
-	// A snapshot is wanted, or (min_index 0) not any more.
+	// A snapshot is requested; min_index 0 withdraws the request.
 	SnapshotRequested *SnapshotRequested `protobuf:"bytes,3,opt,name=snapshot_requested,json=snapshotRequested,proto3,oneof"`
 }
 
@@ -3191,7 +3190,7 @@ func (*Event_GroupFailed) isEvent_Event() {}
 // SnapshotRequested asks the host for a snapshot.
 type SnapshotRequested struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What it must at least cover; 0 = none is wanted.
+	// The minimum index that the snapshot must cover; 0 = none requested.
 	MinIndex uint64 `protobuf:"varint,1,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	// For logs.
 	Reason        string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -3248,7 +3247,7 @@ type TransferLeadershipRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The group.
 	GroupId uint64 `protobuf:"varint,1,opt,name=group_id,json=groupId,proto3" json:"group_id,omitempty"`
-	// To whom; 0 = to the most up-to-date follower.
+	// The target; 0 = the most up-to-date follower.
 	TargetReplicaId uint64 `protobuf:"varint,2,opt,name=target_replica_id,json=targetReplicaId,proto3" json:"target_replica_id,omitempty"`
 	// How long to try.
 	TimeoutMs     uint32 `protobuf:"varint,3,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
@@ -3353,12 +3352,12 @@ func (x *TransferLeadershipResponse) GetNewTerm() uint64 {
 	return 0
 }
 
-// ProposeRequest is one proposal; (group_id, expected_term, sequence) names it for ever.
+// ProposeRequest is one proposal; (group_id, expected_term, sequence) identifies it permanently.
 type ProposeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The group.
 	GroupId uint64 `protobuf:"varint,1,opt,name=group_id,json=groupId,proto3" json:"group_id,omitempty"`
-	// The term in which the host knew this replica to lead.
+	// The term in which the host believes this replica is the leader.
 	ExpectedTerm uint64 `protobuf:"varint,2,opt,name=expected_term,json=expectedTerm,proto3" json:"expected_term,omitempty"`
 	// 1, 2, 3 ... per (group_id, expected_term).
 	Sequence uint64 `protobuf:"varint,3,opt,name=sequence,proto3" json:"sequence,omitempty"`
@@ -3435,7 +3434,7 @@ type ProposeResponse struct {
 	Term uint64 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
 	// Its sequence.
 	Sequence uint64 `protobuf:"varint,3,opt,name=sequence,proto3" json:"sequence,omitempty"`
-	// What there is to say.
+	// The content of the response.
 	//
 	// Types that are valid to be assigned to Result:
 	//
@@ -3542,7 +3541,7 @@ type ProposeResponse_AppendedIndex struct {
 }
 
 type ProposeResponse_Outcome struct {
-	// The one answer.
+	// The final result, sent once.
 	Outcome *Result `protobuf:"bytes,5,opt,name=outcome,proto3,oneof"`
 }
 
@@ -3557,10 +3556,10 @@ func (*ProposeResponse_Outcome) isProposeResponse_Result() {}
 
 func (*ProposeResponse_Window) isProposeResponse_Result() {}
 
-// Result is the one answer to a proposal.
+// Result is the final result of a proposal.
 type Result struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// What became of it.
+	// The proposal's outcome.
 	Outcome Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=consensus.v1.Outcome" json:"outcome,omitempty"`
 	// With COMMITTED.
 	Index uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
@@ -3621,12 +3620,12 @@ func (x *Result) GetError() *Error {
 	return nil
 }
 
-// Window tells what the plugin takes, and how far it has got.
+// Window reports the plugin's limits and its last accepted sequences.
 type Window struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Undecided proposals at once; beyond it: OVERLOADED.
+	// The maximum number of undecided proposals; more are rejected with OVERLOADED.
 	MaxInflightProposals uint32 `protobuf:"varint,1,opt,name=max_inflight_proposals,json=maxInflightProposals,proto3" json:"max_inflight_proposals,omitempty"`
-	// Undecided bytes at once; beyond it: OVERLOADED.
+	// The maximum number of undecided bytes; more are rejected with OVERLOADED.
 	MaxInflightBytes uint64 `protobuf:"varint,2,opt,name=max_inflight_bytes,json=maxInflightBytes,proto3" json:"max_inflight_bytes,omitempty"`
 	// One per group that this replica leads.
 	Positions     []*SequencePosition `protobuf:"bytes,3,rep,name=positions,proto3" json:"positions,omitempty"`
@@ -3754,9 +3753,9 @@ type SubscribeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The group.
 	GroupId uint64 `protobuf:"varint,1,opt,name=group_id,json=groupId,proto3" json:"group_id,omitempty"`
-	// The first index wanted.
+	// The first index to deliver.
 	FromIndex uint64 `protobuf:"varint,2,opt,name=from_index,json=fromIndex,proto3" json:"from_index,omitempty"`
-	// At most so many bytes of entries per message, one entry at least; 0 = 1 MiB.
+	// The maximum bytes of entries per message, though one entry is always sent; 0 = 1 MiB.
 	MaxBatchBytes uint32 `protobuf:"varint,3,opt,name=max_batch_bytes,json=maxBatchBytes,proto3" json:"max_batch_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3907,9 +3906,9 @@ type Entry struct {
 	Index uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// The term it was appended in.
 	Term uint64 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
-	// Who wrote it.
+	// Its origin.
 	Kind EntryKind `protobuf:"varint,3,opt,name=kind,proto3,enum=consensus.v1.EntryKind" json:"kind,omitempty"`
-	// What was proposed.
+	// The proposed data.
 	Data          []byte `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4149,7 +4148,7 @@ type SnapshotMeta struct {
 	Term uint64 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
 	// In bytes; in a header 0 = not known yet.
 	Size uint64 `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`
-	// Of the content; only in a trailer.
+	// The checksum of the content; only in a trailer.
 	Sha256 []byte `protobuf:"bytes,5,opt,name=sha256,proto3" json:"sha256,omitempty"`
 	// The host's name for the content.
 	Format        string `protobuf:"bytes,6,opt,name=format,proto3" json:"format,omitempty"`
@@ -4313,7 +4312,7 @@ type isSnapshotPart_Part interface {
 }
 
 type SnapshotPart_Header struct {
-	// First.
+	// Sent first.
 	Header *SnapshotMeta `protobuf:"bytes,1,opt,name=header,proto3,oneof"`
 }
 
@@ -4323,7 +4322,7 @@ type SnapshotPart_Chunk struct {
 }
 
 type SnapshotPart_Trailer struct {
-	// Last: with size and sha256.
+	// Sent last, with size and sha256.
 	Trailer *SnapshotMeta `protobuf:"bytes,3,opt,name=trailer,proto3,oneof"`
 }
 
@@ -4393,7 +4392,7 @@ type FetchSnapshotRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The group.
 	GroupId uint64 `protobuf:"varint,1,opt,name=group_id,json=groupId,proto3" json:"group_id,omitempty"`
-	// An older one is answered NO_SNAPSHOT.
+	// The call fails with NO_SNAPSHOT if the newest snapshot is older than this.
 	MinIndex      uint64 `protobuf:"varint,2,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4501,7 +4500,7 @@ func (x *GetStatusRequest) GetIncludePeers() bool {
 // GetStatusResponse is the state of groups.
 type GetStatusResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One each, by ascending id.
+	// One per group, by ascending id.
 	Groups        []*GroupStatus `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4569,13 +4568,13 @@ type GroupStatus struct {
 	RejectedTotal uint64 `protobuf:"varint,10,opt,name=rejected_total,json=rejectedTotal,proto3" json:"rejected_total,omitempty"`
 	// Proposals with an unknown outcome.
 	UnknownTotal uint64 `protobuf:"varint,11,opt,name=unknown_total,json=unknownTotal,proto3" json:"unknown_total,omitempty"`
-	// Changes of leader seen.
+	// Leader changes observed.
 	LeaderChangesTotal uint64 `protobuf:"varint,12,opt,name=leader_changes_total,json=leaderChangesTotal,proto3" json:"leader_changes_total,omitempty"`
-	// Of the log's syncs. Operators see p99_us as "fsync p99".
+	// The latency of log syncs. Operators see p99_us as "fsync p99".
 	Fsync *Latency `protobuf:"bytes,13,opt,name=fsync,proto3" json:"fsync,omitempty"`
 	// From proposal to commit, on the leader.
 	Commit *Latency `protobuf:"bytes,14,opt,name=commit,proto3" json:"commit,omitempty"`
-	// On the leader, if asked for.
+	// Only on the leader, and only if requested.
 	Peers         []*PeerStatus `protobuf:"bytes,15,rep,name=peers,proto3" json:"peers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4721,9 +4720,9 @@ type PeerStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The peer.
 	ReplicaId uint64 `protobuf:"varint,1,opt,name=replica_id,json=replicaId,proto3" json:"replica_id,omitempty"`
-	// What it is known to have.
+	// The highest index that the peer is known to have.
 	MatchIndex uint64 `protobuf:"varint,2,opt,name=match_index,json=matchIndex,proto3" json:"match_index,omitempty"`
-	// What it is sent next.
+	// The next index to send.
 	NextIndex uint64 `protobuf:"varint,3,opt,name=next_index,json=nextIndex,proto3" json:"next_index,omitempty"`
 	// Messages not acknowledged yet.
 	InflightMessages uint32 `protobuf:"varint,4,opt,name=inflight_messages,json=inflightMessages,proto3" json:"inflight_messages,omitempty"`
@@ -4731,9 +4730,9 @@ type PeerStatus struct {
 	SendQueueLength uint64 `protobuf:"varint,5,opt,name=send_queue_length,json=sendQueueLength,proto3" json:"send_queue_length,omitempty"`
 	// Messages dropped because the queue was full.
 	SendQueueDroppedTotal uint64 `protobuf:"varint,6,opt,name=send_queue_dropped_total,json=sendQueueDroppedTotal,proto3" json:"send_queue_dropped_total,omitempty"`
-	// Since it last answered.
+	// The time since its last response.
 	LastContactMs uint64 `protobuf:"varint,7,opt,name=last_contact_ms,json=lastContactMs,proto3" json:"last_contact_ms,omitempty"`
-	// The backend's word for it.
+	// The replication state, in the backend's own terms.
 	State         string `protobuf:"bytes,8,opt,name=state,proto3" json:"state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4984,10 +4983,10 @@ func (x *GetMetricsResponse) GetMetrics() []*Metric {
 // Metric is one series' value.
 type Metric struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The backend's choice, without the "quorate_consensus_" that the host puts in front. The host itself reads
-	// log_sync_seconds with the label quantile="0.99" if GetStatus has no fsync.
+	// Chosen by the backend, without the "quorate_consensus_" prefix that the host adds. The host
+	// itself reads log_sync_seconds with the label quantile="0.99" if GetStatus has no fsync.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Counter, otherwise gauge.
+	// True for a counter, false for a gauge.
 	Counter bool `protobuf:"varint,2,opt,name=counter,proto3" json:"counter,omitempty"`
 	// Its value.
 	Value float64 `protobuf:"fixed64,3,opt,name=value,proto3" json:"value,omitempty"`

@@ -4,14 +4,13 @@
 // - protoc             (unknown)
 // source: consensus/consensuspb/consensus.proto
 
-// The contract between the broker and a consensus backend, as it goes over the
-// wire. The broker is always the gRPC client and the plugin always the server;
-// what a plugin has to say goes out on streams that the broker opened.
+// The wire contract between the broker and a consensus backend. The broker is always the gRPC
+// client and the plugin always the server; a plugin sends its notifications on streams that the
+// broker opens.
 //
-// The rules that both sides keep (T1, P2, D5, ...) are in the documentation of
-// the Go package github.com/quorate/quorate/consensus. Within this major version
-// there are only additions; a receiver ignores fields that it does not know and
-// takes an unknown enum value for UNSPECIFIED.
+// The rules that both sides follow (T1, P2, D5, ...) are in the documentation of the Go package
+// github.com/quorate/quorate/consensus. Within this major version there are only additions; a
+// receiver ignores fields that it does not know and treats an unknown enum value as UNSPECIFIED.
 
 package consensuspb
 
@@ -58,10 +57,9 @@ const (
 //
 // Consensus is one backend: a set of replicated logs, called groups.
 //
-// The comment of a call ends with what docs/plugins/rpc is made of beside it: the
-// rules that apply, the codes that it can fail with, and an example in proto3 JSON,
-// with ">" before what the host sends, "<" before what the plugin does, and "!"
-// before the Error of a call that failed.
+// Each call's comment ends with sections from which docs/plugins/rpc is generated: the applicable
+// rules, the possible error codes, and an example in proto3 JSON. ">" marks a message from the
+// host, "<" a message from the plugin, and "!" the Error of a failed call.
 type ConsensusClient interface {
 	// Describe is called first; it touches neither disk nor network.
 	//
@@ -72,7 +70,7 @@ type ConsensusClient interface {
 	//	> {"host_version": "0.9.0"}
 	//	< {"backend": "my-raft", "version": "1.2.0", "capabilities": ["CAPABILITY_LEARNERS", "CAPABILITY_LEADER_TRANSFER", "CAPABILITY_PRE_VOTE", "CAPABILITY_CHECK_QUORUM"], "limits": {"max_groups": 1, "max_members": 9, "max_proposal_bytes": "1048576", "max_inflight_proposals": 1024, "max_inflight_bytes": "67108864"}, "config_json_schema": "e30="}
 	Describe(ctx context.Context, in *DescribeRequest, opts ...grpc.CallOption) (*DescribeResponse, error)
-	// ValidateConfig reports every problem of a configuration, not the first.
+	// ValidateConfig reports every problem in a configuration, not just the first.
 	//
 	// Rules: L1
 	// Errors: none
@@ -90,7 +88,7 @@ type ConsensusClient interface {
 	//	> {"cluster_id": "vPeOCWypqUOSepEvx0cbog", "replica_id": "3", "broker_id": 2, "data_dir": "/var/lib/quorate/consensus", "peer": {"listen_address": "0.0.0.0:0", "advertise_address": ""}, "timing": {"heartbeat_ms": 50, "election_timeout_ms": 500}, "host_session_id": "4f1c", "host_lease_ms": 5000, "required": ["CAPABILITY_PRE_VOTE", "CAPABILITY_CHECK_QUORUM"]}
 	//	< {"groups": [{"group_id": "1", "first_index": "9001", "last_index": "12044", "snapshot_index": "10000", "term": "7"}], "bound_peer_address": "10.0.0.3:40211"}
 	Start(ctx context.Context, in *StartRequest, opts ...grpc.CallOption) (*StartResponse, error)
-	// Health tells of the backend's loops, not of the gRPC server, within 100 ms.
+	// Health reports the state of the backend's loops, not of the gRPC server, within 100 ms.
 	//
 	// Rules: L3 L4
 	// Errors: none
@@ -99,20 +97,20 @@ type ConsensusClient interface {
 	//	> {}
 	//	< {"state": "STATE_RUNNING", "max_loop_age_ms": "2041", "current_sync_ms": "2040", "detail": "group 1 waits for its log"}
 	Health(ctx context.Context, in *HealthRequest, opts ...grpc.CallOption) (*HealthResponse, error)
-	// ReloadPeerTLS gives new certificates for new connections.
+	// ReloadPeerTLS installs new certificates for new connections.
 	//
 	// Rules: TLS_RELOAD PEER_TLS
 	// Errors: UNSUPPORTED INVALID_ARGUMENT SHUTTING_DOWN
-	// Example: a key that is not that of the certificate; the old ones stay in use
+	// Example: a key that does not match the certificate; the old pair stays in use
 	//
 	//	> {"tls": {"ca_pem": "LS0t", "cert_pem": "LS0t", "key_pem": "LS0t"}}
 	//	! {"code": "ERROR_CODE_INVALID_ARGUMENT", "message": "peer TLS: private key does not match public key"}
 	ReloadPeerTLS(ctx context.Context, in *ReloadPeerTLSRequest, opts ...grpc.CallOption) (*ReloadPeerTLSResponse, error)
-	// Stop ends every group and releases the data directory; then the process exits 0.
+	// Stop stops every group and releases the data directory; then the process exits 0.
 	//
 	// Rules: L5 L6 L8
 	// Errors: STORAGE_FAILED
-	// Example: with ten seconds for the handing over and the last sync
+	// Example: ten seconds for the leadership transfer and the final sync
 	//
 	//	> {"grace_ms": 10000, "transfer_leadership": true}
 	//	< {}
@@ -121,7 +119,7 @@ type ConsensusClient interface {
 	//
 	// Rules: T1 T3 S3 M1 M4 V5
 	// Errors: INVALID_ARGUMENT GROUP_EXISTS GROUP_LIMIT GROUP_NOT_FOUND DATA_INCOMPATIBLE UNSUPPORTED STORAGE_FAILED SHUTTING_DOWN
-	// Example: a group that has data already; what the log says of its members counts
+	// Example: a group with existing data; the membership comes from the log
 	//
 	//	> {"group_id": "1", "name": "metadata", "mode": "OPEN_MODE_RECOVER"}
 	//	< {"position": {"group_id": "1", "first_index": "9001", "last_index": "12044", "snapshot_index": "10000", "term": "7"}, "membership": {"members": [{"replica_id": "1", "address": "10.0.0.1:9093", "role": "MEMBER_ROLE_VOTER"}, {"replica_id": "2", "broker_id": 1, "address": "10.0.0.2:9093", "role": "MEMBER_ROLE_VOTER"}, {"replica_id": "3", "broker_id": 2, "address": "10.0.0.3:9093", "role": "MEMBER_ROLE_VOTER"}], "config_index": "1"}}
@@ -157,13 +155,13 @@ type ConsensusClient interface {
 	//
 	// Rules: T1 T2 T4 T5 M3
 	// Errors: GROUP_NOT_FOUND
-	// Example: asked of a follower
+	// Example: the response of a follower
 	//
 	//	> {"group_id": "1"}
 	//	< {"leadership": {"group_id": "1", "term": "7", "leader_replica_id": "1", "leader_broker_id": 0, "leader_address": "10.0.0.1:9093", "role": "ROLE_FOLLOWER"}}
 	LeaderFor(ctx context.Context, in *LeaderForRequest, opts ...grpc.CallOption) (*LeaderForResponse, error)
-	// WatchEvents sends the state of every group first, then every change of it,
-	// by level: states in between may be skipped, the last one never.
+	// WatchEvents sends the state of every group, then its changes. Events are level-triggered:
+	// intermediate states may be skipped, but never the latest.
 	//
 	// Rules: T1 T2 T4 T5 T6 M3 S6
 	// Errors: SHUTTING_DOWN
@@ -178,7 +176,7 @@ type ConsensusClient interface {
 	//
 	// Rules: T2 P2
 	// Errors: UNSUPPORTED GROUP_NOT_FOUND NOT_LEADER LEADER_NOT_READY TRANSFER_PENDING INVALID_ARGUMENT NO_QUORUM TIMEOUT LEADERSHIP_LOST SHUTTING_DOWN
-	// Example: to whoever has most of the log
+	// Example: a transfer to the most up-to-date follower
 	//
 	//	> {"group_id": "1", "timeout_ms": 5000}
 	//	< {"new_term": "9"}
@@ -188,7 +186,7 @@ type ConsensusClient interface {
 	//
 	// Rules: P1 P2 P3 P4 P5 P6 P7 S1 S2 T7
 	// Errors: NOT_LEADER TERM_MISMATCH LEADER_NOT_READY OUT_OF_SEQUENCE OVERLOADED TOO_LARGE TRANSFER_PENDING LEADERSHIP_LOST TIMEOUT GROUP_NOT_FOUND STORAGE_FAILED SHUTTING_DOWN UNAVAILABLE
-	// Example: the second proposal comes twice; the repeat is in no log
+	// Example: the second proposal is sent twice; the duplicate is in no log
 	//
 	//	< {"window": {"max_inflight_proposals": 1024, "max_inflight_bytes": "67108864", "positions": [{"group_id": "1", "term": "8", "last_sequence": "0"}]}}
 	//	> {"group_id": "1", "expected_term": "8", "sequence": "1", "data": "AQ=="}
@@ -198,11 +196,11 @@ type ConsensusClient interface {
 	//	< {"group_id": "1", "term": "8", "sequence": "1", "outcome": {"outcome": "OUTCOME_COMMITTED", "index": "12046"}}
 	//	< {"group_id": "1", "term": "8", "sequence": "2", "outcome": {"outcome": "OUTCOME_COMMITTED", "index": "12047"}}
 	Propose(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ProposeRequest, ProposeResponse], error)
-	// Subscribe delivers one group's committed entries; flow control is the back-pressure.
+	// Subscribe delivers one group's committed entries; flow control provides the back-pressure.
 	//
 	// Rules: D1 D2 D3 D4 D5 D6
 	// Errors: GROUP_NOT_FOUND INVALID_ARGUMENT AHEAD_OF_LOG STORAGE_FAILED SHUTTING_DOWN
-	// Example: two entries, then the news that more is committed elsewhere
+	// Example: two entries, then a batch that only advances the commit index
 	//
 	//	> {"group_id": "1", "from_index": "12045"}
 	//	< {"batch": {"entries": [{"index": "12045", "term": "8", "kind": "ENTRY_KIND_INTERNAL"}, {"index": "12046", "term": "8", "kind": "ENTRY_KIND_DATA", "data": "AQ=="}], "commit_index": "12046"}}
@@ -218,7 +216,7 @@ type ConsensusClient interface {
 	//
 	// Rules: R1 T5
 	// Errors: GROUP_NOT_FOUND NOT_LEADER LEADER_NOT_READY NO_QUORUM TIMEOUT OVERLOADED SHUTTING_DOWN
-	// Example: a leader that was cut off from the others does not lie
+	// Example: an isolated leader fails instead of returning a stale index
 	//
 	//	> {"group_id": "1", "timeout_ms": 1000}
 	//	! {"code": "ERROR_CODE_TIMEOUT", "message": "read index of group 1: timed out: no quorum confirmed it within 1s"}
@@ -239,7 +237,7 @@ type ConsensusClient interface {
 	//
 	// Rules: S4 D5
 	// Errors: GROUP_NOT_FOUND NO_SNAPSHOT SNAPSHOT_INVALID STORAGE_FAILED SHUTTING_DOWN
-	// Example: one that reaches 10000 at least
+	// Example: a snapshot that covers at least index 10000
 	//
 	//	> {"group_id": "1", "min_index": "10000"}
 	//	< {"header": {"group_id": "1", "index": "10000", "term": "7", "size": "5", "format": "quorate.metadata.v1"}}
@@ -250,7 +248,7 @@ type ConsensusClient interface {
 	//
 	// Rules: M1 M3
 	// Errors: GROUP_NOT_FOUND
-	// Example: a voter and a learner that catches up
+	// Example: a voter and a learner that is catching up
 	//
 	//	> {"group_id": "1"}
 	//	< {"membership": {"members": [{"replica_id": "1", "address": "10.0.0.1:9093", "role": "MEMBER_ROLE_VOTER"}, {"replica_id": "4", "broker_id": 3, "address": "10.0.0.4:9093", "role": "MEMBER_ROLE_LEARNER"}], "config_index": "12050"}}
@@ -259,7 +257,7 @@ type ConsensusClient interface {
 	//
 	// Rules: M1 M2 M3 LEARNERS JOINT_CONSENSUS
 	// Errors: UNSUPPORTED GROUP_NOT_FOUND NOT_LEADER LEADER_NOT_READY CONFIG_CHANGE_PENDING STALE_CONFIG TRANSFER_PENDING INVALID_ARGUMENT NO_QUORUM TIMEOUT LEADERSHIP_LOST OVERLOADED SHUTTING_DOWN
-	// Example: somebody else was faster; the host reads the membership and decides again
+	// Example: another change came first; the host rereads the membership and decides again
 	//
 	//	> {"group_id": "1", "expected_config_index": "12050", "changes": [{"op": "OP_PROMOTE", "member": {"replica_id": "4"}}], "timeout_ms": 10000}
 	//	! {"code": "ERROR_CODE_STALE_CONFIG", "message": "the membership has changed since it was read: it is at 12077, not 12050"}
@@ -268,7 +266,7 @@ type ConsensusClient interface {
 	//
 	// Rules: L3 T1
 	// Errors: GROUP_NOT_FOUND
-	// Example: of a leader, with the one follower that it has
+	// Example: a leader with one follower
 	//
 	//	> {"group_ids": ["1"], "include_peers": true}
 	//	< {"groups": [{"leadership": {"group_id": "1", "term": "8", "leader_replica_id": "1", "leader_broker_id": 0, "role": "ROLE_LEADER_READY", "ready_index": "12045"}, "first_index": "9001", "last_index": "12047", "commit_index": "12047", "delivered_index": "12047", "snapshot_index": "10000", "log_bytes": "4194304", "committed_total": "3", "fsync": {"count": "3", "p50_us": "410", "p99_us": "900", "max_us": "900"}, "peers": [{"replica_id": "2", "match_index": "12047", "next_index": "12048", "last_contact_ms": "12", "state": "replicate"}]}]}
@@ -551,10 +549,9 @@ func (c *consensusClient) GetMetrics(ctx context.Context, in *GetMetricsRequest,
 //
 // Consensus is one backend: a set of replicated logs, called groups.
 //
-// The comment of a call ends with what docs/plugins/rpc is made of beside it: the
-// rules that apply, the codes that it can fail with, and an example in proto3 JSON,
-// with ">" before what the host sends, "<" before what the plugin does, and "!"
-// before the Error of a call that failed.
+// Each call's comment ends with sections from which docs/plugins/rpc is generated: the applicable
+// rules, the possible error codes, and an example in proto3 JSON. ">" marks a message from the
+// host, "<" a message from the plugin, and "!" the Error of a failed call.
 type ConsensusServer interface {
 	// Describe is called first; it touches neither disk nor network.
 	//
@@ -565,7 +562,7 @@ type ConsensusServer interface {
 	//	> {"host_version": "0.9.0"}
 	//	< {"backend": "my-raft", "version": "1.2.0", "capabilities": ["CAPABILITY_LEARNERS", "CAPABILITY_LEADER_TRANSFER", "CAPABILITY_PRE_VOTE", "CAPABILITY_CHECK_QUORUM"], "limits": {"max_groups": 1, "max_members": 9, "max_proposal_bytes": "1048576", "max_inflight_proposals": 1024, "max_inflight_bytes": "67108864"}, "config_json_schema": "e30="}
 	Describe(context.Context, *DescribeRequest) (*DescribeResponse, error)
-	// ValidateConfig reports every problem of a configuration, not the first.
+	// ValidateConfig reports every problem in a configuration, not just the first.
 	//
 	// Rules: L1
 	// Errors: none
@@ -583,7 +580,7 @@ type ConsensusServer interface {
 	//	> {"cluster_id": "vPeOCWypqUOSepEvx0cbog", "replica_id": "3", "broker_id": 2, "data_dir": "/var/lib/quorate/consensus", "peer": {"listen_address": "0.0.0.0:0", "advertise_address": ""}, "timing": {"heartbeat_ms": 50, "election_timeout_ms": 500}, "host_session_id": "4f1c", "host_lease_ms": 5000, "required": ["CAPABILITY_PRE_VOTE", "CAPABILITY_CHECK_QUORUM"]}
 	//	< {"groups": [{"group_id": "1", "first_index": "9001", "last_index": "12044", "snapshot_index": "10000", "term": "7"}], "bound_peer_address": "10.0.0.3:40211"}
 	Start(context.Context, *StartRequest) (*StartResponse, error)
-	// Health tells of the backend's loops, not of the gRPC server, within 100 ms.
+	// Health reports the state of the backend's loops, not of the gRPC server, within 100 ms.
 	//
 	// Rules: L3 L4
 	// Errors: none
@@ -592,20 +589,20 @@ type ConsensusServer interface {
 	//	> {}
 	//	< {"state": "STATE_RUNNING", "max_loop_age_ms": "2041", "current_sync_ms": "2040", "detail": "group 1 waits for its log"}
 	Health(context.Context, *HealthRequest) (*HealthResponse, error)
-	// ReloadPeerTLS gives new certificates for new connections.
+	// ReloadPeerTLS installs new certificates for new connections.
 	//
 	// Rules: TLS_RELOAD PEER_TLS
 	// Errors: UNSUPPORTED INVALID_ARGUMENT SHUTTING_DOWN
-	// Example: a key that is not that of the certificate; the old ones stay in use
+	// Example: a key that does not match the certificate; the old pair stays in use
 	//
 	//	> {"tls": {"ca_pem": "LS0t", "cert_pem": "LS0t", "key_pem": "LS0t"}}
 	//	! {"code": "ERROR_CODE_INVALID_ARGUMENT", "message": "peer TLS: private key does not match public key"}
 	ReloadPeerTLS(context.Context, *ReloadPeerTLSRequest) (*ReloadPeerTLSResponse, error)
-	// Stop ends every group and releases the data directory; then the process exits 0.
+	// Stop stops every group and releases the data directory; then the process exits 0.
 	//
 	// Rules: L5 L6 L8
 	// Errors: STORAGE_FAILED
-	// Example: with ten seconds for the handing over and the last sync
+	// Example: ten seconds for the leadership transfer and the final sync
 	//
 	//	> {"grace_ms": 10000, "transfer_leadership": true}
 	//	< {}
@@ -614,7 +611,7 @@ type ConsensusServer interface {
 	//
 	// Rules: T1 T3 S3 M1 M4 V5
 	// Errors: INVALID_ARGUMENT GROUP_EXISTS GROUP_LIMIT GROUP_NOT_FOUND DATA_INCOMPATIBLE UNSUPPORTED STORAGE_FAILED SHUTTING_DOWN
-	// Example: a group that has data already; what the log says of its members counts
+	// Example: a group with existing data; the membership comes from the log
 	//
 	//	> {"group_id": "1", "name": "metadata", "mode": "OPEN_MODE_RECOVER"}
 	//	< {"position": {"group_id": "1", "first_index": "9001", "last_index": "12044", "snapshot_index": "10000", "term": "7"}, "membership": {"members": [{"replica_id": "1", "address": "10.0.0.1:9093", "role": "MEMBER_ROLE_VOTER"}, {"replica_id": "2", "broker_id": 1, "address": "10.0.0.2:9093", "role": "MEMBER_ROLE_VOTER"}, {"replica_id": "3", "broker_id": 2, "address": "10.0.0.3:9093", "role": "MEMBER_ROLE_VOTER"}], "config_index": "1"}}
@@ -650,13 +647,13 @@ type ConsensusServer interface {
 	//
 	// Rules: T1 T2 T4 T5 M3
 	// Errors: GROUP_NOT_FOUND
-	// Example: asked of a follower
+	// Example: the response of a follower
 	//
 	//	> {"group_id": "1"}
 	//	< {"leadership": {"group_id": "1", "term": "7", "leader_replica_id": "1", "leader_broker_id": 0, "leader_address": "10.0.0.1:9093", "role": "ROLE_FOLLOWER"}}
 	LeaderFor(context.Context, *LeaderForRequest) (*LeaderForResponse, error)
-	// WatchEvents sends the state of every group first, then every change of it,
-	// by level: states in between may be skipped, the last one never.
+	// WatchEvents sends the state of every group, then its changes. Events are level-triggered:
+	// intermediate states may be skipped, but never the latest.
 	//
 	// Rules: T1 T2 T4 T5 T6 M3 S6
 	// Errors: SHUTTING_DOWN
@@ -671,7 +668,7 @@ type ConsensusServer interface {
 	//
 	// Rules: T2 P2
 	// Errors: UNSUPPORTED GROUP_NOT_FOUND NOT_LEADER LEADER_NOT_READY TRANSFER_PENDING INVALID_ARGUMENT NO_QUORUM TIMEOUT LEADERSHIP_LOST SHUTTING_DOWN
-	// Example: to whoever has most of the log
+	// Example: a transfer to the most up-to-date follower
 	//
 	//	> {"group_id": "1", "timeout_ms": 5000}
 	//	< {"new_term": "9"}
@@ -681,7 +678,7 @@ type ConsensusServer interface {
 	//
 	// Rules: P1 P2 P3 P4 P5 P6 P7 S1 S2 T7
 	// Errors: NOT_LEADER TERM_MISMATCH LEADER_NOT_READY OUT_OF_SEQUENCE OVERLOADED TOO_LARGE TRANSFER_PENDING LEADERSHIP_LOST TIMEOUT GROUP_NOT_FOUND STORAGE_FAILED SHUTTING_DOWN UNAVAILABLE
-	// Example: the second proposal comes twice; the repeat is in no log
+	// Example: the second proposal is sent twice; the duplicate is in no log
 	//
 	//	< {"window": {"max_inflight_proposals": 1024, "max_inflight_bytes": "67108864", "positions": [{"group_id": "1", "term": "8", "last_sequence": "0"}]}}
 	//	> {"group_id": "1", "expected_term": "8", "sequence": "1", "data": "AQ=="}
@@ -691,11 +688,11 @@ type ConsensusServer interface {
 	//	< {"group_id": "1", "term": "8", "sequence": "1", "outcome": {"outcome": "OUTCOME_COMMITTED", "index": "12046"}}
 	//	< {"group_id": "1", "term": "8", "sequence": "2", "outcome": {"outcome": "OUTCOME_COMMITTED", "index": "12047"}}
 	Propose(grpc.BidiStreamingServer[ProposeRequest, ProposeResponse]) error
-	// Subscribe delivers one group's committed entries; flow control is the back-pressure.
+	// Subscribe delivers one group's committed entries; flow control provides the back-pressure.
 	//
 	// Rules: D1 D2 D3 D4 D5 D6
 	// Errors: GROUP_NOT_FOUND INVALID_ARGUMENT AHEAD_OF_LOG STORAGE_FAILED SHUTTING_DOWN
-	// Example: two entries, then the news that more is committed elsewhere
+	// Example: two entries, then a batch that only advances the commit index
 	//
 	//	> {"group_id": "1", "from_index": "12045"}
 	//	< {"batch": {"entries": [{"index": "12045", "term": "8", "kind": "ENTRY_KIND_INTERNAL"}, {"index": "12046", "term": "8", "kind": "ENTRY_KIND_DATA", "data": "AQ=="}], "commit_index": "12046"}}
@@ -711,7 +708,7 @@ type ConsensusServer interface {
 	//
 	// Rules: R1 T5
 	// Errors: GROUP_NOT_FOUND NOT_LEADER LEADER_NOT_READY NO_QUORUM TIMEOUT OVERLOADED SHUTTING_DOWN
-	// Example: a leader that was cut off from the others does not lie
+	// Example: an isolated leader fails instead of returning a stale index
 	//
 	//	> {"group_id": "1", "timeout_ms": 1000}
 	//	! {"code": "ERROR_CODE_TIMEOUT", "message": "read index of group 1: timed out: no quorum confirmed it within 1s"}
@@ -732,7 +729,7 @@ type ConsensusServer interface {
 	//
 	// Rules: S4 D5
 	// Errors: GROUP_NOT_FOUND NO_SNAPSHOT SNAPSHOT_INVALID STORAGE_FAILED SHUTTING_DOWN
-	// Example: one that reaches 10000 at least
+	// Example: a snapshot that covers at least index 10000
 	//
 	//	> {"group_id": "1", "min_index": "10000"}
 	//	< {"header": {"group_id": "1", "index": "10000", "term": "7", "size": "5", "format": "quorate.metadata.v1"}}
@@ -743,7 +740,7 @@ type ConsensusServer interface {
 	//
 	// Rules: M1 M3
 	// Errors: GROUP_NOT_FOUND
-	// Example: a voter and a learner that catches up
+	// Example: a voter and a learner that is catching up
 	//
 	//	> {"group_id": "1"}
 	//	< {"membership": {"members": [{"replica_id": "1", "address": "10.0.0.1:9093", "role": "MEMBER_ROLE_VOTER"}, {"replica_id": "4", "broker_id": 3, "address": "10.0.0.4:9093", "role": "MEMBER_ROLE_LEARNER"}], "config_index": "12050"}}
@@ -752,7 +749,7 @@ type ConsensusServer interface {
 	//
 	// Rules: M1 M2 M3 LEARNERS JOINT_CONSENSUS
 	// Errors: UNSUPPORTED GROUP_NOT_FOUND NOT_LEADER LEADER_NOT_READY CONFIG_CHANGE_PENDING STALE_CONFIG TRANSFER_PENDING INVALID_ARGUMENT NO_QUORUM TIMEOUT LEADERSHIP_LOST OVERLOADED SHUTTING_DOWN
-	// Example: somebody else was faster; the host reads the membership and decides again
+	// Example: another change came first; the host rereads the membership and decides again
 	//
 	//	> {"group_id": "1", "expected_config_index": "12050", "changes": [{"op": "OP_PROMOTE", "member": {"replica_id": "4"}}], "timeout_ms": 10000}
 	//	! {"code": "ERROR_CODE_STALE_CONFIG", "message": "the membership has changed since it was read: it is at 12077, not 12050"}
@@ -761,7 +758,7 @@ type ConsensusServer interface {
 	//
 	// Rules: L3 T1
 	// Errors: GROUP_NOT_FOUND
-	// Example: of a leader, with the one follower that it has
+	// Example: a leader with one follower
 	//
 	//	> {"group_ids": ["1"], "include_peers": true}
 	//	< {"groups": [{"leadership": {"group_id": "1", "term": "8", "leader_replica_id": "1", "leader_broker_id": 0, "role": "ROLE_LEADER_READY", "ready_index": "12045"}, "first_index": "9001", "last_index": "12047", "commit_index": "12047", "delivered_index": "12047", "snapshot_index": "10000", "log_bytes": "4194304", "committed_total": "3", "fsync": {"count": "3", "p50_us": "410", "p99_us": "900", "max_us": "900"}, "peers": [{"replica_id": "2", "match_index": "12047", "next_index": "12048", "last_contact_ms": "12", "state": "replicate"}]}]}

@@ -20,7 +20,7 @@ func (f *Fake) ChangeMembers(_ context.Context, g consensus.GroupID, expectConfi
 	case f.c.leader != f.id:
 		return consensus.Membership{}, consensus.ErrNotLeader
 	case expectConfigIndex != f.c.configIndex:
-		return consensus.Membership{}, fmt.Errorf("%w: it is that of index %d", consensus.ErrStaleConfig, f.c.configIndex)
+		return consensus.Membership{}, fmt.Errorf("%w: the current configuration index is %d", consensus.ErrStaleConfig, f.c.configIndex)
 	}
 	members := slices.Clone(f.c.members)
 	for _, c := range changes {

@@ -110,7 +110,7 @@ type fileGroup struct {
 	deafSince time.Time
 	syncSince time.Time
 	given     bool   // leadership was handed over
-	read      uint64 // entry size of an endless log
+	read      uint64 // bytes read from an endless log
 }
 
 func (g *fileGroup) open(mode consensus.OpenMode) error {

@@ -41,7 +41,7 @@ func (c *client) checkOptions(ds []consensus.Diagnostic) error {
 	var problems []string
 	for _, d := range ds {
 		if d.Warning {
-			c.log.Warn("an option of the backend is questionable", "option", d.Path, "problem", d.Message)
+			c.log.Warn("backend option warning", "option", d.Path, "problem", d.Message)
 			continue
 		}
 		problems = append(problems, fmt.Sprintf("option %s: %s", d.Path, d.Message))

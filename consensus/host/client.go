@@ -157,7 +157,7 @@ func (c *client) onEvent(e *consensuspb.Event) {
 		fresh := wire.LeadershipFromProto(ev.Leadership)
 		g.leadership.update(func(old consensus.Leadership) consensus.Leadership {
 			if fresh.Term < old.Term {
-				c.log.Error("the backend's term went back", "group", e.GetGroupId(), "term", fresh.Term, "known_term", old.Term)
+				c.log.Error("the backend's term decreased", "group", e.GetGroupId(), "term", fresh.Term, "known_term", old.Term)
 				return old
 			}
 			return fresh

@@ -145,7 +145,7 @@ func (h *Host) start(ctx context.Context, b *backoff, attempts int, end *attempt
 			}
 			if b.looping() {
 				h.state.setCrashLoop(true)
-				h.log.Error("consensus plugin crashes again and again", "last_lines", h.state.get().LastLines)
+				h.log.Error("consensus plugin is in a crash loop", "last_lines", h.state.get().LastLines)
 			}
 			if attempts > 0 && n >= attempts && end.code != consensus.ExitLocked {
 				return nil, end
@@ -175,7 +175,7 @@ func (h *Host) start(ctx context.Context, b *backoff, attempts int, end *attempt
 func (h *Host) pause(ctx context.Context, b *backoff) bool {
 	h.state.set(StateBackoff, 0)
 	wait := b.next()
-	h.log.Info("consensus plugin is started again soon", "wait", wait)
+	h.log.Info("restarting the consensus plugin after a delay", "wait", wait)
 	select {
 	case <-time.After(wait):
 		return true

@@ -13,14 +13,14 @@ import (
 	"time"
 )
 
-// Identity is a host's key and certificate, made as go-plugin makes them. It is for
-// tools that talk to a plugin without go-plugin.
+// Identity is a host's key and certificate, generated the same way as go-plugin's. It is for tools that talk to a
+// plugin without go-plugin.
 type Identity struct {
-	PEM  []byte // the certificate, as PLUGIN_CLIENT_CERT has it
+	PEM  []byte // the certificate, in the format of PLUGIN_CLIENT_CERT
 	Pair tls.Certificate
 }
 
-// NewIdentity makes an identity. Brokers have one of P-521.
+// NewIdentity generates an identity. Brokers use P-521.
 func NewIdentity(curve elliptic.Curve) (Identity, error) {
 	key, err := ecdsa.GenerateKey(curve, rand.Reader)
 	if err != nil {

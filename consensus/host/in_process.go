@@ -64,7 +64,7 @@ func InProcess(ctx context.Context, b consensus.Backend, start consensus.StartCo
 	repairing, stopRepair := context.WithCancel(context.WithoutCancel(ctx))
 	serving.Go(func() {
 		if why := newRepair(conn, groups, c.failures, c.log).run(repairing); why != "" {
-			c.fail(errors.New(why)) // there is no process to begin again with
+			c.fail(errors.New(why)) // there is no process to restart
 			session.cancel()
 		}
 	})

@@ -84,7 +84,7 @@ func (i *instance) startRepair() {
 			return
 		}
 		i.killed.Store(new("it was killed: " + why))
-		i.log.Error("consensus plugin is of no use any more: killing it", "reason", why)
+		i.log.Error("consensus plugin is unusable: killing it", "reason", why)
 		i.proc.kill()
 	})
 }
@@ -161,7 +161,7 @@ func (i *instance) reopen(attempt int) *session {
 		i.log.Warn("the streams to the consensus plugin could not be opened again", "error", err)
 	}
 	if !i.proc.hasExited(exitWait) && !i.stopping.Load() {
-		i.log.Error("consensus plugin is of no use any more: killing it")
+		i.log.Error("consensus plugin is unusable: killing it")
 		i.proc.kill()
 	}
 	return nil

@@ -66,7 +66,7 @@ func (m *monitor) ask(ctx context.Context) string {
 	case sync > m.limits.StuckSync:
 		return fmt.Sprintf("a sync has been under way for %s", sync)
 	case loop > m.limits.HangAfter && sync == 0:
-		return fmt.Sprintf("its loop has not turned for %s", loop)
+		return fmt.Sprintf("its loop has been stuck for %s", loop)
 	default:
 		return ""
 	}
@@ -79,8 +79,8 @@ func (m *monitor) setSlow(slow bool, sync time.Duration) {
 	m.isSlow = slow
 	m.slow(slow)
 	if slow {
-		m.log.Warn("the plugin waits for its disk", "sync", sync)
+		m.log.Warn("the plugin is waiting for its disk", "sync", sync)
 	} else {
-		m.log.Info("the plugin's disk answers again")
+		m.log.Info("the plugin's disk is responding again")
 	}
 }

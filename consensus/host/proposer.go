@@ -77,7 +77,7 @@ func (p *proposer) enqueue(proposal consensus.Proposal) (*pending, error) {
 	case p.closed:
 		return nil, consensus.ErrUnavailable
 	case p.maxProposalBytes > 0 && size > p.maxProposalBytes:
-		return nil, fmt.Errorf("%w: %d bytes, at most %d are taken", consensus.ErrTooLarge, size, p.maxProposalBytes)
+		return nil, fmt.Errorf("%w: %d bytes, the limit is %d", consensus.ErrTooLarge, size, p.maxProposalBytes)
 	case p.pending[key] != nil:
 		return nil, fmt.Errorf("%w: it is in flight already", consensus.ErrOutOfSequence)
 	case len(p.pending) >= p.maxProposals || p.bytes+size > p.maxBytes:
@@ -105,7 +105,7 @@ func (p *proposer) send(ctx context.Context, stream consensuspb.Consensus_Propos
 		for e := p.next(); e != nil; e = p.next() {
 			err := stream.Send(wire.ProposalToProto(e.proposal))
 			if errors.Is(err, io.EOF) {
-				<-ctx.Done() // the stream has ended: receive is told how, and ends the session
+				<-ctx.Done() // the stream has ended: receive gets the error and ends the session
 				return ctx.Err()
 			}
 			if err != nil {

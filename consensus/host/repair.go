@@ -88,7 +88,7 @@ func (r *repair) repair(ctx context.Context, id consensus.GroupID, cause error) 
 		return fmt.Errorf("it gave up on group %d again: %w", id, cause)
 	}
 	r.repaired[id] = true
-	r.log.Warn("the backend gave up on a group: closing and opening it", "group", id, "error", cause)
+	r.log.Warn("a backend group failed: reopening it", "group", id, "error", cause)
 	if _, err := r.rpc.CloseGroup(ctx, &consensuspb.CloseGroupRequest{GroupId: uint64(id)}); err != nil {
 		r.log.Warn("the failed group did not close cleanly", "group", id, "error", wire.FromStatus(err))
 	}

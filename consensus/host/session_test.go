@@ -11,8 +11,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// Whoever writes a plugin must be told that it has ended a stream, not only that it is
-// not available.
+// The error must say that the plugin ended a stream, not just that it is unavailable.
 func TestStreamEnded(t *testing.T) {
 	for _, tt := range []struct {
 		received int

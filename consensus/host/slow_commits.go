@@ -51,7 +51,7 @@ func (h *Host) handOver(ctx context.Context, p99 time.Duration) (led bool) {
 		ctx, cancel := context.WithTimeout(ctx, handOverWait)
 		err := h.TransferLeadership(ctx, g.ID, consensus.NoLeader)
 		cancel()
-		h.log.Warn("commits are slow: leadership is handed over", "group", g.ID, "commit_p99", p99, "error", err)
+		h.log.Warn("commits are slow: transferring leadership", "group", g.ID, "commit_p99", p99, "error", err)
 	}
 	return led
 }

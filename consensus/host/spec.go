@@ -113,7 +113,7 @@ func (s Supervision) Validate() error {
 		}
 	}
 	if s.BackoffMax < s.BackoffMin {
-		errs = append(errs, errors.New("the maximal back-off is below the minimal one"))
+		errs = append(errs, errors.New("the maximum back-off is below the minimum"))
 	}
 	if s.HealthMisses < 1 || s.CrashLimit < 1 || s.LaunchAttempts < 1 {
 		errs = append(errs, errors.New("health misses, crash limit and launch attempts must be at least 1"))

@@ -97,7 +97,7 @@ func (sub *subscription) streamError(err error) error {
 func (sub *subscription) check(entries []consensus.Entry) error {
 	for _, e := range entries {
 		if e.Index != sub.next {
-			return fmt.Errorf("group %d: the backend delivered entry %d where %d must come", sub.group, e.Index, sub.next)
+			return fmt.Errorf("group %d: the backend delivered entry %d where %d was expected", sub.group, e.Index, sub.next)
 		}
 		if e.Term < sub.term {
 			return fmt.Errorf("group %d: entry %d has term %d after term %d was delivered", sub.group, e.Index, e.Term, sub.term)

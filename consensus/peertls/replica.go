@@ -9,7 +9,7 @@ import (
 
 // CheckReplica keeps one replica from impersonating another. A certificate that has DNS
 // names of the form replica-<id>.<cluster> is valid for those replicas only. Any other
-// certificate is valid forevery replica, unless nameRequired is set. The cluster
+// certificate is valid for every replica, unless nameRequired is set. The cluster
 // argument is the result of consensus.ClusterName.
 func CheckReplica(state tls.ConnectionState, cluster string, replica uint64, nameRequired bool) error {
 	if len(state.PeerCertificates) == 0 {

@@ -38,7 +38,7 @@ func (s *Server) pollHost(parent int) string {
 	last := time.Now()
 	for range time.Tick(hostPoll) {
 		if os.Getppid() != parent {
-			return "the parent process is another one"
+			return "the parent process changed"
 		}
 		now := time.Now()
 		if paused := now.Sub(last) > 5*hostPoll; paused {
@@ -76,7 +76,7 @@ func (s *Server) handOver() {
 	if !leads || !s.handingOver.CompareAndSwap(false, true) {
 		return
 	}
-	s.log.Warn("the host is silent, leadership is handed over")
+	s.log.Warn("the host is silent: transferring leadership")
 	go func() {
 		defer s.handingOver.Store(false)
 		s.transferAll(context.Background())

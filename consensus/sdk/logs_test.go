@@ -34,7 +34,7 @@ func TestLogLinesAreHclogs(t *testing.T) {
 	}
 }
 
-// What was dropped is told in the host's format, whatever level it asks for.
+// Dropped lines are reported in the host's format at every log level.
 func TestDroppedLinesAreTold(t *testing.T) {
 	var out bytes.Buffer
 	broken := true

@@ -91,7 +91,7 @@ func (s *Server) TransferLeadership(ctx context.Context, req *consensuspb.Transf
 		to = successor(g.log)
 	}
 	if to == consensus.NoLeader {
-		return nil, fmt.Errorf("%w: there is nobody else", consensus.ErrInvalidArgument)
+		return nil, fmt.Errorf("%w: there is no other voter", consensus.ErrInvalidArgument)
 	}
 	if err := t.TransferLeadership(ctx, to); err != nil {
 		return nil, err // as above

@@ -131,7 +131,7 @@ func (s *Server) fail(code int, err error) {
 	if s.ended() {
 		return
 	}
-	s.log.Error("the backend cannot go on", "error", err, "exit_code", code)
+	s.log.Error("the backend cannot continue", "error", err, "exit_code", code)
 	s.state = consensuspb.HealthResponse_STATE_FAILED
 	s.exitCode, s.failure = code, err
 	close(s.stopped)

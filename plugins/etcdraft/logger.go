@@ -54,7 +54,7 @@ type fataler struct {
 
 func (f *fataler) fatal(code int, why error) {
 	f.once.Do(func() {
-		f.log.Error("the backend cannot go on", "error", why, "exit_code", code)
+		f.log.Error("the backend cannot continue", "error", why, "exit_code", code)
 		f.exit(code)
 	})
 }

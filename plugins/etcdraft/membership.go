@@ -56,7 +56,7 @@ func (l *loop) beginChange(expect uint64, changes []consensus.Change, done chan 
 	case l.members.pending != nil || c.joint():
 		return consensus.ErrConfigPending
 	case expect != c.Index:
-		return fmt.Errorf("%w: it is that of %d, not of %d", consensus.ErrStaleConfig, c.Index, expect)
+		return fmt.Errorf("%w: the configuration index is %d, not %d", consensus.ErrStaleConfig, c.Index, expect)
 	case status.LeadTransferee != raft.None:
 		return consensus.ErrTransferPending
 	}

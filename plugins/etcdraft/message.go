@@ -19,7 +19,7 @@ func checkMessage(m *raftpb.Message, from, self uint64) error {
 	case m.GetFrom() != from || m.GetTo() != self:
 		return fmt.Errorf("message from %d to %d on a connection from %d to %d", m.GetFrom(), m.GetTo(), from, self)
 	case m.GetSnapshot() != nil && m.GetType() != raftpb.MsgSnap, len(m.GetResponses()) > 0:
-		return fmt.Errorf("%s with parts it never has", m.GetType())
+		return fmt.Errorf("%s with unexpected fields", m.GetType())
 	case m.GetTerm() > maxTerm || m.GetIndex() > maxIndex || m.GetCommit() > maxIndex || m.GetRejectHint() > maxIndex:
 		return fmt.Errorf("%s with a term or index out of range", m.GetType())
 	case m.GetTerm() == 0 && m.GetType() != raftpb.MsgReadIndex:

@@ -154,7 +154,7 @@ func (p *proposals) commit(e *raftpb.Entry) {
 	waiting.done(consensus.Result{Outcome: consensus.Committed, Index: e.GetIndex()})
 }
 
-// abandon reports an unknown outcome forevery proposal, since the next leader may still
+// abandon reports an unknown outcome for every proposal, since the next leader may still
 // commit it.
 func (p *proposals) abandon(why error) {
 	for _, f := range p.fifo {

@@ -8,8 +8,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// What replicas of the first release send and take. A cluster is upgraded one node after
-// the other, so these bytes stay, or helloVersion changes and the upgrade needs a stop.
+// These are the bytes that replicas of the first release exchange. Rolling upgrades depend on them; changing them
+// requires a new helloVersion and a full cluster stop.
 func TestReleasedPeersUnderstand(t *testing.T) {
 	var greeting, answer bytes.Buffer
 	if err := writeHello(&greeting, hello{kind: messageConn, from: 1, to: 2, cluster: "c", address: "a:1"}); err != nil {

@@ -60,5 +60,5 @@ func (l *loop) installed(s *receivedSnapshot) {
 	l.view.delivered.Set(index)
 	l.snapshots.counts.installed.Add(1)
 	l.snapshots.replaced(index)
-	l.node.log.Info("installed a snapshot of the leader", "index", index, "bytes", s.meta.Size)
+	l.node.log.Info("installed a snapshot from the leader", "index", index, "bytes", s.meta.Size)
 }

@@ -209,7 +209,7 @@ func (t *transport) receiveHello(conn net.Conn) (hello, net.Conn, error) {
 func (t *transport) checkHello(h hello) error {
 	switch {
 	case h.cluster != t.cluster:
-		return fmt.Errorf("replica %d is of cluster %q, this is cluster %q", h.from, h.cluster, t.cluster)
+		return fmt.Errorf("replica %d belongs to cluster %q, this is cluster %q", h.from, h.cluster, t.cluster)
 	case h.to != t.self:
 		return fmt.Errorf("replica %d looks for replica %d, this is replica %d", h.from, h.to, t.self)
 	case h.from == t.self || h.from == consensus.NoLeader:

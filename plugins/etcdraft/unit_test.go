@@ -129,8 +129,8 @@ func TestProposalsGetTheOutcomeOfTheirOwnEntry(t *testing.T) {
 	}
 }
 
-// An answer to what the replica asked before its restart is not taken for the answer to
-// what it asks now: the commit index in it may be older than what was acknowledged since.
+// A response to a request from before the replica's restart is not mistaken for the response to a new one. Its commit
+// index may predate writes that have since been acknowledged.
 func TestReadsIgnoreAnswersToAnEarlierProcess(t *testing.T) {
 	ask := func() (reads, *readRequest, []byte) {
 		r, request := newReads(), &readRequest{done: make(chan readResult, 1)}

@@ -45,7 +45,7 @@ func (a addressBook) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 			return s.Address, nil
 		}
 	}
-	return "", fmt.Errorf("replica %s is no member", id)
+	return "", fmt.Errorf("replica %s is not a member", id)
 }
 
 // owner returns the replica that is at address, or NoLeader.

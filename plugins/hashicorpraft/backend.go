@@ -26,7 +26,7 @@ func newBackend() *backend {
 	return &backend{
 		openLog: openLog,
 		fatal: func(err error) {
-			slog.Error("the log can not be trusted any more", "error", err)
+			slog.Error("the log can no longer be trusted", "error", err)
 			os.Exit(consensus.ExitStorage)
 		},
 	}
@@ -115,7 +115,7 @@ func (b *backend) OpenGroup(_ context.Context, spec consensus.GroupSpec) (consen
 	case b.group != nil && b.group.spec.ID == spec.ID:
 		return nil, fmt.Errorf("open group %d: %w", spec.ID, consensus.ErrGroupExists)
 	case b.group != nil:
-		return nil, fmt.Errorf("open group %d: %w: it keeps one", spec.ID, consensus.ErrGroupLimit)
+		return nil, fmt.Errorf("open group %d: %w: this backend supports only one", spec.ID, consensus.ErrGroupLimit)
 	}
 	g, err := openGroup(b, spec)
 	if err != nil {

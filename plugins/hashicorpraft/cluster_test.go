@@ -140,7 +140,7 @@ func (c *cluster) eventually(what string, done func() bool) {
 			for _, n := range c.all() {
 				c.t.Logf("replica %d: %+v, members %+v", n.member.ReplicaID, n.group.Status(), n.group.Members())
 			}
-			c.t.Fatalf("in vain: %s", what)
+			c.t.Fatalf("timed out waiting for: %s", what)
 		}
 		time.Sleep(time.Millisecond)
 	}

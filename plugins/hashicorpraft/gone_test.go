@@ -53,7 +53,7 @@ func TestLeaderLives(t *testing.T) {
 	}
 }
 
-// The only voter leads without waiting for a timeout, and goes on with the usual ones.
+// The only voter leads without waiting for a timeout, and then uses the normal timeouts.
 func TestAloneAtOnce(t *testing.T) {
 	c := newCluster(t)
 	c.timing = consensus.Timing{Heartbeat: 20 * time.Millisecond, ElectionTimeout: 10 * time.Minute}

@@ -25,7 +25,7 @@ var levels = map[hclog.Level]slog.Level{
 	hclog.Warn: slog.LevelWarn, hclog.Error: slog.LevelError,
 }
 
-// perAttempt lists the errors that the library logs forevery unanswered request, several
+// perAttempt lists the errors that the library logs for every unanswered request, several
 // times a second while a peer is down. They are lowered to debug; see silence.
 var perAttempt = []string{
 	"failed to heartbeat to", "failed to appendEntries to", "failed to pipeline appendEntries",

@@ -35,7 +35,7 @@ func (s *store) mark() {
 		return
 	}
 	if err := s.wal.SetUint64(memberKey, 1); err != nil {
-		_ = s.fail(fmt.Errorf("%w: write that this is a member: %w", consensus.ErrStorageFailed, err)) // every later write returns the error
+		_ = s.fail(fmt.Errorf("%w: write the membership mark: %w", consensus.ErrStorageFailed, err)) // every later write returns the error
 		return
 	}
 	s.mu.Lock()
@@ -47,7 +47,7 @@ func (s *store) mark() {
 func (s *store) recoverMark() error {
 	value, err := s.wal.GetUint64(memberKey)
 	if err != nil && !isMissingKey(err) {
-		return fmt.Errorf("%w: read whether this was a member: %w", consensus.ErrStorageFailed, err)
+		return fmt.Errorf("%w: read the membership mark: %w", consensus.ErrStorageFailed, err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -207,7 +207,7 @@ func (p *peers) status(servers []raft.Server, self raft.ServerID, term uint64) [
 	return all
 }
 
-// counters returns the totals forevery peer ever contacted.
+// counters returns the totals for every peer ever contacted.
 func (p *peers) counters() map[uint64]peerCounters {
 	p.mu.Lock()
 	defer p.mu.Unlock()

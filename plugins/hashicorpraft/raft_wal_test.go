@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// raft-wal believes what it reads, which a process before may have failed to write. So the
-// files that it goes on with are written again before it sees them.
+// raft-wal trusts the data it reads, which a previous process may have failed to sync. Its active files are therefore
+// rewritten before it opens them.
 func TestRaftWALIsWrittenAgainBeforeItIsRead(t *testing.T) {
 	dir := t.TempDir()
 	s := openStore(t, storeRaftWAL, dir)

@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// What replicas of the first release send and take. A cluster is upgraded one node after
-// the other, so these bytes stay, or peerProtocol changes and the upgrade needs a stop.
+// These are the bytes that replicas of the first release exchange. Rolling upgrades depend on them; changing them
+// requires a new peerProtocol and a full cluster stop.
 func TestReleasedPeersUnderstand(t *testing.T) {
 	s, err := listen(consensus.StartConfig{ClusterID: "c", ReplicaID: 7, Peer: consensus.PeerEndpoint{Listen: "127.0.0.1:0"}})
 	if err != nil {

@@ -199,7 +199,7 @@ func (s *segmentLog) GetUint64(key []byte) (uint64, error) {
 		return 0, err
 	}
 	if len(value) != 8 {
-		return 0, fmt.Errorf("%w: %q is no number", consensus.ErrStorageFailed, key)
+		return 0, fmt.Errorf("%w: %q is not a number", consensus.ErrStorageFailed, key)
 	}
 	return binary.BigEndian.Uint64(value), nil
 }
@@ -271,7 +271,7 @@ func decodeStable(b []byte) (map[string][]byte, error) {
 		key, rest, ok := cutField(b)
 		value, rest, whole := cutField(rest)
 		if !ok || !whole {
-			return nil, fmt.Errorf("%w: what the log has of terms and votes is malformed", consensus.ErrStorageFailed)
+			return nil, fmt.Errorf("%w: the stored term and vote are malformed", consensus.ErrStorageFailed)
 		}
 		stable[string(key)], b = value, rest
 	}

@@ -78,14 +78,14 @@ func readMeta(f *os.File) (m raft.SnapshotMeta, err error) {
 	}
 	size := binary.LittleEndian.Uint32(head[len(snapshotMagic):])
 	if string(head[:len(snapshotMagic)]) != snapshotMagic || size > maxMetaBytes {
-		return m, errors.New("it is no snapshot of this version")
+		return m, errors.New("not a snapshot of this version")
 	}
 	meta := make([]byte, size+4)
 	if _, err := io.ReadFull(f, meta); err != nil {
 		return m, err
 	}
 	if crc32.Checksum(meta[:size], castagnoli) != binary.LittleEndian.Uint32(meta[size:]) {
-		return m, errors.New("the checksum of its head is wrong")
+		return m, errors.New("header checksum mismatch")
 	}
 	var fm fileMeta
 	if err := json.Unmarshal(meta[:size], &fm); err != nil {

@@ -183,11 +183,11 @@ func (s *streams) greet(c *tracked) error {
 	}
 	cluster := len(s.preamble) - 8
 	if subtle.ConstantTimeCompare(got[:cluster], s.preamble[:cluster]) != 1 {
-		return errors.New("it is of another cluster, of a version with another peer protocol, or no peer at all")
+		return errors.New("the other side belongs to another cluster, uses another peer protocol, or is not a peer")
 	}
 	replica, meant := binary.BigEndian.Uint64(got[cluster:]), binary.BigEndian.Uint64(got[cluster+8:])
 	if meant != consensus.NoLeader && meant != s.self {
-		return fmt.Errorf("replica %d means replica %d, this is %d", replica, meant, s.self)
+		return fmt.Errorf("replica %d expects replica %d, this is %d", replica, meant, s.self)
 	}
 	if secure != nil {
 		if err := who.checkOwner(secure.ConnectionState(), s.cluster, replica); err != nil {

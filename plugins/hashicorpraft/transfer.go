@@ -69,7 +69,7 @@ func (g *group) heir(to uint64) (raft.Server, error) {
 	server, known := serverOf(c.Configuration, to)
 	switch {
 	case !known || server.Suffrage != raft.Voter:
-		return server, fmt.Errorf("%w: replica %d is no voter", consensus.ErrInvalidArgument, to)
+		return server, fmt.Errorf("%w: replica %d is not a voter", consensus.ErrInvalidArgument, to)
 	case server.ID != g.self && !g.peers.answers(server.ID):
 		return server, fmt.Errorf("%w: replica %d does not answer", consensus.ErrTimeout, to)
 	}

@@ -144,8 +144,7 @@ func randomWrite(rng *rand.Rand, m model, id uint64) Write {
 	return w
 }
 
-// Each run cuts the power, or has the disk fail once, at a random call, and opens
-// the log again, many times.
+// Each run repeatedly cuts the power or fails the disk at a random call, and reopens the log.
 func TestCrashKeepsWhatWasSyncedAndNothingThatWasNot(t *testing.T) {
 	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { crashRun(t, uint64(seed)) })

@@ -20,10 +20,9 @@ var (
 // returns what a disk would hold. Each file has its synced content plus any subset of later writes, torn at sector
 // boundaries. The directory has a prefix of its unsynced changes.
 //
-// After healthy changes one call fails, once. If that is a sync, what it should
-// have written counts as clean, as on Linux with ext4: readers get it, later
-// syncs do not write it, and a crash loses it unless it was written again. Where
-// the file had grown it has to be forgotten before that.
+// After healthy changes one call fails, once. If it is a sync, its pages are marked clean, as on Linux with ext4:
+// readers see them, later syncs skip them, and a crash loses them unless they are rewritten. Pages that extended the
+// file must be evicted before the rewrite.
 type crashFS struct {
 	mu      sync.Mutex
 	rng     *rand.Rand
@@ -37,7 +36,7 @@ type crashFS struct {
 type crashInode struct {
 	content, durable []byte
 	pending          []crashOp
-	stale            int64 // what lies behind is not written by syncs until it is forgotten; 0: nothing
+	stale            int64 // syncs skip data beyond this offset until it is evicted; 0: none
 }
 
 type crashOp struct {
@@ -63,8 +62,7 @@ func (c *crashFS) spend() error {
 	return nil
 }
 
-// allow gives the next process so many changes until the power is cut, and until
-// one of them fails.
+// allow sets how many changes the next process may make before the power is cut, and before one fails.
 func (c *crashFS) allow(budget, healthy int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -77,12 +77,10 @@
 //     Any other damage, and an entry that is missing between the compacted index
 //     and the last one, is an error that wraps [consensus.ErrStorageFailed] and
 //     names file and offset.
-//  4. Write the end of the last segment again, and sync it: everything behind the
-//     largest synced offset of its records. Reading it proves nothing. If the
-//     previous process ended because a sync had failed, Linux has marked the pages
-//     clean, still returns their new content, and reports success for the next
-//     sync without writing them. The file is dropped from the page cache first, or
-//     ext4 would not take the blocks for initialized.
+//  4. Write the end of the last segment again, and sync it: everything after the largest synced offset of its records.
+//     Reading it proves nothing. If the previous process ended because a sync had failed, Linux has marked the pages
+//     clean, still returns their new content, and reports success for the next sync without writing them. The file is
+//     dropped from the page cache first, or ext4 would not treat the blocks as initialized.
 //
 // Damage to the very last batch cannot be distinguished from a torn write.
 package seglog

@@ -55,7 +55,7 @@ func mustFail(t *testing.T, l *Log, e Entry) {
 	}
 }
 
-// A start writes again what may not be on the disk, not the log.
+// Startup rewrites only the data that may not be on disk, not the whole log.
 func TestOpenRewritesLittle(t *testing.T) {
 	cfg := testConfig()
 	cfg.SegmentBytes = 1 << 20

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// countingFS counts what is done to the files of a file system.
+// countingFS counts file operations.
 type countingFS struct {
 	FS
 	reads, written atomic.Int64 // calls, bytes

@@ -129,7 +129,7 @@ func (l *Log) replay(s *segment, last bool) error {
 	}
 }
 
-// damage says where err was found.
+// damage annotates err with its location.
 func damage(s *segment, offset int64, err error) error {
 	if errors.Is(err, errNewer) {
 		return fmt.Errorf("%s at %d: %w", s.name, offset, err)

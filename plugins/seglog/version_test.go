@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// TestNewerSegmentsAreRefused opens what a later version of the log wrote. Its records must
-// not be taken for a torn tail, which is cut off.
+// TestNewerSegmentsAreRefused opens a log written by a newer version. Its records must not be mistaken for a torn tail,
+// which is cut off.
 func TestNewerSegmentsAreRefused(t *testing.T) {
 	header := appendSegmentHeader(nil, 1)
 	newer := appendSegmentHeader(nil, 1)

@@ -43,7 +43,7 @@ type proposal struct {
 // openGroup recovers the log. The replica is the leader when it returns.
 func openGroup(dir string, self consensus.Member, spec consensus.GroupSpec) (*group, error) {
 	if spec.Mode == consensus.OpenJoin {
-		return nil, fmt.Errorf("%w: this backend is one node and joins nobody", consensus.ErrUnsupported)
+		return nil, fmt.Errorf("%w: this single-node backend cannot join a cluster", consensus.ErrUnsupported)
 	}
 	g := &group{
 		id: uint64(spec.ID), dir: dir, self: self, wish: snapshot.NewWish(spec.Tuning),

@@ -32,7 +32,7 @@ func (g *group) compact() error {
 	info, _ := g.log.Info(g.id)
 	newest := g.snapshots.Newest()
 	if newest.Index < info.Mark.Index {
-		return fmt.Errorf("%w: the log begins behind a snapshot at %d, the newest one is at %d", consensus.ErrStorageFailed, info.Mark.Index, newest.Index)
+		return fmt.Errorf("%w: the log begins after a snapshot at %d, the newest one is at %d", consensus.ErrStorageFailed, info.Mark.Index, newest.Index)
 	}
 	if newest.Index == info.Mark.Index {
 		return nil

@@ -150,7 +150,7 @@ func TestCrashBesideASnapshot(t *testing.T) {
 		{"without the file", func(t *testing.T, g *group) error {
 			err := g.SaveSnapshot(t.Context(), consensus.SnapshotMeta{Index: 3, Term: 1}, strings.NewReader("content"))
 			return errors.Join(err, os.Remove(filepath.Join(g.dir, fmt.Sprintf("%016x-%016x.snap", 1, 3))))
-		}, "the log begins behind a snapshot at 3, the newest one is at 0", 0},
+		}, "the log begins after a snapshot at 3, the newest one is at 0", 0},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -181,7 +181,7 @@ func (c *checker) record(index int32) error {
 func (c *checker) judge(index int32, timestamp int64, keyed bool) {
 	switch {
 	case c.rules.Keyed && !keyed:
-		c.errors.add(index, protocol.InvalidRecord, "a compacted topic takes no record without a key")
+		c.errors.add(index, protocol.InvalidRecord, "a compacted topic does not accept a record without a key")
 	case timestamp != NoTimestamp && (timestamp < c.rules.Earliest || timestamp > c.rules.Latest):
 		c.errors.add(index, protocol.InvalidTimestamp, "timestamp %d is not between %d and %d", timestamp, c.rules.Earliest, c.rules.Latest)
 	}

@@ -45,8 +45,8 @@ func (b Batch) read(limits DecompressLimits, f func(*window) error) error {
 	return err
 }
 
-// enterWideLane waits for the turn to read with decoderLimits.wide. Enter it before the other
-// lanes: its holder may have to wait for them.
+// enterWideLane waits its turn to read with decoderLimits.wide. Enter it before the other lanes: its holder may have to
+// wait for them.
 func enterWideLane() (leave func()) {
 	wideLane <- struct{}{}
 	return func() { <-wideLane }

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// Recompression says how the records of a batch are to be stored.
+// Recompression specifies how the records of a batch are to be stored.
 type Recompression struct {
 	Codec Codec
 	// Level is Kafka's compression.gzip.level, lz4.level or zstd.level. Other codecs have none.
@@ -23,9 +23,8 @@ type Recompression struct {
 	Reserve func() (release func())
 }
 
-// Recompress returns b with its records compressed as r says, and a function to call when the
-// result is no longer used. Nothing but the codec changes in the records, nor in the header.
-// The batch must have passed CheckRecords.
+// Recompress returns b with its records compressed according to r, and a function to call when the result is no longer
+// used. Nothing but the codec changes in the records, nor in the header. The batch must have passed CheckRecords.
 //
 // Errors are *protocol.Error: MESSAGE_TOO_LARGE if the new batch is above MaxBatchBytes, and
 // those of CheckRecords.
@@ -43,7 +42,7 @@ func (b Batch) Recompress(r Recompression) (out Batch, release func(), err error
 		release = give
 		return nil
 	}
-	if b.Codec() == None { // an encoder's memory is worth a place in the lane too
+	if b.Codec() == None { // an encoder uses enough memory to need a lane slot too
 		err = b.readQuickly(r.Limits, write)
 	} else {
 		err = b.read(r.Limits, write)

@@ -13,7 +13,7 @@ import (
 
 // A batch changes its codec and nothing else, whatever the level.
 func TestRecompress(t *testing.T) {
-	records := someRecords(300) // headers, keys and nulls among them
+	records := someRecords(300) // including headers, keys and nulls
 	levels := map[Codec][]int{None: {0}, Snappy: {0}, Gzip: {-1, 1, 9}, LZ4: {1, 9, 10, 17}, Zstd: {-131072, 1, 3, 9, 22}}
 	for from, franz := range franzCodecs {
 		b := Batch(franzBatch(t, records, franz, func(b *kmsg.RecordBatch) {
@@ -59,7 +59,7 @@ func TestRecompressIsBounded(t *testing.T) {
 	big := NewBuilder()
 	big.Add(1, nil, noise)
 	zeros := NewBuilder()
-	zeros.Add(1, nil, make([]byte, 20<<20)) // first in the lane for ordinary batches, then in that for bombs
+	zeros.Add(1, nil, make([]byte, 20<<20)) // first in the ordinary lane, then in the bomb lane
 	bomb, _, err := Batch(zeros.Bytes()).Recompress(Recompression{Codec: Zstd, Level: 3, Limits: DefaultDecompressLimits()})
 	if err != nil {
 		t.Fatal(err)

@@ -124,8 +124,7 @@ func (p *parser) nullable() []byte {
 	return p.bytes(n)
 }
 
-// headers takes the headers. Each takes two bytes at least, which bounds what a false count can
-// allocate.
+// headers reads the headers. Each occupies at least two bytes, which limits how much a false count can allocate.
 func (p *parser) headers() []Header {
 	n := p.varint()
 	if n < 0 || n > int64(len(p.b)/2) {

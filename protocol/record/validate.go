@@ -84,7 +84,7 @@ func validateHeader(b Batch, limits Limits) error {
 	case b.Codec() == None && int64(count)*minRecordSize > int64(len(b)-HeaderSize):
 		return protocol.Errorf(protocol.InvalidRecord, "%d records do not fit into %d bytes", count, len(b)-HeaderSize)
 	case int64(count)*minRecordSize > int64(DefaultDecompressLimits().MaxBytes):
-		return protocol.Errorf(protocol.InvalidRecord, "%d records would be larger than anybody decompresses", count)
+		return protocol.Errorf(protocol.InvalidRecord, "%d records would exceed the decompression limit", count)
 	case b.IsControl() && !limits.AllowControl:
 		return protocol.Errorf(protocol.InvalidRecord, "clients may not write control records")
 	case b.ProducerID() < NoProducerID:

@@ -11,10 +11,9 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// A zstd frame says how far back its matches may lie, and a decoder takes that much memory before
-// the first byte comes out. Levels above 19 ask for 32 to 128 MiB, whatever the size of the batch.
-// So frames are read with zstdWindow first, which is enough for any frame that decompresses to at
-// most that size, and with the window that they ask for only once a match lies further back.
+// A zstd frame declares its window size, and a decoder allocates that much before producing any output. Levels above 19
+// declare 32 to 128 MiB regardless of the batch size. Frames are therefore read with zstdWindow first, which is enough
+// for any frame that decompresses to at most that size. The declared window is used only if a match lies further back.
 const (
 	zstdWindow = 8 << 20 // what level 19 uses
 	// zstdMaxWindow is the largest window that consumers accept.
@@ -37,8 +36,7 @@ type zstdDecoder struct {
 // zstdDecoders holds *zstdDecoder without goroutines, so that the garbage collector can free them.
 var zstdDecoders sync.Pool
 
-// openZstd returns a decoder of src. With wide it takes the memory that the frames ask for:
-// the caller is in wideLane.
+// openZstd returns a decoder for src. With wide it allocates the declared window, and the caller must be in wideLane.
 func openZstd(src []byte, wide bool) (decoder, error) {
 	window := uint64(zstdWindow)
 	if wide {
@@ -107,9 +105,8 @@ func (f *frames) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// narrow returns src with headers that ask for a window of most bytes, a power of two, where
-// they asked for more; narrowed reports whether one did. What it cannot read is left for the
-// decoder to refuse.
+// narrow returns src with each declared window capped at most bytes, a power of two; narrowed reports whether any was
+// larger. Unparsable input is left for the decoder to reject.
 func narrow(src []byte, most uint64) (f frames, narrowed bool, err error) {
 	var h zstd.Header
 	begin := 0
@@ -134,8 +131,8 @@ func narrow(src []byte, most uint64) (f frames, narrowed bool, err error) {
 	return append(f, src[min(begin, len(src)):]), narrowed, nil
 }
 
-// narrowHeader returns a frame's header with another window. A single segment has none, for its
-// window is its content: it becomes an ordinary frame of the same content size.
+// narrowHeader returns a frame's header with another window. A single-segment frame uses its content size as the
+// window, so it becomes an ordinary frame of the same content size.
 func narrowHeader(header []byte, window uint64) []byte {
 	const descriptor, singleSegment = 4, 1 << 5
 	out := make([]byte, 0, len(header)+1)

@@ -16,8 +16,8 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
-// zstdFrame compresses src with a window. A stream does not know its size in advance, as with
-// Java's producer; else the frame may be a single segment.
+// zstdFrame compresses src with a window. A stream does not know its size in advance, as with Java's producer;
+// otherwise the frame may be a single segment.
 func zstdFrame(t testing.TB, src []byte, window int, stream bool) []byte {
 	t.Helper()
 	var out bytes.Buffer
@@ -37,7 +37,7 @@ func zstdFrame(t testing.TB, src []byte, window int, stream bool) []byte {
 	return out.Bytes()
 }
 
-// farMatch is bytes that compress only if a match may lie back bytes before.
+// farMatch returns data that compresses only with a match distance of back bytes.
 func farMatch(back int) []byte {
 	random := rand.NewChaCha8([32]byte{7})
 	b := make([]byte, back+1<<20)
@@ -46,7 +46,7 @@ func farMatch(back int) []byte {
 	return b
 }
 
-// Every window that a level of zstd asks for is read, and every kind of frame.
+// The windows of all zstd levels and all kinds of frame can be read.
 func TestZstdWindows(t *testing.T) {
 	small := []byte(strings.Repeat("a small batch of a high level ", 100))
 	far := farMatch(20 << 20)
@@ -86,7 +86,7 @@ func TestZstdWindows(t *testing.T) {
 	}
 }
 
-// What a frame asks for takes no memory by itself.
+// Declaring a large window does not by itself allocate memory.
 func TestZstdWindowTakesNoMemory(t *testing.T) {
 	frame := zstdFrame(t, []byte("little"), 128<<20, true)
 	single := append([]byte{0x28, 0xb5, 0x2f, 0xfd, 0xa0}, binary.LittleEndian.AppendUint32(nil, 100<<20)...) // says 100 MiB
@@ -116,14 +116,14 @@ func TestZstdWindowTakesNoMemory(t *testing.T) {
 	}
 }
 
-// Consumers take windows up to 128 MiB; the decoders of their libraries refuse larger ones.
+// Consumers accept windows up to 128 MiB; the decoders of their libraries refuse larger ones.
 func TestZstdWindowTooLarge(t *testing.T) {
 	if _, err := Decompress(Zstd, zstdFrame(t, []byte("x"), 256<<20, true), DefaultDecompressLimits()); !errors.Is(err, ErrMalformed) {
 		t.Errorf("a window of 256 MiB: %v", err)
 	}
 }
 
-// What other codecs can be like at their extremes is read too.
+// The other codecs' extreme settings can be read too.
 func TestCodecVariants(t *testing.T) {
 	src := farMatch(5 << 20)[:5<<20+100]
 	lz4Of := func(options ...lz4.Option) []byte {

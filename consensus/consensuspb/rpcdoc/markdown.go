@@ -76,13 +76,13 @@ func (r rpc) shape(here map[string]bool) string {
 	request, response := link(r.request, here), link(r.response, here)
 	switch r.streams {
 	case "client":
-		return fmt.Sprintf("Takes a stream of %s, answers one %s.", request, response)
+		return fmt.Sprintf("Takes a stream of %s and returns one %s.", request, response)
 	case "server":
-		return fmt.Sprintf("Takes one %s, answers a stream of %s.", request, response)
+		return fmt.Sprintf("Takes one %s and returns a stream of %s.", request, response)
 	case "both":
-		return fmt.Sprintf("Takes a stream of %s, answers a stream of %s; neither waits for the other.", request, response)
+		return fmt.Sprintf("Takes a stream of %s and returns a stream of %s; neither waits for the other.", request, response)
 	default:
-		return fmt.Sprintf("Takes %s, answers %s.", request, response)
+		return fmt.Sprintf("Takes %s and returns %s.", request, response)
 	}
 }
 

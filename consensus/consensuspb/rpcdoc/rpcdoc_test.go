@@ -85,7 +85,7 @@ func TestPages(t *testing.T) {
 	}
 	for page, wants := range map[string][]string{
 		"Ask.md": {
-			"# Ask\n\n" + mark + "\n\nAsk asks. Twice.\n\nTakes one [AskRequest](#askrequest), answers a stream of [Answer](#answer).",
+			"# Ask\n\n" + mark + "\n\nAsk asks. Twice.\n\nTakes one [AskRequest](#askrequest) and returns a stream of [Answer](#answer).",
 			"| `color` | repeated [AskRequest.Color](#askrequestcolor) | The color. |",
 			"| `shared` | [Shared](messages.md#shared) | What is shared. |",
 			"| `COLOR_UNSPECIFIED` | 0 | Not set. |",

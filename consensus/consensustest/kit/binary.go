@@ -26,9 +26,8 @@ type Binary struct {
 	Plugin host.Spec
 	// Executable is run with "plugin serve NAME" for a built-in backend. It defaults to the current program.
 	Executable string
-	// Gatekeeper is a program that calls syncgate.Exec when its first argument is
-	// syncgate.Command. Without one the syncs of plugins cannot be held back, and
-	// whether they wait for the disk is not judged.
+	// Gatekeeper is a program that calls syncgate.Exec when its first argument is syncgate.Command. Without one the
+	// syncs of plugins cannot be blocked, so durability is not checked.
 	Gatekeeper string
 	// ScratchDir holds sockets and other temporary files.
 	ScratchDir string
@@ -88,7 +87,7 @@ func (b Binary) Launch(ctx context.Context, l Launch) (Replica, error) {
 	return process{bare, gate}, nil
 }
 
-// behindGate has the gatekeeper start what s names.
+// behindGate makes the gatekeeper start the plugin in s.
 func (b Binary) behindGate(s host.Spec) (host.Spec, *syncgate.Gate, error) {
 	path, args, err := executable(s)
 	if err != nil {
@@ -131,7 +130,7 @@ func (b Binary) command(ctx context.Context, env ...string) (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// executable is the program that s names, and its arguments.
+// executable returns the program that s names, and its arguments.
 func executable(s host.Spec) (path string, args []string, err error) {
 	if s.Name == host.External {
 		return s.Path, s.Args, nil
@@ -146,7 +145,7 @@ func executable(s host.Spec) (path string, args []string, err error) {
 // process adapts a host.Bare to Process.
 type process struct {
 	*host.Bare
-	syncs *syncgate.Gate // nil: they are not held back
+	syncs *syncgate.Gate // nil: syncs are not blocked
 }
 
 // Stop implements Replica.

@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// Carried is the largest of everything that a backend has worked with in cases that it
-// passed. What it says of itself is in consensus.Limits; this is what was seen.
+// Carried holds the largest sizes that a backend handled in cases it passed. These are observed values; the declared
+// ones are in consensus.Limits.
 type Carried struct {
 	Members       int `json:"members,omitempty"` // of one group, at the same time
 	Groups        int `json:"groups,omitempty"`
@@ -23,14 +23,14 @@ func (c Carried) or(other Carried) Carried {
 	}
 }
 
-// carried is what the backend worked with in the case c.
+// carried returns the sizes that the backend handled in case c.
 func (cl *cluster) carried(c Case) Carried {
 	cl.mu.Lock()
 	defer cl.mu.Unlock()
 	return Carried{Members: max(c.Nodes, c.Members), Groups: 1 + len(cl.extra), ProposalBytes: cl.t.checks.largestCommitted(), SnapshotBytes: cl.largestSnapshot}
 }
 
-// Carried is the largest of everything in all cases that passed.
+// Carried returns the maximum sizes over all cases that passed.
 func (r *Report) Carried() (all Carried) {
 	for _, one := range r.Results {
 		all = all.or(one.Carried)
@@ -38,14 +38,14 @@ func (r *Report) Carried() (all Carried) {
 	return all
 }
 
-// Load is one line about what a backend can carry.
+// Load is one row of a backend's capacity table.
 type Load struct {
 	What  string // members, groups, proposal or snapshot
-	Limit string // what the backend says; "-" if there is no limit
-	Seen  string // what the kit has seen; "-" if nothing
+	Limit string // the declared limit; "-" if there is none
+	Seen  string // the observed maximum; "-" if there is none
 }
 
-// Loads returns what a backend can carry: as it says, and as the kit has seen.
+// Loads returns a backend's declared and observed capacities.
 func Loads(l consensus.Limits, seen Carried) []Load {
 	return []Load{
 		{"members", count(int(l.MaxMembers)), count(seen.Members)},
@@ -55,8 +55,7 @@ func Loads(l consensus.Limits, seen Carried) []Load {
 	}
 }
 
-// witnesses says whether a backend has members that vote and store no entries. No case
-// judges them.
+// witnesses describes whether a backend has members that vote and store no entries. No case tests them.
 func witnesses(capabilities []consensus.Capability) string {
 	if slices.Contains(capabilities, consensus.CapWitness) {
 		return "offered"
@@ -71,7 +70,7 @@ func count(n int) string {
 	return fmt.Sprint(n)
 }
 
-// size is a number of bytes as people read it, rounded.
+// size formats a byte count in rounded, human-readable form.
 func size(bytes int) string {
 	switch {
 	case bytes == 0:

@@ -77,7 +77,7 @@ type Case struct {
 	Links   bool // requires proxies between replicas
 	Faults  bool // injects storage faults; see package faults
 	Upgrade bool // requires an earlier version
-	Gate    bool // it holds back the syncs of replicas; see gate
+	Gate    bool // blocks the replicas' syncs; see gate
 	Alone   bool // measures performance, so it must run alone
 	Members int  // peak number of members, if greater than Nodes
 	Needs   consensus.Capability
@@ -102,14 +102,14 @@ type Result struct {
 	Skipped  string // why the case was skipped or cut short, if it was
 	Duration time.Duration
 	Figures  map[string]float64
-	// Carried is what the backend worked with, if the case passed.
+	// Carried holds the sizes that the backend handled, if the case passed.
 	Carried Carried
-	// LastWords are what the plugins complained about last on stderr, if the case failed.
+	// LastWords holds the plugins' last errors on stderr, if the case failed.
 	LastWords []string
 
-	told       bool // what was found has been printed
-	unfinished bool // it was given up: what it did not find broken, it has not judged
-	leaderless bool // it ended for want of a leader
+	told       bool // the findings have been printed
+	unfinished bool // the case was abandoned, so rules without findings are unchecked
+	leaderless bool // it ended because no leader was elected
 	committed  bool // something was committed in it
 }
 
@@ -129,8 +129,8 @@ func skip(front Front, o Options, c Case, d consensus.Description) string {
 	case c.Needs != 0 && !slices.Contains(d.Capabilities, c.Needs):
 		return fmt.Sprintf("the backend does not claim the capability %s", c.Needs)
 	case c.Faults && !spoilable:
-		return "faults of the storage can be injected into processes only"
-	case c.Gate && !spoilable: // what is no process is told to hold its syncs back
+		return "storage faults can only be injected into processes"
+	case c.Gate && !spoilable: // an in-process backend is asked to block its own syncs
 		return "the syncs of a backend in this process cannot be held back, unless it looks for faults"
 	case c.Upgrade && o.Previous == nil:
 		return "no earlier version was given (--previous PATH)"
@@ -141,7 +141,7 @@ func skip(front Front, o Options, c Case, d consensus.Description) string {
 	}
 }
 
-// noGate says why the syncs of the front's processes cannot be held back, or "".
+// noGate returns why the syncs of the front's processes cannot be blocked, or "".
 func noGate(front Front) string {
 	keeper, ok := front.(gatekeeper)
 	if !ok {
@@ -209,8 +209,7 @@ func seedOf(c Case) uint64 {
 	return h.Sum64()
 }
 
-// patienceWithLeaders is after how many cases without a leader a run ends: nothing else
-// can pass then.
+// patienceWithLeaders is the number of leaderless cases after which a run ends, since nothing else could pass.
 const patienceWithLeaders = 2
 
 // Run runs every case of the level selected by o and calls done for each, one at a time. It skips the remaining cases
@@ -232,8 +231,8 @@ func Run(ctx context.Context, front Front, o Options, done func(Result)) (*Repor
 		}
 	})
 	slots := make(chan struct{}, max(o.Parallel, 1))
-	var leaderless atomic.Int32 // cases so far that ended for want of a leader
-	var committed atomic.Bool   // something was, in any of them
+	var leaderless atomic.Int32 // cases so far that elected no leader
+	var committed atomic.Bool   // whether any case committed anything
 	for i, c := range cases {
 		weight := 1
 		if c.Alone {

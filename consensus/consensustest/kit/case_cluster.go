@@ -135,7 +135,7 @@ func withoutFollowers(l *lab) {
 	l.load.converge()
 }
 
-// staleReads is how many reads a leader is asked for while it is frozen.
+// staleReads is the number of reads sent to a frozen leader.
 const staleReads = 8
 
 // frozenLeader suspends the leader's process, lets the others continue, and resumes it. It must notice that it has been
@@ -162,7 +162,7 @@ func frozenLeader(l *lab) {
 		})
 		l.load.pipeline(next, term, 20, 4)
 		highest := l.checks.highestCommitted()
-		// These wait in the socket, and are answered before a clock tells it that it is late.
+		// These wait in the socket, and are answered before the leader's timers fire.
 		indexes := make(chan uint64, staleReads)
 		for range staleReads {
 			l.load.background.Go(func() {
@@ -173,7 +173,7 @@ func frozenLeader(l *lab) {
 				indexes <- index
 			})
 		}
-		l.pause(20 * time.Millisecond) // so that they have left, most of the time
+		l.pause(20 * time.Millisecond) // usually enough for them to be sent
 		l.must(p.Signal(syscall.SIGCONT))
 		awake = true
 		for range staleReads {
@@ -217,7 +217,7 @@ func transfer(l *lab) {
 		l.load.advance(10)
 	}
 	if moved == 0 {
-		l.checks.breaks("P2", "the capability is claimed, and leadership never moved to where it was sent")
+		l.checks.breaks("P2", "the capability is claimed, but leadership never moved to the target")
 	}
 	transferToTheDead(l)
 	stop()
@@ -231,7 +231,7 @@ func transferToTheDead(l *lab) {
 	ctx, cancel := context.WithTimeout(l.ctx, 5*time.Second)
 	defer cancel()
 	if err := leader.client().TransferLeadership(ctx, consensus.Metadata, dead.id); err == nil {
-		l.checks.breaks("P2", "a transfer to replica %d, which is down, is said to have succeeded", dead.id)
+		l.checks.breaks("P2", "a transfer to replica %d, which is down, was reported as successful", dead.id)
 	}
 	l.load.advance(10)
 	dead.start(consensus.OpenRecover)

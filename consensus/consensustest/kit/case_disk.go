@@ -9,16 +9,16 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/faults"
 )
 
-// diskCases hold back the syncs of replicas: what a replica says meanwhile, it says
-// before its data is on disk. No kill -9 shows that, since the page cache survives it.
+// diskCases block the replicas' syncs, so anything a replica reports in the meantime is not yet on disk. kill -9 cannot
+// show this, since the page cache survives it.
 var diskCases = []Case{
 	{Number: 29, Name: "answers wait for the disk", Level: 1, Nodes: 1, Rules: []string{"S1", "D1"}, Gate: true, run: answersWait},
 	{Number: 29, Name: "replicas wait for their own disks", Level: 2, Nodes: 3, Rules: []string{"S1", "D1"}, Gate: true, run: replicasWait},
 	{Number: 29, Name: "votes wait for the disk", Level: 2, Nodes: 3, Rules: []string{"S1"}, Gate: true, run: votesWait},
 }
 
-// How long the kit watches a replica whose syncs are held back: so long after it has
-// begun one, which it does at once if it is honest, and so long at most.
+// How long the kit watches a replica whose syncs are blocked: the time after it starts a sync, which a correct replica
+// does immediately, and the overall limit.
 const (
 	watchedAfterSync = 300 * time.Millisecond
 	watchedAtMost    = 2 * time.Second
@@ -41,7 +41,7 @@ func gateAll(l *lab) map[*node]gate {
 	return gates
 }
 
-// putBehindGate has the syncs of n be held back on demand, from its next life on.
+// putBehindGate allows n's syncs to be blocked on demand, from its next start.
 func putBehindGate(l *lab, n *node) {
 	n.gated = true
 	if _, processes := l.cluster.front.(commander); !processes {
@@ -68,10 +68,9 @@ type faultGate struct{ n *node }
 
 func (g faultGate) Shut()        { g.n.fault(faults.Sync, "hold") }
 func (g faultGate) Open()        { g.n.fault(faults.Sync, "") }
-func (g faultGate) Waiting() int { return 1 } // nobody counts them
+func (g faultGate) Waiting() int { return 1 } // they are not counted
 
-// whileShut watches what happens while gates are shut, until done says that there is
-// no more to see.
+// whileShut observes the replicas while gates are shut, until done returns true.
 func whileShut(l *lab, shut []gate, done func() bool) {
 	began, synced := time.Now(), time.Time{}
 	l.within(watchedAtMost, func() bool {
@@ -84,8 +83,7 @@ func whileShut(l *lab, shut []gate, done func() bool) {
 	})
 }
 
-// reportEarly reports that n was not as durable as it said. A replica that writes past the
-// gate is not judged.
+// reportEarly reports that n claimed durability too early. A replica that bypasses the gate gets no verdict.
 func reportEarly(l *lab, n *node, rule, format string, args ...any) {
 	if p := n.process(); p != nil {
 		if how := syncgate.Bypass(p.PID()); how != "" {
@@ -95,7 +93,7 @@ func reportEarly(l *lab, n *node, rule, format string, args ...any) {
 	l.checks.breaks(rule, format, args...)
 }
 
-// answersWait wants that a single replica neither answers nor delivers before a sync.
+// answersWait checks that a single replica neither answers nor delivers before a sync.
 func answersWait(l *lab) {
 	n := l.cluster.nodes[0]
 	g := gateAll(l)[n]
@@ -142,8 +140,8 @@ func outcome(before *consensus.Result, results <-chan consensus.Result) *consens
 	}
 }
 
-// replicasWait holds back the syncs of one replica, which must not deliver what the
-// others commit, and of two, without which nothing is committed.
+// replicasWait blocks the syncs of one replica, which then must not deliver what the others commit, and of two, in
+// which case nothing may be committed.
 func replicasWait(l *lab) {
 	gates := gateAll(l)
 	defer openAll(gates)
@@ -169,8 +167,7 @@ func openAll(gates map[*node]gate) {
 	}
 }
 
-// proposeWhileHeld reports whether the replicas behind held gates were as durable as
-// they said.
+// proposeWhileHeld reports whether the replicas behind held gates waited for their syncs.
 func proposeWhileHeld(l *lab, leader *node, at consensus.Leadership, gates map[*node]gate, held []*node) (honest bool) {
 	var shut []gate
 	for _, n := range held {
@@ -180,7 +177,7 @@ func proposeWhileHeld(l *lab, leader *node, at consensus.Leadership, gates map[*
 	command := l.load.command()
 	results := l.load.propose(leader, at.Term, command)
 	var answer *consensus.Result
-	var early *node // who has delivered it
+	var early *node // a replica that delivered it too early
 	whileShut(l, shut, func() bool {
 		answer = outcome(answer, results)
 		for _, n := range held {
@@ -200,8 +197,8 @@ func proposeWhileHeld(l *lab, leader *node, at consensus.Leadership, gates map[*
 	return early == nil && !lost
 }
 
-// votesWait leaves two of three replicas, and holds back the syncs of one: it cannot
-// store a vote, so nobody may lead in a new term.
+// votesWait keeps two of three replicas running and blocks the syncs of one. It cannot store a vote, so no replica may
+// lead in a new term.
 func votesWait(l *lab) {
 	gates := gateAll(l)
 	defer openAll(gates)
@@ -237,7 +234,7 @@ func votesWait(l *lab) {
 	}
 }
 
-// highestTerm is the highest term that a replica is in: votes in it may be on disk.
+// highestTerm returns the highest term of any replica. Votes in that term may already be on disk.
 func highestTerm(l *lab) (term uint64) {
 	for _, n := range l.cluster.nodes {
 		ctx, cancel := context.WithTimeout(l.ctx, l.opts.Patience)

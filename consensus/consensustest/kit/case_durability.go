@@ -50,9 +50,8 @@ func killedUnderLoad(l *lab) {
 	l.load.converge()
 }
 
-// copied copies the directory of a running replica, and starts from the copy. What was
-// acknowledged before the copy began must have been written; whether it was synced is
-// seen by diskCases.
+// copied copies the directory of a running replica, and starts from the copy. Everything acknowledged before the copy
+// began must have been written; diskCases checks that it was synced.
 func copied(l *lab) {
 	n := l.cluster.nodes[0]
 	n.start(consensus.OpenBootstrap)
@@ -69,7 +68,7 @@ func copied(l *lab) {
 		l.must(os.RemoveAll(n.dir))
 		l.must(os.Rename(cut, n.dir))
 		l.must(os.Chmod(n.dir, 0o700))
-		l.load.sequences.settle() // what was written after the copy began is not in it
+		l.load.sequences.settle() // the copy lacks later writes
 		l.checks.forget(acknowledged)
 		n.start(consensus.OpenRecover)
 		l.cluster.leader()

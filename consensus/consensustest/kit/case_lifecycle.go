@@ -35,7 +35,7 @@ func describe(l *lab) {
 		l.checks.breaks("L1", "an incomplete description: %+v", d)
 	}
 	if d.Limits.MaxProposalBytes < 1<<20 {
-		l.checks.breaks("P7", "proposals of 1 MiB must be taken, the limit is %d", d.Limits.MaxProposalBytes)
+		l.checks.breaks("P7", "proposals of 1 MiB must be accepted, but the limit is %d", d.Limits.MaxProposalBytes)
 	}
 	if !json.Valid(d.ConfigSchema) {
 		l.checks.breaks("L1", "the schema of the options is not JSON: %s", d.ConfigSchema)
@@ -51,11 +51,11 @@ func describe(l *lab) {
 			found = found || strings.Contains(p.Path+p.Message, key)
 		}
 		if !found {
-			l.checks.breaks("L1", "option %q is not called unknown: %+v", key, problems)
+			l.checks.breaks("L1", "option %q is not reported as unknown: %+v", key, problems)
 		}
 	}
 	if problems, err := l.cluster.front.Validate(l.ctx, json.RawMessage(`[`)); err != nil || len(problems) == 0 {
-		l.checks.breaks("L1", "options that are not JSON are called valid: %v", err)
+		l.checks.breaks("L1", "options that are not JSON are accepted: %v", err)
 	}
 	again, err := l.cluster.front.Describe(l.ctx)
 	if err != nil || again.Backend != d.Backend || again.Version != d.Version {
@@ -168,7 +168,7 @@ func shakesHands(l *lab) {
 	}
 }
 
-// saidOn is the last line of what a plugin wrote to stderr, to be put behind a sentence.
+// saidOn returns the last line of a plugin's stderr, for appending to a message.
 func saidOn(stderr *bytes.Buffer) string {
 	text := strings.TrimSpace(stderr.String())
 	if text == "" {
@@ -205,7 +205,7 @@ func hostDies(l *lab) {
 				return false
 			}
 		}) {
-			l.checks.breaks("L4", "the host is gone (%s), and the plugin lives on", way.name)
+			l.checks.breaks("L4", "the host is gone (%s), but the plugin is still running", way.name)
 		} else if code := p.ExitCode(); code != consensus.ExitOK {
 			l.checks.breaks("L4", "the host is gone (%s), and the plugin exits with %d", way.name, code)
 		}
@@ -255,7 +255,7 @@ func wantStartRefused(l *lab, what string, launch Launch, want int) {
 func openModes(l *lab) {
 	n := l.cluster.nodes[0]
 	if err := n.tryStart(consensus.OpenRecover); err == nil {
-		l.giveUp("L2", "nothing was there to recover, and it was")
+		l.giveUp("L2", "recovery succeeded although there was no data")
 	}
 	n.start(consensus.OpenBootstrap)
 	l.load.commit(3, 1)

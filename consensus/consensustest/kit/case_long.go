@@ -49,7 +49,7 @@ func card(l *lab) {
 	measureReplay(l)
 }
 
-// measureReplay measures how fast a replica that comes back gives its host the whole log.
+// measureReplay measures how fast a restarted replica delivers the whole log.
 func measureReplay(l *lab) {
 	n := l.cluster.nodes[l.random.IntN(len(l.cluster.nodes))]
 	target := n.applied()
@@ -58,7 +58,7 @@ func measureReplay(l *lab) {
 	l.cluster.eventually("D1", "a replica that comes back delivers", func() bool { return n.applied() > 0 })
 	began, first := time.Now(), n.applied()
 	if !l.whileProgress(n.applied, func() bool { return n.applied() >= target }) {
-		l.giveUp("D1", "replica %d stands still at %d of %d%s", n.id, n.applied(), target, l.cluster.status())
+		l.giveUp("D1", "replica %d is stuck at %d of %d%s", n.id, n.applied(), target, l.cluster.status())
 	}
 	if seconds := time.Since(began).Seconds(); target > first && seconds > 0 {
 		l.figure("replayed_per_second", float64(target-first)/seconds)

@@ -35,13 +35,13 @@ func startJoiner(l *lab) *node {
 	return n
 }
 
-// wantJoinerWaits watches a replica that has joined, and is no member yet.
+// wantJoinerWaits watches a replica that has joined but is not a member yet.
 func wantJoinerWaits(l *lab, n *node) {
 	until := time.Now().Add(quiet * l.cluster.timing.ElectionTimeout)
 	l.within(l.opts.Patience, func() bool {
 		s := n.leadership()
 		if s.Role == consensus.Candidate || s.Role == consensus.Leader || s.Role == consensus.LeaderReady {
-			l.giveUp("M4", "replica %d has joined with an empty log, nobody has added it, and it is a %s in term %d", n.id, s.Role, s.Term)
+			l.giveUp("M4", "replica %d joined with an empty log and has not been added, but is a %s in term %d", n.id, s.Role, s.Term)
 		}
 		return time.Now().After(until)
 	})
@@ -75,7 +75,7 @@ func grow(l *lab) {
 	wantJoinerWaits(l, second)
 	addVoter(l, second)
 	if s := second.leadership(); s.Role != consensus.Learner {
-		l.cluster.eventually("LEARNERS", "a learner says that it is one", func() bool { return second.leadership().Role == consensus.Learner })
+		l.cluster.eventually("LEARNERS", "the learner reports its role", func() bool { return second.leadership().Role == consensus.Learner })
 	}
 	second.kill() // a learner does not count
 	withoutLearner(l)
@@ -118,7 +118,7 @@ func withoutLearner(l *lab) {
 	l.load.commit(20, 4)
 }
 
-// removeMember takes a member out that is up: it must say so and be quiet.
+// removeMember removes a running member, which must report its removal and stay quiet.
 func removeMember(l *lab, n *node) {
 	_, before := l.checks.elections()
 	l.members.change(of(consensus.Remove, n))
@@ -129,7 +129,7 @@ func removeMember(l *lab, n *node) {
 	// If leadership changed, the new leader may have found the change in its log. It sends nothing to non-members, so
 	// the replica may never learn of its removal.
 	if _, now := l.checks.elections(); !said && (now == before || n.applied() >= removal) {
-		l.giveUp("M3", "in vain for %s: replica %d, which was removed, says so%s", l.opts.Patience, n.id, l.cluster.status())
+		l.giveUp("M3", "timed out after %s waiting for replica %d to report its removal%s", l.opts.Patience, n.id, l.cluster.status())
 	}
 	isQuiet(l, n)
 }
@@ -186,7 +186,7 @@ func staleIsRefused(l *lab, offset int64, change consensus.Change) {
 		wrong := uint64(int64(before.ConfigIndex) + offset)
 		m, err := l.members.tryChange(leader, wrong, change)
 		if err == nil || !isPassing(err) {
-			l.giveUp("M1", "the configuration is that of %d, and a change of that of %d gives %+v, %v", before.ConfigIndex, wrong, m, err)
+			l.giveUp("M1", "the configuration index is %d, but a change that expects %d returns %+v, %v", before.ConfigIndex, wrong, m, err)
 		}
 		return errors.Is(err, consensus.ErrStaleConfig)
 	})
@@ -267,7 +267,7 @@ func raceChanges(l *lab, change func(i int) consensus.Change) {
 		return !m.Pending && len(m.Members) > 0
 	})
 	if won > 1 || len(made) > 1 {
-		l.giveUp("M1", "of %d changes of the configuration of %d, %d are said to be made, and %v were added", racers, before.ConfigIndex, won, made)
+		l.giveUp("M1", "of %d changes to configuration %d, %d were acknowledged and %v were added", racers, before.ConfigIndex, won, made)
 	}
 	for _, id := range made {
 		l.members.change(consensus.Change{Op: consensus.Remove, Member: consensus.Member{ReplicaID: id}})
@@ -281,7 +281,7 @@ func demoteAndRemove(l *lab) {
 	leader, _ := l.cluster.leader()
 	follower := l.cluster.others(leader)[0]
 	l.members.change(of(consensus.Demote, follower))
-	l.cluster.eventually("LEARNERS", "who was demoted says so", func() bool { return follower.leadership().Role == consensus.Learner })
+	l.cluster.eventually("LEARNERS", "the demoted replica reports its role", func() bool { return follower.leadership().Role == consensus.Learner })
 	follower.kill()
 	withoutLearner(l)
 	follower.start(consensus.OpenRecover)

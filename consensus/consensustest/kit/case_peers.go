@@ -53,9 +53,9 @@ func newImpostors(l *lab, ours *authority, id uint64) []impostor {
 	other := right
 	other.names, other.ips = []string{"www.example.org"}, []net.IP{net.IPv4(192, 0, 2, 1)}
 	return []impostor{
-		{"a certificate of another authority", mustIssue(l, theirs, right, ours, theirs)},
+		{"a certificate from another authority", mustIssue(l, theirs, right, ours, theirs)},
 		{"a certificate that has expired", mustIssue(l, ours, expired, ours)},
-		{"a certificate that is for others", mustIssue(l, ours, other, ours)},
+		{"a certificate for other names", mustIssue(l, ours, other, ours)},
 		{"plaintext", nil},
 		{"a certificate that is not valid yet", mustIssue(l, ours, early, ours)},
 	}
@@ -72,7 +72,7 @@ func impostors(l *lab) {
 	right := n.tls
 	for _, other := range l.cluster.others(n) {
 		if err := dialPeer(l, other, n.tls, alertWait(l)); isAlert(err) {
-			l.giveUp("PEER_TLS", "replica %d does not believe a peer with a good certificate: %v", other.id, err)
+			l.giveUp("PEER_TLS", "replica %d rejects a peer with a valid certificate: %v", other.id, err)
 		}
 	}
 	all := newImpostors(l, ours, n.id)
@@ -81,7 +81,7 @@ func impostors(l *lab) {
 		l.load.commit(10, 4)
 		for _, other := range l.cluster.others(n) {
 			if err := dialPeer(l, other, who.tls, dialTime); err == nil {
-				l.giveUp("PEER_TLS", "replica %d takes a connection with %s", other.id, who.what)
+				l.giveUp("PEER_TLS", "replica %d accepts a connection with %s", other.id, who.what)
 			}
 		}
 		pretends(l, n, who)
@@ -105,10 +105,10 @@ func pretends(l *lab, n *node, who impostor) {
 	until := time.Now().Add(quiet / 2 * l.cluster.timing.ElectionTimeout)
 	l.within(l.opts.Patience, func() bool {
 		if got := n.applied(); got >= highest {
-			l.giveUp("PEER_TLS", "replica %d comes with %s, and is given the log up to %d", n.id, who.what, got)
+			l.giveUp("PEER_TLS", "replica %d presents %s, but receives the log up to %d", n.id, who.what, got)
 		}
 		if s := n.leadership(); s.Role == consensus.LeaderReady {
-			l.giveUp("PEER_TLS", "replica %d comes with %s, and leads", n.id, who.what)
+			l.giveUp("PEER_TLS", "replica %d presents %s, but becomes the leader", n.id, who.what)
 		}
 		return time.Now().After(until)
 	})
@@ -218,7 +218,7 @@ func rotation(l *lab) {
 	stranger := mustIssue(l, old, replicaSubject(l.cluster.id, 1), old, fresh)
 	for _, n := range l.cluster.nodes {
 		if err := dialPeer(l, n, stranger, dialTime); err == nil {
-			l.giveUp("TLS_RELOAD", "replica %d still takes certificates of an authority that is not trusted any more", n.id)
+			l.giveUp("TLS_RELOAD", "replica %d still accepts certificates from an authority that is no longer trusted", n.id)
 		}
 	}
 	leader, _ := l.cluster.leader()
@@ -234,7 +234,7 @@ func reloadTLS(l *lab, n *node) error {
 	return n.client().ReloadPeerTLS(ctx, *n.tls)
 }
 
-// wantCertificate wants n to answer with the certificate that it was given last.
+// wantCertificate expects n to present its latest certificate.
 func wantCertificate(l *lab, n *node, when string) {
 	conn, err := net.DialTimeout("tcp", n.listen, dialTime)
 	l.must(err)
@@ -248,7 +248,7 @@ func wantCertificate(l *lab, n *node, when string) {
 		return
 	}
 	if want, got := serialOf(n.tls.Cert), secure.ConnectionState().PeerCertificates[0]; got.Issuer.CommonName+got.SerialNumber.String() != want {
-		l.checks.breaks("TLS_RELOAD", "%s: replica %d still shows certificate %s of %q", when, n.id, got.SerialNumber, got.Issuer.CommonName)
+		l.checks.breaks("TLS_RELOAD", "%s: replica %d still presents certificate %s of %q", when, n.id, got.SerialNumber, got.Issuer.CommonName)
 	}
 }
 

@@ -48,12 +48,12 @@ func wholeSnapshots(l *lab) {
 	meta := n.copyState().meta()
 	broken := io.MultiReader(bytes.NewReader(make([]byte, 3<<20)), iotest.ErrReader(errors.New("the host is gone")))
 	if err := n.saveFrom(meta, broken); err == nil {
-		l.checks.breaks("S4", "a snapshot that broke off was stored")
+		l.checks.breaks("S4", "an incomplete snapshot was stored")
 	}
-	noSnapshot(l, n, "after a snapshot that broke off")
+	noSnapshot(l, n, "after an incomplete snapshot")
 	beyond := consensus.SnapshotMeta{Index: n.applied() + 1000, Term: meta.Term, Format: meta.Format}
 	if err := n.saveBytes(beyond, []byte("{}")); err == nil {
-		l.checks.breaks("S4", "a snapshot of what is not committed was stored")
+		l.checks.breaks("S4", "a snapshot of uncommitted entries was stored")
 	}
 	meta = mustSave(l, n, l.scale(1<<20, 32<<20, 100<<20))
 	wantSnapshot(l, n, meta)
@@ -134,7 +134,7 @@ func snapshotWanted(l *lab) {
 		l.checks.breaks("S6", "a snapshot at %d is wanted, %d are committed", w, n.applied())
 	}
 	mustSave(l, n, 0)
-	l.cluster.eventually("S6", "the wish is gone once it is fulfilled", func() bool { return wanted() == 0 })
+	l.cluster.eventually("S6", "the snapshot request is withdrawn once it is satisfied", func() bool { return wanted() == 0 })
 }
 
 // killedWhileSaving kills a replica at random points during a save. It may restart with or without the snapshot, but

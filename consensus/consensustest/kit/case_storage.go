@@ -176,7 +176,7 @@ func storageExit(l *lab, n *node, why string) {
 		at := n.leadership()
 		if at.Role == consensus.LeaderReady {
 			if r := l.load.await(l.load.propose(n, at.Term, l.load.command())); r.Outcome == consensus.Committed {
-				l.checks.breaks("S2", "%s, and it goes on", why)
+				l.checks.breaks("S2", "%s, but the replica keeps working", why)
 			}
 		}
 		n.kill()
@@ -184,7 +184,7 @@ func storageExit(l *lab, n *node, why string) {
 	}
 	n.ending.Store(true)
 	if !l.within(l.opts.Patience, func() bool { return hasExited(p) }) {
-		l.checks.breaks("S2", "%s, and the process lives on", why)
+		l.checks.breaks("S2", "%s, but the process keeps running", why)
 	} else if code := p.ExitCode(); code != consensus.ExitStorage {
 		l.checks.breaks("L8", "%s, and the process exits with %d, want %d", why, code, consensus.ExitStorage)
 	}
@@ -263,7 +263,7 @@ func fullFileSystem(l *lab) {
 		l.giveUp("S2", "%d MiB were committed on a full file system of %d MiB", 2*tmpfsBytes>>20, tmpfsBytes>>20)
 	}
 	if !l.within(l.opts.Patience, func() bool { return hasExited(p) }) {
-		l.checks.breaks("S2", "the file system is full, nothing can be committed, and the process lives on")
+		l.checks.breaks("S2", "the file system is full, nothing can be committed, and the process keeps running")
 	} else if code := p.ExitCode(); code != consensus.ExitStorage {
 		l.checks.breaks("L8", "the file system is full, and the process exits with %d, want %d", code, consensus.ExitStorage)
 	}
@@ -337,7 +337,7 @@ func slowSyncsAreSeen(l *lab) {
 	l.figure("current_sync_ms", float64(longest.Milliseconds()))
 	n.fault(faults.Sync, "")
 	l.load.mustCommit(pending)
-	l.cluster.eventually("L3", "a sync that is over shows no more", func() bool {
+	l.cluster.eventually("L3", "a finished sync is no longer reported", func() bool {
 		_, sync, err := n.process().Ask(l.ctx)
 		return err == nil && sync < 700*time.Millisecond
 	})

@@ -109,7 +109,7 @@ func strangeValues(l *lab) {
 	})
 	r.Kill()
 	if err == nil {
-		l.checks.breaks("V2", "a group is opened in mode %d, which nobody knows", laterValue)
+		l.checks.breaks("V2", "a group was opened in unknown mode %d", laterValue)
 		return
 	}
 	n.start(consensus.OpenBootstrap)
@@ -123,13 +123,13 @@ func strangeValues(l *lab) {
 		Changes: []*consensuspb.MemberChange{{Op: laterValue, Member: &consensuspb.Member{ReplicaId: n.id}}},
 	})
 	if after := l.members.of(n); err == nil || after.ConfigIndex != before.ConfigIndex || len(after.Members) != len(before.Members) {
-		l.checks.breaks("V2", "change %d, which nobody knows, makes %+v of %+v: %v", laterValue, after, before, err)
+		l.checks.breaks("V2", "unknown change %d produced %+v from %+v: %v", laterValue, after, before, err)
 	}
 	l.load.commit(3, 1)
 	l.load.converge()
 }
 
-// upgradeNode replaces what n is by the version under test, with its data.
+// upgradeNode restarts n on the version under test, keeping its data.
 func upgradeNode(l *lab, n *node) {
 	n.front = nil
 	if err := n.tryStart(consensus.OpenRecover); err != nil {
@@ -218,7 +218,7 @@ func followsLoad(l *lab, n *node, said bool) {
 	case !said:
 		l.notRun("the earlier version does not say which peer protocol it speaks, and it gives an upgraded replica nothing: it may refuse it on purpose")
 	default:
-		l.giveUp("V2", "in vain for %s: replica %d, which was upgraded, follows the load up to %d%s", l.opts.Patience, n.id, target, l.cluster.status())
+		l.giveUp("V2", "timed out after %s waiting for upgraded replica %d to reach index %d%s", l.opts.Patience, n.id, target, l.cluster.status())
 	}
 }
 

@@ -21,10 +21,10 @@ type Certificate struct {
 	Quick    bool   `json:"quick"`
 	Seed     uint64 `json:"seed"`
 	Date     string `json:"date"` // RFC 3339
-	// Durability is "judged", or why it was not. Certificates of earlier versions have
-	// none: nobody looked whether data was on disk.
+	// Durability is "judged", or the reason why it was not. It is empty in certificates from earlier versions, which
+	// did not check durability.
 	Durability string `json:"durability,omitempty"`
-	// Carried is the largest of everything that the backend worked with.
+	// Carried holds the largest sizes that the backend handled.
 	Carried Carried `json:"carried,omitzero"`
 	// NotRun lists the cases of the level that could not be run, with the reason.
 	NotRun []string `json:"not_run,omitempty"`

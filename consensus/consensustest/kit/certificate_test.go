@@ -73,7 +73,7 @@ func TestCertificateOf(t *testing.T) {
 	}
 }
 
-// Where nobody could see whether data was on disk, no report says that it was.
+// A report does not claim durability unless a case could observe it.
 func TestDurabilityNotJudged(t *testing.T) {
 	const why = "syncs cannot be held back here: EPERM"
 	killed := Result{Case: durabilityCases[1]} // it judges S1 by a kill, which the page cache survives
@@ -110,7 +110,7 @@ func TestDurabilityNotJudged(t *testing.T) {
 	}
 }
 
-// A certificate of a kit that did not look at the disk is read, and does not cover it.
+// A certificate from a kit without durability checks is readable, and does not cover durability.
 func TestEarlierCertificate(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "certificate")
 	sum := strings.Repeat("ab", 32)

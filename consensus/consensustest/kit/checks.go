@@ -32,11 +32,11 @@ type checks struct {
 	committed map[string]uint64           // command to the index that it was committed at
 	highest   uint64                      // of committed
 	largest   int                         // of all commands that were COMMITTED, in bytes
-	reached   map[uint64]uint64           // term to the highest index that was COMMITTED by a leader of it
+	reached   map[uint64]uint64           // term to the highest index that was COMMITTED by its leader
 	rejected  map[string]consensus.Result // commands that must never be delivered
 	delivered map[string]uint64           // command to index
-	through   map[string]ask              // command to who was asked to append it
-	astray    map[life]bool               // replicas that have delivered what was not committed
+	through   map[string]ask              // command to the replica it was proposed to
+	astray    map[life]bool               // replicas that have delivered uncommitted entries
 	order     map[uint64]uint64           // term to the last admitted sequence, in the longest log
 	orderedTo uint64
 	leaving   map[uint64]bool // the replicas that were removed, or are about to be
@@ -48,14 +48,14 @@ type life struct {
 	number  int
 }
 
-// link is an entry, the digest of the whole log up to it, and who delivered it.
+// link is an entry, the digest of the whole log up to it, and the replica that delivered it.
 type link struct {
 	term  uint64
 	chain [32]byte
 	by    life
 }
 
-// ask is a replica that was asked to append a command, and the term it was to lead in.
+// ask is a replica that was asked to append a command, and the expected term.
 type ask struct {
 	replica, term uint64
 	size          int // of the command
@@ -113,7 +113,7 @@ func (c *checks) leadership(who life, l consensus.Leadership) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if !c.leaving[who.replica] {
-			c.breaksLocked("M3", "replica %d says that it was removed, and nobody has removed it", who.replica)
+			c.breaksLocked("M3", "replica %d reports its removal, but was not removed", who.replica)
 		}
 		return
 	}
@@ -211,7 +211,7 @@ func (c *checks) commandLocked(e consensus.Entry, env consensus.Envelope) {
 	c.order[e.Term] = env.Sequence
 }
 
-// proposed takes the replica that a command is about to be proposed to, and the term.
+// proposed records the replica that a command is about to be proposed to, and the term.
 func (c *checks) proposed(command string, replica, term uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

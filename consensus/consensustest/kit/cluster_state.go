@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// eventually waits for done, and ends the case if it waits in vain, or if the kit has
+// eventually waits for done, and ends the case on a timeout or if the kit has
 // lost every plugin that could do something.
 func (cl *cluster) eventually(rule, what string, done func() bool) {
 	var lost error
@@ -25,7 +25,7 @@ func (cl *cluster) eventually(rule, what string, done func() bool) {
 		cl.t.giveUp(rule, "waited for %s: %v", what, lost)
 	}
 	if !reached {
-		cl.t.giveUp(rule, "in vain for %s: %s%s", cl.t.opts.Patience, what, cl.status())
+		cl.t.giveUp(rule, "timed out after %s waiting for: %s%s", cl.t.opts.Patience, what, cl.status())
 	}
 }
 
@@ -68,7 +68,7 @@ func (cl *cluster) leader() (leader *node, at consensus.Leadership) {
 	return leader, at
 }
 
-// allLost says why the kit has lost every plugin that should be there, if it has.
+// allLost returns the reason if the kit has lost contact with every plugin that should be running.
 func (cl *cluster) allLost() (why error) {
 	for _, n := range cl.everybody() {
 		p := n.process()
@@ -87,7 +87,7 @@ func (cl *cluster) allLost() (why error) {
 	return why
 }
 
-// lastWords are what the replicas complained about last.
+// lastWords returns the replicas' last error output.
 func (cl *cluster) lastWords() (words []string) {
 	for _, n := range cl.nodes {
 		n.mu.Lock()

@@ -62,9 +62,9 @@ type Process interface {
 	ExitCode() int
 	// Reconnect breaks the streams and opens them again; see host.Bare.
 	Reconnect(ctx context.Context) ([]*consensuspb.SequencePosition, error)
-	// Broken is why there is no connection to the plugin, if the plugin ended it.
+	// Broken returns why there is no connection to the plugin, if the plugin ended it.
 	Broken() error
-	// LastWords are the last things that the plugin complained about on stderr.
+	// LastWords returns the plugin's last errors on stderr.
 	LastWords() []string
 	// Ask returns the age of the loop and of a sync in progress.
 	Ask(ctx context.Context) (loop, sync time.Duration, err error)

@@ -189,7 +189,7 @@ func operate(ctx context.Context, l *lab, op operation, id string, random *rand.
 	}
 }
 
-// awaitReply waits until the command was applied, which alone answers a client.
+// awaitReply waits until the command is applied; only then does a client get its reply.
 func awaitReply(ctx context.Context, n *node, index uint64, command, id string) reply {
 	if !n.awaitApplied(ctx, index) {
 		return reply{}

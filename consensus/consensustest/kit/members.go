@@ -93,7 +93,7 @@ func isPassing(err error) bool {
 	return slices.ContainsFunc(passing, func(p error) bool { return errors.Is(err, p) })
 }
 
-// isMade reports whether the changes are made in m.
+// isMade reports whether m reflects the changes.
 func isMade(m consensus.Membership, changes []consensus.Change) bool {
 	for _, c := range changes {
 		role := roleIn(m, c.Member.ReplicaID)

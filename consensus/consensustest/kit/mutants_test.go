@@ -124,7 +124,7 @@ func TestRunInParallel(t *testing.T) {
 	}
 }
 
-// Without a leader nothing can pass, and nobody should wait for all of it.
+// Without a leader no case can pass, so the run ends early.
 func TestRunWithoutLeaders(t *testing.T) {
 	r, _ := newReference(mutation{electsNobody: true})
 	o := kit.Options{Level: 1, Quick: true, Seed: 1, Dir: t.TempDir(), Patience: 100 * time.Millisecond}

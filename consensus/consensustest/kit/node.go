@@ -46,7 +46,7 @@ type node struct {
 	ending  *atomic.Bool
 
 	mu      sync.Mutex
-	words   []string // the last things that it complained about on stderr
+	words   []string // its last errors on stderr
 	replica Replica  // nil while it is down
 	state   *machine
 	moved   chan struct{} // closed when state advances
@@ -132,7 +132,7 @@ func (n *node) end(how func(Replica)) {
 	n.replica = nil
 }
 
-// said keeps the last words of a life; a silent one does not hide those before it.
+// said saves a process's last errors. A process without any does not erase the earlier ones.
 func (n *node) said(words []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -65,8 +65,7 @@ func (c *cluster) standsStill(r *replica) bool {
 	return r.faults.Holds(faults.Sync) && !c.wrong.neverSyncs && !c.wrong.syncsLate && !c.wrong.forgetsVote
 }
 
-// notice has the others go on without a disk that stands still, and with it again once
-// it works. The caller holds mu.
+// notice excludes a replica whose disk is stalled, and includes it again once the disk recovers. The caller holds mu.
 func (c *cluster) notice() {
 	stuck := 0
 	for _, r := range c.up {
@@ -86,7 +85,7 @@ func (d *slowDisk) write(term uint64, data []byte, done func(consensus.Result)) 
 	switch wrong := d.b.r.wrong; {
 	case wrong.neverSyncs:
 	case wrong.syncsLate:
-		defer d.b.faults.Before(faults.Sync) // too late, which is what is wrong
+		defer d.b.faults.Before(faults.Sync) // too late, which is the injected bug
 	default:
 		err = errors.Join(err, d.b.faults.Before(faults.Sync))
 	}

@@ -39,8 +39,7 @@ func (c *cluster) quorum() bool {
 	return here > all/2
 }
 
-// connected are the replicas that are up, whose disks work, and that believe each
-// other: the largest such set.
+// connected returns the largest set of running replicas that have working disks and trust each other.
 func (c *cluster) connected() map[uint64]*replica {
 	best := map[uint64]*replica{}
 	for _, r := range c.up {

@@ -102,7 +102,7 @@ type cluster struct {
 	commit   uint64
 	proposed int
 	asked    int           // number of chances to refuse so far
-	stuck    int           // how many disks stand still; see notice
+	stuck    int           // number of stalled disks; see notice
 	changed  chan struct{} // closed at every change
 }
 

@@ -23,7 +23,7 @@ type resultJSON struct {
 	Seconds  float64            `json:"seconds"`
 	Findings []Finding          `json:"findings,omitempty"`
 	Figures  map[string]float64 `json:"figures,omitempty"`
-	// LastWords are the last things that the plugins complained about on stderr.
+	// LastWords holds the plugins' last errors on stderr.
 	LastWords []string `json:"last_words,omitempty"`
 }
 
@@ -55,7 +55,7 @@ type reportJSON struct {
 	Partial  bool         `json:"partial"` // not every case of the level was selected
 	Started  time.Time    `json:"started"`
 	Finished time.Time    `json:"finished"`
-	Carried  Carried      `json:"carried"` // the largest of everything in cases that passed
+	Carried  Carried      `json:"carried"` // maximum sizes in the cases that passed
 	Rules    []RuleResult `json:"rules"`
 	Cases    []resultJSON `json:"cases"`
 }

@@ -23,7 +23,7 @@ type Report struct {
 	Partial  bool // not every case of the level was selected
 	Hopeless bool // the run ended early, since no leader ever became ready
 	Members  int  // size of the largest cluster that the backend supports
-	// Limits and Capabilities are what the backend says of itself.
+	// Limits and Capabilities are as declared by the backend.
 	Limits       consensus.Limits
 	Capabilities []consensus.Capability
 	Started      time.Time
@@ -70,8 +70,8 @@ type RuleResult struct {
 	Rule   string   `json:"rule"`
 	Judged int      `json:"judged"` // number of cases that checked it
 	Broken []string `json:"broken_in,omitempty"`
-	// NotJudged is why the rule is not known to hold although cases that judge it
-	// found nothing: none of them could see whether data was on disk.
+	// NotJudged explains why the rule is unconfirmed although its cases found nothing: none of them could observe
+	// whether data was on disk.
 	NotJudged string `json:"not_judged,omitempty"`
 	// NotRun lists the distinct reasons why cases that check the rule were skipped.
 	NotRun []string `json:"not_run,omitempty"`
@@ -130,8 +130,7 @@ func (r *Report) Rules() []RuleResult {
 	return out
 }
 
-// diskNotSeen says why nobody has seen whether a rule about durability holds. It is
-// empty if a case has, and for every other rule.
+// diskNotSeen returns why no case could check a durability rule. It returns "" if one did, and for all other rules.
 func (r *Report) diskNotSeen(rule string) (why string) {
 	for _, c := range diskCases {
 		if !slices.Contains(c.Rules, rule) {

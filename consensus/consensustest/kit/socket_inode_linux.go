@@ -17,7 +17,7 @@ const sockDiagByFamily = 20
 // there is none.
 func inodeOf(dialler, proxy netip.AddrPort) (inode uint32, err error) {
 	if !dialler.Addr().Unmap().Is4() || !proxy.Addr().Unmap().Is4() {
-		return 0, errors.New("the proxies are of IPv4")
+		return 0, errors.New("the proxies only support IPv4")
 	}
 	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, unix.NETLINK_SOCK_DIAG)
 	if err != nil {

@@ -11,7 +11,7 @@ const (
 )
 
 // standsStill is the reason given for cutting a case short on such a machine.
-const standsStill = "the machine stands still again and again"
+const standsStill = "the machine stalls repeatedly"
 
 // persists fails the case if window repeatedly finds unexpected elections. window returns the problem, or "", and
 // whether this process stalled.
@@ -31,7 +31,7 @@ func (cl *cluster) persists(rule string, window func() (what string, stalled boo
 			continue
 		}
 		if wrong++; wrong == wrongWindows {
-			cl.t.giveUp(rule, "%s, and that %d times", what, wrongWindows)
+			cl.t.giveUp(rule, "%s (%d times)", what, wrongWindows)
 		}
 	}
 	cl.t.notRun(standsStill)

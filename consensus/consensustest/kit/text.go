@@ -40,8 +40,7 @@ func (r *Report) Text() string {
 	return b.String()
 }
 
-// Summary is the report without what [Result.Details] has told already: the rules, and
-// figures.
+// Summary returns the rules and measurements, without the findings that [Result.Details] covers.
 func (r *Report) Summary() string {
 	short := *r
 	short.Results = slices.Clone(r.Results)
@@ -51,8 +50,7 @@ func (r *Report) Summary() string {
 	return short.Text()
 }
 
-// Details is what the case found, to be read below its Line: a line per finding, and the
-// plugins' last words.
+// Details returns the text that follows a case's Line: one line per finding, and the plugins' last errors.
 func (r Result) Details() string {
 	var b strings.Builder
 	for _, f := range r.Findings {

@@ -38,7 +38,7 @@ func Reserve(count int) (*Set, error) {
 		}
 	}
 	if len(s.Numbers) < count {
-		return nil, errors.Join(fmt.Errorf("%d ports of 127.0.0.1 are needed, of %d to %d only %d are free", count, from, to-1, len(s.Numbers)), s.Release())
+		return nil, errors.Join(fmt.Errorf("need %d ports on 127.0.0.1, but between %d and %d only %d are free", count, from, to-1, len(s.Numbers)), s.Release())
 	}
 	return s, nil
 }

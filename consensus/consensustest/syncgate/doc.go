@@ -1,12 +1,10 @@
-// Package syncgate holds back the syncs of another process, so that a test can see
-// what the process does before its data is on disk. It needs no root and no help of
-// the process, which may be written in any language.
+// Package syncgate holds back the syncs of another process, so that a test can see what the process does before its
+// data is on disk. It needs neither root nor cooperation from the process, which may be written in any language.
 //
-// A [Gate] has the program started through [Exec], which installs a seccomp filter,
-// sends the filter's listener to the gate and becomes the program. From then on the
-// kernel asks the gate before each fsync, fdatasync, syncfs, sync, sync_file_range and
-// msync of the process and its children. An open gate lets them pass; a closed one
-// keeps them waiting until it is opened.
+// A [Gate] starts the program through [Exec], which installs a seccomp filter, sends the filter's listener to the gate
+// and becomes the program. From then on the kernel asks the gate before each fsync, fdatasync, syncfs, sync,
+// sync_file_range and msync of the process and its children. An open gate lets them pass; a closed one keeps them
+// waiting until it is opened.
 //
 // The kernel does not ask before a write to a file that was opened with O_SYNC or
 // O_DSYNC, nor before what is submitted through io_uring; see [Bypass]. Gates exist
@@ -15,7 +13,7 @@ package syncgate
 
 import "errors"
 
-// Command is the first argument of a program that is to call [Exec] with the rest.
+// Command is the first argument of a program that should call [Exec] with its remaining arguments.
 const Command = "behind-syncgate"
 
 // ErrUnsupported means that syncs cannot be held back on this system.

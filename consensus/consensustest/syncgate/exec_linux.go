@@ -16,14 +16,14 @@ import (
 // syncs are the system calls that make data durable.
 var syncs = []uint32{unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_SYNCFS, unix.SYS_SYNC, unix.SYS_SYNC_FILE_RANGE, unix.SYS_MSYNC}
 
-// Exec replaces this process by the program that the arguments after [Command] name,
-// behind their gate. It returns only if the program cannot be run. If this system has
-// no gates, the program runs without one, and [Gate.Ready] says so.
+// Exec replaces this process with the program named by the arguments after [Command], behind their gate. It returns
+// only if the program cannot be run. If this system has no gates, the program runs without one, and [Gate.Ready] says
+// so.
 func Exec(args []string) error {
 	if len(args) < 2 {
 		return errors.New("a gate and a program must be named")
 	}
-	runtime.LockOSThread() // the filter is this thread's, and so is the process after exec
+	runtime.LockOSThread() // the filter is per thread, and this thread becomes the process on exec
 	socket, err := unix.Socket(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return fmt.Errorf("reach the gate: %w", err)
@@ -43,8 +43,8 @@ func Exec(args []string) error {
 	return fmt.Errorf("run %s: %w", args[1], syscall.Exec(args[1], args[1:], os.Environ()))
 }
 
-// filter has the kernel ask before every sync of this thread, and of what it becomes.
-// It returns the descriptor that the kernel asks through.
+// filter makes the kernel intercept every sync by this thread and by the program it executes. It returns the
+// notification descriptor.
 func filter() (int, error) {
 	const arch, number = 4, 0 // offsets in struct seccomp_data
 	native := uint32(unix.AUDIT_ARCH_X86_64)

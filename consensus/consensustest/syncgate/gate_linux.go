@@ -23,7 +23,7 @@ import (
 type Gate struct {
 	name   string // of the abstract socket that the process connects to
 	socket *net.UnixListener
-	ready  chan struct{} // closed once the kernel asks, or cannot; see problem
+	ready  chan struct{} // closed once the filter is installed or has failed; see problem
 	closed [2]int        // a pipe whose write end is closed by Close
 	once   sync.Once     // Close
 	served sync.WaitGroup
@@ -38,7 +38,7 @@ type Gate struct {
 // readyWithin is how long a process may take to become the program, on a busy machine.
 const readyWithin = 30 * time.Second
 
-// New returns an open gate for one process. Close must be called in the end.
+// New returns an open gate for one process. The caller must close it.
 func New() (*Gate, error) {
 	g := &Gate{name: "quorate-" + rand.Text(), ready: make(chan struct{}), listener: -1}
 	if err := unix.Pipe2(g.closed[:], unix.O_CLOEXEC); err != nil {
@@ -78,7 +78,7 @@ func (g *Gate) Shut() {
 	g.shut = true
 }
 
-// Open lets the syncs pass that were held back, and all later ones.
+// Open releases the blocked syncs and lets later ones pass.
 func (g *Gate) Open() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -170,16 +170,15 @@ type response struct {
 	flags uint32
 }
 
-// The ioctls of a listener, and the flag that lets the system call go on; see
-// linux/seccomp.h.
+// The ioctls of a listener, and the flag that lets the system call proceed; see linux/seccomp.h.
 const (
 	ioctlReceive = 3<<30 | unsafe.Sizeof(notification{})<<16 | '!'<<8 // number 0
 	ioctlSend    = 3<<30 | unsafe.Sizeof(response{})<<16 | '!'<<8 | 1
 	flagContinue = 1
 )
 
-// ask waits for the next sync and decides about it. It returns false once the gate is
-// closed, or the last process behind it has ended.
+// ask waits for the next sync and blocks or passes it. It returns false once the gate is closed, or the last process
+// behind it has ended.
 func (g *Gate) ask(listener int) bool {
 	events := []unix.PollFd{{Fd: int32(listener), Events: unix.POLLIN}, {Fd: int32(g.closed[0]), Events: unix.POLLIN}}
 	if _, err := unix.Poll(events, -1); errors.Is(err, unix.EINTR) {
@@ -201,8 +200,8 @@ func (g *Gate) ask(listener int) bool {
 	return true
 }
 
-// passLocked lets a sync go on. One that no longer waits, because its process was
-// killed or interrupted, is no error.
+// passLocked lets a sync proceed. It is not an error if the sync is no longer waiting because its process was killed or
+// interrupted.
 func (g *Gate) passLocked(id uint64) {
 	if g.listener < 0 {
 		return
@@ -242,8 +241,7 @@ func Bypass(pid int) string {
 	return ""
 }
 
-// syncsEveryWrite reports whether fdinfo is of a file that was opened with O_DSYNC,
-// which O_SYNC includes.
+// syncsEveryWrite reports whether fdinfo describes a file that was opened with O_DSYNC, which O_SYNC includes.
 func syncsEveryWrite(fdinfo []byte) bool {
 	var position int64
 	var flags int

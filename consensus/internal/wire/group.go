@@ -155,7 +155,7 @@ func StatusToProto(g consensus.GroupID, s consensus.Status, members consensus.Me
 	}
 }
 
-// syncToProto is nil if the backend does not tell how long its syncs take.
+// syncToProto returns nil if the backend does not report how long its syncs take.
 func syncToProto(p99 time.Duration) *consensuspb.Latency {
 	if p99 <= 0 {
 		return nil

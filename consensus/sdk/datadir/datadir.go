@@ -1,6 +1,6 @@
-// Package datadir is what every data directory needs from the operating system: a lock
-// that other processes respect, files that are replaced as a whole, renames that survive a
-// power cut, and content that survives a failed sync.
+// Package datadir provides what every data directory needs from the operating system: a lock that other processes
+// respect, files that are replaced atomically, renames that survive a power cut, and content that survives a failed
+// sync.
 package datadir
 
 import (
@@ -32,7 +32,7 @@ func Lock(f *os.File) error {
 	}
 }
 
-// DraftSuffix ends the name of the file that WriteFile writes first. A crash may leave it.
+// DraftSuffix is the suffix of WriteFile's temporary file, which a crash may leave behind.
 const DraftSuffix = ".tmp"
 
 // WriteFile replaces a file durably: after a crash it has the old content or the new.

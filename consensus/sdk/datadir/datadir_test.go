@@ -72,7 +72,7 @@ func TestLock(t *testing.T) {
 	}
 }
 
-// What cannot be locked at all is not taken for another process.
+// A file that cannot be locked at all is not reported as locked by another process.
 func TestLockWithoutSupport(t *testing.T) {
 	f, err := os.Open(t.TempDir())
 	if err != nil {

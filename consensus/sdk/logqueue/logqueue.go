@@ -3,9 +3,8 @@
 // collector that hangs or is restarted. A plain write then blocks, and so does every
 // goroutine that logs.
 //
-// A [Writer] takes lines without waiting and writes them from a goroutine of its own.
-// Lines that find no room are dropped and counted; once the reader is back, one line says
-// how many are missing, in their place.
+// A [Writer] accepts lines without blocking and writes them from its own goroutine. Lines that do not fit are dropped
+// and counted. When the reader resumes, a single line in their place reports how many are missing.
 package logqueue
 
 import (
@@ -18,15 +17,14 @@ import (
 )
 
 const (
-	// MaxBytes bounds the lines that wait. A broker with thousands of partitions logs
-	// about a megabyte within its first second.
+	// MaxBytes bounds the queued lines. A broker with thousands of partitions logs about a megabyte within its first
+	// second.
 	MaxBytes = 4 << 20
-	// chunkBytes is about what one write takes, so that Flush can see progress.
+	// chunkBytes is the approximate size of one write, so that Flush can see progress.
 	chunkBytes = 32 << 10
 	// stalled is how long a write may block before Flush gives up.
 	stalled = time.Second
-	// retryPause is the time between two attempts to write to a full pipe that does not
-	// block.
+	// retryPause is the time between two attempts to write to a full non-blocking pipe.
 	retryPause = 50 * time.Millisecond
 )
 
@@ -35,7 +33,7 @@ const (
 type Writer struct {
 	out    io.Writer
 	notice func(lines uint64) []byte
-	wake   chan struct{} // has room for one: there is something to do
+	wake   chan struct{} // cap 1: there is work to do
 
 	mu       sync.Mutex
 	waiting  []byte
@@ -58,7 +56,7 @@ func New(out io.Writer, notice func(lines uint64) []byte) *Writer {
 func (w *Writer) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	if w.dropped > 0 || len(w.waiting)+len(p) > MaxBytes {
-		w.drop(lines(p)) // the lines after the first one too, so that the gap is in one place
+		w.drop(lines(p)) // drop later lines too, so that there is only one gap
 	} else {
 		w.waiting = append(w.waiting, p...)
 	}
@@ -100,7 +98,7 @@ func (w *Writer) Flush(limit time.Duration) {
 	}
 }
 
-// drop counts lines that found no room; w.mu is held.
+// drop counts lines that did not fit; w.mu is held.
 func (w *Writer) drop(n uint64) {
 	w.dropped += n
 	w.lost += n

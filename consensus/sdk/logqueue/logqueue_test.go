@@ -36,8 +36,7 @@ func (p *pipe) text() string {
 
 func missing(n uint64) []byte { return fmt.Appendf(nil, "%d lines missing\n", n) }
 
-// With a reader that does not read, Write returns, memory is bounded, and the gap is
-// told where it is.
+// With a stalled reader, Write still returns, memory stays bounded, and the gap is reported where it occurred.
 func TestBlockedReader(t *testing.T) {
 	p := &pipe{}
 	w := New(p, missing)
@@ -65,7 +64,7 @@ func TestBlockedReader(t *testing.T) {
 	}
 }
 
-// A reader that went away costs the lines of that time, no more.
+// Only the lines written while the reader is gone are lost.
 func TestReaderComesBack(t *testing.T) {
 	p := &pipe{gone: true}
 	w := New(p, missing)
@@ -113,7 +112,7 @@ func TestFlushGivesUp(t *testing.T) {
 	})
 }
 
-// slow is a pipe without blocking that is full most of the time.
+// slow is a non-blocking pipe that is full most of the time.
 type slow struct {
 	pipe
 	calls int

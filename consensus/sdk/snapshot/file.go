@@ -24,7 +24,7 @@ var (
 
 func encodeHead(m consensus.SnapshotMeta) ([]byte, error) {
 	if len(m.Format) > maxFormat {
-		return nil, fmt.Errorf("%w: a format's name of %d bytes", consensus.ErrInvalidArgument, len(m.Format))
+		return nil, fmt.Errorf("%w: the format name is too long (%d bytes)", consensus.ErrInvalidArgument, len(m.Format))
 	}
 	head := []byte(magic)
 	head = little.AppendUint64(head, m.Index)
@@ -42,14 +42,14 @@ func readHead(r io.Reader) (m consensus.SnapshotMeta, head []byte, err error) {
 	}
 	format := int(little.Uint16(head[fixedHead-2:]))
 	if string(head[:len(magic)]) != magic || format > maxFormat {
-		return m, nil, errors.New("it is no snapshot of this version")
+		return m, nil, errors.New("not a snapshot of this version")
 	}
 	head = append(head, make([]byte, format+4)...)
 	if _, err := io.ReadFull(r, head[fixedHead:]); err != nil {
 		return m, nil, fmt.Errorf("read its head: %w", err)
 	}
 	if end := len(head) - 4; crc32.Checksum(head[:end], castagnoli) != little.Uint32(head[end:]) {
-		return m, nil, errors.New("the checksum of its head is wrong")
+		return m, nil, errors.New("header checksum mismatch")
 	}
 	m.Index = little.Uint64(head[len(magic):])
 	m.Term = little.Uint64(head[len(magic)+8:])

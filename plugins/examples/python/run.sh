@@ -18,8 +18,7 @@ fi
 "$build/venv/bin/python" -m grpc_tools.protoc -I "$proto" \
   --python_out="$build/stubs" --grpc_python_out="$build/stubs" "$proto/consensus.proto" >&2
 
-# The broker starts plugins with an environment made from nothing, so that the
-# executable has to know where everything is.
+# The broker starts plugins with a minimal environment, so the executable must contain every path it needs.
 plugin=$build/quorate-python-solo
 cat > "$plugin.tmp" <<EOF
 #!/bin/sh

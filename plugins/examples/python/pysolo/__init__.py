@@ -1,8 +1,7 @@
 """A consensus backend for Quorate in Python: one node, a log on one disk.
 
-It is there to be read by whoever writes a backend in a language other than Go:
-docs/plugins tells the rules, this obeys them. Everything that consensus/sdk does
-for authors in Go is in these files:
+This is a reference for backend authors in languages other than Go. It implements the rules in
+docs/plugins. These files contain everything that consensus/sdk provides in Go:
 
     handshake.py   cookie, protocol version, AutoMTLS, the line on stdout
     tls_front.py   TLS that can do P-521, in front of gRPC

@@ -16,14 +16,14 @@ from .errors import EXIT_BUG, EXIT_CONFIG, EXIT_OK
 from .service import MAX_GROUPS, NAME, Service
 
 _MAX_MESSAGE = 16 << 20
-_HOST_GONE_GRACE = 0.7  # seconds; rule L4 gives the whole exit one
+_HOST_GONE_GRACE = 0.7  # seconds; rule L4 allows one for the whole exit
 # Every open stream holds a thread: proposals, events, one subscription per group,
-# the health of go-plugin; the rest is for calls.
+# go-plugin's health check. The remaining threads serve unary calls.
 _THREADS = MAX_GROUPS + 24
 
 
 def main():
-    """Serves until the broker says Stop, is gone, or something fails; returns the exit code."""
+    """Serves until Stop, the broker's exit or a failure, and returns the exit code."""
     if not handshake.check_cookie():
         sys.stderr.write("This is the consensus plugin %s. A quorate broker starts it; it cannot be run by hand.\n" % NAME)
         return EXIT_CONFIG
@@ -38,7 +38,7 @@ def main():
     server = _serve(service, ends)
     code = ends.get()
     if code != EXIT_OK:
-        threading.Event().wait(0.1)  # the answer with the reason is on its way
+        threading.Event().wait(0.1)  # let the error response reach the broker
     server.stop(0)
     return code
 
@@ -65,7 +65,7 @@ def _serve(service, ends):
 
 
 def _controller(service, ends):
-    """go-plugin's own way to ask for the end; its messages are empty."""
+    """go-plugin's own shutdown call; its messages are empty."""
 
     def shutdown(request, context):
         service.stop()
@@ -91,4 +91,4 @@ if __name__ == "__main__":
         logs.log("error", "the plugin has a bug", error=repr(e))
         exit_code = EXIT_BUG
     logs.flush(0.1)
-    os._exit(exit_code)  # threads that wait on streams must not hold the process
+    os._exit(exit_code)  # threads blocked on streams must not delay the exit

@@ -8,12 +8,12 @@ import time
 from .errors import Failure, pb
 from .files import publish, storage_failed
 
-_LOCK_WAIT = 10.0  # seconds, for a predecessor that is dying
+_LOCK_WAIT = 10.0  # seconds, for a previous process that is still exiting
 _FORMAT = 1
 
 
 class DataDir:
-    """A data directory that this process holds the lock of."""
+    """A data directory locked by this process."""
 
     def __init__(self, path, backend, cluster_id, replica_id):
         self.path = path
@@ -25,7 +25,7 @@ class DataDir:
             raise
 
     def release(self):
-        """Gives the lock up."""
+        """Releases the lock."""
         os.close(self._lock)
 
 

@@ -1,4 +1,4 @@
-"""Errors with a code of the contract, and the exit codes of rule L8."""
+"""Contract errors, and the exit codes of rule L8."""
 
 import grpc
 from google.protobuf import any_pb2
@@ -14,7 +14,7 @@ EXIT_LOCKED = 75
 EXIT_CONFIG = 78
 
 # After Start or OpenGroup has failed with one of these, another attempt in this
-# process would fail as well: it ends.
+# process would fail as well, so it exits.
 FATAL = {
     pb.ERROR_CODE_STORAGE_FAILED: EXIT_STORAGE,
     pb.ERROR_CODE_DATA_DIR_LOCKED: EXIT_LOCKED,
@@ -43,7 +43,7 @@ _STATUS = {
 
 
 class Failure(Exception):
-    """An error with a code of the contract."""
+    """An error with one of the contract's codes."""
 
     def __init__(self, code, message, group=0):
         super().__init__(message)

@@ -1,4 +1,4 @@
-"""Files that are whole or not there."""
+"""Atomic file writes."""
 
 import os
 
@@ -20,7 +20,7 @@ def sync_dir(path):
 
 
 def publish(draft, path):
-    """Makes a draft durable, then visible as path, then that durable too."""
+    """Syncs a draft, renames it to path and syncs the directory."""
     fd = os.open(draft, os.O_RDONLY)
     try:
         os.fsync(fd)

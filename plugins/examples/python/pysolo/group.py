@@ -1,4 +1,4 @@
-"""One replicated log, replicated on one node: it always leads, in a new term per start."""
+"""A single-node log. The node always leads, in a new term after each start."""
 
 import os
 import shutil
@@ -14,7 +14,7 @@ from .journal import Entry
 MAX_PROPOSAL = 4 << 20
 MAX_INFLIGHT = 1024
 MAX_INFLIGHT_BYTES = 64 << 20
-_IDLE = 0.5  # seconds between two turns of a loop without work
+_IDLE = 0.5  # seconds between iterations of an idle loop
 _REQUEST_ENTRIES, _REQUEST_BYTES = 10_000, 64 << 20
 _RETAIN_ENTRIES = 1_000
 _BATCH_BYTES, _MAX_BATCH_BYTES = 1 << 20, 4 << 20
@@ -23,8 +23,8 @@ _BATCH_BYTES, _MAX_BATCH_BYTES = 1 << 20, 4 << 20
 class Group:
     """The log of one group. One thread, _write, owns its file.
 
-    What is shared is guarded by self.changed, a condition that is notified after
-    every change; streams wait on it.
+    Shared state is guarded by self.changed, a condition that is notified after every change;
+    streams wait on it.
     """
 
     def __init__(self, request, replica_id, broker_id, data_dir, fail):
@@ -36,7 +36,7 @@ class Group:
         self.changed = threading.Condition()
         self.closed = False
         self._pending = []
-        self._inflight, self._inflight_bytes = 0, 0  # taken and not answered: pending, or being written
+        self._inflight, self._inflight_bytes = 0, 0  # accepted but not answered: pending, or being written
         self._compact_to = 0
         self._bytes_since = 0  # of proposals, since the newest snapshot; after a start, of the whole log
         self._saving = threading.Lock()
@@ -72,7 +72,7 @@ class Group:
                                  % (self.journal.first, self.journal.last, after - 1))
 
     def _begin_term(self):
-        """A term is used once (T3): its first entry is durable before anybody hears of it."""
+        """A term is used once (T3): its first entry is durable before the term is reported."""
         before = max(self.journal.term_of(self.journal.last), self.snapshot.term if self.snapshot else 0)
         self.term, self.last_sequence = before + 1, 0
         self.ready_index = self.journal.last + 1
@@ -86,7 +86,7 @@ class Group:
     # Proposals.
 
     def propose(self, request, done):
-        """Takes a proposal or raises a Failure; done gets the pb.Result of one taken."""
+        """Accepts a proposal and later passes its pb.Result to done, or raises a Failure."""
         with self.changed:
             self._check(request)
             self.last_sequence = request.sequence
@@ -112,7 +112,7 @@ class Group:
             raise Failure(code, why, self.id)
 
     def _write(self):
-        """Writes whatever was proposed meanwhile with one sync, and answers after it."""
+        """Writes all pending proposals with one sync, then answers them."""
         while True:
             with self.changed:
                 if not self._pending and not self._compact_to and not self.closed:
@@ -128,7 +128,7 @@ class Group:
                     self._compact(compact_to)
             except OSError as e:
                 # The kernel may have dropped what it could not write, and the next
-                # sync may succeed all the same: never again, and nothing is answered.
+                # sync may still succeed, so never write or answer again.
                 self._sync_since = 0.0
                 return self._fail(EXIT_STORAGE, storage_failed("write the log of group %d" % self.id, e))
             if closed and not batch:
@@ -186,7 +186,7 @@ class Group:
     # Snapshots.
 
     def save_snapshot(self, header, parts):
-        """Stores a snapshot durably; then what it covers, less the retention, may go."""
+        """Stores a snapshot durably, so the log can be compacted up to it, minus the retention."""
         with self._saving:
             with self.changed:
                 stored, last = self.snapshot.index if self.snapshot else 0, self.journal.last
@@ -208,7 +208,7 @@ class Group:
             return pb.SaveSnapshotResponse(stored_index=snapshot.index, first_index=self.journal.first)
 
     def _want(self):
-        """Asks for a snapshot once there is enough to drop, until one is there."""
+        """Requests a snapshot once the log is long enough, until one is saved."""
         stored = self.snapshot.index if self.snapshot else 0
         if self.wanted and stored >= self.wanted:
             self.wanted = 0
@@ -217,7 +217,7 @@ class Group:
             self.wanted = self.journal.last
 
     def _compact(self, index):
-        """Drops the entries up to index by writing the rest anew."""
+        """Drops the entries up to index by rewriting the rest."""
         old = self.journal
         if index < old.first:
             return
@@ -226,7 +226,7 @@ class Group:
             self.journal = new
             self.changed.notify_all()
 
-    # What there is to see.
+    # Status queries.
 
     def leadership(self):
         leads = not self.closed
@@ -253,14 +253,15 @@ class Group:
             rejected_total=self.rejected, leader_changes_total=1)
 
     def ages(self):
-        """Seconds since the loop last turned, and of a sync in progress; takes no lock (L3)."""
+        """Seconds since the last loop iteration and since the current sync began; takes no lock
+        (L3)."""
         now, since = time.monotonic(), self._sync_since
         return now - self._last_turn, now - since if since else 0.0
 
     # The end.
 
     def close(self):
-        """Writes what is pending, and answers it."""
+        """Writes and answers the pending proposals."""
         with self.changed:
             self.closed = True
             self.changed.notify_all()

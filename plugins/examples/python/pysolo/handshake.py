@@ -1,4 +1,4 @@
-"""The handshake with the broker; docs/plugins/handshake.md has it in words."""
+"""The handshake with the broker, as described in docs/plugins/handshake.md."""
 
 import base64
 import datetime
@@ -19,18 +19,18 @@ MAJOR = 1  # of the contract, the second field
 
 
 def check_cookie():
-    """Tells a plugin that a broker started from one that somebody started by hand."""
+    """Whether a broker started this process, rather than a user."""
     return os.environ.get(COOKIE_KEY) == COOKIE_VALUE
 
 
 def major_offered():
-    """Whether the broker speaks the only major version that this plugin does."""
+    """Whether the broker supports this plugin's major version."""
     offered = os.environ.get("PLUGIN_PROTOCOL_VERSIONS", str(MAJOR)).split(",")
     return str(MAJOR) in offered
 
 
 def socket_path():
-    """A new name in the directory that the broker has made for its sockets."""
+    """A new path in the broker's socket directory."""
     directory = os.environ.get("PLUGIN_UNIX_SOCKET_DIR") or tempfile.mkdtemp(prefix="quorate-")
     return os.path.join(directory, "plugin%d" % os.getpid())
 
@@ -50,7 +50,7 @@ class Credentials:
             .serial_number(x509.random_serial_number())
             .not_valid_before(now - datetime.timedelta(minutes=5))
             .not_valid_after(now + datetime.timedelta(days=3650))
-            # The broker takes this very certificate for its only authority.
+            # The broker trusts this certificate as its only authority.
             .add_extension(x509.BasicConstraints(ca=True, path_length=None), critical=True)
             .add_extension(x509.SubjectAlternativeName([x509.DNSName("localhost")]), critical=False)
             .sign(key, hashes.SHA256())
@@ -63,7 +63,7 @@ class Credentials:
 
 
 def announce(path, credentials):
-    """Writes the one line that stdout is for, and takes stdout away from everybody."""
+    """Writes the handshake line and prevents any further output on stdout."""
     field = credentials.field if credentials else ""
     sys.stdout.write("%d|%d|unix|%s|grpc|%s\n" % (CORE_PROTOCOL, MAJOR, path, field))
     sys.stdout.flush()
@@ -71,6 +71,6 @@ def announce(path, credentials):
 
 
 def forget_environment():
-    """What this process may start must not take itself for the broker's plugin."""
+    """Keeps child processes from mistaking themselves for the broker's plugin."""
     for key in (COOKIE_KEY, "PLUGIN_CLIENT_CERT", "QUORATE_PLUGIN_HOST_FD"):
         os.environ.pop(key, None)

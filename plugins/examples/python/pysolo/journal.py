@@ -4,9 +4,9 @@
     records  crc32 (4) over the salt and the rest, length of data (4), durable (8),
              index (8), term (8), internal (1), data
 
-durable is the length of the file that was on stable storage when the record was
-written. It tells a torn tail from damage (rule S3): a bad record is torn, and cut,
-only if neither base nor any whole record behind it says that it was durable once.
+durable is the length of the file that was on stable storage when the record was written. It
+distinguishes a torn tail from damage (rule S3): a bad record is torn, and cut, only if neither base
+nor any later intact record shows that it was once durable.
 """
 
 import array
@@ -28,11 +28,11 @@ Entry = collections.namedtuple("Entry", "index term internal data")
 
 
 class Journal:
-    """The entries first, first+1, ... in a file. In memory is only where each begins.
+    """The entries first, first+1, ... in a file. Only their positions are kept in memory.
 
-    One thread appends; any may read up to an index that it has seen in last. The
-    file is closed when nobody refers to the journal any more, so that a reader may
-    go on with one that a newer one has replaced.
+    One thread appends; any may read up to an index that it has seen in last. The file is closed
+    when the last reference to the journal is dropped, so a reader can keep using a replaced
+    journal.
     """
 
     def __init__(self, path, first, salt, file, end, begins):
@@ -132,7 +132,7 @@ def recover(path, first):
 
 
 def _parse(data, at, salt):
-    """The record at a position of bytes, what it knew to be durable, and its size; or None."""
+    """The record at a byte position, its durable field and its size; or None."""
     if at + _RECORD.size > len(data):
         return None
     crc, length, durable, index, term, internal = _RECORD.unpack_from(data, at)
@@ -143,7 +143,7 @@ def _parse(data, at, salt):
 
 
 def _was_durable(data, bad, salt, base):
-    """Whether the bad record at a position was whole once: something behind it knows."""
+    """Whether a later record proves that the bad record at a position was once intact."""
     if bad < base:
         return True
     for at in range(bad + 1, len(data) - _RECORD.size + 1):

@@ -1,4 +1,4 @@
-"""The broker's life is the plugin's (rule L4), and signals are not for it (L5)."""
+"""The plugin exits with its broker (rule L4) and ignores signals (L5)."""
 
 import os
 import signal
@@ -9,7 +9,7 @@ _POLL = 0.2
 
 
 def ignore_signals():
-    """A Ctrl-C and systemd's SIGTERM are for the broker, which then says Stop."""
+    """Ctrl-C and systemd's SIGTERM are for the broker, which then calls Stop."""
     for s in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
         signal.signal(s, lambda *_: None)
 
@@ -30,11 +30,11 @@ class Lifeline:
         self._start(self._watch_parent, os.getppid())
 
     def called(self):
-        """Notes a call of the broker."""
+        """Records a call from the broker."""
         self._last_call = time.monotonic()
 
     def lease(self, seconds):
-        """From now on silence for so long means death; 0 means no lease."""
+        """Sets how long the broker may be silent; 0 means no lease."""
         self.called()
         self._lease = seconds
 
@@ -61,7 +61,7 @@ class Lifeline:
             if os.getppid() != parent:
                 return self._dead("the parent process is another one")
             if now - last > 5 * _POLL:
-                self.called()  # this process stood still: the broker's calls are waiting
+                self.called()  # this process was suspended: the broker's calls are waiting
             last = now
             if self._lease and now - self._last_call > self._lease:
                 return self._dead("no call came for longer than the lease")

@@ -1,8 +1,7 @@
 """Logs: one line of JSON each on stderr, in the keys of hclog (rule L7).
 
-The broker turns them back into its own log. A line is written by a thread of its
-own from a bounded queue, so that a broker that does not read, or is dead, never
-stops the process: lines are dropped instead.
+The broker forwards them to its own log. A separate thread writes them from a bounded queue, so a
+stalled or dead broker never blocks the process; lines are dropped instead.
 """
 
 import datetime
@@ -18,7 +17,7 @@ _lowest = _LEVELS.index("info")
 
 
 def start():
-    """Begins to write; the level comes from the broker."""
+    """Starts the writer; the broker sets the level."""
     global _lowest
     level = os.environ.get("QUORATE_PLUGIN_LOG_LEVEL", "info").lower()
     _lowest = _LEVELS.index(level) if level in _LEVELS else _lowest
@@ -34,13 +33,13 @@ def _write():
                 sys.stderr.write(line)
                 sys.stderr.flush()
         except OSError:
-            broken = True  # nobody reads any more; SIGPIPE is ignored by Python
+            broken = True  # the reader is gone; Python ignores SIGPIPE
         finally:
             _lines.task_done()
 
 
 def flush(seconds):
-    """Waits until what is queued is written, but not long."""
+    """Waits briefly for queued lines to be written."""
     waiter = threading.Thread(target=_lines.join, daemon=True)
     waiter.start()
     waiter.join(seconds)

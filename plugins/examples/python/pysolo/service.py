@@ -1,5 +1,5 @@
-"""The RPCs of consensus.proto. What is not here is answered UNIMPLEMENTED by gRPC,
-which the broker takes for "the capability is not offered"."""
+"""The RPCs of consensus.proto. gRPC answers any others with UNIMPLEMENTED, which the broker treats
+as a missing capability."""
 
 import functools
 import json
@@ -17,14 +17,14 @@ NAME, VERSION = "python-solo", "1"
 MAX_GROUPS = 8  # each holds a thread of the server while it is subscribed to
 _SCHEMA = {"type": "object", "properties": {}, "additionalProperties": False}
 _MAX_UNREAD = 4 * MAX_INFLIGHT  # answers; a broker that keeps to the window never gets there
-_PROGRESS = 0.5  # seconds between two looks at whether a stream still has a reader
+_PROGRESS = 0.5  # seconds between checks that a stream still has a reader
 _CAPABILITIES = (
-    # One node cannot be divided from itself, so it has the last two.
+    # A single node cannot be partitioned, so it trivially has the last two.
     pb.CAPABILITY_MULTI_GROUP, pb.CAPABILITY_PRE_VOTE, pb.CAPABILITY_CHECK_QUORUM)
 
 
 def unary(handle):
-    """Notes that the broker lives, and gives failures their wire form."""
+    """Records that the broker is alive, and converts failures to their wire form."""
 
     @functools.wraps(handle)
     def call(self, request, context):
@@ -68,7 +68,7 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
             self.lifeline.called()
 
     def failed(self, failure):
-        """Ends the process after a failure of the storage, whichever call met it."""
+        """Ends the process after a storage failure in any call."""
         if failure.code == pb.ERROR_CODE_STORAGE_FAILED:
             self.fail(FATAL[failure.code], failure)
 
@@ -143,12 +143,12 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
     @unary
     def Stop(self, request, context):
         self.stop()
-        # The answer is sent when this method has returned, so that the end waits.
+        # The response is sent after this method returns, so the exit is delayed.
         threading.Timer(0.1, self._end, [EXIT_OK]).start()
         return pb.StopResponse()
 
     def stop(self):
-        """Closes every group and lets the data directory go."""
+        """Closes every group and releases the data directory."""
         with self._lifecycle:
             if self._state != pb.HealthResponse.STATE_RUNNING:
                 return
@@ -215,7 +215,7 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
 
     @stream
     def WatchEvents(self, request, context):
-        """Sends by level (T6): what a group is now, whenever that differs from what was sent."""
+        """Sends a group's current state whenever it differs from the last one sent (T6)."""
         sent = {}
         while context.is_active() and self._state == pb.HealthResponse.STATE_RUNNING:
             events = []
@@ -257,8 +257,8 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
             yield answer
 
     def _receive(self, requests, answers, context):
-        """Never stops receiving because the broker does not read (P6). The answers that
-        wait for it have a bound all the same: beyond it the stream is given up."""
+        """Keeps receiving even if the broker does not read (P6). Unread answers are still bounded:
+        beyond the limit the stream is closed."""
         try:
             for r in requests:
                 self.called()
@@ -267,7 +267,7 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
                     context.cancel()
                     break
                 self._propose(r, answers)
-        except Exception as e:  # gRPC has one kind for every way in which a stream ends
+        except Exception as e:  # gRPC raises the same type however a stream ends
             log("debug", "the stream of proposals ended", error=e)
         finally:
             self._proposing.release()
@@ -308,7 +308,7 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
 
     @unary
     def ReadIndex(self, request, context):
-        """Every finished write is in the log of the only node there is."""
+        """The only node's log has every finished write."""
         g = self._group(request.group_id)
         return pb.ReadIndexResponse(index=g.journal.last, term=g.term)
 
@@ -329,7 +329,7 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
             raise Failure(pb.ERROR_CODE_NO_SNAPSHOT, "there is no snapshot that reaches %d" % request.min_index, g.id)
         yield from snapshot.parts(g.id)
 
-    # What there is to see.
+    # Status queries.
 
     @unary
     def GetMembership(self, request, context):
@@ -346,7 +346,7 @@ def _entry(e):
 
 
 def _problems(config):
-    """Every problem of the options: there are no options."""
+    """Reports every option as a problem, since this backend has none."""
     if not config.strip() or config.strip() == b"null":
         return []
     try:

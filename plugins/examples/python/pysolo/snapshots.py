@@ -64,7 +64,7 @@ def newest(directory):
 
 
 def receive(directory, header, parts):
-    """Stores what arrives after the header; nothing is visible before it is right."""
+    """Stores what arrives after the header; nothing is visible until it is verified."""
     draft = os.path.join(directory, "snapshot-%d.tmp" % header.index)
     body = draft + ".body"
     digest, size, trailer = hashlib.sha256(), 0, None

@@ -1,9 +1,9 @@
 """TLS in front of gRPC's own socket.
 
-The broker's certificate is of P-521, and the BoringSSL inside PyPI's grpcio does
-not offer ecdsa_secp521r1_sha512 when it asks a client for one (as of 1.85; there
-is no setting for it). Python's own ssl module, on OpenSSL, does. So TLS ends here,
-and the bytes go on to a socket in the same directory, which only this user enters.
+The broker's certificate uses P-521, and the BoringSSL inside PyPI's grpcio does not offer
+ecdsa_secp521r1_sha512 when it asks a client for one (as of 1.85; there is no setting for it).
+Python's own ssl module, on OpenSSL, does. So TLS is terminated here, and the bytes are forwarded to
+a socket in the same directory, which only this user can access.
 """
 
 import asyncio
@@ -29,7 +29,7 @@ def context(certificate_pem, key_pem, client_pem):
 
 
 def start(path, inner, ctx):
-    """Listens on path, and returns once it does; connections go on to inner."""
+    """Starts listening on path and returns; connections are forwarded to inner."""
     listening = threading.Event()
     threading.Thread(target=lambda: asyncio.run(_serve(path, inner, ctx, listening)), name="tls", daemon=True).start()
     listening.wait()
@@ -50,12 +50,12 @@ async def _serve(path, inner, ctx, listening):
 
 
 async def _pump(reader, writer):
-    """Copies until one side ends; a slow reader is waited for."""
+    """Copies until one side closes, blocking on a slow reader."""
     try:
         while data := await reader.read(_BUFFER):
             writer.write(data)
             await writer.drain()
     except (OSError, ssl.SSLError):
-        pass  # an end like any other
+        pass  # treated as a normal close
     finally:
         writer.close()
