@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. "page" is for what clients feel now.
+# Alert rules for Prometheus. "page" is for problems that affect clients now.
 groups:
   - name: quorate
     rules:
