@@ -25,11 +25,11 @@ run: build
 build:
 	$(GO) build $(TRIMPATH) -o bin/quorate ./cmd/quorate
 
-## test: every promise once, within minutes: packages, a cluster on each backend, the command line, kcat, franz-go
+## test: check every guarantee once, in a few minutes: unit tests, a cluster on each backend, the command line, kcat, franz-go
 test:
 	./test/run.sh quick
 
-## test-all: every test there is, or some: STAGES="race crash"; docs/testing.md has the list
+## test-all: run all stages, or some with STAGES="race crash"; docs/testing.md lists them
 test-all:
 	./test/run.sh $(or $(STAGES),all)
 
@@ -51,19 +51,19 @@ compat: build
 soak: build
 	$(GO) test -count=1 -tags=integration -timeout 60m -run TestSoak ./test/cluster/... -soak $(SOAK) -v
 
-## supervise: brokers and plugins killed and frozen, one after the other; ROUNDS=200
+## supervise: kill and freeze brokers and plugins in turn; ROUNDS=200
 supervise: build
 	$(GO) test -count=1 -tags=integration -timeout 120m -run TestSupervisionLoop -v ./test/cluster/... -rounds $(ROUNDS) -round-seed $(if $(filter 0,$(SEED)),1,$(SEED))
 
-## chaos: three nodes mistreated on each backend; CHAOS=10m, SEED=1 repeats a schedule
+## chaos: inject random faults into three nodes on each backend; CHAOS=10m, SEED=1 repeats a schedule
 chaos: build
 	$(GO) test -count=1 -tags=integration -timeout 120m -run TestChaos ./test/cluster/... -chaos $(CHAOS) -seed $(SEED) -v
 
-## crash: the power of a real node is cut, on a mount that loses what was not synced; POINTS=200, BACKEND=solo|etcd-raft|hashicorp-raft, SEED
+## crash: cut a real node's power, on a mount that loses unsynced writes; POINTS=200, BACKEND=solo|etcd-raft|hashicorp-raft, SEED
 crash: build
 	QUORATE_BINARY=$(CURDIR)/bin/quorate $(GO) test -count=1 -tags=integration -timeout 120m -v ./test/crash/... -crash.points $(POINTS) -crash.backend $(BACKEND) -crash.seed $(if $(filter 0,$(SEED)),1,$(SEED))
 
-## crash-memory: power cuts in memory: the ring, logs on a ring, logs by themselves; CUTS=10000, SEED
+## crash-memory: power cuts in memory: the ring, logs on a ring, standalone logs; CUTS=10000, SEED
 crash-memory:
 	$(GO) test -count=1 -timeout 60m -run Crash ./core/log ./core/wal/ring -crash.points $(CUTS) -crash.seed $(SEED)
 
@@ -76,7 +76,7 @@ mutate:
 	$(GO) -C tools build -o ../bin/mutate/mutate ./mutate
 	bin/mutate/mutate -score $(or $(SCORE),90) $(MUTATE_FLAGS) $(MUTATE)
 
-## verify: both built-in backends by the conformance kit, level 3, the quick form; SEED=1 repeats its choices
+## verify: run the conformance kit's quick level 3 on both Raft backends; SEED=1 repeats its choices
 verify: build
 	./bin/quorate plugin verify etcd-raft --level 3 --quick --parallel 2 --seed $(SEED)
 	./bin/quorate plugin verify hashicorp-raft --level 3 --quick --parallel 2 --seed $(SEED)
@@ -91,33 +91,33 @@ lint:
 	$(GO) vet ./...
 	$(TOOL) golangci-lint run ./...
 
-## breaking: nothing of the .proto files in tools/proto/baseline.yaml was changed or taken away
+## breaking: check the .proto files for breaking changes against tools/proto/baseline.yaml
 breaking:
 	$(TOOL) buf breaking --against tools/proto/baseline.yaml
 
-## generate: code and docs from the .proto files; what they add becomes part of the baseline
+## generate: code and docs from the .proto files; new declarations become part of the baseline
 generate: breaking
 	$(GO) generate ./...
 	$(TOOL) buf build --exclude-source-info -o tools/proto/baseline.yaml
 
-## generate-check: what is generated must not differ from what is checked in
+## generate-check: check that the generated files are up to date
 generate-check: generate
 	git diff --exit-code -- $(GENERATED)
 	@new=$$(git ls-files --others --exclude-standard -- $(GENERATED)); test -z "$$new" || { echo "generated, but not checked in:"; echo "$$new"; exit 1; }
 
-## bench: the broker's figures beside what is to be reached, in some minutes; BENCH='-full' for longer
+## bench: measure the broker against its targets, in a few minutes; BENCH='-full' for longer
 bench: build
 	$(GO) run ./test/bench -binary bin/quorate -json bin/bench.json -only '^(one node|three nodes|consensus/hop|consensus/commit)' $(BENCH)
 
-## bench-consensus: hop, commit and failover of both backends, in turns
+## bench-consensus: hop, commit and failover times, alternating between both backends
 bench-consensus: build
 	$(GO) run ./test/bench -binary bin/quorate -json bin/bench.json -only '^consensus/' $(BENCH)
 
-## bench-go: the benchmarks of single packages
+## bench-go: the Go benchmarks of individual packages
 bench-go:
 	$(GO) test -run '^$$' -bench . -benchmem ./core/... ./plugins/... ./consensus/...
 
-# Of a tag v1.2.3, or of the commit.
+# Derived from a tag such as v1.2.3, or else from the commit.
 VERSION ?= $(shell git describe --tags --match 'v[0-9]*' 2>/dev/null || git log -1 --format=v0.0.0-%cd.%h --date=format:%Y%m%d 2>/dev/null || echo v0.0.0)
 ARCH    ?= $(shell $(GO) env GOARCH)
 TREE     = bin/package/tree

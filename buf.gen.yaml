@@ -1,6 +1,5 @@
-# protoc-gen-go comes from go.mod, so that generated code and runtime are of one
-# version; protoc-gen-go-grpc from tools/go.mod. Nothing is fetched from a
-# registry of plugins.
+# protoc-gen-go comes from go.mod, so that generated code and runtime have the same version; protoc-gen-go-grpc comes
+# from tools/go.mod. Nothing is fetched from a plugin registry.
 version: v2
 plugins:
   - local: ["go", "run", "google.golang.org/protobuf/cmd/protoc-gen-go"]

@@ -1,6 +1,5 @@
-# One buf module per folder that holds a .proto; the generated Go is checked in
-# beside it. Regenerate with `make generate`; numbers are for ever, which `make
-# breaking` guards against tools/proto/baseline.yaml.
+# One buf module per folder that holds a .proto; the generated Go is checked in beside it. Regenerate with `make
+# generate`. Field numbers are permanent, which `make breaking` checks against tools/proto/baseline.yaml.
 version: v2
 modules:
   - path: .
@@ -11,7 +10,7 @@ lint:
   use:
     - STANDARD
   except:
-    # The file lies beside its Go package, not in a tree of proto packages.
+    # The file is next to its Go package, not in a tree of proto packages.
     - PACKAGE_DIRECTORY_MATCH
     # consensus.v1.Consensus, as other plugin protocols name their only service.
     - SERVICE_SUFFIX
@@ -21,9 +20,9 @@ lint:
     - RPC_REQUEST_RESPONSE_UNIQUE
 breaking:
   use:
-    # Old and new understand each other's bytes.
+    # Old and new versions stay wire compatible.
     - WIRE
-    # Others build against the contract: nothing is renamed or taken away.
+    # Others build against the contract: nothing is renamed or removed.
     - FIELD_NO_DELETE
     - FIELD_SAME_NAME
     - ENUM_VALUE_NO_DELETE
@@ -33,7 +32,7 @@ breaking:
     - PACKAGE_MESSAGE_NO_DELETE
     - PACKAGE_ENUM_NO_DELETE
   ignore_only:
-    # Nobody but this repository reads the metadata records; only disks hold them.
+    # Only this repository reads the metadata records, so only their encoding matters.
     FIELD_NO_DELETE: [core/metadata/metadatapb]
     FIELD_SAME_NAME: [core/metadata/metadatapb]
     ENUM_VALUE_NO_DELETE: [core/metadata/metadatapb]

@@ -60,8 +60,7 @@ func (l *loader) checkNode(c *Config) {
 	}
 }
 
-// checkStamp refuses text that would not be the same once it is read again from
-// meta.properties, where each is a line.
+// checkStamp rejects values that would not survive a round trip through a line of meta.properties.
 func (l *loader) checkStamp(key, text string) {
 	if strings.TrimSpace(text) != text || strings.ContainsFunc(text, unicode.IsControl) {
 		l.wrong(key, "%q has surrounding spaces or control characters", text)

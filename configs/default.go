@@ -36,8 +36,7 @@ func Dev() Config {
 	return c
 }
 
-// devDefault is Default for a node of one developer: groups do not wait for members
-// that are about to come.
+// devDefault is Default for a development node, where groups do not wait for more members to join.
 func devDefault() Config {
 	c := Default()
 	c.Kafka["group.initial.rebalance.delay.ms"] = "0"

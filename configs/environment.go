@@ -7,7 +7,7 @@ import (
 	"github.com/knadh/koanf/providers/env/v2"
 )
 
-// envPrefix begins the names of the environment variables that are keys.
+// envPrefix is the prefix of environment variables that set keys.
 const envPrefix = "QUORATE_"
 
 // readEnvironment returns what the environment sets.
@@ -38,9 +38,8 @@ func (l *loader) variable(into layer, name, text string) {
 	l.assign(into, key, text, at, envName)
 }
 
-// notAKey judges a variable that cannot be a key, because no section has a value of its own. Other
-// programs may have their variables under our prefix; but one that is a key with a missing
-// underscore is a mistake.
+// notAKey handles a variable that cannot be a key, because sections have no value of their own. Other programs may use
+// our prefix, but a variable that looks like a key with a missing underscore is a mistake.
 func (l *loader) notAKey(name string, at Origin) {
 	for _, key := range schema.keys("") {
 		if strings.ReplaceAll(envName(key), "__", "_") == name {
@@ -105,7 +104,7 @@ func envKey(parts []string) string {
 	return key
 }
 
-// envMatch returns the child whose name is the same but for dots.
+// envMatch returns the child whose name matches, ignoring dots.
 func envMatch(n *node, name string) string {
 	for _, candidate := range n.names {
 		if strings.ReplaceAll(candidate, ".", "_") == name {

@@ -167,8 +167,7 @@ func (w *walker) mapping(s *node, key string, n *yaml.Node) {
 	}
 }
 
-// nodeID returns the id of a node as keys have it: 1 for 01. Other text is returned as it
-// is, and ok is false.
+// nodeID normalizes a node id for use in keys: 01 becomes 1. Other text is returned unchanged, with ok false.
 func nodeID(text string) (id string, ok bool) {
 	i, ok := integer(strings.TrimSpace(text))
 	if !ok || i <= 0 || i > math.MaxInt32 {
@@ -215,7 +214,7 @@ func (w *walker) leaf(s *node, key string, n *yaml.Node) {
 	}
 }
 
-// items returns the single values of a list; ok is false if it has others.
+// items returns the scalars in a list; ok is false if it contains anything else.
 func (w *walker) items(key string, n *yaml.Node) (list []string, ok bool) {
 	list = make([]string, 0, len(n.Content))
 	for _, item := range n.Content {

@@ -32,14 +32,14 @@ type loader struct {
 	src      Source
 	problems Problems
 	origins  map[string]Origin // of values
-	sections map[string]Origin // of what holds values, in the file
+	sections map[string]Origin // positions of sections and lists in the file
 	blank    bool              // the file is empty, without even a comment
 
 	// advertised holds the keys of advertised addresses that were set explicitly, before defaults are
 	// filled in.
 	advertised map[string]bool
 
-	// inThemselves is how many of the problems are about one value alone.
+	// inThemselves is the number of problems that concern a single value.
 	inThemselves int
 }
 

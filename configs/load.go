@@ -19,7 +19,7 @@ type Source struct {
 	Path string
 	// Env is the environment, as os.Environ returns it.
 	Env []string
-	// Flags is a set that AddFlags was called on, parsed; or nil.
+	// Flags is a parsed flag set that was passed to AddFlags, or nil.
 	Flags *pflag.FlagSet
 	// Dev takes the defaults of Dev.
 	Dev bool
@@ -81,10 +81,9 @@ func (l *loader) load() Config {
 	return cfg
 }
 
-// nothingSet judges a file without settings. It may have lost them, to a template that
-// failed or a full disk, and a node without settings looks healthy: it begins a cluster
-// of its own, or tells the clients of an old one to connect to 127.0.0.1. So a file
-// that is empty is a problem, unless the settings come from elsewhere.
+// nothingSet checks a file without settings, which may be the result of a failed template or a full disk. A node
+// without settings looks healthy but starts a new cluster, or tells an existing cluster's clients to connect to
+// 127.0.0.1. An empty file is therefore an error unless the settings come from elsewhere.
 func (l *loader) nothingSet() (warning string) {
 	if l.blank && len(l.origins) == 0 {
 		l.add("", Origin{}, "is empty: use serve --dev, which needs no file, or set node/id")
@@ -93,7 +92,7 @@ func (l *loader) nothingSet() (warning string) {
 	return "sets nothing: every key has its default, or comes from the environment or a flag"
 }
 
-// merge lays settings over what k has.
+// merge overlays settings on k.
 func (l *loader) merge(k *koanf.Koanf, settings layer) {
 	if err := k.Load(confmap.Provider(settings, "/"), nil); err != nil {
 		l.add("", Origin{}, "cannot be merged: "+err.Error())
@@ -134,7 +133,7 @@ func (l *loader) inOrder(key string, items any) []any {
 	return list
 }
 
-// gap complains about every value of a list's items after a missing item.
+// gap reports every list value that follows a missing item.
 func (l *loader) gap(key string, missing int) {
 	for _, set := range slices.Sorted(maps.Keys(l.origins)) {
 		number, _, _ := strings.Cut(strings.TrimPrefix(set, key+"/"), "/")

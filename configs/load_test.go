@@ -28,8 +28,7 @@ func part(a *txtar.Archive, name string) (string, bool) {
 	return "", false
 }
 
-// source writes the file of an archive into a fresh working directory and returns what
-// Load takes.
+// source writes the file of an archive into a fresh working directory and returns the input for Load.
 func source(t *testing.T, a *txtar.Archive) Source {
 	t.Helper()
 	t.Chdir(t.TempDir())
@@ -151,7 +150,7 @@ QUORATE_KAFKA__NUM_PARTITIONS=7
 	}
 }
 
-// The other addresses follow from those of cluster/peers.
+// The other addresses are derived from cluster/peers.
 func TestDerivedPeers(t *testing.T) {
 	a := txtar.Parse([]byte(`
 -- quorate.yaml --
@@ -302,7 +301,7 @@ func TestDistance(t *testing.T) {
 	}
 }
 
-// FuzzFile: whatever the file holds, Load returns a Config or Problems.
+// FuzzFile checks that Load returns a Config or Problems for any file content.
 func FuzzFile(f *testing.F) {
 	f.Add([]byte(File()))
 	f.Add([]byte("listeners: [{bind: &a 1}, *a]\nkafka: !!binary x"))
@@ -320,7 +319,7 @@ func FuzzFile(f *testing.F) {
 	})
 }
 
-// TestKafka holds what brokers are told was set to what was set, or chosen by Quorate.
+// TestKafka checks that brokers receive exactly the settings that were configured or chosen by Quorate.
 func TestKafka(t *testing.T) {
 	a := txtar.Parse([]byte(`
 -- quorate.yaml --
@@ -355,7 +354,7 @@ QUORATE_KAFKA__LOG_ROLL_JITTER_MS=5
 	}
 }
 
-// A list of Kafka's may be one of YAML.
+// A Kafka list setting may be written as a YAML list.
 func TestKafkaLists(t *testing.T) {
 	for list, want := range map[string]string{
 		"compact, delete": "compact,delete", "[compact, delete]": "compact,delete", "[ delete ]": "delete", "[]": "",

@@ -26,7 +26,7 @@ func (c *Config) Problem(key, message string) Problem {
 	p := Problem{Key: key, Message: key + ": " + message}
 	at, ok := c.Origins[key]
 	for section := key; !ok && section != ""; section, _ = split(section) {
-		for _, set := range slices.Sorted(maps.Keys(c.Origins)) { // a section has the place of its first value
+		for _, set := range slices.Sorted(maps.Keys(c.Origins)) { // a section takes the position of its first value
 			if below(set, section) {
 				at, ok = c.Origins[set], true
 				break
@@ -73,7 +73,7 @@ func (p *Problems) Error() string {
 	return b.String()
 }
 
-// name is the file as error lines have it, so that editors find it.
+// name returns the file name for error lines, in a form that editors can open.
 func (p *Problems) name() string {
 	if p.File == "" {
 		return ""

@@ -17,7 +17,7 @@ type node struct {
 	elem     *node // of a list or dictionary
 	value    value // of a leaf
 	numbered bool  // a dictionary whose names are node ids
-	hidden   bool  // a key that is understood, and not worth showing
+	hidden   bool  // a key that is accepted but not shown
 }
 
 type nodeKind int

@@ -50,8 +50,7 @@ func (l *loader) syntax(err error, content []byte) {
 // countedFromZero matches the errors whose lines the YAML library counts from 0.
 var countedFromZero = regexp.MustCompile(`^did not find expected (?:node content|key|'-' indicator|',' or|<)`)
 
-// lineOf returns the line of an error of the YAML library, which does not give it for the
-// first one.
+// lineOf returns the line of a YAML error. The library omits it for the first line.
 func lineOf(number, text string) int {
 	line, err := strconv.Atoi(number)
 	switch {
@@ -63,8 +62,8 @@ func lineOf(number, text string) int {
 	return line
 }
 
-// stray finds what editors, web pages and chats leave in a file and the parser's message does not
-// name. It is called only for files that fail to parse.
+// stray finds characters left by editors, web pages and chats that the parser's message does not name. It is called
+// only for files that fail to parse.
 func stray(content []byte) (line int, cause string) {
 	for text := range bytes.Lines(content) {
 		line++

@@ -21,8 +21,8 @@ type value struct {
 	setting  *settings.Setting // of the kafka section; nil elsewhere
 }
 
-// parse turns the text of a value, which all sources have, into what Config holds.
-// The error says what is wrong with it, without the key.
+// parse converts a value's text, from any source, to its type in Config. The error describes the problem without naming
+// the key.
 func (v value) parse(text string) (any, error) {
 	if v.setting != nil {
 		return v.parseSetting(text)

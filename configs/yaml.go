@@ -11,7 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// maxExpanded bounds what the aliases and merge keys of a file add up to.
+// maxExpanded limits the size of a file after its aliases and merge keys are expanded.
 const maxExpanded = 20_000
 
 // expander follows aliases and merge keys through the nodes of one file.
@@ -43,8 +43,8 @@ type entry struct {
 	merged      bool // from a merge key; the mapping's own keys take precedence
 }
 
-// entries returns the keys of a mapping in their order, and then what its merge keys (<<: *name)
-// bring. Merge keys come from YAML 1.1, but anchors are of little use without them.
+// entries returns the keys of a mapping in order, followed by those from its merge keys (<<: *name). Merge keys come
+// from YAML 1.1, but anchors are of little use without them.
 func (x *expander) entries(n *yaml.Node) ([]entry, error) {
 	if err := x.enter(n); err != nil {
 		return nil, err
@@ -70,8 +70,8 @@ func isMerge(name *yaml.Node) bool {
 	return name.Kind == yaml.ScalarNode && name.ShortTag() == "!!merge"
 }
 
-// merge returns what a merge key brings: the entries of one mapping or of several. For each key,
-// the first mapping that has it wins.
+// merge returns the entries of the mapping or mappings that a merge key refers to. For each key, the first mapping that
+// has it wins.
 func (x *expander) merge(n *yaml.Node) ([]entry, error) {
 	from := []*yaml.Node{target(n)}
 	if from[0].Kind == yaml.SequenceNode {
@@ -101,8 +101,7 @@ func target(n *yaml.Node) *yaml.Node {
 	return n
 }
 
-// tree returns what a node without a schema holds: maps, lists and single values that
-// JSON has too.
+// tree converts a node without a schema to JSON-compatible maps, lists and scalars.
 func (x *expander) tree(n *yaml.Node) (any, error) {
 	switch n = target(n); n.Kind {
 	case yaml.MappingNode:
@@ -126,7 +125,7 @@ func (x *expander) tree(n *yaml.Node) (any, error) {
 	}
 }
 
-// parseTree returns what text in YAML holds, as tree does.
+// parseTree parses YAML text and converts it as tree does.
 func parseTree(text string) (any, error) {
 	var doc yaml.Node
 	if err := yaml.Unmarshal([]byte(text), &doc); err != nil {
@@ -177,8 +176,8 @@ func scalar(n *yaml.Node) (any, error) {
 	}
 }
 
-// plain returns what text without quotes stands for in YAML 1.2's core schema, which the
-// keys with a schema follow too: 010 is ten, and yes is a word.
+// plain resolves unquoted text by YAML 1.2's core schema, which the keys with a schema follow too: 010 is ten, and yes
+// is a string.
 func plain(text string) (any, error) {
 	switch text {
 	case "", "~", "null", "Null", "NULL":
@@ -204,7 +203,7 @@ func plain(text string) (any, error) {
 	return text, nil
 }
 
-// boolean knows the six spellings of the core schema.
+// boolean parses the six spellings of the core schema.
 func boolean(text string) (on, ok bool) {
 	switch text {
 	case "true", "True", "TRUE":

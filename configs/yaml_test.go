@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// A number means the same wherever it stands: in a key with a schema, in the backend's
-// options, as a node's id, in the environment and in a flag.
+// A number means the same everywhere: in a key with a schema, in the backend's options, as a node's id, in the
+// environment and in a flag.
 func TestNumbersHaveOneMeaning(t *testing.T) {
 	tests := []struct {
 		text string
@@ -83,7 +83,7 @@ func TestWordsOfYAML(t *testing.T) {
 	}
 }
 
-// Merge keys bring what the mapping does not have itself, in sections, lists and options.
+// Merge keys supply the keys that a mapping lacks, in sections, lists and options.
 func TestMergeKeys(t *testing.T) {
 	a := txtar.Parse([]byte(`
 -- quorate.yaml --
@@ -121,7 +121,7 @@ consensus:
 	}
 }
 
-// Aliases that multiply are refused before they fill the memory.
+// Exponentially expanding aliases are rejected before they exhaust memory.
 func TestAliasesThatMultiply(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("consensus:\n  options:\n    a0: &a0 [1, 2, 3, 4, 5, 6, 7, 8, 9]\n")
@@ -134,7 +134,7 @@ func TestAliasesThatMultiply(t *testing.T) {
 	}
 }
 
-// What cannot be read says what it is, and what to do.
+// The error for unreadable input says what it is and what to do.
 func TestFilesThatAreNoText(t *testing.T) {
 	dir := t.TempDir()
 	utf16 := func(s string) string {
@@ -171,8 +171,7 @@ func TestFilesThatAreNoText(t *testing.T) {
 	}
 }
 
-// A node without settings looks healthy and begins a cluster of its own, so a file that
-// sets nothing is not passed over.
+// A node without settings looks healthy and starts a new cluster, so a file that sets nothing is not ignored.
 func TestFileWithoutSettings(t *testing.T) {
 	tests := []struct {
 		name, content string
@@ -199,7 +198,7 @@ func TestFileWithoutSettings(t *testing.T) {
 	}
 }
 
-// Templates leave empty documents behind the one with the settings.
+// Templates leave empty documents after the one with the settings.
 func TestEmptyDocuments(t *testing.T) {
 	path := t.TempDir() + "/quorate.yaml"
 	if err := os.WriteFile(path, []byte("---\nnode: { id: 7 }\n---\n# nothing\n---\n"), 0o600); err != nil {
@@ -223,7 +222,7 @@ func TestPathsForShells(t *testing.T) {
 	}
 }
 
-// What people paste into a file is named, and its line.
+// Stray pasted characters are reported by name and line.
 func TestStrayCharacters(t *testing.T) {
 	path := t.TempDir() + "/quorate.yaml"
 	for content, want := range map[string]string{

@@ -46,7 +46,7 @@ func parseNeeds(t *testing.T, text string) (alternatives [][]need) {
 	return alternatives
 }
 
-// probe is a request in some of its versions, and what it needs.
+// probe is a request, a range of its versions, and the permissions it needs.
 type probe struct {
 	key      kmsg.Key
 	from, to int16

@@ -51,7 +51,7 @@ func TestAuthorizedOperations(t *testing.T) {
 	}
 }
 
-// Requests about ACLs are answered as by Kafka without an authorizer.
+// ACL requests get the same responses as from Kafka without an authorizer.
 func TestNoAuthorizer(t *testing.T) {
 	b := startBroker(t, nil)
 	ctx, client := within(t, 30*time.Second), b.client(t)

@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// batch is one record batch with the given values.
+// batch returns one record batch with the given values.
 func batch(values ...string) []byte {
 	b := record.NewBuilder()
 	for _, v := range values {
@@ -44,7 +44,7 @@ func versioned(req *kmsg.ProduceRequest, version int16) *kmsg.ProduceRequest {
 	return req
 }
 
-// raw sends one request over a connection of its own and returns the response.
+// raw sends one request over a new connection and returns the response.
 func raw(t *testing.T, addr string, req kmsg.Request) kmsg.Response {
 	t.Helper()
 	conn, err := net.DialTimeout("tcp", addr, time.Minute)
@@ -106,13 +106,13 @@ func TestProduceRefused(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			// Not with the client library: it writes its own acks over the request's.
+			// Bypass the client library, which overwrites the request's acks.
 			resp := raw(t, b.addr, tt.req).(*kmsg.ProduceResponse)
 			p := resp.Topics[0].Partitions[0]
 			if got := protocol.ErrorCode(p.ErrorCode); got != tt.want {
 				t.Errorf("got %s (%v), want %s", got, p.ErrorMessage, tt.want)
 			}
-			// Only what no client that works sends makes one wait.
+			// Only malformed requests are throttled.
 			if waits := resp.ThrottleMillis > 0; waits != (tt.want == protocol.CorruptMessage) {
 				t.Errorf("has to wait %d ms after %s", resp.ThrottleMillis, tt.want)
 			}
@@ -120,7 +120,7 @@ func TestProduceRefused(t *testing.T) {
 	}
 }
 
-// TestProduceNamesRecords: from v8 on the answer says which records were wrong.
+// TestProduceNamesRecords checks that from v8 on, the response identifies the invalid records.
 func TestProduceNamesRecords(t *testing.T) {
 	b := startBroker(t, nil)
 	client := b.client(t)
@@ -244,7 +244,7 @@ func TestCreateTopicsRefused(t *testing.T) {
 	}
 }
 
-// codeOf is the code of a client library's error.
+// codeOf returns the code of a client library's error.
 func codeOf(err error) protocol.ErrorCode {
 	for code := protocol.ErrorCode(-1); code < 140; code++ {
 		if err != nil && strings.HasPrefix(err.Error(), code.String()+":") {
@@ -254,7 +254,7 @@ func codeOf(err error) protocol.ErrorCode {
 	return protocol.None
 }
 
-// Brokers' own requests are not served to clients: the connection is closed.
+// Inter-broker requests are not served to clients: the connection is closed.
 func TestInternalRequestsRefused(t *testing.T) {
 	b := startBroker(t, nil)
 	client := b.client(t)

@@ -64,8 +64,8 @@ type Broker struct {
 	telemetry  *telemetry.Receiver
 	controller *controller.Controller
 	decisions  *controller.Client
-	clients    *server.Server // what clients reach
-	cluster    *server.Server // what brokers reach; nil for a single node
+	clients    *server.Server // serves clients
+	cluster    *server.Server // serves other brokers; nil for a single node
 
 	// registration is set once the sockets are bound, because it announces their addresses.
 	registration atomic.Pointer[controller.Registration]

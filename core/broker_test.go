@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/core"
 )
 
-// testBroker is a whole broker in this process, over real sockets and files, on
-// a consensus that the test steers.
+// testBroker is a whole broker in this process, over real sockets and files, on a consensus fake that the test
+// controls.
 type testBroker struct {
 	addr string
 	log  *consensustest.Fake
@@ -47,13 +47,13 @@ func testConfig(t *testing.T, id int32) core.Config {
 	return cfg
 }
 
-// runBroker runs a broker until the test ends and returns its clients' address.
+// runBroker runs a broker until the test ends and returns its client address.
 func runBroker(t *testing.T, cfg core.Config, fake *consensustest.Fake) string {
 	t.Helper()
 	return runBrokerWith(t, cfg, fake, func(*core.Broker) {})
 }
 
-// runBrokerWith is runBroker, and shows the broker before it runs.
+// runBrokerWith is like runBroker, but lets the caller access the broker before it runs.
 func runBrokerWith(t *testing.T, cfg core.Config, fake *consensustest.Fake, show func(*core.Broker)) string {
 	t.Helper()
 	b, err := core.New(cfg, core.MetadataLog{Client: fake, ReplicaID: fake.ID()}, testLogger(t))
@@ -84,7 +84,7 @@ func testLogger(t *testing.T) *slog.Logger {
 	return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: level}))
 }
 
-// client is a Kafka client of the broker.
+// client returns a Kafka client connected to the broker.
 func (b *testBroker) client(t *testing.T, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	c, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(b.addr), kgo.MetadataMinAge(10 * time.Millisecond)}, opts...)...)
@@ -95,8 +95,7 @@ func (b *testBroker) client(t *testing.T, opts ...kgo.Opt) *kgo.Client {
 	return c
 }
 
-// within is a context for a test that should take d at most. One that hangs ends; how fast a
-// machine is it does not judge.
+// within returns a context for a test that should take at most d. It catches hangs without judging the machine's speed.
 func within(t *testing.T, d time.Duration) context.Context {
 	t.Helper()
 	const slack = 5
@@ -153,8 +152,7 @@ func TestAutoCreateTopics(t *testing.T) {
 	}
 }
 
-// What was acknowledged is there after a restart of the broker on the same
-// directory and log, and so is the group's position.
+// Acknowledged records and the group's offsets survive a restart on the same directory and log.
 func TestRestart(t *testing.T) {
 	fake := consensustest.NewFake()
 	fake.Elect(1)
@@ -211,8 +209,8 @@ func TestPortInUse(t *testing.T) {
 	t.Log(err)
 }
 
-// While the metadata has no leader, records still flow: leadership is answered
-// from the image. What needs a decision gets an error that can be retried.
+// While the metadata has no leader, records still flow: leadership is answered from the image. Requests that need the
+// controller get a retriable error.
 func TestMetadataWithoutLeader(t *testing.T) {
 	b := startBroker(t, nil)
 	ctx := within(t, 30*time.Second)

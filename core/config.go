@@ -75,7 +75,7 @@ type Config struct {
 	Txn         txn.Config
 	API         api.Config
 
-	mostConnections int // of clients that the process may have open; New fills it in
+	mostConnections int // client connections that the process may have open; set by New
 }
 
 // Member describes the node to package membership.

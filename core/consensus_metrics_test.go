@@ -25,7 +25,7 @@ type measured struct {
 
 func (m measured) Metrics(context.Context) ([]consensus.Metric, error) { return m.metrics, m.err }
 
-// A plugin that shows nonsense must not cost the broker its own metrics.
+// Invalid metrics from a plugin must not break the broker's own.
 func TestConsensusMetrics(t *testing.T) {
 	peer := func(id string) map[string]string { return map[string]string{"peer": id} }
 	client := measured{Fake: consensustest.NewFake(), metrics: []consensus.Metric{
@@ -58,7 +58,7 @@ func TestConsensusMetrics(t *testing.T) {
 	}
 }
 
-// What a backend says of quantiles is a summary, as Prometheus has it.
+// A backend's quantiles are exported as a Prometheus summary.
 func TestConsensusSummaries(t *testing.T) {
 	quantile := func(group, q string) map[string]string { return map[string]string{"group": group, "quantile": q} }
 	counter := func(name string, value float64) consensus.Metric {

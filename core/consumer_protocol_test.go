@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/core"
 )
 
-// franz-go's consumers of the new protocol (KIP-848): a second one joins, the first one leaves, and
-// every record is read.
+// franz-go consumers using the new protocol (KIP-848): a second one joins, the first one leaves, and every record is
+// read.
 func TestConsumerProtocol(t *testing.T) {
 	b := startBroker(t, func(c *core.Config) { c.Group.ConsumerHeartbeatInterval = 200 * time.Millisecond })
 	ctx := within(t, time.Minute)

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestDeleteRecordsOnTheWire deletes records as a client of Kafka does, in every version.
+// TestDeleteRecordsOnTheWire deletes records as a Kafka client does, in every version.
 func TestDeleteRecordsOnTheWire(t *testing.T) {
 	b := startBroker(t, nil)
 	ctx := within(t, 60*time.Second)

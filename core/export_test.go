@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/core/replica"
 )
 
-// Replicas is the door by which tests append as coordinators do.
+// Replicas lets tests append as coordinators do.
 func (b *Broker) Replicas() *replica.Manager { return b.replicas }
 
 // Within is Config.within.

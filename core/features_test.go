@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// A new cluster is at the newest level, and clients see that with an epoch that never falls
-// (KIP-584). UpdateFeatures answers in the form of its version.
+// A new cluster is at the newest level, and clients see that with an epoch that never decreases (KIP-584).
+// UpdateFeatures answers in the format of the request's version.
 func TestFeatures(t *testing.T) {
 	b := startBroker(t, nil)
 	ctx := within(t, 10*time.Second)

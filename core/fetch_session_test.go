@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// TestFetchSessionOnTheWire opens a session over two partitions and wants to be told
-// only of the one that gets records.
+// TestFetchSessionOnTheWire opens a session over two partitions and expects responses only for the one that gets
+// records.
 func TestFetchSessionOnTheWire(t *testing.T) {
 	b := startBroker(t, nil)
 	_, err := kadm.NewClient(b.client(t)).CreateTopic(within(t, 30*time.Second), 2, 1, nil, "orders")
@@ -48,12 +48,12 @@ func TestFetchSessionOnTheWire(t *testing.T) {
 	}
 }
 
-// TestFetchOfNothingIsAnsweredAtOnce: so a Java consumer ends its session when it is closed.
+// TestFetchOfNothingIsAnsweredAtOnce sends an empty fetch, which is how a closing Java consumer ends its session.
 func TestFetchOfNothingIsAnsweredAtOnce(t *testing.T) {
 	b := startBroker(t, nil)
 	req := kmsg.NewPtrFetchRequest()
 	req.Version, req.ReplicaID, req.SessionEpoch = 11, -1, -1
-	req.MinBytes, req.MaxBytes, req.MaxWaitMillis = 1, 1<<20, 60_000 // longer than raw waits
+	req.MinBytes, req.MaxBytes, req.MaxWaitMillis = 1, 1<<20, 60_000 // longer than raw's timeout
 	if resp := raw(t, b.addr, req).(*kmsg.FetchResponse); resp.ErrorCode != 0 || len(resp.Topics) > 0 {
 		t.Errorf("got %+v", resp)
 	}

@@ -36,18 +36,18 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// frameOf is a request as it goes over the wire, behind its length.
+// frameOf returns a request's length-prefixed wire form.
 func frameOf(req kmsg.Request) []byte {
 	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("hostile")).AppendRequest(nil, req, 1)
 }
 
-// attack is what a hostile client does with a connection of its own.
+// attack is what a hostile client does with its connection.
 type attack struct {
 	name string
 	do   func(ctx context.Context, conn net.Conn)
 }
 
-// drip sends bytes one by one until ctx ends or the broker has had enough.
+// drip sends bytes one by one until ctx ends or the broker closes the connection.
 func drip(ctx context.Context, conn net.Conn, p []byte, pause time.Duration) {
 	for i := range p {
 		if _, err := conn.Write(p[i : i+1]); err != nil {
@@ -71,15 +71,15 @@ func hang(ctx context.Context, conn net.Conn) {
 // bombBytes is a bomb's declared decompressed size, which exceeds every limit.
 const bombBytes = 160 << 20
 
-// snappyBytes is how much of it is there with snappy, which makes nothing smaller than a
-// twentieth: what fits into a batch that is not too large as it comes.
+// snappyBytes is how much of the bomb is present with snappy, which compresses at most twentyfold. It is the most that
+// fits into a batch within the size limit.
 const snappyBytes = 18 << 20
 
-// bomb is a batch with one record, of zeros, that is small only as it comes. None of them
-// is written: snappy's ends within its record.
+// bomb returns a batch with one record of zeros that is small only while compressed. No bomb is ever stored; the snappy
+// one ends mid-record.
 func bomb(t *testing.T, codec record.Codec, xerial bool) []byte {
 	t.Helper()
-	// Attributes, timestamp, offset, no key, the value, no headers; all of it behind its length.
+	// Attributes, timestamp, offset, no key, the value, no headers; all prefixed with the length.
 	fields := binary.AppendVarint([]byte{0, 0, 0, 1}, bombBytes)
 	head := append(binary.AppendVarint(nil, int64(len(fields))+bombBytes+1), fields...)
 	var out bytes.Buffer
@@ -115,7 +115,7 @@ func bomb(t *testing.T, codec record.Codec, xerial bool) []byte {
 	return compressed(codec, out.Bytes())
 }
 
-// compressed is a batch of one record.
+// compressed returns a batch with one record.
 func compressed(codec record.Codec, records []byte) []byte {
 	b := kmsg.RecordBatch{
 		PartitionLeaderEpoch: -1, Magic: 2, Attributes: int16(codec), FirstTimestamp: 1, MaxTimestamp: 1,
@@ -127,7 +127,7 @@ func compressed(codec record.Codec, records []byte) []byte {
 	return raw
 }
 
-// bombs are one for each way to compress, and what is answered to it.
+// bombs has one bomb per codec, with the expected response.
 var bombs = []struct {
 	name   string
 	codec  record.Codec
@@ -156,12 +156,12 @@ func TestBombsRefused(t *testing.T) {
 	}
 }
 
-// attacks are the ways to be hostile.
+// attacks lists the hostile behaviours.
 func attacks(t *testing.T) []attack {
 	slow := frameOf(&kmsg.MetadataRequest{Version: 9})
 	lying := frameOf(produce("orders", 0, 1, make([]byte, 900<<10)))
 	binary.BigEndian.PutUint32(lying, 99<<20) // a request of 99 MiB
-	// Of tiny names, about as many as a request may have; each is answered with ten times as much.
+	// Nearly as many tiny names as a request may hold; each gets a response ten times its size.
 	names := kmsg.NewPtrMetadataRequest()
 	names.Version, names.Topics = 9, make([]kmsg.MetadataRequestTopic, 250_000)
 	for i := range names.Topics {
@@ -180,7 +180,7 @@ func attacks(t *testing.T) []attack {
 	topics := []byte{0, 0, 0, 0, 0, 1, 0, 12, 0, 0, 0, 1, 0xff, 0xff, 0}
 	topics = append(topics, make([]byte, 4+4+4+4+1+4+4)...)
 	topics = binary.AppendUvarint(topics, 300_000)
-	topics = append(topics, bytes.Repeat([]byte{1, 1, 0}, 300_000)...) // without name and partitions
+	topics = append(topics, bytes.Repeat([]byte{1, 1, 0}, 300_000)...) // with no name or partitions
 	binary.BigEndian.PutUint32(topics, uint32(len(topics)-4))
 	send := func(frame []byte) func(context.Context, net.Conn) {
 		return func(ctx context.Context, conn net.Conn) {
@@ -232,7 +232,7 @@ func attacks(t *testing.T) []attack {
 	return all
 }
 
-// heap is what is allocated and not collected yet, in MiB.
+// heap returns the allocated and uncollected memory, in MiB.
 func heap() int {
 	// runtime.ReadMemStats would stop the world, fifty times a second.
 	in := []metrics.Sample{
@@ -242,7 +242,7 @@ func heap() int {
 	return int((in[0].Value.Uint64() + in[1].Value.Uint64() + in[2].Value.Uint64()) >> 20)
 }
 
-// idleConnections opens connections that say who they are and then nothing more.
+// idleConnections opens connections that identify themselves and then stay silent.
 func idleConnections(t *testing.T, addr string, n int) {
 	t.Helper()
 	hello := frameOf(&kmsg.ApiVersionsRequest{})
@@ -261,9 +261,8 @@ func idleConnections(t *testing.T, addr string, n int) {
 // only its start.
 const pace = 5 * time.Millisecond
 
-// honest produces n records one by one, each waited for, or as many as half a minute has
-// room for, reads them all back, and returns how long one in two and all but one in a
-// hundred took at most.
+// honest synchronously produces up to n records within half a minute and reads them back. It returns the median and
+// 99th percentile latency.
 func honest(t *testing.T, b *testBroker, topic string, n int) (p50, p99 time.Duration) {
 	t.Helper()
 	ctx := within(t, 5*time.Minute)
@@ -293,20 +292,18 @@ func honest(t *testing.T, b *testBroker, topic string, n int) (p50, p99 time.Dur
 	return took[n/2], took[n*99/100]
 }
 
-// idleFlag is how many idle connections there are; `make test` has 5000.
+// idleFlag is the number of idle connections; the test stage "hostile" uses 5000.
 var idleFlag = flag.Int("idle", 500, "idle connections of TestHostileClients")
 
-// hostileEnv tells a process of this test that it is the hostile one, and whom it
-// attacks: the address, and how many connections are to be idle.
+// hostileEnv marks the hostile child process. It holds the target address and the number of idle connections.
 const hostileEnv = "QUORATE_TEST_HOSTILE"
 
-// wantedRatio is how much longer the p99 of an honest producer may be beside hostile clients. It is
-// a goal that the test only reports: a busy machine must not fail it.
+// wantedRatio is how much longer the p99 of a well-behaved producer may be alongside hostile clients. It is a goal that
+// the test only reports: a busy machine must not fail it.
 const wantedRatio = 2
 
-// TestHostileClients wants honest clients served and the memory bounded, whatever
-// others do. Those are another process, so that what the broker's takes is the broker's.
-// It asserts no time, but says what it measured.
+// TestHostileClients checks that well-behaved clients are served and memory stays bounded under attack. The attackers
+// run in another process so that their resource usage is not counted. Timings are logged, not asserted.
 func TestHostileClients(t *testing.T) {
 	if testing.Short() {
 		t.Skip("thousands of connections")
@@ -360,14 +357,14 @@ func TestHostileClients(t *testing.T) {
 		verdict = "ABOVE"
 	}
 	t.Logf("p99 beside them is %.1f times what it is without: %s the %d times that are wanted", stormy99.Seconds()/calm99.Seconds(), verdict, wantedRatio)
-	// The budget, and that for huge requests, twice because garbage waits to be collected, idle
-	// connections, and what their requests are decoded to.
+	// The normal and the huge request budgets, doubled for uncollected garbage, plus the idle connections and the
+	// decoded requests.
 	if bound := before + 2*(64+32) + idle*20/1024 + 100; largest > bound {
 		t.Errorf("%d MiB were in use, want at most %d", largest, bound)
 	}
 }
 
-// cpuTime is what this process has used.
+// cpuTime returns the CPU time used by this process.
 func cpuTime(t *testing.T) time.Duration {
 	t.Helper()
 	var u syscall.Rusage
@@ -423,7 +420,7 @@ func startAttack(t *testing.T, addr string, idle int) (end func()) {
 	}
 }
 
-// hostileReady is the line with which the hostile process says that it attacks.
+// hostileReady is the line that the hostile process prints once it is attacking.
 const hostileReady = "the attack has begun"
 
 // TestHostileProcess is the process that TestHostileClients starts.
@@ -433,7 +430,7 @@ func TestHostileProcess(t *testing.T) {
 	if _, err := fmt.Sscan(os.Getenv(hostileEnv), &addr, &idle); err != nil {
 		t.Skip("only started by TestHostileClients")
 	}
-	// From an address of its own, so that its penalties are not those of honest clients.
+	// Use a separate source address, so that penalties do not affect the well-behaved clients.
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}
 	if conn, err := dialer.Dial("tcp", addr); err != nil {
 		t.Logf("no second address: %v", err)
@@ -465,13 +462,13 @@ func TestHostileProcess(t *testing.T) {
 			})
 		}
 	}
-	for i := range tries { // the system gives this process what others leave
+	for i := range tries { // wait until every attack has started, however little CPU this process gets
 		for tries[i].Load() == 0 {
 			time.Sleep(time.Millisecond)
 		}
 	}
 	fmt.Fprintln(os.Stdout, "\n"+hostileReady)
-	_, err := io.Copy(io.Discard, os.Stdin) // until the other process has had enough
+	_, err := io.Copy(io.Discard, os.Stdin) // until the parent is done
 	must(t, err)
 	stop()
 	wg.Wait()

@@ -43,7 +43,7 @@ func TestJoin(t *testing.T) {
 	if first.Replica != 2 || len(first.Members) != 2 || first.Members[1].Address != "node:7101" {
 		t.Errorf("got %+v, want replica 2", first)
 	}
-	// It never started. Asked again, the node gets another id, in the place of the first.
+	// The node never started. When it asks again, it gets a new id that replaces the first.
 	second, err := membership.Join(ctx, newcomer(2, "test"), log)
 	must(t, err)
 	if second.Replica != 3 || len(second.Members) != 2 {

@@ -15,8 +15,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// Requests as large as those that administrators of large clusters send are answered, whatever
-// they ask for.
+// The large requests that administrators of big clusters send are all answered.
 func TestLargeRequests(t *testing.T) {
 	b := startBroker(t, func(c *core.Config) { c.API.AutoCreateTopics = false })
 	const n = 25_000
@@ -101,7 +100,7 @@ func TestLargeAssignment(t *testing.T) {
 	}
 }
 
-// awaitAnswer repeats a request while the coordinator is not there yet.
+// awaitAnswer repeats a request until the coordinator is available.
 func awaitAnswer[Resp kmsg.Response](t *testing.T, b *testBroker, req kmsg.Request, code func(Resp) int16) Resp {
 	t.Helper()
 	for ctx := within(t, time.Minute); ; {

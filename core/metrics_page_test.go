@@ -23,14 +23,13 @@ import (
 
 const metricsPage = "../docs/operations/metrics.md"
 
-// shown is what the page says of a metric.
+// shown is a metric's entry on the page.
 type shown struct {
 	kind   string // empty if it has no series yet
 	labels string
 }
 
-// TestMetricsPage holds the page of all metrics equal to what a broker that has worked
-// shows.
+// TestMetricsPage checks that the metrics page lists exactly the metrics that a broker exports after serving traffic.
 func TestMetricsPage(t *testing.T) {
 	broker := workedBroker(t)
 	got, helps := shownBy(t, broker.registry)
@@ -51,7 +50,7 @@ func TestMetricsPage(t *testing.T) {
 	}
 }
 
-// The dashboard and the alert rules name metrics that there are.
+// The dashboard and the alert rules refer only to existing metrics.
 func TestMonitoringFiles(t *testing.T) {
 	got, _ := shownBy(t, workedBroker(t).registry)
 	for _, file := range []string{"../docs/operations/grafana.json", "../docs/operations/alerts.yaml", "../docs/operations/alerts_test.yaml"} {
@@ -77,7 +76,7 @@ func TestMonitoringFiles(t *testing.T) {
 func TestRequestStages(t *testing.T) {
 	broker := workedBroker(t)
 	counts := countsOf(t, broker.registry)
-	// An answer is counted after it was sent.
+	// A response is counted after it is sent.
 	for deadline := time.Now().Add(time.Minute); counts["quorate_request_stage_seconds Produce client send"] == 0 ||
 		counts["quorate_request_stage_seconds Fetch client send"] == 0; counts = countsOf(t, broker.registry) {
 		if time.Now().After(deadline) {
@@ -100,7 +99,7 @@ func TestRequestStages(t *testing.T) {
 	}
 }
 
-// countsOf returns how often each histogram of each set of labels was observed.
+// countsOf returns the observation count of each histogram, per label set.
 func countsOf(t *testing.T, reg *prometheus.Registry) map[string]uint64 {
 	families, err := reg.Gather()
 	if err != nil {
@@ -217,7 +216,7 @@ func shownBy(t *testing.T, reg *prometheus.Registry) (all map[string]shown, help
 
 func kindOfMetric(t dto.MetricType) string { return strings.ToLower(t.String()) }
 
-// listed is labels as the page has them.
+// listed formats labels as on the page.
 func listed(labels []string) string {
 	slices.Sort(labels)
 	for i, l := range labels {
@@ -226,7 +225,7 @@ func listed(labels []string) string {
 	return strings.Join(labels, ", ")
 }
 
-// documented reads the table of the page.
+// documented reads the page's table.
 func documented(t *testing.T) map[string]shown {
 	page, err := os.ReadFile(metricsPage)
 	if err != nil {

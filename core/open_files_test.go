@@ -10,14 +10,14 @@ import (
 	"github.com/quorate/quorate/core"
 )
 
-// Together, files of partitions and connections leave an eighth of what may be open, or 1024.
+// Partition files and connections together leave an eighth of the descriptor limit free, or 1024.
 func TestOpenFiles(t *testing.T) {
 	for _, tt := range []struct {
 		name                   string
 		limit                  int
 		files, connections     int // settings
 		wantFiles, wantClients int
-		wantLog                string // settings that are told of
+		wantLog                string // settings that the log mentions
 	}{
 		{"enough for the defaults", 1 << 20, 0, 10_000, 1 << 19, 10_000, ""},
 		{"few for the defaults", 4096, 0, 10_000, 2048, 1536, "max.connections"},
@@ -48,7 +48,7 @@ func TestOpenFiles(t *testing.T) {
 	}
 }
 
-// A broker goes by what its process may open.
+// A broker adapts to its process's descriptor limit.
 func TestBrokerLooksAtItsLimit(t *testing.T) {
 	var limit syscall.Rlimit
 	must(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))

@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// TestProduceTellsAppendTime: the answer has the time that the records got, if that is
-// the broker's, and when they are sent again, too.
+// TestProduceTellsAppendTime checks that the response carries a broker-assigned timestamp, including for a retried
+// batch.
 func TestProduceTellsAppendTime(t *testing.T) {
 	b := startBroker(t, nil)
 	ctx := within(t, 30*time.Second)
@@ -53,7 +53,7 @@ func TestProduceTellsAppendTime(t *testing.T) {
 	}
 }
 
-// manyPartitions is a request for so many partitions, each with the same records.
+// manyPartitions returns a request for the given number of partitions, each with the same records.
 func manyPartitions(topic string, partitions int, records []byte) *kmsg.ProduceRequest {
 	req := produce(topic, 0, -1, records)
 	req.Version = 9
@@ -81,8 +81,8 @@ func TestProduceWithoutRecords(t *testing.T) {
 	}
 }
 
-// TestProduceToTooManyMissing: a topic may be gone when its records come, with all its
-// partitions. Who names more than that, and has records for none that exist, waits.
+// TestProduceToTooManyMissing allows for a topic that was deleted, with all its partitions, before its records arrive.
+// A client that names more missing partitions than that, and no existing one, is throttled.
 func TestProduceToTooManyMissing(t *testing.T) {
 	b := startBroker(t, nil)
 	for _, tt := range []struct {
@@ -96,9 +96,8 @@ func TestProduceToTooManyMissing(t *testing.T) {
 	}
 }
 
-// TestProduceToTooManyAppendsNothing: a request that is refused for the number of its
-// partitions is refused before the first one, or a client that tries again would
-// write it again.
+// TestProduceToTooManyAppendsNothing checks that a request with too many partitions is rejected before the first
+// append. Otherwise a retry would duplicate records.
 func TestProduceToTooManyAppendsNothing(t *testing.T) {
 	b := startBroker(t, nil)
 	admin := kadm.NewClient(b.client(t))
@@ -167,7 +166,7 @@ func TestManyPartitionsTakeLittle(t *testing.T) {
 	}
 }
 
-// The leader stores records in the topic's codec; clients that cannot know it are told so.
+// The leader stores records in the topic's codec; clients too old for that codec get an error.
 func TestCompressionTypeOnTheWire(t *testing.T) {
 	b := startBroker(t, nil)
 	_, err := kadm.NewClient(b.client(t)).CreateTopic(within(t, 30*time.Second), 1, 1, map[string]*string{"compression.type": new("zstd")}, "packed")

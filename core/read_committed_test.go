@@ -67,7 +67,7 @@ func TestReadCommittedOnTheWire(t *testing.T) {
 			appendAll(data(id, second))
 		}
 	}
-	// The last two transactions are open: the first record of the first one is the end.
+	// The last two transactions are open, so reading ends at the first record of the earlier one.
 	offsets := func(isolation int8) int64 {
 		t.Helper()
 		req := kmsg.NewPtrListOffsetsRequest()
@@ -95,7 +95,7 @@ func TestReadCommittedOnTheWire(t *testing.T) {
 	}
 }
 
-// consumeUpTo reads the values of the records before an offset, markers excepted.
+// consumeUpTo reads the values of the records before an offset, skipping markers.
 func consumeUpTo(ctx context.Context, t *testing.T, b *testBroker, end int64, opts ...kgo.Opt) (values []string) {
 	t.Helper()
 	consumer := b.client(t, append(opts, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"orders": {0: kgo.NewOffset().AtStart()}}),
@@ -116,7 +116,7 @@ func consumeUpTo(ctx context.Context, t *testing.T, b *testBroker, end int64, op
 	return values
 }
 
-// runBrokerItself is runBroker, and returns the broker too.
+// runBrokerItself is like runBroker, but also returns the broker.
 func runBrokerItself(t *testing.T, cfg core.Config, fake *consensustest.Fake) (*core.Broker, string) {
 	t.Helper()
 	var broker *core.Broker

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// TestRepeatedNamesAreAnsweredOnce: a request of a few bytes for each name must not have
-// an answer of a few kilobytes for each.
+// TestRepeatedNamesAreAnsweredOnce checks that repeating a name, at a few bytes each, does not add kilobytes to the
+// response each time.
 func TestRepeatedNamesAreAnsweredOnce(t *testing.T) {
 	b := startBroker(t, nil)
 	ctx := within(t, time.Minute)
@@ -65,7 +65,7 @@ func TestRepeatedNamesAreAnsweredOnce(t *testing.T) {
 	}
 }
 
-// TestRepeatedPartitionOfListOffsets: each may cost the decompression of a batch.
+// TestRepeatedPartitionOfListOffsets repeats a partition, since each lookup may decompress a batch.
 func TestRepeatedPartitionOfListOffsets(t *testing.T) {
 	b := startBroker(t, nil)
 	_, err := kadm.NewClient(b.client(t)).CreateTopics(within(t, time.Minute), 2, 1, nil, "orders")

@@ -17,8 +17,8 @@ func (b *Broker) configure(_, img *metadata.Image) {
 	b.clients.SetLimits(b.connectionLimits(img.BrokerConfig(b.cfg.BrokerID, b.cfg.Static)))
 }
 
-// connectionLimits returns the limits that are set at run time, over those that the broker
-// was started with. max.connections cannot exceed what the process may open.
+// connectionLimits returns the limits from startup, overridden by those set at run time. max.connections cannot exceed
+// what the process may open.
 func (b *Broker) connectionLimits(k metadata.BrokerConfig) server.Limits {
 	l := b.cfg.Server.Limits
 	for name, limit := range map[string]*int{

@@ -35,7 +35,7 @@ func describe(ctx context.Context, t *testing.T, client kmsg.Requestor, kind kms
 	return all
 }
 
-// A topic says truly where its values come from.
+// A topic reports the correct source for each value.
 func TestTopicSources(t *testing.T) {
 	for _, static := range []metadata.Static{nil, {"log.retention.hours": "24"}} {
 		b := startBroker(t, func(c *core.Config) { c.Static = static })
@@ -61,7 +61,7 @@ func TestTopicSources(t *testing.T) {
 	}
 }
 
-// A broker shows every setting, with what is in force.
+// A broker reports every setting with its effective value.
 func TestBrokerSettings(t *testing.T) {
 	b := startBroker(t, func(c *core.Config) { c.Static = metadata.Static{"num.partitions": "7", "log.cleaner.threads": "2"} })
 	ctx, client := within(t, 30*time.Second), b.client(t)
@@ -167,8 +167,8 @@ func served(t *testing.T, addr string) bool {
 	return err == nil
 }
 
-// What is described can be set: tools copy a topic with every setting that it shows, and put
-// back what a broker had.
+// Every described value can be set, because tools copy a topic with all its settings and restore a broker's previous
+// ones.
 func TestDescribedSettingsAreAccepted(t *testing.T) {
 	b := startBroker(t, nil)
 	ctx, client := within(t, time.Minute), b.client(t)

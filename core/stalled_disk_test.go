@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// stallingFS is the real file system, whose commit log can be made to stand still.
+// stallingFS wraps the real file system and can stall the commit log.
 type stallingFS struct {
 	disk.OS
 	gate *gate
@@ -83,23 +83,22 @@ func (f stallingFile) WritevAt(pieces [][]byte, at int64) (int64, error) {
 // use its budget and no more: the rest stays in the sockets. When the disk resumes, everything is
 // acknowledged.
 func TestStalledDiskPushesBack(t *testing.T) {
-	// The budget of requests and that of the commit log.
+	// The request budget plus the commit log's budget.
 	stallDisk(t, stall{clients: 20, requests: 60, recordSize: 1000, mostMiB: 64 + 64, pushesBack: true})
 }
 
-// TestStalledDiskPushesBackPartitions is the same with records of a byte. What has to wait
-// there is not the records but what the broker remembers of each partition: a part of the
-// budget, so that all of it together has room within.
+// TestStalledDiskPushesBackPartitions does the same with one-byte records. Memory then goes to the broker's
+// per-partition state rather than to the records. That state is charged to the budget, so the total stays within it.
 func TestStalledDiskPushesBackPartitions(t *testing.T) {
 	stallDisk(t, stall{clients: 40, requests: 16, recordSize: 1, mostMiB: 64})
 }
 
-// stall is what is sent to a disk that stands still: so many requests of each client, with
-// a record for each of a thousand partitions.
+// stall describes the load on a stalled disk: a number of requests per client, each with a record for each of a
+// thousand partitions.
 type stall struct {
 	clients, requests, recordSize int
-	mostMiB                       int  // that the heap may grow by
-	pushesBack                    bool // there is more than sockets take
+	mostMiB                       int  // allowed heap growth
+	pushesBack                    bool // the load exceeds the socket buffers
 }
 
 func stallDisk(t *testing.T, s stall) {
@@ -183,8 +182,7 @@ func stallDisk(t *testing.T, s stall) {
 	}
 }
 
-// awaitStandstill waits until nothing more is sent, and returns the largest heap until
-// then in MiB.
+// awaitStandstill waits until nothing more is sent, and returns the peak heap size in MiB.
 func awaitStandstill(ctx context.Context, sent *atomic.Int64) (largest int) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
@@ -201,7 +199,7 @@ func awaitStandstill(ctx context.Context, sent *atomic.Int64) (largest int) {
 	return largest
 }
 
-// acknowledged reads the answer to a request and looks at each of its partitions.
+// acknowledged reads a response and checks each of its partitions.
 func acknowledged(conn net.Conn, partitions int) error {
 	frame, err := protocol.ReadResponseFrame(conn, 1<<20)
 	if err != nil {

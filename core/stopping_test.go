@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/core/controller"
 )
 
-// TestStoppingIsNotReady wants /readyz to keep clients away from a node that hands its
-// partitions over, which takes long if the others are slow.
+// TestStoppingIsNotReady checks that /readyz keeps clients away from a node that is handing over its partitions, which
+// can take a while if the others are slow.
 func TestStoppingIsNotReady(t *testing.T) {
 	b, r := &Broker{}, controller.NewRegistration(controller.RegistrationConfig{}, nil, nil, nil, slog.New(slog.DiscardHandler))
 	b.registration.Store(r)

@@ -17,8 +17,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// pushBack makes the metadata log refuse so many proposals: each is tried again
-// after ten milliseconds.
+// pushBack makes the metadata log reject the given number of proposals. Each is retried after ten milliseconds.
 func (b *testBroker) pushBack(times int) {
 	for range times {
 		b.log.NextOutcome(consensustest.RejectedOverloaded)
@@ -78,7 +77,7 @@ func TestPushedBackConnectionWaits(t *testing.T) {
 	exchange(3, list)
 }
 
-// throttles counts what a Kafka client hears of throttling.
+// throttles counts the throttling that a Kafka client observes.
 type throttles struct{ count atomic.Int32 }
 
 func (h *throttles) OnBrokerThrottle(_ kgo.BrokerMetadata, _ time.Duration, after bool) {
@@ -87,8 +86,7 @@ func (h *throttles) OnBrokerThrottle(_ kgo.BrokerMetadata, _ time.Duration, afte
 	}
 }
 
-// A client's library understands both: it waits, and it gets an error that says so
-// when the pressure lasts.
+// A client library handles both cases: it waits, and it gets a throttling error if the pressure persists.
 func TestPushedBackClientUnderstands(t *testing.T) {
 	b := startBroker(t, nil)
 	ctx := within(t, time.Minute)

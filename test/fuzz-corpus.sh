@@ -1,12 +1,11 @@
 #!/usr/bin/env bash
-# Keeps what fuzzing has found: of the inputs that the fuzzers have collected in Go's cache,
-# those that reach what no kept one does go to testdata/fuzz, the smallest first. What is
-# there stays there. After a long run of the fuzzers:
+# Copies the inputs in Go's fuzz cache that add coverage to testdata/fuzz, smallest first. Existing inputs are kept.
+# Run it after a long fuzzing session:
 #
 #   FUZZ=600 test/fuzz.sh ./core/log && test/fuzz-corpus.sh ./core/log
 #
-# The fuzzing engine itself judges: GODEBUG=fuzzdebug=1 has it say how much is new in each
-# input that it begins with. Inputs above 8 KiB are left out.
+# The fuzzing engine decides: with GODEBUG=fuzzdebug=1 it reports the new coverage of each seed input.
+# Inputs above 8 KiB are skipped.
 set -euo pipefail
 export LC_ALL=C
 cd "$(dirname "$0")/.."
@@ -20,13 +19,13 @@ if [ ${#packages[@]} = 0 ]; then
   mapfile -t packages < <(grep -rl --include='*_test.go' '^func Fuzz' . | xargs -n1 dirname | sort -u)
 fi
 
-# begin FUZZER CACHE INPUTS: what the engine says of so many inputs that it begins with: those
-# in the code, those that are kept, and those of the cache, in the order of their names.
+# begin FUZZER CACHE INPUTS: prints the engine's report on that many seed inputs: those in the code, in testdata and in
+# the cache, in name order.
 begin() {
   GODEBUG=fuzzdebug=1 "$work/test" -test.run '^$' -test.fuzz "^$1\$" -test.fuzztime "$3x" -test.parallel 1 -test.fuzzcachedir "$2" 2>&1
 }
 
-# count FUZZER CACHE: how many inputs that would be.
+# count FUZZER CACHE: prints the number of seed inputs.
 count() { begin "$1" "$2" 1 | sed -n 's|.*coverage: 0/\([0-9]*\) completed.*|\1|p'; }
 
 for package in "${packages[@]}"; do

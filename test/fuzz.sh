@@ -1,10 +1,8 @@
 #!/usr/bin/env bash
-# Every fuzzer there is, beginning with the inputs that were kept (testdata/fuzz), two
-# at a time. FUZZ is how many seconds each kind of file or frame gets that clients or a
-# disk may damage (main, below); each other fuzzer gets a tenth of it, or nothing with -main:
-# to build them takes minutes.
-# `FUZZ=600 test/fuzz.sh ./core/log` for more of less; test/fuzz-corpus.sh keeps what a
-# long run has found.
+# Runs every fuzzer, two at a time, starting from the inputs in testdata/fuzz. FUZZ is the number of seconds for each
+# main fuzzer (see below): one per kind of file or frame that a client or disk can corrupt. The others get a tenth of
+# that, or are skipped with -main, since building them takes minutes. To fuzz one package for longer, run
+# `FUZZ=600 test/fuzz.sh ./core/log`. test/fuzz-corpus.sh saves the inputs that a long run finds.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 GO=${GO:-go}
@@ -16,15 +14,15 @@ trap 'rm -rf "$logs"' EXIT
 only=
 if [ "${1:-}" = -main ]; then only=main; shift; fi
 
-# Those for frames, record batches, indexes, the write-ahead log and checkpoints. What the
-# others of these packages read is a part of the same.
+# The main fuzzers cover frames, record batches, indexes, the write-ahead log and checkpoints. The other fuzzers in
+# these packages read parts of the same inputs.
 main=(
   "./protocol FuzzParseRequest"         # frames: header and body of every request
   "./protocol/record FuzzBatch"         # record batches
   "./core/log FuzzIndex"                # offset and time index
-  "./core/log FuzzRecovery"             # a partition's log after a crash: any files
-  "./core/log FuzzDamage"               # and after a clean end: some bytes are others
-  "./core/wal/ring FuzzRing"            # the same of the commit log, with its checkpoint
+  "./core/log FuzzRecovery"             # a partition's log after a crash: arbitrary files
+  "./core/log FuzzDamage"               # and after a clean close: some bytes changed
+  "./core/wal/ring FuzzRing"            # the same for the commit log, with its checkpoint
   "./core/wal/ring FuzzDamage"
   "./core/replica FuzzDecodeCheckpoint" # the checkpoint of high watermarks
 )
@@ -43,12 +41,11 @@ while read -r package name; do
 done <"$all" >"$jobs"
 [ -s "$jobs" ] || { echo "no fuzzer was found in $*"; exit 1; }
 
-# one PACKAGE FUZZER SECONDS: what it says goes to a file of its own.
+# one PACKAGE FUZZER SECONDS: runs a fuzzer, with its output in a separate file.
 one() {
   local log=$logs/${1//\//_}.$2
-  # The limit is for a fuzzer that hangs; go test has none of its own while it fuzzes. An
-  # input that reaches new code is made smaller for up to 60 s unless told otherwise: all of
-  # a short share, and no other input is tried meanwhile.
+  # The timeout catches a hung fuzzer, since go test has none while fuzzing. By default an input that reaches new code
+  # is minimized for up to 60 s, which would use up a short run without trying other inputs.
   if timeout $(($3 + 300)) "$GO" test -run '^$' -fuzz "^$2\$" -fuzztime "$3s" -fuzzminimizetime 100x -parallel 1 "$1" >"$log" 2>&1; then
     printf 'ok    %s %s: %s\n' "$1" "$2" "$(grep -o 'execs: [0-9]*' "$log" | tail -1)"
     return

@@ -4,10 +4,9 @@
 #   test/run.sh list           the stages, a line each (docs/testing.md has the same table)
 #   test/run.sh STAGE...       stages, or groups of them: quick, check, gate, more, all
 #
-# `make test` runs the group quick. `make test-all` runs all of them, and
-# `make test-all STAGES="race crash"` some. What real clients need (kcat, a Java runtime,
-# the Java client from Maven) is installed where that is allowed; a test that lacks
-# something is skipped, and the last lines say so.
+# `make test` runs the quick group, `make test-all` runs every stage, and `make test-all STAGES="race crash"` runs the
+# named ones. Client dependencies (kcat, a Java runtime, the Java client from Maven) are installed where permitted. A
+# test with a missing dependency is skipped and listed at the end.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 GO=${GO:-go}
@@ -56,8 +55,7 @@ in_eos='^Test(TransactionalClients|JavaTransactions|Streams|Connect|ExactlyOnce)
 
 step() { printf '\n=== %s\n' "$*"; }
 
-# tests GO-TEST-ARGUMENT...: prints a line for each package, and in the end what failed
-# and what was skipped.
+# tests GO-TEST-ARGUMENT...: prints a line for each package, and finally what failed and what was skipped.
 tests() {
   $GO tool -modfile=tools/go.mod gotestsum --format pkgname --hide-summary skipped --jsonfile "$work/$stage.$((++runs)).json" -- "$@"
 }
@@ -89,7 +87,7 @@ have_java_client() {
 }
 
 stage_unit() {
-  # Power cuts in memory and the kit's mutants are stages of their own.
+  # Power cuts in memory and the kit's mutants are separate stages.
   tests -timeout 30m -skip '^Test(Mutants|CrashAtEveryCall|CrashSeedsRepeat|CleanCrash|CommitCrash|HostileClients)$' ./...
   $GO -C tools test ./mutate/... # a module of its own
 }
@@ -196,7 +194,7 @@ stage_fuzz() { ./test/fuzz.sh; }
 
 stage_soak() { integration -run TestSoak ./test/cluster -soak "${SOAK:-60s}"; }
 
-# names GROUP-OR-STAGE...: the stages that are meant, in the order of the table.
+# names GROUP-OR-STAGE...: prints the selected stages in table order.
 names() {
   local want=" $* " group name rest
   while read -r group name rest; do

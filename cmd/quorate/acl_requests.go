@@ -65,7 +65,7 @@ func createACLs(ctx context.Context, client *kgo.Client, bindings []acl.Binding)
 	return err
 }
 
-// filtersPerRequest is what a controller accepts however many ACLs there are.
+// filtersPerRequest is the number that a controller accepts however many ACLs there are.
 const filtersPerRequest = 200
 
 // deleteACLs removes the rules that allow first, so that an interruption never widens access.

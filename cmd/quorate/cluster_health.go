@@ -14,7 +14,7 @@ import (
 const (
 	// healthPause is the time between two polls of --wait.
 	healthPause = 500 * time.Millisecond
-	// shownProblems is how many problems of a rule the table has; -o json has all.
+	// shownProblems is the number of problems per rule in the table; -o json shows all.
 	shownProblems = 5
 )
 
@@ -81,7 +81,7 @@ func (c *connection) health(ctx context.Context, wait bool) (health.Report, erro
 		case <-time.After(healthPause):
 		}
 		if next := c.look(ctx, client); next.Healthy || ctx.Err() == nil {
-			report = next // else it was cut short by the timeout, and says less than the last one
+			report = next // otherwise the timeout cut it short, and the previous report is more useful
 		}
 	}
 	return report, quietly(interrupted, interrupted.Err())

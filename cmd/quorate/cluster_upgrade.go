@@ -68,7 +68,7 @@ func raiseLevel(ctx context.Context, out io.Writer, client *kgo.Client, to int16
 		return fmt.Errorf("the cluster is at feature level %d, which cannot be lowered", current)
 	}
 	for _, id := range slices.Sorted(maps.Keys(supported)) {
-		if supported[id] < to && to <= highest { // the controller may be this one, and not know the request
+		if supported[id] < to && to <= highest { // this broker may be the controller and not support the request
 			return fmt.Errorf("raise the feature level from %d to %d: broker %d only supports levels up to %d: upgrade it first", current, to, id, supported[id])
 		}
 	}

@@ -61,7 +61,7 @@ The quick run takes at most six minutes for two backends. Ctrl-C keeps the finis
 				return err
 			}
 		}
-		if _, err := os.Stat(filepath.Dir(page)); err != nil { // now, instead of after minutes of measuring
+		if _, err := os.Stat(filepath.Dir(page)); err != nil { // fail now rather than after minutes of measuring
 			return usagef("--html: %v; create the directory first", err)
 		}
 		self, err := os.Executable()

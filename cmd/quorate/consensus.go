@@ -72,7 +72,7 @@ func (n *adminNodes) dialer() (http.RoundTripper, string, error) {
 	return n.transport, "https", n.err
 }
 
-// answered is what one admin listener said.
+// answered is one admin listener's response.
 type answered struct {
 	address string
 	status  admin.ConsensusStatus
@@ -102,8 +102,7 @@ func (n *adminNodes) ask(ctx context.Context) ([]answered, error) {
 	return all, all[0].err
 }
 
-// leader returns the address of the node that leads, as far as the nodes that
-// are known can tell.
+// leader returns the leader's address, according to the known nodes.
 func (n *adminNodes) leader(ctx context.Context) (answered, error) {
 	all, err := n.ask(ctx)
 	if err != nil {

@@ -110,7 +110,7 @@ func replicaID(arg string) (uint64, error) {
 	return id, nil
 }
 
-// changeMember makes one change to the membership as the leader has it now.
+// changeMember makes one change to the membership that the leader currently reports.
 func changeMember(cmd *cobra.Command, nodes *adminNodes, done string, change admin.MemberChange) error {
 	leader, err := nodes.leader(cmd.Context())
 	if err != nil {

@@ -14,8 +14,7 @@ import (
 	"github.com/quorate/quorate/core/replica"
 )
 
-// refuseStrays refuses metadata with which the node would lose sight of records when it
-// starts.
+// refuseStrays rejects metadata that would make the node lose track of records at startup.
 func refuseStrays(cfg configs.Config, file string, img *metadata.Image) error {
 	strays, err := replica.Strays(cfg.Node.DataDir, cfg.Node.ID, img)
 	if err != nil {

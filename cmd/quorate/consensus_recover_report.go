@@ -29,7 +29,7 @@ type recoveryReport struct {
 	Absent []string `json:"partitions_without_a_replica"`
 	// OutOfSync are those whose replicas on survivors were not in sync.
 	OutOfSync []string `json:"partitions_out_of_sync"`
-	// Unknown are those on this node's disk that the metadata does not give to it.
+	// Unknown are those on this node's disk that the metadata does not assign to it.
 	Unknown []string `json:"partitions_unknown"`
 }
 

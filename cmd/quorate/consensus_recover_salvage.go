@@ -25,7 +25,7 @@ type survivor struct {
 	image   *metadata.Image
 }
 
-// salvagerOf returns the backend that can read what a stopped node has.
+// salvagerOf returns the backend that can read a stopped node's log.
 func salvagerOf(cfg configs.Config) (consensus.Salvager, error) {
 	if newBackend, ok := backends[cfg.Consensus.Backend]; ok {
 		if s, ok := newBackend().(consensus.Salvager); ok {
@@ -51,8 +51,7 @@ func salvageArchive(cfg configs.Config, file string) (survivor, error) {
 	}, nil
 }
 
-// salvageAll reads what this node has in log, and what each of the other data
-// directories has.
+// salvageAll reads this node's log and those in the other data directories.
 func salvageAll(s consensus.Salvager, cfg configs.Config, log string, others []string) ([]survivor, error) {
 	own, err := salvage(s, cfg, survivor{node: cfg.Node.ID, dir: cfg.Node.DataDir}, log)
 	if err != nil {
@@ -85,7 +84,7 @@ func salvageAll(s consensus.Salvager, cfg configs.Config, log string, others []s
 	return all, nil
 }
 
-// salvage reads a copy of a log, so that nothing of the survivor is touched.
+// salvage reads a copy of a log, leaving the survivor's files untouched.
 func salvage(s consensus.Salvager, cfg configs.Config, who survivor, log string) (_ survivor, err error) {
 	defer func() {
 		if err != nil {

@@ -12,8 +12,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// Whatever a backend had before it stopped is salvaged: the snapshot, and the entries
-// behind it.
+// Whatever a backend had before it stopped is salvaged: the snapshot, and the entries after it.
 func TestSalvageOfEveryBackend(t *testing.T) {
 	for _, name := range []string{"etcd-raft", "hashicorp-raft"} {
 		t.Run(name, func(t *testing.T) {

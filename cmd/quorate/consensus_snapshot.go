@@ -116,7 +116,7 @@ type inspected struct {
 	Records map[string]int `json:"records"` // by kind
 }
 
-// readArchive reads a whole archive and what is in it.
+// readArchive reads and decodes a whole archive.
 func readArchive(file string) (*archive.Reader, *metadata.Image, error) {
 	f, err := os.Open(file)
 	if err != nil {

@@ -83,8 +83,7 @@ func statusRow(s admin.ConsensusStatus, commit uint64) []any {
 	}
 }
 
-// replicaOn is the id of a node's replica, the newest if a former one is not removed
-// yet. It is the node's own at first, and a new one after a lost disk.
+// replicaOn returns the id of a node's newest replica. It equals the node id until the node loses a disk.
 func replicaOn(s admin.ConsensusStatus) any {
 	var id uint64
 	for _, m := range s.Config.Members {
@@ -117,7 +116,7 @@ func peerRows(leader admin.ConsensusStatus, asked map[uint64]bool) [][]any {
 	return rows
 }
 
-// short is the beginning of a checksum, which tells builds apart; -o json has all of it.
+// short returns a checksum prefix that is enough to tell builds apart; -o json shows it in full.
 func short(sum string) string {
 	if sum == "" {
 		return "-"

@@ -156,8 +156,8 @@ func (f *consumeFlags) consume(ctx context.Context, client *kgo.Client, formatte
 	}
 }
 
-// lost returns the first error that waiting will not resolve: brokers that are away come back, and
-// the client looks for them.
+// lost returns the first error that waiting will not resolve. Unavailable brokers do not count, since the client
+// retries them.
 func lost(fetches kgo.Fetches) error {
 	for _, e := range fetches.Errors() {
 		if passing(e.Err) {

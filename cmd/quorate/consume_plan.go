@@ -78,8 +78,7 @@ func (r remaining) read(rec *kgo.Record) bool {
 	return rec.Offset < end
 }
 
-// plan is what is consumed without a group: where each partition begins, and
-// which ends are ahead.
+// plan describes consumption without a group: each partition's start offset and the end offsets still to be reached.
 type plan struct {
 	assignment map[string]map[int32]kgo.Offset
 	left       remaining

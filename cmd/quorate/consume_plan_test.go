@@ -14,7 +14,7 @@ func TestParseOffset(t *testing.T) {
 	tests := []struct {
 		text string
 		want position
-		// where it begins in a partition that has offsets 10 up to 20
+		// start offset in a partition with offsets from 10 up to 20
 		begins int64
 	}{
 		{"start", position{}, 10},
@@ -65,7 +65,7 @@ func TestRemaining(t *testing.T) {
 	}{
 		{"a", 0, 0, true, false},
 		{"a", 1, 0, true, false},
-		{"a", 1, 1, false, false}, // came after the end was asked for
+		{"a", 1, 1, false, false}, // arrived after the end offset was fetched
 		{"a", 0, 1, true, true},
 		{"c", 0, 0, false, true},
 	}

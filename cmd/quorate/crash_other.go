@@ -4,5 +4,5 @@ package main
 
 import "os"
 
-// crashWithoutReader does something on Linux only.
+// crashWithoutReader is a no-op except on Linux.
 func crashWithoutReader(*os.File) {}

@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/logqueue"
 )
 
-// flushWait bounds how long a node that ends waits for the reader of its last lines.
+// flushWait bounds how long an exiting node waits for the reader of its last lines.
 const flushWait = 5 * time.Second
 
 // daemon replaces the process's stdout and stderr for a node. Writing to them never blocks
@@ -27,7 +27,7 @@ const flushWait = 5 * time.Second
 type daemon struct {
 	stdout, stderr *logqueue.Writer
 	terminal       bool                        // stderr is a terminal
-	log            atomic.Pointer[configs.Log] // how lines look; nil until the config is read
+	log            atomic.Pointer[configs.Log] // the log format; nil until the config is read
 	// hangups has a value after a SIGHUP.
 	hangups chan os.Signal
 }

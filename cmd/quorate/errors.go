@@ -32,8 +32,7 @@ var ownWords = map[string]string{
 	"NOT_ENOUGH_REPLICAS":          "fewer replicas are in sync than min.insync.replicas requires",
 }
 
-// explain says what went wrong: in the broker's own words if it sent some, else
-// in ours, else in Kafka's; and the name of the error code.
+// explain describes an error and names its code. It prefers the broker's message, then ours, then Kafka's.
 func explain(err error, message string) error {
 	code, ok := errors.AsType[*kerr.Error](err)
 	if !ok {
@@ -75,7 +74,7 @@ func reason(err error) string {
 // oneLine is a joined error as one sentence.
 func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 
-// noSuchTopic is the error of commands that do not make topics.
+// noSuchTopic is the error of commands that do not create topics.
 func noSuchTopic(name string) error {
 	return &explainedError{fmt.Sprintf("there is no topic %q", name), kerr.UnknownTopicOrPartition}
 }

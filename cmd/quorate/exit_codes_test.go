@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// The page for operators has the exit codes of `quorate serve`, and the unit leaves a node
-// down after those that another start does not mend.
+// The operations page lists the exit codes of `quorate serve`, and the unit does not restart a node after those that a
+// restart cannot fix.
 func TestExitCodesAreDocumented(t *testing.T) {
 	page, err := os.ReadFile("../../docs/operations/service.md")
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// describeConsumers describes a group whose partitions the broker assigns (group.protocol=consumer).
-// lag is of the partitions with a committed offset.
+// describeConsumers describes a group whose partitions the broker assigns (group.protocol=consumer). lag covers the
+// partitions with a committed offset.
 func describeConsumers(ctx context.Context, adm *kadm.Client, name string, lag kadm.GroupLag) (groupDescription, error) {
 	groups, err := adm.DescribeConsumerGroups(ctx, name)
 	if err != nil {

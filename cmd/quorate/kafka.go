@@ -34,8 +34,8 @@ type connection struct {
 // bootstrapVariable is the environment variable of --bootstrap.
 const bootstrapVariable = "QUORATE_BOOTSTRAP"
 
-// settingsEnvironment is the environment without the variables that are not
-// settings of a node: a shell that has them may start one too.
+// settingsEnvironment returns the environment without the variables that are not node settings, so that a shell that
+// sets them can still start a node.
 func settingsEnvironment() []string {
 	return slices.DeleteFunc(os.Environ(), func(v string) bool {
 		name, _, _ := strings.Cut(v, "=")
@@ -120,7 +120,7 @@ func (c *connection) ask(ctx context.Context, f func(ctx context.Context, adm *k
 	return c.talk(ctx, func(ctx context.Context, client *kgo.Client) error { return f(ctx, kadm.NewClient(client)) })
 }
 
-// talk runs f with a client of a cluster that answers, and the command's time limit.
+// talk connects to the cluster and runs f with the client and the command's time limit.
 func (c *connection) talk(ctx context.Context, f func(ctx context.Context, client *kgo.Client) error) error {
 	client, err := c.client()
 	if err != nil {

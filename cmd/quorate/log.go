@@ -72,13 +72,13 @@ type logDump struct {
 }
 
 var (
-	// segmentName is what a partition's segments are called: an offset.
+	// segmentName matches a partition's segment files, which are named after an offset.
 	segmentName = regexp.MustCompile(`^[0-9]{20}\.log$`)
-	// commitLogName is what a commit log's files are called.
+	// commitLogName matches a commit log's files.
 	commitLogName = regexp.MustCompile(`^[0-9]{4,}\.ring$`)
 )
 
-// dumpsOf finds what is in the directories that were named.
+// dumpsOf finds the files to dump in the given directories.
 func dumpsOf(named []string) (dumps []logDump, err error) {
 	for _, dir := range named {
 		if d, ok, err := dumpOf(dir); err != nil {

@@ -36,14 +36,14 @@ func reportOptions(cfg configs.Config, file string, diagnostics []consensus.Diag
 	return &exitError{exitUsage, nil}
 }
 
-// startChecker is a backend that reports before it starts what it would refuse beyond its options.
-// Paths are below "consensus".
+// startChecker is a backend that can validate its start configuration, beyond its options, without starting. Paths are
+// relative to "consensus".
 type startChecker interface {
 	CheckStart(timing consensus.Timing, first []consensus.Member) []consensus.Diagnostic
 }
 
-// diagnoseBuiltIn looks for what would keep a node from starting: certificates, and
-// what a built-in backend, asked in this process, says. The paths are whole keys.
+// diagnoseBuiltIn finds problems that would keep a node from starting. It checks the certificates and queries a
+// built-in backend in process. The paths are full keys.
 func diagnoseBuiltIn(cfg configs.Config) ([]consensus.Diagnostic, error) {
 	if problems := node.Diagnose(cfg); len(problems) > 0 {
 		return problems, nil
@@ -85,8 +85,7 @@ func below(section string, diagnostics []consensus.Diagnostic) []consensus.Diagn
 	return diagnostics
 }
 
-// diagnoseExternal asks an external backend in a process of its own, which ends with the answer.
-// Nothing is left behind.
+// diagnoseExternal queries an external backend in a temporary process, and leaves nothing behind.
 func diagnoseExternal(ctx context.Context, cfg configs.Config) ([]consensus.Diagnostic, error) {
 	dir, err := os.MkdirTemp("", "quorate-validate-")
 	if err != nil {

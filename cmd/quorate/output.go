@@ -33,7 +33,7 @@ func (o *output) print(w io.Writer, value any, header []string, rows [][]any) er
 	}
 }
 
-// printYAML goes by way of JSON, so that both formats have the same keys.
+// printYAML converts through JSON, so that both formats have the same keys.
 func printYAML(w io.Writer, value any) error {
 	asJSON, err := json.Marshal(value)
 	if err != nil {
@@ -73,7 +73,7 @@ func printTable(w io.Writer, header []string, rows [][]any) error {
 	return nil
 }
 
-// ids is a list of broker ids as people read it: 1,2,3.
+// ids formats broker ids for display: 1,2,3.
 func ids(list []int32) string {
 	return strings.Trim(strings.ReplaceAll(fmt.Sprint(list), " ", ","), "[]")
 }

@@ -43,7 +43,7 @@ func TestOneOf(t *testing.T) {
 	}
 }
 
-// Every command explains itself: what it does, what it takes, and every flag.
+// Every command documents its purpose, its arguments and all its flags.
 func TestHelp(t *testing.T) {
 	for _, cmd := range allBelow(newRoot()) {
 		if cmd.Short == "" && cmd.Name() != "help" {

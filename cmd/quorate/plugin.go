@@ -24,8 +24,8 @@ var backends = map[string]func() consensus.Backend{
 	"hashicorp-raft": hashicorpraft.New,
 }
 
-// pluginToServe recognises `plugin serve NAME`. It is looked at before anything
-// else in the process, so that a plugin starts fast and prints nothing.
+// pluginToServe recognises `plugin serve NAME`. It is checked before anything else in the process, so that a plugin
+// starts fast and prints nothing.
 func pluginToServe(args []string) (name string, ok bool) {
 	if len(args) == 3 && args[0] == "plugin" && args[1] == "serve" {
 		return args[2], true

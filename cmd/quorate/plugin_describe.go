@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 )
 
-// describeTimeout bounds the start of a plugin that is only asked what it is.
+// describeTimeout bounds the start of a plugin that is only asked for its description.
 const describeTimeout = 30 * time.Second
 
 // builtIn is the source of plugins that are in this binary.
@@ -46,9 +46,8 @@ type pluginLimits struct {
 	InflightBytes     uint64 `json:"max_inflight_bytes"`
 }
 
-// describePlugin asks a plugin what it is: a built-in one by its name, in this
-// process, and an external one by its path, in its own. External plugins get args
-// and env as they would from a broker, and its checksum is checked if it is set.
+// describePlugin returns a plugin's description. A built-in plugin is found by name and queried in process. An external
+// one is started from its path, with args and env as under a broker, and its checksum is verified if one is set.
 func describePlugin(ctx context.Context, nameOrPath string, external host.Spec) (describedPlugin, error) {
 	if newBackend, ok := backends[nameOrPath]; ok {
 		return describeBuiltIn(newBackend())
@@ -87,8 +86,7 @@ func describeBuiltIn(b consensus.Backend) (describedPlugin, error) {
 	return newDescribedPlugin(b.Describe(), builtIn, self)
 }
 
-// pluginPath is the absolute path of an executable. The name of a built-in plugin
-// that is misspelt looks like a path as well.
+// pluginPath returns the absolute path of an executable. A misspelt built-in name also looks like a path.
 func pluginPath(nameOrPath string) (string, error) {
 	path, err := filepath.Abs(nameOrPath)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 type listedPlugin struct {
 	describedPlugin
 	Level string `json:"level"` // of the certificate beside its executable; "-" without one
-	// NoLevel is what is wrong with a certificate that is there.
+	// NoLevel explains why an existing certificate is invalid.
 	NoLevel string `json:"certificate_problem,omitempty"`
 	// Durability is "judged", or why the certificate does not cover it.
 	Durability string `json:"durability,omitempty"`
@@ -123,7 +123,7 @@ func (p listedPlugin) row() []any {
 	return row
 }
 
-// carries is what a plugin can carry: its limit, and what the kit has seen if that is less.
+// carries returns a plugin's declared limit, and the size that the kit observed if that is lower.
 func carries(l kit.Load) string {
 	switch {
 	case l.Seen == "-" || l.Seen == l.Limit:

@@ -81,8 +81,7 @@ func newPluginNew() *cobra.Command {
 	return cmd
 }
 
-// pluginName is what a backend may be called: it becomes a file, a folder and a
-// word in config files.
+// pluginName matches valid backend names, which must work as a file name, a folder name and a config value.
 var pluginName = regexp.MustCompile(`^[a-z][a-z0-9]*(-[a-z0-9]+)*$`)
 
 func (p *newProject) validate() error {

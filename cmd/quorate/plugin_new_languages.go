@@ -76,8 +76,8 @@ func (p *newProject) planGo() error {
 	return err
 }
 
-// findQuorate decides which Quorate the module is built with: a release is
-// required by its version, a binary of one's own by its repository.
+// findQuorate decides which Quorate the module depends on: a version for a release, or the source tree for a local
+// build.
 func (p *newProject) findQuorate() error {
 	p.Version = "v0.0.0"
 	if p.Source == "" && released.MatchString(versionString()) {

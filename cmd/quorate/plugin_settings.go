@@ -65,7 +65,7 @@ func (p schemaProperty) typeName() string {
 	}
 }
 
-// allowed is what the schema says of a value beyond its type.
+// allowed describes the schema's constraints on a value, other than its type.
 func (p schemaProperty) allowed() string {
 	switch {
 	case len(p.Enum) > 0:

@@ -114,9 +114,8 @@ func (f *produceFlags) checkPartition(ctx context.Context, adm *kadm.Client, top
 	return nil
 }
 
-// produce sends the input and returns how many records were acknowledged. It
-// stops at the first one that was not. An input that is interrupted is not an
-// error: what was read of it is sent.
+// produce sends the input and returns how many records were acknowledged. It stops at the first one that was not. An
+// interrupt is not an error; the input read so far is sent.
 func (f *produceFlags) produce(ctx context.Context, client *kgo.Client, input source) (int64, error) {
 	sending, failed := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer failed(nil)

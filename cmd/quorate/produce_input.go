@@ -14,8 +14,7 @@ import (
 // maxLine bounds a line of `produce`'s input.
 const maxLine = 16 << 20
 
-// source calls f with one value after the other until there are no more, or ctx
-// ends, which is no error.
+// source calls f with each value until the input ends or ctx is cancelled, which is not an error.
 type source func(ctx context.Context, f func(value string)) error
 
 // valuesOf yields the values as they are, line feeds included.

@@ -38,12 +38,12 @@ func TestSources(t *testing.T) {
 	}
 }
 
-// A terminal that says nothing more does not hold up an interruption.
+// An idle terminal does not delay an interrupt.
 func TestLinesInterrupted(t *testing.T) {
 	terminal, keyboard := io.Pipe()
 	defer keyboard.Close()
 	ctx, interrupt := context.WithCancel(t.Context())
-	go func() { _, _ = keyboard.Write([]byte("typed\n")) }() // the reader is there
+	go func() { _, _ = keyboard.Write([]byte("typed\n")) }() // the reader has started
 	var got []string
 	err := linesOf(terminal)(ctx, func(v string) {
 		got = append(got, v)

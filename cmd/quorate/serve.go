@@ -117,7 +117,7 @@ func greeting(dev bool, cfg configs.Config, w io.Writer) func() {
 	}
 }
 
-// nodeError gives the error that ended a node its exit code.
+// nodeError attaches an exit code to the error that stopped a node.
 func nodeError(err error) error {
 	_, misconfigured := errors.AsType[*node.ConfigError](err)
 	switch {
@@ -129,8 +129,8 @@ func nodeError(err error) error {
 	return withExitCode(err)
 }
 
-// diskFailed reports whether the operating system could not store something: the disk is
-// full or broken, was made read-only because it is, or the file is larger than allowed.
+// diskFailed reports whether the operating system could not store something: the disk is full or broken, was remounted
+// read-only after errors, or the file is larger than allowed.
 func diskFailed(err error) bool {
 	for _, errno := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT, syscall.EIO, syscall.EROFS, syscall.EFBIG} {
 		if errors.Is(err, errno) {

@@ -22,9 +22,8 @@ import (
 	"github.com/quorate/quorate/core/datadir"
 )
 
-// What config validate accepts must start: every setting is tried with values around
-// all limits that there are, and whatever is not reported as a problem has to give a
-// broker and a running backend.
+// Any config that validates must start. Every setting is tried with values around all limits, and each accepted value
+// must yield a broker and a running backend.
 func TestValidConfigsStart(t *testing.T) {
 	previous := slog.Default() // backends log hundreds of starts there
 	slog.SetDefault(slog.New(slog.DiscardHandler))
@@ -62,7 +61,7 @@ func TestValidConfigsStart(t *testing.T) {
 	}
 }
 
-// around returns values to try in the place of one: of its kind, and around limits.
+// around returns replacements for a value: the same type, near the limits.
 func around(value string) []string {
 	if _, err := strconv.ParseInt(value, 10, 64); err == nil {
 		values := []string{"-2", "-1", "0", strconv.Itoa(math.MaxInt32), strconv.Itoa(math.MaxInt64)}
@@ -132,9 +131,9 @@ func start(ctx context.Context, cfg configs.Config, key string) error {
 		return err
 	}
 	if strings.HasPrefix(key, "kafka/") {
-		return nil // the rest does not know it
+		return nil // nothing else uses it
 	}
-	for range 2 { // what the first start writes must be the second one's
+	for range 2 { // the second start must accept what the first one wrote
 		dir, err := datadir.Open(cfg.Node.DataDir, node.Identity(cfg))
 		if err != nil {
 			return err
@@ -157,8 +156,7 @@ func start(ctx context.Context, cfg configs.Config, key string) error {
 	return err
 }
 
-// What a backend or a certificate would end a start with is told like any other problem:
-// by its key, with its line.
+// Backend and certificate errors that would stop a start are reported like any other problem, with key and line.
 func TestProblemsBeyondTheFile(t *testing.T) {
 	t.Chdir(t.TempDir())
 	must := func(err error) {

@@ -75,8 +75,7 @@ func (f *tlsFlags) config() (*tls.Config, error) {
 	return c, nil
 }
 
-// tlsReason says what is wrong with a handshake, and which flag helps; "" if err is
-// no such failure.
+// tlsReason explains a handshake failure and names the flag that helps. It returns "" for other errors.
 func tlsReason(err error) string {
 	if _, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
 		return "its certificate is signed by an unknown authority: name it with --tls-ca"

@@ -66,7 +66,7 @@ func newTopicCreate(conn *connection) *cobra.Command {
 	return cmd
 }
 
-// eachName calls f for every name, and returns all errors, a line each.
+// eachName calls f for every name, and returns all errors, one per line.
 func eachName(names []string, f func(name string) error) error {
 	var errs []error
 	for _, name := range slices.Compact(slices.Clone(names)) {
@@ -203,7 +203,7 @@ func describeTopic(ctx context.Context, adm *kadm.Client, name string) (topicDes
 	return d, topicSettings(ctx, adm, name, d.Configs)
 }
 
-// topicSettings fills in the settings that the topic has itself.
+// topicSettings fills in the settings set on the topic itself.
 func topicSettings(ctx context.Context, adm *kadm.Client, name string, into map[string]string) error {
 	resources, err := adm.DescribeTopicConfigs(ctx, name)
 	if err != nil {

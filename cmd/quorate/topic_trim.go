@@ -102,8 +102,7 @@ func (t *trimming) run(ctx context.Context, cmd *cobra.Command, adm *kadm.Client
 	return errors.Join(errs...)
 }
 
-// trimWords says why records cannot be deleted: the answer has no place for the broker's
-// own words.
+// trimWords explains why records cannot be deleted, since the response has no message field.
 func trimWords(err error) string {
 	switch {
 	case errors.Is(err, kerr.PolicyViolation):

@@ -20,7 +20,7 @@ func (f *hangingFlags) register(cmd *cobra.Command) {
 	cmd.Flags().DurationVar(&f.olderThan, "older-than", 15*time.Minute, "with --hanging: the least time since the last record; transaction.max.timeout.ms or more")
 }
 
-// find returns the hanging transactions. What is open for less than olderThan may be about to end.
+// find returns the hanging transactions. Transactions open for less than olderThan may be about to end.
 func (f *hangingFlags) find(ctx context.Context, adm *kadm.Client) ([]kadm.DescribedProducer, error) {
 	producers, err := adm.DescribeProducers(ctx, nil)
 	if err != nil {

@@ -90,7 +90,7 @@ func TestTxnCommands(t *testing.T) {
 			t.Errorf("quorate txn %s, want %q:\n%s", strings.Join(args, " "), want, &out)
 		}
 	}
-	// wantEnd wants read_committed to reach the end: records and markers.
+	// wantEnd expects read_committed to reach the end: records and markers.
 	wantEnd := func(want int64) {
 		t.Helper()
 		ends, err := admin.ListCommittedOffsets(ctx, "paid")

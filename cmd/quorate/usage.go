@@ -62,7 +62,7 @@ func notTogether(cmd *cobra.Command, one, other string) error {
 	return nil
 }
 
-// oneOf checks a flag that has a few values only.
+// oneOf checks a flag that has a fixed set of values.
 func oneOf(flag, value string, values ...string) error {
 	if slices.Contains(values, value) {
 		return nil
@@ -90,7 +90,7 @@ Flags of every {{.Parent.Name}} command:
 {{.CommandPath}} COMMAND --help shows more.{{end}}
 `
 
-// flagUsages lists flags, one on a line, with their defaults.
+// flagUsages lists flags, one per line, with their defaults.
 func flagUsages(flags *pflag.FlagSet) string {
 	var names, texts []string
 	width := 0

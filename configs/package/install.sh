@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs or upgrades from the tarball what the .deb installs. Settings are kept.
+# Installs or upgrades the same files as the .deb, from the tarball. Settings are kept.
 set -e
 umask 022 # or the node's user could not read what a hardened root installs
 cd "$(dirname "$0")"

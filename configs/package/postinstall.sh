@@ -1,6 +1,6 @@
 #!/bin/sh
-# Makes the user and the data directory. The node is not started: its data directory
-# belongs to the settings of the first start.
+# Creates the user and the data directory. The node is not started, because its data directory is tied to the settings
+# of the first start.
 set -e
 getent group quorate >/dev/null || groupadd --system quorate
 getent passwd quorate >/dev/null || useradd --system --gid quorate --home-dir /var/lib/quorate --no-create-home --shell /usr/sbin/nologin quorate
@@ -8,7 +8,7 @@ install -d -o quorate -g quorate -m 0750 /var/lib/quorate
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload
 fi
-# After an upgrade dpkg names the version before.
+# On an upgrade, dpkg passes the previous version.
 if [ "$1" = configure ] && [ -n "$2" ]; then
   echo "quorate: restart each node when the cluster is healthy: quorate cluster health --wait && systemctl restart quorate"
 else

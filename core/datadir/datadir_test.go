@@ -77,7 +77,7 @@ func TestDataDirInUse(t *testing.T) {
 	}
 }
 
-// Looking leaves nothing behind, whatever is there.
+// Checking a directory creates no files, whatever it contains.
 func TestCheckLeavesNoTrace(t *testing.T) {
 	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "solo"}
 	dir := filepath.Join(t.TempDir(), "not", "yet")
@@ -92,7 +92,7 @@ func TestCheckLeavesNoTrace(t *testing.T) {
 	must(t, datadir.Check(dir, id))
 }
 
-// Partitions without the metadata log that knows them would be removed as deleted.
+// Without their metadata log, partitions would be treated as deleted and removed.
 func TestDataDirLostItsMetadata(t *testing.T) {
 	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "solo"}
 	tests := []struct {
@@ -135,7 +135,7 @@ func TestDataDirLostItsMetadata(t *testing.T) {
 	}
 }
 
-// A command for a node that ran before makes nothing of a directory without an owner.
+// A command meant for an existing node does not initialize an unowned directory.
 func TestOpenExisting(t *testing.T) {
 	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "solo"}
 	dir := t.TempDir()
@@ -176,7 +176,7 @@ func TestDataDirIsStampedOnce(t *testing.T) {
 	}
 }
 
-// A file system without directory syncs keeps a data directory, and the log says so once.
+// A file system without directory syncs can hold a data directory, and the limitation is logged once.
 func TestWarnUnsynced(t *testing.T) {
 	var log strings.Builder
 	datadir.WarnUnsynced(slog.New(slog.NewTextHandler(&log, nil)), t.TempDir(), "", "/proc/self")

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/core/datadir"
 )
 
-// recoverable is a data directory with a partition and a log.
+// recoverable returns a data directory with a partition and a log.
 func recoverable(t *testing.T, id datadir.Identity) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -73,8 +73,8 @@ func TestRecovery(t *testing.T) {
 	}
 }
 
-// Whatever interrupts a recovery after the new log is complete, a node does not
-// start, and the next recovery finishes it.
+// If a recovery is interrupted after the new log is complete, the node refuses to start and the next recovery finishes
+// the job.
 func TestRecoveryInterrupted(t *testing.T) {
 	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "etcd-raft"}
 	steps := []struct {

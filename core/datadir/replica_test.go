@@ -10,8 +10,7 @@ import (
 	"github.com/quorate/quorate/core/datadir"
 )
 
-// What a data directory has, how its log is opened, and whether the node may join
-// with it.
+// A data directory's contents determine how its log is opened and whether the node may join.
 func TestReplicaOf(t *testing.T) {
 	id := datadir.Identity{ClusterID: "prod", NodeID: 3, Backend: "etcd-raft"}
 	joined := datadir.Replica{ID: 7, Origin: datadir.Joined, State: datadir.ReplicaAdded}
@@ -19,7 +18,7 @@ func TestReplicaOf(t *testing.T) {
 	tests := []struct {
 		name    string
 		set     []datadir.Replica
-		oldLog  bool // there is a log, of a time before replicas were noted
+		oldLog  bool // a log exists from before replica ids were recorded
 		want    datadir.Replica
 		mode    consensus.OpenMode
 		mayJoin bool

@@ -11,8 +11,7 @@ import (
 	"github.com/quorate/quorate/core/datadir"
 )
 
-// The space that a node keeps is there when it starts again, although everything else of
-// the disk is used.
+// A node's reserved space is available on restart even if the rest of the disk is full.
 func TestReserveOnAFullDisk(t *testing.T) {
 	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "solo"}
 	disk := t.TempDir()

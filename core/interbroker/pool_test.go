@@ -19,8 +19,8 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// peer is a broker made of a socket: it answers heartbeats with the correlation id
-// as throttle time, once it is allowed to.
+// peer is a stub broker on a socket. When allowed to, it answers heartbeats with the correlation id as the throttle
+// time.
 type peer struct {
 	t        testing.TB
 	listener net.Listener
@@ -82,7 +82,7 @@ func (p *peer) serve(c net.Conn) {
 	}
 }
 
-// fetched is an answer whose records tell which one it is, smaller each time.
+// fetched returns a response whose records identify it, smaller each time.
 func (p *peer) fetched(h protocol.RequestHeader, n int) *kmsg.FetchResponse {
 	part := kmsg.NewFetchResponseTopicPartition()
 	part.RecordBatches = bytes.Repeat([]byte{byte(n)}, fetchedBytes-n%8)
@@ -218,9 +218,8 @@ func TestFailures(t *testing.T) {
 	}
 }
 
-// A broker that takes requests and never answers: the first request is uncertain
-// when its time is up, and the connection is given up, so that the next one is not
-// queued behind it.
+// If a broker accepts requests but never answers, the first request times out with an uncertain outcome. The connection
+// is dropped so that the next request does not queue behind it.
 func TestSilentBroker(t *testing.T) {
 	t.Parallel()
 	b := newPeer(t, never)
@@ -238,7 +237,7 @@ func TestSilentBroker(t *testing.T) {
 	}
 }
 
-// What waits behind a full connection was never sent.
+// A request that is waiting for a full connection was never sent.
 func TestFullConnection(t *testing.T) {
 	t.Parallel()
 	b := newPeer(t, never)
@@ -282,7 +281,7 @@ func TestReconnects(t *testing.T) {
 	first.stop()
 	eventually(t, "the pause after a refusal", func() bool { return errors.Is(ask(), ErrUnreachable) })
 	mu.Lock()
-	addr = second.listener.Addr().String() // a new address is tried at once, whatever the pause
+	addr = second.listener.Addr().String() // a new address is tried at once, regardless of the back-off
 	mu.Unlock()
 	if err := ask(); err != nil {
 		t.Errorf("after the broker moved: %v", err)

@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// released are the versions that brokers of the first release send to each other, and
-// the only ones of these requests that they answer on the cluster listener for certain.
+// released lists the request versions that brokers of the first release send each other, the only ones they are
+// guaranteed to answer on the cluster listener.
 var released = map[kmsg.Key]int16{
 	kmsg.Fetch:                17,
 	kmsg.Metadata:             12,

@@ -251,7 +251,7 @@ func TestReadersBesideClean(t *testing.T) {
 type openFS struct {
 	*disktest.FS
 	open, most int
-	last       int // when the last compacted segment was created
+	last       int // open files when the last compacted segment was created
 	closing    func()
 }
 

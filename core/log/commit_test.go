@@ -180,7 +180,7 @@ func TestCommitIsShared(t *testing.T) {
 func TestSyncModes(t *testing.T) {
 	for _, tt := range []struct {
 		mode        SyncMode
-		safe, after int64 // acknowledged immediately, durable after the interval
+		safe, after int64 // the safe offset right away, and the durable offset after the interval
 	}{{SyncAlways, 0, 1}, {SyncInterval, 1, 1}, {SyncOS, 1, 0}} {
 		t.Run(fmt.Sprint(tt.mode), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -16,11 +16,10 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// leaderOf answers as the leader of a metadata log with these members does, and
-// notes what it was asked for.
+// leaderOf acts as the leader of a metadata log with these members, and records the requests.
 type leaderOf struct {
 	members []consensus.Member
-	refuse  int // so many requests to promote
+	refuse  int // number of promotion requests to refuse
 	asked   []string
 }
 

@@ -3,7 +3,7 @@ package settings
 // RackAwareSelector is the value of replica.selector.class that turns on reads from followers.
 const RackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 
-// Brokers is every setting of a broker, in the order of the config file.
+// Brokers lists all broker settings, in the order of the config file.
 var Brokers = []Setting{
 	{
 		Name: "num.partitions", Type: Int, Default: "1", valid: within{1, 10_000},
@@ -394,7 +394,7 @@ var Brokers = []Setting{
 		Doc: "Tolerance for the times in a token.",
 	},
 
-	// What describes Quorate to tools that ask for it by Kafka's names.
+	// Settings that describe Quorate to tools that query it by Kafka's names.
 	{
 		Name: "node.id", Type: Int, Key: "node/id",
 		Doc: "Id of this node.",
@@ -450,8 +450,8 @@ var Brokers = []Setting{
 	},
 }
 
-// inherited is the broker's setting that a setting of topics comes from: its own table
-// entry under the broker's name.
+// inherited returns the broker setting that provides a topic setting's default: the same table entry under the broker's
+// name.
 func inherited(topic string) Setting {
 	for _, s := range Topics {
 		if s.Name == topic {
@@ -462,7 +462,7 @@ func inherited(topic string) Setting {
 	panic("settings: topics have no " + topic)
 }
 
-// derived is inherited, but the broker chooses the default.
+// derived is like inherited, but the broker chooses the default.
 func derived(topic, how string) Setting {
 	s := inherited(topic)
 	s.Unset, s.Doc = "0", s.Doc+" "+how

@@ -15,7 +15,7 @@ var update = flag.Bool("update", false, "write the tables into the manual; read 
 
 const manual = "../../docs/operations/settings.md"
 
-// TestManual holds the tables of the manual to those of this package.
+// TestManual checks that the manual's tables match this package's.
 func TestManual(t *testing.T) {
 	t.Parallel()
 	content, err := os.ReadFile(manual)
@@ -64,7 +64,7 @@ func tableOf(table []Setting) string {
 	return b.String()
 }
 
-// usual is what holds while nothing sets the setting.
+// usual returns the value that applies when the setting is unset.
 func (s Setting) usual() string {
 	if s.Unset == "0" {
 		return "by the number of nodes"

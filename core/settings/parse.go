@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// parse reads a value as Kafka's ConfigDef does, and returns its usual form.
+// parse reads a value as Kafka's ConfigDef does, and returns its canonical form.
 func (t Type) parse(text string) (string, error) {
 	text = strings.TrimSpace(text)
 	switch t {
@@ -52,7 +52,7 @@ func formatFloat(f float64) string {
 	return s
 }
 
-// distinct drops the items that are there already.
+// distinct removes duplicate items.
 func distinct(items []string) (kept []string) {
 	for _, item := range items {
 		if !slices.Contains(kept, item) {
@@ -62,7 +62,7 @@ func distinct(items []string) (kept []string) {
 	return kept
 }
 
-// Edit returns a list with items added, or without them.
+// Edit returns a list with items added or removed.
 func (s Setting) Edit(list, items string, add bool) string {
 	if add {
 		return strings.Join(append(Split(list), Split(items)...), ",")
@@ -71,8 +71,7 @@ func (s Setting) Edit(list, items string, add bool) string {
 	return strings.Join(slices.DeleteFunc(Split(list), func(item string) bool { return slices.Contains(edit, item) }), ",")
 }
 
-// Split returns the items of a list, without the blanks around them. An empty text is
-// a list of none.
+// Split returns the trimmed items of a list. An empty string is an empty list.
 func Split(text string) []string {
 	if text = strings.TrimSpace(text); text == "" {
 		return nil

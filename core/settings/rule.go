@@ -9,13 +9,13 @@ import (
 	"strings"
 )
 
-// rule says which values of its type a setting takes. check gets the usual form of a value.
+// rule restricts the values that a setting accepts. check receives a value in canonical form.
 type rule interface {
 	check(value string) error
 	fmt.Stringer
 }
 
-// within is the whole numbers from low to high.
+// within accepts the integers from low to high.
 type within struct{ low, high int64 }
 
 func atLeast(low int64) within { return within{low, math.MaxInt64} }
@@ -40,7 +40,7 @@ func (r within) String() string {
 	return fmt.Sprintf("%d to %d", r.low, r.high)
 }
 
-// except is another rule without some of its numbers.
+// except excludes some numbers from another rule.
 type except struct {
 	rule
 	value, why string
@@ -55,7 +55,7 @@ func (r except) check(value string) error {
 
 func (r except) String() string { return r.rule.String() + ", not " + r.value }
 
-// fraction is the numbers from 0 to 1.
+// fraction accepts the numbers from 0 to 1.
 type fraction struct{}
 
 func (fraction) check(value string) error {
@@ -67,7 +67,7 @@ func (fraction) check(value string) error {
 
 func (fraction) String() string { return "0 to 1" }
 
-// words are the strings that a setting takes.
+// words accepts the given strings.
 type words []string
 
 func (r words) check(value string) error {
@@ -79,7 +79,7 @@ func (r words) check(value string) error {
 
 func (r words) String() string { return strings.Join(r, ", ") }
 
-// listOf is lists of some words.
+// listOf accepts lists of the given words.
 type listOf []string
 
 func (r listOf) check(value string) error {
@@ -93,7 +93,7 @@ func (r listOf) check(value string) error {
 
 func (r listOf) String() string { return "a list of " + strings.Join(r, ", ") }
 
-// only is for a setting of Kafka's that has one meaning here.
+// only is for a Kafka setting that has a fixed value in Quorate.
 type only struct{ value, why string }
 
 func (r only) check(value string) error {
@@ -105,7 +105,7 @@ func (r only) check(value string) error {
 
 func (r only) String() string { return "only " + r.value }
 
-// or is another rule with one more value.
+// or adds one value to another rule.
 type or struct {
 	rule
 	value string
@@ -120,7 +120,7 @@ func (r or) check(value string) error {
 
 func (r or) String() string { return r.rule.String() + ", or " + r.value }
 
-// positive is the numbers from 0.
+// positive accepts the numbers from 0 up.
 type positive struct{}
 
 func (positive) check(value string) error {

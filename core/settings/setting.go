@@ -1,9 +1,7 @@
-// Package settings is the one table of every setting that topics and brokers have, by
-// Kafka's names. The config file, the APIs that show and change settings, and the manual
-// read it; nothing else says what a setting is called, what it may be and what it is
-// when nobody has set it.
+// Package settings is the single table of all topic and broker settings, under Kafka's names. The config file, the
+// configuration APIs and the manual all read it. Nothing else defines a setting's name, valid values or default.
 //
-// The table is never changed. A setting with a name that is not in it does not exist.
+// The table is immutable. A setting that is not in it does not exist.
 package settings
 
 import (
@@ -30,16 +28,16 @@ const (
 type Setting struct {
 	Name string
 	Type Type
-	// Default is the value when nothing sets it; empty if it has none then.
+	// Default is the value when nothing sets it; empty if there is no default.
 	Default string
-	// Unset is how the config file may say that a setting is not set, or is for the broker to
-	// choose; an empty value says so as well.
+	// Unset is the config file value that leaves a setting unset, or lets the broker choose. An empty value does the
+	// same.
 	Unset string
 	Doc   string // one or two sentences
-	// Dynamic settings can be changed while brokers run: those of topics always, those of
-	// brokers for one of them or for all. The others are read at the start.
+	// Dynamic settings can be changed at run time. All topic settings are dynamic; dynamic broker settings can be
+	// changed for one broker or for all. The others are read at startup.
 	Dynamic bool
-	// Kafka is Kafka's default if it is another, and Why the reason for Quorate's.
+	// Kafka is Kafka's default if it differs, and Why is the reason for Quorate's.
 	Kafka, Why string
 	// Key is the key of the config file that the value comes from, if that is not in the
 	// kafka section: "node/id".
@@ -47,15 +45,13 @@ type Setting struct {
 	// Internal settings exist for tests; nothing lists them.
 	Internal bool
 
-	// Inherits are the broker's settings that a topic's value comes from while the topic
-	// has none. The first that is set counts.
+	// Inherits lists the broker settings that apply when the topic has no value. The first one that is set wins.
 	Inherits []Synonym
 
 	valid rule
 }
 
-// Synonym is another setting that gives a value, in Unit times the number: hours for
-// milliseconds.
+// Synonym is another setting that provides the value, scaled by Unit: for example, hours instead of milliseconds.
 type Synonym struct {
 	Name string
 	Unit int64 // 0: the value as it is
@@ -74,8 +70,8 @@ func (s Synonym) Convert(value string) string {
 	return strconv.FormatInt(n*s.Unit, 10)
 }
 
-// Parse returns a value as it is stored and shown: blanks around it are dropped and booleans
-// read in any case, as in Kafka. The error is for the one who set the value.
+// Parse returns a value in its stored and displayed form. As in Kafka, whitespace is trimmed and booleans are
+// case-insensitive. The error is meant for the user.
 func (s Setting) Parse(text string) (string, error) {
 	value, err := s.Check(text)
 	if err != nil {
@@ -93,7 +89,7 @@ func (s Setting) Check(text string) (string, error) {
 	return value, err
 }
 
-// Fixed reports whether the setting has one meaning only: it describes how Quorate works.
+// Fixed reports whether the setting has only one possible value, which describes how Quorate works.
 func (s Setting) Fixed() bool {
 	r := s.valid
 	if o, ok := r.(or); ok {
@@ -133,10 +129,10 @@ func (s Setting) Valid() string {
 	return s.valid.String()
 }
 
-// Topic returns the setting of topics with that name.
+// Topic returns the topic setting with that name.
 func Topic(name string) (Setting, bool) { return byName(topicIndex, Topics, name) }
 
-// Broker returns the setting of brokers with that name.
+// Broker returns the broker setting with that name.
 func Broker(name string) (Setting, bool) { return byName(brokerIndex, Brokers, name) }
 
 var topicIndex, brokerIndex = index(Topics), index(Brokers)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestTables holds both tables to what their readers rely on.
+// TestTables checks the invariants of both tables.
 func TestTables(t *testing.T) {
 	if !slices.IsSortedFunc(Topics, func(a, b Setting) int { return strings.Compare(a.Name, b.Name) }) {
 		t.Error("topics are not in alphabetical order")
@@ -105,8 +105,7 @@ func TestConvert(t *testing.T) {
 	}
 }
 
-// TestKafka holds the table of topics to what Kafka 4.4 lists for one: every setting is there
-// and takes Kafka's default.
+// TestKafka checks that every topic setting of Kafka 4.4 exists and accepts Kafka's default.
 func TestKafka(t *testing.T) {
 	t.Parallel()
 	for name, value := range kafkaTopic {
@@ -136,7 +135,7 @@ func TestKafkaDefaults(t *testing.T) {
 	}
 }
 
-// What operators can change on a running Kafka they can change here.
+// Settings that are dynamic in Kafka are dynamic here too.
 func TestKafkaDynamic(t *testing.T) {
 	t.Parallel()
 	for name := range strings.FieldsSeq(kafkaDynamic) {
@@ -146,7 +145,7 @@ func TestKafkaDynamic(t *testing.T) {
 	}
 }
 
-// kafkaTopic is what Kafka 4.4.0 describes a topic of a new cluster with.
+// kafkaTopic holds the settings that Kafka 4.4.0 reports for a topic in a new cluster.
 var kafkaTopic = map[string]string{
 	"cleanup.policy":                          "delete",
 	"compression.gzip.level":                  "-1",
@@ -187,7 +186,7 @@ var kafkaTopic = map[string]string{
 	"unclean.leader.election.enable":          "false",
 }
 
-// kafkaBroker is the defaults of Kafka 4.4.0 for the settings that Quorate has.
+// kafkaBroker holds the defaults of Kafka 4.4.0 for the settings that Quorate has.
 var kafkaBroker = map[string]string{
 	"advertised.listeners":                          "",
 	"auto.create.topics.enable":                     "true",
@@ -280,7 +279,7 @@ var kafkaBroker = map[string]string{
 	"unclean.leader.election.enable":                "false",
 }
 
-// kafkaDynamic are those of them that Kafka 4.4.0 does not describe as read-only.
+// kafkaDynamic lists those that Kafka 4.4.0 does not describe as read-only.
 const kafkaDynamic = `
 compression.gzip.level compression.lz4.level compression.type compression.zstd.level
 log.cleaner.backoff.ms log.cleaner.dedupe.buffer.size log.cleaner.delete.retention.ms

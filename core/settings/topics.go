@@ -11,7 +11,7 @@ const (
 	hour    = 60 * minute
 )
 
-// Topics is every setting of a topic, in alphabetical order.
+// Topics lists all topic settings, in alphabetical order.
 var Topics = dynamic([]Setting{
 	{
 		Name: "cleanup.policy", Type: List, Default: "delete", Inherits: from("log.cleanup.policy"), valid: listOf{"delete", "compact"},
@@ -151,7 +151,7 @@ func dynamic(table []Setting) []Setting {
 	return table
 }
 
-// throttledReplicas is *, or partition:broker pairs.
+// throttledReplicas accepts * or partition:broker pairs.
 type throttledReplicas struct{}
 
 var replicaPair = regexp.MustCompile(`^([0-9]+:[0-9]+)?$`)

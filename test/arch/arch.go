@@ -1,6 +1,5 @@
-// Package arch holds the house to its floors: who may import whom, and that
-// every package says what it is for. It parses the tree itself; a test that
-// asked the go command would be cached and miss violations.
+// Package arch enforces the layering rules: which packages may import which, and that every package has a package
+// comment. It parses the tree itself; a test that asked the go command would be cached and miss violations.
 package arch
 
 import (
@@ -17,8 +16,8 @@ import (
 // Module is the module's path; packages below it are "ours".
 const Module = "github.com/quorate/quorate"
 
-// Import is one import of one package by another. Both are paths below Module
-// for packages of ours, and full import paths for others.
+// Import is one import of one package by another. Both are paths below Module for our own packages, and full import
+// paths for others.
 type Import struct {
 	From, To string
 	Where    string // file:line
@@ -76,8 +75,7 @@ func Read(root string) (Tree, error) {
 	return tree, err
 }
 
-// skipDir leaves out what is not part of this module: dot folders, testdata and
-// folders with a go.mod of their own.
+// skipDir leaves out folders outside this module: dot folders, testdata and folders with their own go.mod.
 func skipDir(root, path, name string) error {
 	if path == root {
 		return nil

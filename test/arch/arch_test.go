@@ -42,7 +42,7 @@ func TestFloors(t *testing.T) {
 		{"core/wal", "core/replica", true},
 		{"core/wal", "core/log", true},
 		{"core/log/producer", "core/log", true},
-		{"core/log", "core/metadata", true}, // neighbours do not know each other
+		{"core/log", "core/metadata", true}, // packages on one floor may not import each other
 		{"core", "core/api", false},
 		{"core/api", "core", true},
 		{"plugins/solo", "consensus/sdk", false},

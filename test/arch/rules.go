@@ -12,14 +12,14 @@ type Rule struct {
 	Because string
 	// Forbids reports whether the rule forbids from to import to.
 	Forbids func(from, to string) bool
-	// Example is an import that the rule forbids; the rule's own test.
+	// Example is an import that the rule forbids, and is used to test the rule.
 	Example [2]string
-	// Tests are bound by the rule as well as the code.
+	// Tests applies the rule to test files too.
 	Tests bool
 }
 
-// floors, lowest first. A package imports packages of lower floors only; one
-// that is not listed takes the floor of its closest listed parent.
+// floors lists the layers, lowest first. A package imports packages of lower floors only; one that is not listed takes
+// the floor of its closest listed parent.
 var floors = []struct {
 	floor    float64
 	packages []string
@@ -40,7 +40,7 @@ var floors = []struct {
 	{8, []string{"test"}},
 }
 
-// sameFloor are the imports between neighbours that are meant.
+// sameFloor lists the permitted imports within a floor.
 var sameFloor = [][2]string{
 	{"protocol/record", "protocol"},
 	{"core/metadata", "core/metadata/metadatapb"},
@@ -56,7 +56,7 @@ var sameFloor = [][2]string{
 	{"cmd/quorate/compare", "cmd/quorate/load"},
 }
 
-// Rules is the whole list; the only truth about who imports whom.
+// Rules is the complete and authoritative list of import rules.
 var Rules = []Rule{{
 	Name:    "floors",
 	Because: "a package imports lower floors only, so that data flows one way and every room can be read without those above it",
@@ -113,7 +113,7 @@ var Rules = []Rule{{
 	Forbids: func(from, to string) bool {
 		return spoken(to) && !slices.Contains([]string{
 			"consensus/sdk", "consensus/host", "consensus/internal/wire", "consensus/consensuspb",
-			"consensus/consensustest/kit", // which says what no host says, on the connection that the host has made
+			"consensus/consensustest/kit", // it uses the host's connection for calls that a host would never make
 		}, from)
 	},
 	Example: [2]string{"plugins/etcdraft", "github.com/hashicorp/go-plugin"},
@@ -179,7 +179,7 @@ func ours(path string) bool {
 	return ok
 }
 
-// spoken are the libraries that plugins are spoken to with.
+// spoken lists the libraries used to talk to plugins.
 func spoken(path string) bool {
 	return under(path, "google.golang.org/grpc") || under(path, "github.com/hashicorp/go-plugin")
 }

@@ -25,7 +25,7 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// commands are what scripts know besides testscript's own.
+// commands extends testscript's built-in commands.
 var commands = map[string]func(ts *testscript.TestScript, neg bool, args []string){
 	"certificates": certificates,
 	"expand":       expand,
@@ -45,8 +45,7 @@ var commands = map[string]func(ts *testscript.TestScript, neg bool, args []strin
 // patience bounds every wait for a condition.
 const patience = lab.Slack * 30 * time.Second
 
-// certificates DIR NAME... makes an authority in a folder, and certificates that it
-// signed.
+// certificates DIR NAME... creates a CA in a folder and issues certificates from it.
 func certificates(ts *testscript.TestScript, _ bool, args []string) {
 	c, err := lab.NewCertificates(ts.MkAbs(args[0]))
 	ts.Check(err)
@@ -89,7 +88,7 @@ func metrics(ts *testscript.TestScript, _ bool, args []string) {
 	})
 }
 
-// exits CODE PROGRAM ARG... runs a program that must end with this code.
+// exits CODE PROGRAM ARG... runs a program that must exit with this code.
 func exits(ts *testscript.TestScript, _ bool, args []string) {
 	if len(args) < 2 {
 		ts.Fatalf("usage: exits CODE PROGRAM ARG...")
@@ -107,10 +106,10 @@ func exits(ts *testscript.TestScript, _ bool, args []string) {
 	}
 }
 
-// insides are words that a person who runs a broker has no use for.
+// insides are internal terms that an operator should never see.
 var insides = regexp.MustCompile(`dial tcp|listen tcp|bind:|syscall|goroutine|panic|context |rpc error|strconv|%!|level=`)
 
-// sentence PATTERN checks that all of stderr is one line for people, and matches.
+// sentence PATTERN checks that all of stderr is one human-readable line that matches.
 func sentence(ts *testscript.TestScript, _ bool, args []string) {
 	if len(args) != 1 {
 		ts.Fatalf("usage: sentence PATTERN")
@@ -140,8 +139,7 @@ func eventually(ts *testscript.TestScript, _ bool, args []string) {
 	})
 }
 
-// addressesOf NAME... sets variables to addresses of loopback that nobody else listens
-// on until the script ends.
+// addressesOf NAME... sets variables to loopback addresses that stay reserved until the script ends.
 func addressesOf(ts *testscript.TestScript, _ bool, args []string) {
 	reserved, err := ports.Reserve(len(args))
 	ts.Check(err)
@@ -160,7 +158,7 @@ func occupy(ts *testscript.TestScript, _ bool, args []string) {
 	}
 }
 
-// ready ADDRESS waits until a node's admin address says that it serves.
+// ready ADDRESS waits until a node's admin address reports that it is ready.
 func ready(ts *testscript.TestScript, _ bool, args []string) {
 	client := &http.Client{Timeout: time.Second}
 	await(ts, "a ready node", func(ctx context.Context) (bool, string) {
@@ -174,8 +172,7 @@ func ready(ts *testscript.TestScript, _ bool, args []string) {
 	})
 }
 
-// alone waits until no consensus plugin runs that was started in the script's
-// folder; with ! until one does.
+// alone waits until no consensus plugin started in the script's folder is running; with !, until one is.
 func alone(ts *testscript.TestScript, neg bool, _ []string) {
 	work := ts.Getenv("WORK")
 	await(ts, fmt.Sprintf("no plugin to be %v", !neg), func(context.Context) (bool, string) {
@@ -185,7 +182,7 @@ func alone(ts *testscript.TestScript, neg bool, _ []string) {
 		for _, p := range processes {
 			cwd, err := os.Readlink(p + "/cwd")
 			if err != nil || !strings.HasPrefix(cwd, work) {
-				continue // another's, or gone
+				continue // another user's, or exited
 			}
 			if cmdline, err := os.ReadFile(p + "/cmdline"); err == nil && bytes.Contains(cmdline, []byte("plugin\x00serve")) {
 				left = append(left, filepath.Base(p))
@@ -200,8 +197,8 @@ func sum(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Setenv(args[1], fmt.Sprintf("%x", sha256.Sum256([]byte(ts.ReadFile(args[0])))))
 }
 
-// paste FILE runs the two indented lines of a file in a shell, as a person would
-// who was told to. What they print goes to the file pasted.
+// paste FILE runs the two indented lines of a file in a shell, as a user following the instructions would. Their output
+// goes to the file "pasted".
 func paste(ts *testscript.TestScript, _ bool, args []string) {
 	var lines []string
 	await(ts, "two lines to paste", func(context.Context) (bool, string) {

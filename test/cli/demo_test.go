@@ -22,8 +22,8 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// `quorate demo` is used as in a terminal: each command is typed, and the sentence that it
-// ends with is read from the screen. In the end nothing of it is left.
+// The test drives `quorate demo` through a terminal: it types each command and reads the result from the screen. The
+// demo must clean up after itself.
 func TestDemo(t *testing.T) {
 	d := startDemo(t)
 	d.await("records/s")
@@ -51,7 +51,7 @@ func TestDemo(t *testing.T) {
 	d.nothingLeft()
 }
 
-// Neither does a demo that is killed leave anything.
+// A killed demo leaves nothing behind either.
 func TestDemoKilled(t *testing.T) {
 	d := startDemo(t)
 	d.await("records/s")
@@ -93,12 +93,12 @@ func startDemo(t *testing.T) *demo {
 		_ = d.screen.Close()
 		_ = os.RemoveAll(temporary)
 	})
-	go func() { _, _ = io.Copy(d.terminal, d.screen) }() // answers to what the program asks the terminal
+	go func() { _, _ = io.Copy(d.terminal, d.screen) }() // replies to the program's terminal queries
 	go d.draw()
 	return d
 }
 
-// draw shows on the screen what the program writes, until its end.
+// draw renders the program's output until it exits.
 func (d *demo) draw() {
 	buffer := make([]byte, 4096)
 	for {
@@ -119,7 +119,7 @@ func (d *demo) input(text string) {
 	}
 }
 
-// shown is what stands on the screen, with the lines of a paragraph joined.
+// shown returns the text on the screen, with the lines of a paragraph joined.
 func (d *demo) shown() string {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -1,5 +1,4 @@
-// Package cli tests the command line as people meet it: scripts run the real
-// binary, against clusters of real processes and without any, and compare what it
-// prints and how it ends. The scripts are in testdata, a folder for each setting;
-// commands_test.go has the words that they know besides testscript's own.
+// Package cli tests the command line as users see it. Scripts run the real binary, with and without clusters of real
+// processes, and check its output and exit code. The scripts are in testdata, one folder per setup; commands_test.go
+// defines the commands they use beyond testscript's own.
 package cli

@@ -16,8 +16,7 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// `plugin verify` that is killed leaves no process, no file and no file system in
-// memory behind, whatever it was doing.
+// Killing `plugin verify` at any point leaves no process, file or tmpfs mount behind.
 func TestVerifyKilled(t *testing.T) {
 	killed := 0
 	for _, only := range []string{"16 the file system", "08 broken", "23 the host"} {
@@ -26,7 +25,7 @@ func TestVerifyKilled(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			t.Cleanup(func() { _ = os.RemoveAll(temporary) }) // empty, or told
+			t.Cleanup(func() { _ = os.RemoveAll(temporary) }) // empty, or already reported
 			cmd := exec.Command(filepath.Join(bin, "quorate"), "plugin", "verify", "etcd-raft", "--level", "2", "--quick", "--only", only)
 			cmd.Env = append(os.Environ(), "TMPDIR="+temporary)
 			var out bytes.Buffer
@@ -36,7 +35,7 @@ func TestVerifyKilled(t *testing.T) {
 			}
 			ended := make(chan struct{})
 			go func() {
-				_ = cmd.Wait() // it is killed, or was too fast
+				_ = cmd.Wait() // it is killed, or has already finished
 				close(ended)
 			}()
 			awaitThat(t, "it runs a replica", func() (bool, string) {
@@ -48,7 +47,7 @@ func TestVerifyKilled(t *testing.T) {
 				found := replicasBelow(temporary)
 				return len(found) > 0, strings.Join(found, "; ")
 			})
-			if cmd.Process.Kill() == nil { // it may have been too fast
+			if cmd.Process.Kill() == nil { // it may have finished already
 				killed++
 			}
 			<-ended
@@ -73,7 +72,7 @@ func awaitThat(t *testing.T, what string, ok func() (bool, string)) {
 	}
 }
 
-// replicasBelow are the processes that a command with its temporary folder in dir has started.
+// replicasBelow returns the processes started by a command whose temporary folder is in dir.
 func replicasBelow(dir string) (found []string) {
 	paths, err := filepath.Glob("/proc/[0-9]*/environ")
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// backends are the ones that are equals.
+// backends lists the interchangeable backends.
 var backends = []string{"etcd-raft", "hashicorp-raft"}
 
 // bin is a folder with the quorate binary, for PATH.
@@ -54,13 +54,12 @@ func provide(path string) error {
 	return nil
 }
 
-// Everything that needs no cluster.
+// Scripts that need no cluster.
 func TestNode(t *testing.T) {
 	scripts(t, "node", nil)
 }
 
-// The everyday commands work alike through every node; what is peculiar to a
-// command is tried once on each backend.
+// The everyday commands work the same through every node. Command-specific behaviour is tested once per backend.
 func TestCluster(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {
@@ -94,7 +93,7 @@ func scripts(t *testing.T, folder string, env []string) {
 	})
 }
 
-// condition is what scripts may ask for in brackets: root may write everywhere.
+// condition evaluates the scripts' bracketed conditions, such as root, who can write anywhere.
 func condition(name string) (bool, error) {
 	if name == "root" {
 		return os.Getuid() == 0, nil
@@ -128,8 +127,8 @@ func start(t *testing.T, backend string) *lab.Cluster {
 	return c
 }
 
-// addresses are NODE1 and so on for clients, RAFT1 and so on for replicas, and the
-// admin listeners of all.
+// addresses returns the script variables: NODE1 and so on for clients, RAFT1 and so on for replicas, and all admin
+// listeners.
 func addresses(c *lab.Cluster) []string {
 	var env, admin []string
 	for _, n := range c.Nodes() {

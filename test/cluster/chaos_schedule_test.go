@@ -15,15 +15,14 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// fault is one way to mistreat a cluster. A fault with a mend lasts until it is
-// mended; one without is over at once.
+// fault is one way to disrupt a cluster. It lasts until mend is called, or is instantaneous if it has no mend.
 type fault struct {
 	name  string
 	nodes []int // whose processes it touches
 	do    func(context.Context) (mend func(context.Context) error, err error)
 }
 
-// step is one or two faults that last together, and the pause after them.
+// step is one or two simultaneous faults, and the pause after them.
 type step struct {
 	faults     []fault
 	hold, rest time.Duration
@@ -47,8 +46,8 @@ func newSchedule(c *lab.Cluster, seed uint64) *schedule {
 	return &schedule{random: rand.New(rand.NewPCG(seed, 0)), c: c} //nolint:gosec // a schedule has to repeat
 }
 
-// next draws a step. Data is never taken away, so whatever it breaks can recover;
-// two faults at once touch the processes of different nodes.
+// next draws a step. No data is removed, so the cluster can always recover. Simultaneous faults affect the processes of
+// different nodes.
 func (s *schedule) next() step {
 	st := step{hold: s.between(100*time.Millisecond, 4*time.Second), rest: s.between(0, 3*time.Second)}
 	switch s.random.IntN(16) {
@@ -69,7 +68,7 @@ func (s *schedule) between(from, to time.Duration) time.Duration {
 	return (from + time.Duration(s.random.Int64N(int64(to-from)))).Round(time.Millisecond)
 }
 
-// fault draws a fault of any node but one.
+// fault draws a fault for any node but one.
 func (s *schedule) fault(except int) fault {
 	id := 1 + s.random.IntN(3)
 	for id == except {
@@ -163,7 +162,7 @@ func hangUp(c *lab.Cluster, from, to int) fault {
 	}}
 }
 
-// onPlugin waits for a plugin, which a node that has just begun may not have.
+// onPlugin waits for a plugin, which a newly started node may not have yet.
 func onPlugin(ctx context.Context, n *lab.Node, do func() error) error {
 	return lab.Await(ctx, fmt.Sprintf("the plugin of node %d", n.ID), func(context.Context) (bool, string) {
 		err := do()

@@ -29,8 +29,8 @@ const (
 	chaosPartitions = 6
 )
 
-// TestChaos mistreats three nodes by a schedule that a seed decides, under
-// producers and consumers, mends everything and wants every promise kept.
+// TestChaos injects a seeded schedule of faults into three nodes under producer and consumer load, then repairs
+// everything and checks all guarantees.
 func TestChaos(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) { chaos(t, backend) })
@@ -71,17 +71,17 @@ func chaos(t *testing.T, backend string) {
 	t.Logf("seed %d, %d records acknowledged, longest gap %v\n%v", seed, w.Acked(), w.LongestGap(), told)
 }
 
-// story is what was done to a cluster, and what became of it.
+// story records the faults injected into a cluster and their effects.
 type story []string
 
 func (s *story) tell(at time.Time, what any) {
 	*s = append(*s, fmt.Sprintf("%s %v", at.UTC().Format("15:04:05.000"), what))
 }
 
-// String returns the story by time.
+// String returns the story in chronological order.
 func (s story) String() string { return strings.Join(slices.Sorted(slices.Values(s)), "\n") }
 
-// run breaks, waits, mends and rests.
+// run injects the faults, waits, repairs them and pauses.
 func (s step) run(ctx context.Context) error {
 	var mends []func(context.Context) error
 	for _, f := range s.faults {
@@ -109,7 +109,7 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// allAlive wants every process that is to be there.
+// allAlive checks that every expected process is running.
 func allAlive(c *lab.Cluster) error {
 	for _, n := range c.Nodes() {
 		if !n.Running() {
@@ -119,7 +119,7 @@ func allAlive(c *lab.Cluster) error {
 	return nil
 }
 
-// verifyChaos wants the cluster whole again and every promise kept.
+// verifyChaos checks that the cluster has recovered and all guarantees held.
 func verifyChaos(t *testing.T, c *lab.Cluster, w *lab.Workload, group *lab.Consumers) {
 	t.Helper()
 	ctx := within(t, 2*time.Minute)
@@ -187,7 +187,7 @@ func difference(n *lab.Node, first, logs map[string][]string) string {
 
 var batchLine = regexp.MustCompile(`(?m)^(baseOffset: \d+ lastOffset: \d+).*( partitionLeaderEpoch: \d+).*( crc: \d+)`)
 
-// batches are the batches of each of a node's partitions: offsets, epoch, CRC.
+// batches returns the batches of each of a node's partitions: offsets, epoch, CRC.
 func batches(ctx context.Context, n *lab.Node, topic string) (map[string][]string, error) {
 	dirs, err := filepath.Glob(filepath.Join(n.DataDir(), topic+"-*"))
 	if err != nil {

@@ -64,8 +64,7 @@ func compactionSurvivesKills(t *testing.T, c *lab.Cluster) {
 	}
 }
 
-// compacted tells if a replica on disk has these last values, and far fewer records
-// than were written.
+// compacted reports whether a replica on disk has these last values, and far fewer records than were written.
 func compacted(ctx context.Context, n *lab.Node, topic string, want map[string]string, written int) (bool, string) {
 	dump, err := logDump(ctx, n, topic, 0)
 	if err != nil {

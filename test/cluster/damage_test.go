@@ -28,7 +28,7 @@ var (
 	damageKind   = flag.String("damage.kind", "", "damage files of this kind only; empty: of all")
 )
 
-// wayOut is what an operator does with a node that refuses to start because of a file.
+// wayOut is an operator's remedy for a node that refuses to start because of a corrupt file.
 type wayOut func(n *lab.Node, file string) error
 
 // removePartition removes the directory of the partition that the file is in.
@@ -37,7 +37,7 @@ func removePartition(_ *lab.Node, file string) error { return os.RemoveAll(filep
 // removeFile removes the file.
 func removeFile(_ *lab.Node, file string) error { return os.Remove(file) }
 
-// replaceNode lets the node come back as one that has lost its disk.
+// replaceNode brings the node back as if it had lost its disk.
 func replaceNode(n *lab.Node, _ string) error {
 	return errors.Join(os.RemoveAll(n.DataDir()), n.Rejoin(n.Others()...))
 }
@@ -83,9 +83,8 @@ func lastOnly(names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(n string) bool { return slices.Contains(sealed, n) })
 }
 
-// A file of one node is damaged while it is down, of every kind in turn. The node then
-// either serves, with everything that was acknowledged, or refuses, names the file, and
-// has everything again after what docs/operations/durability.md says was done.
+// Each kind of file is corrupted in turn while its node is down. The node must then either serve all acknowledged
+// records, or refuse to start, name the file, and recover fully after the steps in docs/operations/durability.md.
 func TestDamage(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {
@@ -112,7 +111,7 @@ type damager struct {
 	rnd     *rand.Rand
 	written map[string]map[int64]string // topic, offset: key=value
 	made    int
-	last    damaged // the one before
+	last    damaged // the previously damaged node
 }
 
 // damaged is a file that was damaged.
@@ -148,8 +147,8 @@ func (d *damager) run() {
 	d.stopAndRead(ctx, d.c.Node(turn%2+1))
 }
 
-// missing tells that a node has no file of a kind: only what is written by an orderly
-// stop, or some time after a start, may not be there.
+// missing handles a node that has no file of a kind. Only files written at a clean stop, or some time after a start,
+// may be absent.
 func (d *damager) missing(kind string, n *lab.Node) {
 	d.t.Helper()
 	if kind != "clean-shutdown" && kind != "replication-offset-checkpoint" {
@@ -204,8 +203,7 @@ func (d *damager) produce(ctx context.Context, count int) {
 	}
 }
 
-// stopAndRead stops n, so that the one that was damaged before leads, and reads
-// everything from it.
+// stopAndRead stops n, so that the previously damaged node leads, and reads everything from it.
 func (d *damager) stopAndRead(ctx context.Context, n *lab.Node) {
 	d.t.Helper()
 	for range 2 {
@@ -217,7 +215,7 @@ func (d *damager) stopAndRead(ctx context.Context, n *lab.Node) {
 		if d.last.node == nil || d.readAll(ctx, d.last.node) {
 			return
 		}
-		// It has found the damage when the bytes were wanted, and ended.
+		// It detected the corruption on read and exited.
 		must(d.t, n.Start())
 		d.refused(ctx, &d.last)
 		must(d.t, n.AwaitReady(ctx))
@@ -240,7 +238,7 @@ func (d *damager) readAll(ctx context.Context, n *lab.Node) bool {
 	d.t.Helper()
 	for _, topic := range damageTopics {
 		err := lab.Await(ctx, fmt.Sprintf("node %d to lead %s", n.ID, topic), func(ctx context.Context) (bool, string) {
-			leader, err := d.c.Leader(ctx, n, topic, 0) // its own view: the reader goes by that
+			leader, err := d.c.Leader(ctx, n, topic, 0) // its own view, which the reader relies on
 			return !n.Running() || err == nil && leader == n, fmt.Sprint(leader, err)
 		})
 		must(d.t, err)
@@ -257,8 +255,8 @@ func (d *damager) readAll(ctx context.Context, n *lab.Node) bool {
 	return true
 }
 
-// compare wants every record as it was acknowledged: all of them, or the last one of
-// every key if the topic is compacted.
+// compare expects every record as it was acknowledged: all of them, or the last one of every key if the topic is
+// compacted.
 func (d *damager) compare(topic string, records []*kgo.Record) {
 	d.t.Helper()
 	got := map[int64]string{}
@@ -281,7 +279,7 @@ func (d *damager) compare(topic string, records []*kgo.Record) {
 	}
 }
 
-// damage flips a bit of one of the files, or cuts it short.
+// damage flips a bit of one of the files, or truncates it.
 func (d *damager) damage(n *lab.Node, pattern string, pick func([]string) []string) (name, how string) {
 	d.t.Helper()
 	names, err := filepath.Glob(filepath.Join(n.DataDir(), pattern))
@@ -308,7 +306,7 @@ func (d *damager) damage(n *lab.Node, pattern string, pick func([]string) []stri
 	must(d.t, err)
 	used := len(content)
 	for used > 1 && content[used-1] == 0 {
-		used-- // zeros that were written ahead are nothing
+		used-- // preallocated zeros hold no data
 	}
 	at := d.rnd.IntN(used)
 	if d.rnd.IntN(4) == 0 {
@@ -322,8 +320,8 @@ func (d *damager) damage(n *lab.Node, pattern string, pick func([]string) []stri
 	return name, how
 }
 
-// start starts the node whose file was damaged, and waits until it has everything. If
-// it refuses, it does what is to be done then.
+// start starts the node whose file was damaged, and waits until it has caught up. If the node refuses to start, it
+// applies the remedy.
 func (d *damager) start(ctx context.Context, at *damaged) {
 	d.t.Helper()
 	log, err := at.node.Log()
@@ -340,13 +338,11 @@ func (d *damager) start(ctx context.Context, at *damaged) {
 	d.awaitAll(ctx)
 }
 
-// lostEntries is what a replica says whose log is whole, but ends before something that
-// it has acknowledged. It takes part in nothing any more; the word of one peer is not
-// enough for it to end.
+// lostEntries is logged by a replica whose log is intact but lacks entries that it acknowledged. The replica stops
+// participating, but does not exit on the word of one peer.
 const lostEntries = "has lost entries"
 
-// serves waits until the node serves with all replicas in sync, or ends, or says that
-// its consensus log is too short.
+// serves waits until the node serves with all replicas in sync, exits, or reports that its consensus log is too short.
 func (d *damager) serves(ctx context.Context, n *lab.Node, logged int) bool {
 	d.t.Helper()
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
@@ -390,11 +386,10 @@ func (d *damager) awaitAll(ctx context.Context) {
 			d.t.Fatalf("%s: %v", d.last, err)
 		}
 	}
-	awaitMembers(ctx, d.t, d.c.Nodes(), 1, 2, 3) // one that was replaced has to vote before another one is stopped
+	awaitMembers(ctx, d.t, d.c.Nodes(), 1, 2, 3) // a replaced node must be a voter before another is stopped
 }
 
-// refused wants the node to have said which file is damaged, does what is to be done,
-// and starts it again.
+// refused checks that the node named the corrupt file, applies the remedy and restarts the node.
 func (d *damager) refused(ctx context.Context, at *damaged) {
 	d.t.Helper()
 	all, err := at.node.Log()
@@ -404,7 +399,7 @@ func (d *damager) refused(ctx context.Context, at *damaged) {
 		d.t.Errorf("%s: node %d panics", at, at.node.ID)
 	}
 	if strings.Contains(said, lostEntries) {
-		said = said[:strings.Index(said, lostEntries)+len(lostEntries)] // with that all is said, and its file cannot be known
+		said = said[:strings.Index(said, lostEntries)+len(lostEntries)] // that message is enough; the node cannot know which file it was
 	}
 	last := said[strings.LastIndexByte(strings.TrimRight(said, "\n"), '\n')+1:]
 	d.t.Logf("%s: node %d ends: %.600s", at, at.node.ID, last)
@@ -413,7 +408,7 @@ func (d *damager) refused(ctx context.Context, at *damaged) {
 		d.t.Fatalf("%s: node %d must serve, and ends:\n%s", at, at.node.ID, said)
 	case strings.HasSuffix(last, lostEntries):
 	case !strings.Contains(last, filepath.Base(at.file)) && !strings.Contains(last, filepath.Join(at.node.DataDir(), "consensus")+"/"):
-		// Of a consensus log that was cut, what is missed is the snapshot that it tells of no more.
+		// For a truncated consensus log, the error is about the snapshot that the log no longer refers to.
 		d.t.Errorf("%s: node %d does not name the file in its last words", at, at.node.ID)
 	}
 	must(d.t, at.out(at.node, at.file))

@@ -109,7 +109,7 @@ const (
 	unknown   = "unknown"
 )
 
-// chain is the clients of the test, and what they know.
+// chain holds the test's clients and their state.
 type chain struct {
 	bootstrap []string
 	hopped    atomic.Int64 // committed transactions of the hops

@@ -20,8 +20,8 @@ const (
 	faultRate       = 400 // records a second
 )
 
-// underLoad starts a workload, breaks something, and wants every acknowledged
-// record there, once, through every node, when all is mended.
+// underLoad starts a workload and injects a fault. After the repair, every node must serve every acknowledged record
+// exactly once.
 func underLoad(t *testing.T, c *lab.Cluster, breakAndMend func(t *testing.T, w *lab.Workload)) *lab.Workload {
 	t.Helper()
 	ctx := within(t, 3*time.Minute)
@@ -56,8 +56,8 @@ func TestKillLeader(t *testing.T) {
 				}
 				return successor.ID != leader.ID, fmt.Sprintf("node %d leads", successor.ID)
 			}))
-			// The old leader comes back with what it had, cuts what the others do not
-			// have, and joins the ISR again: underLoad waits for that.
+			// The old leader restarts, truncates the records that the others lack, and rejoins the ISR. underLoad waits
+			// for that.
 			must(t, leader.Start())
 			must(t, leader.AwaitReady(ctx))
 		})
@@ -106,8 +106,8 @@ func TestPauseLeader(t *testing.T) {
 	})
 }
 
-// A controller that hangs, while its plugin lives on, is replaced: the plugin does
-// not keep the leadership for a host that decides nothing.
+// A hung controller is replaced even though its plugin is alive: the plugin gives up leadership when its host is
+// silent.
 func TestPauseController(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, time.Minute)
@@ -151,7 +151,7 @@ func TestRollingRestart(t *testing.T) {
 	})
 }
 
-// Brokers and plugins talk over mutual TLS when they are told to.
+// Brokers and plugins talk over mutual TLS when configured to.
 func TestClusterTLS(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

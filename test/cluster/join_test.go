@@ -13,9 +13,8 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// A node joins when the beginning of the metadata log is gone, over TLS: it begins
-// with a snapshot that another plugin sends, becomes a voter, takes partitions, and
-// comes back with what it has, as it was.
+// A node joins over TLS after the metadata log has been compacted. It receives a snapshot from another plugin, becomes
+// a voter, takes on partitions, and keeps its data and role across a restart.
 func TestJoinBySnapshotOverTLS(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {
@@ -55,8 +54,7 @@ func TestJoinBySnapshotOverTLS(t *testing.T) {
 	}
 }
 
-// compact changes a topic's settings until no node has the beginning of the metadata
-// log any more.
+// compact changes a topic's settings until every node has compacted its metadata log.
 func compact(ctx context.Context, t *testing.T, c *lab.Cluster, topic string) {
 	t.Helper()
 	client, err := lab.Client(c.Bootstrap()...)

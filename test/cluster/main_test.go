@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// backends are the ones that are equals.
+// backends lists the interchangeable backends.
 var backends = []string{"etcd-raft", "hashicorp-raft"}
 
 var binary string
@@ -47,7 +47,7 @@ func run(m *testing.M) int {
 	return m.Run()
 }
 
-// forEachBackend runs a test on every backend, each on three nodes of its own.
+// forEachBackend runs a test on every backend, each on its own three nodes.
 func forEachBackend(t *testing.T, test func(t *testing.T, c *lab.Cluster)) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) { test(t, start(t, lab.Options{Backend: backend, Nodes: 3})) })
@@ -85,7 +85,7 @@ func start(t *testing.T, opts lab.Options) *lab.Cluster {
 	return c
 }
 
-// clusterDir is a directory that is removed with the test, unless failures are kept.
+// clusterDir returns a directory that is removed with the test, unless failures are kept.
 func clusterDir(t *testing.T) string {
 	t.Helper()
 	if *keep == "" {
@@ -104,7 +104,7 @@ func clusterDir(t *testing.T) string {
 	return dir
 }
 
-// within is a context for one step of a test, which should take d at most.
+// within returns a context for a test step that should take at most d.
 func within(t *testing.T, d time.Duration) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), lab.Slack*d)

@@ -18,8 +18,8 @@ import (
 
 var replaceSeed = flag.Uint64("replace-seed", 0, "decides the order in which TestReplaceEveryNode replaces the nodes; 0: another one each time")
 
-// awaitMembers waits until every given node knows the metadata log's members as
-// exactly these brokers, one voter each, and returns their replicas by broker.
+// awaitMembers waits until every given node reports exactly these brokers as the metadata log's members, with one voter
+// each, and returns their replicas by broker.
 func awaitMembers(ctx context.Context, t *testing.T, nodes []*lab.Node, brokers ...int) map[int]uint64 {
 	t.Helper()
 	replicas := map[int]uint64{}
@@ -61,9 +61,8 @@ func loseDisk(t *testing.T, n *lab.Node) {
 	must(t, os.RemoveAll(n.DataDir()))
 }
 
-// Nodes are replaced, one after the other, under load, and nothing that was
-// acknowledged is lost, doubled or out of order: in the end no disk is left of those
-// that the cluster began with.
+// Nodes are replaced one by one under load until none of the original disks is left. No acknowledged record is lost,
+// duplicated or reordered.
 func TestReplaceEveryNode(t *testing.T) {
 	seed := *replaceSeed
 	if seed == 0 {
@@ -90,7 +89,7 @@ func TestReplaceEveryNode(t *testing.T) {
 				must(t, w.AwaitProgress(ctx, 100))
 			}
 		})
-		// What they have is on disk: no config file is touched, and all come back.
+		// The membership is on disk, so all nodes restart with unchanged config files.
 		ctx := within(t, time.Minute)
 		for _, n := range c.Nodes() {
 			must(t, n.Kill())
@@ -100,8 +99,8 @@ func TestReplaceEveryNode(t *testing.T) {
 	})
 }
 
-// Three nodes are replaced by three others, under ids of their own, under load: the
-// new one joins, the replicas move, and the old one is removed and forgotten.
+// Three nodes are replaced by three with new ids, under load. Each time the new one joins, the replicas move, and the
+// old one is removed and forgotten.
 func TestReplaceByNewBrokers(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, 3*time.Minute)
@@ -163,8 +162,8 @@ func runningIDs(c *lab.Cluster) []int {
 	return out
 }
 
-// A new node joins, knowing one of the others, and being known to none of them; it
-// gets a vote, takes partitions, and leads when the others are gone.
+// A new node joins through one seed, without appearing in any other node's config. It becomes a voter, takes on
+// partitions, and leads when the others are gone.
 func TestJoin(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, 2*time.Minute)
@@ -182,7 +181,7 @@ func TestJoin(t *testing.T) {
 		must(t, err)
 		must(t, w.AwaitProgress(ctx, 100))
 
-		// It comes back with what it has, and with the same config file.
+		// It restarts with its data and the same config file.
 		must(t, n.Kill())
 		must(t, w.AwaitProgress(ctx, 100))
 		must(t, n.Start())
@@ -192,7 +191,7 @@ func TestJoin(t *testing.T) {
 			t.Errorf("it came back as replica %d, it was %d", again[4], replicas[4])
 		}
 
-		// Its vote counts: with three of four left, there is a majority with it only.
+		// Its vote counts: with three of four left, the majority depends on it.
 		must(t, c.Node(1).Kill())
 		must(t, w.AwaitProgress(ctx, 200))
 		must(t, w.Stop(ctx))
@@ -200,8 +199,8 @@ func TestJoin(t *testing.T) {
 	})
 }
 
-// A node that lost its disk must not come back as it was; it comes back with a new
-// replica when it is told to, and its old disk does not, should it be found again.
+// A node that lost its disk must not return as the same replica. It rejoins as a new replica when told to, and its old
+// disk is rejected if it turns up again.
 func TestLostDisk(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		underLoad(t, c, func(t *testing.T, w *lab.Workload) {
@@ -221,7 +220,7 @@ func TestLostDisk(t *testing.T) {
 			awaitMembers(ctx, t, c.Nodes(), 1, 2, 3)
 			must(t, w.AwaitProgress(ctx, 100))
 
-			// The log in its data directory is what makes it the replica that it is.
+			// The log in its data directory determines its replica identity.
 			must(t, n.Stop(ctx))
 			must(t, os.Rename(n.DataDir(), n.DataDir()+".new"))
 			must(t, os.Rename(old, n.DataDir()))
@@ -238,7 +237,7 @@ func TestLostDisk(t *testing.T) {
 	})
 }
 
-// wantRefusal waits for the node's end and looks for a sentence in its log.
+// wantRefusal waits for the node to exit and checks its log for a message.
 func wantRefusal(ctx context.Context, t *testing.T, n *lab.Node, sentence string) {
 	t.Helper()
 	code, err := n.AwaitEnd(ctx)

@@ -21,23 +21,22 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// TestMemoryIsBounded sends a real broker wide produce requests over a hundred
-// connections, beside consumers that ask for everything and read nothing. What the
-// process has in memory at most is its budgets, not what is offered to it.
+// TestMemoryIsBounded sends a real broker wide produce requests over a hundred connections, while consumers fetch
+// everything and read nothing. Peak memory must follow the broker's budgets, not the offered load.
 func TestMemoryIsBounded(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) { memoryIsBounded(t, start(t, lab.Options{Backend: backend, Nodes: 1}), 1000, 5) })
 	}
 }
 
-// TestMemoryOfPartitionsIsBounded is the same with records of a byte: there it is not the
-// records that take memory, but what is remembered of each until it is acknowledged.
+// TestMemoryOfPartitionsIsBounded does the same with one-byte records, where memory goes to the state kept for each
+// unacknowledged record.
 func TestMemoryOfPartitionsIsBounded(t *testing.T) {
 	memoryIsBounded(t, start(t, lab.Options{Backend: backends[0], Nodes: 1}), 1, 16)
 }
 
-// memoryIsBounded has each producer send so many requests at once, with a record of
-// recordSize bytes for each of a thousand partitions.
+// memoryIsBounded has each producer send the given number of requests at once, with a record of recordSize bytes for
+// each of a thousand partitions.
 func memoryIsBounded(t *testing.T, c *lab.Cluster, recordSize, each int) {
 	const partitions, producers, deaf = 1000, 100, 30
 	ctx := within(t, 5*time.Minute)
@@ -65,7 +64,7 @@ func memoryIsBounded(t *testing.T, c *lab.Cluster, recordSize, each int) {
 		go func() {
 			for range 100 {
 				if _, err := conn.Write(fetch); err != nil {
-					return // the broker has had enough of it, or the test is over
+					return // the broker closed the connection, or the test is over
 				}
 			}
 		}()
@@ -99,15 +98,14 @@ func memoryIsBounded(t *testing.T, c *lab.Cluster, recordSize, each int) {
 	most, err := peakRSS(n.PID())
 	must(t, err)
 	t.Logf("%s: %d MB of requests; the broker had %d MB in memory before, and at most %d", t.Name(), producers*each*len(frame)/1e6, before, most)
-	// The budget of requests, queued.max.request.bytes, and as much for what the commit log
-	// has not written yet. Go collects garbage when there is as much of it as of the rest:
-	// that is counted once more for half of both, which is more than is ever in use at once.
+	// Allow for the request budget, queued.max.request.bytes, and the same again for the commit log's queue. Go lets
+	// garbage grow as large as the live heap, so add half of both, which is more than is ever live at once.
 	if bound := before + 67 + 67 + 67; most > bound {
 		t.Errorf("the broker had %d MB in memory, want at most %d", most, bound)
 	}
 }
 
-// wideProduce is a request with a record of recordSize bytes for each partition.
+// wideProduce returns a request with a record of recordSize bytes for each partition.
 func wideProduce(topic string, partitions int32, recordSize int) []byte {
 	b := record.NewBuilder()
 	b.Add(time.Now().UnixMilli(), nil, []byte(strings.Repeat("x", recordSize)))
@@ -121,7 +119,7 @@ func wideProduce(topic string, partitions int32, recordSize int) []byte {
 	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("wide")).AppendRequest(nil, req, 1)
 }
 
-// everything is a fetch of all that a topic has.
+// everything returns a fetch request for a whole topic.
 func everything(topic string, partitions int32) []byte {
 	req := kmsg.NewPtrFetchRequest()
 	req.Version, req.ReplicaID, req.MaxBytes = 11, -1, 50<<20
@@ -141,7 +139,7 @@ func stored(conn net.Conn, partitions int) error {
 	}
 	resp := kmsg.NewPtrProduceResponse()
 	resp.Version = 10
-	if err := resp.ReadFrom(frame[5:]); err != nil { // behind the correlation id and no tags
+	if err := resp.ReadFrom(frame[5:]); err != nil { // after the correlation id and the empty tag section
 		return err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != partitions {
@@ -155,7 +153,7 @@ func stored(conn net.Conn, partitions int) error {
 	return nil
 }
 
-// peakRSS is the most that a process ever had in memory, in MB (proc_pid_status(5)).
+// peakRSS returns a process's peak resident memory, in MB (proc_pid_status(5)).
 func peakRSS(pid int) (int, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {

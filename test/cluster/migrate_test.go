@@ -76,9 +76,8 @@ func setOnBrokers(ctx context.Context, t *testing.T, c *lab.Cluster) {
 	}
 }
 
-// move stops the cluster, carries its metadata over and starts it on the backend. What
-// the new backend has then is what the former one had, with later epochs and producer
-// ids, and an export that is older than a topic is not taken.
+// move stops the cluster, migrates its metadata and restarts it on the given backend. The metadata must be unchanged
+// apart from higher epochs and producer ids, and an export that predates a topic must be rejected.
 func move(ctx context.Context, t *testing.T, c *lab.Cluster, to, older string) {
 	t.Helper()
 	for _, n := range c.Nodes() {
@@ -124,8 +123,7 @@ func onlyAhead(ctx context.Context, t *testing.T, c *lab.Cluster, before, after 
 	}
 }
 
-// refusesOlder checks that an export is refused with which the node would remove a
-// partition, and that nothing happened.
+// refusesOlder checks that an export that would make the node remove a partition is rejected without side effects.
 func refusesOlder(ctx context.Context, t *testing.T, c *lab.Cluster, n *lab.Node, older string) {
 	t.Helper()
 	for _, args := range [][]string{{"--dry-run"}, nil} {
@@ -140,7 +138,7 @@ func refusesOlder(ctx context.Context, t *testing.T, c *lab.Cluster, n *lab.Node
 	}
 }
 
-// dryRun checks what an import says that it would do.
+// dryRun checks the output of an import's dry run.
 func dryRun(ctx context.Context, t *testing.T, n *lab.Node, file, want string) {
 	t.Helper()
 	cmd := exec.CommandContext(ctx, binary, "consensus", "import", "--dry-run", "--config", n.ConfigFile(), "--file", file)
@@ -168,7 +166,7 @@ func onEveryNode(ctx context.Context, t *testing.T, c *lab.Cluster, args func(*l
 	must(t, g.Wait())
 }
 
-// whatClientsSee is a topic's id, setting and ends, a broker's settings, and a group's positions.
+// whatClientsSee returns a topic's id, setting and end offsets, a broker's settings, and a group's positions.
 func whatClientsSee(ctx context.Context, t *testing.T, bootstrap ...string) map[string]string {
 	t.Helper()
 	client, err := lab.Client(bootstrap...)

@@ -22,9 +22,9 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// Two of three nodes are lost with their disks, for ever. The third one is recovered:
-// clients find their topics, records and positions there, and what was only on the
-// lost nodes is said to be gone. A lost node that comes back nevertheless is refused.
+// Two of three nodes are permanently lost with their disks, and the third is recovered. Clients find their topics,
+// records and offsets there, and data held only by the lost nodes is reported as lost. A lost node that does come back
+// is rejected.
 func TestRecoverFromLostMajority(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {
@@ -81,10 +81,8 @@ func TestRecoverFromLostMajority(t *testing.T) {
 	}
 }
 
-// Metadata out of an archive comes back to logs that went on since. A new producer's
-// first record is not taken for that of a producer who has its id there, and a leader
-// epoch that a log has seen does not begin again; nor do they if the same archive is
-// restored a second time.
+// Archived metadata is restored over logs that have since advanced. A new producer must not be mistaken for an earlier
+// one with the same id, and no leader epoch may be reused, even if the same archive is restored twice.
 func TestRecoverFromOlderArchive(t *testing.T) {
 	c := start(t, lab.Options{Backend: backends[0], Nodes: 1})
 	ctx := within(t, 2*time.Minute)
@@ -97,7 +95,7 @@ func TestRecoverFromOlderArchive(t *testing.T) {
 	writesAt(ctx, t, n, "kept", 0)
 	for _, step := range []struct {
 		name     string
-		restarts int // each takes the partition to later leader epochs
+		restarts int // each advances the partition's leader epoch
 		next     int64
 	}{
 		{"a producer id is known to the log", 0, 1},
@@ -117,7 +115,7 @@ func TestRecoverFromOlderArchive(t *testing.T) {
 	}
 }
 
-// writesAt has a new producer write a record, which must be there, at the offset.
+// writesAt writes a record with a new producer and expects it at the given offset.
 func writesAt(ctx context.Context, t *testing.T, n *lab.Node, topic string, offset int64) {
 	t.Helper()
 	client, err := lab.Client(n.Client)
@@ -167,7 +165,7 @@ func runRecover(ctx context.Context, n *lab.Node, answers string, args ...string
 	return out.String(), errs.String(), code, nil
 }
 
-// refusesToGuess checks that nothing happens without two right answers.
+// refusesToGuess checks that nothing happens unless both prompts are answered correctly.
 func refusesToGuess(ctx context.Context, t *testing.T, n *lab.Node) {
 	t.Helper()
 	stamp, err := os.ReadFile(filepath.Join(n.DataDir(), "meta.properties"))
@@ -230,8 +228,7 @@ func recoverNode(ctx context.Context, t *testing.T, n *lab.Node, answers string,
 	return out
 }
 
-// staysOut starts a node of the time before the recovery. The survivor must hear of
-// it, refuse it, and go on as if it was not there.
+// staysOut starts a node that predates the recovery. The survivor must notice it, reject it and continue unaffected.
 func staysOut(ctx context.Context, t *testing.T, c *lab.Cluster, old, survivor *lab.Node) {
 	t.Helper()
 	before, err := survivor.Consensus(ctx)

@@ -14,10 +14,9 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// The authority and every node's certificates are replaced under load, in the order in
-// which it is done in earnest: a second authority is trusted, certificates are signed
-// by it, the first one is trusted no more. Nothing restarts meanwhile; afterwards,
-// what restarts finds its way. Files that cannot be used change nothing.
+// The CA and every node's certificates are rotated under load, in production order: trust a second CA, issue
+// certificates from it, then stop trusting the first. No restart is needed, and nodes that restart later reconnect.
+// Invalid files change nothing.
 func TestCertificatesRotate(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {
@@ -49,7 +48,7 @@ func TestCertificatesRotate(t *testing.T) {
 			}
 
 			rubbish(ctx, t, c, c.Node(1))
-			for _, n := range c.Nodes() { // every connection is made anew, with what is new
+			for _, n := range c.Nodes() { // every connection is reestablished with the new certificates
 				must(t, n.KillPlugin())
 				must(t, recovered(ctx, c, n))
 			}
@@ -65,8 +64,7 @@ func TestCertificatesRotate(t *testing.T) {
 	}
 }
 
-// rotate changes files and waits until every node has taken them in, for its broker
-// and for its plugin.
+// rotate changes files and waits until every node has loaded them, for its broker and for its plugin.
 func rotate(ctx context.Context, t *testing.T, c *lab.Cluster, what string, change func() error) {
 	t.Helper()
 	before := map[string]int{}
@@ -93,7 +91,7 @@ func renewals(t *testing.T, n *lab.Node, user string) int {
 	return strings.Count(log, `msg="certificates renewed" component=certificates for=`+user+" ")
 }
 
-// shown checks that every listener between nodes shows what the newest authority signed.
+// shown checks that every inter-node listener presents a certificate from the newest CA.
 func shown(t *testing.T, c *lab.Cluster) {
 	t.Helper()
 	must(t, c.Certificates().Issue("visitor"))
@@ -108,7 +106,7 @@ func shown(t *testing.T, c *lab.Cluster) {
 	}
 }
 
-// rubbish puts something into a node's file that is no certificate, and takes it back.
+// rubbish temporarily replaces a node's certificate file with garbage.
 func rubbish(ctx context.Context, t *testing.T, c *lab.Cluster, n *lab.Node) {
 	t.Helper()
 	file := c.Certificates().Cert(fmt.Sprintf("node-%d", n.ID))

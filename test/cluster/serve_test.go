@@ -20,8 +20,8 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// A healthy cluster: topics through any node, records on every disk, a client at
-// the wrong node sent to the right one, every record through every address.
+// In a healthy cluster, any node can create topics, records reach every disk, clients are redirected to the right node,
+// and every record is readable through every address.
 func TestServe(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		t.Run("topics through any node", func(t *testing.T) { topicsThroughAnyNode(t, c) })
@@ -59,7 +59,7 @@ func batchOnEveryDisk(t *testing.T, c *lab.Cluster) {
 	}
 }
 
-// logDump is what `quorate log dump` prints of a partition.
+// logDump returns the output of `quorate log dump` for a partition.
 func logDump(ctx context.Context, n *lab.Node, topic string, partition int32) (string, error) {
 	dir := filepath.Join(n.DataDir(), fmt.Sprintf("%s-%d", topic, partition))
 	out, err := exec.CommandContext(ctx, binary, "log", "dump", "--records", dir).CombinedOutput()

@@ -53,15 +53,15 @@ func TestSoak(t *testing.T) {
 	})
 }
 
-// A leader whose machine stands still for longer than its lease gives up, and is right to:
-// hashicorp-raft's has the shortest. So changes count only in windows without that, and one
-// may be due to what this process does not notice.
+// A leader rightly steps down if its machine stalls for longer than its lease, which is shortest with hashicorp-raft.
+// Leader changes therefore count only in windows without a stall, and one is tolerated for stalls that this process
+// misses.
 const (
 	soakWindow = 15 * time.Second
 	shortLease = 250 * time.Millisecond
 )
 
-// standstill waits for d, and returns for how long this process got no time at most.
+// standstill waits for d and returns the longest stall of this process.
 func standstill(d time.Duration) (longest time.Duration) {
 	const step = 10 * time.Millisecond
 	tick := time.NewTicker(step)
@@ -76,7 +76,7 @@ func standstill(d time.Duration) (longest time.Duration) {
 	return longest
 }
 
-// leaders is who leads each partition and the metadata, and in which epoch.
+// leaders returns the leader and epoch of each partition and of the metadata log.
 func leaders(ctx context.Context, t *testing.T, c *lab.Cluster, topic string, partitions int32) string {
 	t.Helper()
 	out, err := c.Leaders(ctx, c.Node(1), topic)

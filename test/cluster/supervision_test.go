@@ -24,9 +24,8 @@ var (
 	roundSeed = flag.Uint64("round-seed", 1, "what TestSupervisionLoop does, in which order")
 )
 
-// TestSupervisionLoop kills and freezes brokers and plugins, one after the other.
-// After each the node must be back with one plugin of its own: no orphan, no lock
-// that is left behind. And no term may have two leaders.
+// TestSupervisionLoop kills and freezes brokers and plugins in turn. Each time the node must recover with exactly one
+// plugin, leaving no orphan or stale lock. No term may have two leaders.
 func TestSupervisionLoop(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		random := rand.New(rand.NewPCG(*roundSeed, 0))
@@ -55,7 +54,7 @@ func TestSupervisionLoop(t *testing.T) {
 	})
 }
 
-// misfortunes are what can happen to a node. Those of a broker leave it running.
+// misfortunes lists the faults for a node. Broker faults leave the broker running again afterwards.
 var misfortunes = []struct {
 	name   string
 	befall func(context.Context, *lab.Node) error
@@ -90,8 +89,7 @@ var misfortunes = []struct {
 	{"kill -9 of a frozen broker", func(_ context.Context, n *lab.Node) error { return errors.Join(n.Pause(), n.Kill(), n.Start()) }},
 }
 
-// recovered waits until every node has its plugin, it runs, knows a leader, and
-// there is no other plugin.
+// recovered waits until every node has a running plugin that knows a leader, and no other plugin exists.
 func recovered(ctx context.Context, c *lab.Cluster, hurt *lab.Node) error {
 	return lab.Await(ctx, "one plugin per node, all at work", func(ctx context.Context) (bool, string) {
 		if !hurt.Running() {
@@ -119,8 +117,7 @@ func recovered(ctx context.Context, c *lab.Cluster, hurt *lab.Node) error {
 	})
 }
 
-// TestConsensusCommands looks at a cluster and moves its leadership as an
-// operator does.
+// TestConsensusCommands inspects a cluster and moves its leadership as an operator does.
 func TestConsensusCommands(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, time.Minute)
@@ -140,8 +137,8 @@ func TestConsensusCommands(t *testing.T) {
 			s, err := c.Node(to).Consensus(ctx)
 			return err == nil && s.Replica.Role == "leader-ready", fmt.Sprintf("%+v %v", s.Replica, err)
 		}))
-		// Kafka's own question, asked of a broker that does not lead. It, and the leader's
-		// second follower, may hear of the new term a moment later.
+		// Send Kafka's own request to a broker that is not the leader. Both followers may learn of the new term a
+		// moment later.
 		must(t, lab.Await(ctx, "DescribeQuorum to show three voters that follow", func(ctx context.Context) (bool, string) {
 			quorum, err := describeQuorum(ctx, c.Node(leader))
 			behind := func(v kmsg.DescribeQuorumResponseTopicPartitionReplicaState) bool {
@@ -150,7 +147,7 @@ func TestConsensusCommands(t *testing.T) {
 			ok := err == nil && quorum.LeaderID == int32(to) && len(quorum.CurrentVoters) == 3 && !slices.ContainsFunc(quorum.CurrentVoters, behind)
 			return ok, fmt.Sprintf("%+v %v", quorum, err)
 		}))
-		// A single address that is not the leader's says who leads.
+		// Given only a follower's address, the command names the leader.
 		_, errs, err = c.Run(ctx, "consensus", "remove", "3", "--admin", c.Node(leader).Admin)
 		if err == nil || !strings.Contains(errs, fmt.Sprintf("replica %d leads the metadata log", to)) {
 			t.Errorf("remove through a follower: %v %s", err, errs)

@@ -13,9 +13,8 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// A leader that is cut off takes a record with acks=1 and dies. The others go on
-// without that record; when the old leader returns it cuts it off, by epoch, and
-// has what the others have.
+// An isolated leader accepts a record with acks=1 and dies. The others continue without it. When the old leader
+// returns, it truncates the record by epoch and matches the others.
 func TestOldLeaderTruncates(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {
@@ -63,8 +62,7 @@ func oldLeaderTruncates(t *testing.T, c *lab.Cluster) {
 	}
 }
 
-// dumped reports whether a partition's log on a node's disk holds a value, or
-// does not.
+// dumped reports whether a partition's log on a node's disk holds a value.
 func dumped(n *lab.Node, topic, value string, want bool) func(context.Context) (bool, string) {
 	return func(ctx context.Context) (bool, string) {
 		dump, err := logDump(ctx, n, topic, 0)

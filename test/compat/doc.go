@@ -3,6 +3,6 @@
 // client, Python and Node.js clients, Kafka's command line tools, Streams, Connect and
 // MirrorMaker 2.
 //
-// The tests have the build tag integration: `make compat`. A client that is not
-// on the machine is skipped, loudly; test/run.sh installs what it may.
+// The tests need the build tag integration; run `make compat`. A missing client is skipped with a prominent message.
+// test/run.sh installs clients where permitted.
 package compat

@@ -19,10 +19,9 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// Kafka's own dump tool reads what compaction leaves: segments that were joined, gaps in
-// the offsets, tombstones, batches that stay empty for their producers, transactions that
-// were committed and aborted, over several leader epochs. Written by the log itself, so
-// that what the cleaner has seen is known.
+// Kafka's own dump tool reads what compaction leaves: merged segments, gaps in the offsets, tombstones, batches that
+// stay empty for their producers, transactions that were committed and aborted, over several leader epochs. The test
+// writes to the log directly, so it knows exactly what was compacted.
 func TestDumpLogSegmentsOfCompactedLogs(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := javaClient(t)
@@ -65,7 +64,7 @@ func dumpCompacted(ctx context.Context, t *testing.T, jars string, codec record.
 	readCheckpoints(ctx, t, jars, dir)
 }
 
-// compactedWriter writes what a compaction has something to do with.
+// compactedWriter writes records that exercise compaction.
 type compactedWriter struct {
 	t         *testing.T
 	log       *log.Log
@@ -75,8 +74,8 @@ type compactedWriter struct {
 	at        int64 // timestamp
 }
 
-// round writes a leader epoch: producers that only one round has, transactions that are
-// committed and aborted, keys that are written again, and tombstones.
+// round writes a leader epoch: producers unique to the round, transactions that are committed and aborted, overwritten
+// keys, and tombstones.
 func (w *compactedWriter) round() {
 	page := strings.Repeat("what a record holds, ", 12)
 	for i := range int64(150) {
@@ -90,7 +89,7 @@ func (w *compactedWriter) round() {
 			w.mark(record.Abort, 100+i%30)
 		case 7:
 			w.data(-1, false, fmt.Sprint("gone", i%40), "")
-		case 8: // the only batch of a producer, whose key is written again
+		case 8: // the only batch of a producer, whose key is overwritten later
 			w.data(1000*int64(w.epoch+1)+i, false, key, page)
 		default:
 			w.data(1+i%3, false, key, page, fmt.Sprint("gone", i%40), page)
@@ -99,7 +98,7 @@ func (w *compactedWriter) round() {
 	w.epoch++
 }
 
-// data appends a batch: keys and values, of which an empty one stands for a tombstone.
+// data appends a batch of keys and values. An empty value is a tombstone.
 func (w *compactedWriter) data(producer int64, transactional bool, keysAndValues ...string) {
 	w.t.Helper()
 	b := record.NewBuilder()
@@ -121,7 +120,7 @@ func (w *compactedWriter) data(producer int64, transactional bool, keysAndValues
 	w.append(compressed(w.t, b.Bytes(), w.codec))
 }
 
-// compressed is a batch of a client that compresses: the builder does not.
+// compressed returns a batch compressed as a client would, since the builder does not compress.
 func compressed(t *testing.T, b record.Batch, codec record.Codec) record.Batch {
 	t.Helper()
 	const lengthAt, crcAt, attributesAt = 8, 17, 21
@@ -157,7 +156,7 @@ type dumpedFiles struct {
 	counts
 	lines   []string
 	offsets [][]int64  // of the records, by segment
-	gaps    [][2]int64 // as the tool complains of them, sorted
+	gaps    [][2]int64 // as reported by the tool, sorted
 }
 
 var (
@@ -165,13 +164,12 @@ var (
 	abortedLine = regexp.MustCompile(`^version: 0 producerId: \d+ firstOffset: \d+ lastOffset: \d+ lastStableOffset: \d+$`)
 	gapTitle    = regexp.MustCompile(`^Non-consecutive offsets in .*\.log$`)
 	gapLine     = regexp.MustCompile(`^  (\d+) is followed by (\d+)$`)
-	// The tool takes the beginning of every segment but the first for a gap behind -1.
+	// The tool reports the start of every segment but the first as a gap after -1.
 	otherLine = regexp.MustCompile(`^(Dumping .*|Log starting offset: \d+|  -1 is followed by \d+)$`)
 )
 
-// dumped has Kafka's tool read every file that it knows in a partition's directory. A line
-// that says nothing of what is in them is a complaint. The tool takes gaps for one; what
-// it says of them is returned.
+// dumped runs Kafka's tool on every file it knows in a partition's directory. Any line that does not describe file
+// contents is an error, except for the tool's warnings about gaps, which are returned.
 func dumped(ctx context.Context, t *testing.T, jars, dir string, args ...string) (d dumpedFiles) {
 	t.Helper()
 	var files []string
@@ -190,7 +188,7 @@ func dumped(ctx context.Context, t *testing.T, jars, dir string, args ...string)
 	return d
 }
 
-// take notes what a line says, and tells if it is one that says what a file holds.
+// take records a line and reports whether it describes file contents.
 func (d *dumpedFiles) take(line string) bool {
 	count := func(n *int, yes bool) {
 		if yes {
@@ -241,8 +239,7 @@ func (d *dumpedFiles) takeRecord(line string) {
 	d.offsets[last] = append(d.offsets[last], number(recordLine.FindStringSubmatch(line)[1]))
 }
 
-// wantGaps wants offsets to grow, and the tool to have said nothing of gaps but what
-// compaction has made.
+// wantGaps checks that offsets increase and that the tool reported only gaps caused by compaction.
 func wantGaps(t *testing.T, dir string, d dumpedFiles) {
 	t.Helper()
 	var gaps [][2]int64
@@ -263,7 +260,7 @@ func wantGaps(t *testing.T, dir string, d dumpedFiles) {
 
 func number(s string) (n int64) {
 	if _, err := fmt.Sscan(s, &n); err != nil {
-		panic(err) // the expression takes digits only
+		panic(err) // the expression matches only digits
 	}
 	return n
 }

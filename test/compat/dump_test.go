@@ -20,9 +20,9 @@ import (
 
 const dumpLogSegments = "org.apache.kafka.tools.DumpLogSegments"
 
-// Kafka's own dump tool reads the files of a partition: segments with every codec,
-// indexes, snapshots of producers. Checkpoints, which it does not know, are read by
-// Kafka's classes. On the leader and the followers, over several leader epochs.
+// Kafka's own dump tool reads the files of a partition: segments with every codec, indexes, producer snapshots.
+// Checkpoints, which it does not know, are read by Kafka's classes. The test covers the leader and the followers, over
+// several leader epochs.
 func TestDumpLogSegments(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := javaClient(t)
@@ -41,7 +41,7 @@ func TestDumpLogSegments(t *testing.T) {
 			}
 			leader, err := c.Leader(ctx, n, topic, 0)
 			must(t, err)
-			must(t, n.Stop(ctx)) // cleanly: what was only in memory is in the files
+			must(t, n.Stop(ctx)) // a clean stop flushes in-memory state to the files
 			dir := filepath.Join(n.DataDir(), topic+"-0")
 			dumpSegments(ctx, t, jars, dir, written)
 			readCheckpoints(ctx, t, jars, dir)
@@ -53,8 +53,8 @@ func TestDumpLogSegments(t *testing.T) {
 	})
 }
 
-// producePages writes records that no codec makes much smaller, some with keys and
-// headers, one batch after the other, and returns how many.
+// producePages writes batches of barely compressible records, some with keys and headers, and returns the number of
+// records.
 func producePages(ctx context.Context, t *testing.T, c *lab.Cluster, topic string, codec kgo.CompressionCodec) int {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(codec))
@@ -87,8 +87,8 @@ var (
 	producerRow = regexp.MustCompile(`^producerId: \d+ producerEpoch: 0 `)
 )
 
-// dumpSegments has Kafka's tool read every file it knows in a partition's directory,
-// which must hold the records from 0 to before end.
+// dumpSegments has Kafka's tool read every file it knows in a partition's directory, which must hold the records from 0
+// up to but excluding end.
 func dumpSegments(ctx context.Context, t *testing.T, jars, dir string, end int) {
 	t.Helper()
 	d := dumped(ctx, t, jars, dir, "--deep-iteration")
@@ -104,7 +104,7 @@ func dumpSegments(ctx context.Context, t *testing.T, jars, dir string, end int) 
 	wantSaneIndexes(ctx, t, jars, dir)
 }
 
-// wantSaneIndexes wants the checks of the tool for indexes to find nothing.
+// wantSaneIndexes expects the tool's index checks to pass.
 func wantSaneIndexes(ctx context.Context, t *testing.T, jars, dir string) {
 	t.Helper()
 	dumped(ctx, t, jars, dir, "--verify-index-only")
@@ -114,8 +114,8 @@ func wantSaneIndexes(ctx context.Context, t *testing.T, jars, dir string) {
 	}
 }
 
-// readCheckpoints has Kafka's classes read the checkpoint of leader epochs and the
-// partition's metadata, and compares what they found with the bytes.
+// readCheckpoints has Kafka's classes read the leader epoch checkpoint and the partition's metadata, and compares what
+// they found with the bytes.
 func readCheckpoints(ctx context.Context, t *testing.T, jars, dir string) {
 	t.Helper()
 	got, err := java(ctx, jars, filepath.Join("java", "Checkpoints.java"), dir)
@@ -131,7 +131,7 @@ func readCheckpoints(ctx context.Context, t *testing.T, jars, dir string) {
 	}
 }
 
-// java runs a class, or a source file, for which a quick start counts more than speed.
+// java runs a class or source file, tuned for startup time rather than speed.
 func java(ctx context.Context, jars string, args ...string) ([]string, error) {
 	return combined(ctx, "java", jvmArgs(jars, args...)...)
 }

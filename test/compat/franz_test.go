@@ -48,8 +48,8 @@ func franzProduce(ctx context.Context, t *testing.T, c *lab.Cluster, topic strin
 	must(t, client.ProduceSync(ctx, records...).FirstErr())
 }
 
-// collector is what the members of a group have consumed together. A record may
-// come twice around a rebalance; none may be missing.
+// collector gathers the records consumed by all members of a group. A record may arrive twice around a rebalance; none
+// may be missing.
 type collector struct {
 	mu   sync.Mutex
 	seen map[string]bool

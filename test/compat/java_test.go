@@ -21,8 +21,8 @@ const (
 	consoleConsumer = "org.apache.kafka.tools.consumer.ConsoleConsumer"
 )
 
-// The Java client by its console tools: an idempotent producer with every codec,
-// a consumer in a group, which also reads what the leaders have compressed.
+// The Java client through its console tools: an idempotent producer with every codec, a consumer in a group, which also
+// reads what the leaders have compressed.
 func TestJava(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := javaClient(t)
@@ -70,8 +70,8 @@ func produceTo(ctx context.Context, c *lab.Cluster, topic string, config map[str
 	return client.ProduceSync(ctx, records...).FirstErr()
 }
 
-// javaClient is the class path of the Java client. test/run.sh fetches the jars
-// from Maven into the folder that QUORATE_JAVA_CLIENT names.
+// javaClient returns the class path of the Java client. test/run.sh fetches the jars from Maven into the folder that
+// QUORATE_JAVA_CLIENT names.
 func javaClient(t *testing.T) string {
 	t.Helper()
 	dir := os.Getenv("QUORATE_JAVA_CLIENT")

@@ -46,7 +46,7 @@ type kcatMember struct {
 
 	mu   sync.Mutex
 	got  []string // records
-	logs []string // what it tells of rebalances
+	logs []string // its rebalance messages
 }
 
 func startMember(ctx context.Context, t *testing.T, bootstrap, groupID, topic string) *kcatMember {

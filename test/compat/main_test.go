@@ -97,7 +97,7 @@ func forEachBackend(t *testing.T, test func(t *testing.T, c *lab.Cluster)) {
 	}
 }
 
-// within is a context for one step of a test, which should take d at most.
+// within returns a context for a test step that should take at most d.
 func within(t *testing.T, d time.Duration) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), lab.Slack*d)
@@ -128,7 +128,7 @@ func missing(t *testing.T, program, install string) {
 	t.Skipf("SKIPPED: %s is missing; %s", program, install)
 }
 
-// numbered is count lines, each with a prefix and its number.
+// numbered returns count lines, each with a prefix and its number.
 func numbered(prefix string, count int) []string {
 	lines := make([]string, count)
 	for i := range lines {
@@ -146,7 +146,7 @@ func command(ctx context.Context, input []string, name string, args ...string) (
 	return lines(stdout.String()), nil
 }
 
-// combined runs a program and returns the lines it printed, errors among them.
+// combined runs a program and returns the lines it printed, including stderr.
 func combined(ctx context.Context, name string, args ...string) ([]string, error) {
 	var out bytes.Buffer
 	if err := start(ctx, nil, &out, &out, name, args...); err != nil {

@@ -101,7 +101,7 @@ func awaitSettings(ctx context.Context, t *testing.T, client *kgo.Client, want m
 	}))
 }
 
-// startMirror runs MirrorMaker until the test ends. If that failed, its last lines are shown.
+// startMirror runs MirrorMaker until the test ends. If the test fails, its last lines are shown.
 func startMirror(ctx context.Context, t *testing.T, jars, config string) {
 	t.Helper()
 	dir := t.TempDir()

@@ -20,8 +20,7 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// Kafka's own tool looks at the replicas of the metadata log, whatever backend keeps
-// it, makes a learner a voter, and removes one.
+// Kafka's own tool describes the metadata log's replicas on any backend, promotes a learner and removes a voter.
 func TestMetadataQuorumTool(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := javaClient(t)
@@ -112,8 +111,8 @@ func roles(table string) map[string]int {
 	return out
 }
 
-// controllerConfig is a Kafka controller's config file for a node, as add-controller
-// wants one. The directory id is in the node's own meta.properties.
+// controllerConfig returns a Kafka controller's config file for a node, which add-controller requires. The directory id
+// is in the node's own meta.properties.
 func controllerConfig(t *testing.T, n *lab.Node) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "controller.properties")

@@ -20,7 +20,7 @@ import (
 // toolsTime bounds all of a backend's tools together.
 const toolsTime = 3 * time.Minute
 
-// TestTools runs Kafka's own command line tools as its documentation has them.
+// TestTools runs Kafka's own command line tools as documented.
 func TestTools(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := javaClient(t)

@@ -14,9 +14,8 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// Kafka's own dump tool reads what transactions leave on disk: markers, the index of
-// aborted transactions, producers with an open one. Written by the log itself, as no
-// client can yet.
+// Kafka's own dump tool reads what transactions leave on disk: markers, the index of aborted transactions, producers
+// with an open one. The test writes to the log directly.
 func TestDumpLogSegmentsOfTransactions(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := javaClient(t)

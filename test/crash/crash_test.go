@@ -25,9 +25,8 @@ var (
 	backend = flag.String("crash.backend", "solo", "the consensus backend")
 )
 
-// TestPowerCuts produces to a node, cuts its power after a random number of changes
-// to its files, starts it again, and wants every record that was acknowledged, once
-// and in order.
+// TestPowerCuts produces to a node, cuts its power after a random number of changes to its files, restarts it, and
+// expects every acknowledged record exactly once and in order.
 func TestPowerCuts(t *testing.T) {
 	w := newWorld(t, *backend)
 	defer func() {
@@ -54,8 +53,8 @@ const (
 // world is a node on a lossy file system and what it has acknowledged.
 type world struct {
 	t       *testing.T
-	plan    *rand.Rand // of when the power is cut: the seed repeats it
-	rnd     *rand.Rand // of what depends on timing: how many records there are, and pages to lose
+	plan    *rand.Rand // picks when the power is cut; reproducible from the seed
+	rnd     *rand.Rand // for timing-dependent choices: the number of records, and which pages are lost
 	fs      *lossyFS
 	cluster *lab.Cluster
 	node    *lab.Node
@@ -72,7 +71,7 @@ func newWorld(t *testing.T, backend string) *world {
 		w.acked[p] = map[int]int64{}
 	}
 	var err error
-	// Small segments and a small commit log: files are begun and used again all the time.
+	// Small segments and a small commit log: files are created and reused constantly.
 	w.cluster, err = lab.New(lab.Options{Binary: binary(t), Dir: dir, Backend: backend, Nodes: 1, Kafka: map[string]any{
 		"log.segment.bytes": 1 << 20, "wal.segment.bytes": 1 << 20, "wal.size.bytes": 4 << 20,
 	}})
@@ -87,7 +86,7 @@ func newWorld(t *testing.T, backend string) *world {
 		}
 	}
 	if w.fs, err = mount(behind, w.node.DataDir()); err != nil {
-		// The gate looks for these words: what is not tested has to be said.
+		// The gate looks for these words to report what was not tested.
 		t.Skipf("SKIPPED, and so not tested: power cuts under a real node: cannot mount a file system (FUSE): %v", err)
 	}
 	t.Cleanup(func() {
@@ -106,7 +105,7 @@ func newWorld(t *testing.T, backend string) *world {
 	return w
 }
 
-// binary is QUORATE_BINARY, or one that is built for the occasion.
+// binary returns QUORATE_BINARY, or builds one.
 func binary(t *testing.T) string {
 	t.Helper()
 	if name := os.Getenv("QUORATE_BINARY"); name != "" {
@@ -173,8 +172,7 @@ func (w *world) produceUntilCut(ctx context.Context, cut int) {
 	}
 }
 
-// kill ends the node's processes at once. A node that has lost its disk may be about to
-// end by itself.
+// kill kills the node's processes at once. A node that has lost its disk may be about to exit on its own.
 func (w *world) kill(ctx context.Context) error {
 	if err := w.node.End(); err != nil {
 		return err
@@ -185,7 +183,7 @@ func (w *world) kill(ctx context.Context) error {
 	})
 }
 
-// restart is the power coming back, sometimes only for a while.
+// restart restores the power, sometimes only briefly.
 func (w *world) restart(ctx context.Context, cut int) {
 	again := 0
 	if w.plan.IntN(3) == 0 {

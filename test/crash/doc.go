@@ -1,4 +1,3 @@
-// Package crash cuts the power under a real node: its data lies on a file system
-// that loses what was not synced. The tests need the build tag integration, FUSE and
-// the right to mount.
+// Package crash cuts the power under a real node: its data is on a file system that loses unsynced writes. The tests
+// need the build tag integration, FUSE and permission to mount.
 package crash

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// ends returns where each partition ends.
+// ends returns each partition's end offset.
 func (w *world) ends(ctx context.Context, client *kgo.Client) (map[int32]int64, error) {
 	listed, err := kadm.NewClient(client).ListEndOffsets(ctx, topic)
 	if err != nil {

@@ -17,10 +17,9 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// TestFailedSyncMovesLeaders has the commit log of one node of three told by its disk, once,
-// that a sync has failed. The node ends, with the exit code that says so; the others lead
-// what it led; and of what was acknowledged nothing is lost, also after it has come back
-// without what it had not synced.
+// TestFailedSyncMovesLeaders fails a commit log sync on one of three nodes. The node exits with the matching code and
+// the others take over its partitions. No acknowledged record is lost, even after the node restarts without its
+// unsynced writes.
 func TestFailedSyncMovesLeaders(t *testing.T) {
 	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {
 		t.Run(backend, func(t *testing.T) { failSyncUnderLoad(t, backend) })
@@ -115,9 +114,8 @@ func failSyncUnderLoad(t *testing.T, backend string) {
 	t.Logf("%s: %d pages lost, %d records acknowledged, longest gap %v", backend, lost, w.Acked(), w.LongestGap())
 }
 
-// TestFailedSyncOfMetadataLog has the disk fail below the metadata log of a node, starts the
-// node again, and cuts the power later. The second process could read what the first had not
-// been able to write; it must not build on that without writing it.
+// TestFailedSyncOfMetadataLog fails a sync of a node's metadata log, restarts the node and later cuts the power. The
+// second process can read the data that the first failed to sync, and must rewrite it before relying on it.
 func TestFailedSyncOfMetadataLog(t *testing.T) {
 	for _, backend := range []string{"solo", "etcd-raft", "hashicorp-raft"} {
 		t.Run(backend, func(t *testing.T) { failMetadataLog(t, backend) })
@@ -135,7 +133,7 @@ func failMetadataLog(t *testing.T, backend string) {
 		}
 	}
 	w.fs.failSync(".seg")
-	const large = "large" // more records than fit into a page, of which a later write would be the cure
+	const large = "large" // more than a page of records, since a later write would repair a single page
 	if err := w.cluster.CreateTopic(ctx, w.node, large, 150, 1, nil); err == nil {
 		t.Error("the topic was created although its records could not be synced")
 	}
@@ -163,7 +161,7 @@ func failMetadataLog(t *testing.T, backend string) {
 	w.check(ctx)
 }
 
-// awaitPlugins waits until so many plugins of the cluster are left.
+// awaitPlugins waits until the given number of plugins is left.
 func awaitPlugins(ctx context.Context, c *lab.Cluster, left int) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

@@ -20,12 +20,11 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
-// page is the unit that is lost, in bytes.
+// page is the unit of loss, in bytes.
 const page = 4096
 
-// lossyFS is a mounted directory whose power can be cut. What was written goes to
-// the directory behind it at once, and the pages as they were are kept until a sync:
-// those that the power cut loses are put back. Names and truncations are not lost.
+// lossyFS is a mounted directory whose power can be cut. Writes go straight to the backing directory, and the old pages
+// are kept until a sync so that a power cut can restore them. Names and truncations are not lost.
 //
 // A sync that fails leaves pages as Linux does with ext4: readers get what was written,
 // later syncs succeed, and a power cut puts all of these pages back, unless they were
@@ -35,8 +34,8 @@ type lossyFS struct {
 
 	mu     sync.Mutex
 	files  map[uint64]*unsynced // by inode number
-	off    bool                 // the power is cut: whatever changes something fails
-	budget int                  // changes until it is; negative: no end
+	off    bool                 // the power is cut: all mutations fail
+	budget int                  // mutations left until the cut; negative: unlimited
 	failed string               // the next sync of a file with this in its path fails; empty: none
 }
 
@@ -44,8 +43,8 @@ type lossyFS struct {
 type unsynced struct {
 	backing *os.File
 	size    int64            // as of the last sync
-	pages   map[int64][]byte // as they were then; empty: there was none
-	failed  map[int64][]byte // the same of pages that a sync has failed to write
+	pages   map[int64][]byte // contents at that time; empty: the page did not exist
+	failed  map[int64][]byte // the same for pages that a sync failed to write
 }
 
 // mount mounts dir at point.
@@ -63,7 +62,7 @@ func mount(dir, point string) (*lossyFS, error) {
 	return l, err
 }
 
-// allow gives the node a number of changes until the power is cut; negative: no end.
+// allow gives the node a number of changes until the power is cut; negative: unlimited.
 func (l *lossyFS) allow(changes int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -77,8 +76,8 @@ func (l *lossyFS) cut() {
 	l.off = true
 }
 
-// failSync makes the next sync fail of a file that has part in its path; none if it is
-// empty. All else goes on: the disk says only there that it has lost something.
+// failSync fails the next sync of a file whose path contains part; an empty part disables it. Everything else keeps
+// working, so that error is the only sign of the loss.
 func (l *lossyFS) failSync(part string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -111,8 +110,8 @@ func (l *lossyFS) change() syscall.Errno {
 	return l.step()
 }
 
-// lose is the power coming back: of what was not synced each page is there or not,
-// and some of the growth. The node's processes must be gone.
+// lose simulates the power returning: each unsynced page is kept or lost, and so is part of each file's growth. The
+// node's processes must have exited.
 func (l *lossyFS) lose(rnd *rand.Rand) (lost int, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -149,13 +148,13 @@ func (u *unsynced) lose(rnd *rand.Rand) (lost int, err error) {
 	return len(u.failed), u.backing.Truncate(size)
 }
 
-// fail is a sync that could not write the pages.
+// fail simulates a sync that cannot write its pages.
 func (u *unsynced) fail() {
 	maps.Copy(u.failed, u.pages)
 	clear(u.pages)
 }
 
-// of returns what a file would lose; nothing yet the first time. mu is held.
+// of returns a file's unsynced state, which is empty on first use. mu is held.
 func (l *lossyFS) of(f *os.File) (*unsynced, error) {
 	info, err := f.Stat()
 	if err != nil {
@@ -177,7 +176,7 @@ func (l *lossyFS) of(f *os.File) (*unsynced, error) {
 	return u, nil
 }
 
-// keep remembers the pages of a range as they are.
+// keep saves the current contents of the pages in a range.
 func (u *unsynced) keep(from, to int64) error {
 	for p := from / page; p*page < to; p++ {
 		if _, ok := u.pages[p]; ok {
@@ -204,7 +203,7 @@ type node struct {
 	lossy *lossyFS
 }
 
-// WrapChild makes every file and directory below one of ours.
+// WrapChild wraps every child file and directory in a node.
 func (n *node) WrapChild(context.Context, fs.InodeEmbedder) fs.InodeEmbedder {
 	return &node{LoopbackNode: fs.LoopbackNode{RootData: n.RootData}, lossy: n.lossy}
 }
@@ -349,7 +348,7 @@ func (h *handle) Fsync(context.Context, uint32) syscall.Errno {
 		return fs.ToErrno(err)
 	}
 	if part := h.lossy.failed; part != "" && strings.Contains(path, part) {
-		h.lossy.failed = "" // who tries again is told that all is well
+		h.lossy.failed = "" // a retry reports success
 		u.fail()
 		return syscall.EIO
 	}

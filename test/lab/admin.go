@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Client returns a Kafka client that starts from the given addresses.
+// Client returns a Kafka client that bootstraps from the given addresses.
 func Client(bootstrap ...string) (*kgo.Client, error) {
 	return kgo.NewClient(
 		kgo.SeedBrokers(bootstrap...),
@@ -97,8 +97,7 @@ func (c *Cluster) Leader(ctx context.Context, via *Node, topic string, partition
 	return c.Node(int(p.Leader)), nil
 }
 
-// endOffset returns where a partition ends for consumers. A leader that was just elected
-// is asked again until it knows.
+// endOffset returns a partition's end offset for consumers. It retries until a newly elected leader knows it.
 func endOffset(ctx context.Context, client *kgo.Client, topic string, partition int32) (end int64, err error) {
 	what := fmt.Sprintf("the end of %s/%d", topic, partition)
 	waited := Await(ctx, what, func(ctx context.Context) (bool, string) {

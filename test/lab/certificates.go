@@ -18,11 +18,10 @@ import (
 	"time"
 )
 
-// Certificates are an authority and certificates that it signed, in files: ca.pem,
-// and NAME.pem and NAME.key for each.
+// Certificates is a CA and the certificates it issued, stored as ca.pem plus NAME.pem and NAME.key for each.
 type Certificates struct {
 	dir string
-	// authorities are those in ca.pem, the newest first; it signs.
+	// authorities are the CAs in ca.pem, newest first. The newest one signs.
 	authorities []authority
 	serial      int64
 }
@@ -32,7 +31,7 @@ type authority struct {
 	key  *ecdsa.PrivateKey
 }
 
-// NewCertificates makes an authority in dir.
+// NewCertificates creates an authority in dir.
 func NewCertificates(dir string) (*Certificates, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -53,8 +52,7 @@ func nodeName(id int) string { return fmt.Sprintf("node-%d", id) }
 
 func replicaName(id int) string { return fmt.Sprintf("replica-%d.lab", id) }
 
-// AddAuthority makes a new authority, which signs from now on. The ones before it are
-// trusted until DropAuthorities.
+// AddAuthority creates a new authority, which signs from now on. Earlier ones remain trusted until DropAuthorities.
 func (c *Certificates) AddAuthority() error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -91,8 +89,7 @@ func (c *Certificates) writeAuthorities() error {
 	return replaceFile(c.CA(), all.Bytes())
 }
 
-// Issue makes a certificate for a host on loopback, with the names, good for dialing
-// and for being dialed. Files of that name are replaced.
+// Issue creates a client and server certificate for a loopback host with the given names. It replaces existing files.
 func (c *Certificates) Issue(name string, names ...string) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -135,25 +132,25 @@ func replaceFile(path string, content []byte) error {
 	return os.Rename(path+".new", path)
 }
 
-// CA is the path of the authorities.
+// CA returns the path of the CA bundle.
 func (c *Certificates) CA() string { return filepath.Join(c.dir, "ca.pem") }
 
-// Cert is the path of a certificate.
+// Cert returns the path of a certificate.
 func (c *Certificates) Cert(name string) string { return filepath.Join(c.dir, name+".pem") }
 
-// Key is the path of a certificate's key.
+// Key returns the path of a certificate's key.
 func (c *Certificates) Key(name string) string { return filepath.Join(c.dir, name+".key") }
 
-// section is a tls section of a config file.
+// section returns a tls section for a config file.
 func (c *Certificates) section(id int) map[string]any {
 	name := nodeName(id)
 	return map[string]any{"ca": c.CA(), "cert": c.Cert(name), "key": c.Key(name)}
 }
 
-// Certificates are those of a cluster with ClusterTLS.
+// Certificates returns the certificates of a cluster with ClusterTLS.
 func (c *Cluster) Certificates() *Certificates { return c.certs }
 
-// Renew issues every node's certificate again.
+// Renew reissues every node's certificate.
 func (c *Cluster) Renew() error {
 	for _, n := range c.Nodes() {
 		if err := c.certs.Issue(nodeName(n.ID), replicaName(n.ID)); err != nil {
@@ -186,8 +183,8 @@ func (c *Certificates) SignedByNewest(cert *x509.Certificate) bool {
 	return cert.CheckSignatureFrom(c.authorities[0].cert) == nil
 }
 
-// refusal is how long a listener may take to hang up: it judges a certificate after the
-// client's side of the handshake is over.
+// refusal is how long a listener may take to hang up: it checks a certificate after the client's side of the handshake
+// is over.
 const refusal = 30 * time.Second
 
 // Refused reports whether a listener hangs up on the certificate of the given name.

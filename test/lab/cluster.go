@@ -17,19 +17,18 @@ import (
 // Options describe a cluster.
 type Options struct {
 	Binary  string // the quorate executable
-	Dir     string // everything is below it; must exist
+	Dir     string // parent of all files; must exist
 	Backend string // etcd-raft, hashicorp-raft, solo or external
-	// External is the executable of the backend external.
+	// External is the executable of the external backend.
 	External string
 	// BackendOptions are the backend's own settings.
 	BackendOptions map[string]any
 	Nodes          int
 	// Kafka are settings for the kafka section of every node's file.
 	Kafka map[string]any
-	// ClusterTLS runs brokers and plugins over mutual TLS with certificates made
-	// for the occasion.
+	// ClusterTLS runs brokers and plugins over mutual TLS with generated certificates.
 	ClusterTLS bool
-	// SnapshotEntries and RetainEntries bound the metadata log; 0: as by default.
+	// SnapshotEntries and RetainEntries bound the metadata log; 0: the default.
 	SnapshotEntries, RetainEntries int
 	// Proxies puts a proxy into every link between nodes, for Cut and Isolate. A
 	// node that is not running then looks as if it hung up instead of refusing.
@@ -48,7 +47,7 @@ type Cluster struct {
 	nodes   map[int]*Node
 	certs   *Certificates
 	network network      // nil without proxies
-	ports   []*ports.Set // held until Close, while nodes are down, too
+	ports   []*ports.Set // held until Close, even while nodes are down
 }
 
 // New writes the nodes' config files and reserves their ports. Nothing is started.
@@ -95,8 +94,8 @@ func (c *Cluster) newNode(id int, numbers []int) *Node {
 	}
 }
 
-// Add makes a node that joins the cluster by asking seeds; the others' config files
-// stay as they are. It is not started.
+// Add creates a node that joins the cluster through seeds; the others' config files stay as they are. It is not
+// started.
 func (c *Cluster) Add(id int, seeds ...*Node) (*Node, error) {
 	if c.nodes[id] != nil {
 		return nil, fmt.Errorf("there is a node %d", id)
@@ -117,7 +116,7 @@ func (c *Cluster) Add(id int, seeds ...*Node) (*Node, error) {
 	return n, n.writeConfig()
 }
 
-// Forget takes a node that does not run out of the cluster.
+// Forget removes a stopped node from the cluster.
 func (c *Cluster) Forget(id int) error {
 	if n := c.nodes[id]; n == nil || n.Running() {
 		return fmt.Errorf("node %d runs, or there is none", id)
@@ -141,7 +140,7 @@ func (c *Cluster) Start(ctx context.Context) error {
 	return nil
 }
 
-// Node returns the node with an id from 1 on.
+// Node returns the node with the given id. Ids start at 1.
 func (c *Cluster) Node(id int) *Node { return c.nodes[id] }
 
 // Nodes returns every node by ascending id.
@@ -153,7 +152,7 @@ func (c *Cluster) Nodes() []*Node {
 	return out
 }
 
-// Bootstrap returns the clients' addresses of every node.
+// Bootstrap returns the client address of every node.
 func (c *Cluster) Bootstrap() []string {
 	var out []string
 	for _, n := range c.Nodes() {
@@ -174,7 +173,7 @@ func (c *Cluster) Close() error {
 	return errors.Join(append(errs, c.network.close())...)
 }
 
-// Logs returns the last lines of every node's log, for the report of a failure.
+// Logs returns the last lines of every node's log, for a failure report.
 func (c *Cluster) Logs(lines int) string {
 	var b strings.Builder
 	for _, n := range c.Nodes() {
@@ -187,8 +186,7 @@ func (c *Cluster) Logs(lines int) string {
 // test, and must not depend on the machine's speed.
 const Slack = 5
 
-// Await polls until ok reports true, or ctx ends; then the error says what was
-// waited for and what was seen last.
+// Await polls until ok reports true. If ctx ends first, the error names the condition and the last observed state.
 func Await(ctx context.Context, what string, ok func(context.Context) (bool, string)) error {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()

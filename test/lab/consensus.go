@@ -92,8 +92,7 @@ func (r *Reign) note(term uint64, node int32) {
 	r.leaders[term] = node
 }
 
-// Stop ends the watch; it returns how many terms had a leader that was seen, and
-// an error if one of them had two.
+// Stop ends the watch; it returns how many terms had an observed leader, and an error if one of them had two.
 func (r *Reign) Stop() (terms int, err error) {
 	r.stop()
 	<-r.done

@@ -91,7 +91,7 @@ func (c *Consumers) poll(ctx context.Context, client *kgo.Client) {
 	}
 }
 
-// note compares what was read with what was read before.
+// note checks the records against earlier reads.
 func (c *Consumers) note(fetches kgo.Fetches) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -123,7 +123,7 @@ func (c *Consumers) AwaitProgress(ctx context.Context, count int64) error {
 	})
 }
 
-// total is the sum of the offsets that were committed.
+// total returns the sum of the committed offsets.
 func (c *Consumers) total() (sum int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -157,7 +157,7 @@ func (c *Consumers) Await(ctx context.Context, bootstrap ...string) error {
 	})
 }
 
-// Stop ends the members and returns what they noted.
+// Stop stops the members and returns what they recorded.
 func (c *Consumers) Stop() error {
 	c.stop()
 	c.done.Wait()

@@ -1,6 +1,5 @@
-// Package lab runs clusters of real quorate processes on this machine, breaks
-// them on purpose and checks what clients were promised: every node is the real
-// binary with a config file of its own, on loopback, with its own data directory.
+// Package lab runs clusters of real quorate processes on this machine, breaks them on purpose and checks the guarantees
+// made to clients. Every node is the real binary with its own loopback addresses, config file and data directory.
 //
 // A Cluster's methods may be called concurrently; those of one Node may not.
 package lab

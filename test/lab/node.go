@@ -41,7 +41,7 @@ func (n *Node) Start() error {
 	if err != nil {
 		return err
 	}
-	defer log.Close() // the child has its own
+	defer log.Close() // the child has its own copy
 	cmd := exec.Command(cmp.Or(n.Binary, n.cluster.Binary), "serve", "--config", n.ConfigFile())
 	cmd.Args = append(cmd.Args, n.cluster.Flags...)
 	if n.cluster.Racks {
@@ -82,8 +82,7 @@ func (n *Node) Running() bool {
 // PID returns the broker's process id.
 func (n *Node) PID() int { return n.cmd.Process.Pid }
 
-// Kill ends the broker with SIGKILL and waits for its end. Its plugin has to
-// notice by itself.
+// Kill sends SIGKILL to the broker and waits for it to exit. Its plugin must notice on its own.
 func (n *Node) Kill() error {
 	if err := n.cmd.Process.Signal(syscall.SIGKILL); err != nil {
 		return fmt.Errorf("kill node %d: %w", n.ID, err)
@@ -104,7 +103,7 @@ func (n *Node) End() error {
 	return nil
 }
 
-// Stop ends the broker with SIGTERM and waits for its end.
+// Stop sends SIGTERM to the broker and waits for it to exit.
 func (n *Node) Stop(ctx context.Context) error {
 	if err := n.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		return fmt.Errorf("stop node %d: %w", n.ID, err)
@@ -157,7 +156,7 @@ func (n *Node) PluginPID() (int, error) {
 	return 0, fmt.Errorf("node %d has no plugin process", n.ID)
 }
 
-// KillPlugin ends the plugin with SIGKILL.
+// KillPlugin sends SIGKILL to the plugin.
 func (n *Node) KillPlugin() error {
 	pid, err := n.PluginPID()
 	if err != nil {
@@ -181,8 +180,7 @@ func (n *Node) PausePlugin() (resume func() error, err error) {
 	}, syscall.Kill(pid, syscall.SIGSTOP)
 }
 
-// Plugins returns the process ids of every plugin that works in the cluster's
-// directory, whoever started it and whether or not its broker lives.
+// Plugins returns the process ids of every plugin running in the cluster's directory, including orphans.
 func (c *Cluster) Plugins() ([]int, error) {
 	commands, err := filepath.Glob("/proc/[0-9]*/cmdline")
 	if err != nil {
@@ -207,7 +205,7 @@ func (c *Cluster) Plugins() ([]int, error) {
 	return pids, nil
 }
 
-// Ready asks the node whether it serves.
+// Ready asks the node whether it is ready.
 func (n *Node) Ready(ctx context.Context) (bool, string) {
 	if !n.Running() {
 		return false, fmt.Sprintf("node %d has ended: %v\n%s", n.ID, n.waitErr, n.tail(20))
@@ -225,7 +223,7 @@ func (n *Node) Ready(ctx context.Context) (bool, string) {
 	return err == nil && resp.StatusCode == http.StatusOK, string(body)
 }
 
-// AwaitReady waits until the node serves. A node that ends is not waited for.
+// AwaitReady waits until the node is ready, and fails if it exits.
 func (n *Node) AwaitReady(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -243,12 +241,12 @@ func (n *Node) logFile() string {
 	return filepath.Join(n.cluster.Dir, fmt.Sprintf("node-%d.log", n.ID))
 }
 
-// ConfigFile is the node's config file.
+// ConfigFile returns the path of the node's config file.
 func (n *Node) ConfigFile() string {
 	return filepath.Join(n.cluster.Dir, fmt.Sprintf("node-%d.yaml", n.ID))
 }
 
-// DataDir is where the node keeps its data.
+// DataDir returns the node's data directory.
 func (n *Node) DataDir() string { return filepath.Join(n.Dir, "data") }
 
 func (n *Node) tail(lines int) string {
@@ -266,14 +264,14 @@ func (n *Node) Log() (string, error) {
 	return string(b), err
 }
 
-// Rejoin writes a config file with which the node joins the cluster by asking seeds;
-// without any it is one of the first nodes again.
+// Rejoin writes a config file with which the node joins the cluster through seeds. Without seeds it is configured as an
+// initial node again.
 func (n *Node) Rejoin(seeds ...*Node) error {
 	n.join = seeds
 	return n.writeConfig()
 }
 
-// AwaitEnd waits until the process has ended by itself, and returns its exit code.
+// AwaitEnd waits until the process exits on its own, and returns its exit code.
 func (n *Node) AwaitEnd(ctx context.Context) (code int, err error) {
 	select {
 	case <-n.exited:
@@ -296,8 +294,7 @@ func (n *Node) Others() (others []*Node) {
 	return others
 }
 
-// Watch calls ended if the process ends before ctx does. The channel then has true,
-// else false.
+// Watch calls ended if the process ends before ctx does. The channel receives true in that case, and false otherwise.
 func (n *Node) Watch(ctx context.Context, ended func()) <-chan bool {
 	out, exited := make(chan bool, 1), n.exited
 	go func() {

@@ -14,27 +14,25 @@ type Traffic int
 // The states of a link.
 const (
 	Flowing Traffic = iota
-	// Frozen bytes stop where they are and connections stay open, new ones too: a
-	// network that swallows packets. They arrive, late, once the link is mended.
+	// Frozen holds all bytes and keeps connections open, including new ones, like a network that drops packets. The
+	// bytes arrive late once the link is restored.
 	Frozen
-	// Refused connections are reset, and new ones refused: a firewall that rejects.
+	// Refused resets existing connections and refuses new ones, like a rejecting firewall.
 	Refused
 )
 
-// String returns the word that a schedule of faults uses.
+// String returns the name used in fault schedules.
 func (t Traffic) String() string {
 	return [...]string{"flowing", "frozen", "refused"}[t]
 }
 
-// link is one directed way of dialling: the proxies that a node has in place of
-// another node's addresses.
+// link is the set of proxies through which one node dials another.
 type link struct{ from, to int }
 
 // network holds the proxies between all nodes.
 type network map[link][]*proxy
 
-// newNetwork puts proxies between every two nodes, for their brokers and for
-// their backends.
+// newNetwork puts proxies between each pair of nodes, for their brokers and for their backends.
 func newNetwork(nodes map[int]*Node) (network, error) {
 	w := network{}
 	for from := range nodes {
@@ -64,7 +62,7 @@ func (w network) close() error {
 	return errors.Join(errs...)
 }
 
-// peers returns the addresses of every node as one of them has to know them.
+// peers returns the addresses of every node as seen from one of them.
 func (c *Cluster) peers(of int) (brokers, rafts map[int]string) {
 	brokers, rafts = map[int]string{}, map[int]string{}
 	for id, peer := range c.nodes {
@@ -93,7 +91,7 @@ func (c *Cluster) Cut(from, to int, how Traffic) error {
 	return errors.Join(errs...)
 }
 
-// Isolate cuts a node off all others, both ways.
+// Isolate cuts a node off from all others, in both directions.
 func (c *Cluster) Isolate(id int, how Traffic) error {
 	var errs []error
 	for other := range c.nodes {
@@ -130,13 +128,13 @@ const (
 	answers
 )
 
-// proxy forwards what is dialled at address to target.
+// proxy forwards connections from address to target.
 type proxy struct {
 	address, target string
 
 	mu       sync.Mutex // guards the fields below
 	listener net.Listener
-	open     map[net.Conn]struct{}      // both ends of what is forwarded
+	open     map[net.Conn]struct{}      // both ends of each forwarded connection
 	gates    [answers + 1]chan struct{} // closed while bytes flow
 	workers  sync.WaitGroup
 }
@@ -207,8 +205,7 @@ func (p *proxy) hangUp() {
 	p.reset()
 }
 
-// reset ends every connection with a reset instead of an orderly end. The caller
-// holds mu.
+// reset aborts every connection with a TCP reset. The caller holds mu.
 func (p *proxy) reset() {
 	for conn := range p.open {
 		if tcp, ok := conn.(*net.TCPConn); ok {
@@ -219,7 +216,7 @@ func (p *proxy) reset() {
 	clear(p.open)
 }
 
-// close ends everything and waits for it.
+// close stops the proxy and waits for its goroutines.
 func (p *proxy) close() error {
 	err := errors.Join(p.set(requests, Refused), p.set(requests, Frozen), p.set(answers, Frozen))
 	p.mu.Lock()
@@ -231,8 +228,8 @@ func (p *proxy) close() error {
 	return err
 }
 
-// forward carries one connection to its end. The target is dialled only while
-// requests flow, as its side of a handshake would be.
+// forward proxies one connection until it closes. It dials the target only while requests can flow, since a frozen link
+// would block the handshake too.
 func (p *proxy) forward(dialled net.Conn) {
 	if !p.admit(dialled) {
 		return
@@ -253,7 +250,7 @@ func (p *proxy) forward(dialled net.Conn) {
 	both.Wait()
 }
 
-// admit notes an open connection, unless all are refused.
+// admit registers an open connection, unless all are refused.
 func (p *proxy) admit(conn net.Conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

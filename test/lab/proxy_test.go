@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// echo answers every line with itself.
+// echo echoes every line.
 func echo(t *testing.T) (address string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -25,15 +25,14 @@ type Workload struct {
 	last     []time.Time // of each partition's last acknowledgement
 	longest  time.Duration
 	outages  []Outage
-	stopped  bool // nothing more is to be acknowledged
+	stopped  bool // no more acknowledgements are expected
 	failures []error
 
 	stop func()
 	done sync.WaitGroup
 }
 
-// Outage is a time without an acknowledgement of any producer's record in a
-// partition.
+// Outage is a period in which a partition acknowledged no record from any producer.
 type Outage struct {
 	Partition int32
 	From      time.Time
@@ -135,7 +134,7 @@ func (w *Workload) Acked() int {
 	return n
 }
 
-// LongestGap is the longest time between two acknowledgements in a partition so far.
+// LongestGap returns the longest time between two acknowledgements in a partition so far.
 func (w *Workload) LongestGap() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -148,7 +147,7 @@ func (w *Workload) LongestGap() time.Duration {
 	return longest
 }
 
-// Outages returns the outages that are over and took a second or more.
+// Outages returns the finished outages that lasted a second or more.
 func (w *Workload) Outages() []Outage {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -226,7 +225,7 @@ func (w *Workload) verifyPartition(p int32, records []*kgo.Record) error {
 	return nil
 }
 
-// ReadPartition reads a partition from its start to the end it has now.
+// ReadPartition reads a partition from its start to its current end.
 func ReadPartition(ctx context.Context, bootstrap []string, topic string, partition int32) ([]*kgo.Record, error) {
 	client, err := kgo.NewClient(
 		kgo.SeedBrokers(bootstrap...),

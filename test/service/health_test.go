@@ -15,8 +15,7 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// `cluster health` names what a node that is down is missing for, and waits for its
-// return.
+// `cluster health` reports the effects of a stopped node, and can wait for its return.
 func TestHealth(t *testing.T) {
 	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {
 		t.Run(backend, func(t *testing.T) {

@@ -35,15 +35,14 @@ func TestAlertRules(t *testing.T) {
 	run(t, "promtool", "test", "rules", "../../docs/operations/alerts_test.yaml")
 }
 
-// need skips a test for want of a program.
+// need skips a test if a program is missing.
 func need(t *testing.T, program, what string) {
 	if _, err := exec.LookPath(program); err != nil {
 		t.Skipf("SKIPPED, and so not tested: %s, for want of %s", what, program)
 	}
 }
 
-// The page of a real node, with what its plugin shows, has no fault that Prometheus' own
-// linter knows.
+// A real node's metrics page, including its plugin's metrics, passes the Prometheus linter.
 func TestMetricsLint(t *testing.T) {
 	for _, backend := range []string{"solo", "etcd-raft", "hashicorp-raft"} {
 		t.Run(backend, func(t *testing.T) {
@@ -60,7 +59,7 @@ func TestMetricsLint(t *testing.T) {
 	}
 }
 
-// manifest is the parts of the Kubernetes objects that the test reads.
+// manifest holds the parts of the Kubernetes objects that the test reads.
 type manifest struct {
 	Kind string
 	Data map[string]string
@@ -82,7 +81,7 @@ type probe struct {
 	HTTPGet struct{ Path string } `yaml:"httpGet"`
 }
 
-// Each pod of the example for Kubernetes has valid settings, and its probes are answered.
+// Each pod of the Kubernetes example has valid settings, and its probes are answered.
 func TestKubernetes(t *testing.T) {
 	file, err := os.Open("../../docs/operations/kubernetes.yaml")
 	must(t, err)
@@ -91,7 +90,7 @@ func TestKubernetes(t *testing.T) {
 	for in := yaml.NewDecoder(file); ; {
 		var m manifest
 		if err := in.Decode(&m); err != nil {
-			break // the last one; a file that is no YAML lacks objects
+			break // end of the input; invalid YAML shows up as missing objects
 		}
 		objects[m.Kind] = m
 	}

@@ -11,8 +11,7 @@ import (
 	"testing"
 )
 
-// What `make package` builds installs, runs as its unit says, and leaves the data when it
-// is removed.
+// The output of `make package` installs, runs as its unit specifies, and keeps the data when it is removed.
 func TestPackage(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("SKIPPED, and so not tested: the packages, which only root can install")

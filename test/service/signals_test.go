@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// SIGHUP makes a node look at its certificates, and nothing else.
+// SIGHUP makes a node reload its certificates, and nothing else.
 func TestHangup(t *testing.T) {
 	c := newCluster(t, lab.Options{Backend: "solo", Nodes: 1})
 	n := c.Node(1)
@@ -27,8 +27,7 @@ func TestHangup(t *testing.T) {
 	logs(t, n, "msg=stopped")
 }
 
-// A node that waits to join a cluster that does not answer is alive, and says what it
-// waits for.
+// A node that is waiting to join an unreachable cluster is alive, and reports what it is waiting for.
 func TestProbesWhileJoining(t *testing.T) {
 	c := newCluster(t, lab.Options{Backend: "etcd-raft", Nodes: 3})
 	n, err := c.Add(4, c.Node(1)) // which does not run

@@ -100,8 +100,7 @@ func TestCrashWithUnreadStderr(t *testing.T) {
 	}
 }
 
-// A node goes on when the reader of its stderr ends, and tells the next reader how many
-// lines are missing.
+// A node keeps running when the reader of its stderr ends, and tells the next reader how many lines are missing.
 func TestReaderOfStderrEnds(t *testing.T) {
 	c := newCluster(t, lab.Options{Backend: "solo", Nodes: 1})
 	n := c.Node(1)

@@ -5,6 +5,6 @@
 // testdata/VERSION has what that version wrote. Running nodes of it are built from
 // its commit, which needs the repository's history.
 //
-// The tests have the build tag integration. With -record they write down what the
-// released version finds in its own data, instead.
+// The tests have the build tag integration. With -record they record what the released version finds in its own data,
+// instead.
 package upgrade

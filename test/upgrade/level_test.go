@@ -82,8 +82,8 @@ func refusesUpgrade(ctx context.Context, t *testing.T, c *lab.Cluster, want stri
 	}
 }
 
-// refusesReleased starts a node with the released binary, which has to end by itself, and
-// then as it was.
+// refusesReleased starts a node with the released binary, which must exit on its own, and then restarts it with its
+// previous binary.
 func refusesReleased(ctx context.Context, t *testing.T, n *lab.Node, old string) {
 	t.Helper()
 	must(t, n.Stop(ctx))

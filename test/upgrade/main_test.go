@@ -118,7 +118,7 @@ func cluster(t *testing.T, opts lab.Options) *lab.Cluster {
 	return c
 }
 
-// within is a context for one step of a test, which should take d at most.
+// within returns a context for a test step that should take at most d.
 func within(t *testing.T, d time.Duration) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), lab.Slack*d)

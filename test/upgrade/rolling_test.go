@@ -14,10 +14,9 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// Three nodes of the released version become nodes of this one, one after the other, while
-// they are written to and read by a group. One of them goes back in between, as operators do
-// who are not convinced. In every mixture either version decides for the others. Then the
-// feature level is raised, and the released version is not let in any more.
+// Three nodes are upgraded from the released version one at a time, under a producer and a consumer group. One is
+// rolled back midway, as a cautious operator might. In every mix, each version takes a turn as controller. Finally the
+// feature level is raised, which locks out the released version.
 func TestRollingUpgrade(t *testing.T) {
 	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {
 		t.Run(backend, func(t *testing.T) { rollingUpgrade(t, backend, released(t)) })
@@ -40,7 +39,7 @@ func rollingUpgrade(t *testing.T, backend, old string) {
 	}
 	ctx := within(t, 4*time.Minute)
 	must(t, c.Start(ctx))
-	small := map[string]*string{"segment.bytes": new("4096")} // less than this version lets anybody set
+	small := map[string]*string{"segment.bytes": new("4096")} // below this version's minimum
 	must(t, c.CreateTopic(ctx, c.Node(1), topicName, partitions, 3, small))
 	w, err := lab.StartWorkload(ctx, c.Bootstrap(), topicName, partitions, 300, 2)
 	must(t, err)
@@ -51,7 +50,7 @@ func rollingUpgrade(t *testing.T, backend, old string) {
 	decideEverywhere(ctx, t, c, "one of three")
 	must(t, lead(ctx, c, c.Node(1)))
 	setEverything(ctx, t, c.Node(1))
-	must(t, c.Node(1).Kill()) // what it has not written down in order is read by the released version, too
+	must(t, c.Node(1).Kill()) // the released version must also read the data left by an unclean stop
 	replace(ctx, t, c, w, 1, old)
 	replace(ctx, t, c, w, 1, current)
 	replace(ctx, t, c, w, 2, current)
@@ -99,8 +98,8 @@ func replace(ctx context.Context, t *testing.T, c *lab.Cluster, w *lab.Workload,
 	must(t, w.AwaitProgress(ctx, 100))
 }
 
-// decideEverywhere has every node in turn be the controller, and another one ask it for
-// changes of every kind, so that each version reads what the other one writes.
+// decideEverywhere makes each node the controller in turn and requests every kind of change through another, so that
+// each version reads what the other writes.
 func decideEverywhere(ctx context.Context, t *testing.T, c *lab.Cluster, mixture string) {
 	t.Helper()
 	for _, n := range c.Nodes() {

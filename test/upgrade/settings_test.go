@@ -16,9 +16,8 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// setEverything sets everything that this version can set on a topic, a broker and all
-// brokers, to what it is already, and takes it back. Nodes of the released version read
-// settings in the metadata log that they do not know.
+// setEverything sets every setting that this version supports to its current value, on a topic, a broker and all
+// brokers, and then removes it. Nodes of the released version thus encounter unknown settings in the metadata log.
 func setEverything(ctx context.Context, t *testing.T, n *lab.Node) {
 	t.Helper()
 	client, err := lab.Client(n.Client)

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// A batch is what a broker takes, in every codec, and has the records it was asked for.
+// In every codec, a batch is valid for a broker and has the requested records.
 func TestBuild(t *testing.T) {
 	for name := range codecs {
 		for _, keyed := range []bool{false, true} {
@@ -22,7 +22,7 @@ func TestBuild(t *testing.T) {
 				t.Fatal(err)
 			}
 			indexes := []int64{3, 4, 1 << 40}
-			for range 2 { // its memory is used again
+			for range 2 { // its memory is reused
 				checkBatch(t, name, keyed, b.build(indexes), indexes)
 			}
 		}
@@ -53,7 +53,7 @@ func checkBatch(t *testing.T, codec string, keyed bool, built []byte, indexes []
 	}
 }
 
-// Every record is taken once, from the home of its partition, also when homes change.
+// Every record is taken once, from the home of its partition, even when homes change.
 func TestBacklog(t *testing.T) {
 	b := newBacklog([]int32{1, 2, 1}, []int32{1, 2}, 100)
 	modulo := func(i int64) int32 { return int32(i % 3) }

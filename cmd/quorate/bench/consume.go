@@ -17,7 +17,7 @@ import (
 // set, otherwise at the end offsets that the topic had at the start.
 type ConsumeConfig struct {
 	Topic    string
-	FromEnd  bool // only what is produced meanwhile; else everything
+	FromEnd  bool // read only new records instead of everything
 	Records  int64
 	Duration time.Duration
 	Warmup   time.Duration // the first part of the run; it is not measured
@@ -66,7 +66,7 @@ func (k *consumer) close() {
 	}
 }
 
-// prepare looks up where the topic begins and ends, and deals the partitions out.
+// prepare looks up where the topic begins and ends, and distributes the partitions.
 func (k *consumer) prepare(ctx context.Context) error {
 	client, err := k.Client()
 	if err != nil {
@@ -219,7 +219,7 @@ func (k *consumer) note(fetches kgo.Fetches) {
 	}
 }
 
-// watch reads the clocks at the ends of the measured time and ends the run.
+// watch reads the clocks at the start and end of the measured period, and ends the run.
 func (k *consumer) watch(done <-chan struct{}, r *ConsumeResult) (err error) {
 	progress := time.NewTicker(max(k.ProgressEvery, time.Millisecond))
 	defer progress.Stop()

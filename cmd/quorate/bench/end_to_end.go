@@ -32,7 +32,7 @@ func (s *set) add(i int64) bool {
 
 func (s set) has(i int64) bool { return int(i/64) < len(s) && s[i/64]&(1<<(i%64)) != 0 }
 
-// arrivals are the records of a run that came back.
+// arrivals tracks the records of a run that have been read back.
 type arrivals struct {
 	stamp  uint64
 	plan   schedule
@@ -98,7 +98,7 @@ func EndToEnd(ctx context.Context, c ProduceConfig) (*EndToEndResult, error) {
 	return a.result(r, missing)
 }
 
-// acknowledged notes records that are to come back.
+// acknowledged registers the records that must be read back.
 func (a *arrivals) acknowledged(indexes []int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -14,8 +14,7 @@ const (
 	Sequential = "sequential" // one after the other
 )
 
-// keys gives every record a key, and so a partition, by its number alone: a record
-// that is looked at twice has the same key.
+// keys derives every record's key, and thus its partition, deterministically from its number.
 type keys struct {
 	count        int64
 	distribution string

@@ -48,7 +48,7 @@ func latencyOf(h *hdr.Histogram) (Latency, error) {
 	}, nil
 }
 
-// epoch is the zero of times that are kept as numbers.
+// epoch is the reference point for times stored as numbers.
 var epoch = time.Now()
 
 func since(t time.Time) time.Duration { return t.Sub(epoch) }

@@ -16,7 +16,7 @@ import (
 type ProduceConfig struct {
 	Topic       Topic
 	RecordBytes int // of each value
-	// Rate is records per second, an open loop; 0: as many as the server takes.
+	// Rate is the open-loop rate in records per second; 0 means as fast as the server accepts them.
 	Rate float64
 	// Records and Duration each end the run unless 0. At least one must be set.
 	Records  int64
@@ -37,9 +37,9 @@ type ProduceConfig struct {
 	KeyDistribution string
 	// Timeout is how long after its intended time a record may be tried again.
 	Timeout time.Duration
-	// ServerPIDs are the processes whose use of the CPU is measured.
+	// ServerPIDs are the processes whose CPU usage is measured.
 	ServerPIDs []int
-	// Client makes a client; one is made for each connection.
+	// Client creates a client. It is called once per connection.
 	Client func(...kgo.Opt) (*kgo.Client, error)
 	// Progress, if not nil, is called every ProgressEvery.
 	Progress      func(Progress)
@@ -72,8 +72,7 @@ type producer struct {
 	issued  atomic.Int64
 	ended   chan struct{} // closed when no more records are to be started
 	endOnce sync.Once
-	// stamp is in front of every value, if it is not 0, and observe is called with
-	// the numbers of records that were acknowledged.
+	// stamp, if not 0, prefixes every value. observe is called with the numbers of acknowledged records.
 	stamp   uint64
 	observe func(indexes []int64)
 
@@ -279,8 +278,8 @@ type measurement struct {
 	acked              int64
 }
 
-// watch reads the clocks at the ends of the measured time, reports progress, and ends the run when
-// its time is up.
+// watch reads the clocks at the start and end of the measured period, reports progress, and ends the run when its time
+// is up.
 func (p *producer) watch(ctx context.Context, done <-chan struct{}, stop func()) (m measurement, err error) {
 	progress := time.NewTicker(max(p.ProgressEvery, time.Millisecond))
 	defer progress.Stop()

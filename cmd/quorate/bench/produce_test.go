@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// sinkFor runs a sink for the time of a test and returns a maker of its clients.
+// sinkFor runs a sink for the duration of a test and returns a factory for its clients.
 func sinkFor(t *testing.T) (client func(...kgo.Opt) (*kgo.Client, error)) {
 	t.Helper()
 	s, err := NewSink("127.0.0.1:0")
@@ -77,7 +77,7 @@ func TestProduce(t *testing.T) {
 	}
 }
 
-// A server that stands still is charged for every record that was due meanwhile.
+// A server stall counts towards the latency of every record that was due during it.
 func TestNoOmission(t *testing.T) {
 	client := sinkFor(t)
 	const stall = 300 * time.Millisecond
@@ -89,7 +89,7 @@ func TestNoOmission(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// 30 % of the records were due in the stall, at even distances.
+	// 30% of the records were due during the stall, evenly spaced.
 	if got := r.LatencyMillis; got.Max < 280 || got.P95 < 180 {
 		t.Errorf("the stall of %v is not in the latencies: 95th %v ms, max %v ms", stall, got.P95, got.Max)
 	}
@@ -98,7 +98,7 @@ func TestNoOmission(t *testing.T) {
 	}
 }
 
-// staller stops a client's reading of answers once.
+// staller pauses a client's response reader once.
 type staller struct {
 	after, stall time.Duration
 	first        time.Time
@@ -117,7 +117,7 @@ func (s *staller) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time
 	}
 }
 
-// Records that cannot be sent are lost, told by kind, and counted once.
+// Records that cannot be sent are counted once as lost, and reported by kind of error.
 func TestLost(t *testing.T) {
 	client := sinkFor(t)
 	c := workload(client)
@@ -127,7 +127,7 @@ func TestLost(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.close()
-	p.Timeout = 100 * time.Millisecond // the records'; what is done before them may take its time
+	p.Timeout = 100 * time.Millisecond // applies to the records only; setup may take longer
 	nobody := make([]int32, 12)
 	for i := range nobody {
 		nobody[i] = -1
@@ -166,7 +166,7 @@ func TestLeaderless(t *testing.T) {
 	}
 }
 
-// A broker that leads nothing keeps no run from its end.
+// A broker that leads no partition does not keep a run from finishing.
 func TestIdleBroker(t *testing.T) {
 	c := workload(sinkFor(t))
 	c.Records = 1000

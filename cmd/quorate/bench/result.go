@@ -40,8 +40,7 @@ type ProduceResult struct {
 	Compression  string  `json:"compression"`
 	IntendedRate float64 `json:"intended_rate,omitempty"` // records per second; 0: closed loop
 	Throughput
-	// LatencyMillis is from the intended time to the acknowledgement; in the closed
-	// loop from the sending of the request.
+	// LatencyMillis runs from the intended send time, or the actual one in the closed loop, to the acknowledgement.
 	LatencyMillis Latency          `json:"latency_ms"`
 	Errors        map[string]int64 `json:"errors"`  // failed batches by kind, including those that succeeded on a retry
 	Retried       int64            `json:"retried"` // records
@@ -78,7 +77,7 @@ func (p *producer) result(m measurement) (*ProduceResult, error) {
 
 const mebibyte = 1 << 20
 
-// Line is the progress as kafka-producer-perf-test prints it.
+// Line formats the progress as kafka-producer-perf-test prints it.
 func (p Progress) Line() string {
 	s := max(p.For.Seconds(), 1e-9)
 	line := fmt.Sprintf("%d records %s, %.1f records/sec (%.2f MB/sec)", p.Records, p.What, float64(p.Records)/s, float64(p.Bytes)/s/mebibyte)
@@ -95,7 +94,7 @@ func (r *ProduceResult) Print(w io.Writer) {
 	r.Server.print(w)
 }
 
-// line is a latency as Kafka's tools print it; MB there and here are 2^20 bytes.
+// line formats a latency as Kafka's tools do. As in those tools, MB means 2^20 bytes.
 func (l Latency) line() string {
 	return fmt.Sprintf("%.2f ms avg latency, %.2f ms max latency, %.2f ms 50th, %.2f ms 95th, %.2f ms 99th, %.2f ms 99.9th",
 		l.Mean, l.Max, l.P50, l.P95, l.P99, l.P999)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Record i is due at i/rate, and is handed over neither before nor twice.
+// Record i is due at i/rate, and is never emitted early or twice.
 func TestSchedule(t *testing.T) {
 	s := schedule{start: time.Now(), rate: 20_000, count: 2000}
 	next := int64(0)
@@ -15,7 +15,7 @@ func TestSchedule(t *testing.T) {
 		if from != next || to <= from {
 			t.Errorf("handed over [%d, %d) after %d", from, to, next)
 		}
-		if due := s.due(to - 1); due.After(now.Add(time.Microsecond)) { // the rounding of floats
+		if due := s.due(to - 1); due.After(now.Add(time.Microsecond)) { // floating-point rounding
 			t.Errorf("record %d handed over %v early", to-1, due.Sub(now))
 		}
 		next = to

@@ -17,8 +17,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// sinkVersions are the requests that a sink takes, and in which versions: as many as
-// clients need to create topics and to produce.
+// sinkVersions lists the requests and versions that a sink accepts: enough for clients to create topics and produce.
 var sinkVersions = map[int16][2]int16{
 	int16(kmsg.Produce):        {3, 12},
 	int16(kmsg.ListOffsets):    {1, 6},
@@ -26,7 +25,7 @@ var sinkVersions = map[int16][2]int16{
 	int16(kmsg.ApiVersions):    {0, 3},
 	int16(kmsg.CreateTopics):   {2, 7},
 	int16(kmsg.InitProducerID): {0, 4},
-	// Clients make topics of many partitions in parts.
+	// Clients create large topics in several steps.
 	int16(kmsg.CreatePartitions): {0, 3},
 }
 

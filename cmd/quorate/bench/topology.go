@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Topic is what to load.
+// Topic describes the topic under load.
 type Topic struct {
 	Name string
 	// Partitions and Replicas apply to a topic that does not exist yet; -1 is the broker's default.
@@ -40,7 +40,7 @@ type topology struct {
 	last time.Time
 }
 
-// prepare makes the topic unless it exists, and waits until every partition has a leader.
+// prepare creates the topic unless it exists, and waits until every partition has a leader.
 func prepare(ctx context.Context, client *kgo.Client, t Topic, patience time.Duration) (*topology, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -58,11 +58,10 @@ func prepare(ctx context.Context, client *kgo.Client, t Topic, patience time.Dur
 	return top, err
 }
 
-// mostAtOnce is how many partitions brokers can be asked for in one request.
+// mostAtOnce is the maximum number of partitions to create in one request.
 const mostAtOnce = 2000
 
-// create makes a topic, a part of its partitions at a time, unless it exists. It
-// returns how many partitions it made.
+// create creates a topic unless it exists, adding its partitions in steps. It returns the number of partitions created.
 func create(ctx context.Context, adm *kadm.Client, t Topic) (made int32, err error) {
 	made = min(t.Partitions, mostAtOnce)
 	resp, err := adm.CreateTopics(ctx, made, t.Replicas, t.Configs, t.Name)

@@ -57,8 +57,8 @@ func (w *worker) take(ctx context.Context) []parcel {
 	return out
 }
 
-// repeat is the closed loop: the batch that was made before the run, for as many of
-// the broker's partitions as a request takes, in turn.
+// repeat implements the closed loop. It sends the prebuilt batch to the broker's partitions in turn, as many as fit in
+// a request.
 func (w *worker) repeat(ctx context.Context) []parcel {
 	led := w.awaitLed(ctx)
 	if len(led) == 0 {
@@ -111,7 +111,7 @@ func (w *worker) awaitLed(ctx context.Context) []int32 {
 	}
 }
 
-// led is the partitions that the worker's broker leads.
+// led returns the partitions that the worker's broker leads.
 func (w *worker) led() []int32 {
 	var out []int32
 	for partition, leader := range *w.p.top.leaders.Load() {

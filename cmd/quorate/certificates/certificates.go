@@ -27,8 +27,7 @@ import (
 // Interval is the time between two polls of the files.
 const Interval = 2 * time.Second
 
-// maxFileBytes bounds what is read of a file; a bundle of authorities has some
-// hundred kilobytes.
+// maxFileBytes limits the size of a file; a CA bundle is a few hundred kilobytes.
 const maxFileBytes = 4 << 20
 
 // Files are the paths of a certificate, its key, and the authorities that sign others. An empty
@@ -72,12 +71,12 @@ func read(path string) ([]byte, error) {
 	return Text(content), nil
 }
 
-// Text returns the content of a PEM file as package pem takes it: without the byte order
-// mark that Windows may have saved it with, and not in UTF-16.
+// Text converts a PEM file to the form that package pem accepts, removing any Windows byte order mark and decoding
+// UTF-16.
 func Text(content []byte) []byte {
 	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), content)
 	if err != nil {
-		return content // no text: package pem finds nothing in it
+		return content // not text: package pem will find nothing in it
 	}
 	return text
 }

@@ -125,7 +125,7 @@ func (b *buffer) Reset() {
 	b.b.Reset()
 }
 
-// watching is a watcher on three files, and what its user was given last.
+// watching is a watcher on three files, and the last value it delivered.
 type watching struct {
 	dir   string
 	files Files
@@ -168,7 +168,7 @@ func TestWatch(t *testing.T) {
 		first := ca.issue(t, -time.Hour, 100*time.Hour)
 		h.write(t, first)
 		h = watch(ctx, t, dir, files)
-		looks := func(n int) { // lets n looks happen
+		looks := func(n int) { // runs n polls
 			time.Sleep(time.Duration(n) * Interval)
 			synctest.Wait()
 		}
@@ -178,7 +178,7 @@ func TestWatch(t *testing.T) {
 				t.Errorf("%s: other certificates are used\n%s", what, h.log.String())
 			}
 		}
-		time.Sleep(Interval / 2) // between two looks
+		time.Sleep(Interval / 2) // between two polls
 		second := ca.issue(t, -time.Hour, 200*time.Hour)
 		h.write(t, second)
 		looks(1)
@@ -231,7 +231,7 @@ func TestWatch(t *testing.T) {
 	})
 }
 
-// Kubernetes, and cert-manager with it, switches a link to a folder of files.
+// Kubernetes, and therefore cert-manager, swaps a symlink to a directory of files.
 func TestWatchSwitchedLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	created   = 40 // topics a round
+	created   = 40 // topics per round
 	creators  = 8
-	rate      = 2000 // records a second while the cost is measured
+	rate      = 2000 // records per second while the cost is measured
 	underLoad = 1500 * time.Millisecond
 	idle      = time.Second
 )
@@ -74,7 +74,7 @@ func (r *run) measureCluster(ctx context.Context, v visit) (err error) {
 	return nil
 }
 
-// createTopics returns how many topics a second are created.
+// createTopics returns the number of topics created per second.
 func createTopics(ctx context.Context, c *lab.Cluster) (perSecond float64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -124,8 +124,8 @@ func (r *run) usageByRole(v visit, nodes ...*lab.Node) (_ map[string]usage, err 
 	return used, nil
 }
 
-// usageDuring returns by role the CPU time that a cluster uses within d, and its memory afterwards.
-// The role "node" is the sum of the others.
+// usageDuring returns, for each role, the CPU time that a cluster uses during d and its memory afterwards. The role
+// "node" is the sum of the others.
 func (r *run) usageDuring(ctx context.Context, v visit, c *lab.Cluster, d time.Duration) (map[string]usage, error) {
 	before, err := r.usageByRole(v, c.Nodes()...)
 	if err != nil {
@@ -175,8 +175,7 @@ func (r *run) measureCost(ctx context.Context, v visit, c *lab.Cluster) error {
 	})
 }
 
-// underLoad runs do while records are written to a new topic and read, and notes every promise
-// that was broken meanwhile.
+// underLoad runs do while records are written to a new topic and read, and records any violated guarantees.
 func (r *run) underLoad(ctx context.Context, v visit, c *lab.Cluster, topic string, rate int, do func(context.Context, *load.Load) error) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*patience)
 	defer cancel()

@@ -9,7 +9,7 @@ import (
 // percentile is a point of the curve of commit latencies.
 type percentile float64
 
-// curve are the points that the report draws; its measures are not compared one by one.
+// curve lists the points that the report draws. They are not compared individually.
 var curve = []percentile{10, 25, 50, 75, 90, 95, 99}
 
 func (p percentile) key() string { return fmt.Sprintf("commit/%v", float64(p)) }

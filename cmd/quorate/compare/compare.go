@@ -49,7 +49,7 @@ const (
 	// overtime is how far the quick run's last round may exceed its estimate.
 	overtime   = 14 * time.Second
 	fullRounds = 20
-	// patience is for everything that a healthy cluster does in a second or two.
+	// patience is the timeout for steps that take a healthy cluster a second or two.
 	patience = time.Minute
 	// tries is how often a contender may fail before the run ends.
 	tries = 3
@@ -79,8 +79,8 @@ type visit struct {
 // dir is a folder for a part of the visit.
 func (v visit) dir(name string) string { return filepath.Join(v.folder, name) }
 
-// Run compares the backends. When ctx ends it returns what was finished by then. It does the same
-// beside the error when a backend keeps failing.
+// Run compares the backends. When ctx ends it returns the results so far. If a backend keeps failing, it returns them
+// along with the error.
 func Run(ctx context.Context, cfg Config) (_ *Result, err error) {
 	contenders, err := cfg.Source.contenders(cfg.Arguments)
 	if err != nil {
@@ -104,7 +104,7 @@ func Run(ctx context.Context, cfg Config) (_ *Result, err error) {
 	return r.result, err
 }
 
-// command repeats the run.
+// command returns the command line that repeats the run.
 func command(cfg Config) string {
 	words := []string{"quorate compare"}
 	for _, a := range cfg.Arguments {
@@ -126,7 +126,7 @@ func command(cfg Config) string {
 	return strings.Join(words, " ")
 }
 
-// rounds gives every contender one turn a round, in an order drawn from the seed.
+// rounds gives every contender one turn per round, in an order drawn from the seed.
 func (r *run) rounds(ctx context.Context) error {
 	random := rand.New(rand.NewPCG(r.cfg.Seed, 0))
 	limit := r.cfg.Rounds
@@ -187,10 +187,10 @@ func (r *run) round(ctx context.Context, turns []visit, limit int, deadline time
 	return true, nil
 }
 
-// turn measures one contender, and keeps its values if all of it went well.
+// turn measures one contender, and keeps its values if every step succeeded.
 func (r *run) turn(ctx context.Context, v visit) error {
 	if r.result.broken(v.contender) {
-		return nil // no figure of it counts any more
+		return nil // its figures no longer count
 	}
 	if err := r.quiet(ctx); err != nil {
 		return err
@@ -240,7 +240,7 @@ func (r *run) measure(ctx context.Context, v visit) error {
 	return nil
 }
 
-// note keeps a value of the present visit.
+// note records a value for the current visit.
 func (r *run) note(v visit, measure string, value float64) {
 	// Syncs are always kept, for the warning about durability.
 	if measure != "syncs" && slices.ContainsFunc(Measures, func(m Measure) bool { return m.Key == measure && !r.cfg.asks(m.Topic) }) {
@@ -249,7 +249,7 @@ func (r *run) note(v visit, measure string, value float64) {
 	r.samples = append(r.samples, Sample{Measure: measure, Contender: v.contender, Again: v.again, Round: v.round, Value: value})
 }
 
-// quiet looks for a moment how busy the machine is by itself.
+// quiet briefly samples the machine's background load.
 func (r *run) quiet(ctx context.Context) error {
 	before, err := readProcessors()
 	if err != nil {
@@ -270,7 +270,7 @@ func (r *run) quiet(ctx context.Context) error {
 	return nil
 }
 
-// tell shows how far the run is, and how long it will still take.
+// tell shows the run's progress and remaining time.
 func (r *run) tell(limit int, rounds float64) {
 	if r.cfg.Progress == nil {
 		return
@@ -291,7 +291,7 @@ func (r *run) tell(limit int, rounds float64) {
 	fmt.Fprintf(r.cfg.Progress, "\r[%s%s] round %d, about %v left   ", strings.Repeat("█", filled), strings.Repeat("·", width-filled), int(math.Ceil(rounds)), max(0, left).Round(time.Second))
 }
 
-// warnings say what a reader has to know before believing the figures.
+// warnings returns the caveats that apply to the figures.
 func warnings(r *Result) (out []string) {
 	if r.Machine.Busy > tooBusy {
 		out = append(out, fmt.Sprintf("the machine was busy: other programs used %.0f %% of its CPUs between turns", 100*r.Machine.Busy))

@@ -21,22 +21,21 @@ type Contender struct {
 	InProcess bool   `json:"in_process,omitempty"`
 	// Path is the executable of a plugin that is not built in.
 	Path string `json:"path,omitempty"`
-	// Options are the backend's own settings; what is not there has its default.
+	// Options are the backend's own settings; omitted ones have their defaults.
 	Options map[string]any `json:"options,omitempty"`
 }
 
-// inProcess is what an argument ends with to have the backend without a process of its own.
+// inProcess is the argument suffix that runs a backend inside the broker's process.
 const inProcess = ":inprocess"
 
-// Source knows the backends that are built in, and asks plugins what they are.
+// Source provides the built-in backends and describes external plugins.
 type Source struct {
 	BuiltIn  map[string]func() consensus.Backend
 	Describe func(path string) (name, version string, err error)
 }
 
-// contenders reads the arguments of a command line: built-in names and paths of plugins, with
-// ?option=value&option=value behind them for settings of their own, and names with :inprocess.
-// One that stands there twice is compared with itself.
+// contenders parses command line arguments: built-in names and plugin paths, optionally followed by
+// ?option=value&option=value, and names with :inprocess. A backend that is listed twice is compared with itself.
 func (s Source) contenders(arguments []string) ([]Contender, error) {
 	self, err := os.Executable()
 	if err != nil {

@@ -74,7 +74,7 @@ func PrintDiff(w io.Writer, before, after *Result) error {
 	return t.Flush()
 }
 
-// noise is by how much the two halves of the first contender differ, as a ratio; negligible at least.
+// noise returns the ratio between the two halves of the first contender, but no less than negligible.
 func (r *Result) noise(measure string) float64 {
 	return max(negligible, ratio(median(r.values(measure, 0, first)), median(r.values(measure, 0, second))))
 }

@@ -108,7 +108,7 @@ func (g *group) add(ctx context.Context, s Source, c Contender, start consensus.
 	return nil
 }
 
-// stop ends the replicas, the last one first, and gives back their ports.
+// stop stops the replicas in reverse order and releases their ports.
 func (g *group) stop() error {
 	var errs []error
 	for _, stop := range slices.Backward(g.stops) {

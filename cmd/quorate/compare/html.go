@@ -82,7 +82,7 @@ type mark struct {
 	Title string
 }
 
-// latencies are curves of percentiles with the interval of each.
+// latencies holds percentile curves and their intervals.
 type latencies struct {
 	Across, Up []tickMark
 	Curves     []latencyCurve
@@ -91,10 +91,10 @@ type latencies struct {
 type latencyCurve struct {
 	Series     int
 	Name       string
-	Line, Band string // points of a drawing of 100 by 100
+	Line, Band string // points in a 100 by 100 drawing
 }
 
-// PrintHTML writes one page that needs nothing else: verdicts, charts and the data itself.
+// PrintHTML writes a self-contained page: verdicts, charts and the data itself.
 func (r *Result) PrintHTML(w io.Writer) error {
 	data, err := json.Marshal(r)
 	if err != nil {
@@ -209,7 +209,7 @@ func (r *Result) latencies() *latencies {
 	return l
 }
 
-// ticks returns marks for an axis that reaches at least to largest, and where it ends.
+// ticks returns the tick marks and the end of an axis that covers largest.
 func ticks(largest float64) (marks []tickMark, end float64) {
 	step := math.Pow(10, math.Floor(math.Log10(largest))) / 5
 	for _, coarser := range []float64{1.25, 2, 2, 2} { // 0.2, 0.25, 0.5, 1, 2

@@ -7,22 +7,22 @@ import (
 	"slices"
 )
 
-// significant is the largest corrected p-value of a difference that is believed.
+// significant is the largest corrected p-value at which a difference counts as real.
 const significant = 0.05
 
 // negligible is the ratio below which no difference is reported, however certain it is.
 const negligible = 1.05
 
-// Finding is a measure with what was found for every contender.
+// Finding holds every contender's results for one measure.
 type Finding struct {
 	Measure
 	Estimates []Estimate // by contender; Count 0: not measured
-	// Noise is by how much the two halves of the first contender differ, as a ratio of at least 1.
+	// Noise is the ratio, at least 1, between the two halves of the first contender.
 	Noise float64
 	Pairs []Pair
 }
 
-// Pair is two contenders beside each other.
+// Pair compares two contenders.
 type Pair struct {
 	A, B  int     // contenders
 	Ratio float64 // of B's median to A's
@@ -88,12 +88,12 @@ func (f *Finding) decide(p *Pair) {
 	}
 }
 
-// broken reports whether a contender has broken a promise.
+// broken reports whether a contender has violated a guarantee.
 func (r *Result) broken(contender int) bool {
 	return slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Contender == contender })
 }
 
-// distrust names each contender that broke a promise.
+// distrust names each contender that violated a guarantee.
 func (r *Result) distrust() (out []string) {
 	for c, name := range r.Contenders {
 		if !r.broken(c) {
@@ -125,7 +125,7 @@ func decidable(findings []Finding) bool {
 
 const tooFewRounds = "Too few rounds to decide every comparison: measure with --rounds 10."
 
-// verdict says in sentences what a run has shown, the most important first.
+// verdict summarizes a run in sentences, most important first.
 func verdict(r *Result, findings []Finding) []string {
 	out := r.distrust()
 	for _, f := range clearest(findings) {
@@ -187,7 +187,7 @@ func clearest(findings []Finding) []difference {
 	return out
 }
 
-// value is a number of the measure with its unit, in three digits.
+// value formats a measurement with three digits and its unit.
 func (m Measure) value(v float64) string {
 	unit := m.Unit
 	if unit != "" && unit[0] != '/' {
@@ -196,7 +196,7 @@ func (m Measure) value(v float64) string {
 	return number(v) + unit
 }
 
-// number writes three digits, or more if there are more before the point.
+// number formats a value with three digits, or more if its integer part needs them.
 func number(v float64) string {
 	switch {
 	case v >= 100 || v == 0:

@@ -28,8 +28,8 @@ func TestEstimate(t *testing.T) {
 	}
 }
 
-// simulated returns rounds: every measure of the second backend is slower times the first's, and a
-// round has a mood that all its figures share.
+// simulated returns rounds in which each measure of the second backend is the first's multiplied by slower. All figures
+// in a round share one noise factor.
 func simulated(seed uint64, rounds int, slower func(measure string) float64) *Result {
 	random := rand.New(rand.NewPCG(seed, 1))
 	noise := func() float64 { return math.Exp(0.15 * random.NormFloat64()) }
@@ -49,7 +49,7 @@ func simulated(seed uint64, rounds int, slower func(measure string) float64) *Re
 	return r
 }
 
-// A backend beside itself is no different from itself in nine runs of ten at least.
+// A backend compared with itself shows no difference in at least nine runs out of ten.
 func TestNoDifference(t *testing.T) {
 	const runs = 40
 	wrong := 0

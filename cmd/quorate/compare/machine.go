@@ -9,7 +9,7 @@ import (
 	"syscall"
 )
 
-// Machine is what a run was measured on.
+// Machine describes the machine that a run was measured on.
 type Machine struct {
 	CPU    string `json:"cpu"`
 	Cores  int    `json:"cores"`
@@ -28,7 +28,7 @@ const (
 	tooStole = 0.05
 )
 
-// fileSystems are the magic numbers that statfs(2) gives for those that people use.
+// fileSystems lists the statfs(2) magic numbers of common file systems.
 var fileSystems = map[int64]string{
 	0xEF53: "ext4", 0x58465342: "xfs", 0x9123683E: "btrfs", 0x01021994: "tmpfs", 0x794c7630: "overlay", 0x2FC12FC1: "zfs", 0x6969: "nfs",
 }
@@ -58,7 +58,7 @@ func describeMachine(dir string) Machine {
 	return m
 }
 
-// processors is what the CPUs have done since the machine started, in ticks.
+// processors holds the CPU time counters since boot, in ticks.
 type processors struct{ idle, stolen, all int64 }
 
 func readProcessors() (p processors, err error) {
@@ -87,7 +87,7 @@ func readProcessors() (p processors, err error) {
 	return p, nil
 }
 
-// since returns the shares of the time from before to p that the CPUs worked and were taken away.
+// since returns the busy and stolen shares of CPU time between before and p.
 func (p processors) since(before processors) (busy, stolen float64) {
 	all := float64(p.all - before.all)
 	if all == 0 {

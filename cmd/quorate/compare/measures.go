@@ -23,7 +23,7 @@ const (
 // Questions are the short names of the questions, as --only takes them.
 var Questions = map[string]string{"commits": commits, "outages": outages, "cost": cost, "bytes": bytes, "scale": scale}
 
-// Measures is every measure. A run need not have all of them.
+// Measures lists every measure. A run need not have all of them.
 var Measures = []Measure{
 	{Key: "commit_p50", Topic: commits, Label: "commit, one in flight, median", Unit: "ms", Better: "commits a single change faster"},
 	{Key: "commit_p99", Topic: commits, Label: "commit, one in flight, 99th percentile", Unit: "ms", Better: "has a lower tail latency"},

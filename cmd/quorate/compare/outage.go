@@ -12,10 +12,10 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// beat is the rate of the load while nodes die: a gap is known to a few milliseconds.
+// beat is the load's rate during outages, high enough to measure a gap to within a few milliseconds.
 const beat = 300
 
-// outage is one way in which the node that leads can be gone, and how it comes back.
+// outage is one way to take the leader's node down and bring it back.
 type outage struct {
 	measure string
 	full    bool // only in the full run
@@ -32,7 +32,7 @@ var ways = []outage{
 	{"outage_kill", false, func(_ context.Context, _ *lab.Cluster, n *lab.Node) error { return n.Kill() }, startAgain},
 }
 
-// measureOutages makes one after the other happen.
+// measureOutages causes each outage in turn.
 func (r *run) measureOutages(ctx context.Context, v visit, c *lab.Cluster) error {
 	if !r.result.Contenders[v.contender].InProcess { // which has no process to kill
 		err := r.underLoad(ctx, v, c, "outage_plugin", beat, func(ctx context.Context, l *load.Load) error {

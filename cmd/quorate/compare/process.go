@@ -10,14 +10,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// usage is what processes have used since they began.
+// usage is the cumulative resource usage of a set of processes.
 type usage struct {
 	cpu     time.Duration
 	memory  int64 // bytes that are resident now; shared pages count proportionally
 	written int64 // bytes that went to disk
 }
 
-// usageOf sums up some processes.
+// usageOf adds up the usage of the given processes.
 func usageOf(pids []int) (sum usage, err error) {
 	for _, pid := range pids {
 		cpu, err := cpuTime(pid)
@@ -49,7 +49,7 @@ func cpuTime(pid int) (time.Duration, error) {
 	return time.Duration(t.Nano()), nil
 }
 
-// labelled returns the number behind a label at the beginning of a line.
+// labelled returns the number after a label at the beginning of a line.
 func labelled(path, label string) (int64, error) {
 	content, err := os.ReadFile(path)
 	if err != nil {

@@ -87,8 +87,8 @@ func (g *group) proposeToLeader(ctx context.Context, size, inFlight int, d time.
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1e3 }
 
-// hop returns how long the way to the backend and back takes: a proposal of a term that does not
-// exist is refused before consensus hears of it.
+// hop returns the round-trip time to the backend. It proposes in a nonexistent term, which is rejected before it
+// reaches consensus.
 func (g *group) hop(ctx context.Context) (float64, error) {
 	var times []float64
 	for n := range uint64(500) {
@@ -102,7 +102,7 @@ func (g *group) hop(ctx context.Context) (float64, error) {
 	return median(times), nil
 }
 
-// syncs is how often the leader's disk was synced, if the backend says so.
+// syncs returns the number of syncs on the leader, if the backend reports it.
 func (g *group) syncs(ctx context.Context) (float64, bool) {
 	metrics, err := g.leader.Metrics(ctx)
 	if err != nil {

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// format is the version of Result as a file. Fields are only ever added to it.
+// format is the version of Result's file format. Fields are only ever added.
 const format = 1
 
-// Result is a run: everything that was measured, and on what. It is what `-o json` prints,
-// what the report embeds and what diff reads.
+// Result holds a run's measurements and the setup they were taken on. `-o json` prints it, the report embeds it and
+// diff reads it.
 type Result struct {
 	Format      int           `json:"format"`
 	Command     string        `json:"command"` // repeats the run
@@ -20,7 +20,7 @@ type Result struct {
 	Seed        uint64        `json:"seed"`
 	Began       time.Time     `json:"began"`
 	Took        time.Duration `json:"took_ns"`
-	Rounds      int           `json:"rounds"` // that are complete
+	Rounds      int           `json:"rounds"` // completed rounds
 	Interrupted bool          `json:"interrupted,omitempty"`
 	Machine     Machine       `json:"machine"`
 	Contenders  []Contender   `json:"contenders"`
@@ -39,7 +39,7 @@ type Sample struct {
 	Value     float64 `json:"value"`
 }
 
-// Fault is a promise that was broken.
+// Fault is a violated guarantee.
 type Fault struct {
 	Contender int    `json:"contender"`
 	Round     int    `json:"round"`
@@ -47,8 +47,8 @@ type Fault struct {
 	What      string `json:"what"`
 }
 
-// values returns a contender's values of a measure, in the order of their rounds. Of the
-// first one, half picks either half, or both. A contender that broke a promise has none.
+// values returns a contender's values of a measure, in the order of their rounds. For the first contender, half picks
+// either half, or both. A contender that violated a guarantee has none.
 func (r *Result) values(measure string, contender int, half func(again bool) bool) (out []float64) {
 	if r.broken(contender) {
 		return nil

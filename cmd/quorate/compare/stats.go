@@ -15,7 +15,7 @@ const (
 	confidence = 0.95
 )
 
-// Estimate is a median with the interval that holds it with 95 % confidence.
+// Estimate is a median with its 95% confidence interval.
 type Estimate struct {
 	Median float64 `json:"median"`
 	Low    float64 `json:"low"`
@@ -39,8 +39,7 @@ func middle(sorted []float64) float64 {
 	return sorted[middle]
 }
 
-// estimate bootstraps the median's interval: the values are drawn again from themselves,
-// always in the same way for the same values.
+// estimate bootstraps the median's confidence interval. The resampling is deterministic.
 func estimate(values []float64) Estimate {
 	random := rand.New(rand.NewPCG(1, uint64(len(values))))
 	medians, drawn := make([]float64, resamples), make([]float64, len(values))
@@ -59,8 +58,7 @@ func estimate(values []float64) Estimate {
 	}
 }
 
-// differ returns how likely two samples as different as these come from one source, by the
-// test of Mann and Whitney; 1 if they are too few to tell.
+// differ returns the p-value of the Mann-Whitney test for two samples, or 1 if they are too small.
 func differ(a, b []float64) float64 {
 	r, err := stats.MannWhitneyUTest(a, b, stats.LocationDiffers)
 	if err != nil { // all values are equal, or there are none
@@ -72,8 +70,7 @@ func differ(a, b []float64) float64 {
 // smallestP is what differ returns for samples of these sizes that do not overlap.
 func smallestP(a, b int) float64 { return 2 / mathx.Choose(a+b, a) }
 
-// holm corrects p-values for their number: among many comparisons some look different by
-// chance.
+// holm corrects p-values for multiple comparisons, since some will look different by chance.
 func holm(p []float64) []float64 {
 	order := make([]int, len(p))
 	for i := range order {

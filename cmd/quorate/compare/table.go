@@ -49,7 +49,7 @@ func (f Finding) cell(e Estimate) string {
 	return fmt.Sprintf("%s (%s to %s)", f.value(e.Median), number(e.Low), number(e.High))
 }
 
-// difference says how the pairs differ: ~ where that is not decided.
+// difference describes how the pairs differ, with ~ for an inconclusive result.
 func (f Finding) difference(r *Result) string {
 	var out []string
 	for _, p := range f.Pairs {

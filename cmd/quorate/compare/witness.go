@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// witness holds a backend to what it has answered: every proposal that it called committed is
-// delivered on every replica, at the index that was told, once and in order.
+// witness checks a backend's answers: every proposal reported as committed must be delivered on every replica, at the
+// reported index, once and in order.
 type witness struct {
 	filler []byte // random, so that a backend gains nothing by compressing
 
@@ -70,7 +70,7 @@ func (w *witness) stamp(size int) (data []byte, serial uint64) {
 	return data, w.serial
 }
 
-// answer notes that a proposal was called committed.
+// answer records that a proposal was reported as committed.
 func (w *witness) answer(serial, index uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -95,8 +95,8 @@ func (w *witness) watch(ctx context.Context, replica int, client consensus.Clien
 	return err
 }
 
-// judge waits until every replica has delivered what was committed, and returns the promise that
-// was broken, if any. A wait that is cut short proves nothing, and is an error.
+// judge waits until every replica has delivered what was committed, and returns the violated guarantee, if any. A wait
+// that is cut short proves nothing, and is an error.
 func (w *witness) judge(ctx context.Context) (string, error) {
 	for {
 		w.mu.Lock()

@@ -20,18 +20,18 @@ const (
 	nodes      = 3
 	topic      = "orders"
 	partitions = 3
-	rate       = 300 // records a second
-	// patience is how long an outage is waited for before it is told as it stands.
+	rate       = 300 // records per second
+	// patience is how long to wait for an outage to end before reporting it as ongoing.
 	patience = 30 * time.Second
 	settled  = 10 * time.Second // for reading back what was acknowledged
 )
 
-// cluster is three nodes with a load. The methods that change nodes are called by one
-// goroutine, one after the other; look is for any.
+// cluster is three nodes under load. Only one goroutine calls the methods that change nodes; any goroutine may call
+// look.
 type cluster struct {
 	lab  *lab.Cluster
 	load *load.Load
-	turn sync.Mutex // held while a command runs, so that the end can wait for it
+	turn sync.Mutex // held while a command runs, so that shutdown can wait for it
 
 	mu         sync.Mutex
 	backend    string
@@ -68,7 +68,7 @@ func (c *cluster) become(node int, to condition) {
 	c.conditions[node] = to
 }
 
-// reconnect mends every link.
+// reconnect restores every link.
 func (c *cluster) reconnect() error {
 	c.mu.Lock()
 	clear(c.isolated)
@@ -87,7 +87,7 @@ func (c *cluster) kill(ctx context.Context, node int) (string, error) {
 	return c.lose(ctx, node, killed, "died", c.lab.Node(node).Kill)
 }
 
-// pause freezes a node, as a virtual machine that is suspended.
+// pause freezes a node, like a suspended virtual machine.
 func (c *cluster) pause(ctx context.Context, node int) (string, error) {
 	if now := c.condition(node); now == killed || now == paused {
 		return "", fmt.Errorf("node %d is %s already", node, now)
@@ -113,7 +113,7 @@ func (c *cluster) partition(ctx context.Context, node int) (string, error) {
 	return c.lose(ctx, node, cutOff, "is cut off from the others", func() error { return c.lab.Isolate(node, lab.Frozen) })
 }
 
-// lose takes a node away and tells how the others carry on.
+// lose takes a node down and reports how the others cope.
 func (c *cluster) lose(ctx context.Context, node int, to condition, what string, do func() error) (string, error) {
 	before := c.partitionsNow(ctx)
 	c.load.Mark()
@@ -154,7 +154,7 @@ func (c *cluster) recovered(ctx context.Context, without int) (after []partition
 	return after, gap, err
 }
 
-// successors says who leads what a node has led.
+// successors describes the new leaders of a node's partitions.
 func successors(node int, before, after []partitionState, gap time.Duration) string {
 	var heirs []int32
 	for p, was := range before {
@@ -189,7 +189,7 @@ func (c *cluster) verdict(ctx context.Context) string {
 	}
 }
 
-// heal mends the links and lets paused nodes continue.
+// heal restores the links and lets paused nodes continue.
 func (c *cluster) heal(ctx context.Context) (string, error) {
 	var back []string
 	begun := time.Now()
@@ -230,7 +230,7 @@ func (c *cluster) unfreeze(node int) error {
 	return resume()
 }
 
-// restart stops a node in an orderly way, if it runs, and starts it.
+// restart stops a node gracefully if it is running, and starts it again.
 func (c *cluster) restart(ctx context.Context, node int) (string, error) {
 	n, begun, what := c.lab.Node(node), time.Now(), fmt.Sprintf("node %d restarted", node)
 	if c.condition(node) == killed {

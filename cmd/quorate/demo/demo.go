@@ -26,10 +26,10 @@ type Config struct {
 	Backend  string // one of Backends
 	In       io.Reader
 	Out      io.Writer
-	Terminal bool // In and Out are one: the view is redrawn in place
+	Terminal bool // In and Out are a terminal: the view is redrawn in place
 }
 
-// Help is what the commands are.
+// Help describes the commands.
 const Help = "kill N · pause N · partition N · heal · restart N · switch BACKEND · quit"
 
 // errQuit ends a demo.
@@ -108,7 +108,7 @@ func (c *cluster) loaded(ctx context.Context) error {
 	})
 }
 
-// do carries out one command line and returns the sentence that tells what happened.
+// do runs one command line and returns a sentence describing the result.
 func (c *cluster) do(ctx context.Context, line string) (string, error) {
 	c.turn.Lock()
 	defer c.turn.Unlock()

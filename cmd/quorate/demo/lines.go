@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// between is the time between two lines that tell how the cluster is doing.
+// between is the interval between status lines.
 const between = 5 * time.Second
 
-// printLines reads commands from the input, one a line, and prints what happens.
+// printLines reads commands from the input, one per line, and prints what happens.
 func printLines(ctx context.Context, cfg Config, c *cluster) error {
 	commands := make(chan string)
 	go func() { // ends with the input, or with the process if that never ends

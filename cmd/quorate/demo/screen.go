@@ -23,13 +23,13 @@ func showScreen(ctx context.Context, cfg Config, c *cluster) error {
 	input.Focus()
 	s := screen{ctx: ctx, cluster: c, input: input, width: 80}
 	_, err := tea.NewProgram(s, tea.WithContext(ctx), tea.WithInput(cfg.In), tea.WithOutput(cfg.Out), tea.WithoutSignalHandler()).Run()
-	if ctx.Err() != nil { // it was asked to end, which the program calls an error
+	if ctx.Err() != nil { // a requested exit, which the program reports as an error
 		err = nil
 	}
 	return err
 }
 
-// screen is the model of the terminal program. Update is the only one to change it.
+// screen is the model of the terminal program. Only Update changes it.
 type screen struct {
 	ctx     context.Context //nolint:containedctx // bubbletea's commands have none of their own
 	cluster *cluster

@@ -16,7 +16,7 @@ var (
 	alarm = lipgloss.NewStyle().Bold(true).Foreground(lipgloss.Red)
 )
 
-// summary is a state in one line.
+// summary formats a state as one line.
 func summary(s state) string {
 	var behind []string
 	for p, part := range s.partitions {
@@ -31,7 +31,7 @@ func summary(s state) string {
 	return text
 }
 
-// render is a state as the screen shows it.
+// render formats a state for the screen.
 func render(s state) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
@@ -70,7 +70,7 @@ func render(s state) string {
 	return b.String()
 }
 
-// replicas lists the nodes of a partition; those that are behind stand in brackets.
+// replicas lists the nodes of a partition; lagging ones are shown in brackets.
 func replicas(p partitionState, nodes []nodeState) string {
 	var out []string
 	for _, n := range nodes {

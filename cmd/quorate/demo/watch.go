@@ -85,8 +85,7 @@ func (c *cluster) look(ctx context.Context) state {
 	return s
 }
 
-// partitionsNow returns the partitions as the first node knows them that is connected, or
-// nothing while none answers.
+// partitionsNow returns the partitions as seen by the first connected node, or nothing if none answers.
 func (c *cluster) partitionsNow(ctx context.Context) []partitionState {
 	for _, n := range c.connected() {
 		if parts, err := describe(ctx, n); err == nil {

@@ -50,10 +50,9 @@ func Healthy(findings []Finding) bool {
 	return true
 }
 
-// Examine runs every check, in the order in which a broker meets what they check,
-// up to the first failure that makes the rest meaningless. Whatever it starts has
-// ended when it returns. ask describes the plugin, the way that a broker does; it
-// may be nil. The error is about the doctor, not the plugin.
+// Examine runs the checks in the order of a broker's startup, and stops at the first failure that makes the rest
+// meaningless. It leaves no process running. ask, which may be nil, describes the plugin as a broker would. An error
+// concerns the doctor, not the plugin.
 func Examine(ctx context.Context, p Plugin, ask func(context.Context) (string, error)) ([]Finding, error) {
 	if p.Timeout == 0 {
 		p.Timeout = 10 * time.Second

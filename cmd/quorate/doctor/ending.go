@@ -7,9 +7,9 @@ import (
 )
 
 const (
-	// signalWait is how long a plugin is given to die of a signal.
+	// signalWait is how long to wait for a signal to kill a plugin.
 	signalWait = 500 * time.Millisecond
-	// deathWait is rule L4's second, and more, for machines that are busy.
+	// deathWait is the one second of rule L4 plus slack for busy machines.
 	deathWait = 3 * time.Second
 )
 

@@ -14,19 +14,19 @@ const (
 	cookieKey   = sdk.CookieKey
 	cookieValue = sdk.CookieValue
 
-	// maxSocketPath is what a socket's address can hold.
+	// maxSocketPath is the longest path that fits in a socket address.
 	maxSocketPath = 107
 	// coreProtocol is go-plugin's own version.
 	coreProtocol = "1"
 )
 
-// line is what a plugin says on stdout: CORE|MAJOR|unix|PATH|grpc|CERTIFICATE.
+// line is what a plugin prints on stdout: CORE|MAJOR|unix|PATH|grpc|CERTIFICATE.
 type line struct {
 	address     string
 	certificate *x509.Certificate
 }
 
-// parseLine judges the first line that a plugin prints.
+// parseLine checks the first line that a plugin prints.
 func parseLine(text string) (line, Finding) {
 	fields := strings.Split(strings.TrimSpace(text), "|")
 	major := strconv.Itoa(sdk.ProtocolVersion)

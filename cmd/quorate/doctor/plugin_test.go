@@ -25,7 +25,7 @@ import (
 	"github.com/quorate/quorate/plugins/solo"
 )
 
-// TestMain is the plugins of the test as well: what a script cannot be.
+// TestMain also implements the test plugins that cannot be shell scripts.
 func TestMain(m *testing.M) {
 	if len(os.Args) == 2 && os.Args[1] == "solo" {
 		sdk.Serve(solo.New())
@@ -40,8 +40,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// servePlugin is a plugin as far as a doctor looks at it, with one fault, named
-// as in the table of TestExamine.
+// servePlugin implements just enough of a plugin for the doctor, with one fault named as in TestExamine's table.
 func servePlugin(fault string) (code int, err error) {
 	if os.Getenv(sdk.CookieKey) != sdk.CookieValue {
 		return 78, errors.New("a broker starts this")
@@ -114,7 +113,7 @@ func pluginTLS(fault string, id tls.Certificate) *tls.Config {
 		config.ClientAuth = tls.RequestClientCert
 	case "takes-nobody":
 		config.ClientCAs = x509.NewCertPool()
-	case "p256": // a TLS stack that does not know P-521, as BoringSSL
+	case "p256": // a TLS stack without P-521, like BoringSSL
 		config.VerifyPeerCertificate = func(_ [][]byte, chains [][]*x509.Certificate) error {
 			if key, ok := chains[0][0].PublicKey.(*ecdsa.PublicKey); !ok || key.Curve != elliptic.P256() {
 				return errors.New("no such curve")

@@ -27,9 +27,8 @@ type process struct {
 	chatter tail // on stdout, after the first line
 }
 
-// startProcess starts the plugin as a broker does: nothing of this process'
-// environment but what is needed, and the cookie and the certificate if there is
-// a host to speak for.
+// startProcess starts the plugin as a broker does, with a minimal environment. It adds the cookie and the certificate
+// if a host is given.
 func startProcess(p Plugin, dir string, id *host.Identity) (*process, error) {
 	read, write, err := os.Pipe()
 	if err != nil {
@@ -72,7 +71,7 @@ func (p *process) read(stdout io.Reader) {
 	}
 	close(p.lines)
 	_, _ = io.Copy(&p.chatter, r)
-	_ = p.cmd.Wait() // what it exits with is in ProcessState
+	_ = p.cmd.Wait() // the exit status is in ProcessState
 	close(p.ended)
 }
 
@@ -105,7 +104,7 @@ func (p *process) signal(s syscall.Signal) { _ = p.cmd.Process.Signal(s) } // it
 
 func (p *process) closePipe() { _ = p.pipe.Close() }
 
-// kill ends the process and what it has started, and waits for it.
+// kill kills the process and its children, and waits for it.
 func (p *process) kill() error {
 	p.closePipe()
 	if err := syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
@@ -115,7 +114,7 @@ func (p *process) kill() error {
 	return nil
 }
 
-// state says how the process ended, in words.
+// state describes how the process exited.
 func (p *process) state() string {
 	if !p.hasEnded(0) {
 		return "nothing: it runs"

@@ -37,7 +37,7 @@ func (e *examination) tls(ctx context.Context) (Finding, error) {
 	return bad(checkTLS, "require client certificates, and verify them against the one in PLUGIN_CLIENT_CERT only", "the TLS handshake fails: %v%s", err, e.running.lastWords()), nil
 }
 
-// strangers tries to get in with a certificate that the plugin was not told of.
+// strangers tries to connect with a certificate that the plugin does not know.
 func (e *examination) strangers(ctx context.Context) (Finding, error) {
 	stranger, err := host.NewIdentity(elliptic.P521())
 	if err != nil {
@@ -70,8 +70,8 @@ var (
 	errNoHTTP2  = errors.New("no HTTP/2")
 )
 
-// connect does TLS, and reads the first bytes that the plugin sends: a server of
-// TLS 1.3 refuses a client's certificate only after the client's handshake.
+// connect performs the TLS handshake and reads the first bytes that the plugin sends: a TLS 1.3 server refuses a
+// client's certificate only after the client's handshake.
 func connect(ctx context.Context, l line, id host.Identity) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -96,7 +96,7 @@ func connect(ctx context.Context, l line, id host.Identity) error {
 	return greet(conn)
 }
 
-// greet sends the preface of HTTP/2 and empty settings, and waits for an answer.
+// greet sends the HTTP/2 preface and empty settings, and waits for an answer.
 func greet(conn net.Conn) error {
 	if err := conn.SetDeadline(time.Now().Add(5 * time.Second)); err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 // State is the result of a rule.
 type State string
 
-// A warning does not make a cluster unhealthy: it works, and may do better.
+// A warning does not make a cluster unhealthy: it works, but could be improved.
 const (
 	OK      State = "ok"
 	Warning State = "warning"
@@ -31,7 +31,7 @@ type Finding struct {
 	Problems []string `json:"problems,omitempty"`
 }
 
-// Report is the findings of all rules. Healthy means that none has failed.
+// Report holds the findings of all rules. Healthy means that none has failed.
 type Report struct {
 	Healthy  bool      `json:"healthy"`
 	Findings []Finding `json:"rules"`
@@ -49,7 +49,7 @@ const (
 	// enoughVoters is how many replicas of the metadata log a cluster promotes to voters
 	// automatically.
 	enoughVoters = 5
-	// behind is how many entries a voter may lack: some are always under way.
+	// behind is how many entries a voter may lag, since some are always in flight.
 	behind = 1000
 )
 
@@ -187,7 +187,7 @@ func brokersUnfenced(f Facts) (problems []string) {
 	return problems
 }
 
-// partitions is a rule for each partition.
+// partitions builds a rule that checks each partition.
 func partitions(check func(Facts, kadm.PartitionDetail) string) func(Facts) []string {
 	return func(f Facts) (problems []string) {
 		for _, topic := range f.Topics.Sorted() {
@@ -241,7 +241,7 @@ func featureLevel(f Facts) (problems []string) {
 	return problems
 }
 
-// ids is a list of broker ids as people read it: 1,2,3.
+// ids formats broker ids for display: 1,2,3.
 func ids(list []int32) string {
 	return "[" + strings.Trim(strings.ReplaceAll(fmt.Sprint(list), " ", ","), "[]") + "]"
 }

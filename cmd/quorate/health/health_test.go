@@ -42,7 +42,7 @@ func TestJudge(t *testing.T) {
 		name    string
 		change  func(*Facts)
 		healthy bool
-		want    []string // every rule that is not ok, with what it says
+		want    []string // every rule that is not ok, with its message
 	}{
 		{"all is well", func(*Facts) {}, true, nil},
 		{"the metadata log has no leader", func(f *Facts) { f.Quorum, f.QuorumError = nil, errors.New("timeout") }, false, []string{

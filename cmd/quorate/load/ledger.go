@@ -12,8 +12,8 @@ import (
 
 // Faults counts violated guarantees.
 type Faults struct {
-	Lost    int // acknowledged, and not there
-	Doubled int // there again, or out of order
+	Lost    int // acknowledged but missing
+	Doubled int // duplicated or out of order
 }
 
 // ledger compares what was acknowledged with what can be read. It holds only the records that are
@@ -91,7 +91,7 @@ func (l *ledger) miss(a *account) {
 	}
 }
 
-// open returns how many records that were acknowledged by now have not been read.
+// open returns the number of acknowledged records that have not been read.
 func (l *ledger) open() (n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -107,7 +107,7 @@ func (l *ledger) broken() Faults {
 	return l.faults
 }
 
-// ends returns where the acknowledged records of each partition end by now.
+// ends returns the current end of each partition's acknowledged records.
 func (l *ledger) ends() []int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -133,8 +133,7 @@ func (l *ledger) reached(ends []int64) bool {
 	return true
 }
 
-// settle waits until everything that is acknowledged by now was read, and returns the faults found
-// so far.
+// settle waits until everything acknowledged so far has been read, and returns the faults found so far.
 func (l *ledger) settle(ctx context.Context) (Faults, error) {
 	ends := l.ends()
 	tick := time.NewTicker(20 * time.Millisecond)
@@ -181,8 +180,8 @@ func (l *ledger) follow(ctx context.Context, bootstrap []string, topic string) e
 	return nil
 }
 
-// truncated notes that a partition ends before what was read of it: every record in
-// between was visible to consumers, and is gone.
+// truncated records that a partition now ends below its read position. The records in between were visible to consumers
+// and are lost.
 func (l *ledger) truncated(lost *kgo.ErrDataLoss) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

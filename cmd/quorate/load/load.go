@@ -17,7 +17,7 @@ const recent = 5 * time.Second
 // Config says what to write, and where.
 type Config struct {
 	Bootstrap  []string
-	Topic      string // exists, and has nothing but this load
+	Topic      string // must exist and contain only this load
 	Partitions int
 	Rate       int // records a second, over all partitions
 }
@@ -58,9 +58,8 @@ func New(cfg Config) (*Load, error) {
 	}, nil
 }
 
-// patient are the options of a client that outlives every failure of its cluster, and
-// notices one within a second or two: a node that is frozen or cut off says nothing, so what
-// it adds to an outage is the client's own timeout.
+// patient returns the options for a client that survives any cluster failure and detects it within a second or two. A
+// frozen or isolated node sends nothing, so the client's own timeout adds to the outage.
 func patient(bootstrap []string) []kgo.Opt {
 	return []kgo.Opt{
 		kgo.SeedBrokers(bootstrap...),
@@ -81,8 +80,7 @@ func (l *Load) Run(ctx context.Context) error {
 	return g.Wait()
 }
 
-// produce writes until ctx ends. While the cluster is away, at most as many records wait as
-// the client buffers.
+// produce writes until ctx ends. While the cluster is down, pending records are limited by the client's buffer.
 func (l *Load) produce(ctx context.Context) {
 	defer l.client.Close()
 	tick := time.NewTicker(time.Second / time.Duration(l.cfg.Rate))
@@ -128,15 +126,15 @@ func (l *Load) acknowledged(partition int32, sent, now time.Time) {
 	l.last[partition] = now
 }
 
-// Mark begins to measure the longest gap from scratch.
+// Mark restarts the measurement of the longest gap.
 func (l *Load) Mark() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	clear(l.gaps)
 }
 
-// Since reports whether every partition has acknowledged a record after a moment, and the
-// longest time without an acknowledgement since Mark.
+// Since reports whether every partition has acknowledged a record since the given time, and the longest time without an
+// acknowledgement since Mark.
 func (l *Load) Since(moment time.Time) (longest time.Duration, all bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -148,8 +146,8 @@ func (l *Load) Since(moment time.Time) (longest time.Duration, all bool) {
 	return longest, all
 }
 
-// Figures returns the records a second and the 99th percentile of the latency over the last
-// seconds, and how many records were acknowledged since the start.
+// Figures returns the records per second and the 99th percentile of the latency over the last seconds, and how many
+// records were acknowledged since the start.
 func (l *Load) Figures(now time.Time) (perSecond float64, p99 time.Duration, total int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -166,12 +164,11 @@ func (l *Load) Figures(now time.Time) (perSecond float64, p99 time.Duration, tot
 	return float64(len(took)) / recent.Seconds(), p99, l.total
 }
 
-// Settle waits until everything that is acknowledged by now was read back, and returns the
-// promises that were broken so far.
+// Settle waits until everything acknowledged so far has been read back, and returns the violations found so far.
 func (l *Load) Settle(ctx context.Context) (Faults, error) { return l.ledger.settle(ctx) }
 
-// Broken returns the promises that were broken so far.
+// Broken returns the violations found so far.
 func (l *Load) Broken() Faults { return l.ledger.broken() }
 
-// Open returns how many acknowledged records were not read back yet.
+// Open returns how many acknowledged records have not been read back yet.
 func (l *Load) Open() int { return l.ledger.open() }

@@ -28,7 +28,7 @@ func TestSocketExplain(t *testing.T) {
 	}
 }
 
-// A port that frees itself in time is none to complain about.
+// A port that is released in time is not an error.
 func TestSocketPatience(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

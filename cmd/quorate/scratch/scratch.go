@@ -2,11 +2,9 @@
 // kill -9 included. Processes started with Env, even frozen ones, are killed with it, and mounts
 // below it are unmounted.
 //
-// A process that is killed cannot clean up. So New starts another one of the same
-// program, the sweeper, in a session of its own. Its standard input is a pipe whose
-// other end only the command has; when the kernel closes that, the sweeper does what
-// Remove would have done, and ends. The program must call Sweep if it is started with
-// Command as its first argument.
+// A killed process cannot clean up, so New starts a second instance of the program, the sweeper, in its own session.
+// Its standard input is a pipe whose other end only the command has; when the kernel closes that, the sweeper does what
+// Remove would have done, and ends. The program must call Sweep if it is started with Command as its first argument.
 package scratch
 
 import (
@@ -27,7 +25,7 @@ const Command = "sweep-scratch"
 // key is the variable that marks the processes that belong to a folder.
 const key = "QUORATE_SCRATCH"
 
-// patience is how long processes that were killed may take to be gone.
+// patience is how long killed processes may take to exit.
 const patience = 30 * time.Second
 
 // Folder is a temporary folder with its sweeper.
@@ -65,7 +63,7 @@ func (f *Folder) startSweeper() error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = read.Close() }() // the sweeper has its own
+	defer func() { _ = read.Close() }() // the sweeper has its own copy
 	cmd := exec.Command(self, Command, f.Dir)
 	cmd.Stdin, cmd.Dir = read, "/"
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // keep Ctrl-C from reaching it
@@ -76,8 +74,7 @@ func (f *Folder) startSweeper() error {
 	return nil
 }
 
-// Mark is the name and the value of the variable that processes which are to end with
-// the folder must have in their environment.
+// Mark returns the name and value of the environment variable that ties a process to the folder.
 func (f *Folder) Mark() (name, value string) { return key, f.Dir }
 
 // Env returns Mark as an environment entry.

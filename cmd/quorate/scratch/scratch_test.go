@@ -15,8 +15,7 @@ import (
 	"time"
 )
 
-// holdKey makes this program a command that has a folder, with a process that is
-// frozen and a file, and waits to be killed.
+// holdKey makes this program create a folder with a frozen process and a file, and wait to be killed.
 const holdKey = "QUORATE_TEST_HOLD_SCRATCH"
 
 func TestMain(m *testing.M) {
@@ -52,7 +51,7 @@ func hold() {
 	select {}
 }
 
-// sleeper is a process of the folder.
+// sleeper starts a process that belongs to the folder.
 func sleeper(f *Folder) *exec.Cmd {
 	cmd := exec.Command("sleep", "600")
 	cmd.Env = append(os.Environ(), f.Env())

@@ -17,7 +17,7 @@ import (
 // module is a folder with the main package of a plugin.
 type module struct{ dir string }
 
-// executable is what a module was built into.
+// executable is the result of building a module.
 type executable struct{ path, sha256 string }
 
 // check verifies that there is something to build.
@@ -34,8 +34,8 @@ func (m module) check(ctx context.Context) error {
 	}
 }
 
-// build builds the module into a file in dir. The error is what the compiler says. It leaves out
-// version control information, which would make the same source produce a different file.
+// build builds the module into a file in dir. The error is the compiler's output. It leaves out version control
+// information, which would make the same source produce a different file.
 func (m module) build(ctx context.Context, dir string) (executable, error) {
 	path := filepath.Join(dir, "draft")
 	cmd := m.goCommand(ctx, "build", "-buildvcs=false", "-o", path, ".")

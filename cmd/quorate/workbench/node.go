@@ -21,8 +21,7 @@ const (
 	pollTimeout  = time.Second
 )
 
-// portsOfNode is how many a node listens on: for clients, brokers, the plugin's peers
-// and operators.
+// portsOfNode is the number of ports a node listens on: for clients, brokers, the plugin's peers and operators.
 const portsOfNode = 4
 
 // node is one broker of the cluster. Its ports and its data stay from one build
@@ -36,8 +35,7 @@ type node struct {
 	err                         error         // of cmd; after ended
 }
 
-// newNodes gives every node four of the ports, which must be free for as long as the
-// nodes are started again.
+// newNodes gives every node four of the ports, which must stay reserved across restarts.
 func newNodes(count int, dir string, numbers []int) []*node {
 	nodes := make([]*node, 0, count)
 	for id := 1; id <= count; id++ {
@@ -84,8 +82,7 @@ func (n *node) configure(all []*node, plugin executable, options json.RawMessage
 	return path, os.WriteFile(path, content, 0o600)
 }
 
-// start starts the node's process. It is in the group of this one, so that what
-// a terminal sends to all of them reaches it as well.
+// start starts the node's process. It shares our process group, so terminal signals reach it too.
 func (n *node) start(program, config, mark string, log io.Writer) error {
 	n.cmd = exec.Command(program, "serve", "--config", config)
 	n.cmd.Env = append(os.Environ(), mark)

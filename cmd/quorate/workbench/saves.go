@@ -14,8 +14,7 @@ import (
 // and a checkout writes hundreds.
 const quiet = 150 * time.Millisecond
 
-// saves watches folders. Folders that are watched already cost nothing to watch
-// again; one that was removed is forgotten by itself.
+// saves watches folders. Watching a folder twice is harmless, and removed folders are dropped automatically.
 type saves struct {
 	watcher *fsnotify.Watcher
 	told    chan struct{} // cap 1: something was saved

@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/consensus/consensustest/ports"
 )
 
-// Described is what a plugin says of itself, as far as it matters here.
+// Described is the part of a plugin's description that the workbench needs.
 type Described struct {
 	Name, Version string
 	MaxMembers    uint32 // 0: unspecified
@@ -28,11 +28,11 @@ type Config struct {
 	Dir      string          // of the plugin's main package
 	Quorate  string          // the executable of the broker
 	Command  string          // the name by which the user runs it
-	Nodes    int             // 0: three, or as many as the plugin takes if that is fewer
-	Options  json.RawMessage // the backend's own settings, an object or nothing
+	Nodes    int             // 0: three, or as many as the plugin supports if that is fewer
+	Options  json.RawMessage // backend-specific settings: a JSON object, or empty
 	LogLevel string          // of nodes and plugins
 	Fresh    bool            // a new build begins without data
-	// Describe starts an executable as a broker does and asks what it is.
+	// Describe starts an executable as a broker does and returns its description.
 	Describe func(ctx context.Context, path string) (Described, error)
 	Out      io.Writer // receives messages and the nodes' logs
 }
@@ -260,13 +260,13 @@ func (b *bench) stop() {
 	stopping.Wait()
 }
 
-// lines writes whole lines of several writers to one.
+// lines merges the output of several writers, keeping lines intact.
 type lines struct {
 	mu sync.Mutex
 	w  io.Writer
 }
 
-// say prints what the workbench has to say, set apart from the logs.
+// say prints a workbench message, set apart from the logs.
 func (l *lines) say(format string, args ...any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -276,7 +276,7 @@ func (l *lines) say(format string, args ...any) {
 // prefixed returns a writer that puts a prefix before each line.
 func (l *lines) prefixed(prefix string) io.Writer { return &prefixed{lines: l, prefix: prefix} }
 
-// maxLine bounds what is kept of a line that does not end.
+// maxLine limits how much of an unterminated line is buffered.
 const maxLine = 64 << 10
 
 type prefixed struct {

@@ -28,7 +28,7 @@ func write(t *testing.T, dir, name, content string) {
 	}
 }
 
-// newModule writes a module of two packages that takes a third from a folder.
+// newModule writes a module of two packages that imports a third from a local folder.
 func newModule(t *testing.T) module {
 	t.Helper()
 	dir := t.TempDir()
@@ -109,8 +109,7 @@ func TestMatters(t *testing.T) {
 	}
 }
 
-// A burst of saves is told once, when it is over; folders that are not watched
-// any more are not told.
+// A burst of saves is reported once, when it ends. Folders that are no longer watched are not reported.
 func TestSaves(t *testing.T) {
 	one, other := t.TempDir(), t.TempDir()
 	s, err := newSaves()
@@ -151,7 +150,7 @@ func TestSaves(t *testing.T) {
 	}
 }
 
-// The config file is one that a broker takes.
+// A broker accepts the generated config file.
 func TestConfigure(t *testing.T) {
 	for _, count := range []int{1, 3} {
 		numbers := make([]int, count*portsOfNode)
