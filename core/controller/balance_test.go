@@ -15,13 +15,13 @@ func TestReturnLeaders(t *testing.T) {
 	reassigned := on(2, []int32{2, 1}, 3, 2, 1)
 	reassigned.Adding = []int32{3}
 	r := testRound(image(t, append(append(brokerRecords(4), topicRecords("orders", orders,
-		on(2, []int32{2, 1}, 1, 2),           // 0: goes back
-		on(1, []int32{1, 2}, 1, 2),           // 1: is there
+		on(2, []int32{2, 1}, 1, 2),           // 0: moves back
+		on(1, []int32{1, 2}, 1, 2),           // 1: already has its preferred leader
 		on(2, []int32{2}, 1, 2),              // 2: broker 1 is not in sync
 		on(2, []int32{2, 4}, 4, 2),           // 3: broker 4 is fenced
 		on(metadata.NoLeader, []int32{4}, 4), // 4: no replica is alive
-		reassigned,                           // 5: the new replica copies
-		on(3, []int32{1, 2, 3}, 1, 2, 3),     // 6: goes back
+		reassigned,                           // 5: the new replica is catching up
+		on(3, []int32{1, 2, 3}, 1, 2, 3),     // 6: moves back
 	)...), fence(4))...))
 	back := func(partition int32) metadata.Record {
 		return metadata.PartitionChangeRecord{TopicID: orders, Partition: partition, Leader: new(int32(1))}
@@ -44,8 +44,8 @@ func TestReturnLeadersInBatches(t *testing.T) {
 	}
 }
 
-// A batch that was full is followed by another one as soon as every live broker has
-// applied it, and by the next interval otherwise.
+// After a full batch, the next is due as soon as every live broker has applied it. After a partial
+// batch, it is due one interval later.
 func TestBalanceDue(t *testing.T) {
 	img := image(t, append(brokerRecords(3), fence(3))...)
 	live := newLiveness(testConfig(1), epoch0)
@@ -113,7 +113,7 @@ func TestLeadershipReturns(t *testing.T) {
 	})
 }
 
-// led is how many partitions of a topic a broker leads.
+// led returns how many partitions of a topic a broker leads.
 func (c *cluster) led(topic string, broker int32) (n int) {
 	t, _ := c.node[1].images.Current().Topic(topic)
 	for _, p := range t.Partitions {
@@ -124,7 +124,7 @@ func (c *cluster) led(topic string, broker int32) (n int) {
 	return n
 }
 
-// rejoin has the leader of a partition take every replica into the ISR.
+// rejoin makes a partition's leader add every replica to the ISR.
 func (c *cluster) rejoin(topic string, partition int) {
 	c.t.Helper()
 	t, _ := c.node[1].images.Current().Topic(topic)

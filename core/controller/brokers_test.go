@@ -29,7 +29,7 @@ func TestAlterPartition(t *testing.T) {
 	}{
 		{name: "granted", topic: orders, isr: good, leaderEpoch: 4, partitionEpoch: 9},
 		{name: "a member stays without its epoch", topic: orders, isr: isr{member(1, -1), member(3, 3)}, leaderEpoch: 4, partitionEpoch: 9},
-		{name: "nobody joins without an epoch", topic: orders, isr: isr{member(1, 1), member(3, -1)}, leaderEpoch: 4, partitionEpoch: 9, want: protocol.IneligibleReplica},
+		{name: "no replica joins without an epoch", topic: orders, isr: isr{member(1, 1), member(3, -1)}, leaderEpoch: 4, partitionEpoch: 9, want: protocol.IneligibleReplica},
 		{name: "no topic", topic: metadata.UUID{9}, isr: good, leaderEpoch: 4, partitionEpoch: 9, want: protocol.UnknownTopicID},
 		{name: "no partition", topic: orders, partition: 5, isr: good, leaderEpoch: 4, partitionEpoch: 9, want: protocol.UnknownTopicOrPartition},
 		{name: "an old leader", topic: orders, isr: good, leaderEpoch: 3, partitionEpoch: 9, want: protocol.FencedLeaderEpoch},
@@ -92,8 +92,8 @@ func TestRegisterBroker(t *testing.T) {
 	tests := []struct {
 		name   string
 		req    *kmsg.BrokerRegistrationRequest
-		heard  bool // of the first process, in this term
-		others bool // were heard of
+		heard  bool // the first process sent a heartbeat in this term
+		others bool // so did the other brokers
 		silent time.Duration
 		want   protocol.ErrorCode
 		epoch  int64
@@ -105,7 +105,7 @@ func TestRegisterBroker(t *testing.T) {
 		{name: "the same process again", req: register(1, 1), epoch: 1},
 		{name: "another process while the first is alive", req: register(1, 9), want: protocol.DuplicateBrokerRegistration, epoch: -1},
 		{name: "the controller's own process, after a start", req: register(1, 7), others: true, epoch: 3, bumps: 2},
-		{name: "the same, and of another broker nobody knows if it is alive", req: register(1, 7), want: protocol.DuplicateBrokerRegistration, epoch: -1},
+		{name: "the same, while another broker's liveness is unknown", req: register(1, 7), want: protocol.DuplicateBrokerRegistration, epoch: -1},
 		{name: "the same, after it has turned out to be dead", req: register(1, 7), silent: time.Hour, epoch: 3, bumps: 2},
 		{name: "the controller's own process, and another one is alive", req: register(1, 7), heard: true, want: protocol.DuplicateBrokerRegistration, epoch: -1},
 		{name: "with the incarnation of the controller's process, but of another broker", req: register(2, 7), want: protocol.DuplicateBrokerRegistration, epoch: -1},
@@ -136,7 +136,7 @@ func TestRegisterBroker(t *testing.T) {
 				t.Errorf("%d partitions changed, want %d", got, tt.bumps)
 			}
 			if p := r.delta.Partition(orders, 1); tt.bumps > 0 && (p.Leader != metadata.NoLeader || p.LeaderEpoch != 1 || len(p.ISR) != 1) {
-				t.Errorf("the partition that nobody else has: %+v", p)
+				t.Errorf("the partition with one replica: %+v", p)
 			}
 		})
 	}

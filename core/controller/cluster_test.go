@@ -18,8 +18,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// cluster is brokers in one bubble, joined by a log and a network that are
-// steered by the test.
+// cluster runs brokers in one synctest bubble, with a log and a network that the test controls.
 type cluster struct {
 	t    *testing.T
 	log  *consensustest.FakeCluster
@@ -28,7 +27,7 @@ type cluster struct {
 	mu   sync.Mutex
 	down map[int32]bool // the process is gone: connections are refused
 	hung map[int32]bool // connections open, nothing answers
-	lost int            // so many answers get lost on the way
+	lost int            // the number of responses to drop
 }
 
 // node is one broker as far as the controller is concerned.
@@ -60,7 +59,7 @@ func newCluster(t *testing.T, n int) *cluster {
 	return c
 }
 
-// start runs a broker's process: with a new incarnation if it ran before.
+// start runs a broker's process with a new incarnation.
 func (c *cluster) start(id int32) *node {
 	n := &node{c: c, id: id, fake: c.log.Replica(uint64(id))}
 	log := slog.New(slog.NewTextHandler(c.t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})).With("node", id)
@@ -89,7 +88,7 @@ func (c *cluster) start(id int32) *node {
 	return n
 }
 
-// kill ends a broker's process without a word.
+// kill ends a broker's process without a controlled shutdown.
 func (c *cluster) kill(id int32) {
 	c.set(c.down, id, true)
 	c.node[id].stop()
@@ -107,7 +106,7 @@ func (n *node) leader() (int32, bool) {
 	return int32(l.Leader), l.Leader != consensus.NoLeader
 }
 
-// Request is the network: it implements Forwarder, through bytes.
+// Request implements Forwarder. It encodes and decodes messages as a real network would.
 func (c *cluster) Request(ctx context.Context, broker int32, _ string, req kmsg.Request) (kmsg.Response, error) {
 	req.SetVersion(req.MaxVersion())
 	c.mu.Lock()

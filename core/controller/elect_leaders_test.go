@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// TestUncleanElectionIsNoted: followers that have what the new leader lacks give it up then.
+// An unclean election is recorded so that followers discard the records that the new leader lacks.
 func TestUncleanElectionIsNoted(t *testing.T) {
 	for _, level := range []int16{metadata.FirstFeatureLevel, metadata.UncleanElectionLevel} {
 		records := append(brokerRecords(2), topicRecords("orders", orders, on(metadata.NoLeader, []int32{2}, 2, 1))...)

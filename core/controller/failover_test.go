@@ -17,7 +17,7 @@ func TestClusterForms(t *testing.T) {
 		c := newCluster(t, 3)
 		c.log.Elect(2, 1)
 		c.allIn()
-		for id, n := range c.node { // through any node, visible there at once
+		for id, n := range c.node { // any node accepts the request and sees its result at once
 			n.mustCreate(fmt.Sprint("from-", id), 2, 3)
 		}
 		img := c.node[1].images.Current()
@@ -66,7 +66,7 @@ func TestHungBrokerIsFencedWhenItsSessionEnds(t *testing.T) {
 		c.log.Elect(1, 1)
 		c.allIn()
 		c.node[1].mustCreate("orders", 3, 3)
-		c.node[3].stop() // its sockets stay open: a probe does not tell
+		c.node[3].stop() // its sockets stay open, so a probe succeeds
 		c.node[3].done.Wait()
 		fenced := func() bool { b, _ := c.node[1].images.Current().Broker(3); return b.Fenced }
 		time.Sleep(time.Second)
@@ -83,7 +83,7 @@ func TestLastReplicaComesBackWithANewEpoch(t *testing.T) {
 		c.log.Elect(1, 1)
 		c.allIn()
 		var name string
-		for n := 0; name == ""; n++ { // one that broker 2 holds alone
+		for n := 0; name == ""; n++ { // find a topic on broker 2
 			try := fmt.Sprint("t", n)
 			c.node[1].mustCreate(try, 1, 1)
 			if c.node[1].partition(try, 0).Leader == 2 {
@@ -103,7 +103,7 @@ func TestLastReplicaComesBackWithANewEpoch(t *testing.T) {
 	})
 }
 
-func TestQuickRestartIsANewEpochAllTheSame(t *testing.T) {
+func TestQuickRestartStartsANewEpoch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1)
 		c.log.Elect(1, 1)
@@ -225,14 +225,13 @@ func TestForeignClusterStopsTheBroker(t *testing.T) {
 		}
 		other := New(cfg.Config, n.fake, n.images, c, slog.New(slog.DiscardHandler))
 		if err := other.Run(t.Context()); err == nil {
-			t.Error("a controller decides over another cluster's log")
+			t.Error("a controller accepted another cluster's log")
 		}
 	})
 }
 
-// A broker that is not ready, because its logs are still being recovered, stays
-// fenced and is let in the moment it is.
-func TestNotLetInBeforeItIsReady(t *testing.T) {
+// A broker stays fenced while it recovers its logs, and is unfenced as soon as it is ready.
+func TestBrokerStaysFencedUntilReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1)
 		c.log.Elect(1, 1)

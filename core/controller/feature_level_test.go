@@ -20,7 +20,7 @@ const (
 	latest = metadata.LatestFeatureLevel
 )
 
-// everyRecord has one of each kind, with every field set that the kind has.
+// everyRecord returns a record of each kind with all its fields set.
 func everyRecord() map[string]metadata.Record {
 	name := metadata.Endpoint{Name: "n", Host: "h", Port: 1, Security: "SSL"}
 	resource := metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}
@@ -47,7 +47,7 @@ func everyRecord() map[string]metadata.Record {
 	}
 }
 
-// kindOf returns which kind of record of the metadata log rec is.
+// kindOf returns the name of rec's kind in records.proto.
 func kindOf(t *testing.T, rec metadata.Record) protoreflect.Name {
 	t.Helper()
 	data, err := metadata.EncodeRecords([]metadata.Record{rec})
@@ -62,7 +62,7 @@ func kindOf(t *testing.T, rec metadata.Record) protoreflect.Name {
 	return r.WhichOneof(r.Descriptor().Oneofs().ByName("kind")).Name()
 }
 
-// Below the level that a record needs it is refused, and the refusal says what to do.
+// A record is rejected below the level it needs, with advice to upgrade.
 func TestRecordsNeedTheirLevel(t *testing.T) {
 	seen, kinds := map[int16]bool{}, map[protoreflect.Name]bool{}
 	for name, rec := range everyRecord() {
@@ -74,7 +74,7 @@ func TestRecordsNeedTheirLevel(t *testing.T) {
 		seen[needed] = true
 		for level := first; level <= latest; level++ {
 			if _, raises := rec.(metadata.FeatureLevelRecord); raises {
-				continue // it is what ends the lower level; updateFeatures decides on it
+				continue // this record raises the level; updateFeatures validates it
 			}
 			records := append(brokerRecords(1), topicRecords("orders", orders, on(1, []int32{1}, 1))...)
 			if level > first {
@@ -86,7 +86,7 @@ func TestRecordsNeedTheirLevel(t *testing.T) {
 				t.Errorf("%s at level %d: %v, it needs %d", name, level, err, needed)
 			}
 			if err != nil && (protocol.CodeOf(err) != protocol.UnsupportedVersion || !strings.Contains(err.Error(), "quorate cluster upgrade")) {
-				t.Errorf("%s is refused without the way out: %v", name, err)
+				t.Errorf("%s is refused without advice: %v", name, err)
 			}
 		}
 	}
@@ -104,8 +104,8 @@ func registerAs(r *round, id int32, features []kmsg.BrokerRegistrationRequestFea
 	return r.registerBroker(req).resp.(*kmsg.BrokerRegistrationResponse)
 }
 
-// A new cluster gets the newest level that all its nodes support, in the same step in
-// which the last of them registers. One that was upgraded stays where it is.
+// A new cluster gets the highest level that all its nodes support when the last one registers. An
+// upgraded cluster keeps its level.
 func TestFirstLevel(t *testing.T) {
 	old := []kmsg.BrokerRegistrationRequestFeature(nil)
 	tests := []struct {
@@ -117,11 +117,11 @@ func TestFirstLevel(t *testing.T) {
 		want     int16
 	}{
 		{name: "a single node", join: []int32{1}, features: features(), want: latest},
-		{name: "nobody yet", want: first},
+		{name: "no brokers yet", want: first},
 		{name: "two of three", founders: []int32{1, 2, 3}, join: []int32{1, 2}, features: features(), want: first},
 		{name: "all three", founders: []int32{1, 2, 3}, join: []int32{1, 2, 3}, features: features(), want: latest},
 		{name: "nodes of the first release", join: []int32{1, 2}, features: old, want: first},
-		{name: "one that nobody has heard of", before: brokerRecords(1), join: []int32{2}, features: features(), want: first},
+		{name: "a broker with an unknown level", before: brokerRecords(1), join: []int32{2}, features: features(), want: first},
 		{name: "a node that was restarted", before: []metadata.Record{metadata.BrokerEpochRecord{Next: 5}}, join: []int32{1}, features: features(), want: first},
 	}
 	for _, tt := range tests {
@@ -167,7 +167,7 @@ func TestUpdateFeatures(t *testing.T) {
 		level     int16
 		kind      int8
 		version   int16 // of the request; 0 = 2
-		supported int16 // by broker 2; 0 = nothing was heard of it
+		supported int16 // by broker 2; 0 = unknown
 		validate  bool
 		want      string // in the error
 		after     int16
@@ -180,7 +180,7 @@ func TestUpdateFeatures(t *testing.T) {
 		{name: "a broker that is older", at: first, level: latest, kind: upgrade, supported: first, want: "Broker 2 only supports versions up to 1: upgrade it first", after: first},
 		{name: "a broker that is down", at: first, level: latest, kind: upgrade, want: "Nobody knows yet what broker 2 supports", after: first},
 		{name: "too high", at: first, level: latest + 1, kind: upgrade, supported: latest, want: "only supports versions 1-3", after: first},
-		{name: "to nothing", at: latest, level: 0, kind: unsafeDowngrade, supported: latest, want: "only supports versions 1-3", after: latest},
+		{name: "to level 0", at: latest, level: 0, kind: unsafeDowngrade, supported: latest, want: "only supports versions 1-3", after: latest},
 		{name: "down by an upgrade", at: latest, level: first, kind: upgrade, supported: latest, want: "without setting the upgrade type", after: latest},
 		{name: "safely down", at: latest, level: first, kind: safeDowngrade, supported: latest, want: "might delete metadata", after: latest},
 		{name: "unsafely down", at: latest, level: first, kind: unsafeDowngrade, supported: latest, want: "not supported in this version", after: latest},
@@ -228,8 +228,8 @@ func TestUpdateFeatures(t *testing.T) {
 	}
 }
 
-// A heartbeat tells the level, and one of the first release is of the first level.
-func TestHeartbeatsTellTheLevel(t *testing.T) {
+// A heartbeat reports the supported level. Without the tag, that is the first level.
+func TestHeartbeatsReportTheLevel(t *testing.T) {
 	req := kmsg.NewPtrBrokerHeartbeatRequest()
 	if got := toldLevel(req); got != first {
 		t.Errorf("without the tag: %d", got)

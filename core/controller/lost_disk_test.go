@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// A broker that comes back with another disk is in no ISR, and leads nothing.
+// A broker that returns with a different disk leaves every ISR and leads nothing.
 func TestRegisterWithAnotherDisk(t *testing.T) {
 	tests := []struct {
 		name    string
@@ -30,7 +30,7 @@ func TestRegisterWithAnotherDisk(t *testing.T) {
 		{name: "the others are down, too: they alone have the records", replica: 4, isr: []int32{1, 2}, leader: metadata.NoLeader, fenced: 2, wantISR: []int32{2}, leads: metadata.NoLeader},
 		{name: "it was the last in sync", replica: 4, isr: []int32{1}, leader: metadata.NoLeader, want: protocol.IneligibleReplica, wantISR: []int32{1}, leads: metadata.NoLeader},
 		{name: "it was the last in sync, and has its disk", replica: 1, isr: []int32{1}, leader: metadata.NoLeader, wantISR: []int32{1}, leads: metadata.NoLeader},
-		{name: "a disk that is not told", replica: 0, isr: []int32{1, 2, 3}, leader: 1, wantISR: []int32{2, 3}, leads: 2},
+		{name: "an unreported disk", replica: 0, isr: []int32{1, 2, 3}, leader: 1, wantISR: []int32{2, 3}, leads: 2},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -64,7 +64,7 @@ func TestRegisterWithAnotherDisk(t *testing.T) {
 	}
 }
 
-// The disk of a replica that was replaced is not let in again.
+// A broker cannot register with a disk that has since been replaced.
 func TestRegisterWithAnOldDisk(t *testing.T) {
 	records := append(brokerRecords(1), metadata.RegisterBrokerRecord{ID: 1, Epoch: 2, Incarnation: metadata.UUID{2}, Replica: 4, Fenced: true})
 	r := testRound(image(t, records...))

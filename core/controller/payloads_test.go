@@ -44,12 +44,12 @@ func TestPayloadsSplitBetweenSteps(t *testing.T) {
 	}
 }
 
-func TestAnswersStandOnProposals(t *testing.T) {
+func TestAnswersDependOnProposals(t *testing.T) {
 	const exists = protocol.TopicAlreadyExists
 	tests := []struct {
 		name   string
 		flight flight
-		want   []protocol.ErrorCode // of the answers, or else of their only topic
+		want   []protocol.ErrorCode // of each response, or of its only topic
 	}{
 		{"committed", flight{indexes: []uint64{9}}, []protocol.ErrorCode{protocol.InvalidTopicException, protocol.None, protocol.None, exists}},
 		// The last is refused only because the second creates the topic.
@@ -84,7 +84,7 @@ func TestAnswersStandOnProposals(t *testing.T) {
 	}
 }
 
-func TestSleepingControllerFencesNobody(t *testing.T) {
+func TestStalledControllerFencesNoBroker(t *testing.T) {
 	img := image(t, brokerRecords(3)...)
 	r := testRound(img)
 	r.t.live.hear(2, epoch0)
@@ -92,15 +92,15 @@ func TestSleepingControllerFencesNobody(t *testing.T) {
 	r.t.noticeSleep(epoch0)
 	later := epoch0.Add(r.cfg.SessionTimeout / 2)
 	if r.t.noticeSleep(later); !r.t.live.anyExpired(img, later) {
-		t.Error("a turn of the loop that is in time begins sessions anew")
+		t.Error("sessions were restarted although the controller did not stall")
 	}
 	later = later.Add(time.Minute)
 	if r.t.noticeSleep(later); r.t.live.anyExpired(img, later) {
-		t.Error("somebody is fenced because the controller slept")
+		t.Error("a broker is fenced because the controller stalled")
 	}
 }
 
-// A topic is created with up to 10000 partitions, in one proposal that every backend takes.
+// A topic with up to 10000 partitions fits in one proposal that every backend accepts.
 func TestLargestTopic(t *testing.T) {
 	var records []metadata.Record
 	for id := range int32(7) {

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// refuse makes the backend answer OVERLOADED so often.
+// refuse makes the backend answer OVERLOADED the given number of times.
 func (c *cluster) refuse(times int) {
 	for range times {
 		c.log.NextOutcome(consensustest.RejectedOverloaded)
@@ -28,8 +28,7 @@ func (n *node) do(ctx context.Context, req kmsg.Request) *kmsg.CreateTopicsRespo
 	return resp.(*kmsg.CreateTopicsResponse)
 }
 
-// A request that the backend holds back is answered with how long it was held
-// back, also when it came by way of another broker.
+// The response to a delayed request reports the delay, even if another broker forwarded it.
 func TestHeldBackRequestsAreSlowedDown(t *testing.T) {
 	for _, by := range []int32{1, 2} {
 		synctest.Test(t, func(t *testing.T) {
@@ -86,11 +85,11 @@ func TestLastingPressureRefuses(t *testing.T) {
 		if n := c.topics(); n != 2 {
 			t.Errorf("%d topics, want the two that were not refused", n)
 		}
-		c.node[1].mustCreate("refused", 1, 1) // and is welcome now
+		c.node[1].mustCreate("refused", 1, 1) // the retry succeeds
 	})
 }
 
-// A full mailbox refuses as well.
+// Requests are also refused while the mailbox is full.
 func TestFullMailboxRefuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1)
@@ -99,7 +98,7 @@ func TestFullMailboxRefuses(t *testing.T) {
 		c.log.Hold()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
-		// One round flies, the next waits, and the mailbox is full.
+		// One round is in flight, the next is waiting, and the mailbox is full.
 		deleteNothing := func() {
 			req := kmsg.NewPtrDeleteTopicsRequest()
 			req.SetVersion(4)
@@ -122,7 +121,7 @@ func TestFullMailboxRefuses(t *testing.T) {
 	})
 }
 
-func TestThrottledKnowsWhoUnderstands(t *testing.T) {
+func TestOnlyVersionsThatKnowTheCodeAreThrottled(t *testing.T) {
 	topics := kmsg.NewPtrDeleteTopicsRequest()
 	topics.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: [16]byte{7}}}
 	partitions := kmsg.NewPtrCreatePartitionsRequest()

@@ -20,26 +20,26 @@ func TestReassign(t *testing.T) {
 	tests := []struct {
 		name    string
 		before  metadata.PartitionRecord
-		replica []int32 // the wish; nil cancels
+		replica []int32 // the target; nil cancels
 		resize  bool
 		fenced  int32
 		want    protocol.ErrorCode
 		after   metadata.PartitionRecord
 	}{
-		{name: "one for another", before: on(1, ids{1, 2, 3}, 1, 2, 3), replica: ids{4, 2, 3}, after: moving(1, ids{1, 2, 3}, ids{4}, ids{1}, 4, 2, 3, 1)},
+		{name: "replace one replica", before: on(1, ids{1, 2, 3}, 1, 2, 3), replica: ids{4, 2, 3}, after: moving(1, ids{1, 2, 3}, ids{4}, ids{1}, 4, 2, 3, 1)},
 		{name: "all", before: on(1, ids{1, 2}, 1, 2), replica: ids{3, 4}, after: moving(1, ids{1, 2}, ids{3, 4}, ids{1, 2}, 3, 4, 1, 2)},
 		{name: "one more", before: on(1, ids{1, 2}, 1, 2), replica: ids{1, 2, 3}, resize: true, after: moving(1, ids{1, 2}, ids{3}, nil, 1, 2, 3)},
-		{name: "one less is done at once", before: on(3, ids{1, 2, 3}, 1, 2, 3), replica: ids{2, 1}, resize: true, after: on(2, ids{1, 2}, 2, 1)},
+		{name: "a removal completes at once", before: on(3, ids{1, 2, 3}, 1, 2, 3), replica: ids{2, 1}, resize: true, after: on(2, ids{1, 2}, 2, 1)},
 		{name: "the order only", before: on(1, ids{1, 2}, 1, 2), replica: ids{2, 1}, after: on(1, ids{1, 2}, 2, 1)},
 		{name: "another target", before: moving(1, ids{1, 2, 3}, ids{3}, ids{1}, 3, 2, 1), replica: ids{4, 2}, after: moving(1, ids{1, 2}, ids{4}, ids{1}, 4, 2, 1)},
-		{name: "back again", before: moving(3, ids{1, 2, 3}, ids{3, 4}, ids{1}, 3, 4, 2, 1), replica: nil, after: on(2, ids{1, 2}, 2, 1)},
-		{name: "not resized unless it is meant", before: on(1, ids{1, 2}, 1, 2), replica: ids{1}, want: protocol.InvalidReplicationFactor},
+		{name: "cancel", before: moving(3, ids{1, 2, 3}, ids{3, 4}, ids{1}, 3, 4, 2, 1), replica: nil, after: on(2, ids{1, 2}, 2, 1)},
+		{name: "resizing needs permission", before: on(1, ids{1, 2}, 1, 2), replica: ids{1}, want: protocol.InvalidReplicationFactor},
 		{name: "an unknown broker", before: on(1, ids{1, 2}, 1, 2), replica: ids{1, 9}, want: protocol.InvalidReplicaAssignment},
-		{name: "twice the same", before: on(1, ids{1, 2}, 1, 2), replica: ids{1, 1}, want: protocol.InvalidReplicaAssignment},
-		{name: "nobody", before: on(1, ids{1, 2}, 1, 2), replica: ids{}, want: protocol.InvalidReplicaAssignment},
+		{name: "a duplicate replica", before: on(1, ids{1, 2}, 1, 2), replica: ids{1, 1}, want: protocol.InvalidReplicaAssignment},
+		{name: "no replicas", before: on(1, ids{1, 2}, 1, 2), replica: ids{}, want: protocol.InvalidReplicaAssignment},
 		{name: "nothing to cancel", before: on(1, ids{1, 2}, 1, 2), replica: nil, want: protocol.NoReassignmentInProgress},
-		{name: "what is left has not everything", before: moving(3, ids{3}, ids{3, 4}, nil, 3, 4, 2), replica: nil, want: protocol.InvalidReplicaAssignment},
-		{name: "it waits for somebody in sync who is up", before: on(1, ids{1, 2}, 1, 2), replica: ids{2}, resize: true, fenced: 2, after: moving(1, ids{1}, nil, ids{1}, 2, 1)},
+		{name: "no remaining replica is in sync", before: moving(3, ids{3}, ids{3, 4}, nil, 3, 4, 2), replica: nil, want: protocol.InvalidReplicaAssignment},
+		{name: "a removal waits for a live in-sync replica", before: on(1, ids{1, 2}, 1, 2), replica: ids{2}, resize: true, fenced: 2, after: moving(1, ids{1}, nil, ids{1}, 2, 1)},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -64,7 +64,7 @@ func TestReassign(t *testing.T) {
 	}
 }
 
-// When those that are added are in sync, the others go: also those that led.
+// Once the new replicas are in sync, the old ones are removed, including the leader.
 func TestReassignmentEnds(t *testing.T) {
 	p := on(1, []int32{1, 2, 3, 4}, 4, 3, 1, 2)
 	p.Adding, p.Removing = []int32{4, 3}, []int32{1, 2}

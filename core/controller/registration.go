@@ -88,7 +88,7 @@ func (r *Registration) Leave(ctx context.Context) error {
 	case <-r.left:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("await the controller's leave to go: %w", ctx.Err())
+		return fmt.Errorf("await the controller's permission to shut down: %w", ctx.Err())
 	}
 }
 

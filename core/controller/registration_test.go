@@ -13,7 +13,7 @@ import (
 
 // A broker that restarts quickly waits for its old session, which is normal. A duplicate of another
 // broker is a problem.
-func TestRefusalsAreToldOnce(t *testing.T) {
+func TestRefusalsAreLoggedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		cfg := RegistrationConfig{Config: DefaultConfig()}

@@ -59,7 +59,7 @@ func image(t *testing.T, records ...metadata.Record) *metadata.Image {
 	return d.Image(7, 1, consensus.Gate{Term: 1, Sequence: 1})
 }
 
-// testRound is a round of a term that began just now.
+// testRound returns a round of a term that has just begun.
 func testRound(img *metadata.Image, change ...func(*Config)) *round {
 	cfg := testConfig(1)
 	for _, f := range change {
@@ -96,7 +96,7 @@ func TestReconcile(t *testing.T) {
 	tests := []struct {
 		name    string
 		records []metadata.Record
-		dead    []int32 // nothing listens there
+		dead    []int32 // brokers that refuse connections
 		want    []metadata.Record
 	}{{
 		name:    "nothing to do",
@@ -121,7 +121,7 @@ func TestReconcile(t *testing.T) {
 		records: topicRecords("orders", orders, on(metadata.NoLeader, []int32{2}, 1, 2)),
 		want:    []metadata.Record{changed(0, new(int32(2)))},
 	}, {
-		name: "of a whole isr that was gone, the first that is back leads alone",
+		name: "the first member of a lost isr to return leads alone",
 		records: append(topicRecords("orders", orders, on(metadata.NoLeader, []int32{1, 2}, 1, 2)),
 			fence(1)),
 		want: []metadata.Record{changed(0, new(int32(2)), 2)},
@@ -150,7 +150,7 @@ func TestReconcile(t *testing.T) {
 			}
 			r.reconcile()
 			wantRecords(t, r, tt.want...)
-			// Level-triggered: on what comes of it, there is nothing to do.
+			// Reconciling the result again changes nothing.
 			again := testRound(r.delta.Image(8, 1, consensus.Gate{}))
 			again.reconcile()
 			wantRecords(t, again)

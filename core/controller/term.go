@@ -113,7 +113,7 @@ func (t *term) run(ctx context.Context) {
 // may have been waiting all along.
 func (t *term) noticeSleep(now time.Time) {
 	if gap := now.Sub(t.turned); gap > t.c.cfg.SessionTimeout/2 && !t.turned.IsZero() {
-		t.c.log.Warn("controller stood still, sessions begin anew", "for", gap)
+		t.c.log.Warn("controller stalled; restarting broker sessions", "for", gap)
 		t.live.restart(now)
 	}
 	t.turned = now

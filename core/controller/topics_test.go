@@ -52,11 +52,11 @@ func TestCreateTopics(t *testing.T) {
 		{name: "assigned", topic: topic{Topic: "a", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(1, 2, 1), assignment(0, 4, 3)}}},
 		{name: "assigned and counted", topic: topic{Topic: "a", NumPartitions: 2, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(0, 1)}}, want: protocol.InvalidRequest, message: "not both set to -1"},
 		{name: "assigned with a gap", topic: topic{Topic: "a", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(0, 1), assignment(2, 1)}}, want: protocol.InvalidReplicaAssignment, message: "consecutive"},
-		{name: "assigned to nobody", topic: topic{Topic: "a", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(0)}}, want: protocol.InvalidReplicaAssignment, message: "empty replica list"},
+		{name: "assigned to no broker", topic: topic{Topic: "a", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(0)}}, want: protocol.InvalidReplicaAssignment, message: "empty replica list"},
 		{name: "assigned unevenly", topic: topic{Topic: "a", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(0, 1), assignment(1, 1, 2)}}, want: protocol.InvalidReplicaAssignment, message: "not consistent"},
 		{name: "assigned to an unknown broker", topic: topic{Topic: "a", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(0, 9)}}, want: protocol.InvalidReplicaAssignment, message: "no such broker"},
 		{name: "assigned twice", topic: topic{Topic: "a", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(0, 1, 1)}}, want: protocol.InvalidReplicaAssignment, message: "more than once"},
-		{name: "assigned to the dead", topic: topic{Topic: "a", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(0, 4)}}, want: protocol.InvalidReplicaAssignment, message: "fenced"},
+		{name: "assigned to a fenced broker", topic: topic{Topic: "a", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(0, 4)}}, want: protocol.InvalidReplicaAssignment, message: "fenced"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -117,7 +117,7 @@ func TestCreateTopicsTogether(t *testing.T) {
 func TestDeleteAndCreateIsAnotherTopic(t *testing.T) {
 	r := testRound(image(t, append(brokerRecords(1), topicRecords("orders", orders, on(1, []int32{1}, 1))...)...))
 	del := kmsg.NewPtrDeleteTopicsRequest()
-	del.TopicNames = []string{"nobody"}
+	del.TopicNames = []string{"missing"}
 	del.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: orders}, {TopicID: orders}, {}, {Topic: new("orders"), TopicID: orders}, {Topic: new("orders")}}
 	var got []protocol.ErrorCode
 	for _, o := range r.deleteTopics(del).Topics {
@@ -247,15 +247,15 @@ func TestAlterConfigs(t *testing.T) {
 		config   map[string]string
 	}{
 		{name: "set", kind: topic, resource: "orders", changes: []change{{Name: "segment.ms", Op: set, Value: new("9")}}, config: map[string]string{"retention.ms": "5", "segment.ms": "9"}},
-		{name: "set to what it is", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: set, Value: new("5")}}, config: map[string]string{"retention.ms": "5"}},
+		{name: "set to the current value", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: set, Value: new("5")}}, config: map[string]string{"retention.ms": "5"}},
 		{name: "delete", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: del}}},
 		{name: "append", kind: topic, resource: "orders", changes: []change{{Name: "cleanup.policy", Op: app, Value: new("compact")}}, config: map[string]string{"retention.ms": "5", "cleanup.policy": "delete,compact"}},
-		{name: "append what is there", kind: topic, resource: "orders", changes: []change{{Name: "cleanup.policy", Op: app, Value: new("delete, compact")}}, config: map[string]string{"retention.ms": "5", "cleanup.policy": "delete,compact"}},
+		{name: "append an existing element", kind: topic, resource: "orders", changes: []change{{Name: "cleanup.policy", Op: app, Value: new("delete, compact")}}, config: map[string]string{"retention.ms": "5", "cleanup.policy": "delete,compact"}},
 		{name: "subtract all", kind: topic, resource: "orders", changes: []change{{Name: "cleanup.policy", Op: sub, Value: new("delete")}}, config: map[string]string{"retention.ms": "5", "cleanup.policy": ""}},
-		{name: "append to what does not exist", kind: topic, resource: "orders", changes: []change{{Name: "colour", Op: app, Value: new("red")}}, want: protocol.InvalidConfig},
+		{name: "append to an unknown setting", kind: topic, resource: "orders", changes: []change{{Name: "colour", Op: app, Value: new("red")}}, want: protocol.InvalidConfig},
 		{name: "null", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: set}}, want: protocol.InvalidRequest},
 		{name: "no such operation", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: 9, Value: new("5")}}, want: protocol.InvalidRequest},
-		{name: "set one, delete what is not set", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: set, Value: new("6")}, {Name: "no.such.config", Op: del}}, config: map[string]string{"retention.ms": "6"}},
+		{name: "set one, delete an unset value", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: set, Value: new("6")}, {Name: "no.such.config", Op: del}}, config: map[string]string{"retention.ms": "6"}},
 		{name: "blanks and capitals", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: set, Value: new(" 1000 ")}, {Name: "unclean.leader.election.enable", Op: set, Value: new("True")}}, config: map[string]string{"retention.ms": "1000", "unclean.leader.election.enable": "true"}},
 		{name: "a contradiction", kind: topic, resource: "orders", changes: []change{{Name: "min.compaction.lag.ms", Op: set, Value: new("1000")}, {Name: "max.compaction.lag.ms", Op: set, Value: new("500")}}, want: protocol.InvalidConfig},
 		{name: "append to a number", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: app, Value: new("5")}}, want: protocol.InvalidConfig},
@@ -264,18 +264,18 @@ func TestAlterConfigs(t *testing.T) {
 		{name: "unknown", kind: topic, resource: "orders", changes: []change{{Name: "colour", Op: set, Value: new("x")}}, want: protocol.InvalidConfig},
 		{name: "no topic", kind: topic, resource: "x", want: protocol.UnknownTopicOrPartition},
 		{name: "all brokers", kind: broker, changes: []change{{Name: "log.retention.ms", Op: set, Value: new("8")}}, config: map[string]string{"log.retention.ms": "8"}},
-		{name: "all brokers, nothing is kept", kind: broker, changes: []change{{Name: "log.retention.ms", Op: set, Value: new("0")}}, want: protocol.InvalidRequest},
-		{name: "a topic, nothing is kept", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: set, Value: new("0")}}, config: map[string]string{"retention.ms": "0"}},
+		{name: "all brokers, zero retention", kind: broker, changes: []change{{Name: "log.retention.ms", Op: set, Value: new("0")}}, want: protocol.InvalidRequest},
+		{name: "a topic, zero retention", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: set, Value: new("0")}}, config: map[string]string{"retention.ms": "0"}},
 		{name: "all brokers, a contradiction", kind: broker, changes: []change{{Name: "log.cleaner.min.compaction.lag.ms", Op: set, Value: new("1000")}, {Name: "log.cleaner.max.compaction.lag.ms", Op: set, Value: new("500")}}, want: protocol.InvalidRequest},
 		{name: "one broker, a contradiction", kind: broker, resource: "1", changes: []change{{Name: "log.cleaner.min.compaction.lag.ms", Op: set, Value: new("1000")}, {Name: "log.cleaner.max.compaction.lag.ms", Op: set, Value: new("500")}}, want: protocol.InvalidRequest},
-		{name: "all brokers, delete what is not set", kind: broker, changes: []change{{Name: "no.such.config", Op: del}}},
+		{name: "all brokers, delete an unset value", kind: broker, changes: []change{{Name: "no.such.config", Op: del}}},
 		{name: "all brokers, unknown", kind: broker, changes: []change{{Name: "no.such.config", Op: set, Value: new("1")}}, want: protocol.InvalidConfig},
 		{name: "all brokers, read when they start", kind: broker, changes: []change{{Name: "num.partitions", Op: set, Value: new("1")}}, want: protocol.InvalidRequest},
 		{name: "one broker", kind: broker, resource: "1", changes: []change{{Name: "log.cleaner.threads", Op: set, Value: new("2")}}, config: map[string]string{"log.cleaner.threads": "2"}},
-		{name: "one broker, delete what is not set", kind: broker, resource: "1", changes: []change{{Name: "no.such.config", Op: del}}},
+		{name: "one broker, delete an unset value", kind: broker, resource: "1", changes: []change{{Name: "no.such.config", Op: del}}},
 		{name: "no such broker", kind: broker, resource: "7", changes: []change{{Name: "log.cleaner.threads", Op: set, Value: new("2")}}, want: protocol.InvalidRequest},
 		{name: "no broker id", kind: broker, resource: "x", want: protocol.InvalidRequest},
-		{name: "a group, delete what is not set", kind: 32, resource: "g", changes: []change{{Name: "no.such.config", Op: del}}},
+		{name: "a group, delete an unset value", kind: 32, resource: "g", changes: []change{{Name: "no.such.config", Op: del}}},
 		{name: "a group has no settings", kind: 32, resource: "g", changes: []change{{Name: "consumer.session.timeout.ms", Op: set, Value: new("1")}}, want: protocol.InvalidConfig},
 		{name: "another type", kind: 8, resource: "1", want: protocol.InvalidRequest},
 	}
@@ -298,7 +298,7 @@ func TestAlterConfigs(t *testing.T) {
 			}
 		})
 	}
-	t.Run("a contradiction from before", func(t *testing.T) {
+	t.Run("an existing contradiction", func(t *testing.T) {
 		records := append(brokerRecords(1), topicRecords("orders", orders, on(1, []int32{1}, 1))...)
 		resource := metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}
 		r := testRound(image(t, append(records,

@@ -22,7 +22,7 @@ func createRequest(name string) *kmsg.CreateTopicsRequest {
 	return req
 }
 
-// try asks the controller of node 1, past Client's retries.
+// try calls the controller of node 1 directly, without Client's retries.
 func (c *cluster) try(ctx context.Context, name string) error {
 	resp, index, err := c.node[1].controller.Handle(ctx, createRequest(name))
 	if err != nil {
@@ -49,7 +49,7 @@ func TestUnknownOutcomes(t *testing.T) {
 	tests := []struct {
 		name   string
 		fault  consensustest.Fault
-		within time.Duration // of the answer without a new term; 0: it needs one
+		within time.Duration // until the response; 0: only after a new term
 		want   protocol.ErrorCode
 		topics int
 	}{
@@ -82,7 +82,7 @@ func TestUnknownOutcomes(t *testing.T) {
 				if n := c.topics(); n != tt.topics {
 					t.Errorf("%d topics, want %d", n, tt.topics)
 				}
-				c.node[1].mustCreate("after", 1, 1) // and it decides again
+				c.node[1].mustCreate("after", 1, 1) // the controller still works
 			})
 		})
 	}
@@ -128,7 +128,7 @@ func TestDeposedInTheMiddle(t *testing.T) {
 		for n := range 20 {
 			go func() { results <- c.try(t.Context(), fmt.Sprint("t", n)) }()
 		}
-		synctest.Wait() // one proposal waits with what came first, the rest gathers
+		synctest.Wait() // the first requests are in a proposal, the rest are queued
 		c.log.Elect(2, 2)
 		c.log.Release()
 		for range 20 {
@@ -136,7 +136,7 @@ func TestDeposedInTheMiddle(t *testing.T) {
 				t.Errorf("got %v", err)
 			}
 		}
-		c.eventually("the new controller is at work", time.Second, func() bool {
+		c.eventually("the new controller is active", time.Second, func() bool {
 			out, err := c.node[1].create(t.Context(), "t0", 1, 3)
 			return err == nil && (out.ErrorCode == 0 || protocol.ErrorCode(out.ErrorCode) == protocol.TopicAlreadyExists)
 		})
@@ -181,7 +181,7 @@ func TestLostAnswers(t *testing.T) {
 		c.mu.Lock()
 		c.lost = 1
 		c.mu.Unlock()
-		// The one that is lost may be a heartbeat's; ask until it was a create's.
+		// The dropped response may belong to a heartbeat, so repeat until it hits a creation.
 		for n := 0; ; n++ {
 			c.mu.Lock()
 			c.lost = 1

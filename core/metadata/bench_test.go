@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// BenchmarkCommit is one small commit on a large image: what copying costs.
+// BenchmarkCommit measures the cost of copying for one small commit on a large image.
 func BenchmarkCommit(b *testing.B) {
 	for _, topics := range []int{100, 10_000} {
 		records := baseRecords()

@@ -18,7 +18,7 @@ var (
 
 var imageEqual = cmp.Options{cmp.Exporter(func(reflect.Type) bool { return true }), cmpopts.EquateEmpty()}
 
-// baseRecords make three brokers and the topic orders with two partitions.
+// baseRecords creates three brokers and the topic "orders" with two partitions.
 func baseRecords() []Record {
 	records := []Record{ClusterRecord{ID: "test"}}
 	for id := range int32(3) {
@@ -41,7 +41,7 @@ func mustImage(t testing.TB, base *Image, records ...Record) *Image {
 	return d.Image(base.Index+1, 1, consensus.Gate{Term: 1, Sequence: base.Gate.Sequence + 1})
 }
 
-// roundTrip is the image that img's records and header give.
+// roundTrip rebuilds img from its records and header.
 func roundTrip(t testing.TB, img *Image) *Image {
 	t.Helper()
 	d := NewDelta(Empty())
@@ -51,8 +51,7 @@ func roundTrip(t testing.TB, img *Image) *Image {
 	return d.Image(img.Index, img.Term, img.Gate)
 }
 
-// diff says how two images differ. Equal images, the usual case, are found so
-// without cmp, which takes its time.
+// diff describes how two images differ. It avoids cmp, which is slow, if they are equal.
 func diff(a, b *Image) string {
 	x, y := withMaps(a), withMaps(b)
 	if reflect.DeepEqual(x, y) {
@@ -80,7 +79,7 @@ func TestReplayPartitionChange(t *testing.T) {
 		records: []Record{PartitionChangeRecord{TopicID: orders, Leader: new(int32(2))}},
 		want:    Partition{Replicas: []int32{1, 2}, ISR: []int32{1, 2}, Leader: 2, LeaderEpoch: 1, PartitionEpoch: 1},
 	}, {
-		name:    "no leader is a leader of its own epoch",
+		name:    "losing the leader starts an epoch",
 		records: []Record{PartitionChangeRecord{TopicID: orders, Leader: new(NoLeader)}},
 		want:    Partition{Replicas: []int32{1, 2}, ISR: []int32{1, 2}, Leader: NoLeader, LeaderEpoch: 1, PartitionEpoch: 1},
 	}, {
@@ -99,7 +98,7 @@ func TestReplayPartitionChange(t *testing.T) {
 		records: []Record{PartitionChangeRecord{TopicID: orders, Replicas: []int32{1, 2, 3}}},
 		want:    Partition{Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}, Leader: 1, PartitionEpoch: 1},
 	}, {
-		name:    "a change to no partition is corruption",
+		name:    "a change to an unknown partition is corruption",
 		records: []Record{PartitionChangeRecord{TopicID: orders, Partition: 9}},
 		wantErr: "replay partition change: no partition 01000000000000000000000000000000-9",
 	}, {
@@ -154,7 +153,7 @@ func TestReplayRefuses(t *testing.T) {
 		{"no cluster id", ClusterRecord{}, "empty id"},
 		{"an epoch that does not grow", RegisterBrokerRecord{ID: 4, Epoch: 3}, "epoch 3, want at least 4"},
 		{"a negative broker", RegisterBrokerRecord{ID: -1, Epoch: 9}, "broker -1"},
-		{"a change of no broker", BrokerChangeRecord{ID: 9, Epoch: 1}, "no broker 9"},
+		{"a change of an unknown broker", BrokerChangeRecord{ID: 9, Epoch: 1}, "no broker 9"},
 		{"a change of an older registration", BrokerChangeRecord{ID: 2, Epoch: 1}, "broker 2 has epoch 2, not 1"},
 		{"unregistration of an older registration", UnregisterBrokerRecord{ID: 2, Epoch: 1}, "broker 2 has epoch 2, not 1"},
 		{"a broker epoch that goes back", BrokerEpochRecord{Next: 2}, "2 after 4"},
@@ -162,11 +161,11 @@ func TestReplayRefuses(t *testing.T) {
 		{"a topic's id twice", TopicRecord{Name: "other", ID: orders}, "exists"},
 		{"a topic without id", TopicRecord{Name: "other"}, `name "other"`},
 		{"a gap in the partitions", PartitionRecord{TopicID: orders, Partition: 3, Replicas: []int32{1}, ISR: []int32{1}}, "after 2 partitions"},
-		{"a partition of no topic", PartitionRecord{TopicID: payments}, "no topic"},
+		{"a partition of an unknown topic", PartitionRecord{TopicID: payments}, "no topic"},
 		{"a partition without replicas", PartitionRecord{TopicID: orders, Partition: 2}, "0 replicas"},
 		{"a replica twice", PartitionRecord{TopicID: orders, Partition: 2, Replicas: []int32{1, 1}, ISR: []int32{1}, Leader: 1}, "replicas [1 1]"},
-		{"removal of no topic", RemoveTopicRecord{ID: payments}, "no topic"},
-		{"config of no topic", ConfigRecord{Resource: ConfigResource{TopicResource, "x"}, Name: "a"}, `no topic "x"`},
+		{"removal of an unknown topic", RemoveTopicRecord{ID: payments}, "no topic"},
+		{"config of an unknown topic", ConfigRecord{Resource: ConfigResource{TopicResource, "x"}, Name: "a"}, `no topic "x"`},
 		{"config of a wrong type", ConfigRecord{Resource: ConfigResource{9, "x"}, Name: "a"}, "resource type 9"},
 		{"config without a name", ConfigRecord{Resource: ConfigResource{BrokerResource, ""}}, "no name"},
 		{"producer ids that go back", ProducerIDsRecord{}, "next 0 after 0"},
@@ -183,7 +182,7 @@ func TestReplayRefuses(t *testing.T) {
 	}
 }
 
-func TestTopicRemovedAndMadeAgainInOneDelta(t *testing.T) {
+func TestTopicRemovedAndRecreatedInOneDelta(t *testing.T) {
 	resource := ConfigResource{TopicResource, "orders"}
 	img := mustImage(t, mustImage(t, Empty(), baseRecords()...),
 		ConfigRecord{Resource: resource, Name: "segment.ms", Value: new("7")},
@@ -203,7 +202,7 @@ func TestTopicRemovedAndMadeAgainInOneDelta(t *testing.T) {
 	}
 }
 
-func TestDeltaGoesOnAfterAnImage(t *testing.T) {
+func TestDeltaIsReusableAfterAnImage(t *testing.T) {
 	d := NewDelta(Empty())
 	if err := d.ReplayAll(baseRecords()); err != nil {
 		t.Fatal(err)

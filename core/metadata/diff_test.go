@@ -48,11 +48,11 @@ func TestDiff(t *testing.T) {
 			want: []string{"partition|orders-0|leader|1|2", "partition|orders-0|leader epoch|0|1", "partition|orders-0|partition epoch|0|1"},
 		},
 		{
-			name: "a topic that one has", a: base(), b: base(TopicRecord{Name: "late", ID: other}),
+			name: "a topic in only one image", a: base(), b: base(TopicRecord{Name: "late", ID: other}),
 			want: []string{"topic|late||-|id " + other.String() + ", partitions 0"},
 		},
 		{
-			name: "a topic made again under its name", a: base(), b: base(RemoveTopicRecord{orders}, TopicRecord{Name: "orders", ID: other}),
+			name: "a recreated topic", a: base(), b: base(RemoveTopicRecord{orders}, TopicRecord{Name: "orders", ID: other}),
 			want: []string{
 				"topic|orders|id|" + id + "|" + other.String(), "topic|orders|partitions|1|0",
 				"partition|orders-0||replicas [1 2], isr [1 2], leader 1, leader epoch 0, partition epoch 0, unclean epoch 0, adding [], removing []|-",
@@ -86,8 +86,7 @@ func TestDiff(t *testing.T) {
 	}
 }
 
-// Whatever one record changes, Diff sees, and by name: nothing that an image holds
-// is left to "records".
+// Diff names every change that a record can make, without falling back to the kind "records".
 func TestDiffSeesEveryRecord(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		img := Empty()
@@ -103,7 +102,7 @@ func TestDiffSeesEveryRecord(t *testing.T) {
 			}
 			for _, f := range found {
 				if f.Kind == "records" {
-					t.Fatal("something changed that has no name")
+					t.Fatal("Diff did not name the change")
 				}
 			}
 			img = next

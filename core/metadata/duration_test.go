@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// What a time.Duration cannot hold is forever, not a moment in the past.
+// A duration that overflows saturates instead of turning negative.
 func TestDuration(t *testing.T) {
 	for _, tt := range []struct {
 		n    int64

@@ -20,7 +20,7 @@ func exportTestContext(t *testing.T) context.Context {
 	return ctx
 }
 
-// logWith is a fake backend whose log holds the records, led in the term.
+// logWith returns a fake backend that leads in the given term and holds the records.
 func logWith(ctx context.Context, t *testing.T, term uint64, records ...metadata.Record) *consensustest.Fake {
 	t.Helper()
 	fake := consensustest.NewFake()
@@ -50,8 +50,7 @@ func someRecords() []metadata.Record {
 	}
 }
 
-// What one backend's log holds arrives in another's, epochs and ids included,
-// by way of the bytes of an export.
+// An export file carries the metadata to another backend, including epochs and ids.
 func TestExportAndImport(t *testing.T) {
 	ctx := exportTestContext(t)
 	log := slog.New(slog.DiscardHandler)
@@ -69,7 +68,7 @@ func TestExportAndImport(t *testing.T) {
 		t.Fatal(err)
 	}
 	to := logWith(ctx, t, 1)
-	for range 2 { // the second time finds it there
+	for range 2 { // the second import changes nothing
 		if _, err := metadata.Import(ctx, to, consensus.Metadata, img, log); err != nil {
 			t.Fatal(err)
 		}
@@ -102,7 +101,7 @@ func TestImportIntoOtherMetadata(t *testing.T) {
 	}
 }
 
-// Without a leader it is unknown what is committed: an export waits, and says why when it gives up.
+// Only a leader knows what is committed, so an export waits for one until its deadline.
 func TestExportWithoutLeader(t *testing.T) {
 	from := logWith(exportTestContext(t), t, 1, someRecords()...)
 	from.Depose()

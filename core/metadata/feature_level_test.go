@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/core/metadata/metadatapb"
 )
 
-// Every field of the records was in the first release, or has the level that it needs.
-// testdata/first_level.txt lists the first release's and never changes.
+// Every record field either existed in the first release or has a feature level.
+// testdata/first_level.txt lists the fields of the first release and never changes.
 func TestEveryFieldHasALevel(t *testing.T) {
 	content, err := os.ReadFile("testdata/first_level.txt")
 	if err != nil {
@@ -37,13 +37,13 @@ func TestEveryFieldHasALevel(t *testing.T) {
 				continue // the whole record is newer
 			}
 			if first[name] == (level > FirstFeatureLevel) {
-				t.Errorf("%s needs level %d; in the first release: %v. A new field belongs into neededLevel", name, level, first[name])
+				t.Errorf("%s needs level %d; in the first release: %v. A new field belongs in neededLevel", name, level, first[name])
 			}
 		}
 	}
 	for name, level := range neededLevel {
 		if !known[name] || level > LatestFeatureLevel {
-			t.Errorf("neededLevel has %s at level %d, which is no field or above the newest level", name, level)
+			t.Errorf("neededLevel has %s at level %d, which is not a field or is above the newest level", name, level)
 		}
 	}
 }
@@ -76,8 +76,7 @@ func TestNeededFeatureLevel(t *testing.T) {
 	}
 }
 
-// An image of the first level has nothing that the first release would refuse, and
-// images of later levels keep theirs.
+// An image needs no higher level than its own, and a snapshot preserves that level.
 func TestImagesKeepTheirLevel(t *testing.T) {
 	for level := FirstFeatureLevel; level <= LatestFeatureLevel; level++ {
 		d := NewDelta(Empty())
@@ -122,7 +121,7 @@ func TestLevelsOnlyRise(t *testing.T) {
 	}
 }
 
-// What a newer version has written is refused, with the way out.
+// Records from a newer version are rejected with advice to upgrade.
 func TestNewerRecordsAreRefused(t *testing.T) {
 	plain, err := EncodeRecords([]Record{BrokerEpochRecord{Next: 3}})
 	if err != nil {

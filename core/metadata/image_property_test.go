@@ -15,9 +15,8 @@ import (
 	"github.com/quorate/quorate/core/quota"
 )
 
-// TestEveryImageRoundTrips replays random valid records and wants of every image
-// on the way: image -> records -> bytes -> records -> image is the image, a
-// snapshot of it is the image, and the image before has not changed.
+// TestEveryImageRoundTrips replays random valid records. Every record must survive encoding, every
+// image must survive a snapshot, and the previous image must not change.
 func TestEveryImageRoundTrips(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		img := Empty()
@@ -141,7 +140,7 @@ func drawTopicChange(t *rapid.T, kind string, topic *Topic) Record {
 	}
 }
 
-// drawReassignment draws one that begins, changes or ends; nil leaves it alone.
+// drawReassignment draws a reassignment, the end of one, or nil for no change.
 func drawReassignment(t *rapid.T, replicas []int32) *Reassignment {
 	switch rapid.IntRange(0, 2).Draw(t, "reassignment") {
 	case 0:

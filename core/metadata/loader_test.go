@@ -100,7 +100,7 @@ func TestLoaderPublishesInOrder(t *testing.T) {
 	})
 }
 
-func TestLoaderStopsAtWhatItDoesNotKnow(t *testing.T) {
+func TestLoaderStopsAtInvalidEntries(t *testing.T) {
 	envelope := func(sequence uint64, payload string) []byte {
 		return consensus.Envelope{ExpectedTerm: 1, Sequence: sequence, Payload: []byte(payload)}.Append(nil)
 	}
@@ -111,7 +111,7 @@ func TestLoaderStopsAtWhatItDoesNotKnow(t *testing.T) {
 	}{
 		{"an unknown record", envelope(1, "\x0a\x03\xa2\x38\x00"), "does not know"},
 		{"no protobuf", envelope(1, "\xff"), "decode metadata records"},
-		{"a record that can not follow", envelope(1, "\x0a\x04\x12\x02\x08\x09"), "no broker 9"},
+		{"a record that does not apply", envelope(1, "\x0a\x04\x12\x02\x08\x09"), "no broker 9"},
 		{"no envelope", []byte("foreign"), "parse envelope"},
 		{"a void entry is not even decoded", envelope(7, "\xff"), ""},
 	}
@@ -129,11 +129,11 @@ func TestLoaderStopsAtWhatItDoesNotKnow(t *testing.T) {
 						t.Fatalf("stopped with %v, want %q", err, tt.want)
 					}
 					if l.Current().Index > 1 {
-						t.Error("the entry was published all the same")
+						t.Error("the entry was published despite the error")
 					}
 				default:
 					if tt.want != "" {
-						t.Fatal("the loader goes on")
+						t.Fatal("the loader is still running")
 					}
 				}
 			})
@@ -160,7 +160,7 @@ func TestLoaderResolvesPerEntry(t *testing.T) {
 			o   consensus.Outcome
 			err error
 		}
-		early := make(chan verdict, 1) // asked before the entries are there
+		early := make(chan verdict, 1) // requested before the entries arrive
 		go func() {
 			_, o, err := l.Resolve(t.Context(), 1, 3)
 			early <- verdict{o, err}
@@ -189,7 +189,7 @@ func TestLoaderResolvesPerEntry(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if _, o, err := l.Resolve(ctx, 4, 1); o != consensus.Unknown || !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("a proposal of the present: %v, %v", o, err)
+			t.Errorf("a proposal of the current term: %v, %v", o, err)
 		}
 		wantTopics(t, l.Loader, "topic-1", "topic-2", "topic-4")
 	})
@@ -230,7 +230,7 @@ func TestLoaderSnapshots(t *testing.T) {
 			}
 			wantTopics(t, l.Loader, "topic-1", "topic-2", "topic-3", "topic-4", "topic-5", "topic-6", "topic-7")
 		}
-		// The gate came with the snapshot: the next sequence counts everywhere.
+		// The snapshot includes the gate, so every replica admits the next sequence.
 		a.Propose(t.Context(), proposal(t, 1, 8, topic(8)))
 		synctest.Wait()
 		if fresh.Current().Gate.Sequence != 8 || lagging.Current().Gate.Sequence != 8 {
@@ -249,7 +249,7 @@ func TestLoaderWaitsForTheBackend(t *testing.T) {
 		fake := consensustest.NewFake()
 		fake.SetDown(true)
 		l := follow(t, fake)
-		time.Sleep(time.Second) // of the bubble
+		time.Sleep(time.Second) // simulated time
 		fake.SetDown(false)
 		fake.Elect(1)
 		if err := l.AwaitIndex(t.Context(), 1); err != nil {

@@ -19,7 +19,7 @@ func imageOf(t *testing.T, records ...metadata.Record) *metadata.Image {
 	return d.Image(7, 2, consensus.Gate{Term: 2, Sequence: 3})
 }
 
-// Nothing but the three kinds of numbers changes, and none of them goes back.
+// Only leader epochs, broker epochs and producer ids change, and none of them decreases.
 func TestAheadOfLogs(t *testing.T) {
 	const seconds = 7*365*24*3600 + 2*24*3600 // from 2020, with its two leap days
 	now := time.Date(2027, time.January, 1, 0, 0, 0, 0, time.UTC)
@@ -36,7 +36,7 @@ func TestAheadOfLogs(t *testing.T) {
 		name string
 		old  []metadata.Record
 		now  time.Time
-		want map[string]string // that differ
+		want map[string]string // the fields that change
 	}{{
 		name: "numbers of a cluster that was never restored",
 		old:  far(5, 3000, 4), now: now,
@@ -46,7 +46,7 @@ func TestAheadOfLogs(t *testing.T) {
 		old:  far(5, 3000, 4), now: now.Add(time.Second),
 		want: map[string]string{"leader epoch": "220924801", "next": "1798761601000000", "next broker epoch": "1798761601000000"},
 	}, {
-		name: "numbers that are further than the clock",
+		name: "numbers that are ahead of the clock",
 		old:  far(seconds+1, now.UnixMicro()+1, now.UnixMicro()+1), now: now,
 		want: map[string]string{},
 	}}
@@ -71,13 +71,12 @@ func TestAheadOfLogs(t *testing.T) {
 	}
 	for _, wrong := range []time.Time{time.Unix(0, 0), now.AddDate(100, 0, 0)} {
 		if _, err := imageOf(t).AheadOfLogs(wrong); err == nil {
-			t.Errorf("a clock that says %s is believed", wrong)
+			t.Errorf("the implausible time %s was accepted", wrong)
 		}
 	}
 }
 
-// Nodes that import the same export have not the same time: what the leader proposed is
-// what all of them get.
+// Nodes that import the same export have different clocks. All of them get the leader's numbers.
 func TestImportAtOtherTimes(t *testing.T) {
 	ctx := exportTestContext(t)
 	log := slog.New(slog.DiscardHandler)

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// remains of a replica that is not running.
+// remains is the stored state of a stopped replica.
 type remains struct {
 	snapshot *metadata.Image
 	format   string
@@ -71,7 +71,7 @@ func TestSalvage(t *testing.T) {
 			t.Errorf("got %+v, %v, want %+v", got, err, whole)
 		}
 	})
-	t.Run("what does not count is left out", func(t *testing.T) {
+	t.Run("void entries are skipped", func(t *testing.T) {
 		void := proposed(t, whole.Index+1, 3, 2, metadata.TopicRecord{Name: "void", ID: metadata.UUID{8}}) // out of sequence
 		got, err := metadata.Salvage(remains{entries: append(slices.Clip(entries), void)})
 		if err != nil || !got.SameRecords(whole) || got.Index != whole.Index+1 {

@@ -125,7 +125,7 @@ func ReadSnapshot(r io.Reader) (*Image, error) {
 	return d.Image(field(0), field(1), gate), nil
 }
 
-var errTrailing = errors.New("bytes behind it")
+var errTrailing = errors.New("found trailing bytes")
 
 // readChunk returns the next records, or nil at the end mark.
 func readChunk(r io.Reader) ([]Record, error) {

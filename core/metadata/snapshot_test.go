@@ -52,9 +52,9 @@ func TestReadSnapshotRefuses(t *testing.T) {
 		{"no chunks", good[:snapshotHeader], "chunk length"},
 		{"cut in a chunk", good[:len(good)-9], "chunk of"},
 		{"cut before its end", good[:len(good)-4], "chunk length"},
-		{"bytes behind the end", append(bytes.Clone(good), 0), "bytes behind it"},
+		{"trailing bytes", append(bytes.Clone(good), 0), "found trailing bytes"},
 		{"a chunk too large", append(bytes.Clone(good[:snapshotHeader]), length...), "the limit is"},
-		{"a length that lies", append(bytes.Clone(good[:snapshotHeader]), 0, 1, 0, 0, 1), "chunk of 65536 bytes"},
+		{"a wrong length", append(bytes.Clone(good[:snapshotHeader]), 0, 1, 0, 0, 1), "chunk of 65536 bytes"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

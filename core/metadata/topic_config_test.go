@@ -36,8 +36,8 @@ func TestTopicConfigSources(t *testing.T) {
 	}
 }
 
-// A topic without a value of its own takes the finest of the broker's settings, from the
-// strongest source.
+// A topic without an override inherits from the source with the highest precedence and, within it,
+// from the setting with the finest unit.
 func TestRetentionOfABroker(t *testing.T) {
 	t.Parallel()
 	of := func(name, value string) Record {

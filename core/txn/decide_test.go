@@ -13,8 +13,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// Both kinds of clients: those that add partitions themselves and keep their epoch, and those of
-// KIP-890.
+// Classic clients add partitions themselves and keep their epoch; KIP-890 clients do neither.
 func TestTransactions(t *testing.T) {
 	for name, bumps := range map[string]bool{"classic": false, "bumping": true} {
 		t.Run(name, func(t *testing.T) {
@@ -48,8 +47,8 @@ func TestTransactions(t *testing.T) {
 	}
 }
 
-// The answer to EndTxn was lost. A client repeats it, also to the next coordinator; a late one
-// does nothing to the next transaction.
+// A client may repeat EndTxn after a lost response, even to a new coordinator. A late copy does not
+// affect the next transaction.
 func TestEndIsIdempotent(t *testing.T) {
 	scenario(t, func(t *testing.T, b *broker) {
 		c := b.client("a", true)
@@ -64,8 +63,8 @@ func TestEndIsIdempotent(t *testing.T) {
 			t.Errorf("the repeated request gave %d/%d, the first %d/%d", again.pid, again.epoch, c.pid, c.epoch)
 		}
 		late := before
-		want(t, "abort what is committed", late.end(false), protocol.InvalidTxnState)
-		want(t, "add to the next", c.add(1), protocol.None)
+		want(t, "abort after a commit", late.end(false), protocol.InvalidTxnState)
+		want(t, "add to the next transaction", c.add(1), protocol.None)
 		late = before
 		want(t, "late commit", late.end(true), protocol.ProducerFenced)
 		if got := b.state("a"); got != "Ongoing" {
@@ -73,15 +72,15 @@ func TestEndIsIdempotent(t *testing.T) {
 		}
 		classic := b.client("b", false)
 		want(t, "init", classic.init(), protocol.None)
-		want(t, "end of nothing", classic.end(true), protocol.InvalidTxnState)
+		want(t, "end without a transaction", classic.end(true), protocol.InvalidTxnState)
 		want(t, "add", classic.add(0), protocol.None)
 		want(t, "abort", classic.end(false), protocol.None)
 		want(t, "abort again", classic.end(false), protocol.None)
-		want(t, "commit what is aborted", classic.end(true), protocol.InvalidTxnState)
+		want(t, "commit after an abort", classic.end(true), protocol.InvalidTxnState)
 	})
 }
 
-// A second producer of the same id aborts the transaction of the first and fences it.
+// A second producer with the same id fences the first and aborts its transaction.
 func TestFencing(t *testing.T) {
 	for name, bumps := range map[string]bool{"classic": false, "bumping": true} {
 		t.Run(name, func(t *testing.T) {
@@ -89,26 +88,26 @@ func TestFencing(t *testing.T) {
 				old, young := b.client("a", bumps), b.client("a", bumps)
 				want(t, "init", old.init(), protocol.None)
 				want(t, "add", old.add(1), protocol.None)
-				want(t, "init of the second", young.init(), protocol.None)
+				want(t, "init by the new producer", young.init(), protocol.None)
 				b.wantMarkers("fencing", false, 1, 1)
 				if young.pid != old.pid || young.epoch != 2 {
 					t.Errorf("the second is %d/%d, the first %d/%d", young.pid, young.epoch, old.pid, old.epoch)
 				}
 				fenced := protocol.ProducerFenced
-				want(t, "commit of the first", old.end(true), fenced)
-				want(t, "add of the first", old.add(0), fenced)
-				want(t, "init of the first", old.init(), fenced)
-				want(t, "add of the second", young.add(0), protocol.None)
-				want(t, "init of the first", old.init(), fenced)
+				want(t, "commit by the old producer", old.end(true), fenced)
+				want(t, "add by the old producer", old.add(0), fenced)
+				want(t, "init by the old producer", old.init(), fenced)
+				want(t, "add by the new producer", young.add(0), protocol.None)
+				want(t, "init by the old producer", old.init(), fenced)
 				if got := b.state("a"); got != "Ongoing" {
-					t.Errorf("the second's transaction is %s", got)
+					t.Errorf("the new producer's transaction is %s", got)
 				}
 			})
 		})
 	}
 }
 
-// A producer that goes on after an error (KIP-360) repeats its request if it hears nothing.
+// A producer that recovers from an error (KIP-360) repeats its request if the response is lost.
 func TestProducerRecovers(t *testing.T) {
 	scenario(t, func(t *testing.T, b *broker) {
 		c := b.client("a", true)
@@ -131,7 +130,7 @@ func TestProducerRecovers(t *testing.T) {
 	})
 }
 
-// A producer gets another id when its epochs are used up, between two transactions or at a start.
+// A producer that has exhausted its epochs gets a new id, from EndTxn or InitProducerId.
 func TestEpochExhaustion(t *testing.T) {
 	scenario(t, func(t *testing.T, b *broker) {
 		c := b.client("a", true)
@@ -172,7 +171,7 @@ func TestEpochExhaustion(t *testing.T) {
 	})
 }
 
-// A transaction that takes too long is aborted, also by the next coordinator.
+// A transaction times out even if the coordinator changes in the meantime.
 func TestTimeout(t *testing.T) {
 	scenario(t, func(t *testing.T, b *broker) {
 		c := b.client("a", true)
@@ -188,12 +187,12 @@ func TestTimeout(t *testing.T) {
 		want(t, "add", c.add(1), protocol.ProducerFenced)
 		want(t, "commit", c.end(true), protocol.TransactionAbortable)
 		want(t, "abort", c.end(false), protocol.None)
-		want(t, "add to the next", c.add(1), protocol.None)
+		want(t, "add to the next transaction", c.add(1), protocol.None)
 	})
 }
 
-// A coordinator dies after the decision and before the markers are everywhere. The next one
-// finishes in its own epoch.
+// A coordinator dies after the decision, before all markers are written. Its successor writes them
+// in its own epoch.
 func TestFailoverAfterDecision(t *testing.T) {
 	for _, commit := range []bool{true, false} {
 		scenario(t, func(t *testing.T, b *broker) {
@@ -222,7 +221,7 @@ func TestFailoverAfterDecision(t *testing.T) {
 	}
 }
 
-// A decision that is not committed has no markers: a failover could take it back.
+// Markers wait until the decision is committed, because a failover could undo it.
 func TestNoMarkerBeforeCommit(t *testing.T) {
 	scenario(t, func(t *testing.T, b *broker) {
 		c := b.client("a", true)
@@ -235,12 +234,12 @@ func TestNoMarkerBeforeCommit(t *testing.T) {
 		}
 		b.log.Release()
 		time.Sleep(6 * time.Second)
-		b.wantMarkers("once it is", true, 1, 0)
+		b.wantMarkers("after the commit", true, 1, 0)
 		want(t, "end again", c.end(true), protocol.None)
 	})
 }
 
-// The log refuses what a timer decides, and what completes a transaction; both are tried again.
+// An abort after a timeout is retried if the log rejects it.
 func TestRefusedWrites(t *testing.T) {
 	refused := protocol.Errorf(protocol.NotEnoughReplicas, "too few")
 	scenario(t, func(t *testing.T, b *broker) {
@@ -306,14 +305,14 @@ func TestExpiration(t *testing.T) {
 			}
 		}
 		if got := list(func(r *kmsg.ListTransactionsRequest) { r.DurationFilterMillis = 0 }); len(got) != 0 {
-			t.Errorf("open for longer than nothing: %v", got)
+			t.Errorf("ended transactions are listed as open: %v", got)
 		}
-		want(t, "add of the idle one", idle.add(0), protocol.InvalidProducerIDMapping)
+		want(t, "add by the expired producer", idle.add(0), protocol.InvalidProducerIDMapping)
 	})
 }
 
-// A partition's leader asks while the last transaction is being ended. The guard must be younger
-// than the marker, or the log would take the next transaction for the last one.
+// A partition leader verifies a batch while the previous transaction is ending. The guard must be
+// newer than the marker, or the log would confuse the two transactions.
 func TestVerificationWaitsForTheEnd(t *testing.T) {
 	scenario(t, func(t *testing.T, b *broker) {
 		c := b.client("a", true)
@@ -336,7 +335,7 @@ func TestVerificationWaitsForTheEnd(t *testing.T) {
 	})
 }
 
-// silentPeers are brokers that are paused: they take requests and do not answer.
+// silentPeers are paused brokers: they accept requests but never respond.
 type silentPeers struct{}
 
 func (silentPeers) Request(ctx context.Context, _ int32, _ string, _ kmsg.Request) (kmsg.Response, error) {
@@ -344,7 +343,7 @@ func (silentPeers) Request(ctx context.Context, _ int32, _ string, _ kmsg.Reques
 	return nil, ctx.Err()
 }
 
-// A paused coordinator holds a producer's connection up for a moment only.
+// A paused coordinator blocks a producer's connection only briefly.
 func TestPausedCoordinator(t *testing.T) {
 	scenario(t, func(t *testing.T, b *broker) {
 		b.images.apply(t, metadata.PartitionChangeRecord{TopicID: metadata.UUID{9}, Replicas: []int32{2}, ISR: []int32{2}, Leader: new(int32(2))})

@@ -50,11 +50,11 @@ type source struct{ *coordinatortest.Topic }
 
 func (s source) Partition(p int32) (coordinator.Partition, error) { return s.Partitions[p], nil }
 
-// markerLog is the partitions that markers are written to. It remembers them in order.
+// markerLog stands in for the partitions and records their markers in order.
 type markerLog struct {
 	mu      sync.Mutex
 	written []kmsg.WriteTxnMarkersRequestMarker
-	code    protocol.ErrorCode // that every partition answers; the markers are then not written
+	code    protocol.ErrorCode // if set, every partition rejects its marker with this code
 }
 
 func (l *markerLog) Write(_ context.Context, req *kmsg.WriteTxnMarkersRequest) *kmsg.WriteTxnMarkersResponse {
@@ -95,8 +95,8 @@ func (l *markerLog) take() []kmsg.WriteTxnMarkersRequestMarker {
 	return written
 }
 
-// broker is a coordinator in a synctest bubble, which leads the one partition of
-// __transaction_state and the three of "orders".
+// broker is a coordinator in a synctest bubble. It leads the only partition of __transaction_state
+// and all three partitions of "orders".
 type broker struct {
 	*Coordinator
 	t       *testing.T
@@ -141,7 +141,7 @@ func start(t *testing.T) *broker {
 	return b
 }
 
-// failover has another broker lead for a moment, so that everything is loaded from the log.
+// failover moves the leadership away and back, so that all state is reloaded from the log.
 func (b *broker) failover() {
 	b.topic.Depose(0)
 	synctest.Wait()
@@ -149,13 +149,13 @@ func (b *broker) failover() {
 	synctest.Wait()
 }
 
-// client is a transactional producer, as far as the coordinator sees it.
+// client is a transactional producer as the coordinator sees it.
 type client struct {
 	b     *broker
 	id    string
 	pid   int64
 	epoch int16
-	// bumps is set for a client of KIP-890.
+	// bumps is set for a KIP-890 client.
 	bumps bool
 }
 
@@ -221,7 +221,7 @@ func want(t *testing.T, what string, got, want protocol.ErrorCode) {
 	}
 }
 
-// wantMarkers checks the markers that were written since the last call, and the state they left.
+// wantMarkers checks the markers written since the last call.
 func (b *broker) wantMarkers(what string, commit bool, epoch int16, partitions ...int32) {
 	b.t.Helper()
 	synctest.Wait()
