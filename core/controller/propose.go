@@ -76,10 +76,10 @@ func (t *term) settle(ctx context.Context, sequence uint64, payload []byte, held
 			t.c.log.Warn("proposal's outcome is unknown, watching for it", "term", t.number, "sequence", sequence, "error", result.Err)
 		}
 		sent = true
-		if result.Outcome == consensus.Committed && t.pressure.ease() {
+		index, decided, err := t.resolve(ctx, sequence, result.Outcome == consensus.Committed)
+		if decided && err == nil && t.pressure.ease() {
 			t.c.log.Info("the consensus backend takes proposals again", "term", t.number, "held", *held)
 		}
-		index, decided, err := t.resolve(ctx, sequence, result.Outcome == consensus.Committed)
 		if decided {
 			return index, err
 		}
