@@ -2,6 +2,7 @@ package controller
 
 import (
 	"encoding/binary"
+	"math"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -21,6 +22,10 @@ func (r *round) reserveReplica(req *kmsg.AddRaftVoterRequest) *kmsg.AddRaftVoter
 	if id < next {
 		resp.ErrorCode, resp.ErrorMessage = result(protocol.Errorf(protocol.DuplicateVoter, "replica id %d was used before, and ids are never used again; the next one is %d", id, next))
 		SetNextReplica(&resp.UnknownTags, next)
+		return resp
+	}
+	if id == math.MaxUint64 {
+		resp.ErrorCode, resp.ErrorMessage = result(protocol.Errorf(protocol.InvalidRequest, "replica id %d is too large; the next one is %d", id, next))
 		return resp
 	}
 	err := r.commit(metadata.ReplicaIDRecord{Next: id + 1})

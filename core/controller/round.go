@@ -70,7 +70,7 @@ func (r *round) decideAll(asks []*ask) (rest []*ask) {
 }
 
 // commit adds records that belong together, so that later decisions see them. The error, a
-// *protocol.Error, means that there are too many records; nothing has changed in that case.
+// *protocol.Error, means that the records cannot be written; nothing has changed in that case.
 func (r *round) commit(records ...metadata.Record) error {
 	size := 0
 	for _, rec := range records {
@@ -84,6 +84,10 @@ func (r *round) commit(records ...metadata.Record) error {
 	}
 	if err := r.allowed(records); err != nil {
 		return err
+	}
+	// A string from a client may be invalid UTF-8. In payloads, that would fail the whole round.
+	if _, err := metadata.EncodeRecords(records); err != nil {
+		return protocol.Errorf(protocol.InvalidRequest, "names and values must be valid UTF-8: %v", err)
 	}
 	if err := r.delta.ReplayAll(records); err != nil {
 		r.broken = errors.Join(r.broken, err)
