@@ -160,7 +160,7 @@ func TestEpochExhaustion(t *testing.T) {
 		old.pid, old.epoch = nearly.producerID, lastEpoch
 		next := *old
 		want(t, "recover", next.init(), protocol.None)
-		if next.pid == old.pid || next.epoch != 0 {
+		if next.pid <= old.pid || next.epoch != 0 {
 			t.Errorf("producer %d/%d after %d/%d", next.pid, next.epoch, old.pid, old.epoch)
 		}
 		again = *old
@@ -392,4 +392,48 @@ func TestTimeoutInTheLastEpoch(t *testing.T) {
 		want(t, "commit", c.end(true), protocol.None)
 		b.wantMarkers("the next transaction", true, 1, 0)
 	})
+}
+
+func TestRepeatedAddWritesNothing(t *testing.T) {
+	scenario(t, func(t *testing.T, b *broker) {
+		c := b.begin("a", false, 0, 1)
+		before := b.log.Appends()
+		want(t, "add again", c.add(1), protocol.None)
+		if n := b.log.Appends() - before; n != 0 {
+			t.Errorf("%d batches were appended", n)
+		}
+	})
+}
+
+// A producer keeps its id through the last epoch. It learns its next id before the last
+// transaction is complete, and must then be told to wait rather than be fenced.
+func TestHandoverToTheNextProducerID(t *testing.T) {
+	scenario(t, func(t *testing.T, b *broker) {
+		c := b.client("a", true)
+		c.pid, c.epoch = 7, lastEpoch-1
+		x := transaction{producerID: c.pid, epoch: c.epoch, formerEpoch: none, formerID: none, nextID: none}
+		b.log.Write(0, key("a"), x.initialized(time.Now(), time.Minute).valueOf())
+		b.failover()
+		want(t, "add", c.add(0), protocol.None)
+		again := *c
+		want(t, "commit", c.end(true), protocol.None)
+		want(t, "commit again", again.end(true), protocol.None)
+		if again.pid != 7 || again.epoch != lastEpoch {
+			t.Fatalf("producer %d/%d, want 7/%d", again.pid, again.epoch, lastEpoch)
+		}
+		want(t, "add in the last epoch", c.add(0), protocol.None)
+		b.markers.refuse(protocol.NotLeaderOrFollower)
+		want(t, "commit in the last epoch", c.end(true), protocol.None)
+		want(t, "add with the next id", c.add(0), protocol.ConcurrentTransactions)
+		b.markers.refuse(protocol.None)
+		want(t, "add after the markers", c.add(0), protocol.None)
+	})
+}
+
+func TestIDLimitRefusesOnlyNewIDs(t *testing.T) {
+	scenario(t, func(t *testing.T, b *broker) {
+		want(t, "the first id", b.client("a", true).init(), protocol.None)
+		want(t, "a second id", b.client("b", true).init(), protocol.CoordinatorNotAvailable)
+		want(t, "the first id again", b.client("a", true).init(), protocol.None)
+	}, func(c *Config) { c.MaxIDs = 1 })
 }

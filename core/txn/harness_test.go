@@ -108,15 +108,18 @@ type broker struct {
 }
 
 // scenario runs f in a bubble.
-func scenario(t *testing.T, f func(t *testing.T, b *broker)) {
+func scenario(t *testing.T, f func(t *testing.T, b *broker), change ...func(*Config)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) { f(t, start(t)) })
+	synctest.Test(t, func(t *testing.T) { f(t, start(t, change...)) })
 }
 
-func start(t *testing.T) *broker {
+func start(t *testing.T, change ...func(*Config)) *broker {
 	t.Helper()
 	cfg := DefaultConfig()
 	cfg.BrokerID = 1
+	for _, f := range change {
+		f(&cfg)
+	}
 	if err := cfg.Validate(); err != nil {
 		t.Fatal(err)
 	}
@@ -228,5 +231,22 @@ func (b *broker) wantMarkers(what string, commit bool, epoch int16, partitions .
 	got := b.markers.take()
 	if len(got) != 1 || got[0].Committed != commit || got[0].ProducerEpoch != epoch || !slices.Equal(got[0].Topics[0].Partitions, partitions) {
 		b.t.Errorf("%s: markers %+v, want one of epoch %d, commit %v, for partitions %v", what, got, epoch, commit, partitions)
+	}
+}
+
+// begin returns a new producer with an open transaction on the given partitions of "orders".
+func (b *broker) begin(id string, bumps bool, partitions ...int32) *client {
+	b.t.Helper()
+	c := b.client(id, bumps)
+	want(b.t, "init", c.init(), protocol.None)
+	want(b.t, "add", c.add(partitions...), protocol.None)
+	return c
+}
+
+func (b *broker) wantState(id, want string) {
+	b.t.Helper()
+	synctest.Wait()
+	if got := b.state(id); got != want {
+		b.t.Errorf("%s is in state %q, want %q", id, got, want)
 	}
 }
