@@ -16,6 +16,7 @@ func TestDuration(t *testing.T) {
 		{-1, time.Millisecond, -time.Millisecond},
 		{0, time.Hour, 0},
 		{90, time.Second, 90 * time.Second},
+		{2562047, time.Hour, 2562047 * time.Hour}, // the most hours that fit
 		{math.MaxInt64, time.Millisecond, math.MaxInt64},
 		{math.MaxInt32, time.Minute, math.MaxInt64},
 	} {

@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
@@ -109,5 +112,43 @@ func TestExportWithoutLeader(t *testing.T) {
 	defer cancel()
 	if _, err := metadata.Export(ctx, from, consensus.Metadata, slog.New(slog.DiscardHandler)); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %v, want a deadline", err)
+	}
+}
+
+func TestExportRightAfterAnElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := exportTestContext(t)
+		from := logWith(ctx, t, 1, someRecords()...)
+		from.Elect(2)
+		img, err := metadata.Export(ctx, from, consensus.Metadata, slog.New(slog.DiscardHandler))
+		if err != nil || !img.SameRecords(imageOf(t, someRecords()...)) {
+			t.Errorf("got %+v, %v", img, err)
+		}
+	})
+}
+
+func TestImportUnderFaults(t *testing.T) {
+	for _, tt := range []struct {
+		name     string
+		fault    consensustest.Fault
+		election bool
+		want     string
+	}{
+		{"overloaded", consensustest.RejectedOverloaded, false, "<nil>"},
+		{"lost with the leader", consensustest.UnknownLost, true, "the leader changed"},
+		{"never resolved", consensustest.UnknownLost, false, "is a majority of the backends running?"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx := exportTestContext(t)
+			to := logWith(ctx, t, 1)
+			to.NextOutcome(tt.fault)
+			if tt.election {
+				time.AfterFunc(time.Second, func() { to.Elect(2) })
+			}
+			_, err := metadata.Import(ctx, to, consensus.Metadata, imageOf(t, someRecords()...), slog.New(slog.DiscardHandler))
+			if !strings.Contains(fmt.Sprint(err), tt.want) {
+				t.Errorf("%s: got %v, want %q", tt.name, err, tt.want)
+			}
+		})
 	}
 }

@@ -68,6 +68,7 @@ func TestNeededFeatureLevel(t *testing.T) {
 		{"a kind of the first release", ReplicaIDRecord{Next: 3}, 1},
 		{"a new field that is not set", RegisterBrokerRecord{ID: 1, Replica: 1, Listeners: []Endpoint{{Name: "a"}}}, 1},
 		{"a new field", RegisterBrokerRecord{ID: 1, FeatureLevel: 2}, 2},
+		{"a new resource type", ConfigRecord{Resource: ConfigResource{ClientMetricsResource, "a"}}, 3},
 		{"a new kind", FeatureLevelRecord{Level: 2}, 2},
 	} {
 		if got, err := NeededFeatureLevel(tt.rec); err != nil || got != tt.want {

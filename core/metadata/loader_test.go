@@ -257,3 +257,21 @@ func TestLoaderWaitsForTheBackend(t *testing.T) {
 		}
 	})
 }
+
+// The history holds one entry per term, so a busy term must not displace its predecessors.
+func TestBusyTermKeepsEarlierOutcomes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fake := consensustest.NewFake()
+		l := follow(t, fake)
+		fake.Elect(1)
+		fake.Propose(t.Context(), proposal(t, 1, 1, topic(1)))
+		fake.Elect(2)
+		for n := range uint64(1100) {
+			fake.Propose(t.Context(), proposal(t, 2, n+1, metadata.ClusterRecord{ID: "c"}))
+		}
+		synctest.Wait()
+		if _, o, err := l.Resolve(t.Context(), 1, 1); o != consensus.Committed {
+			t.Errorf("got %v, %v; want it committed", o, err)
+		}
+	})
+}

@@ -3,6 +3,7 @@ package metadata_test
 import (
 	"log/slog"
 	"maps"
+	"math"
 	"testing"
 	"time"
 
@@ -98,6 +99,15 @@ func TestImportAtOtherTimes(t *testing.T) {
 		}
 		if d := metadata.Diff(arrived, first); len(d) > 0 {
 			t.Errorf("a clock %s ahead: %+v", clock, d)
+		}
+	}
+}
+
+func TestClockMustFitInALeaderEpoch(t *testing.T) {
+	origin := time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC).Unix()
+	for seconds, valid := range map[int64]bool{-1: false, 0: true, math.MaxInt32: true, math.MaxInt32 + 1: false} {
+		if _, err := imageOf(t).AheadOfLogs(time.Unix(origin+seconds, 0)); (err == nil) != valid {
+			t.Errorf("%d s after 2020: got %v, want valid = %v", seconds, err, valid)
 		}
 	}
 }

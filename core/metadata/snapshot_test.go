@@ -3,11 +3,17 @@ package metadata
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/quorate/quorate/core/metadata/metadatapb"
 )
 
 func snapshotBytes(t testing.TB, img *Image) []byte {
@@ -136,4 +142,60 @@ func FuzzReadSnapshot(f *testing.F) {
 			t.Fatalf("(-first +second):\n%s", d)
 		}
 	})
+}
+
+func TestRareValuesSurviveEncoding(t *testing.T) {
+	want := []Record{
+		ConfigRecord{Resource: ConfigResource{ClientMetricsResource, "apps"}, Name: "metrics"},
+		RegisterBrokerRecord{FeatureLevel: math.MaxInt16},
+		PartitionRecord{Removing: []int32{1}},
+	}
+	data, err := EncodeRecords(want)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := DecodeRecords(data); err != nil || !cmp.Equal(got, want) {
+		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	}
+}
+
+func TestUnknownFieldIsFoundAmongKnownOnes(t *testing.T) {
+	broker := &metadatapb.RegisterBroker{Id: 1, Epoch: 1, Incarnation: make([]byte, 16), Cluster: &metadatapb.Endpoint{}, Replica: 1}
+	broker.GetCluster().ProtoReflect().SetUnknown([]byte{0xf8, 0x3f, 1}) // field 1023
+	if err := refuseUnknown(broker.ProtoReflect()); !errors.Is(err, ErrNewer) {
+		t.Errorf("got %v, want ErrNewer", err)
+	}
+}
+
+func TestChunksAreFilledUpToTheirTarget(t *testing.T) {
+	var records []Record
+	for n := range 7 {
+		records = append(records, ConfigRecord{Resource: ConfigResource{Type: BrokerResource}, Name: fmt.Sprint(n), Value: new(strings.Repeat("x", snapshotChunkBytes/4))})
+	}
+	var got []int
+	for chunk := range mustImage(t, Empty(), records...).chunks() {
+		got = append(got, len(chunk))
+	}
+	if want := []int{4, 3, 1}; !slices.Equal(got, want) { // the first also holds the broker epoch
+		t.Errorf("chunks of %v records, want %v", got, want)
+	}
+}
+
+func TestLargestRecordFitsInASnapshot(t *testing.T) {
+	const framing = 3 * 4 // three nested tags with their lengths
+	img := mustImage(t, Empty(), ClusterRecord{ID: strings.Repeat("x", MaxBatchBytes-framing)})
+	data := snapshotBytes(t, img)
+	if n := binary.BigEndian.Uint32(data[snapshotHeader:]); n != MaxBatchBytes {
+		t.Fatalf("the first chunk has %d bytes, want %d", n, MaxBatchBytes)
+	}
+	if got, err := ReadSnapshot(bytes.NewReader(data)); err != nil || !got.SameRecords(img) {
+		t.Errorf("the image did not survive: %v", err)
+	}
+}
+
+func TestSnapshotWithNewerRecordsAsksForAnUpgrade(t *testing.T) {
+	data := binary.BigEndian.AppendUint32(snapshotBytes(t, Empty())[:snapshotHeader], uint32(len(unknownKind())))
+	if _, err := ReadSnapshot(bytes.NewReader(append(data, unknownKind()...))); !errors.Is(err, ErrNewer) {
+		t.Errorf("got %v, want ErrNewer", err)
+	}
 }

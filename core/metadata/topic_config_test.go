@@ -91,3 +91,29 @@ func TestBrokerConfig(t *testing.T) {
 		t.Error("a broker without settings does not have the defaults")
 	}
 }
+
+func TestOnlyValuesSetAtRunTimeAreDynamic(t *testing.T) {
+	const name = "log.cleaner.threads"
+	static := Static{name: "2"}
+	img := mustImage(t, Empty(),
+		ConfigRecord{Resource: ConfigResource{BrokerResource, ""}, Name: name, Value: new("3")},
+		ConfigRecord{Resource: ConfigResource{BrokerResource, "1"}, Name: name, Value: new("4")},
+	)
+	for want, c := range map[int64]BrokerConfig{4: img.BrokerConfig(1, static), 3: img.BrokerConfig(2, static), -1: Empty().BrokerConfig(1, static)} {
+		if got := c.DynamicInt64(name, -1); got != want {
+			t.Errorf("got %d, want %d", got, want)
+		}
+	}
+	want := []ConfigSynonym{{name, "4", SourceBroker}, {name, "3", SourceClusterDefault}, {name, "2", SourceStatic}, {name, "1", SourceDefault}}
+	if d := cmp.Diff(want, img.BrokerConfig(1, static).Synonyms(name)); d != "" {
+		t.Errorf("synonyms (-want +got):\n%s", d)
+	}
+}
+
+func TestTimestampType(t *testing.T) {
+	for value, want := range map[string]bool{"CreateTime": false, "LogAppendTime": true} {
+		if got := (TopicConfig{}).With(map[string]string{"message.timestamp.type": value}).LogAppendTime(); got != want {
+			t.Errorf("%s: LogAppendTime is %v", value, got)
+		}
+	}
+}
