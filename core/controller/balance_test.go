@@ -146,3 +146,16 @@ func (c *cluster) rejoin(topic string, partition int) {
 		c.t.Fatalf("rejoin %s-%d: %+v, %v", topic, partition, resp, err)
 	}
 }
+
+func TestOnlyReturnedLeadershipsDelayTheNextBatch(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.node[1]
+		for returned, want := range map[int]uint64{0: 0, 1: n.images.Current().Index} {
+			active := &term{c: n.controller, flying: &round{returned: returned}}
+			active.finishRound(flight{})
+			if got := active.balance.behind; got != want {
+				t.Errorf("after returning %d leaderships, the next batch waits for index %d, want %d", returned, got, want)
+			}
+		}
+	})
+}

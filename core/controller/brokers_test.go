@@ -100,6 +100,7 @@ func TestRegisterBroker(t *testing.T) {
 		bumps  int // partitions that change
 	}{
 		{name: "a new broker", req: register(3, 3), epoch: 3},
+		{name: "broker 0", req: register(0, 3), epoch: 3},
 		{name: "another cluster", req: other, want: protocol.InconsistentClusterID, epoch: -1},
 		{name: "no incarnation", req: register(3, 0), want: protocol.InvalidRegistration, epoch: -1},
 		{name: "the same process again", req: register(1, 1), epoch: 1},
@@ -109,7 +110,7 @@ func TestRegisterBroker(t *testing.T) {
 		{name: "the same, after it has turned out to be dead", req: register(1, 7), silent: time.Hour, epoch: 3, bumps: 2},
 		{name: "the controller's own process, and another one is alive", req: register(1, 7), heard: true, want: protocol.DuplicateBrokerRegistration, epoch: -1},
 		{name: "with the incarnation of the controller's process, but of another broker", req: register(2, 7), want: protocol.DuplicateBrokerRegistration, epoch: -1},
-		{name: "another process after the first fell silent", req: register(1, 9), others: true, silent: time.Second, epoch: 3, bumps: 2},
+		{name: "another process after the first fell silent", req: register(1, 9), others: true, silent: DefaultConfig().ProbeAfter, epoch: 3, bumps: 2},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -211,3 +211,13 @@ func (n *node) partition(topic string, p int) *metadata.Partition {
 	}
 	return t.Partitions[p]
 }
+
+// inCluster runs f with n unfenced brokers. Broker 1 is the controller.
+func inCluster(t *testing.T, n int, f func(*testing.T, *cluster)) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, n)
+		c.log.Elect(1, 1)
+		c.allIn()
+		f(t, c)
+	})
+}

@@ -133,6 +133,9 @@ func TestFirstLevel(t *testing.T) {
 				}
 			}
 			r.reconcile()
+			if r.broken != nil {
+				t.Fatal(r.broken)
+			}
 			if got := r.delta.FeatureLevel(); got != tt.want {
 				t.Errorf("level %d, want %d", got, tt.want)
 			}
@@ -176,6 +179,7 @@ func TestUpdateFeatures(t *testing.T) {
 		{name: "v1 has results", at: first, level: latest, kind: upgrade, version: 1, supported: latest, after: latest},
 		{name: "only validated", at: first, level: latest, kind: upgrade, supported: latest, validate: true, after: first},
 		{name: "no change", at: latest, level: latest, kind: upgrade, supported: latest, after: latest},
+		{name: "no change by a downgrade", at: latest, level: latest, kind: safeDowngrade, supported: latest, after: latest},
 		{name: "no change, and a broker that is down", at: latest, level: latest, kind: upgrade, after: latest},
 		{name: "a broker that is older", at: first, level: latest, kind: upgrade, supported: first, want: "Broker 2 only supports versions up to 1: upgrade it first", after: first},
 		{name: "a broker that is down", at: first, level: latest, kind: upgrade, want: "Nobody knows yet what broker 2 supports", after: first},
@@ -243,4 +247,19 @@ func TestHeartbeatsReportTheLevel(t *testing.T) {
 	if got := toldLevel(again); got != latest {
 		t.Errorf("with the tag: %d, want %d", got, latest)
 	}
+}
+
+func TestUpgradeTrustsTheRegistrationOfASilentBroker(t *testing.T) {
+	r := testRound(image(t, metadata.FeatureLevelRecord{Level: latest - 1}, metadata.RegisterBrokerRecord{ID: 2, Epoch: 1, FeatureLevel: latest}))
+	if reason := r.refuseLevel(metadata.FeatureName, latest, upgrade); reason != "" {
+		t.Errorf("the upgrade was refused: %s", reason)
+	}
+}
+
+func TestFeatureMayBeNamedOnlyOnce(t *testing.T) {
+	r := testRound(metadata.Empty())
+	u := kmsg.UpdateFeaturesRequestFeatureUpdate{Feature: metadata.FeatureName, MaxVersionLevel: latest}
+	resp := r.updateFeatures(&kmsg.UpdateFeaturesRequest{FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{u, u}})
+	wantCode(t, "update", code(resp.ErrorCode), protocol.InvalidUpdateVersion)
+	wantRecords(t, r)
 }

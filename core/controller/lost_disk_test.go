@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -105,5 +106,35 @@ func TestReserveReplica(t *testing.T) {
 	}
 	if got := r.delta.NextReplicaID(); got != 8 {
 		t.Errorf("next %d, want 8", got)
+	}
+}
+
+func TestLostDiskLeavesEveryOfflinePartition(t *testing.T) {
+	offline := on(metadata.NoLeader, []int32{1, 2}, 1, 2)
+	r := testRound(image(t, append(topicRecords("orders", orders, offline, offline), metadata.RegisterBrokerRecord{ID: 1, Epoch: 1, Replica: 1, Fenced: true})...))
+	if err := r.forgetLostDisk(metadata.RegisterBrokerRecord{ID: 1, Replica: 4}); err != nil {
+		t.Fatal(err)
+	}
+	wantRecords(t, r,
+		metadata.PartitionChangeRecord{TopicID: orders, Partition: 0, ISR: []int32{2}},
+		metadata.PartitionChangeRecord{TopicID: orders, Partition: 1, ISR: []int32{2}},
+	)
+}
+
+func TestRefusalsNameAtMostFivePartitions(t *testing.T) {
+	for list, want := range map[string]string{"a b c d e": "a, b, c, d, e", "a b c d e f g": "a, b, c, d, e and 2 more partitions"} {
+		if got := named(strings.Fields(list)); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+// The id after the largest would wrap around to 0, and that record would break the whole round.
+func TestLargestReplicaIDIsRefused(t *testing.T) {
+	r := testRound(image(t, brokerRecords(1)...))
+	resp := r.reserveReplica(&kmsg.AddRaftVoterRequest{VoterDirectoryID: protocol.DirectoryID(math.MaxUint64)})
+	wantCode(t, "reservation", code(resp.ErrorCode), protocol.InvalidRequest)
+	if r.broken != nil {
+		t.Error(r.broken)
 	}
 }

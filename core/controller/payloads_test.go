@@ -1,8 +1,8 @@
 package controller
 
 import (
+	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -94,7 +94,7 @@ func TestStalledControllerFencesNoBroker(t *testing.T) {
 	if r.t.noticeSleep(later); !r.t.live.anyExpired(img, later) {
 		t.Error("sessions were restarted although the controller did not stall")
 	}
-	later = later.Add(time.Minute)
+	later = later.Add(r.cfg.SessionTimeout/2 + 1)
 	if r.t.noticeSleep(later); r.t.live.anyExpired(img, later) {
 		t.Error("a broker is fenced because the controller stalled")
 	}
@@ -140,4 +140,44 @@ func TestLargestTopic(t *testing.T) {
 			}
 		}
 	}
+}
+
+// recordOfSize returns a large record with exactly the given EncodedSize.
+func recordOfSize(size int) metadata.Record {
+	value := strings.Repeat("x", size)
+	rec := metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "a", Value: &value}
+	value = value[metadata.EncodedSize(rec)-size:]
+	return rec
+}
+
+func TestFullRoundDefersRequests(t *testing.T) {
+	r := testRound(metadata.Empty())
+	for range 2 {
+		wantCode(t, "half a proposal", protocol.CodeOf(r.commit(recordOfSize(maxProposalBytes/2))), protocol.None)
+	}
+	rest := r.decideAll([]*ask{{req: createRequest("a")}})
+	if payloads, err := r.payloads(); err != nil || len(payloads) != 1 || len(rest) != 1 {
+		t.Errorf("%d proposals and %d deferred requests, %v; want one of each", len(payloads), len(rest), err)
+	}
+}
+
+func TestStepLimit(t *testing.T) {
+	r := testRound(metadata.Empty())
+	wantCode(t, "at the limit", protocol.CodeOf(r.commit(recordOfSize(maxStepBytes))), protocol.None)
+	wantCode(t, "above it", protocol.CodeOf(r.commit(recordOfSize(maxStepBytes+1))), protocol.PolicyViolation)
+}
+
+func TestEveryProposalOfARoundIsApplied(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		req := createRequest("a")
+		req.Topics = []kmsg.CreateTopicsRequestTopic{
+			{Topic: "a", NumPartitions: 8000, ReplicationFactor: 1},
+			{Topic: "b", NumPartitions: 8000, ReplicationFactor: 1},
+		}
+		before := len(c.log.Entries())
+		c.node[1].do(t.Context(), req)
+		if proposals := len(c.log.Entries()) - before; proposals != 2 || c.topics() != 2 {
+			t.Errorf("%d topics from %d proposals, want 2 from 2", c.topics(), proposals)
+		}
+	})
 }

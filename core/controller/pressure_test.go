@@ -145,3 +145,14 @@ func TestOnlyVersionsThatKnowTheCodeAreThrottled(t *testing.T) {
 		}
 	}
 }
+
+// Refused requests propose nothing, so pressure that outlived its proposal would never end.
+func TestPressureEndsWhenAnUnknownProposalCommits(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		c.refuse(1)
+		c.log.NextOutcome(consensustest.UnknownCommitted)
+		c.node[1].mustCreate("first", 1, 1)
+		time.Sleep(time.Second)
+		c.node[1].mustCreate("second", 1, 1)
+	})
+}

@@ -32,6 +32,7 @@ func TestReassign(t *testing.T) {
 		{name: "a removal completes at once", before: on(3, ids{1, 2, 3}, 1, 2, 3), replica: ids{2, 1}, resize: true, after: on(2, ids{1, 2}, 2, 1)},
 		{name: "the order only", before: on(1, ids{1, 2}, 1, 2), replica: ids{2, 1}, after: on(1, ids{1, 2}, 2, 1)},
 		{name: "another target", before: moving(1, ids{1, 2, 3}, ids{3}, ids{1}, 3, 2, 1), replica: ids{4, 2}, after: moving(1, ids{1, 2}, ids{4}, ids{1}, 4, 2, 1)},
+		{name: "cancel a replacement", before: moving(1, ids{1, 2}, ids{3}, ids{1}, 3, 2, 1), replica: nil, after: on(1, ids{1, 2}, 2, 1)},
 		{name: "cancel", before: moving(3, ids{1, 2, 3}, ids{3, 4}, ids{1}, 3, 4, 2, 1), replica: nil, after: on(2, ids{1, 2}, 2, 1)},
 		{name: "resizing needs permission", before: on(1, ids{1, 2}, 1, 2), replica: ids{1}, want: protocol.InvalidReplicationFactor},
 		{name: "an unknown broker", before: on(1, ids{1, 2}, 1, 2), replica: ids{1, 9}, want: protocol.InvalidReplicaAssignment},
@@ -132,5 +133,13 @@ func TestUnregisterBroker(t *testing.T) {
 				t.Error("it is still registered")
 			}
 		})
+	}
+}
+
+func TestReassignUnknownPartition(t *testing.T) {
+	r := testRound(image(t, topicRecords("orders", orders, on(1, []int32{1}, 1))...))
+	for _, n := range []int32{-1, 1} {
+		err := r.reassign("orders", kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: n}, true)
+		wantCode(t, partitionName("orders", int(n)), protocol.CodeOf(err), protocol.UnknownTopicOrPartition)
 	}
 }

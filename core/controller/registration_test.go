@@ -41,3 +41,39 @@ func TestRefusalsAreLoggedOnce(t *testing.T) {
 		warnings("another reason", 2)
 	})
 }
+
+func TestRegistrationCarriesRackAndDisk(t *testing.T) {
+	r := &Registration{cfg: RegistrationConfig{Rack: "east", Replica: 4}}
+	if got := registrationRecord(r.registrationRequest(), 1); got.Rack != "east" || got.Replica != 4 {
+		t.Errorf("registered as %+v", got)
+	}
+}
+
+func TestUnknownSecurityProtocolsAreShownAsPlaintext(t *testing.T) {
+	for number, want := range map[int16]string{-1: "PLAINTEXT", 3: "SASL_SSL", 4: "PLAINTEXT"} {
+		if got := securityName(number); got != want {
+			t.Errorf("protocol %d is %s, want %s", number, got, want)
+		}
+	}
+}
+
+func TestRefusedBrokerLearnsTheReason(t *testing.T) {
+	inCluster(t, 1, func(t *testing.T, c *cluster) {
+		n := c.node[1]
+		cfg := n.registration.cfg
+		cfg.ClusterID = "other"
+		err := NewRegistration(cfg, n.client, n.fake, n.images, slog.New(slog.DiscardHandler)).Run(t.Context())
+		if err == nil || !strings.Contains(err.Error(), `this is "test"`) {
+			t.Errorf("got %v, want the controller's cluster id", err)
+		}
+	})
+}
+
+func TestLeaveDoesNotWaitForTheNextHeartbeat(t *testing.T) {
+	inCluster(t, 2, func(t *testing.T, c *cluster) {
+		start := time.Now()
+		if err := c.node[2].registration.Leave(t.Context()); err != nil || time.Since(start) != 0 {
+			t.Errorf("returned after %v of simulated time: %v", time.Since(start), err)
+		}
+	})
+}

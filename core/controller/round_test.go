@@ -173,3 +173,10 @@ func TestSessionEnds(t *testing.T) {
 	r.reconcile()
 	wantRecords(t, r, fence(1))
 }
+
+func wantCode(t *testing.T, what string, got, want protocol.ErrorCode) {
+	t.Helper()
+	if got != want {
+		t.Errorf("%s: got %v, want %v", what, got, want)
+	}
+}

@@ -1,11 +1,15 @@
 package controller
 
 import (
+	"fmt"
 	"math"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/acl"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/quota"
 	"github.com/quorate/quorate/protocol"
@@ -110,4 +114,53 @@ func TestSecurityEntriesComeAndGo(t *testing.T) {
 	if len(deleted) != 1 || r.delta.ACLs().Len() != 1 || r.delta.ScramUserCount() != 0 || len(r.delta.Quotas()) != 0 {
 		t.Errorf("deleted %v; written: %v", deleted, r.steps)
 	}
+}
+
+// nearlyFull returns a round with room for one more of the entries that entry creates.
+func nearlyFull(t *testing.T, entry func(name string) metadata.Record) *round {
+	r := roundAt(t, metadata.SecurityLevel)
+	for n := range maxSecurityEntries - 1 {
+		if err := r.delta.Replay(entry(strconv.Itoa(n))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return r
+}
+
+func TestACLLimits(t *testing.T) {
+	r := nearlyFull(t, func(name string) metadata.Record {
+		pattern := acl.Pattern{Type: acl.Topic, Kind: acl.Literal, Name: name}
+		return metadata.ACLRecord{Binding: acl.Binding{Pattern: pattern, Operation: acl.Read, Permission: acl.Allow}}
+	})
+	wantCode(t, "the last ACL", allowRead(r, "a"), protocol.None)
+	wantCode(t, "one too many", allowRead(r, "b"), protocol.PolicyViolation)
+	wantCode(t, "an existing ACL", allowRead(r, "a"), protocol.None)
+
+	// Invalid filters count towards the limit without the cost of a search.
+	const most = maxACLVisits / maxSecurityEntries
+	for n, want := range map[int]protocol.ErrorCode{most: protocol.InvalidRequest, most + 1: protocol.PolicyViolation} {
+		resp := r.deleteACLs(&kmsg.DeleteACLsRequest{Filters: make([]kmsg.DeleteACLsRequestFilter, n)})
+		wantCode(t, fmt.Sprint(n, " filters"), code(resp.Results[0].ErrorCode), want)
+	}
+}
+
+func TestUserLimits(t *testing.T) {
+	r := nearlyFull(t, func(name string) metadata.Record {
+		return metadata.ScramCredentialRecord{User: name, Mechanism: metadata.ScramSHA256, Credential: &metadata.ScramCredential{}}
+	})
+	largest := password(strings.Repeat("a", maxUserBytes), 4096)
+	largest.Salt = make([]byte, maxSaltBytes)
+	wantCode(t, "the last user, with the longest name and salt", upsert(r, largest), protocol.None)
+	wantCode(t, "one too many", upsert(r, password("b", 4096)), protocol.PolicyViolation)
+	wantCode(t, "an existing user", upsert(r, password("0", 4096)), protocol.None)
+}
+
+func TestQuotaLimit(t *testing.T) {
+	r := nearlyFull(t, func(name string) metadata.Record {
+		return metadata.ClientQuotaRecord{Entity: quota.Entity{User: quota.Named(name)}, Kind: quota.Produce, Rate: 1}
+	})
+	other := quotaTarget{{Type: "client-id"}}
+	wantCode(t, "the last entity", alterQuota(r, false, defaultUser, kilobyte), protocol.None)
+	wantCode(t, "one too many", alterQuota(r, false, other, kilobyte), protocol.PolicyViolation)
+	wantCode(t, "a removal", alterQuota(r, false, other, quotaOp{Key: kilobyte.Key, Remove: true}), protocol.None)
 }

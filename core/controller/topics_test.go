@@ -144,7 +144,7 @@ func TestCreatePartitions(t *testing.T) {
 		have int
 	}{
 		{name: "more", wish: wish{Topic: "orders", Count: 5}, have: 5},
-		{name: "assigned", wish: wish{Topic: "orders", Count: 2, Assignment: assigned{{Replicas: []int32{3, 1}}}}, have: 2},
+		{name: "assigned", wish: wish{Topic: "orders", Count: 3, Assignment: assigned{{Replicas: []int32{3, 1}}, {Replicas: []int32{1, 2}}}}, have: 3},
 		{name: "no topic", wish: wish{Topic: "x", Count: 5}, want: protocol.UnknownTopicOrPartition},
 		{name: "as many", wish: wish{Topic: "orders", Count: 1}, want: protocol.InvalidPartitions},
 		{name: "fewer", wish: wish{Topic: "orders", Count: 0}, want: protocol.InvalidPartitions},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -11,7 +12,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
+	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -267,6 +270,35 @@ func TestPlentyOfPartitionsSurviveTheirBroker(t *testing.T) {
 		}
 		if b, _ := c.node[1].images.Current().Broker(3); b.Fenced {
 			t.Error("broker 3 was fenced meanwhile")
+		}
+	})
+}
+
+// forgetful is a backend that never receives the first proposal.
+type forgetful struct {
+	consensus.Client
+	dropped bool
+}
+
+func (f *forgetful) Propose(ctx context.Context, p consensus.Proposal) consensus.Result {
+	if !f.dropped {
+		f.dropped = true
+		return consensus.Result{Outcome: consensus.Unknown, Err: consensus.ErrTimeout}
+	}
+	return f.Client.Propose(ctx, p)
+}
+
+// The proposal is the one with which a new controller names the cluster, without any request.
+func TestProposalThatNeverArrivedIsRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fake, log := consensustest.NewFake(), slog.New(slog.DiscardHandler)
+		images := metadata.NewLoader(fake, consensus.Metadata, metadata.DefaultLoaderConfig(), log)
+		go images.Run(t.Context())
+		go New(testConfig(1), &forgetful{Client: fake}, images, nil, log).Run(t.Context())
+		fake.Elect(1)
+		time.Sleep(2 * resolvePause)
+		if got := images.Current().ClusterID; got != "test" {
+			t.Errorf("the cluster id is %q, want test", got)
 		}
 	})
 }
