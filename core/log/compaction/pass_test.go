@@ -1,0 +1,76 @@
+package compaction
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// single returns a batch with one record of the key "k". A nil value makes it a tombstone.
+func single(offset int64, value []byte, transactional bool) record.Batch {
+	b := record.NewBuilder()
+	if transactional {
+		b.SetProducer(7, 0, 0)
+		b.SetTransactional()
+	}
+	b.Add(1000, []byte("k"), value)
+	batch := record.Batch(b.Bytes())
+	batch.SetBaseOffset(offset)
+	return batch
+}
+
+// runPass collects the first dirty batches and filters all. Every transaction counts as aborted.
+func runPass(t *testing.T, now time.Time, dirty int, batches ...record.Batch) (kept []byte) {
+	t.Helper()
+	p := NewPass(Config{
+		Now: now, DeleteRetention: retention, Limits: record.DefaultDecompressLimits(),
+		LastOfProducer: func(record.Batch) bool { return false },
+		Aborted:        func(record.Batch) bool { return true },
+	})
+	for _, b := range batches[:dirty] {
+		if room, err := p.Collect(b); !room || err != nil {
+			t.Fatalf("room %v, error %v", room, err)
+		}
+	}
+	for _, b := range batches {
+		var err error
+		if kept, err = p.Filter(kept, b, false); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := p.Stats().BytesKept; got != int64(len(kept)) {
+		t.Errorf("BytesKept is %d, want %d", got, len(kept))
+	}
+	return kept
+}
+
+func TestAbortedRecordDoesNotReplaceACommittedOne(t *testing.T) {
+	want := single(0, []byte("committed"), false)
+	if got := runPass(t, time.UnixMilli(1e12), 2, want, single(1, []byte("aborted"), true)); !bytes.Equal(got, want) {
+		t.Errorf("kept %q, want %q", got, []byte(want))
+	}
+}
+
+func TestTombstoneIsRemovedOnlyWhenExpiredAndCollected(t *testing.T) {
+	found := time.UnixMilli(1e12)
+	tombstone := runPass(t, found, 1, single(0, nil, false))
+	for _, tt := range []struct {
+		age   time.Duration
+		dirty int
+		stays bool
+	}{{retention - time.Millisecond, 1, true}, {retention, 1, false}, {retention, 0, true}} {
+		if kept := runPass(t, found.Add(tt.age), tt.dirty, tombstone); (len(kept) > 0) != tt.stays {
+			t.Errorf("%+v: kept %d bytes", tt, len(kept))
+		}
+	}
+}
+
+func TestBytesForIsEnoughWithoutWaste(t *testing.T) {
+	for n := range 200 {
+		if got := NewOffsets(int(BytesFor(int64(n)))).limit; got < n || got > n+2 {
+			t.Errorf("the memory for %d keys holds %d", n, got)
+		}
+	}
+}
