@@ -48,6 +48,16 @@ type produceTopic struct {
 // beginProduce answers Produce (key 0), v3 to v12.
 //
 // The append happens here, in request order and while the request is still arriving. Only the
+// Ready implements server.Readiness.
+func (pr *production) Ready() bool {
+	for w := range pr.results.waits.All {
+		if !w.p.Settled(w.appended(), pr.acks) {
+			return false
+		}
+	}
+	return true
+}
+
 // answer waits for acknowledgements, so the next request is appended meanwhile.
 //
 //	acks  0    no response; an error closes the connection, as the client's only sign
@@ -82,6 +92,9 @@ func beginProduce(ctx context.Context, a *API, s *Session, r *Request) Answer {
 		pr.pausedUntil, pr.lifted = time.Now().Add(pause), a.quotasChanged(s, img)
 		r.UnmuteWhen(pr.lifted)
 		r.Mute(pause)
+	}
+	if pr.acks != 0 {
+		r.Readiness = pr
 	}
 	return pr.answer
 }
@@ -171,7 +184,7 @@ func (pr *production) answer(ctx context.Context) (protocol.Response, error) {
 	ctx, cancel := context.WithTimeout(ctx, pr.timeout)
 	defer cancel()
 	for w := range pr.results.waits.All {
-		if err := w.p.AwaitAcks(ctx, replica.Appended{Last: w.end - 1, End: w.end, LeaderEpoch: w.epoch}, pr.acks); err != nil {
+		if err := w.p.AwaitAcks(ctx, w.appended(), pr.acks); err != nil {
 			pr.results.hints.img = pr.api.images.Current() // the leader may have changed during the wait
 			*w.out = pr.results.failure(w.topic.Name, w.out.Partition, err)
 		}

@@ -43,6 +43,10 @@ type produceWait struct {
 	epoch int32 // in which they were appended
 }
 
+func (w *produceWait) appended() replica.Appended {
+	return replica.Appended{Last: w.end - 1, End: w.end, LeaderEpoch: w.epoch}
+}
+
 // appendFunc appends the records of one partition.
 type appendFunc func(*produceTopic, *protocol.ProducePartition) (replica.Appended, *replica.Partition, error)
 

@@ -50,6 +50,12 @@ func (p *Partition) AwaitAcks(ctx context.Context, a Appended, acks int16) error
 	}
 }
 
+// Settled reports whether AwaitAcks would return without waiting, for acks other than 0.
+func (p *Partition) Settled(a Appended, acks int16) bool {
+	done, _ := p.acked(a, acks) // AwaitAcks reports the outcome
+	return done
+}
+
 // acked reports whether the wait is over, and its outcome.
 //
 // It loads the offset before the leadership. An offset seen while the append's epoch was in force can

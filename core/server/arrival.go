@@ -17,12 +17,9 @@ const (
 	stepTime    = 2 * time.Second
 )
 
-// setReadDeadline sets a deadline and makes sure that it does not undo the
-// interruption when ctx ends.
+// setReadDeadline sets the deadline for further reads. It fails if ctx has ended.
 func (c *conn) setReadDeadline(ctx context.Context, t time.Time) error {
-	if err := c.socket.SetReadDeadline(t); err != nil {
-		return classify(err)
-	}
+	c.input.deadline = t
 	return ctx.Err()
 }
 

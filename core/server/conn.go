@@ -23,6 +23,8 @@ type conn struct {
 	listener *listener
 	server   *Server
 	socket   net.Conn
+	input    input
+	outbox   outbox
 	in       *bufio.Reader // nil while the connection is parked
 	kind     Kind
 	remote   netip.AddrPort
@@ -51,6 +53,7 @@ type exchange struct {
 	unsupported bool
 	bare        bool // a SASL message without a request around it
 	answer      Answer
+	ready       Readiness // may be nil
 	reserved    reservation
 	answerBytes int64         // estimated, of a huge answer; 0 for all others
 	penalty     time.Duration // the connection's delay for a malformed request
@@ -94,6 +97,7 @@ func (c *conn) serve(ctx context.Context) {
 		}
 		return
 	}
+	c.input.socket = c.socket
 	defer c.dropReader()
 
 	// answers is the context of pending answers: it outlives ctx by DrainTimeout.
@@ -108,7 +112,7 @@ func (c *conn) serve(ctx context.Context) {
 	})
 
 	// The reader sits in a read; a deadline in the past gets it out when ctx ends.
-	stop := context.AfterFunc(ctx, c.interruptRead)
+	stop := context.AfterFunc(ctx, c.input.interrupt)
 	defer stop()
 	err := c.read(ctx, answers)
 	c.report(ctx, err) // before the writer closes the socket
@@ -126,13 +130,6 @@ func (c *conn) drain(wg *sync.WaitGroup, gone bool, cancel func()) {
 	defer time.AfterFunc(patience, cancel).Stop()
 	defer time.AfterFunc(2*patience, func() { closeSocket(c.socket) }).Stop()
 	wg.Wait()
-}
-
-// interruptRead makes the current and every later read fail.
-func (c *conn) interruptRead() {
-	if err := c.socket.SetReadDeadline(time.Unix(1, 0)); err != nil {
-		closeSocket(c.socket)
-	}
 }
 
 // report logs why a connection ends, if it is worth a line.

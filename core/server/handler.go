@@ -70,9 +70,15 @@ type Request struct {
 	// AnswerBytes is set by Begin to the estimated memory of a response that may be much
 	// larger than its request. Large responses wait for their turn.
 	AnswerBytes int
+	// Readiness may be set by Begin for a Produce request. Its response can then share a send with the
+	// one before it.
+	Readiness Readiness
 
 	conn *conn // nil unless the server made the request
 }
+
+// Readiness reports whether a request's Answer would return without waiting.
+type Readiness interface{ Ready() bool }
 
 // Mute stops reading from the request's connection for d, at most 30 s (KIP-219). Any
 // goroutine may call it. A response that implements kmsg.ThrottleResponse mutes the connection

@@ -31,7 +31,8 @@ func (c *conn) awaitByte(ctx context.Context, deadline time.Time) error {
 		return err
 	}
 	c.dropReader()
-	if err := c.setReadDeadline(ctx, deadline); err != nil {
+	c.input.deadline = deadline
+	if err := c.input.arm(); err != nil {
 		return err
 	}
 	if err := awaitReadable(raw); err != nil {
@@ -51,7 +52,7 @@ func (c *conn) parkable() *net.TCPConn {
 
 func (c *conn) takeReader() {
 	c.in = readers.Get().(*bufio.Reader) //nolint:errcheck // the pool holds nothing else
-	c.in.Reset(c.socket)
+	c.in.Reset(&c.input)
 }
 
 func (c *conn) dropReader() {

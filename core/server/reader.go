@@ -179,7 +179,7 @@ func (c *conn) begin(ctx context.Context, x *exchange, req *Request, size int) {
 	if req.AnswerBytes > hugeAnswer {
 		x.answerBytes = int64(req.AnswerBytes)
 	}
-	x.begun = time.Now()
+	x.ready, x.begun = req.Readiness, time.Now()
 	c.server.metrics.spent(x, stageBegin, x.begun.Sub(x.arrived))
 }
 

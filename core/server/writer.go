@@ -18,6 +18,9 @@ import (
 func (c *conn) writeAnswers(ctx context.Context) {
 	for x := range c.ring {
 		err := c.answer(ctx, x)
+		if err != nil || len(c.ring) == 0 {
+			err = errors.Join(err, c.outbox.flush(c.sendWhole))
+		}
 		c.finish(x)
 		if err != nil {
 			if ctx.Err() == nil && !errors.Is(err, errPeerGone) {
@@ -52,6 +55,12 @@ func (c *conn) finish(x *exchange) {
 
 // answer waits for one answer and sends it.
 func (c *conn) answer(ctx context.Context, x *exchange) error {
+	if c.outbox.pending != nil && (x.ready == nil || !x.ready.Ready()) {
+		if err := c.outbox.flush(c.sendWhole); err != nil {
+			c.giveUp(ctx, x)
+			return err
+		}
+	}
 	turn := time.Now()
 	c.server.metrics.spent(x, stageResponseQueue, turn.Sub(x.begun))
 	if x.answerBytes > 0 {
@@ -61,7 +70,7 @@ func (c *conn) answer(ctx context.Context, x *exchange) error {
 		}
 	}
 	resp, err := x.answer(ctx)
-	x.answer = nil // and with it what it remembers of the request
+	x.answer, x.ready = nil, nil // frees what they remember of the request
 	ready := time.Now()
 	c.server.metrics.spent(x, stageWait, ready.Sub(turn))
 	if err != nil || resp == nil {
@@ -106,6 +115,13 @@ func (c *conn) send(x *exchange, resp protocol.Response) (int, error) {
 		defer resp.Release()
 		x.reserved.release()
 		return c.sendFetch(x, resp)
+	case *protocol.ProduceResponse:
+		n, full := c.outbox.add(x.header, resp)
+		x.reserved.release()
+		if full {
+			return n, c.outbox.flush(c.sendWhole)
+		}
+		return n, nil
 	case protocol.WholeResponse:
 		b := getBuffer(max(minResponse, int(min(x.answerBytes/encodedShare, firstHuge))))
 		defer func() { putBuffer(b) }()
