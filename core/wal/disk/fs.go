@@ -6,7 +6,7 @@ import (
 
 // FS is a file system. Names are paths, and errors about missing files match fs.ErrNotExist.
 type FS interface {
-	// OpenFile opens a file with the flags of package os: O_RDWR, O_CREATE, O_EXCL.
+	// OpenFile opens a file with Direct and the flags of package os: O_RDWR, O_CREATE, O_EXCL.
 	OpenFile(name string, flag int) (File, error)
 	MkdirAll(dir string) error
 	// ReadDir returns the sorted names of the entries in dir.

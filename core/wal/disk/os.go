@@ -18,9 +18,12 @@ type OS struct{}
 
 // OpenFile implements FS.
 func (OS) OpenFile(name string, flag int) (File, error) {
-	f, err := os.OpenFile(name, flag, 0o644)
+	f, err := os.OpenFile(name, flag&^Direct, 0o644)
 	if err != nil {
 		return nil, err
+	}
+	if flag&Direct != 0 {
+		return withDirect(osFile{f})
 	}
 	return osFile{f}, nil
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"github.com/quorate/quorate/core/wal/disk"
 )
 
 // zeros is the read-only content of padding and new files.
@@ -147,7 +149,7 @@ func (r *Ring) make(size int64) (*file, error) {
 	name := fileName(r.dir, r.numbers)
 	r.numbers++
 	r.mu.Unlock()
-	opened, err := r.fsys.OpenFile(name, os.O_RDWR|os.O_CREATE)
+	opened, err := r.fsys.OpenFile(name, os.O_RDWR|os.O_CREATE|disk.Direct)
 	if err != nil {
 		return nil, fmt.Errorf("make file of the commit log: %w", err)
 	}
@@ -174,7 +176,7 @@ func (f *file) fill(size int64) error {
 	}
 	for f.size < size {
 		n := min(int64(len(zeros)), size-f.size)
-		if _, err := f.WriteAt(zeros[:n], f.size); err != nil {
+		if _, err := f.WritevAt([][]byte{zeros[:n]}, f.size); err != nil {
 			return err
 		}
 		if f.size += n; f.size%fillStep == 0 {

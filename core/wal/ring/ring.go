@@ -87,7 +87,7 @@ func fileNumber(base string) (number int, ok bool) {
 	return number, ok && err == nil && number >= 0
 }
 
-func (r *Ring) openFiles() error { return r.openFilesAs(os.O_RDWR) }
+func (r *Ring) openFiles() error { return r.openFilesAs(os.O_RDWR | disk.Direct) }
 
 func (r *Ring) openFilesAs(flag int) error {
 	names, err := r.fsys.ReadDir(r.dir)
