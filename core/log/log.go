@@ -109,6 +109,11 @@ func (l *Log) Reconfigure(cfg Config) error {
 				return err
 			}
 		}
+		if cfg.Sync > l.writer.cfg.Sync { // buffered appends are about to count as safe
+			if err := l.pub.view.Load().active().file.Flush(); err != nil {
+				return l.health.fail("append", err)
+			}
+		}
 		l.writer.configure(cfg)
 		return nil
 	})

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"errors"
 	"math"
 	"time"
 
@@ -12,7 +13,7 @@ import (
 func (w *writer) roll() error {
 	base := w.pub.end.Load()
 	old := w.pub.view.Load()
-	if err := old.active().flushIndexes(); err != nil {
+	if err := errors.Join(old.active().file.Flush(), old.active().flushIndexes()); err != nil {
 		return err
 	}
 	if err := w.snapshots.take(w.producers, base, false); err != nil {

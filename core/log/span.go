@@ -57,7 +57,7 @@ func (s *Span) File() (file syscall.Conn, at int64, ok bool) {
 	if s == nil {
 		return nil, 0, false
 	}
-	file, ok = s.file.File.(syscall.Conn)
+	file, ok = s.file.Conn(s.at + int64(s.size))
 	return file, s.at, ok
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/quorate/quorate/core/log/filecache"
 	"github.com/quorate/quorate/core/wal"
 )
 
@@ -95,17 +96,14 @@ func (w *writer) captureTail() (tail, error) {
 	return tail{view: v, point: p, snapshot: w.snapshots.mid.offset == p.Offset}, nil
 }
 
-const (
-	// writeBackBytes is the least that is written ahead of a checkpoint, to avoid many small writes.
-	writeBackBytes = 256 << 10
-	// writeBackAlign excludes the last page, which the next append would dirty again.
-	writeBackAlign = 4 << 10
-)
+// writeBackBytes is the unit in which a segment is written ahead of a checkpoint. A whole unit is in the
+// file rather than in its buffer, and no append dirties it again.
+const writeBackBytes = 2 * filecache.MaxTail
 
 // startWriteBack asks the kernel to start writing the segment's new bytes, if there are enough. Only
 // the committer's write-back goroutine calls it.
 func (s *segment) startWriteBack() error {
-	to := s.size.Load() &^ (writeBackAlign - 1)
+	to := s.size.Load() &^ (writeBackBytes - 1)
 	from := s.writtenBack
 	if to-from < writeBackBytes {
 		return nil

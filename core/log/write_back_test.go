@@ -10,13 +10,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/quorate/quorate/core/log/filecache"
 	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/core/wal/disk"
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
-
-// writeBackStep is the number of bytes between two write-backs by the committer.
-const writeBackStep = 4 << 20
 
 // rangesFS records the write-back ranges requested for each file.
 type rangesFS struct {
@@ -56,20 +54,27 @@ func (f *rangesFS) of(name string) [][2]int64 {
 // TestWriteBack appends a lot to one log and a little to another. Each byte of the first is written back once and in
 // order, except for a tail that will be rewritten.
 func TestWriteBack(t *testing.T) {
+	for _, mode := range []SyncMode{SyncAlways, SyncInterval, SyncOS} {
+		testWriteBack(t, mode)
+	}
+}
+
+func testWriteBack(t *testing.T, mode SyncMode) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := &rangesFS{FS: disktest.New(), ranges: map[string][][2]int64{}}
 		w := openCommitted(t, fsys, 2, func(c *wal.CommitConfig) { c.SegmentBytes, c.SizeBytes = 4<<20, 64<<20 })
+		setSyncMode(t, w.logs[0], mode)
 		mustAppend(t, w.logs[1], 0, batchOf(1, "r", 1))
-		grow(t, w.logs[0], 4*writeBackStep)
+		grow(t, w.logs[0], 4*writeBackBytes)
 		big, small := w.logs[0].pub.view.Load().active(), w.logs[1].pub.view.Load().active()
 		got, at := fsys.of(big.name), int64(0)
 		for _, r := range got {
-			if r[0] != at || r[1]-r[0] < writeBackBytes || r[1]%writeBackAlign != 0 || r[1] > big.size.Load() {
+			if r[0] != at || r[1]-r[0] < writeBackBytes || r[1]%filecache.MaxTail != 0 || r[1] > big.size.Load() {
 				t.Fatalf("told to write %v behind %d of %d", r, at, big.size.Load())
 			}
 			at = r[1]
 		}
-		if left := big.size.Load() - at; len(got) < 3 || left > writeBackStep+writeBackBytes {
+		if left := big.size.Load() - at; len(got) < 3 || left > writeBackBytes {
 			t.Errorf("%d of %d bytes are left to a checkpoint, after %d ranges", left, big.size.Load(), len(got))
 		}
 		if got := fsys.of(small.name); got != nil {
@@ -86,7 +91,7 @@ func TestWriteBackIsNotNeeded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := &rangesFS{FS: disktest.New(), ranges: map[string][][2]int64{}, err: errors.ErrUnsupported}
 		w := openCommitted(t, fsys, 1, func(c *wal.CommitConfig) { c.SegmentBytes, c.SizeBytes = 4<<20, 64<<20 })
-		grow(t, w.logs[0], 4*writeBackStep)
+		grow(t, w.logs[0], 4*writeBackBytes)
 		if got := fsys.of(w.logs[0].pub.view.Load().active().name); len(got) != 1 {
 			t.Errorf("asked %d times, want once", len(got))
 		}
@@ -102,7 +107,7 @@ func TestFailedWriteBackIsFinal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := &rangesFS{FS: disktest.New(), ranges: map[string][][2]int64{}, err: unix.EIO}
 		w := openCommitted(t, fsys, 1, func(c *wal.CommitConfig) { c.SegmentBytes, c.SizeBytes = 4<<20, 64<<20 })
-		grow(t, w.logs[0], writeBackStep)
+		grow(t, w.logs[0], writeBackBytes)
 		if err := w.logs[0].Err(); !errors.Is(err, ErrFailed) || !errors.Is(err, unix.EIO) {
 			t.Errorf("got %v, want %v", err, unix.EIO)
 		}
@@ -118,7 +123,9 @@ func grow(t *testing.T, l *Log, n int64) {
 	value := strings.Repeat("v", 100<<10)
 	for l.Size() < n {
 		mustAppend(t, l, 0, batchOf(1, value, 1))
-		mustSync(t, l)
+		if err := l.Sync(t.Context(), l.End()); err != nil && l.Size() < n { // the last batch may trigger a planted failure
+			t.Fatal(err)
+		}
 		synctest.Wait()
 	}
 }

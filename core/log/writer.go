@@ -188,8 +188,7 @@ func (w *writer) write(batches []byte, res *wal.Reservation) error {
 	return nil
 }
 
-// writeRun writes as many batches as fit into s, and at least one, with a single pwrite. It returns
-// their size.
+// writeRun writes as many batches as fit into s, and at least one. It returns their size.
 func (w *writer) writeRun(s *segment, batches []byte, res *wal.Reservation) (n int, err error) {
 	now, at := w.dir.now(), s.size.Load()
 	if at == 0 {
@@ -198,7 +197,7 @@ func (w *writer) writeRun(s *segment, batches []byte, res *wal.Reservation) (n i
 	for n == 0 || n < len(batches) && !w.full(s, n, batches[n:]) && n+record.Batch(batches[n:]).Size() <= wal.MaxAppendBytes {
 		n += record.Batch(batches[n:]).Size()
 	}
-	if _, err := s.file.WriteAt(batches[:n], at); err != nil {
+	if err := w.store(s, batches[:n], at); err != nil {
 		return 0, err
 	}
 	var end int64
@@ -222,7 +221,20 @@ func (w *writer) writeRun(s *segment, batches []byte, res *wal.Reservation) (n i
 	s.size.Store(at + int64(n))
 	w.pub.end.Store(end)
 	w.journal.append(res, wal.Place{Segment: s.base, Position: at}, batches[:n], end)
+	if at/writeBackBytes != (at+int64(n))/writeBackBytes {
+		w.journal.wantWriteBack()
+	}
 	return n, nil
+}
+
+// store adds batches to the segment's file. They may stay in its buffer if they are acknowledged only
+// once the commit log has them. In the other modes they must survive the death of this process.
+func (w *writer) store(s *segment, batches []byte, at int64) error {
+	if w.journal.active() && w.cfg.Sync == SyncAlways {
+		return s.file.Append(batches, at)
+	}
+	_, err := s.file.WriteAt(batches, at)
+	return err
 }
 
 // applyProducerBatch updates the producer state and the transaction index for a batch written to s.

@@ -27,6 +27,7 @@ func (m *Manager) Run(ctx context.Context) error {
 		m.runTrims,
 		m.runCheckpoints,
 		m.runFlush,
+		m.runTails,
 		m.runCleaner,
 		m.runAdoption,
 		m.runRemoval,

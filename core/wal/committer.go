@@ -35,7 +35,6 @@ type Committer struct {
 	queue   *commitQueue // the round being collected; never nil
 	spare   *commitQueue // reused for the next round; nil while a round runs
 	queued  int64        // payload bytes reserved and not yet committed
-	grown   int64        // bytes of payload since wantWriteBack
 	blocked bool         // the ring is full
 	room    *sync.Cond   // signaled when queued or blocked changes
 	waiting chan struct{}
@@ -58,7 +57,8 @@ type Committer struct {
 	moved          chan struct{} // pending is not empty
 	wantFiles      chan struct{} // prepare a ring file
 	wantCheckpoint chan struct{} // files could be freed
-	wantWriteBack  chan struct{} // logs have grown
+
+	writeBack writeBackQueue
 }
 
 func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *commitMetrics) *Committer {
@@ -68,7 +68,7 @@ func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *com
 		logs: map[*Participant]struct{}{}, owners: map[Owner]uint64{}, points: map[Owner]Point{}, deleted: map[Owner]struct{}{},
 		atOnce: make(chan struct{}, 1), soon: make(chan struct{}, 1), moved: make(chan struct{}, 1),
 		wantFiles: make(chan struct{}, 1), wantCheckpoint: make(chan struct{}, 1),
-		checkpointing: make(chan struct{}, 1), wantWriteBack: make(chan struct{}, 1),
+		checkpointing: make(chan struct{}, 1), writeBack: writeBackQueue{wanted: make(chan struct{}, 1)},
 	}
 	c.room = sync.NewCond(&c.mu)
 	return c

@@ -2,6 +2,7 @@ package wal
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/quorate/quorate/core/wal/ring"
 )
@@ -39,6 +40,8 @@ type Participant struct {
 	c     *Committer
 	owner Owner
 	dir   string
+
+	writingBack atomic.Bool // in the write-back queue
 
 	// Guarded by c.mu.
 	hooks      Hooks  // set once, by Attach

@@ -76,10 +76,6 @@ func (c *Committer) publish(q *commitQueue) {
 		c.notify(e.log)
 	}
 	c.queued -= q.bytes
-	if c.grown += q.bytes; c.grown >= writeBackStep {
-		c.grown = 0
-		kick(c.wantWriteBack)
-	}
 	c.blocked = c.full()
 	c.wakeAll()
 	q.round.Release()

@@ -3,40 +3,63 @@ package wal
 import (
 	"context"
 	"errors"
+	"sync"
 
 	"golang.org/x/sys/unix"
 )
 
-// writeBackStep is how many bytes are committed between two passes of runWriteBack.
+// writeBackQueue lists the logs that have asked for write-back, each at most once.
 //
-// Appends leave dirty pages behind. If only checkpoints wrote them, seconds of data would reach the
-// device at once and delay the commit log's syncs.
-const writeBackStep = 4 << 20
+// Appends leave dirty pages behind, in every sync mode. If only checkpoints or the kernel's timer wrote
+// them, seconds of data would reach the device at once and delay every sync and append.
+type writeBackQueue struct {
+	mu     sync.Mutex
+	logs   []*Participant
+	wanted chan struct{} // capacity 1
+}
 
-// runWriteBack starts write-back for the logs that have grown. It stops if the system lacks the call.
-// Any other error is permanent, like a failed sync.
+// WantWriteBack schedules a call of Hooks.WriteBack. It does not block.
+func (p *Participant) WantWriteBack() {
+	if p.writingBack.Swap(true) {
+		return
+	}
+	q := &p.c.writeBack
+	q.mu.Lock()
+	q.logs = append(q.logs, p)
+	q.mu.Unlock()
+	kick(q.wanted)
+}
+
+// take empties the queue, which continues in spare.
+func (q *writeBackQueue) take(spare []*Participant) (logs []*Participant) {
+	clear(spare)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	logs, q.logs = q.logs, spare[:0]
+	return logs
+}
+
+// runWriteBack serves the queue. If the system lacks the call, it only empties the queue. Any other
+// error is permanent, like a failed sync.
 func (c *Committer) runWriteBack(ctx context.Context) {
 	var logs []*Participant
-	for {
+	for supported := true; ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-c.wantWriteBack:
+		case <-c.writeBack.wanted:
 		}
-		c.mu.Lock()
-		logs = append(logs[:0], c.dirty...)
-		c.mu.Unlock()
-		for _, l := range logs {
-			err := l.hooks.WriteBack()
-			if errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EINVAL) {
-				c.log.Warn("write-back is not supported; expect latency peaks during checkpoints", "dir", l.dir, "error", err)
-				return
-			}
-			if err != nil {
+		logs = c.writeBack.take(logs)
+		for i := 0; supported && i < len(logs); i++ {
+			logs[i].writingBack.Store(false)
+			switch err := logs[i].hooks.WriteBack(); {
+			case errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EINVAL):
+				c.log.Warn("write-back is not supported; expect latency peaks during checkpoints", "dir", logs[i].dir, "error", err)
+				supported = false
+			case err != nil:
 				_ = c.fail("write ahead of a checkpoint", err) // notifies every log
 				return
 			}
 		}
-		clear(logs)
 	}
 }

@@ -19,13 +19,15 @@ const (
 	syncParallel = 8
 )
 
-// Cache bounds how many files are open. A nil *Cache has no limit.
+// Cache bounds how many files are open. A nil *Cache has no limit, and buffers no appends.
 type Cache struct {
 	limit int
 
 	mu   sync.Mutex // never held during I/O
 	open []*File    // files with a handle, unordered
 	hand int        // position of the clock eviction algorithm
+
+	tails tailMemory
 
 	opens, evictions, syncs atomic.Int64
 }
@@ -48,6 +50,22 @@ func (c *Cache) Stats() Stats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return Stats{len(c.open), c.limit, c.opens.Load(), c.evictions.Load(), c.syncs.Load()}
+}
+
+// Flush writes the buffered appends of all files, and frees their buffers.
+func (c *Cache) Flush() error {
+	if c.tails.used.Load() == 0 {
+		return nil
+	}
+	c.mu.Lock()
+	open := slices.Clone(c.open)
+	c.mu.Unlock()
+	for _, f := range open {
+		if err := f.Flush(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // openFile opens a file. If the process is out of descriptors, it first closes other files.

@@ -28,12 +28,6 @@ type File struct {
 	slot   int // index in Cache.open; guarded by Cache.mu
 }
 
-// Handle is an open file that stays open until Release.
-type Handle struct {
-	disk.File
-	holders atomic.Int64 // users plus the File itself; the last one closes the handle
-}
-
 // Lazy returns a file that is opened at its first use, for reading and writing.
 func (c *Cache) Lazy(fsys disk.FS, name string) *File {
 	return &File{cache: c, fsys: fsys, name: name, flag: os.O_RDWR}
@@ -88,33 +82,15 @@ func (f *File) open(flag int) (*Handle, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &Handle{File: file}
+	h := &Handle{file: file}
+	if f.cache != nil {
+		h.tail.memory = &f.cache.tails
+	}
 	h.holders.Store(2) // the caller, and f
 	f.used.Store(true)
 	f.handle.Store(h)
 	f.cache.add(f)
 	return h, nil
-}
-
-// hold adds a holder; false if it is being closed.
-func (h *Handle) hold() bool {
-	for {
-		n := h.holders.Load()
-		if n == 0 {
-			return false
-		}
-		if h.holders.CompareAndSwap(n, n+1) {
-			return true
-		}
-	}
-}
-
-// Release drops a hold. The last one closes the descriptor.
-func (h *Handle) Release() error {
-	if h.holders.Add(-1) > 0 {
-		return nil
-	}
-	return h.Close()
 }
 
 // evict closes the file and reports whether it did. It skips a file that is held, being opened or
@@ -138,7 +114,7 @@ func (f *File) evict(dirty bool) bool {
 	f.handle.Store(nil)
 	f.cache.remove(f)
 	f.cache.evictions.Add(1)
-	if err := h.Close(); err != nil {
+	if err := h.file.Close(); err != nil {
 		f.fail(err) // any earlier write may have been lost
 	}
 	return true
@@ -147,7 +123,7 @@ func (f *File) evict(dirty bool) bool {
 // syncForGood syncs the file and marks it as failed on error.
 func (f *File) syncForGood(h *Handle) bool {
 	f.cache.syncs.Add(1)
-	if err := h.Sync(); err != nil {
+	if err := h.sync(); err != nil {
 		f.fail(err)
 		return false
 	}
@@ -157,7 +133,8 @@ func (f *File) syncForGood(h *Handle) bool {
 
 func (f *File) fail(err error) { f.failed.CompareAndSwap(nil, &err) }
 
-// Close closes the file once all holds are released. It does not sync. Further calls do nothing.
+// Close closes the file once all holds are released. It neither syncs nor writes buffered appends.
+// Further calls do nothing.
 func (f *File) Close() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -179,6 +156,14 @@ func (f *File) holdToChange() (*Handle, error) {
 		return nil, *failed
 	}
 	return f.hold(f.flag)
+}
+
+// holdFlushed is holdToChange for operations that need all appends in the file.
+func (f *File) holdFlushed() (*Handle, error) {
+	if err := f.Flush(); err != nil {
+		return nil, err
+	}
+	return f.holdToChange()
 }
 
 // changed releases the hold after a write that returned err.

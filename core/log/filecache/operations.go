@@ -23,37 +23,64 @@ func (f *File) Size() (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	size, err := h.Size()
-	return size, errors.Join(err, h.Release())
+	flushErr := h.flush()
+	size, err := h.file.Size()
+	return size, errors.Join(flushErr, err, h.Release())
+}
+
+// Append is like WriteAt at the end of the file, but may keep the bytes in memory until Flush, Sync or
+// another change. Readers see them immediately. They are lost if the process dies, so the caller needs
+// another copy.
+func (f *File) Append(p []byte, at int64) error {
+	h, err := f.holdToChange()
+	if err != nil {
+		return err
+	}
+	return f.changed(h, h.tail.append(h.file, p, at))
+}
+
+// Flush writes the buffered appends, without syncing them. A failure is permanent.
+func (f *File) Flush() error {
+	if h := f.handle.Load(); h == nil || h.tail.limit.Load() == 0 {
+		return nil
+	}
+	f.mu.Lock() // an eviction makes hold fail for a moment, and may then keep the file open
+	h := f.handle.Load()
+	held := h != nil && h.hold()
+	f.mu.Unlock()
+	if !held {
+		return nil
+	}
+	return errors.Join(h.flush(), h.Release())
 }
 
 // WriteAt implements [disk.File].
 func (f *File) WriteAt(p []byte, at int64) (int, error) {
-	h, err := f.holdToChange()
+	h, err := f.holdFlushed()
 	if err != nil {
 		return 0, err
 	}
-	n, err := h.WriteAt(p, at)
+	n, err := h.file.WriteAt(p, at)
 	return n, f.changed(h, err)
 }
 
 // WritevAt implements [disk.File].
 func (f *File) WritevAt(pieces [][]byte, at int64) (int64, error) {
-	h, err := f.holdToChange()
+	h, err := f.holdFlushed()
 	if err != nil {
 		return 0, err
 	}
-	n, err := h.WritevAt(pieces, at)
+	n, err := h.file.WritevAt(pieces, at)
 	return n, f.changed(h, err)
 }
 
 // Truncate implements [disk.File].
 func (f *File) Truncate(size int64) error {
-	h, err := f.holdToChange()
+	h, err := f.holdFlushed()
 	if err != nil {
 		return err
 	}
-	return f.changed(h, h.Truncate(size))
+	return f.changed(h, h.file.Truncate(size))
 }
 
 // Sync implements [disk.File]. It also covers writes by other processes. A failure is permanent.
@@ -63,7 +90,7 @@ func (f *File) Sync() error {
 		return err
 	}
 	f.dirty.Store(false) // cleared first, so that a concurrent write sets it again
-	if err = h.Sync(); err != nil {
+	if err = h.sync(); err != nil {
 		f.dirty.Store(true)
 		f.fail(err)
 	}
@@ -76,7 +103,7 @@ func (f *File) Forget(off, n int64) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(h.Forget(off, n), h.Release())
+	return errors.Join(h.file.Forget(off, n), h.Release())
 }
 
 // StartWrite implements [disk.File]. An evicted file has already been synced.
@@ -85,5 +112,5 @@ func (f *File) StartWrite(off, n int64) error {
 	if h == nil || !h.hold() {
 		return nil
 	}
-	return errors.Join(h.StartWrite(off, n), h.Release())
+	return errors.Join(h.file.StartWrite(off, n), h.Release())
 }

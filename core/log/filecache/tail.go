@@ -1,0 +1,138 @@
+package filecache
+
+import (
+	"math/bits"
+	"sync"
+	"sync/atomic"
+
+	"github.com/quorate/quorate/core/wal/disk"
+)
+
+// A tail's buffer starts at minTail bytes and doubles each time it fills, up to MaxTail. The kernel
+// stores large aligned writes at a fraction of the cost of small ones.
+const (
+	minTail = 4 << 10
+	// MaxTail is a multiple of every buffer's size, so no tail straddles a multiple of it.
+	MaxTail = 256 << 10
+	// tailBudget bounds all buffers of a cache. Beyond it, appends are written immediately.
+	tailBudget = 32 << 20
+)
+
+// tail holds the bytes that were appended to a file and not yet written to it.
+type tail struct {
+	memory *tailMemory
+
+	// limit is 1 + the position of the first buffered byte, or 0 without a buffer. It lets readers of
+	// earlier bytes skip mu.
+	limit atomic.Int64
+
+	mu     sync.Mutex
+	buffer *[]byte
+	failed error // permanent; the buffer then stays, for readers
+}
+
+// append stores p, which belongs at the end of the file. It writes up to the last multiple of the
+// buffer's size, and keeps the rest.
+func (t *tail) append(f disk.File, p []byte, at int64) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.failed != nil {
+		return t.failed
+	}
+	if t.buffer == nil {
+		if t.buffer = t.memory.take(minTail, tailBudget); t.buffer == nil {
+			_, err := f.WriteAt(p, at)
+			return err
+		}
+		t.limit.Store(at + 1)
+	}
+	size := cap(*t.buffer)
+	if cut := (at + int64(len(p))) &^ int64(size-1); cut > at {
+		if _, t.failed = f.WritevAt([][]byte{*t.buffer, p[:cut-at]}, t.limit.Load()-1); t.failed != nil {
+			return t.failed
+		}
+		p, *t.buffer = p[cut-at:], (*t.buffer)[:0]
+		t.limit.Store(cut + 1)
+		// Growing stops at half of the budget, which leaves small buffers for other files.
+		if larger := t.memory.take(2*size, tailBudget/2); larger != nil {
+			t.memory.give(t.buffer)
+			t.buffer = larger
+		}
+	}
+	*t.buffer = append(*t.buffer, p...)
+	return nil
+}
+
+// startsBefore reports whether bytes before position end may be buffered.
+func (t *tail) startsBefore(end int64) bool {
+	limit := t.limit.Load()
+	return limit != 0 && limit <= end
+}
+
+// read fills the part of p that is buffered. The first inFile bytes of p remain to be read from the file.
+func (t *tail) read(p []byte, at int64) (inFile, copied int) {
+	end := at + int64(len(p))
+	if !t.startsBefore(end) {
+		return len(p), 0
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.startsBefore(end) {
+		return len(p), 0
+	}
+	from, buffered := t.limit.Load()-1, *t.buffer
+	inFile = int(max(0, from-at))
+	return inFile, copy(p[inFile:], buffered[min(max(0, at-from), int64(len(buffered))):])
+}
+
+// flush writes the buffered bytes and releases the buffer.
+func (t *tail) flush(f disk.File) error {
+	if t.limit.Load() == 0 {
+		return nil
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.failed == nil && t.buffer != nil && len(*t.buffer) > 0 {
+		_, t.failed = f.WriteAt(*t.buffer, t.limit.Load()-1)
+	}
+	if t.failed == nil {
+		t.release()
+	}
+	return t.failed
+}
+
+// release discards the buffer. The caller holds mu, or is the tail's last user.
+func (t *tail) release() {
+	if t.buffer != nil {
+		t.memory.give(t.buffer)
+		t.buffer = nil
+		t.limit.Store(0)
+	}
+}
+
+// tailMemory counts the bytes of a cache's buffers. A nil *tailMemory has none to give.
+type tailMemory struct{ used atomic.Int64 }
+
+// tailPools holds free buffers, by the bit length of their size.
+var tailPools = make([]sync.Pool, bits.Len(MaxTail)+1)
+
+// take returns an empty buffer, or nil if it would exceed MaxTail or bring the total above budget.
+func (m *tailMemory) take(size int, budget int64) *[]byte {
+	if m == nil || size > MaxTail {
+		return nil
+	}
+	if m.used.Add(int64(size)) > budget {
+		m.used.Add(-int64(size))
+		return nil
+	}
+	if b, ok := tailPools[bits.Len(uint(size))].Get().(*[]byte); ok {
+		return b
+	}
+	return new(make([]byte, 0, size))
+}
+
+func (m *tailMemory) give(b *[]byte) {
+	m.used.Add(-int64(cap(*b)))
+	*b = (*b)[:0]
+	tailPools[bits.Len(uint(cap(*b)))].Put(b)
+}
