@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/consensus/consensustest"
 )
 
-// muxes returns what replicas 1 to 3 serve, and their cluster; 1 leads in term 1.
+// muxes returns the handlers of replicas 1 to 3, and their cluster. Replica 1 leads in term 1.
 func muxes(t *testing.T) (map[uint64]http.Handler, *consensustest.FakeCluster) {
 	t.Helper()
 	c := consensustest.NewFakeCluster(3)
@@ -30,7 +30,7 @@ func muxes(t *testing.T) (map[uint64]http.Handler, *consensustest.FakeCluster) {
 	return out, c
 }
 
-// idCounter is the ids that replicas had.
+// idCounter tracks the replica ids that have been used.
 type idCounter struct{ next uint64 }
 
 func (i *idCounter) take(_ context.Context, m consensus.Member) error {
@@ -116,7 +116,7 @@ func TestConsensusChanges(t *testing.T) {
 	}
 }
 
-// unable is a backend that offers nothing beyond the base.
+// unable is a backend without optional capabilities.
 type unable struct{ *consensustest.Fake }
 
 func (unable) TransferLeadership(context.Context, consensus.GroupID, uint64) error {
@@ -145,7 +145,7 @@ func TestConsensusOfAnotherBackend(t *testing.T) {
 	}
 }
 
-// telling is a backend that tells in its status how long its syncs take.
+// telling is a backend whose status reports its sync times.
 type telling struct{ unable }
 
 func (b telling) Status(ctx context.Context, g consensus.GroupID) (consensus.Status, error) {
@@ -154,8 +154,8 @@ func (b telling) Status(ctx context.Context, g consensus.GroupID) (consensus.Sta
 	return s, err
 }
 
-// The id of a replica is taken before it is added, and never again; what is refused
-// for another reason costs none.
+// A replica's id is reserved before it is added, and never reused. A request that is refused for
+// another reason reserves none.
 func TestReplicaIDsAreNotUsedAgain(t *testing.T) {
 	nodes, _ := muxes(t)
 	do := func(node uint64, op string, replica int) (int, string) {

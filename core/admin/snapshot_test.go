@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// applied is a node that has applied an image, or never gets there.
+// applied is a node that has applied an image, or never catches up.
 type applied struct {
 	img   *metadata.Image
 	stuck error
@@ -51,7 +51,7 @@ func TestSnapshot(t *testing.T) {
 	for _, client := range []consensus.Client{fake, unread{fake}} {
 		path := "/consensus/snapshot"
 		if client != consensus.Client(fake) {
-			path += "?local=true" // no majority is asked
+			path += "?local=true" // needs no quorum
 		}
 		w := get(client, applied{img: img}, path)
 		r, err := archive.NewReader(w.Body)

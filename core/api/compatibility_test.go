@@ -43,7 +43,7 @@ var remarks = map[int16]string{
 	49: "users and client ids, but not IP addresses",
 }
 
-// TestPages holds what the pages say about APIs to the table.
+// TestPages checks the documentation against the API table.
 func TestPages(t *testing.T) {
 	t.Parallel()
 	apis, missing := compatibility(t)

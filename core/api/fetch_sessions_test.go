@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// ask is a request for partitions of one topic, each from an offset.
+// ask returns a request for partitions of one topic, each from an offset.
 func ask(id, epoch int32, offsets map[int32]int64, forget ...int32) *protocol.FetchRequest {
 	req := &protocol.FetchRequest{Version: 12, SessionID: id, SessionEpoch: epoch}
 	if len(offsets) > 0 {
@@ -26,7 +26,7 @@ func ask(id, epoch int32, offsets map[int32]int64, forget ...int32) *protocol.Fe
 	return req
 }
 
-// offsetsIn is what topics ask for.
+// offsetsIn returns the requested offsets.
 func offsetsIn(topics []protocol.FetchTopic) map[int32]int64 {
 	out := map[int32]int64{}
 	for _, t := range topics {
@@ -62,7 +62,7 @@ func marksIn(resp *protocol.FetchResponse) map[int32]int64 {
 	return out
 }
 
-// exchange is a request and its answer.
+// exchange runs one request and its response.
 func exchange(t *testing.T, s *fetchSessions, req *protocol.FetchRequest, mark int64) (*protocol.FetchResponse, map[int32]int64) {
 	t.Helper()
 	session, topics, err := s.begin(fetchReader{kind: Client}, req)
@@ -107,7 +107,7 @@ func TestFetchSession(t *testing.T) {
 			t.Errorf("%s: asked %v, told %v, session %d; want %v, %v, %d", step.name, asked, marksIn(resp), resp.SessionID, step.wantAsked, step.wantTold, id)
 		}
 	}
-	// All forgotten: the session is over, and the answer says so.
+	// Forgetting every partition ends the session, and the response says so.
 	if resp, _ := exchange(t, s, ask(id, 7, nil, 0, 1, 7), 1); resp.SessionID != 0 || len(s.byID) != 0 || s.partitions != 0 {
 		t.Errorf("session %d of %d, %d partitions", resp.SessionID, len(s.byID), s.partitions)
 	}
@@ -136,14 +136,13 @@ func TestFetchSessionRefused(t *testing.T) {
 	if _, asked := exchange(t, s, ask(id, 1, nil), 100); len(asked) != 2 {
 		t.Errorf("the session suffered: %v", asked)
 	}
-	// A whole request ends the session that it names.
+	// A full request ends the session that it names.
 	if resp, _ := exchange(t, s, ask(id, finalSessionEpoch, map[int32]int64{0: 1}), 1); resp.SessionID != 0 || len(s.byID) != 0 {
 		t.Errorf("session %d, %d are left", resp.SessionID, len(s.byID))
 	}
 }
 
-// TestFetchSessionErrors: a partition with an error is told every time, and what comes
-// after the error is news.
+// A partition with an error is in every response, and in the first one after the error.
 func TestFetchSessionErrors(t *testing.T) {
 	s := newFetchSessions(10)
 	id := open(t, s)
@@ -161,7 +160,7 @@ func TestFetchSessionErrors(t *testing.T) {
 	}
 }
 
-// TestFetchSessionOrder: who gave records is read last the next time.
+// A partition that returned records is read last the next time.
 func TestFetchSessionOrder(t *testing.T) {
 	s := newFetchSessions(10)
 	req := ask(0, initialSessionEpoch, nil)
@@ -190,7 +189,7 @@ func TestFetchSessionSlots(t *testing.T) {
 		t.Errorf("a third session was made: %d, %v", resp.SessionID, marksIn(resp))
 	}
 	now = now.Add(sessionIdle + time.Millisecond)
-	exchange(t, s, ask(first, 1, nil), 1) // is not idle any more
+	exchange(t, s, ask(first, 1, nil), 1) // no longer idle
 	if resp, _ := exchange(t, s, ask(0, initialSessionEpoch, map[int32]int64{0: 1}), 1); resp.SessionID == 0 {
 		t.Error("an idle session did not make room")
 	}
@@ -221,14 +220,13 @@ func TestFetchSessionPartitions(t *testing.T) {
 	if resp, _ := exchange(t, s, ask(0, initialSessionEpoch, map[int32]int64{0: 1}), 1); resp.SessionID != 0 {
 		t.Error("one more was taken")
 	}
-	// A session that grows too large ends, and its reader is answered whole.
+	// A session that grows too large ends, and its reader gets a full response.
 	if resp, asked := exchange(t, s, ask(big.SessionID, 1, map[int32]int64{maxSessionPartitions: 0}), 1); resp.SessionID != 0 || len(asked) != maxSessionPartitions+1 || s.partitions != 0 {
 		t.Errorf("session %d, %d asked, %d are counted", resp.SessionID, len(asked), s.partitions)
 	}
 }
 
-// TestFetchSessionModel: whatever a reader changes and whatever happens, it knows from
-// the answers what it would know from whole ones.
+// After any sequence of changes, incremental responses give a reader the same state as full ones.
 func TestFetchSessionModel(t *testing.T) {
 	for seed := range uint64(50) {
 		random := rand.New(rand.NewPCG(seed, 1))
@@ -280,7 +278,7 @@ func TestFetchSessionModel(t *testing.T) {
 	}
 }
 
-// A session knows what a follower was told, so that the follower need not say it again.
+// A session remembers what it sent to a follower, so the follower need not repeat it.
 func TestSessionKnowsTheMark(t *testing.T) {
 	s := newFetchSessions(1)
 	session, _, err := s.begin(fetchReader{kind: Cluster}, &protocol.FetchRequest{Version: 17, SessionEpoch: initialSessionEpoch, Topics: []protocol.FetchTopic{

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// changed is an image with more records.
+// changed returns the image with the records applied.
 func changed(t *testing.T, base *metadata.Image, records ...metadata.Record) *metadata.Image {
 	t.Helper()
 	d := metadata.NewDelta(base)
@@ -23,8 +23,7 @@ type published struct{ img *metadata.Image }
 
 func (p published) Current() *metadata.Image { return p.img }
 
-// A consumer whose long poll ends because leadership has moved is told who leads now, not
-// who did when it began (KIP-951).
+// A long poll that ends because leadership has moved names the new leader (KIP-951).
 func TestFetchTellsTheLeaderOfNow(t *testing.T) {
 	orders := metadata.UUID{1}
 	records := []metadata.Record{metadata.TopicRecord{Name: "orders", ID: orders}}
@@ -45,8 +44,8 @@ func TestFetchTellsTheLeaderOfNow(t *testing.T) {
 	}
 }
 
-// Every leader that an answer names has its endpoint there, even if a later image, which
-// other partitions are looked up in, does not have the broker any more (KIP-951).
+// A response has the endpoint of every leader that it names, even if other partitions are looked up
+// in a later image without that broker (KIP-951).
 func TestNamedLeadersHaveEndpoints(t *testing.T) {
 	orders := metadata.UUID{1}
 	var records []metadata.Record

@@ -6,8 +6,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// TestListOffsetsCode: a client that does not know OFFSET_NOT_AVAILABLE would take it for
-// fatal, and is to ask again.
+// Older clients treat OFFSET_NOT_AVAILABLE as fatal, so they get an error that they retry.
 func TestListOffsetsCode(t *testing.T) {
 	for _, tt := range []struct {
 		code, want protocol.ErrorCode

@@ -54,8 +54,8 @@ func (p *silentPeers) Request(context.Context, int32, string, kmsg.Request) (kms
 	return nil, interbroker.ErrUncertain
 }
 
-// A producer writes to many partitions while its coordinator is away: the connection waits for one
-// answer, not for one after the other.
+// When the coordinator is unreachable, a request for many partitions waits for it once, not once
+// for each partition.
 func TestSilentCoordinatorIsAskedOnce(t *testing.T) {
 	id := metadata.UUID{1}
 	img := changed(t, metadata.Empty(), metadata.TopicRecord{Name: txn.StateTopic, ID: id},

@@ -131,13 +131,13 @@ func TestConnectionRateIsRefused(t *testing.T) {
 	}
 }
 
-// Who breaks the protocol waits with the next connection, and is served then.
+// An address that violates the protocol has its next connection delayed, but still served.
 func TestViolationsArePenalised(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
 	for range 3 {
 		c := h.dial(t, "clients")
-		c.send([]byte{0x7f, 0xff, 0xff, 0xff, 0, 3, 0, 9}) // a length that no request may have
+		c.send([]byte{0x7f, 0xff, 0xff, 0xff, 0, 3, 0, 9}) // an invalid length
 		c.wantClosed()
 	}
 	eventually(t, "penalised", func() bool {

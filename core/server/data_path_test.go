@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// produceOf is a request with records of the given sizes, one partition each.
+// produceOf returns a request with records of the given sizes, one partition each.
 func produceOf(sizes ...int) *kmsg.ProduceRequest {
 	req := kmsg.NewPtrProduceRequest()
 	topic := kmsg.NewProduceRequestTopic()
@@ -42,8 +42,8 @@ func (h *harness) produced(partition int32) []byte {
 	return h.handler.produced[partition]
 }
 
-// A request that is far larger than the memory for records is taken partition by
-// partition: each gives back what the next one needs.
+// A request far larger than the records budget is read one partition at a time, each releasing the
+// memory that the next one needs.
 func TestProduceIsTakenByPartition(t *testing.T) {
 	t.Parallel()
 	for _, version := range []int16{3, 8, 9, 12} {
@@ -70,8 +70,7 @@ func TestProduceIsTakenByPartition(t *testing.T) {
 	}
 }
 
-// Producers that announce records and do not send them hold no memory, so that nothing is lost by
-// waiting for them.
+// Producers that announce records without sending them hold no memory.
 func TestRecordsThatDoNotComeHoldNothing(t *testing.T) {
 	t.Parallel()
 	h := start(t, func(c *Config) {
@@ -112,8 +111,7 @@ func TestRecordsThatStopComing(t *testing.T) {
 	honest.answer()
 }
 
-// A produce request whose lengths lie ends its connection, and the Answer that was
-// begun is called all the same.
+// A Produce request with wrong lengths ends its connection, and its Answer is still called.
 func TestProduceThatLies(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
@@ -131,7 +129,7 @@ func TestProduceThatLies(t *testing.T) {
 	wantAllMemory(t, h.memory[Client])
 }
 
-// A connection that is idle for long gives its buffer away and gets another one.
+// An idle connection releases its buffer and takes a new one for its next request.
 func TestParked(t *testing.T) {
 	t.Parallel()
 	h := start(t, func(c *Config) { c.ParkAfter = time.Nanosecond })
@@ -150,14 +148,14 @@ func TestParked(t *testing.T) {
 	}
 }
 
-// TestParkedIsIdle: parking does not undo the limit of idle connections.
+// The idle timeout also applies to parked connections.
 func TestParkedIsIdle(t *testing.T) {
 	t.Parallel()
 	h := start(t, func(c *Config) { c.ParkAfter, c.IdleTimeout = time.Nanosecond, 50*time.Millisecond })
 	h.dial(t, "clients").wantClosed()
 }
 
-// counted are records that count their releases and may fail.
+// counted wraps records to count their releases and inject read errors.
 type counted struct {
 	protocol.Bytes
 	failAt   int // position at which reads start to fail; 0: never
@@ -221,7 +219,7 @@ func TestFetchIsSent(t *testing.T) {
 	}
 }
 
-// TestFetchThatCannotBeRead: the length is promised, so the connection must end.
+// A read error after the response's length was sent must end the connection.
 func TestFetchThatCannotBeRead(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
@@ -241,7 +239,7 @@ func TestFetchThatCannotBeRead(t *testing.T) {
 	wantAllMemory(t, h.memory[Client])
 }
 
-// TestFetchThatNobodyHears: answers that are not sent are released as well.
+// Responses that are never sent are released too.
 func TestFetchThatNobodyHears(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
@@ -258,7 +256,7 @@ func TestFetchThatNobodyHears(t *testing.T) {
 	eventually(t, "both released", func() bool { return released.Load() == 2 })
 }
 
-// inTemp is records in a file of the operating system, behind some bytes of others.
+// inTemp holds records at an offset in a real file.
 type inTemp struct {
 	counted
 	file *os.File
@@ -272,7 +270,7 @@ func (r inTemp) ReadAt(p []byte, at int64) (int, error) { return r.file.ReadAt(p
 
 func (r inTemp) File() (syscall.Conn, int64, bool) { return r.file, r.at, true }
 
-// tempFile is a file with content.
+// tempFile returns a file with the given content.
 func tempFile(t testing.TB, content []byte) *os.File {
 	t.Helper()
 	f, err := os.Create(t.TempDir() + "/records")
@@ -286,7 +284,7 @@ func tempFile(t testing.TB, content []byte) *os.File {
 	return f
 }
 
-// noise is bytes of which no part is like another.
+// noise returns bytes without repeating patterns.
 func noise(n int) []byte {
 	b := make([]byte, n)
 	random := rand.New(rand.NewPCG(8, 15))
@@ -296,8 +294,7 @@ func noise(n int) []byte {
 	return b
 }
 
-// TestFilesAreSent has many connections read parts of the same file at once, around
-// the size from which the kernel sends it.
+// Many connections read the same file at once, in sizes around the sendfile threshold.
 func TestFilesAreSent(t *testing.T) {
 	t.Parallel()
 	content := noise(9 << 20)
@@ -342,8 +339,7 @@ func TestFilesAreSent(t *testing.T) {
 	eventually(t, "all released", func() bool { return int(released.Load()) == readers*len(sizes) })
 }
 
-// TestFileThatIsShorter: what was promised and is not there ends the connection, also
-// if the file was closed.
+// A file that is shorter than announced, or already closed, ends the connection.
 func TestFileThatIsShorter(t *testing.T) {
 	t.Parallel()
 	for name, spoil := range map[string]func(*os.File) error{
@@ -371,8 +367,7 @@ func TestFileThatIsShorter(t *testing.T) {
 	}
 }
 
-// TestSlowConsumerHoldsLittle: consumers that do not read hold no memory while the
-// kernel has no room for them.
+// Consumers that do not read hold no memory while their socket buffers are full.
 func TestSlowConsumerHoldsLittle(t *testing.T) {
 	t.Parallel()
 	h := start(t, func(c *Config) { c.RequestMemory = 16 << 20 })
@@ -399,8 +394,8 @@ func TestSlowConsumerHoldsLittle(t *testing.T) {
 	})
 }
 
-// BenchmarkFetchSend sends 8 MiB of a file: by the kernel, through the buffer of a
-// connection, and through a fresh buffer, as it was before.
+// BenchmarkFetchSend sends 8 MiB of a file with sendfile, through the connection's buffer, and
+// through a newly allocated buffer.
 func BenchmarkFetchSend(b *testing.B) {
 	const size = 8 << 20
 	file := tempFile(b, noise(size))

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// FuzzConn throws bytes at a connection. It must end, without a panic, and give back
-// the memory that it took.
+// FuzzConn sends arbitrary bytes to a connection, which must end without a panic and release its
+// memory.
 func FuzzConn(f *testing.F) {
 	f.Add(request(1, &kmsg.MetadataRequest{}, 9))
 	f.Add(append(request(1, &kmsg.ApiVersionsRequest{}, 3), request(2, &kmsg.ProduceRequest{}, 9)...))
@@ -25,15 +25,15 @@ func FuzzConn(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	// Each connection comes from an address of its own: one that broke the protocol
-	// before has to wait, up to two seconds.
+	// Each connection has its own address, because a protocol violation delays that address for up to
+	// two seconds.
 	var host atomic.Uint64
 	f.Fuzz(func(t *testing.T, in []byte) {
 		var address [16]byte
 		binary.BigEndian.PutUint64(address[:], 0x2001<<48)
 		binary.BigEndian.PutUint64(address[8:], host.Add(1))
 		ours, theirs := net.Pipe()
-		go func() { // reads what comes until the end
+		go func() { // drains the responses
 			for buffer := make([]byte, 4096); ; {
 				if _, err := theirs.Read(buffer); err != nil {
 					return

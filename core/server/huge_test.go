@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// wideMetadata is a Metadata request of more than hugeRequest.
+// wideMetadata returns a Metadata request larger than hugeRequest.
 func wideMetadata(id int32) []byte {
 	req := &kmsg.MetadataRequest{Topics: make([]kmsg.MetadataRequestTopic, 25_000)}
 	for i := range req.Topics {
@@ -20,8 +20,8 @@ func wideMetadata(id int32) []byte {
 	return request(id, req, 9)
 }
 
-// Huge requests are served beside others, also when one that was announced as larger than
-// all there is for them does not come.
+// Huge requests are served alongside others, even if one that would exceed their whole budget is
+// announced and never arrives.
 func TestHugeRequests(t *testing.T) {
 	t.Parallel()
 	h := start(t, func(c *Config) { c.ReadTimeout = time.Second })
@@ -61,8 +61,7 @@ func TestHugeRequests(t *testing.T) {
 	})
 }
 
-// Huge answers are made one after the other if there is not memory for all; others do not
-// wait for them.
+// Huge responses are built one at a time when memory is short. Small ones do not wait for them.
 func TestHugeAnswersWait(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
@@ -98,8 +97,8 @@ func TestHugeAnswersWait(t *testing.T) {
 	wantAllMemory(t, h.memory[Client])
 }
 
-// The members of a group wait for each other. A huge JoinGroup that waits must not hold what the
-// next one needs, nor what other huge requests need.
+// Group members wait for each other, so a waiting huge JoinGroup must not hold memory that the next
+// member or other huge requests need.
 func TestHugeJoinsDoNotWaitForEachOther(t *testing.T) {
 	t.Parallel()
 	h := start(t, func(c *Config) { c.RequestMemory = 8 << 20 })

@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/core/interbroker"
 )
 
-// Brokers talk to each other over mutual TLS, many requests at a time; a client
-// without a certificate of the cluster gets nowhere.
+// Brokers exchange concurrent requests over mutual TLS. A client without a cluster certificate is
+// rejected.
 func TestClusterListenerWithPool(t *testing.T) {
 	t.Parallel()
 	certificate, pool := testCertificate(t)

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// take is what a request that arrives does.
+// take reserves memory as an arriving request does.
 func (k *kept) take(ctx context.Context, s *share, n int64) error {
 	if ok, err := k.try(s, n); ok || err != nil {
 		return err
@@ -80,7 +80,7 @@ func TestKeptGivesUp(t *testing.T) {
 		if err := k.take(ctx, &c, 5000); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v", err)
 		}
-		k.give(&c) // as a connection that ends does
+		k.give(&c) // as a closing connection does
 		k.give(&a)
 		k.give(&b)
 		wantFree(t, k, 100_000)
@@ -109,8 +109,8 @@ func TestKeptLimits(t *testing.T) {
 	}
 }
 
-// Whatever requests want, in whatever pieces, all get it, and there is never more in use
-// than the budget and what one of them may have.
+// Every request gets its memory, in pieces of any size, and usage never exceeds the budget plus the
+// limit of one request.
 func TestKeptIsBounded(t *testing.T) {
 	t.Parallel()
 	k := newKept(3 << 20)
@@ -138,10 +138,10 @@ func TestKeptIsBounded(t *testing.T) {
 	wantFree(t, k, k.size)
 }
 
-// wideHandler keeps so much for every partition, and answers when it may.
+// wideHandler reserves memory for every partition and answers once it is released.
 type wideHandler struct {
 	each   int
-	answer chan struct{} // closed: it may
+	answer chan struct{} // closed to release the answers
 	begun  chan struct{}
 }
 
@@ -164,8 +164,8 @@ func (h *wideHandler) Begin(_ context.Context, _ *Session, r *Request) Answer {
 	}
 }
 
-// Requests that wait for their acknowledgements push back when what they keep of their
-// partitions is all that there is for it; all are answered in the end.
+// Requests that await acknowledgements apply backpressure once the per-partition budget is used up.
+// All are eventually answered.
 func TestPartitionsPushBack(t *testing.T) {
 	t.Parallel()
 	const connections, times, partitions = 20, 8, 1000
@@ -173,7 +173,7 @@ func TestPartitionsPushBack(t *testing.T) {
 	s := runServer(t, h, 64<<20) // 4 MiB for partitions
 	wg := produceFrom(t, s, connections, times, request(1, produceOf(make([]int, partitions)...), 9))
 	k := s.memory[Client].kept
-	<-h.begun // the one that may go beyond
+	<-h.begun // the one request that may overdraw
 	waiting := func() int {
 		k.mu.Lock()
 		defer k.mu.Unlock()
@@ -188,7 +188,7 @@ func TestPartitionsPushBack(t *testing.T) {
 	wantAllMemory(t, s.memory[Client])
 }
 
-// A request with more partitions than makes any sense ends its connection.
+// A request with too many partitions ends its connection.
 func TestTooManyPartitions(t *testing.T) {
 	t.Parallel()
 	h := &wideHandler{each: 1 << 10, begun: make(chan struct{}, 1)}

@@ -71,7 +71,7 @@ func TestSlowReaderIsCutOff(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ours, theirs := net.Pipe() // has no buffer: what is not read is not written
+	ours, theirs := net.Pipe() // unbuffered: a write blocks until it is read
 	defer closeSocket(theirs)
 	defer closeSocket(ours)
 	c := newConn(&listener{server: s, cfg: ListenerConfig{Name: "clients"}}, ours, netip.AddrPort{})
@@ -146,14 +146,14 @@ func TestMemoryBudgetPushesBack(t *testing.T) {
 	wantAllMemory(t, h.memory[Client])
 }
 
-// A small request takes its share when it is there, not when it is announced.
+// A small request reserves memory when it has arrived, not when it is announced.
 func TestSlowSmallRequestHoldsNothing(t *testing.T) {
 	t.Parallel()
 	one := request(1, &kmsg.MetadataRequest{}, 9)
 	h := start(t, func(c *Config) { c.RequestMemory = 4 * protocol.RequestWeight(3, len(one)-4) })
 	slow, quick := h.dial(t, "clients"), h.dial(t, "clients")
 	slow.send(one[:10])
-	for range 10 { // the slow one's first bytes have arrived by one of these
+	for range 10 { // gives the slow request's first bytes time to arrive
 		quick.send(one)
 		if id, _ := quick.answer(); id != 1 {
 			t.Fatalf("got answer %d, want 1", id)
@@ -175,7 +175,7 @@ func TestLargeRequestThatDoesNotComeHoldsNothing(t *testing.T) {
 	binary.BigEndian.PutUint32(large, uint32(hugeRequest))
 	slow, quick := h.dial(t, "clients"), h.dial(t, "clients")
 	slow.send(large)
-	for range 10 { // the slow one's first bytes have arrived by one of these
+	for range 10 { // gives the slow request's first bytes time to arrive
 		quick.send(small)
 		if id, _ := quick.answer(); id != 1 {
 			t.Fatalf("got answer %d, want 1", id)
@@ -183,8 +183,8 @@ func TestLargeRequestThatDoesNotComeHoldsNothing(t *testing.T) {
 	}
 }
 
-// Nor does one that has arrived while other requests hold memory until a further client is served,
-// as group members do while they wait for the last one.
+// A large request blocks no other client while earlier requests hold memory and wait for that
+// client, as group members wait for the last one.
 func TestLargeRequestKeepsNobodyWaiting(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
@@ -199,20 +199,19 @@ func TestLargeRequestKeepsNobodyWaiting(t *testing.T) {
 		wide.Topics[i].Topic = new("a topic with a name of forty-eight characters....")
 	}
 	large.send(request(2, wide, 9))
-	for range 10 { // the large one has arrived by one of these
+	for range 10 { // gives the large request time to arrive
 		small.send(request(3, &kmsg.MetadataRequest{}, 9))
 		if id, _ := small.answer(); id != 3 {
 			t.Fatalf("got answer %d, want 3", id)
 		}
 	}
-	larger.send(request(4, wide, 9)) // the other large one holds what it has, too
+	larger.send(request(4, wide, 9)) // the other large request holds memory too
 	if id, _ := larger.answer(); id != 4 {
 		t.Errorf("got answer %d, want 4", id)
 	}
 }
 
-// A client that was killed in the middle of a request, or has lost patience with a slow
-// broker, breaks nothing.
+// A client that disconnects in the middle of a request has not violated the protocol.
 func TestHangingUpIsNoViolation(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
@@ -229,15 +228,15 @@ func TestHangingUpIsNoViolation(t *testing.T) {
 	}
 }
 
-// Clients that announce large requests and do not send them leave room for others in
-// the end: they lose their share with their connection.
+// Clients that announce large requests without sending them eventually lose their connections and
+// their reservations.
 func TestLyingProducersGiveBack(t *testing.T) {
 	t.Parallel()
 	h := start(t, func(c *Config) {
 		c.RequestMemory, c.ReadTimeout = 1<<20, time.Second
 	})
 	for range 3 {
-		h.dial(t, "clients").send([]byte{0, 8, 0, 1, 0, 3, 0, 9}) // of Metadata; not more than it may have
+		h.dial(t, "clients").send([]byte{0, 8, 0, 1, 0, 3, 0, 9}) // a Metadata request within the size limit
 	}
 	honest := h.dial(t, "clients")
 	honest.send(request(1, &kmsg.MetadataRequest{}, 9))
@@ -330,7 +329,7 @@ func TestPeerGone(t *testing.T) {
 	}
 }
 
-// wantAllMemory wants that nothing is taken of m.
+// wantAllMemory checks that nothing in m is reserved.
 func wantAllMemory(t *testing.T, m *memory) {
 	t.Helper()
 	if !m.huge.free.TryAcquire(m.huge.most) || !m.hugeDecoded.free.TryAcquire(m.hugeDecoded.most) || !m.members.free.TryAcquire(m.members.most) || !m.hugeAnswers.free.TryAcquire(m.hugeAnswers.most) || !m.requests.free.TryAcquire(m.requests.most) || !m.decoding.free.TryAcquire(m.decoding.most) || !m.records.TryAcquire(m.recordsMax) || !m.answers.TryAcquire(m.answersMax) {

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// An answer that tells a client to wait comes at once; then nothing more is read from
-// the connection for as long, and others are served meanwhile (KIP-219).
+// A throttled response is sent at once. Its connection is then muted for that time, while others
+// are served (KIP-219).
 func TestThrottledConnectionIsMuted(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
@@ -42,7 +42,7 @@ func TestThrottledConnectionIsMuted(t *testing.T) {
 	}
 }
 
-// told is the throttle_time_ms with which a Metadata request is answered.
+// told returns the throttle_time_ms of a Metadata response.
 func (c *client) told(id int32) time.Duration {
 	c.t.Helper()
 	c.send(request(id, &kmsg.MetadataRequest{}, 9))
@@ -54,7 +54,7 @@ func (c *client) told(id int32) time.Duration {
 	return time.Duration(resp.ThrottleMillis) * time.Millisecond
 }
 
-// A request that was broken makes its connection wait, and the answer says how long.
+// A malformed request mutes its connection, and the response says for how long.
 func TestBrokenRequestMutes(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
@@ -79,8 +79,8 @@ func TestBrokenRequestMutes(t *testing.T) {
 	}
 }
 
-// Others feel little of it: connections of the address that are open are served, new ones
-// wait a moment, and brokers neither count nor wait.
+// A penalty barely affects others: open connections from the address are served, new ones wait
+// briefly, and brokers are exempt.
 func TestBrokenRequestsOfOthers(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
@@ -122,11 +122,11 @@ func TestBrokenRequestsOfOthers(t *testing.T) {
 	}
 }
 
-// A long wait neither holds the answer back nor the server that is told to stop.
+// A long throttle delays neither the response nor the server's shutdown.
 func TestMutedConnectionStops(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
-	h.handler.throttle[1] = 3_600_000 // no more than maxMute comes of it
+	h.handler.throttle[1] = 3_600_000 // capped at maxMute
 	c := h.dial(t, "clients")
 	c.send(request(1, &kmsg.MetadataRequest{}, 1), request(2, &kmsg.MetadataRequest{}, 1))
 	c.answer()
@@ -136,7 +136,7 @@ func TestMutedConnectionStops(t *testing.T) {
 	h.stop()
 }
 
-// What brokers say to each other is never held back.
+// Connections between brokers are never muted.
 func TestClusterIsNotMuted(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)

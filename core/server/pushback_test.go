@@ -19,7 +19,7 @@ import (
 // that may be stalled.
 type diskHandler struct {
 	stalled  chan struct{} // closed: the disk works
-	in, most atomic.Int64  // bytes of records that are being written, and the most there were
+	in, most atomic.Int64  // bytes of records being written, and their peak
 	bytes    atomic.Int64  // that were written
 }
 
@@ -72,8 +72,7 @@ func runServer(t *testing.T, h Handler, memory int64, change ...func(*Config)) *
 	return s
 }
 
-// produceFrom has connections send the same frame so often each, pipelined, and waits
-// for all answers.
+// produceFrom pipelines copies of a frame on several connections and waits for all responses.
 func produceFrom(t *testing.T, s *Server, connections, times int, frame []byte) *sync.WaitGroup {
 	t.Helper()
 	var wg sync.WaitGroup
@@ -103,15 +102,15 @@ func produceFrom(t *testing.T, s *Server, connections, times int, frame []byte) 
 	return &wg
 }
 
-// inUse is the memory of the process that is not free.
+// inUse returns the memory that the process is using.
 func inUse() int64 {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapInuse)
 }
 
-// TestThousandPartitions has a hundred connections send requests of a thousand
-// partitions: 98 MiB at a time, of which the server never has more than its budget.
+// A hundred connections send requests of a thousand partitions, 98 MiB at a time. The server stays
+// within its budget.
 func TestThousandPartitions(t *testing.T) {
 	const budget, connections = 16 << 20, 100
 	h := &diskHandler{stalled: make(chan struct{})}
@@ -151,8 +150,7 @@ func TestThousandPartitions(t *testing.T) {
 	}
 }
 
-// TestStalledDiskPushesBack: while a disk stands still the records in memory stay within
-// the budget, the others stay in the sockets, and all are written in the end.
+// While the disk stalls, records beyond the budget stay in the sockets. All are eventually written.
 func TestStalledDiskPushesBack(t *testing.T) {
 	const budget, connections, size = 8 << 20, 30, 1 << 20
 	h := &diskHandler{stalled: make(chan struct{})}
@@ -175,8 +173,7 @@ func TestStalledDiskPushesBack(t *testing.T) {
 	}
 }
 
-// TestStalledDiskCutsNobodyOff: a request that arrives while its first records wait for the
-// disk has its time for the rest, however long that was.
+// Time spent waiting for the disk does not count against the deadline for the rest of a request.
 func TestStalledDiskCutsNobodyOff(t *testing.T) {
 	const readTimeout = 300 * time.Millisecond
 	h := &diskHandler{stalled: make(chan struct{})}

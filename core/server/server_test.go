@@ -23,7 +23,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience bounds what should happen at once.
+// patience is the timeout for events that should be immediate.
 const patience = time.Minute
 
 // fakeHandler answers Metadata, Produce, Fetch, JoinGroup and ApiVersions. A test may hold answers back.
@@ -34,7 +34,7 @@ type fakeHandler struct {
 	fail        map[int32]error         // answers that fail
 	quiet       map[int32]bool          // answers that are not sent
 	throttle    map[int32]int32         // throttle_time_ms of answers to Metadata
-	broken      map[int32]bool          // requests that are said to be
+	broken      map[int32]bool          // requests to mark as malformed
 	answerBytes map[int32]int           // of huge answers
 	called      []int32                 // answers
 	seen        chan Session            // of requests, if there is room
@@ -122,7 +122,7 @@ func (h *fakeHandler) Begin(_ context.Context, s *Session, r *Request) Answer {
 	}
 }
 
-// readProduce keeps what a produce request brings.
+// readProduce stores the records of a Produce request.
 func (h *fakeHandler) readProduce(req *protocol.ProduceRequest) {
 	for {
 		p, err := req.Next()
@@ -142,7 +142,7 @@ func (h *fakeHandler) readProduce(req *protocol.ProduceRequest) {
 	}
 }
 
-// fetched answers every partition that is asked for with records, if there are any.
+// fetched returns the records, if any, of every requested partition.
 func (h *fakeHandler) fetched(req *protocol.FetchRequest) *protocol.FetchResponse {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -163,7 +163,7 @@ func (h *fakeHandler) fetched(req *protocol.FetchRequest) *protocol.FetchRespons
 
 func (h *fakeHandler) begunCount() int { return len(h.order()) }
 
-// order is the requests that were begun.
+// order returns the correlation ids of the requests begun so far.
 func (h *fakeHandler) order() []int32 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -200,7 +200,7 @@ type harness struct {
 	handler *fakeHandler
 	log     *lockedBuffer
 	reg     *prometheus.Registry
-	stop    func() // and wait
+	stop    func() // also waits for the server
 }
 
 func start(t *testing.T, change func(*Config)) *harness {

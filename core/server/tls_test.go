@@ -71,7 +71,7 @@ func TestTLS(t *testing.T) {
 	}
 }
 
-// readAll reads until the server hangs up; what comes is of no interest.
+// readAll discards input until the server hangs up.
 func (c *client) readAll() {
 	c.t.Helper()
 	for buffer := make([]byte, 512); ; {
