@@ -108,7 +108,10 @@ func (c *conn) serve(ctx context.Context) {
 	wg.Go(func() {
 		defer closeSocket(c.socket) // wakes the reader
 		defer cancel()
-		c.writeAnswers(answers)
+		c.writeAnswers(answers) // returns after the reader has finished
+		if c.login != nil && c.login.failure != nil && !c.login.bare {
+			tlsalert.Linger(c.socket) // kafka-python discards a response that arrives together with the close
+		}
 	})
 
 	// The reader sits in a read; a deadline in the past gets it out when ctx ends.

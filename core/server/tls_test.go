@@ -7,8 +7,10 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"io"
 	"math/big"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -68,6 +70,35 @@ func TestTLS(t *testing.T) {
 	h.stop()
 	if !strings.Contains(h.log.String(), "TLS handshake failed") {
 		t.Errorf("got log %q, want the failed handshake", h.log)
+	}
+}
+
+// eagerConn appends data to the client's last handshake message, like a request that is sent
+// before the server has checked the certificate.
+type eagerConn struct {
+	net.Conn
+	writes int
+}
+
+func (c *eagerConn) Write(p []byte) (int, error) {
+	if c.writes++; c.writes != 2 {
+		return c.Conn.Write(p)
+	}
+	n, err := c.Conn.Write(slices.Concat(p, make([]byte, 16<<10)))
+	return min(n, len(p)), err
+}
+
+// Clients would report a reset instead of the alert.
+func TestRejectedCertificateEndsWithoutAReset(t *testing.T) {
+	t.Parallel()
+	certificate, pool := testCertificate(t)
+	h := start(t, func(c *Config) {
+		c.Listeners[0].TLS = &tls.Config{Certificates: []tls.Certificate{certificate}, ClientCAs: pool, ClientAuth: tls.RequireAndVerifyClientCert}
+	})
+	socket := h.dial(t, "clients")
+	_, alert := io.ReadAll(tls.Client(&eagerConn{Conn: socket}, &tls.Config{RootCAs: pool, ServerName: "127.0.0.1"}))
+	if _, end := io.ReadAll(socket); alert == nil || !strings.Contains(alert.Error(), "certificate required") || end != nil {
+		t.Errorf("got %v and then %v, want an alert and an orderly close", alert, end)
 	}
 }
 
