@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -16,7 +17,7 @@ import (
 )
 
 // attempt is a login as alice. If it succeeds, the client writes the value to each partition of
-// orders, again and again for some seconds and at least once.
+// orders, repeatedly for some seconds and at least once.
 type attempt struct {
 	address, mechanism, dir, value string
 	seconds                        int
@@ -29,12 +30,14 @@ type driver func(t *testing.T, c *cluster, attempts []attempt) []string
 var clients = []struct {
 	name                string
 	install             func(t *testing.T) driver
-	saslError, tlsError string // patterns
+	saslError, tlsError string // patterns for the error that the application gets
 }{
 	{"franz-go", func(*testing.T) driver { return driveFranz }, "SASL_AUTHENTICATION_FAILED", "tls: "},
 	{"java", func(t *testing.T) driver { return script(java(t, "testdata/Login.java")...) }, "SaslAuthenticationException", "SslAuthenticationException"},
-	{"librdkafka", python("librdkafka_login.py"), "_AUTHENTICATION", "alert"},
-	{"kafka-python", python("python_login.py"), "SaslAuthenticationFailed", "ALERT"},
+	{"librdkafka", python("confluent-kafka==2.11.1", "librdkafka_login.py"), "_AUTHENTICATION", "alert"},
+	// kafka-python logs a SASL error, retries and raises a timeout, with Apache Kafka too.
+	{"kafka-python-2", python("kafka-python==2.2.15", "python_login.py"), "raised KafkaTimeoutError.* logged .*SaslAuthenticationFailed", "raised SSLError.*ALERT"},
+	{"kafka-python-3", python("kafka-python==3.0.13", "python_login.py"), "raised KafkaTimeoutError.* logged .*SaslAuthenticationFailed", "raised KafkaTimeoutError.* logged .*ALERT"},
 	{"kafkajs", installKafkaJS, "KafkaJSSASLAuthenticationError", "alert"},
 }
 
@@ -62,7 +65,7 @@ func TestReauthentication(t *testing.T) {
 		t.Run(client.name, func(t *testing.T) {
 			drive, before := client.install(t), c.extraLogins(t)
 			got := drive(t, c, []attempt{{c.Node(1).Client, "SCRAM-SHA-256", c.file("right/alice"), "long", 2 * sessionSeconds}})
-			reconnects := client.name == "kafka-python" // it lacks KIP-368
+			reconnects := client.name == "kafka-python-2" // it lacks KIP-368
 			if n := c.extraLogins(t) - before; !strings.HasSuffix(got[0], " ok") || (n <= 0) != reconnects {
 				t.Errorf("got %q, and %v more logins than connections", got, n)
 			}
@@ -155,13 +158,15 @@ func script(command ...string) driver {
 
 var installPython, installNode sync.Once
 
-func python(file string) func(*testing.T) driver {
+func python(requirement, file string) func(*testing.T) driver {
 	return func(t *testing.T) driver {
 		need(t, "python3")
-		installPython.Do(func() {
-			run(t, "", "python3", "-m", "venv", libraries)
-			run(t, "", libraries+"/bin/pip", "install", "-q", "--no-compile", "confluent-kafka==2.11.1", "kafka-python==2.2.15")
-		})
+		installPython.Do(func() { run(t, "", "python3", "-m", "venv", libraries) })
+		dir := filepath.Join(libraries, requirement)
+		if _, err := os.Stat(dir); err != nil {
+			run(t, "", libraries+"/bin/pip", "install", "-q", "--no-compile", "--target", dir, requirement)
+		}
+		t.Setenv("PYTHONPATH", dir)
 		return script(libraries+"/bin/python", filepath.Join("testdata", file))
 	}
 }

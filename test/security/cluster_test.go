@@ -9,7 +9,10 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"encoding/pem"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -43,10 +46,16 @@ func (c *cluster) file(path string) string { return filepath.Join(c.Dir, path) }
 func newCluster(t *testing.T, backend string, session time.Duration) *cluster {
 	t.Helper()
 	dir := t.TempDir()
-	nodes, err := lab.New(lab.Options{Binary: binary, Dir: dir, Backend: backend, Nodes: 3, ClusterTLS: true, Kafka: section{
+	provider := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		http.ServeFile(w, r, dir+"/right/keys.json")
+	}))
+	t.Cleanup(provider.Close)
+	trusted := filepath.Join(t.TempDir(), "provider.pem")
+	must(t, os.WriteFile(trusted, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: provider.Certificate().Raw}), 0o600))
+	nodes, err := lab.New(lab.Options{Binary: binary, Dir: dir, Env: []string{"SSL_CERT_FILE=" + trusted}, Backend: backend, Nodes: 3, ClusterTLS: true, Kafka: section{
 		"authorizer.enable": true, "super.users": "User:admin",
 		"ssl.principal.mapping.rules":        "RULE:^CN=(.*)$/$1/L",
-		"sasl.oauthbearer.jwks.endpoint.url": "file://" + filepath.Join(dir, "right/keys.json"),
+		"sasl.oauthbearer.jwks.endpoint.url": provider.URL,
 		"sasl.oauthbearer.expected.audience": "kafka",
 		"connections.max.reauth.ms":          session.Milliseconds(),
 		"broker.session.timeout.ms":          9000, // a starting JVM may take all CPUs
@@ -177,6 +186,6 @@ func presenting(t *testing.T, cfg *tls.Config, path string) *tls.Config {
 	pair, err := tls.LoadX509KeyPair(path+".pem", path+".key")
 	must(t, err)
 	cfg = cfg.Clone()
-	cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil } // whoever signed it
+	cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil } // even if the server asks for another authority
 	return cfg
 }

@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -75,6 +76,9 @@ func TestManual(t *testing.T) {
 				d.checkNodePort(t, d.address(clusterPort+node))
 				d.checkNodePort(t, d.address(pluginPort+node))
 			}
+			for _, port := range []int{adminPort, clusterPort, pluginPort} {
+				d.checkAlert(t, d.address(port))
+			}
 		})
 	}
 }
@@ -118,6 +122,36 @@ func (d documented) checkNodePort(t *testing.T, address string) {
 		if err := askMetadata(t, address, cfg); !strings.Contains(err.Error(), "remote error: tls") {
 			t.Errorf("%s: got %v, want the TLS handshake refused", address, err)
 		}
+	}
+}
+
+// eagerConn appends data to the client's last handshake message, like a request that is sent
+// before the server has checked the certificate.
+type eagerConn struct {
+	net.Conn
+	writes int
+}
+
+func (c *eagerConn) Write(p []byte) (int, error) {
+	if c.writes++; c.writes != 2 {
+		return c.Conn.Write(p)
+	}
+	n, err := c.Conn.Write(slices.Concat(p, make([]byte, 16<<10)))
+	return min(n, len(p)), err
+}
+
+// checkAlert presents another cluster's certificate. The connection must end with an alert and
+// without a reset, which clients would report instead.
+func (d documented) checkAlert(t *testing.T, address string) {
+	socket, err := net.Dial("tcp", address)
+	must(t, err)
+	defer socket.Close()
+	must(t, socket.SetDeadline(time.Now().Add(time.Minute)))
+	conn := tls.Client(&eagerConn{Conn: socket}, presenting(t, d.anonymous(t), d.dir+"/production/node-1/node"))
+	_, alert := io.ReadAll(conn)
+	_, end := io.ReadAll(socket)
+	if !strings.Contains(fmt.Sprint(alert), "remote error: tls: unknown certificate authority") || end != nil {
+		t.Errorf("%s: got %v and then %v, want an alert and an orderly close", address, alert, end)
 	}
 }
 

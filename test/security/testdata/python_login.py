@@ -4,8 +4,14 @@ import sys
 import time
 from pathlib import Path
 
-from kafka import KafkaProducer
-from kafka.sasl.oauth import AbstractTokenProvider
+from kafka import KafkaProducer, __version__
+
+if __version__.startswith("2."):
+    from kafka.sasl.oauth import AbstractTokenProvider
+    BOOTSTRAP_TIMEOUT = "api_version_auto_timeout_ms"
+else:
+    from kafka.net.sasl.oauth import AbstractTokenProvider
+    BOOTSTRAP_TIMEOUT = "bootstrap_timeout_ms"
 
 
 class Token(AbstractTokenProvider):
@@ -23,8 +29,9 @@ def attempt(address, mechanism, folder, value, seconds):
         settings = dict(security_protocol="SASL_SSL", sasl_mechanism=mechanism, sasl_oauth_token_provider=Token(folder),
                         sasl_plain_username="alice", sasl_plain_password=Path(folder, "password").read_text())
     patience = 5000 if value.endswith("/wrong") else 60000  # a failure uses all of it
+    settings[BOOTSTRAP_TIMEOUT] = patience
     producer = KafkaProducer(bootstrap_servers=address, ssl_cafile=folder + "/ca.pem", acks="all",
-                             max_block_ms=patience, api_version_auto_timeout_ms=patience, **settings)
+                             max_block_ms=patience, **settings)
     try:
         end = time.monotonic() + int(seconds)
         while True:
@@ -38,6 +45,7 @@ def attempt(address, mechanism, folder, value, seconds):
 
 
 # This client logs an authentication error and retries until its own timeout.
+# The time of a failure is that of the first log line.
 log = logging.handlers.BufferingHandler(10000)
 log.setLevel(logging.ERROR)
 logging.getLogger("kafka").addHandler(log)
@@ -48,6 +56,6 @@ for line in sys.stdin:
         attempt(*line.split("\t"))
         result, ended = "ok", time.time()
     except Exception as e:
-        result = [e] + [r.getMessage() for r in log.buffer[:3]]
+        result = f"raised {e!r}, logged {[r.getMessage() for r in log.buffer[:3]]}"
         ended = log.buffer[0].created if log.buffer else time.time()
     print(int(1000 * (ended - began)), result)
