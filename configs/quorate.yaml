@@ -98,8 +98,8 @@ first_user:
 # Kafka's broker settings, by Kafka's names.
 kafka:
   num.partitions: 1 # Partitions of a new topic if the request does not say.
-  default.replication.factor: 0 # Replicas of each partition of a new topic if the request does not say; 0: the number of nodes, 3 at most.
-  min.insync.replicas: 0 # Number of in-sync replicas without which acks=all is refused. 0: 2 if default.replication.factor is 3 or more, else 1.
+  default.replication.factor: 0 # Replicas of each partition of a new topic if the request does not say; 0: the number of nodes, at most 3.
+  min.insync.replicas: 0 # Minimum number of in-sync replicas for an acks=all write to be accepted. 0: 2 if default.replication.factor is 3 or more, else 1.
   auto.create.topics.enable: true # Whether a topic is created when a client asks for it by name.
   max.request.partition.size.limit: 2000 # Maximum number of partitions in one page of DescribeTopicPartitions.
   telemetry.max.bytes: 1048576 # Maximum size of the metrics that a client pushes at once, after decompression.
@@ -107,19 +107,19 @@ kafka:
   log.retention.minutes: -2 # The same in minutes. Overrides log.retention.hours.
   log.retention.ms: -2 # The same in milliseconds. Overrides log.retention.minutes and log.retention.hours.
   log.retention.bytes: -1 # Size above which a partition's oldest segments are deleted; -1 is no limit.
-  log.retention.check.interval.ms: 300000 # Time between two checks for segments to delete.
+  log.retention.check.interval.ms: 300000 # Time between checks for segments to delete.
   log.segment.bytes: 1073741824 # Size at which a segment is rolled.
   log.roll.hours: 168 # Age at which a segment is rolled.
   log.roll.ms: null # The same in milliseconds. Overrides log.roll.hours.
-  log.roll.jitter.hours: 0 # Longest time that the age of a segment is shortened by at random, so that segments do not roll together.
+  log.roll.jitter.hours: 0 # Maximum random time subtracted from a segment's roll age, so that segments do not roll together.
   log.roll.jitter.ms: null # The same in milliseconds. Overrides log.roll.jitter.hours.
   log.index.interval.bytes: 4096 # Distance between the entries of a segment's offset index.
   log.index.size.max.bytes: 10485760 # Size of a segment's offset index at which the segment is rolled.
   log.cleanup.policy: delete # What happens to old segments: delete removes them by age and size, compact keeps the newest record of each key. Both may be set; with neither, everything is kept.
   log.cleaner.threads: 1 # Number of logs that are compacted at a time.
-  log.cleaner.dedupe.buffer.size: 134217728 # Memory for the keys of all logs that are being compacted, 24 bytes a key.
-  log.cleaner.io.max.bytes.per.second: 1.7976931348623157e+308 # Most bytes that compaction reads and writes in a second; 0: no limit.
-  log.cleaner.backoff.ms: 15000 # Time between two checks for logs to compact.
+  log.cleaner.dedupe.buffer.size: 134217728 # Memory for the keys of all logs that are being compacted, 24 bytes per key.
+  log.cleaner.io.max.bytes.per.second: 1.7976931348623157e+308 # Maximum number of bytes that compaction reads and writes per second; 0: no limit.
+  log.cleaner.backoff.ms: 15000 # Time between checks for logs to compact.
   log.cleaner.delete.retention.ms: 86400000 # How long compaction keeps tombstones.
   log.cleaner.min.cleanable.ratio: 0.5 # Share of a log that must be uncompacted before it is compacted.
   log.cleaner.min.compaction.lag.ms: 0 # Shortest time that a record stays uncompacted.
@@ -130,13 +130,13 @@ kafka:
   log.message.timestamp.type: CreateTime # Whose clock gives a record its timestamp: the producer's (CreateTime) or the broker's (LogAppendTime).
   log.message.timestamp.before.max.ms: 9223372036854775807 # How far a record's timestamp may be behind the broker's clock.
   log.message.timestamp.after.max.ms: 3600000 # How far a record's timestamp may be ahead of the broker's clock.
-  message.max.bytes: 1048588 # Size of the largest record batch, as it is stored; 100 MiB at most, whatever is set.
-  max.decompressed.message.bytes: 2147483639 # Size of the largest record batch after decompression; at most 128 MiB, whatever is set.
+  message.max.bytes: 1048588 # Size of the largest record batch, as it is stored; 100 MiB at most regardless of this value.
+  max.decompressed.message.bytes: 2147483639 # Size of the largest record batch after decompression; at most 128 MiB regardless of this value.
   compression.type: producer # Codec that records are stored with; producer keeps the one they arrived with.
   compression.gzip.level: -1 # Level for compression.type gzip; -1 is the codec's default.
   compression.lz4.level: 9 # Level for compression.type lz4.
   compression.zstd.level: 3 # Level for compression.type zstd.
-  log.max.open.files: 0 # Most open partition files; 0: half of what the process may open (ulimit -n).
+  log.max.open.files: 0 # Maximum number of open partition files; 0: half of what the process may open (ulimit -n).
   producer.id.expiration.ms: 86400000 # How long an idle producer's sequence numbers are kept, so that its retries are not stored twice.
   produce.check.records: true # Whether every record is read before it is stored, compressed ones too. Without it a broken producer can store what consumers cannot read.
   replica.lag.time.max.ms: 10000 # A follower that is behind for this long leaves the ISR.
@@ -144,15 +144,15 @@ kafka:
   replica.fetch.min.bytes: 1 # Bytes that the leader waits for before it answers a follower's fetch, for up to replica.fetch.wait.max.ms.
   replica.fetch.max.bytes: 1048576 # Bytes of one partition in an answer to a follower's fetch; a larger batch is sent whole.
   replica.fetch.response.max.bytes: 10485760 # Size of the largest answer to a follower's fetch; a larger batch is sent whole.
-  replica.high.watermark.checkpoint.interval.ms: 5000 # Time between two writes of the high watermarks to disk.
+  replica.high.watermark.checkpoint.interval.ms: 5000 # Time between writes of the high watermarks to disk.
   replica.selector.class: "" # Set it to have consumers read from an in-sync replica whose node/rack is their client.rack. Otherwise they read from the leader.
-  unclean.leader.election.enable: false # Whether a replica outside the ISR may become leader when no other can. Records are lost then.
+  unclean.leader.election.enable: false # Whether a replica outside the ISR may become leader when no other can. This loses records.
   auto.leader.rebalance.enable: true # Whether partitions are given back to their preferred leader, the first of their replicas, once that is in sync again.
-  leader.imbalance.check.interval.seconds: 300 # Time between two checks for partitions that their preferred leader does not lead.
+  leader.imbalance.check.interval.seconds: 300 # Time between checks for partitions that their preferred leader does not lead.
   leader.imbalance.per.broker.percentage: 10 # Has no effect, as in Kafka: every check gives back all partitions that it can.
-  leader.replication.throttled.rate: 9223372036854775807 # Most bytes a second that this broker sends to followers of the partitions in leader.replication.throttled.replicas.
-  follower.replication.throttled.rate: 9223372036854775807 # Most bytes a second that this broker fetches for the partitions in follower.replication.throttled.replicas.
-  replica.alter.log.dirs.io.max.bytes.per.second: 9223372036854775807 # Has no effect: a broker has one log directory, so that replicas do not move between directories.
+  leader.replication.throttled.rate: 9223372036854775807 # Maximum number of bytes per second that this broker sends to followers of the partitions in leader.replication.throttled.replicas.
+  follower.replication.throttled.rate: 9223372036854775807 # Maximum number of bytes per second that this broker fetches for the partitions in follower.replication.throttled.replicas.
+  replica.alter.log.dirs.io.max.bytes.per.second: 9223372036854775807 # Has no effect: a broker has one log directory, so replicas do not move between directories.
   wal.sync: always # When a record may be acknowledged: once it is on disk (always), or at once, to be written soon after (interval) or when the operating system does (os). Topics override it with durability.sync.
   wal.sync.interval.ms: 100 # With wal.sync interval: time within which records are on disk.
   wal.sync.interval.bytes: 16777216 # With wal.sync interval: bytes after which they are on disk, if that is sooner.
@@ -160,33 +160,33 @@ kafka:
   wal.segment.bytes: 268435456 # Size of the commit log's largest files.
   wal.size.bytes: 1073741824 # Size that the commit log grows to under load. It bounds what is replayed after a crash, and holds at least two files.
   offsets.topic.num.partitions: 50 # Partitions of __consumer_offsets; fixed once the topic exists.
-  offsets.topic.replication.factor: 0 # Replicas of __consumer_offsets; 0: the number of nodes, 3 at most.
+  offsets.topic.replication.factor: 0 # Replicas of __consumer_offsets; 0: the number of nodes, at most 3.
   offsets.retention.minutes: 10080 # How long the offsets of an empty group are kept.
-  offsets.retention.check.interval.ms: 600000 # Time between two checks for offsets to delete.
+  offsets.retention.check.interval.ms: 600000 # Time between checks for offsets to delete.
   offset.metadata.max.bytes: 4096 # Longest text that a consumer may store with an offset.
   group.initial.rebalance.delay.ms: 3000 # How long an empty group waits for more members before its first rebalance.
   group.min.session.timeout.ms: 6000 # Shortest session timeout that a member may ask for.
   group.max.session.timeout.ms: 1800000 # Longest session timeout that a member may ask for.
-  group.max.size: 10000 # Most members of a group.
-  group.consumer.session.timeout.ms: 45000 # How long a consumer with group.protocol=consumer may be silent before its group goes on without it.
+  group.max.size: 10000 # Maximum number of members of a group.
+  group.consumer.session.timeout.ms: 45000 # How long a consumer with group.protocol=consumer may be silent before it is removed from its group.
   group.consumer.heartbeat.interval.ms: 5000 # How often these consumers report, and learn of new partitions.
-  group.consumer.max.size: 10000 # Most members of a group with such consumers.
+  group.consumer.max.size: 10000 # Maximum number of members of a group with such consumers.
   group.consumer.assignors: "uniform,range" # How the broker may assign partitions to these consumers; the first if they do not ask for one.
   group.consumer.migration.policy: bidirectional # Whether a group may change between group.protocol=classic and consumer while it has members.
   transaction.state.log.num.partitions: 50 # Partitions of __transaction_state; fixed once the topic exists.
-  transaction.state.log.replication.factor: 0 # Replicas of __transaction_state; 0: the number of nodes, 3 at most.
+  transaction.state.log.replication.factor: 0 # Replicas of __transaction_state; 0: the number of nodes, at most 3.
   transaction.state.log.min.isr: 0 # min.insync.replicas of __transaction_state; 0: 2 if it has 3 replicas or more, else 1.
   transaction.state.log.segment.bytes: 104857600 # Size of the segments of __transaction_state.
   transaction.max.timeout.ms: 900000 # Longest transaction.timeout.ms that a producer may ask for. A transaction that is open for longer than its timeout is aborted.
   transactional.id.expiration.ms: 604800000 # How long an idle transactional id is kept.
   socket.request.max.bytes: 104857600 # Size of the largest request.
   queued.max.request.bytes: 67108864 # Memory for requests in progress and for answers to fetches. When it is used up, sockets are not read. Requests and answers above 1 MiB have half as much again each. -1, Kafka's default, stands for 67108864.
-  max.connections: 10000 # Most open client connections; 0, or more than ulimit -n leaves beside log.max.open.files and a reserve: as many as that.
-  max.connections.per.ip: 0 # Most open client connections from one address; 0: no limit.
-  max.connection.creation.rate: 0 # Most client connections that are accepted in a second, others wait; 0: no limit.
-  max.connection.creation.rate.per.ip: 0 # Most client connections from one address in a second, others are closed at once; 0: no limit.
+  max.connections: 10000 # Maximum number of open client connections, capped at what ulimit -n leaves after log.max.open.files and a reserve; 0: use that cap.
+  max.connections.per.ip: 0 # Maximum number of open client connections from one address; 0: no limit.
+  max.connection.creation.rate: 0 # Maximum number of client connections that are accepted per second; others wait; 0: no limit.
+  max.connection.creation.rate.per.ip: 0 # Maximum number of client connections from one address per second; others are closed at once; 0: no limit.
   connections.max.idle.ms: 600000 # A client connection without requests is closed after this time; -1: never.
-  max.incremental.fetch.session.cache.slots: 1000 # Most consumers whose fetch sessions are kept, so that they send and receive only what changes; 0: none.
+  max.incremental.fetch.session.cache.slots: 1000 # Maximum number of consumers whose fetch sessions are kept, so that they send and receive only what changes; 0: none.
   fetch.max.bytes: 57671680 # Size of the largest answer to a fetch, whatever the client asks for.
   broker.session.timeout.ms: 1500 # A broker that sends no heartbeat for this long is fenced; sooner if its port refuses connections.
   broker.heartbeat.interval.ms: 150 # Time between a broker's heartbeats to the controller.
@@ -201,7 +201,7 @@ kafka:
   sasl.oauthbearer.expected.issuer: "" # The iss claim that tokens must have; empty: any.
   sasl.oauthbearer.expected.audience: "" # A token must name one of these in its aud claim; empty: it must not have that claim.
   sasl.oauthbearer.sub.claim.name: sub # The claim that names the user.
-  sasl.oauthbearer.scope.claim.name: scope # Has no effect, as with Kafka's standard authorizer: ACLs go by the user alone.
+  sasl.oauthbearer.scope.claim.name: scope # Has no effect, as with Kafka's standard authorizer: ACLs depend only on the user.
   sasl.oauthbearer.clock.skew.seconds: 30 # Tolerance for the times in a token.
 
 # The broker's log, on stderr.

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A start replaces some small files. reserveFile keeps the space for them, so that a node
-// also starts on a disk that its partitions have filled, and topics can be deleted.
+// Startup replaces a few small files. reserveFile reserves space for them, so that a node
+// whose partitions have filled the disk can still start and delete topics.
 const (
 	reserveFile  = ".reserve"
 	reserveBytes = 2 << 20

@@ -12,7 +12,7 @@ var Brokers = []Setting{
 	{
 		Name: "default.replication.factor", Type: Int, Default: "1", Unset: "0", valid: within{1, 1000},
 		Kafka: "1", Why: "A cluster of three or more nodes keeps its data when one is lost.",
-		Doc: "Replicas of each partition of a new topic if the request does not say; 0: the number of nodes, 3 at most.",
+		Doc: "Replicas of each partition of a new topic if the request does not say; 0: the number of nodes, at most 3.",
 	},
 	derived("min.insync.replicas", "0: 2 if default.replication.factor is 3 or more, else 1."),
 	{
@@ -43,7 +43,7 @@ var Brokers = []Setting{
 	inherited("retention.bytes"),
 	{
 		Name: "log.retention.check.interval.ms", Type: Long, Default: "300000", valid: atLeast(1),
-		Doc: "Time between two checks for segments to delete.",
+		Doc: "Time between checks for segments to delete.",
 	},
 	inherited("segment.bytes"),
 	{
@@ -56,7 +56,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "log.roll.jitter.hours", Type: Int, Default: "0", valid: atLeast(0),
-		Doc: "Longest time that the age of a segment is shortened by at random, so that segments do not roll together.",
+		Doc: "Maximum random time subtracted from a segment's roll age, so that segments do not roll together.",
 	},
 	{
 		Name: "log.roll.jitter.ms", Type: Long, valid: atLeast(0), Dynamic: true,
@@ -71,15 +71,15 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "log.cleaner.dedupe.buffer.size", Type: Long, Default: "134217728", valid: within{1 << 20, 64 << 30}, Dynamic: true,
-		Doc: "Memory for the keys of all logs that are being compacted, 24 bytes a key.",
+		Doc: "Memory for the keys of all logs that are being compacted, 24 bytes per key.",
 	},
 	{
 		Name: "log.cleaner.io.max.bytes.per.second", Type: Double, Default: "1.7976931348623157E308", valid: positive{}, Dynamic: true,
-		Doc: "Most bytes that compaction reads and writes in a second; 0: no limit.",
+		Doc: "Maximum number of bytes that compaction reads and writes per second; 0: no limit.",
 	},
 	{
 		Name: "log.cleaner.backoff.ms", Type: Long, Default: "15000", valid: atLeast(1), Dynamic: true,
-		Doc: "Time between two checks for logs to compact.",
+		Doc: "Time between checks for logs to compact.",
 	},
 	inherited("delete.retention.ms"),
 	inherited("min.cleanable.dirty.ratio"),
@@ -111,7 +111,7 @@ var Brokers = []Setting{
 	inherited("remote.copy.lag.bytes"),
 	{
 		Name: "log.max.open.files", Type: Int, Default: "0", valid: within{0, 10_000_000},
-		Doc: "Most open partition files; 0: half of what the process may open (ulimit -n).",
+		Doc: "Maximum number of open partition files; 0: half of what the process may open (ulimit -n).",
 	},
 	{
 		Name: "producer.id.expiration.ms", Type: Int, Default: "86400000", valid: atLeast(1), Dynamic: true,
@@ -145,7 +145,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "replica.high.watermark.checkpoint.interval.ms", Type: Long, Default: "5000", valid: atLeast(1),
-		Doc: "Time between two writes of the high watermarks to disk.",
+		Doc: "Time between writes of the high watermarks to disk.",
 	},
 	{
 		Name: "replica.selector.class", Type: String, valid: words{RackAwareSelector}, Dynamic: true,
@@ -158,7 +158,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "leader.imbalance.check.interval.seconds", Type: Long, Default: "300", valid: atLeast(1),
-		Doc: "Time between two checks for partitions that their preferred leader does not lead.",
+		Doc: "Time between checks for partitions that their preferred leader does not lead.",
 	},
 	{
 		Name: "leader.imbalance.per.broker.percentage", Type: Int, Default: "10", valid: atLeast(0),
@@ -166,15 +166,15 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "leader.replication.throttled.rate", Type: Long, Default: maxLong, valid: atLeast(0), Dynamic: true,
-		Doc: "Most bytes a second that this broker sends to followers of the partitions in leader.replication.throttled.replicas.",
+		Doc: "Maximum number of bytes per second that this broker sends to followers of the partitions in leader.replication.throttled.replicas.",
 	},
 	{
 		Name: "follower.replication.throttled.rate", Type: Long, Default: maxLong, valid: atLeast(0), Dynamic: true,
-		Doc: "Most bytes a second that this broker fetches for the partitions in follower.replication.throttled.replicas.",
+		Doc: "Maximum number of bytes per second that this broker fetches for the partitions in follower.replication.throttled.replicas.",
 	},
 	{
 		Name: "replica.alter.log.dirs.io.max.bytes.per.second", Type: Long, Default: maxLong, valid: atLeast(0), Dynamic: true,
-		Doc: "Has no effect: a broker has one log directory, so that replicas do not move between directories.",
+		Doc: "Has no effect: a broker has one log directory, so replicas do not move between directories.",
 	},
 
 	{
@@ -208,8 +208,8 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "offsets.topic.replication.factor", Type: Short, Default: "3", Unset: "0", valid: within{1, 1000},
-		Kafka: "3", Why: "The number of nodes, 3 at most: a single node needs no other value.",
-		Doc: "Replicas of __consumer_offsets; 0: the number of nodes, 3 at most.",
+		Kafka: "3", Why: "The number of nodes, at most 3: a single node needs no other value.",
+		Doc: "Replicas of __consumer_offsets; 0: the number of nodes, at most 3.",
 	},
 	{
 		Name: "offsets.retention.minutes", Type: Int, Default: "10080", valid: atLeast(1),
@@ -217,7 +217,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "offsets.retention.check.interval.ms", Type: Long, Default: "600000", valid: atLeast(1),
-		Doc: "Time between two checks for offsets to delete.",
+		Doc: "Time between checks for offsets to delete.",
 	},
 	{
 		Name: "offset.metadata.max.bytes", Type: Int, Default: "4096", valid: within{0, 32_767},
@@ -238,11 +238,11 @@ var Brokers = []Setting{
 	{
 		Name: "group.max.size", Type: Int, Default: "10000", valid: atLeast(1),
 		Kafka: "2147483647", Why: "Bounds the memory of one group.",
-		Doc: "Most members of a group.",
+		Doc: "Maximum number of members of a group.",
 	},
 	{
 		Name: "group.consumer.session.timeout.ms", Type: Int, Default: "45000", valid: atLeast(1),
-		Doc: "How long a consumer with group.protocol=consumer may be silent before its group goes on without it.",
+		Doc: "How long a consumer with group.protocol=consumer may be silent before it is removed from its group.",
 	},
 	{
 		Name: "group.consumer.heartbeat.interval.ms", Type: Int, Default: "5000", valid: atLeast(1),
@@ -251,7 +251,7 @@ var Brokers = []Setting{
 	{
 		Name: "group.consumer.max.size", Type: Int, Default: "10000", valid: atLeast(1),
 		Kafka: "2147483647", Why: "Bounds the memory of one group.",
-		Doc: "Most members of a group with such consumers.",
+		Doc: "Maximum number of members of a group with such consumers.",
 	},
 	{
 		Name: "group.consumer.assignors", Type: List, Default: "uniform,range", valid: listOf{"uniform", "range"},
@@ -268,8 +268,8 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "transaction.state.log.replication.factor", Type: Short, Default: "3", Unset: "0", valid: within{1, 1000},
-		Kafka: "3", Why: "The number of nodes, 3 at most: a single node needs no other value.",
-		Doc: "Replicas of __transaction_state; 0: the number of nodes, 3 at most.",
+		Kafka: "3", Why: "The number of nodes, at most 3: a single node needs no other value.",
+		Doc: "Replicas of __transaction_state; 0: the number of nodes, at most 3.",
 	},
 	{
 		Name: "transaction.state.log.min.isr", Type: Int, Default: "2", Unset: "0", valid: within{1, 1000},
@@ -301,21 +301,21 @@ var Brokers = []Setting{
 	{
 		Name: "max.connections", Type: Int, Default: "10000", valid: atLeast(0), Dynamic: true,
 		Kafka: "2147483647", Why: "Bounds memory, and leaves files for partitions.",
-		Doc: "Most open client connections; 0, or more than ulimit -n leaves beside log.max.open.files and a reserve: as many as that.",
+		Doc: "Maximum number of open client connections, capped at what ulimit -n leaves after log.max.open.files and a reserve; 0: use that cap.",
 	},
 	{
 		Name: "max.connections.per.ip", Type: Int, Default: "0", valid: atLeast(0), Dynamic: true,
 		Kafka: "2147483647", Why: "0 means no limit, as for the other limits. In Kafka it means no connections.",
-		Doc: "Most open client connections from one address; 0: no limit.",
+		Doc: "Maximum number of open client connections from one address; 0: no limit.",
 	},
 	{
 		Name: "max.connection.creation.rate", Type: Int, Default: "0", valid: atLeast(0), Dynamic: true,
 		Kafka: "2147483647", Why: "0 means no limit.",
-		Doc: "Most client connections that are accepted in a second, others wait; 0: no limit.",
+		Doc: "Maximum number of client connections that are accepted per second; others wait; 0: no limit.",
 	},
 	{
 		Name: "max.connection.creation.rate.per.ip", Type: Int, Default: "0", valid: atLeast(0), Dynamic: true,
-		Doc: "Most client connections from one address in a second, others are closed at once; 0: no limit.",
+		Doc: "Maximum number of client connections from one address per second; others are closed at once; 0: no limit.",
 	},
 	{
 		Name: "connections.max.idle.ms", Type: Long, Default: "600000", valid: or{atLeast(1000), "-1"},
@@ -323,7 +323,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "max.incremental.fetch.session.cache.slots", Type: Int, Default: "1000", valid: within{0, 100_000},
-		Doc: "Most consumers whose fetch sessions are kept, so that they send and receive only what changes; 0: none.",
+		Doc: "Maximum number of consumers whose fetch sessions are kept, so that they send and receive only what changes; 0: none.",
 	},
 	{
 		Name: "fetch.max.bytes", Type: Int, Default: "57671680", valid: within{1024, 1 << 30},
@@ -387,7 +387,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "sasl.oauthbearer.scope.claim.name", Type: String, Default: "scope",
-		Doc: "Has no effect, as with Kafka's standard authorizer: ACLs go by the user alone.",
+		Doc: "Has no effect, as with Kafka's standard authorizer: ACLs depend only on the user.",
 	},
 	{
 		Name: "sasl.oauthbearer.clock.skew.seconds", Type: Int, Default: "30", valid: atLeast(0),
@@ -436,8 +436,8 @@ var Brokers = []Setting{
 		Doc: "Whether logs are compacted. Those with cleanup.policy compact always are.",
 	},
 	{
-		Name: "controlled.shutdown.enable", Type: Boolean, Default: "true", valid: only{"true", "a node that stops always gives its leaderships away first"},
-		Doc: "Whether a broker that stops gives its leaderships away first. It always does.",
+		Name: "controlled.shutdown.enable", Type: Boolean, Default: "true", valid: only{"true", "a node always transfers partition leadership before it stops"},
+		Doc: "Whether a broker transfers partition leadership before it stops. It always does.",
 	},
 	{
 		Name: "remote.log.storage.system.enable", Type: Boolean, Default: "false", valid: only{"false", "there is no remote storage"},

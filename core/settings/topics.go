@@ -70,10 +70,10 @@ var Topics = dynamic([]Setting{
 		Doc: "Longest time that a record may stay uncompacted.",
 	}, {
 		Name: "max.decompressed.message.bytes", Type: Int, Default: "2147483639", Inherits: from("max.decompressed.message.bytes"), valid: atLeast(1),
-		Doc: "Size of the largest record batch after decompression; at most 128 MiB, whatever is set.",
+		Doc: "Size of the largest record batch after decompression; at most 128 MiB regardless of this value.",
 	}, {
 		Name: "max.message.bytes", Type: Int, Default: "1048588", Inherits: from("message.max.bytes"), valid: atLeast(0),
-		Doc: "Size of the largest record batch, as it is stored; 100 MiB at most, whatever is set.",
+		Doc: "Size of the largest record batch, as it is stored; 100 MiB at most regardless of this value.",
 	}, {
 		Name: "message.timestamp.after.max.ms", Type: Long, Default: "3600000", Inherits: from("log.message.timestamp.after.max.ms"), valid: atLeast(0),
 		Doc: "How far a record's timestamp may be ahead of the broker's clock.",
@@ -91,7 +91,7 @@ var Topics = dynamic([]Setting{
 		Doc: "Shortest time that a record stays uncompacted.",
 	}, {
 		Name: "min.insync.replicas", Type: Int, Default: "1", Inherits: from("min.insync.replicas"), valid: atLeast(1),
-		Doc: "Number of in-sync replicas without which acks=all is refused.",
+		Doc: "Minimum number of in-sync replicas for an acks=all write to be accepted.",
 	}, {
 		Name: "preallocate", Type: Boolean, Default: "false", Inherits: from("log.preallocate"), valid: only{"false", "segments grow as they are written; the commit log is what is allocated in advance (wal.size.bytes)"},
 		Doc: "Whether a segment's file gets its full size when it is created. It never does.",
@@ -126,14 +126,14 @@ var Topics = dynamic([]Setting{
 	}, {
 		Name: "segment.jitter.ms", Type: Long, Default: "0", valid: atLeast(0),
 		Inherits: []Synonym{{Name: "log.roll.jitter.ms"}, {"log.roll.jitter.hours", hour}},
-		Doc:      "Longest time that segment.ms is shortened by at random, so that segments do not roll together.",
+		Doc:      "Maximum random time subtracted from segment.ms, so that segments do not roll together.",
 	}, {
 		Name: "segment.ms", Type: Long, Default: "604800000", valid: atLeast(1),
 		Inherits: []Synonym{{Name: "log.roll.ms"}, {"log.roll.hours", hour}},
 		Doc:      "Age at which a segment is rolled.",
 	}, {
 		Name: "unclean.leader.election.enable", Type: Boolean, Default: "false", Inherits: from("unclean.leader.election.enable"),
-		Doc: "Whether a replica outside the ISR may become leader when no other can. Records are lost then.",
+		Doc: "Whether a replica outside the ISR may become leader when no other can. This loses records.",
 	},
 })
 
