@@ -185,3 +185,18 @@ func TestLongestIdleProducerOutsideATransactionIsEvicted(t *testing.T) {
 	}
 	p.wantProducers(0, 2, 3)
 }
+
+func TestTransactionMayStartAtOffsetZero(t *testing.T) {
+	if p := partitionWith(t, from(1, 0, 0, true)); p.LastStable(2) != 0 || p.OpenTransactions() != 1 {
+		t.Errorf("last stable offset %d with %d open transactions, want 0 with 1", p.LastStable(2), p.OpenTransactions())
+	}
+}
+
+func TestOneAppendMayStageSeveralProducers(t *testing.T) {
+	p := partitionWith(t)
+	p.Stage(from(1, 0, 0, false), Marker{}, 0, start)
+	p.Stage(from(2, 0, 2, false), Marker{}, 2, start)
+	if _, err := p.Check(from(1, 0, 4, false), Marker{}, nil, start); protocol.CodeOf(err) != protocol.OutOfOrderSequenceNumber {
+		t.Errorf("a gap after the first producer's batch: %v", err)
+	}
+}
