@@ -35,6 +35,9 @@ func copyCrashed(t tester, p *Partition, to string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	end := p.log.Durable()
+	if err := p.m.files.Flush(); err != nil { // stands in for the replay, because the copy has no commit log
+		t.Fatalf("flush: %v", err)
+	}
 	for err := os.CopyFS(to, os.DirFS(p.dir)); err != nil; err = os.CopyFS(to, os.DirFS(p.dir)) {
 		if !errors.Is(err, fs.ErrNotExist) { // a temporary file that was renamed
 			t.Fatalf("copy: %v", err)
