@@ -105,13 +105,20 @@ generate-check: generate
 	git diff --exit-code -- $(GENERATED)
 	@new=$$(git ls-files --others --exclude-standard -- $(GENERATED)); test -z "$$new" || { echo "generated, but not checked in:"; echo "$$new"; exit 1; }
 
-## bench: measure the broker against its targets, in a few minutes; BENCH='-full' for longer
-bench: build
-	$(GO) run ./test/bench -binary bin/quorate -json bin/bench.json -only '^(one node|three nodes|consensus/hop|consensus/commit)' $(BENCH)
+KAFKA_JARS = test/compat/java/target/dependency
+
+$(KAFKA_JARS): test/compat/java/pom.xml
+	@command -v mvn >/dev/null || { echo "fetching Apache Kafka needs Maven and a JDK: apt-get install maven default-jdk-headless" >&2; exit 1; }
+	mvn -q -B -f $< dependency:copy-dependencies -DoutputDirectory="$(CURDIR)/$@"
+	touch "$@"
+
+## bench: every performance target, beside Apache Kafka; BENCH='-full' for longer, BENCH='-only PATTERN' for other rows
+bench: build $(KAFKA_JARS)
+	$(GO) run ./test/bench -binary bin/quorate -json bin/bench.json -kafka '$(CURDIR)/$(KAFKA_JARS)/*' -only '^targets/' $(BENCH)
 
 ## bench-consensus: hop, commit and failover times, alternating between both backends
 bench-consensus: build
-	$(GO) run ./test/bench -binary bin/quorate -json bin/bench.json -only '^consensus/' $(BENCH)
+	$(GO) run ./test/bench -binary bin/quorate -json bin/bench.json -only '^consensus/|failover' $(BENCH)
 
 ## bench-go: the Go benchmarks of individual packages
 bench-go:

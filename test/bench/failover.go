@@ -12,16 +12,15 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// killsPerTurn is how many leaders are killed each time that a backend has its turn:
-// 20 in the full form.
-func (r *runner) killsPerTurn() int { return choose(r, 3, 5) }
+// kills is how many leaders are killed on each backend.
+const kills = 20
 
 // three starts three nodes with the default settings on a backend.
 func (r *runner) three(ctx context.Context, backend string) (*server, error) {
 	other := *r
 	other.backend = backend
 	s, err := other.start(ctx, r.modes[len(r.modes)-1], 3)
-	r.count = other.count
+	r.count, r.ballasts = other.count, other.ballasts
 	return s, err
 }
 
@@ -40,7 +39,7 @@ func failover(ctx context.Context, r *runner) ([]figure, error) {
 		if err := s.cluster.CreateTopic(ctx, s.cluster.Node(1), "failover", 1, 3, nil); err != nil {
 			return err
 		}
-		for range r.killsPerTurn() {
+		for range kills / r.rounds() {
 			gap, err := killLeader(ctx, s.cluster)
 			if err != nil {
 				return fmt.Errorf("%w\n%s", err, s.cluster.Logs(20))
@@ -56,8 +55,8 @@ func failover(ctx context.Context, r *runner) ([]figure, error) {
 	var out []figure
 	for _, b := range backends {
 		s := t[b]["s"]
-		out = append(out, judged(fmt.Sprintf("failover over %d kills, %s", len(s), b), "p50 <= 1 s, max <= 2 s",
-			fmt.Sprintf("p50 %.2f s, max %.2f s", s.median(), s.max()), s.median() <= 1 && s.max() <= 2, t))
+		out = append(out, judged(fmt.Sprintf("failover over %d kills, %s", len(s), b), "p50 <= 0.3 s, max <= 1 s",
+			fmt.Sprintf("p50 %.2f s, max %.2f s", s.median(), s.max()), s.median() <= 0.3 && s.max() <= 1, t))
 	}
 	return out, nil
 }

@@ -39,18 +39,19 @@ func main() {
 }
 
 func run(ctx context.Context) error {
-	r := &runner{log: os.Stderr}
+	r := &runner{log: os.Stderr, loads: regexp.MustCompile("")}
 	var only, into, from string
 	flag.StringVar(&r.binary, "binary", "bin/quorate", "the program to measure")
 	flag.StringVar(&r.backend, "backend", "etcd-raft", "the consensus backend under the rows that are not about consensus")
 	flag.StringVar(&r.scratch, "dir", "", "where data goes (default: a temporary directory)")
-	flag.StringVar(&r.kafka, "kafka", "", "the class path of Apache Kafka's broker, to compare with (test/compat fetches one)")
+	flag.StringVar(&r.kafka, "kafka", "", "the class path of Apache Kafka's broker, to compare with (make bench fetches it)")
 	flag.BoolVar(&r.full, "full", false, "longer, and more often")
 	flag.StringVar(&only, "only", "", "only rows whose group/name matches this pattern")
 	flag.StringVar(&into, "json", "", "keep the figures in this file too; those that are there from earlier runs stay")
 	flag.BoolVar(&r.noBallast, "no-ballast", false, "do not fill the page cache before each run: on a machine that has no free memory, or all of it for itself")
 	flag.StringVar(&r.profiles, "profiles", "", "a directory for CPU profiles of the broker, one for each load")
 	flag.StringVar(&from, "from", "", "measure nothing; print the figures of this file")
+	flag.TextVar(r.loads, "loads", r.loads, "compare with Kafka only under the loads that match this pattern")
 	flag.Parse()
 	if from != "" {
 		rep, err := readReport(from)
@@ -89,7 +90,7 @@ func run(ctx context.Context) error {
 		if others > tooBusy {
 			fmt.Fprintf(r.log, "the machine is %.0f %% busy with other things\n", 100*others)
 		}
-		r.row = strings.NewReplacer(" ", "-", ",", "").Replace(row.name)
+		r.row = fileName(row.name)
 		figures, err := row.run(ctx, r)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s/%s: %w", row.group, row.name, err))
@@ -114,7 +115,15 @@ type row struct {
 	run         func(context.Context, *runner) ([]figure, error)
 }
 
+// fileName turns a row's name into a part of a file name.
+var fileName = strings.NewReplacer(" ", "-", ",", "", "/", "-").Replace
+
 var rows = []row{
+	{"targets", "one node", oneNodeTargets},
+	{"targets", "three nodes", threeNodeTargets},
+	{"targets", "failover", failover},
+	{"targets", "idle partitions", pluginKilledBesideIdle},
+	{"targets", "start", start},
 	{"one node", "produce 1 KB, 12 partitions", produceTwelve},
 	{"one node", "produce 1 KB, records made", produceMade},
 	{"one node", "produce 100 B, 12 partitions", produceSmall},
@@ -127,16 +136,13 @@ var rows = []row{
 	{"one node", "latency, 1000 partitions", latency(1000)},
 	{"one node", "latency, 10000 partitions", latency(10_000)},
 	{"one node", "security", securityCost},
-	{"one node", "start", start},
 	{"one node", "recovery", recovery},
 	{"three nodes", "produce 1 KB, RF 3", produceReplicated},
 	{"three nodes", "latency, RF 3", latencyReplicated},
-	{"three nodes", "against Kafka", againstKafka},
 	{"three nodes", "transactions, no fsync", transactions("os")},
 	{"three nodes", "transactions, fsync", transactions("always")},
 	{"consensus", "hop", hop},
 	{"consensus", "commit", commit},
-	{"consensus", "failover", failover},
 	{"consensus", "plugin killed", pluginKilled},
 }
 

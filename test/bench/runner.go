@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,8 +27,9 @@ type runner struct {
 	binary, backend, scratch string
 	temporary                bool // scratch is ours to remove
 	full                     bool
-	modes                    []string // of wal.sync that the binary knows; "" if it does not have the setting
-	kafka                    string   // class path of Apache Kafka's broker; empty: there is none
+	modes                    []string       // of wal.sync that the binary knows; "" if it does not have the setting
+	kafka                    string         // class path of Apache Kafka's broker; empty: there is none
+	loads                    *regexp.Regexp // selects among the loads that are compared with Kafka
 	log                      io.Writer
 	count                    int // of directories
 
@@ -124,6 +126,7 @@ func (r *runner) discard(c *lab.Cluster) {
 type server struct {
 	bootstrap []string
 	pids      []int
+	dir       string       // of its data
 	cluster   *lab.Cluster // nil for a sink
 	stop      func()
 }
@@ -157,7 +160,7 @@ func (r *runner) start(ctx context.Context, variant string, nodes int) (*server,
 		r.discard(c)
 		return nil, err
 	}
-	return &server{bootstrap: c.Bootstrap(), pids: pidsOf(c), cluster: c, stop: func() { r.discard(c) }}, nil
+	return &server{bootstrap: c.Bootstrap(), pids: pidsOf(c), dir: c.Dir, cluster: c, stop: func() { r.discard(c) }}, nil
 }
 
 func pidsOf(c *lab.Cluster) []int {

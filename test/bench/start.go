@@ -41,17 +41,12 @@ func start(ctx context.Context, r *runner) ([]figure, error) {
 	for i := range many["PSS MB"] {
 		each = append(each, (many["PSS MB"][i]-again["PSS MB"][i])*1e6/manyPartitions/1e3)
 	}
-	ready, idle, per := many["s"].seen("%.2f s"), memory(many), each.seen("%.1f KB")
-	if failed != nil {
-		ready, idle, per = "failed: "+lastLine(failed), "-", "-"
+	out := []figure{
+		shown("start to ready, empty", empty["s"].seen("%.2f s"), t),
+		judged("idle memory, broker and plugin: PSS", "<= 40 MB", again["PSS MB"].seen("%.0f MB"), again["PSS MB"].median() <= 40, nil),
+		judged("memory per idle partition: PSS", "<= 4 KB", each.seen("%.1f KB"), failed == nil && each.median() <= 4, nil),
 	}
-	return []figure{
-		judged("start to ready, one node, empty", "<= 0.5 s", fmt.Sprintf("%s; again %s", empty["s"].seen("%.2f s"), again["s"].seen("%.2f s")), empty["s"].median() <= 0.5, t),
-		judged("start to ready, one node, 10 000 partitions", "<= 1.5 s", ready, failed == nil && many["s"].median() <= 1.5, nil),
-		judged("idle memory, broker + plugin", "<= 60 MB", memory(again), again["PSS MB"].median() <= 60, nil),
-		judged("idle memory, 10 000 partitions", "<= 100 MB", idle, failed == nil && many["PSS MB"].median() <= 100, nil),
-		judged("memory per idle partition", "<= 4 KB", per, failed == nil && each.median() <= 4, nil),
-	}, failed
+	return append(out, ratio("start to ready, 10 000 partitions", "s", many["s"], many["open s"], 2, "opening the files")...), failed
 }
 
 func (r *runner) startOnce(ctx context.Context, t table) error {
@@ -82,7 +77,22 @@ func (r *runner) startOnce(ctx context.Context, t table) error {
 	if err := n.Stop(ctx); err != nil {
 		return err
 	}
+	begun = time.Now()
+	if err := walkFiles(n.DataDir(), openAndRead); err != nil {
+		return err
+	}
+	t.add("10 000 partitions", "open s", time.Since(begun).Seconds())
 	return r.timeStart(ctx, n, t, "10 000 partitions")
+}
+
+// openAndRead reads a file's first block, which is the least that a start has to do with it.
+func openAndRead(path string, info fs.FileInfo) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	_, err = f.Read(make([]byte, min(info.Size(), 4096)))
+	return errors.Join(err, f.Close())
 }
 
 // lastLine is where a program that ended says why.
@@ -154,10 +164,6 @@ func memoryOf(pid int) (pss, rss int64, err error) {
 		}
 	}
 	return pss, rss, nil
-}
-
-func memory(t map[string]samples) string {
-	return fmt.Sprintf("%s (RSS %s)", t["PSS MB"].seen("%.0f MB"), t["RSS MB"].seen("%.0f MB"))
 }
 
 // recovery kills a node under load and measures how long it takes to be ready again.

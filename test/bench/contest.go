@@ -1,0 +1,180 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/quorate/quorate/cmd/quorate/bench"
+	"github.com/quorate/quorate/test/lab"
+)
+
+// contest runs loads on Quorate and Apache Kafka in turns. All servers stay up, because Kafka needs a
+// long warm-up before its code is compiled.
+type contest struct {
+	r       *runner
+	java    *javaClient
+	servers map[string]*server // by variant
+	seen    map[string]table   // by load
+	topics  int
+}
+
+// A turn is one server's time under a load, with a topic of its own.
+type turn struct {
+	*contest
+	variant, topic string
+	warmup         bool // nothing is recorded
+}
+
+// A heat is a load, or several that depend on each other.
+type heat struct {
+	name     string
+	variants []string
+	run      func(context.Context, turn) error
+}
+
+// contest returns the samples of the heats, by load.
+func (r *runner) contest(ctx context.Context, nodes int, heats []heat) (map[string]table, error) {
+	if r.kafka == "" {
+		return nil, errors.New("no -kafka CLASSPATH; make bench fetches Kafka and passes it")
+	}
+	java, err := r.startJava(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c := &contest{r: r, java: java, servers: map[string]*server{}, seen: map[string]table{}}
+	defer c.close()
+	for _, h := range heats {
+		if !r.loads.MatchString(h.name) {
+			continue
+		}
+		for _, variant := range h.variants {
+			if err := c.warm(ctx, h, variant, nodes); err != nil {
+				return nil, fmt.Errorf("warm up %s: %w", variant, err)
+			}
+		}
+		if err := r.interleave(ctx, h.variants, func(variant string) error { return c.take(ctx, h, variant, false) }); err != nil {
+			return nil, err
+		}
+	}
+	return c.seen, nil
+}
+
+func (c *contest) close() {
+	c.java.stop()
+	for _, s := range c.servers {
+		s.stop()
+	}
+}
+
+// kafkaWarmups is the number of unrecorded turns for each new Kafka node. Each load adds one.
+const kafkaWarmups = 3
+
+// warm starts a server if necessary, and runs the heat without recording it.
+func (c *contest) warm(ctx context.Context, h heat, variant string, nodes int) error {
+	turns := 1
+	if c.servers[variant] == nil {
+		starting, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		s, err := c.r.start(starting, variant, nodes)
+		if err != nil {
+			return err
+		}
+		c.servers[variant] = s
+		if err := c.r.fill(ctx, s); err != nil {
+			return err
+		}
+		turns += kafkaWarmups * nodes
+	}
+	if variant != kafkaOS {
+		return nil
+	}
+	for range turns {
+		if err := c.take(ctx, h, variant, true); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// take runs one turn. It starts on an idle disk, so that no server pays for another's dirty pages.
+func (c *contest) take(ctx context.Context, h heat, variant string, warmup bool) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	c.topics++
+	s, topic := c.servers[variant], fmt.Sprintf("turn%04d", c.topics)
+	if err := c.r.load(ctx, s, &bench.ProduceResult{}, "produce", topic, "-p", "12", "-r", fmt.Sprint(len(s.pids)), "-n", "12"); err != nil {
+		return err
+	}
+	if !warmup {
+		syscall.Sync()
+		if err := c.r.fillMemory(); err != nil {
+			return err
+		}
+	}
+	c.r.row = fileName(fmt.Sprint(count(len(s.pids), "node"), " ", h.name, " ", variant))
+	if err := h.run(ctx, turn{c, variant, topic, warmup}); err != nil {
+		return err
+	}
+	return deleteTopic(ctx, s, topic)
+}
+
+// deleteTopic waits until the topic's files are gone. A whole run would otherwise need 100 GB.
+func deleteTopic(ctx context.Context, s *server, topic string) error {
+	client, err := lab.Client(s.bootstrap...)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	if _, err := kadm.NewClient(client).DeleteTopic(ctx, topic); err != nil {
+		return err
+	}
+	return lab.Await(ctx, "the removal of "+topic, func(context.Context) (bool, string) {
+		err := filepath.WalkDir(s.dir, func(path string, _ fs.DirEntry, err error) error {
+			if strings.Contains(path, topic) {
+				return fmt.Errorf("%s exists", path)
+			}
+			return err
+		})
+		return err == nil, fmt.Sprint(err)
+	})
+}
+
+// duration is the length of a load. It covers a checkpoint interval.
+func (t turn) duration() time.Duration { return t.r.seconds() + 2*time.Second }
+
+// produce runs the Java producer, at full speed if rate is 0.
+func (t turn) produce(ctx context.Context, load string, recordBytes, rate int, settings ...any) (outcome, error) {
+	s := t.servers[t.variant]
+	defer t.r.profile(ctx, s, "produce", time.Second)()
+	o, err := t.java.run(s, "produce", append([]any{t.topic, recordBytes, rate, t.duration().Milliseconds()}, settings...)...)
+	return o, t.record(load, o, err)
+}
+
+// record keeps the outcome of a load unless it failed, and returns err.
+func (t turn) record(load string, o outcome, err error) error {
+	if err != nil || t.warmup {
+		return err
+	}
+	if t.seen[load] == nil {
+		t.seen[load] = table{}
+	}
+	gb := float64(o.Bytes) / 1e9
+	values := map[string]float64{"MB/s": 1e3 * gb / o.Seconds, "CPU-s/GB": o.cpu / gb, "ms p50": o.P50, "ms p99": o.P99, "ms max": o.Max}
+	fmt.Fprintf(t.r.log, "%-36s %-9s", load, t.variant)
+	for _, unit := range slices.Sorted(maps.Keys(values)) {
+		t.seen[load].add(t.variant, unit, values[unit])
+		fmt.Fprintf(t.r.log, " %7.2f %s", values[unit], unit)
+	}
+	fmt.Fprintln(t.r.log)
+	return nil
+}

@@ -1,0 +1,178 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os/exec"
+	"slices"
+
+	"github.com/quorate/quorate/cmd/quorate/bench"
+	"github.com/quorate/quorate/cmd/quorate/compare"
+)
+
+// The loads under which Quorate is compared with Apache Kafka.
+const (
+	smallRecords  = "Java producer, 200 B"
+	largeRecords  = "Java producer, 1 KB"
+	consuming     = "Java consumer, 1 KB"
+	burst         = "64 KiB batches at full speed"
+	afterBurst    = "20 000 records/s after that burst"
+	singleRecords = "20 000 one-record requests/s"
+	steady        = "5000 records/s"
+)
+
+// Both brokers with their defaults, and Quorate in every mode of wal.sync.
+var (
+	defaults = []string{kafkaOS, "always"}
+	allModes = []string{kafkaOS, "always", "interval", "os"}
+)
+
+// producing is a heat of the Java producer with its default settings.
+func producing(load string, recordBytes, rate int) heat {
+	return heat{load, defaults, func(ctx context.Context, t turn) error {
+		_, err := t.produce(ctx, load, recordBytes, rate)
+		return err
+	}}
+}
+
+func produceAndConsume(ctx context.Context, t turn) error {
+	sent, err := t.produce(ctx, largeRecords, 1000, 0)
+	if err != nil {
+		return err
+	}
+	read, err := t.java.run(t.servers[t.variant], "consume", t.topic, sent.Bytes/1000)
+	return t.record(consuming, read, err)
+}
+
+func burstThenSteady(ctx context.Context, t turn) error {
+	if _, err := t.produce(ctx, burst, 1000, 0, "batch.size=65536"); err != nil {
+		return err
+	}
+	_, err := t.produce(ctx, afterBurst, 1000, rate)
+	return err
+}
+
+// produceSingly uses quorate bench, because the Java producer puts all waiting partitions into one
+// request.
+func produceSingly(ctx context.Context, t turn) error {
+	var got bench.ProduceResult
+	err := t.r.load(ctx, t.servers[t.variant], &got, "produce", t.topic, "--record-size", "1000", "--batch-size", "1000", "--request-size", "1000",
+		"--rate", fmt.Sprint(rate), "--connections", connections, "--in-flight", "32", "--warmup", "500ms", "--duration", t.duration().String())
+	if err != nil {
+		return err
+	}
+	l := got.LatencyMillis
+	return t.record(singleRecords, outcome{Bytes: got.Bytes, Seconds: got.Seconds, P50: l.P50, P99: l.P99, Max: l.Max, cpu: got.Server.CPUSeconds}, nil)
+}
+
+// target bounds the ratio of a figure of Quorate to that of Kafka.
+type target struct {
+	load, mode, unit string
+	bound            float64
+}
+
+func judgeTargets(nodes string, seen map[string]table, targets []target) (out []figure) {
+	for _, g := range targets {
+		name, t := nodes+", "+g.load, seen[g.load]
+		if g.mode != "always" {
+			name += ", " + sync(g.mode)
+		}
+		out = append(out, ratio(name, g.unit, t[g.mode][g.unit], t[kafkaOS][g.unit], g.bound, "Kafka")...)
+	}
+	return out
+}
+
+// ratio judges ours relative to theirs: bound is a minimum for throughput and a maximum for everything
+// else. It returns nothing if either was not measured.
+func ratio(name, unit string, ours, theirs samples, bound float64, peer string) []figure {
+	if len(ours) == 0 || len(theirs) == 0 {
+		return nil
+	}
+	x := ours.median() / theirs.median()
+	sign, reached := "<=", x <= bound
+	if unit == "MB/s" {
+		sign, reached = ">=", x >= bound
+	}
+	format := "%.0f"
+	if min(ours.median(), theirs.median()) < 20 {
+		format = "%.2f"
+	}
+	return []figure{judged(name+": "+unit, fmt.Sprintf("%s %g x %s", sign, bound, peer),
+		fmt.Sprintf("%.2f x: %s and %s", x, ours.seen(format), theirs.seen(format)), reached, table{"ours": {unit: ours}, peer: {unit: theirs}})}
+}
+
+// slowest compares the slowest acknowledgements of a mode and of Kafka, over the loads that both ran.
+func slowest(nodes string, seen map[string]table, mode string) []figure {
+	var ours, theirs samples
+	for _, t := range seen {
+		if t[mode] != nil {
+			ours, theirs = append(ours, t[mode]["ms max"]...), append(theirs, t[kafkaOS]["ms max"]...)
+		}
+	}
+	if len(ours) == 0 {
+		return nil
+	}
+	return ratio(nodes+", slowest acknowledgement, wal.sync "+mode, "ms", samples{ours.max()}, samples{theirs.max()}, 1, "Kafka")
+}
+
+func oneNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
+	const nodes = "one node"
+	seen, err := r.contest(ctx, 1, []heat{
+		producing(smallRecords, 200, 0),
+		{largeRecords, defaults, produceAndConsume},
+		{singleRecords, defaults, produceSingly},
+		{burst, allModes, burstThenSteady},
+	})
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(
+		judgeTargets(nodes, seen, []target{
+			{smallRecords, "always", "CPU-s/GB", 0.4},
+			{largeRecords, "always", "CPU-s/GB", 0.5},
+			{singleRecords, "always", "CPU-s/GB", 0.5},
+			{singleRecords, "always", "ms p99", 1},
+			{burst, "always", "MB/s", 1.2},
+			{burst, "always", "CPU-s/GB", 0.4},
+			{afterBurst, "os", "ms p99", 1},
+		}),
+		ratio(nodes+", "+consuming, "CPU-s/GB", seen[consuming]["always"]["CPU-s/GB"], seen[largeRecords]["always"]["CPU-s/GB"], 0.4, "producing"),
+		slowest(nodes, seen, "always"), slowest(nodes, seen, "interval"), slowest(nodes, seen, "os"),
+	), nil
+}
+
+func threeNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
+	const nodes = "three nodes"
+	seen, err := r.contest(ctx, 3, []heat{producing(largeRecords, 1000, 0), producing(steady, 1000, 5000)})
+	if err != nil {
+		return nil, err
+	}
+	out := judgeTargets(nodes, seen, []target{{largeRecords, "always", "CPU-s/GB", 0.15}, {steady, "always", "ms p99", 0.1}})
+	proposals, err := r.throughBackends(ctx, seen[largeRecords]["always"])
+	return slices.Concat(out, slowest(nodes, seen, "always"), proposals), err
+}
+
+// throughBackends compares proposals of 16 KB with a replicated topic, whose batches have that size.
+func (r *runner) throughBackends(ctx context.Context, topic map[string]samples) (out []figure, err error) {
+	cmd := exec.CommandContext(ctx, r.binary, append([]string{"compare", "--only", "bytes", "--rounds", fmt.Sprint(r.rounds()), "-o", "json"}, backends...)...)
+	cmd.Env, cmd.Stderr = append(cmd.Environ(), "TMPDIR="+r.scratch), r.log
+	printed, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("quorate compare: %w", err)
+	}
+	var result compare.Result
+	if err := json.Unmarshal(printed, &result); err != nil {
+		return nil, fmt.Errorf("quorate compare: %w", err)
+	}
+	t := table{}
+	for _, s := range result.Samples {
+		t.add(backends[s.Contender], s.Measure, s.Value)
+	}
+	for _, b := range backends {
+		name := "16 KB proposals, " + b
+		out = slices.Concat(out, ratio(name, "MB/s", t[b]["mb_16k"], topic["MB/s"], 0.5, "a topic"),
+			ratio(name, "CPU-s/GB", t[b]["cpu_gb_16k"], topic["CPU-s/GB"], 2, "a topic"))
+	}
+	return out, nil
+}
