@@ -2,7 +2,7 @@
 //
 // [Open] recovers the files and returns a [Log]. A leader appends with AppendAsLeader, which assigns
 // offsets and checks idempotent producers. A follower appends with AppendAsFollower, which keeps the
-// leader's offsets. An append only writes to the page cache; call Sync with the end that it returned
+// leader's offsets. An append only writes to memory; call Sync with the end that it returned
 // before acknowledging it. Logs opened [WithCommitter] share one fdatasync of the node's commit log.
 //
 // # Guarantees

@@ -9,5 +9,8 @@
 // failed write only to descriptors that were open at the time. If that sync fails, the file stays
 // open and returns the error from every later write and sync, so that its owner learns of it.
 //
+// [File.Append] collects small appends in the open file's tail, a buffer that readers see as part of
+// the file. The cache's owner calls [Cache.Flush] periodically.
+//
 // All methods are safe for concurrent use.
 package filecache
