@@ -59,10 +59,7 @@ func (r *recovery) run(topicID *[16]byte) error {
 	if err := r.checkTopicID(topicID); err != nil {
 		return err
 	}
-	if err := r.recoverSwaps(); err != nil {
-		return err
-	}
-	names, err := r.dir.fsys.ReadDir(r.dir.path)
+	names, err := r.recoverSwaps()
 	if err != nil {
 		return err
 	}

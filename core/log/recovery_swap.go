@@ -11,12 +11,14 @@ import (
 )
 
 // recoverSwaps completes the swaps that a crash interrupted. A .log.swap file replaces every segment
-// that starts within its offsets, because compaction keeps the last batch of a group.
-func (r *recovery) recoverSwaps() error {
+// that starts within its offsets, because compaction keeps the last batch of a group. It returns the
+// names in the directory afterwards.
+func (r *recovery) recoverSwaps() ([]string, error) {
 	names, err := r.dir.fsys.ReadDir(r.dir.path)
 	if err != nil {
-		return err
+		return nil, err
 	}
+	swapped := false
 	for _, name := range names {
 		base, ok := logfile.ParseName(strings.TrimSuffix(name, logfile.SwapSuffix), logfile.LogSuffix)
 		if !ok || !strings.HasSuffix(name, logfile.SwapSuffix) {
@@ -27,7 +29,7 @@ func (r *recovery) recoverSwaps() error {
 			continue // sweep removes it, and the remaining old segments are used
 		}
 		if err != nil {
-			return err
+			return nil, err
 		}
 		var covered []int64
 		for _, name := range names {
@@ -38,10 +40,14 @@ func (r *recovery) recoverSwaps() error {
 		slices.Sort(covered)
 		r.dir.log.Info("completing an interrupted compaction", "dir", r.dir.path, "base_offset", base, "end_offset", end, "segments", len(covered)+1)
 		if err := r.dir.completeSwap(base, covered); err != nil {
-			return err
+			return nil, err
 		}
+		swapped = true
 	}
-	return nil
+	if swapped {
+		return r.dir.fsys.ReadDir(r.dir.path)
+	}
+	return names, nil
 }
 
 // swapEnd returns the offset after the last batch of a file.

@@ -18,7 +18,7 @@ type OS struct{}
 
 // OpenFile implements FS.
 func (OS) OpenFile(name string, flag int) (File, error) {
-	f, err := os.OpenFile(name, flag&^Direct, 0o644)
+	f, err := open(name, flag&^Direct)
 	if err != nil {
 		return nil, err
 	}
@@ -26,6 +26,20 @@ func (OS) OpenFile(name string, flag int) (File, error) {
 		return withDirect(osFile{f})
 	}
 	return osFile{f}, nil
+}
+
+// open is os.OpenFile without its attempt to register the file with the network poller, which takes
+// five system calls and always fails on a disk. A start opens eight files per partition.
+func open(name string, flag int) (*os.File, error) {
+	for {
+		fd, err := unix.Open(name, flag|unix.O_CLOEXEC, 0o644)
+		if err == nil {
+			return os.NewFile(uintptr(fd), name), nil
+		}
+		if !errors.Is(err, unix.EINTR) {
+			return nil, &fs.PathError{Op: "open", Path: name, Err: err}
+		}
+	}
 }
 
 // MkdirAll implements FS.
@@ -42,7 +56,7 @@ func (OS) RemoveAll(name string) error { return os.RemoveAll(name) }
 
 // ReadDir implements FS.
 func (OS) ReadDir(dir string) ([]string, error) {
-	d, err := os.Open(dir)
+	d, err := open(dir, os.O_RDONLY)
 	if err != nil {
 		return nil, err
 	}

@@ -149,7 +149,7 @@ func (r *Ring) beyondAll() (c checkpoint, err error) {
 	return c, nil
 }
 
-// State returns the caller's state from the checkpoint that Open found.
+// State returns the caller's state from the checkpoint that Open found, until Begin.
 func (r *Ring) State() []byte { return r.replay.state }
 
 // Begin discards the replayed frames, stores state for the next Open, and readies the ring for Commit.
@@ -177,7 +177,7 @@ func (r *Ring) Begin(state []byte) error {
 			return fmt.Errorf("begin %s: %w", f.name, err)
 		}
 	}
-	r.began = true
+	r.began, r.replay.state = true, nil
 	if len(r.files) > 0 {
 		return nil
 	}
