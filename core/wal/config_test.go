@@ -1,0 +1,14 @@
+package wal
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestValidateReportsEveryZeroLimit(t *testing.T) {
+	err := CommitConfig{Dir: "/wal", SegmentBytes: block, SizeBytes: 2 * block}.Validate()
+	if n := strings.Count(fmt.Sprint(err), "not 0"); n != 7 {
+		t.Errorf("%d problems, want 7:\n%v", n, err)
+	}
+}
