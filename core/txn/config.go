@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/core/coordinator"
 )
 
-// Config is the transaction coordinator's settings. Kafka's name stands in brackets.
+// Config holds the transaction coordinator's settings. Kafka's names are in brackets.
 type Config struct {
 	BrokerID int32
 	// MaxTimeout is the longest transaction that a producer may ask for
@@ -22,7 +22,7 @@ type Config struct {
 	// MaxIDs is how many transactional ids a partition of __transaction_state may hold;
 	// producers with further ones are answered COORDINATOR_NOT_AVAILABLE. Default 100000.
 	MaxIDs int
-	// RetryBackoff is the pause before markers that a partition did not take are sent again.
+	// RetryBackoff is the pause before markers that a partition rejected are sent again.
 	// Default 100 ms.
 	RetryBackoff time.Duration
 	// EndWait is how long a request waits for the end of the producer's last transaction
@@ -30,7 +30,7 @@ type Config struct {
 	EndWait time.Duration
 	// RequestTimeout bounds a request to another broker. Default 10 s.
 	RequestTimeout time.Duration
-	// Shard is the settings of the machinery below.
+	// Shard configures the underlying coordinator runtime.
 	Shard coordinator.Config
 }
 

@@ -24,12 +24,12 @@ type Images interface {
 	Current() *metadata.Image
 }
 
-// Peers sends requests to other brokers; interbroker.Pool has it.
+// Peers sends requests to other brokers; interbroker.Pool implements it.
 type Peers interface {
 	Request(ctx context.Context, broker int32, lane string, req kmsg.Request) (kmsg.Response, error)
 }
 
-// MarkerWriter writes markers into the partitions that this broker leads; Markers does.
+// MarkerWriter writes markers into the partitions that this broker leads; Markers implements it.
 type MarkerWriter interface {
 	Write(ctx context.Context, req *kmsg.WriteTxnMarkersRequest) *kmsg.WriteTxnMarkersResponse
 }
@@ -86,7 +86,7 @@ func (c *Coordinator) PartitionFor(id string) int32 {
 	return (h & 0x7fffffff) % int32(len(t.Partitions))
 }
 
-// on has run decide on the transactional ids of an id's partition.
+// on calls run on the state machine of the id's partition.
 func on[R any](ctx context.Context, c *Coordinator, id string, run func(m *machine, t *coordinator.Turn, r coordinator.Reply[R])) (R, error) {
 	partition := c.PartitionFor(id)
 	if partition < 0 {
@@ -96,7 +96,7 @@ func on[R any](ctx context.Context, c *Coordinator, id string, run func(m *machi
 	return coordinator.Do(ctx, c.shards, partition, id, run)
 }
 
-// ask is on for requests that may need a fresh producer id, or wait for the end of the producer's
+// ask wraps on for requests that may need a fresh producer id, or wait for the end of the producer's
 // last transaction. Every error is one that clients retry, or final.
 func (c *Coordinator) ask(ctx context.Context, id string, run func(m *machine, t *coordinator.Turn, fresh int64, r reply)) answer {
 	waiting, cancel := context.WithTimeout(ctx, c.cfg.EndWait)
@@ -125,7 +125,7 @@ func (c *Coordinator) ask(ctx context.Context, id string, run func(m *machine, t
 	}
 }
 
-// codeOf is what a client is told of a request that could not be decided on.
+// codeOf returns the error code for a request that could not be decided.
 func (c *Coordinator) codeOf(err error) protocol.ErrorCode {
 	switch code := protocol.CodeOf(err); code {
 	case protocol.RequestTimedOut: // our own clock, or the connection is gone

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// answer is what a request about a transactional id comes to.
+// answer is the result of a request about a transactional id.
 type answer struct {
 	code       protocol.ErrorCode
 	producerID int64
@@ -31,8 +31,8 @@ func (p *producer) concurrent(r reply) {
 	r.Send(answer{code: protocol.ConcurrentTransactions, wait: p.free})
 }
 
-// claim is an InitProducerId request. An id and epoch of none mean a producer that begins; others
-// one that goes on after an error (KIP-360).
+// claim is an InitProducerId request. An id and epoch of none mean a new producer; any others
+// mean a producer that recovers from an error (KIP-360).
 type claim struct {
 	id         string
 	timeout    time.Duration
@@ -40,7 +40,7 @@ type claim struct {
 	epoch      int16
 }
 
-// init gives a transactional id to a producer and fences the one before. An open transaction is
+// init gives a transactional id to a producer and fences its predecessor. An open transaction is
 // aborted first. fresh is an unused producer id, or none.
 func (m *machine) init(t *coordinator.Turn, c claim, fresh int64, r reply) {
 	p := m.ids[c.id]
@@ -50,7 +50,7 @@ func (m *machine) init(t *coordinator.Turn, c claim, fresh int64, r reply) {
 	}
 	begins := c.producerID == none
 	current := c.producerID == p.producerID && c.epoch == p.epoch || p.isNext(c.producerID, c.epoch)
-	// The producer has not heard of the epoch that it has.
+	// The producer missed the response with its current epoch.
 	repeats := p.formerEpoch != none && c.epoch == p.formerEpoch &&
 		(c.producerID == p.producerID || c.producerID == p.formerID && p.epoch == 0)
 	if !begins && !current && !repeats {
@@ -62,14 +62,14 @@ func (m *machine) init(t *coordinator.Turn, c claim, fresh int64, r reply) {
 		p.concurrent(r)
 		return
 	case p.state == ongoing && repeats:
-		refuse(r, protocol.ProducerFenced) // it has begun a transaction with what it claims not to know
+		refuse(r, protocol.ProducerFenced) // it has already used the epoch that it claims not to know
 		return
 	case p.state == ongoing:
 		next := p.decide(t.Now, false).bump()
 		if begins {
 			next.formerEpoch = none
 		}
-		m.log.Info("aborting the transaction of a producer that begins again", "transactional_id", c.id, "producer_id", p.producerID)
+		m.log.Info("aborting the transaction of a restarted producer", "transactional_id", c.id, "producer_id", p.producerID)
 		t.Write(key(c.id), next.valueOf())
 		t.OnApplied(func(err error) {
 			if err != nil {
@@ -98,11 +98,11 @@ func (m *machine) init(t *coordinator.Turn, c claim, fresh int64, r reply) {
 	m.write(t, c.id, next, r)
 }
 
-// create makes a transactional id that there is none of.
+// create adds a new transactional id.
 func (m *machine) create(t *coordinator.Turn, c claim, fresh int64, r reply) {
 	switch {
 	case len(m.ids) >= m.cfg.MaxIDs:
-		m.log.Warn("refusing a new transactional id: this partition holds as many as it may", "transactional_id", c.id, "max_ids", m.cfg.MaxIDs)
+		m.log.Warn("refusing a new transactional id: the partition has reached its limit", "transactional_id", c.id, "max_ids", m.cfg.MaxIDs)
 		refuse(r, protocol.CoordinatorNotAvailable)
 	case fresh == none:
 		r.Send(answer{needsID: true})
@@ -112,13 +112,13 @@ func (m *machine) create(t *coordinator.Turn, c claim, fresh int64, r reply) {
 	}
 }
 
-// write records a transaction and tells its producer who it is once that is committed.
+// write records a transaction and replies with the producer's identity once that is committed.
 func (m *machine) write(t *coordinator.Turn, id string, x transaction, r reply) {
 	t.Write(key(id), x.valueOf())
 	r.SendCommitted(t, x.identity())
 }
 
-// identity is who the producer is from now on.
+// identity returns the id and epoch that the producer must use next.
 func (x *transaction) identity() answer {
 	if x.nextID != none {
 		return answer{producerID: x.nextID}
@@ -133,8 +133,8 @@ type writer struct {
 	epoch      int16
 }
 
-// check returns the producer that w is, or why it is not. One that was told of its next
-// producer id may use it before the transaction of the last one is complete.
+// check returns the producer that w names, or an error code. A producer may use its next id
+// before the last transaction of its previous id is complete.
 func (m *machine) check(w writer) (*producer, protocol.ErrorCode) {
 	p := m.ids[w.id]
 	switch {
@@ -151,7 +151,7 @@ func (x *transaction) isNext(producerID int64, epoch int16) bool {
 	return x.nextID != none && producerID == x.nextID && epoch == 0
 }
 
-// add makes partitions part of the producer's transaction, and begins one at need.
+// add makes partitions part of the producer's transaction, and begins one if necessary.
 func (m *machine) add(t *coordinator.Turn, w writer, partitions []topicPartition, r reply) {
 	p, code := m.check(w)
 	switch {
@@ -191,7 +191,7 @@ func (m *machine) verify(t *coordinator.Turn, w writer, partitions []topicPartit
 }
 
 // end decides a transaction. bumps is set for clients whose epoch grows with each transaction
-// (KIP-890): by the epoch a late request is told from one for the next transaction.
+// (KIP-890): the epoch distinguishes a late request from one for the next transaction.
 func (m *machine) end(t *coordinator.Turn, w writer, commit, bumps bool, fresh int64, r reply) {
 	p := m.ids[w.id]
 	if p != nil && bumps && p.endedBy(w) {
@@ -252,7 +252,7 @@ func (m *machine) renew(t *coordinator.Turn, id string, p *producer, fresh int64
 	}
 }
 
-// endedBy reports whether w has ended the latest transaction: its epoch was the one before.
+// endedBy reports whether w has ended the latest transaction: it carries the previous epoch.
 func (x *transaction) endedBy(w writer) bool {
 	if !x.decided() && !x.ended() || x.formerEpoch != w.epoch {
 		return false

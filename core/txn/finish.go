@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// decision is the committed outcome of a transaction, of which not every partition knows.
+// decision is the committed outcome of a transaction whose markers are still to be written.
 type decision struct {
 	id               string
 	producerID       int64
@@ -48,7 +48,7 @@ func (c *Coordinator) finish(ctx context.Context, d decision) {
 	})
 }
 
-// pause waits before another try. It is false if there is to be none.
+// pause waits before a retry. It returns false if ctx ends first.
 func (c *Coordinator) pause(ctx context.Context) bool {
 	select {
 	case <-time.After(c.cfg.RetryBackoff):
@@ -121,12 +121,12 @@ func (c *Coordinator) sendMarkersTo(ctx context.Context, leader int32, d decisio
 	return left
 }
 
-// hasMarker reports whether a partition has the marker, by what its leader answers.
+// hasMarker reports whether a partition has the marker, given its leader's response.
 func (c *Coordinator) hasMarker(d decision, topic string, partition int32, code protocol.ErrorCode) bool {
 	switch code {
 	case protocol.None:
 		return true
-	case protocol.InvalidProducerEpoch: // the producer has gone on there, so that an earlier copy arrived
+	case protocol.InvalidProducerEpoch: // the producer has moved on, so an earlier copy must have arrived
 		c.log.Warn("a partition has a later epoch of the producer than the marker", "transactional_id", d.id,
 			"producer_id", d.producerID, "epoch", d.epoch, "topic", topic, "partition", partition)
 		return true
@@ -136,7 +136,7 @@ func (c *Coordinator) hasMarker(d decision, topic string, partition int32, code 
 	}
 }
 
-// request is the markers for partitions, which are in order.
+// request builds the markers for partitions, which must be sorted.
 func (d *decision) request(partitions []topicPartition) *kmsg.WriteTxnMarkersRequest {
 	m := kmsg.NewWriteTxnMarkersRequestMarker()
 	m.ProducerID, m.ProducerEpoch, m.Committed, m.CoordinatorEpoch = d.producerID, d.epoch, d.commit, d.coordinatorEpoch

@@ -55,12 +55,12 @@ func (c *Coordinator) ListTransactions(ctx context.Context, req *kmsg.ListTransa
 	return resp
 }
 
-// filter is which transactions are listed.
+// filter selects the transactions to list.
 type filter struct {
 	anyState      bool
 	states        map[kmsg.TransactionState]bool
 	producerIDs   []int64
-	startedBefore time.Time // zero: whenever
+	startedBefore time.Time // zero: no limit
 	pattern       *regexp.Regexp
 }
 

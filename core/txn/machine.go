@@ -28,7 +28,7 @@ type machine struct {
 	stop    context.CancelFunc
 }
 
-// producer is what a transactional id stands for.
+// producer is the state of a transactional id.
 type producer struct {
 	transaction
 	// due is when the coordinator has to do something by itself: abort a transaction that takes
@@ -104,7 +104,7 @@ func (m *machine) Replay(key, value []byte) error {
 	return nil
 }
 
-// release lets requests try again that wait for the transaction's end.
+// release wakes the requests that wait for the transaction's end.
 func (p *producer) release() {
 	if p.free != nil {
 		close(p.free)
@@ -133,7 +133,7 @@ func (m *machine) proceed(t *coordinator.Turn, id string) {
 }
 
 // writeMarkers has the markers written once the decision is committed: until then a failover
-// could take it back.
+// could undo it.
 func (m *machine) writeMarkers(t *coordinator.Turn, id string, p *producer) {
 	d := decision{
 		id: id, producerID: p.producerID, epoch: p.epoch, bumped: p.bumped,

@@ -36,7 +36,7 @@ type Markers struct {
 	offsets  map[string]Offsets
 }
 
-// NewMarkers returns a writer. offsets is the topics that it must not write to itself.
+// NewMarkers returns a writer. offsets lists the topics that it must not write to directly.
 func NewMarkers(images Images, replicas *replica.Manager, offsets map[string]Offsets) *Markers {
 	return &Markers{images: images, replicas: replicas, offsets: offsets}
 }
@@ -44,7 +44,7 @@ func NewMarkers(images Images, replicas *replica.Manager, offsets map[string]Off
 // Write answers WriteTxnMarkers (key 27), v1 and v2, once the markers are committed. All are
 // appended before it waits for the first.
 //
-//	v2  markers that begin an epoch are told from late copies (KIP-1228)
+//	v2  markers that begin an epoch are distinguished from late copies (KIP-1228)
 func (w *Markers) Write(ctx context.Context, req *kmsg.WriteTxnMarkersRequest) *kmsg.WriteTxnMarkersResponse {
 	ctx, cancel := context.WithTimeout(ctx, ackTimeout)
 	defer cancel()
@@ -81,11 +81,11 @@ func (w *Markers) Write(ctx context.Context, req *kmsg.WriteTxnMarkersRequest) *
 	return resp
 }
 
-// begin appends a marker and returns what waits until it is committed.
+// begin appends a marker and returns a function that waits until it is committed.
 func (w *Markers) begin(ctx context.Context, topic string, partition int32, m marker) (wait func() error) {
 	failed := func(err error) func() error { return func() error { return err } }
 	if topic == StateTopic {
-		return failed(protocol.Errorf(protocol.InvalidTopicException, "%s is in no transaction", topic))
+		return failed(protocol.Errorf(protocol.InvalidTopicException, "%s cannot be part of a transaction", topic))
 	}
 	if o, ok := w.offsets[topic]; ok {
 		return func() error {

@@ -84,7 +84,7 @@ func (c *Coordinator) verify(ctx context.Context, m Member) (protocol.ErrorCode,
 	return 0, protocol.Errorf(protocol.CoordinatorNotAvailable, "the coordinator of %q has not answered for %s-%d", m.TransactionalID, m.Topic, m.Partition)
 }
 
-// request is the question in the form that brokers ask it in.
+// request builds the inter-broker form of AddPartitionsToTxn.
 func (m Member) request() *kmsg.AddPartitionsToTxnRequest {
 	t := kmsg.NewAddPartitionsToTxnRequestTransactionTopic()
 	t.Topic, t.Partitions = m.Topic, []int32{m.Partition}

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// The versions from which on the requests differ.
+// The first request versions with each behaviour.
 const (
 	initKnowsFencing       = 4 // PRODUCER_FENCED (KIP-588)
 	addKnowsFencing        = 2
@@ -20,7 +20,7 @@ const (
 	endBumps               = 5 // EndTxn with a new epoch (KIP-890)
 )
 
-// fencedFor returns what a version of a request calls a producer that was replaced.
+// fencedFor translates PRODUCER_FENCED for request versions that do not know it.
 func fencedFor(code protocol.ErrorCode, version, knows int16) int16 {
 	if code == protocol.ProducerFenced && version < knows {
 		code = protocol.InvalidProducerEpoch
@@ -31,7 +31,7 @@ func fencedFor(code protocol.ErrorCode, version, knows int16) int16 {
 // InitProducerID answers InitProducerId (key 22), v0 to v5. Without a transactional id every
 // request gets a new producer id with epoch 0.
 //
-//	v3  a producer that goes on after an error says who it was (KIP-360)
+//	v3  a producer that recovers from an error sends its id and epoch (KIP-360)
 func (c *Coordinator) InitProducerID(ctx context.Context, req *kmsg.InitProducerIDRequest) *kmsg.InitProducerIDResponse {
 	resp := kmsg.NewPtrInitProducerIDResponse()
 	resp.ProducerID, resp.ProducerEpoch = none, none

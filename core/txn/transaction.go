@@ -82,7 +82,7 @@ func (x transaction) with(now time.Time, partitions []topicPartition) transactio
 
 // decide returns x with its outcome.
 func (x transaction) decide(now time.Time, commit bool) transaction {
-	if x.state != ongoing { // an abort of nothing
+	if x.state != ongoing { // an abort without an open transaction
 		x.partitions, x.started = nil, now
 	}
 	x.state, x.updated = prepareAbort, now
@@ -152,7 +152,7 @@ func key(id string) []byte {
 	return k.AppendTo(nil)
 }
 
-// valueOf is the transaction as it is kept in the log.
+// valueOf encodes the transaction as a record value.
 func (x transaction) valueOf() []byte {
 	v := kmsg.NewTxnMetadataValue()
 	v.Version = valueVersion
