@@ -10,16 +10,15 @@ import (
 	"strings"
 )
 
-// Virtual machines give freed memory back to their hypervisor. Who touches a page first
-// afterwards waits for it: about 1.4 CPU-seconds per GB where that was measured, more
-// than a broker needs to store it. A machine that has worked for a while has no free
-// memory, all of it holds files; so before each run the free memory is filled with
-// pages of a file without content, which the kernel takes back at once and at no cost.
+// Virtual machines return free memory to their hypervisor, and touching it again costs about 1.4 CPU-
+// seconds per GB: more than a broker needs to store that much. A machine in service has no free memory,
+// because the page cache holds it all. So before each run, free memory is filled with pages of a sparse
+// file, which the kernel reclaims cheaply.
 
-// leftFree is how much memory is left free: what the kernel keeps at hand, and some.
+// leftFree is a little more than the kernel's own reserve.
 const leftFree = 512 << 20
 
-// fillMemory has the page cache take the memory that is free.
+// fillMemory fills free memory with page cache.
 func (r *runner) fillMemory() error {
 	if r.noBallast {
 		return nil
@@ -44,7 +43,7 @@ func (r *runner) fillMemory() error {
 	return nil
 }
 
-// readHoles makes a file of holes, and reads it once: each page of it is then in memory.
+// readHoles creates a sparse file and reads it into the page cache.
 func readHoles(name string, size int64) (err error) {
 	f, err := os.Create(name)
 	if err != nil {
@@ -58,7 +57,7 @@ func readHoles(name string, size int64) (err error) {
 	return err
 }
 
-// onlyWriter hides the short cuts of a writer: the bytes are to be read.
+// onlyWriter hides ReadFrom, so that io.CopyBuffer uses its buffer.
 type onlyWriter struct{ io.Writer }
 
 // memFree is the memory that nothing uses, in bytes (proc_meminfo(5)).

@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// tooBusy is how much of the machine others may use before a row is measured; above
-// it the row says more about them.
+// tooBusy is the share of the CPUs that other programs may use before a row is marked as disturbed.
 const tooBusy = 0.2
 
 // busy is how much of the machine's CPUs others use at the moment, from 0 to 1.

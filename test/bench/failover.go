@@ -93,8 +93,8 @@ func killLeader(ctx context.Context, c *lab.Cluster) (time.Duration, error) {
 	return gap, leader.AwaitTopic(ctx, "failover", 3)
 }
 
-// pluginKilled kills the plugin of the active controller, and only that. Meanwhile
-// records are written with acks=1 and read, and topics are created.
+// pluginKilled kills only the active controller's plugin, while clients produce with acks=1, consume and
+// create topics.
 func pluginKilled(ctx context.Context, r *runner) ([]figure, error) {
 	t := table{}
 	err := r.interleave(ctx, backends, func(backend string) error {
@@ -125,7 +125,7 @@ func pluginKilled(ctx context.Context, r *runner) ([]figure, error) {
 	return out, nil
 }
 
-// killPlugin does it once.
+// killPlugin runs one trial.
 func (r *runner) killPlugin(ctx context.Context, s *server, t table, backend string, turn int) error {
 	type outcome struct {
 		got bench.EndToEndResult
@@ -177,8 +177,8 @@ func (r *runner) killPlugin(ctx context.Context, s *server, t table, backend str
 	return nil
 }
 
-// metadataBack asks a node for a new topic every 20 ms, without waiting for the
-// answers before, and returns when the first one was created.
+// metadataBack requests a new topic every 20 ms without waiting for earlier responses, and returns the
+// time until one is created.
 func metadataBack(ctx context.Context, n *lab.Node, topic string) (time.Duration, error) {
 	begun := time.Now()
 	client, err := lab.Client(n.Client)
@@ -218,7 +218,7 @@ func metadataBack(ctx context.Context, n *lab.Node, topic string) (time.Duration
 	}
 }
 
-// offer puts v into a channel that has room for one, or forgets it.
+// offer sends v unless the channel is full.
 func offer[T any](c chan T, v T) {
 	select {
 	case c <- v:

@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// backends are the ones that are equals.
+// backends are the built-in replicated backends.
 var backends = []string{"etcd-raft", "hashicorp-raft"}
 
 // hopBytes is the size of a proposal, and hopsInFlight how many are under way when
@@ -31,9 +31,8 @@ const (
 	hopsInFlight = 256
 )
 
-// hop measures the way from the broker to the plugin's process and back: over the
-// same stream, with the same mutual TLS, but with proposals of a term that is not,
-// which are refused before consensus hears of them.
+// hop measures the round trip to the plugin process. Its proposals use the real stream and TLS, but
+// carry a wrong term, so they are rejected before they reach consensus.
 func hop(ctx context.Context, r *runner) ([]figure, error) {
 	t := table{}
 	err := r.interleave(ctx, backends, func(backend string) error {
@@ -155,8 +154,7 @@ func (r *runner) hops(ctx context.Context, h *host.Host, term uint64, t table, b
 	return nil
 }
 
-// commit is the performance card of the conformance kit: commits as the broker makes
-// them, one at a time, on one replica and on three.
+// commit runs the conformance kit's performance card on one replica and on three.
 func commit(ctx context.Context, r *runner) ([]figure, error) {
 	t := table{}
 	err := r.interleave(ctx, backends, func(backend string) error {
@@ -197,7 +195,7 @@ func commit(ctx context.Context, r *runner) ([]figure, error) {
 	return out, nil
 }
 
-// commitFigure is one line; p50 is to be reached, in milliseconds.
+// commitFigure judges the commit latency against a target of p50 milliseconds.
 func commitFigure(t table, backend, replicas string, p50 float64) figure {
 	at := t[backend+", "+replicas]
 	half, most := at["commit_p50_ms"], at["commit_p99_ms"]

@@ -113,7 +113,7 @@ log.initial.task.delay.ms=200
 	return cmd.Process.Pid, nil
 }
 
-// release lets go of the ports when Kafka has them, or nobody needs them.
+// release frees the reserved ports.
 func (*kafkaCluster) release(ports *lab.Cluster) {
 	_ = ports.Close() // nothing was started
 }
@@ -126,7 +126,7 @@ func (k *kafkaCluster) stop() {
 	os.RemoveAll(k.dir)
 }
 
-// rival is which Kafka a mode of wal.sync is compared with.
+// rival returns the Kafka variant with the same durability as a mode of wal.sync.
 func rival(mode string) string {
 	if mode == "os" {
 		return kafkaOS

@@ -40,10 +40,10 @@ func (r *runner) latencyTable(ctx context.Context, variants []string, nodes, par
 	return t, err
 }
 
-// bound is a pair of latencies in milliseconds; zero: only shown.
+// bound is a latency target in milliseconds. The zero value sets no target.
 type bound struct{ p50, p99 float64 }
 
-// bounds are those to be reached, by partitions and mode of wal.sync.
+// bounds are the targets by partition count and mode of wal.sync.
 var bounds = map[int]map[string]bound{
 	12:   {"os": {0.6, 5}, "always": {2, 12}, "": {2, 12}},
 	1000: {"always": {3, 20}, "": {3, 20}},

@@ -1,18 +1,6 @@
-// Command bench measures this repository's broker and its consensus backends on the
-// machine that it runs on, and prints what it saw beside what is to be reached:
-//
-//	go run ./test/bench -binary bin/quorate             the quick form, some minutes
-//	go run ./test/bench -binary bin/quorate -full       longer and more often
-//	go run ./test/bench -binary bin/quorate -only consensus
-//	go run ./test/bench -profiles profiles               CPU profiles too
-//	go run ./test/bench -from bench.json                print again what was seen
-//
-// Every figure is the median of runs of the real program, each on a data directory of
-// its own. What is compared takes turns (A B B A …): the machine drifts, and so does
-// everything that is measured on it, together. The null sink is the same load on a
-// server that acknowledges without storing.
-//
-// Nothing here is a test: it asserts nothing about time.
+// Command bench measures the broker and its consensus backends on this machine, and prints the results
+// beside their targets. It never fails because of a figure. Run it with "make bench";
+// docs/performance.md explains the options and the method.
 package main
 
 import (
@@ -146,7 +134,7 @@ var rows = []row{
 	{"consensus", "plugin killed", pluginKilled},
 }
 
-// prepare looks at what there is.
+// prepare finds the binary and its sync modes, and creates the scratch directory.
 func (r *runner) prepare(ctx context.Context) (err error) {
 	if r.binary, err = filepath.Abs(r.binary); err != nil {
 		return err

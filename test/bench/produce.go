@@ -10,12 +10,11 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/bench"
 )
 
-// connections is how many clients share every load: one would be bound by its own
-// writing.
+// connections is the number of clients per load. A single client would be the bottleneck.
 const connections = "4"
 
-// checkpointed is how long it takes until a new topic's many partitions were checkpointed
-// once: that makes a file of leader epochs for each, which happens only then.
+// checkpointed is the time until a large new topic has had its first checkpoint, which is unusually
+// expensive because it creates each partition's epoch file.
 const checkpointed = 8 * time.Second
 
 // throughputArgs are the arguments of a load without a rate.
@@ -31,8 +30,8 @@ func (r *runner) throughputArgs(partitions, recordBytes int, more ...string) []s
 	}, more...)
 }
 
-// throughput runs the same load on every variant, in turns, and takes down MB/s,
-// records/s and the server's CPU-seconds per GB. more is for the load.
+// throughput runs the same load on every variant in turns, and records MB/s, records/s and the server's
+// CPU-seconds per GB. more holds additional arguments for the load.
 func (r *runner) throughput(ctx context.Context, variants []string, nodes, partitions, recordBytes int, more ...string) (table, error) {
 	t := table{}
 	err := r.interleave(ctx, variants, func(variant string) error {
@@ -67,8 +66,7 @@ func (r *runner) throughput(ctx context.Context, variants []string, nodes, parti
 // fillRecords of 1000 bytes are more than the commit log holds.
 const fillRecords = "1200000"
 
-// fill makes a new broker one that has worked: it writes the files of its commit log
-// with zeros once, while it is loaded for the first time.
+// fill warms up a new broker, which zeroes its commit log's files under its first load.
 func (r *runner) fill(ctx context.Context, s *server) error {
 	if s.cluster == nil {
 		return nil
@@ -77,7 +75,7 @@ func (r *runner) fill(ctx context.Context, s *server) error {
 	return r.load(ctx, s, &got, "produce", "fill", "-p", "12", "-r", strconv.Itoa(len(s.pids)), "-n", fillRecords, "--record-size", "1000", "--batch-size", "64KiB", "--connections", connections)
 }
 
-// spread makes the topic that is loaded, with a record in each partition.
+// spread creates the load's topic, with a record in each partition.
 func (r *runner) spread(ctx context.Context, s *server, partitions int) error {
 	if s.cluster == nil {
 		return nil
@@ -87,7 +85,7 @@ func (r *runner) spread(ctx context.Context, s *server, partitions int) error {
 	return r.load(ctx, s, &got, "produce", "load", "-p", n, "-r", strconv.Itoa(len(s.pids)), "-n", n, "--record-size", "100", "--batch-size", "100")
 }
 
-// sync says a mode of wal.sync in words.
+// sync returns the label of a mode of wal.sync.
 func sync(mode string) string {
 	switch mode {
 	case "os":
@@ -122,8 +120,8 @@ func produceTwelve(ctx context.Context, r *runner) ([]figure, error) {
 	return out, nil
 }
 
-// produceMade is produceTwelve with a client that makes every record that it sends, with a
-// key that decides on its partition, as applications do.
+// produceMade is like produceTwelve, but the client builds each record and partitions it by key, as
+// applications do.
 func produceMade(ctx context.Context, r *runner) ([]figure, error) {
 	t, err := r.throughput(ctx, append([]string{nullSink}, r.modes...), 1, 12, 1000, "--keys", "1000000")
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// profile takes a CPU profile of a node while a load runs, from its admin listener, into
-// a file of the directory that -profiles names. It returns what waits for the end of it.
+// profile starts a CPU profile of the first node, to be saved in the -profiles directory. The returned
+// function abandons it unless it is complete.
 func (r *runner) profile(ctx context.Context, s *server, workload string, warmup time.Duration) (wait func()) {
 	if r.profiles == "" || s.cluster == nil {
 		return func() {}

@@ -23,15 +23,15 @@ type figure struct {
 	Samples table `json:"samples,omitempty"`
 }
 
-// shown is a figure that is only shown.
+// shown returns a figure without a target.
 func shown(name, seen string, t table) figure { return figure{Name: name, Seen: seen, Samples: t} }
 
-// judged is a figure that is to be reached.
+// judged returns a figure with a target.
 func judged(name, reach, seen string, reached bool, t table) figure {
 	return figure{Name: name, Reach: reach, Seen: seen, Reached: &reached, Samples: t}
 }
 
-// group is what one row has seen.
+// group holds the results of one row.
 type group struct {
 	Group   string    `json:"group"`
 	Row     string    `json:"row"`
@@ -41,7 +41,7 @@ type group struct {
 	Figures []figure  `json:"figures"`
 }
 
-// report is everything that was seen, on one machine.
+// report holds all results from one machine.
 type report struct {
 	Machine string  `json:"machine"`
 	Rows    []group `json:"rows"`
@@ -78,7 +78,7 @@ func readReport(path string) (*report, error) {
 	return rep, nil
 }
 
-// add takes what a row has seen, in the place of what an earlier run did.
+// add stores a row's results, replacing those of an earlier run.
 func (rep *report) add(r row, busy float64, figures []figure) error {
 	g := group{Group: r.group, Row: r.name, Form: rep.form, Time: time.Now().UTC().Truncate(time.Second), Busy: busy, Figures: figures}
 	at := slices.IndexFunc(rep.Rows, func(g group) bool { return g.Group == r.group && g.Row == r.name })
@@ -106,7 +106,7 @@ func place(g group) int {
 	return slices.IndexFunc(rows, func(r row) bool { return r.group == g.Group && r.name == g.Row })
 }
 
-// print writes the table, as Markdown: for eyes and for the documentation.
+// print writes the table as aligned Markdown.
 func (rep *report) print(w io.Writer) error {
 	lines := [][]string{{"figure", "reach", "seen", ""}, {"---", "---", "---", "---"}}
 	var disturbed []string
@@ -156,7 +156,7 @@ func (f figure) verdict() string {
 	}
 }
 
-// machine says what was measured on.
+// machine describes the hardware and software.
 func machine() string {
 	model := runtime.GOARCH
 	if b, err := os.ReadFile("/proc/cpuinfo"); err == nil {

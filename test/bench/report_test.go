@@ -34,8 +34,7 @@ func TestSamples(t *testing.T) {
 	}
 }
 
-// A report keeps what earlier runs have seen, in the order of the rows, and replaces
-// what is seen again.
+// A report keeps earlier results in row order, and replaces those that are measured again.
 func TestReport(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "bench.json")
 	early, late := rows[0], rows[len(rows)-1]
@@ -75,5 +74,20 @@ func TestReport(t *testing.T) {
 	}
 	if got := again.Rows[0].Figures[0].Samples["a"]["s"]; len(got) != 2 || got[1] != 2 {
 		t.Errorf("samples %v are not those that were added", got)
+	}
+}
+
+func TestTargets(t *testing.T) {
+	seen := map[string]table{
+		burst:  {"os": {"MB/s": {300}, "ms max": {10, 30}}, kafkaOS: {"MB/s": {200}, "ms max": {20, 25}}},
+		steady: {kafkaOS: {"ms max": {900}}}, // a load that only Kafka ran does not count
+	}
+	got := judgeTargets("", seen, []target{{burst, "os", "MB/s", 1.5}, {burst, "os", "MB/s", 1.6}, {burst, "os", "ms max", 1}, {steady, "os", "ms max", 1}})
+	var verdicts []string
+	for _, f := range append(got, slowest("", seen, "os")...) {
+		verdicts = append(verdicts, f.verdict())
+	}
+	if got, want := strings.Join(verdicts, ", "), "reached, NOT REACHED, reached, NOT REACHED"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

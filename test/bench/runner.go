@@ -51,7 +51,7 @@ func (r *runner) close() {
 	}
 }
 
-// choose is what differs between the two forms.
+// choose returns the value for the quick or the full run.
 func choose[T any](r *runner, quick, full T) T {
 	if r.full {
 		return full
@@ -65,10 +65,10 @@ func (r *runner) seconds() time.Duration { return choose(r, 3*time.Second, 8*tim
 // warmup is how long a load runs before it is measured.
 func (r *runner) warmup() time.Duration { return choose(r, time.Second, 3*time.Second) }
 
-// rounds is how often everything that is compared has its turn.
+// rounds is the number of turns that each variant gets.
 func (r *runner) rounds() int { return choose(r, 2, 4) }
 
-// directory makes one for a run.
+// directory creates a directory for one run.
 func (r *runner) directory() (string, error) {
 	r.count++
 	dir := filepath.Join(r.scratch, strconv.Itoa(r.count))
@@ -84,7 +84,7 @@ func settings(mode string) map[string]any {
 	return s
 }
 
-// accepts says whether the binary knows a value of wal.sync.
+// accepts reports whether the binary supports a mode of wal.sync.
 func (r *runner) accepts(ctx context.Context, mode string) bool {
 	c, err := r.cluster(1, settings(mode))
 	if err != nil {
@@ -94,7 +94,7 @@ func (r *runner) accepts(ctx context.Context, mode string) bool {
 	return exec.CommandContext(ctx, r.binary, "config", "validate", c.Node(1).ConfigFile()).Run() == nil
 }
 
-// cluster makes nodes that are not started.
+// cluster configures nodes without starting them.
 func (r *runner) cluster(nodes int, kafka map[string]any) (*lab.Cluster, error) {
 	dir, err := r.directory()
 	if err != nil {
@@ -103,9 +103,8 @@ func (r *runner) cluster(nodes int, kafka map[string]any) (*lab.Cluster, error) 
 	return lab.New(lab.Options{Binary: r.binary, Dir: dir, Backend: r.backend, Nodes: nodes, Kafka: kafka})
 }
 
-// discard ends a cluster and gives back what its data takes. The files stay until all is
-// measured: ext4 makes new ones forty times slower, and at the cost of a CPU, within minutes
-// of many being removed, for it goes by every inode that was freed lately.
+// discard stops a cluster and truncates its files. They are removed only at the end, because ext4 skips
+// recently freed inodes one by one, which makes file creation forty times slower for minutes.
 func (r *runner) discard(c *lab.Cluster) {
 	if err := c.Close(); err != nil {
 		fmt.Fprintln(r.log, "end of a cluster:", err)
@@ -122,7 +121,7 @@ func (r *runner) discard(c *lab.Cluster) {
 	}
 }
 
-// server is something to load.
+// server is the target of a load.
 type server struct {
 	bootstrap []string
 	pids      []int

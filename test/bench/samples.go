@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// samples are what several runs saw of one thing.
+// samples are repeated measurements of one quantity.
 type samples []float64
 
 func (s samples) median() float64 {
@@ -19,8 +19,7 @@ func (s samples) median() float64 {
 	return sorted[len(sorted)/2]
 }
 
-// noise is half of the distance between the least and the greatest, in parts of the
-// median.
+// noise returns half the range, relative to the median.
 func (s samples) noise() float64 {
 	if m := s.median(); m > 0 {
 		return (slices.Max(s) - slices.Min(s)) / 2 / m
@@ -47,7 +46,7 @@ func (s samples) seen(format string) string {
 	return out
 }
 
-// table is samples of several things, by variant and thing.
+// table holds samples by variant and quantity.
 type table map[string]map[string]samples
 
 func (t table) add(variant, thing string, value float64) {
@@ -57,7 +56,7 @@ func (t table) add(variant, thing string, value float64) {
 	t[variant][thing] = append(t[variant][thing], value)
 }
 
-// ratio is a's median in parts of b's.
+// ratio returns a's median divided by b's.
 func (t table) ratio(a, b, thing string) float64 {
 	if d := t[b][thing].median(); d > 0 {
 		return t[a][thing].median() / d

@@ -17,14 +17,13 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// manyPartitions is how many a node has that has many.
+// manyPartitions is the partition count of a large node.
 const manyPartitions = 10_000
 
-// patience bounds everything that is waited for.
+// patience bounds every wait.
 const patience = 2 * time.Minute
 
-// start measures the time from the start of the process to its being ready, and the
-// memory of a node that does nothing.
+// start measures the time until a node is ready, and its memory at idle.
 func start(ctx context.Context, r *runner) ([]figure, error) {
 	t := table{}
 	var failed error
@@ -95,7 +94,7 @@ func openAndRead(path string, info fs.FileInfo) error {
 	return errors.Join(err, f.Close())
 }
 
-// lastLine is where a program that ended says why.
+// lastLine returns the last line of a failed program's output, which gives the reason.
 func lastLine(err error) string {
 	lines := strings.Split(strings.TrimSpace(err.Error()), "\n")
 	last := lines[len(lines)-1]
@@ -140,8 +139,8 @@ func (r *runner) timeStart(ctx context.Context, n *lab.Node, t table, variant st
 	return nil
 }
 
-// memoryOf is what a process has in memory: its share of it, which counts the program
-// that broker and plugin have in common once, and all that it can touch.
+// memoryOf returns a process's proportional and resident set sizes. PSS counts the executable that
+// broker and plugin share only once.
 func memoryOf(pid int) (pss, rss int64, err error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
 	if err != nil {

@@ -77,13 +77,11 @@ type demo struct {
 // startDemo runs the command in a terminal of 100 columns and 40 rows.
 func startDemo(t *testing.T) *demo {
 	t.Helper()
-	temporary, err := os.MkdirTemp("", "d") //nolint:usetesting // a short path: sockets are below it
-	if err != nil {
-		t.Fatal(err)
-	}
+	temporary := t.TempDir()
 	d := &demo{t: t, temporary: temporary, screen: vt.NewEmulator(100, 40)}
 	d.cmd = exec.Command(filepath.Join(bin, "quorate"), "demo")
 	d.cmd.Env = append(os.Environ(), "TMPDIR="+temporary, "TERM=xterm-256color")
+	var err error
 	if d.terminal, err = pty.StartWithSize(d.cmd, &pty.Winsize{Cols: 100, Rows: 40}); err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +89,6 @@ func startDemo(t *testing.T) *demo {
 		_ = d.cmd.Process.Kill() // it has ended, unless the test has failed
 		_ = d.terminal.Close()
 		_ = d.screen.Close()
-		_ = os.RemoveAll(temporary)
 	})
 	go func() { _, _ = io.Copy(d.terminal, d.screen) }() // replies to the program's terminal queries
 	go d.draw()
