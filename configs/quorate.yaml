@@ -97,8 +97,8 @@ first_user:
 
 # Kafka's broker settings, by Kafka's names.
 kafka:
-  num.partitions: 1 # Partitions of a new topic if the request does not say.
-  default.replication.factor: 0 # Replicas of each partition of a new topic if the request does not say; 0: the number of nodes, at most 3.
+  num.partitions: 1 # Default number of partitions for a new topic.
+  default.replication.factor: 0 # Default replication factor for a new topic; 0: the number of nodes, at most 3.
   min.insync.replicas: 0 # Minimum number of in-sync replicas for an acks=all write to be accepted. 0: 2 if default.replication.factor is 3 or more, else 1.
   auto.create.topics.enable: true # Whether a topic is created when a client asks for it by name.
   max.request.partition.size.limit: 2000 # Maximum number of partitions in one page of DescribeTopicPartitions.
@@ -142,14 +142,14 @@ kafka:
   replica.lag.time.max.ms: 10000 # A follower that is behind for this long leaves the ISR.
   replica.fetch.wait.max.ms: 500 # How long a follower's fetch waits at the leader for new records.
   replica.fetch.min.bytes: 1 # Bytes that the leader waits for before it answers a follower's fetch, for up to replica.fetch.wait.max.ms.
-  replica.fetch.max.bytes: 1048576 # Bytes of one partition in an answer to a follower's fetch; a larger batch is sent whole.
-  replica.fetch.response.max.bytes: 10485760 # Size of the largest answer to a follower's fetch; a larger batch is sent whole.
+  replica.fetch.max.bytes: 1048576 # Maximum bytes per partition in a response to a follower's fetch; a larger batch is sent whole.
+  replica.fetch.response.max.bytes: 10485760 # Maximum size of a response to a follower's fetch; a larger batch is sent whole.
   replica.high.watermark.checkpoint.interval.ms: 5000 # Time between writes of the high watermarks to disk.
   replica.selector.class: "" # Set it to have consumers read from an in-sync replica whose node/rack is their client.rack. Otherwise they read from the leader.
   unclean.leader.election.enable: false # Whether a replica outside the ISR may become leader when no other can. This loses records.
-  auto.leader.rebalance.enable: true # Whether partitions are given back to their preferred leader, the first of their replicas, once that is in sync again.
+  auto.leader.rebalance.enable: true # Whether leadership returns to a partition's preferred leader, its first replica, once it is back in sync.
   leader.imbalance.check.interval.seconds: 300 # Time between checks for partitions that their preferred leader does not lead.
-  leader.imbalance.per.broker.percentage: 10 # Has no effect, as in Kafka: every check gives back all partitions that it can.
+  leader.imbalance.per.broker.percentage: 10 # Has no effect, as in Kafka: every check rebalances all eligible partitions.
   leader.replication.throttled.rate: 9223372036854775807 # Maximum number of bytes per second that this broker sends to followers of the partitions in leader.replication.throttled.replicas.
   follower.replication.throttled.rate: 9223372036854775807 # Maximum number of bytes per second that this broker fetches for the partitions in follower.replication.throttled.replicas.
   replica.alter.log.dirs.io.max.bytes.per.second: 9223372036854775807 # Has no effect: a broker has one log directory, so replicas do not move between directories.
@@ -169,9 +169,9 @@ kafka:
   group.max.session.timeout.ms: 1800000 # Longest session timeout that a member may ask for.
   group.max.size: 10000 # Maximum number of members of a group.
   group.consumer.session.timeout.ms: 45000 # How long a consumer with group.protocol=consumer may be silent before it is removed from its group.
-  group.consumer.heartbeat.interval.ms: 5000 # How often these consumers report, and learn of new partitions.
+  group.consumer.heartbeat.interval.ms: 5000 # How often these consumers send heartbeats and learn of new partitions.
   group.consumer.max.size: 10000 # Maximum number of members of a group with such consumers.
-  group.consumer.assignors: "uniform,range" # How the broker may assign partitions to these consumers; the first if they do not ask for one.
+  group.consumer.assignors: "uniform,range" # Assignors that the broker may use for these consumers; the first is the default.
   group.consumer.migration.policy: bidirectional # Whether a group may change between group.protocol=classic and consumer while it has members.
   transaction.state.log.num.partitions: 50 # Partitions of __transaction_state; fixed once the topic exists.
   transaction.state.log.replication.factor: 0 # Replicas of __transaction_state; 0: the number of nodes, at most 3.
@@ -179,15 +179,15 @@ kafka:
   transaction.state.log.segment.bytes: 104857600 # Size of the segments of __transaction_state.
   transaction.max.timeout.ms: 900000 # Longest transaction.timeout.ms that a producer may ask for. A transaction that is open for longer than its timeout is aborted.
   transactional.id.expiration.ms: 604800000 # How long an idle transactional id is kept.
-  socket.request.max.bytes: 104857600 # Size of the largest request.
-  queued.max.request.bytes: 67108864 # Memory for requests in progress and for answers to fetches. When it is used up, sockets are not read. Requests and answers above 1 MiB have half as much again each. -1, Kafka's default, stands for 67108864.
+  socket.request.max.bytes: 104857600 # Maximum size of a request.
+  queued.max.request.bytes: 67108864 # Memory for requests in progress and for fetch responses. When it is used up, sockets are not read. Requests and responses above 1 MiB each get a separate budget of half this size. -1, Kafka's default, stands for 67108864.
   max.connections: 10000 # Maximum number of open client connections, capped at what ulimit -n leaves after log.max.open.files and a reserve; 0: use that cap.
   max.connections.per.ip: 0 # Maximum number of open client connections from one address; 0: no limit.
   max.connection.creation.rate: 0 # Maximum number of client connections that are accepted per second; others wait; 0: no limit.
   max.connection.creation.rate.per.ip: 0 # Maximum number of client connections from one address per second; others are closed at once; 0: no limit.
   connections.max.idle.ms: 600000 # A client connection without requests is closed after this time; -1: never.
   max.incremental.fetch.session.cache.slots: 1000 # Maximum number of consumers whose fetch sessions are kept, so that they send and receive only what changes; 0: none.
-  fetch.max.bytes: 57671680 # Size of the largest answer to a fetch, whatever the client asks for.
+  fetch.max.bytes: 57671680 # Maximum size of a response to a fetch, whatever the client asks for.
   broker.session.timeout.ms: 1500 # A broker that sends no heartbeat for this long is fenced; sooner if its port refuses connections.
   broker.heartbeat.interval.ms: 150 # Time between a broker's heartbeats to the controller.
   authorizer.enable: false # Whether ACLs are enforced. Replaces Kafka's authorizer.class.name.

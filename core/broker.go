@@ -236,7 +236,7 @@ func (b *Broker) registered(context.Context) error {
 		return errors.New("this node is stopping")
 	}
 	if r == nil || r.Fenced() {
-		return fmt.Errorf("the controller has not let this broker in (consensus backend: %s)", b.consensus.Health().State)
+		return fmt.Errorf("the controller has not admitted this broker (consensus backend: %s)", b.consensus.Health().State)
 	}
 	return nil
 }
@@ -251,13 +251,13 @@ func (b *Broker) opened(context.Context) error {
 	if b.brokerEpoch() < 0 {
 		return errors.New("they are opened once this broker has registered")
 	}
-	return errors.New("the logs of this broker's partitions are being opened, and read if it did not stop in order")
+	return errors.New("this broker is opening its partition logs, and scanning them if it did not shut down cleanly")
 }
 
 // led fails while this node knows no leader of the metadata log.
 func (b *Broker) led(context.Context) error {
 	if _, ok := b.roster.Leader(); !ok {
-		return errors.New("the metadata log has no leader that this node knows of")
+		return errors.New("this node does not know of a leader for the metadata log")
 	}
 	return nil
 }
@@ -265,7 +265,7 @@ func (b *Broker) led(context.Context) error {
 // stable fails while the consensus plugin is in a crash loop.
 func (b *Broker) stable(context.Context) error {
 	if h := b.consensus.Health(); h.CrashLoop {
-		return fmt.Errorf("the consensus plugin crashes again and again; the last time: %s", h.LastExit)
+		return fmt.Errorf("the consensus plugin is in a crash loop; last crash: %s", h.LastExit)
 	}
 	return nil
 }

@@ -103,7 +103,7 @@ func (s *series) send(name, kind string, labels map[string]string, build func(*p
 		return
 	}
 	s.seen[id], s.shapes[name] = true, shape
-	desc := prometheus.NewDesc("quorate_consensus_"+name, "Told by the consensus plugin or its supervisor.",
+	desc := prometheus.NewDesc("quorate_consensus_"+name, "Reported by the consensus plugin or its supervisor.",
 		names, prometheus.Labels{"backend": s.backend})
 	metric, err := build(desc, values)
 	if err != nil {

@@ -21,7 +21,7 @@ const fileReserve = 1024
 func fileLimit() (int, error) {
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil {
-		return 0, fmt.Errorf("look up how many files may be open: %w", err)
+		return 0, fmt.Errorf("read the open file limit: %w", err)
 	}
 	return int(min(limit.Cur, math.MaxInt32)), nil
 }
@@ -33,13 +33,13 @@ func (c Config) within(limit int, log *slog.Logger) Config {
 	room := limit - min(limit/8, fileReserve)
 	files, most := cmp.Or(c.Replica.MaxOpenFiles, limit/2), room*3/4
 	if files > most { // the rest is for connections
-		log.Warn("fewer files of partitions are kept open than log.max.open.files says: raise ulimit -n", "log_max_open_files", files, "most", most)
+		log.Warn("open partition files are capped below log.max.open.files: raise ulimit -n", "log_max_open_files", files, "most", most)
 		files = most
 	}
 	c.Replica.MaxOpenFiles = files
 	connections, most := c.Server.MaxConnections, room-files
 	if connections > most {
-		log.Warn("fewer client connections are accepted than max.connections says: raise ulimit -n", "max_connections", connections, "most", most)
+		log.Warn("client connections are capped below max.connections: raise ulimit -n", "max_connections", connections, "most", most)
 	}
 	if connections == 0 || connections > most {
 		c.Server.MaxConnections = most

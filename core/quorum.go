@@ -31,7 +31,7 @@ func (b *Broker) reserveReplica(ctx context.Context, m consensus.Member) error {
 	resp, ok := answer.(*kmsg.AddRaftVoterResponse)
 	switch {
 	case !ok:
-		return fmt.Errorf("the id of a replica was answered with %T", answer)
+		return fmt.Errorf("unexpected response %T to a replica id request", answer)
 	case resp.ErrorCode != 0 && resp.ErrorMessage != nil:
 		return fmt.Errorf("%w: %s", consensus.ErrInvalidArgument, *resp.ErrorMessage)
 	case resp.ErrorCode != 0:
@@ -50,7 +50,7 @@ func (q quorum) Leads() bool {
 func (q quorum) AskLeader(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	id, ok := q.leader()
 	if !ok {
-		return nil, protocol.Errorf(protocol.NotLeaderOrFollower, "the metadata log has no leader that this broker knows of")
+		return nil, protocol.Errorf(protocol.NotLeaderOrFollower, "this broker does not know of a leader for the metadata log")
 	}
 	return q.pool.Request(ctx, id, interbroker.LaneForward, req)
 }

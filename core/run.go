@@ -135,6 +135,6 @@ func (b *Broker) leave(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, b.cfg.LeaveTimeout)
 	defer cancel()
 	if err := b.registration.Load().Leave(ctx); err != nil {
-		b.log.Warn("left without handing over", "component", "broker", "error", err)
+		b.log.Warn("stopped without transferring leadership", "component", "broker", "error", err)
 	}
 }

@@ -29,7 +29,7 @@ const resourceFlags = "--topic, --group, --transactional-id or --cluster"
 
 func (f *aclFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.user, "user", "", "`name` of the user that this is about; log in with --login")
+	flags.StringVar(&f.user, "user", "", "`name` of the user this command applies to; log in with --login")
 	flags.StringVar(&f.host, "host", "", "the client's IP `address`")
 	flags.StringSliceVar(&f.operationNames, "operation", nil, "`operations`: read, write, create, delete, alter, describe, describe-configs, alter-configs, cluster-action, idempotent-write or all")
 	flags.StringSliceVar(&f.topics, "topic", nil, "`name` of a topic")
@@ -42,7 +42,7 @@ func (f *aclFlags) register(cmd *cobra.Command) {
 
 func (f *aclFlags) registerWithPrefix(cmd *cobra.Command) {
 	f.register(cmd)
-	cmd.Flags().BoolVar(&f.prefix, "prefix", false, "the names of resources are prefixes")
+	cmd.Flags().BoolVar(&f.prefix, "prefix", false, "treat resource names as prefixes")
 }
 
 // refuseEmptyFlags keeps an unset shell variable from widening a command to everything.

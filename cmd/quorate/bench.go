@@ -19,8 +19,8 @@ import (
 func newBench() *cobra.Command {
 	return parent(&cobra.Command{
 		Use:   "bench",
-		Short: "Load a cluster and measure it",
-		Long: `Load a cluster and measure it. Any cluster that speaks Kafka's protocol will do.
+		Short: "Benchmark a cluster under load",
+		Long: `Benchmark a cluster under load. Any cluster that speaks Kafka's protocol will do.
 
 With --rate, the latency of a record counts from the time at which it should have been
 sent, whether it could be sent then or not.`,
@@ -45,7 +45,7 @@ func (f *benchFlags) register(cmd *cobra.Command) {
 	flags.IntVar(&f.connections, "connections", 1, "clients, each with its own connections to the brokers")
 	flags.Int64VarP(&f.records, "records", "n", 0, "stop after `N` records")
 	flags.DurationVarP(&f.duration, "duration", "d", 0, "stop after this time")
-	flags.DurationVar(&f.warmup, "warmup", 0, "length of the first part of the run, which is not measured")
+	flags.DurationVar(&f.warmup, "warmup", 0, "duration of the unmeasured warm-up")
 	flags.IntSliceVar(&f.pids, "server-pid", nil, "`processes` of the server on this machine: reports the CPU and memory that they and their children use")
 	flags.DurationVar(&f.progress, "progress", 5*time.Second, "how often to print progress on stderr; 0s: never")
 	f.output.register(cmd)
@@ -56,9 +56,9 @@ func (f *benchFlags) check() error {
 	case f.connections < 1:
 		return usagef("--connections is %d; at least 1 is needed", f.connections)
 	case f.records < 0:
-		return usagef("--records is %d, which is not a number of records", f.records)
+		return usagef("--records is %d; it must not be negative", f.records)
 	case f.duration < 0 || f.warmup < 0 || f.progress < 0:
-		return usagef("a time must not be negative")
+		return usagef("durations must not be negative")
 	case f.duration > 0 && f.warmup >= f.duration:
 		return usagef("--warmup %v leaves nothing to measure of --duration %v", f.warmup, f.duration)
 	}

@@ -30,7 +30,7 @@ no consumer group: the partitions are distributed over the connections.`,
 				return err
 			}
 			if offset == "end" && f.duration == 0 && f.records == 0 {
-				return usagef("say when to stop: --duration 30s, or --records 1000000")
+				return usagef("specify when to stop: --duration 30s, or --records 1000000")
 			}
 			if err := f.conn.admin(cmd, func(ctx context.Context, adm *kadm.Client) error {
 				_, err := partitionsOf(ctx, adm, args[0])

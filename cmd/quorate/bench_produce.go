@@ -58,13 +58,13 @@ func (f *benchProduceFlags) check() error {
 	}
 	switch {
 	case f.duration == 0 && f.records == 0:
-		return usagef("say when to stop: --duration 30s, or --records 1000000")
+		return usagef("specify when to stop: --duration 30s, or --records 1000000")
 	case f.rate < 0 || f.rate > 100e6:
 		return usagef("--rate is %g, which is not between 0 and 100 million records per second", f.rate)
 	case f.inFlight < 1 || f.inFlight > 1000:
 		return usagef("--in-flight is %d, which is not between 1 and 1000", f.inFlight)
 	case f.keys < 0:
-		return usagef("--keys is %d, which is not a number of keys", f.keys)
+		return usagef("--keys is %d; it must not be negative", f.keys)
 	case f.partitions == 0 || f.partitions < -1:
 		return usagef("--partitions is %d; a topic has at least 1", f.partitions)
 	}

@@ -62,7 +62,7 @@ func raiseLevel(ctx context.Context, out io.Writer, client *kgo.Client, to int16
 	}
 	switch {
 	case to == current:
-		_, err := fmt.Fprintf(out, "the cluster is at feature level %d already\n", current)
+		_, err := fmt.Fprintf(out, "the cluster is already at feature level %d\n", current)
 		return err
 	case to < current:
 		return fmt.Errorf("the cluster is at feature level %d, which cannot be lowered", current)

@@ -42,7 +42,7 @@ The quick run takes at most six minutes for two backends. Ctrl-C keeps the finis
 		Args: arguments(2, 5),
 	}
 	f := cmd.Flags()
-	f.BoolVar(&cfg.Full, "full", false, "measure more and longer: 20 rounds with every kind of fault, and 10 000 partitions")
+	f.BoolVar(&cfg.Full, "full", false, "measure more and for longer: 20 rounds with every kind of fault, and 10 000 partitions")
 	f.IntVar(&cfg.Rounds, "rounds", 0, "number of rounds; 0: as many as fit into the quick run, or 20 with --full")
 	f.StringSliceVar(&cfg.Only, "only", nil, "answer only these `questions`: commits, outages, cost, bytes, scale")
 	f.Uint64Var(&cfg.Seed, "seed", 0, "seed of an earlier run, to repeat its order; 0: random")
@@ -93,7 +93,7 @@ The quick run takes at most six minutes for two backends. Ctrl-C keeps the finis
 		}
 		err = errors.Join(err, printComparison(cmd.OutOrStdout(), result, form))
 		if len(result.Faults) > 0 {
-			err = errors.Join(err, errors.New("a backend lost, doubled or reordered data; see the verdict"))
+			err = errors.Join(err, errors.New("a backend lost, duplicated or reordered data; see the verdict"))
 		}
 		if page == "" {
 			return err

@@ -121,7 +121,7 @@ func (n *adminNodes) leader(ctx context.Context) (answered, error) {
 	if leader := known.status.Replica.Leader; leader != 0 {
 		return known, fmt.Errorf("replica %d leads the metadata log, not node %d: give the address of its admin listener with --admin", leader, known.status.Node)
 	}
-	return known, errors.New("the metadata log has no leader at the moment; try again, or see quorate consensus status")
+	return known, errors.New("the metadata log has no leader right now; try again, or see quorate consensus status")
 }
 
 // post asks a node for a change. The answer goes into result.
@@ -143,7 +143,7 @@ func (n *adminNodes) call(ctx context.Context, method, address, path string, bod
 	defer resp.Body.Close()
 	content, err := io.ReadAll(io.LimitReader(resp.Body, 16<<20))
 	if err != nil {
-		return fmt.Errorf("read the answer of %s: %w", address, err)
+		return fmt.Errorf("read the response from %s: %w", address, err)
 	}
 	if resp.StatusCode != http.StatusOK {
 		return refusal(address, resp.Status, content)
@@ -193,7 +193,7 @@ func refusal(address, status string, content []byte) error {
 		if e.Leader != 0 {
 			return fmt.Errorf("the node at %s does not lead the metadata log, replica %d does: ask that one", address, e.Leader)
 		}
-		return fmt.Errorf("the node at %s does not lead the metadata log and knows no leader; try again", address)
+		return fmt.Errorf("the node at %s does not lead the metadata log and does not know the leader; try again", address)
 	case "unsupported":
 		return fmt.Errorf("the consensus backend cannot do this: %s", e.Message)
 	case "stale-config":

@@ -23,7 +23,7 @@ func newConsensusTransfer(nodes *adminNodes) *cobra.Command {
 				return err
 			}
 			if to != 0 && to == leader.status.Replica.Leader {
-				_, err := fmt.Fprintf(cmd.OutOrStdout(), "replica %d leads already, in term %d\n", to, leader.status.Replica.Term)
+				_, err := fmt.Fprintf(cmd.OutOrStdout(), "replica %d is already the leader, in term %d\n", to, leader.status.Replica.Term)
 				return err
 			}
 			var now admin.ConsensusStatus

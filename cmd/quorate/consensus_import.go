@@ -53,7 +53,7 @@ example one that is older than the topic.`,
 			return &exitError{consensus.ExitConfig, err}
 		}
 		if img.ClusterID != cfg.Cluster.ID {
-			return &exitError{consensus.ExitConfig, fmt.Errorf("%s is of cluster %q, but cluster/id is %q", file, img.ClusterID, cfg.Cluster.ID)}
+			return &exitError{consensus.ExitConfig, fmt.Errorf("%s belongs to cluster %q, but cluster/id is %q", file, img.ClusterID, cfg.Cluster.ID)}
 		}
 		if err := refuseStrays(cfg, file, img); err != nil {
 			return &exitError{consensus.ExitConfig, err}

@@ -72,7 +72,7 @@ data are refused; start them with empty data directories.`,
 			return err
 		}
 		if r.yes != r.sure {
-			return usagef("--yes and --%s go together", sureFlag)
+			return usagef("--yes and --%s must be used together", sureFlag)
 		}
 		cfg, err := loadConfig(configs.Source{Path: r.config, Env: settingsEnvironment(), Flags: cmd.Flags()}, cmd.ErrOrStderr())
 		if err != nil {
@@ -210,7 +210,7 @@ func (r recoveryReport) ask(in io.Reader, out io.Writer) error {
 		fmt.Fprint(out, q.question)
 		if !lines.Scan() {
 			fmt.Fprintln(out)
-			return errors.Join(usagef("nothing was changed: this command asks on a terminal; in scripts, say --yes --%s", sureFlag), lines.Err())
+			return errors.Join(usagef("nothing was changed: this command asks for confirmation on a terminal; in scripts, pass --yes --%s", sureFlag), lines.Err())
 		}
 		if got := strings.TrimSpace(lines.Text()); got != q.want {
 			return fmt.Errorf("nothing was changed: the answer was %q, not %q", got, q.want)

@@ -103,7 +103,7 @@ func (r recoveryReport) print(w io.Writer) error {
 	for _, s := range r.Survivors {
 		committed := fmt.Sprint(s.Committed)
 		if s.Committed == s.Snapshot && s.Committed < s.LastIndex {
-			committed = "not written down"
+			committed = "not recorded"
 		}
 		rows = append(rows, []any{s.Node, s.Dir, s.Term, fmt.Sprintf("%d of term %d", s.LastIndex, s.LastTerm), committed, s.Written.Format(time.DateTime)})
 	}

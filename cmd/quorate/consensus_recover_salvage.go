@@ -32,7 +32,7 @@ func salvagerOf(cfg configs.Config) (consensus.Salvager, error) {
 			return s, nil
 		}
 	}
-	return nil, fmt.Errorf("backend %s cannot be recovered by this command, which cannot read its log without its peers; use a tool of the backend, or restore a backup of the data directory", cfg.Consensus.Backend)
+	return nil, fmt.Errorf("backend %s cannot be recovered by this command, which cannot read its log without its peers; use the backend's own tools, or restore a backup of the data directory", cfg.Consensus.Backend)
 }
 
 // salvageArchive takes the metadata from an archive.
@@ -42,7 +42,7 @@ func salvageArchive(cfg configs.Config, file string) (survivor, error) {
 		return survivor{}, err
 	}
 	if img.ClusterID != cfg.Cluster.ID {
-		return survivor{}, fmt.Errorf("%s is of cluster %q, not %q", file, img.ClusterID, cfg.Cluster.ID)
+		return survivor{}, fmt.Errorf("%s belongs to cluster %q, not %q", file, img.ClusterID, cfg.Cluster.ID)
 	}
 	h := r.Header
 	return survivor{
@@ -64,16 +64,16 @@ func salvageAll(s consensus.Salvager, cfg configs.Config, log string, others []s
 		case err != nil:
 			return nil, err
 		case id.ClusterID != cfg.Cluster.ID || id.Backend != cfg.Consensus.Backend:
-			return nil, fmt.Errorf("%s is of cluster %s and backend %s, not of cluster %s and backend %s: it cannot help here", dir, id.ClusterID, id.Backend, cfg.Cluster.ID, cfg.Consensus.Backend)
+			return nil, fmt.Errorf("%s belongs to cluster %s and backend %s, not to cluster %s and backend %s: it cannot be used", dir, id.ClusterID, id.Backend, cfg.Cluster.ID, cfg.Consensus.Backend)
 		case id.NodeID == cfg.Node.ID:
-			return nil, fmt.Errorf("%s is of node %d itself: --survivor takes the data directories of others", dir, id.NodeID)
+			return nil, fmt.Errorf("%s belongs to node %d itself: --survivor takes the data directories of other nodes", dir, id.NodeID)
 		}
 		ours, err := datadir.IncarnationOf(cfg.Node.DataDir, "")
 		if err != nil {
 			return nil, err
 		}
 		if id.Incarnation != ours {
-			return nil, fmt.Errorf("%s is of incarnation %q of the cluster, this node of %q: it cannot help here", dir, id.Incarnation, ours)
+			return nil, fmt.Errorf("%s belongs to incarnation %q of the cluster, this node to %q: it cannot be used", dir, id.Incarnation, ours)
 		}
 		other, err := salvage(s, cfg, survivor{node: id.NodeID, dir: dir}, filepath.Join(dir, "consensus", id.Backend))
 		if err != nil {
@@ -113,7 +113,7 @@ func salvage(s consensus.Salvager, cfg configs.Config, who survivor, log string)
 		return who, err
 	}
 	if who.image.ClusterID != cfg.Cluster.ID {
-		return who, fmt.Errorf("it says that it is of cluster %q, not %q", who.image.ClusterID, cfg.Cluster.ID)
+		return who, fmt.Errorf("it belongs to cluster %q, not %q", who.image.ClusterID, cfg.Cluster.ID)
 	}
 	return who, nil
 }

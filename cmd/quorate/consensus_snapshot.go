@@ -41,13 +41,13 @@ and "quorate consensus recover --archive" take it.`,
 		Args: arguments(1, 1),
 	}
 	out.register(cmd)
-	cmd.Flags().BoolVar(&local, "local", false, "save what the node has, even if the metadata log has no leader")
+	cmd.Flags().BoolVar(&local, "local", false, "save the node's local copy, even if the metadata log has no leader")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		address, path := nodes.addresses[0], "/consensus/snapshot?local=true"
 		if !local {
 			leader, err := nodes.leader(cmd.Context())
 			if err != nil {
-				return fmt.Errorf("%w; with --local, a node sends what it has", err)
+				return fmt.Errorf("%w; with --local, a node sends its local copy", err)
 			}
 			address, path = leader.address, "/consensus/snapshot"
 		}
@@ -102,7 +102,7 @@ func (n *adminNodes) fetch(ctx context.Context, address, path string, take func(
 	}
 	content, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
 	if err != nil {
-		return fmt.Errorf("read the answer of %s: %w", address, err)
+		return fmt.Errorf("read the response from %s: %w", address, err)
 	}
 	return refusal(address, resp.Status, content)
 }

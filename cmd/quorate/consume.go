@@ -79,7 +79,7 @@ func (f *consumeFlags) check(cmd *cobra.Command) (position, *kgo.RecordFormatter
 		return position{}, nil, err
 	}
 	if f.count < 0 {
-		return position{}, nil, usagef("--num is %d, which is not a number of records", f.count)
+		return position{}, nil, usagef("--num is %d; it must not be negative", f.count)
 	}
 	at, err := parseOffset(f.offset)
 	if err != nil {

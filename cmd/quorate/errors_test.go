@@ -30,13 +30,13 @@ func TestExitCode(t *testing.T) {
 		{"usage, wrapped", fmt.Errorf("serve: %w", usagef("no flag")), 2, "quorate: serve: no flag\n"},
 		{"printed already", &exitError{exitUsage, nil}, 2, ""},
 		{"the backend's code", withExitCode(&host.ExitError{Code: 78, Reason: "bad options"}), 78, "quorate: bad options\n"},
-		{"the backend's damage", withExitCode(&host.ExitError{Code: 74, Reason: "damage in 1.seg", Err: consensus.ErrStorageFailed}), 74, "quorate: damage in 1.seg; if a file is damaged and a majority of the nodes is alive, start with an empty data directory and cluster/join: true, else see quorate consensus recover\n"},
+		{"the backend's damage", withExitCode(&host.ExitError{Code: 74, Reason: "damage in 1.seg", Err: consensus.ErrStorageFailed}), 74, "quorate: damage in 1.seg; if a file is damaged and a majority of the nodes is alive, start with an empty data directory and cluster/join: true; otherwise see quorate consensus recover\n"},
 		{"the backend's end", withExitCode(fmt.Errorf("run: %w", &host.FailedError{ExitCode: 74, Reason: "the disk failed"})), 74, "quorate: the disk failed\n"},
 		{"a broken disk", nodeError(&os.PathError{Op: "write", Path: "x.tmp", Err: syscall.EIO}), 74, "quorate: write x.tmp: input/output error\n"},
 		{"a disk that became read-only", nodeError(&os.PathError{Op: "open", Path: "x.tmp", Err: syscall.EROFS}), 74, "quorate: open x.tmp: read-only file system\n"},
 		{"a log that has failed", nodeError(fmt.Errorf("append: %w", wal.ErrFailed)), 74, "quorate: append: log has failed\n"},
 		{"a log that fails on a damaged file", nodeError(fmt.Errorf("%w: compact: %w", wal.ErrFailed, wal.ErrDamaged)), 78, "quorate: log has failed: compact: damaged file\n"},
-		{"files of a newer version", nodeError(fmt.Errorf("open: %w", &wal.VersionError{File: "x", Version: 2, Newest: 1})), 78, "quorate: open: x has format version 2, and this version of quorate reads 1 at most: start this node with the newer version of quorate that wrote it\n"},
+		{"files of a newer version", nodeError(fmt.Errorf("open: %w", &wal.VersionError{File: "x", Version: 2, Newest: 1})), 78, "quorate: open: x has format version 2, and this version of quorate reads up to version 1: start this node with the newer version of quorate that wrote it\n"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

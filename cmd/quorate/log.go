@@ -92,7 +92,7 @@ func dumpsOf(named []string) (dumps []logDump, err error) {
 			return nil, err
 		}
 		if len(within) == 0 {
-			return nil, fmt.Errorf("%s has no segment (*.log), nor a folder that has: name a partition's folder, such as <data_dir>/orders-0, or <data_dir>/wal, or <data_dir>", dir)
+			return nil, fmt.Errorf("%s and its subfolders contain no segments (*.log): name a partition's folder, such as <data_dir>/orders-0, or <data_dir>/wal, or <data_dir>", dir)
 		}
 		dumps = append(dumps, within...)
 	}

@@ -35,7 +35,7 @@ func (f *loginFlags) register(cmd *cobra.Command) {
 	flags := cmd.PersistentFlags()
 	profile := flags.String("profile", fromEnvironment("profile"), "YAML `file` with defaults for the connection flags (environment: QUORATE_PROFILE)")
 	flags.StringVar(&f.user, "user", fromEnvironment("user"), "log in with this `name` (environment: QUORATE_USER, and so on)")
-	flags.StringVar(&f.user, "login", f.user, "log in with this `name`; for commands in which --user is somebody else")
+	flags.StringVar(&f.user, "login", f.user, "log in with this `name`; for commands in which --user names another user")
 	flags.StringVar(&f.passwordFile, "password-file", fromEnvironment("password-file"), "`file` with the password to log in with (default: ask)")
 	flags.StringVar(&f.tokenFile, "token-file", fromEnvironment("token-file"), "`file` with an OAuth token to log in with")
 	flags.StringVar(&f.mechanism, "sasl-mechanism", fromEnvironment("sasl-mechanism"), "`mechanism` for the password: SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN (default: the first that is offered)")
@@ -63,7 +63,7 @@ func (f *loginFlags) check() (err error) {
 	case f.tokenFile == "" && f.mechanism == auth.OAuthBearer:
 		return usagef("--sasl-mechanism OAUTHBEARER needs --token-file")
 	case f.user == "" && forPassword:
-		return usagef("no user to log in as: add --user, or --login where --user is somebody else")
+		return usagef("no user to log in as: add --user, or --login where --user names another user")
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ func warnUncertified(cfg configs.Consensus, backend string, log *slog.Logger) {
 	case c.Level < certifiedLevel:
 		log.Warn("the consensus plugin is certified only to a low level", "plugin", backend, "certificate", path, "level", c.Level, "wanted", certifiedLevel, "advice", advice)
 	case !c.Durable():
-		log.Warn("the consensus plugin's certificate does not cover durability", "plugin", backend, "certificate", path, "reason", cmp.Or(c.Durability, "it was issued before that was judged"), "advice", advice)
+		log.Warn("the consensus plugin's certificate does not cover durability", "plugin", backend, "certificate", path, "reason", cmp.Or(c.Durability, "it predates the durability checks"), "advice", advice)
 	default:
 		log.Info("the consensus plugin is certified", "plugin", backend, "level", c.Level, "quick", c.Quick, "date", c.Date)
 	}

@@ -39,7 +39,7 @@ keep running. Ctrl-C stops everything and removes the folder.`,
 			return err
 		}
 		if cfg.Nodes < 0 || cfg.Nodes > 9 {
-			return usagef("--nodes is %d, which is not 0 to 9", cfg.Nodes)
+			return usagef("--nodes is %d, but must be 0 to 9", cfg.Nodes)
 		}
 		var object map[string]any
 		if settings != "" {

@@ -79,7 +79,7 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 		return err
 	}
 	if v.options.Level < 1 || v.options.Level > 4 {
-		return usagef("--level is %d, which is not 1 to 4", v.options.Level)
+		return usagef("--level is %d, but must be 1 to 4", v.options.Level)
 	}
 	for v.options.Seed == 0 {
 		v.options.Seed = uint64(rand.Uint32())

@@ -20,7 +20,7 @@ type entityFlags struct {
 }
 
 func (f *entityFlags) register(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.user, "user", "", "`name` of the user that this is about; log in with --login")
+	cmd.Flags().StringVar(&f.user, "user", "", "`name` of the user this command applies to; log in with --login")
 	cmd.Flags().StringVar(&f.clientID, "client-id", "", "a client `id`")
 	cmd.Flags().BoolVar(&f.defaultUser, "default-user", false, "each user without a quota of its own")
 	cmd.Flags().BoolVar(&f.defaultClientID, "default-client-id", false, "each client id without a quota of its own")

@@ -165,7 +165,7 @@ func withExitCode(err error) error {
 func replaceAdvice(err error) string {
 	for _, damaged := range []error{consensus.ErrStorageFailed, consensus.ErrSnapshotInvalid, consensus.ErrDataIncompatible} {
 		if errors.Is(err, damaged) {
-			return "; if a file is damaged and a majority of the nodes is alive, start with an empty data directory and cluster/join: true, else see quorate consensus recover"
+			return "; if a file is damaged and a majority of the nodes is alive, start with an empty data directory and cluster/join: true; otherwise see quorate consensus recover"
 		}
 	}
 	return ""

@@ -61,7 +61,7 @@ func (f *tlsFlags) config() (*tls.Config, error) {
 		return c, nil
 	}
 	if f.cert == "" || f.key == "" {
-		return nil, usagef("--tls-cert and --tls-key go together")
+		return nil, usagef("--tls-cert and --tls-key must be used together")
 	}
 	m, err := certificates.Files{Cert: f.cert, Key: f.key}.Read()
 	var pair tls.Certificate

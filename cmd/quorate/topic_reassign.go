@@ -95,7 +95,7 @@ func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, adm *kadm.Cl
 		return err
 	}
 	if !r.wait {
-		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s of broker %d move to broker %d; see quorate topic reassign --list\n", plural(partitions, "partition"), r.from, r.to)
+		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s of broker %d are moving to broker %d; see quorate topic reassign --list\n", plural(partitions, "partition"), r.from, r.to)
 		return err
 	}
 	if err := r.awaitEnd(ctx, adm, names); err != nil {

@@ -64,7 +64,7 @@ func (t *trimming) offset() (int64, error) {
 	case err != nil || before < 0:
 		return 0, usagef("--before-offset %q is neither an offset nor end", t.before)
 	case len(t.partitions) == 0:
-		return 0, usagef("trim needs --partition, since each one counts its own offsets")
+		return 0, usagef("trim needs --partition, because each partition has its own offsets")
 	}
 	return before, nil
 }
@@ -112,7 +112,7 @@ func trimWords(err error) string {
 	case errors.Is(err, kerr.InvalidTopicException):
 		return "it is an internal topic"
 	case errors.Is(err, kerr.RequestTimedOut):
-		return "not every replica has deleted its records yet; they will"
+		return "not every replica has deleted its records yet; the rest will follow"
 	}
 	return ""
 }

@@ -131,8 +131,8 @@ func newTxnAbort(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "abort [TRANSACTIONAL-ID...]",
 		Short: "Abort open transactions, and fence their producers",
-		Long: "Abort the open transactions of producers, and fence the producers: they have to begin again.\n\n" +
-			"With --hanging, abort what quorate txn list --hanging shows.",
+		Long: "Abort the open transactions of producers, and fence the producers: they must " +
+			"reinitialize.\n\nWith --hanging, abort what quorate txn list --hanging shows.",
 		Args: arguments(0, -1),
 		RunE: func(cmd *cobra.Command, ids []string) error {
 			if hanging.on == (len(ids) > 0) {

@@ -17,7 +17,7 @@ type hangingFlags struct {
 
 func (f *hangingFlags) register(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.on, "hanging", false, "transactions that are open in a partition and unknown to every coordinator")
-	cmd.Flags().DurationVar(&f.olderThan, "older-than", 15*time.Minute, "with --hanging: the least time since the last record; transaction.max.timeout.ms or more")
+	cmd.Flags().DurationVar(&f.olderThan, "older-than", 15*time.Minute, "with --hanging: the minimum time since the last record; transaction.max.timeout.ms or more")
 }
 
 // find returns the hanging transactions. Transactions open for less than olderThan may be about to end.

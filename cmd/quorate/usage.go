@@ -26,11 +26,11 @@ func arguments(least, most int) cobra.PositionalArgs {
 		name := strings.TrimPrefix(path, "quorate ")
 		switch {
 		case most == 0:
-			return usagef("%s takes no arguments, but there is %q; see %s --help", name, args[0], path)
+			return usagef("%s takes no arguments, but got %q; see %s --help", name, args[0], path)
 		case len(args) < least:
 			return usagef("%s needs %s; see %s --help", name, takes, path)
 		default:
-			return usagef("%s takes only %s, but there is also %q; see %s --help", name, takes, args[most], path)
+			return usagef("%s takes only %s, but also got %q; see %s --help", name, takes, args[most], path)
 		}
 	}
 }

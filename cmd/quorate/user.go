@@ -119,7 +119,7 @@ func credentialsOf(ctx context.Context, client *kgo.Client, name string) (*kgo.B
 		return nil, nil, explain(err, "")
 	}
 	if !slices.Contains(cluster.Brokers.NodeIDs(), cluster.Controller) {
-		return nil, nil, errors.New("the cluster has no controller at the moment; try again")
+		return nil, nil, errors.New("the cluster has no controller right now; try again")
 	}
 	broker := client.Broker(int(cluster.Controller))
 	req := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()

@@ -91,7 +91,7 @@ func New(cfg Config, reg *prometheus.Registry, log *slog.Logger) (*Server, error
 	}
 	log = log.With("component", "admin")
 	s := &Server{cfg: cfg, log: log, metrics: reg, guard: guard{log: log}}
-	s.Starting("the node has just begun")
+	s.Starting("the node has just started")
 	mux := s.common([]Check{{Name: "start", Func: s.start.check}})
 	mux.HandleFunc("/consensus", s.start.refuse)
 	mux.HandleFunc("/consensus/", s.start.refuse)

@@ -95,7 +95,7 @@ func change[Req any](c *consensusAPI, do func(context.Context, Req) (any, error)
 }
 
 func (c *consensusAPI) transfer(ctx context.Context, req TransferRequest) (any, error) {
-	c.log.Info("leadership of the metadata log is asked to move", "to", req.To)
+	c.log.Info("metadata log leadership transfer requested", "to", req.To)
 	if err := c.client.TransferLeadership(ctx, consensus.Metadata, req.To); err != nil {
 		return nil, err
 	}
@@ -119,7 +119,7 @@ func (c *consensusAPI) changeMembers(ctx context.Context, req MembersRequest) (a
 	if err := c.reserveNew(ctx, req.ConfigIndex, changes); err != nil {
 		return nil, err
 	}
-	c.log.Info("the membership of the metadata log is asked to change", "config_index", req.ConfigIndex, "changes", req.Changes)
+	c.log.Info("metadata log membership change requested", "config_index", req.ConfigIndex, "changes", req.Changes)
 	members, err := c.client.ChangeMembers(ctx, consensus.Metadata, req.ConfigIndex, changes)
 	if err != nil {
 		return nil, err
@@ -189,7 +189,7 @@ func (c *consensusAPI) failure(err error) (int, ConsensusError) {
 
 func (c *consensusAPI) answer(w http.ResponseWriter, status int, value any) {
 	if err := answerJSON(w, status, value); err != nil {
-		c.log.Error("cannot encode an answer", "error", err)
+		c.log.Error("cannot encode a response", "error", err)
 	}
 }
 

@@ -50,7 +50,7 @@ func (c *consensusAPI) snapshot(w http.ResponseWriter, r *http.Request, images I
 	img := images.Current()
 	w.Header().Set("Content-Type", "application/octet-stream")
 	if err := archive.Write(w, c.archiveHeader(img, configuration(members)), img.WriteSnapshot); err != nil {
-		c.log.Warn("a snapshot was not taken to its end", "remote", r.RemoteAddr, "index", img.Index, "error", err)
+		c.log.Warn("snapshot transfer was interrupted", "remote", r.RemoteAddr, "index", img.Index, "error", err)
 	}
 }
 

@@ -123,7 +123,7 @@ func (pr *production) checkTopic(name string) produceTopic {
 	case pr.access.denies(acl.Write, topicNamed(name)):
 		to.refused = denial(acl.Write, acl.Topic)
 	case isInternal(name): // a record that its coordinator cannot read would keep it from loading
-		to.refused = protocol.Errorf(protocol.InvalidTopicException, "%s is the broker's own topic; clients do not produce to it", name)
+		to.refused = protocol.Errorf(protocol.InvalidTopicException, "%s is an internal topic; clients cannot produce to it", name)
 	case !known:
 		to.refused = protocol.Errorf(protocol.UnknownTopicOrPartition, "no topic %q", name)
 	default:

@@ -107,7 +107,7 @@ func fetchRefused(kind Kind, req *protocol.FetchRequest) error {
 		return protocol.Errorf(protocol.ClusterAuthorizationFailed, "replica %d may fetch on the cluster listener only", req.ReplicaID)
 	}
 	if !isReplica && kind == Cluster {
-		return protocol.Errorf(protocol.ClusterAuthorizationFailed, "consumers fetch on a client listener")
+		return protocol.Errorf(protocol.ClusterAuthorizationFailed, "consumers must fetch on a client listener")
 	}
 	return nil
 }
@@ -199,7 +199,7 @@ func (f *fetching) readable(t *metadata.Topic) error {
 	if f.img.TopicConfig(t.Name, broker).CompressionType() != "zstd" {
 		return nil
 	}
-	return protocol.Errorf(protocol.UnsupportedCompressionType, "topic %q has compression.type zstd, which Fetch v%d does not know", t.Name, f.req.Version)
+	return protocol.Errorf(protocol.UnsupportedCompressionType, "topic %q has compression.type zstd, which Fetch v%d does not support", t.Name, f.req.Version)
 }
 
 func (f *fetching) read(p *protocol.FetchPartition) replica.ReadRequest {

@@ -89,7 +89,7 @@ func timesNamed(req *kmsg.ListOffsetsRequest) map[partitionName]int {
 
 func (a *API) listOffset(t *metadata.Topic, req *kmsg.ListOffsetsRequest, in *kmsg.ListOffsetsRequestTopicPartition, out *kmsg.ListOffsetsResponseTopicPartition) error {
 	if since, known := sinceVersion[in.Timestamp]; in.Timestamp < 0 && (!known || req.Version < since) {
-		return protocol.Errorf(protocol.UnsupportedVersion, "timestamp %d has no meaning in ListOffsets v%d", in.Timestamp, req.Version)
+		return protocol.Errorf(protocol.UnsupportedVersion, "timestamp %d is not supported in ListOffsets v%d", in.Timestamp, req.Version)
 	}
 	p, err := a.replicas.Partition(t.ID, in.Partition)
 	if err != nil {

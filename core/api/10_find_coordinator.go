@@ -85,7 +85,7 @@ func (a *API) coordinatorOf(s *Session, kind int8, key string) (protocol.Endpoin
 	}
 	e, ok := endpointOf(img, leader, s.Listener)
 	if !ok {
-		return nowhere, protocol.Errorf(protocol.CoordinatorNotAvailable, "broker %d is not reachable by listener %s", leader, s.Listener)
+		return nowhere, protocol.Errorf(protocol.CoordinatorNotAvailable, "broker %d is not reachable through listener %s", leader, s.Listener)
 	}
 	return e, nil
 }

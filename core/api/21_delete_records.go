@@ -63,7 +63,7 @@ func (a *API) deleteBefore(img *metadata.Image, name string, partition int32, of
 	topic, ok := img.Topic(name)
 	switch {
 	case isInternal(name):
-		return nil, -1, protocol.Errorf(protocol.InvalidTopicException, "%s is the broker's own topic; its records are not deleted", name)
+		return nil, -1, protocol.Errorf(protocol.InvalidTopicException, "%s is an internal topic; its records cannot be deleted", name)
 	case !ok:
 		return nil, -1, protocol.Errorf(protocol.UnknownTopicOrPartition, "no topic %q", name)
 	}

@@ -53,7 +53,7 @@ func (a *API) addVoter(ctx context.Context, req *kmsg.AddRaftVoterRequest) (*kms
 		return nil, err
 	}
 	if req.VoterID <= 0 || len(req.Listeners) == 0 {
-		return nil, protocol.Errorf(protocol.InvalidRequest, "a voter needs an id from 1 on, and the address that its peers dial")
+		return nil, protocol.Errorf(protocol.InvalidRequest, "a voter needs a positive id and an address that its peers can dial")
 	}
 	members, err := a.quorum.Members(ctx)
 	if err != nil {
@@ -68,7 +68,7 @@ func (a *API) addVoter(ctx context.Context, req *kmsg.AddRaftVoterRequest) (*kms
 	known, isMember := memberOf(members, m.ReplicaID)
 	switch {
 	case isMember && (known.Role == consensus.Voter || known.BrokerID != m.BrokerID):
-		return nil, protocol.Errorf(protocol.DuplicateVoter, "replica %d is a %s of node %d already", m.ReplicaID, known.Role, known.BrokerID)
+		return nil, protocol.Errorf(protocol.DuplicateVoter, "replica %d is already a %s of node %d", m.ReplicaID, known.Role, known.BrokerID)
 	case !isMember:
 		if refused, err := a.mayJoin(ctx, req, m); refused != nil || err != nil {
 			return refused, err
@@ -103,7 +103,7 @@ func (a *API) mayJoin(ctx context.Context, req *kmsg.AddRaftVoterRequest, m cons
 	}
 	resp, ok := answer.(*kmsg.AddRaftVoterResponse)
 	if !ok {
-		return nil, fmt.Errorf("the id of a replica was answered with %T", answer)
+		return nil, fmt.Errorf("unexpected response %T to a replica id request", answer)
 	}
 	if resp.ErrorCode != 0 {
 		return resp, nil
@@ -119,7 +119,7 @@ func (a *API) removeFormer(ctx context.Context, members consensus.Membership, no
 		if m.BrokerID != node {
 			continue
 		}
-		a.log.Info("the former replica of a node that joins is removed", "node", node, "replica", m.ReplicaID, "role", m.Role.String())
+		a.log.Info("removing the previous replica of a joining node", "node", node, "replica", m.ReplicaID, "role", m.Role.String())
 		var err error
 		members, err = a.quorum.ChangeMembers(ctx, members.ConfigIndex, []consensus.Change{{Op: consensus.Remove, Member: m}})
 		if err != nil {

@@ -66,9 +66,9 @@ func (s *fetchSessions) resume(reader fetchReader, req *protocol.FetchRequest) (
 	case session == nil || session.owner != reader:
 		return nil, nil, protocol.Errorf(protocol.FetchSessionIDNotFound, "no fetch session %d", req.SessionID)
 	case session.epoch != req.SessionEpoch:
-		return nil, nil, protocol.Errorf(protocol.InvalidFetchSessionEpoch, "epoch %d of fetch session %d, it is %d", req.SessionEpoch, req.SessionID, session.epoch)
+		return nil, nil, protocol.Errorf(protocol.InvalidFetchSessionEpoch, "got epoch %d for fetch session %d, expected %d", req.SessionEpoch, req.SessionID, session.epoch)
 	case session.byTopicID != usesTopicIDs(req.Version):
-		return nil, nil, protocol.Errorf(protocol.FetchSessionTopicIDError, "fetch session %d names topics in another way than version %d", req.SessionID, req.Version)
+		return nil, nil, protocol.Errorf(protocol.FetchSessionTopicIDError, "fetch session %d identifies topics differently from version %d", req.SessionID, req.Version)
 	}
 	s.partitions -= len(session.byKey)
 	session.update(req)

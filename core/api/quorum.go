@@ -38,7 +38,7 @@ func byLeader[Resp kmsg.Response](ctx context.Context, a *API, s *Session, req k
 	}
 	resp, ok := answer.(Resp)
 	if !ok {
-		return resp, errors.New("the leader of the metadata log answered another request")
+		return resp, errors.New("the leader of the metadata log sent a response of the wrong type")
 	}
 	return resp, nil
 }

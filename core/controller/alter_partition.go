@@ -74,11 +74,11 @@ func checkISR(d *metadata.Delta, leader int32, topic metadata.UUID, wish kmsg.Al
 	case wish.LeaderEpoch > p.LeaderEpoch || wish.PartitionEpoch > p.PartitionEpoch:
 		return protocol.Errorf(protocol.NotController, "epochs %d, %d are ahead of %d, %d", wish.LeaderEpoch, wish.PartitionEpoch, p.LeaderEpoch, p.PartitionEpoch)
 	case wish.LeaderEpoch < p.LeaderEpoch:
-		return protocol.Errorf(protocol.FencedLeaderEpoch, "leader epoch %d, it is %d", wish.LeaderEpoch, p.LeaderEpoch)
+		return protocol.Errorf(protocol.FencedLeaderEpoch, "leader epoch %d, expected %d", wish.LeaderEpoch, p.LeaderEpoch)
 	case leader != p.Leader:
 		return protocol.Errorf(protocol.InvalidRequest, "broker %d is not the leader, %d is", leader, p.Leader)
 	case wish.PartitionEpoch < p.PartitionEpoch:
-		return protocol.Errorf(protocol.InvalidUpdateVersion, "partition epoch %d, it is %d", wish.PartitionEpoch, p.PartitionEpoch)
+		return protocol.Errorf(protocol.InvalidUpdateVersion, "partition epoch %d, expected %d", wish.PartitionEpoch, p.PartitionEpoch)
 	}
 	return checkMembers(d, p, members)
 }
@@ -99,7 +99,7 @@ func checkMembers(d *metadata.Delta, p *metadata.Partition, members []kmsg.Alter
 		b, ok := d.Broker(m.BrokerID)
 		stays := m.BrokerEpoch == -1 && slices.Contains(p.ISR, m.BrokerID) // a new leader has not heard from it yet
 		if !ok || !up(d, m.BrokerID) || m.BrokerEpoch != b.Epoch && !stays {
-			return protocol.Errorf(protocol.IneligibleReplica, "broker %d is fenced, leaving or another process than epoch %d", m.BrokerID, m.BrokerEpoch)
+			return protocol.Errorf(protocol.IneligibleReplica, "broker %d is fenced, shutting down or no longer in epoch %d", m.BrokerID, m.BrokerEpoch)
 		}
 	}
 	return nil

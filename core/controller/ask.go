@@ -71,7 +71,7 @@ func (t *term) post(ctx context.Context, a *ask) (blocked time.Duration, err err
 	case <-t.over:
 		return 0, errNotController()
 	case <-ctx.Done():
-		return 0, fmt.Errorf("the controller did not get to it: %w", ctx.Err())
+		return 0, fmt.Errorf("the controller did not process the request: %w", ctx.Err())
 	}
 }
 
@@ -89,7 +89,7 @@ func (t *term) await(ctx context.Context, a *ask) answer {
 			over = nil // taken: the answer will come
 		case <-ctx.Done():
 			if a.giveUp() {
-				return answer{err: fmt.Errorf("the controller did not get to it: %w", ctx.Err())}
+				return answer{err: fmt.Errorf("the controller did not process the request: %w", ctx.Err())}
 			}
 			return answer{err: fmt.Errorf("await the controller's decision: %w", ctx.Err())}
 		}

@@ -52,7 +52,7 @@ func (r *round) returnLeaders(limit int) int {
 		r.must(rec)
 	}
 	if len(changes) > 0 {
-		r.t.c.log.Info("leaderships returned to preferred replicas", "partitions", len(changes))
+		r.t.c.log.Info("leadership returned to preferred replicas", "partitions", len(changes))
 	}
 	return len(changes)
 }

@@ -66,7 +66,7 @@ func (c *Client) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error
 	}
 }
 
-var errNoLeader = errors.New("the metadata log has no leader that this broker knows of")
+var errNoLeader = errors.New("this broker does not know of a leader for the metadata log")
 
 // try sends the request to the last known controller.
 func (c *Client) try(ctx context.Context, req kmsg.Request) (kmsg.Response, uint64, error) {
@@ -100,7 +100,7 @@ func again(req kmsg.Request, err error) bool {
 // may have happened".
 func asAnswer(err error) error {
 	if errors.Is(err, interbroker.ErrUncertain) {
-		return protocol.Errorf(protocol.RequestTimedOut, "the controller did not answer; it may or may not have happened")
+		return protocol.Errorf(protocol.RequestTimedOut, "the controller did not answer; the outcome is unknown")
 	}
 	return err
 }

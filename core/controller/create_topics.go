@@ -155,7 +155,7 @@ func (r *round) assignedPartitions(id metadata.UUID, assignment []kmsg.CreateTop
 	var records []metadata.Record
 	for n, a := range sorted {
 		if int(a.Partition) != n {
-			return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "Partitions should be a consecutive 0-based integer sequence; %d stands where %d should.", a.Partition, n)
+			return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "Partitions should be a consecutive 0-based integer sequence; found %d instead of %d.", a.Partition, n)
 		}
 		rec, err := r.assignedPartition(id, n, a.Replicas, len(sorted[0].Replicas))
 		if err != nil {

@@ -88,7 +88,7 @@ func (r *round) updateFeatures(req *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeat
 		}
 		reason := r.refuseLevel(u.Feature, u.MaxVersionLevel, kind)
 		if reason == "" && n > 0 {
-			reason = "It is named twice." // there is only one feature
+			reason = "It is listed twice." // there is only one feature
 		}
 		if reason != "" {
 			resp.ErrorCode, resp.ErrorMessage = result(protocol.Errorf(protocol.InvalidUpdateVersion,
@@ -140,7 +140,7 @@ func (r *round) refuseLevel(feature string, level int16, kind int8) string {
 	for b := range r.delta.Brokers() {
 		switch supported := r.supportedLevel(b); {
 		case supported == 0 && level > current:
-			return fmt.Sprintf("Nobody knows yet what broker %d supports: start it, or unregister it if it is gone for good.", b.ID)
+			return fmt.Sprintf("The versions that broker %d supports are not known yet: start it, or unregister it if it is permanently gone.", b.ID)
 		case supported > 0 && supported < level:
 			return fmt.Sprintf("Broker %d only supports versions up to %d: upgrade it first.", b.ID, supported)
 		}
@@ -170,9 +170,9 @@ func (r *round) refuseOldBroker(req *kmsg.BrokerRegistrationRequest) error {
 	lowest, highest := registeredLevels(req)
 	switch level := r.delta.FeatureLevel(); {
 	case highest < level:
-		return protocol.Errorf(protocol.UnsupportedVersion, "the cluster is at feature level %d, and broker %d supports %d at most: start it with a newer version of quorate", level, req.BrokerID, highest)
+		return protocol.Errorf(protocol.UnsupportedVersion, "the cluster is at feature level %d, and broker %d supports at most %d: start it with a newer version of quorate", level, req.BrokerID, highest)
 	case lowest > level:
-		return protocol.Errorf(protocol.UnsupportedVersion, "the cluster is at feature level %d, and broker %d supports %d at least: start it with the version that the others run, and run 'quorate cluster upgrade' first", level, req.BrokerID, lowest)
+		return protocol.Errorf(protocol.UnsupportedVersion, "the cluster is at feature level %d, and broker %d supports only %d and above: start it with the version that the others run, and run 'quorate cluster upgrade' first", level, req.BrokerID, lowest)
 	}
 	return nil
 }

@@ -182,7 +182,7 @@ func TestUpdateFeatures(t *testing.T) {
 		{name: "no change by a downgrade", at: latest, level: latest, kind: safeDowngrade, supported: latest, after: latest},
 		{name: "no change, and a broker that is down", at: latest, level: latest, kind: upgrade, after: latest},
 		{name: "a broker that is older", at: first, level: latest, kind: upgrade, supported: first, want: "Broker 2 only supports versions up to 1: upgrade it first", after: first},
-		{name: "a broker that is down", at: first, level: latest, kind: upgrade, want: "Nobody knows yet what broker 2 supports", after: first},
+		{name: "a broker that is down", at: first, level: latest, kind: upgrade, want: "broker 2 supports are not known yet", after: first},
 		{name: "too high", at: first, level: latest + 1, kind: upgrade, supported: latest, want: "only supports versions 1-3", after: first},
 		{name: "to level 0", at: latest, level: 0, kind: unsafeDowngrade, supported: latest, want: "only supports versions 1-3", after: latest},
 		{name: "down by an upgrade", at: latest, level: first, kind: upgrade, supported: latest, want: "without setting the upgrade type", after: latest},

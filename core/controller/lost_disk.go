@@ -38,7 +38,7 @@ func (r *round) forgetLostDisk(rec metadata.RegisterBrokerRecord) error {
 	}
 	if len(last) > 0 {
 		slices.Sort(last)
-		return protocol.Errorf(protocol.IneligibleReplica, "broker %d comes back without its data, and nobody else is known to have every record of %s: find its data directory, or give the records up, by unclean.leader.election.enable=true on a topic whose other replicas may lead with what they have, or by deleting a topic", rec.ID, named(last))
+		return protocol.Errorf(protocol.IneligibleReplica, "broker %d has returned without its data, and no other replica is known to have every record of %s: find its data directory, or accept the loss by setting unclean.leader.election.enable=true on the topic, so that an out-of-sync replica can lead, or by deleting the topic", rec.ID, named(last))
 	}
 	for _, change := range changes {
 		if err := r.commit(change); err != nil {

@@ -63,7 +63,7 @@ func slowDown(resp kmsg.Response, held time.Duration) {
 // know the code (KIP-599): they wait.
 func throttled(req kmsg.Request) kmsg.Response {
 	code, message := result(protocol.Errorf(protocol.ThrottlingQuotaExceeded,
-		"the metadata log does not take changes as fast as they come; nothing was changed, try again after throttle_time_ms"))
+		"the metadata log cannot keep up with changes; nothing was changed, try again after throttle_time_ms"))
 	switch req := req.(type) {
 	case *kmsg.CreateTopicsRequest:
 		if req.Version < 6 {

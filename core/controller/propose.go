@@ -73,12 +73,12 @@ func (t *term) settle(ctx context.Context, sequence uint64, payload []byte, held
 			return 0, fmt.Errorf("%w: %w", errLost, result.Err)
 		}
 		if !sent && result.Outcome == consensus.Unknown {
-			t.c.log.Warn("proposal's outcome is unknown, watching for it", "term", t.number, "sequence", sequence, "error", result.Err)
+			t.c.log.Warn("proposal outcome is unknown; watching the log for it", "term", t.number, "sequence", sequence, "error", result.Err)
 		}
 		sent = true
 		index, decided, err := t.resolve(ctx, sequence, result.Outcome == consensus.Committed)
 		if decided && err == nil && t.pressure.ease() {
-			t.c.log.Info("the consensus backend takes proposals again", "term", t.number, "held", *held)
+			t.c.log.Info("the consensus backend is accepting proposals again", "term", t.number, "held", *held)
 		}
 		if decided {
 			return index, err
@@ -90,7 +90,7 @@ func (t *term) settle(ctx context.Context, sequence uint64, payload []byte, held
 func (t *term) pushedBack(ctx context.Context) time.Duration {
 	begun := time.Now()
 	if t.pressure.note(begun) {
-		t.c.log.Warn("the consensus backend takes no proposals, clients are slowed down", "term", t.number)
+		t.c.log.Warn("the consensus backend is refusing proposals; throttling clients", "term", t.number)
 	}
 	wait(ctx, nil, overloadPause)
 	return time.Since(begun)

@@ -88,7 +88,7 @@ func (r *round) settle(rec metadata.PartitionChangeRecord, p *metadata.Partition
 func (r *round) shrinkTo(rec metadata.PartitionChangeRecord, p *metadata.Partition) error {
 	isr := slices.DeleteFunc(slices.Clone(p.ISR), func(id int32) bool { return !slices.Contains(rec.Replicas, id) })
 	if len(isr) == 0 {
-		return protocol.Errorf(protocol.InvalidReplicaAssignment, "None of the replicas %v has every record of the partition; %v have.", rec.Replicas, p.ISR)
+		return protocol.Errorf(protocol.InvalidReplicaAssignment, "None of the replicas %v has every record of the partition; only %v do.", rec.Replicas, p.ISR)
 	}
 	if !slices.Equal(isr, p.ISR) {
 		rec.ISR = isr

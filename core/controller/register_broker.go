@@ -76,7 +76,7 @@ func (r *round) registration(req *kmsg.BrokerRegistrationRequest) (rec metadata.
 		return rec, false, nil
 	}
 	if rec.Replica != 0 && rec.Replica < b.Replica {
-		return rec, false, protocol.Errorf(protocol.InvalidVoterKey, "this data directory is that of replica %d; broker %d has been replaced by replica %d since: start it with its newer data directory, or with an empty one and cluster/join: true", rec.Replica, rec.ID, b.Replica)
+		return rec, false, protocol.Errorf(protocol.InvalidVoterKey, "this data directory belongs to replica %d; broker %d has since moved to replica %d: start it with its newer data directory, or with an empty one and cluster/join: true", rec.Replica, rec.ID, b.Replica)
 	}
 	if b.Incarnation == rec.Incarnation {
 		rec.Epoch = b.Epoch
@@ -90,10 +90,10 @@ func (r *round) registration(req *kmsg.BrokerRegistrationRequest) (rec metadata.
 		return rec, false, nil
 	}
 	if !r.ownLastLife(rec) && r.t.live.silence(b.ID, r.now) < r.cfg.ProbeAfter {
-		return rec, false, protocol.Errorf(protocol.DuplicateBrokerRegistration, "another process is broker %d and alive, incarnation %s", b.ID, b.Incarnation)
+		return rec, false, protocol.Errorf(protocol.DuplicateBrokerRegistration, "another live process is registered as broker %d, incarnation %s", b.ID, b.Incarnation)
 	}
 	if other, ok := r.unheard(b.ID); ok {
-		return rec, false, protocol.Errorf(protocol.DuplicateBrokerRegistration, "broker %d was registered by another process, and broker %d has not been heard of yet: it is decided first whether that one is alive", b.ID, other)
+		return rec, false, protocol.Errorf(protocol.DuplicateBrokerRegistration, "broker %d was registered by another process, and broker %d has not been heard from yet: waiting to learn whether it is alive", b.ID, other)
 	}
 	return rec, false, nil
 }

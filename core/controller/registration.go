@@ -204,7 +204,7 @@ func (r *Registration) tellRefusal(code protocol.ErrorCode, reason string) {
 	if r.refusal.code != code {
 		r.refusal = refusal{code: code, since: time.Now()}
 		if code == protocol.DuplicateBrokerRegistration {
-			r.log.Info("waiting for the end of this broker's session before its start", "at_most", 2*r.cfg.SessionTimeout)
+			r.log.Info("waiting for this broker's previous session to expire", "at_most", 2*r.cfg.SessionTimeout)
 		}
 	}
 	early := code == protocol.DuplicateBrokerRegistration && time.Since(r.refusal.since) <= 2*r.cfg.SessionTimeout

@@ -20,7 +20,7 @@ func (r *round) reserveReplica(req *kmsg.AddRaftVoterRequest) *kmsg.AddRaftVoter
 	resp := kmsg.NewPtrAddRaftVoterResponse()
 	id, next := ReplicaOf(req.VoterID, req.VoterDirectoryID), r.delta.NextReplicaID()
 	if id < next {
-		resp.ErrorCode, resp.ErrorMessage = result(protocol.Errorf(protocol.DuplicateVoter, "replica id %d was used before, and ids are never used again; the next one is %d", id, next))
+		resp.ErrorCode, resp.ErrorMessage = result(protocol.Errorf(protocol.DuplicateVoter, "replica id %d was used before, and ids are never reused; the next one is %d", id, next))
 		SetNextReplica(&resp.UnknownTags, next)
 		return resp
 	}

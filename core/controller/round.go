@@ -91,7 +91,7 @@ func (r *round) commit(records ...metadata.Record) error {
 	}
 	if err := r.delta.ReplayAll(records); err != nil {
 		r.broken = errors.Join(r.broken, err)
-		return fmt.Errorf("a decision does not replay: %w", err)
+		return fmt.Errorf("cannot replay a decision: %w", err)
 	}
 	r.steps, r.sizes, r.bytes = append(r.steps, records), append(r.sizes, size), r.bytes+size
 	return nil
@@ -158,7 +158,7 @@ func (r *round) answer(f flight, index uint64) {
 		case p.from == p.to, errors.Is(f.err, errLost) && p.from >= len(f.indexes):
 			p.ask.reply(nil, 0, errNotController())
 		default:
-			p.ask.reply(nil, 0, protocol.Errorf(protocol.RequestTimedOut, "the controller lost its leadership in the middle of it; it may or may not have happened"))
+			p.ask.reply(nil, 0, protocol.Errorf(protocol.RequestTimedOut, "the controller lost leadership while processing the request; the outcome is unknown"))
 		}
 	}
 }

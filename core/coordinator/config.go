@@ -47,7 +47,7 @@ func (c Config) Validate() error {
 		value int64
 	}{
 		{"mailbox length", int64(c.MailboxLength)},
-		{"maximum of parked turns", int64(c.MaxParked)},
+		{"maximum number of parked turns", int64(c.MaxParked)},
 		{"maximum batch bytes", int64(c.MaxBatchBytes)},
 		{"write timeout", int64(c.WriteTimeout)},
 		{"load bytes", int64(c.LoadBytes)},

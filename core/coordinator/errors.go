@@ -10,11 +10,11 @@ import (
 // Errors for events that cannot run. Clients retry all of them; the first makes them look for the
 // coordinator again.
 var (
-	ErrNotCoordinator = protocol.Errorf(protocol.NotCoordinator, "this broker does not lead the partition that is asked for")
-	ErrLoading        = protocol.Errorf(protocol.CoordinatorLoadInProgress, "the coordinator is reading its partition")
-	ErrBusy           = protocol.Errorf(protocol.CoordinatorNotAvailable, "the coordinator has too much to do")
+	ErrNotCoordinator = protocol.Errorf(protocol.NotCoordinator, "this broker does not lead the requested partition")
+	ErrLoading        = protocol.Errorf(protocol.CoordinatorLoadInProgress, "the coordinator is loading its partition")
+	ErrBusy           = protocol.Errorf(protocol.CoordinatorNotAvailable, "the coordinator is overloaded")
 	// ErrUncertain is returned for records that may or may not be committed.
-	ErrUncertain = protocol.Errorf(protocol.CoordinatorNotAvailable, "the write was not committed in time; it may be later")
+	ErrUncertain = protocol.Errorf(protocol.CoordinatorNotAvailable, "the write was not committed in time; it may still be committed")
 )
 
 // verdict is what an error of the partition means for the shard.
@@ -84,5 +84,5 @@ func answerFor(err error) error {
 	case code == protocol.MessageTooLarge, code == protocol.RecordListTooLarge, producerRefusals[code]:
 		return err
 	}
-	return protocol.Errorf(protocol.CoordinatorNotAvailable, "the coordinator's partition takes no writes: %v", err)
+	return protocol.Errorf(protocol.CoordinatorNotAvailable, "the coordinator's partition is not accepting writes: %v", err)
 }

@@ -125,7 +125,7 @@ func (s *Shard[M]) refuse(err error) {
 	case deposed:
 		s.fail("the partition has another leader", err, ErrNotCoordinator)
 	case uncertain:
-		s.fail("it is not known what of an append is in the log", err, ErrUncertain)
+		s.fail("the outcome of an append is unknown", err, ErrUncertain)
 	case refused:
 		s.log.Debug("the partition refused a batch", "error", err)
 		for _, turn := range s.term.take() {
@@ -184,7 +184,7 @@ func (t *term[M]) replay(turn *Turn) error {
 func transactional(m Machine) (TransactionalMachine, error) {
 	t, ok := m.(TransactionalMachine)
 	if !ok {
-		return nil, errors.New("a transaction in a partition that takes part in none")
+		return nil, errors.New("found a transaction in a partition that does not support transactions")
 	}
 	return t, nil
 }

@@ -88,13 +88,13 @@ func (s *Shard[M]) end(err error) {
 		call(p.answers, err)
 	}
 	t.machine.Stop(err)
-	s.log.Info("the coordinator has stopped to serve its partition", "leader_epoch", t.epoch)
+	s.log.Info("the coordinator has stopped serving its partition", "leader_epoch", t.epoch)
 }
 
 // fail ends the term because its state in memory may differ from the log. It is loaded again soon,
 // unless another broker leads by then.
 func (s *Shard[M]) fail(why string, err, answer error) {
-	s.log.Warn("the coordinator has to load its partition again", "reason", why, "error", err, "leader_epoch", s.term.epoch)
+	s.log.Warn("the coordinator must reload its partition", "reason", why, "error", err, "leader_epoch", s.term.epoch)
 	s.end(answer)
 	s.retryAt = time.Now().Add(s.cfg.LoadBackoff)
 }

@@ -93,7 +93,7 @@ func Open(path string, id Identity) (*Dir, error) {
 // command that is given the wrong directory leaves no trace.
 func OpenExisting(path string, id Identity) (*Dir, error) {
 	if _, err := os.Stat(filepath.Join(path, metaFile)); errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("data directory %s belongs to no node yet: set node/data_dir to that of a node that ran before", path)
+		return nil, fmt.Errorf("data directory %s does not belong to a node yet: set node/data_dir to the directory of an existing node", path)
 	}
 	d, err := claim(path, id, os.O_CREATE|os.O_RDWR)
 	if err != nil {
@@ -169,11 +169,11 @@ func (d *Dir) belongs(id Identity) error {
 		{"quorate.backend", "backend", id.Backend, "consensus/backend", "set it back, or start with an empty data directory"},
 	} {
 		if found[p.key] != p.want {
-			return fmt.Errorf("data directory %s belongs to %s %q, says %s, but %s is %q: %s", d.Path, p.owner, found[p.key], metaFile, p.setting, p.want, p.fix)
+			return fmt.Errorf("data directory %s belongs to %s %q according to %s, but %s is %q: %s", d.Path, p.owner, found[p.key], metaFile, p.setting, p.want, p.fix)
 		}
 	}
 	if own := found[incarnationKey]; id.Incarnation != "" && own != id.Incarnation {
-		return fmt.Errorf("data directory %s belongs to incarnation %q of the cluster, but consensus/incarnation is %q: what it has is of before a recovery; start with an empty data directory", d.Path, own, id.Incarnation)
+		return fmt.Errorf("data directory %s belongs to incarnation %q of the cluster, but consensus/incarnation is %q: its data predates a recovery; start with an empty data directory", d.Path, own, id.Incarnation)
 	}
 	return nil
 }

@@ -139,7 +139,7 @@ func TestDataDirLostItsMetadata(t *testing.T) {
 func TestOpenExisting(t *testing.T) {
 	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "solo"}
 	dir := t.TempDir()
-	if _, err := datadir.OpenExisting(dir, id); err == nil || !strings.Contains(err.Error(), "belongs to no node yet") {
+	if _, err := datadir.OpenExisting(dir, id); err == nil || !strings.Contains(err.Error(), "does not belong to a node yet") {
 		t.Errorf("got %v, want an error that says it belongs to no node", err)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {

@@ -30,7 +30,7 @@ func IncarnationOf(path, otherwise string) (string, error) {
 func IdentityOf(path string) (Identity, error) {
 	found, err := readProperties(filepath.Join(path, metaFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return Identity{}, fmt.Errorf("%s is no node's data directory: it has no %s", path, metaFile)
+		return Identity{}, fmt.Errorf("%s is not a node's data directory: it has no %s", path, metaFile)
 	}
 	if err != nil {
 		return Identity{}, unusable(path, err)
@@ -62,7 +62,7 @@ type Recovery struct {
 func OpenForRecovery(path string, id Identity) (r *Recovery, finished string, err error) {
 	d, err := claim(path, id, os.O_RDWR)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, "", fmt.Errorf("data directory %s belongs to no node: set node/data_dir to that of a node that ran before", path)
+		return nil, "", fmt.Errorf("data directory %s does not belong to a node: set node/data_dir to the directory of an existing node", path)
 	}
 	if err != nil {
 		return nil, "", err
@@ -160,5 +160,5 @@ func (d *Dir) checkRecovered() error {
 	if err != nil {
 		return unusable(d.Path, err)
 	}
-	return fmt.Errorf("data directory %s is in the middle of a recovery: run quorate consensus recover again, which finishes it", d.Path)
+	return fmt.Errorf("data directory %s is in the middle of a recovery: run quorate consensus recover again to finish it", d.Path)
 }

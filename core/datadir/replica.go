@@ -119,7 +119,7 @@ func (r Replica) valid() bool {
 // SetReplica records the replica durably.
 func (d *Dir) SetReplica(r Replica) error {
 	if !r.valid() {
-		return fmt.Errorf("no possible replica: %+v", r)
+		return fmt.Errorf("invalid replica: %+v", r)
 	}
 	return d.stampWith(d.id, r)
 }
@@ -140,5 +140,5 @@ func CheckJoin(path string, id Identity) error {
 	if err != nil || r.Origin != Bootstrapped {
 		return err
 	}
-	return fmt.Errorf("data directory %s belongs to a cluster that this node has begun with others, as replica %d, but cluster/join is true: set it to false to go on with that data; or start with an empty data directory to join", path, r.ID)
+	return fmt.Errorf("data directory %s belongs to a cluster that this node helped to bootstrap, as replica %d, but cluster/join is true: set it to false to keep that data, or start with an empty data directory to join", path, r.ID)
 }

@@ -77,7 +77,7 @@ func (m *machine) remove(t *coordinator.Turn, id string) (code protocol.ErrorCod
 		eraseConsumers(id, g.consumer, ts.write)
 	}
 	ts.write(groupKey(id))
-	m.log.Info("a group is deleted", "group", id)
+	m.log.Info("group deleted", "group", id)
 	return protocol.None, false
 }
 

@@ -104,8 +104,8 @@ func (c Config) Validate() error {
 	check(c.MaxGroups > 0, "maximum number of groups %d: must be above 0", c.MaxGroups)
 	check(c.ConsumerSessionTimeout > c.ConsumerHeartbeatInterval, "consumer session timeout %v: must be above the heartbeat interval %v", c.ConsumerSessionTimeout, c.ConsumerHeartbeatInterval)
 	check(c.ConsumerHeartbeatInterval > 0, "consumer heartbeat interval %v: must be above 0", c.ConsumerHeartbeatInterval)
-	check(c.MaxConsumers > 0, "maximum of consumers in a group %d: must be above 0", c.MaxConsumers)
-	check(len(c.Assignors) > 0, "assignors: there must be one")
+	check(c.MaxConsumers > 0, "maximum number of consumers in a group %d: must be above 0", c.MaxConsumers)
+	check(len(c.Assignors) > 0, "assignors: at least one is required")
 	for _, name := range c.Assignors {
 		check(assignors[name] != nil, "assignor %q: want uniform or range", name)
 	}

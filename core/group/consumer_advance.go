@@ -203,7 +203,7 @@ func (m *machine) limitRevocation(now time.Time, g *group, mem *consumerMember, 
 
 func (m *machine) limit(now time.Time, g *group, mem *consumerMember) {
 	if mem.deadline == nil {
-		mem.deadline = m.timers.New(g.id, func(t *coordinator.Turn) { m.expireConsumer(t, g, mem, "it did not follow the rebalance in time") })
+		mem.deadline = m.timers.New(g.id, func(t *coordinator.Turn) { m.expireConsumer(t, g, mem, "it did not complete the rebalance in time") })
 	}
 	mem.deadline.Set(now.Add(mem.rebalanceTimeout))
 }
@@ -213,7 +213,7 @@ func (m *machine) expireConsumer(t *coordinator.Turn, g *group, mem *consumerMem
 	if g.consumer == nil || g.consumer.members[mem.id] != mem {
 		return
 	}
-	m.log.Info("a member is removed", "group", g.id, "member", mem.id, "reason", why)
+	m.log.Info("member removed", "group", g.id, "member", mem.id, "reason", why)
 	m.removeConsumers(t, g, mem)
 	t.OnApplied(func(err error) {
 		if err != nil {

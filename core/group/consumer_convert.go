@@ -57,7 +57,7 @@ func (m *machine) upgrade(t *coordinator.Turn, g *group, fail func(error)) {
 			timer.Stop()
 			delete(g.pending, id)
 		}
-		m.log.Info("a classic group is upgraded", "group", g.id, "epoch", epoch, "members", len(members))
+		m.log.Info("upgrading classic group", "group", g.id, "epoch", epoch, "members", len(members))
 		m.watchAll(t.Now, g)
 	})
 	converted(t, fail)
@@ -66,7 +66,7 @@ func (m *machine) upgrade(t *coordinator.Turn, g *group, fail func(error)) {
 // upgraded returns the members of a classic group as those of a consumer group.
 func (m *machine) upgraded(g *group) ([]*consumerMember, error) {
 	refused := func(why string) ([]*consumerMember, error) {
-		return nil, protocol.Errorf(protocol.GroupIDNotFound, "group %s is a classic one and cannot be upgraded: %s", g.id, why)
+		return nil, protocol.Errorf(protocol.GroupIDNotFound, "group %s is a classic group and cannot be upgraded: %s", g.id, why)
 	}
 	switch {
 	case len(g.members) == 0:
@@ -191,7 +191,7 @@ func (m *machine) downgrade(t *coordinator.Turn, g *group, gone []*consumerMembe
 		if err != nil {
 			return
 		}
-		m.log.Info("a group is classic again: no member of the new protocol is left", "group", g.id, "generation", g.generation)
+		m.log.Info("downgrading group to classic: no consumer protocol members remain", "group", g.id, "generation", g.generation)
 		g.drop(g.members[departed.id], protocol.UnknownMemberID)
 		for _, mem := range g.members {
 			m.touch(t.Now, g, mem)

@@ -45,11 +45,11 @@ func checkHeartbeat(req *kmsg.ConsumerGroupHeartbeatRequest, offered []string) e
 	case req.MemberEpoch == epochOfLeaving && req.InstanceID == nil:
 		return invalid("member epoch %d without an instance id", req.MemberEpoch)
 	case joins && req.RebalanceTimeoutMillis < 0:
-		return invalid("a member that joins must name its rebalance timeout")
+		return invalid("a joining member must specify a rebalance timeout")
 	case joins && (req.Topics == nil || len(req.Topics) > 0):
-		return invalid("a member that joins must own no partitions, and say so")
+		return invalid("a joining member must send an empty list of owned partitions")
 	case joins && req.SubscribedTopicNames == nil && req.SubscribedTopicRegex == nil:
-		return invalid("a member that joins must subscribe to topics")
+		return invalid("a joining member must subscribe to topics")
 	}
 	if a := req.ServerAssignor; a != nil && !slices.Contains(offered, *a) {
 		return protocol.Errorf(protocol.UnsupportedAssignor, "assignor %q: this broker has %s", *a, strings.Join(offered, ", "))
@@ -115,7 +115,7 @@ func (m *machine) consumersOf(req *kmsg.ConsumerGroupHeartbeatRequest) (*group, 
 	}
 	g, code := m.found(req.Group)
 	if code != protocol.None {
-		return nil, protocol.Errorf(code, "this broker has as many groups as it may")
+		return nil, protocol.Errorf(code, "this broker has reached its limit of groups")
 	}
 	return g, nil
 }
@@ -139,7 +139,7 @@ func (m *machine) stepOf(g *group, req *kmsg.ConsumerGroupHeartbeatRequest, clie
 			s.subscription = before.subscription
 		}
 		if !s.rejoins && !before.accepts(req.MemberEpoch, s.owned) {
-			return s, protocol.Errorf(protocol.FencedMemberEpoch, "member %s is in epoch %d, not %d: give all partitions up and join again", s.id, before.epoch, req.MemberEpoch)
+			return s, protocol.Errorf(protocol.FencedMemberEpoch, "member %s is in epoch %d, not %d: release all partitions and rejoin", s.id, before.epoch, req.MemberEpoch)
 		}
 	}
 	s.subscription.update(req, client)
@@ -164,7 +164,7 @@ func (m *machine) checkSize(g *group, s memberStep) error {
 		}
 	}
 	if others >= m.cfg.MaxConsumers || size > m.cfg.MaxGroupBytes {
-		return protocol.Errorf(protocol.GroupMaxSizeReached, "group %s has as many members as it may", g.id)
+		return protocol.Errorf(protocol.GroupMaxSizeReached, "group %s has reached its maximum size", g.id)
 	}
 	return nil
 }
@@ -186,7 +186,7 @@ func (c *consumerGroup) find(id string, instance *string, joins bool) (*consumer
 	case mem.id == id:
 		return mem, nil
 	case !joins:
-		return nil, protocol.Errorf(protocol.FencedInstanceID, "instance %s is member %s now", *instance, mem.id)
+		return nil, protocol.Errorf(protocol.FencedInstanceID, "instance %s now belongs to member %s", *instance, mem.id)
 	}
 	return mem, nil
 }

@@ -65,7 +65,7 @@ func (m *machine) open(id string) *group {
 // found is like open, but for client requests: it enforces the limit on the number of groups.
 func (m *machine) found(id string) (*group, protocol.ErrorCode) {
 	if m.groups[id] == nil && len(m.groups) >= m.cfg.MaxGroups {
-		m.log.Warn("a client's new group is refused: this partition holds as many as it may", "group", id, "max_groups", m.cfg.MaxGroups)
+		m.log.Warn("refusing a new group: this partition has reached its limit", "group", id, "max_groups", m.cfg.MaxGroups)
 		return nil, protocol.CoordinatorNotAvailable
 	}
 	return m.open(id), protocol.None

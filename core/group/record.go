@@ -115,7 +115,7 @@ func (m *machine) Replay(key, value []byte) error {
 	case consumerEpochKey, consumerMemberKey, targetEpochKey, targetKey, consumerCurrentKey:
 		return m.replayConsumer(version, key, value)
 	default:
-		m.log.Debug("skipped a record of a kind that is not known here", "key_version", version)
+		m.log.Debug("skipped a record of an unknown kind", "key_version", version)
 		return nil
 	}
 }

@@ -72,7 +72,7 @@ func (m *machine) succeedQuietly(t *coordinator.Turn, g *group, old, successor *
 		g.members[successor.id] = successor // knows all its protocols; the record has one
 		m.touch(t.Now, g, successor)
 		welcome = welcomeBack(g, successor, oldLeader, reply)
-		m.log.Info("a static member has come back", "group", g.id, "member", successor.id)
+		m.log.Info("a static member has rejoined", "group", g.id, "member", successor.id)
 	})
 	t.OnCommitted(func(err error) {
 		if err != nil {

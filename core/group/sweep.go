@@ -69,7 +69,7 @@ func (m *machine) sweepGroup(ts *tombstones, g *group, img *metadata.Image) {
 		eraseConsumers(g.id, g.consumer, ts.write)
 	}
 	if left == 0 && g.recorded && g.state == empty && len(g.pending) == 0 {
-		m.log.Info("an empty group without offsets is deleted", "group", g.id)
+		m.log.Info("deleting an empty group without offsets", "group", g.id)
 		ts.write(groupKey(g.id))
 	}
 }

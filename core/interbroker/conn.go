@@ -79,7 +79,7 @@ func (c *conn) roundTrip(ctx context.Context, req kmsg.Request, buffer []byte) (
 	case <-c.dead:
 		return nil, fmt.Errorf("%w: %w", ErrUnreachable, c.cause)
 	case <-ctx.Done():
-		return nil, fmt.Errorf("%w: too many requests wait for it: %w", ErrUnreachable, ctx.Err())
+		return nil, fmt.Errorf("%w: too many requests are waiting for it: %w", ErrUnreachable, ctx.Err())
 	}
 	id := c.nextID.Add(1)
 	header := protocol.RequestHeader{CorrelationID: id, ClientID: &c.lane.pool.cfg.ClientID}
@@ -117,7 +117,7 @@ func (c *conn) giveUp(ctx context.Context, k *call) ([]byte, error) {
 		return nil, fmt.Errorf("%w: not sent in time: %w", ErrUnreachable, ctx.Err())
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) && c.silentSince(k) {
-		c.close(errors.New("the broker is silent"))
+		c.close(errors.New("the broker is not responding"))
 	}
 	return nil, fmt.Errorf("%w: %w", ErrUncertain, ctx.Err())
 }
@@ -185,7 +185,7 @@ func (c *conn) read() error {
 		k := c.pending[id]
 		c.mu.Unlock()
 		if k == nil {
-			return fmt.Errorf("%w: an answer to request %d, which was not asked", protocol.ErrMalformed, id)
+			return fmt.Errorf("%w: response to unknown request %d", protocol.ErrMalformed, id)
 		}
 		frame, err := protocol.ReadResponseRest(in, id, size, k.buffer)
 		if err != nil {

@@ -18,7 +18,7 @@ type CleanStats struct {
 }
 
 // errAbandoned means that the segments being compacted were deleted or truncated.
-var errAbandoned = errors.New("the log was changed meanwhile")
+var errAbandoned = errors.New("the log changed during compaction")
 
 // Clean compacts the sealed segments that p allows. It keeps the newest record of each key, and
 // tombstones for a limited time. Offsets and order do not change, and reads and appends continue. Each

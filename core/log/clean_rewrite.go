@@ -131,7 +131,7 @@ func (w *cleanWriter) write(ctx context.Context, b record.Batch) error {
 		return nil
 	}
 	if len(b) > w.c.dir.maxBatch {
-		return fmt.Errorf("what is left of the batch has %d bytes, more than a log takes", len(b))
+		return fmt.Errorf("the compacted batch is %d bytes, which exceeds the log's limit", len(b))
 	}
 	at := w.s.size.Load() + int64(len(w.buf))
 	if err := w.s.note(b, at, w.c.cfg.IndexIntervalBytes); err != nil {

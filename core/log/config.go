@@ -83,8 +83,8 @@ func (c Config) Validate() error {
 		}
 	}
 	check(c.SegmentBytes > 0 && c.SegmentBytes <= math.MaxInt32, "segment bytes must be between 1 and %d, not %d", math.MaxInt32, c.SegmentBytes)
-	check(c.SegmentAge >= 0, "segment age must not be negative, not %v", c.SegmentAge)
-	check(c.SegmentJitter >= 0, "segment jitter must not be negative, not %v", c.SegmentJitter)
+	check(c.SegmentAge >= 0, "segment age must not be negative, got %v", c.SegmentAge)
+	check(c.SegmentJitter >= 0, "segment jitter must not be negative, got %v", c.SegmentJitter)
 	check(c.SegmentIndexBytes > 0, "segment index bytes must be at least 1, not %d", c.SegmentIndexBytes)
 	check(c.IndexIntervalBytes > 0, "index interval must be at least one byte, not %d", c.IndexIntervalBytes)
 	check(c.MaxBatchBytes > 0, "max batch bytes must be at least 1, not %d", c.MaxBatchBytes)

@@ -16,7 +16,7 @@ type health struct {
 func (h *health) fail(doing string, err error) error {
 	failure := fmt.Errorf("%w: %s: %w", ErrFailed, doing, err)
 	if h.failure.CompareAndSwap(nil, &failure) {
-		h.dir.log.Error("log has failed and takes no more writes", "dir", h.dir.path, "doing", doing, "error", err)
+		h.dir.log.Error("log has failed and accepts no more writes", "dir", h.dir.path, "doing", doing, "error", err)
 	}
 	return h.failed()
 }

@@ -201,7 +201,7 @@ func (r *recovery) create() error {
 	if known := r.knownEnd(); known > start {
 		return &CorruptError{
 			File:   r.dir.offsetFile(start, logfile.LogSuffix),
-			Reason: fmt.Sprintf("records up to offset %d were on stable storage and no file is there", known),
+			Reason: fmt.Sprintf("records up to offset %d were on stable storage, but no segment exists", known),
 		}
 	}
 	if err := r.writer.forgetProducers(); err != nil {

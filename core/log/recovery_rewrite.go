@@ -49,7 +49,7 @@ func (r *recovery) rewrite(segments []*segment, proven wal.Place) error {
 		}
 		rewritten += max(0, size-from)
 	}
-	r.dir.log.Debug("rewrote what was not known to be durable", "dir", r.dir.path, "bytes", rewritten)
+	r.dir.log.Debug("rewrote data that was not known to be durable", "dir", r.dir.path, "bytes", rewritten)
 	return nil
 }
 

@@ -16,7 +16,7 @@ func (r *recovery) openSegments(bases []int64, proven wal.Place) (err error) {
 	if bases[0] > r.syncer.checkpoint.Start && !r.salvage {
 		return &CorruptError{
 			File:   r.dir.offsetFile(r.syncer.checkpoint.Start, logfile.LogSuffix),
-			Reason: fmt.Sprintf("records from offset %d on should be there, the first file begins at %d", r.syncer.checkpoint.Start, bases[0]),
+			Reason: fmt.Sprintf("expected records from offset %d, but the first file begins at %d", r.syncer.checkpoint.Start, bases[0]),
 		}
 	}
 	segments := make([]*segment, 0, len(bases))
@@ -61,7 +61,7 @@ func (r *recovery) openSegments(bases []int64, proven wal.Place) (err error) {
 	if known := r.knownEnd(); end < known {
 		return &CorruptError{
 			File: segments[len(segments)-1].name, Offset: segments[len(segments)-1].size.Load(),
-			Reason: fmt.Sprintf("the log ends at offset %d, but had been on stable storage up to %d at least", end, known),
+			Reason: fmt.Sprintf("the log ends at offset %d, but had been on stable storage up to at least %d", end, known),
 		}
 	}
 	if err := r.loadTxnIndexes(segments, end); err != nil {
@@ -140,7 +140,7 @@ func (r *recovery) scanAll(segments []*segment) (kept []*segment, end int64, err
 		next := end
 		switch {
 		case s.base != end:
-			torn = &logfile.Damage{Pos: 0, Reason: fmt.Sprintf("the file before ends at offset %d", end)}
+			torn = &logfile.Damage{Pos: 0, Reason: fmt.Sprintf("the previous file ends at offset %d", end)}
 		case r.journal.participant != nil && s.base < trusted && i < len(segments)-1:
 			next = segments[i+1].base
 			if err := r.resume(s, next); err != nil {

@@ -35,7 +35,7 @@ func (r *recovery) resume(s *segment, wantEnd int64) error {
 		return s.corrupt(err)
 	}
 	if end != wantEnd {
-		return &CorruptError{File: s.name, Offset: s.size.Load(), Reason: fmt.Sprintf("the file ends with offset %d instead of %d, says what comes after it", end, wantEnd)}
+		return &CorruptError{File: s.name, Offset: s.size.Load(), Reason: fmt.Sprintf("the file ends with offset %d instead of %d, where the log continues", end, wantEnd)}
 	}
 	return nil
 }
@@ -96,7 +96,7 @@ func (r *recovery) walk(s *segment, sc *logfile.Scanner, end int64) (int64, erro
 			return end, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has leader epoch %d, "+logfile.EpochsFile+" says %d", b.LeaderEpoch(), known)}
 		}
 		if latest := max(0, r.pub.epochs.latest()); r.salvage && (b.LeaderEpoch() < latest || b.LeaderEpoch() > r.maxEpoch) {
-			return end, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has leader epoch %d, which is not from %d to %d", b.LeaderEpoch(), latest, r.maxEpoch)}
+			return end, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has leader epoch %d, which is not between %d and %d", b.LeaderEpoch(), latest, r.maxEpoch)}
 		}
 		if at == 0 {
 			s.noteFirst(b, r.dir.now())

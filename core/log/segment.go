@@ -154,7 +154,7 @@ func (s *segment) find(offset int64, sc *logfile.Scanner) (batch record.Batch, a
 			return nil, 0, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has %d bytes and ends within one that was written later", batch.Size())}
 		}
 		if batch.BaseOffset() <= last {
-			return nil, 0, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch begins at offset %d, the one before ends with %d", batch.BaseOffset(), last)}
+			return nil, 0, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch begins at offset %d, but the previous one ends with %d", batch.BaseOffset(), last)}
 		}
 		if last = batch.LastOffset(); last >= offset {
 			return batch, at, nil
@@ -225,7 +225,7 @@ func (s *segment) resume(now time.Time) (end int64, err error) {
 			return 0, err
 		}
 		if b != nil && b.BaseOffset() < end {
-			return 0, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch begins at offset %d, the one before ends with %d", b.BaseOffset(), end-1)}
+			return 0, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch begins at offset %d, but the previous one ends with %d", b.BaseOffset(), end-1)}
 		}
 		if b == nil {
 			s.sinceIndex = sc.Pos - int64(e.Position)
@@ -259,7 +259,7 @@ func (s *segment) outOfRange(b record.Batch, at int64) *logfile.Damage {
 	if b.LastOffset()-s.base <= math.MaxInt32 {
 		return nil
 	}
-	return &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch ends with offset %d, too far behind the %d that the file begins with", b.LastOffset(), s.base)}
+	return &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch ends with offset %d, too far beyond the file's base offset %d", b.LastOffset(), s.base)}
 }
 
 // errIndexDamaged means that an index has to be rebuilt.

@@ -122,7 +122,7 @@ func (r *reader) verifyFrom(s *segment, from, at, end, bound int64) error {
 		case b == nil:
 			return s.verifyNext(last, end, bound)
 		case b.BaseOffset() <= last || b.LastOffset() >= bound:
-			return &logfile.Damage{Pos: pos, Reason: fmt.Sprintf("the batch has offsets %d to %d, that is not between %d and %d", b.BaseOffset(), b.LastOffset(), last, bound)}
+			return &logfile.Damage{Pos: pos, Reason: fmt.Sprintf("the batch has offsets %d to %d, which are not between %d and %d", b.BaseOffset(), b.LastOffset(), last, bound)}
 		}
 		if epoch := r.pub.epochs.at(b.BaseOffset()); epoch >= 0 && epoch != b.LeaderEpoch() {
 			return &logfile.Damage{Pos: pos, Reason: fmt.Sprintf("the batch has leader epoch %d, "+logfile.EpochsFile+" says %d", b.LeaderEpoch(), epoch)}
@@ -141,7 +141,7 @@ func (s *segment) verifyNext(last, at, bound int64) error {
 		return nil // reported when that batch is read
 	}
 	if err == nil && b != nil && b.BaseOffset() <= last && b.LastOffset() < bound {
-		return &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has offsets %d to %d, the one before ends with %d", b.BaseOffset(), b.LastOffset(), last)}
+		return &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has offsets %d to %d, but the previous one ends with %d", b.BaseOffset(), b.LastOffset(), last)}
 	}
 	return err
 }

@@ -71,7 +71,7 @@ func (w *writer) storable(b record.Batch) (producer.Marker, error) {
 		return producer.Marker{}, protocol.Errorf(protocol.CorruptMessage, "record batch has magic %d and last offset delta %d", b.Magic(), b.LastOffsetDelta())
 	}
 	if len(b) > w.dir.maxBatch {
-		return producer.Marker{}, protocol.Errorf(protocol.MessageTooLarge, "record batch of %d bytes is larger than a log takes, %d", len(b), w.dir.maxBatch)
+		return producer.Marker{}, protocol.Errorf(protocol.MessageTooLarge, "record batch of %d bytes exceeds the log's limit of %d", len(b), w.dir.maxBatch)
 	}
 	return producer.MarkerOf(b)
 }

@@ -128,7 +128,7 @@ func (j *joiner) known(cluster *kmsg.DescribeClusterResponse) error {
 	if !slices.ContainsFunc(cluster.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return b.NodeID == j.BrokerID }) {
 		return nil
 	}
-	return fmt.Errorf("node %d has no data here, but it is known in cluster %q: its replica of the metadata log may have voted, and must not begin again without its log. If the data is lost, set cluster/join: true to bring the node back with a new replica; if not, set node/data_dir to where it is", j.BrokerID, j.ClusterID)
+	return fmt.Errorf("node %d has no data here, but it is known in cluster %q: its replica of the metadata log may have voted, and must not start over without its log. If the data is lost, set cluster/join: true to bring the node back with a new replica; if not, set node/data_dir to where it is", j.BrokerID, j.ClusterID)
 }
 
 // joiner holds the state of one Join.
@@ -197,7 +197,7 @@ func (j *joiner) leader(ctx context.Context) (int32, error) {
 		if j.addresses[cluster.ControllerID] != "" {
 			return cluster.ControllerID, nil
 		}
-		errs = append(errs, fmt.Errorf("%s knows of no leader", j.addresses[id]))
+		errs = append(errs, fmt.Errorf("%s does not know of a leader", j.addresses[id]))
 	}
 	return 0, errors.Join(errs...)
 }

@@ -55,11 +55,11 @@ func (p *Promotion) Run(ctx context.Context) error {
 		switch {
 		case done:
 			if err := p.Settled(); err != nil {
-				return fmt.Errorf("note that this node's replica has its place: %w", err)
+				return fmt.Errorf("record that this node's replica has joined: %w", err)
 			}
 			return nil
 		case err != nil && !failing:
-			p.Log.Warn("this node's replica is not in its place yet, goes on trying", "replica", p.Self.ReplicaID, "error", err)
+			p.Log.Warn("this node's replica has not finished joining; retrying", "replica", p.Self.ReplicaID, "error", err)
 		}
 		failing = err != nil
 	}
@@ -76,13 +76,13 @@ func (p *Promotion) step(ctx context.Context) (done bool, err error) {
 	role, voters, former := p.place(members)
 	switch {
 	case role == 0:
-		return false, errors.New("it is no member of the metadata log")
+		return false, errors.New("it is not a member of the metadata log")
 	case role != consensus.Voter && voters < maxVoters:
 		return false, p.promote(ctx)
 	case len(former) > 0:
 		return false, p.remove(ctx, former[0])
 	}
-	p.Log.Info("this node's replica has its place", "replica", p.Self.ReplicaID, "role", role.String())
+	p.Log.Info("this node's replica has finished joining", "replica", p.Self.ReplicaID, "role", role.String())
 	return true, nil
 }
 
@@ -120,7 +120,7 @@ func (p *Promotion) promote(ctx context.Context) error {
 }
 
 func (p *Promotion) remove(ctx context.Context, m consensus.Member) error {
-	p.Log.Info("this node's former replica is removed", "replica", m.ReplicaID)
+	p.Log.Info("removing this node's previous replica", "replica", m.ReplicaID)
 	answer, err := p.AskLeader(ctx, removeVoterRequest(p.ClusterID, m))
 	if err != nil {
 		return err

@@ -147,7 +147,7 @@ func (i *importer) proposeOne(ctx context.Context, term, sequence uint64, payloa
 		}
 		_, outcome, err := i.images.Resolve(ctx, term, sequence)
 		if err == nil && outcome == consensus.Rejected {
-			err = errors.New("the leader changed in the middle")
+			err = errors.New("the leader changed during the import")
 		}
 		return err
 	}

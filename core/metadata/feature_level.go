@@ -84,7 +84,7 @@ func neededBy(m protoreflect.Message) int16 {
 
 func (d *Delta) replayFeatureLevel(rec FeatureLevelRecord) error {
 	if rec.Level > LatestFeatureLevel {
-		return fmt.Errorf("the cluster is at feature level %d, and this version of quorate supports %d at most: %w", rec.Level, LatestFeatureLevel, ErrNewer)
+		return fmt.Errorf("the cluster is at feature level %d, and this version of quorate supports at most %d: %w", rec.Level, LatestFeatureLevel, ErrNewer)
 	}
 	if rec.Level <= d.next.FeatureLevel {
 		return fmt.Errorf("replay feature level: %d after %d", rec.Level, d.next.FeatureLevel)

@@ -10,7 +10,7 @@ import (
 
 // ErrForgotten means that a proposal's outcome can no longer be determined: this replica got the
 // entries of its term as part of a snapshot, or very many terms ago.
-var ErrForgotten = errors.New("the proposal's term was passed without being watched")
+var ErrForgotten = errors.New("the proposal's term ended unobserved")
 
 // maxEndedTerms bounds the history of past terms. A proposer resolves a proposal within a term or
 // two.

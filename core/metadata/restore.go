@@ -23,7 +23,7 @@ var leaderEpochsSince = time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
 func (i *Image) AheadOfLogs(now time.Time) (*Image, error) {
 	epoch := now.Unix() - leaderEpochsSince.Unix()
 	if epoch < 0 || epoch > math.MaxInt32 {
-		return nil, fmt.Errorf("epochs and producer ids that were not used yet come from the clock, and it says %s: set it", now.Format(time.DateTime))
+		return nil, fmt.Errorf("new epochs and producer ids are derived from the clock, which reads %s: correct it", now.Format(time.DateTime))
 	}
 	d := NewDelta(i)
 	for id := range i.topics {

@@ -132,7 +132,7 @@ func readCheckpoint(fsys disk.FS, dir string) (map[checkpointKey]int64, error) {
 	}
 	marks, err := decodeCheckpoint(b)
 	if err != nil {
-		return nil, fmt.Errorf("%w %s: %w; delete it to have the high watermarks found again from the other replicas", disk.ErrDamaged, path, err)
+		return nil, fmt.Errorf("%w %s: %w; delete it to recover the high watermarks from the other replicas", disk.ErrDamaged, path, err)
 	}
 	return marks, nil
 }
@@ -155,7 +155,7 @@ func decodeCheckpoint(b []byte) (map[checkpointKey]int64, error) {
 		return nil, err
 	}
 	if version < 0 || version > checkpointVersion {
-		return nil, fmt.Errorf("version is %d, known are 0 to %d", version, checkpointVersion)
+		return nil, fmt.Errorf("version is %d; supported versions are 0 to %d", version, checkpointVersion)
 	}
 	if version > 1 != summed {
 		return nil, errors.New("its checksum is missing or does not match")

@@ -69,10 +69,10 @@ func (c *compactor) cleanFailed(err error) {
 	}
 	c.m.metrics.cleaner.failures.Inc()
 	if errors.Is(err, syscall.ENOSPC) {
-		c.logger.Error("no space to compact the log: it is tried again", "error", err)
+		c.logger.Error("not enough space to compact the log; will retry", "error", err)
 		return
 	}
 	if !c.uncleanable.Swap(true) {
-		c.logger.Error("log cannot be compacted and is set aside until the broker is started again; it grows meanwhile", "error", err)
+		c.logger.Error("log cannot be compacted and is set aside until the broker restarts; it will keep growing", "error", err)
 	}
 }

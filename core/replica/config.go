@@ -158,8 +158,8 @@ func (c Config) Validate() error {
 	} {
 		check(d.value > 0, "%s is %s; it must be positive", d.name, d.value)
 	}
-	check(c.CleanerBytesPerSecond >= 0, "cleaner bytes per second are %g; they must not be negative", c.CleanerBytesPerSecond)
-	check(c.MaxOpenFiles >= 0, "open files are %d at most; it must not be negative", c.MaxOpenFiles)
+	check(c.CleanerBytesPerSecond >= 0, "cleaner bytes per second is %g; it must not be negative", c.CleanerBytesPerSecond)
+	check(c.MaxOpenFiles >= 0, "open file limit is %d; it must not be negative", c.MaxOpenFiles)
 	check(c.BackoffMax >= c.BackoffMin, "maximum fetch back-off %s is below the minimum %s", c.BackoffMax, c.BackoffMin)
 	for _, n := range []struct {
 		name  string

@@ -27,7 +27,7 @@ func (p *Partition) DeleteRecords(offset int64) (before int64, err error) {
 		return -1, err
 	}
 	if l.settings.compacts && !l.settings.deletes {
-		return -1, protocol.Errorf(protocol.PolicyViolation, "records of %s are not deleted: cleanup.policy is compact; add delete to it first", p)
+		return -1, protocol.Errorf(protocol.PolicyViolation, "records of %s cannot be deleted: cleanup.policy is compact; add delete to it first", p)
 	}
 	mark := p.highWatermark.Load()
 	if offset == HighWatermarkOffset {
@@ -61,7 +61,7 @@ func (p *Partition) AwaitLowWatermark(ctx context.Context, offset int64) (low in
 		case <-c:
 		case <-tick.C:
 		case <-ctx.Done():
-			return low, protocol.Errorf(protocol.RequestTimedOut, "not every replica of %s has deleted its records before %d yet, the last one starts at %d; they will", p, offset, low)
+			return low, protocol.Errorf(protocol.RequestTimedOut, "not every replica of %s has deleted its records before %d yet; the slowest still starts at %d and will follow", p, offset, low)
 		}
 	}
 }

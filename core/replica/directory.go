@@ -73,7 +73,7 @@ func (m *Manager) removeStrays(assigned map[partitionKey]assignment) error {
 		to := log.GoneName(s.Dir)
 		if names[s.Dir] {
 			to = log.StrayName(s.Dir)
-			m.log.Warn("a partition is another topic's of that name; it is set aside: remove the directory if the topic was deleted and made again",
+			m.log.Warn("setting aside a partition of another topic with the same name; remove the directory if the topic was deleted and recreated",
 				"topic", s.Topic, "partition", s.Partition, "topic_id", s.TopicID, "directory", to)
 		} else {
 			m.log.Info("removing a partition that was deleted or moved away", "topic", s.Topic, "partition", s.Partition, "topic_id", s.TopicID)

@@ -53,13 +53,13 @@ func (m *Manager) runTails(ctx context.Context) error {
 // countFiles registers the file cache's metrics.
 func countFiles(files *filecache.Cache, reg prometheus.Registerer) {
 	reg.MustRegister(
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_log_open_files", Help: "Files of partitions that are open."},
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_log_open_files", Help: "Open partition files."},
 			func() float64 { return float64(files.Stats().Open) }),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_log_open_files_limit", Help: "Files of partitions that are kept open at most."},
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_log_open_files_limit", Help: "Maximum number of open partition files."},
 			func() float64 { return float64(files.Stats().Limit) }),
-		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "quorate_log_file_opens_total", Help: "Times that a file of a partition was opened."},
+		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "quorate_log_file_opens_total", Help: "Times that a partition file was opened."},
 			func() float64 { return float64(files.Stats().Opens) }),
-		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "quorate_log_file_evictions_total", Help: "Files of partitions that were closed to open others."},
+		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "quorate_log_file_evictions_total", Help: "Partition files closed to open others."},
 			func() float64 { return float64(files.Stats().Evictions) }),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "quorate_log_file_eviction_syncs_total", Help: "Files that had to be synced before they could be closed to open others."},
 			func() float64 { return float64(files.Stats().Syncs) }),

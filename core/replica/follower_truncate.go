@@ -78,7 +78,7 @@ func (r *followerRole) mayGiveUp(to int64, all bool) error {
 	case all && l.inISR(r.m.cfg.BrokerID):
 		return fmt.Errorf("%w: %s will be copied from scratch once this broker has left its ISR", errDiverged, r)
 	}
-	r.logger.Warn("giving up committed records that the leader has lost", "from", to, "high_watermark", mark, "end", r.log.End())
+	r.logger.Warn("discarding committed records that the leader has lost", "from", to, "high_watermark", mark, "end", r.log.End())
 	return nil
 }
 

@@ -93,10 +93,10 @@ func (lr *leaderRole) followerFetched(l *leadership, r ReadRequest, now time.Tim
 // checkFollower returns an error unless the follower is assigned and its registration is current.
 func (lr *leaderRole) checkFollower(l *leadership, r *Follower) error {
 	if r.ID == l.leader || !slices.Contains(l.replicas, r.ID) {
-		return protocol.Errorf(protocol.NotLeaderOrFollower, "broker %d is no follower of %s", r.ID, lr)
+		return protocol.Errorf(protocol.NotLeaderOrFollower, "broker %d is not a follower of %s", r.ID, lr)
 	}
 	if b, ok := lr.m.images.Current().Broker(r.ID); ok && r.Epoch >= 0 && r.Epoch < b.Epoch {
-		return protocol.Errorf(protocol.NotLeaderOrFollower, "epoch %d of broker %d is over, it is %d", r.Epoch, r.ID, b.Epoch)
+		return protocol.Errorf(protocol.NotLeaderOrFollower, "epoch %d of broker %d is stale; the current epoch is %d", r.Epoch, r.ID, b.Epoch)
 	}
 	return nil
 }

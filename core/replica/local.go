@@ -57,9 +57,9 @@ func (r *localReplica) inEpoch(currentEpoch int32) (*leadership, error) {
 	case l == nil:
 		return nil, protocol.Errorf(protocol.NotLeaderOrFollower, "%s has no replica here any more", r)
 	case currentEpoch >= 0 && currentEpoch < l.epoch:
-		return nil, protocol.Errorf(protocol.FencedLeaderEpoch, "leader epoch %d of %s is over, it is %d", currentEpoch, r, l.epoch)
+		return nil, protocol.Errorf(protocol.FencedLeaderEpoch, "leader epoch %d of %s is stale; the current epoch is %d", currentEpoch, r, l.epoch)
 	case currentEpoch > l.epoch:
-		return nil, protocol.Errorf(protocol.UnknownLeaderEpoch, "leader epoch %d of %s is not known here yet, it is %d", currentEpoch, r, l.epoch)
+		return nil, protocol.Errorf(protocol.UnknownLeaderEpoch, "leader epoch %d of %s is not known here yet; the current epoch is %d", currentEpoch, r, l.epoch)
 	}
 	return l, nil
 }

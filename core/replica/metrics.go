@@ -50,10 +50,10 @@ func (ms *metrics) stages() {
 	histogram := func(name, help string, labels ...string) *prometheus.HistogramVec {
 		return prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: name, Help: help, Buckets: stageBuckets}, labels)
 	}
-	ms.produceStages = histogram("quorate_produce_stage_seconds", "The parts of the time of an append to one partition.", "stage")
+	ms.produceStages = histogram("quorate_produce_stage_seconds", "Time spent in each stage of an append to one partition.", "stage")
 	ms.validate, ms.append = ms.produceStages.WithLabelValues("validate"), ms.produceStages.WithLabelValues("append")
 	ms.localSync, ms.replication = ms.produceStages.WithLabelValues("local_sync"), ms.produceStages.WithLabelValues("replication")
-	ms.fetchStages = histogram("quorate_fetch_stage_seconds", "The parts of the time of a fetch.", "reader", "stage")
+	ms.fetchStages = histogram("quorate_fetch_stage_seconds", "Time spent in each stage of a fetch.", "reader", "stage")
 	for i, reader := range []string{"consumer", "follower"} {
 		ms.fetches[i] = fetchStages{ms.fetchStages.WithLabelValues(reader, "read"), ms.fetchStages.WithLabelValues(reader, "wait")}
 	}
@@ -73,9 +73,9 @@ func newMetrics(m *Manager, reg prometheus.Registerer) *metrics {
 		fetchErrors: counter("quorate_replica_fetch_errors_total", "Fetches from leaders that failed as a whole."),
 		fetchLag: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "quorate_replica_fetch_lag_records",
-			Help: "Committed records that the furthest behind partition lacked after the last fetch from a leader.",
+			Help: "Largest number of committed records that a partition was missing after the last fetch from a leader.",
 		}, []string{"leader"}),
-		reports: counter("quorate_replica_reports_total", "Times that leaders were told what is durable here while a fetch waited there."),
+		reports: counter("quorate_replica_reports_total", "Durability reports sent to leaders while a fetch was pending."),
 		appends: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_replica_appends_total", Help: "Appends to partitions, as their leader or as a follower."}, []string{"role"}),
 		throttledBytes: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_replica_throttled_bytes_total",
@@ -96,7 +96,7 @@ func newMetrics(m *Manager, reg prometheus.Registerer) *metrics {
 			{"quorate_replica_leaders", "Partitions led here.", func(_ *Partition, l *leadership) bool { return l.mine }},
 			{"quorate_replica_under_replicated_partitions", "Partitions led here with replicas out of sync.", func(_ *Partition, l *leadership) bool { return l.mine && len(l.isr) < len(l.replicas) }},
 			{"quorate_replica_under_min_isr_partitions", "Partitions led here that refuse acks=all.", func(_ *Partition, l *leadership) bool { return l.mine && l.underMinISR() }},
-			{"quorate_replica_offline_partitions", "Replicas here whose partition has no leader.", func(_ *Partition, l *leadership) bool { return l.leader < 0 }},
+			{"quorate_replica_offline_partitions", "Local replicas whose partition has no leader.", func(_ *Partition, l *leadership) bool { return l.leader < 0 }},
 		} {
 			reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: g.name, Help: g.help}, func() float64 { return m.countPartitions(g.counts) }))
 		}
@@ -107,7 +107,7 @@ func newMetrics(m *Manager, reg prometheus.Registerer) *metrics {
 			}, m.openTransactions),
 			prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 				Name: "quorate_replica_last_stable_offset_lag_records",
-				Help: "Committed records that open transactions hide from readers of committed ones, in the partition led here that has most.",
+				Help: "Committed records that open transactions hide from read_committed consumers; the maximum over partitions led here.",
 			}, m.lastStableLag),
 		)
 	}

@@ -89,7 +89,7 @@ func (p *Partition) reconfigure(prev, next *leadership) error {
 		return fmt.Errorf("reconfigure %s: %w", p, err)
 	}
 	if err != nil {
-		p.logger.Error("log keeps its configuration", "error", err)
+		p.logger.Error("log keeps its previous configuration", "error", err)
 	}
 	return nil
 }

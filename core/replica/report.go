@@ -92,7 +92,7 @@ func (f *fetcher) runReports(ctx context.Context) {
 			failures = 0
 			continue
 		} else if ctx.Err() == nil {
-			f.log.Debug("cannot report what is durable", "error", err) // a lasting problem also fails the fetches, which log it
+			f.log.Debug("cannot report durable offsets", "error", err) // a lasting problem also fails the fetches, which log it
 		}
 		for p := range positions {
 			p.forgetReport()

@@ -65,9 +65,9 @@ func whyStray(img *metadata.Image, broker int32, id metadata.UUID, topic string,
 	p := img.Partition(id, partition)
 	switch {
 	case p == nil:
-		return fmt.Sprintf("has no more than %d partitions of it", len(t.Partitions))
+		return fmt.Sprintf("has only %d partitions for that topic", len(t.Partitions))
 	case !slices.Contains(p.Replicas, broker):
-		return fmt.Sprintf("gives it to the brokers %s", strings.Trim(fmt.Sprint(p.Replicas), "[]"))
+		return fmt.Sprintf("assigns it to brokers %s", strings.Trim(fmt.Sprint(p.Replicas), "[]"))
 	}
 	return ""
 }

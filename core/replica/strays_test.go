@@ -71,8 +71,8 @@ func TestStrays(t *testing.T) {
 	}
 	want := []string{
 		"late-0: the image has no such topic",
-		"orders-1: the image gives it to the brokers 2 3",
-		"orders-2: the image has no more than 2 partitions of it",
+		"orders-1: the image assigns it to brokers 2 3",
+		"orders-2: the image has only 2 partitions for that topic",
 		"orders-3: the image has another topic orders, with id " + orders.String(),
 		"renamed-0: the image has that id for topic orders",
 	}

@@ -116,7 +116,7 @@ func (c *conn) decodeHuge(ctx context.Context, x *exchange, req *Request, body [
 		ctx, cancel := context.WithTimeout(ctx, c.server.cfg.ReadTimeout) // other huge requests wait meanwhile
 		defer cancel()
 		if err := x.reserved.moveToMembers(ctx, int64(size+memory)); err != nil {
-			return fmt.Errorf("too many large %s requests wait for their groups: %w", kmsg.NameForKey(x.header.Key), err)
+			return fmt.Errorf("too many large %s requests are waiting for their groups: %w", kmsg.NameForKey(x.header.Key), err)
 		}
 	}
 	return nil

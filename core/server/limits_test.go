@@ -75,7 +75,7 @@ func TestSlowReaderIsCutOff(t *testing.T) {
 	defer closeSocket(theirs)
 	defer closeSocket(ours)
 	c := newConn(&listener{server: s, cfg: ListenerConfig{Name: "clients"}}, ours, netip.AddrPort{})
-	if err := c.write(make([]byte, 100)); err == nil || !strings.Contains(err.Error(), "did not take") {
+	if err := c.write(make([]byte, 100)); err == nil || !strings.Contains(err.Error(), "did not read") {
 		t.Errorf("got %v, want a timeout", err)
 	}
 }

@@ -58,22 +58,22 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		accepted:        counter("quorate_connections_accepted_total", "Connections accepted.", "listener"),
 		refused:         counter("quorate_connections_refused_total", "Connections closed at once because of a limit.", "listener", "reason"),
 		authentications: counter("quorate_authentications_total", "Authentications by SASL or certificate, including re-authentications.", "listener", "result"),
-		requests:        counter("quorate_requests_total", "Requests answered, by the error code of the whole answer.", "api", "error"),
+		requests:        counter("quorate_requests_total", "Requests answered, by top-level error code.", "api", "error"),
 		requestBytes:    counter("quorate_request_bytes_total", "Bytes of requests.", "api"),
 		responseBytes:   counter("quorate_response_bytes_total", "Bytes of responses.", "api"),
-		penalties:       counter("quorate_connection_penalty_seconds_total", "Seconds that connections waited because they, or others of their address, had broken the protocol.", "listener"),
-		throttled:       counter("quorate_throttle_seconds_total", "Seconds that clients were told to wait, and their connections not read.", "api"),
+		penalties:       counter("quorate_connection_penalty_seconds_total", "Seconds that connections waited because they, or others from the same address, had broken the protocol.", "listener"),
+		throttled:       counter("quorate_throttle_seconds_total", "Seconds that clients were throttled and their connections muted.", "api"),
 		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "quorate_request_duration_seconds",
 			Help:    "From the last byte of a request to the last byte of its response.",
 			Buckets: prometheus.ExponentialBuckets(0.0001, 2.5, 14), // 0.1 ms to 15 s
 		}, []string{"api"}),
 		inFlight: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "quorate_requests_in_flight", Help: "Requests that were begun and are not answered yet.",
+			Name: "quorate_requests_in_flight", Help: "Requests started but not yet answered.",
 		}),
 		stages: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "quorate_request_stage_seconds",
-			Help:    "The parts of the time of Produce and Fetch requests.",
+			Help:    "Time spent in each stage of Produce and Fetch requests.",
 			Buckets: prometheus.ExponentialBuckets(0.00002, 2.5, 16), // 20 us to 19 s
 		}, []string{"api", "stage"}),
 		stageOf: map[int16]*[stageCount]prometheus.Observer{},

@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	errIdle    = errors.New("no request for too long")
+	errIdle    = errors.New("the connection was idle for too long")
 	errTooSlow = errors.New("the request did not arrive in time")
 )
 
@@ -147,7 +147,7 @@ func (c *conn) admit(x *exchange, key, version int16, size int) error {
 		return fmt.Errorf("unsupported request key %d version %d on a %s listener", key, version, c.kind)
 	}
 	if x.unsupported = version < low || version > high; x.unsupported && key != protocol.KeyAPIVersions {
-		return fmt.Errorf("unsupported %s version %d, versions %d to %d are", kmsg.NameForKey(key), version, low, high)
+		return fmt.Errorf("unsupported %s version %d; supported versions are %d to %d", kmsg.NameForKey(key), version, low, high)
 	}
 	if limit := c.server.cfg.MaxRequestBytes; size > limit {
 		return fmt.Errorf("%s request of %d bytes, socket.request.max.bytes allows %d", kmsg.NameForKey(key), size, limit)

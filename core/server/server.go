@@ -101,7 +101,7 @@ func bindError(cfg ListenerConfig, err error) error {
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return fmt.Errorf("listener %q: %s is not an address of this machine: %w", cfg.Name, cfg.Bind, err)
 	case errors.Is(err, syscall.EACCES):
-		return fmt.Errorf("listener %q: not allowed to bind %s; ports below 1024 need a privilege: %w", cfg.Name, cfg.Bind, err)
+		return fmt.Errorf("listener %q: not allowed to bind %s; ports below 1024 need privileges: %w", cfg.Name, cfg.Bind, err)
 	default:
 		return fmt.Errorf("listener %q: %w", cfg.Name, err)
 	}

@@ -315,7 +315,7 @@ func TestBadInput(t *testing.T) {
 		{"TLS on a plaintext listener", "clients", []byte{0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3}, "unsupported Fetch version 1,"},
 		{"unknown key", "clients", []byte{0, 0, 0, 8, 3, 232, 0, 0, 0, 0, 0, 1}, "unsupported request key 1000"},
 		{"a broker's request from a client", "clients", request(1, &kmsg.AlterPartitionRequest{}, 3), "unsupported request key 56 version 3 on a client listener"},
-		{"version too old", "clients", request(1, &kmsg.ProduceRequest{}, 2), "unsupported Produce version 2, versions 3 to 12 are"},
+		{"version too old", "clients", request(1, &kmsg.ProduceRequest{}, 2), "unsupported Produce version 2; supported versions are 3 to 12"},
 		{"version too new", "clients", request(1, &kmsg.MetadataRequest{}, 13), "unsupported Metadata version 13"},
 		{"too large", "clients", binary.BigEndian.AppendUint32(nil, 100<<20+1), ""},
 		{"a Metadata request of 200 MiB", "clients", []byte{0x0c, 0x80, 0, 0, 0, 3, 0, 9}, "Metadata request of 209715200 bytes, socket.request.max.bytes allows 104857600"},

@@ -203,7 +203,7 @@ func (*conn) writeError(err error, n int) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return fmt.Errorf("the client did not take %d bytes of a response in time", n)
+		return fmt.Errorf("the client did not read %d bytes of a response in time", n)
 	}
 	return classify(err)
 }

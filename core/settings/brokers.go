@@ -7,12 +7,12 @@ const RackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelec
 var Brokers = []Setting{
 	{
 		Name: "num.partitions", Type: Int, Default: "1", valid: within{1, 10_000},
-		Doc: "Partitions of a new topic if the request does not say.",
+		Doc: "Default number of partitions for a new topic.",
 	},
 	{
 		Name: "default.replication.factor", Type: Int, Default: "1", Unset: "0", valid: within{1, 1000},
 		Kafka: "1", Why: "A cluster of three or more nodes keeps its data when one is lost.",
-		Doc: "Replicas of each partition of a new topic if the request does not say; 0: the number of nodes, at most 3.",
+		Doc: "Default replication factor for a new topic; 0: the number of nodes, at most 3.",
 	},
 	derived("min.insync.replicas", "0: 2 if default.replication.factor is 3 or more, else 1."),
 	{
@@ -124,7 +124,7 @@ var Brokers = []Setting{
 
 	{
 		Name: "replica.lag.time.max.ms", Type: Long, Default: "10000", valid: atLeast(100),
-		Kafka: "30000", Why: "acks=all waits for a slow follower for a shorter time.",
+		Kafka: "30000", Why: "A slow follower delays acks=all for less time.",
 		Doc: "A follower that is behind for this long leaves the ISR.",
 	},
 	{
@@ -137,11 +137,11 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "replica.fetch.max.bytes", Type: Int, Default: "1048576", valid: atLeast(1),
-		Doc: "Bytes of one partition in an answer to a follower's fetch; a larger batch is sent whole.",
+		Doc: "Maximum bytes per partition in a response to a follower's fetch; a larger batch is sent whole.",
 	},
 	{
 		Name: "replica.fetch.response.max.bytes", Type: Int, Default: "10485760", valid: atLeast(1),
-		Doc: "Size of the largest answer to a follower's fetch; a larger batch is sent whole.",
+		Doc: "Maximum size of a response to a follower's fetch; a larger batch is sent whole.",
 	},
 	{
 		Name: "replica.high.watermark.checkpoint.interval.ms", Type: Long, Default: "5000", valid: atLeast(1),
@@ -154,7 +154,7 @@ var Brokers = []Setting{
 	inherited("unclean.leader.election.enable"),
 	{
 		Name: "auto.leader.rebalance.enable", Type: Boolean, Default: "true",
-		Doc: "Whether partitions are given back to their preferred leader, the first of their replicas, once that is in sync again.",
+		Doc: "Whether leadership returns to a partition's preferred leader, its first replica, once it is back in sync.",
 	},
 	{
 		Name: "leader.imbalance.check.interval.seconds", Type: Long, Default: "300", valid: atLeast(1),
@@ -162,7 +162,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "leader.imbalance.per.broker.percentage", Type: Int, Default: "10", valid: atLeast(0),
-		Doc: "Has no effect, as in Kafka: every check gives back all partitions that it can.",
+		Doc: "Has no effect, as in Kafka: every check rebalances all eligible partitions.",
 	},
 	{
 		Name: "leader.replication.throttled.rate", Type: Long, Default: maxLong, valid: atLeast(0), Dynamic: true,
@@ -246,7 +246,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "group.consumer.heartbeat.interval.ms", Type: Int, Default: "5000", valid: atLeast(1),
-		Doc: "How often these consumers report, and learn of new partitions.",
+		Doc: "How often these consumers send heartbeats and learn of new partitions.",
 	},
 	{
 		Name: "group.consumer.max.size", Type: Int, Default: "10000", valid: atLeast(1),
@@ -255,7 +255,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "group.consumer.assignors", Type: List, Default: "uniform,range", valid: listOf{"uniform", "range"},
-		Doc: "How the broker may assign partitions to these consumers; the first if they do not ask for one.",
+		Doc: "Assignors that the broker may use for these consumers; the first is the default.",
 	},
 	{
 		Name: "group.consumer.migration.policy", Type: String, Default: "bidirectional", valid: words{"bidirectional", "upgrade", "downgrade", "disabled"},
@@ -273,7 +273,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "transaction.state.log.min.isr", Type: Int, Default: "2", Unset: "0", valid: within{1, 1000},
-		Kafka: "2", Why: "Goes with transaction.state.log.replication.factor.",
+		Kafka: "2", Why: "Chosen to match transaction.state.log.replication.factor.",
 		Doc: "min.insync.replicas of __transaction_state; 0: 2 if it has 3 replicas or more, else 1.",
 	},
 	{
@@ -291,12 +291,12 @@ var Brokers = []Setting{
 
 	{
 		Name: "socket.request.max.bytes", Type: Int, Default: "104857600", valid: within{1 << 20, 1 << 30},
-		Doc: "Size of the largest request.",
+		Doc: "Maximum size of a request.",
 	},
 	{
 		Name: "queued.max.request.bytes", Type: Long, Default: "67108864", valid: or{atLeast(16 << 20), "-1"},
 		Kafka: "-1", Why: "Kafka has no limit, and can run out of memory.",
-		Doc: "Memory for requests in progress and for answers to fetches. When it is used up, sockets are not read. Requests and answers above 1 MiB have half as much again each. -1, Kafka's default, stands for 67108864.",
+		Doc: "Memory for requests in progress and for fetch responses. When it is used up, sockets are not read. Requests and responses above 1 MiB each get a separate budget of half this size. -1, Kafka's default, stands for 67108864.",
 	},
 	{
 		Name: "max.connections", Type: Int, Default: "10000", valid: atLeast(0), Dynamic: true,
@@ -327,7 +327,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "fetch.max.bytes", Type: Int, Default: "57671680", valid: within{1024, 1 << 30},
-		Doc: "Size of the largest answer to a fetch, whatever the client asks for.",
+		Doc: "Maximum size of a response to a fetch, whatever the client asks for.",
 	},
 
 	{
@@ -337,7 +337,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "broker.heartbeat.interval.ms", Type: Int, Default: "150", valid: atLeast(10),
-		Kafka: "2000", Why: "Goes with broker.session.timeout.ms.",
+		Kafka: "2000", Why: "Chosen to match broker.session.timeout.ms.",
 		Doc: "Time between a broker's heartbeats to the controller.",
 	},
 
@@ -409,7 +409,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "log.dirs", Type: List, Key: "node/data_dir",
-		Doc: "Directory of this node's data. There is one.",
+		Doc: "This node's only data directory.",
 	},
 	{
 		Name: "log.dir", Type: String, Key: "node/data_dir",
@@ -466,6 +466,6 @@ func inherited(topic string) Setting {
 func derived(topic, how string) Setting {
 	s := inherited(topic)
 	s.Unset, s.Doc = "0", s.Doc+" "+how
-	s.Kafka, s.Why = "1", "A record that was acknowledged with acks=all is on two disks at least."
+	s.Kafka, s.Why = "1", "A record that was acknowledged with acks=all is on at least two disks."
 	return s
 }

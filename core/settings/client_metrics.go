@@ -15,11 +15,11 @@ var ClientMetrics = []Setting{
 	},
 	{
 		Name: "interval.ms", Type: Int, Default: "300000", valid: within{100, 3_600_000}, Dynamic: true,
-		Doc: "Time between two pushes of a client.",
+		Doc: "Interval between a client's pushes.",
 	},
 	{
 		Name: "match", Type: List, valid: selectorList{}, Dynamic: true,
-		Doc: "Selectors that a client must all match; empty: every client.",
+		Doc: "A client must match all of these selectors; empty: every client.",
 	},
 }
 

@@ -29,7 +29,7 @@ func (in *intake) read(p Push, s Subscription, maxBytes int) (all map[string]ser
 	in.turn.Lock()
 	defer in.turn.Unlock()
 	if in.limiter.Balance(time.Now(), limit) <= 0 {
-		return nil, 0, protocol.Errorf(protocol.ThrottlingQuotaExceeded, "%s pushes too much: raise interval.ms", p.Client.sender())
+		return nil, 0, protocol.Errorf(protocol.ThrottlingQuotaExceeded, "%s is pushing too often: raise interval.ms", p.Client.sender())
 	}
 	data, cost, err := decode(p.Codec, p.Payload, maxBytes)
 	if err == nil {

@@ -29,7 +29,7 @@ func NewReceiver(log *slog.Logger, reg prometheus.Registerer) *Receiver {
 		store:  newStore(storeBytes),
 		pushes: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "quorate_telemetry_pushes_total",
-			Help: "Pushes of client metrics, by the error that they were answered with.",
+			Help: "Pushes of client metrics, by error code.",
 		}, []string{"error"}),
 		log: log.With("component", "telemetry"),
 	}

@@ -131,7 +131,7 @@ func (c *Coordinator) hasMarker(d decision, topic string, partition int32, code 
 			"producer_id", d.producerID, "epoch", d.epoch, "topic", topic, "partition", partition)
 		return true
 	default:
-		c.log.Debug("a partition did not take a marker", "transactional_id", d.id, "topic", topic, "partition", partition, "code", code)
+		c.log.Debug("a partition did not accept a marker", "transactional_id", d.id, "topic", topic, "partition", partition, "code", code)
 		return false
 	}
 }

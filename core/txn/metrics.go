@@ -12,13 +12,13 @@ type metrics struct {
 func newMetrics(reg prometheus.Registerer) *metrics {
 	ms := &metrics{
 		ended: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "quorate_txn_ended_total", Help: "Transactions that this node, as their coordinator, wrote all markers of.",
+			Name: "quorate_txn_ended_total", Help: "Transactions that this node completed as their coordinator.",
 		}, []string{"outcome"}),
 		timeout: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "quorate_txn_timeouts_total", Help: "Transactions that were aborted because they were open for longer than their timeout.",
 		}),
 		retries: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "quorate_txn_marker_retries_total", Help: "Times that markers had to be sent again, because not every partition had taken them.",
+			Name: "quorate_txn_marker_retries_total", Help: "Times that markers were resent because a partition had not accepted them.",
 		}),
 	}
 	for _, outcome := range []string{"commit", "abort"} {

@@ -48,7 +48,7 @@ func (c *claim) acquire() error {
 	}
 	if m.clean || c.cfg.UnsafeTruncate {
 		if err := c.fsys.MkdirAll(c.cfg.Dir); err != nil {
-			return fmt.Errorf("make directory of the commit log: %w", err)
+			return fmt.Errorf("create commit log directory: %w", err)
 		}
 	}
 	c.lock, err = c.fsys.Lock(c.cfg.Dir)
@@ -77,16 +77,16 @@ func (c *claim) acquire() error {
 
 func (c *claim) lost(m reference) error {
 	if m.dir == c.cfg.Dir && c.id != "" {
-		return fmt.Errorf("data directory %s was not stopped cleanly and needs its commit log, but %s has another one: if a disk is mounted there that was not when the node ran last, the right one lies under it: unmount the disk, start and stop the node cleanly once, mount the disk again",
+		return fmt.Errorf("data directory %s was not stopped cleanly and needs its commit log, but %s has another one: if a disk has been mounted there since the node last ran, it hides the right one: unmount the disk, start and stop the node cleanly once, mount the disk again",
 			c.cfg.DataDir, c.cfg.Dir)
 	}
-	return fmt.Errorf("data directory %s was not stopped cleanly and needs its commit log, which was in %s, but %s has none or another one: mount the disk that it is on, or set kafka/wal.dir back; if it is lost and other replicas of this node's partitions are alive, start with an empty data directory to have them copied from those, else start once with --unsafe-truncate to go on without it",
+	return fmt.Errorf("data directory %s was not stopped cleanly and needs its commit log, which was in %s, but %s has none or another one: mount the disk that it is on, or set kafka/wal.dir back; if it is lost and other replicas of this node's partitions are alive, start with an empty data directory to have them copied from those; otherwise start once with --unsafe-truncate to continue without it",
 		c.cfg.DataDir, m.dir, c.cfg.Dir)
 }
 
 // foreign returns the error for a commit log with frames of another data directory.
 func (c *claim) foreign() error {
-	return fmt.Errorf("commit log directory %s has records of another data directory than %s: set kafka/wal.dir to an empty directory, or node/data_dir to that one; if that one was emptied on purpose, empty %s too",
+	return fmt.Errorf("commit log directory %s has records of a data directory other than %s: set kafka/wal.dir to an empty directory, or node/data_dir to that one; if that one was emptied on purpose, empty %s too",
 		c.cfg.Dir, c.cfg.DataDir, c.cfg.Dir)
 }
 
@@ -99,7 +99,7 @@ func (c *claim) bind() error {
 		}
 		c.id = rand.Text()
 		if err := disk.ReplaceFile(c.fsys, filepath.Join(c.cfg.Dir, idFile), []byte(c.id+"\n")); err != nil {
-			return fmt.Errorf("write id of the commit log: %w", err)
+			return fmt.Errorf("write commit log id: %w", err)
 		}
 	}
 	return c.remember("needed")

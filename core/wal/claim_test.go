@@ -67,7 +67,7 @@ func TestCommitLogOfAnotherIsLeftAlone(t *testing.T) {
 	fsys := crashedLog(t)
 	for _, unsafe := range []bool{false, true} {
 		_, err := tryCommitted(fsys, 0, func(c *wal.CommitConfig) { c.DataDir, c.UnsafeTruncate = "/other", unsafe })
-		if err == nil || !strings.Contains(err.Error(), "/data/wal has records of another data directory than /other") {
+		if err == nil || !strings.Contains(err.Error(), "/data/wal has records of a data directory other than /other") {
 			t.Errorf("unsafe %t: %v", unsafe, err)
 		}
 	}

@@ -156,7 +156,7 @@ func (c *Committer) fail(doing string, err error) error {
 	c.mu.Lock()
 	if c.failure == nil {
 		c.failure = fmt.Errorf("%w: %s: %w", ErrFailed, doing, err)
-		c.log.Error("commit log has failed and takes no more writes", "dir", c.cfg.Dir, "doing", doing, "error", err)
+		c.log.Error("commit log has failed and accepts no more writes", "dir", c.cfg.Dir, "doing", doing, "error", err)
 	}
 	err = c.failure
 	logs := slices.Collect(maps.Keys(c.logs))

@@ -74,10 +74,10 @@ func (c CommitConfig) Validate() error {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
-	check(c.Dir != "", "directory of the commit log is empty")
+	check(c.Dir != "", "the commit log directory is not set")
 	check(c.SyncInterval > 0, "sync interval must be above 0, not %v", c.SyncInterval)
 	check(c.SyncIntervalBytes > 0, "sync interval must be at least one byte, not %d", c.SyncIntervalBytes)
-	check(c.QueueBytes > 0, "queue of the commit log must have at least one byte, not %d", c.QueueBytes)
+	check(c.QueueBytes > 0, "the commit log queue must hold at least one byte, not %d", c.QueueBytes)
 	check(c.CheckpointInterval > 0, "checkpoint interval must be above 0, not %v", c.CheckpointInterval)
 	check(c.FlushInterval > 0, "flush interval must be above 0, not %v", c.FlushInterval)
 	check(c.SyncParallel > 0, "at least one log must be synced at a time, not %d", c.SyncParallel)

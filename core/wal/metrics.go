@@ -51,7 +51,7 @@ func newCommitMetrics(reg prometheus.Registerer) *commitMetrics {
 		frames:      counter("quorate_wal_frames_total", "Appends that were committed through the commit log."),
 		bytes:       counter("quorate_wal_bytes_total", "Bytes of record batches that were committed through the commit log."),
 		stalls:      counter("quorate_wal_stalls_total", "Appends that had to wait because the disk was behind."),
-		checkpoints: counter("quorate_wal_checkpoints_total", "Checkpoints: logs were synced so that files of the commit log can be written again."),
+		checkpoints: counter("quorate_wal_checkpoints_total", "Checkpoints: logs were synced so that commit log files can be reused."),
 		roundFrames: histogram("quorate_wal_round_frames", "Appends that one write and one sync made durable.", 1, 4, 8),
 		roundBytes:  histogram("quorate_wal_round_bytes", "Bytes that one write and one sync made durable.", 1024, 4, 9),
 		latency:     histogram("quorate_wal_sync_seconds", "Time of one write and one sync of the commit log.", 0.0001, 2, 14),
@@ -70,7 +70,7 @@ func (m *commitMetrics) watch(c *Committer) {
 	gauge := func(name, help string, value func() float64) {
 		m.reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value))
 	}
-	gauge("quorate_wal_queue_bytes", "Bytes of record batches that wait for the commit log's disk.", func() float64 {
+	gauge("quorate_wal_queue_bytes", "Bytes of record batches waiting for the commit log's disk.", func() float64 {
 		return float64(c.Stats().QueuedBytes)
 	})
 	gauge("quorate_wal_used_bytes", "Bytes of the commit log that a start after a crash would replay.", func() float64 { return float64(c.ring.Used()) })

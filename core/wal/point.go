@@ -69,7 +69,7 @@ func SortedOwners(points map[Owner]Point) []Owner {
 // DecodePoints decodes the recovery points stored in a ring checkpoint.
 func DecodePoints(b []byte) (map[Owner]Point, error) {
 	if len(b)%pointSize != 0 {
-		return nil, fmt.Errorf("%d bytes are no recovery points", len(b))
+		return nil, fmt.Errorf("recovery points have an invalid length of %d bytes", len(b))
 	}
 	points := make(map[Owner]Point, len(b)/pointSize)
 	for e := range slices.Chunk(b, pointSize) {

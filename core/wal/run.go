@@ -51,7 +51,7 @@ func (c *Committer) runFiles(ctx context.Context) {
 		case <-c.wantFiles:
 		}
 		if err := c.Prepare(); err != nil {
-			c.log.Warn("cannot prepare a file of the commit log; retrying in a minute", "dir", c.cfg.Dir, "error", err)
+			c.log.Warn("cannot prepare a commit log file; retrying in a minute", "dir", c.cfg.Dir, "error", err)
 		}
 	}
 }

@@ -43,7 +43,7 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: "syncs of the commit log on {{ $labels.instance }} take {{ $value | humanizeDuration }}"
-          action: Something else uses the disk, or it fails. Producers wait for it.
+          action: Something else is using the disk, or it is failing. Producers wait for it.
       - alert: QuorateCompactionStuck
         expr: quorate_log_cleaner_uncleanable_partitions > 0
         for: 10m

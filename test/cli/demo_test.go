@@ -30,10 +30,10 @@ func TestDemo(t *testing.T) {
 	for _, step := range []struct{ command, told string }{
 		{"kill 2", "node 2 died; "},
 		{"restart 2", "node 2 started; all replicas are in sync after"},
-		{"pause 1", "node 1 stands still; "},
-		{"heal", "node 1 is reached again; all replicas"},
+		{"pause 1", "node 1 is paused; "},
+		{"heal", "node 1 is reachable again; all replicas"},
 		{"partition 3", "node 3 is cut off from the others; "},
-		{"heal", "node 3 is reached again; all replicas"},
+		{"heal", "node 3 is reachable again; all replicas"},
 		{"kill 7", "there is no node 7"},
 		{"switch hashicorp-raft", "the cluster moved to hashicorp-raft"},
 	} {
@@ -56,7 +56,7 @@ func TestDemoKilled(t *testing.T) {
 	d := startDemo(t)
 	d.await("records/s")
 	d.input("pause 3\r") // a frozen process cannot notice that the others are gone
-	d.await("node 3 stands still; ")
+	d.await("node 3 is paused; ")
 	if err := d.cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}

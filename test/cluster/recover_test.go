@@ -177,11 +177,11 @@ func refusesToGuess(ctx context.Context, t *testing.T, n *lab.Node) {
 		want          string
 	}{
 		{"dry run", "", []string{"--dry-run"}, 0, ""},
-		{"nobody answers", "", nil, 2, "this command asks on a terminal"},
-		{"one answer only", "yes\n", nil, 2, "this command asks on a terminal"},
+		{"nobody answers", "", nil, 2, "this command asks for confirmation on a terminal"},
+		{"one answer only", "yes\n", nil, 2, "this command asks for confirmation on a terminal"},
 		{"no", "no\nlab\n", nil, 1, `nothing was changed: the answer was "no"`},
 		{"another cluster", "yes\nprod\n", nil, 1, `nothing was changed: the answer was "prod"`},
-		{"half a yes", "", []string{"--yes"}, 2, "go together"},
+		{"half a yes", "", []string{"--yes"}, 2, "must be used together"},
 	} {
 		_, errs, code, err := runRecover(ctx, n, tt.answers, tt.args...)
 		must(t, err)
@@ -208,8 +208,8 @@ func looksAtOthers(ctx context.Context, t *testing.T, c *lab.Cluster, n *lab.Nod
 		t.Errorf("with another survivor: exit code %d\n%s%s", code, out, errs)
 	}
 	for dir, want := range map[string]string{
-		n.DataDir(): "is of node 3 itself",
-		c.Dir:       "is no node's data directory",
+		n.DataDir(): "belongs to node 3 itself",
+		c.Dir:       "is not a node's data directory",
 	} {
 		if _, errs, code, err := runRecover(ctx, n, "", "--dry-run", "--survivor", dir); err != nil || code != 78 || !strings.Contains(errs, want) {
 			t.Errorf("survivor %s: exit code %d, %v, %s", dir, code, err, errs)

@@ -80,7 +80,7 @@ func failSyncUnderLoad(t *testing.T, backend string) {
 	// for a minute, so the next failure hits records.
 	must(lab.Await(ctx, "a sync to fail", func(context.Context) (bool, string) {
 		log, err := hurt.Log()
-		spare := strings.Contains(log, "cannot prepare a file of the commit log")
+		spare := strings.Contains(log, "cannot prepare a commit log file")
 		if spare {
 			disk.failSync("/wal/")
 		}

@@ -69,7 +69,7 @@ func newBatcher(c ProduceConfig, payload []byte, k *keys, stamp uint64) (*batche
 	}
 	codec, ok := codecs[c.Compression]
 	if !ok {
-		return nil, fmt.Errorf("no compression %q", c.Compression)
+		return nil, fmt.Errorf("unknown compression %q", c.Compression)
 	}
 	var err error
 	b.compressor, err = kgo.DefaultCompressor(codec)

@@ -249,7 +249,7 @@ func (k *consumer) watch(done <-chan struct{}, r *ConsumeResult) (err error) {
 			k.cancel()
 		case <-patience.C:
 			if silent := time.Since(epoch.Add(time.Duration(k.last.Load()))); silent > k.Timeout && k.Duration == 0 {
-				return fmt.Errorf("no record came for %v; %d were read", silent.Round(time.Second), k.records.Load())
+				return fmt.Errorf("no record arrived for %v; %d were read", silent.Round(time.Second), k.records.Load())
 			}
 		case <-progress.C:
 			if k.Progress != nil && k.ProgressEvery > 0 {

@@ -91,7 +91,7 @@ func statFields(name string) ([]string, error) {
 	_, after, ok := strings.Cut(string(b)[max(0, strings.LastIndexByte(string(b), ')')):], ") ")
 	fields := strings.Fields(after)
 	if !ok || len(fields) < 15 {
-		return nil, fmt.Errorf("%s is not understood: %q", name, b)
+		return nil, fmt.Errorf("cannot parse %s: %q", name, b)
 	}
 	return fields, nil
 }

@@ -204,7 +204,7 @@ func (r *run) underLoad(ctx context.Context, v visit, c *lab.Cluster, topic stri
 		err = nil
 		r.result.Faults = append(r.result.Faults, Fault{
 			Contender: v.contender, Round: v.round, During: topic,
-			What: fmt.Sprintf("%d acknowledged records were lost, %d were doubled or out of order", broken.Lost, broken.Doubled),
+			What: fmt.Sprintf("%d acknowledged records were lost, %d were duplicated or out of order", broken.Lost, broken.Doubled),
 		})
 	}
 	stop()

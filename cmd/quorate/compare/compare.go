@@ -213,7 +213,7 @@ func (r *run) turn(ctx context.Context, v visit) error {
 	if r.failed[v.contender]++; r.failed[v.contender] == tries {
 		return fmt.Errorf("%s failed %d times, the last time: %w", name, tries, err)
 	}
-	r.result.Warnings = append(r.result.Warnings, fmt.Sprintf("%s failed in round %d, which does not count: %v", name, v.round+1, firstLine(err)))
+	r.result.Warnings = append(r.result.Warnings, fmt.Sprintf("%s failed in round %d, which is discarded: %v", name, v.round+1, firstLine(err)))
 	return nil
 }
 

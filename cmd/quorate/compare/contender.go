@@ -56,7 +56,7 @@ func (s Source) contenders(arguments []string) ([]Contender, error) {
 			c.Backend, c.Version = d.Backend, d.Version
 		} else {
 			if within {
-				return nil, fmt.Errorf("%s: only built-in backends run without a process of their own", argument)
+				return nil, fmt.Errorf("%s: only built-in backends run in process", argument)
 			}
 			if c.Path, err = filepath.Abs(name); err != nil {
 				return nil, err

@@ -45,7 +45,7 @@ func PrintDiff(w io.Writer, before, after *Result) error {
 		}
 	}
 	if len(changes) == 0 {
-		_, err := fmt.Fprintln(w, "The two runs have no figures of the same backend.")
+		_, err := fmt.Fprintln(w, "The two runs have no backend in common.")
 		return err
 	}
 	if best*float64(len(changes)) > significant {

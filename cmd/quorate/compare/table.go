@@ -69,7 +69,7 @@ func (f Finding) difference(r *Result) string {
 func (r *Result) remarks() []string {
 	var out []string
 	if !r.Full {
-		out = append(out, fmt.Sprintf("this was the quick run (rounds: %d); --full measures more and longer", r.Rounds))
+		out = append(out, fmt.Sprintf("this was the quick run (rounds: %d); --full measures more and for longer", r.Rounds))
 	}
 	if r.Interrupted {
 		out = append(out, fmt.Sprintf("interrupted; complete rounds: %d", r.Rounds))

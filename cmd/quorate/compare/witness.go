@@ -127,7 +127,7 @@ func (w *witness) broken() string {
 			}
 		}
 		if lost+d.doubled+d.reordered > 0 {
-			return fmt.Sprintf("of %d committed changes, replica %d lost %d, doubled %d and reordered %d", len(w.committed), n+1, lost, d.doubled, d.reordered)
+			return fmt.Sprintf("of %d committed changes, replica %d lost %d, duplicated %d and reordered %d", len(w.committed), n+1, lost, d.doubled, d.reordered)
 		}
 	}
 	return ""

@@ -18,10 +18,10 @@ func TestWitness(t *testing.T) {
 		want      string
 	}{
 		{"sound", []uint64{1, 2}, []uint64{1, 2, 3}, ""},
-		{"replaced", []uint64{1, 2}, []uint64{1, 3}, "lost 1, doubled 0 and reordered 0"},
-		{"one index answered twice", []uint64{1, 1}, []uint64{2}, "lost 1, doubled 0 and reordered 0"},
-		{"doubled", []uint64{1, 3}, []uint64{1, 1, 2}, "lost 0, doubled 1 and reordered 0"},
-		{"reordered", []uint64{2, 1}, []uint64{2, 1}, "lost 0, doubled 0 and reordered 1"},
+		{"replaced", []uint64{1, 2}, []uint64{1, 3}, "lost 1, duplicated 0 and reordered 0"},
+		{"one index answered twice", []uint64{1, 1}, []uint64{2}, "lost 1, duplicated 0 and reordered 0"},
+		{"doubled", []uint64{1, 3}, []uint64{1, 1, 2}, "lost 0, duplicated 1 and reordered 0"},
+		{"reordered", []uint64{2, 1}, []uint64{2, 1}, "lost 0, duplicated 0 and reordered 1"},
 	} {
 		w := newWitness(1, 1)
 		for i, index := range tt.indexes {

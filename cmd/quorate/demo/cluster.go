@@ -79,7 +79,7 @@ func (c *cluster) reconnect() error {
 // kill ends a node's process with SIGKILL.
 func (c *cluster) kill(ctx context.Context, node int) (string, error) {
 	if c.condition(node) == killed {
-		return "", fmt.Errorf("node %d is down already; restart %d starts it", node, node)
+		return "", fmt.Errorf("node %d is already down; restart %d starts it", node, node)
 	}
 	if err := c.unfreeze(node); err != nil {
 		return "", err
@@ -90,10 +90,10 @@ func (c *cluster) kill(ctx context.Context, node int) (string, error) {
 // pause freezes a node, like a suspended virtual machine.
 func (c *cluster) pause(ctx context.Context, node int) (string, error) {
 	if now := c.condition(node); now == killed || now == paused {
-		return "", fmt.Errorf("node %d is %s already", node, now)
+		return "", fmt.Errorf("node %d is already %s", node, now)
 	}
 	n := c.lab.Node(node)
-	return c.lose(ctx, node, paused, "stands still", func() error {
+	return c.lose(ctx, node, paused, "is paused", func() error {
 		plugin, err := n.PausePlugin()
 		if err != nil {
 			return err
@@ -181,7 +181,7 @@ func (c *cluster) verdict(ctx context.Context) string {
 	f, err := c.load.Settle(ctx)
 	switch {
 	case f != (load.Faults{}):
-		return fmt.Sprintf("%d acknowledged records are LOST and %d are DOUBLED", f.Lost, f.Doubled)
+		return fmt.Sprintf("%d acknowledged records are LOST and %d are DUPLICATED", f.Lost, f.Doubled)
 	case err != nil:
 		return fmt.Sprintf("%d acknowledged records could not be read back yet", c.load.Open())
 	default:
@@ -208,7 +208,7 @@ func (c *cluster) heal(ctx context.Context) (string, error) {
 	if back == nil {
 		return "", errors.New("no node is paused or cut off; restart N starts one that was killed")
 	}
-	return c.rejoined(ctx, begun, noun(back)+" reached again"), nil
+	return c.rejoined(ctx, begun, noun(back)+" reachable again"), nil
 }
 
 func noun(ids []string) string {
@@ -283,7 +283,7 @@ func (c *cluster) rejoined(ctx context.Context, begun time.Time, what string) st
 // switchTo moves the stopped cluster's metadata to another backend.
 func (c *cluster) switchTo(ctx context.Context, backend string) (string, error) {
 	if backend == c.backend {
-		return "", fmt.Errorf("the cluster is on %s already", backend)
+		return "", fmt.Errorf("the cluster is already on %s", backend)
 	}
 	begun := time.Now()
 	if err := c.reconnect(); err != nil {

@@ -66,7 +66,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	defer c.turn.Unlock()
 	_, _, total := c.load.Figures(time.Now())
 	f := c.load.Broken()
-	fmt.Fprintf(cfg.Out, "%d records were acknowledged and checked; %d lost, %d doubled\n", total-c.load.Open(), f.Lost, f.Doubled)
+	fmt.Fprintf(cfg.Out, "%d records were acknowledged and checked; %d lost, %d duplicated\n", total-c.load.Open(), f.Lost, f.Doubled)
 	return err
 }
 

@@ -39,7 +39,7 @@ func render(s state) string {
 	line("")
 	kept := "none lost"
 	if s.faults != (load.Faults{}) {
-		kept = alarm.Render(fmt.Sprintf("%d lost, %d doubled", s.faults.Lost, s.faults.Doubled))
+		kept = alarm.Render(fmt.Sprintf("%d lost, %d duplicated", s.faults.Lost, s.faults.Doubled))
 	}
 	line("%.0f records/s   p99 %.1f ms   %d acknowledged, %s", s.perSecond, float64(s.p99.Microseconds())/1e3, s.total, kept)
 	line("")

@@ -166,12 +166,12 @@ func (e *examination) cookie(context.Context) (Finding, error) {
 	}
 	switch {
 	case text != "":
-		return bad(checkCookie, fix, "started by hand it does not refuse, but prints %q", shorten(text)), nil
+		return bad(checkCookie, fix, "when started by hand, it prints %q instead of refusing to run", shorten(text)), nil
 	case !inTime || !ended:
-		return bad(checkCookie, fix, "started by hand it does not refuse, but runs"), nil
+		return bad(checkCookie, fix, "when started by hand, it does not refuse to run"), nil
 	}
 	e.refused = p.ending()
-	return good(checkCookie, "started by hand it refuses (%s)", p.state()), nil
+	return good(checkCookie, "it refuses to run when started by hand (%s)", p.state()), nil
 }
 
 // handshake starts the plugin as a broker does, and reads its line.
@@ -205,10 +205,10 @@ func (e *examination) noLine(inTime bool) Finding {
 	switch state := e.running.state(); {
 	case e.running.ending() == e.refused:
 		return bad(checkHandshake, "compare "+cookieKey+" with "+cookieValue+", exactly",
-			"it ends as if it were started by hand (%s): it does not know the cookie", state)
+			"it exits as if it were started by hand (%s): it does not recognize the cookie", state)
 	default:
 		return bad(checkHandshake, "read its output; run \"quorate plugin doctor\" with the --args that it needs",
-			"it ends at once, with %s%s", state, e.running.lastWords())
+			"it exits immediately with %s%s", state, e.running.lastWords())
 	}
 }
 
@@ -216,7 +216,7 @@ func (e *examination) noLine(inTime bool) Finding {
 // something else, or drops it.
 func (e *examination) stdout(context.Context) (Finding, error) {
 	if said := e.running.chatter.String(); said != "" {
-		return bad(checkStdout, "write messages for people to stderr, as lines of JSON",
+		return bad(checkStdout, "write log messages to stderr, as lines of JSON",
 			"after the handshake line there is more on stdout: %q", shorten(said)), nil
 	}
 	return good(checkStdout, "nothing but the handshake line"), nil

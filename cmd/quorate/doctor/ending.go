@@ -18,10 +18,10 @@ func (e *examination) signals(context.Context) (Finding, error) {
 	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
 		e.running.signal(s)
 		if e.running.hasEnded(signalWait) {
-			return bad(checkSignals, "catch SIGTERM and SIGINT, and do nothing: the broker says Stop", "it ends on %v (%s), before the broker can hand over", s, e.running.state()), nil
+			return bad(checkSignals, "ignore SIGTERM and SIGINT: the broker calls Stop", "it exits on %v (%s), before the broker can hand over", s, e.running.state()), nil
 		}
 	}
-	return good(checkSignals, "it outlives SIGTERM and SIGINT, which are for the broker"), nil
+	return good(checkSignals, "it survives SIGTERM and SIGINT, which are meant for the broker"), nil
 }
 
 // hostDeath closes the pipe, as the system does when a broker dies (rule L4).
@@ -35,7 +35,7 @@ func (e *examination) hostDeath(context.Context) (Finding, error) {
 			"it keeps running without its broker"), nil
 	}
 	if code := e.running.cmd.ProcessState.ExitCode(); code != 0 {
-		return bad(checkHostDeath, "exit with 0: nothing went wrong", "without its broker it ends with %s", e.running.state()), nil
+		return bad(checkHostDeath, "exit with 0: nothing went wrong", "it exits with %s when its broker is gone", e.running.state()), nil
 	}
-	return good(checkHostDeath, "without its broker it ends, with 0"), nil
+	return good(checkHostDeath, "it exits with 0 when its broker is gone"), nil
 }

@@ -35,7 +35,7 @@ func parseLine(text string) (line, Finding) {
 	}
 	switch {
 	case len(fields) < 5:
-		return wrong("print only the handshake line on stdout; write messages for people to stderr",
+		return wrong("print only the handshake line on stdout; write log messages to stderr",
 			"the first line on stdout is %q, which is not a handshake", shorten(text))
 	case fields[0] != coreProtocol:
 		return wrong("the first field is go-plugin's own version, "+coreProtocol, "the first field is %q", fields[0])

@@ -131,7 +131,7 @@ func (p *process) lastWords() string {
 	if last := lines[len(lines)-1]; last != "" {
 		return fmt.Sprintf("; it said: %s", last)
 	}
-	return ", and says nothing"
+	return ", and prints nothing"
 }
 
 // maxTail is how much of stderr is kept.

@@ -26,7 +26,7 @@ func (e *examination) tls(ctx context.Context) (Finding, error) {
 	case errors.Is(err, errNoHTTP2):
 		return bad(checkTLS, "offer the protocol h2 by ALPN", "the TLS handshake succeeds, but the plugin does not choose HTTP/2"), nil
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return bad(checkTLS, "serve HTTP/2 on the connection: gRPC's server, with the socket behind TLS", "it says nothing: %v", err), nil
+		return bad(checkTLS, "serve HTTP/2 on the connection: gRPC's server, with the socket behind TLS", "it does not respond: %v", err), nil
 	}
 	if p256, startErr := e.worksWithP256(ctx); startErr != nil {
 		return Finding{}, startErr

@@ -24,14 +24,14 @@ func Ask(ctx context.Context, client *kgo.Client) (f Facts, err error) {
 		err = kerr.ErrorForCode(cluster.ErrorCode)
 	}
 	if err != nil {
-		return f, fmt.Errorf("ask for the brokers: %w", err)
+		return f, fmt.Errorf("request the brokers: %w", err)
 	}
 	f.Brokers = cluster.Brokers
 	if f.Topics, err = kadm.NewClient(client).ListTopicsWithInternal(ctx); err != nil {
-		return f, fmt.Errorf("ask for the topics: %w", err)
+		return f, fmt.Errorf("request the topics: %w", err)
 	}
 	if f.MinISR, err = askMinISR(ctx, client, f.Topics); err != nil {
-		return f, fmt.Errorf("ask for %s: %w", minISR, err)
+		return f, fmt.Errorf("request %s: %w", minISR, err)
 	}
 	f.Quorum, f.QuorumError = askQuorum(ctx, client)
 	f.Versions = map[int32]*kmsg.ApiVersionsResponse{}
@@ -87,7 +87,7 @@ func askQuorum(ctx context.Context, client *kgo.Client) (*kmsg.DescribeQuorumRes
 		return nil, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, errors.New("the answer names no metadata log")
+		return nil, errors.New("the response does not include the metadata log")
 	}
 	return &resp.Topics[0].Partitions[0], nil
 }

@@ -142,7 +142,7 @@ func metadataVoters(f Facts) (problems []string) {
 		}
 		switch lag := f.Quorum.HighWatermark - v.LogEndOffset; {
 		case v.LastFetchTimestamp < 0 || now-v.LastFetchTimestamp > silent.Milliseconds():
-			problems = append(problems, fmt.Sprintf("the leader does not hear from the voter on node %d", v.ReplicaID))
+			problems = append(problems, fmt.Sprintf("the leader has not heard from the voter on node %d", v.ReplicaID))
 		case lag > behind:
 			problems = append(problems, fmt.Sprintf("the voter on node %d is %d entries behind", v.ReplicaID, lag))
 		}
@@ -167,12 +167,12 @@ func brokersUnfenced(f Facts) (problems []string) {
 	known := map[int32]string{}
 	f.Topics.EachPartition(func(p kadm.PartitionDetail) {
 		for _, id := range p.Replicas {
-			known[id] = fmt.Sprintf("broker %d is not registered, and has replicas", id)
+			known[id] = fmt.Sprintf("broker %d is not registered, but has replicas", id)
 		}
 	})
 	if f.Quorum != nil {
 		for _, v := range f.Quorum.CurrentVoters {
-			known[v.ReplicaID] = fmt.Sprintf("broker %d is not registered, and votes on the metadata log", v.ReplicaID)
+			known[v.ReplicaID] = fmt.Sprintf("broker %d is not registered, but votes on the metadata log", v.ReplicaID)
 		}
 	}
 	for _, b := range f.Brokers {

@@ -49,10 +49,10 @@ func TestJudge(t *testing.T) {
 			"metadata-leader failed: the leader of the metadata log is not known: timeout", "metadata-voters failed: not known without a leader",
 		}},
 		{"a voter is silent", func(f *Facts) { f.Quorum.CurrentVoters[2].LastFetchTimestamp -= 6000 }, false, []string{
-			"metadata-voters failed: the leader does not hear from the voter on node 3",
+			"metadata-voters failed: the leader has not heard from the voter on node 3",
 		}},
 		{"a voter was never heard of", func(f *Facts) { f.Quorum.CurrentVoters[2].LastFetchTimestamp = -1 }, false, []string{
-			"metadata-voters failed: the leader does not hear from the voter on node 3",
+			"metadata-voters failed: the leader has not heard from the voter on node 3",
 		}},
 		{"a voter lags", func(f *Facts) { f.Quorum.CurrentVoters[1].LogEndOffset = 10 }, false, []string{
 			"metadata-voters failed: the voter on node 2 is 4990 entries behind",
@@ -65,7 +65,7 @@ func TestJudge(t *testing.T) {
 			f.Quorum.CurrentVoters[0].LogEndOffset = 5000
 		}, true, nil},
 		{"a broker is fenced, one is gone", func(f *Facts) { f.Brokers[1].IsFenced = true; f.Brokers = f.Brokers[:2] }, false, []string{
-			"brokers-unfenced failed: broker 2 is fenced: it is down, or just starting; broker 3 is not registered, and votes on the metadata log",
+			"brokers-unfenced failed: broker 2 is fenced: it is down, or just starting; broker 3 is not registered, but votes on the metadata log",
 		}},
 		{"a partition is offline", func(f *Facts) { partition(f, kadm.PartitionDetail{Leader: -1, ISR: []int32{3}}) }, false, []string{
 			"no-offline-partitions failed: orders-0: no leader; replicas [1,2,3], in sync [3]",

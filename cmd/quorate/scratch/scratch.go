@@ -114,7 +114,7 @@ func clear(dir string) error {
 			break
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("processes %v do not end", left)
+			return fmt.Errorf("processes %v did not exit", left)
 		}
 		for _, pid := range left {
 			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended

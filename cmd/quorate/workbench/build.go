@@ -60,7 +60,7 @@ const localPackages = `{{with .Module}}{{if or .Main (and .Replace (not .Replace
 func (m module) sources(ctx context.Context) ([]string, error) {
 	out, err := m.goCommand(ctx, "list", "-e", "-deps", "-f", localPackages, ".").Output()
 	if err != nil {
-		return nil, fmt.Errorf("list what %s is made from: %w", m.dir, err)
+		return nil, fmt.Errorf("list the sources of %s: %w", m.dir, err)
 	}
 	dirs := append(strings.Fields(string(out)), m.dir)
 	slices.Sort(dirs)

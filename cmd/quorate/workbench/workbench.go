@@ -87,7 +87,7 @@ func (b *bench) run(ctx context.Context) error {
 		b.out.say("building %s", b.cfg.Dir)
 		if err := b.renew(ctx); err != nil && ctx.Err() == nil {
 			b.out.say("%v", err)
-			b.out.say("%s; it is built again when a file is saved", b.remains())
+			b.out.say("%s; it will be rebuilt when a file is saved", b.remains())
 		}
 		if !b.awaitSave(ctx) {
 			return nil
@@ -102,7 +102,7 @@ func (b *bench) awaitSave(ctx context.Context) bool {
 		case <-b.saves.told:
 			return true
 		case n := <-b.ends:
-			b.out.say("node %d has ended (%s), see its last output above; save a file to start it again", n.id, n.end())
+			b.out.say("node %d exited (%s); see its last output above; save a file to start it again", n.id, n.end())
 		case <-ctx.Done():
 			return false
 		}
@@ -239,7 +239,7 @@ func (b *bench) tellReady(ctx context.Context) {
 		addresses = append(addresses, n.clients)
 	}
 	at := strings.Join(addresses, ",")
-	b.out.say("ready on %s. In another terminal:\n\n  echo hello | %[2]s produce quickstart -b %[1]s\n  %[2]s consume quickstart -o start -e -b %[1]s\n\nSave a file of %[3]s to build again; Ctrl-C to end.\n",
+	b.out.say("ready on %s. In another terminal:\n\n  echo hello | %[2]s produce quickstart -b %[1]s\n  %[2]s consume quickstart -o start -e -b %[1]s\n\nSave a file in %[3]s to rebuild; Ctrl-C to quit.\n",
 		at, b.cfg.Command, b.cfg.Dir)
 }
 

@@ -64,7 +64,7 @@ func Write(w io.Writer, h Header, content func(io.Writer) error) error {
 		return err
 	}
 	if len(head) > maxHeaderBytes {
-		return fmt.Errorf("a header of %d bytes, at most %d", len(head), maxHeaderBytes)
+		return fmt.Errorf("the header is %d bytes; the limit is %d", len(head), maxHeaderBytes)
 	}
 	whole := sha256.New()
 	c := &chunkWriter{w: io.MultiWriter(w, whole)}
@@ -146,10 +146,10 @@ func NewReader(r io.Reader) (*Reader, error) {
 		return nil, damaged("header", err)
 	}
 	if !bytes.Equal(first[:len(Magic)-1], []byte(Magic[:len(Magic)-1])) {
-		return nil, fmt.Errorf("%w: it does not begin as an archive does", ErrDamaged)
+		return nil, fmt.Errorf("%w: it does not start with the archive signature", ErrDamaged)
 	}
 	if version := first[len(Magic)-1]; version != Magic[len(Magic)-1] {
-		return nil, fmt.Errorf("the archive has version %d, this is for version %d: read it with the version of quorate that wrote it", version, Magic[len(Magic)-1])
+		return nil, fmt.Errorf("the archive has version %d, but this build reads version %d: read it with the version of quorate that wrote it", version, Magic[len(Magic)-1])
 	}
 	size := binary.BigEndian.Uint32(first[len(Magic):])
 	if size > maxHeaderBytes {
@@ -216,7 +216,7 @@ func (a *Reader) end() error {
 	case n < sha256.Size:
 		return damaged("end", err)
 	case n > sha256.Size:
-		return fmt.Errorf("%w: there is something behind its end", ErrDamaged)
+		return fmt.Errorf("%w: it has trailing data", ErrDamaged)
 	case !bytes.Equal(got[:n], want):
 		return fmt.Errorf("%w: its checksum is wrong", ErrDamaged)
 	}
@@ -232,7 +232,7 @@ func (a *Reader) Size() int64 { return a.size }
 
 func damaged(where string, err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("%w: it is cut off in its %s", ErrDamaged, where)
+		return fmt.Errorf("%w: it is truncated in its %s", ErrDamaged, where)
 	}
 	return fmt.Errorf("read the %s: %w", where, err)
 }

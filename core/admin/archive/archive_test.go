@@ -84,7 +84,7 @@ func TestDamage(t *testing.T) {
 			t.Errorf("cut at %d of %d: %v", i, len(archive), err)
 		}
 	}
-	if err := read(append(slices.Clone(archive), 0)); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "behind its end") {
+	if err := read(append(slices.Clone(archive), 0)); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "trailing data") {
 		t.Errorf("something behind the end: %v", err)
 	}
 	newer := slices.Clone(archive)

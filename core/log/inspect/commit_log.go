@@ -81,6 +81,6 @@ func (d *dumper) frame(f ring.Inspected) {
 	}
 	d.line("frame", "", pairs...)
 	if !f.Whole && f.Needed {
-		d.problem("%s: byte %d: a batch of the frame does not have its CRC", f.File, f.At)
+		d.problem("%s: byte %d: a batch in the frame fails its CRC check", f.File, f.At)
 	}
 }

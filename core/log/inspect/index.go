@@ -23,7 +23,7 @@ func (d *dumper) entries(base int64, suffix string, width int) []logfile.IndexEn
 		return nil
 	}
 	if len(b)%width != 0 {
-		d.problem("%s: %d bytes are not a multiple of %d", name, len(b), width)
+		d.problem("%s: %d bytes is not a multiple of %d", name, len(b), width)
 	}
 	var entries []logfile.IndexEntry
 	for ; len(b) >= width; b = b[width:] {
@@ -51,7 +51,7 @@ func (d *dumper) offsetIndex(base int64, positions map[int64]int64) {
 	for i, e := range d.entries(base, logfile.IndexSuffix, logfile.OffsetEntrySize) {
 		last, ok := positions[int64(e.Position)]
 		if !ok || last != base+int64(e.Relative) {
-			d.problem("%s: entry at byte %d: offset %d at position %d is not a batch's", name, i*logfile.OffsetEntrySize, base+int64(e.Relative), e.Position)
+			d.problem("%s: entry at byte %d: offset %d at position %d does not match a batch", name, i*logfile.OffsetEntrySize, base+int64(e.Relative), e.Position)
 		} else if i > 0 && (e.Relative <= before.Relative || e.Position <= before.Position) {
 			d.problem("%s: entry at byte %d: offset %d at position %d comes after %d at %d", name, i*logfile.OffsetEntrySize, base+int64(e.Relative), e.Position, base+int64(before.Relative), before.Position)
 		}
@@ -98,6 +98,6 @@ func (d *dumper) txnIndex(base int64, markers map[int64]record.Batch) {
 		last = a.Last
 	}
 	if len(b) > 0 {
-		d.problem("%s: %d bytes are left behind the last entry", name, len(b))
+		d.problem("%s: %d bytes remain after the last entry", name, len(b))
 	}
 }

@@ -48,7 +48,7 @@ func (d *dumper) partition(names []string) {
 	end := int64(-1)
 	for _, base := range bases {
 		if end >= 0 && base != end {
-			d.problem("%s: begins at offset %d, the segment before ends at %d", logfile.Name(d.dir, base, logfile.LogSuffix), base, end)
+			d.problem("%s: begins at offset %d, but the previous segment ends at %d", logfile.Name(d.dir, base, logfile.LogSuffix), base, end)
 		}
 		end = d.segment(base)
 	}

@@ -39,7 +39,7 @@ func DecodeEpochs(b []byte) ([]EpochStart, error) {
 			return nil, fmt.Errorf("line %d: %w", i+3, err)
 		}
 		if e.Epoch < 0 || e.Start < 0 || i > 0 && (e.Epoch <= epochs[i-1].Epoch || e.Start < epochs[i-1].Start) {
-			return nil, fmt.Errorf("line %d: epochs and offsets must grow", i+3)
+			return nil, fmt.Errorf("line %d: epochs and offsets must increase", i+3)
 		}
 		epochs = append(epochs, e)
 	}

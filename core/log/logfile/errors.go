@@ -17,11 +17,11 @@ type CorruptError struct {
 
 // Error describes the damage and how to recover.
 func (e *CorruptError) Error() string {
-	last := ", or start once with --unsafe-truncate, which ends the partition there: what was acknowledged behind it is lost"
+	last := ", or start once with --unsafe-truncate, which truncates the partition there and loses any later acknowledged records"
 	if filepath.Base(e.File) == MetadataFile {
 		last = ""
 	}
-	return fmt.Sprintf("%s is damaged at byte %d: %s; if other replicas of the partition are alive, move its directory away and start again to have it copied from them, else restore the file from a backup%s", e.File, e.Offset, e.Reason, last)
+	return fmt.Sprintf("%s is damaged at byte %d: %s; if other replicas of the partition are alive, move its directory away and start again to have it copied from them; otherwise restore the file from a backup%s", e.File, e.Offset, e.Reason, last)
 }
 
 // Unwrap returns disk.ErrDamaged.

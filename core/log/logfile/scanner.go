@@ -54,9 +54,9 @@ func (s *Scanner) Next() (batch record.Batch, at int64, err error) {
 	case b.Magic() != 2:
 		return nil, at, &Damage{Pos: at, Reason: fmt.Sprintf("magic is %d", b.Magic())}
 	case size < record.HeaderSize || size > int64(s.MaxBatch):
-		return nil, at, &Damage{Pos: at, Reason: fmt.Sprintf("a batch cannot have %d bytes", size)}
+		return nil, at, &Damage{Pos: at, Reason: fmt.Sprintf("invalid batch size of %d bytes", size)}
 	case size > left:
-		return nil, at, &Damage{Pos: at, Reason: fmt.Sprintf("the batch has %d bytes, the file only %d more", size, left)}
+		return nil, at, &Damage{Pos: at, Reason: fmt.Sprintf("the batch is %d bytes, but only %d remain in the file", size, left)}
 	case b.LastOffsetDelta() < 0 || b.BaseOffset() < 0 || b.LastOffset() < 0:
 		return nil, at, &Damage{Pos: at, Reason: "offsets are negative"}
 	}

@@ -86,7 +86,7 @@ func (p *entry) check(b record.Batch, m Marker) error {
 		return protocol.Errorf(protocol.InvalidProducerEpoch, "producer %d has epoch %d now, not %d", p.id, p.epoch, epoch)
 	case m.ok && m.CoordinatorEpoch < p.coordinatorEpoch:
 		return protocol.Errorf(protocol.TransactionCoordinatorFenced,
-			"marker for producer %d is of coordinator epoch %d, one of epoch %d has written here", p.id, m.CoordinatorEpoch, p.coordinatorEpoch)
+			"marker for producer %d has coordinator epoch %d, but epoch %d has already written here", p.id, m.CoordinatorEpoch, p.coordinatorEpoch)
 	case b.IsControl():
 		return nil
 	case first == record.NoSequence: // written by a coordinator

@@ -18,5 +18,5 @@ type VersionError struct {
 }
 
 func (e *VersionError) Error() string {
-	return fmt.Sprintf("%s has format version %d, and this version of quorate reads %d at most: start this node with the newer version of quorate that wrote it", e.File, e.Version, e.Newest)
+	return fmt.Sprintf("%s has format version %d, and this version of quorate reads up to version %d: start this node with the newer version of quorate that wrote it", e.File, e.Version, e.Newest)
 }

@@ -41,7 +41,7 @@ func ReadFile(fsys FS, name string) (b []byte, err error) {
 		return nil, err
 	}
 	if size > maxSmallFile {
-		return nil, fmt.Errorf("%s: %d bytes are more than such a file can have", name, size)
+		return nil, fmt.Errorf("%s: %d bytes is too large for this kind of file", name, size)
 	}
 	b = make([]byte, size)
 	if _, err := io.ReadFull(io.NewSectionReader(f, 0, size), b); err != nil {

@@ -78,7 +78,7 @@ func readCheckpoint(fsys disk.FS, dir string) (c checkpoint, ok bool, err error)
 		return c, false, &disk.VersionError{File: name, Version: v, Newest: version}
 	}
 	if c, ok = decodeCheckpoint(b); !ok {
-		return c, false, &DamageError{File: name, Reason: "it is no checkpoint of this version, and it is only ever replaced as a whole"}
+		return c, false, &DamageError{File: name, Reason: "it is not a valid checkpoint of this version, and cannot be a torn write because it is replaced atomically"}
 	}
 	return c, true, nil
 }

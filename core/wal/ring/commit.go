@@ -75,7 +75,7 @@ func (r *Ring) fileFor(size int64) (*file, error) {
 		if f, err = r.make(0); err != nil {
 			return nil, err
 		}
-		r.log.Debug("commit log grows without having been prepared", "file", f.name)
+		r.log.Debug("commit log is growing without a preallocated file", "file", f.name)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -151,12 +151,12 @@ func (r *Ring) make(size int64) (*file, error) {
 	r.mu.Unlock()
 	opened, err := r.fsys.OpenFile(name, os.O_RDWR|os.O_CREATE|disk.Direct)
 	if err != nil {
-		return nil, fmt.Errorf("make file of the commit log: %w", err)
+		return nil, fmt.Errorf("create commit log file: %w", err)
 	}
 	f := &file{File: opened, name: name}
 	if err := errors.Join(f.fill(size), r.fsys.SyncDir(r.dir)); err != nil {
 		err = errors.Join(err, f.Close(), r.fsys.Remove(name))
-		return nil, fmt.Errorf("make file of the commit log: %w", err)
+		return nil, fmt.Errorf("create commit log file: %w", err)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

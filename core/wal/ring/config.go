@@ -25,7 +25,7 @@ func DefaultConfig() Config { return Config{SegmentBytes: 256 << 20, SizeBytes: 
 func (c Config) Validate() error {
 	var errs []error
 	if c.SegmentBytes < blockSize {
-		errs = append(errs, fmt.Errorf("a file of the commit log must have at least %d bytes, not %d", blockSize, c.SegmentBytes))
+		errs = append(errs, fmt.Errorf("a commit log file must have at least %d bytes, not %d", blockSize, c.SegmentBytes))
 	}
 	if c.SizeBytes < 2*c.SegmentBytes {
 		errs = append(errs, fmt.Errorf("the commit log of %d bytes must have room for two files of %d: one is written while the other is checkpointed", c.SizeBytes, c.SegmentBytes))

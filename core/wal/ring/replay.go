@@ -95,7 +95,7 @@ func (r *Ring) judge(end uint64, last *reader) error {
 		return err
 	}
 	if r.replay.durable > end {
-		damage.Reason = fmt.Sprintf("the frame there cannot be read, but the checkpoint says that LSN %d, behind it, was durable", r.replay.durable)
+		damage.Reason = fmt.Sprintf("the frame there cannot be read, but the checkpoint says that the later LSN %d was durable", r.replay.durable)
 		return damage
 	}
 	return nil
@@ -119,7 +119,7 @@ func (r *Ring) checkRuns() error {
 	}
 	return &DamageError{
 		File:   filepath.Join(r.dir, checkpointName),
-		Reason: fmt.Sprintf("it is of run %d, and %s was written in run %d: it is an older one, or of another node", runOf(r.replay.sequence), latest, r.newest),
+		Reason: fmt.Sprintf("it is from run %d, but %s was written in run %d: it is stale or belongs to another node", runOf(r.replay.sequence), latest, r.newest),
 	}
 }
 

@@ -69,7 +69,7 @@ func Open(fsys disk.FS, dir string, cfg Config, unsafe bool, log *slog.Logger) (
 	}
 	r := &Ring{fsys: fsys, dir: dir, cfg: cfg, log: log}
 	if err := errors.Join(fsys.MkdirAll(dir), fsys.SyncDir(filepath.Dir(dir))); err != nil {
-		return nil, fmt.Errorf("make directory of the commit log: %w", err)
+		return nil, fmt.Errorf("create commit log directory: %w", err)
 	}
 	if err := r.openFiles(); err != nil {
 		return nil, errors.Join(err, r.closeFiles())
@@ -120,7 +120,7 @@ func (r *Ring) openFilesAs(flag int) error {
 func (r *Ring) openCheckpoint(unsafe bool) error {
 	c, ok, err := readCheckpoint(r.fsys, r.dir)
 	if !ok && err == nil && len(r.files) > 0 {
-		err = &DamageError{File: filepath.Join(r.dir, checkpointName), Reason: "it is missing, and there is no commit log without one"}
+		err = &DamageError{File: filepath.Join(r.dir, checkpointName), Reason: "it is missing, and the commit log cannot be read without it"}
 	}
 	if err != nil {
 		if _, damaged := errors.AsType[*DamageError](err); !damaged || !unsafe {
@@ -156,14 +156,14 @@ func (r *Ring) State() []byte { return r.replay.state }
 // It may return a *DamageError.
 func (r *Ring) Begin(state []byte) error {
 	if r.began {
-		return errors.New("commit log has begun already")
+		return errors.New("commit log has already begun")
 	}
 	// Start a new run, so that frames torn by a crash are never mistaken for new ones.
 	r.next = firstAfter(max(runOf(r.replay.sequence), r.newest))
 	if run := runOf(r.next); run > math.MaxUint32/2 || r.lsn > math.MaxInt64/2 {
 		return &DamageError{
 			File:   filepath.Join(r.dir, checkpointName),
-			Reason: fmt.Sprintf("run %d and LSN %d are more than any commit log reaches", run, r.lsn),
+			Reason: fmt.Sprintf("run %d and LSN %d are out of range", run, r.lsn),
 		}
 	}
 	if err := r.save(r.next, r.lsn, state); err != nil {
@@ -200,7 +200,7 @@ func (r *Ring) save(sequence, lsn uint64, state []byte) error {
 	c := checkpoint{sequence: sequence, lsn: lsn, durable: r.lsn, state: state}
 	r.mu.Unlock()
 	if err := disk.ReplaceFile(r.fsys, filepath.Join(r.dir, checkpointName), c.encode()); err != nil {
-		return fmt.Errorf("write checkpoint of the commit log: %w", err)
+		return fmt.Errorf("write commit log checkpoint: %w", err)
 	}
 	return nil
 }
