@@ -306,6 +306,8 @@ func TestConfigValidate(t *testing.T) {
 		{name: "no sync parallelism", change: func(c *Config) { c.SyncParallel = 0 }, wantErr: "sync parallelism is 0"},
 		{name: "no lag", change: func(c *Config) { c.ReplicaLagTimeMax = 0 }, wantErr: "replica lag time is 0s"},
 		{name: "log", change: func(c *Config) { c.Log.SegmentBytes = 0 }, wantErr: "segment bytes"},
+		{name: "commit log", change: func(c *Config) { c.Commit.QueueBytes = 0 }, wantErr: "commit log"},
+		{name: "constant back-off", change: func(c *Config) { c.BackoffMax = c.BackoffMin }},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -142,4 +143,29 @@ func TestCleanerSettings(t *testing.T) {
 	if got := p.m.cleaner.settings.Load().backoff; got != time.Hour {
 		t.Errorf("back-off %s, want the static value", got)
 	}
+}
+
+func TestInterruptedCompactionIsRepeated(t *testing.T) {
+	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+		large := strings.Repeat("x", 1<<20) // the cleaner checks its context only between chunks
+		p.write(keyed("k", large), keyed("k", "2"), keyed("k", "3"))
+		stopped, stop := context.WithCancel(t.Context())
+		stop()
+		if p.compactor.clean(stopped) || !p.m.cleanRound(t.Context()) {
+			t.Error("want progress from the second attempt only")
+		}
+		wantMetric(t, "removed records", p.m.metrics.cleaner.removed, 1)
+		if p.sibling().compactor.clean(t.Context()) {
+			t.Error("compacting an empty log counts as progress")
+		}
+	}, "cleanup.policy", "compact", "segment.bytes", "100")
+}
+
+func TestCleanerThreadsShareTheBuffer(t *testing.T) {
+	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+		p.m.cleaner.configure(cleanerSettings{threads: 4, bufferBytes: 4000})
+		if got := p.compactor.cleanPolicy(&settings{}).MapBytes; got != 1000 {
+			t.Errorf("a thread has %d bytes, want 1000", got)
+		}
+	})
 }

@@ -19,7 +19,8 @@ type faultFS struct {
 	gate chan struct{} // syncs of the commit log wait until it is closed; nil: they do not
 	err  error         // of syncs of the commit log
 
-	renaming func(to string) // is called before a file is renamed; set it while the file system is idle
+	removeErr error           // returned by Remove; set it while the file system is idle
+	renaming  func(to string) // is called before a file is renamed; set it while the file system is idle
 
 	release func()        // closes gate
 	slow    time.Duration // maximum random delay of a commit log sync
@@ -49,6 +50,13 @@ func (f *faultFS) breakDisk(err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.err = err
+}
+
+func (f *faultFS) Remove(name string) error {
+	if f.removeErr != nil {
+		return f.removeErr
+	}
+	return f.OS.Remove(name)
 }
 
 func (f *faultFS) Rename(from, to string) error {

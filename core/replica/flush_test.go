@@ -1,11 +1,14 @@
 package replica
 
 import (
+	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/protocol/record"
@@ -201,5 +204,38 @@ func TestFlushMessagesOfAFollower(t *testing.T) {
 		if queued := p.flusher.queued.Swap(false); queued != step.queued {
 			t.Errorf("step %d: sync queued is %v, the log ends at %d", i+1, queued, p.log.End())
 		}
+	}
+}
+
+func TestRunningBrokerSyncsAsConfigured(t *testing.T) {
+	for _, setting := range [][]string{{"flush.ms", "500"}, {"flush.messages", "2"}} {
+		asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+			var workers errgroup.Group
+			p.background(p.m.runFlush)
+			p.background(func(ctx context.Context) error {
+				p.m.syncs.run(ctx, &workers, 2)
+				return workers.Wait()
+			})
+			a, err := produce(p.Partition, AcksLeader, "a", "b")
+			p.must(err)
+			if pass(time.Second); p.log.Durable() != a.End {
+				t.Errorf("%v: durable end is %d, want %d", setting, p.log.Durable(), a.End)
+			}
+		}, append(setting, "durability.sync", "os")...)
+	}
+}
+
+func TestSyncerWakesOneWorkerPerRequest(t *testing.T) {
+	s, first, second := newSyncer(), &flusher{}, &flusher{}
+	for _, f := range []*flusher{first, second, first} {
+		s.add(f)
+	}
+	var got []*flusher
+	for len(s.kick) > 0 {
+		<-s.kick
+		got = append(got, s.pop())
+	}
+	if !slices.Equal(got, []*flusher{first, second}) {
+		t.Errorf("%d wake-ups, want one for each of 2 flushers, in order", len(got))
 	}
 }

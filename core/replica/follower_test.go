@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/protocol"
 )
 
 // fetchOf returns a follower's request. A negative durable end means that it reports none.
@@ -371,4 +372,57 @@ func TestReplicaThatWasMadeAgain(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestFollowerWakesReadersOnceRecordsAreCommittedAndDurable(t *testing.T) {
+	asFollower(t, func(t *testing.T, p fixture) {
+		ends, marks := p.m.NewWaiter(WatchEnd, p.Partition), p.m.NewWaiter(WatchHighWatermark, p.Partition)
+		defer ends.Close()
+		defer marks.Close()
+		want := func(when string, end, mark bool) {
+			t.Helper()
+			if gotEnd, gotMark := signaled(ends), signaled(marks); gotEnd != end || gotMark != mark {
+				t.Errorf("%s: woken for the end %v and the high watermark %v, want %v and %v", when, gotEnd, gotMark, end, mark)
+			}
+		}
+		release := p.m.cfg.FS.(*faultFS).hold()
+		p.must(p.receive(p.response(2, 1)))
+		want("copied", true, false)
+		release()
+		pass(time.Second)
+		want("durable", false, true)
+		p.must(p.receive(p.response(0, 2)))
+		want("committed", false, true)
+		p.must(p.receive(p.response(0, 2)))
+		want("unchanged", false, false)
+	})
+}
+
+func signaled(w *Waiter) bool {
+	select {
+	case <-w.C():
+		return true
+	default:
+		return false
+	}
+}
+
+func TestFollowerReportsTheEpochOfItsLastRecord(t *testing.T) {
+	asLeader(t, []int32{1, 2}, func(t *testing.T, p fixture) {
+		p.write(batchOf("a"))
+		p.elect(2, 1, 2) // its second leadership has no records
+		if got := p.position().lastEpoch; got != 0 || p.log.LatestEpoch() > 0 {
+			t.Errorf("last epoch is %d and the log's latest is %d, want 0", got, p.log.LatestEpoch())
+		}
+	})
+}
+
+func TestFollowerRefusesCorruptRecords(t *testing.T) {
+	asFollower(t, func(t *testing.T, p fixture) {
+		resp := p.response(1, 1)
+		resp.RecordBatches[len(resp.RecordBatches)-1] ^= 1
+		wantCode(t, p.receive(resp), protocol.CorruptMessage)
+		p.must(p.receive(p.response(1, 1)))
+		p.wantOffsets(0, 1, 1)
+	})
 }

@@ -165,3 +165,50 @@ func TestFollowerAfterAnUncleanElection(t *testing.T) {
 		t.Errorf("the former leader has %q", got)
 	}
 }
+
+func TestFollowerTruncatesToItsStart(t *testing.T) {
+	for _, mark := range []int64{0, 2} {
+		asFollower(t, func(t *testing.T, p fixture) {
+			p.must(p.receive(p.response(2, mark)))
+			p.must(p.receive(p.divergence(0)))
+			p.wantOffsets(0, 0, 0)
+		}, "durability.sync", "os")
+	}
+}
+
+func TestTruncationInsideABatchLowersTheHighWatermark(t *testing.T) {
+	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+		p.write(batchOf("a"), batchOf("b", "c"))
+		resp := p.divergence(2)
+		p.setISR(1, 2)
+		p.elect(2)
+		p.must(p.receive(resp))
+		p.wantOffsets(0, 1, 1)
+	}, "durability.sync", "os")
+}
+
+func TestRecordsCommittedAfterAnUncleanElectionAreKept(t *testing.T) {
+	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+		p.publish(metadata.PartitionChangeRecord{TopicID: p.key.topic, Leader: new(int32(2)), ISR: []int32{2}, Unclean: true})
+		p.must(p.receive(p.response(2, 2)))
+		if err := p.receive(p.divergence(1)); !errors.Is(err, errDiverged) {
+			t.Errorf("got %v, want %v", err, errDiverged)
+		}
+		p.wantOffsets(0, 2, 2)
+	})
+}
+
+func TestFollowerStartsOverOnlyBehindTheLeadersStart(t *testing.T) {
+	asFollower(t, func(t *testing.T, p fixture) {
+		p.must(p.receive(p.response(2, 2)))
+		resp := p.response(0, 0)
+		resp.ErrorCode, resp.LogStartOffset = int16(protocol.OffsetOutOfRange), 2
+		if err := p.receive(resp); !errors.Is(err, errDiverged) {
+			t.Errorf("got %v, want %v", err, errDiverged)
+		}
+		p.wantOffsets(0, 2, 2)
+		resp.LogStartOffset = 3
+		p.must(p.receive(resp))
+		p.wantOffsets(3, 3, 3)
+	})
+}

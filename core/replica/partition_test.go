@@ -309,6 +309,7 @@ func TestAppendChecksRecords(t *testing.T) {
 		{name: "no key on a compacted topic", topic: []string{"cleanup.policy", "compact"}, batch: batchOf("a"), want: protocol.InvalidRecord},
 		{name: "no key on one that also deletes", topic: []string{"cleanup.policy", "compact,delete"}, batch: batchOf("a"), want: protocol.InvalidRecord},
 		{name: "too old", topic: []string{"message.timestamp.before.max.ms", "1000"}, batch: batchOf("a"), want: protocol.InvalidTimestamp},
+		{name: "just recent enough", topic: []string{"message.timestamp.before.max.ms", "3600000"}, batch: batchAt(time.Now().Add(-30 * time.Minute))},
 		{name: "too old, but the broker's time counts", topic: []string{"message.timestamp.before.max.ms", "1000", "message.timestamp.type", "LogAppendTime"}, batch: batchOf("a")},
 		{name: "an hour ahead", batch: batchAt(time.Now().Add(59 * time.Minute))},
 		{name: "more than an hour ahead", batch: batchAt(time.Now().Add(61 * time.Minute)), want: protocol.InvalidTimestamp},
@@ -391,7 +392,7 @@ func TestListOffset(t *testing.T) {
 		_, _, _, err := p.ListOffset(timestamp, -1, ReadUncommitted)
 		wantCode(t, err, protocol.OffsetNotAvailable)
 	}
-	if offset, _, _, err := p.ListOffset(101, -1, ReadUncommitted); err != nil || offset != 1 {
+	if offset, _, _, err := p.ListOffset(100, -1, ReadUncommitted); err != nil || offset != 0 {
 		t.Errorf("a record that is known: got %d, %v", offset, err)
 	}
 }
@@ -422,4 +423,35 @@ func TestLeadershipCallbacks(t *testing.T) {
 			t.Errorf("call %d is %v, want %v", i, calls[i], want[i])
 		}
 	}
+}
+
+func TestCheckSize(t *testing.T) {
+	asLeader(t, []int32{1, 2}, func(t *testing.T, p fixture) {
+		wantCode(t, p.CheckSize(200), protocol.None)
+		wantCode(t, p.CheckSize(201), protocol.MessageTooLarge)
+		p.elect(2)
+		wantCode(t, p.CheckSize(200), protocol.NotLeaderOrFollower)
+	}, "max.message.bytes", "200")
+}
+
+func TestOnlyTheLeaderListsProducers(t *testing.T) {
+	asLeader(t, []int32{1, 2}, func(t *testing.T, p fixture) {
+		p.write(inTransaction(7, 0, "a"))
+		if got, err := p.Producers(); err != nil || len(got) != 1 || !p.InTransaction(7, 0) {
+			t.Errorf("got %v, %v; want one producer in a transaction", got, err)
+		}
+		p.elect(2)
+		_, err := p.Producers()
+		wantCode(t, err, protocol.NotLeaderOrFollower)
+	})
+}
+
+func TestUnknownPartitionDiffersFromAnUnassignedOne(t *testing.T) {
+	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+		p.publish(metadata.PartitionRecord{TopicID: p.key.topic, Partition: 1, Replicas: []int32{2}, ISR: []int32{2}, Leader: 2})
+		for i, want := range []protocol.ErrorCode{protocol.None, protocol.NotLeaderOrFollower, protocol.UnknownTopicOrPartition} {
+			_, err := p.m.Partition(p.key.topic, int32(i))
+			wantCode(t, err, want)
+		}
+	})
 }

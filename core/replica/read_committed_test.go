@@ -186,3 +186,38 @@ func TestMarkersOfClientsAreRefused(t *testing.T) {
 	_, err = p.Append(inTransaction(1, 0, "x"), AcksAll, AppendOptions{})
 	wantCode(t, err, protocol.InvalidTxnState)
 }
+
+// The list may exceed its limit if the consumer could not advance otherwise.
+func TestReadCommittedAdvancesThroughOverlappingTransactions(t *testing.T) {
+	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+		var records, markers []byte
+		for id := range int64(maxAborted + 1) {
+			records, markers = append(records, inTransaction(id, 0, "a")...), append(markers, marker(record.Abort, id)...)
+		}
+		p.write(records, markers)
+		size := len(records) / (maxAborted + 1)
+		for offset, want := range map[int64]int{maxAborted - 1: maxAborted, maxAborted: maxAborted + 1} {
+			r := committedAt(offset)
+			r.MaxBytes = size
+			if res, err := p.Read(r); err != nil || len(contentOf(res.Records)) != size || len(res.Aborted) != want {
+				t.Errorf("offset %d: %d aborted transactions, %v; want %d with one batch", offset, len(res.Aborted), err, want)
+			}
+		}
+	})
+}
+
+func TestReadCommittedFailsWithoutTheAbortedTransactions(t *testing.T) {
+	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+		p.write(inTransaction(1, 0, "a"), marker(record.Abort, 1))
+		records, err := p.spanUpTo(committedAt(0), 2)
+		p.must(err)
+		p.must(p.log.Discard())
+		res, err := p.readCommitted(committedAt(0), records)
+		if err == nil || res.Records != nil {
+			t.Errorf("got %+v, %v; want only an error", res, err)
+		}
+		if _, err := records.ReadAt(make([]byte, 1), 0); err == nil {
+			t.Error("the deleted segment is still held open")
+		}
+	})
+}

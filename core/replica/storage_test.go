@@ -3,8 +3,15 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
@@ -140,4 +147,109 @@ func TestRetentionKeepsWhatIsNotCommitted(t *testing.T) {
 	if s := p.State(); s.Start != 10 || s.End != 20 || s.HighWatermark != 10 {
 		t.Errorf("start %d, high watermark %d, end %d; want 10, 10 and 20", s.Start, s.HighWatermark, s.End)
 	}
+}
+
+func TestLogDir(t *testing.T) {
+	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+		p.write(batchOf("a"))
+		p.sibling()
+		dir, err := p.m.LogDir()
+		want := []LogSize{{"orders", 0, int64(len(batchOf("a"))), 0}, {"orders", 1, 0, 0}}
+		if err != nil || !slices.Equal(dir.Logs, want) || dir.Usable < 1<<20 || dir.Usable > dir.Total {
+			t.Errorf("got %+v, %v; want logs %v on a disk with free space", dir, err, want)
+		}
+		p.fail(errors.New("input/output error"))
+		_, err = p.m.LogDir()
+		wantCode(t, err, protocol.KafkaStorageError)
+	})
+	if got := (&Manager{cfg: Config{DataDir: "data"}}).LogDirPath(); !filepath.IsAbs(got) {
+		t.Errorf("path %q is not absolute", got)
+	}
+}
+
+func TestOpenFilesDefaultToHalfTheLimit(t *testing.T) {
+	var limit syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
+		t.Fatal(err)
+	}
+	for set, want := range map[int]int{7: 7, 0: int(min(limit.Cur/2, math.MaxInt32))} {
+		if got := (Config{MaxOpenFiles: set}).maxOpenFiles(); got != want {
+			t.Errorf("set to %d: got %d, want %d", set, got, want)
+		}
+	}
+}
+
+func TestFailedFlushFailsThePartition(t *testing.T) {
+	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+		_, err := produce(p.Partition, AcksLeader, "a")
+		p.must(err)
+		p.must(os.RemoveAll(p.dir))
+		p.flusher.syncLog(t.Context())
+		_, err = p.Read(readAt(0))
+		wantCode(t, err, protocol.KafkaStorageError)
+	}, "durability.sync", "os")
+}
+
+func TestRetentionAndCheckpointsRunPeriodically(t *testing.T) {
+	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+		p.m.cfg.RetentionInterval = p.m.cfg.CheckpointInterval
+		p.background(p.m.runRetention)
+		p.background(p.m.runCheckpoints)
+		for end := int64(1); end <= 2; end++ {
+			p.write(batchOf("from 1970"))
+			pass(p.m.cfg.RetentionInterval + time.Second)
+			p.wantOffsets(end, end, end)
+			if marks, err := readCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir); err != nil || markOf(marks, p.Partition) != end {
+				t.Errorf("the checkpoint has %v, %v; want %d", marks, err, end)
+			}
+		}
+	})
+}
+
+func TestFailureToDeleteSegmentsFailsThePartition(t *testing.T) {
+	for name, remove := range map[string]func(fixture){
+		"retention": func(p fixture) { p.retain(p.t.Context()) },
+		"DeleteRecords": func(p fixture) {
+			_, err := p.DeleteRecords(1)
+			p.must(err)
+			p.background(p.m.runTrims)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+				p.write(batchOf("a"), batchOf("b"))
+				synctest.Wait()
+				p.m.cfg.FS.(*faultFS).removeErr = syscall.EIO
+				remove(p)
+				_, err := p.Read(readAt(2))
+				wantCode(t, err, protocol.KafkaStorageError)
+			}, "segment.bytes", "100")
+		})
+	}
+}
+
+func TestTopicNameMustBeADirectoryName(t *testing.T) {
+	for name, want := range map[string]protocol.ErrorCode{".hidden": protocol.None, "..": protocol.KafkaStorageError, "a/b": protocol.KafkaStorageError} {
+		asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+			id := metadata.UUID{2}
+			p.publish(metadata.TopicRecord{Name: name, ID: id}, metadata.PartitionRecord{TopicID: id, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1})
+			_, err := p.m.Partition(id, 0)
+			wantCode(t, err, want)
+		})
+	}
+}
+
+func TestOpeningLogsSavesTheRecoveryPoints(t *testing.T) {
+	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+		saves := 0
+		synctest.Wait()
+		p.m.cfg.FS.(*faultFS).renaming = func(to string) {
+			if strings.Contains(filepath.Base(to), "point") {
+				saves++
+			}
+		}
+		if p.sibling(); saves == 0 {
+			t.Error("the recovery points were not saved")
+		}
+	})
 }

@@ -1,0 +1,106 @@
+package replica
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/metadata"
+)
+
+func TestBackoffDoublesUpToItsLimit(t *testing.T) {
+	m := &Manager{cfg: Config{BackoffMin: 2, BackoffMax: 100}}
+	for failures, most := range map[int]time.Duration{1: 2, 2: 4, 6: 64, 7: 100, 1000: 100} {
+		for range 100 {
+			if got := m.backoff(failures); got < most/2 || got > most {
+				t.Fatalf("after %d failures: got %v, want %v to %v", failures, got, most/2, most)
+			}
+		}
+	}
+}
+
+func TestBufferIsDroppedAfterARunOfSmallResponses(t *testing.T) {
+	var b fetchBuffer
+	memory, small := make([]byte, 100), slices.Repeat([]int{24}, smallAnswers-1)
+	for i, size := range slices.Concat(small, []int{25}, small) {
+		if b.put(memory[:size]); b.take() == nil {
+			t.Fatalf("dropped after response %d", i)
+		}
+	}
+	if b.put(memory[:24]); b.take() != nil {
+		t.Error("the buffer is kept")
+	}
+}
+
+func TestOnlyARelevantImageInterruptsAFetch(t *testing.T) {
+	asFollower(t, func(t *testing.T, p fixture) {
+		events := make(chan string, 10)
+		p.m.peers = peerFunc(func(ctx context.Context, lane string, req *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
+			if lane != laneReports {
+				events <- fmt.Sprintf("%d on %s", len(req.Topics[0].Partitions), lane)
+				defer func() { events <- "end" }()
+			}
+			<-ctx.Done()
+			return nil, ctx.Err()
+		})
+		want := func(want ...string) {
+			t.Helper()
+			var got []string
+			for synctest.Wait(); len(events) > 0; {
+				got = append(got, <-events)
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("fetches: got %q, want %q", got, want)
+			}
+		}
+		p.background(p.m.runFetchers)
+		want("1 on fetch")
+		p.setISR(2)
+		want()
+		p.sibling()
+		want("end", "2 on fetch-2")
+		p.publish(metadata.RemoveTopicRecord{ID: p.key.topic})
+		want("end")
+	})
+}
+
+func TestFailedPartitionPausesUntilTheNextEpoch(t *testing.T) {
+	asFollower(t, func(t *testing.T, p fixture) {
+		f := newFetcher(p.m, 2)
+		fetches := func() bool {
+			f.set(p.m.following.get()[2])
+			positions, _ := f.prepare(time.Now())
+			return len(positions) > 0
+		}
+		if f.settle(&p.follower, p.position(), errDiverged); fetches() {
+			t.Error("the partition is not paused")
+		}
+		if p.elect(metadata.NoLeader, 2); !fetches() {
+			t.Error("the pause outlasts its leader epoch")
+		}
+	})
+}
+
+func TestLastingErrorsDoNotFloodTheLog(t *testing.T) {
+	asFollower(t, func(t *testing.T, p fixture) {
+		var out strings.Builder
+		p.m.log = slog.New(slog.NewTextHandler(&out, nil))
+		f := newFetcher(p.m, 2)
+		for range 16 {
+			f.failed(errCut)
+			f.settle(&p.follower, p.position(), errDiverged)
+		}
+		for err, want := range map[error]int{errCut: 1, errDiverged: 5} {
+			if got := strings.Count(out.String(), err.Error()); got != want {
+				t.Errorf("%q is logged %d times, want %d", err, got, want)
+			}
+		}
+	})
+}
