@@ -130,23 +130,14 @@ func TestRetentionOfACopy(t *testing.T) {
 }
 
 func TestRetentionKeepsWhatIsNotCommitted(t *testing.T) {
-	m, p, _ := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1}, ISR: []int32{1}},
-		"segment.bytes", "100", "retention.bytes", "1")
-	release := func() {}
-	defer func() { release() }()
-	for i := range 10 {
-		if _, err := produce(p, AcksLeader, fmt.Sprint(i), "of a batch that fills its segment"); err != nil {
-			t.Fatal(err)
+	asLeader(t, []int32{1, 2}, func(t *testing.T, p fixture) {
+		for range 10 {
+			p.write(batchOf("two records", "in a batch that fills its segment"))
 		}
-		if i == 4 {
-			p.flusher.syncLog(t.Context()) // the high watermark is 10
-			release = m.cfg.FS.(*faultFS).hold()
-		}
-	}
-	p.retain(t.Context())
-	if s := p.State(); s.Start != 10 || s.End != 20 || s.HighWatermark != 10 {
-		t.Errorf("start %d, high watermark %d, end %d; want 10, 10 and 20", s.Start, s.HighWatermark, s.End)
-	}
+		p.leader.followerFetched(p.leadership.Load(), replicaAt(2, 10), time.Now())
+		p.retain(t.Context())
+		p.wantOffsets(10, 10, 20)
+	}, "segment.bytes", "100", "retention.bytes", "1")
 }
 
 func TestLogDir(t *testing.T) {
