@@ -53,7 +53,7 @@ type ListenerTLS struct {
 // Enabled reports whether the listener speaks TLS.
 func (t ListenerTLS) Enabled() bool { return t.Cert != "" && t.Key != "" }
 
-// PeerTLS is the identity of this node towards the others. Both sides are verified.
+// PeerTLS is the identity that this node presents to the others. Both sides are verified.
 type PeerTLS struct {
 	CA          string   `koanf:"ca"           kind:"file" doc:"PEM file of the authority that signs the nodes' certificates."`
 	Cert        string   `koanf:"cert"         kind:"file" doc:"PEM file of this node's certificate."`

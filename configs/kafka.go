@@ -98,8 +98,8 @@ func (v value) parseSetting(text string) (any, error) {
 	return parsed, nil
 }
 
-// setOf returns the settings that some source sets, over those that the defaults of the
-// loader set. merged is the whole section, defaults included.
+// setOf returns the explicit settings, layered over the loader's defaults. merged is the whole
+// section, defaults included.
 func (l *loader) setOf(merged Kafka) Kafka {
 	k := maps.Clone(l.src.defaults().Kafka)
 	if k == nil {
@@ -117,7 +117,7 @@ func (l *loader) setOf(merged Kafka) Kafka {
 	return k
 }
 
-// addKafka adds every setting, those that are not set with their defaults.
+// addKafka adds every setting, using the default for any that is unset.
 func (s *leaves) addKafka(key string, k Kafka) {
 	for _, def := range settings.Brokers {
 		if !listed(def) {

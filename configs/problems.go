@@ -13,7 +13,7 @@ import (
 type Problem struct {
 	// Line and Column are the place in the file, from 1; zero if it is not in the file.
 	Line, Column int
-	// Source is where else it comes from: "environment variable X", "flag --y"; or empty.
+	// Source is its origin outside the file: "environment variable X", "flag --y"; or empty.
 	Source string
 	Key    string
 	// Message is a sentence that begins with the key.
@@ -40,8 +40,8 @@ func (c *Config) Problem(key, message string) Problem {
 	return p
 }
 
-// Problems is everything that is wrong with a configuration. Its text is meant for
-// the operator, as it is.
+// Problems is everything that is wrong with a configuration. Its text is meant to be shown to the
+// operator verbatim.
 type Problems struct {
 	File string // as it was given; empty if there is none
 	List []Problem

@@ -91,7 +91,7 @@ func raftAddress(addr string) string {
 	return net.JoinHostPort(host, strconv.Itoa(n+raftPortOffset))
 }
 
-// resolveKafka chooses the replication factors that are not set by the number of nodes.
+// resolveKafka derives unset replication factors from the number of nodes.
 func (c *Config) resolveKafka() {
 	usual := max(1, min(3, len(c.Cluster.Peers)))
 	if c.Cluster.Join {
@@ -113,7 +113,7 @@ func (k Kafka) chooseInSync(name, replicas string) {
 	k.choose(name, inSync)
 }
 
-// choose sets what no source has set.
+// choose sets a value unless a source has set it.
 func (k Kafka) choose(name string, value int) {
 	if _, set := k[name]; !set {
 		k[name] = strconv.Itoa(value)

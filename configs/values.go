@@ -136,7 +136,7 @@ func wildcard(host string) bool {
 	return host == "" || ip != nil && ip.IsUnspecified()
 }
 
-// readable checks that a file is there; empty is allowed.
+// readable checks that a file exists; empty is allowed.
 func readable(path string) error {
 	if path == "" {
 		return nil

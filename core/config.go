@@ -47,7 +47,7 @@ type Config struct {
 	Tokens    *auth.Tokens
 	FirstUser FirstUser
 
-	// ClusterBind is where brokers are answered; empty for a single node.
+	// ClusterBind is the address to listen on for other brokers; empty for a single node.
 	ClusterBind string
 	// ClusterAdvertise is what the other brokers are told to dial, host:port.
 	ClusterAdvertise string

@@ -107,7 +107,7 @@ func (s *series) send(name, kind string, labels map[string]string, build func(*p
 		names, prometheus.Labels{"backend": s.backend})
 	metric, err := build(desc, values)
 	if err != nil {
-		return // not a name or a label that Prometheus takes
+		return // not a name or a label that Prometheus accepts
 	}
 	s.out <- metric
 }

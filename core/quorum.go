@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// quorum is the replicas of the metadata log as the APIs see them.
+// quorum exposes the replicas of the metadata log to the APIs.
 type quorum struct {
 	client consensus.Client
 	leader func() (int32, bool)

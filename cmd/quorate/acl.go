@@ -88,7 +88,7 @@ and wildcards that cover it.`,
 	return cmd
 }
 
-// aclRemoval is the flags of `acl remove`.
+// aclRemoval holds the flags of `acl remove`.
 type aclRemoval struct {
 	aclFlags
 	permission string

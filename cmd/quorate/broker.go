@@ -58,7 +58,7 @@ func newBrokerList(conn *connection) *cobra.Command {
 	return cmd
 }
 
-// brokers asks for the brokers, and counts what each has.
+// brokers lists the brokers and counts their partitions.
 func brokers(ctx context.Context, client *kgo.Client) ([]brokerRow, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeFencedBrokers = true

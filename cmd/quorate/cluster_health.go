@@ -87,7 +87,7 @@ func (c *connection) health(ctx context.Context, wait bool) (health.Report, erro
 	return report, quietly(interrupted, interrupted.Err())
 }
 
-// look asks once.
+// look polls the cluster once.
 func (c *connection) look(ctx context.Context, client *kgo.Client) health.Report {
 	if err := client.Ping(ctx); err != nil {
 		return health.Unreachable(c.unreachable(err))

@@ -89,7 +89,7 @@ func featureLevels(brokers kadm.BrokersApiVersions) (current int16, supported ma
 	current, supported = metadata.FirstFeatureLevel, map[int32]int16{}
 	for id, b := range brokers {
 		if b.Err != nil {
-			continue // the controller knows whether it can do without
+			continue // the controller decides whether this broker's answer is needed
 		}
 		supported[id] = metadata.FirstFeatureLevel
 		for _, f := range b.Raw().SupportedFeatures {

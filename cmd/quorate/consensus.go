@@ -45,7 +45,7 @@ type adminNodes struct {
 	timeout   time.Duration
 	tls       tlsFlags
 	login     loginFlags
-	transport http.RoundTripper // made at the first call
+	transport http.RoundTripper // created on first use
 	prepare   sync.Once
 	err       error // of transport
 }

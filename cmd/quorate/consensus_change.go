@@ -125,7 +125,7 @@ func changeMember(cmd *cobra.Command, nodes *adminNodes, done string, change adm
 	return err
 }
 
-// count is "3 voters and 1 learner".
+// count formats the membership, as in "3 voters and 1 learner".
 func count(c admin.Configuration) string {
 	voters, others := 0, 0
 	for _, m := range c.Members {

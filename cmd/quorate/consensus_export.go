@@ -154,14 +154,14 @@ func inventory(img *metadata.Image) string {
 		img.ClusterID, plural(topics, "topic"), plural(partitions, "partition"), plural(brokers, "broker"), img.NextProducerID, img.NextBrokerEpoch, img.FeatureLevel)
 }
 
-// readExport reads an export and checks that nothing of it would be lost: encoding it again must
+// readExport reads an export and checks that none of it would be lost: encoding it again must
 // reproduce the file.
 func readExport(file string) (*metadata.Image, []byte, error) {
 	content, err := os.ReadFile(file)
 	if err != nil {
 		return nil, nil, err
 	}
-	if strings.HasPrefix(string(content), archive.Magic) { // that snapshot save wrote
+	if strings.HasPrefix(string(content), archive.Magic) { // written by snapshot save
 		r, err := archive.NewReader(bytes.NewReader(content))
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", file, err)

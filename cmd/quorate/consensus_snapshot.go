@@ -152,7 +152,7 @@ func inspectArchive(file string) (inspected, error) {
 	return out, nil
 }
 
-// recordKind is "register broker" for a RegisterBrokerRecord.
+// recordKind returns a record's display name, such as "register broker".
 func recordKind(rec metadata.Record) string {
 	name := strings.TrimSuffix(reflect.TypeOf(rec).Name(), "Record")
 	var b strings.Builder

@@ -92,8 +92,7 @@ func (f *consumeFlags) check(cmd *cobra.Command) (position, *kgo.RecordFormatter
 	return at, formatter, nil
 }
 
-// options tells the client what to consume. With --exit there is something left
-// to be read, or nothing.
+// options tells the client what to consume. With --exit it also returns what remains to be read.
 func (f *consumeFlags) options(ctx context.Context, adm *kadm.Client, topics []string, at position) ([]kgo.Opt, remaining, error) {
 	details, err := partitionsOf(ctx, adm, topics...)
 	if err != nil {

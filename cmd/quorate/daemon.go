@@ -32,8 +32,8 @@ type daemon struct {
 	hangups chan os.Signal
 }
 
-// asDaemon runs a command that keeps running when its terminal or the reader of its output
-// goes away, and on SIGHUP. The error that it returns has been printed.
+// asDaemon runs a command that keeps running when its terminal or the reader of its output goes
+// away, and survives SIGHUP. The error that it returns has been printed.
 func asDaemon(cmd *cobra.Command, run func(*daemon) error) error {
 	d := &daemon{terminal: isatty.IsTerminal(os.Stderr.Fd()), hangups: make(chan os.Signal, 1)}
 	signal.Notify(d.hangups, syscall.SIGHUP)

@@ -71,7 +71,7 @@ func reason(err error) string {
 	return err.Error()
 }
 
-// oneLine is a joined error as one sentence.
+// oneLine formats a joined error as one sentence.
 func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 
 // noSuchTopic is the error of commands that do not create topics.
@@ -79,7 +79,7 @@ func noSuchTopic(name string) error {
 	return &explainedError{fmt.Sprintf("there is no topic %q", name), kerr.UnknownTopicOrPartition}
 }
 
-// plural is "1 record", "2 records".
+// plural formats a count with its noun: "1 record", "2 records".
 func plural[N int | int16 | int32 | int64](n N, noun string) string {
 	if n == 1 {
 		return "1 " + noun

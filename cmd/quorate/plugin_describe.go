@@ -132,7 +132,7 @@ func newDescribedPlugin(d consensus.Description, source, file string) (described
 	return p, nil
 }
 
-// capabilityNames are those of consensus.proto, as people write them.
+// capabilityNames holds readable names for the capabilities in consensus.proto.
 var capabilityNames = map[consensus.Capability]string{
 	consensus.CapMultiGroup:        "multi-group",
 	consensus.CapLearners:          "learners",

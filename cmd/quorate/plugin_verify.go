@@ -71,7 +71,7 @@ and linearizability; 4 all faults together for a long time.`,
 	return cmd
 }
 
-// errNotConformant ends the command after the report has said everything.
+// errNotConformant ends the command after the report has been printed.
 var errNotConformant = errors.New("the backend breaks rules of the contract")
 
 func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
@@ -112,10 +112,10 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 	return v.judge(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), front, judged{path, sum})
 }
 
-// judged is the executable that is judged.
+// judged is the executable under test.
 type judged struct{ path, sha256 string }
 
-// earlier is front with the executable of --previous.
+// earlier is like front, but uses the executable of --previous.
 func (v *verification) earlier(front kit.Binary) (kit.Front, error) {
 	path, err := filepath.Abs(v.previous)
 	if err != nil {

@@ -22,7 +22,7 @@ func valuesOf(values []string) source {
 	return func(ctx context.Context, f func(string)) error {
 		for _, v := range values {
 			if ctx.Err() != nil {
-				return nil //nolint:nilerr // an interruption is no error of the input
+				return nil // nolint:nilerr // an interruption is not an input error
 			}
 			f(v)
 		}
@@ -75,7 +75,7 @@ func scan(ctx context.Context, r io.Reader, lines chan<- string) error {
 	return scanner.Err()
 }
 
-// record makes a record of an argument or a line.
+// record builds a record from an argument or a line.
 func (f *produceFlags) record(line string) *kgo.Record {
 	r := &kgo.Record{Partition: max(f.partition, 0), Value: []byte(line)}
 	if f.key != "" {

@@ -19,7 +19,7 @@ const (
 	everywherePoll  = 10 * time.Millisecond
 )
 
-// topicIDs are topics by name, as the controller answered for them.
+// topicIDs maps topic names to the ids that the controller returned.
 type topicIDs map[string]kadm.TopicID
 
 // shownEverywhere waits until every live broker lists the topics or, if the argument there is
@@ -53,8 +53,8 @@ func shownEverywhere(ctx context.Context, client *kgo.Client, w io.Writer, topic
 	return nil
 }
 
-// shownAt asks one broker until it shows the topics, or none of them; false if ctx
-// ended before. A broker that cannot be asked may come back.
+// shownAt asks one broker until it shows the topics, or none of them. It returns false if ctx ends
+// first. An unreachable broker may come back.
 func shownAt(ctx context.Context, broker *kgo.Broker, topics topicIDs, there bool) bool {
 	tick := time.NewTicker(everywherePoll)
 	defer tick.Stop()
@@ -71,7 +71,7 @@ func shownAt(ctx context.Context, broker *kgo.Broker, topics topicIDs, there boo
 	}
 }
 
-// metadataOf asks for topics, and creates none of them.
+// metadataOf requests topics without creating them.
 func metadataOf(topics topicIDs) *kmsg.MetadataRequest {
 	req := kmsg.NewPtrMetadataRequest()
 	for name := range topics {

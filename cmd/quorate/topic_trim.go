@@ -52,7 +52,7 @@ Records of topics that are only compacted cannot be deleted this way.`,
 	return cmd
 }
 
-// offset is the offset as the request has it: -1 for the end.
+// offset returns the offset to request, or -1 for the end.
 func (t *trimming) offset() (int64, error) {
 	if t.before == "end" {
 		return -1, nil

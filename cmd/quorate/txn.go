@@ -170,7 +170,7 @@ func abortTxn(ctx context.Context, cmd *cobra.Command, client *kgo.Client, id st
 		case err == nil:
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "aborted the transaction of %s\n", id)
 			return err
-		case !errors.Is(err, kerr.ConcurrentTransactions): // else its markers are being written
+		case !errors.Is(err, kerr.ConcurrentTransactions): // otherwise its markers are being written
 			return fmt.Errorf("abort the transaction of %s: %w", id, explain(err, ""))
 		}
 		select {

@@ -26,17 +26,17 @@ type Check struct {
 	Func func(ctx context.Context) error
 }
 
-// Config is the settings of the admin listener. DefaultConfig has the defaults.
+// Config holds the settings of the admin listener. DefaultConfig has the defaults.
 type Config struct {
 	// Bind is host:port. Default 127.0.0.1:9644.
 	Bind string
-	// TLS is what the listener shows and asks for; nil: plaintext.
+	// TLS configures the listener's certificates; nil means plaintext.
 	TLS *tls.Config
 	// Authenticate restricts everything but the probes to the users of Server.SetUsers.
 	Authenticate bool
 	// CheckTimeout bounds all checks of one /readyz together. Default 2 s.
 	CheckTimeout time.Duration
-	// StopTimeout is how long requests under way may take when the server stops. Default 1 s.
+	// StopTimeout is how long requests in progress may take when the server stops. Default 1 s.
 	StopTimeout time.Duration
 }
 
@@ -45,7 +45,7 @@ func DefaultConfig() Config {
 	return Config{Bind: "127.0.0.1:9644", CheckTimeout: 2 * time.Second, StopTimeout: time.Second}
 }
 
-// Validate says what is wrong with the settings.
+// Validate reports problems with the settings.
 func (c Config) Validate() error {
 	if _, _, err := net.SplitHostPort(c.Bind); err != nil {
 		return fmt.Errorf("admin bind %q: %w", c.Bind, err)
@@ -56,8 +56,8 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// Server is the admin listener. It serves from the first moment of a node's start;
-// Attach adds the broker once there is one.
+// Server is the admin listener. It serves as soon as the node starts; Attach adds the broker once
+// there is one.
 type Server struct {
 	cfg     Config
 	log     *slog.Logger
@@ -73,18 +73,17 @@ type Server struct {
 // Option adds to what a server serves.
 type Option func(*http.ServeMux, *slog.Logger)
 
-// WithConsensus serves the state of a node's metadata log, and changes of its
-// membership and leadership, below /consensus. applied is the index that the node
-// has applied; reserve takes the id of a replica that is to be added, permanently, and
-// refuses one that was used before (rule M1) with ErrInvalidArgument.
+// WithConsensus serves the state of a node's metadata log, and changes to its membership and
+// leadership, below /consensus. applied is the index that the node has applied; reserve permanently
+// reserves the id of a new replica, and refuses one that was used before (rule M1) with
+// ErrInvalidArgument.
 func WithConsensus(node int32, client consensus.Client, applied func() uint64, reserve func(context.Context, consensus.Member) error) Option {
 	return func(mux *http.ServeMux, log *slog.Logger) {
 		(&consensusAPI{node: node, client: client, applied: applied, reserve: reserve, log: log}).register(mux)
 	}
 }
 
-// New returns a server of a node that starts, and of the metrics in reg. It starts
-// nothing.
+// New returns a server for a starting node, which exports the metrics in reg. It starts nothing.
 func New(cfg Config, reg *prometheus.Registry, log *slog.Logger) (*Server, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -100,7 +99,7 @@ func New(cfg Config, reg *prometheus.Registry, log *slog.Logger) (*Server, error
 		Handler:           http.HandlerFunc(s.route),
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       10 * time.Second,
-		WriteTimeout:      2 * time.Minute, // a CPU profile takes its time
+		WriteTimeout:      2 * time.Minute, // a CPU profile can take a long time
 		IdleTimeout:       time.Minute,
 		ConnState:         noteHandshake,
 		MaxHeaderBytes:    16 << 10,
@@ -118,11 +117,11 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) {
 // Metrics returns the registry that /metrics shows.
 func (s *Server) Metrics() *prometheus.Registry { return s.metrics }
 
-// Starting sets what /readyz says until Attach: what the node's start is doing or waits
-// for.
+// Starting sets the startup step that /readyz reports until Attach is called.
 func (s *Server) Starting(what string) { s.start.what.Store(&what) }
 
-// Attach makes /readyz ask checks, and serves what a broker adds. It ends the start.
+// Attach ends the startup phase: /readyz runs checks from now on, and the broker's routes are
+// served.
 func (s *Server) Attach(checks []Check, opts ...Option) {
 	mux := s.common(checks)
 	for _, add := range opts {
@@ -131,7 +130,7 @@ func (s *Server) Attach(checks []Check, opts ...Option) {
 	s.routes.Store(mux)
 }
 
-// common is what is served at any time.
+// common returns the routes that are always served.
 func (s *Server) common(checks []Check) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(s.metrics, promhttp.HandlerOpts{MaxRequestsInFlight: 4, Timeout: 10 * time.Second}))

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// statusWait bounds the questions to the plugin for one status.
+	// statusWait bounds the calls to the plugin for one status.
 	statusWait = 2 * time.Second
 	// changeWait bounds a change of membership or leadership.
 	changeWait = 30 * time.Second
@@ -22,7 +22,7 @@ const (
 	maxChangeBytes = 64 << 10
 )
 
-// consensusAPI answers what is below /consensus.
+// consensusAPI serves the routes under /consensus.
 type consensusAPI struct {
 	node    int32
 	client  consensus.Client
@@ -33,7 +33,7 @@ type consensusAPI struct {
 
 // TransferRequest is the body of POST /consensus/transfer-leader.
 type TransferRequest struct {
-	To uint64 `json:"to"` // replica id; 0 = the best prepared voter
+	To uint64 `json:"to"` // replica id; 0 = the most up-to-date voter
 }
 
 // MembersRequest is the body of POST /consensus/members.
@@ -67,8 +67,8 @@ func (c *consensusAPI) register(mux *http.ServeMux) {
 	mux.HandleFunc("POST /consensus/members", change(c, c.changeMembers))
 }
 
-// change makes a handler of do. It insists on JSON by its content type, which a
-// web page cannot send here without being asked (CORS).
+// change wraps do in a handler. It requires the JSON content type, which a web page cannot send
+// without a CORS preflight.
 func change[Req any](c *consensusAPI, do func(context.Context, Req) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var req Req
@@ -127,8 +127,8 @@ func (c *consensusAPI) changeMembers(ctx context.Context, req MembersRequest) (a
 	return configuration(members), nil
 }
 
-// reserveNew reserves the ids of replicas that are added. What the backend is about
-// to refuse costs no id: it has the better words.
+// reserveNew reserves the ids of replicas that are added. A change that the backend will refuse
+// uses no id, and is left to the backend, whose error is clearer.
 func (c *consensusAPI) reserveNew(ctx context.Context, configIndex uint64, changes []consensus.Change) error {
 	members, err := c.client.Members(ctx, consensus.Metadata)
 	if err != nil {
@@ -155,7 +155,7 @@ var ops = map[string]consensus.ChangeOp{
 	"remove": consensus.Remove, "set-address": consensus.SetAddress,
 }
 
-// failure puts err into the words and the status of an answer.
+// failure converts err to a response status and body.
 func (c *consensusAPI) failure(err error) (int, ConsensusError) {
 	for _, f := range []struct {
 		err    error
@@ -193,7 +193,7 @@ func (c *consensusAPI) answer(w http.ResponseWriter, status int, value any) {
 	}
 }
 
-// answerJSON answers with value; the error is that it cannot be encoded.
+// answerJSON responds with value. It fails only if value cannot be encoded.
 func answerJSON(w http.ResponseWriter, status int, value any) error {
 	body, err := json.MarshalIndent(value, "", "  ")
 	if err != nil {

@@ -22,7 +22,7 @@ type ConsensusStatus struct {
 	Error string `json:"error,omitempty"`
 }
 
-// PluginStatus is how the plugin's process is doing.
+// PluginStatus describes the state of the plugin's process.
 type PluginStatus struct {
 	State         string    `json:"state"`
 	CrashLoop     bool      `json:"crash_loop,omitempty"`
@@ -34,11 +34,11 @@ type PluginStatus struct {
 	Capabilities  []string  `json:"capabilities"`
 	CommitP50     float64   `json:"commit_p50_ms,omitempty"`
 	CommitP99     float64   `json:"commit_p99_ms,omitempty"`
-	FsyncP99      float64   `json:"fsync_p99_ms,omitempty"` // 0: not told
+	FsyncP99      float64   `json:"fsync_p99_ms,omitempty"` // 0: not reported
 	HopP50        float64   `json:"hop_p50_ms,omitempty"`   // to the plugin and back, without consensus
 	HopP99        float64   `json:"hop_p99_ms,omitempty"`
-	LoopAge       float64   `json:"loop_age_ms"` // since its slowest loop turned
-	SyncAge       float64   `json:"sync_age_ms"` // of a sync in progress; 0: none is
+	LoopAge       float64   `json:"loop_age_ms"` // since its slowest loop last ran
+	SyncAge       float64   `json:"sync_age_ms"` // of a sync in progress; 0 if there is none
 	SHA256        string    `json:"sha256,omitempty"`
 	ContractMinor uint32    `json:"contract_minor"`
 }
@@ -75,7 +75,7 @@ type Member struct {
 	Role    string `json:"role"` // voter, learner or witness
 }
 
-// PeerProgress is how far a leader knows a peer to be.
+// PeerProgress is a peer's progress as known to the leader.
 type PeerProgress struct {
 	Replica     uint64  `json:"replica"`
 	Match       uint64  `json:"match_index"`
@@ -128,10 +128,10 @@ func (c *consensusAPI) plugin(ctx context.Context, d consensus.Description) Plug
 	for _, capability := range d.Capabilities {
 		p.Capabilities = append(p.Capabilities, capability.String())
 	}
-	// Backends made with the SDK tell how long their syncs take here, others in their status.
+	// Backends built with the SDK report their sync times here; others report them in their status.
 	metrics, err := c.client.Metrics(ctx)
 	if err != nil {
-		return p // a backend may have none, and one that is away has none now
+		return p // a backend may have none, or may be down
 	}
 	for _, m := range metrics {
 		if m.Name == "log_sync_seconds" && m.Labels["quantile"] == "0.99" {

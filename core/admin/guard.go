@@ -103,7 +103,7 @@ func denyForNow(w http.ResponseWriter) {
 }
 
 func deny(w http.ResponseWriter, status int, code, message string) {
-	_ = answerJSON(w, status, ConsensusError{Message: message, Code: code}) // text can be encoded
+	_ = answerJSON(w, status, ConsensusError{Message: message, Code: code}) // encoding text cannot fail
 }
 
 var errNoCredentials = errors.New("no credentials")

@@ -5,8 +5,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 )
 
-// NewRegistry returns the metrics that a process has before it has a broker. droppedLines
-// is how many lines of its log found no reader.
+// NewRegistry returns the metrics that a process has before it has a broker. droppedLines is how
+// many lines of its log were dropped.
 func NewRegistry(version string, droppedLines func() uint64) *prometheus.Registry {
 	build := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "quorate_build_info", Help: "Always 1. The version that the node runs is a label.", ConstLabels: prometheus.Labels{"version": version},

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// readiness answers /readyz. All checks run at once; one that does not come back in
-// time has failed.
+// readiness answers /readyz. All checks run concurrently; one that does not return in time has
+// failed.
 type readiness struct {
 	checks  []Check
 	timeout time.Duration

@@ -11,18 +11,18 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// snapshotWait bounds the way to an image that has everything acknowledged before.
+// snapshotWait bounds the wait for an image that includes every acknowledged change.
 const snapshotWait = 10 * time.Second
 
-// Images are what a node has applied of the metadata log.
+// Images provides the metadata that a node has applied.
 type Images interface {
 	Current() *metadata.Image
 	AwaitIndex(ctx context.Context, index uint64) error
 }
 
-// WithSnapshots serves the node's metadata as an archive, at /consensus/snapshot. It
-// has everything that was acknowledged before the request; with ?local=true it has
-// what this node has, also without a leader.
+// WithSnapshots serves the node's metadata as an archive, at /consensus/snapshot. It contains
+// everything that was acknowledged before the request; with ?local=true it contains this node's
+// local state, even without a leader.
 func WithSnapshots(node int32, client consensus.Client, images Images) Option {
 	return func(mux *http.ServeMux, log *slog.Logger) {
 		c := &consensusAPI{node: node, client: client, log: log}
@@ -54,7 +54,7 @@ func (c *consensusAPI) snapshot(w http.ResponseWriter, r *http.Request, images I
 	}
 }
 
-// caughtUp returns once this node has applied what was acknowledged before.
+// caughtUp returns once this node has applied every change acknowledged so far.
 func (c *consensusAPI) caughtUp(ctx context.Context, images Images) error {
 	index, _, err := c.client.ReadIndex(ctx, consensus.Metadata)
 	if err != nil {

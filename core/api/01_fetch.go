@@ -136,7 +136,7 @@ type fetching struct {
 	api    *API
 	img    *metadata.Image
 	req    *protocol.FetchRequest
-	topics []protocol.FetchTopic // that are asked for: of the request, or of its session
+	topics []protocol.FetchTopic // requested directly or through the session
 	reader *replica.Follower     // nil: a consumer
 	nearby []int32               // brokers in the consumer's rack
 	resp   *protocol.FetchResponse
@@ -190,7 +190,7 @@ func (f *fetching) topic(in *protocol.FetchTopic) (*metadata.Topic, error) {
 // firstZstdFetch is the first version whose clients know zstd (KIP-110).
 const firstZstdFetch = 10
 
-// readable refuses a topic that is stored in a codec which the client cannot know.
+// readable refuses a topic that is stored in a codec which the client does not support.
 func (f *fetching) readable(t *metadata.Topic) error {
 	if f.req.Version >= firstZstdFetch || f.reader != nil {
 		return nil
@@ -260,7 +260,7 @@ func (f *fetching) fill(t *protocol.FetchedTopic, out *protocol.FetchedPartition
 	if r.Err != nil {
 		f.fail(t, out, r.Err)
 		if out.ErrorCode == int16(protocol.OffsetOutOfRange) {
-			out.LogStart = r.LogStart // where a follower that was away for long starts over
+			out.LogStart = r.LogStart // where a follower starts over after a long absence
 		}
 		return
 	}

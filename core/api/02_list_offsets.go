@@ -52,7 +52,7 @@ func (a *API) listOffsets(ctx context.Context, _ *Session, req *kmsg.ListOffsets
 	return resp, nil
 }
 
-// listOffsetsCode is the error as clients of that version know it (KIP-207).
+// listOffsetsCode returns the error code that clients of that version understand (KIP-207).
 func listOffsetsCode(code, version int16) int16 {
 	if code == int16(protocol.OffsetNotAvailable) && version < 5 {
 		return int16(protocol.LeaderNotAvailable)
@@ -60,7 +60,7 @@ func listOffsetsCode(code, version int16) int16 {
 	return code
 }
 
-// sinceVersion is the first version of ListOffsets that knows a timestamp below 0.
+// sinceVersion is the first version of ListOffsets that supports a given negative timestamp.
 var sinceVersion = map[int64]int16{
 	replica.LatestTimestamp:                1,
 	replica.EarliestTimestamp:              1,

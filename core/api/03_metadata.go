@@ -156,9 +156,8 @@ func sortedTopics(img *metadata.Image) []*metadata.Topic {
 	return out
 }
 
-// controllerID names the active controller to clients, or -1 if it is not known
-// or not alive. Clients may send it what only a controller decides, but need
-// not: every broker forwards.
+// controllerID names the active controller to clients, or -1 if it is not known or not alive.
+// Clients may send it controller requests, but need not: every broker forwards.
 func (a *API) controllerID(img *metadata.Image) int32 {
 	id, ok := a.controller.Leader()
 	if !ok {

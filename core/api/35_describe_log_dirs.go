@@ -11,7 +11,7 @@ import (
 // named replicas in it, or all of them.
 //
 //	v3  an error for the whole request
-//	v4  the size of the file system and what is free of it (KIP-827)
+//	v4  the size of the file system and its free space (KIP-827)
 //	v5  is_cordoned (KIP-1066), which is false
 func (a *API) describeLogDirs(_ context.Context, _ *Session, req *kmsg.DescribeLogDirsRequest) (*kmsg.DescribeLogDirsResponse, error) {
 	type partition struct {

@@ -28,8 +28,8 @@ func (a *API) listPartitionReassignments(_ context.Context, _ *Session, req *kms
 	return resp, nil
 }
 
-// appendReassignments adds a topic if partitions of it are being reassigned. A nil
-// list asks for all.
+// appendReassignments adds a topic if any of its partitions are being reassigned. A nil list asks
+// for all.
 func appendReassignments(to []kmsg.ListPartitionReassignmentsResponseTopic, t *metadata.Topic, asked []int32) []kmsg.ListPartitionReassignmentsResponseTopic {
 	out := kmsg.NewListPartitionReassignmentsResponseTopic()
 	out.Topic = t.Name

@@ -22,7 +22,7 @@ const metadataTopic = "__cluster_metadata"
 // the end of a log is its last index plus one. A node and its directory name a
 // replica; a node that has lost its disk has two while it is being replaced.
 //
-//	v1  when replicas were heard of (KIP-836)
+//	v1  when replicas were last heard from (KIP-836)
 //	v2  messages; where replicas listen (KIP-853): the plugins' peer addresses
 func (a *API) describeQuorum(ctx context.Context, s *Session, req *kmsg.DescribeQuorumRequest) (*kmsg.DescribeQuorumResponse, error) {
 	resp, err := byLeader(ctx, a, s, req, func(ctx context.Context) (*kmsg.DescribeQuorumResponse, error) {
@@ -97,7 +97,7 @@ func replicaState(m consensus.Member, s consensus.Status, now time.Time) kmsg.De
 		}
 		out.LogEndOffset = int64(p.Match) + 1
 		if p.LastContact < 0 {
-			continue // the leader has never heard of it
+			continue // the leader has never heard from it
 		}
 		out.LastFetchTimestamp = now.Add(-p.LastContact).UnixMilli()
 		if p.Match >= s.CommitIndex {

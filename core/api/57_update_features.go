@@ -8,7 +8,7 @@ import (
 
 // updateFeatures answers UpdateFeatures (key 57), v0 to v2.
 //
-//	v1  upgrade types, and to validate only
+//	v1  upgrade types, and validate-only requests
 //	v2  no results: all updates are made, or none (KIP-1022)
 func (a *API) updateFeatures(ctx context.Context, _ *Session, req *kmsg.UpdateFeaturesRequest) (*kmsg.UpdateFeaturesResponse, error) {
 	resp, err := decide[*kmsg.UpdateFeaturesResponse](ctx, a, req.TimeoutMillis, req)

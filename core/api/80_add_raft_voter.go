@@ -24,7 +24,7 @@ const catchUpPoll = 50 * time.Millisecond
 // without a directory it has the node's id. A new replica's id must never have been used.
 //
 //	v1  with ack_when_committed=false the answer comes when it is a learner, and it
-//	    is not promoted: a replica that has not started yet asks so
+//	    is not promoted: a replica that has not started yet uses this
 //
 // If repeated after a timeout, it resumes where it stopped.
 func (a *API) addRaftVoter(ctx context.Context, s *Session, req *kmsg.AddRaftVoterRequest) (*kmsg.AddRaftVoterResponse, error) {
@@ -112,7 +112,7 @@ func (a *API) mayJoin(ctx context.Context, req *kmsg.AddRaftVoterRequest, m cons
 }
 
 // removeFormer removes the replicas that a node had before, on disks that are gone, as joining
-// Kafka controllers do (KIP-1186). They count for the quorum and do not answer, so that the cluster
+// Kafka controllers do (KIP-1186). They count towards the quorum but do not answer, so the cluster
 // is no worse off without them; and a backend may refuse two members at one address.
 func (a *API) removeFormer(ctx context.Context, members consensus.Membership, node int32) (consensus.Membership, error) {
 	for _, m := range members.Members {
@@ -155,7 +155,7 @@ func (a *API) awaitCaughtUp(ctx context.Context, id uint64) error {
 	}
 }
 
-// memberOf returns the member that is the replica.
+// memberOf returns the member with the given replica id.
 func memberOf(members consensus.Membership, id uint64) (consensus.Member, bool) {
 	i := slices.IndexFunc(members.Members, func(m consensus.Member) bool { return m.ReplicaID == id })
 	if i < 0 {

@@ -20,7 +20,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// Config is what the APIs need to know of their broker.
+// Config is what the APIs need to know about their broker.
 type Config struct {
 	BrokerID int32
 	// Static holds the values from the broker's config file.
@@ -31,7 +31,7 @@ type Config struct {
 	// OffsetsPartitions and OffsetsReplicationFactor apply to __consumer_offsets when it is created.
 	OffsetsPartitions        int32
 	OffsetsReplicationFactor int16
-	// Transactions is how __transaction_state is created.
+	// Transactions holds the settings that __transaction_state is created with.
 	Transactions InternalTopic
 	// MaxFetchBytes bounds one fetch response, whatever the client asks for
 	// (fetch.max.bytes). Default 55 MiB, as in Kafka.

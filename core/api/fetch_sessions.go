@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// The epochs of a fetch that belongs to no session yet, or to none any more (KIP-227).
+// The epochs of a fetch that opens a session, or that closes or has none (KIP-227).
 const (
 	initialSessionEpoch = 0
 	finalSessionEpoch   = -1
@@ -83,8 +83,8 @@ func (s *fetchSessions) resume(reader fetchReader, req *protocol.FetchRequest) (
 	return session, session.topics(), nil
 }
 
-// end makes the session if begin proposed one and there is room, leaves out of the
-// answer what did not change, and puts the session's id into it.
+// end creates the session if begin proposed one and there is room, omits unchanged partitions from
+// the response, and sets its session id.
 func (s *fetchSessions) end(session *fetchSession, resp *protocol.FetchResponse) {
 	if session == nil {
 		return

@@ -32,7 +32,7 @@ func (a *API) guarded(s *Session, req kmsg.Request, handler func() (kmsg.Respons
 
 func unguarded(_ access, _ kmsg.Request, next func() kmsg.Response) kmsg.Response { return next() }
 
-// around makes a guard of a function for one type of request.
+// around builds a guard from a function for one type of request.
 func around[Req kmsg.Request, Resp kmsg.Response](f func(access, Req, func() Resp) Resp) guard {
 	return func(c access, req kmsg.Request, next func() kmsg.Response) kmsg.Response {
 		return f(c, req.(Req), func() Resp { return next().(Resp) }) //nolint:errcheck // the key determines both types

@@ -34,8 +34,8 @@ func (h *leaderHints) leader(topic string, partition int32) (id, epoch int32) {
 	return id, epoch
 }
 
-// endpointOf returns how a client that came by listener reaches a broker: by the
-// broker's listener of the same name. Brokers that are fenced are not reached.
+// endpointOf returns how a client that connected to listener reaches a broker: through the broker's
+// listener of the same name. Brokers that are fenced have no endpoint.
 func endpointOf(img *metadata.Image, id int32, listener string) (protocol.Endpoint, bool) {
 	b, ok := img.Broker(id)
 	if !ok || b.Fenced {

@@ -43,7 +43,7 @@ func byLeader[Resp kmsg.Response](ctx context.Context, a *API, s *Session, req k
 	return resp, nil
 }
 
-// quorumErrors are the contract's errors in Kafka's words.
+// quorumErrors maps the contract's errors to Kafka's.
 var quorumErrors = []struct {
 	err  error
 	code protocol.ErrorCode

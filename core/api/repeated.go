@@ -16,7 +16,7 @@ func dropRepeated(req kmsg.Request) {
 	case *kmsg.MetadataRequest:
 		req.Topics = distinct(req.Topics, func(t *kmsg.MetadataRequestTopic) string {
 			if t.Topic == nil {
-				return "id " + string(t.TopicID[:]) // no name has a blank
+				return "id " + string(t.TopicID[:]) // names contain no spaces
 			}
 			return *t.Topic
 		})

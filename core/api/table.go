@@ -109,7 +109,7 @@ func init() { //nolint:gochecknoinits // the table refers to ApiVersions, which 
 	}
 }
 
-// handle makes an entry of a handler that does all its work in the Answer, behind its
+// handle builds an entry from a handler that does all its work in the Answer, behind its
 // authorization check and the request quota.
 func handle[Req kmsg.Request, Resp kmsg.Response](f func(*API, context.Context, *Session, Req) (Resp, error)) func(context.Context, *API, *Session, *Request) Answer {
 	return func(_ context.Context, a *API, s *Session, r *Request) Answer {

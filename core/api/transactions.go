@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// errNoTransactions refuses transactional producers. Its code is the one that every client
-// takes as permanent: librdkafka repeats the request after any other.
+// errNoTransactions refuses transactional producers. Its code is the one that every client treats
+// as permanent: librdkafka repeats the request after any other.
 var errNoTransactions = &protocol.Error{
 	Code:    protocol.TransactionalIDAuthorizationFailed,
 	Message: "transactions need a higher feature level: upgrade every node, then run 'quorate cluster upgrade'",

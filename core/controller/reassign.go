@@ -151,9 +151,9 @@ func without(ids, others []int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(others, id) })
 }
 
-// unregisterBroker answers UnregisterBroker (key 64, KIP-500): a broker that is gone
-// for good is forgotten. One that is alive would only register again, and one that
-// has replicas would take them with it: both are refused.
+// unregisterBroker answers UnregisterBroker (key 64, KIP-500): a broker that is permanently gone is
+// forgotten. One that is alive would only register again, and one that has replicas would take them
+// with it: both are refused.
 func (r *round) unregisterBroker(req *kmsg.UnregisterBrokerRequest) *kmsg.UnregisterBrokerResponse {
 	resp := kmsg.NewPtrUnregisterBrokerResponse()
 	resp.ErrorCode, resp.ErrorMessage = result(r.unregister(req.BrokerID))

@@ -20,7 +20,7 @@ const ClusterListener = "cluster"
 // so in a new leader epoch, even if it is the only replica. A process that repeats its registration
 // gets the same epoch again.
 //
-// A broker that comes with another disk has none of the records that it had: it leaves every ISR
+// A broker that returns with a different disk has lost all its records: it leaves every ISR
 // first (see lost_disk.go). The reason for a refusal is returned in a tagged field, so that the
 // requesting broker can log it.
 func (r *round) registerBroker(req *kmsg.BrokerRegistrationRequest) decision {

@@ -20,7 +20,7 @@ const (
 	maxSaltBytes = 1024
 )
 
-// userChange collects what one request changes of one user.
+// userChange collects one request's changes to one user.
 type userChange struct {
 	mechanisms []metadata.ScramMechanism
 	records    []metadata.Record

@@ -22,7 +22,7 @@ type verdict int
 
 const (
 	refused   verdict = iota // the records are certainly not in the log; nothing else is lost
-	deposed                  // another broker, or this one in another epoch, leads
+	deposed                  // another broker leads, or this one leads in another epoch
 	uncertain                // the records may be in the log
 )
 

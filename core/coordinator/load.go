@@ -134,7 +134,7 @@ func (s *Shard[M]) awaitLoaded(ctx context.Context, t *term[M], end int64) error
 	}
 }
 
-// start begins to serve.
+// start begins serving.
 func (s *Shard[M]) start(l loaded[M]) {
 	t := s.term
 	if t != l.term {

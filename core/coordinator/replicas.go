@@ -13,7 +13,7 @@ type Images interface {
 	Current() *metadata.Image
 }
 
-// Replicas returns the partitions of a topic as the replica manager has them.
+// Replicas returns the partitions of a topic from the replica manager.
 func Replicas(images Images, m *replica.Manager, topic string) Source {
 	return replicas{images: images, manager: m, topic: topic}
 }

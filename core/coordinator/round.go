@@ -119,7 +119,7 @@ func (s *Shard[M]) flush() {
 	s.await()
 }
 
-// refuse answers the batch that the partition did not take.
+// refuse fails the turns of a batch that the partition rejected.
 func (s *Shard[M]) refuse(err error) {
 	switch judgeAppend(err) {
 	case deposed:

@@ -43,7 +43,7 @@ type parked struct {
 	answers  []func(error)
 }
 
-// begin starts to load.
+// begin starts loading.
 func (s *Shard[M]) begin(ctx context.Context, epoch int32) {
 	p, err := s.source.Partition(s.partition)
 	if err != nil {

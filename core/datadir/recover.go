@@ -112,7 +112,7 @@ func (r *Recovery) swap(incarnation string) (kept string, err error) {
 		if kept, err = moveAside(r.LogDir()); err == nil {
 			err = os.Rename(built, r.LogDir())
 		}
-	case errors.Is(err, fs.ErrNotExist): // it is in its place already
+	case errors.Is(err, fs.ErrNotExist): // it is already in place
 		err = nil
 	}
 	if err == nil {

@@ -56,8 +56,7 @@ func (m *machine) describe(id string) kmsg.DescribeGroupsResponseGroup {
 	return dg
 }
 
-// remove deletes a group and its offsets. more says that there was too much for
-// one turn.
+// remove deletes a group and its offsets. more reports that there was too much for one turn.
 func (m *machine) remove(t *coordinator.Turn, id string) (code protocol.ErrorCode, more bool) {
 	g := m.groups[id]
 	switch {

@@ -13,13 +13,13 @@ import (
 type assignee struct {
 	id       string
 	instance string // "" for a dynamic member
-	// topics is what it subscribes to. Members with the same subscription share it.
+	// topics is its subscription, shared by members that subscribe to the same topics.
 	topics *topicSizes
 	// current is what the group's last target gives it.
 	current partitions
 }
 
-// topicSizes is how many partitions each of some topics has.
+// topicSizes maps topics to their partition counts.
 type topicSizes map[metadata.UUID]int32
 
 func (t topicSizes) has(p partition) bool { return p.index >= 0 && p.index < t[p.topic] }
@@ -32,7 +32,7 @@ type assignor func(members []assignee) map[string]partitions
 var assignors = map[string]assignor{"uniform": assignUniformly, "range": assignRanges}
 
 // assignRanges cuts every topic into one range for each subscriber. Members that subscribe to the
-// same topics get the same ranges of topics of one size, which joins of streams need.
+// same topics get the same ranges of equally sized topics, as stream joins require.
 func assignRanges(members []assignee) map[string]partitions {
 	members = slices.Clone(members)
 	slices.SortFunc(members, func(a, b assignee) int {
@@ -118,7 +118,7 @@ func poolsOf(members []assignee) []*pool {
 const maxLevelings = 16
 
 // assignUniformly gives all members the same number of partitions, or one more, as far as their
-// subscriptions allow, and moves as few as that takes.
+// subscriptions allow, and moves as few as possible.
 func assignUniformly(members []assignee) map[string]partitions {
 	members = slices.Clone(members)
 	slices.SortFunc(members, func(a, b assignee) int { return cmp.Compare(a.id, b.id) })

@@ -15,12 +15,12 @@ type Config struct {
 	// caller makes all other checks.
 	Authorization acl.Policy
 	// MinSessionTimeout and MaxSessionTimeout bound what a member may ask for
-	// [group.min.session.timeout.ms, group.max.session.timeout.ms]. Short sessions
-	// notice death faster and cost heartbeats. Default 6 s and 30 min.
+	// [group.min.session.timeout.ms, group.max.session.timeout.ms]. Short sessions detect failures
+	// sooner but need more heartbeats. Default 6 s and 30 min.
 	MinSessionTimeout, MaxSessionTimeout time.Duration
-	// InitialRebalanceDelay is how long the first rebalance of an empty group waits
-	// for more members [group.initial.rebalance.delay.ms]. Default 3 s; 0 is right
-	// where one consumer at a time is started, on a developer's machine.
+	// InitialRebalanceDelay is how long the first rebalance of an empty group waits for more members
+	// [group.initial.rebalance.delay.ms]. Default 3 s; 0 suits development, where consumers start one
+	// at a time.
 	InitialRebalanceDelay time.Duration
 	// NewMemberJoinTimeout is the session of a member that has joined and waits for
 	// its first rebalance to end. Default 5 min, as in Kafka.

@@ -14,10 +14,10 @@ import (
 // memberStep is what a member of a consumer group asks for, whichever protocol it speaks.
 type memberStep struct {
 	id string
-	// before is the member as it is; nil if it is new. It has another id if the new one takes the
-	// place of a static member.
+	// before is the member's current state; nil if it is new. It has another id if the new one takes
+	// the place of a static member.
 	before *consumerMember
-	// rejoins is set if the member begins again, without any partition.
+	// rejoins is set if the member starts over without partitions.
 	rejoins      bool
 	subscription subscription
 	owned        ownership
@@ -64,7 +64,7 @@ func (m *machine) advance(t *coordinator.Turn, g *group, s memberStep) standing 
 		t.Write(consumerKey(consumerCurrentKey, g.id, s.id), standingValue(next))
 	}
 	t.OnApplied(func(err error) {
-		g := m.groups[g.id] // the records have made it
+		g := m.groups[g.id] // created by the records
 		if g == nil || g.consumer == nil {
 			return
 		}
@@ -222,8 +222,8 @@ func (m *machine) expireConsumer(t *coordinator.Turn, g *group, mem *consumerMem
 	})
 }
 
-// removeConsumers takes members out. The next heartbeat of another one assigns their partitions.
-// If all that stay speak the classic protocol the group becomes a classic one.
+// removeConsumers removes members. The next heartbeat of another member reassigns their partitions.
+// If all remaining members speak the classic protocol, the group becomes a classic one.
 func (m *machine) removeConsumers(t *coordinator.Turn, g *group, gone ...*consumerMember) {
 	if m.downgrade(t, g, gone) {
 		return

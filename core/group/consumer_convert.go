@@ -28,8 +28,8 @@ func converted(t *coordinator.Turn, fail func(error)) {
 	})
 }
 
-// upgrade makes a classic group one whose partitions the coordinator assigns. Its members keep what
-// they own, and continue to use the classic protocol.
+// upgrade converts a classic group to a consumer group. Its members keep what they own, and
+// continue to use the classic protocol.
 func (m *machine) upgrade(t *coordinator.Turn, g *group, fail func(error)) {
 	members, err := m.upgraded(g)
 	if err != nil {
@@ -106,8 +106,8 @@ func (m *machine) upgraded(g *group) ([]*consumerMember, error) {
 	return members, nil
 }
 
-// classicSubscription reads what a member of the classic protocol says about itself, and what it
-// owns. All its protocols say the same.
+// classicSubscription reads a classic member's subscription and owned partitions, which are the
+// same in all its protocols.
 func classicSubscription(img *metadata.Image, protocols []protocolMetadata) (subscription, partitions, error) {
 	var md kmsg.ConsumerMemberMetadata
 	if len(protocols) == 0 {
@@ -276,7 +276,7 @@ func (c *consumerGroup) supportsClassic(req *kmsg.JoinGroupRequest) bool {
 	})
 }
 
-// classicMember returns the member that a request of the classic protocol speaks for.
+// classicMember returns the member that sent a classic request.
 func (c *consumerGroup) classicMember(id string, instance *string, generation int32) (*consumerMember, protocol.ErrorCode) {
 	mem, err := c.find(id, instance, false)
 	switch {
@@ -326,7 +326,7 @@ func (m *machine) syncConsumers(t *coordinator.Turn, g *group, req *kmsg.SyncGro
 	reply.to.SendCommitted(t, resp)
 }
 
-// heartbeatConsumers keeps the session of a member of the classic protocol, and tells it when to
+// heartbeatConsumers renews the session of a member of the classic protocol, and tells it when to
 // rejoin.
 func (m *machine) heartbeatConsumers(t *coordinator.Turn, g *group, req *kmsg.HeartbeatRequest) protocol.ErrorCode {
 	mem, code := g.consumer.classicMember(req.MemberID, req.InstanceID, req.Generation)

@@ -17,7 +17,7 @@ import (
 // assignment of an epoch. Each member then moves to its part of it at its own pace.
 type consumerGroup struct {
 	epoch       int32
-	topicsHash  int64 // of the topics that the epoch is about
+	topicsHash  int64 // of the topics covered by the epoch
 	targetEpoch int32
 	targets     map[string]partitions // by member id
 	members     map[string]*consumerMember
@@ -79,7 +79,7 @@ func (c *consumerGroup) subscribe(m *consumerMember, s subscription) {
 	}
 }
 
-// release makes the member's instance id free.
+// release frees the member's instance id.
 func (c *consumerGroup) release(m *consumerMember) {
 	if m.instance != nil && c.instances[*m.instance] == m.id {
 		delete(c.instances, *m.instance)

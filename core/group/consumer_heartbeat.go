@@ -69,7 +69,7 @@ func (m *machine) consumerHeartbeat(t *coordinator.Turn, req *kmsg.ConsumerGroup
 		r.Fail(err)
 		return
 	}
-	defer m.forgetUnused(g) // a new group, which its records make again
+	defer m.forgetUnused(g) // a new group, which its records will recreate
 	if g.consumer == nil && (g.recorded || len(g.members) > 0) {
 		m.upgrade(t, g, r.Fail)
 		return
@@ -120,7 +120,7 @@ func (m *machine) consumersOf(req *kmsg.ConsumerGroupHeartbeatRequest) (*group, 
 	return g, nil
 }
 
-// stepOf finds the member that a request speaks for, and what it now says about itself.
+// stepOf finds the member that sent a request, and its updated subscription.
 func (m *machine) stepOf(g *group, req *kmsg.ConsumerGroupHeartbeatRequest, client ClientInfo) (memberStep, error) {
 	s := memberStep{id: req.MemberID, owned: ownedOf(req), rejoins: req.MemberEpoch == epochToJoin}
 	if s.id == "" {
@@ -169,7 +169,7 @@ func (m *machine) checkSize(g *group, s memberStep) error {
 	return nil
 }
 
-// find returns the member that a request speaks for; nil for one that is new.
+// find returns the member that sent a request, or nil if it is new.
 func (c *consumerGroup) find(id string, instance *string, joins bool) (*consumerMember, error) {
 	if c == nil {
 		return nil, nil
@@ -234,7 +234,7 @@ func (s *subscription) update(req *kmsg.ConsumerGroupHeartbeatRequest, client Cl
 	}
 }
 
-// sortedNames returns nil for none, as a record has them.
+// sortedNames returns nil for an empty list, to match a decoded record.
 func sortedNames(names []string) []string {
 	if len(names) == 0 {
 		return nil
@@ -245,7 +245,7 @@ func sortedNames(names []string) []string {
 }
 
 // leaveConsumers removes a member. A static one may say that it will be back: then its partitions
-// wait for it as long as a session.
+// are kept for it until its session expires.
 func (m *machine) leaveConsumers(t *coordinator.Turn, g *group, req *kmsg.ConsumerGroupHeartbeatRequest, r coordinator.Reply[*kmsg.ConsumerGroupHeartbeatResponse]) {
 	mem, err := g.consumer.find(req.MemberID, req.InstanceID, false)
 	if err != nil {

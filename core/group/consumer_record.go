@@ -13,7 +13,7 @@ import (
 const (
 	consumerEpochKey   = 3 // the group's epoch
 	consumerMemberKey  = 5 // a member's subscription
-	targetEpochKey     = 6 // the epoch that the targets are of
+	targetEpochKey     = 6 // the epoch of the targets
 	targetKey          = 7 // a member's target
 	consumerCurrentKey = 8 // a member's standing
 )
@@ -34,7 +34,8 @@ const valueVersion = 0
 
 func newValue() []byte { return kbin.AppendInt16(nil, valueVersion) }
 
-// hashTag is where the group's epoch has the hash of its topics, since Kafka 4.1.
+// hashTag is the tagged field of the group's epoch record that holds the hash of its topics, since
+// Kafka 4.1.
 const hashTag = 0
 
 func epochValue(epoch int32, hash int64) []byte {
@@ -54,7 +55,8 @@ func targetEpochValue(epoch int32) []byte { return endValue(kbin.AppendInt32(new
 
 func targetValue(ps partitions) []byte { return endValue(appendPartitions(newValue(), ps, nil)) }
 
-// assignmentEpochsTag is where a topic of a member's standing has the epoch of each partition.
+// assignmentEpochsTag is the tagged field that holds each partition's epoch in a topic of a
+// member's standing.
 const assignmentEpochsTag = 0
 
 // appendPartitions appends ps, with their assignment epochs unless epochOf is nil.
@@ -88,7 +90,7 @@ func standingValue(s standing) []byte {
 	return endValue(appendPartitions(appendPartitions(b, s.assigned, s.assignedIn), s.revoked, s.assignedIn))
 }
 
-// classicTag is where a subscription has what a member of the classic protocol joined with.
+// classicTag is the tagged field of a subscription that holds a classic member's join data.
 const classicTag = 0
 
 // principalTag holds subscription.principal. Kafka has no such field, and skips it.

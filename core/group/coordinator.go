@@ -58,7 +58,7 @@ func newCoordinator(cfg Config, images Images, source coordinator.Source, log *s
 	}
 }
 
-// Run serves until ctx ends; then every request that waits has been answered.
+// Run serves until ctx ends; it answers all pending requests before it returns.
 func (c *Coordinator) Run(ctx context.Context) error {
 	var sweeping sync.WaitGroup
 	sweeping.Go(func() { c.sweepDeleted(ctx) })
@@ -74,7 +74,7 @@ func (c *Coordinator) OnImage(old, next *metadata.Image) {
 	}
 	select {
 	case c.deleted <- struct{}{}:
-	default: // the sweep that is due sees this one too
+	default: // the sweep already pending covers this one too
 	}
 }
 
@@ -115,7 +115,7 @@ func (c *Coordinator) PartitionFor(group string) int32 {
 	return partitionFor(group, int32(len(t.Partitions)))
 }
 
-// partitionFor is Kafka's: the hash of a Java string, without its sign.
+// partitionFor matches Kafka: the hash of a Java string, without its sign.
 func partitionFor(group string, partitions int32) int32 {
 	var h int32
 	for _, u := range utf16.Encode([]rune(group)) {
@@ -137,7 +137,7 @@ func on[R any](ctx context.Context, c *Coordinator, group string, run func(m *ma
 // codeOf returns the error code for a request that could not be decided.
 func (c *Coordinator) codeOf(err error) protocol.ErrorCode {
 	code := groupCode(err)
-	if code == protocol.RequestTimedOut { // our own clock, or the connection is gone
+	if code == protocol.RequestTimedOut { // our own timeout, or the connection is gone
 		return protocol.CoordinatorNotAvailable
 	}
 	if code == protocol.UnknownServerError {

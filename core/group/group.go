@@ -32,7 +32,7 @@ type group struct {
 	// State that is not in the log.
 	state, previous state
 	instances       map[string]string             // instance id to member id
-	pending         map[string]*coordinator.Timer // member ids that were given out and did not join yet
+	pending         map[string]*coordinator.Timer // member ids that were issued but have not joined yet
 	unsynced        map[string]struct{}           // members that owe a SyncGroup for this generation
 	joined          uint64                        // how many members there have been
 
@@ -57,7 +57,7 @@ func newGroup(id string) *group {
 
 func (g *group) become(s state) { g.previous, g.state = g.state, s }
 
-// inOrder returns the members in the order in which they came.
+// inOrder returns the members in join order.
 func (g *group) inOrder() []*member {
 	return slices.SortedFunc(maps.Values(g.members), func(a, b *member) int { return cmp.Compare(a.order, b.order) })
 }

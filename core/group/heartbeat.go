@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// heartbeat keeps a member's session, and tells it when to rejoin. It is answered
-// from memory: a member must not lose its session because replication is slow.
+// heartbeat renews a member's session, and tells it when to rejoin. It is answered from memory: a
+// member must not lose its session because replication is slow.
 func (m *machine) heartbeat(t *coordinator.Turn, req *kmsg.HeartbeatRequest) protocol.ErrorCode {
 	g := m.groups[req.Group]
 	if g == nil {

@@ -19,7 +19,7 @@ const (
 	commitHasNoRetention = 5
 )
 
-// join takes a member into a group, or has it rejoin.
+// join adds a member to a group, or has it rejoin.
 func (m *machine) join(t *coordinator.Turn, req *kmsg.JoinGroupRequest, client ClientInfo, r coordinator.Reply[*kmsg.JoinGroupResponse]) {
 	reply := &joinReply{version: req.Version, to: r}
 	if g := m.groups[req.Group]; g != nil && g.consumer != nil {
@@ -64,7 +64,7 @@ func (m *machine) hasRoom(g *group, id string) bool {
 	}
 }
 
-// joinNew takes in a member that has no id.
+// joinNew admits a member that has no id.
 func (m *machine) joinNew(t *coordinator.Turn, g *group, req *kmsg.JoinGroupRequest, client ClientInfo, reply *joinReply) {
 	id := newMemberID(client, req.InstanceID)
 	if req.InstanceID != nil {
@@ -97,7 +97,7 @@ func (m *machine) afterPending(t *coordinator.Turn, g *group) {
 	m.forgetUnused(g)
 }
 
-// joinKnown takes in a member that was given an id, or that is in the group.
+// joinKnown admits a member that was given an id, or that is in the group.
 func (m *machine) joinKnown(t *coordinator.Turn, g *group, req *kmsg.JoinGroupRequest, client ClientInfo, reply *joinReply) {
 	if timer := g.pending[req.MemberID]; timer != nil && req.InstanceID == nil {
 		timer.Stop()

@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// commit writes offsets and answers when they are committed: one code for every
-// partition. img is what topics are looked up in.
+// commit writes offsets and answers when they are committed: one code for every partition. Topics
+// are looked up in img.
 func (m *machine) commit(t *coordinator.Turn, req *kmsg.OffsetCommitRequest, img *metadata.Image, r coordinator.Reply[*kmsg.OffsetCommitResponse]) {
 	g, code := m.checkCommit(t, req)
 	if code != protocol.None {

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// noOffset is the answer for a partition that nothing was committed for.
+// noOffset is the answer for a partition without a committed offset.
 const noOffset = -1
 
 // fetch returns a group's offsets: those asked for, or all if topics is nil. An unknown group has
@@ -83,9 +83,9 @@ func (g *group) sortedOffsets() []topicPartition {
 	})
 }
 
-// isOrphan reports whether an offset's topic is gone. The image is at least as new
-// as the one that the offset was committed under: a coordinator leads by an image
-// that is newer than its predecessor's.
+// isOrphan reports whether an offset's topic is gone. The image is at least as new as the one that
+// the offset was committed under: a coordinator starts leading with an image newer than its
+// predecessor's.
 func isOrphan(o offset, topic string, img *metadata.Image) bool {
 	t, ok := img.Topic(topic)
 	return !ok || o.topicID != (metadata.UUID{}) && o.topicID != t.ID

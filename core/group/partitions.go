@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// partition is one that a member of a consumer group may own.
+// partition identifies a partition that a consumer group member may own.
 type partition struct {
 	topic metadata.UUID
 	index int32
@@ -18,7 +18,7 @@ func (p partition) compare(q partition) int {
 	return cmp.Or(bytes.Compare(p.topic[:], q.topic[:]), cmp.Compare(p.index, q.index))
 }
 
-// partitions is a sorted set. It is never changed once it was made, so that it can be shared.
+// partitions is a sorted set. It is immutable, so it can be shared.
 type partitions []partition
 
 // newPartitions sorts ps, which it keeps, and drops duplicates.

@@ -44,8 +44,7 @@ func (p *pendingOffsets) end(producerID int64) map[groupPartition]pendingOffset 
 	return offsets
 }
 
-// overtake is called for an offset that takes effect immediately: it is later than all that are
-// pending.
+// overtake is called for an offset that takes effect immediately: it supersedes all pending ones.
 func (p *pendingOffsets) overtake(k groupPartition) { p.overtakeBefore(k, p.written+1) }
 
 func (p *pendingOffsets) overtakeBefore(k groupPartition, order uint64) {

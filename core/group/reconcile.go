@@ -8,7 +8,7 @@ const (
 	following memberState = 0
 	// revoking members must revoke partitions before they can advance.
 	revoking memberState = 1
-	// awaiting members are to get partitions that others still own.
+	// awaiting members are waiting for partitions that others still own.
 	awaiting memberState = 2
 )
 

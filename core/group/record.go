@@ -12,14 +12,14 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// The versions of the keys in __consumer_offsets say what a record is about.
-// Other versions are of other kinds of group; they are left alone.
+// The versions of the keys in __consumer_offsets identify the record type. Other versions belong to
+// other kinds of group and are ignored.
 const (
 	offsetKeyVersion    = 1 // 0 is an older form of the same
 	groupKeyVersion     = 2
 	groupValueVersion   = 3 // the first with instance ids
 	offsetValueVersion  = 4 // the first with the topic's id
-	expiringOffsetValue = 1 // the only one with a time of expiry, which few clients set
+	expiringOffsetValue = 1 // the only one with an expiry time, which few clients set
 	epochOffsetValue    = 3 // the first with a leader epoch
 )
 
@@ -140,7 +140,7 @@ func (m *machine) replayOffset(key, value []byte) error {
 	return err
 }
 
-// groupPartition is what an offset is kept under.
+// groupPartition is the key of a stored offset.
 type groupPartition struct {
 	group string
 	topicPartition

@@ -73,7 +73,7 @@ func (r *syncReply) assigned(g *group, m *member) *kmsg.SyncGroupResponse {
 	return resp
 }
 
-// failJoin answers the member's JoinGroup, if one waits.
+// failJoin answers the member's JoinGroup, if one is pending.
 func (m *member) failJoin(code protocol.ErrorCode) {
 	if m.join != nil {
 		m.join.fail(m.id, code)
@@ -81,7 +81,7 @@ func (m *member) failJoin(code protocol.ErrorCode) {
 	}
 }
 
-// failSync answers the member's SyncGroup, if one waits.
+// failSync answers the member's SyncGroup, if one is pending.
 func (m *member) failSync(code protocol.ErrorCode) {
 	if m.sync != nil {
 		m.sync.fail(code)

@@ -37,7 +37,7 @@ func (c *Coordinator) consumerHeartbeat(ctx context.Context, req *kmsg.ConsumerG
 }
 
 // checkLevel refuses consumer groups while a broker may be in the cluster that does not know their
-// records: as their coordinator it would take the group for one without members.
+// records: as their coordinator it would mistake the group for an empty one.
 func checkLevel(img *metadata.Image) error {
 	if img.FeatureLevel < metadata.ConsumerGroupsLevel {
 		return protocol.Errorf(protocol.UnsupportedVersion, "the cluster is at feature level %d, and consumer groups of the new protocol need %d", img.FeatureLevel, metadata.ConsumerGroupsLevel)
@@ -56,7 +56,7 @@ func onEither[R any](ctx context.Context, c *Coordinator, group string, run func
 	}
 }
 
-// messageOf returns the sentence of an error that a client may see.
+// messageOf returns the error message that a client may see.
 func messageOf(err error) *string {
 	if e, ok := errors.AsType[*protocol.Error](err); ok && e.Message != "" {
 		return &e.Message

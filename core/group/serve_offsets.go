@@ -72,7 +72,7 @@ func (c *Coordinator) fetch(ctx context.Context, group string, topics []kmsg.Off
 func (c *Coordinator) fetchOneGroup(ctx context.Context, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
 	found, code := c.fetch(ctx, req.Group, newerTopics(req.Topics), req.RequireStable)
 	resp.ErrorCode = int16(code)
-	if code != protocol.None && req.Version < 2 { // there is room for errors in the partitions only
+	if code != protocol.None && req.Version < 2 { // only the partitions have an error field
 		found = failedTopics(newerTopics(req.Topics), code)
 	}
 	for _, ft := range found {
@@ -87,7 +87,7 @@ func (c *Coordinator) fetchOneGroup(ctx context.Context, req *kmsg.OffsetFetchRe
 	}
 }
 
-// newerTopics brings the topics of older requests into the form of v8.
+// newerTopics converts the topics of older requests to the v8 form.
 func newerTopics(old []kmsg.OffsetFetchRequestTopic) []kmsg.OffsetFetchRequestGroupTopic {
 	if old == nil {
 		return nil

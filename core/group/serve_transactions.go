@@ -34,7 +34,7 @@ func RefuseTxnOffsetCommit(req *kmsg.TxnOffsetCommitRequest, code protocol.Error
 	return txnCommitResponse(req, func(int, int) int16 { return int16(code) })
 }
 
-// plainCommit is the same offsets as a consumer would commit them.
+// plainCommit converts the offsets to an ordinary consumer commit.
 func plainCommit(req *kmsg.TxnOffsetCommitRequest) *kmsg.OffsetCommitRequest {
 	plain := kmsg.NewPtrOffsetCommitRequest()
 	plain.Version = commitHasNoRetention

@@ -25,7 +25,7 @@ type subscription struct {
 	regex                string   // topics whose whole name matches, too; "" for none
 	principal            string   // whose ACLs limit regex; "" without regex or authorization
 	rebalanceTimeout     time.Duration
-	assignor             string // that the member prefers; "" if it does not mind
+	assignor             string // that the member prefers; "" if it has no preference
 	// classic is what a member of the classic protocol joined with; nil for all others.
 	classic *classicMember
 }
@@ -59,7 +59,7 @@ func (s *subscription) size() int {
 	return n
 }
 
-// compileTopics returns the regular expression for whole names of topics.
+// compileTopics compiles a regular expression that must match whole topic names.
 func compileTopics(regex string) (*regexp.Regexp, error) {
 	_, syntaxErr := syntax.Parse(regex, syntax.Perl) // the added parentheses would balance "a)|(b"
 	re, err := regexp.Compile(`\A(?:` + regex + `)\z`)
@@ -69,7 +69,7 @@ func compileTopics(regex string) (*regexp.Regexp, error) {
 	return re, nil
 }
 
-// resolver finds the topics that subscriptions mean in one image, each subscription once.
+// resolver finds the topics that subscriptions match in one image, once per subscription.
 type resolver struct {
 	img    *metadata.Image
 	found  map[string]*topicSizes
@@ -119,8 +119,8 @@ func (r *resolver) admit(s *subscription, key string, t *metadata.Topic) bool {
 	return false
 }
 
-// hash changes when one of the topics that were found comes, goes, grows, or becomes visible to
-// other members.
+// hash changes when one of the topics that were found is created, deleted or expanded, or becomes
+// visible to other members.
 func (r *resolver) hash() int64 {
 	all := topicSizes{}
 	for _, sizes := range r.found {

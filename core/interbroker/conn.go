@@ -40,7 +40,7 @@ const (
 	abandoned       // its caller gave up, or the connection ended, before that
 )
 
-// call is one request on its way.
+// call is one request in flight.
 type call struct {
 	id     int32
 	frame  []byte
@@ -102,7 +102,7 @@ func (c *conn) afterDeath(k *call) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %w", ErrUnreachable, c.cause)
 	}
 	select {
-	case frame := <-k.answer: // came just before the end
+	case frame := <-k.answer: // arrived just before the connection closed
 		return frame, nil
 	default:
 		return nil, fmt.Errorf("%w: %w", ErrUncertain, c.cause)

@@ -17,7 +17,7 @@ const (
 	LaneFetch   = "fetch"   // follower fetches: wait at the leader
 	LaneControl = "control" // registration, heartbeats, ISR changes: never wait behind anything
 	LaneForward = "forward" // requests of clients on their way to the controller
-	LaneTxn     = "txn"     // questions to transaction coordinators, which producers wait for
+	LaneTxn     = "txn"     // requests to transaction coordinators, which producers wait for
 	LaneMarkers = "markers" // transaction markers: wait for replication
 )
 
@@ -69,7 +69,7 @@ func New(cfg Config, resolve func(id int32) []string, log *slog.Logger) *Pool {
 //
 // The version of req is set to the pinned one. req must not be changed until
 // Request returns. The error is ErrUnreachable if the request was certainly never
-// sent, ErrUncertain if it may have happened, also when ctx ended meanwhile; then it
+// sent, ErrUncertain if it may have happened, even when ctx ended meanwhile; then it
 // wraps the context's error, too.
 func (p *Pool) Request(ctx context.Context, broker int32, lane string, req kmsg.Request) (kmsg.Response, error) {
 	resp, _, err := p.request(ctx, broker, lane, req, nil)

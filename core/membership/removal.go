@@ -15,7 +15,7 @@ const (
 	// leaderless is how long a node waits without a leader before it asks its peers whether it is
 	// still a member.
 	leaderless = 3 * time.Second
-	// removalInterval is the time between two such questions.
+	// removalInterval is the time between two such checks.
 	removalInterval = 5 * time.Second
 )
 

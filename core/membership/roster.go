@@ -48,7 +48,7 @@ func (r *Roster) broker(replica uint64) (id int32, ok bool) {
 	if id, ok = (*r.brokers.Load())[replica]; !ok {
 		select {
 		case r.missing <- struct{}{}:
-		default: // it is being looked for
+		default: // a lookup is already pending
 		}
 	}
 	return id, ok
@@ -89,7 +89,7 @@ func (r *Roster) ask(ctx context.Context) error {
 			next[member.ReplicaID] = member.BrokerID
 		}
 	}
-	if len(next) > 0 { // a replica that joins knows of none at first
+	if len(next) > 0 { // a joining replica knows no members at first
 		r.brokers.Store(&next)
 	}
 	return nil

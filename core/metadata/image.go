@@ -83,7 +83,7 @@ type Topic struct {
 type Partition struct {
 	Replicas, ISR  []int32
 	Leader         int32 // NoLeader if there is none
-	LeaderEpoch    int32 // grows with every change of leader, also to none
+	LeaderEpoch    int32 // grows with every change of leader, even to no leader
 	PartitionEpoch int32 // grows with every change
 	// Adding and Removing are the replicas that the current reassignment adds and removes (KIP-455).
 	// Both are among Replicas, and empty if there is none.
@@ -124,7 +124,7 @@ func (i *Image) Broker(id int32) (*Broker, bool) {
 	return b, ok
 }
 
-// Brokers yields every registered broker, in no order.
+// Brokers yields every registered broker, in no particular order.
 func (i *Image) Brokers() iter.Seq[*Broker] {
 	return func(yield func(*Broker) bool) {
 		for _, b := range i.brokers {
@@ -147,7 +147,7 @@ func (i *Image) TopicByID(id UUID) (*Topic, bool) {
 	return t, ok
 }
 
-// Topics yields every topic, in no order.
+// Topics yields every topic, in no particular order.
 func (i *Image) Topics() iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
 		for _, t := range i.topics {

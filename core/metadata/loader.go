@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// LoaderConfig is a Loader's settings.
+// LoaderConfig holds a Loader's settings.
 type LoaderConfig struct {
 	// RetryPause is the time between attempts to read or save a snapshot while
 	// the backend is not available. Default 100 ms.

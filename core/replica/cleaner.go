@@ -94,7 +94,7 @@ func (m *Manager) runCleanerThread(ctx context.Context, backoff time.Duration) {
 	}
 }
 
-// dirtyLog is a partition that is worth a compaction.
+// dirtyLog is a partition that is worth compacting.
 type dirtyLog struct {
 	p     *compactor
 	ratio float64

@@ -64,8 +64,8 @@ type Config struct {
 	// CheckpointInterval is how often high watermarks are written to disk. Default 5 s.
 	// Kafka: replica.high.watermark.checkpoint.interval.ms.
 	CheckpointInterval time.Duration
-	// SyncParallel is how many logs are synced to disk, or opened, at a time. Default
-	// 16. Raise it on disks that like deep queues.
+	// SyncParallel is how many logs are synced to disk, or opened, at a time. Default 16. Raise it on
+	// disks that benefit from deep queues.
 	SyncParallel int
 	// CleanerThreads is how many logs are compacted at a time. Default 1. Kafka:
 	// log.cleaner.threads.

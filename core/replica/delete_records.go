@@ -96,7 +96,7 @@ func (m *Manager) runTrims(ctx context.Context) error {
 	}
 }
 
-// tellStart reports whether the log start is news to a follower; see isr.Tracker.AnnounceStart.
+// tellStart reports whether the log start is new to a follower; see isr.Tracker.AnnounceStart.
 func (lr *leaderRole) tellStart(id int32, start int64) (news bool) {
 	lr.mu.Lock()
 	defer lr.mu.Unlock()

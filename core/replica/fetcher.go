@@ -267,7 +267,7 @@ func (b *fetchBuffer) put(memory []byte) {
 	b.memory = memory
 }
 
-// begin lets set interrupt the fetch; false if it is out of date already.
+// begin lets set interrupt the fetch. It returns false if the fetch is already stale.
 func (f *fetcher) begin(cancel context.CancelFunc, changes int) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -206,8 +206,8 @@ func (r *followerRole) followMark(leaders int64) (moved int64) {
 	return mark
 }
 
-// raiseMark moves a follower's high watermark towards what its leader has said, after
-// more of the log has become safe.
+// raiseMark moves a follower's high watermark towards the leader's, after more of the log has
+// become safe.
 func (r *followerRole) raiseMark() {
 	r.mu.Lock()
 	mark := int64(-1)

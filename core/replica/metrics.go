@@ -24,7 +24,7 @@ type metrics struct {
 	fetches                                  [2]fetchStages // of consumers and of followers
 }
 
-// appendMetrics are those of one role.
+// appendMetrics holds the append metrics of one role.
 type appendMetrics struct{ appends, bytes prometheus.Counter }
 
 func (a *appendMetrics) count(bytes int) {
@@ -39,13 +39,13 @@ func (ms *metrics) appended(bytes int, validate, write time.Duration) {
 	ms.append.Observe(write.Seconds())
 }
 
-// fetchStages are the parts of a fetch of one kind of reader.
+// fetchStages holds the fetch stage observers for one kind of reader.
 type fetchStages struct{ read, wait prometheus.Observer }
 
 // stageBuckets spans 20 µs to 19 s.
 var stageBuckets = prometheus.ExponentialBuckets(0.00002, 2.5, 16)
 
-// stages makes the observers of the stages.
+// stages creates the stage observers.
 func (ms *metrics) stages() {
 	histogram := func(name, help string, labels ...string) *prometheus.HistogramVec {
 		return prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: name, Help: help, Buckets: stageBuckets}, labels)

@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// serving returns the leadership if this broker may answer a read. Beside the leader, a follower
+// serving returns the leadership if this broker may answer a read. Besides the leader, a follower
 // answers the consumers of its rack (KIP-392).
 func (p *Partition) serving(r *ReadRequest) (*leadership, error) {
 	l, err := p.inEpoch(r.CurrentLeaderEpoch)

@@ -34,7 +34,7 @@ func (m *Manager) newPartition(key partitionKey, a assignment) *Partition {
 	return p
 }
 
-// State returns the partition as it is now.
+// State returns the partition's current state.
 func (p *Partition) State() PartitionState {
 	s := PartitionState{
 		LeaderID:      metadata.NoLeader,

@@ -103,7 +103,7 @@ func (p *Partition) InTransaction(producerID int64, epoch int16) bool {
 	return p.log.InTransaction(producerID, epoch)
 }
 
-// Producers returns the idempotent producers that have written here lately. The errors are those
+// Producers returns the idempotent producers that have written here recently. The errors are those
 // of Read.
 func (p *Partition) Producers() ([]log.Producer, error) {
 	if _, err := p.leading(-1); err != nil {

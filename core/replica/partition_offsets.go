@@ -72,7 +72,7 @@ func (p *Partition) EpochEnd(currentEpoch, epoch int32) (largest int32, end int6
 		return -1, -1, err
 	}
 	if epoch == l.epoch {
-		return epoch, p.log.End(), nil // also while it has no records yet
+		return epoch, p.log.End(), nil // even if it has no records yet
 	}
 	largest, end, ok := p.log.EndOffsetForEpoch(epoch)
 	if !ok || epoch > l.epoch {

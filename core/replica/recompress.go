@@ -49,8 +49,8 @@ func (r recompression) reserve(n int) (release func()) {
 }
 
 // stored returns a client's batch, which has passed validate, in the codec of the topic. Call
-// release once it is appended. As in Kafka, max.message.bytes bounds the batch as it came
-// and as it is stored, and markers stay as they are.
+// release once it is appended. As in Kafka, max.message.bytes bounds the batch both as received and
+// as stored, and markers stay as they are.
 func (r recompression) stored(batch record.Batch, s *settings, opts AppendOptions) (out record.Batch, release func(), err error) {
 	if s.compression.asProduced || opts.Internal || batch.Codec() == s.compression.codec {
 		return batch, func() {}, nil

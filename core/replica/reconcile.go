@@ -39,7 +39,7 @@ func (m *Manager) bringInLine(img *metadata.Image) {
 	m.quotas.set(img.BrokerConfig(m.cfg.BrokerID, m.cfg.Static))
 	assigned := m.assigned(img)
 	next := maps.Clone(*m.partitions.Load())
-	events := m.remove(next, assigned) // before opening: a topic created again has the same directory
+	events := m.remove(next, assigned) // before opening: a recreated topic has the same directory
 	if err := m.open(next, assigned); err != nil {
 		m.fail(err)
 		return
@@ -78,7 +78,7 @@ func (m *Manager) current(img *metadata.Image) bool {
 	return m.adopted
 }
 
-// assigned is every replica that img gives to this broker.
+// assigned returns every replica that img assigns to this broker.
 func (m *Manager) assigned(img *metadata.Image) map[partitionKey]assignment {
 	m.throttled.next()
 	assigned := map[partitionKey]assignment{}
@@ -124,8 +124,7 @@ func (m *Manager) remove(parts map[partitionKey]*Partition, assigned map[partiti
 	return events
 }
 
-// open opens the logs of the partitions that are new here, some at a time, and
-// adds them to parts.
+// open opens the logs of the partitions that are new here, a few at a time, and adds them to parts.
 func (m *Manager) open(parts map[partitionKey]*Partition, assigned map[partitionKey]assignment) error {
 	if err := m.prepareDirectory(assigned); err != nil {
 		return err
@@ -195,8 +194,8 @@ type leadershipEvent struct {
 	epoch     int32
 }
 
-// tell calls the callbacks. A partition has one event at most, except that a
-// topic that was created again ends its old leadership first.
+// tell calls the callbacks. A partition has one event at most, except that a topic that was
+// recreated ends its old leadership first.
 func (m *Manager) tell(events []leadershipEvent) {
 	for _, e := range events {
 		for _, f := range m.listeners[e.topic] {

@@ -52,7 +52,7 @@ func (q *quota) count(bytes int, now time.Time) {
 	q.paid = q.paid.Add(time.Duration(float64(bytes) / float64(q.perSecond) * float64(time.Second)))
 }
 
-// quotas are those of one broker.
+// quotas holds one broker's replication quotas.
 type quotas struct {
 	sent   quota // to followers, of partitions led here: leader.replication.throttled.rate
 	copied quota // from leaders: follower.replication.throttled.rate
@@ -112,7 +112,7 @@ func parseThrottled(value string, broker int32) *throttledPartitions {
 	return list
 }
 
-// sendsThrottled reports whether what followers read here counts for the quota.
+// sendsThrottled reports whether what followers read here counts towards the quota.
 func (lr *leaderRole) sendsThrottled() bool {
 	l := lr.leadership.Load()
 	return l != nil && l.settings.sendThrottled.has(lr.key.partition)

@@ -15,7 +15,7 @@ import (
 // a Fetch for zero bytes, on its own connection. One report is in flight at a time, and the next
 // covers all progress since. If no fetch is waiting, the next fetch carries the safe end instead.
 
-// laneReports is the connection to the leader that reports take.
+// laneReports is the connection to the leader used for reports.
 const laneReports = "fetch-durable"
 
 // reported is the part of a position that reports keep up to date.

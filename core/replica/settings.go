@@ -22,8 +22,8 @@ type settings struct {
 	timestampAfter  int64 // and in the future
 	retention       time.Duration
 	retentionBytes  int64
-	flushMessages   int64         // the log is synced after so many records
-	flushAfter      time.Duration // and after so long
+	flushMessages   int64         // the log is synced after this many records
+	flushAfter      time.Duration // and after this long
 	unclean         bool          // unclean.leader.election.enable
 	log             log.Config
 

@@ -72,9 +72,9 @@ func whyStray(img *metadata.Image, broker int32, id metadata.UUID, topic string,
 	return ""
 }
 
-// findStrays returns the partitions in a data directory that are not given to the
-// broker. A topic that was created again has another id, so the directory of the old
-// one is a stray too. Symbolic links and directories without a topic id belong to the operator.
+// findStrays returns the partitions in a data directory that are not assigned to the broker. A
+// recreated topic has another id, so the directory of the old one is a stray too. Symbolic links
+// and directories without a topic id belong to the operator.
 func findStrays(fsys disk.FS, dataDir string, given func(id metadata.UUID, topic string, partition int32) bool) (out []Stray, err error) {
 	names, err := fsys.ReadDir(dataDir)
 	if err != nil {

@@ -25,7 +25,7 @@ type syncTime struct {
 func (s *syncTimes) note(end int64, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.last == nil { // most partitions of a broker with many are idle
+	if s.last == nil { // on a broker with many partitions, most are idle
 		s.last = make([]syncTime, syncTimesKept)
 	}
 	s.last[s.next] = syncTime{end, now}

@@ -63,8 +63,8 @@ type Appended struct {
 	LogStart     int64
 	MaxTimestamp int64 // milliseconds since the Unix epoch
 	AppendTime   int64 // the broker's timestamp in milliseconds with LogAppendTime, else -1
-	// Duplicate is set if an idempotent producer sent this before. The offsets are
-	// those of the first time.
+	// Duplicate is set if an idempotent producer sent this before. The offsets are those of the
+	// original append.
 	Duplicate bool
 }
 
@@ -81,10 +81,10 @@ type ReadRequest struct {
 	MaxBytes int
 	// MinOne returns the first batch whole even if it is above MaxBytes (KIP-74).
 	MinOne bool
-	// CurrentLeaderEpoch is the epoch that the reader believes in, or -1.
+	// CurrentLeaderEpoch is the epoch that the reader believes is current, or -1.
 	CurrentLeaderEpoch int32
-	// LastFetchedEpoch is the epoch of the last record that the reader has, or -1.
-	// It finds out about divergence (KIP-595).
+	// LastFetchedEpoch is the epoch of the last record that the reader has, or -1. It is used to detect
+	// divergence (KIP-595).
 	LastFetchedEpoch int32
 	// Replica is nil for consumers. Only requests of the cluster listener may set it.
 	Replica *Follower
@@ -109,7 +109,7 @@ type EpochEnd struct {
 	EndOffset int64
 }
 
-// ReadResult is the answer to a ReadRequest. The offsets are also set beside an
+// ReadResult is the answer to a ReadRequest. The offsets are also set along with an
 // OFFSET_OUT_OF_RANGE error.
 type ReadResult struct {
 	// Records locates whole batches on disk, and is nil if there are none. The caller must release it.
@@ -120,14 +120,14 @@ type ReadResult struct {
 	// Aborted lists the aborted transactions that overlap Records, in marker order. It is nil unless
 	// the isolation is ReadCommitted.
 	Aborted []log.AbortedTransaction
-	// Diverging is set if the reader's log is not a prefix of this one: it has to
-	// truncate to what both share. Records is empty then.
+	// Diverging is set if the reader's log is not a prefix of this one: it has to truncate to their
+	// common prefix. Records is empty then.
 	Diverging *EpochEnd
 	// ReadFrom is set if the consumer should read from that replica. Records is empty then.
 	ReadFrom *int32
 }
 
-// PartitionState is a partition at one moment.
+// PartitionState is a snapshot of a partition's state.
 type PartitionState struct {
 	Leader         bool // this broker leads it
 	LeaderID       int32

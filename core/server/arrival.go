@@ -46,8 +46,8 @@ func (c *conn) reserveArriving(ctx context.Context, x *exchange, weight int64, s
 	return c.setReadDeadline(ctx, time.Now().Add(allowance(min(stepTime, c.server.cfg.ReadTimeout), size)))
 }
 
-// steady returns what the rest of a request of size bytes is read from. A huge one has taken
-// memory that other huge ones wait for, so it must come without a pause, like records.
+// steady returns the reader for the rest of a request of size bytes. A huge one has taken memory
+// that other huge ones wait for, so it must arrive without pausing, like records.
 func (c *conn) steady(ctx context.Context, size int) io.Reader {
 	if size <= hugeRequest {
 		return c.in

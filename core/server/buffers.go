@@ -6,14 +6,14 @@ import (
 	"sync"
 )
 
-// Buffers come in classes of powers of two, so that one that was given back fits the
-// next request of about the size.
+// Buffers come in classes of powers of two, so that one that was given back fits the next request
+// of a similar size.
 const (
 	minBufferBits = 12 // 4 KiB
 	maxBufferBits = 24 // 16 MiB; larger ones are not kept
 )
 
-// buffer is memory out of the pool.
+// buffer is pooled memory.
 type buffer struct{ b []byte }
 
 var buffers [maxBufferBits - minBufferBits + 1]sync.Pool
@@ -31,7 +31,7 @@ func bufferSize(n int) int {
 	return n
 }
 
-// getBuffer returns a buffer with room for n bytes and nothing in it.
+// getBuffer returns an empty buffer with room for n bytes.
 func getBuffer(n int) *buffer {
 	class := bufferClass(n)
 	if class < len(buffers) {
@@ -42,7 +42,7 @@ func getBuffer(n int) *buffer {
 	return &buffer{make([]byte, 0, bufferSize(n))}
 }
 
-// putBuffer gives a buffer back, which may have grown.
+// putBuffer returns a buffer to the pool. It may have grown.
 func putBuffer(b *buffer) {
 	class := bits.Len(uint(cap(b.b))) - 1 - minBufferBits // the largest class that it can serve
 	if class >= 0 && class < len(buffers) {

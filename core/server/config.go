@@ -77,14 +77,14 @@ type Config struct {
 	// brokers has its own. Default 64 MiB. Kafka: queued.max.request.bytes.
 	RequestMemory int64
 
-	// Limits are the limits of connections at the start; SetLimits changes them.
+	// Limits are the initial connection limits; SetLimits changes them.
 	Limits
 
 	// IdleTimeout closes a client connection without requests. Default 10 min.
 	// Kafka: connections.max.idle.ms.
 	IdleTimeout time.Duration
-	// ParkAfter is how long a plaintext connection keeps its input buffer of 16 KiB while
-	// nothing comes. Default 1 s.
+	// ParkAfter is how long a plaintext connection keeps its input buffer of 16 KiB while it is idle.
+	// Default 1 s.
 	ParkAfter time.Duration
 	// ReadTimeout is how long a request that has begun may take to arrive whole; a
 	// client that sends a byte now and then is cut off. Default 30 s.

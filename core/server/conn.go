@@ -123,8 +123,8 @@ func (c *conn) serve(ctx context.Context) {
 	c.drain(&wg, errors.Is(err, errPeerGone), cancel)
 }
 
-// drain waits for the writer. Answers that were begun have DrainTimeout to come, and
-// as long again to be sent, unless the peer is gone.
+// drain waits for the writer. Pending answers have DrainTimeout to complete, and as long again to
+// be sent, unless the peer is gone.
 func (c *conn) drain(wg *sync.WaitGroup, gone bool, cancel func()) {
 	patience := c.server.cfg.DrainTimeout
 	if gone {
@@ -140,7 +140,7 @@ func (c *conn) report(ctx context.Context, err error) {
 	if errors.Is(err, errPeerGone) || errors.Is(err, errIdle) || ctx.Err() != nil {
 		return
 	}
-	if errors.Is(err, errLogin) { // no violation: one wrong password must not slow down a whole address
+	if errors.Is(err, errLogin) { // not a violation: one wrong password must not slow down a whole address
 		c.rejected(&c.session.ClientID, err)
 		return
 	}

@@ -10,10 +10,10 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// Kind says whom a listener is for, which decides the requests that it accepts.
+// Kind identifies a listener's audience, which decides the requests that it accepts.
 type Kind int
 
-// The kinds of a listener.
+// The kinds of listener.
 const (
 	Client  Kind = iota // Kafka clients
 	Cluster             // the brokers of this cluster

@@ -7,9 +7,9 @@ import (
 )
 
 // memory holds the budgets for the requests and responses of one kind of listener: together
-// Config.RequestMemory, half of that again each for huge requests and for huge answers, and as much
-// for huge requests that wait for the members of a group. It has several parts, so that heartbeats
-// and the like wait neither for records nor for large requests, records do not wait for
+// Config.RequestMemory, plus half that amount each for huge requests and for huge answers, and as
+// much for huge requests that wait for the members of a group. It has several parts, so that
+// heartbeats and the like wait neither for records nor for large requests, records do not wait for
 // acknowledgements, and producers do not wait for consumers that are not reading.
 type memory struct {
 	requests               budget // other than the records in them, until they are answered
@@ -73,7 +73,7 @@ func (b *budget) take(ctx context.Context, weight int64) (taken int64, err error
 	return taken, nil
 }
 
-// held is a buffer and what it weighs.
+// held is a buffer and its weight.
 type held struct {
 	buffer *buffer
 	from   *semaphore.Weighted
@@ -90,13 +90,13 @@ func (m *memory) takeRecords(ctx context.Context, h *held, n int) error {
 	return nil
 }
 
-// tryAnswer takes memory for n bytes of an answer if there is any.
+// tryAnswer takes memory for n bytes of an answer if it is available.
 func (m *memory) tryAnswer(n int) (taken int64, ok bool) {
 	taken = min(int64(n), m.answersMax)
 	return taken, m.answers.TryAcquire(taken)
 }
 
-// tryChunk takes memory for a chunk of an answer if there is any.
+// tryChunk takes memory for a chunk of an answer if it is available.
 func (m *memory) tryChunk(h *held) bool {
 	weight := int64(bufferSize(sendChunk))
 	if !m.answers.TryAcquire(weight) {

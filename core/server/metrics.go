@@ -38,9 +38,9 @@ type stage int
 const (
 	stageRequestQueue  stage = iota // from its first byte until it is begun: decoding, and room in memory
 	stageBegin                      // work that must happen in request order: a Produce is read, validated and appended
-	stageResponseQueue              // until it is its answer's turn on the connection
+	stageResponseQueue              // until its response is next on the connection
 	stageWait                       // for acknowledgements, or for something to read
-	stageSend                       // until the client has taken the answer
+	stageSend                       // until the client has received the response
 	stageCount
 )
 
@@ -104,7 +104,7 @@ func (m *metrics) spent(x *exchange, s stage, d time.Duration) {
 	}
 }
 
-// done counts an exchange that is over.
+// done counts a finished exchange.
 func (m *metrics) done(x *exchange, result string) {
 	m.requests.WithLabelValues(x.api, result).Inc()
 	m.duration.WithLabelValues(x.api).Observe(time.Since(x.arrived).Seconds())

@@ -12,7 +12,7 @@ import (
 )
 
 // awaitByte waits until the next byte is in the input buffer; a zero deadline never expires. When
-// nothing comes for Config.ParkAfter it does so without a buffer, so that thousands of idle
+// nothing arrives for Config.ParkAfter it does so without a buffer, so that thousands of idle
 // connections hold none.
 func (c *conn) awaitByte(ctx context.Context, deadline time.Time) error {
 	raw := c.parkable()

@@ -57,7 +57,7 @@ func (c *conn) next(ctx context.Context) (*exchange, error) {
 		if errors.Is(err, errLogin) {
 			sleep(ctx, c.login.cfg.FailureDelay)
 		}
-		if errors.Is(err, io.ErrUnexpectedEOF) { // in the middle of a request: killed, or out of patience
+		if errors.Is(err, io.ErrUnexpectedEOF) { // in the middle of a request: killed, or timed out
 			return nil, errPeerGone
 		}
 		return nil, classify(err)

@@ -2,9 +2,9 @@ package server
 
 import "context"
 
-// reserveFirst is the size from which a request takes its share of the memory budget
-// before it is read. A smaller one is read first: so a peer cannot hold memory that
-// others wait for by announcing a request and sending it slowly.
+// reserveFirst is the size at which a request takes its share of the memory budget before it is
+// read. A smaller one is read first, so that a peer cannot hold memory that others wait for by
+// announcing a request and sending it slowly.
 const reserveFirst = 64 << 10
 
 // hugeRequest is the size above which requests have a memory budget of their own, in bytes.

@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// sendfileFrom is the size of records from which the kernel sends them out of their file, in bytes.
-// Below it, copying them into the buffer is cheaper than a system call of their own.
+// sendfileFrom is the minimum size, in bytes, of records that the kernel sends directly from their
+// file. Below it, copying them into the buffer is cheaper than a system call of their own.
 const sendfileFrom = 32 << 10
 
 // sendfileChunk bounds the bytes sent under one deadline.
@@ -25,8 +25,8 @@ type inFile interface {
 	File() (file syscall.Conn, at int64, ok bool)
 }
 
-// sendable returns where records lie if the kernel can send them from there: not
-// through TLS, and not if there are few.
+// sendable returns the records' location if the kernel can send them directly, which excludes TLS
+// connections and small ranges.
 func (c *conn) sendable(r protocol.Records) (socket *net.TCPConn, file syscall.Conn, at int64, ok bool) {
 	if r.Size() < sendfileFrom {
 		return nil, nil, 0, false

@@ -57,7 +57,7 @@ func New(cfg Config, h Handler, log *slog.Logger, reg prometheus.Registerer) (*S
 	}, nil
 }
 
-// SetLimits changes the limits of client connections. Those that are open stay.
+// SetLimits changes the limits of client connections. Open connections are not affected.
 func (s *Server) SetLimits(l Limits) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -93,7 +93,7 @@ func (s *Server) bind(address string) (net.Listener, error) {
 	return net.Listen("tcp", address)
 }
 
-// bindError says what an operator has to know.
+// bindError explains a failed bind to the operator.
 func bindError(cfg ListenerConfig, err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
@@ -119,9 +119,9 @@ func (s *Server) Addr(name string) net.Addr {
 	return nil
 }
 
-// Run serves what Listen has bound, until ctx ends or a listener fails. It then
-// stops accepting and reading, gives the answers that were begun DrainTimeout to
-// come, and returns when the last connection is closed: nil if ctx ended.
+// Run serves what Listen has bound, until ctx ends or a listener fails. It then stops accepting and
+// reading, gives pending answers DrainTimeout to complete, and returns when the last connection is
+// closed: nil if ctx ended.
 func (s *Server) Run(ctx context.Context) error {
 	s.mu.Lock()
 	listeners := s.listeners

@@ -65,7 +65,7 @@ func (c *conn) answer(ctx context.Context, x *exchange) error {
 	c.server.metrics.spent(x, stageResponseQueue, turn.Sub(x.begun))
 	if x.answerBytes > 0 {
 		m := &c.server.memory[c.kind].hugeAnswers
-		if taken, err := m.take(ctx, x.answerBytes); err == nil { // else the answer has an ended context
+		if taken, err := m.take(ctx, x.answerBytes); err == nil { // otherwise the answer gets a canceled context
 			defer m.free.Release(taken)
 		}
 	}
@@ -93,7 +93,7 @@ func (c *conn) answer(ctx context.Context, x *exchange) error {
 	return nil
 }
 
-// unanswered ends an exchange of which nothing is sent, because of err if there is one.
+// unanswered ends an exchange without a response. err, if not nil, is the reason.
 func (c *conn) unanswered(x *exchange, resp protocol.Response, err error) error {
 	releaseResponse(resp)
 	if err != nil {
@@ -150,7 +150,7 @@ func (c *conn) sendWhole(p []byte) error {
 	return c.sendSteadily(p, sendChunk)
 }
 
-// sendSteadily sends a response to a client that must take a step of bytes within each stepTime.
+// sendSteadily sends a response to a client that must read a step of bytes within each stepTime.
 func (c *conn) sendSteadily(p []byte, step int) error {
 	for len(p) > 0 {
 		n := min(len(p), step)
@@ -169,12 +169,12 @@ const (
 	hugeAnswer = 1 << 20
 	// encodedShare is about how many times smaller a huge answer is once it is encoded.
 	encodedShare = 8
-	// firstHuge bounds the buffer that a huge answer begins with, in bytes.
+	// firstHuge bounds the initial buffer of a huge answer, in bytes.
 	firstHuge = 8 << 20
 	hugeStep  = 256 << 10
 )
 
-// minResponse is the buffer that an answer begins with, in bytes.
+// minResponse is the initial buffer size of an answer, in bytes.
 const minResponse = 4 << 10
 
 // write sends bytes of a response; a peer that does not read is cut off.
@@ -190,7 +190,7 @@ func (c *conn) writeWithin(p []byte, d time.Duration) error {
 	return c.writeError(err, len(p))
 }
 
-// allowWrite gives the peer time to take n bytes.
+// allowWrite gives the peer time to read n bytes.
 func (c *conn) allowWrite(n int) error {
 	if err := c.socket.SetWriteDeadline(time.Now().Add(allowance(c.server.cfg.WriteTimeout, n))); err != nil {
 		return classify(err)
@@ -215,7 +215,7 @@ func releaseResponse(resp protocol.Response) {
 	}
 }
 
-// The results of a request besides the error codes that answers begin with.
+// Request results other than top-level error codes.
 const (
 	resultFailed = "FAILED" // no answer could be given or sent: the connection was closed
 	resultSilent = "SILENT" // no answer was wanted: acks=0

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// ClientMetrics is every setting of a subscription to client metrics (KIP-714).
+// ClientMetrics lists every setting of a subscription to client metrics (KIP-714).
 var ClientMetrics = []Setting{
 	{
 		Name: "metrics", Type: List, Dynamic: true,
@@ -52,7 +52,7 @@ func ParseSelectors(list string) (map[string]*regexp.Regexp, error) {
 	return patterns, nil
 }
 
-// selectorList is the lists that ParseSelectors reads.
+// selectorList accepts the lists that ParseSelectors reads.
 type selectorList struct{}
 
 func (selectorList) check(value string) error {

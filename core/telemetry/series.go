@@ -20,7 +20,7 @@ const (
 	// would make the whole page invalid.
 	help = "Pushed by a Kafka client."
 
-	// Memory beside the text of a series, in bytes.
+	// Memory overhead of a series beyond its text, in bytes.
 	reportOverhead = 512
 	seriesOverhead = 400
 	labelOverhead  = 120
@@ -42,7 +42,7 @@ type converter struct {
 	bytes    int
 }
 
-// convert returns the subscribed gauges and sums of a push, and about the memory that they take.
+// convert returns the subscribed gauges and sums of a push, and their approximate memory use.
 func convert(data *otlp.MetricsData, client Client, s Subscription) (all map[string]series, bytes int, err error) {
 	c := converter{
 		identity: prometheus.Labels{"client_id": strings.ToValidUTF8(client.ID, "?"), "client_instance_id": client.instance()},

@@ -19,7 +19,7 @@ import (
 // decides where a transactional id lives and never changes.
 const StateTopic = "__transaction_state"
 
-// Images is where the metadata comes from.
+// Images provides the metadata.
 type Images interface {
 	Current() *metadata.Image
 }
@@ -65,7 +65,7 @@ func newCoordinator(cfg Config, images Images, source coordinator.Source, peers 
 	return c
 }
 
-// Run serves until ctx ends; then every request that waits has been answered.
+// Run serves until ctx ends; it answers all pending requests before it returns.
 func (c *Coordinator) Run(ctx context.Context) error {
 	err := c.shards.Run(ctx)
 	c.finishing.Wait()
@@ -97,7 +97,7 @@ func on[R any](ctx context.Context, c *Coordinator, id string, run func(m *machi
 }
 
 // ask wraps on for requests that may need a fresh producer id, or wait for the end of the producer's
-// last transaction. Every error is one that clients retry, or final.
+// last transaction. Every error is either retriable or final.
 func (c *Coordinator) ask(ctx context.Context, id string, run func(m *machine, t *coordinator.Turn, fresh int64, r reply)) answer {
 	waiting, cancel := context.WithTimeout(ctx, c.cfg.EndWait)
 	defer cancel()
@@ -128,7 +128,7 @@ func (c *Coordinator) ask(ctx context.Context, id string, run func(m *machine, t
 // codeOf returns the error code for a request that could not be decided.
 func (c *Coordinator) codeOf(err error) protocol.ErrorCode {
 	switch code := protocol.CodeOf(err); code {
-	case protocol.RequestTimedOut: // our own clock, or the connection is gone
+	case protocol.RequestTimedOut: // our own timeout, or the connection is gone
 		return protocol.CoordinatorNotAvailable
 	case protocol.UnknownServerError:
 		c.log.Error("a transaction's request failed", "error", err)

@@ -82,7 +82,7 @@ func (m *machine) init(t *coordinator.Turn, c claim, fresh int64, r reply) {
 	}
 	next := p.initialized(t.Now, c.timeout)
 	switch {
-	case p.epoch >= lastEpoch: // also if it repeats: no producer gets the epoch of markers
+	case p.epoch >= lastEpoch: // even on a retry: no producer gets the epoch reserved for markers
 		if fresh == none {
 			r.Send(answer{needsID: true})
 			return

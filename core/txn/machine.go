@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/core/coordinator"
 )
 
-// machine is the transactional ids of one partition of __transaction_state.
+// machine holds the transactional ids of one partition of __transaction_state.
 type machine struct {
 	cfg     Config
 	timers  *coordinator.Timers

@@ -2,7 +2,7 @@ package txn
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// metrics are what operators watch beside the open transactions, which the partitions count.
+// metrics holds the coordinator's metrics. Open transactions are counted by the partitions.
 type metrics struct {
 	ended   *prometheus.CounterVec
 	timeout prometheus.Counter

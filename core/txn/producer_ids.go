@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// Controller takes what only the active controller decides.
+// Controller handles requests that only the active controller can decide.
 type Controller interface {
 	Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 }
@@ -25,7 +25,7 @@ type producerIDs struct {
 	next int64
 	end  int64
 
-	fetching chan struct{} // a one-place semaphore: one block at a time
+	fetching chan struct{} // a semaphore of size 1: one block at a time
 }
 
 func newProducerIDs(allocate func(context.Context) (int64, int32, error)) *producerIDs {

@@ -143,7 +143,7 @@ func (c *Coordinator) addForBroker(ctx context.Context, rx *kmsg.AddPartitionsTo
 		switch {
 		case rx.VerifyOnly:
 			m.verify(t, w, partitions, r)
-		case c.missing(partitions) != nil: // sendMarkers would take it for deleted and skip it
+		case c.missing(partitions) != nil: // sendMarkers would treat it as deleted and skip it
 			refuse(r, protocol.UnknownTopicOrPartition)
 		default:
 			m.add(t, w, partitions, r)

@@ -45,14 +45,14 @@ type batcher struct {
 	compressed  bytes.Buffer
 }
 
-// codecs are the names of compressions.
+// codecs are the names of the compression codecs.
 var codecs = map[string]kgo.CompressionCodec{
 	"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
 	"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 }
 
-// newPayload is random text that compresses about as the values of
-// kafka-producer-perf-test do.
+// newPayload returns random text that compresses about as well as the values of
+// kafka-producer-perf-test.
 func newPayload(recordBytes int) []byte {
 	random := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // not a secret
 	out := make([]byte, payloadBytes+recordBytes)

@@ -25,7 +25,7 @@ type ConsumeConfig struct {
 	Connections int
 	// PartitionBytes and FetchBytes bound what a fetch returns per partition and in total.
 	PartitionBytes, FetchBytes int32
-	Timeout                    time.Duration // without a record, before the end
+	Timeout                    time.Duration // maximum wait for a record before the end is reached
 	ServerPIDs                 []int
 	Client                     func(...kgo.Opt) (*kgo.Client, error)
 	Progress                   func(Progress)
@@ -46,7 +46,7 @@ type consumer struct {
 	lost    atomic.Int64
 	records atomic.Int64 // all
 	bytes   atomic.Int64
-	last    atomic.Int64 // when the last record came, nanoseconds since epoch
+	last    atomic.Int64 // when the last record arrived, nanoseconds since epoch
 	open    atomic.Int64 // partitions that are not read to their end
 }
 

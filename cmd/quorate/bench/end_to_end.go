@@ -109,7 +109,7 @@ func (a *arrivals) acknowledged(indexes []int64) {
 	}
 }
 
-// note notes records that came back.
+// note records the arrival of records that were read back.
 func (a *arrivals) note(fetches kgo.Fetches) {
 	now := time.Now()
 	fetches.EachError(func(_ string, _ int32, err error) {

@@ -9,7 +9,7 @@ import (
 
 // The distributions of keys.
 const (
-	Uniform    = "uniform"    // every key alike
+	Uniform    = "uniform"    // all keys equally likely
 	Zipf       = "zipf"       // the k-th key in proportion to 1/k
 	Sequential = "sequential" // one after the other
 )

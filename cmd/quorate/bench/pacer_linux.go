@@ -18,8 +18,7 @@ type pacer struct{}
 
 func newPacer() pacer {
 	runtime.LockOSThread()
-	// A nanosecond of slack instead of 50 µs. Without it the sleep is less precise,
-	// nothing else.
+	// A nanosecond of slack instead of 50 µs. Without it the sleep is merely less precise.
 	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, 1, 0, 0, 0)
 	return pacer{}
 }

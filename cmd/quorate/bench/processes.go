@@ -40,7 +40,7 @@ func CPUTime(pids []int) (time.Duration, error) {
 	return u.cpu, err
 }
 
-// usageOf reads /proc for the processes and all below them.
+// usageOf reads /proc for the processes and their descendants.
 func usageOf(roots []int) (usage, error) {
 	var u usage
 	if len(roots) == 0 {

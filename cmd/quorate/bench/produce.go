@@ -67,7 +67,7 @@ type producer struct {
 	from    time.Time // of the measured time
 	until   time.Time // of the measured time; zero: not known before the end
 	backlog *backlog  // nil in the closed loop without keys
-	full    []byte    // the batch that is sent over and over then
+	full    []byte    // the batch that is sent repeatedly in that case
 	next    []atomic.Int64
 	issued  atomic.Int64
 	ended   chan struct{} // closed when no more records are to be started
@@ -180,7 +180,7 @@ func (p *producer) carry(ctx context.Context, workers []*worker) (*ProduceResult
 // begin fixes the times of the run.
 func (p *producer) begin() {
 	start := time.Now()
-	p.plan = schedule{start: start, rate: p.Rate, count: math.MaxInt64 / 2} // room for what is added to it
+	p.plan = schedule{start: start, rate: p.Rate, count: math.MaxInt64 / 2} // leave headroom for additions
 	if p.Records > 0 {
 		p.plan.count = p.Records
 	}
@@ -274,7 +274,7 @@ func (p *producer) partitionOf() func(int64) int32 {
 type measurement struct {
 	begun, ended       usage
 	ownBegun, ownEnded time.Duration
-	beganTime, endTime time.Time // the first is zero if the run ended before
+	beganTime, endTime time.Time // the first is zero if the run ended early
 	acked              int64
 }
 

@@ -143,8 +143,8 @@ func (r *ConsumeResult) Print(w io.Writer) {
 	r.Server.print(w)
 }
 
-// EndToEndResult is what an end-to-end workload measured. The embedded result is
-// about the producing.
+// EndToEndResult is what an end-to-end workload measured. The embedded result covers the produce
+// side.
 type EndToEndResult struct {
 	ProduceResult
 	// EndToEndMillis is from the intended time to the arrival at the consumer.

@@ -9,7 +9,7 @@ import (
 // handed over together.
 const tick = 100 * time.Microsecond
 
-// schedule is when records are due: record i at i/rate after the start.
+// schedule defines when records are due: record i at i/rate after the start.
 type schedule struct {
 	start time.Time
 	rate  float64 // records per second
@@ -20,7 +20,7 @@ func (s schedule) due(i int64) time.Time {
 	return s.start.Add(time.Duration(float64(i) / s.rate * float64(time.Second)))
 }
 
-// dueAt is how many records are due at a time.
+// dueAt returns how many records are due at the given time.
 func (s schedule) dueAt(now time.Time) int64 {
 	return min(s.count, int64(now.Sub(s.start).Seconds()*s.rate)+1)
 }

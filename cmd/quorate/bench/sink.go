@@ -214,7 +214,7 @@ func apiVersions() *kmsg.ApiVersionsResponse {
 	return resp
 }
 
-// produce acknowledges. Offsets are not counted.
+// produce acknowledges a request without tracking offsets.
 func (s *Sink) produce(req *kmsg.ProduceRequest) kmsg.Response {
 	if req.Acks == 0 {
 		return nil
@@ -313,7 +313,7 @@ func (s *Sink) createPartitions(req *kmsg.CreatePartitionsRequest) kmsg.Response
 	return resp
 }
 
-// listOffsets says that every partition is empty, as it always is.
+// listOffsets reports every partition as empty.
 func listOffsets(req *kmsg.ListOffsetsRequest) kmsg.Response {
 	resp := kmsg.NewPtrListOffsetsResponse()
 	for _, t := range req.Topics {

@@ -24,7 +24,7 @@ type Topic struct {
 	Configs    map[string]*string
 }
 
-// refreshEvery bounds how often the leaders are asked for.
+// refreshEvery bounds how often the leaders are looked up.
 const refreshEvery = 50 * time.Millisecond
 
 // topology tracks the leaders of the partitions of a topic.
@@ -104,7 +104,7 @@ func discover(ctx context.Context, client *kgo.Client, topic string, least int32
 	}
 }
 
-// ask asks for the leaders.
+// ask looks up the leaders.
 func (t *topology) ask(ctx context.Context) error {
 	meta, err := kadm.NewClient(t.client).Metadata(ctx, t.topic)
 	if err != nil {

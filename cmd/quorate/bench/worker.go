@@ -22,7 +22,7 @@ type worker struct {
 	batcher *batcher
 }
 
-// parcel is a batch on its way.
+// parcel is a batch in flight.
 type parcel struct {
 	portion
 	count int64 // records; indexes are not known in the closed loop
@@ -40,7 +40,7 @@ func (w *worker) run(ctx context.Context) {
 	}
 }
 
-// take returns the next request's batches, nothing if the run is over.
+// take returns the next request's batches, or nothing if the run is over.
 func (w *worker) take(ctx context.Context) []parcel {
 	if w.p.backlog == nil {
 		return w.repeat(ctx)

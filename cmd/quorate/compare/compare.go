@@ -63,7 +63,7 @@ type run struct {
 	source  Source
 	folder  *scratch.Folder
 	result  *Result
-	samples []Sample // of the present visit
+	samples []Sample // of the current visit
 	failed  map[int]int
 	busy    []float64 // share of the CPUs that other programs used before each turn
 }

@@ -15,7 +15,7 @@ import (
 type Contender struct {
 	Label     string `json:"label"` // unique in a run
 	Argument  string `json:"argument"`
-	Backend   string `json:"backend"` // as it calls itself
+	Backend   string `json:"backend"` // the name that it reports
 	Version   string `json:"version"`
 	SHA256    string `json:"sha256"` // of its executable
 	InProcess bool   `json:"in_process,omitempty"`

@@ -34,7 +34,7 @@ var ways = []outage{
 
 // measureOutages causes each outage in turn.
 func (r *run) measureOutages(ctx context.Context, v visit, c *lab.Cluster) error {
-	if !r.result.Contenders[v.contender].InProcess { // which has no process to kill
+	if !r.result.Contenders[v.contender].InProcess { // an in-process backend has no process to kill
 		err := r.underLoad(ctx, v, c, "outage_plugin", beat, func(ctx context.Context, l *load.Load) error {
 			return r.killController(ctx, v, c, l)
 		})

@@ -30,8 +30,8 @@ type enqueuer interface {
 	Enqueue(p consensus.Proposal) <-chan consensus.Result
 }
 
-// propose keeps inFlight proposals of one size under way for d. A change of leader is not what is
-// measured here, so it starts the burst again.
+// propose keeps inFlight proposals of one size in flight for d. A change of leader is not what is
+// measured here, so it restarts the burst.
 func (g *group) propose(ctx context.Context, size, inFlight int, d time.Duration) (b burst, err error) {
 	for range tries {
 		if err := g.elect(ctx); err != nil {

@@ -23,7 +23,7 @@ type Estimate struct {
 	Count  int     `json:"count"`
 }
 
-// median of values; NaN if there are none.
+// median returns the median of values, or NaN if there are none.
 func median(values []float64) float64 {
 	if len(values) == 0 {
 		return math.NaN()

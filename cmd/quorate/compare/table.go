@@ -8,7 +8,7 @@ import (
 	"text/tabwriter"
 )
 
-// PrintTable writes the findings for a terminal. It ends in the verdict.
+// PrintTable writes the findings for a terminal. It ends with the verdict.
 func (r *Result) PrintTable(w io.Writer) error {
 	findings := judge(r)
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)

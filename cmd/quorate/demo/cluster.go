@@ -105,7 +105,7 @@ func (c *cluster) pause(ctx context.Context, node int) (string, error) {
 	})
 }
 
-// partition stops everything between a node and the others; clients still reach it.
+// partition blocks all traffic between a node and the others; clients still reach it.
 func (c *cluster) partition(ctx context.Context, node int) (string, error) {
 	if now := c.condition(node); now != up {
 		return "", fmt.Errorf("node %d is %s", node, now)

@@ -20,7 +20,7 @@ import (
 // Backends are the ones that a demo can run on and move between.
 var Backends = []string{"etcd-raft", "hashicorp-raft"}
 
-// Config says what to show, and where.
+// Config configures a demo.
 type Config struct {
 	Quorate  string // the executable of the nodes
 	Backend  string // one of Backends

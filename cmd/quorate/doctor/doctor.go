@@ -105,7 +105,7 @@ type examination struct {
 	describe func(context.Context) (string, error)
 	findings []Finding
 
-	identity host.Identity // the host's, of P-521
+	identity host.Identity // the host's, using P-521
 	running  *process      // from the handshake on
 	line     line          // what it printed
 	refused  string        // how it ended without the cookie
@@ -195,7 +195,7 @@ func (e *examination) handshake(context.Context) (Finding, error) {
 	return f, nil
 }
 
-// noLine says why there is no line.
+// noLine explains why there is no handshake line.
 func (e *examination) noLine(inTime bool) Finding {
 	if !inTime {
 		return bad(checkHandshake, "print the line as soon as the socket listens; slow work, such as recovery, belongs in Start",
@@ -212,8 +212,8 @@ func (e *examination) noLine(inTime bool) Finding {
 	}
 }
 
-// stdout requires silence after the line (rule L7): a broker reads what follows as lines of
-// something else, or drops it.
+// stdout requires silence after the line (rule L7): a broker would misread or drop anything that
+// follows.
 func (e *examination) stdout(context.Context) (Finding, error) {
 	if said := e.running.chatter.String(); said != "" {
 		return bad(checkStdout, "write log messages to stderr, as lines of JSON",

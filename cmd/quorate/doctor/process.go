@@ -100,7 +100,7 @@ func (p *process) hasEnded(wait time.Duration) bool {
 	}
 }
 
-func (p *process) signal(s syscall.Signal) { _ = p.cmd.Process.Signal(s) } // it may have ended
+func (p *process) signal(s syscall.Signal) { _ = p.cmd.Process.Signal(s) } // it may have exited already
 
 func (p *process) closePipe() { _ = p.pipe.Close() }
 

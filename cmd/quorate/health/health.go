@@ -1,5 +1,5 @@
-// Package health judges a cluster by named rules, from what any of its brokers tells a
-// Kafka client. [Ask] gathers the facts, [Judge] is a function of them alone.
+// Package health judges a cluster by named rules, from what any of its brokers tells a Kafka
+// client. [Ask] gathers the facts, and [Judge] is a pure function of them.
 package health
 
 import (
@@ -61,7 +61,7 @@ type Facts struct {
 	// Quorum is the metadata log as its leader sees it; QuorumError says why it is nil.
 	Quorum      *kmsg.DescribeQuorumResponseTopicPartition
 	QuorumError error
-	// Versions are what the brokers that are up support.
+	// Versions holds the versions that the live brokers support.
 	Versions map[int32]*kmsg.ApiVersionsResponse
 }
 

@@ -146,8 +146,8 @@ func (l *Load) Since(moment time.Time) (longest time.Duration, all bool) {
 	return longest, all
 }
 
-// Figures returns the records per second and the 99th percentile of the latency over the last seconds, and how many
-// records were acknowledged since the start.
+// Figures returns the records per second and the 99th percentile of the latency over the last few seconds, and how
+// many records were acknowledged since the start.
 func (l *Load) Figures(now time.Time) (perSecond float64, p99 time.Duration, total int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -138,7 +138,7 @@ func (n *Node) serve(ctx context.Context, dir *datadir.Dir, backend backend, rep
 				n.log.Warn("cannot reserve disk space for the next start, which may fail", "error", err)
 			}
 			g.Go(func() error {
-				debug.FreeOSMemory() // half of a large node's heap is garbage from the start
+				debug.FreeOSMemory() // half of a large node's heap is garbage left by startup
 				return nil
 			})
 			if n.opts.Ready != nil {

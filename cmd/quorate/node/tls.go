@@ -139,8 +139,7 @@ func watchPeers(name string, c configs.PeerTLS, m certificates.Material, certs *
 	})
 }
 
-// readPeerTLS reads a node's identity towards its peers, or returns nil if there
-// is none.
+// readPeerTLS reads a node's peer identity, or returns nil if there is none.
 func readPeerTLS(c configs.PeerTLS) (*consensus.PeerTLS, error) {
 	if !c.Enabled() {
 		return nil, nil

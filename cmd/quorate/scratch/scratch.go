@@ -117,7 +117,7 @@ func clear(dir string) error {
 			return fmt.Errorf("processes %v did not exit", left)
 		}
 		for _, pid := range left {
-			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
+			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have exited already
 		}
 		<-time.After(5 * time.Millisecond)
 	}

@@ -100,12 +100,12 @@ func (n *node) start(program, config, mark string, log io.Writer) error {
 	return nil
 }
 
-// stop stops the node's process, if there is one, and waits for its end.
+// stop stops the node's process, if there is one, and waits for it to exit.
 func (n *node) stop() {
 	if n.ended == nil {
 		return
 	}
-	_ = n.cmd.Process.Signal(syscall.SIGTERM) // it may have ended
+	_ = n.cmd.Process.Signal(syscall.SIGTERM) // it may have exited already
 	select {
 	case <-n.ended:
 	case <-time.After(stopPatience):

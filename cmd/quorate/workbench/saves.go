@@ -45,7 +45,7 @@ func (s *saves) watch(dirs []string) error {
 
 // run reports saves until ctx ends, and returns why the watcher failed.
 func (s *saves) run(ctx context.Context) error {
-	defer func() { _ = s.watcher.Close() }() // nothing more is wanted of it
+	defer func() { _ = s.watcher.Close() }() // the watcher is no longer needed
 	var settled <-chan time.Time
 	for {
 		select {

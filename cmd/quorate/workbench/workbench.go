@@ -78,7 +78,7 @@ type bench struct {
 	nodes   []*node
 	ports   *ports.Set         // theirs, from one build to the next; nil before the first
 	ends    chan *node         // nodes that ended without being asked
-	waiting context.CancelFunc // ends the wait for the present nodes
+	waiting context.CancelFunc // ends the wait for the current nodes
 	watches sync.WaitGroup
 }
 

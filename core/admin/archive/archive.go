@@ -1,10 +1,10 @@
-// Package archive is the form in which a snapshot of the metadata log leaves a
-// cluster: a file that says what it is of and proves that it is whole. The content is
-// the state machine's own, and opaque here. docs/formats/metadata-archive.md has the
+// Package archive defines the file format for metadata log snapshots that leave a
+// cluster. An archive identifies its origin and carries checksums. The content is
+// the state machine's own, and opaque here. docs/formats/metadata-archive.md describes the
 // bytes.
 //
-// What is damaged is found by its chunk, and what is cut off by the missing end: a
-// reader never returns io.EOF for half an archive.
+// Chunk checksums detect damage, and a missing trailer reveals truncation: a
+// reader never returns io.EOF for a partial archive.
 package archive
 
 import (
@@ -23,26 +23,25 @@ const (
 	// Magic is how every archive begins; its last byte is the version.
 	Magic = "QUOARCH\x01"
 
-	// chunkBytes is how much a writer puts into a chunk; maxChunkBytes bounds what a
-	// reader takes.
+	// chunkBytes is how much a writer puts into a chunk; maxChunkBytes bounds what a reader accepts.
 	chunkBytes    = 256 << 10
 	maxChunkBytes = 1 << 20
 	// maxHeaderBytes bounds the header.
 	maxHeaderBytes = 1 << 20
 )
 
-// ErrDamaged is in the error of everything that is wrong with an archive's bytes.
+// ErrDamaged is wrapped by every error about invalid bytes in an archive.
 var ErrDamaged = errors.New("the archive is damaged")
 
-// Header says what an archive is of.
+// Header describes an archive's origin and content.
 type Header struct {
 	Cluster string `json:"cluster"`
 	Backend string `json:"backend"`
 	Node    int32  `json:"node"` // that wrote it
-	// Index and Term are of the last entry of the metadata log that the content has.
+	// Index and Term identify the last metadata log entry included in the content.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
-	// ConfigIndex and Members are the membership, as the node had it then.
+	// ConfigIndex and Members are the membership known to the node at that time.
 	ConfigIndex uint64    `json:"config_index"`
 	Members     []Member  `json:"members"`
 	Format      string    `json:"format"` // of the content
@@ -123,8 +122,8 @@ func (c *chunkWriter) finish() error {
 	return err
 }
 
-// Reader reads an archive's content. It returns io.EOF only after everything, the end
-// included, was right.
+// Reader reads an archive's content. It returns io.EOF only after it has verified everything,
+// including the trailer.
 type Reader struct {
 	Header Header
 
@@ -132,7 +131,7 @@ type Reader struct {
 	raw    io.Reader
 	whole  hash.Hash
 	chunk  []byte // what is left of the current one
-	number int    // of it, from 1 on
+	number int    // its number, starting at 1
 	size   int64
 	err    error
 }
@@ -180,7 +179,7 @@ func (a *Reader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// next reads a chunk; io.EOF means that the archive is whole.
+// next reads a chunk; io.EOF means that the archive is complete.
 func (a *Reader) next() error {
 	a.number++
 	var head [4 + sha256.Size]byte
@@ -223,11 +222,10 @@ func (a *Reader) end() error {
 	return io.EOF
 }
 
-// Digest is the archive's SHA-256, and Size the content's bytes, once Read has
-// returned io.EOF.
+// Digest returns the archive's SHA-256. It is valid once Read has returned io.EOF.
 func (a *Reader) Digest() []byte { return a.whole.Sum(nil) }
 
-// Size is how much content was read so far.
+// Size returns the number of content bytes read so far.
 func (a *Reader) Size() int64 { return a.size }
 
 func damaged(where string, err error) error {

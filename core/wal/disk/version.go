@@ -9,8 +9,8 @@ import (
 // does not help.
 var ErrDamaged = errors.New("damaged file")
 
-// VersionError is returned for a file whose format this version of Quorate does not know.
-// Its content is whole, so it must not be treated as damaged.
+// VersionError is returned for a file whose format this version of Quorate does not know. Its
+// content is intact, so it must not be treated as damaged.
 type VersionError struct {
 	File    string
 	Version int // the one in the file

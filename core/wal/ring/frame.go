@@ -128,7 +128,7 @@ type place struct {
 	durable  uint64 // everything before this LSN was durable when the frame was written
 }
 
-// runOf is the run that a file of that number was written in.
+// runOf returns the run in which the file with that number was written.
 func runOf(sequence uint64) uint64 { return sequence >> 32 }
 
 // seal fills in the frame's position and CRC.
@@ -140,7 +140,7 @@ func seal(h []byte, p place) {
 	binary.BigEndian.PutUint32(h[crcAt:], crc32.Update(crc, castagnoli, h[:crcAt]))
 }
 
-// header is a header that was read.
+// header is a decoded frame header.
 type header struct {
 	place
 	frame  Frame // without payload
@@ -183,5 +183,5 @@ func (d *header) valid(h, payload []byte) bool {
 	return ok && crc32.Update(crc, castagnoli, h[:crcAt]) == d.crc
 }
 
-// lengthOf is the length of the payload behind a header of a round.
+// lengthOf returns the length of the payload that follows a header in a round.
 func lengthOf(h []byte) int { return int(binary.BigEndian.Uint32(h[lengthAt:])) }

@@ -49,7 +49,7 @@ func (r *Ring) Replay(unsafe bool, visit func(Frame) error) error {
 	return err
 }
 
-// fileAt is the file of that number if its first frame is valid and lies at lsn.
+// fileAt returns the file with that number if its first frame is valid and lies at lsn.
 func (r *Ring) fileAt(sequence, lsn uint64) (*file, error) {
 	for _, f := range r.files {
 		d, ok, err := f.headerAt(0)

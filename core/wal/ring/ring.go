@@ -49,14 +49,14 @@ type Ring struct {
 type file struct {
 	disk.File
 	name     string
-	size     int64  // bytes that were written at some time
+	size     int64  // bytes ever written
 	sequence uint64 // 0: free
 	start    uint64 // LSN of its first frame
 }
 
 const fileSuffix = ".ring"
 
-// fileName is the name of the file of that number; it never changes.
+// fileName returns the name of the file with that number; it never changes.
 func fileName(dir string, number int) string {
 	return filepath.Join(dir, fmt.Sprintf("%04d%s", number, fileSuffix))
 }

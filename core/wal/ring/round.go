@@ -11,7 +11,7 @@ const chunkSize = 256 << 10
 
 // Round collects frames to be committed together. It owns copies of their payloads.
 type Round struct {
-	chunks  [][]byte // each as long as it is used
+	chunks  [][]byte // each sliced to its used length
 	headers [][]byte // of the frames, in the chunks
 	size    int64    // bytes
 	filling sync.WaitGroup

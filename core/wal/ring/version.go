@@ -44,7 +44,7 @@ func (r *Ring) continues(h []byte, at int64, end uint64) bool {
 	if binary.BigEndian.Uint16(h[magicAt:]) != magic || h[versionAt] == version || sequence < r.replay.sequence || lsn < end {
 		return false
 	}
-	// Records of clients may hold frames of a later run, but cannot begin a file.
+	// Client records may hold frames of a later run, but cannot begin a file.
 	return at == 0 || sequence-r.replay.sequence <= uint64(len(r.files))
 }
 

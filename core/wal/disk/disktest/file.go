@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// file is an open file of a FS.
+// file is an open file in an FS.
 type file struct {
 	fs     *FS
 	name   string
@@ -59,7 +59,7 @@ func (f *file) WriteAt(p []byte, at int64) (int, error) {
 	return len(p), err
 }
 
-// WritevAt implements disk.File: one write.
+// WritevAt implements disk.File as a single write.
 func (f *file) WritevAt(pieces [][]byte, at int64) (int64, error) {
 	n, err := f.WriteAt(slices.Concat(pieces...), at)
 	return int64(n), err
@@ -120,7 +120,7 @@ func (f *file) Sync() error {
 	return nil
 }
 
-// fail is a sync that could not write the dirty sectors.
+// fail simulates a sync that could not write the dirty sectors.
 func (n *inode) fail() {
 	for s := range n.dirty {
 		if s*sector < int64(len(n.durable)) {
@@ -134,7 +134,7 @@ func (n *inode) fail() {
 	n.dirty = nil
 }
 
-// Forget implements disk.File: what no Sync has written is gone.
+// Forget implements disk.File by discarding data that no Sync has written.
 func (f *file) Forget(off, n int64) error {
 	f.fs.mu.Lock()
 	defer f.fs.mu.Unlock()
@@ -155,8 +155,8 @@ func (f *file) Forget(off, n int64) error {
 	return nil
 }
 
-// sync makes the dirty sectors what a crash leaves, and the size as far as they go:
-// sectors that an earlier sync could not write are not among them.
+// sync makes the dirty sectors durable, and the size up to their end. It skips sectors that an
+// earlier sync failed to write.
 func (n *inode) sync() {
 	size := min(len(n.durable), n.shortest)
 	for s := range n.dirty {
@@ -186,5 +186,5 @@ func (f *file) Close() error {
 	return nil
 }
 
-// StartWrite does nothing: what is not synced may be on the disk at any time.
+// StartWrite does nothing, because unsynced data may reach the disk at any time.
 func (f *file) StartWrite(_, _ int64) error { return nil }

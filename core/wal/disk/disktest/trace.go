@@ -16,13 +16,13 @@ func (m *FS) trace(op, name string, args ...any) {
 	}
 }
 
-// content is bytes as a trace has them.
+// content represents bytes in a trace.
 type content []byte
 
 func (b content) String() string { return fmt.Sprintf("%d bytes %08x", len(b), crc32.ChecksumIEEE(b)) }
 
-// WantRepeats calls run twice, and wants the same trace both times: the seed of a
-// failure is of no use if it does not repeat what was done to the disk.
+// WantRepeats calls run twice and requires identical traces: a failing seed is useless unless it
+// reproduces the same disk operations.
 func WantRepeats(t *testing.T, run func(trace io.Writer)) {
 	t.Helper()
 	var first, second bytes.Buffer
