@@ -70,7 +70,7 @@ func (l *loader) load() Config {
 		cfg.Warnings = append(cfg.Warnings, l.nothingSet())
 	}
 	if dir := cfg.Node.DataDir; l.src.Path != "" && (strings.HasPrefix(dir, "~/") || strings.HasPrefix(dir, "$")) {
-		cfg.Warnings = append(cfg.Warnings, "node/data_dir: "+dir+" is taken as it is, below the working directory: write the whole path")
+		cfg.Warnings = append(cfg.Warnings, "node/data_dir: "+dir+" is taken literally, relative to the working directory: use the full path")
 	}
 	cfg.Kafka = l.setOf(cfg.Kafka)
 	l.advertised = map[string]bool{

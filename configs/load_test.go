@@ -182,7 +182,7 @@ cluster: { join: true, insecure_peers: true, bind: "0.0.0.0:7001", advertise: "b
 		t.Fatal(err)
 	}
 	if cfg.Single() {
-		t.Error("it takes itself for a cluster")
+		t.Error("a joining node considers itself a single-node cluster")
 	}
 	if got, want := cfg.Consensus.Peer.Advertise, "b4:7101"; got != want {
 		t.Errorf("its replica is dialled at %s, want %s", got, want)
@@ -255,7 +255,7 @@ func TestDev(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(Dev(), plain, cmpopts.IgnoreFields(Config{}, "Origins"), cmpopts.EquateEmpty()); diff != "" {
-		t.Errorf("Dev is not what Load makes of nothing (-want +got):\n%s", diff)
+		t.Errorf("Dev differs from Load without sources (-want +got):\n%s", diff)
 	}
 }
 
@@ -269,7 +269,7 @@ func TestExplain(t *testing.T) {
 	got := map[string]Entry{}
 	for _, e := range entries {
 		if e.Meaning == "" {
-			t.Errorf("%s has no meaning", e.Key)
+			t.Errorf("%s has no description", e.Key)
 		}
 		got[e.Key] = e
 	}
@@ -380,7 +380,7 @@ func TestEverySynonym(t *testing.T) {
 	for _, topic := range settings.Topics {
 		for _, from := range topic.Inherits {
 			if schema.find("kafka/"+from.Name) == nil {
-				t.Errorf("%s, which %s comes from, is no key", from.Name, topic.Name)
+				t.Errorf("%s, which %s comes from, is not a key", from.Name, topic.Name)
 			}
 		}
 	}

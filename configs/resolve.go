@@ -104,7 +104,7 @@ func (c *Config) resolveKafka() {
 	c.Kafka.chooseInSync("transaction.state.log.min.isr", "transaction.state.log.replication.factor")
 }
 
-// chooseInSync chooses how many of a number of replicas have to be in sync.
+// chooseInSync chooses the minimum ISR size for a replication factor.
 func (k Kafka) chooseInSync(name, replicas string) {
 	inSync := 1
 	if k.Values().Int64(replicas) >= 3 {

@@ -130,7 +130,7 @@ func TestAliasesThatMultiply(t *testing.T) {
 	}
 	_, err := Load(source(t, &txtar.Archive{Files: []txtar.File{{Name: "quorate.yaml", Data: []byte(b.String())}}}))
 	if err == nil || !strings.Contains(err.Error(), "its aliases add up to more than") {
-		t.Errorf("got %v, want that the aliases add up to too much", err)
+		t.Errorf("got %v, want an error about alias expansion", err)
 	}
 }
 

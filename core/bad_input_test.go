@@ -114,7 +114,7 @@ func TestProduceRefused(t *testing.T) {
 			}
 			// Only malformed requests are throttled.
 			if waits := resp.ThrottleMillis > 0; waits != (tt.want == protocol.CorruptMessage) {
-				t.Errorf("has to wait %d ms after %s", resp.ThrottleMillis, tt.want)
+				t.Errorf("throttled for %d ms after %s", resp.ThrottleMillis, tt.want)
 			}
 		})
 	}
@@ -136,7 +136,7 @@ func TestProduceNamesRecords(t *testing.T) {
 			t.Fatalf("v%d: got %s, %v", version, protocol.ErrorCode(p.ErrorCode), p.ErrorRecords)
 		}
 		if resp.ThrottleMillis != 0 {
-			t.Errorf("v%d: has to wait %d ms for a record that only this topic does not take", version, resp.ThrottleMillis)
+			t.Errorf("v%d: throttled for %d ms for a record that only this topic rejects", version, resp.ThrottleMillis)
 		}
 		if want == 1 && (p.ErrorRecords[0].RelativeOffset != 1 || p.ErrorRecords[0].ErrorMessage == nil) {
 			t.Errorf("v%d: got %+v, want record 1", version, p.ErrorRecords[0])

@@ -173,7 +173,7 @@ func TestRestart(t *testing.T) {
 		b := &testBroker{addr: runBroker(t, cfg, fake), log: fake}
 		rest := consumeSome(ctx, t, b, count-20)
 		if rest[0] != "20" || rest[len(rest)-1] != fmt.Sprint(count-1) {
-			t.Errorf("the group went on with %s and ended with %s, want 20 to %d", rest[0], rest[len(rest)-1], count-1)
+			t.Errorf("the group resumed with %s and ended with %s, want 20 to %d", rest[0], rest[len(rest)-1], count-1)
 		}
 	})
 }

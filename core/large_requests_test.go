@@ -96,7 +96,7 @@ func TestLargeAssignment(t *testing.T) {
 	sync.GroupAssignment = []kmsg.SyncGroupRequestGroupAssignment{{MemberID: joined.MemberID, MemberAssignment: assignment}}
 	synced := awaitAnswer(t, b, sync, func(r *kmsg.SyncGroupResponse) int16 { return r.ErrorCode })
 	if !bytes.Equal(synced.MemberAssignment, assignment) {
-		t.Errorf("assigned were %d bytes, want %d", len(synced.MemberAssignment), len(assignment))
+		t.Errorf("the assignment has %d bytes, want %d", len(synced.MemberAssignment), len(assignment))
 	}
 }
 

@@ -45,7 +45,7 @@ func TestMetricsPage(t *testing.T) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		if _, ok := got[name]; !ok {
-			t.Errorf("%s has %s, and no broker does", metricsPage, name)
+			t.Errorf("%s lists %s, but no broker exports it", metricsPage, name)
 		}
 	}
 }
@@ -66,7 +66,7 @@ func TestMonitoringFiles(t *testing.T) {
 			_, ok := got[name]
 			_, histogram := got[strings.TrimSuffix(name, "_bucket")]
 			if !ok && !histogram {
-				t.Errorf("%s has %s, and no broker does", file, name)
+				t.Errorf("%s lists %s, but no broker exports it", file, name)
 			}
 		}
 	}

@@ -41,7 +41,7 @@ func TestOpenFiles(t *testing.T) {
 			}
 			for _, setting := range want {
 				if !strings.Contains(log.String(), setting) {
-					t.Errorf("nothing of %s in the log: %s", setting, &log)
+					t.Errorf("no mention of %s in the log: %s", setting, &log)
 				}
 			}
 		})

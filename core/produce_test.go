@@ -76,7 +76,7 @@ func TestProduceWithoutRecords(t *testing.T) {
 			t.Errorf("got %s", protocol.ErrorCode(code))
 		}
 		if waits := resp.ThrottleMillis > 0; waits != tt.waits {
-			t.Errorf("has to wait %d ms after %d bytes of records", resp.ThrottleMillis, len(tt.records))
+			t.Errorf("throttled for %d ms after %d bytes of records", resp.ThrottleMillis, len(tt.records))
 		}
 	}
 }
@@ -91,7 +91,7 @@ func TestProduceToTooManyMissing(t *testing.T) {
 	}{{1000, false}, {1001, true}} {
 		resp := raw(t, b.addr, manyPartitions("missing", tt.partitions, batch("x"))).(*kmsg.ProduceResponse)
 		if waits := resp.ThrottleMillis > 0; waits != tt.waits {
-			t.Errorf("has to wait %d ms after %d partitions", resp.ThrottleMillis, tt.partitions)
+			t.Errorf("throttled for %d ms after %d partitions", resp.ThrottleMillis, tt.partitions)
 		}
 	}
 }

@@ -105,7 +105,7 @@ func consumeUpTo(ctx context.Context, t *testing.T, b *testBroker, end int64, op
 		must(t, fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) {
 			if r.Offset >= end {
-				t.Errorf("offset %d is behind the end %d", r.Offset, end)
+				t.Errorf("offset %d is beyond the end %d", r.Offset, end)
 			}
 			at = r.Offset
 			if !r.Attrs.IsControl() {

@@ -164,7 +164,7 @@ func stallDisk(t *testing.T, s stall) {
 	}
 	largest := awaitStandstill(ctx, &sent)
 	if n := sent.Load(); s.pushesBack && n >= int64(s.clients*s.requests) {
-		t.Errorf("all %d requests were taken by a broker whose disk stands still", n)
+		t.Errorf("all %d requests were accepted by a broker whose disk is stalled", n)
 	}
 	if n := acked.Load(); n > 0 {
 		t.Errorf("%d requests were acknowledged without the disk", n)

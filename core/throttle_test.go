@@ -108,10 +108,10 @@ func TestPushedBackClientUnderstands(t *testing.T) {
 		refused = s.Rejected
 	}
 	if _, err = adm.CreateTopic(ctx, 1, 1, nil, "refused"); !errors.Is(err, kerr.ThrottlingQuotaExceeded) {
-		t.Errorf("got %v while the metadata log takes nothing", err)
+		t.Errorf("got %v while the metadata log is refusing proposals", err)
 	}
 	if heard.count.Load() == 0 {
-		t.Error("the client heard nothing of throttle_time_ms")
+		t.Error("the client never received throttle_time_ms")
 	}
 	b.log.Cluster().NoFaults()
 	must(t, <-first)

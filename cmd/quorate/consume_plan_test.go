@@ -45,7 +45,7 @@ func TestParseOffset(t *testing.T) {
 	}
 	for _, bad := range []string{"", "yesterday", "1.5", "--1", "99999999999999999999"} {
 		if got, err := parseOffset(bad); exitCode(err, discard{}) != exitUsage {
-			t.Errorf("%q: got %+v, %v, want an error of usage", bad, got, err)
+			t.Errorf("%q: got %+v, %v, want a usage error", bad, got, err)
 		}
 	}
 }

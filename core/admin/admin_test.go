@@ -140,7 +140,7 @@ func TestAddressInUse(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := second.Listen(); err == nil || !strings.Contains(err.Error(), "is in use by another process") {
-		t.Errorf("got %v, want it to say who has the address", err)
+		t.Errorf("got %v, want it to say that the address is in use", err)
 	}
 }
 

@@ -134,7 +134,7 @@ func TestFetchSessionRefused(t *testing.T) {
 		}
 	}
 	if _, asked := exchange(t, s, ask(id, 1, nil), 100); len(asked) != 2 {
-		t.Errorf("the session suffered: %v", asked)
+		t.Errorf("the session was affected: %v", asked)
 	}
 	// A full request ends the session that it names.
 	if resp, _ := exchange(t, s, ask(id, finalSessionEpoch, map[int32]int64{0: 1}), 1); resp.SessionID != 0 || len(s.byID) != 0 {
@@ -186,15 +186,15 @@ func TestFetchSessionSlots(t *testing.T) {
 	now = now.Add(time.Second)
 	second := open(t, s)
 	if resp, _ := exchange(t, s, ask(0, initialSessionEpoch, map[int32]int64{0: 1}), 1); resp.SessionID != 0 || len(marksIn(resp)) != 1 {
-		t.Errorf("a third session was made: %d, %v", resp.SessionID, marksIn(resp))
+		t.Errorf("a third session was created: %d, %v", resp.SessionID, marksIn(resp))
 	}
 	now = now.Add(sessionIdle + time.Millisecond)
 	exchange(t, s, ask(first, 1, nil), 1) // no longer idle
 	if resp, _ := exchange(t, s, ask(0, initialSessionEpoch, map[int32]int64{0: 1}), 1); resp.SessionID == 0 {
-		t.Error("an idle session did not make room")
+		t.Error("an idle session was not evicted")
 	}
 	if s.byID[first] == nil || s.byID[second] != nil {
-		t.Error("the wrong session made room")
+		t.Error("the wrong session was evicted")
 	}
 	// A follower's session takes the place of a consumer's, idle or not.
 	session, _, err := s.begin(fetchReader{kind: Cluster}, ask(0, initialSessionEpoch, map[int32]int64{0: 1}))
@@ -215,10 +215,10 @@ func TestFetchSessionPartitions(t *testing.T) {
 	}
 	big, _ := exchange(t, s, ask(0, initialSessionEpoch, many), 1)
 	if big.SessionID == 0 {
-		t.Fatal("as many as are allowed were refused")
+		t.Fatal("a session at the limit was refused")
 	}
 	if resp, _ := exchange(t, s, ask(0, initialSessionEpoch, map[int32]int64{0: 1}), 1); resp.SessionID != 0 {
-		t.Error("one more was taken")
+		t.Error("a session above the limit was accepted")
 	}
 	// A session that grows too large ends, and its reader gets a full response.
 	if resp, asked := exchange(t, s, ask(big.SessionID, 1, map[int32]int64{maxSessionPartitions: 0}), 1); resp.SessionID != 0 || len(asked) != maxSessionPartitions+1 || s.partitions != 0 {

@@ -161,7 +161,7 @@ func (c *cluster) eventually(what string, within time.Duration, ok func() bool) 
 	c.t.Helper()
 	for deadline := time.Now().Add(within); !ok(); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
-			c.t.Fatalf("not within %v: %s", within, what)
+			c.t.Fatalf("timed out after %v: %s", within, what)
 		}
 	}
 	synctest.Wait()

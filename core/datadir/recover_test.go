@@ -60,7 +60,7 @@ func TestRecovery(t *testing.T) {
 			t.Errorf("the log is %q, want %q", got, incarnation)
 		}
 		if _, err := os.Stat(filepath.Join(r.LogDir(), "rubbish")); err == nil {
-			t.Error("what an earlier attempt left is there")
+			t.Error("leftovers of an earlier attempt remain")
 		}
 		if got, err := datadir.IncarnationOf(dir, "other"); err != nil || got != incarnation {
 			t.Errorf("incarnation %q, %v", got, err)

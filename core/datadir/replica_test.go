@@ -69,6 +69,6 @@ func TestReplicaOfDamaged(t *testing.T) {
 	must(t, err)
 	defer d.Close()
 	if err := d.SetReplica(datadir.Replica{ID: 0, Origin: datadir.Joined, State: datadir.ReplicaAdded}); err == nil {
-		t.Error("replica 0 is noted")
+		t.Error("replica 0 was recorded")
 	}
 }

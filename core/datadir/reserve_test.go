@@ -71,6 +71,6 @@ func TestReserveIsReleased(t *testing.T) {
 	must(t, err)
 	defer d.Close()
 	if _, err := os.Stat(reserve); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("got %v, want that the reserve is gone", err)
+		t.Errorf("got %v, want the reserve released", err)
 	}
 }

@@ -31,7 +31,7 @@ func TestFetchReadsIntoTheBuffer(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
 	if _, memory, err := p.Fetch(ctx, 2, LaneFetch, kmsg.NewPtrFetchRequest(), buffer); err == nil || memory != nil {
-		t.Errorf("a fetch without an answer gave %d bytes back, which one that comes late would overwrite; error %v", len(memory), err)
+		t.Errorf("a fetch without an answer returned a buffer of %d bytes, which a late response would overwrite; error %v", len(memory), err)
 	}
 }
 

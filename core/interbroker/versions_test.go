@@ -28,7 +28,7 @@ var released = map[kmsg.Key]int16{
 func TestReleasedBrokersUnderstand(t *testing.T) {
 	for key, version := range released {
 		if pinned[key] != version {
-			t.Errorf("%s is sent in version %d, and the first release takes %d", key.Name(), pinned[key], version)
+			t.Errorf("%s is sent in version %d, and the first release accepts %d", key.Name(), pinned[key], version)
 		}
 	}
 }

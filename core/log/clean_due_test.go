@@ -140,6 +140,6 @@ func TestCompactedAndRetained(t *testing.T) {
 	retain(RetentionPolicy{MaxAge: 0, MaxBytes: -1})
 	want("of no age", 12, 12, map[int64]string{})
 	if a := mustAppend(t, l, 0, keyedAt(now, "five", "a")); a.First != 12 {
-		t.Errorf("goes on at %d", a.First)
+		t.Errorf("continues at %d", a.First)
 	}
 }

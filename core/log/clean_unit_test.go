@@ -130,7 +130,7 @@ func TestCleanKeepsOffsetRange(t *testing.T) {
 		t.Fatal(err)
 	}
 	if l = open(t, dir, smallConfig()); l.End() != end {
-		t.Errorf("opened again the log ends at %d instead of %d", l.End(), end)
+		t.Errorf("after reopening, the log ends at %d instead of %d", l.End(), end)
 	}
 }
 

@@ -354,7 +354,7 @@ func TestDamageInAcknowledgedSegmentIsRefused(t *testing.T) {
 	flipByte(t, fsys, name, size+70)
 	w = openCommitted(t, fsys, 1, nil)
 	if got := offsets(t, w.logs[0]); len(got) != 3 {
-		t.Errorf("batches at %v, want 3 of them mended", got)
+		t.Errorf("batches at %v, want 3 of them repaired", got)
 	}
 	// After a checkpoint the frames are gone, so a bad header is corruption.
 	l = w.logs[0]

@@ -201,7 +201,7 @@ func FuzzIndex(f *testing.F) {
 			t.Fatalf("time %d is at offset %d, %v, %v", at, offset, found, err) // all records have timestamp 1000
 		}
 		if !readAgainst(t, l, want, true, slices.Equal[[]byte]) {
-			t.Fatal("refused to read for the sake of an index")
+			t.Fatal("a damaged index caused a read to fail")
 		}
 		if err := l.Close(); err != nil {
 			t.Fatal(err)

@@ -75,7 +75,7 @@ func TestIndexIsAheadOfTheLog(t *testing.T) {
 			span.Release()
 		}
 		if _, _, _, found, err := l.OffsetForTime(1_001); found || err != nil {
-			t.Errorf("a time behind the last batch is found: %t, %v", found, err)
+			t.Errorf("a time after the last batch is found: %t, %v", found, err)
 		}
 		if s.indexDamaged.Load() {
 			t.Error("the index is believed to be damaged")

@@ -143,6 +143,6 @@ func TestSmallLogLeavesBothIndexes(t *testing.T) {
 		}
 	}
 	if l = open(t, dir, DefaultConfig()); l.End() != 1 {
-		t.Errorf("opened again the log ends at %d instead of 1", l.End())
+		t.Errorf("after reopening, the log ends at %d instead of 1", l.End())
 	}
 }

@@ -30,7 +30,7 @@ func TestFullQueueHoldsAppendsBack(t *testing.T) {
 			synctest.Wait()
 		}
 		if bytes := w.queued(); bytes == 0 || bytes > 1000 || done.Load() >= 60 {
-			t.Errorf("%d appends of %d bytes went ahead of a disk that stands", done.Load(), bytes)
+			t.Errorf("%d appends of %d bytes proceeded while the disk was stalled", done.Load(), bytes)
 		}
 		release()
 		wg.Wait()
@@ -85,7 +85,7 @@ func TestReserveWaits(t *testing.T) {
 		}()
 		synctest.Wait()
 		if end := l.End(); end == 0 || end == batches || !waits.Load() {
-			t.Errorf("%d records were taken while the disk stands", end)
+			t.Errorf("%d records were accepted while the disk was stalled", end)
 		}
 		release()
 		if err := <-done; err != nil {
@@ -115,7 +115,7 @@ func TestRefusedAppendsGiveTheirRoomBack(t *testing.T) {
 	mustAppend(t, l, 0, append([]byte(nil), b...))
 	mustAppend(t, l, 0, append([]byte(nil), b...)) // a duplicate
 	if _, err := l.AppendAsLeader(0, producerBatchOf(1, "r", 7, 0, 9)); err == nil {
-		t.Error("a gap in the sequence was taken")
+		t.Error("a gap in the sequence was accepted")
 	}
 	mustSync(t, l)
 	if n := w.queued(); n != 0 {

@@ -331,7 +331,7 @@ func TestDelete(t *testing.T) {
 	}
 	again := open(t, dir, smallConfig())
 	if err := again.Close(); err != nil || again.End() != 0 {
-		t.Errorf("made again: end %d, %v", again.End(), err)
+		t.Errorf("recreated: end %d, %v", again.End(), err)
 	}
 	if err := os.Mkdir(dir+logfile.DeletedSuffix, 0o700); err != nil { // from an earlier version
 		t.Fatal(err)

@@ -63,7 +63,7 @@ func TestUnsafeTruncate(t *testing.T) {
 		}
 		readAgainst(t, l, want, false, sameButEpoch)
 		if first := slices.Index(names, segmentName(0)); l.Start() == 0 && first >= 0 && !lost && l.End() < whole {
-			t.Errorf("seed %d, %v: the log ends at %d, nothing is wrong before %d", seed, hurt, l.End(), whole)
+			t.Errorf("seed %d, %v: the log ends at %d, but it is intact up to %d", seed, hurt, l.End(), whole)
 		}
 		end := l.End()
 		if seed%4 == 0 { // crash immediately

@@ -121,7 +121,7 @@ func TestFailedSyncIsFinal(t *testing.T) {
 	}
 	for range 2 {
 		if err := l.Sync(t.Context(), end); !errors.Is(err, ErrFailed) || !errors.Is(err, broken) {
-			t.Fatalf("got %v, want ErrFailed for ever", err)
+			t.Fatalf("got %v, want ErrFailed permanently", err)
 		}
 		fsys.Fail = nil
 	}

@@ -34,10 +34,10 @@ func TestDamageIsNotServed(t *testing.T) {
 			}
 			served := readAgainst(t, l, want, true, slices.Equal)
 			if !served && !strings.HasSuffix(name, logfile.LogSuffix) && name != logfile.EpochsFile {
-				t.Errorf("byte %d of %s is damaged, and records are not served that are right", at, name)
+				t.Errorf("byte %d of %s is damaged, and intact records were not served", at, name)
 			}
 			if served && strings.HasSuffix(name, logfile.LogSuffix) {
-				t.Errorf("byte %d of %s is damaged, and all was served", at, name)
+				t.Errorf("byte %d of %s is damaged, but everything was served", at, name)
 			}
 			for ts := range int64(3) {
 				if _, _, _, _, err := l.OffsetForTime(999 + ts); err != nil {

@@ -80,7 +80,7 @@ func TestDiff(t *testing.T) {
 			}
 			back := Diff(tt.b, tt.a)
 			if len(back) != len(tt.want) {
-				t.Errorf("the other way round: %v", lines(back))
+				t.Errorf("in reverse: %v", lines(back))
 			}
 		})
 	}

@@ -46,17 +46,17 @@ func TestFollowersFetchAheadOfTheirDisks(t *testing.T) {
 		c.await("the follower has it in its page cache", func() bool { return follower.log.End() == last.End })
 	}
 	if durable := follower.log.Durable(); durable != 1 {
-		t.Fatalf("the follower has %d records durably while its disk stands still", durable)
+		t.Fatalf("the follower has %d durable records while its disk is stalled", durable)
 	}
 	if s := leader.State(); s.HighWatermark != 1 {
-		t.Errorf("high watermark is %d, the follower has 1 record durably", s.HighWatermark)
+		t.Errorf("high watermark is %d, the follower has 1 durable record", s.HighWatermark)
 	}
 	release()
 	// The follower's fetch waits for records, for an hour.
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	if err := leader.AwaitAcks(ctx, last, AcksAll); err != nil {
-		t.Errorf("acks=all after the follower's disk has worked: %v", err)
+		t.Errorf("acks=all after the follower's disk recovered: %v", err)
 	}
 	c.awaitMark(2, topic, last.End)
 }
@@ -238,7 +238,7 @@ func TestReportOfAnEpochThatIsOver(t *testing.T) {
 	r := fetchOf(2, 2, 1, 1)
 	r.CurrentLeaderEpoch = 0
 	if _, err := p.Read(r); err == nil {
-		t.Error("a fetch of an epoch that is over was served")
+		t.Error("a fetch from a stale epoch was served")
 	}
 	if got := p.State().HighWatermark; got != 0 {
 		t.Errorf("high watermark is %d", got)
@@ -260,7 +260,7 @@ func TestMarkIsNotHeldByTheSilent(t *testing.T) {
 	p.flusher.syncLog(t.Context())
 	m.releaseMarks(now.Add(m.cfg.silentAfter()))
 	if got := p.State().HighWatermark; got != 0 {
-		t.Fatalf("high watermark is %d, a follower is about to join that has nothing", got)
+		t.Fatalf("high watermark is %d, but an empty follower is about to join", got)
 	}
 	m.releaseMarks(now.Add(m.cfg.silentAfter() + 1))
 	if got := p.State().HighWatermark; got != 1 {

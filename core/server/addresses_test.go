@@ -54,7 +54,7 @@ func TestPenaltiesAreSpread(t *testing.T) {
 			tenths[(a.penalty(bad, now, most)-most/2)*10/(most/2)]++
 		}
 		if got := slices.Max(tenths[:]); got > connections/5 {
-			t.Errorf("%d of %d go on within a tenth of the time: %v", got, connections, tenths)
+			t.Errorf("%d of %d resume within a tenth of the time: %v", got, connections, tenths)
 		}
 	}
 }

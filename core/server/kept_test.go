@@ -54,12 +54,12 @@ func TestKeptIsNotADeadlock(t *testing.T) {
 		}
 		synctest.Wait()
 		if b.held != 50_000 || late.held != 0 {
-			t.Errorf("b has %d bytes and late %d: somebody did not wait", b.held, late.held)
+			t.Errorf("b has %d bytes and late %d: a request did not wait", b.held, late.held)
 		}
 		k.give(&a)
 		synctest.Wait()
 		if b.held != 80_000 || late.held != 50_000 {
-			t.Errorf("b has %d bytes and late %d: somebody still waits", b.held, late.held)
+			t.Errorf("b has %d bytes and late %d: a request is still waiting", b.held, late.held)
 		}
 		k.give(&b)
 		k.give(&late)
@@ -102,7 +102,7 @@ func TestKeptLimits(t *testing.T) {
 	}
 	var next share
 	if err := errors.Join(k.expect(&next, leastWide), k.take(t.Context(), &next, 1)); err != nil {
-		t.Errorf("as much as any may have: %v", err)
+		t.Errorf("the per-request maximum: %v", err)
 	}
 	if err := k.expect(&next, leastWide); !errors.Is(err, errTooWide) {
 		t.Errorf("a byte more: %v", err)

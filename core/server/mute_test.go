@@ -95,7 +95,7 @@ func TestBrokenRequestsOfOthers(t *testing.T) {
 		h.addresses.violated(ip, time.Now())
 	}
 	if told := cluster.told(1); told != 0 {
-		t.Errorf("a broker of a bad address was told to wait %v", told)
+		t.Errorf("a broker at a penalized address was told to wait %v", told)
 	}
 	if told := bad.told(1); told < penaltyMost/2 {
 		t.Errorf("told to wait %v, want %v or more", told, penaltyMost/2)
@@ -114,7 +114,7 @@ func TestBrokenRequestsOfOthers(t *testing.T) {
 	penalties := h.metrics.penalties.WithLabelValues("clients")
 	begun, before := time.Now(), testutil.ToFloat64(penalties)
 	if told := h.dial(t, "clients").told(12); told != 0 {
-		t.Errorf("a new connection was told to wait %v for what it did not do", told)
+		t.Errorf("a new connection was told to wait %v for another's violation", told)
 	}
 	took, wait := time.Since(begun), testutil.ToFloat64(penalties)-before
 	if wait < penaltyNew.Seconds()/2 || wait > penaltyNew.Seconds() || took.Seconds() < wait {
@@ -182,6 +182,6 @@ func TestMuteIsBounded(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := c.awaitUnmuted(ctx); err == nil {
-		t.Error("the wait goes on although the connection ends")
+		t.Error("the wait continues after the connection has ended")
 	}
 }

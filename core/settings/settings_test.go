@@ -16,7 +16,7 @@ func TestTables(t *testing.T) {
 		seen := map[string]bool{}
 		for _, s := range table {
 			if seen[s.Name] {
-				t.Errorf("%s is there twice", s.Name)
+				t.Errorf("%s is listed twice", s.Name)
 			}
 			seen[s.Name] = true
 			if s.Doc == "" || s.Type == 0 {
@@ -140,7 +140,7 @@ func TestKafkaDynamic(t *testing.T) {
 	t.Parallel()
 	for name := range strings.FieldsSeq(kafkaDynamic) {
 		if s, _ := Broker(name); !s.Dynamic && !s.Fixed() {
-			t.Errorf("%s is read at the start only", name)
+			t.Errorf("%s is read only at startup", name)
 		}
 	}
 }

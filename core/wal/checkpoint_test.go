@@ -100,7 +100,7 @@ func TestPointsOfDeletedLogsGo(t *testing.T) {
 	w = openCommitted(t, fsys, 1, nil)
 	l := w.logs[0]
 	if l.End() != 0 {
-		t.Errorf("the log that was made anew ends at %d", l.End())
+		t.Errorf("the recreated log ends at %d", l.End())
 	}
 	must(t, errors.Join(l.Delete(), w.c.SavePoints()))
 	if points, deleted := w.c.Remembered(); points+deleted > 0 {
@@ -128,7 +128,7 @@ func TestQueuedFramesOfADeletedLog(t *testing.T) {
 	must(t, c.Commit())
 	fsys.Kill()
 	if c, l = start(); l.End() != 0 {
-		t.Errorf("the log that was made anew ends at %d", l.End())
+		t.Errorf("the recreated log ends at %d", l.End())
 	}
 	must(t, errors.Join(l.Close(), c.Close()))
 }

@@ -8,7 +8,7 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          action: See the log of the node and `quorate cluster health`. A second one in the same state may stop the cluster.
+          action: See the node's log and `quorate cluster health`. A second one in the same state may stop the cluster.
       - alert: QuorateOfflinePartitions
         expr: quorate_replica_offline_partitions > 0
         for: 1m
@@ -28,15 +28,15 @@ groups:
         for: 15m
         labels: {severity: warn}
         annotations:
-          summary: "{{ $value }} partitions led by {{ $labels.instance }} lack replicas in sync"
-          action: A node is down, or its disk or network does not keep up.
+          summary: "{{ $value }} partitions led by {{ $labels.instance }} have out-of-sync replicas"
+          action: A node is down, or its disk or network cannot keep up.
       - alert: QuorateConsensusDown
         expr: quorate_consensus_plugin_up == 0 or quorate_consensus_plugin_crash_loop == 1
         for: 1m
         labels: {severity: page}
         annotations:
           summary: "the consensus plugin of {{ $labels.instance }} does not stay up"
-          action: "`quorate consensus status` has its last words."
+          action: "`quorate consensus status` shows its last output."
       - alert: QuorateSlowDisk
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(quorate_wal_sync_seconds_bucket[5m]))) > 0.5
         for: 10m
@@ -50,24 +50,24 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: "{{ $value }} partitions on {{ $labels.instance }} are not compacted"
-          action: They grow without limit; the log of the node says why.
+          action: They grow without limit; the node's log says why.
       - alert: QuorateFileDescriptors
         expr: process_open_fds{job="quorate"} / process_max_fds{job="quorate"} > 0.8
         for: 5m
         labels: {severity: warn}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its file descriptors in use"
-          action: Raise LimitNOFILE= of the unit.
+          action: Raise LimitNOFILE= in the unit.
       - alert: QuorateLogLost
         expr: increase(quorate_stderr_dropped_lines_total[10m]) > 0
         labels: {severity: warn}
         annotations:
           summary: "{{ $labels.instance }} logs and nothing reads it"
-          action: Restart what collects the node's stderr.
+          action: Restart the process that collects the node's stderr.
       - alert: QuorateMixedVersions
         expr: count(count by (version) (quorate_build_info)) > 1
         for: 1d
         labels: {severity: warn}
         annotations:
-          summary: "{{ $value }} versions run side by side for a day"
+          summary: "{{ $value }} versions have run side by side for a day"
           action: Finish the upgrade.

@@ -18,7 +18,7 @@ tests:
           - exp_labels: {severity: warn, job: quorate, instance: b}
             exp_annotations:
               summary: b does not answer
-              action: See the log of the node and `quorate cluster health`. A second one in the same state may stop the cluster.
+              action: See the node's log and `quorate cluster health`. A second one in the same state may stop the cluster.
       - alertname: QuorateOfflinePartitions
         eval_time: 2m
         exp_alerts:
@@ -39,8 +39,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warn, instance: a}
             exp_annotations:
-              summary: 5 partitions led by a lack replicas in sync
-              action: A node is down, or its disk or network does not keep up.
+              summary: 5 partitions led by a have out-of-sync replicas
+              action: A node is down, or its disk or network cannot keep up.
   - name: a slow disk, a log without a reader, a consensus plugin that crashes
     interval: 1m
     input_series:

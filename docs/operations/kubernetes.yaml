@@ -5,7 +5,7 @@
 #   RUN apt-get update && apt-get install -y /tmp/quorate_*.deb
 #
 # Clients in the same namespace connect to quorate:9092. Traffic is in plaintext; the
-# NetworkPolicy keeps others out of the cluster's ports. certificates.md has TLS.
+# NetworkPolicy keeps others out of the cluster's ports. See certificates.md for TLS.
 apiVersion: v1
 kind: Service
 metadata:
@@ -91,7 +91,7 @@ spec:
             - {name: cluster, containerPort: 7001}
             - {name: consensus, containerPort: 7101}
             - {name: admin, containerPort: 9644}
-          # Alive from the first second, also while it waits for others or reads its logs.
+          # Alive from the first second, even while it waits for others or reads its logs.
           livenessProbe:
             httpGet: {path: /livez, port: admin}
             periodSeconds: 10
@@ -128,7 +128,7 @@ spec:
   selector:
     matchLabels: {app: quorate}
 ---
-# Access to the ports cluster, consensus or admin is control over the node.
+# Access to the cluster, consensus or admin port gives control over the node.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -119,7 +119,7 @@ func sentence(ts *testscript.TestScript, _ bool, args []string) {
 	case !strings.HasPrefix(said, "quorate: ") || strings.Count(said, "\n") != 1:
 		ts.Fatalf("not one sentence:\n%s", said)
 	case insides.MatchString(said):
-		ts.Fatalf("not for people (%q):\n%s", insides.FindString(said), said)
+		ts.Fatalf("not human-readable (%q):\n%s", insides.FindString(said), said)
 	case !regexp.MustCompile("(?m)" + args[0]).MatchString(said):
 		ts.Fatalf("no match for %q:\n%s", args[0], said)
 	}

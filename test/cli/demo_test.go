@@ -46,7 +46,7 @@ func TestDemo(t *testing.T) {
 	d.await("three nodes on hashicorp-raft")
 	d.input("quit\r")
 	if err := d.cmd.Wait(); err != nil {
-		t.Errorf("it ends with %v", err)
+		t.Errorf("it exited with %v", err)
 	}
 	d.nothingLeft()
 }

@@ -113,7 +113,7 @@ func pause(ctx context.Context, d time.Duration) {
 func allAlive(c *lab.Cluster) error {
 	for _, n := range c.Nodes() {
 		if !n.Running() {
-			return fmt.Errorf("node %d has ended by itself", n.ID)
+			return fmt.Errorf("node %d exited unexpectedly", n.ID)
 		}
 	}
 	return nil

@@ -227,7 +227,7 @@ func (d *damager) stopAndRead(ctx context.Context, n *lab.Node) {
 		must(d.t, third.AwaitReady(ctx))
 		d.awaitAll(ctx)
 	}
-	d.t.Fatalf("%s: node %d ends when it is read from", d.last, d.last.node.ID)
+	d.t.Fatalf("%s: node %d exited when it was read from", d.last, d.last.node.ID)
 }
 
 func (d damaged) String() string { return fmt.Sprintf("%s (%s, %s)", d.kind, d.file, d.how) }
@@ -372,7 +372,7 @@ func (d *damager) serves(ctx context.Context, n *lab.Node, logged int) bool {
 		return false
 	}
 	if err != nil {
-		d.t.Fatalf("%s: node %d neither serves nor ends: %v", d.last, n.ID, err)
+		d.t.Fatalf("%s: node %d neither serves nor exits: %v", d.last, n.ID, err)
 	}
 	return true
 }
@@ -405,11 +405,11 @@ func (d *damager) refused(ctx context.Context, at *damaged) {
 	d.t.Logf("%s: node %d ends: %.600s", at, at.node.ID, last)
 	switch {
 	case at.file == "" || at.out == nil:
-		d.t.Fatalf("%s: node %d must serve, and ends:\n%s", at, at.node.ID, said)
+		d.t.Fatalf("%s: node %d should serve, but exited:\n%s", at, at.node.ID, said)
 	case strings.HasSuffix(last, lostEntries):
 	case !strings.Contains(last, filepath.Base(at.file)) && !strings.Contains(last, filepath.Join(at.node.DataDir(), "consensus")+"/"):
 		// For a truncated consensus log, the error is about the snapshot that the log no longer refers to.
-		d.t.Errorf("%s: node %d does not name the file in its last words", at, at.node.ID)
+		d.t.Errorf("%s: node %d does not name the file in its final output", at, at.node.ID)
 	}
 	must(d.t, at.out(at.node, at.file))
 	at.file = ""

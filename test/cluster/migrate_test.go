@@ -119,7 +119,7 @@ func onlyAhead(ctx context.Context, t *testing.T, c *lab.Cluster, before, after 
 		}
 	}
 	if len(raised) != 3 {
-		t.Errorf("raised were %v, want leader epochs, the next broker epoch and the next producer id", raised)
+		t.Errorf("raised %v, want leader epochs, the next broker epoch and the next producer id", raised)
 	}
 }
 

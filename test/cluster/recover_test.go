@@ -56,7 +56,7 @@ func TestRecoverFromLostMajority(t *testing.T) {
 			recovered := recoverNode(ctx, t, survivor, "yes\nlab\n")
 			for _, want := range append(absent, "What may be lost", "Taken from node 3", "lost nodes (1,2)", "recovered: cluster lab") {
 				if !strings.Contains(recovered, want) {
-					t.Errorf("recover does not tell of %q:\n%s", want, recovered)
+					t.Errorf("recover does not mention %q:\n%s", want, recovered)
 				}
 			}
 			must(t, survivor.Start())
@@ -244,6 +244,6 @@ func staysOut(ctx context.Context, t *testing.T, c *lab.Cluster, old, survivor *
 		t.Errorf("before %+v, after %+v", before, after)
 	}
 	if ok, _ := old.Ready(ctx); ok {
-		t.Error("a node of before the recovery serves")
+		t.Error("a node from before the recovery is serving")
 	}
 }

@@ -39,12 +39,12 @@ func TestCertificatesRotate(t *testing.T) {
 					refused, err := certs.Refused(address, "outsider")
 					must(t, err)
 					if !refused {
-						t.Errorf("the %s of node %d takes a certificate of the authority that was dropped", what, n.ID)
+						t.Errorf("the %s of node %d accepts a certificate from the removed authority", what, n.ID)
 					}
 				}
 			}
 			if now := pluginPIDs(t, c); fmt.Sprint(now) != fmt.Sprint(pids) {
-				t.Errorf("plugins were started again: %v, before %v", now, pids)
+				t.Errorf("plugins were restarted: %v, before %v", now, pids)
 			}
 
 			rubbish(ctx, t, c, c.Node(1))

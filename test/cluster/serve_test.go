@@ -190,7 +190,7 @@ func groupSurvivesCoordinator(t *testing.T, c *lab.Cluster) {
 	must(t, c.Node(coordinator).AwaitReady(ctx))
 	for v := range rest {
 		if first[v] {
-			t.Errorf("record %s was committed before the coordinator died and came again", v)
+			t.Errorf("record %s was committed before the coordinator died and was delivered again", v)
 		}
 	}
 	if got := len(first) + len(rest); got != records {

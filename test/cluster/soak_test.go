@@ -45,7 +45,7 @@ func TestSoak(t *testing.T) {
 		must(t, w.Stop(ctx))
 		for _, n := range c.Nodes() {
 			if !n.Running() {
-				t.Errorf("node %d has ended", n.ID)
+				t.Errorf("node %d has exited", n.ID)
 			}
 		}
 		must(t, w.Verify(ctx, c.Bootstrap()...))

@@ -58,7 +58,7 @@ func oldLeaderTruncates(t *testing.T, c *lab.Cluster) {
 	log, err := old.Log()
 	must(t, err)
 	if !strings.Contains(log, "truncat") {
-		t.Errorf("node %d says nothing of the records that it cut off", old.ID)
+		t.Errorf("node %d did not log the records that it truncated", old.ID)
 	}
 }
 

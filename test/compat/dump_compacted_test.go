@@ -254,7 +254,7 @@ func wantGaps(t *testing.T, dir string, d dumpedFiles) {
 		}
 	}
 	if !slices.Equal(d.gaps, gaps) {
-		t.Errorf("%s: the tool says of gaps %v, the records have %v", dir, d.gaps, gaps)
+		t.Errorf("%s: the tool reports gaps %v, the records have %v", dir, d.gaps, gaps)
 	}
 }
 

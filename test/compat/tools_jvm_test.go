@@ -60,7 +60,7 @@ func (k *kafkaTools) try(tool string, args ...string) (printed, code string) {
 	for {
 		line, err := k.out.ReadString('\n')
 		if err != nil {
-			k.t.Fatalf("%s: the JVM has ended: %v\n%s", tool, err, out.String())
+			k.t.Fatalf("%s: the JVM has exited: %v\n%s", tool, err, out.String())
 		}
 		if code, ok := strings.CutPrefix(line, "exit code "); ok {
 			printed = strings.TrimSpace(out.String())

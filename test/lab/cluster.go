@@ -98,7 +98,7 @@ func (c *Cluster) newNode(id int, numbers []int) *Node {
 // started.
 func (c *Cluster) Add(id int, seeds ...*Node) (*Node, error) {
 	if c.nodes[id] != nil {
-		return nil, fmt.Errorf("there is a node %d", id)
+		return nil, fmt.Errorf("node %d already exists", id)
 	}
 	reserved, err := ports.Reserve(4)
 	if err != nil {
@@ -119,7 +119,7 @@ func (c *Cluster) Add(id int, seeds ...*Node) (*Node, error) {
 // Forget removes a stopped node from the cluster.
 func (c *Cluster) Forget(id int) error {
 	if n := c.nodes[id]; n == nil || n.Running() {
-		return fmt.Errorf("node %d runs, or there is none", id)
+		return fmt.Errorf("node %d is running or does not exist", id)
 	}
 	delete(c.nodes, id)
 	return nil

@@ -35,7 +35,7 @@ type Node struct {
 // Start starts the node's process.
 func (n *Node) Start() error {
 	if n.Running() {
-		return fmt.Errorf("node %d is running already", n.ID)
+		return fmt.Errorf("node %d is already running", n.ID)
 	}
 	log, err := os.OpenFile(n.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
@@ -276,7 +276,7 @@ func (n *Node) AwaitEnd(ctx context.Context) (code int, err error) {
 	select {
 	case <-n.exited:
 	case <-ctx.Done():
-		return 0, fmt.Errorf("node %d goes on: %w", n.ID, ctx.Err())
+		return 0, fmt.Errorf("node %d is still running: %w", n.ID, ctx.Err())
 	}
 	if exit, ok := errors.AsType[*exec.ExitError](n.waitErr); ok {
 		return exit.ExitCode(), nil

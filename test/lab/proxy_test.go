@@ -106,7 +106,7 @@ func TestProxy(t *testing.T) {
 	}
 	set(requests, Refused)
 	if _, err := old.ask(t, "refused", long); err == nil {
-		t.Error("refused: the connection lives")
+		t.Error("refused: the connection is still open")
 	}
 	if _, err := net.Dial("tcp", p.address); !errors.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("refused: dialling gave %v", err)

@@ -206,7 +206,7 @@ func (w *Workload) verifyPartition(p int32, records []*kgo.Record) error {
 			return fmt.Errorf("%s-%d offset %d: %w", w.topic, p, r.Offset, err)
 		}
 		if at, twice := seen[id]; twice {
-			return fmt.Errorf("%s-%d: record %s is doubled, at offsets %d and %d", w.topic, p, id, at, r.Offset)
+			return fmt.Errorf("%s-%d: record %s is duplicated, at offsets %d and %d", w.topic, p, id, at, r.Offset)
 		}
 		if last, ok := previous[id.Producer]; ok && id.Number < last {
 			return fmt.Errorf("%s-%d: record %s at offset %d comes after number %d", w.topic, p, id, r.Offset, last)

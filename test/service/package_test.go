@@ -51,6 +51,6 @@ func stripped(t *testing.T, path string) {
 	must(t, err)
 	defer f.Close()
 	if f.Section(".symtab") != nil || f.Section(".debug_info") != nil {
-		t.Errorf("%s has its symbols", path)
+		t.Errorf("%s is not stripped", path)
 	}
 }

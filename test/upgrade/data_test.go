@@ -134,7 +134,7 @@ func (c contents) heldBy(t *testing.T, found contents) {
 		for n, want := range want.Partitions {
 			got, records := got.Partitions[n], found.records[partitionName(name, int32(n))]
 			if len(records) < want.Records || digest(records[:want.Records]) != want.SHA256 {
-				t.Errorf("%s-%d: the %d records that were there are not the first of the %d that are", name, n, want.Records, len(records))
+				t.Errorf("%s-%d: the %d old records are not a prefix of the %d current ones", name, n, want.Records, len(records))
 			}
 			if got.LeaderEpoch < want.LeaderEpoch {
 				t.Errorf("%s-%d: leader epoch %d, it was %d", name, n, got.LeaderEpoch, want.LeaderEpoch)
@@ -236,7 +236,7 @@ func produceMore(ctx context.Context, t *testing.T, n *lab.Node, before contents
 			t.Fatalf("producer id %d was given out before", r.Record.ProducerID)
 		}
 		if r.Record.Offset < int64(len(old)) {
-			t.Fatalf("orders-%d: a new record at offset %d, behind %d records", r.Record.Partition, r.Record.Offset, len(old))
+			t.Fatalf("orders-%d: a new record at offset %d, after %d records", r.Record.Partition, r.Record.Offset, len(old))
 		}
 	}
 	return len(more)
@@ -282,7 +282,7 @@ func stillNewest(t *testing.T, before, after []*kgo.Record) {
 	}
 	for key, want := range newest {
 		if kept[key] != want {
-			t.Errorf("the newest record of %s is another one after the compaction", key)
+			t.Errorf("the newest record of %s changed during the compaction", key)
 		}
 	}
 }
@@ -304,7 +304,7 @@ func resumeGroup(ctx context.Context, t *testing.T, n *lab.Node, committed map[s
 		fetches.EachRecord(func(r *kgo.Record) {
 			p := partitionName(r.Topic, r.Partition)
 			if r.Offset != next[p] {
-				t.Fatalf("%s: the group goes on at offset %d, want %d", p, r.Offset, next[p])
+				t.Fatalf("%s: the group resumes at offset %d, want %d", p, r.Offset, next[p])
 			}
 			next[p]++
 			rest--

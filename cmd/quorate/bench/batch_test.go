@@ -89,7 +89,7 @@ func TestBacklog(t *testing.T) {
 	b.close()
 	for range 100 {
 		if len(b.take(2, 1, 1)) != 1 {
-			t.Fatal("what was pushed before close is gone")
+			t.Fatal("records pushed before close were lost")
 		}
 	}
 	if left := b.take(1, 1, 1); left != nil {

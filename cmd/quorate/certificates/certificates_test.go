@@ -193,7 +193,7 @@ func TestWatch(t *testing.T) {
 		looks(1)
 		uses("all of it", third)
 		if strings.Contains(h.log.String(), "level=ERROR") {
-			t.Errorf("a change that was under way is told as a problem:\n%s", h.log.String())
+			t.Errorf("a change in progress was reported as a problem:\n%s", h.log.String())
 		}
 
 		for _, bad := range []struct {

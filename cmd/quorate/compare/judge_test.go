@@ -130,7 +130,7 @@ func TestOptions(t *testing.T) {
 		t.Errorf("got %v, %v", got, err)
 	}
 	if _, err := parseOptions("log_store"); err == nil {
-		t.Error("an option without a value is taken")
+		t.Error("an option without a value was accepted")
 	}
 }
 

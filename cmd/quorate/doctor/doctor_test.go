@@ -82,7 +82,7 @@ func TestExamine(t *testing.T) {
 			}
 			if tt.check == "" {
 				if !Healthy(findings) || len(findings) != 9 {
-					t.Errorf("got %+v, want nine checks that are fine", findings)
+					t.Errorf("got %+v, want nine passing checks", findings)
 				}
 				return
 			}

@@ -36,7 +36,7 @@ func TestSocketPatience(t *testing.T) {
 	}
 	s := socket{bind: l.Addr().String()}
 	if err := s.try(t.Context()); !errors.Is(err, syscall.EADDRINUSE) {
-		t.Errorf("got %v, want that it is in use", err)
+		t.Errorf("got %v, want an address-in-use error", err)
 	}
 	s.patience = pluginEnds
 	ended := make(chan error)

@@ -144,7 +144,7 @@ func TestRemove(t *testing.T) {
 	}
 	<-ended
 	if !runs(theirs.Process.Pid) {
-		t.Error("a process of another folder was ended, too")
+		t.Error("a process of another folder was killed, too")
 	}
 	go func() { _ = theirs.Wait() }() // it is killed, too
 	if err := other.Remove(); err != nil {

@@ -47,7 +47,7 @@ func TestModule(t *testing.T) {
 	}
 	want := []string{filepath.Join(filepath.Dir(m.dir), "other"), m.dir, filepath.Join(m.dir, "inner")}
 	if got, err := m.sources(t.Context()); err != nil || !slices.Equal(got, want) {
-		t.Errorf("it is made from %v, %v, want %v", got, err, want)
+		t.Errorf("sources are %v, %v, want %v", got, err, want)
 	}
 	out := t.TempDir()
 	first, err := m.build(t.Context(), out)
@@ -67,7 +67,7 @@ func TestModule(t *testing.T) {
 		t.Errorf("nonsense: %v", err)
 	}
 	if got, err := m.sources(t.Context()); err != nil || !slices.Equal(got, want) {
-		t.Errorf("nonsense is made from %v, %v, want %v", got, err, want)
+		t.Errorf("sources of an invalid module are %v, %v, want %v", got, err, want)
 	}
 }
 
@@ -79,7 +79,7 @@ func TestNoModule(t *testing.T) {
 		"is not a folder of a Go module: exit sta": t.TempDir(),
 	} {
 		if err := (module{dir}).check(t.Context()); err == nil || !strings.Contains(err.Error(), name) {
-			t.Errorf("%s: got %v, want that it %s", dir, err, name)
+			t.Errorf("%s: got %v, want an error saying it %s", dir, err, name)
 		}
 	}
 }
@@ -141,7 +141,7 @@ func TestSaves(t *testing.T) {
 	select {
 	case <-s.told:
 	case <-time.After(time.Minute):
-		t.Fatal("nothing is told")
+		t.Fatal("nothing was reported")
 	}
 	toldNothing("a burst is told twice")
 	cancel()

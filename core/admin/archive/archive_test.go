@@ -78,14 +78,14 @@ func TestDamage(t *testing.T) {
 		bad := slices.Clone(archive)
 		bad[i] ^= 0x40
 		if read(bad) == nil {
-			t.Errorf("byte %d of %d may be anything", i, len(archive))
+			t.Errorf("damage to byte %d of %d went undetected", i, len(archive))
 		}
 		if err := read(archive[:i]); !errors.Is(err, ErrDamaged) {
 			t.Errorf("cut at %d of %d: %v", i, len(archive), err)
 		}
 	}
 	if err := read(append(slices.Clone(archive), 0)); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "trailing data") {
-		t.Errorf("something behind the end: %v", err)
+		t.Errorf("trailing data: %v", err)
 	}
 	newer := slices.Clone(archive)
 	newer[len(Magic)-1] = 9

@@ -158,7 +158,7 @@ func (m *model) checkKey(t *rapid.T, key string, written, left []record.Record) 
 	for _, r := range left {
 		w, ok := at[r.Offset]
 		if !ok || w.Timestamp != r.Timestamp || !bytes.Equal(w.Value, r.Value) || (w.Value == nil) != (r.Value == nil) {
-			t.Fatalf("key %s has %v at %d, written was %v", key, r, r.Offset, w)
+			t.Fatalf("key %s has %v at %d, but %v was written", key, r, r.Offset, w)
 		}
 	}
 	newest := written[len(written)-1]
@@ -167,10 +167,10 @@ func (m *model) checkKey(t *rapid.T, key string, written, left []record.Record) 
 	}
 	met, ok := m.dead[newest.Offset]
 	if newest.Value != nil || !ok || m.now.UnixMilli() < met+retention.Milliseconds() {
-		t.Fatalf("key %s: its newest record, at %d, is gone; left are %v", key, newest.Offset, left)
+		t.Fatalf("key %s: its newest record, at %d, is gone; remaining: %v", key, newest.Offset, left)
 	}
 	if len(left) > 0 {
-		t.Fatalf("key %s is deleted and comes back: %v", key, left)
+		t.Fatalf("key %s was deleted but reappeared: %v", key, left)
 	}
 }
 

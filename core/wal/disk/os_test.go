@@ -54,7 +54,7 @@ func TestLock(t *testing.T) {
 			}
 			again, err := disk.OS{}.Lock(dir)
 			if err != nil {
-				t.Fatalf("after it was given up: %v", err)
+				t.Fatalf("after it was released: %v", err)
 			}
 			if err := again.Close(); err != nil {
 				t.Error(err)

@@ -85,7 +85,7 @@ func (m *crashModel) open() bool {
 	again := 0
 	if err := r.Replay(false, func(f Frame) error {
 		if again >= len(got) || !same(f, got[again]) {
-			m.t.Errorf("frame %d is another one when it is read again", again)
+			m.t.Errorf("frame %d differs when read again", again)
 		}
 		again++
 		return nil

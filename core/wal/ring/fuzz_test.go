@@ -113,7 +113,7 @@ func FuzzDamage(f *testing.F) {
 		})
 		if errors.As(err, &damage) {
 			if damage.File == "" || damage.Offset < 0 || damage.Reason == "" {
-				t.Fatalf("damage without a place: %+v", damage)
+				t.Fatalf("damage without a location: %+v", damage)
 			}
 			return
 		}
@@ -164,7 +164,7 @@ func FuzzRing(f *testing.F) {
 		again := 0
 		if err := r.Replay(false, func(f Frame) error {
 			if again >= len(got) || !same(f, got[again]) {
-				t.Fatalf("frame %d is another one when it is read again", again)
+				t.Fatalf("frame %d differs when read again", again)
 			}
 			again++
 			return nil

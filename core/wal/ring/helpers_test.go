@@ -40,7 +40,7 @@ func replayed(t *testing.T, r *Ring) (frames []Frame) {
 	again := 0
 	if err := r.Replay(false, func(f Frame) error {
 		if string(f.Payload) != string(frames[again].Payload) {
-			t.Errorf("frame %d is another one the second time", again)
+			t.Errorf("frame %d differs the second time", again)
 		}
 		again++
 		return nil

@@ -96,7 +96,7 @@ func TestFilesAreUsedAgain(t *testing.T) {
 		}
 	}
 	if len(r.files) > 4 {
-		t.Errorf("%d files, want no more than 4: they must be used again", len(r.files))
+		t.Errorf("%d files, want no more than 4: they must be reused", len(r.files))
 	}
 	_, got := begin(t, fsys, smallConfig())
 	wantFrames(t, got, since)
