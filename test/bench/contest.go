@@ -76,12 +76,12 @@ func (c *contest) close() {
 	}
 }
 
-// kafkaWarmups is the number of unrecorded turns for each new Kafka node. Each load adds one.
-const kafkaWarmups = 3
+// kafkaWarmups is the number of unrecorded turns for each new Kafka node. Each load adds two.
+const kafkaWarmups = 2
 
 // warm starts a server if necessary, and runs the heat without recording it.
 func (c *contest) warm(ctx context.Context, h heat, variant string, nodes int) error {
-	turns := 1
+	turns := 2
 	if c.servers[variant] == nil {
 		starting, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
@@ -156,7 +156,7 @@ func (t turn) duration() time.Duration { return t.r.seconds() + 2*time.Second }
 func (t turn) produce(ctx context.Context, load string, recordBytes, rate int, settings ...any) (outcome, error) {
 	s := t.servers[t.variant]
 	defer t.r.profile(ctx, s, "produce", time.Second)()
-	o, err := t.java.run(s, "produce", append([]any{t.topic, recordBytes, rate, t.duration().Milliseconds()}, settings...)...)
+	o, err := t.java.run(ctx, s, "produce", append([]any{t.topic, recordBytes, rate, t.duration().Milliseconds()}, settings...)...)
 	return o, t.record(load, o, err)
 }
 

@@ -59,7 +59,8 @@ func (r *runner) startJava(ctx context.Context) (*javaClient, error) {
 }
 
 // run executes one command of Load.java against s.
-func (j *javaClient) run(s *server, verb string, args ...any) (o outcome, err error) {
+func (j *javaClient) run(ctx context.Context, s *server, verb string, args ...any) (o outcome, err error) {
+	defer context.AfterFunc(ctx, func() { _ = j.cmd.Process.Kill() })() // Decode then fails
 	before, err := bench.CPUTime(s.pids)
 	if err != nil {
 		return o, err

@@ -79,10 +79,10 @@ func TestReport(t *testing.T) {
 
 func TestTargets(t *testing.T) {
 	seen := map[string]table{
-		burst:  {"os": {"MB/s": {300}, "ms max": {10, 30}}, kafkaOS: {"MB/s": {200}, "ms max": {20, 25}}},
-		steady: {kafkaOS: {"ms max": {900}}}, // a load that only Kafka ran does not count
+		afterBurst: {"os": {"MB/s": {300}, "ms max": {10, 30}}, kafkaOS: {"MB/s": {200}, "ms max": {20, 25}}},
+		steady:     {kafkaOS: {"ms max": {900}}}, // a load that only Kafka ran does not count
 	}
-	got := judgeTargets("", seen, []target{{burst, "os", "MB/s", 1.5}, {burst, "os", "MB/s", 1.6}, {burst, "os", "ms max", 1}, {steady, "os", "ms max", 1}})
+	got := judgeTargets("", seen, []target{{afterBurst, "os", "MB/s", 1.5}, {afterBurst, "os", "MB/s", 1.6}, {afterBurst, "os", "ms max", 1}, {steady, "os", "ms max", 1}})
 	var verdicts []string
 	for _, f := range append(got, slowest("", seen, "os")...) {
 		verdicts = append(verdicts, f.verdict())

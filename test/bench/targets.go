@@ -41,7 +41,7 @@ func produceAndConsume(ctx context.Context, t turn) error {
 	if err != nil {
 		return err
 	}
-	read, err := t.java.run(t.servers[t.variant], "consume", t.topic, sent.Bytes/1000)
+	read, err := t.java.run(ctx, t.servers[t.variant], "consume", t.topic, sent.Bytes/1000)
 	return t.record(consuming, read, err)
 }
 
@@ -102,11 +102,12 @@ func ratio(name, unit string, ours, theirs samples, bound float64, peer string) 
 		fmt.Sprintf("%.2f x: %s and %s", x, ours.seen(format), theirs.seen(format)), reached, table{"ours": {unit: ours}, peer: {unit: theirs}})}
 }
 
-// slowest compares the slowest acknowledgements of a mode and of Kafka, over the loads that both ran.
+// slowest compares the slowest acknowledgements of a mode and of Kafka, over the fixed-rate loads that
+// both ran. At full speed, latency is only the time that records wait in the producer's buffer.
 func slowest(nodes string, seen map[string]table, mode string) []figure {
 	var ours, theirs samples
-	for _, t := range seen {
-		if t[mode] != nil {
+	for _, load := range []string{singleRecords, afterBurst, steady} {
+		if t := seen[load]; t[mode] != nil {
 			ours, theirs = append(ours, t[mode]["ms max"]...), append(theirs, t[kafkaOS]["ms max"]...)
 		}
 	}
@@ -135,6 +136,7 @@ func oneNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
 			{singleRecords, "always", "ms p99", 1},
 			{burst, "always", "MB/s", 1.2},
 			{burst, "always", "CPU-s/GB", 0.4},
+			{afterBurst, "always", "ms p99", 1},
 			{afterBurst, "os", "ms p99", 1},
 		}),
 		ratio(nodes+", "+consuming, "CPU-s/GB", seen[consuming]["always"]["CPU-s/GB"], seen[largeRecords]["always"]["CPU-s/GB"], 0.4, "producing"),
