@@ -48,16 +48,6 @@ type produceTopic struct {
 // beginProduce answers Produce (key 0), v3 to v12.
 //
 // The append happens here, in request order and while the request is still arriving. Only the
-// Ready implements server.Readiness.
-func (pr *production) Ready() bool {
-	for w := range pr.results.waits.All {
-		if !w.p.Settled(w.appended(), pr.acks) {
-			return false
-		}
-	}
-	return true
-}
-
 // answer waits for acknowledgements, so the next request is appended meanwhile.
 //
 //	acks  0    no response; an error closes the connection, as the client's only sign
@@ -174,6 +164,16 @@ func (pr *production) append(ctx context.Context, req *protocol.ProduceRequest, 
 		pr.malformed = true
 	}
 	return appended, p, err
+}
+
+// Ready implements server.Readiness.
+func (pr *production) Ready() bool {
+	for w := range pr.results.waits.All {
+		if !w.p.Settled(w.appended(), pr.acks) {
+			return false
+		}
+	}
+	return true
 }
 
 // answer waits for the acknowledgements of every partition.

@@ -1,15 +1,11 @@
 package replica
 
 import (
-	"context"
-	"fmt"
 	"math"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/log/filecache"
 )
 
@@ -27,27 +23,6 @@ func (c Config) maxOpenFiles() int {
 		return minOpenFiles
 	}
 	return int(max(minOpenFiles, min(limit.Cur/2, math.MaxInt32)))
-}
-
-// tailInterval is how long records may be in the commit log and in memory, but not in their segment.
-const tailInterval = time.Second
-
-// runTails writes buffered appends to their segments, so that idle partitions hold no buffer and tools
-// that read the files see recent records.
-func (m *Manager) runTails(ctx context.Context) error {
-	tick := time.NewTicker(tailInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-		if err := m.files.Flush(); err != nil {
-			m.fail(fmt.Errorf("%w: append: %w", log.ErrFailed, err))
-			return nil
-		}
-	}
 }
 
 // countFiles registers the file cache's metrics.

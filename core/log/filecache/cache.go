@@ -52,6 +52,9 @@ func (c *Cache) Stats() Stats {
 	return Stats{len(c.open), c.limit, c.opens.Load(), c.evictions.Load(), c.syncs.Load()}
 }
 
+// WriteThrough sets whether Append writes immediately. Files that have a buffer use it until Flush.
+func (c *Cache) WriteThrough(on bool) { c.tails.withheld.Store(on) }
+
 // Flush writes the buffered appends of all files, and frees their buffers.
 func (c *Cache) Flush() error {
 	if c.tails.used.Load() == 0 {

@@ -111,14 +111,17 @@ func (t *tail) release() {
 }
 
 // tailMemory counts the bytes of a cache's buffers. A nil *tailMemory has none to give.
-type tailMemory struct{ used atomic.Int64 }
+type tailMemory struct {
+	used     atomic.Int64
+	withheld atomic.Bool // see Cache.WriteThrough
+}
 
 // tailPools holds free buffers, by the bit length of their size.
 var tailPools = make([]sync.Pool, bits.Len(MaxTail)+1)
 
 // take returns an empty buffer, or nil if it would exceed MaxTail or bring the total above budget.
 func (m *tailMemory) take(size int, budget int64) *[]byte {
-	if m == nil || size > MaxTail {
+	if m == nil || size > MaxTail || m.withheld.Load() {
 		return nil
 	}
 	if m.used.Add(int64(size)) > budget {

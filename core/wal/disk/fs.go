@@ -16,6 +16,8 @@ type FS interface {
 	RemoveAll(name string) error
 	// SyncDir makes creations, renames and removals in dir durable.
 	SyncDir(dir string) error
+	// Free returns the bytes available on the file system that holds dir.
+	Free(dir string) (int64, error)
 	// Lock takes an advisory lock on dir until it is closed or the process exits. It returns
 	// datadir.ErrLocked immediately if another process holds the lock.
 	Lock(dir string) (io.Closer, error)

@@ -68,6 +68,13 @@ func (OS) ReadDir(dir string) ([]string, error) {
 // SyncDir implements FS.
 func (OS) SyncDir(dir string) error { return datadir.Sync(dir) }
 
+// Free implements FS.
+func (OS) Free(dir string) (int64, error) {
+	var s unix.Statfs_t
+	err := unix.Statfs(dir, &s)
+	return int64(s.Bavail) * s.Bsize, err
+}
+
 // lockFile is the file in a locked directory that carries the lock.
 const lockFile = "lock"
 

@@ -316,3 +316,6 @@ func (m *FS) Lock(dir string) (io.Closer, error) {
 	}
 	return io.NopCloser(nil), nil
 }
+
+// Free implements disk.FS. The space is unlimited.
+func (*FS) Free(string) (int64, error) { return 1 << 60, nil }
