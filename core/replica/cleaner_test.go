@@ -169,3 +169,10 @@ func TestCleanerThreadsShareTheBuffer(t *testing.T) {
 		}
 	})
 }
+
+func TestRateOfZeroIsUnlimited(t *testing.T) {
+	var l throttle
+	if err := l.wait(t.Context(), 1<<30); err != nil || !l.next.IsZero() {
+		t.Errorf("got %v and a debt until %v, want neither", err, l.next)
+	}
+}

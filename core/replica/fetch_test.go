@@ -2,9 +2,12 @@ package replica
 
 import (
 	"slices"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/quorate/quorate/protocol"
 )
 
 // poll fetches for up to a second, and returns the bytes of each partition and the time it took.
@@ -65,4 +68,12 @@ func TestThrottledPartitionsShareOneQuota(t *testing.T) {
 		want(size+1, 2*size, 0, size, size)  // a batch may overdraw the quota
 		want(size+2, 2*size-1, 0, size, 0)   // but not the response
 	}, "leader.replication.throttled.replicas", "*")
+}
+
+func TestDiskFailureEndsALongPoll(t *testing.T) {
+	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+		time.AfterFunc(time.Millisecond, func() { p.fail(syscall.EIO) })
+		plan := FetchPlan{MinBytes: 1, MaxBytes: 1, MaxWait: time.Second, Parts: []FetchPart{{p.key.topic, 0, readAt(0)}}}
+		wantCode(t, p.m.Fetch(t.Context(), plan)[0].Err, protocol.KafkaStorageError)
+	})
 }

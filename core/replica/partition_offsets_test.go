@@ -31,8 +31,8 @@ func TestDivergenceAtTheLogStart(t *testing.T) {
 		p.elect(metadata.NoLeader, 1)
 		_, err := p.DeleteRecords(1)
 		p.must(err)
-		// Epoch 0 is deleted, epoch 2 has offset 1, and epoch 3 has no records here.
-		for epoch, want := range map[int32]bool{0: false, 3: true} {
+		// Epoch 0 is deleted, epoch 2 has offset 1, epoch 3 has no records here, and epoch 9 is unknown.
+		for epoch, want := range map[int32]bool{0: false, 3: true, 9: false} {
 			r := readAt(1)
 			r.LastFetchedEpoch = epoch
 			if got := p.diverging(r); (got != nil) != want {
