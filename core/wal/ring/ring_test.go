@@ -24,11 +24,11 @@ func TestCommitAndReplay(t *testing.T) {
 	if err := r.Close(); err != nil {
 		t.Fatal(err)
 	}
+	if state := reopen(t, fsys).State(); string(state) != "begun" {
+		t.Errorf("state is %q", state)
+	}
 	again, got := begin(t, fsys, smallConfig())
 	wantFrames(t, got, want)
-	if string(again.State()) != "begun" {
-		t.Errorf("state is %q", again.State())
-	}
 	// What was replayed before Begin is not replayed again.
 	if err := again.Close(); err != nil {
 		t.Fatal(err)

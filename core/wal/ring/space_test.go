@@ -53,7 +53,7 @@ func TestCheckpointFreesFilesAndKeepsState(t *testing.T) {
 	if after := r.Used(); before != 4*blockSize || after != blockSize {
 		t.Errorf("%d bytes were used before and %d after, want four blocks and one", before, after)
 	}
-	if again, _ := begin(t, fsys, smallConfig()); !bytes.Equal(again.State(), state) {
+	if again := reopen(t, fsys); !bytes.Equal(again.State(), state) {
 		t.Errorf("the state is %q", again.State())
 	}
 }
