@@ -22,7 +22,7 @@ func valuesOf(values []string) source {
 	return func(ctx context.Context, f func(string)) error {
 		for _, v := range values {
 			if ctx.Err() != nil {
-				return nil // nolint:nilerr // an interruption is not an input error
+				return nil //nolint:nilerr // an interruption is not an input error
 			}
 			f(v)
 		}

@@ -14,7 +14,7 @@ func TestRefusedBatchIsAwaitedForALimitedTime(t *testing.T) {
 		if !c.Overtakes(Member{}, 1, true) {
 			t.Error("the refusal was forgotten early")
 		}
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		if c.Overtakes(Member{}, 1, true) {
 			t.Error("the refusal did not expire")
 		}

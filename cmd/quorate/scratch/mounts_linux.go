@@ -14,7 +14,7 @@ import (
 func unmountBelow(dir string) error {
 	table, err := os.ReadFile("/proc/self/mountinfo")
 	if err != nil {
-		return nil // nolint:nilerr // mounting needs the same /proc, so nothing can have been mounted
+		return nil //nolint:nilerr // mounting needs the same /proc, so nothing can have been mounted
 	}
 	var errs []error
 	for _, line := range slices.Backward(strings.Split(string(table), "\n")) {

@@ -1,5 +1,5 @@
-// Package disktest is a file system in memory that loses and tears what was not
-// synced, for tests of what must survive a power cut or a failed sync.
+// Package disktest is an in-memory file system that loses and tears unsynced data, for testing code
+// that must survive a power cut or a failed sync.
 package disktest
 
 import (
@@ -17,46 +17,46 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// ErrPower is what every call answers once the power is cut.
+// ErrPower is returned by every call once the power is cut.
 var ErrPower = errors.New("power is cut")
 
-// ErrDisk is what the one call answers that FailAfter makes fail.
+// ErrDisk is returned by the call that FailAfter selects.
 var ErrDisk = errors.New("the disk has failed for a moment")
 
-// FS is a file system in memory that forgets, at a crash, what was not synced:
+// FS is an in-memory file system that loses unsynced data in a crash:
 // any subset of the sectors that were written since a file's last Sync is lost,
 // and any suffix of the directory changes since the last SyncDir.
 //
 // A Sync that fails behaves as on Linux with ext4: the sectors that it could not write
 // count as clean. Readers get their new content, later syncs succeed without writing
-// them, and a crash loses them, unless they are written again. Those that had made the
-// file larger have to be forgotten before that, or the crash loses them all the same.
+// them, and a crash loses them, unless they are written again. Those that extended the
+// file have to be forgotten before that, or the crash loses them anyway.
 type FS struct {
 	mu      sync.Mutex
 	names   map[string]*inode // as a process sees them
 	durable map[string]*inode
-	journal [2][][]change // of each disk; what belongs together is lost together
+	journal [2][][]change // per disk; related changes are lost together
 	dirs    map[string]bool
 
-	// Apart, if set, is a directory that is on a disk of its own: syncing a directory of the
-	// one says nothing of the other. Set it before the first use.
+	// Apart, if set, is a directory on a separate disk: syncing a directory on one disk does not affect
+	// the other. Set it before the first use.
 	Apart string
 
-	// Budget is how many calls that change something are left until the power is
-	// cut; negative: no end. Set it while nobody uses the file system.
+	// Budget is the number of mutating calls left until the power is cut; negative means no limit. Set
+	// it only while the file system is idle.
 	Budget int
-	// FailAfter is how many calls that change something are left until one of them fails,
-	// once, with ErrDisk; negative: none does. Set it while nobody uses the file system.
+	// FailAfter is the number of mutating calls left until a single one fails with ErrDisk; negative
+	// means never. Set it only while the file system is idle.
 	FailAfter int
-	// Failed says that one has, since the last Crash or Kill.
+	// Failed reports whether that has happened since the last Crash or Kill.
 	Failed bool
 	// Syncs counts fdatasyncs.
 	Syncs int
-	// Fail, if set, is asked at every call that changes something: "create", "write",
-	// "truncate", "sync", "rename", "remove", "syncdir". Its error is the call's.
+	// Fail, if set, runs for every mutating call: "create", "write", "truncate", "sync", "rename",
+	// "remove", "syncdir". The call returns its error.
 	Fail func(op, name string) error
-	// Trace, if set, gets a line for each of these calls that was made and for each file
-	// that a crash left, with checksums: runs with equal traces did the same.
+	// Trace, if set, gets a line for each of these calls that was made and for each file that a crash
+	// left, with checksums: runs with equal traces behaved identically.
 	Trace io.Writer
 }
 
@@ -69,12 +69,12 @@ type change struct {
 type inode struct {
 	data, durable []byte
 	dirty         map[int64]bool // sectors that the next Sync writes
-	shortest      int            // size of data since the last Sync, the smallest
+	shortest      int            // smallest size of data since the last Sync
 	stale         map[int64]bool // sectors that no Sync writes until they are forgotten
 }
 
-// sector is what the disk writes at once, in bytes. Real ones have 512 or 4096;
-// a small one tears more.
+// sector is the disk's atomic write size, in bytes. Real ones have 512 or 4096; a small one tears
+// more.
 const sector = 64
 
 // New returns an empty file system.
@@ -82,7 +82,7 @@ func New() *FS {
 	return &FS{names: map[string]*inode{}, durable: map[string]*inode{}, dirs: map[string]bool{}, Budget: -1, FailAfter: -1}
 }
 
-// step counts a call that changes something. args say what the name does not.
+// step counts a mutating call. args supply details beyond the name.
 func (m *FS) step(op, name string, args ...any) error {
 	if m.Budget == 0 {
 		return ErrPower
@@ -106,7 +106,7 @@ func (m *FS) step(op, name string, args ...any) error {
 	return fmt.Errorf("%s %s: %w", op, name, ErrDisk)
 }
 
-// disk is which one has a file or directory.
+// disk returns the disk that holds a file or directory.
 func (m *FS) disk(name string) int {
 	if m.Apart != "" && (name == m.Apart || strings.HasPrefix(name, m.Apart+"/")) {
 		return 1
@@ -124,14 +124,14 @@ func (m *FS) change(name string, node *inode) {
 	*on = append(*on, []change{{name, node}})
 }
 
-// together makes the directory changes of a disk since its journal had n entries one.
+// together merges a disk's journal entries after the first n into one atomic change.
 func (m *FS) together(on *[][]change, n int) { *on = append((*on)[:n], slices.Concat((*on)[n:]...)) }
 
-// Chance decides what a crash leaves. A *rand.Rand is one; IntN that answers 0 leaves
-// nothing that was not synced.
+// Chance decides what survives a crash. *rand.Rand implements it. If IntN always returns 0, no
+// unsynced data survives.
 type Chance interface{ IntN(n int) int }
 
-// Crash is the power coming back: whatever was not synced is there in part.
+// Crash simulates a restart after a power cut: only part of the unsynced data survives.
 func (m *FS) Crash(chance Chance) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -156,7 +156,7 @@ func (m *FS) Cut() {
 	m.Budget = 0
 }
 
-// Kill is the death of the process: the kernel keeps everything.
+// Kill simulates the death of the process: the kernel keeps everything.
 func (m *FS) Kill() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -176,8 +176,8 @@ func (m *FS) applyJournal(disk, n int) {
 	}
 }
 
-// tear loses a random part of what was not synced: each sector by itself, and
-// some of the growth.
+// tear loses a random part of what was not synced: each sector independently, and some of the
+// growth.
 func (n *inode) tear(chance Chance) {
 	size := len(n.durable)
 	if d := len(n.data) - size; d != 0 {
@@ -251,7 +251,7 @@ func (m *FS) Rename(from, to string) error {
 	}
 	on := &m.journal[m.disk(from)]
 	moved, before := false, len(*on)
-	for _, name := range slices.Sorted(maps.Keys(m.names)) { // sorted: a seed repeats
+	for _, name := range slices.Sorted(maps.Keys(m.names)) { // sorted, so that seeds are reproducible
 		node := m.names[name]
 		if name == from || strings.HasPrefix(name, from+"/") {
 			moved = true
