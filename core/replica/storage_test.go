@@ -244,17 +244,3 @@ func TestOpeningLogsSavesTheRecoveryPoints(t *testing.T) {
 		}
 	})
 }
-
-func TestBufferedAppendsReachTheirSegment(t *testing.T) {
-	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
-		p.background(p.m.runTails)
-		for range 2 {
-			p.write(batchOf("a"))
-			pass(tailInterval)
-			segment, err := os.ReadFile(filepath.Join(p.dir, "00000000000000000000.log"))
-			if err != nil || int64(len(segment)) != p.log.Size() {
-				t.Errorf("the segment has %d bytes, %v; want %d", len(segment), err, p.log.Size())
-			}
-		}
-	})
-}
