@@ -52,7 +52,12 @@ func newRecovery(dir *directory, j *journal, cfg Config) *recovery {
 }
 
 // run recovers the log in the directory, or creates it.
-func (r *recovery) run(topicID *[16]byte) error {
+func (r *recovery) run(topicID *[16]byte) (err error) {
+	defer func() {
+		if v := r.pub.view.Load(); err != nil && v != nil {
+			err = errors.Join(err, closeAll(v.segments))
+		}
+	}()
 	if err := r.dir.fsys.MkdirAll(r.dir.path); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package log
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -186,18 +187,18 @@ func (p *pruner) moveStart(offset int64) (gone []*segment, err error) {
 // segments, oldest first. The caller unlinks them.
 func (p *pruner) removeBefore(start int64) (gone []*segment, err error) {
 	if gone, err = p.writer.dropBefore(start); err != nil {
-		return nil, err
+		return nil, errors.Join(err, closeAll(gone))
 	}
 	for _, s := range gone {
 		// The .log file is first: recovery discards indexes that have none.
 		for _, suffix := range slices.Backward(segmentSuffixes[:]) {
 			name := p.dir.offsetFile(s.base, suffix)
 			if err := p.dir.fsys.Rename(name, name+logfile.DeletedSuffix); err != nil && !isNotExist(err) {
-				return nil, err
+				return nil, errors.Join(err, closeAll(gone))
 			}
 		}
 		if err := s.close(); err != nil {
-			return nil, err
+			return nil, errors.Join(err, closeAll(gone))
 		}
 	}
 	if len(gone) > 0 {
