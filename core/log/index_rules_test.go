@@ -1,0 +1,153 @@
+package log
+
+import (
+	"errors"
+	"io"
+	"math"
+	"slices"
+	"testing"
+
+	"github.com/quorate/quorate/core/log/filecache"
+	"github.com/quorate/quorate/core/log/logfile"
+	"github.com/quorate/quorate/core/wal/disk/disktest"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// countingIndex returns an offset index with the entries 0 to n-1.
+func countingIndex(t *testing.T, n int64) (*index, *probedFS) {
+	t.Helper()
+	fsys := &probedFS{FS: disktest.New()}
+	x := newIndex(filecache.New(1).LazyCreate(fsys, "/i"), logfile.OffsetEntrySize, 0)
+	for i := range n {
+		must(t, x.appendOffset(i, i))
+	}
+	return x, fsys
+}
+
+func TestIndexEntriesMustFit31Bits(t *testing.T) {
+	for n, fits := range map[int64]bool{-1: false, 0: true, math.MaxInt32: true, math.MaxInt32 + 1: false} {
+		x, times := newIndex(nil, logfile.OffsetEntrySize, 0), newIndex(nil, logfile.TimeEntrySize, 0)
+		for i, err := range []error{x.appendOffset(n, 1), x.appendOffset(1, n), times.appendTime(1, n)} {
+			if (err == nil) != fits {
+				t.Errorf("%d in field %d: got %v", n, i, err)
+			}
+		}
+	}
+}
+
+func TestIndexIsWrittenAndReadInPages(t *testing.T) {
+	x, fsys := countingIndex(t, 2*tailEntries+1)
+	fsys.wantCalls(t, "write", "i i")
+	must(t, errors.Join(x.syncFlushed(), x.syncFlushed()))
+	fsys.wantCalls(t, "sync", "i")
+	for offset, reads := range map[uint32]string{3: "i i", tailEntries + 3: "i i", 2 * tailEntries: ""} {
+		fsys.calls = nil
+		n, _, err := x.search(func(e logfile.IndexEntry) bool { return e.Relative > offset })
+		if err != nil || n != int(offset)+1 {
+			t.Errorf("%d entries up to %d, %v", n, offset, err)
+		}
+		fsys.wantCalls(t, "read", reads)
+	}
+	must(t, errors.Join(x.flush(), x.file.Truncate(3)))
+	if _, _, err := x.lastEntry(); !errors.Is(err, io.ErrUnexpectedEOF) {
+		t.Errorf("short file: got %v", err)
+	}
+}
+
+func TestIndexFillsItsBufferBeforeGrowing(t *testing.T) {
+	x, _ := countingIndex(t, 9)
+	tail := x.tail.Load()
+	for i := int64(9); i < 16; i++ {
+		must(t, x.appendOffset(i, i))
+	}
+	if x.tail.Load() != tail {
+		t.Error("the buffer was replaced while it had room")
+	}
+}
+
+func TestTruncatedIndexKeepsItsPrefix(t *testing.T) {
+	for _, keep := range []int{3, tailEntries, tailEntries + 10} {
+		x, _ := countingIndex(t, tailEntries+20)
+		x = x.truncated(keep)
+		must(t, errors.Join(x.cut(), x.flush()))
+		size, err := x.size()
+		must(t, err)
+		if e, _, err := x.lastEntry(); err != nil || int(e.Relative) != keep-1 || size != int64(keep*x.width) {
+			t.Errorf("%d entries: %d bytes that end with %+v, %v", keep, size, e, err)
+		}
+	}
+}
+
+func TestSegmentIndexesOnceTheIntervalIsExceeded(t *testing.T) {
+	cfg := storedConfig()
+	cfg.IndexIntervalBytes = len(batchOf(1, "r", 0))
+	l := open(t, "/t", cfg, WithFS(disktest.New()))
+	for range 2*tailEntries + 3 {
+		mustAppend(t, l, 0, batchOf(1, "r", 0))
+	}
+	s := l.pub.view.Load().active()
+	if s.offsets.count() != tailEntries+1 || s.times.count() != 1 || s.times.tail.Load().flushed != 1 {
+		t.Errorf("%d offset entries, %d time entries", s.offsets.count(), s.times.count())
+	}
+}
+
+func TestTruncatedSegmentMatchesARecoveredOne(t *testing.T) {
+	s := newStoredLog(t)
+	for end := int64(33); end < 40; end++ {
+		l, fsys := s.mustRecover(t)
+		must(t, l.Truncate(end))
+		want, _ := s.edited(notClosed, withBatchField(end, batchCRCField, 0)).mustRecover(t)
+		if got, want := describeSegments(l)+describeRecords(t, l), describeSegments(want)+describeRecords(t, want); got != want {
+			t.Errorf("end %d: got\n%swant\n%s", end, got, want)
+		}
+		fsys.wantWarnings(t)
+		if !slices.Contains(fsys.calls, "sync 30.log") {
+			t.Errorf("end %d: the segment was not synced", end)
+		}
+	}
+}
+
+func TestReopenedSegmentAgesFromItsTimestamps(t *testing.T) {
+	for name, tt := range map[string]struct {
+		timestamps []int64
+		want       int64
+		warnings   []string
+	}{
+		"empty":        {want: record.NoTimestamp},
+		"zero":         {timestamps: []int64{0, record.NoTimestamp}},
+		"no timestamp": {[]int64{record.NoTimestamp}, storedClock().UnixMilli(), []string{"rebuilding index"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newStoredLog(t).edited(withoutFiles(""))
+			l, fsys := s.mustRecover(t)
+			for _, timestamp := range tt.timestamps {
+				mustAppend(t, l, 0, batchOf(1, "r", timestamp))
+			}
+			if got := l.pub.view.Load().active().newest(); got != tt.want {
+				t.Errorf("ages from %d, want %d", got, tt.want)
+			}
+			must(t, l.Close())
+			if _, files := directoryFiles(t, fsys, "/t"); (files[storedName(0, ".index")] != nil) != (tt.want == 0) {
+				t.Error("an offset index must be created exactly if there is a time index")
+			}
+			before := describeSegments(l)
+			l, err := s.recoverFrom(fsys)
+			must(t, err)
+			if got := describeSegments(l); got != before {
+				t.Errorf("reopened: got %s, want %s", got, before)
+			}
+			fsys.wantWarnings(t, tt.warnings...)
+		})
+	}
+}
+
+func TestSearchRefusesARepeatedOffset(t *testing.T) {
+	s := newStoredLog(t)
+	for _, offset := range []int64{20, 21} {
+		l, _ := s.edited(withBatchField(offset, batchOffsetField, offset-1)).mustRecover(t)
+		_, err := l.reader.batchAt(l.pub.view.Load(), offset)
+		if got, ok := errors.AsType[*CorruptError](err); !ok || got.Offset != s.position[offset] {
+			t.Errorf("offset %d: got %v", offset, err)
+		}
+	}
+}
