@@ -213,6 +213,9 @@ func TestReadersBesideClean(t *testing.T) {
 						t.Errorf("span at %d: %v", next, err)
 						return
 					}
+					if span == nil && end < l.ActiveBase() {
+						break // newer records have replaced all those before end
+					}
 					b := make([]byte, span.Size())
 					if _, err := span.ReadAt(b, 0); err != nil {
 						t.Errorf("read at %d: %v", next, err)
