@@ -1,6 +1,7 @@
 package log
 
 import (
+	"encoding/binary"
 	"errors"
 	"io"
 	"math"
@@ -149,5 +150,52 @@ func TestSearchRefusesARepeatedOffset(t *testing.T) {
 		if got, ok := errors.AsType[*CorruptError](err); !ok || got.Offset != s.position[offset] {
 			t.Errorf("offset %d: got %v", offset, err)
 		}
+	}
+}
+
+func TestSearchStartsAtAnExactIndexEntry(t *testing.T) {
+	l, _ := newStoredLog(t).edited(withBatchField(21, batchMagicField, 0)).mustRecover(t)
+	if b, err := l.reader.batchAt(l.pub.view.Load(), 22); err != nil || b.BaseOffset() != 22 {
+		t.Errorf("the damaged batch before the entry was read: %v", err)
+	}
+}
+
+func TestOldBatchMustNotExtendIntoNewOnes(t *testing.T) {
+	s := newStoredLog(t)
+	l, _ := s.mustRecover(t)
+	b := batchOf(1, "r", 1)
+	mustAppend(t, l, 2, b)
+	v := l.pub.view.Load()
+	_, err := v.active().file.WriteAt(binary.BigEndian.AppendUint32(nil, uint32(b.Length())+1), s.position[39]+batchLengthField)
+	must(t, err)
+	if _, err := l.reader.batchAt(v, 39); !errors.Is(err, ErrDamaged) {
+		t.Errorf("got %v, want ErrDamaged", err)
+	}
+}
+
+func TestReopenedIndexSyncsNewEntries(t *testing.T) {
+	l, fsys := newStoredLog(t).mustRecover(t)
+	mustAppend(t, l, 2, batchOf(1, "r", 1))
+	x := l.pub.view.Load().active().offsets
+	must(t, errors.Join(x.flush(), x.syncFlushed()))
+	fsys.wantCalls(t, "sync", "30.index")
+}
+
+func TestEmptiedBatchAgesItsSegmentButHasNoRecordTime(t *testing.T) {
+	b := batchOf(1, "r", 0)[:record.HeaderSize]
+	binary.BigEndian.PutUint32(b[batchLengthField:], record.HeaderSize-record.LogOverhead)
+	clear(b[record.HeaderSize-4:]) // the record count
+	l, _ := newStoredLog(t).edited(withoutFiles(""), withFile(segmentName(0), sealedLog(b))).mustRecover(t)
+	if s := l.pub.view.Load().active(); s.newest() != 0 || s.maxTime.Load() != record.NoTimestamp {
+		t.Errorf("ages from %d, largest timestamp %d", s.newest(), s.maxTime.Load())
+	}
+}
+
+func TestEmptySegmentCannotHaveIndexEntries(t *testing.T) {
+	l, _ := newStoredLog(t).mustRecover(t)
+	s := l.dir.newSegment(40)
+	must(t, errors.Join(s.offsets.appendOffset(0, 0), s.offsets.flush()))
+	if usable, err := s.loadIndexes(); usable || err != nil {
+		t.Errorf("usable %t, %v", usable, err)
 	}
 }

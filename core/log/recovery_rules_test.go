@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/quorate/quorate/core/log/logfile"
 	"github.com/quorate/quorate/core/wal/disk/disktest"
@@ -38,10 +39,12 @@ func losslessRecoveries(s *storedLog) (cases []recoveryCase) {
 	add("torn index", s.edited(withFile(index, s.files[index][:9])), rebuilt)
 	add("wrong offset in the index", s.edited(withNumber(index, 24, 7)), rebuilt)
 	add("wrong timestamp in the index", s.edited(withNumber(times, 16, 9999)), rebuilt)
+	add("time entry after its segment", s.edited(withNumber(times, 16, 1), withNumber(times, 20, 10)), rebuilt)
 	add("torn transaction index", s.edited(withFile(txns, s.files[txns][:40])), rebuiltTxns)
 	add("marker after its segment", s.edited(withNumber(txns, 2*34+22, 30)), rebuiltTxns)
 	add("torn transaction index, killed", s.edited(notClosed, withFile(storedName(10, ".txnindex"), []byte("x"))))
 	add("point at the base", s.edited(killedAfterPoint(30, 0, 0)))
+	add("point at the base with an entry", s.edited(killedAfterPoint(30, 0, 1)), rebuilt)
 	add("point without entries", s.edited(killedAfterPoint(35, 0, 0)))
 	add("point with entries", s.edited(killedAfterPoint(35, 2, 2)))
 	add("point at the end", s.edited(killedAfterPoint(40, 4, 2)))
@@ -63,6 +66,12 @@ func lossyRecoveries(s *storedLog) (cases []recoveryCase) {
 	add("new", 0, 0, s.edited(withoutFiles("")))
 	add("torn tail", 10, 35, s.edited(notClosed, withBatchField(35, batchCRCField, 0)), dropped(size-s.position[35]))
 	add("torn first batch", 10, 30, s.edited(notClosed, withBatchField(30, batchCRCField, 0)), dropped(size))
+	add("torn marker at the point", 30, 35, s.edited(onlyLastSegment(30), killedAfterPoint(35, 2, 2), withBatchField(35, batchCRCField, 0)), dropped(size-s.position[35]), "rebuilding transaction index")
+	add("torn marker at the start", 35, 35, s.edited(onlyLastSegment(35), killedAfterPoint(35, 2, 2), withBatchField(35, batchCRCField, 0)), dropped(size-s.position[35]))
+	add("empty segment at the point", 10, 30, s.edited(killedAfterPoint(30, 0, 0), withFile(segmentName(30), nil)))
+	add("damaged index of deleted transactions", 40, 40, s.edited(onlyLastSegment(40), killedAfterPoint(40, 4, 2), withNumber(storedName(30, ".txnindex"), 0, -1)))
+	add("gap before an epoch", 10, 40, s.edited(notClosed, withCheckpoint(logfile.Checkpoint{Start: 10, Gaps: true}),
+		withFile(segmentName(20), slices.Concat(s.files[segmentName(20)][:s.position[26]], s.files[segmentName(20)][s.position[28]:]))))
 	add("torn sealed segment", 10, 22, unsynced.edited(withBatchField(22, batchCRCField, 0)), dropped(2*size-s.position[22]))
 	add("missing unsynced segment", 10, 20, unsynced.edited(withoutFiles(segmentName(20))), dropped(size))
 	add("interrupted deletion", 20, 40, s.edited(withCheckpoint(logfile.Checkpoint{Start: 20, RecoveryPoint: 30}), withFile(storedName(10, ".txnindex"), make([]byte, 35))))
@@ -77,6 +86,13 @@ func lossyRecoveries(s *storedLog) (cases []recoveryCase) {
 	add("salvaged without segments", 10, 10, s.edited(salvaged, withoutFiles(".log")), "end_offset=10 known_end_offset=30")
 	add("salvaged nothing", 0, 0, s.edited(salvaged, withoutFiles(".log"), withFile(logfile.CheckpointFile, []byte("x"))), "skipping a damaged file")
 	return cases
+}
+
+// onlyLastSegment deletes the sealed segments, which a log without a committer would scan.
+func onlyLastSegment(start int64) storedEdit {
+	return func(s *storedLog) {
+		*s = *s.edited(withoutFiles("10."), withoutFiles("20."), withCheckpoint(logfile.Checkpoint{Start: start, RecoveryPoint: 30}))
+	}
 }
 
 // interruptedSwap leaves a compacted segment that replaces the first two.
@@ -197,8 +213,7 @@ func TestRecoveryLocatesDamage(t *testing.T) {
 
 func TestRecoverySyncsOnlyWhatIsInDoubt(t *testing.T) {
 	s := newStoredLog(t)
-	// With only the last segment, the point covers everything before it.
-	tail := s.edited(withoutFiles("10."), withoutFiles("20."), withCheckpoint(logfile.Checkpoint{Start: 30, RecoveryPoint: 30}),
+	tail := s.edited(onlyLastSegment(30),
 		withFile(logfile.EpochsFile, logfile.EncodeEpochs([]logfile.EpochStart{{Epoch: 2, Start: 30}})))
 	size := int64(len(s.files[segmentName(30)]))
 	for name, tt := range map[string]struct {
@@ -238,7 +253,7 @@ func TestAbortsAroundTheRecoveryPointAreIndexedOnce(t *testing.T) {
 	l, _ := s.mustRecover(t)
 	for _, start := range []int64{30, 37} {
 		want := mustAborted(t, l, start, 40)
-		tail := s.edited(withoutFiles("10."), withoutFiles("20."), withCheckpoint(logfile.Checkpoint{Start: start, RecoveryPoint: 30}))
+		tail := s.edited(onlyLastSegment(start))
 		for point := int64(30); point <= 40; point++ {
 			l, fsys := tail.edited(killedAfterPoint(point, 0, 0)).mustRecover(t)
 			if got := mustAborted(t, l, start, 40); !slices.Equal(got, want) {
@@ -304,4 +319,22 @@ func TestCloseReportsEveryDiskError(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestIdleLogIsNotFlushedAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fsys := disktest.New()
+		w := openCommitted(t, fsys, 1, nil)
+		setSyncMode(t, w.logs[0], SyncOS)
+		mustAppend(t, w.logs[0], 0, batchOf(1, "r", 1))
+		must(t, w.c.FlushLogs())
+		synctest.Wait()
+		before := fsys.Syncs
+		must(t, w.c.FlushLogs())
+		synctest.Wait()
+		if fsys.Syncs != before {
+			t.Errorf("%d needless syncs", fsys.Syncs-before)
+		}
+		must(t, w.close())
+	})
 }

@@ -243,7 +243,7 @@ func (s *segment) resume(now time.Time) (end int64, err error) {
 	if s.firstSeen.IsZero() && s.size.Load() > 0 {
 		s.readFirst(now)
 	}
-	if ok && int64(t.Relative) < end-s.base {
+	if ok {
 		right, err := s.timeAgrees(t, s.size.Load())
 		if err == nil && !right {
 			err = errIndexDamaged

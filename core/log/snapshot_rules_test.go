@@ -30,3 +30,10 @@ func TestGrowingSegmentKeepsOneInnerSnapshot(t *testing.T) {
 		}
 	}
 }
+
+func TestSnapshotAtTheEndNeedsNoReplay(t *testing.T) {
+	l, fsys := newStoredLog(t).mustRecover(t)
+	fsys.calls = nil
+	must(t, l.writer.restoreProducers(none, nil))
+	fsys.wantCalls(t, "read", "40.snapshot")
+}

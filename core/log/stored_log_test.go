@@ -132,6 +132,7 @@ func withNumber(name string, at, n int64) storedEdit {
 // Positions of fields in a batch, for withBatchField.
 const (
 	batchOffsetField = 4 // the low half
+	batchLengthField = 8
 	batchEpochField  = 12
 	batchMagicField  = 16
 	batchCRCField    = 17

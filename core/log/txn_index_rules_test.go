@@ -106,6 +106,11 @@ func TestRepairFindsATransactionInTheSnapshot(t *testing.T) {
 	must(t, l.Close())
 	_, s.files = directoryFiles(t, fsys, "/t")
 	for _, start := range []int64{10, 41} {
+		l, fsys = s.mustRecover(t)
+		must(t, l.SetStart(start))
+		mustAborted(t, l, 41, 42)
+		fsys.wantWarnings(t) // a deleted first batch does not make the entry wrong
+
 		l, fsys = s.edited(withAborted(t, 41, 0, wrongProducer)).mustRecover(t)
 		must(t, l.SetStart(start))
 		fsys.calls = nil
