@@ -124,3 +124,27 @@ func TestCompactionKeepsAProducersLastCommittedBatch(t *testing.T) {
 		wantSame(t, fmt.Sprint(uncommitted, " uncommitted batches"), fmt.Sprint(offsets(t, r.Log)[:3]), "[0 2 3]")
 	}
 }
+
+func TestMergedSegmentKeepsAllAbortsAndTheSnapshotAtItsEnd(t *testing.T) {
+	r := newRig(t, DefaultConfig())
+	r.seal(txnBatchOf(1, "t", 1, 0, 0), abortOf(1, 0, 0), txnBatchOf(1, "t", 2, 0, 0), abortOf(2, 0, 0))
+	r.seal(keyed("v", "a"))
+	must(t, r.compact())
+	r.wantSegments(0, 5)
+	wantSame(t, "aborted transactions", len(mustAborted(t, r.Log, 0, 5)), 2)
+	_, files := directoryFiles(t, r.fs, r.dir.path)
+	for _, offset := range []int{4, 5} {
+		name := fmt.Sprintf("%020d.snapshot", offset)
+		wantSame(t, name+" exists", files[name] != nil, offset == 5)
+	}
+}
+
+func TestCompactionNeedsNoFileForAnEmptyIndex(t *testing.T) {
+	r := newRig(t, DefaultConfig())
+	r.seal(keyed("v", "a", "a"))
+	r.restart()
+	s := r.segment(0)
+	s.offsets.file = r.dir.files.LazyCreate(r.fs, s.offsets.file.Name()) // as if it had been evicted
+	must(t, r.fs.Remove(s.offsets.file.Name()))
+	wantSame(t, "segments replaced", mustClean(t, r.Log, everything(r.Log)).Segments, 1)
+}

@@ -200,3 +200,11 @@ func TestTimeLookupIgnoresAnUnpublishedAppend(t *testing.T) {
 		t.Errorf("with %d bytes published: entry %+v, %v", last.Position, e, err)
 	}
 }
+
+func TestBatchesOfOneAppendShareAWrite(t *testing.T) {
+	r := newRig(t, DefaultConfig())
+	var calls strings.Builder
+	r.fs.Trace = &calls
+	mustAppend(t, r.Log, 0, slices.Repeat(stamped(1), 3))
+	wantSame(t, "writes", strings.Count(calls.String(), "write "), 1)
+}

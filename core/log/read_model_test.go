@@ -9,6 +9,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/quorate/quorate/core/log/filecache"
+	"github.com/quorate/quorate/core/wal/disk"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -184,6 +186,19 @@ func TestZeroIsATimestamp(t *testing.T) {
 	wantSame(t, "with timestamp 0", fmt.Sprint(r.MaxTimestamp()), "1 0 0 true <nil>")
 }
 
+func TestMaxTimestampIgnoresDeletedRecords(t *testing.T) {
+	r := newRig(t, DefaultConfig())
+	must(t, errorOf(copyInto(r.Log, slices.Concat(stamped(9, 8, 3), placed(3, 0, only(t, stamped(7))), placed(4, 0, stamped(6, 1))))))
+	mustRoll(t, r.Log)
+	r.seal(stamped(2, 0, record.NoTimestamp))
+	for start, want := range []int64{0, 1, 4, 4, 4, 6, 6, 7, -1, -1} {
+		must(t, r.MoveStart(int64(start)))
+		if got, _, _, found, err := r.MaxTimestamp(); got != want || found != (want >= 0) || err != nil {
+			t.Errorf("start %d: offset %d, %v, %v; want %d", start, got, found, err, want)
+		}
+	}
+}
+
 func wantSame[T comparable](t *testing.T, what string, got, want T) {
 	t.Helper()
 	if got != want {
@@ -250,9 +265,10 @@ func (r *rig) rot(m logModel, segment, i int, change func(record.Batch)) int64 {
 	return at
 }
 
-func breakCRC(b record.Batch)   { b[20] ^= 1 }
-func breakMagic(b record.Batch) { b[16] = 9 }
-func breakEpoch(b record.Batch) { b.SetLeaderEpoch(9) }
+func breakCRC(b record.Batch)    { b[20] ^= 1 }
+func breakMagic(b record.Batch)  { b[16] = 9 }
+func breakLength(b record.Batch) { b[11] = 5 }
+func breakEpoch(b record.Batch)  { b.SetLeaderEpoch(9) }
 
 func wantCorruptAt(t *testing.T, what string, err error, at int64) {
 	t.Helper()
@@ -265,7 +281,7 @@ func TestReadersLocateDamageInEveryBatch(t *testing.T) {
 	_, m := sparseLog(t)
 	for s, batches := range m {
 		for i, b := range batches {
-			for name, change := range map[string]func(record.Batch){"CRC": breakCRC, "magic": breakMagic, "epoch": breakEpoch} {
+			for name, change := range map[string]func(record.Batch){"CRC": breakCRC, "magic": breakMagic, "epoch": breakEpoch, "length": breakLength} {
 				r, _ := sparseLog(t)
 				r.restart()
 				at, what := r.rot(m, s, i, change), fmt.Sprintf("%s at offset %d", name, b.BaseOffset())
@@ -340,4 +356,58 @@ func TestLookupsSurviveEveryWrongIndexEntry(t *testing.T) {
 	r.restart()
 	flipBit(t, r.fs, r.segment(1).times.file.Name(), 7*8+2) // the first entry says 8 instead of 12
 	wantSame(t, "time 11", fmt.Sprint(r.OffsetForTime(11)), "19 11 2 true <nil>")
+	flipBit(t, r.fs, r.segment(0).times.file.Name(), 7*8+2) // 0 instead of 4
+	wantSame(t, "time 1", fmt.Sprint(r.OffsetForTime(1)), "1 2 0 true <nil>")
+}
+
+func TestVerificationNoticesAWrongIndexEntry(t *testing.T) {
+	r, _ := sparseLog(t)
+	r.restart()
+	flipBit(t, r.fs, r.segment(0).offsets.file.Name(), 15*8+3) // offset 10 appears to be 8 bytes earlier
+	must(t, errorOf(r.Read(9, 30, 1000, true)))
+	wantSame(t, "damage noticed", r.segment(0).indexDamaged.Load(), true)
+}
+
+func TestVerificationNeedsABatchBoundary(t *testing.T) {
+	r, _ := sparseLog(t)
+	s := r.segment(0)
+	wantCorruptAt(t, "inside a batch", s.corrupt(r.reader.verifyFrom(s, 0, 5, s.size.Load(), 15)), 5)
+}
+
+func TestReadersDoNotSkipTheDamagedEndOfASegment(t *testing.T) {
+	r, m := sparseLog(t)
+	r.restart()
+	at := r.rot(m, 1, 4, func(b record.Batch) { b[26] = 0 }) // the last offset becomes 23
+	wantCorruptAt(t, "read", errorOf(r.Read(24, 30, 1000, true)), at)
+	wantCorruptAt(t, "span", errorOf(r.Span(24, 30, 1000, true)), at)
+}
+
+func TestTimeLookupStartsAtTheIndexEntry(t *testing.T) {
+	r, m := sparseLog(t)
+	r.rot(m, 0, 0, breakMagic)
+	wantSame(t, "time 8", fmt.Sprint(r.OffsetForTime(8)), "13 8 1 true <nil>")
+}
+
+func TestTruncateRefusesAGapInALogWithoutGaps(t *testing.T) {
+	r, m := newRig(t, DefaultConfig()), logModel{{stamped(1), stamped(1)}}
+	r.seal(m[0][0], m[0][1])
+	r.rot(m, 0, 1, func(b record.Batch) { b.SetBaseOffset(5) })
+	if err := r.Truncate(1); !errors.Is(err, ErrFailed) {
+		t.Errorf("got %v", err)
+	}
+}
+
+// The kernel cannot send bytes that are still in the process.
+func TestSpanFileHasTheBufferedBytes(t *testing.T) {
+	f := filecache.New(1).LazyCreate(disk.OS{}, t.TempDir()+"/segment")
+	defer f.Close()
+	must(t, f.Append([]byte("abc"), 0))
+	h, err := f.Hold()
+	must(t, err)
+	span := &Span{file: h, at: 1, size: 2}
+	defer span.Release()
+	_, at, ok := span.File()
+	if got, err := os.ReadFile(f.Name()); !ok || at != 1 || string(got) != "abc" {
+		t.Errorf("position %d, %v; the file has %q, %v", at, ok, got, err)
+	}
 }

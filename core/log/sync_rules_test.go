@@ -51,6 +51,10 @@ func TestDurableRecordsStayDurableAfterClose(t *testing.T) {
 func TestSyncAndCheckpointLeaveNothingVolatile(t *testing.T) {
 	for name, sync := range map[string]func(*rig) error{
 		"checkpoint": (*rig).checkpoint,
+		"checkpoint with a snapshot": func(r *rig) error {
+			r.writer.snapshots.mid = midSnapshot{base: r.ActiveBase(), offset: r.ActiveBase(), position: -snapshotBytes}
+			return r.checkpoint()
+		},
 		"sync": func(r *rig) error {
 			mustRoll(t, r.Log) // a sync leaves the indexes of the active segment to recovery
 			return r.maintain(r.syncer.sync)

@@ -38,7 +38,64 @@ func (l *Log) MaxTimestamp() (offset, timestamp int64, epoch int32, found bool, 
 	if largest < 0 {
 		return -1, record.NoTimestamp, -1, false, nil
 	}
+	if offset, timestamp, epoch, found, err = l.OffsetForTime(largest); found || err != nil {
+		return offset, timestamp, epoch, found, err
+	}
+	// That record lies before Start, in a segment that has not been deleted yet.
+	if largest, err = l.reader.largestReadableTime(); err != nil || largest < 0 {
+		return -1, record.NoTimestamp, -1, false, err
+	}
 	return l.OffsetForTime(largest)
+}
+
+// largestReadableTime returns the largest timestamp from the log's start on, or record.NoTimestamp. It
+// scans the batch headers of one segment.
+func (r *reader) largestReadableTime() (largest int64, err error) {
+	err = r.stable(func(v *view) (err error) {
+		start := r.pub.start.Load()
+		segments := v.segments[v.covering(start):]
+		largest, err = segments[0].largestTimeFrom(start)
+		for _, s := range segments[1:] {
+			largest = max(largest, s.maxTime.Load())
+		}
+		return segments[0].corrupt(err)
+	})
+	return largest, err
+}
+
+// largestTimeFrom returns the largest timestamp of the records from offset start on.
+func (s *segment) largestTimeFrom(start int64) (int64, error) {
+	sc := s.headers(0, s.size.Load())
+	defer sc.Release()
+	largest := record.NoTimestamp
+	b, at, err := s.find(start, sc)
+	for ; err == nil && b != nil; b, at, err = sc.Next() {
+		if b.BaseOffset() < start {
+			whole, err := s.readBatch(b, at)
+			if err != nil {
+				return 0, err
+			}
+			largest = largestRecordTime(whole, start)
+		} else if b.Count() > 0 {
+			largest = max(largest, b.MaxTimestamp())
+		}
+	}
+	return largest, err
+}
+
+// largestRecordTime returns the largest timestamp in b from offset start on. If the records are
+// unreadable, the batch's timestamp stands in, as it does in firstRecord.
+func largestRecordTime(b record.Batch, start int64) int64 {
+	largest := record.NoTimestamp
+	for r, err := range b.Records(record.DefaultDecompressLimits()) {
+		if err != nil {
+			return b.MaxTimestamp()
+		}
+		if r.Offset >= start {
+			largest = max(largest, r.Timestamp)
+		}
+	}
+	return largest
 }
 
 // offsetForTime returns the first record between start and end whose timestamp is ts

@@ -131,3 +131,16 @@ func TestReadsAcrossTheStartOfTheTail(t *testing.T) {
 		}
 	}
 }
+
+func TestConnIsRefusedIfTheTailCannotBeWritten(t *testing.T) {
+	for _, failure := range []error{nil, syscall.ENOSPC} {
+		f := New(1).LazyCreate(disk.OS{}, t.TempDir()+"/f")
+		check(t, f.Append([]byte("a"), 0))
+		h := f.handle.Load()
+		h.tail.failed = failure
+		if _, ok := h.Conn(1); ok != (failure == nil) {
+			t.Errorf("with failure %v: ok is %v", failure, ok)
+		}
+		check(t, f.Close())
+	}
+}
