@@ -199,3 +199,13 @@ func TestEmptySegmentCannotHaveIndexEntries(t *testing.T) {
 		t.Errorf("usable %t, %v", usable, err)
 	}
 }
+
+func TestTimeIndexNamesTheFirstBatchWithATimestamp(t *testing.T) {
+	l := open(t, "/t", storedConfig(), WithFS(disktest.New()))
+	for _, timestamp := range []int64{1, 7, 7} {
+		mustAppend(t, l, 0, batchOf(1, "r", timestamp))
+	}
+	if e, _, err := l.pub.view.Load().active().times.lastEntry(); err != nil || e.Timestamp != 7 || e.Relative != 1 {
+		t.Errorf("got %+v, %v; want timestamp 7 at offset 1", e, err)
+	}
+}
