@@ -53,7 +53,7 @@ func (r *run) startCluster(ctx context.Context, v visit, name string, proxies bo
 
 // measureCluster measures three brokers on a contender.
 func (r *run) measureCluster(ctx context.Context, v visit) (err error) {
-	c, err := r.startCluster(ctx, v, "cluster", r.cfg.Full)
+	c, err := r.startCluster(ctx, v, "cluster", false)
 	if err != nil {
 		return err
 	}

@@ -229,6 +229,7 @@ func (r *run) measure(ctx context.Context, v visit) error {
 	}{
 		{true, r.measureGroup}, // it also checks that the backend can be trusted
 		{r.cfg.asks(commits) || r.cfg.asks(cost) || r.cfg.asks(outages), r.measureCluster},
+		{r.cfg.asks(outages) && r.cfg.Full, r.measureCut},
 		{r.cfg.asks(scale) && (!r.cfg.Full || v.round%2 == 0), r.measureScale},
 	} {
 		if step.wanted && !r.result.broken(v.contender) {

@@ -28,8 +28,23 @@ func startAgain(_ *lab.Cluster, n *lab.Node) error { return n.Start() }
 var ways = []outage{
 	{"outage_stop", false, func(ctx context.Context, _ *lab.Cluster, n *lab.Node) error { return n.Stop(ctx) }, startAgain},
 	{"outage_pause", true, func(_ context.Context, _ *lab.Cluster, n *lab.Node) error { return n.Pause() }, func(_ *lab.Cluster, n *lab.Node) error { return n.Resume() }},
-	{"outage_cut", true, func(_ context.Context, c *lab.Cluster, n *lab.Node) error { return c.Isolate(n.ID, lab.Frozen) }, func(c *lab.Cluster, _ *lab.Node) error { return c.Heal() }},
 	{"outage_kill", false, func(_ context.Context, _ *lab.Cluster, n *lab.Node) error { return n.Kill() }, startAgain},
+}
+
+var cut = outage{
+	measure: "outage_cut",
+	begin:   func(_ context.Context, c *lab.Cluster, n *lab.Node) error { return c.Isolate(n.ID, lab.Frozen) },
+	end:     func(c *lab.Cluster, _ *lab.Node) error { return c.Heal() },
+}
+
+// measureCut uses a cluster of its own, because it needs proxies between the nodes. They would distort
+// the other measures: a proxy costs CPU, and accepts connections for a dead node.
+func (r *run) measureCut(ctx context.Context, v visit) error {
+	c, err := r.startCluster(ctx, v, "cut", true)
+	if err != nil {
+		return err
+	}
+	return errors.Join(r.measureOutage(ctx, v, c, cut), c.Close())
 }
 
 // measureOutages causes each outage in turn.
@@ -46,16 +61,23 @@ func (r *run) measureOutages(ctx context.Context, v visit, c *lab.Cluster) error
 		if way.full && !r.cfg.Full {
 			continue
 		}
-		err := r.underLoad(ctx, v, c, way.measure, beat, func(ctx context.Context, l *load.Load) error {
-			gap, err := way.happen(ctx, c, l)
-			if err == nil {
-				r.note(v, way.measure, gap.Seconds())
-			}
+		if err := r.measureOutage(ctx, v, c, way); err != nil {
 			return err
-		})
-		if err != nil {
-			return fmt.Errorf("%s: %w\n%s", way.measure, err, c.Logs(10))
 		}
+	}
+	return nil
+}
+
+func (r *run) measureOutage(ctx context.Context, v visit, c *lab.Cluster, way outage) error {
+	err := r.underLoad(ctx, v, c, way.measure, beat, func(ctx context.Context, l *load.Load) error {
+		gap, err := way.happen(ctx, c, l)
+		if err == nil {
+			r.note(v, way.measure, gap.Seconds())
+		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("%s: %w\n%s", way.measure, err, c.Logs(10))
 	}
 	return nil
 }

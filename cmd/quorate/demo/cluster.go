@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -84,7 +85,24 @@ func (c *cluster) kill(ctx context.Context, node int) (string, error) {
 	if err := c.unfreeze(node); err != nil {
 		return "", err
 	}
-	return c.lose(ctx, node, killed, "died", c.lab.Node(node).Kill)
+	// A dead node refuses connections, which is how its peers notice so quickly. Its proxies must too.
+	report, err := c.lose(ctx, node, killed, "died", func() error {
+		return errors.Join(c.setLinksTo(node, lab.Refused), c.lab.Node(node).Kill())
+	})
+	return report, errors.Join(err, c.setLinksTo(node, lab.Flowing))
+}
+
+// setLinksTo changes the links to a node, except those that a partition has cut.
+func (c *cluster) setLinksTo(node int, how lab.Traffic) (err error) {
+	c.mu.Lock()
+	isolated := maps.Clone(c.isolated)
+	c.mu.Unlock()
+	for _, other := range c.lab.Node(node).Others() {
+		if !isolated[node] && !isolated[other.ID] {
+			err = errors.Join(err, c.lab.Cut(other.ID, node, how))
+		}
+	}
+	return err
 }
 
 // pause freezes a node, like a suspended virtual machine.
