@@ -61,7 +61,9 @@ func New(cfg Config) (*Load, error) {
 // patient returns the options for a client that survives any cluster failure and detects it within a second or two. A
 // frozen or isolated node sends nothing, so the client's own timeout adds to the outage.
 func patient(bootstrap []string) []kgo.Opt {
+	d := newDialer()
 	return []kgo.Opt{
+		kgo.Dialer(d.dial), kgo.WithHooks(d),
 		kgo.SeedBrokers(bootstrap...),
 		kgo.AlwaysRetryEOF(), // a killed broker may hang up on the first request
 		kgo.MetadataMinAge(50 * time.Millisecond),
