@@ -27,7 +27,7 @@ type CommitConfig struct {
 	// bytes may accumulate. Defaults 100 ms and 16 MiB.
 	SyncInterval      time.Duration
 	SyncIntervalBytes int64
-	// QueueBytes limits the bytes waiting for the disk; further appends block. Default 64 MiB.
+	// QueueBytes limits the bytes waiting for the disk; further appends block. Default 32 MiB.
 	QueueBytes int64
 	// CheckpointInterval is the shortest time between two checkpoints, unless half of
 	// SizeBytes is used. Default 5 s. Kafka: log.flush.offset.checkpoint.interval.ms.
@@ -54,7 +54,7 @@ func DefaultCommitConfig() CommitConfig {
 		SizeBytes:          r.SizeBytes,
 		SyncInterval:       100 * time.Millisecond,
 		SyncIntervalBytes:  16 << 20,
-		QueueBytes:         64 << 20,
+		QueueBytes:         32 << 20,
 		CheckpointInterval: 5 * time.Second,
 		FlushInterval:      15 * time.Second,
 		SyncParallel:       8,

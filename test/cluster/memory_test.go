@@ -98,7 +98,7 @@ func memoryIsBounded(t *testing.T, c *lab.Cluster, recordSize, each int) {
 	most, err := peakRSS(n.PID())
 	must(t, err)
 	t.Logf("%s: %d MB of requests; the broker had %d MB in memory before, and at most %d", t.Name(), producers*each*len(frame)/1e6, before, most)
-	// Allow for the request budget, queued.max.request.bytes, and the same again for the commit log's queue. Go lets
+	// Allow for the request budget, queued.max.request.bytes, and the same again for records waiting for the disk. Go lets
 	// garbage grow as large as the live heap, so add half of both, which is more than is ever live at once.
 	if bound := before + 67 + 67 + 67; most > bound {
 		t.Errorf("the broker had %d MB in memory, want at most %d", most, bound)

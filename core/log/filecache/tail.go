@@ -15,7 +15,7 @@ const (
 	// MaxTail is a multiple of every buffer's size, so no tail straddles a multiple of it.
 	MaxTail = 256 << 10
 	// tailBudget bounds all buffers of a cache. Beyond it, appends are written immediately.
-	tailBudget = 32 << 20
+	tailBudget = 16 << 20
 )
 
 // tail holds the bytes that were appended to a file and not yet written to it.
