@@ -3,8 +3,9 @@ package disk
 import (
 	"errors"
 	"os"
-	"sync"
+	"slices"
 	"sync/atomic"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -14,19 +15,14 @@ import (
 // Writes still need Sync.
 const Direct = unix.O_DIRECT
 
-const (
-	// directAlign is what the position and size of a direct write must be multiples of.
-	directAlign = 4 << 10
-	// stageBytes is the size of the largest direct write. Go aligns an allocation this large to a page.
-	stageBytes = 1 << 20
-)
-
-var stages = sync.Pool{New: func() any { return new([stageBytes]byte) }}
+// directAlign is what the position of a direct write, and the address and size of each of its pieces,
+// must be multiples of. Go aligns allocations above 32 KiB at least this well.
+const directAlign = 4 << 10
 
 // directFile has a second descriptor for aligned writes. The kernel keeps the two coherent.
 type directFile struct {
 	osFile
-	direct  *os.File
+	direct  osFile
 	refused atomic.Bool // the device needs another alignment
 }
 
@@ -39,16 +35,12 @@ func withDirect(f osFile) (File, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return &directFile{osFile: f, direct: direct}, nil
+	return &directFile{osFile: f, direct: osFile{direct}}, nil
 }
 
 func (f *directFile) WritevAt(pieces [][]byte, off int64) (int64, error) {
-	var size int64
-	for _, p := range pieces {
-		size += int64(len(p))
-	}
-	if off%directAlign == 0 && size%directAlign == 0 && !f.refused.Load() {
-		if n, err := f.writeStaged(pieces, off); !errors.Is(err, unix.EINVAL) {
+	if off%directAlign == 0 && !slices.ContainsFunc(pieces, unaligned) && !f.refused.Load() {
+		if n, err := f.direct.WritevAt(pieces, off); !errors.Is(err, unix.EINVAL) {
 			return n, err
 		}
 		f.refused.Store(true)
@@ -56,22 +48,8 @@ func (f *directFile) WritevAt(pieces [][]byte, off int64) (int64, error) {
 	return f.osFile.WritevAt(pieces, off)
 }
 
-// writeStaged gathers the pieces in aligned memory and writes them from there.
-func (f *directFile) writeStaged(pieces [][]byte, off int64) (written int64, err error) {
-	stage := stages.Get().(*[stageBytes]byte) //nolint:errcheck // the pool holds nothing else
-	defer stages.Put(stage)
-	for len(pieces) > 0 {
-		filled := 0
-		for _, p := range pieces {
-			filled += copy(stage[filled:], p)
-		}
-		n, err := f.direct.WriteAt(stage[:filled], off+written)
-		if written += int64(n); err != nil {
-			return written, err
-		}
-		pieces = advance(pieces, n)
-	}
-	return written, nil
+func unaligned(p []byte) bool {
+	return (uintptr(unsafe.Pointer(unsafe.SliceData(p)))|uintptr(len(p)))%directAlign != 0
 }
 
 func (f *directFile) Close() error { return errors.Join(f.direct.Close(), f.osFile.Close()) }

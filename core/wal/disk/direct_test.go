@@ -22,7 +22,7 @@ func TestDirectAndCachedAccessAgree(t *testing.T) {
 	for _, w := range []struct{ at, size int64 }{{0, int64(len(want))}, {4097, 4096}, {4096, 4096}, {0, 100}, {8192, 1 << 20}} {
 		part := want[w.at:][:w.size]
 		_, _ = random.Read(part) // never fails
-		if n, err := f.WritevAt(append(slices.Collect(slices.Chunk(part, 1001)), nil), w.at); n != w.size || err != nil {
+		if n, err := f.WritevAt(append(slices.Collect(slices.Chunk(part, 8192)), nil), w.at); n != w.size || err != nil {
 			t.Fatalf("%+v: wrote %d: %v", w, n, err)
 		}
 		got := make([]byte, len(want))

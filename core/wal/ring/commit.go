@@ -9,9 +9,6 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// zeros is the read-only content of padding and new files.
-var zeros [1 << 20]byte
-
 // Commit writes the frames of a round and makes them durable. An error is permanent. Calls must not
 // overlap.
 func (r *Ring) Commit(round *Round) error {
@@ -34,10 +31,10 @@ func (r *Ring) Commit(round *Round) error {
 		seal(h, p)
 		p.lsn += uint64(HeaderSize + lengthOf(h))
 	}
-	r.pieces = append(r.pieces[:0], round.chunks...)
 	if padding > 0 {
-		r.pieces = append(r.pieces, padFrame(padding, p), zeros[:padding-HeaderSize])
+		fillPadding(round.room(padding), p)
 	}
+	r.pieces = round.blocks(r.pieces[:0])
 	_, err = f.WritevAt(r.pieces, r.pos)
 	clear(r.pieces)
 	if err != nil {
@@ -54,11 +51,11 @@ func (r *Ring) Commit(round *Round) error {
 	return nil
 }
 
-func padFrame(n int, p place) []byte {
-	h := make([]byte, HeaderSize)
-	encodeFrame(h, &Frame{Type: pad, Payload: zeros[:n-HeaderSize]}, 0)
-	seal(h, p)
-	return h
+// fillPadding turns b into a padding frame.
+func fillPadding(b []byte, p place) {
+	clear(b)
+	encodeFrame(b, &Frame{Type: pad, Payload: b[HeaderSize:]}, 0)
+	seal(b[:HeaderSize], p)
 }
 
 // fileFor returns a file with room for size bytes: the current one, or one that no replay needs.
@@ -174,6 +171,7 @@ func (f *file) fill(size int64) error {
 	if size == 0 {
 		return nil
 	}
+	zeros := make([]byte, min(size, 1<<20))
 	for f.size < size {
 		n := min(int64(len(zeros)), size-f.size)
 		if _, err := f.WritevAt([][]byte{zeros[:n]}, f.size); err != nil {

@@ -122,7 +122,8 @@ func TestPayloadLimits(t *testing.T) {
 	if _, ok := payloadCRC(Batches, nil); ok {
 		t.Error("a frame of batches may be empty")
 	}
-	h := padFrame(HeaderSize, place{})
+	h := make([]byte, HeaderSize)
+	fillPadding(h, place{})
 	for length, want := range map[uint32]bool{MaxPayload: true, MaxPayload + 1: false} {
 		binary.BigEndian.PutUint32(h[lengthAt:], length)
 		if _, ok := decodeHeader(h); ok != want {

@@ -57,9 +57,22 @@ func (r *Round) room(n int) []byte {
 			return c[len(c) : len(c)+n : len(c)+n]
 		}
 	}
-	c := borrowChunk(n)[:n]
+	gap := int(r.size % blockSize) // see blocks
+	c := borrowChunk(gap + n)[:gap+n]
 	r.chunks = append(r.chunks, c)
-	return c[:n:n]
+	return c[gap : gap+n : gap+n]
+}
+
+// blocks appends the padded round's bytes to pieces, as whole blocks in aligned memory, which the disk can
+// read directly. Each chunk's partial last block moves into the gap at the start of the next chunk.
+func (r *Round) blocks(pieces [][]byte) [][]byte {
+	var partial []byte
+	for _, c := range r.chunks {
+		copy(c, partial)
+		whole := len(c) &^ (blockSize - 1)
+		pieces, partial = append(pieces, c[:whole]), c[whole:]
+	}
+	return pieces
 }
 
 // Release empties the round and recycles its memory. Commit must have returned.
