@@ -62,7 +62,7 @@ func (r *runner) contest(ctx context.Context, nodes int, heats []heat) (map[stri
 				return nil, fmt.Errorf("warm up %s: %w", variant, err)
 			}
 		}
-		if err := r.interleave(ctx, h.variants, func(variant string) error { return c.take(ctx, h, variant, false) }); err != nil {
+		if err := alternate(ctx, max(contestRounds, r.rounds()), h.variants, func(variant string) error { return c.take(ctx, h, variant, false) }); err != nil {
 			return nil, err
 		}
 	}
@@ -76,12 +76,18 @@ func (c *contest) close() {
 	}
 }
 
-// kafkaWarmups is the number of unrecorded turns for each new Kafka node. Each load adds two.
-const kafkaWarmups = 2
+// Kafka runs unrecorded turns until its code is compiled, which cuts its CPU per GB to a third.
+const (
+	warmupsPerNode = 6
+	warmupsPerLoad = 2
+)
+
+// contestRounds is higher than that of other rows, because turns of a JVM vary more.
+const contestRounds = 3
 
 // warm starts a server if necessary, and runs the heat without recording it.
 func (c *contest) warm(ctx context.Context, h heat, variant string, nodes int) error {
-	turns := 2
+	turns := warmupsPerLoad
 	if c.servers[variant] == nil {
 		starting, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
@@ -93,7 +99,7 @@ func (c *contest) warm(ctx context.Context, h heat, variant string, nodes int) e
 		if err := c.r.fill(ctx, s); err != nil {
 			return err
 		}
-		turns += kafkaWarmups * nodes
+		turns += warmupsPerNode * nodes
 	}
 	if variant != kafkaOS {
 		return nil

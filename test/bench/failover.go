@@ -150,11 +150,10 @@ func (r *runner) killPlugin(ctx context.Context, s *server, t table, backend str
 	case o := <-done:
 		return fmt.Errorf("the load ended early: %w", o.err)
 	}
-	id, err := s.cluster.Controller(ctx, s.cluster.Node(1))
+	n, err := s.cluster.AwaitController(ctx)
 	if err != nil {
 		return err
 	}
-	n := s.cluster.Node(id)
 	if err := n.KillPlugin(); err != nil {
 		return err
 	}

@@ -32,11 +32,11 @@ func (r *runner) silence(ctx context.Context, backend string) (time.Duration, er
 	defer s.stop()
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	controller, err := s.cluster.Controller(ctx, s.cluster.Node(1))
+	controller, err := s.cluster.AwaitController(ctx)
 	if err != nil {
 		return 0, err
 	}
-	return silenceAfterPluginKill(ctx, s.cluster, s.cluster.Node(controller))
+	return silenceAfterPluginKill(ctx, s.cluster, controller)
 }
 
 // silenceAfterPluginKill returns the longest time without an acknowledgement on a partition that n leads.

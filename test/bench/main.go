@@ -107,6 +107,7 @@ type row struct {
 var fileName = strings.NewReplacer(" ", "-", ",", "", "/", "-").Replace
 
 var rows = []row{
+	{"targets", "floor", floor},
 	{"targets", "one node", oneNodeTargets},
 	{"targets", "three nodes", threeNodeTargets},
 	{"targets", "failover", failover},

@@ -228,8 +228,12 @@ func firstBytes(s string) string { return s[:min(len(s), 2000)] }
 
 // interleave gives every variant its turns: forwards, backwards and so on.
 func (r *runner) interleave(ctx context.Context, variants []string, run func(variant string) error) error {
+	return alternate(ctx, r.rounds(), variants, run)
+}
+
+func alternate(ctx context.Context, rounds int, variants []string, run func(variant string) error) error {
 	order := slices.Clone(variants)
-	for range r.rounds() {
+	for range rounds {
 		for _, v := range order {
 			if ctx.Err() != nil {
 				return ctx.Err()

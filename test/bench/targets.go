@@ -102,19 +102,22 @@ func ratio(name, unit string, ours, theirs samples, bound float64, peer string) 
 		fmt.Sprintf("%.2f x: %s and %s", x, ours.seen(format), theirs.seen(format)), reached, table{"ours": {unit: ours}, peer: {unit: theirs}})}
 }
 
-// slowest compares the slowest acknowledgements of a mode and of Kafka, over the fixed-rate loads that
-// both ran. At full speed, latency is only the time that records wait in the producer's buffer.
+// slowest compares the slowest acknowledgement of a mode with Kafka's, over the loads that both ran.
+// Full speed is judged separately, because its latency is mostly time in the producer's buffer.
 func slowest(nodes string, seen map[string]table, mode string) []figure {
-	var ours, theirs samples
-	for _, load := range []string{singleRecords, afterBurst, steady} {
-		if t := seen[load]; t[mode] != nil {
-			ours, theirs = append(ours, t[mode]["ms max"]...), append(theirs, t[kafkaOS]["ms max"]...)
+	over := func(kind string, loads ...string) []figure {
+		var ours, theirs samples
+		for _, load := range loads {
+			if t := seen[load]; t[mode] != nil {
+				ours, theirs = append(ours, t[mode]["ms max"]...), append(theirs, t[kafkaOS]["ms max"]...)
+			}
 		}
+		if len(ours) == 0 {
+			return nil
+		}
+		return ratio(fmt.Sprintf("%s, slowest acknowledgement %s, %s", nodes, kind, mode), "ms", samples{ours.max()}, samples{theirs.max()}, 1, "Kafka")
 	}
-	if len(ours) == 0 {
-		return nil
-	}
-	return ratio(nodes+", slowest acknowledgement, wal.sync "+mode, "ms", samples{ours.max()}, samples{theirs.max()}, 1, "Kafka")
+	return append(over("at fixed rates", singleRecords, afterBurst, steady), over("at full speed", smallRecords, largeRecords, burst)...)
 }
 
 func oneNodeTargets(ctx context.Context, r *runner) ([]figure, error) {

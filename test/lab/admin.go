@@ -172,3 +172,13 @@ func (c *Cluster) CreateTopicOn(ctx context.Context, topic string, partitions in
 		return err == nil, fmt.Sprint(err)
 	})
 }
+
+// AwaitController waits until the cluster has an active controller.
+func (c *Cluster) AwaitController(ctx context.Context) (n *Node, err error) {
+	err = Await(ctx, "a controller", func(ctx context.Context) (bool, string) {
+		id, err := c.Controller(ctx, c.Node(1))
+		n = c.Node(id)
+		return n != nil, fmt.Sprint(err)
+	})
+	return n, err
+}

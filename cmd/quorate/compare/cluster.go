@@ -214,7 +214,7 @@ func (r *run) underLoad(ctx context.Context, v visit, c *lab.Cluster, topic stri
 // createOnController creates a topic that the active controller leads. Every outage of its leader
 // then includes an election in the backend; that of any other node would not.
 func createOnController(ctx context.Context, c *lab.Cluster, topic string) error {
-	controller, err := controllerOf(ctx, c)
+	controller, err := c.AwaitController(ctx)
 	if err != nil {
 		return err
 	}
@@ -228,14 +228,4 @@ func createOnController(ctx context.Context, c *lab.Cluster, topic string) error
 		}
 	}
 	return nil
-}
-
-// controllerOf waits until the cluster has an active controller.
-func controllerOf(ctx context.Context, c *lab.Cluster) (n *lab.Node, err error) {
-	err = lab.Await(ctx, "a controller", func(ctx context.Context) (bool, string) {
-		id, err := c.Controller(ctx, c.Node(1))
-		n = c.Node(id)
-		return n != nil, fmt.Sprint(err)
-	})
-	return n, err
 }

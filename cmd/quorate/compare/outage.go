@@ -113,7 +113,7 @@ func (o outage) happen(ctx context.Context, c *lab.Cluster, l *load.Load) (time.
 // killController kills the backend's process on the active controller, and measures how long
 // no topic can be created and no record is acknowledged.
 func (r *run) killController(ctx context.Context, v visit, c *lab.Cluster, l *load.Load) error {
-	controller, err := controllerOf(ctx, c)
+	controller, err := c.AwaitController(ctx)
 	if err != nil {
 		return err
 	}
