@@ -83,19 +83,21 @@ func findStrays(fsys disk.FS, dataDir string, given func(id metadata.UUID, topic
 	for _, name := range names {
 		topic, partition, ok := parsePartitionDir(name)
 		dir := filepath.Join(dataDir, name)
-		if !ok || isSymlink(dir) {
+		if !ok {
 			continue
 		}
 		raw, ok, err := logfile.ReadTopicID(fsys, dir)
-		if errors.Is(err, syscall.ENOTDIR) {
+		id := metadata.UUID(raw)
+		if err == nil && (!ok || given(id, topic, partition)) {
+			continue
+		}
+		if errors.Is(err, syscall.ENOTDIR) || isSymlink(dir) {
 			continue
 		}
 		if err != nil {
 			return nil, fmt.Errorf("read topic id of %s: %w", dir, err)
 		}
-		if id := metadata.UUID(raw); ok && !given(id, topic, partition) {
-			out = append(out, Stray{Topic: topic, Partition: partition, TopicID: id, Dir: dir})
-		}
+		out = append(out, Stray{Topic: topic, Partition: partition, TopicID: id, Dir: dir})
 	}
 	return out, nil
 }
