@@ -8,7 +8,7 @@
 // # Guarantees
 //
 //   - Everything before Durable survives a power cut, in order and exactly once.
-//   - Everything before End is readable and survives a crash of the process.
+//   - Everything before End is readable, and everything before Safe survives a crash of the process.
 //   - Producer state and the index of aborted transactions always equal what reading the log would
 //     yield.
 //   - A disk error is permanent. The log then returns [ErrFailed]; the caller closes it and stops
