@@ -147,12 +147,19 @@ func (w *world) produceUntilCut(ctx context.Context, cut int) {
 	}
 	acks := make(chan ack, 1<<20)
 	w.fs.allow(w.plan.IntN(400))
+	// Produce blocks while the client's buffer is full, which may be permanent once the power is off.
+	producing, stop := context.WithCancel(ctx)
+	defer stop()
+	go func() {
+		defer stop()
+		_ = lab.Await(producing, "the cut", func(context.Context) (bool, string) { return w.fs.isOff(), "" }) // a timeout is reported below
+	}()
 	for !w.fs.isOff() && ctx.Err() == nil {
 		p := int32(w.rnd.IntN(partitions))
 		n := w.made[p]
 		w.made[p]++
 		value := fmt.Appendf(nil, "%d/%d/%0*d", cut, n, w.rnd.IntN(3000), 0)
-		client.Produce(ctx, &kgo.Record{Topic: topic, Partition: p, Value: value}, func(r *kgo.Record, err error) {
+		client.Produce(producing, &kgo.Record{Topic: topic, Partition: p, Value: value}, func(r *kgo.Record, err error) {
 			if err == nil {
 				acks <- ack{r.Partition, n, r.Offset}
 			}
