@@ -71,7 +71,7 @@ func (c access) findTopic(name string) (*metadata.Topic, protocol.ErrorCode) {
 		return nil, protocol.TopicAuthorizationFailed
 	case exists:
 		return t, protocol.None
-	case metadata.ValidateTopicName(name) != nil:
+	case !metadata.IsTopicName(name):
 		return nil, protocol.InvalidTopicException
 	}
 	return nil, protocol.UnknownTopicOrPartition

@@ -10,9 +10,18 @@ import (
 // is the name of a directory.
 const maxTopicName = 249
 
+// IsTopicName reports whether name is valid. It allocates nothing, because one request may hold a
+// million invalid names.
+func IsTopicName(name string) bool {
+	return name != "" && name != "." && name != ".." && len(name) <= maxTopicName &&
+		!strings.ContainsFunc(name, func(r rune) bool { return !legalInTopicName(r) })
+}
+
 // ValidateTopicName returns an error, in Kafka's wording, if a topic name is invalid.
 func ValidateTopicName(name string) error {
 	switch {
+	case IsTopicName(name):
+		return nil
 	case name == "":
 		return errors.New("Topic name is invalid: the empty string is not allowed")
 	case name == "." || name == "..":
@@ -20,12 +29,7 @@ func ValidateTopicName(name string) error {
 	case len(name) > maxTopicName:
 		return fmt.Errorf("Topic name is invalid: the length of '%.40s...' is longer than the max allowed length %d", name, maxTopicName)
 	}
-	for _, r := range name {
-		if !legalInTopicName(r) {
-			return fmt.Errorf("Topic name is invalid: %q contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'", name)
-		}
-	}
-	return nil
+	return fmt.Errorf("Topic name is invalid: %q contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'", name)
 }
 
 func legalInTopicName(r rune) bool {
