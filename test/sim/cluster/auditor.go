@@ -63,7 +63,7 @@ func (a *auditor) audit(before, after *metadata.Image) {
 
 func (a *auditor) auditReplica(m *machine, p int32) {
 	if !m.recovered.Load() {
-		return // some of its records may be only in the commit log
+		return // its files may be torn
 	}
 	log, err := m.drive.entries(filepath.Join(dataDir, fmt.Sprintf("%s-%d", topic, p)))
 	if err != nil {

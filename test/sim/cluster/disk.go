@@ -2,13 +2,20 @@ package cluster
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/core/log/logfile"
 	"github.com/quorate/quorate/core/wal/disk"
 	"github.com/quorate/quorate/core/wal/disk/disktest"
+	"github.com/quorate/quorate/core/wal/ring"
+	"github.com/quorate/quorate/protocol/record"
 )
 
 const (
@@ -47,24 +54,68 @@ func (d *drive) mount(alive context.Context, s seed, host int) disk.FS {
 	}}
 }
 
-// entries returns the records in the segment files of a partition's directory.
+// entries returns the records that the disk holds for a partition's directory, in segments or in the
+// commit log.
 func (d *drive) entries(dir string) ([]entry, error) {
 	names, err := d.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
+	frames, err := d.frames(dir)
+	if err != nil {
+		return nil, err
+	}
 	var batches []byte
 	for _, name := range names {
-		if filepath.Ext(name) != ".log" {
+		base, ok := logfile.ParseName(name, logfile.LogSuffix)
+		if !ok {
 			continue
 		}
 		content, err := disk.ReadFile(d, filepath.Join(dir, name))
 		if err != nil {
 			return nil, err
 		}
+		for _, f := range frames {
+			if have := len(content) - int(f.Position); f.Base == base && have >= 0 && have < len(f.Payload) {
+				content = append(content, f.Payload[have:]...)
+			}
+		}
 		batches = append(batches, content...)
 	}
-	return decodeEntries(batches)
+	return decodeEntries(withoutPartialBatch(batches))
+}
+
+// withoutPartialBatch drops a last batch whose end is still in the broker's buffer.
+func withoutPartialBatch(batches []byte) []byte {
+	whole := 0
+	for b, err := range record.Split(batches) {
+		if errors.Is(err, record.ErrShort) {
+			return batches[:whole]
+		}
+		whole += len(b)
+	}
+	return batches
+}
+
+// frames returns a partition's batches in the commit log since its last barrier. The newest of them may
+// not have reached their segment yet.
+func (d *drive) frames(dir string) (frames []ring.Frame, err error) {
+	id, ok, err := logfile.ReadTopicID(d, dir)
+	if !ok {
+		return nil, err
+	}
+	_, err = ring.Inspect(d, filepath.Join(dataDir, "wal"), func(ring.Inspection) {}, func(f ring.Inspected) error {
+		switch {
+		case !f.Needed || f.Owner.ID != id || !strings.HasSuffix(dir, fmt.Sprint("-", f.Owner.Part)):
+		case f.Type == ring.Batches:
+			f.Payload = slices.Clone(f.Payload)
+			frames = append(frames, f.Frame)
+		default:
+			frames = slices.DeleteFunc(frames, func(old ring.Frame) bool { return f.Base == 0 || old.Base < f.Base })
+		}
+		return nil
+	})
+	return frames, err
 }
 
 type slowFS struct {
