@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -43,7 +44,7 @@ type heat struct {
 }
 
 // contest returns the samples of the heats, by load.
-func (r *runner) contest(ctx context.Context, nodes int, heats []heat) (map[string]table, error) {
+func (r *runner) contest(ctx context.Context, nodes, rounds int, heats []heat) (map[string]table, error) {
 	if r.kafka == "" {
 		return nil, errors.New("no -kafka CLASSPATH; make bench fetches Kafka and passes it")
 	}
@@ -62,7 +63,7 @@ func (r *runner) contest(ctx context.Context, nodes int, heats []heat) (map[stri
 				return nil, fmt.Errorf("warm up %s: %w", variant, err)
 			}
 		}
-		if err := alternate(ctx, max(contestRounds, r.rounds()), h.variants, func(variant string) error { return c.take(ctx, h, variant, false) }); err != nil {
+		if err := alternate(ctx, max(rounds, r.rounds()), h.variants, func(variant string) error { return c.take(ctx, h, variant, false) }); err != nil {
 			return nil, err
 		}
 	}
@@ -131,6 +132,9 @@ func (c *contest) take(ctx context.Context, h heat, variant string, warmup bool)
 	if err := h.run(ctx, turn{c, variant, topic, warmup}); err != nil {
 		return err
 	}
+	if variant == minimal {
+		return os.Truncate(filepath.Join(s.dir, minimalFile), 0)
+	}
 	return deleteTopic(ctx, s, topic)
 }
 
@@ -164,6 +168,17 @@ func (t turn) produce(ctx context.Context, load string, recordBytes, rate int, s
 	defer t.r.profile(ctx, s, "produce", time.Second)()
 	o, err := t.java.run(ctx, s, "produce", append([]any{t.topic, recordBytes, rate, t.duration().Milliseconds()}, settings...)...)
 	return o, t.record(load, o, err)
+}
+
+// produceNatively runs quorate bench with records of 1 KB.
+func (t turn) produceNatively(ctx context.Context, load string, args ...string) error {
+	var got bench.ProduceResult
+	args = append(args, "--record-size", "1000", "--connections", connections, "--warmup", "500ms")
+	if err := t.r.load(ctx, t.servers[t.variant], &got, "produce", t.topic, args...); err != nil {
+		return err
+	}
+	l := got.LatencyMillis
+	return t.record(load, outcome{Bytes: got.Bytes, Seconds: got.Seconds, P50: l.P50, P99: l.P99, Max: l.Max, cpu: got.Server.CPUSeconds}, nil)
 }
 
 // record keeps the outcome of a load unless it failed, and returns err.

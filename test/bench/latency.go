@@ -75,7 +75,7 @@ func latency(partitions int) func(context.Context, *runner) ([]figure, error) {
 				out = append(out, bound{}.figure(name+"null sink", t, v))
 				continue
 			}
-			out = append(out, bounds[partitions][v].figure(name+sync(v), t, v))
+			out = append(out, bounds[partitions][v].figure(name+syncLabel(v), t, v))
 		}
 		return out, nil
 	}
@@ -88,7 +88,7 @@ func latencyReplicated(ctx context.Context, r *runner) ([]figure, error) {
 	}
 	var out []figure
 	for _, mode := range r.modes {
-		out = append(out, bound{}.figure("latency at 20 k records/s, three nodes, RF 3, acks=all, "+sync(mode), t, mode))
+		out = append(out, bound{}.figure("latency at 20 k records/s, three nodes, RF 3, acks=all, "+syncLabel(mode), t, mode))
 	}
 	return out, nil
 }

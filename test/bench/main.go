@@ -28,19 +28,24 @@ func main() {
 
 func run(ctx context.Context) error {
 	r := &runner{log: os.Stderr, loads: regexp.MustCompile("")}
-	var only, into, from string
+	var only, into, from, minimalDir string
 	flag.StringVar(&r.binary, "binary", "bin/quorate", "the program to measure")
-	flag.StringVar(&r.backend, "backend", "etcd-raft", "the consensus backend under the rows that are not about consensus")
-	flag.StringVar(&r.scratch, "dir", "", "where data goes (default: a temporary directory)")
+	flag.StringVar(&r.baseline, "baseline", "", "an earlier quorate binary to compare with")
+	flag.StringVar(&r.backend, "backend", "etcd-raft", "the consensus backend for rows that do not compare backends")
+	flag.StringVar(&r.scratch, "dir", "", "directory for data (default: a temporary directory)")
 	flag.StringVar(&r.kafka, "kafka", "", "the class path of Apache Kafka's broker, to compare with (make bench fetches it)")
-	flag.BoolVar(&r.full, "full", false, "longer, and more often")
-	flag.StringVar(&only, "only", "", "only rows whose group/name matches this pattern")
-	flag.StringVar(&into, "json", "", "keep the figures in this file too; those that are there from earlier runs stay")
-	flag.BoolVar(&r.noBallast, "no-ballast", false, "do not fill the page cache before each run: on a machine that has no free memory, or all of it for itself")
+	flag.BoolVar(&r.full, "full", false, "run longer turns, and more of them")
+	flag.StringVar(&only, "only", "", "run only the rows whose group/name matches this pattern")
+	flag.StringVar(&into, "json", "", "also save the results in this file, keeping other rows from earlier runs")
+	flag.BoolVar(&r.noBallast, "no-ballast", false, "do not fill the page cache before each run; use this on a physical machine")
 	flag.StringVar(&r.profiles, "profiles", "", "a directory for CPU profiles of the broker, one for each load")
 	flag.StringVar(&from, "from", "", "measure nothing; print the figures of this file")
 	flag.TextVar(r.loads, "loads", r.loads, "compare with Kafka only under the loads that match this pattern")
+	flag.StringVar(&minimalDir, "serve-minimal", "", "internal: run the minimal broker in this directory")
 	flag.Parse()
+	if minimalDir != "" {
+		return serveMinimal(ctx, minimalDir)
+	}
 	if from != "" {
 		rep, err := readReport(from)
 		if err != nil {
@@ -113,6 +118,7 @@ var rows = []row{
 	{"targets", "failover", failover},
 	{"targets", "idle partitions", pluginKilledBesideIdle},
 	{"targets", "start", start},
+	{"targets", "baseline", besideBaseline},
 	{"one node", "produce 1 KB, 12 partitions", produceTwelve},
 	{"one node", "produce 1 KB, records made", produceMade},
 	{"one node", "produce 100 B, 12 partitions", produceSmall},
@@ -142,6 +148,14 @@ func (r *runner) prepare(ctx context.Context) (err error) {
 	}
 	if _, err := os.Stat(r.binary); err != nil {
 		return fmt.Errorf("no quorate binary: %w (build it with: make build)", err)
+	}
+	if r.baseline != "" {
+		if r.baseline, err = filepath.Abs(r.baseline); err != nil {
+			return err
+		}
+		if _, err := os.Stat(r.baseline); err != nil {
+			return fmt.Errorf("-baseline: %w", err)
+		}
 	}
 	if r.scratch == "" {
 		if r.scratch, err = os.MkdirTemp("", "quorate-bench-"); err != nil {

@@ -85,8 +85,8 @@ func (r *runner) spread(ctx context.Context, s *server, partitions int) error {
 	return r.load(ctx, s, &got, "produce", "load", "-p", n, "-r", strconv.Itoa(len(s.pids)), "-n", n, "--record-size", "100", "--batch-size", "100")
 }
 
-// sync returns the label of a mode of wal.sync.
-func sync(mode string) string {
+// syncLabel returns the label of a mode of wal.sync.
+func syncLabel(mode string) string {
 	switch mode {
 	case "os":
 		return "no fsync"
@@ -111,7 +111,7 @@ func produceTwelve(ctx context.Context, r *runner) ([]figure, error) {
 	}
 	out := []figure{shown("null sink, 1 KB, 12 partitions", t.line(nullSink), t)}
 	for _, mode := range r.modes {
-		g, name := produceGoals[mode], "produce 1 KB, 12 partitions, "+sync(mode)
+		g, name := produceGoals[mode], "produce 1 KB, 12 partitions, "+syncLabel(mode)
 		ratio, cpu := t.ratio(mode, nullSink, "MB/s"), t[mode]["CPU-s/GB"]
 		out = append(out,
 			judged(name, g.share(), fmt.Sprintf("%.0f %%: %s", 100*ratio, t[mode]["MB/s"].seen("%.0f MB/s")), ratio >= g.ratio, t),
@@ -130,7 +130,7 @@ func produceMade(ctx context.Context, r *runner) ([]figure, error) {
 	out := []figure{shown("null sink, 1 KB, 12 partitions, records made one by one", t.line(nullSink)+", "+t[nullSink]["client CPU-s/GB"].seen("client %.2f"), t)}
 	for _, mode := range r.modes {
 		g, ratio := produceGoals[mode], t.ratio(mode, nullSink, "MB/s")
-		out = append(out, judged("produce 1 KB, 12 partitions, records made one by one, "+sync(mode), g.share(),
+		out = append(out, judged("produce 1 KB, 12 partitions, records made one by one, "+syncLabel(mode), g.share(),
 			fmt.Sprintf("%.0f %%: %s", 100*ratio, t[mode]["MB/s"].seen("%.0f MB/s")), ratio >= g.ratio, t))
 	}
 	return out, nil
@@ -149,7 +149,7 @@ func produceSmall(ctx context.Context, r *runner) ([]figure, error) {
 	var out []figure
 	for _, mode := range r.modes {
 		rate := t[mode]["records/s"]
-		name := "produce 100 B, 12 partitions, " + sync(mode)
+		name := "produce 100 B, 12 partitions, " + syncLabel(mode)
 		seen := fmt.Sprintf("%s; %.0f %% of the null sink", inMillions(rate), 100*t.ratio(mode, nullSink, "MB/s"))
 		if mode == "os" {
 			out = append(out, shown(name, seen, t))
@@ -180,11 +180,11 @@ func producePartitions(partitions int) func(context.Context, *runner) ([]figure,
 		for _, mode := range r.modes {
 			seen := fmt.Sprintf("%s; %.0f %% of the null sink", t.line(mode), 100*t.ratio(mode, nullSink, "MB/s"))
 			if mode != "always" || partitions != 1000 || !slices.Contains(r.modes, "os") {
-				out = append(out, shown(name+sync(mode), seen, t))
+				out = append(out, shown(name+syncLabel(mode), seen, t))
 				continue
 			}
 			ratio := t.ratio("always", "os", "MB/s")
-			out = append(out, judged(name+sync(mode), ">= 65 % of no fsync", fmt.Sprintf("%.0f %%: %s", 100*ratio, seen), ratio >= 0.65, t))
+			out = append(out, judged(name+syncLabel(mode), ">= 65 % of no fsync", fmt.Sprintf("%.0f %%: %s", 100*ratio, seen), ratio >= 0.65, t))
 		}
 		return out, nil
 	}
@@ -206,7 +206,7 @@ func produceReplicated(ctx context.Context, r *runner) ([]figure, error) {
 	var out []figure
 	for _, mode := range r.modes {
 		rate := t[mode]["MB/s"]
-		out = append(out, judged("three nodes, RF 3, acks=all, "+sync(mode), fmt.Sprintf(">= %.0f MB/s", goals[mode]), t.line(mode), rate.median() >= goals[mode], t))
+		out = append(out, judged("three nodes, RF 3, acks=all, "+syncLabel(mode), fmt.Sprintf(">= %.0f MB/s", goals[mode]), t.line(mode), rate.median() >= goals[mode], t))
 	}
 	return out, nil
 }

@@ -25,19 +25,20 @@ import (
 // runner runs loads against servers that live for one run each.
 type runner struct {
 	binary, backend, scratch string
-	temporary                bool // scratch is ours to remove
+	baseline                 string // an earlier binary to compare with, or empty
+	temporary                bool   // scratch is removed at the end
 	full                     bool
-	modes                    []string       // of wal.sync that the binary knows; "" if it does not have the setting
-	kafka                    string         // class path of Apache Kafka's broker; empty: there is none
+	modes                    []string       // wal.sync modes that the binary supports; "" if it lacks the setting
+	kafka                    string         // class path of Apache Kafka's broker, or empty
 	loads                    *regexp.Regexp // selects among the loads that are compared with Kafka
 	log                      io.Writer
-	count                    int // of directories
+	count                    int // directories created so far
 
 	noBallast bool
-	ballasts  int    // files that were made to fill the page cache
-	profiles  string // directory; empty: none are taken
+	ballasts  int    // files created to fill the page cache
+	profiles  string // directory for CPU profiles, or empty
 	profiled  int
-	row       string // that is measured
+	row       string // name of the row being measured
 
 	emptied []string // directories that are removed at the end
 }
@@ -96,18 +97,22 @@ func (r *runner) accepts(ctx context.Context, mode string) bool {
 
 // cluster configures nodes without starting them.
 func (r *runner) cluster(nodes int, kafka map[string]any) (*lab.Cluster, error) {
+	return r.clusterOf(r.binary, nodes, kafka)
+}
+
+func (r *runner) clusterOf(binary string, nodes int, kafka map[string]any) (*lab.Cluster, error) {
 	dir, err := r.directory()
 	if err != nil {
 		return nil, err
 	}
-	return lab.New(lab.Options{Binary: r.binary, Dir: dir, Backend: r.backend, Nodes: nodes, Kafka: kafka})
+	return lab.New(lab.Options{Binary: binary, Dir: dir, Backend: r.backend, Nodes: nodes, Kafka: kafka})
 }
 
 // discard stops a cluster and truncates its files. They are removed only at the end, because ext4 skips
 // recently freed inodes one by one, which makes file creation forty times slower for minutes.
 func (r *runner) discard(c *lab.Cluster) {
 	if err := c.Close(); err != nil {
-		fmt.Fprintln(r.log, "end of a cluster:", err)
+		fmt.Fprintln(r.log, "stop cluster:", err)
 	}
 	r.emptied = append(r.emptied, c.Dir)
 	err := walkFiles(c.Dir, func(path string, info fs.FileInfo) error {
@@ -117,7 +122,7 @@ func (r *runner) discard(c *lab.Cluster) {
 		return os.Truncate(path, 0)
 	})
 	if err != nil {
-		fmt.Fprintln(r.log, "end of a cluster:", err)
+		fmt.Fprintln(r.log, "truncate cluster files:", err)
 	}
 }
 
@@ -125,7 +130,7 @@ func (r *runner) discard(c *lab.Cluster) {
 type server struct {
 	bootstrap []string
 	pids      []int
-	dir       string       // of its data
+	dir       string       // data directory
 	cluster   *lab.Cluster // nil for a sink
 	stop      func()
 }
@@ -133,22 +138,30 @@ type server struct {
 // nullSink is the variant that is not a broker.
 const nullSink = "sink"
 
-// start starts a sink, or a cluster with a mode of wal.sync.
+// start starts the server of a variant. Any variant not listed here is a mode of wal.sync.
 func (r *runner) start(ctx context.Context, variant string, nodes int) (*server, error) {
 	if err := r.fillMemory(); err != nil {
 		return nil, err
 	}
 	switch variant {
 	case nullSink:
-		return r.sink(ctx)
+		return r.startSink(exec.CommandContext(ctx, r.binary, "bench", "sink", "--listen", "127.0.0.1:0"))
+	case minimal:
+		return r.startMinimal(ctx)
+	case baseline:
+		return r.startQuorate(ctx, r.baseline, "always", nodes)
 	case kafkaOS, kafkaAlways:
 		return r.startKafka(ctx, variant, nodes)
 	}
-	kafka := settings(variant)
+	return r.startQuorate(ctx, r.binary, variant, nodes)
+}
+
+func (r *runner) startQuorate(ctx context.Context, binary, mode string, nodes int) (*server, error) {
+	kafka := settings(mode)
 	if nodes > 1 {
 		maps.Copy(kafka, map[string]any{"default.replication.factor": nodes, "min.insync.replicas": 2})
 	}
-	c, err := r.cluster(nodes, kafka)
+	c, err := r.clusterOf(binary, nodes, kafka)
 	if err != nil {
 		return nil, err
 	}
@@ -170,8 +183,8 @@ func pidsOf(c *lab.Cluster) []int {
 	return pids
 }
 
-func (r *runner) sink(ctx context.Context) (*server, error) {
-	cmd := exec.CommandContext(ctx, r.binary, "bench", "sink", "--listen", "127.0.0.1:0")
+// startSink starts a server whose first line of output ends with its address.
+func (r *runner) startSink(cmd *exec.Cmd) (*server, error) {
 	cmd.Stderr = r.log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	out, err := cmd.StdoutPipe()
@@ -219,7 +232,7 @@ func warmupOf(args []string) time.Duration {
 	}
 	d, err := time.ParseDuration(args[i+1])
 	if err != nil {
-		panic(err) // it was made by Duration.String
+		panic(err) // the value came from Duration.String
 	}
 	return d
 }

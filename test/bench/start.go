@@ -177,8 +177,8 @@ func recovery(ctx context.Context, r *runner) ([]figure, error) {
 	}
 	warm, cold := t["warm"]["s"], t["cold"]["s"]
 	return []figure{
-		judged("recovery after kill -9, "+sync(mode), "<= 1 s", fmt.Sprintf("%s, max %.2f s; %s", warm.seen("%.2f s"), warm.max(), t["warm"]["GB"].seen("%.1f GB in the log")), warm.max() <= 1, t),
-		judged("recovery with a cold page cache, as after a power loss, "+sync(mode), "<= 2 s", fmt.Sprintf("%s, max %.2f s", cold.seen("%.2f s"), cold.max()), cold.max() <= 2, nil),
+		judged("recovery after kill -9, "+syncLabel(mode), "<= 1 s", fmt.Sprintf("%s, max %.2f s; %s", warm.seen("%.2f s"), warm.max(), t["warm"]["GB"].seen("%.1f GB in the log")), warm.max() <= 1, t),
+		judged("recovery with a cold page cache, as after a power loss, "+syncLabel(mode), "<= 2 s", fmt.Sprintf("%s, max %.2f s", cold.seen("%.2f s"), cold.max()), cold.max() <= 2, nil),
 	}, nil
 }
 

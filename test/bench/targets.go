@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"slices"
 
-	"github.com/quorate/quorate/cmd/quorate/bench"
 	"github.com/quorate/quorate/cmd/quorate/compare"
 )
 
@@ -22,10 +21,10 @@ const (
 	steady        = "5000 records/s"
 )
 
-// Both brokers with their defaults, and Quorate in every mode of wal.sync.
+// The variants of a heat: Quorate runs with its default durability, or in every mode of wal.sync.
 var (
-	defaults = []string{kafkaOS, "always"}
-	allModes = []string{kafkaOS, "always", "interval", "os"}
+	defaults = []string{kafkaOS, "always", minimal}
+	allModes = []string{kafkaOS, "always", "interval", "os", minimal}
 )
 
 // producing is a heat of the Java producer with its default settings.
@@ -38,7 +37,7 @@ func producing(load string, recordBytes, rate int) heat {
 
 func produceAndConsume(ctx context.Context, t turn) error {
 	sent, err := t.produce(ctx, largeRecords, 1000, 0)
-	if err != nil {
+	if err != nil || t.variant == minimal {
 		return err
 	}
 	read, err := t.java.run(ctx, t.servers[t.variant], "consume", t.topic, sent.Bytes/1000)
@@ -46,7 +45,7 @@ func produceAndConsume(ctx context.Context, t turn) error {
 }
 
 func burstThenSteady(ctx context.Context, t turn) error {
-	if _, err := t.produce(ctx, burst, 1000, 0, "batch.size=65536"); err != nil {
+	if _, err := t.produce(ctx, burst, 1000, 0, "batch.size=65536"); err != nil || t.variant == minimal {
 		return err
 	}
 	_, err := t.produce(ctx, afterBurst, 1000, rate)
@@ -56,14 +55,8 @@ func burstThenSteady(ctx context.Context, t turn) error {
 // produceSingly uses quorate bench, because the Java producer puts all waiting partitions into one
 // request.
 func produceSingly(ctx context.Context, t turn) error {
-	var got bench.ProduceResult
-	err := t.r.load(ctx, t.servers[t.variant], &got, "produce", t.topic, "--record-size", "1000", "--batch-size", "1000", "--request-size", "1000",
-		"--rate", fmt.Sprint(rate), "--connections", connections, "--in-flight", "32", "--warmup", "500ms", "--duration", t.duration().String())
-	if err != nil {
-		return err
-	}
-	l := got.LatencyMillis
-	return t.record(singleRecords, outcome{Bytes: got.Bytes, Seconds: got.Seconds, P50: l.P50, P99: l.P99, Max: l.Max, cpu: got.Server.CPUSeconds}, nil)
+	return t.produceNatively(ctx, singleRecords, "--batch-size", "1000", "--request-size", "1000",
+		"--rate", fmt.Sprint(rate), "--in-flight", "32", "--duration", t.duration().String())
 }
 
 // target bounds the ratio of a figure of Quorate to that of Kafka.
@@ -76,9 +69,15 @@ func judgeTargets(nodes string, seen map[string]table, targets []target) (out []
 	for _, g := range targets {
 		name, t := nodes+", "+g.load, seen[g.load]
 		if g.mode != "always" {
-			name += ", " + sync(g.mode)
+			name += ", " + syncLabel(g.mode)
 		}
-		out = append(out, ratio(name, g.unit, t[g.mode][g.unit], t[kafkaOS][g.unit], g.bound, "Kafka")...)
+		for _, f := range ratio(name, g.unit, t[g.mode][g.unit], t[kafkaOS][g.unit], g.bound, "Kafka") {
+			if t[minimal] != nil {
+				f.Seen += fmt.Sprintf("; minimal broker %.2f x", t.ratio(minimal, kafkaOS, g.unit))
+				f.Samples[minimal] = map[string]samples{g.unit: t[minimal][g.unit]}
+			}
+			out = append(out, f)
+		}
 	}
 	return out
 }
@@ -122,10 +121,10 @@ func slowest(nodes string, seen map[string]table, mode string) []figure {
 
 func oneNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
 	const nodes = "one node"
-	seen, err := r.contest(ctx, 1, []heat{
+	seen, err := r.contest(ctx, 1, contestRounds, []heat{
 		producing(smallRecords, 200, 0),
 		{largeRecords, defaults, produceAndConsume},
-		{singleRecords, defaults, produceSingly},
+		{singleRecords, []string{kafkaOS, "always"}, produceSingly},
 		{burst, allModes, burstThenSteady},
 	})
 	if err != nil {
@@ -149,7 +148,7 @@ func oneNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
 
 func threeNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
 	const nodes = "three nodes"
-	seen, err := r.contest(ctx, 3, []heat{producing(largeRecords, 1000, 0), producing(steady, 1000, 5000)})
+	seen, err := r.contest(ctx, 3, contestRounds, []heat{producing(largeRecords, 1000, 0), producing(steady, 1000, 5000)})
 	if err != nil {
 		return nil, err
 	}

@@ -40,7 +40,7 @@ func transactions(mode string) func(context.Context, *runner) ([]figure, error) 
 			if err != nil {
 				return out, fmt.Errorf("%s: %w", variant, err)
 			}
-			name := "transactions, RF 3, " + sync(mode)
+			name := "transactions, RF 3, " + syncLabel(mode)
 			if variant != mode {
 				name += ", Apache Kafka"
 			}

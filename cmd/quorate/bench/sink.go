@@ -36,6 +36,9 @@ const mostSinkBytes = 100 << 20
 // protocol and the network. It reads every request whole and looks at nothing but its structure. It
 // leads every partition of every topic that was created, and has one node, 1.
 type Sink struct {
+	// Store, if set before Run, receives the batches of each partition before they are acknowledged.
+	Store func(batches []byte) error
+
 	listener net.Listener
 	host     string
 	port     int32
@@ -228,6 +231,9 @@ func (s *Sink) produce(req *kmsg.ProduceRequest) kmsg.Response {
 			out := &resp.Topics[i].Partitions[j]
 			out.Default()
 			out.Partition = p.Partition
+			if s.Store != nil && s.Store(p.Records) != nil {
+				out.ErrorCode = kerr.UnknownServerError.Code
+			}
 		}
 	}
 	return resp

@@ -1,0 +1,69 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+
+	"github.com/quorate/quorate/cmd/quorate/bench"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// minimal is the variant that does only what no broker can avoid: it reads requests, checks CRCs, copies
+// the batches into one file and responds. It has no partitions, indexes or replicas, and never syncs, so
+// its figures are the limit for the client and the machine.
+const minimal = "minimal"
+
+// minimalFile is the minimal broker's only file.
+const minimalFile = "batches"
+
+// startMinimal runs the minimal broker in its own process, so that its CPU time can be measured.
+func (r *runner) startMinimal(ctx context.Context) (*server, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	dir, err := r.directory()
+	if err != nil {
+		return nil, err
+	}
+	s, err := r.startSink(exec.CommandContext(context.WithoutCancel(ctx), self, "-serve-minimal", dir))
+	if err != nil {
+		return nil, err
+	}
+	s.dir = dir
+	return s, nil
+}
+
+// serveMinimal prints its address and serves until ctx ends.
+func serveMinimal(ctx context.Context, dir string) error {
+	f, err := os.OpenFile(filepath.Join(dir, minimalFile), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	sink, err := bench.NewSink("127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	var mu sync.Mutex
+	out := bufio.NewWriterSize(f, floorPiece)
+	sink.Store = func(batches []byte) error {
+		for b, err := range record.Split(batches) {
+			if err != nil || !b.CheckCRC() {
+				return errors.New("corrupt record batch")
+			}
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		_, err := out.Write(batches)
+		return err
+	}
+	fmt.Println(sink.Addr())
+	return sink.Run(ctx)
+}
