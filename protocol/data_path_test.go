@@ -134,7 +134,7 @@ func someProduce(random *rand.Rand, version int16) *kmsg.ProduceRequest {
 	return req
 }
 
-// TestProduceAgreesWithKmsg reads what kmsg wrote, in every version and each way.
+// TestProduceAgreesWithKmsg reads what kmsg wrote, in every version, both from memory and streamed.
 func TestProduceAgreesWithKmsg(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for version := int16(0); version <= new(kmsg.ProduceRequest).MaxVersion(); version++ {
@@ -155,7 +155,7 @@ func TestProduceAgreesWithKmsg(t *testing.T) {
 			}
 			r, err = streamed(version, body, func(r io.Reader) io.Reader { return r })
 			if err != nil || r.Finish() != nil {
-				t.Fatalf("v%d passed over: %v", version, errors.Join(err, r.Err()))
+				t.Fatalf("v%d, skipping all records: %v", version, errors.Join(err, r.Err()))
 			}
 			for cut := range len(body) {
 				r, err := streamed(version, body[:cut], func(r io.Reader) io.Reader { return r })
@@ -193,9 +193,9 @@ func TestProduceSkips(t *testing.T) {
 	}
 }
 
-// TestProduceThatDoesNotArrive checks that a stream that ends or fails mid-request counts as a disconnect, not as a
-// malformed request.
-func TestProduceThatDoesNotArrive(t *testing.T) {
+// TestInterruptedProduce checks that a stream that ends or fails mid-request counts as a disconnect,
+// not as a malformed request.
+func TestInterruptedProduce(t *testing.T) {
 	body := someProduce(rand.New(rand.NewPCG(9, 9)), 9).AppendTo(nil)
 	for cut := range len(body) {
 		in := bufio.NewReader(io.MultiReader(bytes.NewReader(body[:cut]), iotest.ErrReader(io.ErrClosedPipe)))
@@ -475,7 +475,7 @@ func FuzzProduceRequest(f *testing.F) {
 		}
 		if kmsgErr != nil {
 			if errors.Is(kmsgErr, errTooDense) {
-				return // here nothing is kept
+				return // this decoder retains nothing, so it has no such limit
 			}
 			t.Fatalf("kmsg refuses it: %v", kmsgErr)
 		}
@@ -503,7 +503,7 @@ func FuzzFetchRequest(f *testing.F) {
 			return
 		}
 		if got.memory > FetchWeight(len(body)) {
-			t.Fatalf("%d bytes became %d", len(body), got.memory)
+			t.Fatalf("%d bytes decoded to %d, more than FetchWeight allows", len(body), got.memory)
 		}
 		k := kmsg.NewPtrFetchRequest()
 		k.Version = version

@@ -10,7 +10,7 @@ import (
 type FetchRequest struct {
 	Version      int16
 	ReplicaID    int32 // -1: a consumer
-	ReplicaEpoch int64 // of the replica's registration; -1: unknown (KIP-903)
+	ReplicaEpoch int64 // the replica's broker epoch; -1: unknown (KIP-903)
 
 	MaxWaitMillis, MinBytes, MaxBytes int32
 
@@ -65,7 +65,7 @@ type ForgottenTopic struct {
 // flexibleFetch is the first version of Fetch with tagged fields.
 const flexibleFetch = 12
 
-// DecodeFetch reads a request whose body is in memory. It keeps none of it.
+// DecodeFetch reads a request whose body is in memory. It does not retain src.
 func DecodeFetch(version int16, src []byte) (*FetchRequest, error) {
 	return decodeFetch(version, &body{src: src})
 }
@@ -114,7 +114,7 @@ func decodeFetch(version int16, b *body) (*FetchRequest, error) {
 }
 
 // tag reads a tagged field at the end of the request: the replica, from v15 on. The cluster's id
-// (tag 0) is of no use here.
+// (tag 0) is ignored.
 func (r *FetchRequest) tag(tag uint32, field *body) {
 	if tag == 1 && r.Version >= 15 {
 		r.ReplicaID, r.ReplicaEpoch = field.int32(), field.int64()

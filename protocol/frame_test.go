@@ -34,7 +34,7 @@ func TestReadRequestFrame(t *testing.T) {
 		{"a frame of several steps", framed(uint32(len(big)), big), admitAll, big, nil},
 		{"nothing", nil, admitAll, nil, io.EOF},
 		{"half a length", []byte{0, 0}, admitAll, nil, io.ErrUnexpectedEOF},
-		{"a length and no more", framed(6, nil), admitAll, nil, io.ErrUnexpectedEOF},
+		{"only a length", framed(6, nil), admitAll, nil, io.ErrUnexpectedEOF},
 		{"a body that ends early", framed(600, big[:300]), admitAll, nil, io.ErrUnexpectedEOF},
 		{"a length that lies by gigabytes", framed(1<<31-1, big), admitAll, nil, io.ErrUnexpectedEOF},
 		{"a negative length", framed(1<<31, big), admitAll, nil, ErrMalformed},

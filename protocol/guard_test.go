@@ -97,7 +97,7 @@ func TestGuardFollowsEveryRequest(t *testing.T) {
 			}
 			cut := rng.IntN(len(body))
 			if _, err := measure(shapeOf(req), body[:cut], req.IsFlexible(), 1<<30); err == nil {
-				t.Fatalf("%s v%d: cut at %d of %d, and nothing is missing", kmsg.NameForKey(req.Key()), version, cut, len(body))
+				t.Fatalf("%s v%d: body truncated to %d of %d bytes was accepted", kmsg.NameForKey(req.Key()), version, cut, len(body))
 			}
 		}
 	})

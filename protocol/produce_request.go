@@ -23,7 +23,7 @@ type ProduceRequest struct {
 	part       ProducePartition
 	topics     int // remaining, excluding the current one
 	partitions int // remaining in the current topic
-	unread     int // of the current partition's records, in bytes
+	unread     int // unread bytes of the current partition's records
 	begun      bool
 	done       bool
 }
@@ -43,7 +43,7 @@ type ProduceMemory interface {
 	Resume() error
 }
 
-// busy is how long a reader may take for the records of a partition until Resume is called.
+// busy is how long a reader may spend on a partition's records before Resume is called.
 const busy = 10 * time.Millisecond
 
 // ProducePartition is one partition of a ProduceRequest.
@@ -52,14 +52,14 @@ type ProducePartition struct {
 	TopicID   [16]byte // from v13 on
 	NewTopic  bool     // the first partition of its entry in the list of topics
 	Partition int32
-	Size      int // of the records, in bytes; -1: null
+	Size      int // size of the records in bytes; -1: null
 	ToCome    int // partitions left in this topic entry, according to the client
 }
 
 // flexibleProduce is the first version of Produce with tagged fields.
 const flexibleProduce = 9
 
-// DecodeProduce begins to read a request whose body is in memory. Records shares it.
+// DecodeProduce begins to read a request whose body is in memory. Records returns slices of src.
 func DecodeProduce(version int16, src []byte) (*ProduceRequest, error) {
 	r := &ProduceRequest{Version: version, body: body{src: src}}
 	return r, r.begin()

@@ -39,8 +39,8 @@ const (
 )
 
 // RequestWeight is the memory in bytes that a request with a frame of size bytes may
-// occupy, frame included, from its admission to its end. ParseRequest refuses what
-// would need more, so a budget counted in it holds, whatever the frame contains.
+// occupy, frame included, from its admission to its end. ParseRequest refuses requests that would
+// need more, so a budget based on it holds whatever the frame contains.
 func RequestWeight(key int16, size int) int64 {
 	factor := int64(requestWeight)
 	if key == KeyProduce {

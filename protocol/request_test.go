@@ -155,7 +155,7 @@ func FuzzParseRequest(f *testing.F) {
 		}
 		again := AppendRequest(nil, h, req)
 		if _, _, err := ParseHeader(again[4:]); err != nil {
-			t.Fatalf("what was decoded does not encode: %v", err)
+			t.Fatalf("cannot parse the re-encoded request: %v", err)
 		}
 	})
 }

@@ -22,13 +22,13 @@ const (
 // shape is the wire format of one type in one version of one request.
 type shape struct {
 	kind   kind
-	size   int               // of kindFixed
+	size   int               // for kindFixed
 	least  int               // minimum size on the wire, in bytes
 	memory int               // bytes of the decoded value itself, without what it points to
-	elem   *shape            // of kindArray and kindOption
-	fields []*shape          // of kindStruct: those on the wire, in order
-	tags   map[uint32]*shape // of kindStruct: the tagged fields that kmsg decodes
-	tagged bool              // of kindStruct: ends with a tag section
+	elem   *shape            // for kindArray and kindOption
+	fields []*shape          // for kindStruct: those on the wire, in order
+	tags   map[uint32]*shape // for kindStruct: the tagged fields that kmsg decodes
+	tagged bool              // for kindStruct: ends with a tag section
 }
 
 // flat reports whether a value has a fixed length and allocates nothing.

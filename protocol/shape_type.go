@@ -26,7 +26,7 @@ func plainShape(t reflect.Type, flexible bool) *shape {
 		k >= reflect.Uint8 && k <= reflect.Uint64, k == reflect.Float64:
 		s.kind, s.size, s.least = kindFixed, int(t.Size()), int(t.Size())
 	default:
-		panic(fmt.Sprintf("protocol: kmsg has a field of type %s, which no wire format is known for", t))
+		panic(fmt.Sprintf("protocol: kmsg has a field of type %s, whose wire format is unknown", t))
 	}
 	return s
 }

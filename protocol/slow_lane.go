@@ -5,7 +5,7 @@ import "runtime"
 // slowLane holds one token per goroutine in the lane.
 var slowLane = make(chan struct{}, SlowLaneWidth())
 
-// SlowLaneWidth leaves a CPU free, if there are two.
+// SlowLaneWidth returns the slow lane's capacity, which leaves one CPU free if there are at least two.
 func SlowLaneWidth() int { return max(1, runtime.GOMAXPROCS(0)-1) }
 
 // EnterSlowLane waits for a turn at work that a client can make expensive with a few bytes, like

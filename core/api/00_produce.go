@@ -31,8 +31,8 @@ type production struct {
 	malformed  bool  // no working client sends such a request
 
 	timed       bool          // the client has a request quota
-	work        time.Duration // spent appending, if timed
-	pausedUntil time.Time     // by a quota
+	work        time.Duration // time spent appending, if timed
+	pausedUntil time.Time     // end of the pause that a quota imposed
 	lifted      func() bool   // reports whether that quota has changed; nil without a pause
 }
 
@@ -50,7 +50,7 @@ type produceTopic struct {
 // The append happens here, in request order and while the request is still arriving. Only the
 // answer waits for acknowledgements, so the next request is appended meanwhile.
 //
-//	acks  0    no response; an error closes the connection, as the client's only sign
+//	acks  0    no response; an error closes the connection, the only way to tell the client
 //	acks  1    on this broker's disk
 //	acks -1    on the disks of the whole ISR, at least min.insync.replicas
 //	v8    which records were wrong (KIP-467)

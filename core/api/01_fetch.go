@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// consumer is the replica id of a fetch that is not a replica's.
+// consumer is the replica id of a fetch that does not come from a replica.
 const consumer = -1
 
 // maxFetchWait bounds a long poll, whatever the client asks for.
@@ -112,8 +112,7 @@ func fetchRefused(kind Kind, req *protocol.FetchRequest) error {
 	return nil
 }
 
-// refusedFetch puts an error where the version has a place for it: before v7
-// only partitions have one.
+// refusedFetch returns an error response. Before v7, only partitions have an error field.
 func refusedFetch(req *protocol.FetchRequest, err error) *protocol.FetchResponse {
 	code := int16(protocol.CodeOf(err))
 	resp := &protocol.FetchResponse{ErrorCode: code}
@@ -130,7 +129,7 @@ func refusedFetch(req *protocol.FetchRequest, err error) *protocol.FetchResponse
 	return resp
 }
 
-// fetching is one fetch request on its way through the partitions.
+// fetching holds the state of a fetch request in progress.
 type fetching struct {
 	access access
 	api    *API
@@ -142,14 +141,14 @@ type fetching struct {
 	resp   *protocol.FetchResponse
 	hints  leaderHints
 	parts  []replica.FetchPart
-	places []place // of parts, in resp
+	places []place // the position of each part in resp
 	failed bool
 }
 
 type place struct{ topic, partition int }
 
-// plan resolves every topic and partition that is asked for. Those that are not
-// here have their error written already.
+// plan resolves every topic and partition that is asked for. Those that cannot be resolved get their
+// error immediately.
 func (f *fetching) plan() {
 	f.resp.Topics = make([]protocol.FetchedTopic, len(f.topics))
 	for ti := range f.topics {
@@ -293,7 +292,7 @@ func (f *fetching) fail(t *protocol.FetchedTopic, out *protocol.FetchedPartition
 	}
 	out.ErrorCode = int16(code)
 	if code == protocol.NotLeaderOrFollower || code == protocol.FencedLeaderEpoch {
-		f.hints.img = f.api.images.Current() // which may have moved on while this waited
+		f.hints.img = f.api.images.Current() // the leader may have changed during the wait
 		out.Leader, out.LeaderEpoch = f.hints.leader(topic, out.Partition)
 	}
 }

@@ -18,9 +18,9 @@ const autoCreateTimeout = 5 * time.Second
 
 // metadata answers Metadata (key 3), v0 to v12.
 //
-//	v0   an empty list of topics means all; from v1 a null one
+//	v0   an empty list of topics means all; from v1, a null list does
 //	v4   allow_auto_topic_creation
-//	v10  topic ids (KIP-516), v12 asks by them
+//	v10  topic ids (KIP-516), v12 looks topics up by id
 //
 // A partition without a leader is reported with leader -1 and its last epoch.
 func (a *API) metadata(ctx context.Context, s *Session, req *kmsg.MetadataRequest) (*kmsg.MetadataResponse, error) {

@@ -20,9 +20,8 @@ const transactionCoordinator = 1
 
 // findCoordinator answers FindCoordinator (key 10), v0 to v5.
 //
-// The coordinator of a group is the leader of its partition of __consumer_offsets, that of a
-// transactional id the leader of its partition of __transaction_state. The topic is created by
-// the first request that needs it.
+// The coordinator of a group is the leader of its partition of __consumer_offsets. Transactional ids
+// use __transaction_state in the same way. The topic is created by the first request that needs it.
 //
 //	v4  several keys at once (KIP-699)
 func (a *API) findCoordinator(ctx context.Context, s *Session, req *kmsg.FindCoordinatorRequest) (*kmsg.FindCoordinatorResponse, error) {

@@ -11,8 +11,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// deletion is a partition whose records are deleted, and whose followers may not have
-// done it yet.
+// deletion is a deletion of records that the partition's followers may not have applied yet.
 type deletion struct {
 	out    *kmsg.DeleteRecordsResponseTopicPartition
 	p      *replica.Partition

@@ -22,7 +22,7 @@ func (a *API) txnOffsetCommit(ctx context.Context, _ *Session, req *kmsg.TxnOffs
 		TransactionalID: req.TransactionalID, ProducerID: req.ProducerID, ProducerEpoch: req.ProducerEpoch,
 		Topic: group.OffsetsTopic, Partition: partition, Add: req.Version >= offsetsAdd,
 	})
-	// The group's coordinator is the right one, so that the client need not look for it.
+	// The group's coordinator is the right one, so avoid a code that makes the client look it up again.
 	if err := unverified(err, protocol.CoordinatorLoadInProgress, req.Version >= offsetsKnowsAborts); err != nil {
 		return group.RefuseTxnOffsetCommit(req, protocol.CodeOf(err)), nil
 	}

@@ -13,8 +13,7 @@ import (
 )
 
 // describeConfigs answers DescribeConfigs (key 32), v1 to v4, for topics, brokers and
-// client metrics: every setting with its value, where that comes from, and what else it
-// could come from.
+// client metrics: every setting with its value, source and synonyms.
 func (a *API) describeConfigs(_ context.Context, _ *Session, req *kmsg.DescribeConfigsRequest) (*kmsg.DescribeConfigsResponse, error) {
 	img := a.images.Current()
 	resp := kmsg.NewPtrDescribeConfigsResponse()

@@ -21,7 +21,7 @@ const (
 
 // describeCluster answers DescribeCluster (key 60), v0 to v2.
 //
-//	v1  endpoint types (KIP-919); controllers' for brokers only
+//	v1  endpoint types (KIP-919); only brokers may ask for controller endpoints
 //	v2  fenced brokers if asked for (KIP-1073)
 func (a *API) describeCluster(_ context.Context, s *Session, req *kmsg.DescribeClusterRequest) (*kmsg.DescribeClusterResponse, error) {
 	resp := kmsg.NewPtrDescribeClusterResponse()

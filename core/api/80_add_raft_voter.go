@@ -18,8 +18,8 @@ import (
 // catchUpPoll is how often a learner's progress is checked.
 const catchUpPoll = 50 * time.Millisecond
 
-// addRaftVoter answers AddRaftVoter (key 80), v0 and v1 (KIP-853): the replicas that the node had
-// before are removed, the new one is added as a learner, and promoted once it has what was
+// addRaftVoter answers AddRaftVoter (key 80), v0 and v1 (KIP-853): the node's previous replicas are
+// removed, and the new one is added as a learner. It is promoted once it has every entry that was
 // committed when it joined. A node and its directory name the replica (see protocol.DirectoryID);
 // without a directory it has the node's id. A new replica's id must never have been used.
 //
@@ -129,7 +129,7 @@ func (a *API) removeFormer(ctx context.Context, members consensus.Membership, no
 	return members, nil
 }
 
-// awaitCaughtUp waits until the replica has what is committed now.
+// awaitCaughtUp waits until the replica has reached the current commit index.
 func (a *API) awaitCaughtUp(ctx context.Context, id uint64) error {
 	s, err := a.quorum.Status(ctx)
 	if err != nil {

@@ -40,7 +40,7 @@ func (a *API) removeVoter(ctx context.Context, req *kmsg.RemoveRaftVoterRequest)
 	return err
 }
 
-// voterToRemove finds what a request names: a replica by its directory, learner or
+// voterToRemove finds the member that a request names: a replica by its directory, learner or
 // not; or else the voter with the node's id, or the node's only one.
 func voterToRemove(members consensus.Membership, req *kmsg.RemoveRaftVoterRequest) (consensus.Member, bool) {
 	if replica, ok := protocol.ReplicaOfDirectory(req.VoterDirectoryID); ok {

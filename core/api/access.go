@@ -56,7 +56,7 @@ func (c access) denies(o acl.Operation, r acl.Resource) bool {
 	return true
 }
 
-// require is denies with the error for the client.
+// require is like denies, but returns the error for the client.
 func (c access) require(o acl.Operation, r acl.Resource) error {
 	if c.denies(o, r) {
 		return denial(o, r.Type)
@@ -77,7 +77,7 @@ func (c access) findTopic(name string) (*metadata.Topic, protocol.ErrorCode) {
 	return nil, protocol.UnknownTopicOrPartition
 }
 
-// deniesCreating is denies for a new topic, which Create on the cluster also allows.
+// deniesCreating is like denies, but for a new topic, which Create on the cluster also allows.
 func (c access) deniesCreating(topic string) bool {
 	return !c.may(acl.Create, acl.TheCluster) && c.denies(acl.Create, topicNamed(topic))
 }
@@ -98,7 +98,7 @@ func (c access) operations(asked bool, r acl.Resource) (bits int32) {
 	return bits
 }
 
-// The codes of denials, as responses hold them.
+// Authorization error codes in their wire type.
 const (
 	topicDenied = int16(protocol.TopicAuthorizationFailed)
 	groupDenied = int16(protocol.GroupAuthorizationFailed)

@@ -36,9 +36,8 @@ type Config struct {
 	// MaxFetchBytes bounds one fetch response, whatever the client asks for
 	// (fetch.max.bytes). Default 55 MiB, as in Kafka.
 	MaxFetchBytes int
-	// FetchSessionSlots is how many readers' fetches are remembered, so that they need
-	// not be sent whole; 0 for none. Default 1000. Kafka:
-	// max.incremental.fetch.session.cache.slots.
+	// FetchSessionSlots is the maximum number of incremental fetch sessions; 0 disables them. Default
+	// 1000. Kafka: max.incremental.fetch.session.cache.slots.
 	FetchSessionSlots int
 	// RequestTimeout bounds how long a request without a timeout of its own may wait.
 	RequestTimeout time.Duration

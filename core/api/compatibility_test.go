@@ -74,7 +74,7 @@ func TestPages(t *testing.T) {
 }
 
 // compatibility returns the table of all APIs that Kafka has on a broker's listener, and the
-// sentence that names planned features of which nothing is served.
+// sentence that names planned features that are entirely missing.
 func compatibility(t *testing.T) (apis, missing string) {
 	var b strings.Builder
 	b.WriteString("| key | API | Quorate | Kafka 4.4 | |\n|---|---|---|---|---|\n")

@@ -40,7 +40,7 @@ func undecided(err error) error {
 	return err
 }
 
-// verdict is codeAndMessage for an error that may be unexpected. Such an error is logged, because
+// verdict is like codeAndMessage, but for an error that may be unexpected. Such an error is logged, because
 // the client does not see its text.
 func (a *API) verdict(what string, err error) (code int16, message *string) {
 	if protocol.CodeOf(err) == protocol.UnknownServerError {
@@ -49,7 +49,7 @@ func (a *API) verdict(what string, err error) (code int16, message *string) {
 	return codeAndMessage(err)
 }
 
-// codeAndMessage returns an error as responses hold it.
+// codeAndMessage converts an error to the fields of a response.
 func codeAndMessage(err error) (code int16, message *string) {
 	return int16(protocol.CodeOf(err)), protocol.MessageOf(err)
 }

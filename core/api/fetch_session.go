@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// fetchSession is what one reader asked for. fetchSessions.mu guards it.
+// fetchSession holds the partitions that one reader is fetching. fetchSessions.mu guards it.
 type fetchSession struct {
 	id        int32 // 0: not stored yet
 	epoch     int32 // expected in the next request
@@ -94,7 +94,7 @@ func (s *fetchSession) reorder(last func(*sessionPartition) bool) {
 	s.order = slices.Concat(front, back)
 }
 
-// topics returns what to read, in order.
+// topics returns the partitions to read, in order.
 func (s *fetchSession) topics() []protocol.FetchTopic {
 	var topics []protocol.FetchTopic
 	for _, p := range s.order {

@@ -15,7 +15,7 @@ const (
 	finalSessionEpoch   = -1
 )
 
-// sessionIdle is the time after which a session may make room for another one.
+// sessionIdle is the time after which an unused session may be evicted.
 // Kafka: 2 minutes, fixed.
 const sessionIdle = 2 * time.Minute
 
@@ -32,15 +32,15 @@ type fetchSessions struct {
 
 	mu         sync.Mutex
 	byID       map[int32]*fetchSession
-	partitions int // of all sessions
+	partitions int // total across all sessions
 }
 
 func newFetchSessions(slots int) *fetchSessions {
 	return &fetchSessions{slots: slots, now: time.Now, byID: map[int32]*fetchSession{}}
 }
 
-// begin returns what a request asks for. The session is nil if there is none; a session
-// without an id is one that end may make.
+// begin returns the partitions that a request asks for. The session is nil if there is none; a session
+// without an id is tentative until end stores it.
 func (s *fetchSessions) begin(reader fetchReader, req *protocol.FetchRequest) (*fetchSession, []protocol.FetchTopic, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -76,7 +76,7 @@ func (s *fetchSessions) resume(reader fetchReader, req *protocol.FetchRequest) (
 	if len(session.byKey) == 0 || s.partitions > maxSessionPartitions {
 		topics := session.topics()
 		s.remove(session)
-		return nil, topics, nil // as if it had been a whole request without a session
+		return nil, topics, nil // as if it had been a full request without a session
 	}
 	session.epoch = nextSessionEpoch(session.epoch)
 	session.used = s.now()

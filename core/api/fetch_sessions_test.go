@@ -79,7 +79,7 @@ func open(t *testing.T, s *fetchSessions) int32 {
 	t.Helper()
 	resp, _ := exchange(t, s, ask(0, initialSessionEpoch, map[int32]int64{0: 10, 1: 20}), 100)
 	if resp.SessionID == 0 || len(marksIn(resp)) != 2 {
-		t.Fatalf("session %d with %v", resp.SessionID, marksIn(resp))
+		t.Fatalf("got session %d with high watermarks %v, want a session with 2 partitions", resp.SessionID, marksIn(resp))
 	}
 	return resp.SessionID
 }
@@ -92,24 +92,24 @@ func TestFetchSession(t *testing.T) {
 		req       *protocol.FetchRequest
 		mark      int64
 		wantAsked map[int32]int64
-		wantTold  map[int32]int64
+		wantMarks map[int32]int64
 	}{
 		{"nothing changed", ask(id, 1, nil), 100, map[int32]int64{0: 10, 1: 20}, map[int32]int64{}},
-		{"the marks moved", ask(id, 2, nil), 101, map[int32]int64{0: 10, 1: 20}, map[int32]int64{0: 101, 1: 101}},
+		{"the high watermarks moved", ask(id, 2, nil), 101, map[int32]int64{0: 10, 1: 20}, map[int32]int64{0: 101, 1: 101}},
 		{"one offset moved", ask(id, 3, map[int32]int64{1: 25}), 101, map[int32]int64{0: 10, 1: 25}, map[int32]int64{}},
-		{"a partition more", ask(id, 4, map[int32]int64{7: 1}), 101, map[int32]int64{0: 10, 1: 25, 7: 1}, map[int32]int64{7: 101}},
-		{"a partition less", ask(id, 5, nil, 0), 102, map[int32]int64{1: 25, 7: 1}, map[int32]int64{1: 102, 7: 102}},
-		{"one that was forgotten comes back", ask(id, 6, map[int32]int64{0: 3}), 102, map[int32]int64{0: 3, 1: 25, 7: 1}, map[int32]int64{0: 102}},
+		{"partition added", ask(id, 4, map[int32]int64{7: 1}), 101, map[int32]int64{0: 10, 1: 25, 7: 1}, map[int32]int64{7: 101}},
+		{"partition removed", ask(id, 5, nil, 0), 102, map[int32]int64{1: 25, 7: 1}, map[int32]int64{1: 102, 7: 102}},
+		{"forgotten partition added again", ask(id, 6, map[int32]int64{0: 3}), 102, map[int32]int64{0: 3, 1: 25, 7: 1}, map[int32]int64{0: 102}},
 	}
 	for _, step := range steps {
 		resp, asked := exchange(t, s, step.req, step.mark)
-		if !maps.Equal(asked, step.wantAsked) || !maps.Equal(marksIn(resp), step.wantTold) || resp.SessionID != id {
-			t.Errorf("%s: asked %v, told %v, session %d; want %v, %v, %d", step.name, asked, marksIn(resp), resp.SessionID, step.wantAsked, step.wantTold, id)
+		if !maps.Equal(asked, step.wantAsked) || !maps.Equal(marksIn(resp), step.wantMarks) || resp.SessionID != id {
+			t.Errorf("%s: got offsets %v, high watermarks %v, session %d; want %v, %v, %d", step.name, asked, marksIn(resp), resp.SessionID, step.wantAsked, step.wantMarks, id)
 		}
 	}
 	// Forgetting every partition ends the session, and the response says so.
 	if resp, _ := exchange(t, s, ask(id, 7, nil, 0, 1, 7), 1); resp.SessionID != 0 || len(s.byID) != 0 || s.partitions != 0 {
-		t.Errorf("session %d of %d, %d partitions", resp.SessionID, len(s.byID), s.partitions)
+		t.Errorf("got session id %d, %d sessions and %d partitions, want all 0", resp.SessionID, len(s.byID), s.partitions)
 	}
 }
 
@@ -127,7 +127,7 @@ func TestFetchSessionRefused(t *testing.T) {
 		{"another id", Client, ask(id+1, 1, nil), protocol.FetchSessionIDNotFound},
 		{"another kind of reader", Cluster, ask(id, 1, nil), protocol.FetchSessionIDNotFound},
 		{"an old epoch", Client, ask(id, 0+5, nil), protocol.InvalidFetchSessionEpoch},
-		{"topic ids in a session of names", Client, withIDs, protocol.FetchSessionTopicIDError},
+		{"topic ids in a session that uses names", Client, withIDs, protocol.FetchSessionTopicIDError},
 	} {
 		if _, _, err := s.begin(fetchReader{kind: tt.kind}, tt.req); protocol.CodeOf(err) != tt.want {
 			t.Errorf("%s: got %v, want %v", tt.name, err, tt.want)
@@ -138,7 +138,7 @@ func TestFetchSessionRefused(t *testing.T) {
 	}
 	// A full request ends the session that it names.
 	if resp, _ := exchange(t, s, ask(id, finalSessionEpoch, map[int32]int64{0: 1}), 1); resp.SessionID != 0 || len(s.byID) != 0 {
-		t.Errorf("session %d, %d are left", resp.SessionID, len(s.byID))
+		t.Errorf("got session id %d and %d sessions, want both 0", resp.SessionID, len(s.byID))
 	}
 }
 
@@ -155,7 +155,7 @@ func TestFetchSessionErrors(t *testing.T) {
 		resp.Topics[0].Partitions[0].ErrorCode = code
 		s.end(session, resp)
 		if want := []int{0, 1, 1, 1, 0}[epoch]; len(marksIn(resp)) != want {
-			t.Errorf("answer %d: told of %v, want %d partitions", epoch, marksIn(resp), want)
+			t.Errorf("response %d: got %v, want %d partitions", epoch, marksIn(resp), want)
 		}
 	}
 }
@@ -174,7 +174,7 @@ func TestFetchSessionOrder(t *testing.T) {
 	s.end(session, resp)
 	_, topics, err = s.begin(fetchReader{kind: Client}, ask(resp.SessionID, 1, nil))
 	if got := fmt.Sprint(topics[0].Partitions[0].Partition, topics[0].Partitions[1].Partition, topics[0].Partitions[2].Partition); err != nil || got != "1 2 0" {
-		t.Errorf("order %s, %v", got, err)
+		t.Errorf("got order %s, %v; want 1 2 0", got, err)
 	}
 }
 
@@ -202,7 +202,7 @@ func TestFetchSessionSlots(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s.end(session, answerAll(nil, nil)); session.id == 0 || len(s.byID) != 2 {
-		t.Errorf("session %d of %d", session.id, len(s.byID))
+		t.Errorf("got session id %d and %d sessions, want a nonzero id and 2", session.id, len(s.byID))
 	}
 }
 
@@ -222,7 +222,7 @@ func TestFetchSessionPartitions(t *testing.T) {
 	}
 	// A session that grows too large ends, and its reader gets a full response.
 	if resp, asked := exchange(t, s, ask(big.SessionID, 1, map[int32]int64{maxSessionPartitions: 0}), 1); resp.SessionID != 0 || len(asked) != maxSessionPartitions+1 || s.partitions != 0 {
-		t.Errorf("session %d, %d asked, %d are counted", resp.SessionID, len(asked), s.partitions)
+		t.Errorf("got session id %d, %d partitions read and %d cached; want a full fetch without a session", resp.SessionID, len(asked), s.partitions)
 	}
 }
 
@@ -259,14 +259,14 @@ func TestFetchSessionModel(t *testing.T) {
 				t.Fatalf("seed %d, step %d: %v", seed, step, err)
 			}
 			if asked := offsetsIn(topics); !maps.Equal(asked, wanted) {
-				t.Fatalf("seed %d, step %d: asked %v, want %v", seed, step, asked, wanted)
+				t.Fatalf("seed %d, step %d: got offsets %v, want %v", seed, step, asked, wanted)
 			}
 			resp := answerAll(topics, func(p int32) int64 { return truth[p] })
 			s.end(session, resp)
 			maps.Copy(known, marksIn(resp))
 			for p := range wanted {
 				if known[p] != truth[p] {
-					t.Fatalf("seed %d, step %d: partition %d is believed to be at %d, is at %d", seed, step, p, known[p], truth[p])
+					t.Fatalf("seed %d, step %d: partition %d has high watermark %d at the reader, want %d", seed, step, p, known[p], truth[p])
 				}
 			}
 			if id = resp.SessionID; id == 0 {
@@ -279,7 +279,7 @@ func TestFetchSessionModel(t *testing.T) {
 }
 
 // A session remembers what it sent to a follower, so the follower need not repeat it.
-func TestSessionKnowsTheMark(t *testing.T) {
+func TestSessionRemembersHighWatermark(t *testing.T) {
 	s := newFetchSessions(1)
 	session, _, err := s.begin(fetchReader{kind: Cluster}, &protocol.FetchRequest{Version: 17, SessionEpoch: initialSessionEpoch, Topics: []protocol.FetchTopic{
 		{ID: [16]byte{1}, Partitions: []protocol.FetchPartition{{Partition: 0, KnownMark: 3}, {Partition: 1, KnownMark: 9}}},

@@ -11,7 +11,7 @@ import (
 func (c access) offsetCommit(req *kmsg.OffsetCommitRequest, next func() *kmsg.OffsetCommitResponse) *kmsg.OffsetCommitResponse {
 	code := topicDenied
 	if c.denies(acl.Read, groupNamed(req.Group)) {
-		code, next = groupDenied, kmsg.NewPtrOffsetCommitResponse // even a request without topics stays out
+		code, next = groupDenied, kmsg.NewPtrOffsetCommitResponse // skip the handler even if there are no topics
 	}
 	resp, denied := without(&req.Topics, next, func(t kmsg.OffsetCommitRequestTopic) bool {
 		return code == groupDenied || c.denies(acl.Read, topicNamed(t.Topic))
@@ -47,13 +47,13 @@ func (c access) offsetDelete(req *kmsg.OffsetDeleteRequest, next func() *kmsg.Of
 	return resp
 }
 
-// offsetFetchOfMany is the first version of OffsetFetch with a list of groups.
-const offsetFetchOfMany = 8
+// firstBatchedOffsetFetch is the first version of OffsetFetch with a list of groups.
+const firstBatchedOffsetFetch = 8
 
 // offsetFetch refuses the hidden topics that a request names, and omits them if it asks for all.
 func (c access) offsetFetch(req *kmsg.OffsetFetchRequest, next func() *kmsg.OffsetFetchResponse) *kmsg.OffsetFetchResponse {
-	if req.Version < offsetFetchOfMany {
-		return c.offsetFetchOfOne(req, next)
+	if req.Version < firstBatchedOffsetFetch {
+		return c.singleGroupOffsetFetch(req, next)
 	}
 	resp, denied := without(&req.Groups, next, func(g kmsg.OffsetFetchRequestGroup) bool { return c.denies(acl.Describe, groupNamed(g.Group)) })
 	for i := range resp.Groups { // in the order of the request
@@ -76,7 +76,7 @@ func (c access) offsetFetch(req *kmsg.OffsetFetchRequest, next func() *kmsg.Offs
 	return resp
 }
 
-func (c access) offsetFetchOfOne(req *kmsg.OffsetFetchRequest, next func() *kmsg.OffsetFetchResponse) *kmsg.OffsetFetchResponse {
+func (c access) singleGroupOffsetFetch(req *kmsg.OffsetFetchRequest, next func() *kmsg.OffsetFetchResponse) *kmsg.OffsetFetchResponse {
 	resp, code := &kmsg.OffsetFetchResponse{ErrorCode: groupDenied}, groupDenied
 	if !c.denies(acl.Describe, groupNamed(req.Group)) {
 		resp, code = next(), topicDenied

@@ -21,12 +21,12 @@ func (c access) initProducerID(req *kmsg.InitProducerIDRequest) error {
 	return c.require(acl.IdempotentWrite, acl.TheCluster)
 }
 
-// addPartitionsOfBrokers is the first version of AddPartitionsToTxn that only brokers send.
-const addPartitionsOfBrokers = 4
+// firstBrokerAddPartitions is the first version of AddPartitionsToTxn that only brokers send.
+const firstBrokerAddPartitions = 4
 
 // addPartitionsToTxn lets a request through only if every partition may be added.
 func (c access) addPartitionsToTxn(req *kmsg.AddPartitionsToTxnRequest, next func() *kmsg.AddPartitionsToTxnResponse) *kmsg.AddPartitionsToTxnResponse {
-	if req.Version >= addPartitionsOfBrokers {
+	if req.Version >= firstBrokerAddPartitions {
 		if c.denies(acl.ClusterAction, acl.TheCluster) {
 			return &kmsg.AddPartitionsToTxnResponse{ErrorCode: int16(protocol.ClusterAuthorizationFailed)}
 		}

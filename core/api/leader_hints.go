@@ -12,7 +12,7 @@ import (
 // not named.
 type leaderHints struct {
 	img      *metadata.Image // may be replaced by a later one
-	listener string          // the endpoint's, so that the client can reach it
+	listener string          // selects endpoints that the client can reach
 	// endpoints belong to the named leaders. Each is saved when its leader is named, because a later
 	// image may lack it.
 	endpoints []protocol.Endpoint

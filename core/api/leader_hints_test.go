@@ -24,7 +24,7 @@ type published struct{ img *metadata.Image }
 func (p published) Current() *metadata.Image { return p.img }
 
 // A long poll that ends because leadership has moved names the new leader (KIP-951).
-func TestFetchTellsTheLeaderOfNow(t *testing.T) {
+func TestFetchReportsCurrentLeader(t *testing.T) {
 	orders := metadata.UUID{1}
 	records := []metadata.Record{metadata.TopicRecord{Name: "orders", ID: orders}}
 	for id := int32(1); id <= 2; id++ {
@@ -40,7 +40,7 @@ func TestFetchTellsTheLeaderOfNow(t *testing.T) {
 	out := protocol.NewFetchedPartition(0, 0)
 	f.fail(&protocol.FetchedTopic{Name: "orders"}, &out, protocol.Errorf(protocol.NotLeaderOrFollower, "moved"))
 	if out.Leader != 2 || out.LeaderEpoch != 1 {
-		t.Errorf("told leader %d in epoch %d, want 2 in epoch 1", out.Leader, out.LeaderEpoch)
+		t.Errorf("got leader %d in epoch %d, want 2 in epoch 1", out.Leader, out.LeaderEpoch)
 	}
 }
 

@@ -34,7 +34,7 @@ type mutations struct {
 	admitted map[string]bool
 }
 
-// mutations begins a request. Only a strict one has topics refused.
+// mutations begins a request. Topics are refused only if strict is set.
 func (a *API) mutations(s *Session, strict bool) *mutations {
 	m := &mutations{meter: a.meter(s, quota.Mutation), images: a.images, before: a.images.Current(), strict: strict}
 	m.meter.conn = 0 // one debt for all connections, because each is refused until all of it is paid
@@ -57,7 +57,7 @@ func (m *mutations) refuses(topic string, partitions int) bool {
 	return false
 }
 
-// refusesNew is refuses for a new topic. The default number of partitions is estimated as one.
+// refusesNew is like refuses, but for a new topic. The default number of partitions is estimated as one.
 func (m *mutations) refusesNew(t kmsg.CreateTopicsRequestTopic) bool {
 	_, exists := m.before.Topic(t.Topic)
 	return !exists && m.refuses(t.Topic, max(int(t.NumPartitions), len(t.ReplicaAssignment), 1))

@@ -39,8 +39,8 @@ type produceWait struct {
 	p     *replica.Partition
 	topic *protocol.ProducedTopic
 	out   *protocol.ProducedPartition
-	end   int64 // of the records
-	epoch int32 // in which they were appended
+	end   int64 // end offset of the records
+	epoch int32 // leader epoch in which they were appended
 }
 
 func (w *produceWait) appended() replica.Appended {

@@ -10,7 +10,7 @@ import (
 // a megabyte: a request that repeats it often enough would take all memory. Kafka drops repeated
 // topics of Metadata, too.
 //
-// Where the answer to a name is about as large as the name nothing needs to be dropped.
+// Duplicates are harmless if the response for a name is about as large as the name.
 func dropRepeated(req kmsg.Request) {
 	switch req := req.(type) {
 	case *kmsg.MetadataRequest:

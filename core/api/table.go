@@ -133,8 +133,8 @@ func handle[Req kmsg.Request, Resp kmsg.Response](f func(*API, context.Context, 
 	}
 }
 
-// handleAtOnce is handle for requests of brokers that wait for replication: the next ones on the
-// connection are worked on meanwhile.
+// handleAtOnce is like handle, but for broker requests that wait for replication. Later requests on
+// the connection are processed in the meantime.
 func handleAtOnce[Req kmsg.Request, Resp kmsg.Response](f func(*API, context.Context, *Session, Req) (Resp, error)) func(context.Context, *API, *Session, *Request) Answer {
 	begin := handle(f)
 	return func(ctx context.Context, a *API, s *Session, r *Request) Answer {

@@ -34,8 +34,8 @@ const (
 	offsetsKnowsAborts = 4
 )
 
-// guard returns what a partition has to check of a producer's transaction. Its coordinator is
-// asked for the first batch of a transaction only.
+// guard returns the transaction check that a partition must apply. The coordinator is consulted for
+// the first batch of a transaction only.
 func (pr *production) guard(ctx context.Context, p *replica.Partition, topic string, partition int32, records []byte) (*replica.TransactionGuard, error) {
 	if pr.transactionalID == nil || len(records) < record.HeaderSize || !record.Batch(records).IsTransactional() {
 		return nil, nil
@@ -62,7 +62,7 @@ func (pr *production) verify(ctx context.Context, m txn.Member) (replica.Transac
 	ctx, cancel := context.WithTimeout(ctx, pr.timeout)
 	defer cancel()
 	g, err := pr.api.txns.Verify(ctx, m)
-	// A client would look for another leader after the retriable codes of coordinators.
+	// A client would look for another leader if it got a coordinator's retriable code.
 	err = unverified(err, protocol.NotEnoughReplicas, pr.version >= produceKnowsAborts)
 	if protocol.CodeOf(err) == protocol.NotEnoughReplicas {
 		pr.unverified = err

@@ -15,7 +15,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// A cluster that is being upgraded has brokers that do not know transactions. Clients take the
+// A cluster that is being upgraded has brokers that do not support transactions. Clients treat the
 // refusal as permanent, and are not told that their epoch would grow.
 func TestTransactionsNeedTheirFeatureLevel(t *testing.T) {
 	old := changed(t, metadata.Empty(), metadata.ClusterRecord{ID: "test"})
@@ -68,7 +68,7 @@ func TestSilentCoordinatorIsAskedOnce(t *testing.T) {
 	for partition := range int32(3) {
 		_, err := pr.verify(t.Context(), txn.Member{TransactionalID: "tx", Topic: "orders", Partition: partition, Add: true})
 		if protocol.CodeOf(err) != protocol.NotEnoughReplicas {
-			t.Errorf("partition %d: %v, want NOT_ENOUGH_REPLICAS, which producers repeat", partition, err)
+			t.Errorf("partition %d: got %v, want NOT_ENOUGH_REPLICAS, which producers retry", partition, err)
 		}
 	}
 	if peers.asked != 1 {

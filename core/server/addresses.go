@@ -9,7 +9,7 @@ import (
 
 // Limits on the state kept about addresses.
 const (
-	maxAddresses = 10_000           // that are remembered; beyond it an arbitrary one is forgotten
+	maxAddresses = 10_000           // addresses tracked; beyond this, an arbitrary one is evicted
 	forgiveness  = 10 * time.Second // half-life of a violation
 )
 
@@ -17,7 +17,7 @@ const (
 const (
 	penaltyFirst = 50 * time.Millisecond
 	penaltyNew   = 2 * time.Second  // maximum for a new connection, which may be another client's
-	penaltyMost  = 30 * time.Second // maximum for the connection that sent the malformed request
+	penaltyMax   = 30 * time.Second // maximum for the connection that sent the malformed request
 )
 
 // addresses tracks recent connections and protocol violations for each client address.

@@ -20,23 +20,23 @@ func TestPenaltyGrowsAndFades(t *testing.T) {
 		t.Helper()
 		want := time.Duration(wantMillis) * time.Millisecond
 		if got := a.penalty(bad, at, most); got < want/2 || got > want {
-			t.Errorf("%s: waits %v of %v at most, want between half of %v and all of it", when, got, most, want)
+			t.Errorf("%s: got penalty %v with limit %v, want between half of %v and all of it", when, got, most, want)
 		}
 	}
 	for i, want := range []int64{0, 50, 100, 200, 400, 800, 1600, 3200, 6400, 12800, 25600, 30000, 30000} {
 		when := fmt.Sprintf("after %d violations", i)
-		check(when, now, penaltyMost, want)
+		check(when, now, penaltyMax, want)
 		check(when, now, penaltyNew, min(want, 2000))
 		a.violated(bad, now)
 	}
-	if got := a.penalty(good, now, penaltyMost); got != 0 {
-		t.Errorf("an address that did nothing waits %v", got)
+	if got := a.penalty(good, now, penaltyMax); got != 0 {
+		t.Errorf("got penalty %v for an address without violations, want 0", got)
 	}
 	for range 100 {
 		a.violated(bad, now)
 	}
-	check("after a while", now.Add(2*forgiveness), penaltyMost, 400) // 16, 8, 4
-	check("after an hour", now.Add(time.Hour), penaltyMost, 0)
+	check("after a while", now.Add(2*forgiveness), penaltyMax, 400) // 16, 8, 4
+	check("after an hour", now.Add(time.Hour), penaltyMax, 0)
 }
 
 // Connections that begin to wait at the same moment do not resume at the same moment, however many
@@ -47,7 +47,7 @@ func TestPenaltiesAreSpread(t *testing.T) {
 	for range 16 {
 		a.violated(bad, now)
 	}
-	for _, most := range []time.Duration{penaltyNew, penaltyMost} {
+	for _, most := range []time.Duration{penaltyNew, penaltyMax} {
 		const connections = 500
 		var tenths [10]int
 		for range connections {
@@ -68,11 +68,11 @@ func TestAddressesAreBounded(t *testing.T) {
 		a.connect(ip, now)
 	}
 	if n := len(a.known); n > maxAddresses {
-		t.Errorf("%d addresses are remembered", n)
+		t.Errorf("got %d tracked addresses, want at most %d", n, maxAddresses)
 	}
 }
 
-func TestConnectionRateOfAnAddress(t *testing.T) {
+func TestConnectionRatePerAddress(t *testing.T) {
 	a := newAddresses(5)
 	one, other := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2")
 	now := time.Unix(1000, 0)
@@ -85,31 +85,31 @@ func TestConnectionRateOfAnAddress(t *testing.T) {
 		return n
 	}
 	if n := made(one, 20); n != 5 {
-		t.Errorf("%d at once, want 5", n)
+		t.Errorf("got %d connections in a burst, want 5", n)
 	}
 	if n := made(other, 20); n != 5 {
-		t.Errorf("%d of another address, want 5", n)
+		t.Errorf("got %d connections from another address, want 5", n)
 	}
 	now = now.Add(400 * time.Millisecond)
 	if n := made(one, 20); n != 2 {
-		t.Errorf("%d after 0.4 s, want 2", n)
+		t.Errorf("got %d connections after 0.4 s, want 2", n)
 	}
 }
 
-func TestConnectionRateOfAll(t *testing.T) {
+func TestOverallConnectionRate(t *testing.T) {
 	var b bucket
 	now := time.Unix(1000, 0)
 	for range 10 {
 		if wait := b.take(10, now); wait != 0 {
-			t.Fatalf("waits %v within the limit", wait)
+			t.Fatalf("got delay %v within the limit, want 0", wait)
 		}
 	}
 	wait := b.take(10, now)
 	if wait <= 0 || wait > 101*time.Millisecond {
-		t.Errorf("waits %v, want a tenth of a second", wait)
+		t.Errorf("got delay %v, want a tenth of a second", wait)
 	}
 	if again := b.take(10, now.Add(wait)); again != 0 {
-		t.Errorf("waits %v although it waited", again)
+		t.Errorf("got delay %v after waiting, want 0", again)
 	}
 }
 
@@ -146,6 +146,6 @@ func TestViolationsArePenalised(t *testing.T) {
 	c := h.dial(t, "clients")
 	c.send(request(1, &kmsg.MetadataRequest{}, 9))
 	if id, _ := c.answer(); id != 1 {
-		t.Errorf("got answer %d", id)
+		t.Errorf("got answer %d, want 1", id)
 	}
 }

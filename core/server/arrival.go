@@ -57,7 +57,7 @@ func (c *conn) steady(ctx context.Context, size int) io.Reader {
 
 // steadyReader requires recordsStep bytes within each stepTime, and everything by a deadline.
 type steadyReader struct {
-	ctx  context.Context // of the call that reads the request, which this does not outlive
+	ctx  context.Context // scoped to the call that reads the request
 	conn *conn
 	by   time.Time
 }
@@ -76,7 +76,7 @@ func (r *steadyReader) Read(p []byte) (int, error) {
 
 // arriving is the memory of a Produce request of size bytes that is being read.
 type arriving struct {
-	ctx      context.Context // of the call that reads the request, which this does not outlive
+	ctx      context.Context // scoped to the call that reads the request
 	conn     *conn
 	reserved *reservation
 	size     int
@@ -88,7 +88,7 @@ type arriving struct {
 // something to hold something, and continue sending to keep it.
 func (a *arriving) Records(n int) ([]byte, error) {
 	c := a.conn
-	a.reserved.releaseRecords() // of the previous partition
+	a.reserved.releaseRecords() // the previous partition is done
 	if _, err := c.in.Peek(min(n, c.in.Size())); err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ import (
 type ListenerConfig struct {
 	Name string // unique
 	Kind Kind
-	Bind string      // host:port; port 0 takes any
+	Bind string      // host:port; port 0 picks a free port
 	TLS  *tls.Config // nil: plaintext
 	// SASL lists the mechanisms, one of which every client must use. If it is empty, a
 	// client is identified by its certificate, or is anonymous.
@@ -42,7 +42,7 @@ type Limits struct {
 	// process may not open that many files (ulimit -n). Default 10000, which takes about 300 MB when
 	// all are busy at once and 120 MB when they are idle. Kafka: max.connections.
 	MaxConnections int
-	// MaxConnectionsPerIP bounds those of one address; zero: no limit. Default 0.
+	// MaxConnectionsPerIP bounds the open connections from one address; zero: no limit. Default 0.
 	// Kafka: max.connections.per.ip.
 	MaxConnectionsPerIP int
 
@@ -50,7 +50,7 @@ type Limits struct {
 	// beyond it wait in the listener's backlog. Zero, the default: no limit.
 	// Kafka: max.connection.creation.rate (KIP-612).
 	MaxConnectionRate int
-	// MaxConnectionRatePerIP bounds those of one address, in a second; those beyond it
+	// MaxConnectionRatePerIP bounds the new connections per second from one address; excess connections
 	// are closed at once. Zero, the default: no limit. Kafka: the quota
 	// connection_creation_rate of an ip (KIP-612).
 	MaxConnectionRatePerIP int
@@ -72,7 +72,7 @@ type Config struct {
 	// RequestMemory bounds the total memory of requests in progress and fetch responses, in bytes;
 	// half of it is for producers: their records, and the state kept for each partition until it is
 	// acknowledged. When it is used up the sockets are not read: TCP slows the clients down. Requests
-	// above 1 MiB, of which only administrators of large clusters send many, have a separate budget
+	// above 1 MiB, which are common only when administering large clusters, have a separate budget
 	// of half this size, and so do answers that are much larger than their requests. A listener for
 	// brokers has its own. Default 64 MiB. Kafka: queued.max.request.bytes.
 	RequestMemory int64

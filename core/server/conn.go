@@ -40,7 +40,7 @@ type conn struct {
 	ring  chan *exchange
 	// open counts the exchanges in the ring, the one that is being answered included.
 	open atomic.Int32
-	// lastDone is when the latest left it, in Unix nanoseconds.
+	// lastDone is when an exchange last left the ring, in Unix nanoseconds.
 	lastDone atomic.Int64
 	mute     mute
 	// produced is set by the first Produce request. Only the reader uses it.
@@ -55,7 +55,7 @@ type exchange struct {
 	answer      Answer
 	ready       Readiness // may be nil
 	reserved    reservation
-	answerBytes int64         // estimated, of a huge answer; 0 for all others
+	answerBytes int64         // estimated size of a huge answer; 0 for all others
 	penalty     time.Duration // the connection's delay for a malformed request
 	api         string
 	seen        time.Time // when its first byte arrived

@@ -44,7 +44,7 @@ func (h *harness) produced(partition int32) []byte {
 
 // A request far larger than the records budget is read one partition at a time, each releasing the
 // memory that the next one needs.
-func TestProduceIsTakenByPartition(t *testing.T) {
+func TestProduceIsReadByPartition(t *testing.T) {
 	t.Parallel()
 	for _, version := range []int16{3, 8, 9, 12} {
 		h := start(t, func(c *Config) { c.RequestMemory = 2 * (256 << 10) })
@@ -71,7 +71,7 @@ func TestProduceIsTakenByPartition(t *testing.T) {
 }
 
 // Producers that announce records without sending them hold no memory.
-func TestRecordsThatDoNotComeHoldNothing(t *testing.T) {
+func TestUnsentRecordsHoldNoMemory(t *testing.T) {
 	t.Parallel()
 	h := start(t, func(c *Config) {
 		c.RequestMemory, c.ReadTimeout = 2*(1<<20), time.Minute
@@ -86,17 +86,17 @@ func TestRecordsThatDoNotComeHoldNothing(t *testing.T) {
 	for range 5 {
 		honest.send(frame)
 		if id, _ := honest.answer(); id != 1 {
-			t.Fatalf("got answer %d", id)
+			t.Fatalf("got answer %d, want 1", id)
 		}
 	}
-	for _, c := range late { // those that hold memory lose their connection
+	for _, c := range late { // these would have been disconnected if they had held memory
 		c.send(frame[readerSize/2:])
 		c.answer()
 	}
 }
 
 // Producers that send a part of their records and stop lose the connection, and with it the memory.
-func TestRecordsThatStopComing(t *testing.T) {
+func TestStalledProducerIsDisconnected(t *testing.T) {
 	t.Parallel()
 	h := start(t, func(c *Config) {
 		c.RequestMemory, c.ReadTimeout = 2*(1<<20), time.Second
@@ -112,7 +112,7 @@ func TestRecordsThatStopComing(t *testing.T) {
 }
 
 // A Produce request with wrong lengths ends its connection, and its Answer is still called.
-func TestProduceThatLies(t *testing.T) {
+func TestProduceWithWrongLength(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
 	h.handler.hold[1] = make(chan struct{})
@@ -240,7 +240,7 @@ func TestFetchThatCannotBeRead(t *testing.T) {
 }
 
 // Responses that are never sent are released too.
-func TestFetchThatNobodyHears(t *testing.T) {
+func TestUnsentFetchIsReleased(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
 	var released atomic.Int32
@@ -300,7 +300,7 @@ func TestFilesAreSent(t *testing.T) {
 	content := noise(9 << 20)
 	file := tempFile(t, content)
 	var released atomic.Int32
-	sizes := []int{1, sendfileFrom - 1, sendfileFrom, 100 << 10, 8 << 20, 0, 77}
+	sizes := []int{1, minSendfileBytes - 1, minSendfileBytes, 100 << 10, 8 << 20, 0, 77}
 	h := start(t, nil)
 	for i, size := range sizes {
 		h.handler.records[int32(i)] = func() protocol.Records {
@@ -330,7 +330,7 @@ func TestFilesAreSent(t *testing.T) {
 			}
 			for i, p := range resp.(*kmsg.FetchResponse).Topics[0].Partitions {
 				if !bytes.Equal(p.RecordBatches, content[100*i:100*i+sizes[i]]) {
-					t.Errorf("partition %d: %d bytes, want others or %d", i, len(p.RecordBatches), sizes[i])
+					t.Errorf("partition %d: records differ: got %d bytes, want %d", i, len(p.RecordBatches), sizes[i])
 				}
 			}
 		})
@@ -340,7 +340,7 @@ func TestFilesAreSent(t *testing.T) {
 }
 
 // A file that is shorter than announced, or already closed, ends the connection.
-func TestFileThatIsShorter(t *testing.T) {
+func TestShortFileClosesConnection(t *testing.T) {
 	t.Parallel()
 	for name, spoil := range map[string]func(*os.File) error{
 		"truncated": func(f *os.File) error { return f.Truncate(50 << 10) },
@@ -382,7 +382,7 @@ func TestSlowConsumerHoldsLittle(t *testing.T) {
 	honest := h.dial(t, "clients")
 	honest.send(request(1, produceOf(1<<20), 9))
 	if id, _ := honest.answer(); id != 1 {
-		t.Errorf("got answer %d", id)
+		t.Errorf("got answer %d, want 1", id)
 	}
 	m := h.memory[Client]
 	eventually(t, "memory for others", func() bool {

@@ -33,7 +33,7 @@ const Anonymous = "User:ANONYMOUS"
 // Session describes the sender of a request. It is immutable, so any goroutine may read it:
 // when a connection authenticates or changes its client id, later requests get a new Session.
 type Session struct {
-	ID       uint64 // of the connection; unique in this process
+	ID       uint64 // identifies the connection; unique in this process
 	Listener string
 	Kind     Kind
 	Remote   netip.AddrPort
@@ -98,8 +98,9 @@ func (r *Request) UnmuteWhen(lifted func() bool) {
 	}
 }
 
-// Hold is Mute for the rest of this Produce request: it returns when that may be read. Only Begin
-// may call it, and only before it reads a partition, so that the wait holds no records in memory.
+// Hold is like Mute, but also delays the rest of this Produce request, and returns when reading may
+// resume. Only Begin may call it, and only before it reads a partition, so that the wait holds no
+// records in memory.
 func (r *Request) Hold(ctx context.Context, d time.Duration) error {
 	if r.conn == nil {
 		return nil
@@ -119,7 +120,7 @@ func (r *Request) Hold(ctx context.Context, d time.Duration) error {
 // ctx ends when the connection is gone or the server stops.
 type Answer func(ctx context.Context) (protocol.Response, error)
 
-// Handler is what the server serves.
+// Handler processes the requests that the server reads.
 type Handler interface {
 	// Versions returns the range of versions that a listener of this kind accepts for the request
 	// with this key. The server closes a connection that asks for anything else, ApiVersions

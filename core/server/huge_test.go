@@ -33,7 +33,7 @@ func TestHugeRequests(t *testing.T) {
 	binary.BigEndian.PutUint32(stuck, uint32(h.cfg.MaxRequestBytes))
 	liar := h.dial(t, "clients")
 	liar.send(stuck)
-	eventually(t, "memory taken for what does not come", func() bool {
+	eventually(t, "memory reserved for the stalled request", func() bool {
 		m := &h.memory[Client].huge
 		if free := m.free.TryAcquire(1); free {
 			m.free.Release(1)
@@ -51,7 +51,7 @@ func TestHugeRequests(t *testing.T) {
 		t.Errorf("got answer %d, want 1", id)
 	}
 	liar.wantClosed()
-	eventually(t, "the memory given back", func() bool {
+	eventually(t, "the memory released", func() bool {
 		m := &h.memory[Client].huge
 		free := m.free.TryAcquire(m.most)
 		if free {
@@ -93,7 +93,7 @@ func TestHugeAnswersWait(t *testing.T) {
 			t.Errorf("got answer %d, want %d", id, want)
 		}
 	}
-	eventually(t, "all memory given back", func() bool { return testutil.ToFloat64(h.metrics.inFlight) == 0 })
+	eventually(t, "all memory released", func() bool { return testutil.ToFloat64(h.metrics.inFlight) == 0 })
 	wantAllMemory(t, h.memory[Client])
 }
 

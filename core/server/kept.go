@@ -11,10 +11,10 @@ import (
 // partitions, so that small requests never wait.
 const keptFree = 1 << 10
 
-// leastWide is what any produce request may keep, in bytes, however small the budget is.
-const leastWide = 1 << 20
+// minKeptLimit is what any produce request may keep, in bytes, however small the budget is.
+const minKeptLimit = 1 << 20
 
-// errTooWide refuses a request.
+// errTooWide is returned when a request exceeds the per-request limit.
 var errTooWide = errors.New("it names more partitions than a request may have")
 
 // kept is the budget for the per-partition state that produce requests hold until they are
@@ -23,7 +23,7 @@ var errTooWide = errors.New("it names more partitions than a request may have")
 // overdraw the budget, so that it can finish and release its memory.
 type kept struct {
 	size int64 // bytes
-	most int64 // of one request
+	most int64 // limit for one request
 
 	mu      sync.Mutex
 	free    int64 // negative if beyond has overdrawn the budget
@@ -31,11 +31,11 @@ type kept struct {
 	waiting []*keptWait // requests that already hold memory come first
 }
 
-// share is what one request keeps. The reader takes and the writer gives back, one
-// after the other.
+// share is one request's part of the budget. The reader acquires it and the writer releases it,
+// never concurrently.
 type share struct {
 	asked int64 // bytes, keptFree included
-	held  int64 // that were counted
+	held  int64 // bytes charged to the budget
 }
 
 type keptWait struct {
@@ -44,7 +44,9 @@ type keptWait struct {
 	ready chan struct{} // closed with kept.mu held once n belongs to share
 }
 
-func newKept(bytes int64) *kept { return &kept{size: bytes, free: bytes, most: max(bytes, leastWide)} }
+func newKept(bytes int64) *kept {
+	return &kept{size: bytes, free: bytes, most: max(bytes, minKeptLimit)}
+}
 
 // expect returns errTooWide if a request can never get n more bytes.
 func (k *kept) expect(s *share, n int64) error {
@@ -54,7 +56,7 @@ func (k *kept) expect(s *share, n int64) error {
 	return nil
 }
 
-// try takes n bytes if that needs no waiting. The error is errTooWide.
+// try takes n bytes if it can do so without waiting. The error is errTooWide.
 func (k *kept) try(s *share, n int64) (ok bool, err error) {
 	if err := k.expect(s, n); err != nil {
 		return false, err

@@ -31,7 +31,7 @@ func wantFree(t *testing.T, k *kept, want int64) {
 
 // Two requests that hold the whole budget and need more do not deadlock: one overdraws it, and the
 // other continues once the first is done.
-func TestKeptIsNotADeadlock(t *testing.T) {
+func TestKeptDoesNotDeadlock(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		k := newKept(100_000)
@@ -78,7 +78,7 @@ func TestKeptGivesUp(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		if err := k.take(ctx, &c, 5000); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want context.DeadlineExceeded", err)
 		}
 		k.give(&c) // as a closing connection does
 		k.give(&a)
@@ -92,20 +92,20 @@ func TestKeptLimits(t *testing.T) {
 	k := newKept(100)
 	var small, wide share
 	if err := k.take(t.Context(), &small, keptFree); err != nil || small.held != 0 {
-		t.Errorf("a small one holds %d bytes, %v", small.held, err)
+		t.Errorf("small request: got %d bytes held, %v; want 0, nil", small.held, err)
 	}
-	if err := k.take(t.Context(), &wide, leastWide); err != nil {
-		t.Errorf("a wide one beside a small budget: %v", err)
+	if err := k.take(t.Context(), &wide, minKeptLimit); err != nil {
+		t.Errorf("wide request with a small budget: %v", err)
 	}
 	if err := k.take(t.Context(), &wide, 1); !errors.Is(err, errTooWide) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want errTooWide", err)
 	}
 	var next share
-	if err := errors.Join(k.expect(&next, leastWide), k.take(t.Context(), &next, 1)); err != nil {
+	if err := errors.Join(k.expect(&next, minKeptLimit), k.take(t.Context(), &next, 1)); err != nil {
 		t.Errorf("the per-request maximum: %v", err)
 	}
-	if err := k.expect(&next, leastWide); !errors.Is(err, errTooWide) {
-		t.Errorf("a byte more: %v", err)
+	if err := k.expect(&next, minKeptLimit); !errors.Is(err, errTooWide) {
+		t.Errorf("one byte over the limit: got %v, want errTooWide", err)
 	}
 }
 
@@ -126,7 +126,7 @@ func TestKeptIsBounded(t *testing.T) {
 					}
 					k.mu.Lock()
 					if k.free < -k.most {
-						t.Errorf("%d bytes more than there are in use", -k.free)
+						t.Errorf("the budget is overdrawn by %d bytes, more than one request's limit", -k.free)
 					}
 					k.mu.Unlock()
 				}
@@ -179,9 +179,9 @@ func TestPartitionsPushBack(t *testing.T) {
 		defer k.mu.Unlock()
 		return len(k.waiting)
 	}
-	eventually(t, "all wait", func() bool { return waiting() == connections })
+	eventually(t, "all connections waiting", func() bool { return waiting() == connections })
 	if more := len(h.begun); more > 4 {
-		t.Errorf("%d requests of 1 MB were read, there is memory for 4 and one more", more+1)
+		t.Errorf("%d requests of 1 MB were read, want at most 4 plus one that overdraws", more+1)
 	}
 	close(h.answer)
 	wg.Wait()
@@ -196,7 +196,7 @@ func TestTooManyPartitions(t *testing.T) {
 	c := (&harness{Server: s}).dial(t, "clients")
 	c.send(request(1, produceOf(make([]int, 5000)...), 9))
 	c.wantClosed()
-	eventually(t, "memory given back", func() bool {
+	eventually(t, "memory released", func() bool {
 		k := s.memory[Client].kept
 		k.mu.Lock()
 		defer k.mu.Unlock()

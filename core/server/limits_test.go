@@ -87,8 +87,8 @@ func TestConnectionLimits(t *testing.T) {
 		change func(*Config)
 		reason string
 	}{
-		{"in all", func(c *Config) { c.MaxConnections = 2 }, "max_connections"},
-		{"for an address", func(c *Config) { c.MaxConnectionsPerIP = 2 }, "max_connections_per_ip"},
+		{"total", func(c *Config) { c.MaxConnections = 2 }, "max_connections"},
+		{"per address", func(c *Config) { c.MaxConnectionsPerIP = 2 }, "max_connections_per_ip"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -117,7 +117,7 @@ func TestConnectionLimits(t *testing.T) {
 	}
 }
 
-// When the memory budget is used up, sockets are not read; the cluster's have a
+// When the memory budget is used up, sockets are not read; cluster connections have a
 // budget of their own.
 func TestMemoryBudgetPushesBack(t *testing.T) {
 	t.Parallel()
@@ -167,7 +167,7 @@ func TestSlowSmallRequestHoldsNothing(t *testing.T) {
 
 // A large request that is announced but never arrives blocks no other client, although it may weigh
 // as much as the whole budget.
-func TestLargeRequestThatDoesNotComeHoldsNothing(t *testing.T) {
+func TestUnsentLargeRequestHoldsNoMemory(t *testing.T) {
 	t.Parallel()
 	h := start(t, func(c *Config) { c.ReadTimeout = time.Minute })
 	small := request(1, &kmsg.MetadataRequest{}, 9)
@@ -185,7 +185,7 @@ func TestLargeRequestThatDoesNotComeHoldsNothing(t *testing.T) {
 
 // A large request blocks no other client while earlier requests hold memory and wait for that
 // client, as group members wait for the last one.
-func TestLargeRequestKeepsNobodyWaiting(t *testing.T) {
+func TestLargeRequestDoesNotBlockOthers(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
 	release := make(chan struct{})
@@ -212,7 +212,7 @@ func TestLargeRequestKeepsNobodyWaiting(t *testing.T) {
 }
 
 // A client that disconnects in the middle of a request has not violated the protocol.
-func TestHangingUpIsNoViolation(t *testing.T) {
+func TestDisconnectIsNotAViolation(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
 	for _, frame := range [][]byte{request(1, &kmsg.MetadataRequest{}, 9), request(1, produceOf(100_000), 9)} {
@@ -223,14 +223,14 @@ func TestHangingUpIsNoViolation(t *testing.T) {
 	eventually(t, "all connections closed", func() bool {
 		return testutil.ToFloat64(h.metrics.accepted.WithLabelValues("clients")) == 2 && testutil.ToFloat64(h.metrics.connections.WithLabelValues("clients")) == 0
 	})
-	if waits := h.addresses.penalty(netip.MustParseAddr("127.0.0.1"), time.Now(), penaltyMost); waits != 0 {
-		t.Errorf("the next connection waits %v", waits)
+	if waits := h.addresses.penalty(netip.MustParseAddr("127.0.0.1"), time.Now(), penaltyMax); waits != 0 {
+		t.Errorf("got penalty %v for the next connection, want 0", waits)
 	}
 }
 
 // Clients that announce large requests without sending them eventually lose their connections and
 // their reservations.
-func TestLyingProducersGiveBack(t *testing.T) {
+func TestUnsentRequestsReleaseMemory(t *testing.T) {
 	t.Parallel()
 	h := start(t, func(c *Config) {
 		c.RequestMemory, c.ReadTimeout = 1<<20, time.Second
@@ -316,7 +316,7 @@ func TestQuiet(t *testing.T) {
 		q.pass(fmt.Sprint(i), now)
 	}
 	if len(q.subjects) > quietSubjects+1 {
-		t.Errorf("remembers %d subjects, want no more than %d", len(q.subjects), quietSubjects+1)
+		t.Errorf("got %d subjects, want no more than %d", len(q.subjects), quietSubjects+1)
 	}
 }
 
@@ -333,7 +333,7 @@ func TestPeerGone(t *testing.T) {
 func wantAllMemory(t *testing.T, m *memory) {
 	t.Helper()
 	if !m.huge.free.TryAcquire(m.huge.most) || !m.hugeDecoded.free.TryAcquire(m.hugeDecoded.most) || !m.members.free.TryAcquire(m.members.most) || !m.hugeAnswers.free.TryAcquire(m.hugeAnswers.most) || !m.requests.free.TryAcquire(m.requests.most) || !m.decoding.free.TryAcquire(m.decoding.most) || !m.records.TryAcquire(m.recordsMax) || !m.answers.TryAcquire(m.answersMax) {
-		t.Fatal("memory was not given back")
+		t.Fatal("memory was not released")
 	}
 	m.huge.free.Release(m.huge.most)
 	m.hugeDecoded.free.Release(m.hugeDecoded.most)
@@ -346,6 +346,6 @@ func wantAllMemory(t *testing.T, m *memory) {
 	m.kept.mu.Lock()
 	defer m.kept.mu.Unlock()
 	if m.kept.free != m.kept.size || m.kept.beyond != nil || len(m.kept.waiting) > 0 {
-		t.Fatalf("%d of %d bytes for partitions were given back", m.kept.free, m.kept.size)
+		t.Fatalf("%d of %d bytes for partitions were released", m.kept.free, m.kept.size)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// What a client may send before it has authenticated. Config.HandshakeTimeout bounds the time.
+// Limits on what a client may send before it has authenticated. Config.HandshakeTimeout bounds the time.
 const (
 	maxLoginBytes    = 64 << 10 // per request
 	maxLoginRequests = 10

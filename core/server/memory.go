@@ -12,11 +12,11 @@ import (
 // heartbeats and the like wait neither for records nor for large requests, records do not wait for
 // acknowledgements, and producers do not wait for consumers that are not reading.
 type memory struct {
-	requests               budget // other than the records in them, until they are answered
-	decoding               budget // of large requests, until they are decoded: see budgetFor
+	requests               budget // requests, excluding their records, until they are answered
+	decoding               budget // large requests, until they are decoded: see budgetFor
 	huge                   budget // frames of requests above hugeRequest, from before they are read until they are answered
-	hugeDecoded            budget // what those are decoded to
-	members                budget // instead of huge, for those that wait for the members of a group
+	hugeDecoded            budget // the decoded form of those requests
+	members                budget // replaces huge for requests that wait for the members of a group
 	hugeAnswers            budget // answers above hugeAnswer, until they are sent
 	records, answers       *semaphore.Weighted
 	kept                   *kept
@@ -63,7 +63,7 @@ func (m *memory) budgetFor(size int) *budget {
 	return &m.requests
 }
 
-// take takes a request's share and waits for it if it must. A request heavier than the whole budget
+// take reserves a request's share, waiting if necessary. A request heavier than the whole budget
 // takes all of it and runs alone.
 func (b *budget) take(ctx context.Context, weight int64) (taken int64, err error) {
 	taken = min(weight, b.most)
@@ -80,7 +80,7 @@ type held struct {
 	weight int64
 }
 
-// takeRecords takes memory for n bytes of records, and waits for it if it must.
+// takeRecords takes memory for n bytes of records, waiting if necessary.
 func (m *memory) takeRecords(ctx context.Context, h *held, n int) error {
 	weight := min(int64(bufferSize(n)), m.recordsMax)
 	if err := m.records.Acquire(ctx, weight); err != nil {

@@ -36,7 +36,7 @@ type stage int
 
 // The stages of a request, in their order.
 const (
-	stageRequestQueue  stage = iota // from its first byte until it is begun: decoding, and room in memory
+	stageRequestQueue  stage = iota // from its first byte until it is begun: decoding, and waiting for memory
 	stageBegin                      // work that must happen in request order: a Produce is read, validated and appended
 	stageResponseQueue              // until its response is next on the connection
 	stageWait                       // for acknowledgements, or for something to read

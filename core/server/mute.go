@@ -86,17 +86,17 @@ func (c *conn) violated(x *exchange) {
 		return
 	}
 	c.server.addresses.violated(c.remote.Addr(), time.Now())
-	x.penalty = c.punish(penaltyMost)
+	x.penalty = c.punish(penaltyMax)
 }
 
-// tellPenalty raises a response's throttle_time_ms to its connection's penalty.
-func tellPenalty(resp protocol.Response, penalty time.Duration) {
+// reportPenalty raises a response's throttle_time_ms to its connection's penalty.
+func reportPenalty(resp protocol.Response, penalty time.Duration) {
 	if r, ok := resp.(kmsg.SetThrottleResponse); ok && penalty > throttleOf(resp) {
 		r.SetThrottle(int32(penalty.Milliseconds()))
 	}
 }
 
-// throttleOf is throttle_time_ms of an answer.
+// throttleOf returns a response's throttle_time_ms.
 func throttleOf(resp protocol.Response) time.Duration {
 	r, ok := resp.(kmsg.ThrottleResponse)
 	if !ok {

@@ -22,15 +22,15 @@ func TestThrottledConnectionIsMuted(t *testing.T) {
 	begun := time.Now()
 	c.send(request(1, &kmsg.MetadataRequest{}, 1))
 	if id, _ := c.answer(); id != 1 {
-		t.Fatalf("got answer %d", id)
+		t.Fatalf("got answer %d, want 1", id)
 	}
 	c.send(request(2, &kmsg.MetadataRequest{}, 1))
 	other.send(request(3, &kmsg.MetadataRequest{}, 1))
 	if id, _ := other.answer(); id != 3 {
-		t.Fatalf("got answer %d", id)
+		t.Fatalf("got answer %d, want 3", id)
 	}
 	if id, _ := c.answer(); id != 2 {
-		t.Fatalf("got answer %d", id)
+		t.Fatalf("got answer %d, want 2", id)
 	}
 	if took := time.Since(begun); took < wait {
 		t.Errorf("the connection was read again after %v, want %v", took, wait)
@@ -72,7 +72,7 @@ func TestBrokenRequestMutes(t *testing.T) {
 		t.Errorf("told to wait %v after a good request", told)
 	}
 	if took := time.Since(begun); took < waits {
-		t.Errorf("the connection was read again after %v, it was told %v", took, waits)
+		t.Errorf("the connection was read again after %v, want at least %v", took, waits)
 	}
 	if got := testutil.ToFloat64(h.metrics.penalties.WithLabelValues("clients")); got < waits.Seconds() {
 		t.Errorf("quorate_connection_penalty_seconds_total is %v, want %v", got, waits.Seconds())
@@ -81,14 +81,14 @@ func TestBrokenRequestMutes(t *testing.T) {
 
 // A penalty barely affects others: open connections from the address are served, new ones wait
 // briefly, and brokers are exempt.
-func TestBrokenRequestsOfOthers(t *testing.T) {
+func TestPenaltySparesOtherConnections(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
 	ip := netip.MustParseAddr("127.0.0.1")
 	h.handler.setBroken(1)
 	open, cluster, bad := h.dial(t, "clients"), h.dial(t, "cluster"), h.dial(t, "clients")
 	open.told(10)
-	if told := cluster.told(1); told != 0 || h.addresses.penalty(ip, time.Now(), penaltyMost) != 0 {
+	if told := cluster.told(1); told != 0 || h.addresses.penalty(ip, time.Now(), penaltyMax) != 0 {
 		t.Errorf("a broker was told to wait %v", told)
 	}
 	for range 16 {
@@ -97,8 +97,8 @@ func TestBrokenRequestsOfOthers(t *testing.T) {
 	if told := cluster.told(1); told != 0 {
 		t.Errorf("a broker at a penalized address was told to wait %v", told)
 	}
-	if told := bad.told(1); told < penaltyMost/2 {
-		t.Errorf("told to wait %v, want %v or more", told, penaltyMost/2)
+	if told := bad.told(1); told < penaltyMax/2 {
+		t.Errorf("told to wait %v, want %v or more", told, penaltyMax/2)
 	}
 	bad.send(request(11, &kmsg.MetadataRequest{}, 9))
 

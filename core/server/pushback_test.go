@@ -20,7 +20,7 @@ import (
 type diskHandler struct {
 	stalled  chan struct{} // closed: the disk works
 	in, most atomic.Int64  // bytes of records being written, and their peak
-	bytes    atomic.Int64  // that were written
+	bytes    atomic.Int64  // total written
 }
 
 func (*diskHandler) Versions(_ Kind, key int16) (int16, int16, bool) { return 3, 12, key == 0 }
@@ -174,7 +174,7 @@ func TestStalledDiskPushesBack(t *testing.T) {
 }
 
 // Time spent waiting for the disk does not count against the deadline for the rest of a request.
-func TestStalledDiskCutsNobodyOff(t *testing.T) {
+func TestStalledDiskDoesNotDisconnectClients(t *testing.T) {
 	const readTimeout = 300 * time.Millisecond
 	h := &diskHandler{stalled: make(chan struct{})}
 	s := runServer(t, h, 8<<20, func(c *Config) { c.ReadTimeout = readTimeout })

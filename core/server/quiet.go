@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// quiet logs what peers do wrong without letting them fill the disk: a line for each
-// subject every quietPeriod, with the number of those left out.
+// quiet logs what peers do wrong without letting them fill the disk: one line per subject every
+// quietPeriod, with the number of suppressed lines.
 type quiet struct {
 	log *slog.Logger
 

@@ -100,7 +100,7 @@ func (c *conn) giveUp(ctx context.Context, x *exchange) {
 }
 
 // awaitRequest waits for the first byte of a request. A connection that waits for
-// answers is not idle, and neither is one that got one a moment ago.
+// answers is not idle, and neither is one that was just answered.
 func (c *conn) awaitRequest(ctx context.Context) error {
 	begun := time.Now()
 	for {
@@ -122,8 +122,8 @@ func (c *conn) awaitRequest(ctx context.Context) error {
 	}
 }
 
-// idleSince returns when the connection was last busy: now, if an answer is to come,
-// else when the latest was done, or at begun if that is later.
+// idleSince returns when the connection was last busy: now if an answer is pending, otherwise the
+// later of begun and the time of the last answer.
 func (c *conn) idleSince(begun time.Time) time.Time {
 	if c.open.Load() > 0 {
 		return time.Now()

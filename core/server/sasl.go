@@ -38,7 +38,7 @@ func (c *conn) authenticated(principal string) {
 // beginSASL takes the handler's place for SaslHandshake and SaslAuthenticate. It runs in the
 // reader, so no later request is read until the outcome is known.
 func (c *conn) beginSASL(ctx context.Context, x *exchange, req kmsg.Request) Answer {
-	x.reserved.release() // a stranger must not hold the memory for requests while this waits
+	x.reserved.release() // an unauthenticated client must not hold request memory while this waits
 	var resp protocol.Response
 	switch req := req.(type) {
 	case *kmsg.SASLHandshakeRequest:

@@ -8,10 +8,10 @@ import (
 )
 
 // sendChunk is how much of a fetch response is put together in memory at a time, and
-// scantChunk how much if the memory for answers is used up.
+// fallbackChunk how much if the memory for answers is used up.
 const (
-	sendChunk  = 64 << 10
-	scantChunk = 4 << 10
+	sendChunk     = 64 << 10
+	fallbackChunk = 4 << 10
 )
 
 // sendFetch sends a fetch response and returns its size. The records are read a chunk at a time, so
@@ -57,7 +57,7 @@ func (s *sender) room() ([]byte, error) {
 		if m := s.conn.server.memory[s.conn.kind]; m.tryChunk(&s.held) {
 			s.out = s.held.buffer.b[:0]
 		} else {
-			s.out = make([]byte, 0, scantChunk)
+			s.out = make([]byte, 0, fallbackChunk)
 		}
 	}
 	if len(s.out) == cap(s.out) {

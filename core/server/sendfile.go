@@ -11,9 +11,9 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// sendfileFrom is the minimum size, in bytes, of records that the kernel sends directly from their
+// minSendfileBytes is the minimum size, in bytes, of records that the kernel sends directly from their
 // file. Below it, copying them into the buffer is cheaper than a system call of their own.
-const sendfileFrom = 32 << 10
+const minSendfileBytes = 32 << 10
 
 // sendfileChunk bounds the bytes sent under one deadline.
 const sendfileChunk = 1 << 20
@@ -28,7 +28,7 @@ type inFile interface {
 // sendable returns the records' location if the kernel can send them directly, which excludes TLS
 // connections and small ranges.
 func (c *conn) sendable(r protocol.Records) (socket *net.TCPConn, file syscall.Conn, at int64, ok bool) {
-	if r.Size() < sendfileFrom {
+	if r.Size() < minSendfileBytes {
 		return nil, nil, 0, false
 	}
 	if socket, ok = c.socket.(*net.TCPConn); !ok {
@@ -42,7 +42,7 @@ func (c *conn) sendable(r protocol.Records) (socket *net.TCPConn, file syscall.C
 	return socket, file, at, ok
 }
 
-// sendFile sends size bytes of a file from position at on. It returns the number of bytes sent:
+// sendFile sends size bytes of a file starting at position at. It returns the number of bytes sent:
 // less than size is an error and ends the connection.
 func (c *conn) sendFile(socket *net.TCPConn, file syscall.Conn, at int64, size int) (sent int, err error) {
 	out, err := socket.SyscallConn()
@@ -97,5 +97,5 @@ func sendChunkOf(out, in syscall.RawConn, at int64, size int) (n int, err error)
 	case waitErr != nil:
 		return 0, waitErr
 	}
-	return 0, io.ErrUnexpectedEOF // the file is shorter than what was promised
+	return 0, io.ErrUnexpectedEOF // the file is shorter than announced
 }

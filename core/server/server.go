@@ -22,7 +22,7 @@ type Server struct {
 	quiet   *quiet
 	metrics *metrics
 	memory  [2]*memory    // by Kind: clients cannot starve the cluster
-	lastID  atomic.Uint64 // of a Session
+	lastID  atomic.Uint64 // the last Session.ID assigned
 
 	addresses *addresses
 
@@ -30,7 +30,7 @@ type Server struct {
 	listeners []*listener
 	limits    Limits
 	counts    counts
-	made      bucket // of all client connections
+	made      bucket // limits the overall rate of client connections
 }
 
 // New checks cfg and registers the metrics with reg, which may be nil. It starts nothing.

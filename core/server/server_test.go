@@ -35,9 +35,9 @@ type fakeHandler struct {
 	quiet       map[int32]bool          // answers that are not sent
 	throttle    map[int32]int32         // throttle_time_ms of answers to Metadata
 	broken      map[int32]bool          // requests to mark as malformed
-	answerBytes map[int32]int           // of huge answers
+	answerBytes map[int32]int           // estimated sizes of huge answers
 	called      []int32                 // answers
-	seen        chan Session            // of requests, if there is room
+	seen        chan Session            // each request's session, dropped if the channel is full
 	ended       chan error              // contexts of answers that ended while they waited
 
 	skip     map[int32]bool   // partitions whose records are not read

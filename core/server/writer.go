@@ -44,7 +44,7 @@ func (c *conn) abandon(ctx context.Context) {
 	}
 }
 
-// finish gives back what an exchange held.
+// finish releases an exchange's resources.
 func (c *conn) finish(x *exchange) {
 	x.reserved.release()
 	c.lastDone.Store(time.Now().UnixNano()) // before open: see idleSince
@@ -70,7 +70,7 @@ func (c *conn) answer(ctx context.Context, x *exchange) error {
 		}
 	}
 	resp, err := x.answer(ctx)
-	x.answer, x.ready = nil, nil // frees what they remember of the request
+	x.answer, x.ready = nil, nil // drops their references to the request
 	ready := time.Now()
 	c.server.metrics.spent(x, stageWait, ready.Sub(turn))
 	if err != nil || resp == nil {
@@ -80,7 +80,7 @@ func (c *conn) answer(ctx context.Context, x *exchange) error {
 		resp.SetVersion(0)
 	}
 	c.throttle(x.api, throttleOf(resp)) // before the send: the client may be quick
-	tellPenalty(resp, x.penalty)
+	reportPenalty(resp, x.penalty)
 	result := resultOf(resp)
 	n, err := c.send(x, resp)
 	if err != nil {
@@ -162,9 +162,9 @@ func (c *conn) sendSteadily(p []byte, step int) error {
 	return nil
 }
 
-// hugeAnswer is the estimated size at which answers take from a budget of their own before they are
-// made, in bytes, and hugeStep how much of one a client must take within each stepTime, since
-// others wait for that memory.
+// hugeAnswer is the estimated size in bytes at which an answer must reserve from a separate budget
+// before it is built. hugeStep is how much of such an answer a client must read within each
+// stepTime, since others wait for that memory.
 const (
 	hugeAnswer = 1 << 20
 	// encodedShare is about how many times smaller a huge answer is once it is encoded.

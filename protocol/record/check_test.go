@@ -118,24 +118,24 @@ func TestCheckRecords(t *testing.T) {
 	}{
 		{name: "good", count: 3, payload: payloadOf(keyed(0, 5), keyed(1, 70), keyed(2, 6)), max: 1070},
 		{name: "header and null key", count: 1, payload: payloadOf(rawRecord{keyLength: -1, headers: 1, headerKey: 3}), max: 1000},
-		{name: "records above the window", count: 3, payload: payloadOf(
+		{name: "records larger than the window", count: 3, payload: payloadOf(
 			rawRecord{keyLength: int64(len(big)), key: big}, rawRecord{delta: 1, keyLength: 0, value: big}, keyed(2, 0),
 		), max: 1000},
 		{name: "fewer than the header counts", count: 3, payload: payloadOf(keyed(0, 0), keyed(1, 0)), want: protocol.InvalidRecord, says: "record 3 of 3"},
 		{name: "more than the header counts", count: 1, payload: payloadOf(keyed(0, 0), keyed(1, 0)), want: protocol.InvalidRecord, says: "bytes follow"},
 		{name: "empty", count: 1, want: protocol.InvalidRecord, says: "ends within"},
-		{name: "a delta missing", count: 2, payload: payloadOf(keyed(0, 0), keyed(2, 0)), want: protocol.InvalidRecord, says: "offset delta is 2"},
-		{name: "a delta twice", count: 2, payload: payloadOf(keyed(0, 0), keyed(0, 0)), want: protocol.InvalidRecord, says: "offset delta is 0"},
+		{name: "missing delta", count: 2, payload: payloadOf(keyed(0, 0), keyed(2, 0)), want: protocol.InvalidRecord, says: "offset delta is 2"},
+		{name: "duplicate delta", count: 2, payload: payloadOf(keyed(0, 0), keyed(0, 0)), want: protocol.InvalidRecord, says: "offset delta is 0"},
 		{name: "too long", count: 1, payload: payloadOf(rawRecord{length: 1}), want: protocol.InvalidRecord, says: "not its length"},
 		{name: "too short", count: 1, payload: payloadOf(rawRecord{length: -1}), want: protocol.InvalidRecord, says: "not its length"},
-		{name: "bytes within it that are no field", count: 1, payload: payloadOf(rawRecord{tail: "x"}), want: protocol.InvalidRecord, says: "not its length"},
+		{name: "trailing bytes in a record", count: 1, payload: payloadOf(rawRecord{tail: "x"}), want: protocol.InvalidRecord, says: "not its length"},
 		{name: "key beyond the end", count: 1, payload: payloadOf(rawRecord{keyLength: 1 << 30}), want: protocol.InvalidRecord, says: "ends within"},
 		{name: "key length -2", count: 1, payload: payloadOf(rawRecord{keyLength: -2}), want: protocol.InvalidRecord, says: "a length of -2"},
-		{name: "headers without end", count: 1, payload: payloadOf(rawRecord{headers: math.MaxInt64}), want: protocol.InvalidRecord, says: "ends within"},
-		{name: "headers negative", count: 1, payload: payloadOf(rawRecord{headers: -1}), want: protocol.InvalidRecord, says: "-1 headers"},
+		{name: "huge header count", count: 1, payload: payloadOf(rawRecord{headers: math.MaxInt64}), want: protocol.InvalidRecord, says: "ends within"},
+		{name: "negative header count", count: 1, payload: payloadOf(rawRecord{headers: -1}), want: protocol.InvalidRecord, says: "-1 headers"},
 		{name: "header without key", count: 1, payload: payloadOf(rawRecord{headers: 1, headerKey: -1}), want: protocol.InvalidRecord, says: "without a key"},
-		{name: "rules kept", count: 2, payload: payloadOf(keyed(0, 0), keyed(1, 100)), rules: within, max: 1100},
-		{name: "no timestamp is within every bound", count: 1, payload: payloadOf(keyed(0, -1001)), rules: within, max: NoTimestamp},
+		{name: "rules satisfied", count: 2, payload: payloadOf(keyed(0, 0), keyed(1, 100)), rules: within, max: 1100},
+		{name: "missing timestamp passes any bounds", count: 1, payload: payloadOf(keyed(0, -1001)), rules: within, max: NoTimestamp},
 		{
 			name: "keys missing", count: 3, payload: payloadOf(keyed(0, 0), rawRecord{delta: 1, keyLength: -1}, rawRecord{delta: 2, keyLength: -1}),
 			rules: within, want: protocol.InvalidRecord, says: "without a key", failing: []int32{1, 2},
@@ -153,7 +153,7 @@ func TestCheckRecords(t *testing.T) {
 				}
 				b := rawBatch(t, codec, tt.count, tt.payload)
 				if err := Validate(b, Limits{}); err != nil && tt.want != protocol.InvalidRecord {
-					t.Fatalf("the header is bad already: %v", err)
+					t.Fatalf("Validate rejected the header: %v", err)
 				}
 				got, err := b.CheckRecords(tt.rules)
 				if code := protocol.CodeOf(err); code != tt.want || err != nil && !strings.Contains(err.Error(), tt.says) {
@@ -196,17 +196,17 @@ func TestCheckRecordsPoison(t *testing.T) {
 		rules Rules
 		want  protocol.ErrorCode
 	}{
-		{"gzip that is none", Gzip, []byte("not compressed at all"), DefaultRules(), protocol.InvalidRecord},
-		{"snappy that is none", Snappy, []byte("not compressed at all"), DefaultRules(), protocol.InvalidRecord},
+		{"invalid gzip", Gzip, []byte("not compressed at all"), DefaultRules(), protocol.InvalidRecord},
+		{"invalid snappy", Snappy, []byte("not compressed at all"), DefaultRules(), protocol.InvalidRecord},
 		{"xerial that ends early", Snappy, append(bytes.Clone(xerialMagic), 0, 0, 0, 1, 0, 0, 0, 1, 0, 0), DefaultRules(), protocol.InvalidRecord},
-		{"lz4 that is none", LZ4, []byte("not compressed at all"), DefaultRules(), protocol.InvalidRecord},
-		{"zstd that is none", Zstd, []byte("not compressed at all"), DefaultRules(), protocol.InvalidRecord},
+		{"invalid lz4", LZ4, []byte("not compressed at all"), DefaultRules(), protocol.InvalidRecord},
+		{"invalid zstd", Zstd, []byte("not compressed at all"), DefaultRules(), protocol.InvalidRecord},
 		{"zstd cut short", Zstd, compress(t, Zstd, payload)[:20], DefaultRules(), protocol.InvalidRecord},
 		{"two lz4 frames", LZ4, append(compress(t, LZ4, payload[:50]), compress(t, LZ4, payload[50:])...), DefaultRules(), protocol.InvalidRecord},
 		{"lz4 with dependent blocks", LZ4, dependent, DefaultRules(), protocol.InvalidRecord},
-		{"snappy that claims more than its bytes can become", Snappy, append(binary.AppendUvarint(nil, 15<<20), make([]byte, 100)...), wide, protocol.MessageTooLarge},
+		{"snappy with an impossible declared size", Snappy, append(binary.AppendUvarint(nil, 15<<20), make([]byte, 100)...), wide, protocol.MessageTooLarge},
 		{"xerial bomb above the limit", Snappy, compressSnappy(nil, bomb), small, protocol.MessageTooLarge},
-		{"the same xerial within them", Snappy, compressSnappy(nil, bomb), wide, protocol.None},
+		{"xerial bomb within the limit", Snappy, compressSnappy(nil, bomb), wide, protocol.None},
 	}
 	for _, codec := range codecs[1:] {
 		tests = append(tests, []struct {
@@ -217,7 +217,7 @@ func TestCheckRecordsPoison(t *testing.T) {
 			want  protocol.ErrorCode
 		}{
 			{"bomb above the limit", codec, compress(t, codec, bomb), small, protocol.MessageTooLarge},
-			{"the same within them", codec, compress(t, codec, bomb), wide, protocol.None},
+			{"bomb within the limit", codec, compress(t, codec, bomb), wide, protocol.None},
 		}...)
 	}
 	for _, tt := range tests {
@@ -267,7 +267,7 @@ func TestCheckRecordsMemory(t *testing.T) {
 		}
 		runtime.ReadMemStats(&after)
 		if got := after.TotalAlloc - before.TotalAlloc; got > 20<<20 {
-			t.Errorf("%v: %d bytes for one batch", codec, got)
+			t.Errorf("%v: allocated %d bytes for one batch, want at most 20 MiB", codec, got)
 		}
 	}
 }
@@ -298,7 +298,7 @@ func TestBombsWaitForEachOther(t *testing.T) {
 		f()
 	}
 	if err := <-done; err != nil {
-		t.Errorf("when its turn came: %v", err)
+		t.Errorf("after the lane was freed: %v", err)
 	}
 }
 

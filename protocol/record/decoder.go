@@ -90,13 +90,13 @@ func (d *lz4Decoder) close() {
 // The parts of an LZ4 frame that checkLZ4 looks at.
 const (
 	lz4Magic        = 0x184D2204
-	lz4Version      = 0x40 // of the flags' two upper bits, with lz4Independent
+	lz4Version      = 0x40 // in the top two bits of the flags; checked with lz4Independent
 	lz4Independent  = 0x20
 	lz4BlockSum     = 0x10
 	lz4ContentSize  = 0x08
 	lz4ContentSum   = 0x04
 	lz4MustBeZero   = 0x03 // a reserved bit, and a dictionary
-	lz4NoCompressed = 1 << 31
+	lz4Uncompressed = 1 << 31
 )
 
 var errLZ4Frame = errors.New("not one LZ4 frame of independent blocks, which is all that Java's consumer reads")
@@ -116,7 +116,7 @@ func checkLZ4(src []byte) error {
 		at += 8
 	}
 	for at+4 <= len(src) {
-		size := int(binary.LittleEndian.Uint32(src[at:]) &^ lz4NoCompressed)
+		size := int(binary.LittleEndian.Uint32(src[at:]) &^ lz4Uncompressed)
 		at += 4
 		if size == 0 {
 			if flags&lz4ContentSum != 0 {

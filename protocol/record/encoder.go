@@ -157,7 +157,7 @@ func (e *snappyEncoder) release() {}
 func appendXerialHeader(dst []byte) []byte {
 	dst = append(dst, xerialMagic...)
 	dst = binary.BigEndian.AppendUint32(dst, 1)  // version
-	return binary.BigEndian.AppendUint32(dst, 1) // the oldest that can read it
+	return binary.BigEndian.AppendUint32(dst, 1) // minimum compatible version
 }
 
 func appendXerialBlock(dst, block []byte) []byte {

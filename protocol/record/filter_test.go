@@ -25,11 +25,11 @@ func TestCompress(t *testing.T) {
 			}
 			compressed, found := bytes.CutPrefix(compressed, []byte("before"))
 			if !found {
-				t.Fatalf("%s: what was in dst before is gone", codec)
+				t.Fatalf("%s: the existing contents of dst were lost", codec)
 			}
 			got, err := Decompress(codec, compressed, DefaultDecompressLimits())
 			if err != nil || !bytes.Equal(got, src) {
-				t.Errorf("%s of %d bytes: %d come back, error %v", codec, n, len(got), err)
+				t.Errorf("%s of %d bytes: round trip differs: got %d bytes, error %v", codec, n, len(got), err)
 			}
 			if codec != None && n > 0 { // an independent reader, which cannot handle an empty payload
 				if got, err = kgo.DefaultDecompressor().Decompress(compressed, kgo.CompressionCodecType(codec)); err != nil || !bytes.Equal(got, src) {
@@ -65,7 +65,7 @@ func TestFilter(t *testing.T) {
 					Keep: func(r Record) bool { return keep(int(r.Offset - 1000)) }, DeleteHorizon: horizon, KeepEmpty: true,
 				}, DefaultDecompressLimits())
 				if err != nil || int(kept) != len(want) {
-					t.Fatalf("%d records of %d, error %v", kept, len(want), err)
+					t.Fatalf("kept %d records, want %d; error %v", kept, len(want), err)
 				}
 				checkFiltered(t, raw, out, want, horizon)
 			})
@@ -80,11 +80,11 @@ func checkFiltered(t *testing.T, from, b Batch, want []Record, horizon int64) {
 		t.Errorf("records\n%v, want\n%v", got, want)
 	}
 	if b.Size() != len(b) || !b.CheckCRC() {
-		t.Errorf("length %d of %d bytes, CRC right: %v", b.Size(), len(b), b.CheckCRC())
+		t.Errorf("length %d of %d bytes, CRC valid: %v", b.Size(), len(b), b.CheckCRC())
 	}
 	if b.BaseOffset() != from.BaseOffset() || b.LastOffset() != from.LastOffset() || b.LastSequence() != from.LastSequence() ||
 		b.ProducerID() != from.ProducerID() || b.ProducerEpoch() != from.ProducerEpoch() || b.LeaderEpoch() != from.LeaderEpoch() {
-		t.Errorf("header %x of %x", b[:HeaderSize], from[:HeaderSize])
+		t.Errorf("got header %x, want the offsets, producer and epochs of %x", b[:HeaderSize], from[:HeaderSize])
 	}
 	wantMax, tombstone := NoTimestamp, false
 	for _, r := range want {
@@ -94,7 +94,7 @@ func checkFiltered(t *testing.T, from, b Batch, want []Record, horizon int64) {
 		t.Errorf("largest timestamp %d, want %d", b.MaxTimestamp(), wantMax)
 	}
 	if got, ok := b.DeleteHorizon(); ok != tombstone || ok && got != horizon {
-		t.Errorf("delete horizon %d, %v; a tombstone stays: %v", got, ok, tombstone)
+		t.Errorf("delete horizon %d, %v; tombstone retained: %v", got, ok, tombstone)
 	}
 }
 
@@ -127,7 +127,7 @@ func TestFilterMalformed(t *testing.T) {
 	raw[HeaderSize+12] ^= 0x55
 	out, _, err := Batch(raw).Filter([]byte("x"), Filter{Keep: func(Record) bool { return true }}, DefaultDecompressLimits())
 	if err == nil || string(out) != "x" {
-		t.Errorf("error %v, %q written", err, out)
+		t.Errorf("got error %v and output %q, want an error and unchanged output", err, out)
 	}
 }
 

@@ -27,7 +27,7 @@ const (
 
 // read calls f with a window onto the records of b, once they may be decompressed. It calls it
 // again, from their beginning, if they turn out unusually large or need a larger window. The error
-// is that of f, or wraps ErrMalformed.
+// comes from f, or wraps ErrMalformed.
 func (b Batch) read(limits DecompressLimits, f func(*window) error) error {
 	if b.Codec() == None {
 		return b.readWith(decoderLimits{limits, false}, runtime.Gosched, f)

@@ -13,7 +13,7 @@ func TestMarker(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := Validate(b, Limits{}); err == nil {
-			t.Error("a client may write a marker")
+			t.Error("a marker from a client was accepted")
 		}
 		got, ok, err := b.Marker()
 		if got != want || !ok || err != nil || b.ProducerID() != 42 || b.ProducerEpoch() != 3 || !b.IsTransactional() {
@@ -31,7 +31,7 @@ func TestMarkerFormat(t *testing.T) {
 	}
 }
 
-func TestMarkerOfOthers(t *testing.T) {
+func TestNonMarkerBatches(t *testing.T) {
 	control := func(count int, key, value []byte) Batch {
 		b := NewBuilder()
 		b.SetProducer(1, 0, NoSequence)

@@ -24,7 +24,8 @@ type Recompression struct {
 }
 
 // Recompress returns b with its records compressed according to r, and a function to call when the result is no longer
-// used. Nothing but the codec changes in the records, nor in the header. The batch must have passed CheckRecords.
+// used. Apart from the codec, the records and the header are unchanged. The batch must have passed
+// CheckRecords.
 //
 // Errors are *protocol.Error: MESSAGE_TOO_LARGE if the new batch is above MaxBatchBytes, and
 // those of CheckRecords.

@@ -29,13 +29,13 @@ func TestRecompress(t *testing.T) {
 						Reserve: func() func() { reserved++; return func() { reserved-- } },
 					})
 					if err != nil || reserved != 1 {
-						t.Fatalf("%v, %d reservations", err, reserved)
+						t.Fatalf("got %v and %d reservations, want nil and 1", err, reserved)
 					}
 					if release(); reserved != 0 {
 						t.Errorf("%d reservations are left", reserved)
 					}
 					if err := Validate(out, Limits{SingleBatch: true}); err != nil || out.Codec() != to || !equalRecords(recordsOf(t, out), want) {
-						t.Errorf("%s: %v, or other records", out.Codec(), err)
+						t.Errorf("got codec %s, error %v; want a valid batch with the target codec and the same records", out.Codec(), err)
 					}
 					a, b := bytes.Clone(b[:HeaderSize]), bytes.Clone(out[:HeaderSize])
 					for _, header := range [][]byte{a, b} {

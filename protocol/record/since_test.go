@@ -49,21 +49,21 @@ func TestFirstSince(t *testing.T) {
 	}
 }
 
-func TestFirstSinceOfMalformed(t *testing.T) {
+func TestFirstSinceMalformed(t *testing.T) {
 	good := rawRecord{value: "value"}
 	for name, bad := range map[string]rawRecord{
 		"a length beyond the end": {delta: 1, value: "value", length: 1},
-		"a length of nothing":     {delta: 1, value: "value", length: -1000},
+		"a negative length":       {delta: 1, value: "value", length: -1000},
 		"a delta beyond the last": {delta: 2, value: "value"},
 		"a delta below zero":      {delta: -1, value: "value"},
 	} {
 		for _, codec := range codecs {
 			b := rawBatch(t, codec, 2, payloadOf(good, bad))
 			if _, _, ok, err := b.FirstSince(0, 0, DefaultDecompressLimits()); !ok || err != nil {
-				t.Errorf("%v, %s behind what is found: %v", codec, name, err)
+				t.Errorf("%v, %s after the match: %v", codec, name, err)
 			}
 			if _, _, _, err := b.FirstSince(1, 0, DefaultDecompressLimits()); !errors.Is(err, ErrMalformed) {
-				t.Errorf("%v, %s: got %v", codec, name, err)
+				t.Errorf("%v, %s: got %v, want ErrMalformed", codec, name, err)
 			}
 		}
 	}
@@ -80,7 +80,7 @@ func TestFirstSinceMemory(t *testing.T) {
 	}
 	runtime.ReadMemStats(&after)
 	if got := after.TotalAlloc - before.TotalAlloc; got > 20<<20 {
-		t.Errorf("%d bytes for one batch", got)
+		t.Errorf("allocated %d bytes for one batch, want at most 20 MiB", got)
 	}
 }
 

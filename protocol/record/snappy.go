@@ -23,7 +23,7 @@ const keepSnappy = 1 << 20
 type snappyDecoder struct {
 	src    []byte
 	framed bool
-	limit  int // of all blocks, in bytes
+	limit  int // bytes that the remaining blocks may decode to
 	block  []byte
 	mem    []byte
 }

@@ -31,7 +31,7 @@ func TestValidate(t *testing.T) {
 		{name: "base offset and leader epoch are outside the CRC", raw: put(0, 1, 2, 3, 4, 5, 6, 7, 8)},
 		{name: "a bit flipped", raw: put(70, 0xff), want: protocol.CorruptMessage},
 		{name: "crc flipped", raw: put(crcAt, 0, 0, 0, 0), want: protocol.CorruptMessage},
-		{name: "length above the bytes", raw: put(lengthAt, 0x7f, 0xff, 0xff, 0xff), want: protocol.CorruptMessage},
+		{name: "length beyond the end", raw: put(lengthAt, 0x7f, 0xff, 0xff, 0xff), want: protocol.CorruptMessage},
 		{name: "length below the header", raw: put(lengthAt, 0, 0, 0, 48), want: protocol.CorruptMessage},
 		{name: "length negative", raw: put(lengthAt, 0xff, 0xff, 0xff, 0xff), want: protocol.CorruptMessage},
 		{name: "cut short", raw: good(nil)[:80], want: protocol.CorruptMessage},
@@ -41,7 +41,7 @@ func TestValidate(t *testing.T) {
 		{name: "magic 3", raw: put(magicAt, 3), want: protocol.CorruptMessage},
 		{name: "too large", raw: good(nil), limits: Limits{MaxBatchBytes: 50}, want: protocol.MessageTooLarge},
 		{name: "no records", raw: good(func(b *kmsg.RecordBatch) { b.NumRecords, b.LastOffsetDelta = 0, -1 }), want: protocol.InvalidRecord},
-		{name: "count below offsets", raw: good(func(b *kmsg.RecordBatch) { b.NumRecords = 2 }), want: protocol.InvalidRecord},
+		{name: "fewer records than offsets", raw: good(func(b *kmsg.RecordBatch) { b.NumRecords = 2 }), want: protocol.InvalidRecord},
 		{name: "delta overflows", raw: good(func(b *kmsg.RecordBatch) { b.NumRecords, b.LastOffsetDelta = math.MinInt32, math.MaxInt32 }), want: protocol.InvalidRecord},
 		{name: "more records than bytes", raw: good(func(b *kmsg.RecordBatch) { b.NumRecords, b.LastOffsetDelta = 1<<20, 1<<20-1 }), want: protocol.InvalidRecord},
 		{name: "more records than decompression allows", raw: good(func(b *kmsg.RecordBatch) {
@@ -85,13 +85,13 @@ func TestDecompressionIsBounded(t *testing.T) {
 				t.Errorf("within the limits: %d bytes, %v", len(out), err)
 			}
 			if _, err := Decompress(codec, bomb, DecompressLimits{MaxBytes: 4 << 20}); !errors.Is(err, ErrTooLarge) {
-				t.Errorf("absolute limit: got %v", err)
+				t.Errorf("absolute limit: got %v, want ErrTooLarge", err)
 			}
 			if _, err := Decompress(codec, bomb[:len(bomb)/2], DefaultDecompressLimits()); !errors.Is(err, ErrMalformed) {
-				t.Errorf("cut short: got %v", err)
+				t.Errorf("cut short: got %v, want ErrMalformed", err)
 			}
 			if _, err := Decompress(codec, []byte("nonsense, not compressed"), DefaultDecompressLimits()); !errors.Is(err, ErrMalformed) {
-				t.Errorf("nonsense: got %v", err)
+				t.Errorf("nonsense: got %v, want ErrMalformed", err)
 			}
 		})
 	}
@@ -149,7 +149,7 @@ func FuzzBatch(f *testing.F) {
 			for r, err := range b.Records(rules.Limits) {
 				if err != nil {
 					if refused == nil {
-						t.Fatalf("passed the check: %v", err)
+						t.Fatalf("CheckRecords accepted an unreadable batch: %v", err)
 					}
 					if !errors.Is(err, ErrMalformed) {
 						t.Fatalf("error is not ErrMalformed: %v", err)

@@ -29,8 +29,8 @@ type zstdDecoder struct {
 	*zstd.Decoder
 	src      frames
 	narrowed bool  // the frames ask for more than zstdWindow
-	wide     bool  // and get it
-	out      int64 // bytes that came out
+	wide     bool  // the declared window is allocated
+	out      int64 // bytes decoded so far
 }
 
 // zstdDecoders holds *zstdDecoder without goroutines, so that the garbage collector can free them.

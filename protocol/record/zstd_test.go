@@ -59,10 +59,10 @@ func TestZstdWindows(t *testing.T) {
 		name      string
 		src, want []byte
 	}{
-		{"128 MiB for little", zstdFrame(t, small, 128<<20, true), small},
+		{"small input with a 128 MiB window", zstdFrame(t, small, 128<<20, true), small},
 		{"a match 20 MiB back", farFrame, far},
 		{"a large single segment", zstdFrame(t, far, 64<<20, false), far},
-		{"a large frame behind others", slices.Concat(zstdFrame(t, small, 1<<20, false), skippable, zstdFrame(t, small, 64<<20, true)), slices.Concat(small, small)},
+		{"a large frame after others", slices.Concat(zstdFrame(t, small, 1<<20, false), skippable, zstdFrame(t, small, 64<<20, true)), slices.Concat(small, small)},
 	}
 	if path, err := exec.LookPath("zstd"); err == nil { // the reference encoder, at its highest level
 		cmd := exec.Command(path, "--ultra", "-22", "--no-check", "-c")
