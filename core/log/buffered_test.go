@@ -9,7 +9,7 @@ import (
 )
 
 // Segments buffer appends in the process. No sync mode may acknowledge a record that is only there.
-func TestSafeRecordsSurviveTheProcess(t *testing.T) {
+func TestSafeRecordsSurviveAProcessCrash(t *testing.T) {
 	for _, mode := range []SyncMode{SyncAlways, SyncInterval, SyncOS} {
 		synctest.Test(t, func(t *testing.T) {
 			fsys := disktest.New()

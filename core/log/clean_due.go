@@ -27,13 +27,13 @@ type CleanPolicy struct {
 	Throttle func(ctx context.Context, bytes int) error
 }
 
-// Dirt describes the part of a log that may be compacted.
+// Dirt describes the portion of a log that may be compacted.
 type Dirt struct {
-	CleanBytes, DirtyBytes int64 // already compacted, and not yet
+	CleanBytes, DirtyBytes int64 // sizes of the compacted and uncompacted parts
 	Due                    bool
 }
 
-// Ratio is the share of dirty bytes.
+// Ratio returns the share of dirty bytes.
 func (d Dirt) Ratio() float64 {
 	if d.DirtyBytes == 0 {
 		return 0

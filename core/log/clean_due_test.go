@@ -27,19 +27,19 @@ func TestCleanIsDue(t *testing.T) {
 		{name: "below the ratio", clean: 3, ages: ages(9, 0), policy: CleanPolicy{MinDirtyRatio: 0.3}, dirty: 1},
 		{name: "at the ratio", clean: 2, ages: ages(9, 9, 0), policy: CleanPolicy{MinDirtyRatio: 0.5}, dirty: 2},
 		{name: "above the ratio", clean: 2, ages: ages(9, 9, 9, 0), policy: CleanPolicy{MinDirtyRatio: 0.5}, dirty: 3, due: true},
-		{name: "ratio 0 wants anything new", clean: 9, ages: ages(9, 0), dirty: 1, due: true},
+		{name: "ratio 0 compacts any dirty segment", clean: 9, ages: ages(9, 0), dirty: 1, due: true},
 		{name: "ratio 1 is never exceeded", ages: ages(9, 9, 0), policy: CleanPolicy{MinDirtyRatio: 1}, dirty: 2},
 
-		{name: "older than the longest lag", clean: 3, ages: ages(9, 1, 0), policy: CleanPolicy{MinDirtyRatio: 1, MaxLag: 8 * time.Hour}, dirty: 2, due: true},
-		{name: "as old as the longest lag", clean: 3, ages: ages(9, 1, 0), policy: CleanPolicy{MinDirtyRatio: 1, MaxLag: 9 * time.Hour}, dirty: 2},
-		{name: "only what was compacted is older", clean: 3, ages: ages(1, 0), policy: CleanPolicy{MinDirtyRatio: 1, MaxLag: 8 * time.Hour}, dirty: 1},
-		{name: "only the active segment is older", clean: 3, ages: ages(9), policy: CleanPolicy{MinDirtyRatio: 1, MaxLag: 8 * time.Hour}},
+		{name: "older than MaxLag", clean: 3, ages: ages(9, 1, 0), policy: CleanPolicy{MinDirtyRatio: 1, MaxLag: 8 * time.Hour}, dirty: 2, due: true},
+		{name: "as old as MaxLag", clean: 3, ages: ages(9, 1, 0), policy: CleanPolicy{MinDirtyRatio: 1, MaxLag: 9 * time.Hour}, dirty: 2},
+		{name: "only compacted segments exceed MaxLag", clean: 3, ages: ages(1, 0), policy: CleanPolicy{MinDirtyRatio: 1, MaxLag: 8 * time.Hour}, dirty: 1},
+		{name: "only the active segment exceeds MaxLag", clean: 3, ages: ages(9), policy: CleanPolicy{MinDirtyRatio: 1, MaxLag: 8 * time.Hour}},
 
-		{name: "younger than the shortest lag", ages: ages(9, 5, 2, 0), policy: CleanPolicy{MinLag: 5 * time.Hour}, dirty: 2, due: true},
-		{name: "all of it is", ages: ages(4, 2, 0), policy: CleanPolicy{MinLag: 5 * time.Hour}},
-		{name: "what is behind the young waits too", ages: ages(9, 2, 9, 0), policy: CleanPolicy{MinLag: 5 * time.Hour}, dirty: 1, due: true},
-		{name: "the shortest lag is before the longest", ages: ages(4, 2, 0), policy: CleanPolicy{MinLag: 5 * time.Hour, MaxLag: time.Hour}},
-		{name: "what waits does not count for the ratio", clean: 3, ages: ages(9, 1, 1, 1, 1, 0), policy: CleanPolicy{MinDirtyRatio: 0.5, MinLag: 5 * time.Hour}, dirty: 1},
+		{name: "younger than MinLag", ages: ages(9, 5, 2, 0), policy: CleanPolicy{MinLag: 5 * time.Hour}, dirty: 2, due: true},
+		{name: "all segments younger than MinLag", ages: ages(4, 2, 0), policy: CleanPolicy{MinLag: 5 * time.Hour}},
+		{name: "a young segment holds back later ones", ages: ages(9, 2, 9, 0), policy: CleanPolicy{MinLag: 5 * time.Hour}, dirty: 1, due: true},
+		{name: "MinLag takes precedence over MaxLag", ages: ages(4, 2, 0), policy: CleanPolicy{MinLag: 5 * time.Hour, MaxLag: time.Hour}},
+		{name: "young segments do not count toward the ratio", clean: 3, ages: ages(9, 1, 1, 1, 1, 0), policy: CleanPolicy{MinDirtyRatio: 0.5, MinLag: 5 * time.Hour}, dirty: 1},
 
 		{name: "above the high watermark", clean: 1, ages: ages(9, 9, 0), policy: CleanPolicy{UpTo: 2}, dirty: 1, due: true},
 		{name: "in an open transaction", clean: 1, ages: ages(9, 9, 0), open: true, dirty: 1, due: true},
@@ -76,13 +76,13 @@ func TestCleanIsDue(t *testing.T) {
 			}
 			size := int64(keyed("v", "new0").Size())
 			if d.Due != tt.due || d.DirtyBytes != int64(tt.dirty)*size {
-				t.Errorf("due %v with %d bytes of %d each, want %v with %d segments", d.Due, d.DirtyBytes, size, tt.due, tt.dirty)
+				t.Errorf("got due %v with %d dirty bytes (%d per segment), want %v with %d segments", d.Due, d.DirtyBytes, size, tt.due, tt.dirty)
 			}
 			if got, want := mustClean(t, l, p).Clean, int64(tt.clean+tt.dirty); tt.dirty > 0 && got != want {
 				t.Errorf("compacted up to %d, want %d", got, want)
 			}
 			if d, err := l.Dirt(p); err != nil || d.DirtyBytes > 0 || d.Due {
-				t.Errorf("compacted, and there is %+v, %v", d, err)
+				t.Errorf("Dirt after compaction = %+v, %v; want nothing dirty", d, err)
 			}
 		})
 	}
@@ -138,8 +138,8 @@ func TestCompactedAndRetained(t *testing.T) {
 	want("by size, after a restart", 9, 12, map[int64]string{9: "d=four", 11: "e=four"})
 	mustClean(t, l, everything(l))
 	retain(RetentionPolicy{MaxAge: 0, MaxBytes: -1})
-	want("of no age", 12, 12, map[int64]string{})
+	want("with MaxAge 0", 12, 12, map[int64]string{})
 	if a := mustAppend(t, l, 0, keyedAt(now, "five", "a")); a.First != 12 {
-		t.Errorf("continues at %d", a.First)
+		t.Errorf("next append got offset %d, want 12", a.First)
 	}
 }

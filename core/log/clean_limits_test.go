@@ -83,7 +83,7 @@ func TestCompactionLocatesDamage(t *testing.T) {
 	r, m := sparseLog(t)
 	r.rot(m, 1, 4, func(b record.Batch) { b.SetBaseOffset(24) })
 	if c, ok := errors.AsType[*CorruptError](r.compact()); !ok || c.File != r.segment(1).name {
-		t.Errorf("a segment that overlaps the next: %v", c)
+		t.Errorf("overlapping segments: got %v, want damage in the second segment", c)
 	}
 }
 
@@ -96,7 +96,7 @@ func TestCompactionIsThrottledForReadsAndWrites(t *testing.T) {
 	p, refused := everything(r.Log), errors.New("refused")
 	p.Throttle = func(context.Context, int) error { return refused }
 	if _, err := r.Clean(t.Context(), p); !errors.Is(err, refused) {
-		t.Errorf("the throttle's error became %v", err)
+		t.Errorf("got %v, want the throttle's error", err)
 	}
 	var spent []int
 	p.Throttle = func(_ context.Context, n int) error {

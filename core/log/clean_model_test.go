@@ -105,7 +105,7 @@ func (m *cleanModel) records(l *Log) (all []record.Record) {
 		}
 		for batch, err := range record.Split(b) {
 			if err != nil || !batch.CheckCRC() || batch.LastOffset() < next || batch.BaseOffset() < next && next != l.Start() {
-				m.fail("batch %d to %d where %d is next, %v", batch.BaseOffset(), batch.LastOffset(), next, err)
+				m.fail("batch %d to %d, want offset %d or later, %v", batch.BaseOffset(), batch.LastOffset(), next, err)
 			}
 			if e := l.EpochAt(max(batch.BaseOffset(), l.Start())); e != batch.LeaderEpoch() {
 				m.fail("epoch at %d is %d, the batch has %d", batch.BaseOffset(), e, batch.LeaderEpoch())
@@ -138,7 +138,7 @@ func (m *cleanModel) checkWritten(have []record.Record) {
 		}
 		w := m.written[i]
 		if w.Timestamp != r.Timestamp || !bytes.Equal(w.Key, r.Key) || !bytes.Equal(w.Value, r.Value) || (w.Value == nil) != (r.Value == nil) {
-			m.fail("record at %d is %v, written was %v", r.Offset, r, w)
+			m.fail("record at %d is %v, want %v", r.Offset, r, w)
 		}
 		last = r.Offset
 	}
@@ -162,10 +162,10 @@ func (m *cleanModel) check(l *Log) {
 		}
 		met, ok := m.met[r.Offset]
 		if r.Value != nil || !ok || m.now.Before(met.Add(tombstoneTime)) {
-			m.fail("key %s: its newest record, at %d, is gone; left are %v", key, r.Offset, offsets)
+			m.fail("key %s: its newest record, at %d, is gone; remaining offsets: %v", key, r.Offset, offsets)
 		}
 		if len(offsets) > 0 {
-			m.fail("key %s was deleted at %d and comes back at %v", key, r.Offset, offsets)
+			m.fail("key %s was deleted at %d but reappeared at %v", key, r.Offset, offsets)
 		}
 	}
 	m.checkReads(l, have)
@@ -178,7 +178,7 @@ func (m *cleanModel) checkReads(l *Log, have []record.Record) {
 		from := l.Start() + int64(m.pick.IntN(int(l.End()-l.Start())))
 		span, err := l.Span(from, l.End(), 1, true)
 		if err != nil || span.Size() == 0 {
-			m.fail("nothing at or behind %d: %v", from, err)
+			m.fail("no batch at or after %d: %v", from, err)
 		}
 		b := make(record.Batch, span.Size())
 		if _, err := span.ReadAt(b, 0); err != nil || b.LastOffset() < from || len(b) != b.Size() {

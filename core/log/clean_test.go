@@ -102,7 +102,7 @@ func (f *follower) copy() {
 			f.m.fail("a follower at %d of %d gets nothing: %v", f.log.End(), leader.End(), err)
 		}
 		if err := record.Validate(b, record.Limits{AllowControl: true, AllowCompacted: true}); err != nil {
-			f.m.fail("a follower refuses what it gets: %v", err)
+			f.m.fail("follower rejected the fetched batches: %v", err)
 		}
 		if _, err := copyInto(f.log, b); err != nil {
 			f.m.fail("append as follower: %v", err)
@@ -168,15 +168,15 @@ func (w *cleanWorld) run() {
 			w.crash()
 		}
 		if !w.open() {
-			w.fail("no power")
+			w.fail("open failed with the power on")
 		}
 		w.check(w.log)
 		if rnd.IntN(2) == 0 {
-			w.lives(w.clean(w.log))
+			w.survived(w.clean(w.log))
 			w.check(w.log)
-			w.lives(w.close())
+			w.survived(w.close())
 			if w.c != nil {
-				w.lives(w.c.Close())
+				w.survived(w.c.Close())
 			}
 			w.open()
 			w.check(w.log)
@@ -201,18 +201,18 @@ func (w *cleanWorld) open() bool {
 	cfg.Dir, cfg.SegmentBytes, cfg.SizeBytes = "/data/wal", 4*4096, 16*4096
 	cfg.SyncParallel = 1
 	c, err := wal.OpenCommitter(cfg, Directories(func(wal.Owner) (string, bool) { return w.dir, true }), slog.New(slog.DiscardHandler), wal.WithCommitFS(w.fs), wal.WithManualSteps())
-	if !w.lives(err) {
+	if !w.survived(err) {
 		return false
 	}
 	w.c = c
 	if !w.cleanModel.open(WithCommitter(c, 0)) {
 		return false
 	}
-	return w.pick.IntN(2) == 0 || w.lives(c.SavePoints())
+	return w.pick.IntN(2) == 0 || w.survived(c.SavePoints())
 }
 
-// lives reports whether the disk still has power.
-func (w *cleanWorld) lives(err error) bool {
+// survived reports whether the disk still has power.
+func (w *cleanWorld) survived(err error) bool {
 	if err != nil && !endsProcess(err) {
 		w.fail("%v", err)
 	}
@@ -222,32 +222,32 @@ func (w *cleanWorld) lives(err error) bool {
 func (w *cleanWorld) step() bool {
 	if w.c != nil {
 		if w.c.Stats().Reclaimable && (w.c.Stats().Blocked || w.pick.IntN(8) == 0) {
-			if !w.lives(w.checkpoint()) {
+			if !w.survived(w.checkpoint()) {
 				return false
 			}
 		}
 	}
 	switch n := w.pick.IntN(100); {
 	case n < 60:
-		return w.lives(w.append())
+		return w.survived(w.append())
 	case n < 75:
-		return w.lives(w.sync())
+		return w.survived(w.sync())
 	case n < 85:
-		return w.lives(w.clean(w.log))
+		return w.survived(w.clean(w.log))
 	case n < 89:
-		return w.lives(w.truncate())
+		return w.survived(w.truncate())
 	case n < 91:
-		return w.lives(w.setStart())
+		return w.survived(w.setStart())
 	case n < 93:
 		w.epoch++
-		return w.lives(w.log.StartEpoch(w.epoch))
+		return w.survived(w.log.StartEpoch(w.epoch))
 	case n < 94:
-		return w.lives(w.reset())
+		return w.survived(w.reset())
 	case n < 97:
 		w.now = w.now.Add(time.Duration(10+w.pick.IntN(80)) * time.Minute)
 		return true
 	default:
-		if !w.lives(w.close()) {
+		if !w.survived(w.close()) {
 			return false
 		}
 		return w.reopen()

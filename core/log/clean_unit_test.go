@@ -74,7 +74,7 @@ func TestCleanGroups(t *testing.T) {
 		before = len(l.pub.view.Load().segments)
 		stats := mustClean(t, l, everything(l))
 		if stats.Segments == 0 || stats.RecordsKept >= stats.RecordsRead {
-			t.Errorf("%+v", stats)
+			t.Errorf("got %+v, want segments replaced and records removed", stats)
 		}
 		for _, s := range l.pub.view.Load().segments {
 			if s.size.Load() > l.writer.cfg.SegmentBytes {
@@ -85,7 +85,7 @@ func TestCleanGroups(t *testing.T) {
 	}
 	round() // leaves small segments, which the next round merges
 	if before, after := round(); after >= before {
-		t.Errorf("%d segments of %d", after, before)
+		t.Errorf("got %d segments, want fewer than %d", after, before)
 	}
 	if d, err := l.Dirt(everything(l)); err != nil || d.DirtyBytes != 0 || d.CleanBytes == 0 {
 		t.Errorf("after a compaction: %+v, %v", d, err)
@@ -123,7 +123,7 @@ func TestCleanKeepsOffsetRange(t *testing.T) {
 		}
 	}
 	if got := contents(t, l); len(got) != 1 || got[2*math.MaxInt32] != "a=v" {
-		t.Errorf("left: %v", got)
+		t.Errorf("unexpected records after compaction: %v", got)
 	}
 	end := l.End()
 	if err := l.Close(); err != nil {
@@ -155,7 +155,7 @@ func TestCleanTransactions(t *testing.T) {
 		return b.Bytes()
 	}
 	cfg := smallConfig()
-	cfg.SegmentBytes = 1 // a batch each
+	cfg.SegmentBytes = 1 // one batch per segment
 	dir := t.TempDir()
 	l := open(t, dir, cfg)
 	mustAppend(t, l, 0, keyed("old", "a", "b", "c", "d"))              // 0 to 3
@@ -170,7 +170,7 @@ func TestCleanTransactions(t *testing.T) {
 	mustAppend(t, l, 0, keyed("new", "y"))
 
 	p := everything(l)
-	p.UpTo = markerAt // the marker of 3 may still be truncated and replaced by a different one
+	p.UpTo = markerAt // producer 3's marker may still be truncated and replaced by a different one
 	mustClean(t, l, p)
 	got := contents(t, l)
 	for offset, want := range map[int64]string{0: "a=old", 1: "", 2: "c=old", 3: "d=old", 4: "", 5: "b=committed", late: "c=late"} {
@@ -182,7 +182,7 @@ func TestCleanTransactions(t *testing.T) {
 	mustClean(t, l, everything(l))
 	got = contents(t, l)
 	if got[late] != "" || got[2] != "c=old" || got[3] != "d=old" || got[undecided-1] != "d=undecided" {
-		t.Errorf("left: %v", got)
+		t.Errorf("unexpected records after compaction: %v", got)
 	}
 	if l.syncer.checkpoint.Clean > undecided-1 {
 		t.Errorf("compacted to %d, beyond the open transaction at %d", l.syncer.checkpoint.Clean, undecided-1)
@@ -198,7 +198,7 @@ func TestCleanTransactions(t *testing.T) {
 
 // Readers that run during compactions, with fewer open files than segments, see whole batches in order and every record
 // that must survive.
-func TestReadersBesideClean(t *testing.T) {
+func TestReadsDuringCompaction(t *testing.T) {
 	cfg := smallConfig()
 	l := open(t, t.TempDir(), cfg, WithFiles(filecache.New(4)))
 	var stop atomic.Bool
@@ -246,7 +246,7 @@ func TestReadersBesideClean(t *testing.T) {
 		latest[key] = kv
 	}
 	if len(latest) != 7 {
-		t.Errorf("keys: %v", latest)
+		t.Errorf("got keys %v, want 7 keys", latest)
 	}
 }
 
@@ -300,14 +300,14 @@ func TestCleanHoldsFewFiles(t *testing.T) {
 			if limit > 4 { // otherwise the cache also closes files to make room
 				fsys.closing = func() {
 					if !l.mu.TryLock() {
-						t.Error("space is freed while a checkpoint of the commit log may wait")
+						t.Error("disk space was freed under Log.mu, which blocks checkpoints")
 						return
 					}
 					l.mu.Unlock()
 				}
 			}
 			if stats := mustClean(t, l, everything(l)); stats.Segments < 10 {
-				t.Fatalf("%+v", stats)
+				t.Fatalf("got %+v, want at least 10 segments replaced", stats)
 			}
 			if fsys.most > limit+2 { // one is held, and one is opened before another is closed
 				t.Errorf("%d files were open at a time, want about %d at most", fsys.most, limit)
@@ -342,7 +342,7 @@ func TestDeletedWhileCompacted(t *testing.T) {
 		return err
 	}
 	if stats, err := l.Clean(t.Context(), p); err != nil || stats.Segments != 0 {
-		t.Errorf("%+v, %v", stats, err)
+		t.Errorf("Clean = %+v, %v; want no segments replaced", stats, err)
 	}
 	close(compacted)
 	if err := <-deleted; err != nil || l.Start() != 2 {
@@ -419,7 +419,7 @@ func TestCloseInterruptsClean(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := <-done; !errors.Is(err, ErrClosed) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want ErrClosed", err)
 	}
 }
 
@@ -446,12 +446,12 @@ func TestDamagedBaseOffsetIsRefused(t *testing.T) {
 	}
 	_, err = Open(dir, cfg, slog.New(slog.DiscardHandler))
 	if _, ok := errors.AsType[*CorruptError](err); !ok {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want a CorruptError", err)
 	}
 }
 
 // An offset gap is accepted only from a leader, and is recorded for recovery before it reaches a segment.
-func TestFollowerTakesGaps(t *testing.T) {
+func TestFollowerAcceptsGaps(t *testing.T) {
 	dir := t.TempDir()
 	l := open(t, dir, smallConfig())
 	at := func(offset int64) record.Batch {
@@ -466,19 +466,19 @@ func TestFollowerTakesGaps(t *testing.T) {
 		}
 	}
 	if _, err := copyInto(l, at(7)); !errors.Is(err, ErrNotContiguous) {
-		t.Errorf("the same again: %v", err)
+		t.Errorf("repeated batch: got %v, want ErrNotContiguous", err)
 	}
 	mustSync(t, l)
-	l = open(t, dir, smallConfig()) // not closed
+	l = open(t, dir, smallConfig()) // reopen without closing
 	if got := contents(t, l); len(got) != 3 || l.End() != 8 {
-		t.Errorf("%v, end %d", got, l.End())
+		t.Errorf("got records %v and end %d, want 3 records and end 8", got, l.End())
 	}
 	if err := l.Truncate(5); err != nil || l.End() != 2 {
 		t.Errorf("truncated within the gap: end %d, %v", l.End(), err)
 	}
 	mustAppend(t, l, 1, keyed("v", "b"))
 	if got := contents(t, l); got[2] != "b=v" || len(got) != 3 {
-		t.Errorf("left %v", got)
+		t.Errorf("got records %v, want 3 with b=v at offset 2", got)
 	}
 }
 

@@ -20,9 +20,9 @@ type cleaning struct {
 	epochs *epochCache
 	policy CleanPolicy
 
-	// The log when the compaction began.
+	// The state of the log when the compaction began.
 	cfg         Config
-	segments    []*segment      // those that may be compacted
+	segments    []*segment      // the segments eligible for compaction
 	limit       int64           // the offset at which they end
 	clean       int64           // the offset at which the dirty part starts
 	truncations int             // see pruner.truncations

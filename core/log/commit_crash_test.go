@@ -37,7 +37,7 @@ func TestBusyCommitCrash(t *testing.T) {
 	for seed := *crashSeed; cuts < (*crashPoints+3)/4; seed++ {
 		w := newCrashWorld(t, seed)
 		w.busy = true
-		again := fmt.Sprintf("seed %d repeats what was done, not how the goroutines took turns: it may take many runs", seed)
+		again := fmt.Sprintf("seed %d reproduces the operations but not the scheduling, so it may take many runs", seed)
 		holds(t, again, "-count=100 -failfast", fmt.Sprintf(crashFlags, seed), func() {
 			w.run()
 			w.halt()
@@ -132,7 +132,7 @@ func (w *crashWorld) halt() {
 func (w *crashWorld) open() bool {
 	w.c = nil
 	if err := RemoveDeleted(w.t.Context(), w.fs, "/data"); err != nil {
-		return w.lives(err)
+		return w.survived(err)
 	}
 	cfg := wal.DefaultCommitConfig()
 	cfg.DataDir = "/data"
@@ -147,7 +147,7 @@ func (w *crashWorld) open() bool {
 	resolve := func(o wal.Owner) (string, bool) { return fmt.Sprintf("/data/t-%d", o.Partition), true }
 	c, err := wal.OpenCommitter(cfg, Directories(resolve), slog.New(slog.DiscardHandler), opts...)
 	if err != nil {
-		return w.lives(err)
+		return w.survived(err)
 	}
 	w.c = c
 	files := filecache.New(1 + w.rnd.IntN(20))
@@ -159,13 +159,13 @@ func (w *crashWorld) open() bool {
 	}
 	if w.rnd.IntN(2) == 0 {
 		if err := c.SavePoints(); err != nil {
-			return w.lives(err)
+			return w.survived(err)
 		}
 	}
 	return true
 }
 
-func (w *crashWorld) lives(err error) bool {
+func (w *crashWorld) survived(err error) bool {
 	if !endsProcess(err) {
 		w.t.Error(err)
 	}
@@ -198,7 +198,7 @@ func (w *crashWorld) step() bool {
 
 func (w *crashWorld) do(f func() error) bool {
 	err := f()
-	return err == nil || w.lives(err)
+	return err == nil || w.survived(err)
 }
 
 func (w *crashWorld) checkpoint() error {
@@ -215,7 +215,7 @@ func (w *crashWorld) flush() error {
 			continue
 		}
 		if m.log.Durable() != m.log.End() {
-			w.t.Errorf("%s: durable is %d after a round, the end is %d", m.dir, m.log.Durable(), m.log.End())
+			w.t.Errorf("%s: durable offset is %d after a round, the end is %d", m.dir, m.log.Durable(), m.log.End())
 		}
 		m.acked = m.log.End()
 	}
@@ -251,7 +251,7 @@ func (w *crashWorld) closeAll() {
 		w.t.Error(err)
 	}
 	if !w.open() {
-		w.t.Error("cannot be opened after a clean stop")
+		w.t.Error("cannot reopen the logs after a clean stop")
 		return
 	}
 	for _, m := range w.logs {

@@ -163,7 +163,7 @@ func TestRecordsOfAnEpochBeforeAnEmptyOne(t *testing.T) {
 	w.die(fsys)
 	w = openCommitted(t, fsys, 1, nil)
 	if l := w.logs[0]; l.End() != 2 || l.EpochAt(1) != 1 {
-		t.Errorf("the log ends at %d, and offset 1 is of epoch %d", l.End(), l.EpochAt(1))
+		t.Errorf("the log ends at %d, and offset 1 has epoch %d; want end 2 and epoch 1", l.End(), l.EpochAt(1))
 	}
 	must(t, w.close())
 }

@@ -90,7 +90,7 @@ type gateFS struct {
 	mu    sync.Mutex
 	gate  chan struct{}
 	err   error
-	syncs atomic.Int64 // of the commit log
+	syncs atomic.Int64 // number of commit log syncs
 }
 
 func (f *gateFS) OpenFile(name string, flag int) (disk.File, error) {
@@ -161,7 +161,7 @@ func TestCommitIsShared(t *testing.T) {
 		synctest.Wait()
 		for _, l := range w.logs {
 			if l.Durable() != 0 || l.Safe() != 0 {
-				t.Errorf("durable is %d before the disk has it", l.Durable())
+				t.Errorf("durable offset is %d before the sync finished, want 0", l.Durable())
 			}
 		}
 		before := fsys.syncs.Load()
@@ -196,22 +196,22 @@ func TestSyncModes(t *testing.T) {
 				mustAppend(t, l, 0, batchOf(1, "r", 1))
 				synctest.Wait()
 				if got := l.Safe(); got != tt.safe || l.Durable() != 0 {
-					t.Errorf("safe is %d and durable %d at once, want %d and 0", got, l.Durable(), tt.safe)
+					t.Errorf("right after the append, safe offset is %d and durable offset is %d, want %d and 0", got, l.Durable(), tt.safe)
 				}
 				release()
 				<-time.After(time.Second)
 				if got := l.Durable(); got != tt.after {
-					t.Errorf("durable is %d after a second, want %d", got, tt.after)
+					t.Errorf("durable offset is %d after a second, want %d", got, tt.after)
 				}
 				mustAppend(t, l, 0, batchOf(1, "r", 1))
 				mustSync(t, l)
 				if l.Durable() != 2 {
-					t.Errorf("durable is %d after Sync, want 2", l.Durable())
+					t.Errorf("durable offset is %d after Sync, want 2", l.Durable())
 				}
 				// Switching to a stricter mode syncs the existing records before any frame is written.
 				mustAppend(t, l, 0, batchOf(1, "r", 1))
 				if err := l.Reconfigure(DefaultConfig()); err != nil || tt.mode != SyncAlways && l.Durable() != 3 {
-					t.Errorf("durable is %d after the mode became stricter: %v", l.Durable(), err)
+					t.Errorf("durable offset is %d after the mode became stricter: %v", l.Durable(), err)
 				}
 				if err := w.close(); err != nil {
 					t.Error(err)
@@ -221,8 +221,8 @@ func TestSyncModes(t *testing.T) {
 	}
 }
 
-// TestIntervalIsBoundByBytes expects a round as soon as enough bytes are queued.
-func TestIntervalIsBoundByBytes(t *testing.T) {
+// TestSyncIntervalIsBoundedByBytes expects a round as soon as enough bytes are queued.
+func TestSyncIntervalIsBoundedByBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := openCommitted(t, disktest.New(), 1, func(c *wal.CommitConfig) { c.SyncInterval, c.SyncIntervalBytes = time.Hour, 1000 })
 		l := w.logs[0]
@@ -236,7 +236,7 @@ func TestIntervalIsBoundByBytes(t *testing.T) {
 		}
 		synctest.Wait()
 		if l.Durable() != 0 {
-			t.Errorf("durable is %d with %d bytes", l.Durable(), l.Size())
+			t.Errorf("durable offset is %d with %d bytes", l.Durable(), l.Size())
 		}
 		for l.Size() < 1100 {
 			mustAppend(t, l, 0, batchOf(1, "r", 1))
@@ -260,10 +260,10 @@ func TestAwaitCommitCancelled(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := w.logs[0].Sync(ctx, end); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("got %v, want the deadline", err)
+			t.Errorf("got %v, want context.DeadlineExceeded", err)
 		}
 		if err := w.logs[0].Sync(t.Context(), end+1); !errors.Is(err, ErrOffsetOutOfRange) {
-			t.Errorf("beyond the end: got %v", err)
+			t.Errorf("beyond the end: got %v, want ErrOffsetOutOfRange", err)
 		}
 		release()
 		if err := w.close(); err != nil {
@@ -294,16 +294,16 @@ func TestFailedCommitIsFinal(t *testing.T) {
 		}
 	}
 	if w.logs[0].Durable() != 1 {
-		t.Errorf("durable is %d, want 1", w.logs[0].Durable())
+		t.Errorf("durable offset is %d, want 1", w.logs[0].Durable())
 	}
 	if err := w.close(); !errors.Is(err, ErrFailed) {
-		t.Errorf("close: got %v", err)
+		t.Errorf("close: got %v, want ErrFailed", err)
 	}
 	// A restart finds at least the acknowledged records.
 	fsys.Kill()
 	w = openCommitted(t, fsys, 2, nil)
 	if w.logs[0].End() < 1 {
-		t.Errorf("end is %d", w.logs[0].End())
+		t.Errorf("end offset is %d, want at least 1", w.logs[0].End())
 	}
 	if err := w.close(); err != nil {
 		t.Error(err)
@@ -325,12 +325,12 @@ func TestDamagedCommitLogIsRefused(t *testing.T) {
 	_, err := tryCommitted(fsys, 2, nil)
 	damaged, ok := errors.AsType[*ring.DamageError](err)
 	if !ok || damaged.File != "/data/wal/0000.ring" || damaged.Offset != 4096 || !strings.Contains(err.Error(), "--unsafe-truncate") {
-		t.Fatalf("got %v", err)
+		t.Fatalf("got %v, want a damage error that suggests --unsafe-truncate", err)
 	}
 	w = openCommitted(t, fsys, 2, func(c *wal.CommitConfig) { c.UnsafeTruncate = true })
 	for _, l := range w.logs {
 		if l.End() != 6 { // the page cache had it all
-			t.Errorf("end is %d", l.End())
+			t.Errorf("end offset is %d, want 6", l.End())
 		}
 	}
 	if err := w.close(); err != nil {
@@ -421,7 +421,7 @@ func TestCommitConcurrently(t *testing.T) {
 		want[i] = l.End()
 	}
 	if got := w.c.Stats().UsedBytes; got > 64<<10 {
-		t.Errorf("%d bytes are used of a ring of %d", got, 32<<10)
+		t.Errorf("%d bytes in use in a %d-byte ring", got, 32<<10)
 	}
 	if err := w.close(); err != nil {
 		t.Fatal(err)
@@ -464,9 +464,9 @@ func TestFailedLogKeepsItsFrames(t *testing.T) {
 	}
 }
 
-// TestFailedOpenOfALogThatComesBack deletes and recreates a log, which commits a barrier, and then fails the creation
+// TestFailedOpenOfARecreatedLog deletes and recreates a log, which commits a barrier, and then fails the creation
 // of its first file. A checkpoint has nothing to sync for that log.
-func TestFailedOpenOfALogThatComesBack(t *testing.T) {
+func TestFailedOpenOfARecreatedLog(t *testing.T) {
 	var broken atomic.Bool
 	full := errors.New("no space left on device")
 	fsys := disktest.New()

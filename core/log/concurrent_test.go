@@ -10,9 +10,9 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// TestReadersBesideEverything reads during appends, rolls, truncations and deletions. Readers get either whole batches
+// TestReadsDuringConcurrentChanges reads during appends, rolls, truncations and deletions. Readers get either whole batches
 // with the right offsets or an error.
-func TestReadersBesideEverything(t *testing.T) {
+func TestReadsDuringConcurrentChanges(t *testing.T) {
 	l := open(t, t.TempDir(), smallConfig(), WithFiles(filecache.New(3)))
 	var stop atomic.Bool
 	var wg sync.WaitGroup

@@ -42,18 +42,18 @@ type crashModel struct {
 // TestCrash appends, syncs, truncates, deletes and closes at random, injects a power cut or disk failure at a random
 // file system call, and reopens the log.
 func TestCrash(t *testing.T) {
-	for seed := *crashSeed; seed < *crashSeed+max(1, *crashPoints/cutsOfASeed); seed++ {
+	for seed := *crashSeed; seed < *crashSeed+max(1, *crashPoints/cutsPerSeed); seed++ {
 		replayable(t, seed, crashFlags, func() { runCrashSeed(t, seed, nil) })
 	}
 }
 
-// cutsOfASeed is the number of power cuts per seed.
-const cutsOfASeed = 6
+// cutsPerSeed is the number of power cuts per seed.
+const cutsPerSeed = 6
 
 func runCrashSeed(t *testing.T, seed uint64, trace io.Writer) {
 	m := newCrashModel(t, seed)
 	m.fs.Trace = trace
-	for range cutsOfASeed {
+	for range cutsPerSeed {
 		if m.fs.Budget = m.rnd.IntN(400); m.rnd.IntN(4) == 0 {
 			m.fs.Budget = m.rnd.IntN(30)
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// goneSuffix ends the name of a directory that waits to be removed:
+// goneSuffix ends the name of a directory that is awaiting removal:
 // "topic-partition.<32 hex digits>-delete", as in Kafka.
 const goneSuffix = "-delete"
 

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// directory is a partition's directory and the environment in which its files are used. Only dirty
+// directory is a partition's directory and the dependencies needed to use its files. Only dirty
 // changes after Open.
 type directory struct {
 	path     string

@@ -29,7 +29,7 @@ func TestDumpCommitLog(t *testing.T) {
 	}
 	for want, n := range map[string]int{"type: batches": 6, "needed: true": 12, "type: padding": 6, "isvalid: true": 6, "durableOffset: ": 2, "Dumping /data/wal/0000.ring": 1} {
 		if got := strings.Count(out.String(), want); got != n {
-			t.Errorf("%q is there %d times, want %d:\n%s", want, got, n, out.String())
+			t.Errorf("%q appears %d times, want %d:\n%s", want, got, n, out.String())
 		}
 	}
 	out.Reset()

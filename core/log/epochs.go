@@ -66,7 +66,7 @@ func (c *epochCache) publish(entries []logfile.EpochStart) {
 	c.dirty.Store(true)
 }
 
-// latest is the newest epoch, or -1.
+// latest returns the newest epoch, or -1.
 func (c *epochCache) latest() int32 {
 	if e := c.all(); len(e) > 0 {
 		return e[len(e)-1].Epoch
@@ -95,7 +95,7 @@ func (c *epochCache) truncateEnd(end int64) {
 }
 
 // truncateStart forgets the epochs that end at start or before; the one that
-// covers start begins there now.
+// covers start is moved up to begin there.
 func (c *epochCache) truncateStart(start int64) {
 	old := c.all()
 	first := sort.Search(len(old), func(i int) bool { return old[i].Start > start }) - 1
@@ -107,7 +107,7 @@ func (c *epochCache) truncateStart(start int64) {
 	c.publish(kept)
 }
 
-// at is the epoch of the record at offset, or -1.
+// at returns the epoch of the record at offset, or -1.
 func (c *epochCache) at(offset int64) int32 {
 	e := c.all()
 	i := sort.Search(len(e), func(i int) bool { return e[i].Start > offset })

@@ -30,7 +30,7 @@ func TestEndOffsetForEpoch(t *testing.T) {
 		}
 	}
 	if e := l.EpochAt(19); e != 2 {
-		t.Errorf("epoch at 19: got %d", e)
+		t.Errorf("EpochAt(19) = %d, want 2", e)
 	}
 	if err := l.Truncate(25); err != nil {
 		t.Fatal(err)
@@ -45,10 +45,10 @@ func TestEpochFence(t *testing.T) {
 	mustAppend(t, l, 4, batchOf(1, "r", 1))
 	l.SetEpoch(6)
 	if _, err := l.AppendAsLeader(5, batchOf(1, "r", 1)); !errors.Is(err, ErrFencedEpoch) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want ErrFencedEpoch", err)
 	}
 	if err := l.StartEpoch(5); !errors.Is(err, ErrFencedEpoch) {
-		t.Errorf("start: got %v", err)
+		t.Errorf("start: got %v, want ErrFencedEpoch", err)
 	}
 	if err := l.StartEpoch(7); err != nil {
 		t.Fatal(err)
@@ -61,7 +61,7 @@ func TestEpochFence(t *testing.T) {
 	}
 }
 
-func TestEpochFileIsThereBeforeTheAcknowledgement(t *testing.T) {
+func TestEpochFileIsWrittenBeforeTheAcknowledgement(t *testing.T) {
 	dir := t.TempDir()
 	l := open(t, dir, smallConfig())
 	mustAppend(t, l, 3, batchOf(2, "r", 1))
@@ -98,7 +98,7 @@ func TestFollower(t *testing.T) {
 		t.Errorf("got %v %v, want %v %v", follower.pub.epochs.all(), follower.Producers(), leader.pub.epochs.all(), leader.Producers())
 	}
 	if _, err := copyInto(follower, b); !errors.Is(err, ErrNotContiguous) {
-		t.Errorf("again: got %v", err)
+		t.Errorf("repeated append: got %v, want ErrNotContiguous", err)
 	}
 	// A leader's start offset may fall inside a batch.
 	if err := leader.SetStart(4); err != nil {

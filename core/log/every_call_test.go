@@ -14,9 +14,9 @@ var losses = []struct {
 	chance func(calls int) disktest.Chance // nil: the process died, and nothing is lost
 	fails  bool                            // the disk failed once, and the power was cut after the next start
 }{
-	{name: "all is lost", chance: nothingIsLeft},
+	{name: "all unsynced data is lost", chance: nothingIsLeft},
 	{name: "nothing is lost"},
-	{name: "the disk had failed, and after the next start all is lost", chance: nothingIsLeft, fails: true},
+	{name: "the disk had failed, and after the next start all unsynced data is lost", chance: nothingIsLeft, fails: true},
 	{name: "bytes are lost, names and sizes are not", chance: func(int) disktest.Chance {
 		return chance(func(n int) int {
 			if n == 2 {
@@ -25,7 +25,7 @@ var losses = []struct {
 			return n - 1
 		})
 	}},
-	{name: "some is lost", chance: func(calls int) disktest.Chance { return rand.New(rand.NewPCG(uint64(calls), 31)) }},
+	{name: "some unsynced data is lost", chance: func(calls int) disktest.Chance { return rand.New(rand.NewPCG(uint64(calls), 31)) }},
 }
 
 func nothingIsLeft(int) disktest.Chance { return nothing{} }
@@ -63,7 +63,7 @@ func (w *work) live(t *testing.T) bool {
 func TestCrashAtEveryCall(t *testing.T) {
 	for name, begin := range map[string]func(t *testing.T) *work{
 		"commit log":                commitWork,
-		"log by itself":             ownWork,
+		"standalone log":            ownWork,
 		"compaction":                func(t *testing.T) *work { return cleanWork(t, false) },
 		"compaction and commit log": func(t *testing.T) *work { return cleanWork(t, true) },
 	} {
@@ -89,7 +89,7 @@ func cutAfter(t *testing.T, calls, loss int, begin func(*testing.T) *work) (done
 	last, held := "", false
 	defer func() {
 		if !held {
-			t.Logf("the power was cut after call %d, %q, and %s; the same each time: go test ./core/log -count=1 -run '^%s$' -crash.points %d",
+			t.Logf("the power was cut after call %d, %q, and %s; to reproduce: go test ./core/log -count=1 -run '^%s$' -crash.points %d",
 				calls, last, losses[loss].name, strings.ReplaceAll(t.Name(), "/", "$/^"), *crashPoints)
 		}
 	}()
@@ -105,10 +105,10 @@ func cutAfter(t *testing.T, calls, loss int, begin func(*testing.T) *work) (done
 	done = w.live(t)
 	w.fs.Fail = nil
 	if losses[loss].fails {
-		done = !w.fs.Failed // a caller that can do without the call continues
+		done = !w.fs.Failed // the workload continues if the failed call was optional
 		w.fs.Kill()
 		if !w.open() {
-			t.Fatal("cannot be opened after the disk had failed")
+			t.Fatal("cannot reopen the logs after the disk had failed")
 		}
 	}
 	if chance := losses[loss].chance; chance != nil {
@@ -117,7 +117,7 @@ func cutAfter(t *testing.T, calls, loss int, begin func(*testing.T) *work) (done
 		w.fs.Kill()
 	}
 	if !w.open() {
-		t.Fatal("cannot be opened")
+		t.Fatal("cannot reopen the logs")
 	}
 	w.check()
 	if held = !t.Failed(); !held {

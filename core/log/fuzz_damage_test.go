@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// directoryFiles holds a log's files by name.
+// directoryFiles returns a log's files by name.
 func directoryFiles(t testing.TB, fsys disk.FS, dir string) (names []string, files map[string][]byte) {
 	t.Helper()
 	names, err := fsys.ReadDir(dir)
@@ -107,7 +107,7 @@ func FuzzDamage(f *testing.F) {
 		// Only one other file records a batch's leader epoch, so the epoch cannot be recovered if both are corrupt.
 		same := slices.Equal[[]byte]
 		if !slices.Equal(changed[logfile.EpochsFile], files[logfile.EpochsFile]) {
-			same = sameButEpoch
+			same = equalExceptEpoch
 		}
 		served := readAgainst(t, l, want, marked, same)
 		if aborted, err := l.AbortedTransactions(l.Start(), l.End()); err != nil {
@@ -122,13 +122,13 @@ func FuzzDamage(f *testing.F) {
 		} else if a.First != end {
 			t.Fatalf("append at %d, the log ended at %d", a.First, end)
 		}
-		for range 8 { // beyond a roll
+		for range 8 { // enough to roll the segment
 			if _, err := l.AppendAsLeader(1<<30, batchOf(2, "newer", 1)); err != nil {
 				t.Fatalf("append: %v", err)
 			}
 		}
 		if b, err := l.Read(end, end+1, 1<<16, true); err != nil || len(b) == 0 {
-			t.Fatalf("read what was appended: %d bytes, %v", len(b), err)
+			t.Fatalf("reading the appended batch: %d bytes, %v", len(b), err)
 		}
 		if err := l.Close(); err != nil && served {
 			t.Fatalf("close: %v", err)
@@ -157,8 +157,8 @@ func wantAborted(t *testing.T, got []AbortedTransaction, start int64, batches []
 	}
 }
 
-// sameButEpoch compares batches without their leader epochs.
-func sameButEpoch(a, b []byte) bool {
+// equalExceptEpoch compares batches without their leader epochs.
+func equalExceptEpoch(a, b []byte) bool {
 	const from, to = 12, 16
 	return len(a) == len(b) && slices.Equal(a[:from], b[:from]) && slices.Equal(a[to:], b[to:])
 }
@@ -170,7 +170,7 @@ func wantRefused(t *testing.T, err error) {
 	}
 	c, ok := errors.AsType[*CorruptError](err)
 	if !ok || c.File == "" || c.Reason == "" || c.Offset < 0 {
-		t.Fatalf("refused without a file: %v", err)
+		t.Fatalf("got %v, want a CorruptError with a file, position and reason", err)
 	}
 }
 

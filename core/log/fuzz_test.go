@@ -101,7 +101,7 @@ func FuzzRecovery(f *testing.F) {
 			t.Fatalf("append: %v", err)
 		}
 		if b, err := l.Read(end, end+1, 1<<16, true); err != nil || len(b) == 0 {
-			t.Fatalf("read what was appended: %d bytes, %v", len(b), err)
+			t.Fatalf("reading the appended batch: %d bytes, %v", len(b), err)
 		}
 		if err := l.Close(); err != nil {
 			t.Fatalf("close: %v", err)

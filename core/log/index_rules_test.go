@@ -51,7 +51,7 @@ func TestIndexIsWrittenAndReadInPages(t *testing.T) {
 	}
 	must(t, errors.Join(x.flush(), x.file.Truncate(3)))
 	if _, _, err := x.lastEntry(); !errors.Is(err, io.ErrUnexpectedEOF) {
-		t.Errorf("short file: got %v", err)
+		t.Errorf("short file: got %v, want io.ErrUnexpectedEOF", err)
 	}
 }
 
@@ -129,7 +129,7 @@ func TestReopenedSegmentAgesFromItsTimestamps(t *testing.T) {
 			}
 			must(t, l.Close())
 			if _, files := directoryFiles(t, fsys, "/t"); (files[storedName(0, ".index")] != nil) != (tt.want == 0) {
-				t.Error("an offset index must be created exactly if there is a time index")
+				t.Error("an offset index must be created if and only if there is a time index")
 			}
 			before := describeSegments(l)
 			l, err := s.recoverFrom(fsys)

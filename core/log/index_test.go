@@ -78,7 +78,7 @@ func TestIndexIsAheadOfTheLog(t *testing.T) {
 			t.Errorf("a time after the last batch is found: %t, %v", found, err)
 		}
 		if s.indexDamaged.Load() {
-			t.Error("the index is believed to be damaged")
+			t.Error("the intact index was marked as damaged")
 		}
 		must(t, l.Close())
 	}

@@ -58,7 +58,7 @@ func TestRelativeOffsetsFitIn32Bits(t *testing.T) {
 	must(t, r.Reset(base))
 	add := func(offset int64) error { return errorOf(copyInto(r.Log, placed(offset, 0, stamped(1)))) }
 	if err := add(last + 1); !errors.Is(err, ErrNotContiguous) {
-		t.Errorf("a gap larger than a segment: %v", err)
+		t.Errorf("a gap larger than a segment: got %v, want ErrNotContiguous", err)
 	}
 	must(t, add(last))
 

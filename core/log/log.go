@@ -35,8 +35,8 @@ type published struct {
 	end    atomic.Int64
 	epochs epochCache
 
-	start   atomic.Int64 // the pruner, under both mutexes
-	gaps    atomic.Bool  // the syncer or the pruner, under Log.mu; mirrors the checkpoint
+	start   atomic.Int64 // written by the pruner, under both mutexes
+	gaps    atomic.Bool  // written by the syncer or the pruner, under Log.mu; mirrors the checkpoint
 	durable atomic.Int64 // raised by the committer or the syncer; lowered by the pruner, under both mutexes
 }
 

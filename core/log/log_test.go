@@ -60,9 +60,9 @@ func TestReadLimits(t *testing.T) {
 		wantBytes  int
 		wantErr    error
 	}{
-		{name: "middle of a batch gives the whole", from: 4, upTo: 36, max: size, wantFirst: 3, wantBytes: size},
-		{name: "first batch whole above the limit", from: 3, upTo: 36, max: 1, minOne: true, wantFirst: 3, wantBytes: size},
-		{name: "or nothing", from: 3, upTo: 36, max: 1},
+		{name: "offset inside a batch returns the whole batch", from: 4, upTo: 36, max: size, wantFirst: 3, wantBytes: size},
+		{name: "oversized first batch with minOne", from: 3, upTo: 36, max: 1, minOne: true, wantFirst: 3, wantBytes: size},
+		{name: "oversized first batch without minOne", from: 3, upTo: 36, max: 1},
 		{name: "not beyond upTo", from: 0, upTo: 4, max: 1 << 20, wantBytes: 2 * size},
 		{name: "whole batches only", from: 0, upTo: 36, max: 2*size + 5, wantBytes: 2 * size},
 		{name: "at the end", from: 36, upTo: 36, max: 1 << 20},

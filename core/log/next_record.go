@@ -73,7 +73,7 @@ func (s *segment) hasRecord(b record.Batch, at, from int64) (bool, error) {
 	}
 	_, _, found, err := whole.FirstSince(from, math.MinInt64, record.DefaultDecompressLimits())
 	if errors.Is(err, record.ErrMalformed) {
-		return true, nil // a client wrote it that way, and its readers see it
+		return true, nil // the producer wrote it that way, so consumers receive it as is
 	}
 	return found, err
 }

@@ -208,7 +208,7 @@ func TestRemovingRecordsNeedsTheCommitLog(t *testing.T) {
 			return nil
 		}
 		if err := changes[name](r); !errors.Is(err, disktest.ErrDisk) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want disktest.ErrDisk", name, err)
 		}
 		r.wantSegments(0, 4, 6)
 	}
@@ -298,7 +298,7 @@ func TestCanceledDeletionsRemoveNothing(t *testing.T) {
 	must(t, r.MoveStart(4))
 	for _, err := range []error{r.RemoveBelowStart(ctx), errorOf(r.Retain(ctx, RetentionPolicy{UpTo: 9}))} {
 		if !errors.Is(err, context.Canceled) {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want context.Canceled", err)
 		}
 	}
 	r.wantSegments(0, 4, 6)

@@ -33,7 +33,7 @@ func TestIdempotentProducer(t *testing.T) {
 		name:    "in order",
 		batches: []sent{{sequence: 0, n: 2}, {sequence: 2, n: 1, first: 2}, {sequence: 3, n: 1, first: 3}},
 	}, {
-		name: "any of the last five repeated gets its first offset",
+		name: "a retry of any of the last five batches gets its original offset",
 		batches: []sent{
 			{sequence: 0, n: 1},
 			{sequence: 1, n: 1, first: 1},
@@ -58,7 +58,7 @@ func TestIdempotentProducer(t *testing.T) {
 		name:    "gap",
 		batches: []sent{{sequence: 0, n: 2}, {sequence: 3, n: 1, want: protocol.OutOfOrderSequenceNumber}, {sequence: 2, n: 1, first: 2}},
 	}, {
-		name:    "same start but another length is no repetition",
+		name:    "same sequence with a different length is not a duplicate",
 		batches: []sent{{sequence: 0, n: 2}, {sequence: 0, n: 1, want: protocol.OutOfOrderSequenceNumber}},
 	}, {
 		name:    "old epoch",
@@ -132,7 +132,7 @@ func TestProducerExpiresAndIsEvicted(t *testing.T) {
 	}
 }
 
-func TestTruncateTakesProducersBack(t *testing.T) {
+func TestTruncateRollsBackProducerState(t *testing.T) {
 	l := open(t, t.TempDir(), smallConfig())
 	for i := range int32(20) {
 		mustAppend(t, l, 0, producerBatchOf(1, "r", 7, 0, i))
@@ -148,9 +148,9 @@ func TestTruncateTakesProducersBack(t *testing.T) {
 	}
 }
 
-// TestSnapshotWithinBecomesAHead ends a segment exactly where a checkpoint wrote a snapshot, then deletes the segment.
+// TestMidSegmentSnapshotBecomesABaseSnapshot ends a segment exactly where a checkpoint wrote a snapshot, then deletes the segment.
 // The snapshot is the only trace of the producer and must be kept.
-func TestSnapshotWithinBecomesAHead(t *testing.T) {
+func TestMidSegmentSnapshotBecomesABaseSnapshot(t *testing.T) {
 	fsys := disktest.New()
 	w := openCommitted(t, fsys, 1, nil)
 	l := w.logs[0]
@@ -179,7 +179,7 @@ func TestSnapshotWithinBecomesAHead(t *testing.T) {
 	must(t, w.close())
 }
 
-func TestDamagedSnapshotIsMadeAnew(t *testing.T) {
+func TestDamagedSnapshotIsRebuilt(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "t-0")
 	l := open(t, dir, smallConfig())
 	for i := range int32(20) {

@@ -320,13 +320,13 @@ func TestReadersRefuseShiftedBatches(t *testing.T) {
 		r.rot(m, tc.segment, tc.batch, func(b record.Batch) { b.SetBaseOffset(tc.base) })
 		for _, err := range []error{errorOf(r.Read(tc.from, tc.upTo, 1000, true)), errorOf(r.Span(tc.from, tc.upTo, 1000, true))} {
 			if !errors.Is(err, ErrDamaged) {
-				t.Errorf("%s: %v", name, err)
+				t.Errorf("%s: got %v, want ErrDamaged", name, err)
 			}
 		}
 	}
 }
 
-// A gap may be an illusion of the damaged batch before it. Other readers start at the nearest index entry.
+// An apparent gap may be caused by damage to the previous batch. Other readers start at the nearest index entry.
 func TestOnlyReadersInAGapVerifyTheBatchBeforeIt(t *testing.T) {
 	r, m := sparseLog(t)
 	r.restart()
@@ -393,7 +393,7 @@ func TestTruncateRefusesAGapInALogWithoutGaps(t *testing.T) {
 	r.seal(m[0][0], m[0][1])
 	r.rot(m, 0, 1, func(b record.Batch) { b.SetBaseOffset(5) })
 	if err := r.Truncate(1); !errors.Is(err, ErrFailed) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want ErrFailed", err)
 	}
 }
 

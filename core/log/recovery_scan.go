@@ -112,7 +112,7 @@ func (r *recovery) resumeAll(segments []*segment, marker logfile.CleanMarker) (e
 	return end, nil
 }
 
-// knownEnd is the offset before which everything is known to have been durable.
+// knownEnd returns the offset before which everything is known to have been durable.
 func (r *recovery) knownEnd() int64 {
 	return max(r.syncer.checkpoint.Start, r.syncedEnd())
 }
@@ -228,7 +228,7 @@ func (r *recovery) settle() error {
 		return err
 	}
 	for _, s := range v.segments {
-		s.snapshotSynced = true // by rewrite, or when it was written
+		s.snapshotSynced = true // synced by rewrite, or when it was written
 	}
 	if err := disk.RemoveIfThere(r.dir.fsys, r.dir.file(logfile.CleanFile)); err != nil {
 		return err

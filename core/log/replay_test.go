@@ -20,7 +20,7 @@ const (
 func replayable(t *testing.T, seed uint64, flags string, run func()) {
 	t.Helper()
 	seedNames(t, seed)
-	holds(t, fmt.Sprintf("seed %d repeats it, call by call", seed), "-count=1", fmt.Sprintf(flags, seed), run)
+	holds(t, fmt.Sprintf("seed %d reproduces this exactly", seed), "-count=1", fmt.Sprintf(flags, seed), run)
 }
 
 // holds calls run. On failure it stops the test and explains how to rerun it.

@@ -38,7 +38,7 @@ func TestFullQueueHoldsAppendsBack(t *testing.T) {
 		mustAppend(t, w.logs[0], 0, big)
 		mustSync(t, w.logs[0])
 		if n := w.queued(); n != 0 {
-			t.Errorf("%d bytes are still counted", n)
+			t.Errorf("%d bytes are still queued, want 0", n)
 		}
 		if err := w.close(); err != nil {
 			t.Error(err)
@@ -71,7 +71,7 @@ func TestReserveWaits(t *testing.T) {
 				for range batches {
 					b := batchOf(1, "r", 1)
 					b.SetBaseOffset(l.End())
-					room, err := l.Reserve(2*len(b), func() { waits.Store(true) }) // too much
+					room, err := l.Reserve(2*len(b), func() { waits.Store(true) }) // reserve more than the append needs
 					if err != nil {
 						return err
 					}
@@ -99,7 +99,7 @@ func TestReserveWaits(t *testing.T) {
 		room.Release()
 		room.Release()
 		if n := w.queued(); n != 0 {
-			t.Errorf("%d bytes are still counted", n)
+			t.Errorf("%d bytes are still queued, want 0", n)
 		}
 		if err := w.close(); err != nil {
 			t.Error(err)
@@ -107,8 +107,8 @@ func TestReserveWaits(t *testing.T) {
 	})
 }
 
-// TestRefusedAppendsGiveTheirRoomBack counts the bytes that were admitted but never queued.
-func TestRefusedAppendsGiveTheirRoomBack(t *testing.T) {
+// TestRejectedAppendsReleaseReservations counts the bytes that were admitted but never queued.
+func TestRejectedAppendsReleaseReservations(t *testing.T) {
 	w := openCommitted(t, disktest.New(), 1, nil)
 	l := w.logs[0]
 	b := producerBatchOf(1, "r", 7, 0, 0)
@@ -119,7 +119,7 @@ func TestRefusedAppendsGiveTheirRoomBack(t *testing.T) {
 	}
 	mustSync(t, l)
 	if n := w.queued(); n != 0 {
-		t.Errorf("%d bytes are still counted", n)
+		t.Errorf("%d bytes are still queued, want 0", n)
 	}
 	if err := w.close(); err != nil {
 		t.Error(err)
@@ -141,7 +141,7 @@ func TestReservationAcrossAModeChange(t *testing.T) {
 		must(t, err)
 		must(t, w.c.Commit())
 		if n := w.queued(); n != 0 {
-			t.Errorf("modes %v: %d bytes are still counted", modes, n)
+			t.Errorf("modes %v: %d bytes are still queued, want 0", modes, n)
 		}
 		must(t, w.close())
 	}

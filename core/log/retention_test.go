@@ -32,17 +32,17 @@ func TestRetain(t *testing.T) {
 	}{
 		{"nothing without limits", RetentionPolicy{UpTo: n, MaxAge: never, MaxBytes: never}, first},
 		{"by bytes, no less than the limit remains", RetentionPolicy{UpTo: n, MaxAge: never, MaxBytes: 1000}, func(_ *Log, bases []int64) int64 { return bases[len(bases)-2] }},
-		{"by bytes, of which there are less", RetentionPolicy{UpTo: n, MaxAge: never, MaxBytes: 1 << 20}, first},
-		{"one byte is in the active segment", RetentionPolicy{UpTo: n, MaxAge: never, MaxBytes: 1}, active},
-		{"no byte", RetentionPolicy{UpTo: n, MaxAge: never, MaxBytes: 0}, end},
-		{"no byte, but not above the high watermark", RetentionPolicy{UpTo: n - 1, MaxAge: never, MaxBytes: 0}, active},
+		{"by bytes, log smaller than the limit", RetentionPolicy{UpTo: n, MaxAge: never, MaxBytes: 1 << 20}, first},
+		{"MaxBytes 1 keeps the active segment", RetentionPolicy{UpTo: n, MaxAge: never, MaxBytes: 1}, active},
+		{"MaxBytes 0", RetentionPolicy{UpTo: n, MaxAge: never, MaxBytes: 0}, end},
+		{"MaxBytes 0, but not above the high watermark", RetentionPolicy{UpTo: n - 1, MaxAge: never, MaxBytes: 0}, active},
 		{"by bytes, not above the high watermark", RetentionPolicy{UpTo: 10, MaxAge: never, MaxBytes: 1}, func(_ *Log, bases []int64) int64 { return bases[1] }},
-		{"by age, the active one too if all of it is old", RetentionPolicy{UpTo: n, MaxAge: time.Hour, MaxBytes: never}, end},
-		{"by age, but young", RetentionPolicy{UpTo: n, MaxAge: 1000 * time.Hour, MaxBytes: never}, first},
-		{"of the age of the limit", RetentionPolicy{UpTo: n, MaxAge: 2 * time.Hour, MaxBytes: never}, first},
-		{"a millisecond", RetentionPolicy{UpTo: n, MaxAge: time.Millisecond, MaxBytes: never}, end},
-		{"no age", RetentionPolicy{UpTo: n, MaxAge: 0, MaxBytes: never}, end},
-		{"no age, but not above the high watermark", RetentionPolicy{UpTo: n - 1, MaxAge: 0, MaxBytes: never}, active},
+		{"by age, including a fully expired active segment", RetentionPolicy{UpTo: n, MaxAge: time.Hour, MaxBytes: never}, end},
+		{"by age, nothing expired", RetentionPolicy{UpTo: n, MaxAge: 1000 * time.Hour, MaxBytes: never}, first},
+		{"exactly MaxAge old", RetentionPolicy{UpTo: n, MaxAge: 2 * time.Hour, MaxBytes: never}, first},
+		{"MaxAge 1ms", RetentionPolicy{UpTo: n, MaxAge: time.Millisecond, MaxBytes: never}, end},
+		{"MaxAge 0", RetentionPolicy{UpTo: n, MaxAge: 0, MaxBytes: never}, end},
+		{"MaxAge 0, but not above the high watermark", RetentionPolicy{UpTo: n - 1, MaxAge: 0, MaxBytes: never}, active},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -103,7 +103,7 @@ func TestRetentionWithoutTimestamps(t *testing.T) {
 	}
 	retain("the last record is young", 2)
 	now = now.Add(2 * time.Hour)
-	retain("it is not", 4)
+	retain("the last record has expired", 4)
 }
 
 func TestSetStart(t *testing.T) {
@@ -120,7 +120,7 @@ func TestSetStart(t *testing.T) {
 			t.Fatalf("to %d: got %v and start %d, want %v and %d", step.to, err, l.Start(), step.err, step.want)
 		}
 		if _, err := l.Read(step.want-1, 60, 100, true); !errors.Is(err, ErrOffsetOutOfRange) {
-			t.Errorf("read before the start: %v", err)
+			t.Errorf("read before the start: got %v, want ErrOffsetOutOfRange", err)
 		}
 	}
 	if l = open(t, dir, smallConfig()); l.Start() != 60 || l.End() != 60 {
@@ -224,7 +224,7 @@ func TestInterruptedDeletion(t *testing.T) {
 				fsys.Crash(rand.New(rand.NewPCG(seed, 5)))
 				l = open(t, "/t-0", smallConfig(), WithFS(fsys))
 				if l.Start() < start || l.End() != 30 || len(offsets(t, l)) != int(30-l.Start()) {
-					t.Fatalf("%s cut at call %d, seed %d: records %d to %d, it had begun at %d", name, budget, seed, l.Start(), l.End(), start)
+					t.Fatalf("%s cut at call %d, seed %d: records %d to %d, start before the crash was %d", name, budget, seed, l.Start(), l.End(), start)
 				}
 				bases := map[string]bool{}
 				for _, s := range l.pub.view.Load().segments {
@@ -321,13 +321,13 @@ func TestDelete(t *testing.T) {
 		t.Fatal(err)
 	}
 	if left, _ := filepath.Glob(filepath.Join(data, "t-0.????????????????????????????????-delete", "*"+logfile.LogSuffix)); len(left) != 1 {
-		t.Errorf("waits to be removed: %v", left)
+		t.Errorf("segments awaiting removal: got %v, want one", left)
 	}
 	if _, err := os.Stat(dir); !isNotExist(err) {
-		t.Errorf("the directory is there: %v", err)
+		t.Errorf("the directory still exists: %v", err)
 	}
 	if _, err := l.Read(0, 1, 1, true); !errors.Is(err, ErrClosed) {
-		t.Errorf("read: %v", err)
+		t.Errorf("read: got %v, want ErrClosed", err)
 	}
 	again := open(t, dir, smallConfig())
 	if err := again.Close(); err != nil || again.End() != 0 {
@@ -340,7 +340,7 @@ func TestDelete(t *testing.T) {
 		t.Fatal(err)
 	}
 	if left, _ := filepath.Glob(data + "/*"); !slices.Equal(left, []string{dir}) {
-		t.Errorf("left: %v", left)
+		t.Errorf("got directories %v, want only the recreated log", left)
 	}
 	if name := filepath.Base(GoneName("/x/" + strings.Repeat("a", 249) + "-0")); len(name) != 255 || !isGone(name) {
 		t.Errorf("%q has %d bytes", name, len(name))
@@ -361,7 +361,7 @@ func TestTopicID(t *testing.T) {
 		t.Errorf("got %q, %v", b, err)
 	}
 	if _, err := Open(dir, smallConfig(), l.dir.log, WithTopicID([16]byte{9})); !errors.Is(err, ErrTopicID) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want ErrTopicID", err)
 	}
 }
 
@@ -383,7 +383,7 @@ func TestCleanCloseIsNotScanned(t *testing.T) {
 		t.Errorf("a clean log was scanned: %s", &text)
 	}
 	if _, ts, _, _, _ := l.MaxTimestamp(); ts != 19 {
-		t.Errorf("max timestamp is %d", ts)
+		t.Errorf("max timestamp is %d, want 19", ts)
 	}
 	// A marker that a power cut brought back must not be trusted.
 	marker, err := os.ReadFile(filepath.Join(dir, logfile.CleanFile))

@@ -133,11 +133,11 @@ func TestStartRewritesWhatWasNotFlushed(t *testing.T) {
 		}
 	}
 	if written != unflushed {
-		t.Errorf("%d bytes were written again, want the %d that came since the last flush", written, unflushed)
+		t.Errorf("%d bytes were rewritten, want the %d appended since the last flush", written, unflushed)
 	}
 }
 
-func TestLogsOfSyncOSAreSyncedInTime(t *testing.T) {
+func TestSyncOSLogsAreSyncedWithinFlushInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := openCommitted(t, disktest.New(), 2, nil)
 		cfg := DefaultConfig()
@@ -152,7 +152,7 @@ func TestLogsOfSyncOSAreSyncedInTime(t *testing.T) {
 		time.Sleep(w.cfg.FlushInterval)
 		synctest.Wait()
 		if l.Durable() != l.End() {
-			t.Errorf("durable is %d %v after an append, the end is %d", l.Durable(), w.cfg.FlushInterval, l.End())
+			t.Errorf("durable offset is %d %v after an append, the end is %d", l.Durable(), w.cfg.FlushInterval, l.End())
 		}
 		if err := w.close(); err != nil {
 			t.Error(err)

@@ -42,7 +42,7 @@ func (w *writer) full(s *segment, pending int, batches []byte) bool {
 		w.cfg.SegmentAge > 0 && exceeds(w.ageAt(s, b), w.ageLimit(s))
 }
 
-// ageAt returns the age of s in milliseconds when b arrives. It counts in the time of the
+// ageAt returns the age of s in milliseconds when b arrives. Age is based on the timestamps of the
 // records, so that imported history is split as if it had been written when it happened, and
 // expires on time. If the first batch has no timestamp, the clock decides.
 func (w *writer) ageAt(s *segment, b record.Batch) int64 {

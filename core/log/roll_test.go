@@ -142,8 +142,8 @@ func TestRollAge(t *testing.T) {
 	}{
 		{"the clock does not count", time.Hour, false, []int64{base, base, base}, 2 * time.Hour, 1},
 		{"older records", time.Hour, false, []int64{base + 9*hour, base, base + 9*hour}, 0, 1},
-		{"records without a time follow one that has it", time.Hour, false, []int64{base, none, none}, 2 * time.Hour, 1},
-		{"records without a time", time.Hour, false, []int64{none, none, none, none}, 40 * time.Minute, 2},
+		{"only the first record has a timestamp", time.Hour, false, []int64{base, none, none}, 2 * time.Hour, 1},
+		{"records without timestamps", time.Hour, false, []int64{none, none, none, none}, 40 * time.Minute, 2},
 		{"the broker's time", time.Hour, true, []int64{base, base, base, base}, 40 * time.Minute, 2},
 		{"year 9999", time.Hour, false, []int64{base, 253402300799999, 253402300799999}, 0, 2},
 		{"year 9999 without a limit", math.MaxInt64, false, []int64{base, 253402300799999}, 0, 1},

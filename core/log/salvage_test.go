@@ -23,28 +23,28 @@ func TestUnsafeTruncate(t *testing.T) {
 	for seed := range uint64(2000) {
 		rnd := rand.New(rand.NewPCG(seed, 4))
 		fsys := disktest.New()
-		hurt := map[string]bool{}
+		damaged := map[string]bool{}
 		for range 1 + rnd.IntN(3) {
-			hurt[names[rnd.IntN(len(names))]] = true
+			damaged[names[rnd.IntN(len(names))]] = true
 		}
-		delete(hurt, logfile.MetadataFile) // nothing else identifies the owner of these records
-		if hurt[logfile.CheckpointFile] {  // records whether offsets may have gaps; without it a corrupt offset is trusted
-			hurt = map[string]bool{logfile.CheckpointFile: true}
+		delete(damaged, logfile.MetadataFile) // nothing else identifies the owner of these records
+		if damaged[logfile.CheckpointFile] {  // records whether offsets may have gaps; without it a corrupt offset is trusted
+			damaged = map[string]bool{logfile.CheckpointFile: true}
 		}
 		lost := seed%50 == 0 // all segments
 		if lost {
-			hurt = map[string]bool{logfile.EpochsFile: true}
+			damaged = map[string]bool{logfile.EpochsFile: true}
 		}
 		whole := record.Batch(want[len(want)-1]).LastOffset() + 1 // before the first segment that was hit
 		for _, name := range names {
 			b := slices.Clone(files[name])
-			if base, ok := logfile.ParseName(name, logfile.LogSuffix); ok && hurt[name] {
+			if base, ok := logfile.ParseName(name, logfile.LogSuffix); ok && damaged[name] {
 				whole = min(whole, base)
 			}
 			switch {
 			case lost && strings.HasSuffix(name, logfile.LogSuffix):
 				continue
-			case !hurt[name]:
+			case !damaged[name]:
 			case rnd.IntN(4) == 0:
 				continue // removed
 			case rnd.IntN(3) == 0:
@@ -59,26 +59,26 @@ func TestUnsafeTruncate(t *testing.T) {
 		}
 		l, err := open(WithUnsafeTruncate(damagedEpoch))
 		if err != nil {
-			t.Fatalf("seed %d, %v: %v", seed, hurt, err)
+			t.Fatalf("seed %d, %v: %v", seed, damaged, err)
 		}
-		readAgainst(t, l, want, false, sameButEpoch)
+		readAgainst(t, l, want, false, equalExceptEpoch)
 		if first := slices.Index(names, segmentName(0)); l.Start() == 0 && first >= 0 && !lost && l.End() < whole {
-			t.Errorf("seed %d, %v: the log ends at %d, but it is intact up to %d", seed, hurt, l.End(), whole)
+			t.Errorf("seed %d, %v: the log ends at %d, but it is intact up to %d", seed, damaged, l.End(), whole)
 		}
 		end := l.End()
 		if seed%4 == 0 { // crash immediately
 			fsys.Kill()
 			if l, err = open(); err != nil || l.End() != end {
-				t.Fatalf("seed %d, %v: after a crash: %v", seed, hurt, err)
+				t.Fatalf("seed %d, %v: after a crash: %v", seed, damaged, err)
 			}
 		}
 		mustAppend(t, l, damagedEpoch+1, batchOf(1, "new", 1))
 		must(t, l.Close())
 		if l, err = open(); err != nil {
-			t.Fatalf("seed %d, %v: opened again: %v", seed, hurt, err)
+			t.Fatalf("seed %d, %v: reopen: %v", seed, damaged, err)
 		}
 		if l.End() != end+1 {
-			t.Errorf("seed %d: the log ends at %d, it had %d", seed, l.End(), end+1)
+			t.Errorf("seed %d: the log ends at %d, want %d", seed, l.End(), end+1)
 		}
 		must(t, l.Close())
 		if t.Failed() {
@@ -116,7 +116,7 @@ func TestUnsafeTruncateForgetsFrames(t *testing.T) {
 	flipByte(t, fsys, name, size+16) // the magic
 	_, err := tryCommitted(fsys, 1, nil)
 	if corrupt, ok := errors.AsType[*CorruptError](err); !ok || corrupt.Offset != size || !strings.Contains(err.Error(), "--unsafe-truncate") {
-		t.Fatalf("got %v", err)
+		t.Fatalf("got %v, want a damage error that suggests --unsafe-truncate", err)
 	}
 	w = openCommitted(t, fsys, 1, nil, WithUnsafeTruncate(0))
 	if got := offsets(t, w.logs[0]); !slices.Equal(got, []int64{0}) {
@@ -131,7 +131,7 @@ func TestUnsafeTruncateForgetsFrames(t *testing.T) {
 	}
 	b, err := w.logs[0].Read(2, 3, 1<<10, true)
 	if err != nil || record.Batch(b).Count() != 1 {
-		t.Errorf("read what was written since: %d bytes, %v", len(b), err)
+		t.Errorf("reading the batch appended after truncation: %d bytes, %v", len(b), err)
 	}
 	must(t, w.close())
 }
@@ -152,7 +152,7 @@ func TestUnsafeTruncateWithoutCheckpoint(t *testing.T) {
 	w.die(fsys)
 	putFile(t, fsys, "/data/t-0/"+logfile.CheckpointFile, []byte("rubbish"))
 	if _, err := tryCommitted(fsys, 1, nil); err == nil || !strings.Contains(err.Error(), "--unsafe-truncate") {
-		t.Fatalf("got %v", err)
+		t.Fatalf("got %v, want a damage error that suggests --unsafe-truncate", err)
 	}
 	w = openCommitted(t, fsys, 1, func(c *wal.CommitConfig) { c.UnsafeTruncate = true }, WithUnsafeTruncate(0))
 	if got := offsets(t, w.logs[0]); !slices.Equal(got, []int64{1}) {
@@ -173,7 +173,7 @@ func TestUnsafeTruncateDropsADamagedSwap(t *testing.T) {
 	b[16] ^= 1 // the magic
 	putFile(t, fsys, logfile.Name("/t", 0, logfile.LogSuffix)+logfile.SwapSuffix, b)
 	if _, err := Open("/t", smallConfig(), slog.New(slog.DiscardHandler), WithFS(fsys)); err == nil || !strings.Contains(err.Error(), "--unsafe-truncate") {
-		t.Fatalf("got %v", err)
+		t.Fatalf("got %v, want a damage error that suggests --unsafe-truncate", err)
 	}
 	l = open(t, "/t", smallConfig(), WithFS(fsys), WithUnsafeTruncate(0))
 	if got := offsets(t, l); !slices.Equal(got, []int64{0}) {

@@ -34,7 +34,7 @@ type segment struct {
 	// Guarded by writer.mu.
 	maxTimeOffset int64     // last offset of the batch that has maxTime
 	sinceIndex    int64     // bytes since the last entry of the offset index
-	firstSeen     time.Time // when this process first saw the first batch; zero before
+	firstSeen     time.Time // when this process saw the first batch; zero until then
 	firstTime     int64     // largest timestamp of the first batch, or record.NoTimestamp
 
 	writtenBack int64 // write-back has been started up to this position; see startWriteBack

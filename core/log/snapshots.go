@@ -11,15 +11,15 @@ import (
 // snapshots manages a log's producer snapshot files. The writer's mutex guards it.
 type snapshots struct {
 	dir     *directory
-	offsets []int64 // of the files on disk, ascending
+	offsets []int64 // offsets of the files on disk, ascending
 	mid     midSnapshot
 }
 
 // midSnapshot locates the latest producer snapshot inside a segment.
 type midSnapshot struct {
-	base     int64 // of the segment
+	base     int64 // base offset of the segment
 	position int64 // bytes
-	offset   int64 // of the snapshot
+	offset   int64 // offset of the snapshot
 }
 
 // snapshotBytes is how much a segment grows between producer snapshots. It bounds the batch headers
@@ -87,7 +87,7 @@ func (ss *snapshots) refresh(producers *producer.State, v *view, end int64) erro
 }
 
 // load fills state from the newest readable snapshot at or before offset latest and returns its offset,
-// or 0 if there is none. It removes the unreadable snapshots that it meets.
+// or 0 if there is none. It removes the unreadable snapshots that it encounters.
 func (ss *snapshots) load(state *producer.State, latest int64) (int64, error) {
 	for _, offset := range slices.Backward(ss.offsets) {
 		if offset > latest {

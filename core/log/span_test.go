@@ -24,9 +24,9 @@ func content(t testing.TB, s *Span) []byte {
 	return b
 }
 
-// TestSpanIsWhatReadReads compares spans with Read at every offset of a multi-segment log. A second pass uses the
+// TestSpanMatchesRead compares spans with Read at every offset of a multi-segment log. A second pass uses the
 // cached positions.
-func TestSpanIsWhatReadReads(t *testing.T) {
+func TestSpanMatchesRead(t *testing.T) {
 	l := open(t, t.TempDir(), smallConfig())
 	random := rand.New(rand.NewPCG(1, 2))
 	for i := range 120 {
@@ -49,7 +49,7 @@ func TestSpanIsWhatReadReads(t *testing.T) {
 					t.Fatal(err)
 				}
 				if b := content(t, got); !bytes.Equal(b, want) {
-					t.Fatalf("from %d to %d, %d bytes, one %v: %d bytes, want %d", from, upTo, maxBytes, minOne, len(b), len(want))
+					t.Fatalf("from %d to %d, %d bytes, minOne %v: %d bytes, want %d", from, upTo, maxBytes, minOne, len(b), len(want))
 				}
 				if got != nil {
 					spans++
@@ -62,7 +62,7 @@ func TestSpanIsWhatReadReads(t *testing.T) {
 		t.Error("no span was ever found")
 	}
 	if _, err := l.Span(l.End()+1, l.End()+2, 100, true); !errors.Is(err, ErrOffsetOutOfRange) {
-		t.Errorf("beyond the end: %v", err)
+		t.Errorf("beyond the end: got %v, want ErrOffsetOutOfRange", err)
 	}
 }
 
@@ -131,15 +131,15 @@ func TestSpanOutlivesItsSegment(t *testing.T) {
 			s.Release()
 			s.Release() // the second call is a no-op
 			if _, err := s.ReadAt(make([]byte, 1), 0); !errors.Is(err, fs.ErrClosed) {
-				t.Errorf("the file is still open after the release: %v", err)
+				t.Errorf("the file is still open after the release: got %v, want fs.ErrClosed", err)
 			}
 		})
 	}
 }
 
-// TestSpansBesideEverything is TestReadersBesideEverything for spans, without the operations that remove records
+// TestSpansDuringConcurrentChanges is TestReadsDuringConcurrentChanges for spans, without the operations that remove records
 // already promised to readers.
-func TestSpansBesideEverything(t *testing.T) {
+func TestSpansDuringConcurrentChanges(t *testing.T) {
 	l := open(t, t.TempDir(), smallConfig(), WithFiles(filecache.New(3)))
 	var stop atomic.Bool
 	var wg sync.WaitGroup
@@ -157,7 +157,7 @@ func TestSpansBesideEverything(t *testing.T) {
 				next := int64(-1)
 				for batch, err := range record.Split(content(t, s)) {
 					if err != nil || !batch.CheckCRC() || next >= 0 && batch.BaseOffset() != next || batch.LastOffset() < from {
-						t.Errorf("span at %d: batch instead of %d, %v", from, next, err)
+						t.Errorf("span at %d: invalid batch where offset %d was expected, %v", from, next, err)
 						break
 					}
 					next = batch.LastOffset() + 1

@@ -21,7 +21,7 @@ import (
 // storedLog is the directory of a closed log, which a test edits and then recovers.
 type storedLog struct {
 	files    map[string][]byte
-	position map[int64]int64 // of each offset's batch in its segment
+	position map[int64]int64 // position of each offset's batch in its segment
 	point    wal.Point       // what the commit log would report
 	salvage  bool
 

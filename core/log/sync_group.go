@@ -3,10 +3,10 @@ package log
 import "sync"
 
 // syncGroup batches callers of Sync into rounds. Callers that arrive during a round share the next
-// one, which one of them runs. There is no timer.
+// round, and one of them runs it. There is no timer.
 type syncGroup struct {
 	mu      sync.Mutex
-	running bool       // a round runs, or its token waits in next
+	running bool       // a round is running, or next holds an unclaimed token
 	next    *syncRound // the round that new callers join; nil if there are none
 }
 

@@ -44,7 +44,7 @@ func TestDurableRecordsStayDurableAfterClose(t *testing.T) {
 	must(t, r.Close())
 	must(t, r.Sync(t.Context(), r.End()))
 	if err := r.Sync(t.Context(), r.End()+1); !errors.Is(err, ErrClosed) {
-		t.Errorf("beyond the end: %v", err)
+		t.Errorf("beyond the end: got %v, want ErrClosed", err)
 	}
 }
 

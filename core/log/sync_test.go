@@ -129,10 +129,10 @@ func TestFailedSyncIsFinal(t *testing.T) {
 		t.Errorf("append: got %v, want ErrFailed", err)
 	}
 	if l.Durable() != 1 {
-		t.Errorf("durable is %d, want 1", l.Durable())
+		t.Errorf("durable offset is %d, want 1", l.Durable())
 	}
 	if err := l.Close(); !errors.Is(err, ErrFailed) {
-		t.Errorf("close: got %v", err)
+		t.Errorf("close: got %v, want ErrFailed", err)
 	}
 	if names, _ := fsys.ReadDir("/data/t-0"); strings.Contains(strings.Join(names, " "), logfile.CleanFile) {
 		t.Error("a failed log was marked as clean")

@@ -100,7 +100,7 @@ func TestLastStableOffsetAndAbortedTransactions(t *testing.T) {
 			}
 		}
 	}
-	reopened("at once", l)
+	reopened("before reopening", l)
 	reopened("follower", copyLog(t, l))
 	reopened("after a crash", open(t, dir, smallConfig()))
 	l = open(t, dir, smallConfig())
@@ -167,7 +167,7 @@ func TestMarkersAreFenced(t *testing.T) {
 		{"same epochs", commitOf(1, 2, 5), protocol.None},
 		{"later coordinator", commitOf(1, 2, 6), protocol.None},
 		{"later producer epoch", abortOf(1, 3, 5), protocol.None},
-		{"not a marker's record", malformed.Bytes(), protocol.InvalidRecord},
+		{"malformed marker", malformed.Bytes(), protocol.InvalidRecord},
 		{"records outside of the open transaction", producerBatchOf(1, "x", 1, 2, 1), protocol.InvalidTxnState},
 	}
 	for _, tt := range tests {
@@ -221,7 +221,7 @@ func TestOpenTransactionsAreNotForgotten(t *testing.T) {
 }
 
 // Deleting a segment deletes its index.
-func TestTransactionIndexesGoWithTheirSegments(t *testing.T) {
+func TestTransactionIndexesAreDeletedWithTheirSegments(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "t-0")
 	l := open(t, dir, smallConfig())
 	for i := range int32(20) {
@@ -245,12 +245,12 @@ func TestTransactionIndexesGoWithTheirSegments(t *testing.T) {
 }
 
 // An invalid index is rebuilt on open, even after a clean close.
-func TestDamagedTransactionIndexIsMadeAnew(t *testing.T) {
+func TestDamagedTransactionIndexIsRebuilt(t *testing.T) {
 	for name, damage := range map[string]func([]byte) []byte{
-		"torn":     func(b []byte) []byte { return b[:len(b)-1] },
-		"version":  func(b []byte) []byte { b[1] = 9; return b },
-		"disorder": func(b []byte) []byte { return append(b, b[:producer.AbortedSize]...) },
-		"zeros":    func(b []byte) []byte { clear(b); return b },
+		"torn":         func(b []byte) []byte { return b[:len(b)-1] },
+		"version":      func(b []byte) []byte { b[1] = 9; return b },
+		"out of order": func(b []byte) []byte { return append(b, b[:producer.AbortedSize]...) },
+		"zeros":        func(b []byte) []byte { clear(b); return b },
 	} {
 		for _, clean := range []bool{true, false} {
 			t.Run(name, func(t *testing.T) {
@@ -280,7 +280,7 @@ func TestDamagedTransactionIndexIsMadeAnew(t *testing.T) {
 					t.Errorf("got %+v, want %+v", got, want)
 				}
 				if again, err := os.ReadFile(victim); err != nil || !bytes.Equal(again, b) {
-					t.Errorf("the file is not what it was: %v", err)
+					t.Errorf("the rebuilt index differs from the original: %v", err)
 				}
 			})
 		}
@@ -289,7 +289,7 @@ func TestDamagedTransactionIndexIsMadeAnew(t *testing.T) {
 
 // Entries have no checksum. Whichever bit is flipped, even if the entry still looks valid, reads at every offset report
 // the right aborted transactions and the file is repaired.
-func TestEntriesOfTransactionsAreComparedWithTheLog(t *testing.T) {
+func TestTransactionIndexIsVerifiedAgainstTheLog(t *testing.T) {
 	_, files, batches := damagedLog(t)
 	for name, index := range files {
 		if !strings.HasSuffix(name, logfile.TxnIndexSuffix) {
@@ -345,7 +345,7 @@ func TestReadingTransactionsAllocatesNothing(t *testing.T) {
 		if l.LastStable(l.End()) != l.End() || len(mustAborted(t, l, 0, l.End())) != 0 {
 			t.Error("there are aborted transactions")
 		}
-	}); n > 1 { // the closure
-		t.Errorf("%v allocations", n)
+	}); n > 1 { // one allocation is allowed for the closure
+		t.Errorf("got %v allocations, want at most 1", n)
 	}
 }

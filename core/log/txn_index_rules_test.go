@@ -156,6 +156,6 @@ func TestTransactionIndexOfSeveralPages(t *testing.T) {
 	}
 	must(t, x.file.Truncate(3))
 	if _, err := x.search(0); !errors.Is(err, io.ErrUnexpectedEOF) {
-		t.Errorf("short file: got %v", err)
+		t.Errorf("short file: got %v, want io.ErrUnexpectedEOF", err)
 	}
 }

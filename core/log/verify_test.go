@@ -51,7 +51,7 @@ func TestDamageIsNotServed(t *testing.T) {
 				continue
 			}
 			if l, err = Open("/t", smallConfig(), slog.New(slog.DiscardHandler), WithFS(fsys), WithTopicID([16]byte{1})); err != nil {
-				t.Errorf("byte %d of %s: opened again: %v", at, name, err)
+				t.Errorf("byte %d of %s: reopen: %v", at, name, err)
 				continue
 			}
 			for _, s := range l.pub.view.Load().segments {
@@ -66,9 +66,9 @@ func TestDamageIsNotServed(t *testing.T) {
 	}
 }
 
-// TestWhatWasReadIsNotReadAgain corrupts a segment that has already been verified, to show that it is not verified
+// TestDataIsVerifiedOnlyOnce corrupts a segment that has already been verified, to show that it is not verified
 // twice. Data written by this process is not verified either.
-func TestWhatWasReadIsNotReadAgain(t *testing.T) {
+func TestDataIsVerifiedOnlyOnce(t *testing.T) {
 	_, files, want := damagedLog(t)
 	fsys := disktest.New()
 	for name, b := range files {
@@ -92,7 +92,7 @@ func TestWhatWasReadIsNotReadAgain(t *testing.T) {
 	active := l.pub.view.Load().active()
 	flipByte(t, fsys, active.name, active.size.Load()-1)
 	if _, err := l.Read(end, l.End(), 200, true); err != nil {
-		t.Errorf("what was written was read: %v", err)
+		t.Errorf("data written by this process was verified: %v", err)
 	}
 }
 
@@ -109,7 +109,7 @@ func TestDamageIsFoundWhileServing(t *testing.T) {
 	flipByte(t, fsys, logfile.Name("/t", 0, logfile.LogSuffix), at+70)
 	l := open(t, "/t", smallConfig(), WithFS(fsys), WithTopicID([16]byte{1}))
 	if b, err := l.Read(0, l.End(), len(want[0]), true); err != nil || !slices.Equal(b, want[0]) {
-		t.Errorf("what comes before the damage: %d bytes, %v", len(b), err)
+		t.Errorf("reading before the damage: %d bytes, %v", len(b), err)
 	}
 	_, err := l.Span(4, l.End(), 1<<20, true)
 	c, ok := errors.AsType[*CorruptError](err)
@@ -118,7 +118,7 @@ func TestDamageIsFoundWhileServing(t *testing.T) {
 	}
 }
 
-func TestChecked(t *testing.T) {
+func TestRangeSet(t *testing.T) {
 	var c rangeSet
 	for i := range int64(200) {
 		c.add(10*i, 10*i+5)

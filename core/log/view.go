@@ -9,7 +9,7 @@ import (
 )
 
 // view is an immutable, non-empty list of segments in offset order. Readers detect that files were
-// removed or cut by the view having been replaced.
+// removed or truncated by checking whether the view has been replaced.
 type view struct{ segments []*segment }
 
 func (v *view) active() *segment { return v.segments[len(v.segments)-1] }

@@ -70,7 +70,7 @@ func testWriteBack(t *testing.T, mode SyncMode) {
 		got, at := fsys.of(big.name), int64(0)
 		for _, r := range got {
 			if r[0] != at || r[1]-r[0] < writeBackBytes || r[1]%filecache.MaxTail != 0 || r[1] > big.size.Load() {
-				t.Fatalf("told to write %v behind %d of %d", r, at, big.size.Load())
+				t.Fatalf("unexpected write-back range %v after byte %d of %d", r, at, big.size.Load())
 			}
 			at = r[1]
 		}
@@ -78,7 +78,7 @@ func testWriteBack(t *testing.T, mode SyncMode) {
 			t.Errorf("%d of %d bytes are left to a checkpoint, after %d ranges", left, big.size.Load(), len(got))
 		}
 		if got := fsys.of(small.name); got != nil {
-			t.Errorf("told to write %v of a log with one record", got)
+			t.Errorf("got write-back ranges %v for a log with one record, want none", got)
 		}
 		if err := w.close(); err != nil {
 			t.Error(err)
@@ -86,14 +86,14 @@ func testWriteBack(t *testing.T, mode SyncMode) {
 	})
 }
 
-// TestWriteBackIsNotNeeded simulates a system without the call. It is not tried again, and nothing else changes.
-func TestWriteBackIsNotNeeded(t *testing.T) {
+// TestWriteBackIsOptional simulates a system without the call. It is not tried again, and nothing else changes.
+func TestWriteBackIsOptional(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := &rangesFS{FS: disktest.New(), ranges: map[string][][2]int64{}, err: errors.ErrUnsupported}
 		w := openCommitted(t, fsys, 1, func(c *wal.CommitConfig) { c.SegmentBytes, c.SizeBytes = 4<<20, 64<<20 })
 		grow(t, w.logs[0], 4*writeBackBytes)
 		if got := fsys.of(w.logs[0].pub.view.Load().active().name); len(got) != 1 {
-			t.Errorf("asked %d times, want once", len(got))
+			t.Errorf("write-back was requested %d times, want once", len(got))
 		}
 		if err := w.close(); err != nil {
 			t.Error(err)
@@ -123,7 +123,7 @@ func grow(t *testing.T, l *Log, n int64) {
 	value := strings.Repeat("v", 100<<10)
 	for l.Size() < n {
 		mustAppend(t, l, 0, batchOf(1, value, 1))
-		if err := l.Sync(t.Context(), l.End()); err != nil && l.Size() < n { // the last batch may trigger a planted failure
+		if err := l.Sync(t.Context(), l.End()); err != nil && l.Size() < n { // the last batch may trigger an injected failure
 			t.Fatal(err)
 		}
 		synctest.Wait()

@@ -69,7 +69,7 @@ func TestOneCheckpointAtATime(t *testing.T) {
 			synctest.Wait()
 		}
 		if got := w.c.Stats().UsedBytes; got != used {
-			t.Errorf("%d bytes of frames are left of %d while the log is being synced", got, used)
+			t.Errorf("got %d bytes of frames, want %d while the log is being synced", got, used)
 		}
 		fsys.mu.Lock()
 		close(fsys.gate)
@@ -85,9 +85,9 @@ func TestOneCheckpointAtATime(t *testing.T) {
 	})
 }
 
-// TestPointsOfDeletedLogsGo deletes a log that has a recovery point on disk. That point must not apply to a log
+// TestDeleteDropsRecoveryPoint deletes a log that has a recovery point on disk. That point must not apply to a log
 // recreated before the points are next written, and deleted logs must leave nothing in memory.
-func TestPointsOfDeletedLogsGo(t *testing.T) {
+func TestDeleteDropsRecoveryPoint(t *testing.T) {
 	fsys := disktest.New()
 	w := openCommitted(t, fsys, 1, nil)
 	mustAppend(t, w.logs[0], 0, batchOf(1, "r", 1))
@@ -100,7 +100,7 @@ func TestPointsOfDeletedLogsGo(t *testing.T) {
 	w = openCommitted(t, fsys, 1, nil)
 	l := w.logs[0]
 	if l.End() != 0 {
-		t.Errorf("the recreated log ends at %d", l.End())
+		t.Errorf("the recreated log ends at %d, want 0", l.End())
 	}
 	must(t, errors.Join(l.Delete(), w.c.SavePoints()))
 	if points, deleted := w.c.Remembered(); points+deleted > 0 {
@@ -128,14 +128,14 @@ func TestQueuedFramesOfADeletedLog(t *testing.T) {
 	must(t, c.Commit())
 	fsys.Kill()
 	if c, l = start(); l.End() != 0 {
-		t.Errorf("the recreated log ends at %d", l.End())
+		t.Errorf("the recreated log ends at %d, want 0", l.End())
 	}
 	must(t, errors.Join(l.Close(), c.Close()))
 }
 
-// TestDeletedLogDoesNotComeBackInPart discards a log, and cuts the power after a checkpoint has
+// TestDeletedLogIsNotPartlyRestored discards a log, and cuts the power after a checkpoint has
 // freed its frames, which are on another disk.
-func TestDeletedLogDoesNotComeBackInPart(t *testing.T) {
+func TestDeletedLogIsNotPartlyRestored(t *testing.T) {
 	fsys := disktest.New()
 	fsys.Apart = "/data/wal"
 	w := openCommitted(t, fsys, 1, nil)
@@ -145,7 +145,7 @@ func TestDeletedLogDoesNotComeBackInPart(t *testing.T) {
 	w.die(fsys)
 	fsys.Crash(nothing{})
 	if files, _ := fsys.ReadDir("/data/t-0"); len(files) > 0 {
-		t.Errorf("the log is back: %v", files)
+		t.Errorf("the deleted log reappeared: %v", files)
 	}
 }
 
@@ -282,7 +282,7 @@ func (f *renameFS) Rename(from, to string) error {
 
 // A recreated log commits a barrier before it has any files. A checkpoint at that moment has nothing to sync for it and
 // must not touch it.
-func TestCheckpointWhileLogIsMadeAgain(t *testing.T) {
+func TestCheckpointWhileLogIsRecreated(t *testing.T) {
 	fsys := &renameFS{FS: disktest.New(), suffix: logfile.MetadataFile}
 	cfg := wal.DefaultCommitConfig()
 	cfg.DataDir = "/data"

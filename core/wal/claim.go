@@ -21,15 +21,15 @@ type claim struct {
 	fsys disk.FS
 	log  *slog.Logger
 
-	lock     io.Closer // on the commit log's directory
-	id       string    // of the commit log found there
+	lock     io.Closer // lock on the commit log's directory
+	id       string    // ID of the commit log in that directory
 	own      bool      // the data directory refers to that ID, so the frames belong to its logs
 	replaces bool      // the data directory refers to some commit log
 }
 
 const (
-	idFile        = "id"         // in the commit log's directory: its id
-	referenceFile = "commit-log" // in the data directory: a reference
+	idFile        = "id"         // holds the ID, in the commit log's directory
+	referenceFile = "commit-log" // holds the reference, in the data directory
 )
 
 // reference is a data directory's record of its commit log.

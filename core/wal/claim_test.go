@@ -36,9 +36,9 @@ func wantRecord(t *testing.T, fsys disk.FS, change func(*wal.CommitConfig)) {
 	must(t, w.close())
 }
 
-// TestCommitLogMustBeThere restarts after a crash with a missing or different commit log, as when its disk is not
+// TestMissingCommitLogIsRefused restarts after a crash with a missing or different commit log, as when its disk is not
 // mounted. Nothing is created or truncated.
-func TestCommitLogMustBeThere(t *testing.T) {
+func TestMissingCommitLogIsRefused(t *testing.T) {
 	fsys := crashedLog(t)
 	w := openCommitted(t, fsys, 0, func(c *wal.CommitConfig) { c.Dir, c.DataDir = "/other/wal", "/other" })
 	must(t, w.close())
@@ -61,9 +61,9 @@ func TestCommitLogMustBeThere(t *testing.T) {
 	must(t, w.close())
 }
 
-// TestCommitLogOfAnotherIsLeftAlone starts a different node on a commit log that has records. They are preserved for
+// TestForeignCommitLogIsLeftAlone starts a different node on a commit log that has records. They are preserved for
 // their owner.
-func TestCommitLogOfAnotherIsLeftAlone(t *testing.T) {
+func TestForeignCommitLogIsLeftAlone(t *testing.T) {
 	fsys := crashedLog(t)
 	for _, unsafe := range []bool{false, true} {
 		_, err := tryCommitted(fsys, 0, func(c *wal.CommitConfig) { c.DataDir, c.UnsafeTruncate = "/other", unsafe })
@@ -95,7 +95,7 @@ func TestPowerCutWhileTheCommitLogIsClaimed(t *testing.T) {
 		dir    string
 		before func(*disktest.FS)
 	}{
-		"of a version without ids": {"/data/wal", func(fsys *disktest.FS) {
+		"from a version without IDs": {"/data/wal", func(fsys *disktest.FS) {
 			must(t, errors.Join(fsys.Remove("/data/wal/"+wal.IDFile), fsys.Remove("/data/"+wal.ReferenceFile), fsys.SyncDir("/data")))
 		}},
 		"in another directory": {"/mnt/wal", func(fsys *disktest.FS) { wantRecord(t, fsys, nil) }},
@@ -121,16 +121,16 @@ func TestPowerCutWhileTheCommitLogIsClaimed(t *testing.T) {
 func TestCommitLogIsLocked(t *testing.T) {
 	cfg := wal.DefaultCommitConfig()
 	cfg.Dir, cfg.DataDir = t.TempDir(), t.TempDir()
-	nobody := func(wal.Owner) (string, bool) { return "", false }
-	first, err := wal.OpenCommitter(cfg, log.Directories(nobody), slog.New(slog.DiscardHandler))
+	noLogs := func(wal.Owner) (string, bool) { return "", false }
+	first, err := wal.OpenCommitter(cfg, log.Directories(noLogs), slog.New(slog.DiscardHandler))
 	must(t, err)
 	other := cfg
 	other.DataDir = t.TempDir()
-	if _, err := wal.OpenCommitter(other, log.Directories(nobody), slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), cfg.Dir+" is in use by another quorate process") {
-		t.Errorf("a second one: %v", err)
+	if _, err := wal.OpenCommitter(other, log.Directories(noLogs), slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), cfg.Dir+" is in use by another quorate process") {
+		t.Errorf("second OpenCommitter: got %v, want a directory-in-use error", err)
 	}
 	must(t, first.Close())
-	second, err := wal.OpenCommitter(other, log.Directories(nobody), slog.New(slog.DiscardHandler))
+	second, err := wal.OpenCommitter(other, log.Directories(noLogs), slog.New(slog.DiscardHandler))
 	must(t, err)
 	must(t, second.Close())
 }

@@ -39,7 +39,7 @@ type Committer struct {
 	room    *sync.Cond   // signaled when queued or blocked changes
 	waiting chan struct{}
 	logs    map[*Participant]struct{}
-	dirty   []*Participant     // with frames that no checkpoint covers
+	dirty   []*Participant     // logs with frames that no checkpoint covers
 	owners  map[Owner]uint64   // the last ring file with a frame of each log
 	points  map[Owner]Point    // where recovery of each log begins
 	redone  map[Owner]Place    // the end of the last replayed frame of each log, until it is opened

@@ -49,8 +49,8 @@ func (c *Committer) unflushed() (logs []*Participant) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for l := range c.logs {
-		p, pointed := c.points[l.owner]
-		if !pointed || l.hooks.Bypassed(p.Durable) {
+		p, hasPoint := c.points[l.owner]
+		if !hasPoint || l.hooks.Bypassed(p.Durable) {
 			logs = append(logs, l)
 		}
 	}

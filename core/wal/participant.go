@@ -150,9 +150,9 @@ func (p *Participant) Floor(base int64) error {
 		return err
 	}
 	c.mu.Lock()
-	_, framed := c.owners[p.owner]
+	_, hasFrames := c.owners[p.owner]
 	c.mu.Unlock()
-	if !framed {
+	if !hasFrames {
 		return nil
 	}
 	return p.commitBarrier(base)
@@ -184,9 +184,9 @@ func (p *Participant) Drop() {
 // forgetPoint removes the recovery point from memory and reports whether the disk may still hold a
 // point or frames of this owner. The caller holds c.mu.
 func (p *Participant) forgetPoint() (onDisk bool) {
-	_, pointed := p.c.points[p.owner]
-	_, framed := p.c.owners[p.owner]
+	_, hasPoint := p.c.points[p.owner]
+	_, hasFrames := p.c.owners[p.owner]
 	_, deleted := p.c.deleted[p.owner]
 	delete(p.c.points, p.owner)
-	return pointed || framed || deleted
+	return hasPoint || hasFrames || deleted
 }

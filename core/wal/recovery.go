@@ -55,7 +55,7 @@ func (c *Committer) recover(layout Logs) error {
 		}
 		points = map[Owner]Point{} // they are outdated, or belong to other logs
 	}
-	r := &redo{most: c.cfg.OpenFiles, fsys: c.fsys, layout: layout, unsafe: c.cfg.UnsafeTruncate, points: points, logs: map[ring.Owner]*redoLog{}, redone: map[Owner]Place{}}
+	r := &redo{maxOpen: c.cfg.OpenFiles, fsys: c.fsys, layout: layout, unsafe: c.cfg.UnsafeTruncate, points: points, logs: map[ring.Owner]*redoLog{}, redone: map[Owner]Place{}}
 	for r.left = true; r.left; {
 		r.left, r.taken = false, 0
 		n := 0
@@ -95,14 +95,14 @@ func (f floor) ends(n int, base int64) bool { return n < f.frame && base < f.bas
 // per frame would take hours. To stay within the limit on open files, one pass handles a limited
 // number of logs, and the ring is read again for the rest.
 type redo struct {
-	most    int
+	maxOpen int
 	fsys    disk.FS
 	layout  Logs
 	unsafe  bool // tolerate damaged log checkpoints
 	points  map[Owner]Point
 	redone  map[Owner]Place // where the last frame of each log ends
 	logs    map[ring.Owner]*redoLog
-	order   []ring.Owner // of logs, by their first frame
+	order   []ring.Owner // keys of logs, ordered by first frame
 	written int          // frames
 	taken   int          // logs handled by this pass
 	left    bool         // another pass is needed
@@ -152,7 +152,7 @@ func (r *redo) logOf(o ring.Owner) (*redoLog, error) {
 	if l := r.logs[o]; l != nil {
 		return l, nil
 	}
-	if r.taken == r.most {
+	if r.taken == r.maxOpen {
 		r.left = true
 		return nil, nil
 	}

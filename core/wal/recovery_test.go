@@ -76,7 +76,7 @@ func TestRecoveredReportsTheEndOfTheReplay(t *testing.T) {
 }
 
 func TestReplayDefersLogsBeyondOpenFiles(t *testing.T) {
-	r := redo{most: 2, layout: flatLogs{}, logs: map[ring.Owner]*redoLog{}}
+	r := redo{maxOpen: 2, layout: flatLogs{}, logs: map[ring.Owner]*redoLog{}}
 	for partition := range int32(3) {
 		l, err := r.logOf(ring.Owner{Part: partition})
 		check(t, err)

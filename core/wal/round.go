@@ -10,13 +10,13 @@ import (
 type commitQueue struct {
 	round ring.Round
 	ends  []commitEnd // one for each frame
-	bytes int64       // of payload
+	bytes int64       // total payload size
 }
 
 // commitEnd is what a frame makes durable.
 type commitEnd struct {
 	log *Participant
-	end int64 // -1: a barrier
+	end int64 // -1 for a barrier
 }
 
 // add queues a frame that makes l durable up to end. unreserved is the part of its payload that no

@@ -18,7 +18,7 @@ type writeBackQueue struct {
 	wanted chan struct{} // capacity 1
 }
 
-// WantWriteBack schedules a call of Hooks.WriteBack. It does not block.
+// WantWriteBack schedules a call to Hooks.WriteBack. It does not block.
 func (p *Participant) WantWriteBack() {
 	if p.writingBack.Swap(true) {
 		return
@@ -30,7 +30,7 @@ func (p *Participant) WantWriteBack() {
 	kick(q.wanted)
 }
 
-// take empties the queue, which continues in spare.
+// take drains the queue and reuses spare as its storage.
 func (q *writeBackQueue) take(spare []*Participant) (logs []*Participant) {
 	clear(spare)
 	q.mu.Lock()

@@ -125,14 +125,14 @@ func (m *model) check(t *rapid.T) {
 	sequence := map[int64]int32{}
 	for _, b := range m.batches {
 		if b.BaseOffset() < next || !b.CheckCRC() {
-			t.Fatalf("batch at %d where %d is next, CRC right: %v", b.BaseOffset(), next, b.CheckCRC())
+			t.Fatalf("batch at %d, want offset %d or later, CRC valid: %v", b.BaseOffset(), next, b.CheckCRC())
 		}
 		if b.HasProducerID() {
 			sequence[b.ProducerID()] = b.LastSequence()
 		}
 		for _, r := range m.records(t, b) {
 			if r.Offset < next {
-				t.Fatalf("record at %d where %d is next", r.Offset, next)
+				t.Fatalf("record at %d, want offset %d or later", r.Offset, next)
 			}
 			next = r.Offset + 1
 			left[string(r.Key)] = append(left[string(r.Key)], r)
@@ -191,7 +191,7 @@ func TestModel(t *testing.T) {
 }
 
 // With room for all keys, a pass leaves one record per key, and a later pass removes the tombstones.
-func TestPassLeavesOneOfEach(t *testing.T) {
+func TestPassLeavesOneRecordPerKey(t *testing.T) {
 	b := record.NewBuilder()
 	for i := range 1000 {
 		value := []byte("v")
@@ -209,7 +209,7 @@ func TestPassLeavesOneOfEach(t *testing.T) {
 		}
 		p := NewPass(cfg)
 		if room, err := p.Collect(log); !room || err != nil {
-			t.Fatalf("room %v, error %v", room, err)
+			t.Fatalf("Collect = %v, %v; want true, nil", room, err)
 		}
 		var err error
 		if log, err = p.Filter(nil, log, false); err != nil {
@@ -229,10 +229,10 @@ func TestOffsets(t *testing.T) {
 		}
 	}
 	if o.Put([]byte("another"), 100) {
-		t.Error("room for more than nine tenths")
+		t.Error("Put accepted a new key at its load limit")
 	}
 	if !o.Put([]byte("5"), 200) || o.Len() != 90 {
-		t.Errorf("a known key takes a slot: %d", o.Len())
+		t.Errorf("Len after updating an existing key = %d, want 90", o.Len())
 	}
 	for i := range 90 {
 		want := int64(i)
@@ -244,7 +244,7 @@ func TestOffsets(t *testing.T) {
 		}
 	}
 	if _, ok := o.Latest([]byte("another")); ok {
-		t.Error("a refused key is known")
+		t.Error("Latest found a rejected key")
 	}
 }
 

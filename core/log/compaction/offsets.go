@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 )
 
-// slotSize is what a key takes in memory, in bytes, whatever its length.
+// slotSize is the memory used per key, in bytes, regardless of key length.
 const slotSize = 24
 
 // Offsets maps keys to their newest offsets in a fixed amount of memory. A key is identified by 16
@@ -54,7 +54,7 @@ func (o *Offsets) Latest(key []byte) (offset int64, ok bool) {
 // Len returns the number of keys.
 func (o *Offsets) Len() int { return o.used }
 
-// find returns the slot of key, or the empty one where it belongs. There is one,
+// find returns the slot of key, or the empty one where it belongs. One always exists,
 // because limit is less than the number of slots.
 func (o *Offsets) find(key []byte) (s *slot, high, low uint64) {
 	sum := sha256.Sum256(key)

@@ -38,8 +38,8 @@ type Pass struct {
 // Stats summarizes a pass.
 type Stats struct {
 	Keys                     int   // in the dirty part
-	RecordsRead, RecordsKept int64 // by Filter
-	BytesRead, BytesKept     int64 // by Filter
+	RecordsRead, RecordsKept int64 // counted by Filter
+	BytesRead, BytesKept     int64 // counted by Filter
 }
 
 // NewPass allocates the memory for the keys.

@@ -31,7 +31,7 @@ func runPass(t *testing.T, now time.Time, dirty int, batches ...record.Batch) (k
 	})
 	for _, b := range batches[:dirty] {
 		if room, err := p.Collect(b); !room || err != nil {
-			t.Fatalf("room %v, error %v", room, err)
+			t.Fatalf("Collect = %v, %v; want true, nil", room, err)
 		}
 	}
 	for _, b := range batches {

@@ -38,11 +38,11 @@ func New(limit int) *Cache { return &Cache{limit: max(1, limit)} }
 
 // Stats holds a cache's counters.
 type Stats struct {
-	Open      int   // files now
-	Limit     int   // files
-	Opens     int64 // since the start
+	Open      int   // number of open files
+	Limit     int   // maximum number of open files
+	Opens     int64 // total number of opens
 	Evictions int64 // files closed to make room
-	Syncs     int64 // of those, files that had to be synced first
+	Syncs     int64 // evicted files that had to be synced first
 }
 
 // Stats returns the current counters.
@@ -125,7 +125,7 @@ func (c *Cache) evict(n int) {
 	victims := c.victims(max(n, syncBatch), true)
 	var g errgroup.Group
 	g.SetLimit(syncParallel)
-	if len(victims) < syncBatch { // all that a small cache has
+	if len(victims) < syncBatch { // a small cache cannot fill a batch
 		g.SetLimit(1)
 	}
 	for _, f := range victims {

@@ -20,11 +20,11 @@ import (
 // watchedFS wraps the real file system, counts open files and reports any use that could silently lose a write.
 type watchedFS struct {
 	disk.OS
-	t        *testing.T
-	open     atomic.Int64
-	most     atomic.Int64
-	failSync atomic.Bool
-	noMore   atomic.Int64 // number of opens that fail for lack of descriptors
+	t         *testing.T
+	open      atomic.Int64
+	most      atomic.Int64
+	failSync  atomic.Bool
+	failOpens atomic.Int64 // number of opens that fail for lack of descriptors
 }
 
 type watchedFile struct {
@@ -33,11 +33,11 @@ type watchedFile struct {
 	dirty atomic.Bool
 }
 
-var errDisk = errors.New("the disk says no")
+var errDisk = errors.New("injected disk error")
 
 func (w *watchedFS) OpenFile(name string, flag int) (disk.File, error) {
-	if w.noMore.Load() > 0 {
-		w.noMore.Add(-1)
+	if w.failOpens.Load() > 0 {
+		w.failOpens.Add(-1)
 		return nil, &fs.PathError{Op: "open", Path: name, Err: syscall.EMFILE}
 	}
 	f, err := w.OS.OpenFile(name, flag)
@@ -113,7 +113,7 @@ func testFewFilesAreOpen(t *testing.T, limit int) {
 			t.Error(err)
 		}
 		if _, err := f.ReadAt(make([]byte, 1), 0); !errors.Is(err, fs.ErrClosed) {
-			t.Errorf("read after close: %v", err)
+			t.Errorf("read after close: got %v, want fs.ErrClosed", err)
 		}
 	}
 	if n := w.open.Load(); n != 0 {
@@ -154,7 +154,7 @@ func TestHeldFilesStayOpen(t *testing.T) {
 		t.Error(err)
 	}
 	if _, err := h.ReadAt(got, 0); !errors.Is(err, fs.ErrClosed) {
-		t.Errorf("read after the last release: %v", err)
+		t.Errorf("read after the last release: got %v, want fs.ErrClosed", err)
 	}
 }
 
@@ -173,13 +173,13 @@ func TestFailedSyncIsRemembered(t *testing.T) {
 	}
 	w.failSync.Store(false)
 	if err := f.Sync(); !errors.Is(err, errDisk) {
-		t.Errorf("sync after a failed one: %v", err)
+		t.Errorf("sync after a failed one: got %v, want errDisk", err)
 	}
 	if _, err := f.WriteAt([]byte("y"), 0); !errors.Is(err, errDisk) {
-		t.Errorf("write after a failed sync: %v", err)
+		t.Errorf("write after a failed sync: got %v, want errDisk", err)
 	}
 	if n := w.open.Load(); n != 2 {
-		t.Errorf("%d files are open; the failed one stays", n)
+		t.Errorf("%d files are open, want 2, including the failed one", n)
 	}
 }
 
@@ -192,7 +192,7 @@ func TestNoDescriptorLeft(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	w.noMore.Store(2)
+	w.failOpens.Store(2)
 	if err := c.Lazy(w, filepath.Join(dir, "more")).Create(); err != nil {
 		t.Error(err)
 	}
@@ -201,13 +201,13 @@ func TestNoDescriptorLeft(t *testing.T) {
 	}
 }
 
-func TestReadingMakesNoFile(t *testing.T) {
+func TestReadDoesNotCreateTheFile(t *testing.T) {
 	f := filecache.New(1).LazyCreate(disk.OS{}, filepath.Join(t.TempDir(), "f"))
 	if _, err := f.ReadAt(make([]byte, 1), 0); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("read: %v", err)
+		t.Errorf("read: got %v, want fs.ErrNotExist", err)
 	}
 	if _, err := f.Size(); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("size: %v", err)
+		t.Errorf("size: got %v, want fs.ErrNotExist", err)
 	}
 	if err := f.Sync(); err != nil {
 		t.Error(err)

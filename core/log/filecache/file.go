@@ -19,8 +19,8 @@ type File struct {
 	flag  int // open flags for writers
 
 	handle atomic.Pointer[Handle] // nil while it is closed
-	used   atomic.Bool            // since the clock's hand passed
-	dirty  atomic.Bool            // written since the last sync that began after it
+	used   atomic.Bool            // accessed since the clock hand last passed
+	dirty  atomic.Bool            // has writes that no sync has covered yet
 	failed atomic.Pointer[error]  // error of the sync before an eviction
 
 	mu     sync.Mutex // serializes opening and closing
@@ -106,7 +106,7 @@ func (f *File) evict(dirty bool) bool {
 	}
 	// The file is now unused, and new users wait for mu.
 	if f.dirty.Load() {
-		if !dirty || !f.syncForGood(h) {
+		if !dirty || !f.syncOrFail(h) {
 			h.holders.Store(1)
 			return false
 		}
@@ -120,8 +120,8 @@ func (f *File) evict(dirty bool) bool {
 	return true
 }
 
-// syncForGood syncs the file and marks it as failed on error.
-func (f *File) syncForGood(h *Handle) bool {
+// syncOrFail syncs the file and marks it as failed on error.
+func (f *File) syncOrFail(h *Handle) bool {
 	f.cache.syncs.Add(1)
 	if err := h.sync(); err != nil {
 		f.fail(err)
@@ -150,20 +150,20 @@ func (f *File) Close() error {
 	return h.Release()
 }
 
-// holdToChange is Hold for writers.
-func (f *File) holdToChange() (*Handle, error) {
+// holdForWrite is Hold for writers.
+func (f *File) holdForWrite() (*Handle, error) {
 	if failed := f.failed.Load(); failed != nil {
 		return nil, *failed
 	}
 	return f.hold(f.flag)
 }
 
-// holdFlushed is holdToChange for operations that need all appends in the file.
+// holdFlushed is holdForWrite for operations that need all appends in the file.
 func (f *File) holdFlushed() (*Handle, error) {
 	if err := f.Flush(); err != nil {
 		return nil, err
 	}
-	return f.holdToChange()
+	return f.holdForWrite()
 }
 
 // changed releases the hold after a write that returned err.

@@ -15,7 +15,7 @@ type Handle struct {
 	tail    tail
 }
 
-// hold adds a holder; false if it is being closed.
+// hold adds a holder. It returns false if the handle is being closed.
 func (h *Handle) hold() bool {
 	for {
 		n := h.holders.Load()

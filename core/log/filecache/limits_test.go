@@ -56,7 +56,7 @@ func (f *exhaustedFS) OpenFile(string, int) (disk.File, error) {
 func TestOpenRetriesThreeTimes(t *testing.T) {
 	fsys := &exhaustedFS{}
 	if err := New(1).Lazy(fsys, "/f").Create(); !errors.Is(err, syscall.EMFILE) || fsys.attempts != 4 {
-		t.Errorf("%d attempts, %v", fsys.attempts, err)
+		t.Errorf("got %d attempts, %v; want 4, EMFILE", fsys.attempts, err)
 	}
 }
 

@@ -32,7 +32,7 @@ func (f *File) Size() (int64, error) {
 // another change. Readers see them immediately. They are lost if the process dies, so the caller needs
 // another copy.
 func (f *File) Append(p []byte, at int64) error {
-	h, err := f.holdToChange()
+	h, err := f.holdForWrite()
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (f *File) Truncate(size int64) error {
 
 // Sync implements [disk.File]. It also covers writes by other processes. A failure is permanent.
 func (f *File) Sync() error {
-	h, err := f.holdToChange()
+	h, err := f.holdForWrite()
 	if err != nil {
 		return err
 	}

@@ -58,7 +58,7 @@ func TestReadersSeeEveryAppend(t *testing.T) {
 	}
 }
 
-func TestWhatWritesTheTail(t *testing.T) {
+func TestOperationsThatFlushTheTail(t *testing.T) {
 	for name, do := range map[string]func(*File) error{
 		"sync":     (*File).Sync,
 		"flush":    func(f *File) error { return f.cache.Flush() },

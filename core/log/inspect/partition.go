@@ -166,7 +166,7 @@ func (d *dumper) batch(b record.Batch, at int64) {
 	}
 }
 
-// sizeOf is the length of a key or value, -1 for null.
+// sizeOf returns the length of a key or value, or -1 for null.
 func sizeOf(b []byte) int {
 	if b == nil {
 		return -1

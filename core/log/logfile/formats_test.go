@@ -38,7 +38,7 @@ func TestCheckpointsOfEveryVersionAreRead(t *testing.T) {
 	}
 }
 
-func TestDamagedCheckpointsAreToldFromNewerOnes(t *testing.T) {
+func TestDamagedAndNewerCheckpointsAreDistinguished(t *testing.T) {
 	files := [][]byte{
 		Checkpoint{Start: -1}.Encode(Version),
 		Checkpoint{RecoveryPoint: -1}.Encode(Version),
@@ -52,7 +52,7 @@ func TestDamagedCheckpointsAreToldFromNewerOnes(t *testing.T) {
 	}
 	for _, file := range files {
 		if _, err := ReadCheckpoint(holding(t, CheckpointFile, file), "/log"); !errors.Is(err, disk.ErrDamaged) {
-			t.Errorf("%q: %v", file, err)
+			t.Errorf("%q: got %v, want disk.ErrDamaged", file, err)
 		}
 	}
 	_, err := ReadCheckpoint(holding(t, CheckpointFile, Checkpoint{}.Encode(Version+1)), "/log")

@@ -16,19 +16,19 @@ const DefaultMaxBatch = 100 << 20
 // index interval.
 const scanChunk = 8 << 10
 
-// verifyChunk is the same when whole batches are read.
+// verifyChunk replaces scanChunk when whole batches are read.
 const verifyChunk = 256 << 10
 
 // Scanner iterates over the batches of a file. It reads only headers unless Verify is set, in which
 // case it reads whole batches and checks their CRCs.
 type Scanner struct {
 	File     io.ReaderAt
-	Pos      int64 // of the next batch
+	Pos      int64 // position of the next batch
 	Limit    int64 // size of the file
-	MaxBatch int   // largest batch
+	MaxBatch int   // maximum batch size
 	Verify   bool
 
-	buf   []byte // bytes of the file from bufAt
+	buf   []byte // file contents starting at bufAt
 	bufAt int64
 	mem   []byte
 }

@@ -11,9 +11,9 @@ type Info struct {
 	ID               int64
 	Epoch            int16
 	LastSequence     int32 // -1 if it has written nothing in this epoch
-	LastOffset       int64 // of its last batch, or -1
-	LastTimestamp    int64 // of its last batch, milliseconds
-	CoordinatorEpoch int32 // the highest in its markers, or -1
+	LastOffset       int64 // last offset of its last batch, or -1
+	LastTimestamp    int64 // timestamp of its last batch, in milliseconds
+	CoordinatorEpoch int32 // highest coordinator epoch in its markers, or -1
 	CurrentTxnFirst  int64 // first offset of its open transaction, or -1
 }
 

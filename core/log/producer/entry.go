@@ -37,13 +37,13 @@ type entry struct {
 	n                int8 // number of batches
 	coordinatorEpoch int32
 	txnFirst         int64             // first offset of the open transaction, or -1
-	timestamp        int64             // of the last batch, milliseconds
-	batches          [maxBatches]Batch // the oldest first
+	timestamp        int64             // timestamp of the last batch, in milliseconds
+	batches          [maxBatches]Batch // oldest first
 	seen             time.Time         // when this process saw the last batch
 	ended            time.Time         // when this process saw the last marker
 }
 
-// lastSequence is the last sequence number, or record.NoSequence.
+// lastSequence returns the last sequence number, or record.NoSequence.
 func (p *entry) lastSequence() int32 {
 	if p.n == 0 {
 		return record.NoSequence

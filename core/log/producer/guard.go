@@ -22,7 +22,7 @@ type TransactionGuard struct {
 	Overtakes bool
 }
 
-// check returns why b, whose marker is m, is too late. p is nil for an unknown producer.
+// check returns an error if b, whose marker is m, is too late. p is nil for an unknown producer.
 func (g *TransactionGuard) check(p *entry, b record.Batch, m Marker) error {
 	switch {
 	case g == nil:

@@ -33,12 +33,12 @@ const none = math.MaxInt64
 // undecided tracks the transactions that hold back the last stable offset. It is safe for concurrent
 // use and calls nothing while it holds its mutex.
 type undecided struct {
-	first atomic.Int64 // the lowest offset of any of them, or none
-	next  atomic.Int64 // the first marker of ended, or none
+	first atomic.Int64 // lowest first offset of any undecided transaction, or none
+	next  atomic.Int64 // offset of the first marker in ended, or none
 
 	mu    sync.Mutex
 	open  []int64    // first offsets of the transactions without a marker, ascending
-	ended []endedTxn // those whose marker the high watermark has not passed, by marker
+	ended []endedTxn // transactions whose marker is not yet committed, in marker order
 }
 
 // endedTxn is a transaction with its marker.

@@ -66,7 +66,7 @@ func (p *partition) wantProducers(want ...int64) {
 	}
 }
 
-func TestWhatMayComeNext(t *testing.T) {
+func TestCheckNextBatch(t *testing.T) {
 	const open, idempotent, ended, unknown = 1, 2, 3, 4
 	p := partitionWith(t, from(open, 3, 0, true), from(idempotent, 3, 0, false), abortOf(ended, 3, 5))
 	later := start.Add(1)
@@ -88,7 +88,7 @@ func TestWhatMayComeNext(t *testing.T) {
 		{"a marker that starts an epoch", abortOf(open, 4, 0), &TransactionGuard{Bumped: true}, protocol.None},
 		{"a late copy of such a marker", abortOf(open, 3, 0), &TransactionGuard{Bumped: true}, protocol.InvalidProducerEpoch},
 		{"an open transaction needs no verification", from(open, 3, 2, true), &TransactionGuard{}, protocol.None},
-		{"a new transaction does", from(idempotent, 3, 2, true), &TransactionGuard{}, protocol.InvalidTxnState},
+		{"a new transaction needs verification", from(idempotent, 3, 2, true), &TransactionGuard{}, protocol.InvalidTxnState},
 		{"verified after the marker", from(ended, 3, 0, true), &TransactionGuard{Verified: later}, protocol.None},
 		{"verified no later than the marker", from(ended, 3, 0, true), &TransactionGuard{Verified: start}, protocol.InvalidTxnState},
 		{"overtaking the first batch", from(unknown, 0, 2, true), &TransactionGuard{Verified: later, Overtakes: true}, protocol.OutOfOrderSequenceNumber},
@@ -127,7 +127,7 @@ func TestLastFiveBatchesAreRecognizedAsRetries(t *testing.T) {
 func TestOldestUndecidedTransactionHoldsTheLastStableOffset(t *testing.T) {
 	p := partitionWith(t,
 		from(1, 0, 0, true), from(2, 0, 0, true), from(1, 0, 2, true), // offsets 0 to 5
-		abortOf(1, 0, 0), abortOf(2, 0, 0), abortOf(2, 0, 0), // 6 to 8; the last is a repetition
+		abortOf(1, 0, 0), abortOf(2, 0, 0), abortOf(2, 0, 0), // 6 to 8; the last is a duplicate
 	)
 	for highWatermark, want := range []int64{0, 0, 0, 0, 0, 0, 0, 2, 8, 9} {
 		if got := p.LastStable(int64(highWatermark)); got != want {

@@ -17,7 +17,7 @@ const (
 	snapshotHeaderSize = 10 // version int16, CRC uint32, count int32
 	snapshotEntrySize  = 46
 	snapshotCRCAt      = 2
-	snapshotBodyAt     = 6 // what the CRC covers begins here
+	snapshotBodyAt     = 6 // start of the bytes that the CRC covers
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

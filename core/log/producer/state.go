@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// Limits bounds how long and how many producers are remembered. Producers with an open transaction
+// Limits bounds the number and lifetime of producer entries. Producers with an open transaction
 // are exempt.
 type Limits struct {
 	Max    int

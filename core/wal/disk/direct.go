@@ -10,13 +10,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Direct is a flag of OpenFile for a file that is synced after each write and rarely read. WritevAt then
+// Direct is an OpenFile flag for a file that is synced after each write and rarely read. WritevAt then
 // bypasses the page cache where it can, which saves the kernel a copy and the tracking of dirty pages.
 // Writes still need Sync.
 const Direct = unix.O_DIRECT
 
-// directAlign is what the position of a direct write, and the address and size of each of its pieces,
-// must be multiples of. Go aligns allocations above 32 KiB at least this well.
+// directAlign is the alignment required for the position of a direct write and for the address and size
+// of each of its pieces. Go aligns allocations above 32 KiB at least this well.
 const directAlign = 4 << 10
 
 // directFile has a second descriptor for aligned writes. The kernel keeps the two coherent.

@@ -1,4 +1,4 @@
-// Package disk is the file system as the partition log and the commit log need it: an interface,
-// its implementation on the operating system, and the steps that write a file so that it survives
-// a crash. disktest has an implementation in memory that loses or tears unsynced data.
+// Package disk abstracts the file system for the partition log and the commit log. It provides an
+// interface, an implementation backed by the operating system, and helpers for crash-safe writes.
+// Package disktest provides an in-memory implementation that loses or tears unsynced data.
 package disk

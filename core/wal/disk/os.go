@@ -143,7 +143,7 @@ func (f osFile) StartWrite(off, n int64) error {
 	return f.control("sync_file_range", func(fd int) error { return unix.SyncFileRange(fd, off, n, unix.SYNC_FILE_RANGE_WRITE) })
 }
 
-// maxPieces is IOV_MAX of Linux: how many pieces one call takes.
+// maxPieces is Linux's IOV_MAX, the maximum number of pieces per call.
 const maxPieces = 1024
 
 func (f osFile) WritevAt(pieces [][]byte, off int64) (written int64, err error) {

@@ -13,8 +13,8 @@ var ErrDamaged = errors.New("damaged file")
 // content is intact, so it must not be treated as damaged.
 type VersionError struct {
 	File    string
-	Version int // the one in the file
-	Newest  int // the newest that can be read
+	Version int // version found in the file
+	Newest  int // newest supported version
 }
 
 func (e *VersionError) Error() string {

@@ -73,8 +73,8 @@ func WriteFile(fsys FS, name string, b []byte, sync bool) (err error) {
 // TmpSuffix marks files that a crash may leave half written.
 const TmpSuffix = ".tmp"
 
-// ReplaceFile replaces a file so that a crash leaves the old content or the new,
-// and the new once it returns.
+// ReplaceFile replaces a file atomically: a crash leaves either the old content or the new.
+// The new content is durable once it returns.
 func ReplaceFile(fsys FS, name string, b []byte) error {
 	if err := WriteFile(fsys, name+TmpSuffix, b, true); err != nil {
 		return fmt.Errorf("write %s: %w", name+TmpSuffix, err)

@@ -15,10 +15,10 @@ const checkpointName = "checkpoint"
 
 // checkpoint is the content of that file.
 type checkpoint struct {
-	sequence uint64 // of the first file that a replay needs
-	lsn      uint64 // where it begins
+	sequence uint64 // sequence number of the first file to replay
+	lsn      uint64 // LSN at which that file begins
 	durable  uint64 // everything before this LSN was durable when it was written
-	state    []byte // the caller's
+	state    []byte // opaque state supplied by the caller
 }
 
 const (

@@ -64,7 +64,7 @@ func (r *Ring) fileFor(size int64) (*file, error) {
 		return r.current, nil
 	}
 	if r.current != nil && r.pos == 0 {
-		return r.current, nil // larger than any file: it grows
+		return r.current, nil // the round is larger than any file, so this one grows
 	}
 	f := r.free()
 	if f == nil {
@@ -84,7 +84,7 @@ func (r *Ring) fileFor(size int64) (*file, error) {
 	return f, nil
 }
 
-// free is the largest free file, nil if there is none.
+// free returns the largest free file, or nil if there is none.
 func (r *Ring) free() (best *file) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -97,7 +97,7 @@ func (r *Ring) free() (best *file) {
 }
 
 // Prepare creates a zero-filled file ahead of time if the current one is filling up, none is free, and
-// SizeBytes allows it. After an error it pauses for prepareAgain. It may run concurrently with Commit,
+// SizeBytes allows it. After an error it pauses for prepareBackoff. It may run concurrently with Commit,
 // but not with itself.
 func (r *Ring) Prepare() error {
 	size := r.wanted()
@@ -108,14 +108,14 @@ func (r *Ring) Prepare() error {
 	if err != nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.prepareAfter = time.Now().Add(prepareAgain)
+		r.prepareAfter = time.Now().Add(prepareBackoff)
 	}
 	return err
 }
 
-// prepareAgain is the pause after Prepare fails. On a full disk each attempt briefly takes the last
+// prepareBackoff is the pause after Prepare fails. On a full disk each attempt briefly takes the last
 // free bytes, which could make an append fail permanently.
-const prepareAgain = time.Minute
+const prepareBackoff = time.Minute
 
 // wanted returns the size of the file to prepare, or 0.
 func (r *Ring) wanted() int64 {
@@ -166,7 +166,7 @@ func (r *Ring) make(size int64) (*file, error) {
 // commits.
 const fillStep = 4 << 20
 
-// fill writes a new file with zeros, durably.
+// fill fills a new file with zeros and syncs it.
 func (f *file) fill(size int64) error {
 	if size == 0 {
 		return nil

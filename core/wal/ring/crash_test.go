@@ -23,7 +23,7 @@ func TestCrash(t *testing.T) {
 	for seed := *crashSeed; seed < *crashSeed+*crashPoints; seed++ {
 		runCrash(t, seed, nil)
 		if t.Failed() {
-			t.Fatalf("again, call by call: go test ./core/wal/ring -count=1 -run '^TestCrash$' -crash.seed %d -crash.points 1", seed)
+			t.Fatalf("to reproduce: go test ./core/wal/ring -count=1 -run '^TestCrash$' -crash.seed %d -crash.points 1", seed)
 		}
 	}
 }
@@ -70,7 +70,7 @@ func runCrash(t *testing.T, seed uint64, trace io.Writer) {
 func (m *crashModel) open() bool {
 	r, err := Open(m.fs, testDir, smallConfig(), false, slog.New(slog.DiscardHandler))
 	if err != nil {
-		return m.lives(err)
+		return m.survived(err)
 	}
 	m.ring = r
 	var got []Frame
@@ -79,7 +79,7 @@ func (m *crashModel) open() bool {
 		got = append(got, f)
 		return nil
 	}); err != nil {
-		return m.lives(err)
+		return m.survived(err)
 	}
 	m.check(got)
 	again := 0
@@ -96,7 +96,7 @@ func (m *crashModel) open() bool {
 	// Begin is durable, not at all.
 	m.frames, m.acked, m.drop = got, len(got), len(got)
 	if err := r.Begin(nil); err != nil {
-		return m.lives(err)
+		return m.survived(err)
 	}
 	m.frames, m.acked, m.drop = nil, 0, 0
 	clear(m.firsts)
@@ -115,13 +115,13 @@ func (m *crashModel) check(got []Frame) {
 	}
 	for i := range got {
 		if !same(got[i], want[i]) {
-			m.t.Errorf("frame %d is of %d, want %d", i, got[i].Base, want[i].Base)
+			m.t.Errorf("frame %d has base %d, want %d", i, got[i].Base, want[i].Base)
 			return
 		}
 	}
 }
 
-func (m *crashModel) lives(err error) bool {
+func (m *crashModel) survived(err error) bool {
 	if !errors.Is(err, disktest.ErrPower) {
 		m.t.Error(err)
 	}
@@ -139,7 +139,7 @@ func (m *crashModel) step() bool {
 	default:
 		err = m.checkpoint()
 	}
-	return err == nil || m.lives(err)
+	return err == nil || m.survived(err)
 }
 
 func (m *crashModel) commit() error {

@@ -54,7 +54,7 @@ func crashAfterRecord(t *testing.T, forged []place) (end uint64, err error) {
 	err = r.Replay(false, func(f Frame) error {
 		frames++
 		if !same(f, frameOf(1, 10)) {
-			t.Errorf("frame %d is the client's: %+v", frames, f)
+			t.Errorf("frame %d was forged by the client: %+v", frames, f)
 		}
 		return nil
 	})

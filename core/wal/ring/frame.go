@@ -69,7 +69,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// foreign is how much of a batch its own CRC does not cover: base offset, length,
+// foreign is the length of the batch prefix that its CRC does not cover: base offset, length,
 // leader epoch, magic and the CRC itself.
 const foreign = 21
 
@@ -121,9 +121,9 @@ func encodeFrame(h []byte, f *Frame, crc uint32) {
 	binary.BigEndian.PutUint32(h[crcAt:], crc)
 }
 
-// place is where a frame lies.
+// place is a frame's location in the ring.
 type place struct {
-	sequence uint64 // of the file: the run in the upper half, a count in the lower
+	sequence uint64 // file sequence number: the run in the upper half, a count in the lower
 	lsn      uint64
 	durable  uint64 // everything before this LSN was durable when the frame was written
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-// ringFiles holds the contents of a ring's directory.
+// ringFiles returns the contents of a ring's directory.
 func ringFiles(t testing.TB, fsys disk.FS) map[string][]byte {
 	t.Helper()
 	names, err := fsys.ReadDir(testDir)
@@ -190,7 +190,7 @@ func FuzzRing(f *testing.F) {
 			n++
 			return nil
 		}); err != nil || n != 2 {
-			t.Fatalf("%d frames of 2: %v", n, err)
+			t.Fatalf("got %d frames, want 2: %v", n, err)
 		}
 	})
 }

@@ -17,7 +17,7 @@ type Inspected struct {
 	Frame
 	File     string
 	At       int64  // position in File, in bytes
-	Sequence uint64 // of the file
+	Sequence uint64 // sequence number of the file
 	LSN      uint64
 	Durable  uint64 // everything before this LSN was durable when the frame was written
 	Padding  bool   // it only fills up a round
@@ -27,10 +27,10 @@ type Inspected struct {
 
 // Checkpoint records where a replay starts.
 type Checkpoint struct {
-	Sequence uint64 // of the first file that is needed
-	LSN      uint64 // where it begins
-	Durable  uint64 // everything before was durable
-	State    []byte // the owner's
+	Sequence uint64 // sequence number of the first file to replay
+	LSN      uint64 // LSN at which that file begins
+	Durable  uint64 // everything before this LSN was durable
+	State    []byte // opaque state supplied by the caller
 }
 
 // Inspection is what Inspect found besides frames.

@@ -191,10 +191,10 @@ type reader struct {
 	file   *file
 	verify bool
 	limit  uint64 // LSN where the log ends
-	pos    int64  // of the next frame
-	at     place  // sequence and LSN that it must have
+	pos    int64  // position of the next frame
+	at     place  // expected sequence and LSN of the next frame
 
-	buf   []byte // bytes of the file from bufAt
+	buf   []byte // file contents starting at bufAt
 	bufAt int64
 	mem   []byte
 }

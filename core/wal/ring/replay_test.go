@@ -120,7 +120,7 @@ func TestNewerFileOfALaterRunIsRefused(t *testing.T) {
 
 func TestPayloadLimits(t *testing.T) {
 	if _, ok := payloadCRC(Batches, nil); ok {
-		t.Error("a frame of batches may be empty")
+		t.Error("an empty Batches frame was accepted")
 	}
 	h := make([]byte, HeaderSize)
 	fillPadding(h, place{})

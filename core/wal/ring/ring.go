@@ -27,30 +27,30 @@ type Ring struct {
 	// Used by Open, Replay and Begin, before the first Commit.
 	replay   checkpoint
 	newest   uint64 // the latest run found in any file
-	replayed bool   // lsn is the end
+	replayed bool   // Replay has set lsn to the end of the log
 	began    bool
 
 	// Owned by Commit.
-	pos    int64 // in current
+	pos    int64 // write position in current
 	pieces [][]byte
 
 	mu      sync.Mutex
 	files   []*file
 	current *file // nil until the first Commit
 	next    uint64
-	lsn     uint64 // of the next frame
+	lsn     uint64 // LSN of the next frame
 	numbers int    // the number in the next file's name
 	largest int64  // size of the largest file, in bytes
 
 	prepareAfter time.Time // Prepare pauses until then after a failure
 }
 
-// file is one of the ring's files. Ring.mu guards what changes.
+// file is one of the ring's files. Ring.mu guards its mutable fields.
 type file struct {
 	disk.File
 	name     string
 	size     int64  // bytes ever written
-	sequence uint64 // 0: free
+	sequence uint64 // 0 if the file is free
 	start    uint64 // LSN of its first frame
 }
 
@@ -171,7 +171,7 @@ func (r *Ring) Begin(state []byte) error {
 	}
 	for _, f := range r.files {
 		f.sequence = 0
-		// Replay may have read what an earlier process has failed to sync; commits must not be
+		// Replay may have read pages that an earlier process failed to sync; commits must not be
 		// written into such pages: see datadir.Rewrite.
 		if err := f.Forget(0, 0); err != nil {
 			return fmt.Errorf("begin %s: %w", f.name, err)
@@ -248,7 +248,7 @@ func (r *Ring) Current() uint64 {
 	return r.current.sequence
 }
 
-// LSN is where the next frame begins. Between two Commits everything before it is
+// LSN returns the LSN of the next frame. Between two Commits everything before it is
 // durable.
 func (r *Ring) LSN() uint64 {
 	r.mu.Lock()

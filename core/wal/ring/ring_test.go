@@ -50,7 +50,7 @@ func wantFrames(t *testing.T, got, want []Frame) {
 }
 
 // TestPaddingOfEveryLength commits rounds that end at every distance from a block's
-// end, also those that leave no room for a header.
+// end, including those that leave no room for a header.
 func TestPaddingOfEveryLength(t *testing.T) {
 	cfg := Config{SegmentBytes: 1 << 20, SizeBytes: 4 << 20}
 	fsys := disktest.New()
@@ -68,8 +68,8 @@ func TestPaddingOfEveryLength(t *testing.T) {
 	wantFrames(t, got, want)
 }
 
-// TestFilesAreUsedAgain fills the ring many times over; checkpoints keep it small.
-func TestFilesAreUsedAgain(t *testing.T) {
+// TestFilesAreReused fills the ring many times over; checkpoints keep it small.
+func TestFilesAreReused(t *testing.T) {
 	fsys := disktest.New()
 	r, _ := begin(t, fsys, smallConfig())
 	var since []Frame // since the last checkpoint, by file
@@ -136,7 +136,7 @@ func TestFrameLargerThanAFile(t *testing.T) {
 	wantFrames(t, got, want)
 }
 
-func TestNothingIsUsedWithoutACheckpoint(t *testing.T) {
+func TestNothingIsReplayedWithoutACheckpoint(t *testing.T) {
 	fsys := disktest.New()
 	r, _ := begin(t, fsys, smallConfig())
 	mustCommit(t, r, frameOf(1, 10))
@@ -152,7 +152,7 @@ func TestNothingIsUsedWithoutACheckpoint(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := replayed(t, r); len(got) != 0 {
-		t.Errorf("%d frames", len(got))
+		t.Errorf("got %d frames, want none", len(got))
 	}
 	if err := r.Begin(nil); err != nil {
 		t.Fatal(err)
@@ -179,14 +179,14 @@ func TestFullDiskIsNotFilledAgain(t *testing.T) {
 		}
 		fsys.Fail = func(op, name string) error {
 			if op == "create" {
-				t.Errorf("%s is made within a minute", name)
+				t.Errorf("%s was created during the backoff", name)
 			}
 			return nil
 		}
-		<-time.After(prepareAgain - 1)
+		<-time.After(prepareBackoff - 1)
 		mustCommit(t, r, frameOf(2, 10))
 		if err := r.Prepare(); err != nil || r.Wants() {
-			t.Errorf("a file is wanted within a minute, %v", err)
+			t.Errorf("the ring asked for a file during the backoff (error: %v)", err)
 		}
 		fsys.Fail = nil
 		<-time.After(1)
@@ -196,7 +196,7 @@ func TestFullDiskIsNotFilledAgain(t *testing.T) {
 	})
 }
 
-func TestFailedSyncIsTheCallers(t *testing.T) {
+func TestCommitReturnsSyncError(t *testing.T) {
 	fsys := disktest.New()
 	r, _ := begin(t, fsys, smallConfig())
 	broken := errors.New("input/output error")
@@ -312,7 +312,7 @@ func TestCheckpointOfAnEarlierRunIsRefused(t *testing.T) {
 			t.Fatalf("unsafe %t: replay: %v", unsafe, err)
 		}
 		if unsafe {
-			must(t, r.Begin([]byte("anew")))
+			must(t, r.Begin([]byte("new")))
 			mustCommit(t, r, frameOf(7, 50))
 		}
 		must(t, r.Close())

@@ -12,7 +12,7 @@ const chunkSize = 256 << 10
 // Round collects frames to be committed together. It owns copies of their payloads.
 type Round struct {
 	chunks  [][]byte // each sliced to its used length
-	headers [][]byte // of the frames, in the chunks
+	headers [][]byte // frame headers; they point into chunks
 	size    int64    // bytes
 	filling sync.WaitGroup
 }
@@ -88,7 +88,7 @@ func (r *Round) Release() {
 	r.chunks, r.headers, r.size = r.chunks[:0], r.headers[:0], 0
 }
 
-// maxKeptHeaders is how many places an empty round keeps for headers.
+// maxKeptHeaders is the largest header capacity that a released round retains.
 const maxKeptHeaders = 1 << 14
 
 // chunkPools holds free chunks by the base-2 logarithm of their capacity.

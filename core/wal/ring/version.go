@@ -25,7 +25,7 @@ func (r *Ring) checkVersions(end uint64) error {
 			if !r.continues(h[:], at, end) {
 				continue
 			}
-			damaged, err := f.wasKnown(h, at)
+			damaged, err := f.validExceptVersion(h, at)
 			if err != nil {
 				return err
 			}
@@ -48,8 +48,8 @@ func (r *Ring) continues(h []byte, at int64, end uint64) bool {
 	return at == 0 || sequence-r.replay.sequence <= uint64(len(r.files))
 }
 
-// wasKnown reports whether the frame at a position is valid except for a damaged version byte.
-func (f *file) wasKnown(h [HeaderSize]byte, at int64) (bool, error) {
+// validExceptVersion reports whether the frame at a position is valid except for a damaged version byte.
+func (f *file) validExceptVersion(h [HeaderSize]byte, at int64) (bool, error) {
 	h[versionAt] = version
 	d, ok := decodeHeader(h[:])
 	if !ok || at+HeaderSize+int64(d.length) > f.size {

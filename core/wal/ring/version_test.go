@@ -38,8 +38,8 @@ func TestNewerFramesAreRefused(t *testing.T) {
 	}
 }
 
-// TestNewerFramesThatNoReplayNeeds starts on a log that a later version stopped cleanly.
-func TestNewerFramesThatNoReplayNeeds(t *testing.T) {
+// TestCheckpointedNewerFramesAreIgnored starts on a log that a later version stopped cleanly.
+func TestCheckpointedNewerFramesAreIgnored(t *testing.T) {
 	fsys := disktest.New()
 	r, _ := begin(t, fsys, smallConfig())
 	for n := range 6 {
@@ -90,6 +90,6 @@ func wantVersionError(t *testing.T, fsys *disktest.FS, unsafe bool) {
 	}
 	refused, ok := errors.AsType[*disk.VersionError](err)
 	if !ok || refused.Version != version+1 {
-		t.Errorf("unsafe %t: the start ends with %v, want a refusal of version %d", unsafe, err, version+1)
+		t.Errorf("unsafe %t: got %v, want a VersionError for version %d", unsafe, err, version+1)
 	}
 }

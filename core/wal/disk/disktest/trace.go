@@ -12,7 +12,7 @@ import (
 // trace writes a line of FS.Trace. m.mu is held.
 func (m *FS) trace(op, name string, args ...any) {
 	if m.Trace != nil {
-		_, _ = fmt.Fprintln(m.Trace, append([]any{op, name}, args...)...) // into memory
+		_, _ = fmt.Fprintln(m.Trace, append([]any{op, name}, args...)...) // in-memory writes do not fail
 	}
 }
 
