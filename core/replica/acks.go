@@ -120,7 +120,7 @@ func (p *Partition) waited(a Appended, began time.Time) {
 	synced := p.synced.at(a.End)
 	local := min(total, max(0, synced.Sub(began)))
 	if synced.IsZero() && p.log.Durable() >= a.End {
-		local = total // just now: committed is about to be called
+		local = total // the sync has just finished; committed is about to be called
 	}
 	p.m.metrics.localSync.Observe(local.Seconds())
 	p.m.metrics.replication.Observe((total - local).Seconds())

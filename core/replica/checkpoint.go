@@ -120,7 +120,7 @@ func DumpHighWatermarks(w io.Writer, dir string, opts inspect.Options) error {
 	})
 }
 
-// readCheckpoint returns the high watermarks of the last run, none if there are none.
+// readCheckpoint returns the high watermarks of the last run, or an empty map.
 func readCheckpoint(fsys disk.FS, dir string) (map[checkpointKey]int64, error) {
 	path := filepath.Join(dir, checkpointFile)
 	b, err := disk.ReadFile(fsys, path)

@@ -42,7 +42,7 @@ func TestCheckpointRoundTrip(t *testing.T) {
 
 // A power cut at any call leaves the old marks or the new ones, and the new ones once
 // writing them has returned.
-func TestCheckpointOutlivesPowerCuts(t *testing.T) {
+func TestCheckpointSurvivesPowerCuts(t *testing.T) {
 	before, after := map[checkpointKey]int64{{"orders", 0, metadata.UUID{1}}: 17}, map[checkpointKey]int64{{"orders", 0, metadata.UUID{1}}: 18}
 	for budget, done := 0, false; !done; budget++ {
 		for seed := range uint64(20) {
@@ -106,7 +106,7 @@ func TestDumpHighWatermarks(t *testing.T) {
 		t.Errorf("damaged: %s(%v)", text, err)
 	}
 	if text, err := dump(inspect.Options{Verify: true}); err == nil {
-		t.Errorf("damaged, and no error: %s", text)
+		t.Errorf("Verify accepted a damaged file: %s", text)
 	}
 }
 
@@ -116,11 +116,11 @@ func TestDecodeCheckpoint(t *testing.T) {
 	}{
 		{name: "no entries", text: "0\n0\n"},
 		{name: "empty", wantErr: "version is missing"},
-		{name: "of a later version", text: "3\n0\n", wantErr: "version is 3"},
+		{name: "newer version", text: "3\n0\n", wantErr: "version is 3"},
 		{name: "without its checksum", text: "2\n0\n", wantErr: "checksum is missing"},
 		{name: "without an id", text: "1\n1\norders 0 1\n", wantErr: "not a topic"},
 		{name: "with an invalid id", text: "1\n1\norders 0 1 x\n", wantErr: "not a topic id"},
-		{name: "Kafka's", text: "0\n1\norders 0 1\n"},
+		{name: "Kafka format", text: "0\n1\norders 0 1\n"},
 		{name: "without a count", text: "0\n", wantErr: "number of entries is missing"},
 		{name: "cut short", text: "0\n2\norders 0 1\n", wantErr: "1 entries instead of 2"},
 		{name: "with a short line", text: "0\n1\norders 0\n", wantErr: "not a topic"},
@@ -144,11 +144,11 @@ func TestDamagedCheckpointIsRefused(t *testing.T) {
 			b := bytes.Clone(whole)
 			b[at] ^= 1 << bit
 			if marks, err := decodeCheckpoint(b); err == nil {
-				t.Errorf("bit %d of byte %d flipped gives %v", bit, at, marks)
+				t.Errorf("bit %d of byte %d flipped: got %v, want an error", bit, at, marks)
 			}
 		}
 		if marks, err := decodeCheckpoint(whole[:at]); err == nil {
-			t.Errorf("cut to %d bytes it gives %v", at, marks)
+			t.Errorf("truncated to %d bytes: got %v, want an error", at, marks)
 		}
 	}
 }
@@ -198,7 +198,7 @@ func TestUnchangedCheckpointIsNotWritten(t *testing.T) {
 	path := filepath.Join(m.cfg.DataDir, checkpointFile)
 	written := func() bool {
 		t.Helper()
-		_ = os.Remove(path) // it need not be there yet
+		_ = os.Remove(path) // it may not exist yet
 		if err := m.checkpoint(); err != nil {
 			t.Fatal(err)
 		}
@@ -206,18 +206,18 @@ func TestUnchangedCheckpointIsNotWritten(t *testing.T) {
 		return err == nil
 	}
 	if !written() {
-		t.Error("the first one was not written")
+		t.Error("the first checkpoint was not written")
 	}
 	if written() {
-		t.Error("written although nothing has changed")
+		t.Error("an unchanged checkpoint was rewritten")
 	}
 	c.mustProduce(c.on(1, topic), AcksAll, "b")
 	if !written() {
-		t.Error("not written although the high watermark has moved")
+		t.Error("no checkpoint was written after the high watermark moved")
 	}
 	c.topic("payments", 2, []int32{1})
 	if !written() {
-		t.Error("not written although there are other partitions")
+		t.Error("no checkpoint was written after a partition was added")
 	}
 }
 

@@ -139,7 +139,7 @@ func (m *Manager) dirtyLogs() (due []dirtyLog, largest float64) {
 // throttle spreads bytes over time.
 type throttle struct {
 	mu        sync.Mutex
-	perSecond float64   // bytes; 0: no limit
+	perSecond float64   // bytes per second; 0 means no limit
 	next      time.Time // when the bytes counted so far are paid off
 }
 

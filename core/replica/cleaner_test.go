@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// latest is the last value of every key on a replica, and how many records it has.
+// latest returns the last value of every key on a replica, and how many records it has.
 func latest(t *testing.T, p *Partition) (values map[string]string, records int) {
 	t.Helper()
 	b, err := bytesOf(p, p.log.End())
@@ -113,7 +113,7 @@ func TestThrottle(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if err := l.wait(ctx, 1<<30); !errors.Is(err, context.Canceled) {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want context.Canceled", err)
 		}
 	})
 }

@@ -41,10 +41,10 @@ type cluster struct {
 	cut         map[[2]int32]bool // from, to
 	sessions    map[int32]*leaderSession
 	lastSession int32
-	names       map[int32]map[partitionKey]int // by session: how often its fetches and answers named them
+	names       map[int32]map[partitionKey]int // how often each session's requests and responses named each partition
 }
 
-// node is one broker, through its restarts.
+// node is one broker, across restarts.
 type node struct {
 	c     *cluster
 	id    int32
@@ -174,7 +174,7 @@ func (c *cluster) elect(topic metadata.UUID, leader int32) {
 }
 
 // fence does what the controller does for a broker that died: it leaves the ISR
-// unless it is the last there, and leadership goes to the first ISR member alive.
+// unless it is the last member, and leadership goes to the first live ISR member.
 func (c *cluster) fence(id int32) {
 	c.publishing.Lock()
 	defer c.publishing.Unlock()

@@ -18,16 +18,16 @@ type Config struct {
 	BrokerID int32
 	// DataDir holds the partitions' directories; log.dirs in Kafka, which may have many.
 	DataDir string
-	// Log is how logs are opened. Its SegmentBytes, SegmentAge, SegmentJitter,
+	// Log is the base config for logs. Its SegmentBytes, SegmentAge, SegmentJitter,
 	// SegmentIndexBytes, IndexIntervalBytes, LogAppendTime and Sync are ignored: each
-	// topic's configuration has them.
+	// topic's configuration supplies them.
 	Log log.Config
 
 	// SkipRecordCheck validates only the header and CRC of produced batches. This is faster, but lets
 	// a faulty producer store a batch that no consumer can read. Default false.
 	SkipRecordCheck bool
 
-	// Commit is the commit log that makes appends durable. Its Dir is "wal" in DataDir
+	// Commit configures the commit log that makes appends durable. Its Dir is "wal" in DataDir
 	// if it is empty.
 	Commit wal.CommitConfig
 
@@ -43,20 +43,20 @@ type Config struct {
 	// FetchTimeout is how long beyond FetchMaxWait a follower waits for an answer.
 	// Default 5 s.
 	FetchTimeout time.Duration
-	// FetchMinBytes is how much a leader waits for. Default 1. Kafka: replica.fetch.min.bytes.
+	// FetchMinBytes is how many bytes a leader waits for. Default 1. Kafka: replica.fetch.min.bytes.
 	FetchMinBytes int
-	// FetchMaxBytes bounds an answer to a follower. Default 10 MiB. Kafka:
+	// FetchMaxBytes limits the size of a fetch response. Default 10 MiB. Kafka:
 	// replica.fetch.response.max.bytes.
 	FetchMaxBytes int
-	// FetchPartitionMaxBytes bounds one partition of it. Default 1 MiB. Kafka:
+	// FetchPartitionMaxBytes limits the bytes fetched per partition. Default 1 MiB. Kafka:
 	// replica.fetch.max.bytes.
 	FetchPartitionMaxBytes int
 	// BackoffMin and BackoffMax bound the pause after a failed fetch; it doubles with
-	// each failure and is spread at random. Defaults 20 ms and 1 s. Kafka:
+	// each failure and is jittered. Defaults 20 ms and 1 s. Kafka:
 	// replica.fetch.backoff.ms.
 	BackoffMin, BackoffMax time.Duration
 
-	// Static is what the broker's config file sets; topics inherit some of it.
+	// Static holds the settings from the broker's config file; topics inherit some of them.
 	Static metadata.Static
 	// RetentionInterval is how often retention is checked. Default 5 minutes. Kafka:
 	// log.retention.check.interval.ms.
@@ -79,8 +79,8 @@ type Config struct {
 	// CleanerBackoff is how often the cleaner looks for work. Default 15 s. Kafka:
 	// log.cleaner.backoff.ms.
 	CleanerBackoff time.Duration
-	// MaxOpenFiles is how many files of partitions are kept open. Default 0: half of
-	// what the process may open (RLIMIT_NOFILE).
+	// MaxOpenFiles is the maximum number of open partition files. The default, 0, means half of
+	// the process's descriptor limit (RLIMIT_NOFILE).
 	MaxOpenFiles int
 }
 

@@ -45,7 +45,7 @@ func (p *Partition) DeleteRecords(offset int64) (before int64, err error) {
 
 // AwaitLowWatermark waits until the start of every replica on a live broker has reached
 // offset, and returns the smallest. The error is NOT_LEADER_OR_FOLLOWER if leadership is
-// lost meanwhile, REQUEST_TIMED_OUT when ctx ends, with the low watermark as it is then.
+// lost meanwhile, REQUEST_TIMED_OUT when ctx ends, along with the current low watermark.
 func (p *Partition) AwaitLowWatermark(ctx context.Context, offset int64) (low int64, err error) {
 	c := make(chan struct{}, 1)
 	p.waiters.start.add(c, offset)
@@ -96,8 +96,8 @@ func (m *Manager) runTrims(ctx context.Context) error {
 	}
 }
 
-// tellStart reports whether the log start is new to a follower; see isr.Tracker.AnnounceStart.
-func (lr *leaderRole) tellStart(id int32, start int64) (news bool) {
+// announceStart reports whether the log start is new to a follower; see isr.Tracker.AnnounceStart.
+func (lr *leaderRole) announceStart(id int32, start int64) (news bool) {
 	lr.mu.Lock()
 	defer lr.mu.Unlock()
 	return lr.followers.AnnounceStart(id, start)

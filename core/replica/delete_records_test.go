@@ -37,7 +37,7 @@ func TestDeleteRecords(t *testing.T) {
 	}
 	for id := range c.nodes {
 		if got := c.on(id, topic).State().Start; got != 25 {
-			t.Errorf("broker %d starts at %d", id, got)
+			t.Errorf("broker %d: log start is %d, want 25", id, got)
 		}
 		c.await("the files are gone", func() bool { return c.on(id, topic).log.Size() < 1500 })
 	}
@@ -46,7 +46,7 @@ func TestDeleteRecords(t *testing.T) {
 	if got := valuesOf(t, p, 40); !slices.Equal(got[len(got)-15:], numbers(25, 40)) {
 		t.Errorf("values from 25 on: got %v", got)
 	}
-	// It outlives a crash, and a change of the leader.
+	// The new start survives a crash and a leader change.
 	c.crash(1)
 	c.fence(1)
 	c.start(1)
@@ -55,12 +55,12 @@ func TestDeleteRecords(t *testing.T) {
 		t.Errorf("new leader: earliest offset is %d, %v", got, err)
 	}
 	if got := c.on(1, topic).State().Start; got != 25 {
-		t.Errorf("after a crash: starts at %d", got)
+		t.Errorf("after a crash: log start is %d, want 25", got)
 	}
 }
 
 // A follower can become the leader while it waits for the disk to move its log start.
-func TestFollowedStartLocksNoPartition(t *testing.T) {
+func TestMovingFollowerStartDoesNotLockPartition(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}}, "durability.sync", "os")
 	imgs.replay(t, metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Leader: new(int32(2))})
 	m.OnImage(nil, imgs.Current())

@@ -49,7 +49,7 @@ func (m *Manager) openCommitter(assigned map[partitionKey]assignment) (err error
 	return err
 }
 
-// partitionDir is where a replica's log is.
+// partitionDir returns the directory of a replica's log.
 func (m *Manager) partitionDir(topic string, partition int32) string {
 	return filepath.Join(m.cfg.DataDir, fmt.Sprintf("%s-%d", topic, partition))
 }

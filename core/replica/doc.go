@@ -19,7 +19,7 @@
 //     nothing becomes durable without it. It closes every log when its context ends. If a disk
 //     fails, it returns the error, and the broker must stop.
 //
-// A broker that restarts replays old images. It must not lead or delete logs by them, so images
+// A broker that restarts replays old images. It must not lead or delete logs based on them, so images
 // are ignored until one contains the registration that brokerEpoch names.
 //
 // All methods are safe for concurrent use, except OnImage and OnLeadership.

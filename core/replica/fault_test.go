@@ -16,11 +16,11 @@ type faultFS struct {
 	disk.OS
 
 	mu   sync.Mutex
-	gate chan struct{} // syncs of the commit log wait until it is closed; nil: they do not
-	err  error         // of syncs of the commit log
+	gate chan struct{} // syncs of the commit log block until it is closed, unless it is nil
+	err  error         // returned by commit log syncs
 
 	removeErr error           // returned by Remove; set it while the file system is idle
-	renaming  func(to string) // is called before a file is renamed; set it while the file system is idle
+	renaming  func(to string) // called before a file is renamed; set it while the file system is idle
 
 	release func()        // closes gate
 	slow    time.Duration // maximum random delay of a commit log sync

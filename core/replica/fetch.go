@@ -81,8 +81,8 @@ func (f *longPoll) await(ctx context.Context) {
 	timeout := time.NewTimer(plan.MaxWait)
 	defer timeout.Stop()
 	for !f.read(false) { // read first: data may have arrived before the waiter was registered
-		if plan.Replica && f.moved && !f.hurries {
-			f.hurries = true
+		if plan.Replica && f.moved && !f.shortened {
+			f.shortened = true
 			marks.Close()
 			timeout.Reset(min(markDelay, time.Until(deadline)))
 		}
@@ -97,7 +97,7 @@ func (f *longPoll) await(ctx context.Context) {
 	}
 }
 
-// watchMarks returns what wakes a follower's fetch when a high watermark moves.
+// watchMarks returns a waiter that wakes a follower's fetch when a high watermark moves.
 func (f *longPoll) watchMarks() *Waiter {
 	if !f.plan.Replica {
 		return &Waiter{}
@@ -107,14 +107,14 @@ func (f *longPoll) watchMarks() *Waiter {
 
 // longPoll is one Fetch in progress.
 type longPoll struct {
-	m       *Manager
-	plan    FetchPlan
-	parts   []*Partition // nil where there is an error already
-	results []FetchResult
-	seen    []readState // the state in which each result was read
-	starts  []int64     // the log starts when a follower's fetch arrived
-	moved   bool        // a high watermark is above what the follower knows
-	hurries bool        // the wait was cut short because of that
+	m         *Manager
+	plan      FetchPlan
+	parts     []*Partition // nil where there is an error already
+	results   []FetchResult
+	seen      []readState // the state in which each result was read
+	starts    []int64     // the log starts when a follower's fetch arrived
+	moved     bool        // a high watermark is above what the follower knows
+	shortened bool        // the wait was cut short because moved is set
 
 	limited   []bool // the partition is throttled; nil unless a follower reads
 	throttled int    // result bytes of throttled partitions
@@ -136,7 +136,7 @@ func (f *longPoll) compareStart(i int, p *Partition, first bool) (news bool) {
 		return start != f.starts[i]
 	}
 	f.starts[i] = start
-	return p.leader.tellStart(f.plan.Parts[i].Replica.ID, start)
+	return p.leader.announceStart(f.plan.Parts[i].Replica.ID, start)
 }
 
 func newLongPoll(m *Manager, plan FetchPlan) *longPoll {

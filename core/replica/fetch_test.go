@@ -31,7 +31,7 @@ func TestNewHighWatermarkShortensAFollowersPoll(t *testing.T) {
 			r := replicaAt(2, 1)
 			r.KnownMark = known
 			if _, took := p.poll(1, 1<<20, r); took != want {
-				t.Errorf("knowing %d: waited %v, want %v", known, took, want)
+				t.Errorf("known high watermark %d: waited %v, want %v", known, took, want)
 			}
 		}
 	})

@@ -29,7 +29,7 @@ type fetcher struct {
 	reports *partitionSet[*followerRole] // partitions whose durable end has moved
 
 	mu        sync.Mutex
-	want      map[*followerRole]int32 // with their leader epochs; never changed, only replaced
+	want      map[*followerRole]int32 // partitions to fetch and their leader epochs; never changed, only replaced
 	changes   int                     // incremented whenever want gains a partition or epoch
 	interrupt context.CancelFunc      // cancels the current fetch; nil if there is none
 
@@ -50,22 +50,22 @@ type link struct {
 	fine   int // successful fetches since the last adjustment
 }
 
-// leastFetch is the smallest size limit in bytes. The limit doubles after fineFetches successes.
+// minFetchLimit is the smallest size limit in bytes. The limit doubles after growAfterFetches successes.
 const (
-	leastFetch  = 64 << 10
-	fineFetches = 32
+	minFetchLimit    = 64 << 10
+	growAfterFetches = 32
 )
 
 // limit returns the response size to request, given the configured maximum.
-func (l *link) limit(most int) int { return max(most>>l.halved, min(most, leastFetch)) }
+func (l *link) limit(most int) int { return max(most>>l.halved, min(most, minFetchLimit)) }
 
 // answered adjusts the limit after a fetch.
 func (l *link) answered(err error, most int) {
 	switch {
-	case errors.Is(err, context.DeadlineExceeded) && l.limit(most) > leastFetch:
+	case errors.Is(err, context.DeadlineExceeded) && l.limit(most) > minFetchLimit:
 		*l = link{halved: l.halved + 1}
 	case err != nil || l.halved == 0:
-	case l.fine < fineFetches:
+	case l.fine < growAfterFetches:
 		l.fine++
 	default:
 		*l = link{halved: l.halved - 1}
@@ -162,7 +162,7 @@ func (f *fetcher) failed(err error) {
 	}
 }
 
-// rest waits for d or for a change of what to fetch.
+// rest waits for d or until the set of partitions changes.
 func (f *fetcher) rest(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -246,11 +246,11 @@ func (f *fetcher) send(ctx context.Context, lane string, req *kmsg.FetchRequest,
 // is dropped after a run of small responses.
 type fetchBuffer struct {
 	memory []byte
-	small  int // answers in a row that took less than a quarter of it
+	small  int // consecutive responses that used less than a quarter of memory
 }
 
-// smallAnswers is the length of that run.
-const smallAnswers = 64
+// maxSmallResponses is the number of consecutive small responses after which the buffer is dropped.
+const maxSmallResponses = 64
 
 func (b *fetchBuffer) take() []byte {
 	memory := b.memory
@@ -261,7 +261,7 @@ func (b *fetchBuffer) take() []byte {
 func (b *fetchBuffer) put(memory []byte) {
 	if len(memory) >= cap(memory)/4 {
 		b.small = 0
-	} else if b.small++; b.small >= smallAnswers {
+	} else if b.small++; b.small >= maxSmallResponses {
 		b.small, memory = 0, nil
 	}
 	b.memory = memory

@@ -13,7 +13,7 @@ import (
 // the partitions that changed. The fetcher's goroutine owns it.
 type session struct {
 	id    int32 // 0 without a session
-	epoch int32 // of the next request; 0 makes it a full request that starts a session
+	epoch int32 // epoch of the next request; 0 makes it a full request that starts a session
 	told  map[*followerRole]position
 }
 

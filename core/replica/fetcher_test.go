@@ -28,14 +28,14 @@ func TestBackoffDoublesUpToItsLimit(t *testing.T) {
 
 func TestBufferIsDroppedAfterARunOfSmallResponses(t *testing.T) {
 	var b fetchBuffer
-	memory, small := make([]byte, 100), slices.Repeat([]int{24}, smallAnswers-1)
+	memory, small := make([]byte, 100), slices.Repeat([]int{24}, maxSmallResponses-1)
 	for i, size := range slices.Concat(small, []int{25}, small) {
 		if b.put(memory[:size]); b.take() == nil {
 			t.Fatalf("dropped after response %d", i)
 		}
 	}
 	if b.put(memory[:24]); b.take() != nil {
-		t.Error("the buffer is kept")
+		t.Error("the buffer was not dropped")
 	}
 }
 

@@ -75,10 +75,10 @@ func (f *flusher) flushAfterMessages(s *settings, end int64) {
 	}
 }
 
-// unflushed is what runFlush remembers of a log.
+// unflushed is runFlush's per-log state.
 type unflushed struct {
 	since time.Time // when unsynced records were first seen; zero if there are none
-	base  int64     // of the active segment at the last sync
+	base  int64     // base offset of the active segment at the last sync
 }
 
 // syncLog syncs the log up to its end and calls onSynced.

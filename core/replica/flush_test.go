@@ -22,7 +22,7 @@ func TestFlushOfThePageCache(t *testing.T) {
 		after   time.Duration // time until the second check
 		want    bool
 	}{
-		{"never by itself", nil, time.Hour, false},
+		{"never by default", nil, time.Hour, false},
 		{"after flush.ms", []string{"flush.ms", "1000"}, time.Second, true},
 		{"not before flush.ms", []string{"flush.ms", "1000"}, 999 * time.Millisecond, false},
 		{"when a segment is full", []string{"segment.bytes", "100"}, 0, true},
@@ -39,7 +39,7 @@ func TestFlushOfThePageCache(t *testing.T) {
 				}
 			}
 			if p.log.Durable() != 0 {
-				t.Errorf("durable is %d", p.log.Durable())
+				t.Errorf("durable offset is %d, want 0", p.log.Durable())
 			}
 			now := time.Now()
 			due := p.flusher.flushDue(now) || p.flusher.flushDue(now.Add(tt.after))
@@ -48,7 +48,7 @@ func TestFlushOfThePageCache(t *testing.T) {
 			}
 			p.flusher.syncLog(t.Context())
 			if p.flusher.flushDue(now.Add(2*time.Hour)) || p.log.Durable() != 3 {
-				t.Errorf("due again, or durable is %d", p.log.Durable())
+				t.Errorf("after the sync: durable offset is %d, want 3 and no flush due", p.log.Durable())
 			}
 		})
 	}
@@ -99,7 +99,7 @@ func TestAppendThatWaitedWhileTheSyncModeChanged(t *testing.T) {
 }
 
 // A follower that waits for space in the commit log must not hold the partition's mutex.
-func TestFullCommitLogLocksNoPartition(t *testing.T) {
+func TestFullCommitLogDoesNotLockPartition(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}})
 	imgs.replay(t, metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Leader: new(int32(2))})
 	m.OnImage(nil, imgs.Current())
@@ -143,7 +143,7 @@ func TestFullCommitLogLocksNoPartition(t *testing.T) {
 
 // A deposed leader may send batches that it copied from its successor. Appending them after a
 // divergent tail would hide the divergence.
-func TestFollowerTakesNoLaterEpoch(t *testing.T) {
+func TestFollowerIgnoresBatchesFromLaterEpochs(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}})
 	imgs.replay(t, metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Leader: new(int32(2))})
 	m.OnImage(nil, imgs.Current())
@@ -169,7 +169,7 @@ func TestFollowerTakesNoLaterEpoch(t *testing.T) {
 }
 
 // A follower counts copied records towards flush.messages, and restarts the count after a truncation.
-func TestFlushMessagesOfAFollower(t *testing.T) {
+func TestFollowerFlushMessages(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}}, "durability.sync", "os", "flush.messages", "3")
 	imgs.replay(t, metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Leader: new(int32(2))})
 	m.OnImage(nil, imgs.Current())

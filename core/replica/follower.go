@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// followerRole is the part of a Partition that works while another broker leads. Fetchers see a partition
+// followerRole is the part of a Partition that is active while another broker leads. Fetchers see a partition
 // only through it.
 type followerRole struct {
 	*localReplica
@@ -37,9 +37,9 @@ func (r *followerRole) enterEpoch(epoch int32) {
 type position struct {
 	leader, epoch int32
 	offset        int64 // the log's end
-	safe          int64 // the part of it that this broker would acknowledge: see log.Log.Safe
-	lastEpoch     int32 // of the last record; -1 without one
-	start         int64 // of the log
+	safe          int64 // the offset up to which this broker would acknowledge; see log.Log.Safe
+	lastEpoch     int32 // epoch of the last record, or -1
+	start         int64 // the log's start offset
 	known         int64 // the last high watermark received, or -1
 
 	// partitionEpoch is the latest one applied. It distinguishes a replica that was removed and added
@@ -65,7 +65,7 @@ func (r *followerRole) position(leader int32) (pos position, ok bool) {
 	return pos, true
 }
 
-// lastEpoch is the epoch of the last record, -1 without one. The log's own latest
+// lastEpoch returns the epoch of the last record, or -1. The log's own latest
 // epoch may be a later one that has no records.
 func (r *followerRole) lastEpoch() int32 {
 	end := r.log.End()

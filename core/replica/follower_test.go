@@ -41,7 +41,7 @@ func TestFollowersFetchAheadOfTheirDisks(t *testing.T) {
 	release := disks[2].hold()
 	defer release()
 	var last Appended
-	for _, v := range []string{"b", "c", "d"} { // the disk is at work on the first
+	for _, v := range []string{"b", "c", "d"} { // the sync of the first is stalled
 		last = c.mustProduce(leader, AcksLeader, v)
 		c.await("the follower has it in its page cache", func() bool { return follower.log.End() == last.End })
 	}
@@ -88,18 +88,18 @@ func TestLink(t *testing.T) {
 		}
 	}
 	l.answered(errCut, most)
-	for range 4*(fineFetches+1) - 1 {
+	for range 4*(growAfterFetches+1) - 1 {
 		l.answered(nil, most)
 	}
 	if got := l.limit(most); got != most/2 {
-		t.Errorf("after many answers %d, want %d", got, most/2)
+		t.Errorf("limit after many successes is %d, want %d", got, most/2)
 	}
 	l.answered(nil, most)
 	if got := l.limit(most); got != most {
-		t.Errorf("after more %d, want %d", got, most)
+		t.Errorf("limit after one more success is %d, want %d", got, most)
 	}
 	if got := l.limit(1000); got != 1000 {
-		t.Errorf("of 1000 bytes %d", got)
+		t.Errorf("limit(1000) = %d, want 1000", got)
 	}
 }
 
@@ -167,7 +167,7 @@ func TestOtherPartitionsAreReportedMeanwhile(t *testing.T) {
 	}
 }
 
-func TestPageCacheCountsWhereTheTopicSaysSo(t *testing.T) {
+func TestRelaxedSyncModesAcknowledgeFromPageCache(t *testing.T) {
 	for _, sync := range []string{"os", "interval"} {
 		t.Run(sync, func(t *testing.T) {
 			disks := map[int32]*faultFS{}
@@ -192,14 +192,14 @@ func TestDurableEndOfAFollower(t *testing.T) {
 		want    int64 // high watermark; the leader has three records durably
 	}{
 		{name: "the log's end does not count", fetches: []fetch{{2, 3, 0, -1}}, want: 0},
-		{name: "the durable end does", fetches: []fetch{{2, 3, 2, -1}}, want: 2},
+		{name: "the durable end counts", fetches: []fetch{{2, 3, 2, -1}}, want: 2},
 		{name: "it defaults to the fetch offset", fetches: []fetch{{2, 3, -1, -1}}, want: 3},
-		{name: "no more than it has", fetches: []fetch{{2, 1, 3, -1}}, want: 1},
+		{name: "capped at the fetch offset", fetches: []fetch{{2, 1, 3, -1}}, want: 1},
 		{name: "a late report lowers nothing", fetches: []fetch{{2, 2, 1, -1}, {2, 3, 3, -1}, {2, 2, 2, -1}}, want: 3},
 		{name: "a replaced process is ignored", fetches: []fetch{{3, 1, 1, -1}, {2, 3, 3, -1}}, want: 1},
-		{name: "another log is not counted", fetches: []fetch{{2, 3, 3, 7}}, want: 0},
-		{name: "the same log is", fetches: []fetch{{2, 3, 3, 0}}, want: 3},
-		{name: "a longer log is not", fetches: []fetch{{2, 4, 3, 0}}, want: 0},
+		{name: "a diverged log does not count", fetches: []fetch{{2, 3, 3, 7}}, want: 0},
+		{name: "a matching log counts", fetches: []fetch{{2, 3, 3, 0}}, want: 3},
+		{name: "a longer log does not count", fetches: []fetch{{2, 4, 3, 0}}, want: 0},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -225,7 +225,7 @@ func TestDurableEndOfAFollower(t *testing.T) {
 }
 
 // A fetch from an earlier leader epoch does not move the high watermark.
-func TestReportOfAnEpochThatIsOver(t *testing.T) {
+func TestReportFromStaleEpoch(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}})
 	if _, err := produce(p, AcksLeader, "a"); err != nil {
 		t.Fatal(err)
@@ -241,12 +241,12 @@ func TestReportOfAnEpochThatIsOver(t *testing.T) {
 		t.Error("a fetch from a stale epoch was served")
 	}
 	if got := p.State().HighWatermark; got != 0 {
-		t.Errorf("high watermark is %d", got)
+		t.Errorf("high watermark is %d, want 0", got)
 	}
 }
 
 // A follower outside the ISR stops delaying the high watermark once it goes silent.
-func TestMarkIsNotHeldByTheSilent(t *testing.T) {
+func TestSilentFollowerDoesNotHoldHighWatermark(t *testing.T) {
 	m, p, _ := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1}})
 	l := p.leadership.Load()
 	begun := *l
@@ -269,10 +269,10 @@ func TestMarkIsNotHeldByTheSilent(t *testing.T) {
 }
 
 // A returning follower delays the high watermark only after it has copied the records it missed.
-func TestMarkIsNotHeldByAReturningFollower(t *testing.T) {
+func TestReturningFollowerDoesNotHoldHighWatermark(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
-		epoch int64 // of its registration when it is back; it was 2
+		epoch int64 // broker epoch after it returns; initially 2
 	}{{"the same process", 2}, {"another process", 9}} {
 		t.Run(tt.name, func(t *testing.T) {
 			m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}})
@@ -313,13 +313,13 @@ func TestMarkIsNotHeldByAReturningFollower(t *testing.T) {
 
 // A replica that is removed and added again on a running broker starts empty, and must catch up before
 // it joins the ISR.
-func TestReplicaThatWasMadeAgain(t *testing.T) {
+func TestRecreatedReplicaMustCatchUp(t *testing.T) {
 	away := metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Replicas: []int32{1}, ISR: []int32{1}}
 	back := metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Replicas: []int32{1, 2}}
 	tests := []struct {
 		name   string
-		images [][]metadata.Record // that the leader sees
-		late   bool                // a fetch of the previous replica comes after them
+		images [][]metadata.Record // images that the leader sees
+		late   bool                // a fetch from the previous replica comes after them
 	}{
 		{name: "in one image", images: [][]metadata.Record{{away, back}}},
 		{name: "in one image, with a late fetch", images: [][]metadata.Record{{away, back}}, late: true},
@@ -357,15 +357,15 @@ func TestReplicaThatWasMadeAgain(t *testing.T) {
 			now := p.leadership.Load().partitionEpoch
 			alone := []int32{1}
 			if got := wanted(now, 0); !slices.Equal(got, alone) {
-				t.Errorf("the leader asks for ISR %v, and broker 2 has nothing", got)
+				t.Errorf("the leader asks for ISR %v although broker 2 has nothing", got)
 			}
 			if tt.late {
 				if got := wanted(before, 3); !slices.Equal(got, alone) {
-					t.Errorf("the leader asks for ISR %v after a fetch of the previous replica", got)
+					t.Errorf("the leader asks for ISR %v after a fetch from the previous replica", got)
 				}
 			}
 			if got := wanted(now, 2); !slices.Equal(got, alone) {
-				t.Errorf("the leader asks for ISR %v, and broker 2 lacks a record", got)
+				t.Errorf("the leader asks for ISR %v although broker 2 lacks a record", got)
 			}
 			if got, want := wanted(now, 3), []int32{1, 2}; !slices.Equal(got, want) {
 				t.Errorf("the leader asks for ISR %v when broker 2 has everything, want %v", got, want)

@@ -21,7 +21,7 @@ func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 	if to < r.highWatermark.Load() {
 		// Compaction may have removed earlier records in favor of those being truncated.
 		all := to < r.log.Start() || r.log.Gaps()
-		if err := r.mayGiveUp(to, all); err != nil {
+		if err := r.checkDiscard(to, all); err != nil {
 			return err
 		}
 		if all {
@@ -65,10 +65,10 @@ func (r *followerRole) resetTo(leaderStart int64) error {
 	return nil
 }
 
-// mayGiveUp returns nil if committed records that the leader has lost may be discarded from offset to
-// on. If all is set, the whole log would go. That is refused while this replica is in the ISR, because
+// checkDiscard returns nil if committed records that the leader has lost may be discarded from offset to
+// on. If all is set, the whole log is discarded. That is refused while this replica is in the ISR, because
 // it could be elected while empty; the leader soon removes it for not fetching.
-func (r *followerRole) mayGiveUp(to int64, all bool) error {
+func (r *followerRole) checkDiscard(to int64, all bool) error {
 	mark, l := r.highWatermark.Load(), r.leadership.Load()
 	switch {
 	case !l.settings.mayLose() && r.lastEpoch() >= l.uncleanEpoch:

@@ -20,19 +20,19 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 	tests := []struct {
 		name      string
 		configs   []string
-		offsets   []int64 // of the records that it has, all of them committed
-		start     int64   // before which they were deleted
+		offsets   []int64 // offsets of the follower's records, all committed
+		start     int64   // the follower's log start
 		leaderEnd int64   // the leader's log begins at 0
 		refused   bool
 		recopied  bool // copied from scratch after leaving the ISR
 
-		wantStart, wantEnd int64 // which is the high watermark too
+		wantStart, wantEnd int64 // wantEnd is also the expected high watermark
 	}{
 		{name: "synced before they are acknowledged", offsets: []int64{0, 1, 2}, leaderEnd: 1, refused: true, wantEnd: 3},
 		{name: "os", configs: pageCache, offsets: []int64{0, 1, 2}, leaderEnd: 1, wantEnd: 1},
 		{name: "interval", configs: []string{"durability.sync", "interval"}, offsets: []int64{0, 1, 2}, leaderEnd: 1, wantEnd: 1},
 		{name: "unclean elections", configs: []string{"unclean.leader.election.enable", "true"}, offsets: []int64{0, 1, 2}, leaderEnd: 1, wantEnd: 1},
-		{name: "what the leader has was deleted here", configs: pageCache, offsets: []int64{0, 1, 2}, start: 2, leaderEnd: 1, recopied: true},
+		{name: "the follower has deleted the leader's records", configs: pageCache, offsets: []int64{0, 1, 2}, start: 2, leaderEnd: 1, recopied: true},
 		{name: "everything was deleted here", configs: pageCache, offsets: []int64{0, 1, 2}, start: 3, leaderEnd: 1},
 		{name: "everything was deleted here, and synced", offsets: []int64{0, 1, 2}, start: 3, leaderEnd: 1},
 		{name: "compacted in favor of the lost records", configs: pageCache, offsets: []int64{1, 2}, leaderEnd: 2, recopied: true},
@@ -69,7 +69,7 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 			}
 
 			lost := kmsg.NewFetchResponseTopicPartition()
-			lost.LogStartOffset = 0 // else unknown
+			lost.LogStartOffset = 0 // the default means unknown
 			if p.log.Start() == p.log.End() {
 				lost.ErrorCode = int16(protocol.OffsetOutOfRange)
 			} else {
@@ -84,11 +84,11 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 			}
 			err := follow(lost)
 			if errors.Is(err, errDiverged) != tt.refused || err != nil && !strings.Contains(err.Error(), p.dir) {
-				t.Errorf("refused is %v, want %v", err, tt.refused)
+				t.Errorf("got error %v, want refused = %v", err, tt.refused)
 			}
 			s := p.State()
 			if s.Start != tt.wantStart || s.End != tt.wantEnd || s.HighWatermark != tt.wantEnd {
-				t.Errorf("it has [%d, %d) and high watermark %d, want [%d, %d)", s.Start, s.End, s.HighWatermark, tt.wantStart, tt.wantEnd)
+				t.Errorf("the follower has [%d, %d) and high watermark %d, want [%d, %d)", s.Start, s.End, s.HighWatermark, tt.wantStart, tt.wantEnd)
 			}
 			marks, err := readCheckpoint(m.cfg.fs(), m.cfg.DataDir)
 			if got := markOf(marks, p); err != nil || !tt.refused && got > tt.leaderEnd {

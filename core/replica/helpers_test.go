@@ -101,7 +101,7 @@ func readAll(s *log.Span) ([]byte, error) {
 	return b, err
 }
 
-// bytesOf is a replica's log below an offset.
+// bytesOf returns a replica's log below an offset.
 func bytesOf(p *Partition, upTo int64) ([]byte, error) {
 	var all []byte
 	from := p.log.Start()
@@ -121,7 +121,7 @@ func bytesOf(p *Partition, upTo int64) ([]byte, error) {
 	return all, nil
 }
 
-// valuesOf is the values of the records below an offset, by offset.
+// valuesOf returns the values of the records below an offset, by offset.
 func valuesOf(t tester, p *Partition, upTo int64) []string {
 	t.Helper()
 	b, err := bytesOf(p, upTo)

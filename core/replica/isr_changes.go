@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// isrTimeout is how long the controller may take for an answer.
+// isrTimeout is how long the controller may take to respond.
 const isrTimeout = 5 * time.Second
 
 // runISR sends pending ISR changes to the controller, batched and one request at a time. It also

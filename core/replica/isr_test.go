@@ -88,7 +88,7 @@ func TestISRProposal(t *testing.T) {
 		offset int64
 		epoch  int64
 	}
-	const lag = 10 * time.Second // DefaultConfig's
+	const lag = 10 * time.Second // as in DefaultConfig
 	tests := []struct {
 		name    string
 		isr     []int32
@@ -97,13 +97,13 @@ func TestISRProposal(t *testing.T) {
 		at      time.Duration
 		want    []int32 // nil: no change
 	}{
-		{name: "silent followers have time at first", isr: []int32{1, 2, 3}, at: lag},
-		{name: "then they leave", isr: []int32{1, 2, 3}, at: lag + 1, want: []int32{1}},
-		{name: "one that fetches stays", isr: []int32{1, 2, 3}, fetches: []fetch{{lag / 2, 2, 3, 2}}, at: lag + 1, want: []int32{1, 2}},
-		{name: "one that has everything stays, silent or not", isr: []int32{1, 2}, fetches: []fetch{{0, 2, 3, 2}}, at: 9 * lag},
-		{name: "one that fetches and is always behind leaves", isr: []int32{1, 2}, fetches: []fetch{{0, 2, 1, 2}, {lag, 2, 2, 2}}, at: lag + 1, want: []int32{1}},
-		{name: "one that keeps pace stays", isr: []int32{1, 2}, fetches: []fetch{{0, 2, 1, 2}, {lag, 2, 3, 2}}, at: lag + 1},
-		{name: "one that has everything joins", isr: []int32{1}, fetches: []fetch{{0, 2, 3, 2}}, want: []int32{1, 2}},
+		{name: "silent followers get a grace period", isr: []int32{1, 2, 3}, at: lag},
+		{name: "silent followers leave after the grace period", isr: []int32{1, 2, 3}, at: lag + 1, want: []int32{1}},
+		{name: "a follower that fetches stays", isr: []int32{1, 2, 3}, fetches: []fetch{{lag / 2, 2, 3, 2}}, at: lag + 1, want: []int32{1, 2}},
+		{name: "a follower that has everything stays, silent or not", isr: []int32{1, 2}, fetches: []fetch{{0, 2, 3, 2}}, at: 9 * lag},
+		{name: "a follower that fetches and is always behind leaves", isr: []int32{1, 2}, fetches: []fetch{{0, 2, 1, 2}, {lag, 2, 2, 2}}, at: lag + 1, want: []int32{1}},
+		{name: "a follower that keeps pace stays", isr: []int32{1, 2}, fetches: []fetch{{0, 2, 1, 2}, {lag, 2, 3, 2}}, at: lag + 1},
+		{name: "a follower that has everything joins", isr: []int32{1}, fetches: []fetch{{0, 2, 3, 2}}, want: []int32{1, 2}},
 		{name: "one change at a time", isr: []int32{1}, fetches: []fetch{{0, 2, 2, 2}, {0, 3, 3, 3}, {1, 2, 3, 2}}, want: []int32{1, 3}},
 		{name: "not below the start of the leader's epoch", isr: []int32{1}, fetches: []fetch{{0, 2, 0, 2}}},
 		{name: "not while fenced", isr: []int32{1}, fetches: []fetch{{0, 2, 3, 2}}, fenced: 2},
@@ -151,12 +151,12 @@ func TestMinISRWhileReassigned(t *testing.T) {
 		isr              ids
 		want             protocol.ErrorCode
 	}{
-		{name: "one replica for another", replicas: ids{2, 1}, adding: ids{2}, isr: ids{1}},
-		{name: "two more", replicas: ids{1, 2, 3}, adding: ids{2, 3}, isr: ids{1}},
-		{name: "two more, and one has everything", replicas: ids{1, 2, 3}, adding: ids{2, 3}, isr: ids{1, 2}},
-		{name: "two more, and it is over", replicas: ids{1, 2, 3}, isr: ids{1}, want: protocol.NotEnoughReplicas},
-		{name: "all for others", replicas: ids{4, 5, 6, 1, 2, 3}, adding: ids{4, 5, 6}, isr: ids{1}, want: protocol.NotEnoughReplicas},
-		{name: "all for others, in sync", replicas: ids{4, 5, 6, 1, 2, 3}, adding: ids{4, 5, 6}, isr: ids{1, 4}},
+		{name: "replacing one replica", replicas: ids{2, 1}, adding: ids{2}, isr: ids{1}},
+		{name: "adding two", replicas: ids{1, 2, 3}, adding: ids{2, 3}, isr: ids{1}},
+		{name: "adding two, one in sync", replicas: ids{1, 2, 3}, adding: ids{2, 3}, isr: ids{1, 2}},
+		{name: "two added, reassignment complete", replicas: ids{1, 2, 3}, isr: ids{1}, want: protocol.NotEnoughReplicas},
+		{name: "replacing all replicas", replicas: ids{4, 5, 6, 1, 2, 3}, adding: ids{4, 5, 6}, isr: ids{1}, want: protocol.NotEnoughReplicas},
+		{name: "replacing all replicas, in sync", replicas: ids{4, 5, 6, 1, 2, 3}, adding: ids{4, 5, 6}, isr: ids{1, 4}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -223,11 +223,11 @@ func TestISRAnswers(t *testing.T) {
 				t.Fatalf("request is %+v, %v", req, ok)
 			}
 			if _, wait, ok := p.leader.isrRequest(now); ok || wait <= 0 {
-				t.Error("a second request at once")
+				t.Error("the request was repeated without a delay")
 			}
 			p.leader.isrAnswered(req.PartitionEpoch, tt.code, now)
 			if _, _, ok := p.leader.isrRequest(now.Add(isr.RetryInterval)); ok != tt.stays {
-				t.Errorf("asks again: %v, want %v", ok, tt.stays)
+				t.Errorf("request repeated: %v, want %v", ok, tt.stays)
 			}
 			imgs.replay(t, metadata.PartitionChangeRecord{TopicID: p.key.topic, ISR: []int32{1, 2}})
 			m.OnImage(nil, imgs.Current())

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// leaderRole is the part of a Partition that works while this broker leads. Package isr makes the
+// leaderRole is the part of a Partition that is active while this broker leads. Package isr makes the
 // decisions; leaderRole supplies their input and carries them out.
 type leaderRole struct {
 	*localReplica
@@ -49,7 +49,7 @@ func (lr *leaderRole) track(prev, next *leadership, now time.Time) {
 // advanceHighWatermark raises the high watermark as far as the followers allow.
 func (lr *leaderRole) advanceHighWatermark(now time.Time) { lr.decide(now, false) }
 
-// reviewISR is like advanceHighWatermark, but also proposes the ISR that the followers have earned.
+// reviewISR is like advanceHighWatermark, but also proposes any ISR change that is due.
 func (lr *leaderRole) reviewISR(now time.Time) { lr.decide(now, true) }
 
 // decide depends only on the current state, so it may be called at any time. It does nothing unless this

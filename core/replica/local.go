@@ -48,7 +48,7 @@ func (r *localReplica) leading(currentEpoch int32) (*leadership, error) {
 	return l, err
 }
 
-// inEpoch returns the leadership if this replica works and is in the caller's epoch; -1 is any.
+// inEpoch returns the leadership if this replica is healthy and in currentEpoch; -1 matches any epoch.
 func (r *localReplica) inEpoch(currentEpoch int32) (*leadership, error) {
 	l := r.leadership.Load()
 	switch {

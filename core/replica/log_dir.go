@@ -13,7 +13,7 @@ import (
 // LogDir is the directory that holds the logs of this broker's replicas.
 type LogDir struct {
 	Path          string // absolute
-	Total, Usable uint64 // bytes of its file system
+	Total, Usable uint64 // file system space in bytes
 	Logs          []LogSize
 }
 
@@ -25,8 +25,8 @@ type LogSize struct {
 	Lag       int64 // committed records that the replica lacks, as far as it knows
 }
 
-// LogDir describes the directory. The logs are in the order of their topics and
-// partitions. The error is KAFKA_STORAGE_ERROR if the disk has failed.
+// LogDir describes the directory. The logs are sorted by topic and
+// partition. The error is KAFKA_STORAGE_ERROR if the disk has failed.
 func (m *Manager) LogDir() (LogDir, error) {
 	dir := LogDir{Path: m.LogDirPath()}
 	var fs unix.Statfs_t
@@ -47,7 +47,7 @@ func (m *Manager) LogDir() (LogDir, error) {
 	return dir, nil
 }
 
-// LogDirPath is the absolute path of the directory.
+// LogDirPath returns the absolute path of the directory.
 func (m *Manager) LogDirPath() string {
 	path, err := filepath.Abs(m.cfg.DataDir)
 	if err != nil {

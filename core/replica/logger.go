@@ -9,7 +9,7 @@ import (
 // partitions use no memory for it.
 type partitionHandler localReplica
 
-// with is the manager's handler with the partition's attributes.
+// with returns the manager's handler with the partition's attributes.
 func (l *partitionHandler) with() slog.Handler {
 	return l.m.log.Handler().WithAttrs([]slog.Attr{slog.String("topic", l.topic), slog.Int("partition", int(l.key.partition))})
 }

@@ -49,7 +49,7 @@ type Manager struct {
 	isrChanges *partitionSet[*leaderRole]
 	trims      *partitionSet[*localReplica] // replicas whose log start has moved
 
-	broken  chan error // the first failure of the disk
+	broken  chan error // the first disk failure
 	storage atomic.Bool
 }
 
@@ -57,7 +57,7 @@ type Manager struct {
 // no file. cfg must be valid.
 //
 // brokerEpoch is the epoch of this broker's registration, negative while there is
-// none; images are ignored until one holds it. Nil takes every image as current.
+// none; images are ignored until one holds it. If it is nil, every image is treated as current.
 // The metrics are registered with reg unless it is nil.
 func NewManager(cfg Config, images Images, peers Peers, isr ISRChanger, brokerEpoch func() int64, log *slog.Logger, reg prometheus.Registerer) *Manager {
 	m := &Manager{
@@ -100,7 +100,7 @@ func (m *Manager) OnLeadership(topicName string, f func(partition int32, leader 
 
 // Partition returns this broker's replica. The error is UNKNOWN_TOPIC_ID,
 // UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER if the partition has no
-// replica here or not yet, or KAFKA_STORAGE_ERROR if the disk failed.
+// open replica here, or KAFKA_STORAGE_ERROR if the disk failed.
 func (m *Manager) Partition(topicID metadata.UUID, partition int32) (*Partition, error) {
 	if p, ok := (*m.partitions.Load())[partitionKey{topicID, partition}]; ok {
 		return p, nil
@@ -118,7 +118,7 @@ func (m *Manager) Partition(topicID metadata.UUID, partition int32) (*Partition,
 	return nil, protocol.Errorf(protocol.NotLeaderOrFollower, "%s-%d has no replica on this broker", topic.Name, partition)
 }
 
-// fail makes Run return err; the first one counts.
+// fail makes Run return err. Only the first error is kept.
 func (m *Manager) fail(err error) {
 	m.storage.Store(true)
 	select {
@@ -127,12 +127,12 @@ func (m *Manager) fail(err error) {
 	}
 }
 
-// take waits for the turn; the caller gives it back.
+// take acquires turn. The caller releases it with give.
 func (m *Manager) take() { m.turn <- struct{}{} }
 
 func (m *Manager) give() { <-m.turn }
 
-// awaitFailure returns the first failure of the disk.
+// awaitFailure returns the first disk failure.
 func (m *Manager) awaitFailure(ctx context.Context) error {
 	select {
 	case <-ctx.Done():

@@ -21,7 +21,7 @@ type metrics struct {
 	fetchStages            *prometheus.HistogramVec
 
 	validate, append, localSync, replication prometheus.Observer
-	fetches                                  [2]fetchStages // of consumers and of followers
+	fetches                                  [2]fetchStages // index 0 for consumers, 1 for followers
 }
 
 // appendMetrics holds the append metrics of one role.

@@ -16,9 +16,9 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// TestNoAcknowledgedRecordIsLost runs a producer against random power cuts, cuts
-// of the network and changes of leader. In the end every record that acks=all
-// acknowledged is there once, and the replicas are equal byte for byte.
+// TestNoAcknowledgedRecordIsLost runs a producer against random power cuts, network
+// partitions and leader changes. In the end every record that acks=all
+// acknowledged is present once, and the replicas are equal byte for byte.
 func TestNoAcknowledgedRecordIsLost(t *testing.T) {
 	lag := max(50*time.Millisecond, 10*slowestSync(t)) // otherwise followers keep leaving the ISR
 	for seed := range uint64(6) {
@@ -171,7 +171,7 @@ type faults struct {
 }
 
 func (f *faults) next() {
-	time.Sleep(time.Duration(f.random.IntN(20)) * time.Millisecond) // let the workload work
+	time.Sleep(time.Duration(f.random.IntN(20)) * time.Millisecond) // let the workload run
 	id := 1 + f.random.Int32N(3)
 	n := f.c.nodes[id]
 	switch dice := f.random.IntN(14); {
@@ -217,7 +217,7 @@ func (f *faults) heal() {
 	f.c.awaitISR(f.topic, 1, 2, 3)
 }
 
-// electMissing gives every partition without leader one, from its ISR.
+// electMissing elects an ISR member for every leaderless partition.
 func (c *cluster) electMissing() {
 	c.publishing.Lock()
 	defer c.publishing.Unlock()

@@ -31,7 +31,7 @@ func TestConsumersReadFromTheirRack(t *testing.T) {
 		{"the nearby follower is out of sync", 1, []int32{3}, 0, "records"},
 		{"the leader decides on the range", 1, []int32{2}, end + 1, "OFFSET_OUT_OF_RANGE"},
 		{"the follower serves", 2, []int32{2}, 0, "records"},
-		{"but no other rack", 2, []int32{3}, 0, "NOT_LEADER_OR_FOLLOWER"},
+		{"the follower does not serve other racks", 2, []int32{3}, 0, "NOT_LEADER_OR_FOLLOWER"},
 		{"the follower lacks the offset", 2, []int32{2}, end + 1, "read from 1"},
 		{"the follower is out of sync", 3, []int32{3}, 0, "read from 1"},
 	} {

@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// isolate cuts a broker off from the others in both directions, or joins it.
+// isolate cuts a broker off from the others in both directions, or reconnects it.
 func (c *cluster) isolate(id int32, cut bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -41,7 +41,7 @@ func (p *Partition) ListOffset(timestamp int64, currentEpoch int32, isolation Is
 	return offset, foundTimestamp, epoch, err
 }
 
-// at is an offset with its epoch and no timestamp.
+// at returns an offset with its epoch and no timestamp.
 func (p *Partition) at(offset int64) (int64, int64, int32, error) {
 	return offset, -1, p.log.EpochAt(offset), nil
 }

@@ -19,7 +19,7 @@ func (s *partitionSet[T]) add(p T) {
 	wake(s.kick)
 }
 
-// keep is add without a kick.
+// keep is like add, but does not signal kick.
 func (s *partitionSet[T]) keep(p T) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

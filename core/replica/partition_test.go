@@ -59,12 +59,12 @@ func TestRead(t *testing.T) {
 		{name: "a process that was replaced", on: 1, req: with(replicaAt(2, 0), func(r *ReadRequest) { r.Replica.Epoch = 0 }), code: protocol.NotLeaderOrFollower},
 		{name: "a follower does not serve", on: 2, req: readAt(0), code: protocol.NotLeaderOrFollower},
 		{name: "the current epoch", on: 1, req: with(readAt(0), func(r *ReadRequest) { r.CurrentLeaderEpoch = 3 }), want: 1},
-		{name: "an epoch that is over", on: 1, req: with(readAt(0), func(r *ReadRequest) { r.CurrentLeaderEpoch = 2 }), code: protocol.FencedLeaderEpoch},
-		{name: "an epoch to come", on: 1, req: with(readAt(0), func(r *ReadRequest) { r.CurrentLeaderEpoch = 4 }), code: protocol.UnknownLeaderEpoch},
+		{name: "a stale epoch", on: 1, req: with(readAt(0), func(r *ReadRequest) { r.CurrentLeaderEpoch = 2 }), code: protocol.FencedLeaderEpoch},
+		{name: "a future epoch", on: 1, req: with(readAt(0), func(r *ReadRequest) { r.CurrentLeaderEpoch = 4 }), code: protocol.UnknownLeaderEpoch},
 		{name: "a prefix of the log does not diverge", on: 1, req: with(replicaAt(2, 2), func(r *ReadRequest) { r.LastFetchedEpoch = 1 }), want: 1},
-		{name: "an epoch that left nothing here", on: 1, req: with(replicaAt(2, 2), func(r *ReadRequest) { r.LastFetchedEpoch = 0 }), diverging: &EpochEnd{Epoch: 0, EndOffset: 0}},
-		{name: "an epoch between two of this log", on: 1, req: with(replicaAt(2, 3), func(r *ReadRequest) { r.LastFetchedEpoch = 2 }), diverging: &EpochEnd{Epoch: 1, EndOffset: 2}},
-		{name: "more of an epoch than there is", on: 1, req: with(replicaAt(2, 9), func(r *ReadRequest) { r.LastFetchedEpoch = 1 }), diverging: &EpochEnd{Epoch: 1, EndOffset: 2}},
+		{name: "an epoch with no records on the leader", on: 1, req: with(replicaAt(2, 2), func(r *ReadRequest) { r.LastFetchedEpoch = 0 }), diverging: &EpochEnd{Epoch: 0, EndOffset: 0}},
+		{name: "an epoch between two of the leader's epochs", on: 1, req: with(replicaAt(2, 3), func(r *ReadRequest) { r.LastFetchedEpoch = 2 }), diverging: &EpochEnd{Epoch: 1, EndOffset: 2}},
+		{name: "an offset beyond the end of its epoch", on: 1, req: with(replicaAt(2, 9), func(r *ReadRequest) { r.LastFetchedEpoch = 1 }), diverging: &EpochEnd{Epoch: 1, EndOffset: 2}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -105,12 +105,12 @@ func TestFetch(t *testing.T) {
 		{name: "everything fits", plan: both(func(*FetchPlan) {}), want: []int{size, size}},
 		{name: "the first batch is whole above the limit", plan: both(func(p *FetchPlan) { p.MaxBytes = 1 }), want: []int{size, 0}},
 		{name: "the limit is for all partitions", plan: both(func(p *FetchPlan) { p.MaxBytes = 2*size - 1 }), want: []int{size, 0}},
-		{name: "the first with data gives it whole", plan: both(func(p *FetchPlan) { p.MaxBytes, p.Parts[0].Offset = 1, 1 }), want: []int{0, size}},
+		{name: "the first partition with data returns a whole batch", plan: both(func(p *FetchPlan) { p.MaxBytes, p.Parts[0].Offset = 1, 1 }), want: []int{0, size}},
 		{name: "an error is answered at once", plan: both(func(p *FetchPlan) {
 			p.MinBytes, p.MaxWait = 1<<20, time.Hour
 			p.Parts[0].Offset = 9
 		}), want: []int{0, size}, code: protocol.OffsetOutOfRange},
-		{name: "a topic that is not there", plan: both(func(p *FetchPlan) {
+		{name: "an unknown topic", plan: both(func(p *FetchPlan) {
 			p.MinBytes, p.MaxWait = 1<<20, time.Hour
 			p.Parts[0].TopicID = metadata.UUID{9}
 		}), want: []int{0, size}, code: protocol.UnknownTopicID},
@@ -156,7 +156,7 @@ func TestFetchWaits(t *testing.T) {
 }
 
 // MinBytes counts all partitions, and unchanged partitions keep their records across a wake-up.
-func TestFetchMinBytesOverAll(t *testing.T) {
+func TestFetchMinBytesSpansPartitions(t *testing.T) {
 	c := testCluster(t, 1, nil)
 	first, second := c.topic("first", 1, []int32{1}), c.topic("second", 2, []int32{1})
 	m, size := c.nodes[1].m, len(batchOf("a"))
@@ -173,7 +173,7 @@ func TestFetchMinBytesOverAll(t *testing.T) {
 	c.mustProduce(c.on(1, second), AcksAll, "b")
 	select {
 	case <-results:
-		t.Fatal("answered with less than was asked for")
+		t.Fatal("the fetch returned before MinBytes were available")
 	default:
 	}
 	a := c.mustProduce(c.on(1, second), AcksAll, "c")
@@ -190,7 +190,7 @@ func TestFetchMinBytesOverAll(t *testing.T) {
 }
 
 // A fetch that a limit cuts short does not wait for MinBytes.
-func TestFetchDoesNotWaitForWhatIsThere(t *testing.T) {
+func TestSizeLimitedFetchDoesNotWait(t *testing.T) {
 	c := testCluster(t, 1, nil)
 	size := len(batchOf("a"))
 	long, segmented := c.topic("long", 1, []int32{1}), c.topic("segmented", 2, []int32{1}, "segment.bytes", "100")
@@ -212,12 +212,12 @@ func TestFetchDoesNotWaitForWhatIsThere(t *testing.T) {
 	}{
 		{"the limit of a partition", []FetchPart{part(long, 2*size+1)}, 1 << 20, []int{2 * size}},
 		{"the end of a segment", []FetchPart{part(segmented, 1<<20)}, 1 << 20, []int{size}},
-		{"the limit of all", []FetchPart{part(long, 1<<20), part(segmented, 1<<20)}, 3*size + 1, []int{3 * size, 0}},
+		{"the response limit", []FetchPart{part(long, 1<<20), part(segmented, 1<<20)}, 3*size + 1, []int{3 * size, 0}},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		got := c.nodes[1].m.Fetch(ctx, FetchPlan{MinBytes: 1 << 20, MaxBytes: tt.maxBytes, MaxWait: time.Hour, Parts: tt.parts})
 		if ctx.Err() != nil {
-			t.Errorf("%s: it waited", tt.name)
+			t.Errorf("%s: the fetch waited for MinBytes", tt.name)
 		}
 		cancel()
 		for i, want := range tt.want {
@@ -267,10 +267,10 @@ func TestAppendIsRefused(t *testing.T) {
 		{name: "above max.message.bytes", on: 1, batch: batchOf(string(big)), want: protocol.MessageTooLarge},
 		{name: "with two batches", on: 1, batch: append(batchOf("a"), batchOf("b")...), want: protocol.InvalidRecord},
 		{name: "with a marker from a client", on: 1, batch: control.Bytes(), want: protocol.InvalidRecord},
-		{name: "of a transaction", on: 1, batch: transactional.Bytes(), want: protocol.InvalidTxnState},
-		{name: "of another leader epoch", on: 1, batch: batchOf("a"), opts: AppendOptions{LeaderEpoch: new(int32(9))}, want: protocol.NotLeaderOrFollower},
-		{name: "not when all is well", on: 1, batch: batchOf("a"), opts: AppendOptions{LeaderEpoch: new(int32(0))}},
-		{name: "not with two batches of a coordinator", on: 1, batch: append(batchOf("a"), batchOf("b")...), opts: AppendOptions{Internal: true}},
+		{name: "transactional without a guard", on: 1, batch: transactional.Bytes(), want: protocol.InvalidTxnState},
+		{name: "in another leader epoch", on: 1, batch: batchOf("a"), opts: AppendOptions{LeaderEpoch: new(int32(9))}, want: protocol.NotLeaderOrFollower},
+		{name: "a valid batch is accepted", on: 1, batch: batchOf("a"), opts: AppendOptions{LeaderEpoch: new(int32(0))}},
+		{name: "two batches from a coordinator are accepted", on: 1, batch: append(batchOf("a"), batchOf("b")...), opts: AppendOptions{Internal: true}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -288,7 +288,7 @@ func poison() []byte {
 	}
 	raw := b.AppendTo(nil)
 	binary.BigEndian.PutUint32(raw[8:], uint32(len(raw)-record.LogOverhead))
-	record.Batch(raw).SetMaxTimestamp(1) // signs
+	record.Batch(raw).SetMaxTimestamp(1) // also recomputes the CRC
 	return raw
 }
 
@@ -302,12 +302,12 @@ func TestAppendChecksRecords(t *testing.T) {
 		opts   AppendOptions
 		want   protocol.ErrorCode
 	}{
-		{name: "a payload that is not what its codec says", batch: poison(), want: protocol.InvalidRecord},
-		{name: "the same, if the check is off", config: func(c *Config) { c.SkipRecordCheck = true }, batch: poison()},
-		{name: "the same, from a coordinator", batch: poison(), opts: AppendOptions{Internal: true}},
+		{name: "undecodable payload", batch: poison(), want: protocol.InvalidRecord},
+		{name: "undecodable payload with SkipRecordCheck", config: func(c *Config) { c.SkipRecordCheck = true }, batch: poison()},
+		{name: "undecodable payload from a coordinator", batch: poison(), opts: AppendOptions{Internal: true}},
 		{name: "no key", batch: batchOf("a")},
 		{name: "no key on a compacted topic", topic: []string{"cleanup.policy", "compact"}, batch: batchOf("a"), want: protocol.InvalidRecord},
-		{name: "no key on one that also deletes", topic: []string{"cleanup.policy", "compact,delete"}, batch: batchOf("a"), want: protocol.InvalidRecord},
+		{name: "no key on a compact,delete topic", topic: []string{"cleanup.policy", "compact,delete"}, batch: batchOf("a"), want: protocol.InvalidRecord},
 		{name: "too old", topic: []string{"message.timestamp.before.max.ms", "1000"}, batch: batchOf("a"), want: protocol.InvalidTimestamp},
 		{name: "just recent enough", topic: []string{"message.timestamp.before.max.ms", "3600000"}, batch: batchAt(time.Now().Add(-30 * time.Minute))},
 		{name: "too old, but the broker's time counts", topic: []string{"message.timestamp.before.max.ms", "1000", "message.timestamp.type", "LogAppendTime"}, batch: batchOf("a")},
@@ -334,14 +334,14 @@ func batchAt(when time.Time) []byte {
 }
 
 // Append corrects the header's maximum timestamp, because the time index relies on it.
-func TestMaxTimestampIsTrue(t *testing.T) {
+func TestMaxTimestampIsCorrected(t *testing.T) {
 	c := testCluster(t, 1, nil)
 	p := c.on(1, c.topic("orders", 1, []int32{1}))
 	b := record.Batch(batchOf("a"))
 	b.SetMaxTimestamp(77_000)
 	a, err := p.Append(b, AcksLeader, AppendOptions{})
 	if err != nil || a.MaxTimestamp != 1000 {
-		t.Fatalf("largest timestamp %d, %v; the records' is 1000", a.MaxTimestamp, err)
+		t.Fatalf("largest timestamp %d, %v; want 1000", a.MaxTimestamp, err)
 	}
 	if got, err := p.ReadLocal(0, 1000); err != nil || !record.Batch(got).CheckCRC() {
 		t.Errorf("stored with a wrong CRC: %v", err)
@@ -393,7 +393,7 @@ func TestListOffset(t *testing.T) {
 		wantCode(t, err, protocol.OffsetNotAvailable)
 	}
 	if offset, _, _, err := p.ListOffset(100, -1, ReadUncommitted); err != nil || offset != 0 {
-		t.Errorf("a record that is known: got %d, %v", offset, err)
+		t.Errorf("committed record: got offset %d, %v; want 0", offset, err)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// inTransaction is one batch of a producer's transaction.
+// inTransaction returns one batch of a producer's transaction.
 func inTransaction(id int64, sequence int32, values ...string) []byte {
 	b := record.NewBuilder()
 	b.SetProducer(id, 0, sequence)
@@ -132,7 +132,7 @@ func TestReadCommitted(t *testing.T) {
 	}
 }
 
-// A long poll for committed records waits for the marker, and then has the list.
+// A long poll for committed records waits for the marker, and then lists the aborted transaction.
 func TestReadCommittedLongPoll(t *testing.T) {
 	m, p, _ := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1}, ISR: []int32{1}})
 	c := &cluster{t: t}
@@ -179,7 +179,7 @@ func TestReadCommittedBoundsTheList(t *testing.T) {
 	}
 }
 
-func TestMarkersOfClientsAreRefused(t *testing.T) {
+func TestClientMarkersAreRefused(t *testing.T) {
 	_, p, _ := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1}, ISR: []int32{1}})
 	_, err := p.Append(marker(record.Abort, 1), AcksAll, AppendOptions{})
 	wantCode(t, err, protocol.InvalidRecord)

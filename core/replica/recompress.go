@@ -44,7 +44,7 @@ func newRecompression() recompression { return recompression{semaphore.NewWeight
 // reserve waits for n bytes. A request above the limit waits until it is alone.
 func (r recompression) reserve(n int) (release func()) {
 	weight := min(int64(n), recompressMemory)
-	_ = r.free.Acquire(context.Background(), weight) // fails only with its context
+	_ = r.free.Acquire(context.Background(), weight) // cannot fail: the context never ends
 	return func() { r.free.Release(weight) }
 }
 

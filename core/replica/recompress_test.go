@@ -61,7 +61,7 @@ func TestCompressionAndMaxMessageBytes(t *testing.T) {
 	}{
 		{"uncompressed", batch(record.Gzip, make([]byte, 1500)), protocol.MessageTooLarge},
 		{"lz4", batch(record.Gzip, make([]byte, 1500)), protocol.None},
-		{"gzip", batch(record.None, make([]byte, 1500)), protocol.MessageTooLarge}, // as it arrives
+		{"gzip", batch(record.None, make([]byte, 1500)), protocol.MessageTooLarge}, // too large before recompression
 		{"gzip", batch(record.None, noise[:900]), protocol.None},
 	} {
 		topic := c.topic(string(rune('a'+i)), byte(i+1), []int32{1}, "compression.type", tt.compression, "max.message.bytes", "1000")

@@ -21,7 +21,7 @@ func (m *Manager) OnImage(_, img *metadata.Image) {
 	m.cleaner.configure(m.cleanerSettings(img))
 	m.take()
 	defer m.give()
-	m.bringInLine(img)
+	m.reconcile(img)
 }
 
 // assignment is a replica that an image gives to this broker.
@@ -31,8 +31,8 @@ type assignment struct {
 	settings *settings
 }
 
-// bringInLine implements OnImage. The caller holds turn.
-func (m *Manager) bringInLine(img *metadata.Image) {
+// reconcile implements OnImage. The caller holds turn.
+func (m *Manager) reconcile(img *metadata.Image) {
 	if m.closed || m.storage.Load() || !m.current(img) {
 		return
 	}
@@ -152,7 +152,7 @@ func (m *Manager) open(parts map[partitionKey]*Partition, assigned map[partition
 		p.restoreMark(markOf(m.marks, p))
 		parts[p.key] = p
 	}
-	m.marks = map[checkpointKey]int64{} // a partition that comes later was not here in the last run
+	m.marks = map[checkpointKey]int64{} // partitions assigned later have no checkpoint from the last run
 	return nil
 }
 
@@ -186,7 +186,7 @@ func closeAll(parts []*Partition) error {
 	return errors.Join(errs...)
 }
 
-// leadershipEvent is a call of an OnLeadership callback.
+// leadershipEvent is a pending call to an OnLeadership callback.
 type leadershipEvent struct {
 	topic     string
 	partition int32

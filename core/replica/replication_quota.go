@@ -54,8 +54,8 @@ func (q *quota) count(bytes int, now time.Time) {
 
 // quotas holds one broker's replication quotas.
 type quotas struct {
-	sent   quota // to followers, of partitions led here: leader.replication.throttled.rate
-	copied quota // from leaders: follower.replication.throttled.rate
+	sent   quota // bytes sent to followers: leader.replication.throttled.rate
+	copied quota // bytes copied from leaders: follower.replication.throttled.rate
 }
 
 func (q *quotas) set(c metadata.BrokerConfig) {
@@ -64,7 +64,7 @@ func (q *quotas) set(c metadata.BrokerConfig) {
 }
 
 // throttledPartitions are the partitions of a topic whose replica on this broker is
-// throttled. Nil has none.
+// throttled. A nil value is the empty set.
 type throttledPartitions struct {
 	all     bool
 	numbers map[int32]bool
@@ -112,7 +112,7 @@ func parseThrottled(value string, broker int32) *throttledPartitions {
 	return list
 }
 
-// sendsThrottled reports whether what followers read here counts towards the quota.
+// sendsThrottled reports whether follower reads of this partition count towards the quota.
 func (lr *leaderRole) sendsThrottled() bool {
 	l := lr.leadership.Load()
 	return l != nil && l.settings.sendThrottled.has(lr.key.partition)
@@ -156,7 +156,7 @@ func (r *followerRole) heldBack(now time.Time) bool {
 	return r.leaderMark < 0 || r.log.End() < r.leaderMark
 }
 
-// countCopied counts what came from a leader for a throttled replica.
+// countCopied counts the bytes fetched for a throttled replica.
 func (r *followerRole) countCopied(bytes int) {
 	if l := r.leadership.Load(); l != nil && l.settings.copyThrottled.has(r.key.partition) {
 		r.m.quotas.copied.count(bytes, time.Now())

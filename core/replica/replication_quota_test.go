@@ -19,8 +19,8 @@ func TestQuota(t *testing.T) {
 	}{
 		{name: "a second is saved up", want: 1000},
 		{name: "a large batch is paid for later", sent: 3000, want: 0},
-		{name: "until then nothing goes", at: 1999 * time.Millisecond, want: 0},
-		{name: "then it does", at: 2500 * time.Millisecond, want: 500},
+		{name: "nothing is sent while in debt", at: 1999 * time.Millisecond, want: 0},
+		{name: "credit accrues once the debt is paid", at: 2500 * time.Millisecond, want: 500},
 		{name: "no more than a second is saved up", at: time.Minute, want: 1000},
 	}
 	for _, s := range steps {
@@ -33,11 +33,11 @@ func TestQuota(t *testing.T) {
 	q.count(1<<30, start.Add(time.Minute))
 	q.set(2000)
 	if got := q.left(start.Add(time.Minute)); got != 2000 {
-		t.Errorf("after a change of the rate %d bytes are left", got)
+		t.Errorf("after a rate change: %d bytes are left, want 2000", got)
 	}
 	q.set(0)
 	if got := q.left(start.Add(time.Hour)); got != 0 {
-		t.Errorf("of a rate of 0, %d bytes are left", got)
+		t.Errorf("at rate 0: %d bytes are left, want 0", got)
 	}
 }
 
@@ -61,7 +61,7 @@ func TestThrottledLists(t *testing.T) {
 		}
 		lists.next()
 		if again := lists.of(tt.value, 7); again != got {
-			t.Errorf("%q is another list in the next image", tt.value)
+			t.Errorf("%q was parsed again for the next image", tt.value)
 		}
 	}
 }
@@ -85,7 +85,7 @@ func TestThrottledReplicaWaits(t *testing.T) {
 			rate("0")
 			c.mustProduce(c.on(1, moved), AcksAll, "a") // broker 2 is in sync: it is not held back
 			c.isolate(3, false)
-			c.mustProduce(c.on(1, other), AcksAll, "b") // broker 3 follows what is not throttled
+			c.mustProduce(c.on(1, other), AcksAll, "b") // broker 3 replicates the unthrottled topic
 			c.mustProduce(c.on(1, other), AcksAll, "c") // and has had an answer for every partition
 			c.mustProduce(c.on(1, moved), AcksAll, "d")
 			if end := c.on(3, moved).log.End(); end != 0 {

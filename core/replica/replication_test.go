@@ -90,7 +90,7 @@ func TestISRShrinksAndGrows(t *testing.T) {
 		leader := c.on(1, topic)
 		c.mustProduce(leader, AcksAll, "a")
 		c.isolate(3, true)
-		c.mustProduce(leader, AcksAll, "b") // as soon as 3 is out
+		c.mustProduce(leader, AcksAll, "b") // returns once broker 3 has left the ISR
 		c.awaitISR(topic, 1, 2)
 
 		c.isolate(2, true)
@@ -140,7 +140,7 @@ func TestFormerLeaderTruncatesByEpoch(t *testing.T) {
 }
 
 // Broker 2 leads for a moment and writes nothing. The record that broker 1 wrote
-// in the epoch before is then of an epoch that is older than broker 2's latest.
+// earlier then has an epoch older than broker 2's latest.
 func TestEpochWithoutRecordsIsForgotten(t *testing.T) {
 	c := testCluster(t, 2, func(cfg *Config) { cfg.ReplicaLagTimeMax = time.Hour })
 	topic := c.topic("orders", 1, []int32{1, 2})
@@ -156,7 +156,7 @@ func TestEpochWithoutRecordsIsForgotten(t *testing.T) {
 	}
 }
 
-func TestTopicCreatedAgainStartsEmpty(t *testing.T) {
+func TestRecreatedTopicStartsEmpty(t *testing.T) {
 	c := testCluster(t, 2, nil)
 	old := c.topic("orders", 1, []int32{1, 2})
 	p := c.on(1, old)
@@ -178,7 +178,7 @@ func TestTopicCreatedAgainStartsEmpty(t *testing.T) {
 	c.awaitMark(1, fresh, 1)
 }
 
-func TestTopicCreatedAgainWhileDown(t *testing.T) {
+func TestTopicRecreatedWhileBrokerIsDown(t *testing.T) {
 	c := testCluster(t, 2, nil)
 	old := c.topic("orders", 1, []int32{1, 2})
 	c.mustProduce(c.on(1, old), AcksAll, "old")
@@ -232,7 +232,7 @@ func TestRestartAfterPowerCut(t *testing.T) {
 	}
 }
 
-func TestFollowerThatWasAwayForLongStartsOver(t *testing.T) {
+func TestLongAbsentFollowerStartsOver(t *testing.T) {
 	c := testCluster(t, 2, nil)
 	topic := c.topic("orders", 1, []int32{1, 2})
 	c.mustProduce(c.on(1, topic), AcksAll, "a")
@@ -273,7 +273,7 @@ func TestHistoryIsIgnored(t *testing.T) {
 	m.OnImage(metadata.Empty(), metadata.Empty()) // before the topic existed
 	m.OnImage(metadata.Empty(), now)              // led by the previous process
 	if _, err := m.Partition(topic, 0); err == nil {
-		t.Error("a broker without registration leads by an old image")
+		t.Error("an unregistered broker became leader based on an old image")
 	}
 	if _, ok, err := log.ReadTopicID(filepath.Join(cfg.DataDir, "orders-0")); !ok || err != nil {
 		t.Errorf("an old image deleted a log: %v, %v", ok, err)

@@ -14,8 +14,8 @@ import (
 const adoptInterval = 20 * time.Millisecond
 
 // Run syncs logs, fetches from leaders, changes ISRs, checkpoints high watermarks,
-// compacts logs and deletes what retention allows, until ctx ends; then it closes every log. An
-// error means that this broker's storage can no longer be trusted. Run once.
+// compacts logs and enforces retention until ctx ends; then it closes every log. An
+// error means that this broker's storage can no longer be trusted. Call it only once.
 func (m *Manager) Run(ctx context.Context) error {
 	g, gctx := errgroup.WithContext(ctx)
 	m.syncs.run(gctx, g, m.cfg.SyncParallel)
@@ -63,12 +63,12 @@ func (m *Manager) adopt() (done bool) {
 	m.take()
 	defer m.give()
 	if !m.adopted {
-		m.bringInLine(m.images.Current())
+		m.reconcile(m.images.Current())
 	}
 	return m.adopted
 }
 
-// runCheckpoints writes the high watermarks from time to time.
+// runCheckpoints writes the high watermarks periodically.
 func (m *Manager) runCheckpoints(ctx context.Context) error {
 	tick := time.NewTicker(m.cfg.CheckpointInterval)
 	defer tick.Stop()

@@ -71,8 +71,8 @@ func (s *leaderSession) named(key partitionKey) {
 	s.c.names[s.id][key]++
 }
 
-// namings returns what every session has counted so far.
-func (c *cluster) namings() map[int32]map[partitionKey]int {
+// mentions returns what every session has counted so far.
+func (c *cluster) mentions() map[int32]map[partitionKey]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	all := make(map[int32]map[partitionKey]int, len(c.names))
@@ -157,7 +157,7 @@ func TestIdlePartitionsAreNotNamed(t *testing.T) {
 	topic := c.topic("orders", 1, []int32{1, 2})
 	c.mustProduce(c.on(1, topic), AcksAll, "a")
 	c.awaitMark(2, topic, 1)
-	before := c.namings()
+	before := c.mentions()
 	const records = 20
 	for i := range records {
 		a := c.mustProduce(c.on(1, topic), AcksAll, fmt.Sprint(i))
@@ -166,7 +166,7 @@ func TestIdlePartitionsAreNotNamed(t *testing.T) {
 	// Idle partitions may be named a few times at startup, by an abandoned fetch or after a pause, but not
 	// once per record.
 	carried, begun := 0, 0
-	for id, of := range c.namings() {
+	for id, of := range c.mentions() {
 		if before[id] == nil {
 			begun++
 		}
@@ -183,7 +183,7 @@ func TestIdlePartitionsAreNotNamed(t *testing.T) {
 		t.Errorf("%d records were replicated one by one, and their partition is named %d times", records, carried)
 	}
 	if begun > records/4 {
-		t.Errorf("%d sessions were begun for %d records", begun, records)
+		t.Errorf("%d sessions were started for %d records", begun, records)
 	}
 }
 
@@ -213,18 +213,18 @@ func TestSession(t *testing.T) {
 		id, epoch              int32
 		partitions, forgetting int
 	}{
-		{name: "the first names all", positions: at(1, 1, 1), partitions: 1},
-		{name: "the next what has changed", do: func(s *session) { s.answered(ok(7)) }, positions: at(1, 1, 1), id: 7, epoch: 1},
-		{name: "the high watermark the leader knows", do: func(s *session) { s.answered(ok(7)) }, positions: at(1, 1, 2), id: 7, epoch: 2},
-		{name: "not what is durable", do: func(s *session) { s.answered(ok(7)) }, positions: at(1, 0, 2), id: 7, epoch: 3, partitions: 1},
-		{name: "nor the end", do: func(s *session) { s.answered(ok(7)) }, positions: at(2, 0, 2), id: 7, epoch: 4, partitions: 1},
-		{name: "what pauses is forgotten", do: func(s *session) { s.answered(ok(7)) }, id: 7, epoch: 5, forgetting: 1},
-		{name: "once", do: func(s *session) { s.answered(ok(7)) }, id: 7, epoch: 6},
-		{name: "and comes back", do: func(s *session) { s.answered(ok(7)) }, positions: at(2, 0, 2), id: 7, epoch: 7, partitions: 1},
+		{name: "the first request lists every partition", positions: at(1, 1, 1), partitions: 1},
+		{name: "unchanged partitions are omitted", do: func(s *session) { s.answered(ok(7)) }, positions: at(1, 1, 1), id: 7, epoch: 1},
+		{name: "a new high watermark is not sent", do: func(s *session) { s.answered(ok(7)) }, positions: at(1, 1, 2), id: 7, epoch: 2},
+		{name: "a new durable end is sent", do: func(s *session) { s.answered(ok(7)) }, positions: at(1, 0, 2), id: 7, epoch: 3, partitions: 1},
+		{name: "a new log end is sent", do: func(s *session) { s.answered(ok(7)) }, positions: at(2, 0, 2), id: 7, epoch: 4, partitions: 1},
+		{name: "a paused partition is forgotten", do: func(s *session) { s.answered(ok(7)) }, id: 7, epoch: 5, forgetting: 1},
+		{name: "a paused partition is forgotten only once", do: func(s *session) { s.answered(ok(7)) }, id: 7, epoch: 6},
+		{name: "a resumed partition is added again", do: func(s *session) { s.answered(ok(7)) }, positions: at(2, 0, 2), id: 7, epoch: 7, partitions: 1},
 		{name: "a recreated replica is named, not forgotten", do: func(s *session) { s.answered(ok(7)) }, positions: map[*followerRole]position{again: {leader: 2}}, id: 7, epoch: 8, partitions: 1},
-		{name: "after a failure all is named", do: (*session).lost, positions: at(2, 0, 2), id: 7, partitions: 1},
-		{name: "epochs begin again", do: func(s *session) { s.answered(ok(8)); s.epoch = math.MaxInt32; s.answered(ok(8)) }, positions: at(2, 0, 2), id: 8, epoch: 1},
-		{name: "a leader that keeps none", do: func(s *session) { s.answered(ok(0)) }, positions: at(2, 0, 2), partitions: 1},
+		{name: "a failure forces a full request", do: (*session).lost, positions: at(2, 0, 2), id: 7, partitions: 1},
+		{name: "the epoch wraps around", do: func(s *session) { s.answered(ok(8)); s.epoch = math.MaxInt32; s.answered(ok(8)) }, positions: at(2, 0, 2), id: 8, epoch: 1},
+		{name: "the leader grants no session", do: func(s *session) { s.answered(ok(0)) }, positions: at(2, 0, 2), partitions: 1},
 	}
 	s := &session{}
 	for _, tt := range tests {

@@ -18,26 +18,26 @@ type settings struct {
 	compression     compression
 	deletes         bool // cleanup.policy
 	compacts        bool
-	timestampBefore int64 // milliseconds: how far in the past a record's time may be
-	timestampAfter  int64 // and in the future
+	timestampBefore int64 // how far in the past a timestamp may be, in milliseconds
+	timestampAfter  int64 // how far in the future a timestamp may be, in milliseconds
 	retention       time.Duration
 	retentionBytes  int64
 	flushMessages   int64         // the log is synced after this many records
-	flushAfter      time.Duration // and after this long
+	flushAfter      time.Duration // the log is synced after this long
 	unclean         bool          // unclean.leader.election.enable
 	log             log.Config
 
 	sendThrottled, copyThrottled *throttledPartitions // as leader and as follower
 
-	minDirtyRatio                      float64 // above which a log is compacted
+	minDirtyRatio                      float64 // a log is compacted above this ratio
 	minCompactionLag, maxCompactionLag time.Duration
-	deleteRetention                    time.Duration // of tombstones
+	deleteRetention                    time.Duration // how long tombstones are kept
 }
 
-// millis returns a setting in milliseconds. The longest Duration means no limit to core/log.
+// millis converts milliseconds to a Duration. The longest Duration means no limit to core/log.
 func millis(n int64) time.Duration { return metadata.Duration(n, time.Millisecond) }
 
-// settingsOf returns a topic's settings in an image. The caller has the turn.
+// settingsOf returns a topic's settings in an image. The caller holds turn.
 func (m *Manager) settingsOf(img *metadata.Image, topic string) *settings {
 	broker := img.BrokerConfig(m.cfg.BrokerID, m.cfg.Static)
 	c := img.TopicConfig(topic, broker)

@@ -41,8 +41,8 @@ func TestFailedDiskIsFinal(t *testing.T) {
 	wantCode(t, p.AwaitAcks(t.Context(), a, AcksAll), protocol.KafkaStorageError)
 }
 
-// TestFailedCommitIsNeverAcknowledged breaks the commit log's disk under appends that
-// wait, on partitions of both kinds of acknowledgement.
+// TestFailedCommitIsNeverAcknowledged breaks the commit log's disk while an append is
+// pending, and checks both acks=1 and acks=all.
 func TestFailedCommitIsNeverAcknowledged(t *testing.T) {
 	fsys := &faultFS{}
 	c := testCluster(t, 1, func(cfg *Config) { cfg.FS = fsys })
@@ -107,7 +107,7 @@ func TestLogErrors(t *testing.T) {
 }
 
 // A follower outside the ISR does not apply retention.
-func TestRetentionOfACopy(t *testing.T) {
+func TestFollowerRetention(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1}},
 		"segment.bytes", "100", "retention.bytes", "1")
 	for range 3 {

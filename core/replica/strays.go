@@ -22,7 +22,7 @@ type Stray struct {
 	Partition int32
 	TopicID   metadata.UUID
 	Dir       string
-	Bytes     int64  // of all its files
+	Bytes     int64  // total size of its files
 	Why       string // what the image says instead, as the end of a sentence
 }
 

@@ -80,7 +80,7 @@ func TestStrays(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 	if strays, err := Strays(filepath.Join(dir, "none"), 1, img); err != nil || len(strays) > 0 {
-		t.Errorf("a directory that is not there has %v, %v", strays, err)
+		t.Errorf("missing directory: got %v, %v; want no strays", strays, err)
 	}
 }
 

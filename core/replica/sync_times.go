@@ -9,11 +9,11 @@ import (
 // waited for followers can attribute its time.
 type syncTimes struct {
 	mu   sync.Mutex
-	last []syncTime // nil until there is one
+	last []syncTime // nil until the first advance
 	next int
 }
 
-// syncTimesKept is how many are remembered.
+// syncTimesKept is the number of advances remembered.
 const syncTimesKept = 8
 
 type syncTime struct {

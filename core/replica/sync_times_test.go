@@ -24,7 +24,7 @@ func TestSyncTimes(t *testing.T) {
 		{81, start.Add(9 * time.Second)},
 		{80, start.Add(8 * time.Second)},
 		{20, start.Add(2 * time.Second)},
-		{5, start.Add(2 * time.Second)}, // of the rounds that are remembered, the first
+		{5, start.Add(2 * time.Second)}, // the oldest round still remembered
 		{91, time.Time{}},
 	}
 	for _, tt := range tests {

@@ -66,12 +66,12 @@ func (s *syncer) run(ctx context.Context, g *errgroup.Group, workers int) {
 	}
 }
 
-// sync is one round for one partition.
+// sync runs one round for one partition.
 func (s *syncer) sync(ctx context.Context, p *flusher) {
 	p.dirty.Store(false)
 	p.syncLog(ctx)
 	if p.dirty.Load() {
-		s.push(p) // behind the others
+		s.push(p) // requeue at the back
 		return
 	}
 	p.queued.Store(false)

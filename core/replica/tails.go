@@ -13,7 +13,7 @@ const (
 	tailInterval = time.Second
 	// tailHeadroom is the free disk space below which appends are not buffered. Buffered records have no
 	// space in their segments yet, so a node that filled its disk could not replay them and start again.
-	// No disk is written this fast within headroomInterval.
+	// No disk can write this much within headroomInterval.
 	tailHeadroom     = 1 << 30
 	headroomInterval = 100 * time.Millisecond
 )

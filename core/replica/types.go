@@ -36,7 +36,7 @@ const (
 )
 
 type (
-	// Producer is what a partition's log knows of a producer.
+	// Producer is a producer's state in a partition's log.
 	Producer = log.Producer
 	// TransactionGuard decides whether a producer's transaction may write to a partition.
 	TransactionGuard = log.TransactionGuard
@@ -59,7 +59,7 @@ type AppendOptions struct {
 type Appended struct {
 	First, Last  int64 // offsets of the first and last record
 	End          int64 // the offset that the high watermark must reach
-	LeaderEpoch  int32 // in which it was appended
+	LeaderEpoch  int32 // leader epoch of the append
 	LogStart     int64
 	MaxTimestamp int64 // milliseconds since the Unix epoch
 	AppendTime   int64 // the broker's timestamp in milliseconds with LogAppendTime, else -1
@@ -71,7 +71,7 @@ type Appended struct {
 // Follower identifies a fetching follower.
 type Follower struct {
 	ID    int32
-	Epoch int64 // of its registration; -1 if it did not say
+	Epoch int64 // broker epoch, or -1 if the request has none
 }
 
 // ReadRequest is one partition of a Fetch. Its zero value is not useful: the
@@ -86,7 +86,7 @@ type ReadRequest struct {
 	// LastFetchedEpoch is the epoch of the last record that the reader has, or -1. It is used to detect
 	// divergence (KIP-595).
 	LastFetchedEpoch int32
-	// Replica is nil for consumers. Only requests of the cluster listener may set it.
+	// Replica is nil for consumers. Only requests on the cluster listener may set it.
 	Replica *Follower
 	// DurableEnd is the follower's safe end under its own sync mode. -1 means the same as Offset.
 	DurableEnd int64
@@ -121,9 +121,9 @@ type ReadResult struct {
 	// the isolation is ReadCommitted.
 	Aborted []log.AbortedTransaction
 	// Diverging is set if the reader's log is not a prefix of this one: it has to truncate to their
-	// common prefix. Records is empty then.
+	// common prefix. Records is then empty.
 	Diverging *EpochEnd
-	// ReadFrom is set if the consumer should read from that replica. Records is empty then.
+	// ReadFrom is set if the consumer should read from that replica. Records is then empty.
 	ReadFrom *int32
 }
 

@@ -13,7 +13,7 @@ import (
 type watchers struct {
 	count atomic.Int32 // len(set), so that an empty set needs no lock
 	mu    sync.Mutex
-	set   map[chan struct{}]int64 // woken when the offset has reached this
+	set   map[chan struct{}]int64 // the offset at which to wake each channel
 }
 
 // add registers c to be signaled once the offset reaches at.

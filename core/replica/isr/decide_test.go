@@ -103,7 +103,7 @@ func TestSteadyFetchDoesNotAllocate(t *testing.T) {
 		l.fetch(2, 20, 20)
 		l.Propose(l.Decide(&v), &v)
 	}); n != 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("got %v allocations, want 0", n)
 	}
 }
 

@@ -7,10 +7,10 @@ import (
 
 // A Position is what a follower reports about itself. -1 means unknown.
 type Position struct {
-	Start, End     int64 // of its log
+	Start, End     int64 // log start and end offsets
 	Durable        int64 // the end of the part on stable storage
-	BrokerEpoch    int64 // of its registration
-	PartitionEpoch int32 // the latest that it has applied
+	BrokerEpoch    int64 // epoch of its broker registration
+	PartitionEpoch int32 // the latest partition epoch it has applied
 }
 
 var unknown = Position{Start: -1, End: -1, Durable: -1, BrokerEpoch: -1, PartitionEpoch: -1}
@@ -26,7 +26,7 @@ type follower struct {
 	Position
 	announcedStart int64 // the leader's log start in the last response; -1 before the first
 	lastFetch      time.Time
-	// lastCaughtUp is the latest time whose leader log the follower now has, accurate to MaxLag/4.
+	// lastCaughtUp is when the leader's log last ended at or before the follower's position, to within MaxLag/4.
 	lastCaughtUp time.Time
 	behind       pace
 }
