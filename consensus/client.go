@@ -63,9 +63,9 @@ type Client interface {
 // Health is the state of the backend's process as its supervisor sees it.
 type Health struct {
 	State    string // "starting", "running", "slow", "hung", "backoff", "failed", "stopped"
-	PID      int    // 0 in process
+	PID      int    // 0 for an in-process backend
 	Restarts int
-	Since    time.Time // of State
+	Since    time.Time // when State last changed
 	LastExit string    // why the process last exited
 	// LastLines is the process's final stderr output before that exit.
 	LastLines []string

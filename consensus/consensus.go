@@ -53,7 +53,7 @@ func (r Role) String() string {
 type Leadership struct {
 	Term       uint64
 	Leader     uint64 // replica id; NoLeader = unknown
-	Role       Role   // of this replica
+	Role       Role   // this replica's role
 	ReadyIndex uint64 // with LeaderReady: the first committed entry of Term; act once it is applied
 }
 
@@ -83,8 +83,8 @@ func (o Outcome) String() string {
 // Result is the final outcome of a proposal.
 type Result struct {
 	Outcome Outcome
-	Index   uint64 // with Committed
-	Err     error  // with Rejected and Unknown: one of this package's errors, wrapped
+	Index   uint64 // set if the outcome is Committed
+	Err     error  // set if Rejected or Unknown: one of this package's errors, wrapped
 }
 
 // Proposal is an entry that a leader is asked to append. (Group, Term, Sequence)
@@ -115,7 +115,7 @@ type SnapshotMeta struct {
 // MemberRole is a member's role in a configuration.
 type MemberRole int
 
-// The member roles. A Voter counts for the quorum, a Learner only receives.
+// The member roles. A Voter counts towards the quorum; a Learner only receives entries.
 const (
 	Voter MemberRole = iota + 1
 	LearnerMember
@@ -285,7 +285,7 @@ type PeerStatus struct {
 	InflightMessages uint32
 	QueueLength      uint64
 	Dropped          uint64        // messages dropped because the peer's queue was full, since the start
-	LastContact      time.Duration // since it last answered; negative if it never did
+	LastContact      time.Duration // time since its last response; negative if it has never responded
 	State            string
 }
 
@@ -295,7 +295,7 @@ type Status struct {
 	FirstIndex, LastIndex, CommitIndex, SnapshotIndex uint64
 	LogBytes                                          uint64
 	Committed, Rejected, UnknownTotal, LeaderChanges  uint64
-	SyncP99                                           time.Duration // of the log's syncs in the last minute; 0 = not reported
+	SyncP99                                           time.Duration // latency of log syncs in the last minute; 0 = not reported
 	Peers                                             []PeerStatus
 }
 

@@ -1,6 +1,6 @@
 // Package consensus is the contract between the broker and a consensus
 // backend. It is the only package that both sides read, and it imports neither
-// of them: no gRPC, no go-plugin, nothing of the broker.
+// of them: no gRPC, no go-plugin, no broker code.
 //
 // # What a backend is
 //
@@ -9,8 +9,8 @@
 // snapshot files and the traffic to its peers. It never interprets a byte of
 // what it replicates: the state machine belongs to the broker.
 //
-// An author in Go implements [Backend] and [Group] and hands them to
-// consensus/sdk.Serve; an author in another language implements the service in
+// A backend in Go implements [Backend] and [Group] and hands them to
+// consensus/sdk.Serve; a backend in another language implements the service in
 // consensuspb/consensus.proto. The broker sees either through [Client].
 //
 // # What the broker relies on
@@ -20,11 +20,11 @@
 //
 //	T1  a group's term never decreases on a replica, restarts included
 //	T2  at most one replica leads in a term
-//	T3  a restarted process never leads in a term it led in an earlier life
+//	T3  a restarted process never leads in a term it led before the restart
 //	T4  LeaderReady only after an entry of that term is committed
 //	T5  a leader without its quorum steps down within two election timeouts
-//	T6  leadership is reported by level: the newest state is never skipped
-//	T7  a slow disk does not cost a leader its lead
+//	T6  leadership reports are level-triggered: the newest state is never skipped
+//	T7  a slow disk does not cause a leader to be deposed
 //	P1  an entry is appended only by the leader of the expected term
 //	P2  per group and term in sequence order, without gaps
 //	P3  exactly one outcome per proposal; REJECTED means never appended, anywhere
@@ -39,19 +39,19 @@
 //	D5  a position that was compacted away yields the snapshot first
 //	D6  progress is reported at least once a second while the commit index moves
 //	S1  votes, terms and entries are on stable storage before they count
-//	S2  after a failed write or sync of log or vote the process exits, 74
-//	S3  a torn tail is cut; damage elsewhere is refused, 74
+//	S2  after a failed write or sync of log or vote the process exits with 74
+//	S3  a torn tail is truncated; on damage elsewhere the process exits with 74
 //	S4  a snapshot becomes visible whole or not at all
 //	S5  entries above the newest snapshot are never dropped
 //	S6  snapshots go from plugin to plugin, even to a replica added after they were taken
 //	R1  a read index covers every write that was finished before the call
 //	M1  a replica id is used once; changes apply one at a time to a known configuration
-//	M2  adding, awaiting and promoting a learner is the host's work
+//	M2  adding, awaiting and promoting a learner is the host's job
 //	M3  a removed replica reports its removal and does not disrupt the group
 //	M4  initial members begin with the same list; a joining replica does not campaign
 //	L1  Describe and Validate have no side effects
 //	L2  a data directory is locked, and refused if it has another owner
-//	L3  health is answered whatever the loops do
+//	L3  health checks are answered even if a loop is stuck
 //	L4  a plugin whose host is gone stops leading and exits
 //	L5  SIGTERM and SIGINT are ignored
 //	L6  Stop hands over, syncs, unlocks and exits with 0
@@ -62,7 +62,7 @@
 //	V2  unknown fields are ignored, unknown enum values are unspecified
 //	V3  a broker supports the major version before its own for a year
 //	V4  the metadata group needs no capability but PRE_VOTE and CHECK_QUORUM
-//	V5  a replica starts on what the release before it has written
+//	V5  a replica starts on data written by the previous release
 //
 // Rules that come with a capability or a setting are named after it: LEARNERS,
 // JOINT_CONSENSUS, PEER_TLS and TLS_RELOAD.

@@ -30,8 +30,8 @@ type Remains interface {
 
 // Extent describes the range of a replica's log.
 type Extent struct {
-	Term                uint64 // the highest that the replica has seen
-	LastIndex, LastTerm uint64 // of the last entry, or of the snapshot if that is newer
+	Term                uint64 // the highest term that the replica has seen
+	LastIndex, LastTerm uint64 // position of the last entry, or of the snapshot if that is newer
 	// Committed is the highest index recorded as committed on this disk, which may be far
 	// below the true commit index. A backend that does not persist it reports the
 	// snapshot's index.

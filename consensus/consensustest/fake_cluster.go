@@ -25,7 +25,7 @@ const (
 )
 
 // FakeCluster is one replicated log, in memory, with a Fake per replica. All
-// methods may be called concurrently, also while clients are in use.
+// methods may be called concurrently, even while clients are in use.
 type FakeCluster struct {
 	mu       sync.Mutex
 	changed  chan struct{} // closed and replaced whenever a field below changes

@@ -83,7 +83,7 @@ func (f *Fake) refuseLocked(p consensus.Proposal) error {
 
 func (f *Fake) decideLocked(p consensus.Proposal) consensus.Result {
 	c := f.c
-	lost := fmt.Errorf("%w: as the test asked", consensus.ErrLeadershipLost)
+	lost := fmt.Errorf("%w: injected by the test", consensus.ErrLeadershipLost)
 	switch c.takeFaultLocked() {
 	case RejectedOverloaded:
 		return consensus.Result{Outcome: consensus.Rejected, Err: consensus.ErrOverloaded}

@@ -54,7 +54,7 @@ func (c *FakeCluster) peersLocked() []consensus.PeerStatus {
 func changed(members []consensus.Member, c consensus.Change) ([]consensus.Member, error) {
 	i := slices.IndexFunc(members, func(m consensus.Member) bool { return m.ReplicaID == c.Member.ReplicaID })
 	if (i < 0) != (c.Op == consensus.AddLearner) {
-		return nil, fmt.Errorf("%w: replica %d is or is not a member", consensus.ErrInvalidArgument, c.Member.ReplicaID)
+		return nil, fmt.Errorf("%w: the change does not apply to replica %d's current membership", consensus.ErrInvalidArgument, c.Member.ReplicaID)
 	}
 	switch c.Op {
 	case consensus.AddLearner:

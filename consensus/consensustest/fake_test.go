@@ -134,10 +134,10 @@ func TestFakeSnapshotAndCompaction(t *testing.T) {
 		t.Fatal(err)
 	}
 	if wanted, _ := f.SnapshotWanted(consensus.Metadata); wanted != 0 {
-		t.Fatalf("still wanted: %d", wanted)
+		t.Fatalf("SnapshotWanted = %d after saving, want 0", wanted)
 	}
 	if err := f.SaveSnapshot(t.Context(), consensus.Metadata, meta, strings.NewReader("state")); !errors.Is(err, consensus.ErrSnapshotStale) {
-		t.Fatalf("saved twice: %v", err)
+		t.Fatalf("second save: got %v, want ErrSnapshotStale", err)
 	}
 	for id := uint64(1); id <= 2; id++ { // the second replica receives the first one's snapshot
 		f := c.Replica(id)

@@ -23,9 +23,9 @@ type fileBackend struct {
 	dir     string
 	options struct {
 		StartError string `json:"start_error"`
-		FailGroup  bool   `json:"fail_group"` // every time it is opened
+		FailGroup  bool   `json:"fail_group"` // fail the group whenever it is opened
 		Transfer   string `json:"transfer"`   // "works" or "hangs"; otherwise there is no successor
-		SlowMillis int    `json:"slow_ms"`    // until a proposal is committed
+		SlowMillis int    `json:"slow_ms"`    // commit delay
 		Endless    int    `json:"endless"`    // entry size of an endless log, in bytes
 	}
 }
@@ -37,9 +37,9 @@ const (
 	orderStorage = "storage"         // the log cannot be written
 	orderReject  = "reject"          // rejected, and not appended
 	orderHold    = "hold"            // never decided
-	orderDeaf    = "stop-reading-in" // the loop's age grows
+	orderStall   = "stop-reading-in" // the loop's age grows
 	orderSync    = "sync"            // a sync starts and never finishes
-	orderSynced  = "synced"          // it ends
+	orderSynced  = "synced"          // the sync finishes
 	orderFail    = "fail-group"      // the group fails, the process does not
 )
 
@@ -99,18 +99,18 @@ type fileGroup struct {
 	path    string
 	failed  chan struct{}
 
-	mu        sync.Mutex
-	file      *os.File
-	term      uint64
-	entries   []consensus.Entry // entries[i].Index == first+i
-	first     uint64
-	more      chan struct{}
-	snapshot  []byte
-	meta      consensus.SnapshotMeta
-	deafSince time.Time
-	syncSince time.Time
-	given     bool   // leadership was handed over
-	read      uint64 // bytes read from an endless log
+	mu           sync.Mutex
+	file         *os.File
+	term         uint64
+	entries      []consensus.Entry // entries[i].Index == first+i
+	first        uint64
+	more         chan struct{}
+	snapshot     []byte
+	meta         consensus.SnapshotMeta
+	stalledSince time.Time
+	syncSince    time.Time
+	given        bool   // leadership was handed over
+	read         uint64 // bytes read from an endless log
 }
 
 func (g *fileGroup) open(mode consensus.OpenMode) error {
@@ -197,18 +197,18 @@ func (g *fileGroup) Propose(_ uint64, data []byte, done func(consensus.Result)) 
 	case orderReject:
 		done(consensus.Result{Outcome: consensus.Rejected, Err: consensus.ErrTransferPending})
 	case orderHold:
-	case orderDeaf:
+	case orderStall:
 		g.mu.Lock()
-		g.deafSince = time.Now()
+		g.stalledSince = time.Now()
 		g.mu.Unlock()
 	case orderSync:
 		g.mu.Lock()
-		g.deafSince = time.Now()
+		g.stalledSince = time.Now()
 		g.syncSince = time.Now()
 		g.mu.Unlock()
 	case orderSynced:
 		g.mu.Lock()
-		g.deafSince, g.syncSince = time.Time{}, time.Time{}
+		g.stalledSince, g.syncSince = time.Time{}, time.Time{}
 		g.mu.Unlock()
 	case orderFail:
 		close(g.failed)
@@ -312,13 +312,13 @@ func (g *fileGroup) Status() consensus.Status {
 func (g *fileGroup) LoopAge() (time.Duration, time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.deafSince.IsZero() {
+	if g.stalledSince.IsZero() {
 		return 0, 0
 	}
 	if g.syncSince.IsZero() {
-		return time.Since(g.deafSince), 0
+		return time.Since(g.stalledSince), 0
 	}
-	return time.Since(g.deafSince), time.Since(g.syncSince)
+	return time.Since(g.stalledSince), time.Since(g.syncSince)
 }
 
 func (g *fileGroup) Close() error   { return g.file.Close() }

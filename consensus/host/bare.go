@@ -95,7 +95,7 @@ func (b *Bare) Stop(grace time.Duration) error {
 	}
 	if !b.proc.hasExited(grace) {
 		b.Kill()
-		return fmt.Errorf("the plugin answered Stop, and did not exit within %s", grace)
+		return fmt.Errorf("the plugin answered Stop, but did not exit within %s", grace)
 	}
 	b.release()
 	if code := b.ExitCode(); code != consensus.ExitOK {

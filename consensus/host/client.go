@@ -18,9 +18,9 @@ import (
 type client struct {
 	log         *slog.Logger
 	description atomic.Pointer[consensus.Description]
-	groups      map[consensus.GroupID]*groupState // fixed
+	groups      map[consensus.GroupID]*groupState // immutable after construction
 	failures    *failures                         // groups that failed in the current session
-	commits     *latency                          // of this replica's proposals
+	commits     *latency                          // commit latencies of this replica's proposals
 	peerTLS     atomic.Pointer[consensus.PeerTLS] // replaces the certificates that the process started with
 
 	mu      sync.Mutex
@@ -102,7 +102,7 @@ func (c *client) current() (*session, error) {
 	case c.failure != nil:
 		return nil, fmt.Errorf("%w: %w", consensus.ErrUnavailable, c.failure)
 	case c.broken != nil:
-		return nil, fmt.Errorf("%w: %s", consensus.ErrUnavailable, c.broken.Error()) // callers branch on the first alone
+		return nil, fmt.Errorf("%w: %s", consensus.ErrUnavailable, c.broken.Error()) // callers branch only on ErrUnavailable
 	default:
 		return nil, consensus.ErrUnavailable
 	}

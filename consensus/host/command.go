@@ -24,9 +24,9 @@ import (
 // hostFD is the child's descriptor number for the first of ExtraFiles.
 const hostFD = "3"
 
-// passedOn lists the environment variables that a plugin inherits. All others are withheld
+// inheritedEnv lists the environment variables that a plugin inherits. All others are withheld
 // because they may hold secrets.
-var passedOn = []string{"PATH", "TMPDIR", "TZ", "GOMAXPROCS", "GOMEMLIMIT", "GOTRACEBACK", "QUORATE_PLUGIN_FAULT_DIR"}
+var inheritedEnv = []string{"PATH", "TMPDIR", "TZ", "GOMAXPROCS", "GOMEMLIMIT", "GOTRACEBACK", "QUORATE_PLUGIN_FAULT_DIR"}
 
 // command returns the plugin's unstarted command. The plugin creates its socket in socketDir.
 func (s Spec) command(socketDir string, log *slog.Logger) (*exec.Cmd, error) {
@@ -59,7 +59,7 @@ func selfPath() (string, error) {
 // SDK relies on.
 func (s Spec) environment(socketDir string, log *slog.Logger) []string {
 	env := []string{}
-	for _, key := range passedOn {
+	for _, key := range inheritedEnv {
 		if v, ok := os.LookupEnv(key); ok {
 			env = append(env, key+"="+v)
 		}
@@ -143,7 +143,7 @@ func fileSum(path string) string {
 	if err != nil {
 		return unreadable
 	}
-	defer func() { _ = f.Close() }() // only read
+	defer func() { _ = f.Close() }() // read-only, so no data can be lost
 	h := sha256.New()
 	if _, err := io.Copy(h, f); err != nil {
 		return unreadable

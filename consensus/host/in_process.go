@@ -77,7 +77,7 @@ func InProcess(ctx context.Context, b consensus.Backend, start consensus.StartCo
 			if err := s.Shutdown(context.WithoutCancel(ctx), false); err != nil {
 				c.log.Warn("the backend did not stop cleanly", "error", err)
 			}
-			_ = conn.Close() // in memory
+			_ = conn.Close() // an in-memory connection has nothing to flush
 			stopServer()
 		})
 	}

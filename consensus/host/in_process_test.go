@@ -41,7 +41,7 @@ func TestProposeOutcomes(t *testing.T) {
 		{"other term", term + 1, 1, "a", consensus.Rejected, consensus.ErrTermMismatch},
 		{"too large", term, 2, big, consensus.Rejected, consensus.ErrTooLarge},
 		{"rejected by the backend", term, 2, orderReject, consensus.Rejected, consensus.ErrTransferPending},
-		{"what follows a rejected one", term, 3, "c", consensus.Rejected, consensus.ErrOutOfSequence},
+		{"after a rejected proposal", term, 3, "c", consensus.Rejected, consensus.ErrOutOfSequence},
 		{"resent", term, 2, "b", consensus.Committed, nil},
 		{"empty", term, 3, "", consensus.Committed, nil},
 		{"1 MiB", term, 4, big[1:], consensus.Committed, nil},
@@ -83,7 +83,7 @@ func TestWindowOverflow(t *testing.T) {
 	cancel()
 	for range 8 {
 		if r := <-results; r.Outcome != consensus.Unknown || !errors.Is(r.Err, consensus.ErrTimeout) {
-			t.Errorf("given up: got %s, %v", r.Outcome, r.Err)
+			t.Errorf("cancelled proposal: got %s, %v", r.Outcome, r.Err)
 		}
 	}
 }
@@ -129,7 +129,7 @@ func TestSubscribeSnapshotAndCompaction(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := c.SaveSnapshot(ctx, consensus.Metadata, meta, bytes.NewReader(state)); !errors.Is(err, consensus.ErrSnapshotStale) {
-		t.Errorf("the same again: got %v", err)
+		t.Errorf("duplicate snapshot: got %v", err)
 	}
 	if err := c.SaveSnapshot(ctx, consensus.Metadata, consensus.SnapshotMeta{Index: 25}, io.MultiReader(bytes.NewReader(state), failing{})); !errors.Is(err, errFailing) {
 		t.Errorf("a reader that fails: got %v", err)
@@ -160,7 +160,7 @@ type failing struct{}
 
 func (failing) Read([]byte) (int, error) { return 0, errFailing }
 
-func TestQuestions(t *testing.T) {
+func TestQueries(t *testing.T) {
 	c := inProc(t)
 	lead := leader(t, c, 0)
 	if index, term, err := c.ReadIndex(t.Context(), consensus.Metadata); err != nil || index != 1 || term != lead.Term {
@@ -181,6 +181,6 @@ func TestQuestions(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, _, err := c.ReadIndex(ctx, consensus.Metadata); !errors.Is(err, context.Canceled) {
-		t.Errorf("ended context: got %v", err)
+		t.Errorf("cancelled context: got %v", err)
 	}
 }

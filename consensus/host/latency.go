@@ -11,7 +11,7 @@ import (
 type latency struct {
 	mu                sync.Mutex
 	current, previous metrics.Histogram
-	count             uint64 // of all windows
+	count             uint64 // total over all windows
 	sum               time.Duration
 }
 

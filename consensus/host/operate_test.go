@@ -25,7 +25,7 @@ func TestOperate(t *testing.T) {
 		}
 	}
 	if err := c.TransferLeadership(t.Context(), consensus.Metadata, consensus.NoLeader); !errors.Is(err, consensus.ErrInvalidArgument) {
-		t.Errorf("transfer to nobody: got %v", err)
+		t.Errorf("transfer without a successor: got %v", err)
 	}
 	if err := c.TransferLeadership(t.Context(), 5, 8); !errors.Is(err, consensus.ErrGroupNotFound) {
 		t.Errorf("transfer of an unknown group: got %v", err)
@@ -42,7 +42,7 @@ func TestOperate(t *testing.T) {
 func TestLatency(t *testing.T) {
 	l := newLatency()
 	if p50, p99 := l.quantiles(); p50 != 0 || p99 != 0 {
-		t.Errorf("nothing: got %s, %s", p50, p99)
+		t.Errorf("no samples: got %s, %s; want 0, 0", p50, p99)
 	}
 	for n := range 100 {
 		l.record(ms(n + 1))
@@ -58,7 +58,7 @@ func TestLatency(t *testing.T) {
 	l.rotate()
 	l.rotate()
 	if p50, _ := l.quantiles(); p50 != 0 {
-		t.Errorf("what is old counts: got %s", p50)
+		t.Errorf("p50 after two rotations = %s, want 0", p50)
 	}
 }
 

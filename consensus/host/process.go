@@ -122,7 +122,7 @@ func (p *process) startFailure(spec Spec, err error) error {
 		name = spec.Path
 	}
 	how := fmt.Sprintf("ended during its start (%s)", p.cmd.ProcessState)
-	if p.exitCode() < 0 { // by go-plugin, after a bad handshake
+	if p.exitCode() < 0 { // killed by go-plugin after a bad handshake
 		how = "was stopped during its start"
 	}
 	return judge(fmt.Errorf("the consensus plugin %s %s: %w", name, how, err), p.exitCode())

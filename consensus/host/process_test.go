@@ -27,7 +27,7 @@ func TestLaunchAndStop(t *testing.T) {
 	if health.State != StateRunning || health.PID == 0 || health.PID == os.Getpid() || h.Describe().Backend != "file" {
 		t.Fatalf("health %+v, description %+v", health, h.Describe())
 	}
-	eventually(t, "what the hop to the plugin costs, and which one it is", func() bool {
+	eventually(t, "the plugin's hop latency and checksum", func() bool {
 		h := h.Health()
 		return h.HopP50 > 0 && h.HopP99 >= h.HopP50 && h.SHA256 == fileSum("/proc/self/exe")
 	})
@@ -96,10 +96,10 @@ func TestCrash(t *testing.T) {
 				t.Error(err)
 			}
 		}},
-		{"loop stands", func(term uint64) {
+		{"stuck loop", func(term uint64) {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 			defer cancel()
-			h.Propose(ctx, consensus.Proposal{Group: consensus.Metadata, Term: term, Sequence: 2, Data: []byte(orderDeaf)})
+			h.Propose(ctx, consensus.Proposal{Group: consensus.Metadata, Term: term, Sequence: 2, Data: []byte(orderStall)})
 		}},
 	}
 	term := uint64(0)
@@ -115,7 +115,7 @@ func TestCrash(t *testing.T) {
 		})
 		eventually(t, death.name+": restart", func() bool { return h.Health().Restarts == n+1 })
 		if h.Health().LastExit == "" {
-			t.Errorf("%s: no reason is kept", death.name)
+			t.Errorf("%s: LastExit is empty", death.name)
 		}
 	}
 	term = leader(t, h, term).Term
@@ -141,7 +141,7 @@ func TestPanic(t *testing.T) {
 	}
 	leader(t, h, term)
 	if why := h.Health().LastExit; !strings.Contains(why, "has a bug and crashed: panic: as ordered (exit status 2)") {
-		t.Errorf("got %q", why)
+		t.Errorf("unexpected LastExit %q", why)
 	}
 }
 
@@ -156,7 +156,7 @@ func TestStorageFailureIsFinal(t *testing.T) {
 		t.Errorf("got %v, %+v", err, h.Health())
 	}
 	if _, err := collect(t.Context(), h, 1, 100); err == nil {
-		t.Error("a subscription goes on without a backend")
+		t.Error("Subscribe succeeded without a backend, want an error")
 	}
 }
 
@@ -248,7 +248,7 @@ func TestHostDies(t *testing.T) {
 	}
 	_ = cmd.Wait() // killed
 	// The orphan's new parent may not reap it, but a released lock proves just as well that it has exited.
-	eventually(t, "the plugin follows its host", func() bool { return gone(pid) || zombie(pid) })
+	eventually(t, "the plugin exits after its host", func() bool { return gone(pid) || zombie(pid) })
 	launch(t, specIn(dir))
 }
 

@@ -28,7 +28,7 @@ type session struct {
 	ctx      context.Context // ends with the session
 	cancel   context.CancelFunc
 	done     chan struct{} // closed when it has ended and is detached
-	err      error         // why, unless this side ended it; valid once done is closed
+	err      error         // why it ended, unless this side ended it; valid once done is closed
 }
 
 // openSession opens the streams over conn and attaches the session to c. ctx

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// fewCommits is the minimum sample for judging a window.
-	fewCommits = 10
+	// minCommits is the minimum sample for judging a window.
+	minCommits = 10
 	// handOverWait bounds one leadership transfer.
 	handOverWait = 2 * time.Second
 )
@@ -31,7 +31,7 @@ func (h *Host) watchCommits(ctx context.Context) {
 		}
 		h.hops.rotate()
 		full := h.commits.rotate()
-		if full.Count() < fewCommits || full.Percentile(99) <= limits.SlowCommit || time.Now().Before(rest) {
+		if full.Count() < minCommits || full.Percentile(99) <= limits.SlowCommit || time.Now().Before(rest) {
 			continue
 		}
 		if h.handOver(ctx, full.Percentile(99)) {

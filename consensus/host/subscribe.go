@@ -22,7 +22,7 @@ type subscription struct {
 	group  consensus.GroupID
 	ours   bool   // the group is always open, except during a repair
 	next   uint64 // the index that must come next
-	term   uint64 // of the last entry
+	term   uint64 // term of the last entry
 	handle func(consensus.Batch) error
 }
 

@@ -49,7 +49,7 @@ func TestCrashLoop(t *testing.T) {
 	for range 3 {
 		term = leader(t, h, term).Term
 		if h.Health().CrashLoop {
-			t.Fatal("a crash loop before there were too many crashes")
+			t.Fatal("CrashLoop is set before the crash limit was exceeded")
 		}
 		propose(t, h, term, 1, orderCrash)
 	}
@@ -60,7 +60,7 @@ func TestCrashLoop(t *testing.T) {
 	}
 	leader(t, h, term)
 	if !h.Health().CrashLoop {
-		t.Error("one start does not end a crash loop")
+		t.Error("CrashLoop was cleared after a single start")
 	}
 	eventually(t, "the crash loop is over", func() bool { return !h.Health().CrashLoop })
 }
@@ -75,7 +75,7 @@ func TestDiskStall(t *testing.T) {
 	order(t, h, term, 1, orderSync)
 	eventually(t, "slow", func() bool { return h.Health().State == StateSlow })
 	if age := h.Health().SyncAge; age < 20*time.Millisecond {
-		t.Errorf("a sync is in progress for %s", age)
+		t.Errorf("SyncAge = %s, want at least 20ms", age)
 	}
 	if r := propose(t, h, term, 2, "x"); r.Outcome != consensus.Committed {
 		t.Errorf("while the disk is slow: got %+v", r)
@@ -88,7 +88,7 @@ func TestDiskStall(t *testing.T) {
 	order(t, h, term, 4, orderSync)
 	eventually(t, "a restart", func() bool { return h.Health().Restarts == 1 })
 	if why := h.Health().LastExit; !strings.Contains(why, "a sync has been under way for") {
-		t.Errorf("got %q", why)
+		t.Errorf("unexpected LastExit %q", why)
 	}
 	leader(t, h, term)
 }
@@ -117,14 +117,14 @@ func TestSlowCommitsHandOver(t *testing.T) {
 		s.Supervision.SlowCommit, s.Supervision.SlowCommitFor = time.Millisecond, 600*time.Millisecond
 	}))
 	term := leader(t, h, 0).Term
-	for n := uint64(1); n < 400; n++ { // some 12 s
+	for n := uint64(1); n < 400; n++ { // about 12 s
 		if r := propose(t, h, term, n, "x"); r.Outcome != consensus.Committed {
 			break
 		}
 	}
 	eventually(t, "another leader", func() bool { l, _ := h.LeaderFor(consensus.Metadata); return l.Leader == 8 })
 	if p99 := h.Health().CommitP99; p99 < 30*time.Millisecond {
-		t.Errorf("the 99th percentile of commits is %s", p99)
+		t.Errorf("CommitP99 = %s, want at least 30ms", p99)
 	}
 }
 
@@ -140,7 +140,7 @@ func TestSlowCore(t *testing.T) {
 	go func() {
 		subscribed <- h.Subscribe(ctx, consensus.Metadata, 1, func(consensus.Batch) error {
 			if taken.Add(1) == 5 {
-				<-ctx.Done() // takes no more
+				<-ctx.Done() // stop consuming
 			}
 			return ctx.Err()
 		})
@@ -237,7 +237,7 @@ func TestGracefulStop(t *testing.T) {
 				t.Errorf("run: got %v, process gone: %v", err, gone(pid))
 			}
 			if code := h.first.end; !strings.Contains(code.Error(), "exit status 0") {
-				t.Errorf("the plugin did not stop in order: %v", code)
+				t.Errorf("the plugin did not stop cleanly: %v", code)
 			}
 			_, err := os.Stat(filepath.Join(spec.Start.DataDir, "group-1-handed-over"))
 			if (err == nil) != tt.want {
@@ -283,9 +283,9 @@ func TestHostFrozen(t *testing.T) {
 	spec.Start.HostLease = 300 * time.Millisecond
 	spec.Supervision.HealthInterval = 10 * time.Second // no call renews the lease
 	h := launch(t, spec)
-	eventually(t, "the plugin leaves", func() bool { return h.Health().Restarts > 0 })
+	eventually(t, "the plugin exits", func() bool { return h.Health().Restarts > 0 })
 	if why := h.Health().LastExit; !strings.Contains(why, "exit status 0") {
-		t.Errorf("got %q", why)
+		t.Errorf("unexpected LastExit %q", why)
 	}
 }
 
@@ -339,7 +339,7 @@ func TestLockReleasedInTime(t *testing.T) {
 	select {
 	case <-tries.first: // the first attempt failed and was logged
 	case l := <-up:
-		t.Fatalf("launched beside the lock: %v", l.err)
+		t.Fatalf("Launch returned while the lock was held: %v", l.err)
 	}
 	if err := lock.Close(); err != nil {
 		t.Fatal(err)
@@ -383,7 +383,7 @@ func TestStreamBreaks(t *testing.T) {
 		<-s.done
 		fresh, err := h.await(t.Context())
 		if err != nil || fresh == s {
-			t.Fatalf("break %d: no other session: %v", n+1, err)
+			t.Fatalf("break %d: no new session: %v", n+1, err)
 		}
 		lead := leader(t, h, 0)
 		if health := h.Health(); health.PID != pid || health.Restarts != 0 || lead.Term != term {

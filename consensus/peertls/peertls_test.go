@@ -133,7 +133,7 @@ func TestHandshake(t *testing.T) {
 	tests := []struct {
 		name           string
 		server, client *consensus.PeerTLS
-		wantServer     string // in the server's error; "" = none
+		wantServer     string // substring of the server's error; "" = none
 		wantClient     string
 	}{{
 		name:   "both from the same ca",
@@ -142,7 +142,7 @@ func TestHandshake(t *testing.T) {
 		name:   "a server name instead of the address",
 		server: ca.issue(t, later, "brokers"), client: named(ca.issue(t, later, "brokers"), "brokers"),
 	}, {
-		name:   "the server's name is another",
+		name:   "the server has a different name",
 		server: ca.issue(t, later, "elsewhere"), client: ca.issue(t, later, "127.0.0.1"),
 		wantServer: "bad certificate", wantClient: "127.0.0.1",
 	}, {
@@ -170,7 +170,7 @@ func TestHandshake(t *testing.T) {
 		server: ca.issue(t, later, "127.0.0.1", "replica-9.c"), client: allow(ca.issue(t, later, "127.0.0.1"), "replica-1.c"),
 		wantServer: "bad certificate", wantClient: ErrNameNotAllowed.Error(),
 	}, {
-		name:   "a common name is not a name",
+		name:   "the common name is ignored",
 		server: allow(ca.issue(t, later, "127.0.0.1"), "replica-9.common"), client: ca.issue(t, later, "x"),
 		wantServer: ErrNameNotAllowed.Error(), wantClient: "bad certificate",
 	}}

@@ -49,7 +49,7 @@ func read(from, contract string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	law, err := os.ReadFile(contract)
+	ruleText, err := os.ReadFile(contract)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func read(from, contract string) (map[string]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", from, err)
 	}
-	pages, err := f.pages(rules(string(law)))
+	pages, err := f.pages(rules(string(ruleText)))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", from, err)
 	}

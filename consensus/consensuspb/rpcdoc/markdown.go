@@ -6,11 +6,11 @@ import (
 )
 
 // pages returns all pages by file name.
-func (f file) pages(law map[string]string) (map[string]string, error) {
+func (f file) pages(ruleText map[string]string) (map[string]string, error) {
 	own := f.owners()
 	pages := map[string]string{indexPage: f.index(), messagesPage: f.messages(own)}
 	for _, r := range f.rpcs {
-		page, err := f.page(r, own, law)
+		page, err := f.page(r, own, ruleText)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", r.name, err)
 		}
@@ -19,7 +19,7 @@ func (f file) pages(law map[string]string) (map[string]string, error) {
 	return pages, nil
 }
 
-func (f file) page(r rpc, own, law map[string]string) (string, error) {
+func (f file) page(r rpc, own, ruleText map[string]string) (string, error) {
 	here := map[string]bool{r.request: true, r.response: true}
 	for name, call := range own {
 		here[name] = here[name] || call == r.name
@@ -31,7 +31,7 @@ func (f file) page(r rpc, own, law map[string]string) (string, error) {
 			f.write(&b, d, here)
 		}
 	}
-	if err := writeRules(&b, r, law); err != nil {
+	if err := writeRules(&b, r, ruleText); err != nil {
 		return "", err
 	}
 	if err := f.writeErrors(&b, r); err != nil {

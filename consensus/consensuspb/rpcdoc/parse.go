@@ -13,7 +13,7 @@ type file struct {
 }
 
 type rpc struct {
-	said
+	callDoc
 	name              string
 	request, response string
 	streams           string // "", "client", "server" or "both"
@@ -73,7 +73,7 @@ func (p *parser) line(s string) error {
 		return nil
 	case s == "}":
 		if len(p.open) == 0 {
-			return fmt.Errorf("nothing is open here")
+			return fmt.Errorf("unmatched closing brace")
 		}
 		p.open = p.open[:len(p.open)-1]
 	case s == "" || directives.MatchString(s):
@@ -99,7 +99,7 @@ func (p *parser) begin(m []string) {
 		if n := len(p.open); n > 0 {
 			full = p.open[n-1].into.name + "." + name
 		}
-		b.into = &declared{name: full, comment: p.said(), enum: kind == "enum"}
+		b.into = &declared{name: full, comment: p.commentText(), enum: kind == "enum"}
 		p.file.types = append(p.file.types, b.into)
 	}
 	if !closed {
@@ -113,12 +113,12 @@ func (p *parser) declare(s string) error {
 	}
 	b := p.open[len(p.open)-1]
 	if m := rpcLine.FindStringSubmatch(s); m != nil && b.kind == "service" {
-		text, err := listen(p.comment)
+		text, err := parseCallDoc(p.comment)
 		if err != nil {
 			return fmt.Errorf("%s: %w", m[1], err)
 		}
 		p.file.rpcs = append(p.file.rpcs, rpc{
-			said: text, name: m[1], request: m[3], response: m[5],
+			callDoc: text, name: m[1], request: m[3], response: m[5],
 			streams: map[[2]bool]string{{true, false}: "client", {false, true}: "server", {true, true}: "both"}[[2]bool{m[2] != "", m[4] != ""}],
 		})
 		return nil
@@ -128,15 +128,15 @@ func (p *parser) declare(s string) error {
 		oneof = b.name
 	}
 	if m := fieldLine.FindStringSubmatch(s); m != nil && b.into != nil {
-		b.into.members = append(b.into.members, member{name: m[2], kind: m[1], number: m[3], comment: p.said(), oneof: oneof})
+		b.into.members = append(b.into.members, member{name: m[2], kind: m[1], number: m[3], comment: p.commentText(), oneof: oneof})
 		return nil
 	}
 	if m := valueLine.FindStringSubmatch(s); m != nil && b.kind == "enum" {
-		b.into.members = append(b.into.members, member{name: m[1], number: m[2], comment: p.said()})
+		b.into.members = append(b.into.members, member{name: m[1], number: m[2], comment: p.commentText()})
 		return nil
 	}
 	return fmt.Errorf("cannot read %q", s)
 }
 
-// said returns the comment above the current line.
-func (p *parser) said() string { return strings.Join(p.comment, " ") }
+// commentText returns the comment above the current line.
+func (p *parser) commentText() string { return strings.Join(p.comment, " ") }

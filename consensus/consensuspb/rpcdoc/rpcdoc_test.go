@@ -72,14 +72,14 @@ enum ErrorCode {
 }
 `
 
-var law = rules("- **T1** It MUST\n  hold.\n\nNothing.\n  More.\n- **LEARNERS** (capability) Learn.\n")
+var ruleText = rules("- **T1** It MUST\n  hold.\n\nNothing.\n  More.\n- **LEARNERS** (capability) Learn.\n")
 
 func TestPages(t *testing.T) {
 	f, err := parse(sample)
 	if err != nil {
 		t.Fatal(err)
 	}
-	pages, err := f.pages(law)
+	pages, err := f.pages(ruleText)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +114,7 @@ func TestBroken(t *testing.T) {
 		"words after labels": strings.Replace(sample, "// Errors: LATE", "// Errors: LATE\n  // and so on", 1),
 	} {
 		if _, err := parse(broken); err == nil {
-			t.Errorf("%s: parse found nothing wrong", name)
+			t.Errorf("%s: parse succeeded, want an error", name)
 		}
 	}
 	for name, broken := range map[string]string{
@@ -126,8 +126,8 @@ func TestBroken(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if _, err := f.pages(law); err == nil {
-			t.Errorf("%s: pages found nothing wrong", name)
+		if _, err := f.pages(ruleText); err == nil {
+			t.Errorf("%s: pages succeeded, want an error", name)
 		}
 	}
 }
@@ -146,11 +146,11 @@ func consensusFile(t *testing.T) file {
 }
 
 // Every call's comment has all the sections of a page, and every field has a comment.
-func TestEverythingIsSaid(t *testing.T) {
+func TestEverythingIsDocumented(t *testing.T) {
 	f := consensusFile(t)
 	for _, r := range f.rpcs {
 		if r.words == "" || len(r.rules) == 0 || len(r.examples) == 0 {
-			t.Errorf("%s lacks words, rules or an example", r.name)
+			t.Errorf("%s lacks a description, rules or an example", r.name)
 		}
 	}
 	for _, d := range f.types {
@@ -189,9 +189,9 @@ func TestExamplesAreMessages(t *testing.T) {
 		kinds := map[byte]protoreflect.MessageDescriptor{'>': method.Input(), '<': method.Output(), '!': failure}
 		for _, e := range r.examples {
 			for _, line := range e.lines {
-				m := dynamicpb.NewMessage(kinds[line.who])
+				m := dynamicpb.NewMessage(kinds[line.sender])
 				if err := protojson.Unmarshal([]byte(line.json), m); err != nil {
-					t.Errorf("%s, %s: %c %s: %v", r.name, e.title, line.who, line.json, err)
+					t.Errorf("%s, %s: %c %s: %v", r.name, e.title, line.sender, line.json, err)
 				}
 				code := errorCode(m)
 				if code != "" && !slices.Contains(r.errors, code) {
@@ -230,12 +230,12 @@ func TestUpToDate(t *testing.T) {
 		}
 		name := filepath.Base(path)
 		if string(text) != want[name] {
-			t.Errorf("%s is not what consensus.proto says: run make generate", path)
+			t.Errorf("%s does not match consensus.proto: run make generate", path)
 		}
 		delete(want, name)
 	}
 	for name := range want {
-		t.Errorf("%s is missing in %s: run make generate", name, pagesDir)
+		t.Errorf("%s is missing from %s: run make generate", name, pagesDir)
 	}
 }
 

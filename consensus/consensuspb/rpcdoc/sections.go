@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-func writeRules(b *strings.Builder, r rpc, law map[string]string) error {
+func writeRules(b *strings.Builder, r rpc, ruleText map[string]string) error {
 	b.WriteString("\n## Rules\n\n")
 	for _, id := range r.rules {
-		text := law[id]
+		text := ruleText[id]
 		if text == "" {
 			return fmt.Errorf("contract.md has no rule %s", id)
 		}
@@ -83,7 +83,7 @@ func (r rpc) writeExamples(b *strings.Builder) error {
 			if err != nil {
 				return fmt.Errorf("example %q: %w", e.title, err)
 			}
-			fmt.Fprintf(b, "\n%s\n\n```json\n%s\n```\n", speakers[line.who], text)
+			fmt.Fprintf(b, "\n%s\n\n```json\n%s\n```\n", speakers[line.sender], text)
 		}
 	}
 	return nil

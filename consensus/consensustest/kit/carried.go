@@ -10,7 +10,7 @@ import (
 // Carried holds the largest sizes that a backend handled in cases it passed. These are observed values; the declared
 // ones are in consensus.Limits.
 type Carried struct {
-	Members       int `json:"members,omitempty"` // of one group, at the same time
+	Members       int `json:"members,omitempty"` // peak size of one group
 	Groups        int `json:"groups,omitempty"`
 	ProposalBytes int `json:"proposal_bytes,omitempty"`
 	SnapshotBytes int `json:"snapshot_bytes,omitempty"`

@@ -68,7 +68,7 @@ func (o Options) complete() Options {
 
 // Case is one conformance test. It reports each violation under the name of the rule; Rules lists the rules it checks.
 type Case struct {
-	Number  int // in the design's list of cases
+	Number  int // position in the design's list of cases
 	Name    string
 	Level   int // the lowest level that it belongs to
 	Nodes   int
@@ -119,8 +119,8 @@ func (r Result) Failed() bool { return len(r.Findings) > 0 }
 // skip returns why c cannot be run, or "".
 func skip(front Front, o Options, c Case, d consensus.Description) string {
 	_, processes := front.(commander)
-	spoils, ok := front.(spoiler)
-	spoilable := ok && spoils.passesEnvironment()
+	injector, ok := front.(faultInjector)
+	injectable := ok && injector.passesEnvironment()
 	switch {
 	case c.Process && !processes:
 		return "it needs processes"
@@ -128,9 +128,9 @@ func skip(front Front, o Options, c Case, d consensus.Description) string {
 		return fmt.Sprintf("it needs %d replicas", max(c.Nodes, c.Members))
 	case c.Needs != 0 && !slices.Contains(d.Capabilities, c.Needs):
 		return fmt.Sprintf("the backend does not claim the capability %s", c.Needs)
-	case c.Faults && !spoilable:
+	case c.Faults && !injectable:
 		return "storage faults can only be injected into processes"
-	case c.Gate && !spoilable: // an in-process backend is asked to block its own syncs
+	case c.Gate && !injectable: // an in-process backend is asked to block its own syncs
 		return "the syncs of a backend in this process cannot be held back, unless it looks for faults"
 	case c.Upgrade && o.Previous == nil:
 		return "no earlier version was given (--previous PATH)"
@@ -209,8 +209,8 @@ func seedOf(c Case) uint64 {
 	return h.Sum64()
 }
 
-// patienceWithLeaders is the number of leaderless cases after which a run ends, since nothing else could pass.
-const patienceWithLeaders = 2
+// maxLeaderlessCases is the number of leaderless cases after which a run ends, since nothing else could pass.
+const maxLeaderlessCases = 2
 
 // Run runs every case of the level selected by o and calls done for each, one at a time. It skips the remaining cases
 // if the first ones elect no leader. It returns an error only if the backend cannot even describe itself.
@@ -244,7 +244,7 @@ func Run(ctx context.Context, front Front, o Options, done func(Result)) (*Repor
 		running.Go(func() {
 			switch {
 			case ctx.Err() != nil:
-			case leaderless.Load() >= patienceWithLeaders && !committed.Load():
+			case leaderless.Load() >= maxLeaderlessCases && !committed.Load():
 				results[i] = Result{Case: c, Skipped: noLeader}
 			default:
 				results[i] = RunCase(ctx, front, o, c, d)

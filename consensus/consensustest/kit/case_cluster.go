@@ -29,7 +29,7 @@ func elections(l *lab) {
 			})
 		}
 		l.load.commit(5, 1)
-		readsWhatIsCommitted(l)
+		checkReadIndex(l)
 		leader, _ = l.cluster.leader()
 		leader.kill()
 		l.load.commit(5, 1)
@@ -40,14 +40,14 @@ func elections(l *lab) {
 	defer cancel()
 	leader, _ := l.cluster.leader()
 	if m, err := leader.client().Members(ctx, consensus.Metadata); err != nil || len(m.Members) != len(l.cluster.nodes) {
-		l.checks.breaks("M4", "%d were started, the members are %+v: %v", len(l.cluster.nodes), m, err)
+		l.checks.breaks("M4", "%d replicas were started, but the members are %+v: %v", len(l.cluster.nodes), m, err)
 	}
 }
 
-// readsWhatIsCommitted expects a read index that covers everything committed so far. A lower index is always a
+// checkReadIndex expects a read index that covers everything committed so far. A lower index is always a
 // violation. A refusal is not, because the leader may be stepping down, but some replica must eventually return an
 // index.
-func readsWhatIsCommitted(l *lab) {
+func checkReadIndex(l *lab) {
 	highest := l.checks.highestCommitted()
 	var last error
 	given := l.within(l.opts.Patience, func() bool {
@@ -61,14 +61,14 @@ func readsWhatIsCommitted(l *lab) {
 			return false
 		}
 		if index < highest {
-			l.checks.breaks("R1", "replica %d gives read index %d in term %d, and %d was committed before", leader.id, index, term, highest)
+			l.checks.breaks("R1", "replica %d returned read index %d in term %d, but index %d was already committed", leader.id, index, term, highest)
 		} else if term == at.Term && index < at.ReadyIndex {
 			l.checks.breaks("R1", "replica %d gives read index %d in term %d, in which it was ready at %d", leader.id, index, term, at.ReadyIndex)
 		}
 		return true
 	})
 	if !given {
-		l.giveUp("R1", "no leader gives a read index for %s, the last error is %v%s", l.opts.Patience, last, l.cluster.status())
+		l.giveUp("R1", "no leader returned a read index within %s; the last error was %v%s", l.opts.Patience, last, l.cluster.status())
 	}
 }
 
@@ -219,12 +219,12 @@ func transfer(l *lab) {
 	if moved == 0 {
 		l.checks.breaks("P2", "the capability is claimed, but leadership never moved to the target")
 	}
-	transferToTheDead(l)
+	transferToStopped(l)
 	stop()
 	l.load.converge()
 }
 
-func transferToTheDead(l *lab) {
+func transferToStopped(l *lab) {
 	leader, _ := l.cluster.leader()
 	dead := l.cluster.others(leader)[0]
 	dead.kill()

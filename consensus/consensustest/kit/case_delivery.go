@@ -41,7 +41,7 @@ func positions(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	l.load.commit(100, 16)
 	l.load.converge()
-	readsWhatIsCommitted(l)
+	checkReadIndex(l)
 	n := l.cluster.nodes[0]
 	last := n.applied()
 	for _, from := range []uint64{1, last / 2, last} {

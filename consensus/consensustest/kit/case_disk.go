@@ -124,7 +124,7 @@ func answersWait(l *lab) {
 			l.load.mustCommit(results)
 		}
 		if !honest {
-			break // the next rounds would find the same
+			break // further rounds would report the same violation
 		}
 	}
 	l.load.converge()
@@ -207,7 +207,7 @@ func votesWait(l *lab) {
 		rest := l.cluster.others(leader)
 		held := rest[i%2]
 		gates[held].Shut()
-		l.pause(l.cluster.timing.ElectionTimeout / 2) // a vote that was stored just before shows in the terms by now
+		l.pause(l.cluster.timing.ElectionTimeout / 2) // let any vote stored just before show up in the terms
 		before := highestTerm(l)
 		leader.kill()
 		var next consensus.Leadership
@@ -241,7 +241,7 @@ func highestTerm(l *lab) (term uint64) {
 		s, err := n.client().Status(ctx, consensus.Metadata)
 		cancel()
 		if err != nil {
-			l.giveUp("L3", "replica %d does not say how it is while its disk stands still: %v", n.id, err)
+			l.giveUp("L3", "replica %d does not report its status while its disk is stalled: %v", n.id, err)
 		}
 		term = max(term, s.Leadership.Term)
 	}

@@ -74,7 +74,7 @@ func copied(l *lab) {
 		l.cluster.leader()
 		for name, index := range acknowledged {
 			if at := n.copyState().Applied[name]; at != index {
-				l.giveUp("S1", "%q was committed at %d, and in the copy it is at %d", name, index, at)
+				l.giveUp("S1", "%q was committed at %d, but in the copy it is at %d", name, index, at)
 			}
 		}
 	}

@@ -82,7 +82,7 @@ var handshakeLine = regexp.MustCompile(`^1\|1\|unix\|[^|]+\|grpc\|[^|]+$`)
 
 func handshake(l *lab) {
 	refusedByHand(l)
-	shakesHands(l)
+	checkHandshake(l)
 	n := l.cluster.nodes[0]
 	n.start(consensus.OpenBootstrap)
 	l.load.commit(10, 1)
@@ -129,8 +129,8 @@ func refusedByHand(l *lab) {
 	}
 }
 
-// shakesHands starts the plugin as a host does, reads its stdout, and then simulates the host's death.
-func shakesHands(l *lab) {
+// checkHandshake starts the plugin as a host does, reads its stdout, and then simulates the host's death.
+func checkHandshake(l *lab) {
 	ctx, cancel := context.WithTimeout(l.ctx, l.opts.Patience)
 	defer cancel()
 	sockets := filepath.Join(l.cluster.dir, "s")
@@ -155,21 +155,21 @@ func shakesHands(l *lab) {
 	err = cmd.Wait()
 	switch {
 	case readErr != nil:
-		l.checks.breaks("L7", "it ended without a line on stdout (%s)%s", cmd.ProcessState, saidOn(&stderr))
+		l.checks.breaks("L7", "it ended without a line on stdout (%s)%s", cmd.ProcessState, stderrSuffix(&stderr))
 		return
 	case !handshakeLine.MatchString(strings.TrimSuffix(line, "\n")):
-		l.checks.breaks("L7", "the first line on stdout is %q, want 1|1|unix|SOCKET|grpc|CERTIFICATE%s", line, saidOn(&stderr))
+		l.checks.breaks("L7", "the first line on stdout is %q, want 1|1|unix|SOCKET|grpc|CERTIFICATE%s", line, stderrSuffix(&stderr))
 	}
 	if len(rest) > 0 {
 		l.checks.breaks("L7", "after the handshake there is %.100q on stdout", rest)
 	}
 	if err != nil {
-		l.checks.breaks("L4", "without a host the plugin ends with %v, want exit code 0%s", err, saidOn(&stderr))
+		l.checks.breaks("L4", "without a host the plugin ends with %v, want exit code 0%s", err, stderrSuffix(&stderr))
 	}
 }
 
-// saidOn returns the last line of a plugin's stderr, for appending to a message.
-func saidOn(stderr *bytes.Buffer) string {
+// stderrSuffix returns the last line of a plugin's stderr, for appending to a message.
+func stderrSuffix(stderr *bytes.Buffer) string {
 	text := strings.TrimSpace(stderr.String())
 	if text == "" {
 		return "; it said nothing on stderr"
@@ -244,7 +244,7 @@ func wantStartRefused(l *lab, what string, launch Launch, want int) {
 	r, err := l.cluster.front.Launch(ctx, launch)
 	if err == nil {
 		r.Kill()
-		l.checks.breaks("L2", "%s is taken", what)
+		l.checks.breaks("L2", "%s was accepted", what)
 		return
 	}
 	if code := exitCodeOf(err); code != want {

@@ -91,18 +91,18 @@ func soak(l *lab) {
 	before := footprints(l)
 	var steps int
 	for until := time.Now().Add(l.opts.Soak); time.Now().Before(until); steps++ {
-		mistreat(l, l.cluster.nodes[l.random.IntN(len(l.cluster.nodes))])
+		injectRandomFault(l, l.cluster.nodes[l.random.IntN(len(l.cluster.nodes))])
 		l.load.advance(5)
 	}
 	stop()
 	l.load.converge()
 	l.figure("soak_steps", float64(steps))
 	l.figure("soak_commits", float64(l.checks.count()))
-	grewLittle(l, before)
+	checkGrowth(l, before)
 }
 
-// mistreat injects one fault into n or the network.
-func mistreat(l *lab, n *node) {
+// injectRandomFault injects one fault into n or the network.
+func injectRandomFault(l *lab, n *node) {
 	switch l.random.IntN(8) {
 	case 0:
 		n.kill()
@@ -160,8 +160,8 @@ const (
 	diskGrowth        = 512 << 20
 )
 
-// grewLittle checks that resource usage does not grow with running time.
-func grewLittle(l *lab, before []footprint) {
+// checkGrowth checks that resource usage does not grow with running time.
+func checkGrowth(l *lab, before []footprint) {
 	for _, n := range l.cluster.nodes {
 		_, _ = n.save(0) // an equally recent one may exist
 	}

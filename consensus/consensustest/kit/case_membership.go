@@ -143,7 +143,7 @@ func isQuiet(l *lab, n *node) {
 		its := l.checks.termOf(n)
 		stalled = l.cluster.watch(quiet*l.cluster.timing.ElectionTimeout, func() {
 			if s := n.leadership(); s.Role == consensus.Leader || s.Role == consensus.LeaderReady {
-				l.giveUp("M3", "replica %d was removed, and is a %s in term %d", n.id, s.Role, s.Term)
+				l.giveUp("M3", "replica %d was removed, but is a %s in term %d", n.id, s.Role, s.Term)
 			}
 		})
 		won, highest := l.checks.elections()
@@ -185,7 +185,7 @@ func staleIsRefused(l *lab, offset int64, change consensus.Change) {
 		before := l.members.of(leader)
 		wrong := uint64(int64(before.ConfigIndex) + offset)
 		m, err := l.members.tryChange(leader, wrong, change)
-		if err == nil || !isPassing(err) {
+		if err == nil || !isTransient(err) {
 			l.giveUp("M1", "the configuration index is %d, but a change that expects %d returns %+v, %v", before.ConfigIndex, wrong, m, err)
 		}
 		return errors.Is(err, consensus.ErrStaleConfig)
@@ -202,7 +202,7 @@ func followersRefuse(l *lab, guest func(id uint64) consensus.Change) {
 			continue
 		}
 		if s, err := statusOf(l, n); err == nil && s.Leadership.Term <= at.Term {
-			l.checks.breaks("M1", "replica %d follows replica %d in term %d, and changes the members", n.id, leader.id, at.Term)
+			l.checks.breaks("M1", "replica %d follows replica %d in term %d, but changes the membership", n.id, leader.id, at.Term)
 		}
 		return
 	}
@@ -222,7 +222,7 @@ func oneAtATime(l *lab, changes ...consensus.Change) {
 		if errors.Is(err, consensus.ErrUnsupported) {
 			return true
 		}
-		if err != nil && isPassing(err) {
+		if err != nil && isTransient(err) {
 			return false // it may be stepping down
 		}
 		l.checks.breaks("JOINT_CONSENSUS", "the capability is not claimed, and two changes at once give %+v, %v", m, err)
@@ -247,7 +247,7 @@ func raceChanges(l *lab, change func(i int) consensus.Change) {
 		switch {
 		case err == nil:
 			won++
-		case !isPassing(err):
+		case !isTransient(err):
 			l.checks.breaks("M1", "one of %d changes at the same time gives %v", racers, err)
 		}
 	}
@@ -295,7 +295,7 @@ func demoteAndRemove(l *lab) {
 	l.members.change(of(consensus.Remove, down))
 	down.removed = true
 	l.load.commit(20, 4)
-	down.start(consensus.OpenRecover) // it may not know
+	down.start(consensus.OpenRecover) // it may not know that it was removed
 	isQuiet(l, down)
 	l.load.commit(20, 4)
 
@@ -311,7 +311,7 @@ func demoteAndRemove(l *lab) {
 	l.load.converge()
 	r := l.load.raw(leader, consensus.Proposal{Term: leader.leadership().Term, Sequence: 1}, l.load.command())
 	if r.Outcome == consensus.Committed {
-		l.checks.breaks("M3", "replica %d was removed, and commits a proposal at %d", leader.id, r.Index)
+		l.checks.breaks("M3", "replica %d was removed, but commits a proposal at %d", leader.id, r.Index)
 	}
 	l.cluster.killAll()
 	for _, n := range l.cluster.nodes {
@@ -340,7 +340,7 @@ func joint(l *lab) {
 	for _, n := range gone {
 		n.removed = true
 	}
-	l.cluster.eventually("JOINT_CONSENSUS", "the new configuration, and nothing of the old one", func() bool {
+	l.cluster.eventually("JOINT_CONSENSUS", "the new configuration has fully replaced the old one", func() bool {
 		leader, _ := l.cluster.ready()
 		if leader == nil || leader.removed {
 			return false
@@ -384,7 +384,7 @@ func replaceAll(l *lab) {
 		l.members.change(of(consensus.Remove, old))
 		old.removed = true
 		l.load.advance(20)
-		old.kill() // for good
+		old.kill() // never restarted
 	}
 	l.load.advance(20)
 	stop()

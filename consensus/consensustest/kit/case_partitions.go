@@ -94,7 +94,7 @@ func followerCutOff(l *lab) {
 	l.load.commit(10, 4)
 	leader, _ := l.cluster.leader()
 	follower := l.cluster.others(leader)[0]
-	vain, stalls, rounds := 0, 0, l.scale(3, 6, 20)
+	failedElections, stalls, rounds := 0, 0, l.scale(3, 6, 20)
 	for judged := 0; judged < rounds; {
 		wonBefore, before := l.checks.elections()
 		l.cluster.links.isolate(follower, traffic{cut: true})
@@ -104,16 +104,16 @@ func followerCutOff(l *lab) {
 		l.load.converge()
 		if stalled {
 			if stalls++; stalls == maxWindows {
-				l.notRun(standsStill)
+				l.notRun(machineStalls)
 			}
 			continue
 		}
 		won, highest := l.checks.elections()
-		vain += int(highest-before) - (won - wonBefore)
+		failedElections += int(highest-before) - (won - wonBefore)
 		judged++
 	}
-	if vain > 3 {
-		l.checks.breaks("PRE_VOTE", "a follower was cut off %d times, and the term rose by %d more than there were leaders", rounds, vain)
+	if failedElections > 3 {
+		l.checks.breaks("PRE_VOTE", "a follower was cut off %d times, and the term rose by %d more than there were leaders", rounds, failedElections)
 	}
 }
 

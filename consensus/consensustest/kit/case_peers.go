@@ -84,15 +84,15 @@ func impostors(l *lab) {
 				l.giveUp("PEER_TLS", "replica %d accepts a connection with %s", other.id, who.what)
 			}
 		}
-		pretends(l, n, who)
+		runImpostor(l, n, who)
 		n.tls = right
 		n.start(consensus.OpenRecover)
 		l.load.converge()
 	}
 }
 
-// pretends starts n with an untrusted identity. It must receive nothing.
-func pretends(l *lab, n *node, who impostor) {
+// runImpostor starts n with an untrusted identity. It must receive nothing.
+func runImpostor(l *lab, n *node, who impostor) {
 	highest := l.checks.highestCommitted()
 	if n.tls = who.tls; n.tls == nil {
 		n.plaintext = true
@@ -207,7 +207,7 @@ func rotation(l *lab) {
 			}
 		}
 		for range l.scale(2, 4, 20) {
-			l.cluster.links.hangUp() // new connections
+			l.cluster.links.hangUp() // force new connections
 			l.load.advance(20)
 		}
 		for _, n := range l.cluster.nodes {

@@ -67,7 +67,7 @@ func followersReject(l *lab) {
 		for _, n := range l.cluster.others(leader) {
 			r := l.load.raw(n, consensus.Proposal{Term: at.Term, Sequence: uint64(round + 1)}, l.load.command())
 			if leader.leadership() == at && r.Outcome == consensus.Committed {
-				l.checks.breaks("P1", "replica %d follows replica %d in term %d, and commits a proposal", n.id, leader.id, at.Term)
+				l.checks.breaks("P1", "replica %d follows replica %d in term %d, but commits a proposal", n.id, leader.id, at.Term)
 			}
 			if leader.leadership() == at && r.Outcome == consensus.Rejected && !errors.Is(r.Err, consensus.ErrNotLeader) {
 				l.checks.breaks("P1", "a follower's proposal is rejected with %v, want %v", r.Err, consensus.ErrNotLeader)
@@ -75,7 +75,7 @@ func followersReject(l *lab) {
 		}
 		r := l.load.raw(leader, consensus.Proposal{Term: at.Term - 1, Sequence: 1}, l.load.command())
 		if leader.leadership() == at && (r.Outcome != consensus.Rejected || !errors.Is(r.Err, consensus.ErrTermMismatch)) {
-			l.checks.breaks("P1", "a proposal of the term before: %s, %v", r.Outcome, r.Err)
+			l.checks.breaks("P1", "a proposal for the previous term: %s, %v", r.Outcome, r.Err)
 		}
 	}
 	l.load.commit(50, 16)
@@ -118,7 +118,7 @@ func resume(l *lab, n *node, term, last uint64) {
 		return n.state.Gate.Term == term && n.state.Gate.Sequence >= last
 	})
 	if got := n.copyState().Gate.Sequence; got > last {
-		l.checks.breaks("P5", "the last accepted sequence is said to be %d, and %d is delivered", last, got)
+		l.checks.breaks("P5", "the last accepted sequence was reported as %d, but %d was delivered", last, got)
 	}
 	l.load.sequences.mu.Lock()
 	defer l.load.sequences.mu.Unlock()

@@ -104,7 +104,7 @@ func compaction(l *lab) {
 			return errors.Is(err, consensus.ErrCompacted)
 		})
 		if entries, err := readEntries(l, n.client(), consensus.Metadata, meta.Index+1, 10, l.opts.Patience); err != nil {
-			l.checks.breaks("S5", "reading on after the snapshot at %d: %d entries, %v", meta.Index, len(entries), err)
+			l.checks.breaks("S5", "reading past the snapshot at %d: %d entries, %v", meta.Index, len(entries), err)
 		}
 		if round%2 == 1 {
 			n.kill()

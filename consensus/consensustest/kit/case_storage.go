@@ -217,7 +217,7 @@ func failingReads(l *lab) {
 		n.ending.Store(true)
 		if !l.within(3*l.cluster.timing.ElectionTimeout, func() bool { return hasExited(p) }) {
 			if leader, _ := l.cluster.ready(); leader != nil {
-				l.checks.breaks("S2", "every read of the log fails, and the replica recovers and leads")
+				l.checks.breaks("S2", "every read of the log fails, but the replica recovers and becomes the leader")
 			}
 		}
 		n.kill()
@@ -371,7 +371,7 @@ func slowDisks(l *lab) {
 		if after.Term == before.Term {
 			return "", stalled
 		}
-		return fmt.Sprintf("every sync takes 150 ms, the election timeout is %s, and replica %d lost the lead of term %d: it is term %d",
+		return fmt.Sprintf("every sync takes 150 ms, the election timeout is %s, and replica %d lost its leadership in term %d: the term is now %d",
 			l.cluster.timing.ElectionTimeout, leader.id, before.Term, after.Term), stalled
 	})
 	for _, n := range l.cluster.nodes {

@@ -13,15 +13,15 @@ import (
 )
 
 var versionCases = []Case{
-	{Number: 3, Name: "fields of a later version are ignored", Level: 1, Nodes: 1, Rules: []string{"V2"}, run: strangeFieldsIgnored},
-	{Number: 3, Name: "enum values of a later version do nothing", Level: 1, Nodes: 1, Rules: []string{"V2"}, run: strangeValues},
+	{Number: 3, Name: "fields of a later version are ignored", Level: 1, Nodes: 1, Rules: []string{"V2"}, run: unknownFieldsIgnored},
+	{Number: 3, Name: "enum values of a later version do nothing", Level: 1, Nodes: 1, Rules: []string{"V2"}, run: unknownEnumValues},
 	{Number: 26, Name: "an upgrade in place", Level: 1, Nodes: 1, Rules: []string{"V5", "S1", "D3"}, Upgrade: true, run: upgradeInPlace},
 	{Number: 26, Name: "a rolling upgrade under load", Level: 3, Nodes: 3, Rules: []string{"V2", "V5", "S1", "D3", "P3"}, Upgrade: true, run: rollingUpgrade},
 }
 
-// strangeFieldsIgnored makes every call of the contract that does not need other replicas, with unknown fields in every
+// unknownFieldsIgnored makes every call of the contract that does not need other replicas, with unknown fields in every
 // message.
-func strangeFieldsIgnored(l *lab) {
+func unknownFieldsIgnored(l *lab) {
 	l.cluster.strange = true
 	n := l.cluster.nodes[0]
 	for _, mode := range []consensus.OpenMode{consensus.OpenBootstrap, consensus.OpenRecover} {
@@ -45,13 +45,13 @@ func strangeFieldsIgnored(l *lab) {
 		} else {
 			wantSnapshot(l, n, meta)
 		}
-		asksStrangely(l, n)
+		checkReadOnlyCalls(l, n)
 		n.shutDown()
 	}
 }
 
-// asksStrangely makes the read-only calls.
-func asksStrangely(l *lab, n *node) {
+// checkReadOnlyCalls makes the read-only calls.
+func checkReadOnlyCalls(l *lab, n *node) {
 	ctx, cancel := context.WithTimeout(l.ctx, l.opts.Patience)
 	defer cancel()
 	rpc, err := n.client().RPC()
@@ -87,9 +87,9 @@ func asksStrangely(l *lab, n *node) {
 // laterValue is an enum value that no version of the contract has.
 const laterValue = 99
 
-// strangeValues sends enum values from a hypothetical later version. They count as unspecified, which is an error in
+// unknownEnumValues sends enum values from a hypothetical later version. They count as unspecified, which is an error in
 // any call that changes state.
-func strangeValues(l *lab) {
+func unknownEnumValues(l *lab) {
 	n := l.cluster.nodes[0]
 	launch := n.launch(consensus.OpenBootstrap)
 	opened := launch.Groups[0]
@@ -171,7 +171,7 @@ func upgradeInPlace(l *lab) {
 
 // rollingUpgrade upgrades one replica at a time. In between, the two versions take turns as leader.
 func rollingUpgrade(l *lab) {
-	said := speaksWithEarlier(l)
+	said := checkPeerProtocol(l)
 	startEarlier(l)
 	l.load.commit(50, 16)
 	stop := l.load.start(16)
@@ -196,9 +196,9 @@ func rollingUpgrade(l *lab) {
 	l.load.converge()
 }
 
-// speaksWithEarlier skips the case if the two versions declare themselves incompatible, which V5 allows. It reports
+// checkPeerProtocol skips the case if the two versions declare themselves incompatible, which V5 allows. It reports
 // whether they declare themselves compatible.
-func speaksWithEarlier(l *lab) (said bool) {
+func checkPeerProtocol(l *lab) (said bool) {
 	earlier, err := l.opts.Previous.Describe(l.ctx)
 	if err != nil {
 		l.giveUp("kit", "describe the earlier version: %v", err)

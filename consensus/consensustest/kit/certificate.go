@@ -15,7 +15,7 @@ import (
 type Certificate struct {
 	Backend  string `json:"backend"`
 	Version  string `json:"version"`
-	SHA256   string `json:"sha256"` // of the tested executable
+	SHA256   string `json:"sha256"` // checksum of the tested executable
 	Contract string `json:"contract"`
 	Level    int    `json:"level"`
 	Quick    bool   `json:"quick"`
@@ -91,7 +91,7 @@ func ReadCertificate(path, backend, sha256 string) (Certificate, error) {
 	case c.Backend != backend:
 		return Certificate{}, fmt.Errorf("%s is the certificate of %s, not of %s", path, c.Backend, backend)
 	case c.SHA256 != sha256:
-		return Certificate{}, fmt.Errorf("%s is of %s, and of another executable: its SHA-256 is %.12s, that of the executable %.12s", path, c.Date, c.SHA256, sha256)
+		return Certificate{}, fmt.Errorf("%s is the certificate (dated %s) of another executable: it has SHA-256 %.12s, but this executable has %.12s", path, c.Date, c.SHA256, sha256)
 	}
 	return c, nil
 }

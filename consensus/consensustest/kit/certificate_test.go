@@ -47,7 +47,7 @@ func TestCertificateOf(t *testing.T) {
 		wantErr string
 	}{
 		{name: "passed", change: func(*Report) {}, level: 3, notRun: 1},
-		{name: "a backend of one node", change: func(r *Report) {
+		{name: "a single-node backend", change: func(r *Report) {
 			r.Members = 1
 			r.Results[2].Skipped = "it needs 3 replicas"
 		}, level: 1, notRun: 1},
@@ -138,7 +138,7 @@ func TestReadCertificate(t *testing.T) {
 		}
 	}
 	if left, err := filepath.Glob(filepath.Join(filepath.Dir(path), "*.tmp")); err != nil || len(left) > 0 {
-		t.Errorf("drafts are left: %v, %v", left, err)
+		t.Errorf("temporary files remain: %v, %v", left, err)
 	}
 	got, err := ReadCertificate(path, "my-raft", want.SHA256)
 	if err != nil || got.Grade() != "3 (quick)" || got.Date != want.Date {
@@ -154,7 +154,7 @@ func TestReadCertificate(t *testing.T) {
 			t.Fatal(err)
 		}
 		if c, err := ReadCertificate(path, "", ""); err == nil {
-			t.Errorf("%q gives %+v", content, c)
+			t.Errorf("reading %q: got %+v, want an error", content, c)
 		}
 	}
 }

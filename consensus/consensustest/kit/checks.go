@@ -30,13 +30,13 @@ type checks struct {
 	firsts    map[uint64]uint64           // term to the first index seen in it
 	ready     map[uint64]uint64           // term to the ReadyIndex that was reported
 	committed map[string]uint64           // command to the index that it was committed at
-	highest   uint64                      // of committed
-	largest   int                         // of all commands that were COMMITTED, in bytes
+	highest   uint64                      // highest index in committed
+	largest   int                         // size of the largest COMMITTED command, in bytes
 	reached   map[uint64]uint64           // term to the highest index that was COMMITTED by its leader
 	rejected  map[string]consensus.Result // commands that must never be delivered
 	delivered map[string]uint64           // command to index
 	through   map[string]ask              // command to the replica it was proposed to
-	astray    map[life]bool               // replicas that have delivered uncommitted entries
+	diverged  map[life]bool               // replicas that have delivered uncommitted entries
 	order     map[uint64]uint64           // term to the last admitted sequence, in the longest log
 	orderedTo uint64
 	leaving   map[uint64]bool // the replicas that were removed, or are about to be
@@ -58,7 +58,7 @@ type link struct {
 // ask is a replica that was asked to append a command, and the expected term.
 type ask struct {
 	replica, term uint64
-	size          int // of the command
+	size          int // command size in bytes
 }
 
 func newChecks(report func(Finding)) *checks {
@@ -66,7 +66,7 @@ func newChecks(report func(Finding)) *checks {
 		report: report, found: map[string]int{}, chains: map[uint64]link{}, leaders: map[uint64]life{}, terms: map[uint64]uint64{},
 		firsts: map[uint64]uint64{}, ready: map[uint64]uint64{}, committed: map[string]uint64{},
 		rejected: map[string]consensus.Result{}, delivered: map[string]uint64{}, order: map[uint64]uint64{}, leaving: map[uint64]bool{}, through: map[string]ask{},
-		reached: map[uint64]uint64{}, astray: map[life]bool{},
+		reached: map[uint64]uint64{}, diverged: map[life]bool{},
 	}
 }
 
@@ -123,7 +123,7 @@ func (c *checks) leadership(who life, l consensus.Leadership) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if l.Leader != who.replica {
-		c.breaksLocked("T2", "replica %d says %s, and that the leader is %d", who.replica, l.Role, l.Leader)
+		c.breaksLocked("T2", "replica %d reports the role %s, but names %d as the leader", who.replica, l.Role, l.Leader)
 	}
 	switch before, ok := c.leaders[l.Term]; {
 	case !ok:
@@ -142,13 +142,13 @@ func (c *checks) leadership(who life, l consensus.Leadership) {
 func (c *checks) entry(who life, e consensus.Entry, chain [32]byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.torn != 0 && e.Term > c.torn || c.astray[who] {
+	if c.torn != 0 && e.Term > c.torn || c.diverged[who] {
 		return
 	}
 	this := link{term: e.Term, chain: chain, by: who}
 	if before, ok := c.chains[e.Index]; ok && (before.term != this.term || before.chain != this.chain) {
 		c.differsLocked(e.Index, before, this)
-		if c.astray[who] {
+		if c.diverged[who] {
 			return
 		}
 	}
@@ -181,7 +181,7 @@ func (c *checks) differsLocked(index uint64, before, this link) {
 		c.breaksLocked("D3", "index %d on replica %d (term %d) is not what it was elsewhere or before (term %d)", index, this.by.replica, this.term, before.term)
 		return
 	}
-	c.astray[stale.by] = true
+	c.diverged[stale.by] = true
 	c.breaksLocked("D1", "replica %d delivered an entry of term %d at index %d that was not committed, or not on its disk: the log has one of term %d there",
 		stale.by.replica, stale.term, index, valid.term)
 }
@@ -325,14 +325,14 @@ func (c *checks) finish() {
 	defer c.mu.Unlock()
 	for name, index := range c.committed {
 		if at, ok := c.delivered[name]; ok && at != index {
-			c.breaksLocked("P3", "%q was committed at %d, and is at %d", name, index, at)
+			c.breaksLocked("P3", "%q was committed at %d, but is at %d", name, index, at)
 		} else if _, seen := c.chains[index]; !ok && seen {
-			c.breaksLocked("P3", "%q was committed at %d, and something else is there", name, index)
+			c.breaksLocked("P3", "%q was committed at %d, but something else is there", name, index)
 		}
 	}
 	for name, r := range c.rejected {
 		if at, ok := c.delivered[name]; ok {
-			c.breaksLocked("P3", "%q was rejected (%v), and is at index %d", name, r.Err, at)
+			c.breaksLocked("P3", "%q was rejected (%v), but is at index %d", name, r.Err, at)
 		}
 	}
 	for term, index := range c.ready {

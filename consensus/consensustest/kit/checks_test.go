@@ -42,7 +42,7 @@ func TestTornLog(t *testing.T) {
 		c.tear()
 		c.entry(life{1, 2}, test.again, [32]byte{1})
 		if len(found) != test.want || test.want > 0 && found[0].Rule != "D3" {
-			t.Errorf("%s: found %v, want %d breaches of D3", test.name, found, test.want)
+			t.Errorf("%s: found %v, want %d violations of D3", test.name, found, test.want)
 		}
 	}
 }
@@ -59,7 +59,7 @@ func TestDeliveredTooEarly(t *testing.T) {
 		{"it was delivered first", []consensus.Entry{early, valid}, false, "D1"},
 		{"it was delivered last", []consensus.Entry{valid, early}, false, "D1"},
 		{"it was COMMITTED", []consensus.Entry{early, valid}, true, "D3"},
-		{"two of one term", []consensus.Entry{early, early}, false, "D3"},
+		{"two entries of the same term", []consensus.Entry{early, early}, false, "D3"},
 	} {
 		var found []Finding
 		c := newChecks(func(f Finding) { found = append(found, f) })
@@ -71,7 +71,7 @@ func TestDeliveredTooEarly(t *testing.T) {
 			c.entry(life{uint64(i), 1}, e, [32]byte{byte(i)})
 		}
 		if len(found) != 1 || found[0].Rule != test.want {
-			t.Errorf("%s: found %v, want a breach of %s", test.name, found, test.want)
+			t.Errorf("%s: found %v, want a violation of %s", test.name, found, test.want)
 		}
 	}
 }

@@ -34,7 +34,7 @@ type cluster struct {
 	unmount []func()
 
 	mu              sync.Mutex
-	nodes           []*node // only the case's goroutine appends; others call everybody
+	nodes           []*node // only the case's goroutine appends; others call allNodes
 	largestSnapshot int     // in bytes
 }
 
@@ -156,8 +156,8 @@ func (cl *cluster) killAll() {
 	dying.Wait()
 }
 
-// everybody returns the nodes. Any goroutine may call it.
-func (cl *cluster) everybody() []*node {
+// allNodes returns the nodes. Any goroutine may call it.
+func (cl *cluster) allNodes() []*node {
 	cl.mu.Lock()
 	defer cl.mu.Unlock()
 	return cl.nodes
@@ -179,7 +179,7 @@ next:
 
 func (cl *cluster) pids() map[uint64]int {
 	pids := map[uint64]int{}
-	for _, n := range cl.everybody() {
+	for _, n := range cl.allNodes() {
 		if p := n.process(); p != nil {
 			pids[n.id] = p.PID()
 		}

@@ -49,7 +49,7 @@ func (cl *cluster) status() string {
 func (cl *cluster) ready() (*node, consensus.Leadership) {
 	var leader *node
 	var at consensus.Leadership
-	for _, n := range cl.everybody() {
+	for _, n := range cl.allNodes() {
 		if s := n.leadership(); s.Role == consensus.LeaderReady && n.applied() >= s.ReadyIndex && (leader == nil || s.Term > at.Term) {
 			leader, at = n, s
 		}
@@ -70,7 +70,7 @@ func (cl *cluster) leader() (leader *node, at consensus.Leadership) {
 
 // allLost returns the reason if the kit has lost contact with every plugin that should be running.
 func (cl *cluster) allLost() (why error) {
-	for _, n := range cl.everybody() {
+	for _, n := range cl.allNodes() {
 		p := n.process()
 		if p == nil {
 			continue

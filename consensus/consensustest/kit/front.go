@@ -28,7 +28,7 @@ type Front interface {
 type Launch struct {
 	Start  consensus.StartConfig
 	Groups []consensus.GroupSpec
-	RunDir string // for its socket
+	RunDir string // directory for the replica's socket
 	// Env is added to the environment of a process.
 	Env map[string]string
 	// Gated asks for a process whose syncs can be held back.
@@ -70,8 +70,8 @@ type Process interface {
 	Ask(ctx context.Context) (loop, sync time.Duration, err error)
 }
 
-// spoiler is a front whose backends can receive injected faults through their environment; see package faults.
-type spoiler interface{ passesEnvironment() bool }
+// faultInjector is a front whose backends can receive injected faults through their environment; see package faults.
+type faultInjector interface{ passesEnvironment() bool }
 
 // gatekeeper is a front that can hold back the syncs of its replicas. The error says
 // why it cannot do so here.

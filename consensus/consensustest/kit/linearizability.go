@@ -30,8 +30,8 @@ type operation struct {
 // reply is the response to an operation. An operation without one may still have taken effect.
 type reply struct {
 	known   bool
-	value   string // of a get
-	swapped bool   // of a cas
+	value   string // result of a get
+	swapped bool   // result of a cas
 }
 
 // asked and told convert porcupine's untyped values, which never hold another type.
@@ -161,7 +161,7 @@ func randomOperation(random *rand.Rand, value string) operation {
 func operate(ctx context.Context, l *lab, op operation, id string, random *rand.Rand) (r reply, took bool) {
 	ctx, cancel := context.WithTimeout(ctx, opDeadline)
 	defer cancel()
-	nodes := l.cluster.everybody()
+	nodes := l.cluster.allNodes()
 	n := nodes[random.IntN(len(nodes))]
 	at := n.leadership()
 	if at.Role != consensus.LeaderReady {
@@ -197,7 +197,7 @@ func awaitReply(ctx context.Context, n *node, index uint64, command, id string) 
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if _, ok := n.state.Applied[nameOf(command)]; !ok {
-		return reply{} // void
+		return reply{} // the gate voided the entry
 	}
 	return reply{known: true, swapped: n.state.Done[id]}
 }

@@ -114,7 +114,7 @@ func (w *workload) pipeline(n *node, at consensus.Leadership, count, inflight in
 // mustCommit is for clusters of one, which cannot lose their leader.
 func (w *workload) mustCommit(results <-chan consensus.Result) {
 	if r := w.await(results); r.Outcome != consensus.Committed {
-		w.t.giveUp("P3", "a leader that is ready, and stays so, answers %s: %v", r.Outcome, r.Err)
+		w.t.giveUp("P3", "a stable, ready leader answers %s: %v", r.Outcome, r.Err)
 	}
 }
 
@@ -132,15 +132,15 @@ func (w *workload) converge() {
 			continue
 		}
 		rule := "S1"
-		if !reached && n.applied() < at && w.somebodyHas(at) {
+		if !reached && n.applied() < at && w.anyLogHas(at) {
 			rule = "D1"
 		}
-		w.t.giveUp(rule, "%q was committed at %d, and is not delivered on replica %d%s", missing, at, n.id, w.cluster.status())
+		w.t.giveUp(rule, "%q was committed at %d, but is not delivered on replica %d%s", missing, at, n.id, w.cluster.status())
 	}
 }
 
-// somebodyHas reports whether any log reaches up to index: if not, it was lost.
-func (w *workload) somebodyHas(index uint64) bool {
+// anyLogHas reports whether any log reaches up to index: if not, it was lost.
+func (w *workload) anyLogHas(index uint64) bool {
 	for _, n := range w.cluster.nodes {
 		if c := n.client(); c != nil {
 			ctx, cancel := context.WithTimeout(w.t.ctx, w.t.opts.Patience)
@@ -207,7 +207,7 @@ func (w *workload) startPaced(inflight int, pause time.Duration) (stop func() in
 // advance waits until the background load has committed count more commands.
 func (w *workload) advance(count int) {
 	want := w.t.checks.count() + count
-	w.cluster.eventually("P3", "the load goes on", func() bool { return w.t.checks.count() >= want })
+	w.cluster.eventually("P3", "the load makes progress", func() bool { return w.t.checks.count() >= want })
 }
 
 func wait(ctx context.Context, d time.Duration) {

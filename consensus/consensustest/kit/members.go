@@ -72,25 +72,25 @@ func (r *roster) changeBy(rule string, changes ...consensus.Change) {
 			}
 			return true
 		}
-		if !isPassing(err) {
+		if !isTransient(err) {
 			r.t.giveUp(rule, "the change %+v of %+v: %v", changes, before, err)
 		}
 		if fmt.Sprint(err) != fmt.Sprint(last) {
-			r.t.log.Info("a change is tried again", "changes", fmt.Sprint(changes), "error", err)
+			r.t.log.Info("retrying a membership change", "changes", fmt.Sprint(changes), "error", err)
 		}
 		last = err
 		return false
 	})
 }
 
-// passing lists the transient errors after which a change is retried.
-var passing = []error{
+// transientErrors lists the transient errors after which a change is retried.
+var transientErrors = []error{
 	consensus.ErrNotLeader, consensus.ErrLeaderNotReady, consensus.ErrStaleConfig, consensus.ErrConfigPending, consensus.ErrTransferPending,
 	consensus.ErrTimeout, consensus.ErrLeadershipLost, consensus.ErrUnavailable, consensus.ErrNoQuorum, context.DeadlineExceeded,
 }
 
-func isPassing(err error) bool {
-	return slices.ContainsFunc(passing, func(p error) bool { return errors.Is(err, p) })
+func isTransient(err error) bool {
+	return slices.ContainsFunc(transientErrors, func(p error) bool { return errors.Is(err, p) })
 }
 
 // isMade reports whether m reflects the changes.

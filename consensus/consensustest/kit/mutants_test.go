@@ -27,8 +27,8 @@ func judge(t *testing.T, width int, seed uint64, patience time.Duration, wrong m
 			b.faults = faults.In(env[faults.DirKey])
 		}
 	}}
-	if wrong.refusesStrange {
-		front.Dial = refuseStrange
+	if wrong.rejectsUnknown {
+		front.Dial = rejectUnknownFields
 	}
 	o := kit.Options{Level: 3, Quick: true, Seed: seed, Patience: patience, Dir: t.TempDir(), Previous: kit.InProcess{New: before.New}}
 	d := r.New().Describe()
@@ -66,11 +66,11 @@ func judge(t *testing.T, width int, seed uint64, patience time.Duration, wrong m
 // withoutNetwork lists the level 3 cases that apply to the reference, which has no network links to cut.
 var withoutNetwork = []int{17, 20, 25, 26}
 
-// refuseStrange makes a server reject unknown fields.
-var refuseStrange = []grpc.DialOption{grpc.WithChainUnaryInterceptor(
+// rejectUnknownFields makes a server reject unknown fields.
+var rejectUnknownFields = []grpc.DialOption{grpc.WithChainUnaryInterceptor(
 	func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
 		if m, ok := req.(proto.Message); ok && len(m.ProtoReflect().GetUnknown()) > 0 {
-			return status.Error(codes.InvalidArgument, "there are fields that nobody knows")
+			return status.Error(codes.InvalidArgument, "unknown fields")
 		}
 		return invoke(ctx, method, req, reply, cc, opts...)
 	})}
@@ -83,7 +83,7 @@ func TestReferencePasses(t *testing.T) {
 }
 
 // A leader that is stepping down may refuse requests, as long as some replica eventually answers.
-func TestRefusalsAreNoBreach(t *testing.T) {
+func TestRefusalsAreNotViolations(t *testing.T) {
 	if rules, report := judge(t, 2, 1, time.Minute, mutation{refuses: true}, "09 elections", "20 changes are compared"); len(rules) > 0 {
 		t.Fatalf("a reference that refuses every other time breaks %v:\n%s", rules, report.Text())
 	}
@@ -115,18 +115,18 @@ func TestRunInParallel(t *testing.T) {
 	}
 	want := kit.Selected(o)
 	if len(report.Results) != len(want) || len(told) != len(want) || !report.Passed() {
-		t.Fatalf("%d results, %d were told, want %d:\n%s", len(report.Results), len(told), len(want), report.Text())
+		t.Fatalf("got %d results and %d callbacks, want %d:\n%s", len(report.Results), len(told), len(want), report.Text())
 	}
 	for i, c := range want {
 		if report.Results[i].Case.String() != c.String() || !slices.Contains(told, c.String()) {
-			t.Errorf("result %d is of %s, want %s", i, report.Results[i].Case, c)
+			t.Errorf("result %d is for %s, want %s", i, report.Results[i].Case, c)
 		}
 	}
 }
 
 // Without a leader no case can pass, so the run ends early.
 func TestRunWithoutLeaders(t *testing.T) {
-	r, _ := newReference(mutation{electsNobody: true})
+	r, _ := newReference(mutation{neverElects: true})
 	o := kit.Options{Level: 1, Quick: true, Seed: 1, Dir: t.TempDir(), Patience: 100 * time.Millisecond}
 	failed := 0
 	report, err := kit.Run(t.Context(), kit.InProcess{New: r.New}, o, func(one kit.Result) {
@@ -146,7 +146,7 @@ func TestRunWithoutLeaders(t *testing.T) {
 // limits allow for bad luck but still end the test if the kit itself is at fault.
 const (
 	maxSeeds  = 10
-	retryTime = 4 * time.Minute // for all of them
+	retryTime = 4 * time.Minute // total for all retries
 )
 
 // Every mutant must be caught, with the rule that it breaks named.
@@ -161,12 +161,12 @@ func TestMutants(t *testing.T) {
 		{"ack before sync", mutation{ackBeforeSync: true}, "S1", "11 killed under load"},
 		{"never sync", mutation{neverSyncs: true}, "S1", "29 answers"},
 		{"sync after the answer", mutation{syncsLate: true}, "S1", "29 answers"},
-		{"deliver before the own disk has it", mutation{deliversEarly: true}, "D1", "29 replicas"},
+		{"deliver before the local sync", mutation{deliversEarly: true}, "D1", "29 replicas"},
 		{"forget the vote", mutation{forgetsVote: true}, "S1", "29 votes"},
 		{"deliver uncommitted", mutation{deliverUncommitted: true}, "D1", "09 elections"},
 		{"reuse a term", mutation{reuseTerm: true}, "T2", "09 elections"},
 		{"reuse a term, one replica", mutation{reuseTerm: true}, "T3", "11 restarts"},
-		{"the term falls", mutation{termFalls: true}, "T1", "11 all die"},
+		{"the term decreases", mutation{termFalls: true}, "T1", "11 all die"},
 		{"forward proposals", mutation{forward: true}, "P4", "10 leaders die"},
 		{"snapshot label ahead", mutation{labelAhead: true}, "S4", "18 snapshots older"},
 		{"COMMITTED for REJECTED", mutation{commitRejected: true}, "P3", "04 proposals"},
@@ -185,21 +185,21 @@ func TestMutants(t *testing.T) {
 		{"replicas differ", mutation{divergent: true}, "D3", "11 all die"},
 		{"unknown options are valid", mutation{anyOptions: true}, "L1", "01"},
 		{"small proposals only", mutation{smallProposals: true}, "P7", "01"},
-		{"refuse unknown fields", mutation{refusesStrange: true}, "V2", "03 fields"},
-		{"make unknown changes", mutation{strangeChanges: true}, "V2", "03 enum"},
+		{"refuse unknown fields", mutation{rejectsUnknown: true}, "V2", "03 fields"},
+		{"make unknown changes", mutation{unknownChanges: true}, "V2", "03 enum"},
 		{"overloaded too early", mutation{smallWindow: true}, "P6", "06 more proposals"},
-		{"go on after a failed sync", mutation{ignoresFaults: true}, "S2", "16 writes and syncs"},
-		{"a slow sync costs the lead", mutation{electsWhenSlow: true}, "T7", "17 slow disks"},
+		{"continue after a failed sync", mutation{ignoresFaults: true}, "S2", "16 writes and syncs"},
+		{"a slow sync deposes the leader", mutation{electsWhenSlow: true}, "T7", "17 slow disks"},
 		{"no compare and set", mutation{anyConfig: true}, "M1", "20 changes are compared"},
 		{"changes are not made", mutation{makesNoChange: true}, "M2", "20 from one"},
-		{"removed, and does not say so", mutation{removedFollows: true}, "M3", "20 demoted"},
-		{"joins, and says that it was removed", mutation{joinerRemoved: true}, "M3", "20 from one"},
-		{"removed, and stands for election", mutation{removedStands: true}, "M3", "20 demoted"},
-		{"joins, and stands for election", mutation{joinerStands: true}, "M4", "20 from one"},
+		{"removal is not reported", mutation{removedFollows: true}, "M3", "20 demoted"},
+		{"a joiner reports removal", mutation{joinerRemoved: true}, "M3", "20 from one"},
+		{"a removed replica campaigns", mutation{removedCampaigns: true}, "M3", "20 demoted"},
+		{"a joiner campaigns", mutation{joinerCampaigns: true}, "M4", "20 from one"},
 		{"learners count", mutation{learnersCount: true}, "LEARNERS", "20 from one"},
 		{"half a joint change", mutation{halfJoint: true}, "JOINT_CONSENSUS", "20 several"},
-		{"every certificate is good", mutation{believesAll: true}, "PEER_TLS", "25 peers"},
-		{"certificates stay", mutation{keepsCertificate: true}, "TLS_RELOAD", "25 certificates"},
+		{"any certificate is accepted", mutation{trustsAll: true}, "PEER_TLS", "25 peers"},
+		{"certificates are not reloaded", mutation{keepsCertificate: true}, "TLS_RELOAD", "25 certificates"},
 		{"earlier data is forgotten", mutation{forgetsOldData: true}, "V5", "26 an upgrade"},
 	}
 	found, reports := make([][]string, len(mutants)), make([]*kit.Report, len(mutants))
@@ -221,7 +221,7 @@ func TestMutants(t *testing.T) {
 	for seed, began := uint64(2), time.Now(); seed <= maxSeeds; seed++ {
 		for i, m := range mutants {
 			if !slices.Contains(found[i], m.rule) && time.Since(began) < retryTime {
-				t.Logf("%s: seed %d found %v, and is followed by another", m.name, seed-1, found[i])
+				t.Logf("%s: seed %d found %v; retrying with the next seed", m.name, seed-1, found[i])
 				try(i, seed)
 			}
 		}
@@ -229,7 +229,7 @@ func TestMutants(t *testing.T) {
 	for i, m := range mutants {
 		t.Logf("%-32s %-15s caught by %-24s found: %s", m.name, m.rule, m.only, strings.Join(found[i], " "))
 		if !slices.Contains(found[i], m.rule) {
-			t.Errorf("%s breaks %s, and the kit found %v\n%s", m.name, m.rule, found[i], reports[i].Text())
+			t.Errorf("%s breaks %s, but the kit found %v\n%s", m.name, m.rule, found[i], reports[i].Text())
 		}
 	}
 }

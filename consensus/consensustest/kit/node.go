@@ -35,7 +35,7 @@ type node struct {
 
 	front     Front              // set if it runs a different version from the others
 	tls       *consensus.PeerTLS // overrides Options.PeerTLS
-	plaintext bool               // it has none
+	plaintext bool               // it runs without TLS
 	faults    string             // fault injection directory, if enabled
 	gated     bool               // its syncs can be held back
 	joined    bool               // not an initial member
@@ -209,7 +209,7 @@ func (n *node) follow(ctx context.Context, c consensus.Client, who life, ending 
 			err = n.install(ctx, c)
 		}
 	}
-	if ctx.Err() != nil || ending.Load() || errors.Is(err, errTold) {
+	if ctx.Err() != nil || ending.Load() || errors.Is(err, errReported) {
 		return
 	}
 	rule := "D2"
@@ -219,8 +219,8 @@ func (n *node) follow(ctx context.Context, c consensus.Client, who life, ending 
 	n.t.checks.breaks(rule, "replica %d, after index %d: %v", n.id, n.applied(), err)
 }
 
-// errTold ends a subscription after its violation has been reported.
-var errTold = errors.New("the delivery breaks a rule")
+// errReported ends a subscription after its violation has been reported.
+var errReported = errors.New("the delivery breaks a rule")
 
 // take applies a batch.
 func (n *node) take(who life, b consensus.Batch) error {
@@ -234,7 +234,7 @@ func (n *node) take(who life, b consensus.Batch) error {
 		n.mu.Unlock()
 		if err != nil {
 			n.t.checks.breaks("D2", "replica %d: %v", n.id, err)
-			return errTold
+			return errReported
 		}
 		n.t.checks.entry(who, e, chain)
 	}
@@ -256,13 +256,13 @@ func (n *node) install(ctx context.Context, c consensus.Client) error {
 		return fmt.Errorf("read the snapshot: %w", err)
 	}
 	if chain, ok := n.t.checks.chain(m.Index); ok && chain != m.Chain {
-		n.t.checks.breaks("D3", "replica %d: the snapshot at %d is of another log", n.id, m.Index)
+		n.t.checks.breaks("D3", "replica %d: the snapshot at %d belongs to a different log", n.id, m.Index)
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if m.Index < n.state.Index {
-		n.t.checks.breaks("D5", "replica %d: after index %d a snapshot is needed, and it is of %d", n.id, n.state.Index, m.Index)
-		return errTold
+		n.t.checks.breaks("D5", "replica %d: after index %d a snapshot is needed, but the newest is at index %d", n.id, n.state.Index, m.Index)
+		return errReported
 	}
 	n.state = m
 	close(n.moved)

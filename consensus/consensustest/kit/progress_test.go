@@ -14,10 +14,10 @@ func TestWhileProgress(t *testing.T) {
 		began := time.Now()
 		slowly := func() uint64 { return uint64(time.Since(began) / (patience / 10)) } // three times the patience in total
 		if !run.whileProgress(slowly, func() bool { return slowly() >= 30 }) {
-			t.Errorf("what moves on was given up at %d after %s, with a patience of %s", slowly(), time.Since(began), patience)
+			t.Errorf("whileProgress gave up despite progress, at %d after %s, with a patience of %s", slowly(), time.Since(began), patience)
 		}
 		if run.whileProgress(func() uint64 { return 7 }, func() bool { return false }) {
-			t.Error("what stands still is said to have come to its end")
+			t.Error("whileProgress = true without progress, want false")
 		}
 	})
 }

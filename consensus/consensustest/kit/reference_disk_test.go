@@ -60,8 +60,8 @@ func (d *slowDisk) propose(term uint64, data []byte, done func(consensus.Result)
 	d.queue <- func() { d.write(term, data, done) }
 }
 
-// standsStill reports whether a replica cannot store anything, and so takes no part.
-func (c *cluster) standsStill(r *replica) bool {
+// isStalled reports whether a replica cannot store anything, and so takes no part.
+func (c *cluster) isStalled(r *replica) bool {
 	return r.faults.Holds(faults.Sync) && !c.wrong.neverSyncs && !c.wrong.syncsLate && !c.wrong.forgetsVote
 }
 
@@ -69,7 +69,7 @@ func (c *cluster) standsStill(r *replica) bool {
 func (c *cluster) notice() {
 	stuck := 0
 	for _, r := range c.up {
-		if c.standsStill(r) {
+		if c.isStalled(r) {
 			stuck++
 		}
 	}

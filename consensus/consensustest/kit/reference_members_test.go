@@ -45,10 +45,10 @@ func (c *cluster) connected() map[uint64]*replica {
 	for _, r := range c.up {
 		friends := map[uint64]*replica{}
 		for id, other := range c.up {
-			if c.standsStill(other) {
+			if c.isStalled(other) {
 				continue
 			}
-			if c.wrong.believesAll || r.peer.believes(other.peer) && other.peer.believes(r.peer) {
+			if c.wrong.trustsAll || r.peer.trusts(other.peer) && other.peer.trusts(r.peer) {
 				friends[id] = other
 			}
 		}
@@ -71,7 +71,7 @@ func (b *replica) stranger(l *consensus.Leadership) bool {
 	case !c.isMember(b.id):
 		*l = consensus.Leadership{Role: consensus.Follower}
 		switch {
-		case c.wrong.joinerStands:
+		case c.wrong.joinerCampaigns:
 			l.Role = consensus.Candidate
 		case c.wrong.joinerRemoved:
 			l.Role = consensus.Removed
@@ -148,7 +148,7 @@ func (c *cluster) with(members []consensus.Member, change consensus.Change) ([]c
 		c.removed[members[i].ReplicaID] = true
 		return slices.Delete(members, i, i+1), nil
 	default:
-		if c.wrong.strangeChanges {
+		if c.wrong.unknownChanges {
 			members[i].Address = "127.0.0.1:2"
 			return members, nil
 		}

@@ -23,7 +23,7 @@ type peerPort struct {
 	conns []net.Conn
 }
 
-func listenTLS(address string, identity *consensus.PeerTLS, everybody bool) (*peerPort, error) {
+func listenTLS(address string, identity *consensus.PeerTLS, acceptAll bool) (*peerPort, error) {
 	p := &peerPort{}
 	p.identity.Store(identity)
 	if _, err := peertls.Server(identity); err != nil {
@@ -35,7 +35,7 @@ func listenTLS(address string, identity *consensus.PeerTLS, everybody bool) (*pe
 	}
 	p.listener = tls.NewListener(lis, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		c, err := peertls.Server(p.identity.Load())
-		if err == nil && everybody {
+		if err == nil && acceptAll {
 			c.ClientAuth, c.VerifyConnection = tls.NoClientCert, nil
 		}
 		return c, err
@@ -70,8 +70,8 @@ func (p *peerPort) close() {
 	p.open.Wait()
 }
 
-// believes reports whether p accepts other as a peer. nil stands for a plaintext peer.
-func (p *peerPort) believes(other *peerPort) bool {
+// trusts reports whether p accepts other as a peer. nil stands for a plaintext peer.
+func (p *peerPort) trusts(other *peerPort) bool {
 	if p == nil || other == nil {
 		return p == other
 	}

@@ -19,10 +19,10 @@ type mutation struct {
 	skipFsync          bool // a kill loses the entries since the last one
 	ackBeforeSync      bool // COMMITTED before the entry is durable; a kill in between loses it
 	neverSyncs         bool // nothing waits for a sync, and none is made
-	syncsLate          bool // COMMITTED first, and then the sync
-	deliversEarly      bool // what the others have committed is delivered before it is on the replica's own disk
+	syncsLate          bool // COMMITTED is reported before the sync
+	deliversEarly      bool // entries that the others committed are delivered before they are on the replica's own disk
 	forgetsVote        bool // a vote counts before it is on disk
-	electsNobody       bool // there is never a leader
+	neverElects        bool // there is never a leader
 	deliverUncommitted bool // readers see an entry before it is committed
 	reuseTerm          bool // a new leader reuses the previous leader's term
 	termFalls          bool // a restarted replica starts with term 1
@@ -45,19 +45,19 @@ type mutation struct {
 	anyOptions         bool // unknown options are accepted
 	smallProposals     bool // proposals are limited to 64 KiB
 	smallWindow        bool // OVERLOADED long before the window is full
-	refusesStrange     bool // messages with unknown fields are refused
+	rejectsUnknown     bool // messages with unknown fields are refused
 	ignoresFaults      bool // it continues after a failed sync
 	electsWhenSlow     bool // a slow sync deposes the leader
-	strangeChanges     bool // an unknown change removes the member
+	unknownChanges     bool // an unknown change removes the member
 	anyConfig          bool // changes to stale configurations are accepted
 	makesNoChange      bool // a change is acknowledged but not made
 	removedFollows     bool // a removed replica claims to be a follower
-	removedStands      bool // a removed replica causes failed elections
+	removedCampaigns   bool // a removed replica causes failed elections
 	joinerRemoved      bool // a joining replica claims to be removed
-	joinerStands       bool // a joining replica campaigns
+	joinerCampaigns    bool // a joining replica campaigns
 	learnersCount      bool // learners count for the quorum
 	halfJoint          bool // only the first of several changes is made
-	believesAll        bool // every certificate is accepted
+	trustsAll          bool // every certificate is accepted
 	keepsCertificate   bool // new certificates are accepted but not used
 	forgetsOldData     bool // data from an earlier version is not read
 
@@ -118,7 +118,7 @@ type disk struct {
 	term     uint64
 	first    uint64 // index of entries[0]
 	entries  []consensus.Entry
-	durable  uint64 // what survives a kill
+	durable  uint64 // last index that survives a kill
 	meta     consensus.SnapshotMeta
 	snapshot []byte
 }
@@ -191,7 +191,7 @@ func (b *replica) Start(_ context.Context, cfg consensus.StartConfig) error {
 		return nil
 	}
 	var err error
-	b.peer, err = listenTLS(cfg.Peer.Listen, cfg.Peer.TLS, b.r.wrong.believesAll)
+	b.peer, err = listenTLS(cfg.Peer.Listen, cfg.Peer.TLS, b.r.wrong.trustsAll)
 	return err
 }
 
@@ -266,7 +266,7 @@ func (c *cluster) settle() {
 	if c.leader != 0 && (!quorum || c.connected()[c.leader] == nil || !c.counts(c.leader)) && !c.wrong.neverStepsDown {
 		c.leader = 0
 	}
-	if c.leader == 0 && quorum && len(c.members) > 0 && !c.wrong.electsNobody {
+	if c.leader == 0 && quorum && len(c.members) > 0 && !c.wrong.neverElects {
 		c.elect()
 	}
 	if c.leader != 0 && quorum {
@@ -528,7 +528,7 @@ func (b *replica) Status() consensus.Status {
 		c.mu.Lock()
 	}
 	d := c.disks[b.id]
-	if c.wrong.removedStands && c.removed[b.id] {
+	if c.wrong.removedCampaigns && c.removed[b.id] {
 		c.term, c.leader = c.term+5, 0
 		d.term = c.term
 		c.settle()

@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write what is printed into testdata; read the diff")
+var update = flag.Bool("update", false, "rewrite the golden files in testdata; review the diff")
 
 // Every report format matches its golden file.
 func TestReportGolden(t *testing.T) {
@@ -40,7 +40,7 @@ func TestReportGolden(t *testing.T) {
 					t.Fatal(err)
 				}
 				if !bytes.Equal(got.Bytes(), want) {
-					t.Errorf("got\n%s\nwant what is in %s", got.Bytes(), path)
+					t.Errorf("got\n%s\nwant the contents of %s", got.Bytes(), path)
 				}
 			})
 		}
@@ -83,7 +83,7 @@ func TestReportJSON(t *testing.T) {
 		}
 		for _, r := range got.Rules {
 			if r.Judged == 0 && len(r.NotRun) == 0 && len(r.Broken) == 0 {
-				t.Errorf("nothing is said of rule %s", r.Rule)
+				t.Errorf("rule %s has no result", r.Rule)
 			}
 		}
 	}
@@ -145,7 +145,7 @@ func TestReportHTML(t *testing.T) {
 		t.Errorf("the page fetches something: %q", found)
 	}
 	if strings.Contains(got, "<beta>") || strings.Contains(got, "<again>") || !strings.Contains(got, "&lt;again&gt;") {
-		t.Errorf("what a backend says is not escaped:\n%s", got)
+		t.Errorf("the backend's output is not escaped:\n%s", got)
 	}
 	count := map[string]int{}
 	for _, m := range opening.FindAllStringSubmatch(got, -1) {

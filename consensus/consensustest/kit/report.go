@@ -16,7 +16,7 @@ type Report struct {
 	Version  string
 	Contract string
 	Front    string
-	SHA256   string // of the executable, if the caller knows it
+	SHA256   string // checksum of the executable, if the caller knows it
 	Level    int
 	Quick    bool
 	Seed     uint64

@@ -10,8 +10,8 @@ const (
 	maxWindows   = 10
 )
 
-// standsStill is the reason given for cutting a case short on such a machine.
-const standsStill = "the machine stalls repeatedly"
+// machineStalls is the reason given for cutting a case short on such a machine.
+const machineStalls = "the machine stalls repeatedly"
 
 // persists fails the case if window repeatedly finds unexpected elections. window returns the problem, or "", and
 // whether this process stalled.
@@ -34,7 +34,7 @@ func (cl *cluster) persists(rule string, window func() (what string, stalled boo
 			cl.t.giveUp(rule, "%s (%d times)", what, wrongWindows)
 		}
 	}
-	cl.t.notRun(standsStill)
+	cl.t.notRun(machineStalls)
 }
 
 // watch polls for d and reports whether this process stalled in the meantime. Little of a stall counts towards d, since

@@ -68,7 +68,7 @@ func TestWatch(t *testing.T) {
 		cl, _ := stallCluster(t)
 		looks := 0
 		if cl.watch(10*time.Second, func() { looks++ }) || looks < 1000 {
-			t.Errorf("nothing stood still, and that was not seen in %d looks", looks)
+			t.Errorf("got a stall or too few polls (%d), want no stall and at least 1000 polls", looks)
 		}
 		began := time.Now()
 		looks = 0
@@ -78,7 +78,7 @@ func TestWatch(t *testing.T) {
 			}
 		})
 		if took := time.Since(began); !stalled || took < 18*time.Second || took > 19*time.Second {
-			t.Errorf("stalled %t after %s, want true after nearly 19 s: the 9 s in which nothing was seen count for 250 ms", stalled, took)
+			t.Errorf("stalled %t after %s, want true after nearly 19 s: the 9 s stall counts as 250 ms", stalled, took)
 		}
 	})
 }

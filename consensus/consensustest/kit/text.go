@@ -23,7 +23,7 @@ func (r *Report) Text() string {
 		fmt.Fprintf(&b, "%-15s  %-10s  not judged\n", "witnesses", witnesses(r.Capabilities))
 	}
 	if r.Hopeless {
-		b.WriteString("\nNo leader ever became ready, so that the run ended early. Begin with --only \"04 \" -v.\n")
+		b.WriteString("\nNo leader ever became ready, so the run ended early. Begin with --only \"04 \" -v.\n")
 	}
 	for _, one := range r.Results {
 		if one.Failed() && !one.told {

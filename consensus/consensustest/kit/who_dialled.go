@@ -84,7 +84,7 @@ func searchTable(path, port, peer string) (inode uint32) {
 	if err != nil {
 		return 0
 	}
-	defer func() { _ = f.Close() }() // only read
+	defer func() { _ = f.Close() }() // read-only, so no data can be lost
 	for lines := bufio.NewScanner(f); lines.Scan(); {
 		f := strings.Fields(lines.Text())
 		if len(f) < 10 || !strings.HasSuffix(f[1], port) || !strings.HasSuffix(f[2], peer) {

@@ -16,7 +16,7 @@ func TestWhoDialled(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = bystander.Wait() }) // the end of the test's context kills it
 	if runtime.GOOS != "linux" {
-		t.Skip("who dials is found by /proc")
+		t.Skip("identifying the dialler requires /proc")
 	}
 	lis, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -41,12 +41,12 @@ func TestWhoDialled(t *testing.T) {
 			t.Errorf("replica %d dialled, want 9, whose child holds the socket", got)
 		}
 		if got := whoDialled(served, map[uint64]int{8: bystander.Process.Pid}); got != 0 {
-			t.Errorf("%s: replica %d dialled, want nobody that is known", network, got)
+			t.Errorf("%s: replica %d dialled, want 0 (unknown)", network, got)
 		}
 		here, there := addrPort(t, served.RemoteAddr()), addrPort(t, served.LocalAddr())
 		inode, err := inodeOf(here, there)
 		if err != nil {
-			t.Errorf("%s: the kernel does not tell: %v", network, err)
+			t.Errorf("%s: inodeOf: %v", network, err)
 		}
 		if table := inodeInTables(here, there); table == 0 || err == nil && table != inode {
 			t.Errorf("%s: the kernel says inode %d, the tables %d", network, inode, table)
@@ -54,13 +54,13 @@ func TestWhoDialled(t *testing.T) {
 	}
 }
 
-func TestInodeOfNobody(t *testing.T) {
+func TestInodeOfMissingSocket(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("it is Linux that is asked")
+		t.Skip("requires Linux")
 	}
 	inode, err := inodeOf(netip.MustParseAddrPort("127.0.0.1:1"), netip.MustParseAddrPort("127.0.0.1:2"))
 	if inode != 0 || err != nil {
-		t.Errorf("inode %d of a connection that is not, %v", inode, err)
+		t.Errorf("nonexistent connection: got inode %d, %v; want 0, nil", inode, err)
 	}
 }
 

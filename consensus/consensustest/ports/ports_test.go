@@ -39,14 +39,14 @@ func TestReserve(t *testing.T) {
 		defer s.Release()
 		for _, port := range s.Numbers {
 			if slices.Contains(seen, port) {
-				t.Fatalf("port %d was given twice", port)
+				t.Fatalf("port %d was reserved twice", port)
 			}
 			if from, _ := choice(); port >= first && port <= last && (from < first || from > last) {
-				t.Errorf("port %d is one of those that the system gives to anybody, %d to %d", port, first, last)
+				t.Errorf("port %d is in the ephemeral range, %d to %d", port, first, last)
 			}
 			l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
 			if err != nil {
-				t.Fatalf("a port that was reserved: %v", err)
+				t.Fatalf("listen on a reserved port: %v", err)
 			}
 			if err := l.Close(); err != nil {
 				t.Fatal(err)
@@ -57,14 +57,14 @@ func TestReserve(t *testing.T) {
 }
 
 // A listener that does not use this package keeps its port.
-func TestTakeIsRefusedWhereSomebodyListens(t *testing.T) {
+func TestTakeRefusesPortInUse(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
 	if held, err := take(l.Addr().(*net.TCPAddr).Port); held != nil || err != nil {
-		t.Fatalf("a port that is listened on was taken: %v, %v", held, err)
+		t.Fatalf("took a port that is in use: %v, %v", held, err)
 	}
 }
 

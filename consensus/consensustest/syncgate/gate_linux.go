@@ -21,21 +21,21 @@ import (
 // Gate stands between one process and its disk. Its methods may be called
 // concurrently.
 type Gate struct {
-	name   string // of the abstract socket that the process connects to
+	name   string // name of the abstract socket that the process connects to
 	socket *net.UnixListener
 	ready  chan struct{} // closed once the filter is installed or has failed; see problem
 	closed [2]int        // a pipe whose write end is closed by Close
-	once   sync.Once     // Close
+	once   sync.Once     // guards Close
 	served sync.WaitGroup
 
 	mu       sync.Mutex
 	problem  error
-	listener int // the filter's; -1 while there is none
+	listener int // the filter's descriptor; -1 while there is none
 	shut     bool
 	waiting  []uint64 // the syncs that are held back
 }
 
-// readyWithin is how long a process may take to become the program, on a busy machine.
+// readyWithin is how long a process may take to exec the program, on a busy machine.
 const readyWithin = 30 * time.Second
 
 // New returns an open gate for one process. The caller must close it.
@@ -96,7 +96,7 @@ func (g *Gate) Waiting() int {
 	return len(g.waiting)
 }
 
-// Close opens the gate and removes it. The process should have ended: if it or one of
+// Close opens the gate and removes it. The process should have exited: if it or one of
 // its children has not, all its syncs fail from now on. It may be called again.
 func (g *Gate) Close() {
 	g.once.Do(func() {
@@ -132,11 +132,11 @@ func (g *Gate) accept() (int, error) {
 	if err != nil {
 		return -1, fmt.Errorf("wait for the process: %w", err)
 	}
-	defer func() { _ = conn.Close() }() // only read
+	defer func() { _ = conn.Close() }() // read-only, so no data can be lost
 	message, control := make([]byte, 256), make([]byte, unix.CmsgSpace(4))
 	n, controls, _, _, err := conn.ReadMsgUnix(message, control)
 	if err != nil {
-		return -1, fmt.Errorf("hear from the process: %w", err)
+		return -1, fmt.Errorf("read from the process: %w", err)
 	}
 	parsed, err := unix.ParseSocketControlMessage(control[:controls])
 	if err != nil || len(parsed) != 1 {

@@ -2,7 +2,7 @@
 
 package syncgate
 
-// Gate does not exist here.
+// Gate is a stub on this platform.
 type Gate struct{}
 
 // New returns ErrUnsupported.

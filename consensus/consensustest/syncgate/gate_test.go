@@ -53,7 +53,7 @@ func behind(t *testing.T, script string) (*Gate, *exec.Cmd, <-chan string) {
 		g.Close()
 	})
 	if err := g.Ready(); err != nil {
-		t.Skipf("SKIPPED, and so not tested: the judge of syncs: %v", err)
+		t.Skipf("SKIPPED, and so not tested: the sync gate: %v", err)
 	}
 	g.Shut()
 	if _, err := stdin.Write([]byte("\n")); err != nil { // the script begins
@@ -85,7 +85,7 @@ func TestGate(t *testing.T) {
 	}
 	select {
 	case line := <-lines:
-		t.Fatalf("the gate is shut, and the program prints %q", line)
+		t.Fatalf("the program printed %q while the gate was shut", line)
 	case <-time.After(50 * time.Millisecond):
 	}
 	g.Open()
@@ -109,14 +109,14 @@ func TestBypass(t *testing.T) {
 	_, cmd, lines := behind(t, `read x; echo ready; read x`)
 	next(t, lines)
 	if how := Bypass(cmd.Process.Pid); how != "" {
-		t.Errorf("the program writes as every other, and Bypass says %q", how)
+		t.Errorf("Bypass = %q for an ordinary program, want an empty string", how)
 	}
 	f, err := os.OpenFile(filepath.Join(t.TempDir(), "file"), os.O_CREATE|os.O_WRONLY|os.O_SYNC, 0o600)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if how := Bypass(os.Getpid()); !strings.Contains(how, f.Name()) {
-		t.Errorf("a file is open with O_SYNC, and Bypass says %q", how)
+		t.Errorf("Bypass = %q, want the file that is open with O_SYNC", how)
 	}
 	if err := f.Close(); err != nil {
 		t.Fatal(err)
@@ -135,7 +135,7 @@ func TestBypass(t *testing.T) {
 	}()
 	for deadline := time.Now().Add(time.Minute); !strings.Contains(Bypass(child.Process.Pid), f.Name()); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatal("a child's file is open with O_DSYNC, and Bypass does not see it")
+			t.Fatal("a child's file is open with O_DSYNC, but Bypass does not see it")
 		}
 	}
 }
@@ -158,9 +158,9 @@ func TestRefused(t *testing.T) {
 		t.Errorf("the program prints %q: %v", out, err)
 	}
 	if outer.Ready() != nil {
-		t.Skip("SKIPPED, and so not tested: the judge of syncs, which needs Linux")
+		t.Skip("SKIPPED, and so not tested: the sync gate, which needs Linux")
 	}
 	if err := inner.Ready(); err == nil || !strings.Contains(err.Error(), "busy") {
-		t.Errorf("got %v, want that the kernel refuses it", err)
+		t.Errorf("got %v, want the kernel to refuse the filter", err)
 	}
 }

@@ -43,7 +43,7 @@ func over[M proto.Message](t *testing.T, m M) M {
 func same[T any](t *testing.T, want, got T) {
 	t.Helper()
 	if d := cmp.Diff(want, got); d != "" {
-		t.Errorf("%T changed on its way (-before +after):\n%s", want, d)
+		t.Errorf("%T changed in the round trip (-before +after):\n%s", want, d)
 	}
 }
 
@@ -173,14 +173,14 @@ func TestErrors(t *testing.T) {
 		}
 	}
 	if e := ErrorToProto(consensus.ErrOverloaded); e.GetRetryAfterMs() == 0 {
-		t.Error("overloaded without a time to retry after")
+		t.Error("OVERLOADED has no retry delay")
 	}
 	if ToStatus(nil) != nil || FromStatus(nil) != nil || ErrorToProto(nil) != nil || ErrorFromProto(nil) != nil {
 		t.Error("nil does not stay nil")
 	}
 }
 
-func TestErrorsOfGRPC(t *testing.T) {
+func TestGRPCErrors(t *testing.T) {
 	for code, want := range map[codes.Code]error{
 		codes.Unavailable:      consensus.ErrUnavailable,
 		codes.Canceled:         consensus.ErrUnavailable,

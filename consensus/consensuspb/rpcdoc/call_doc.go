@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// said is the comment above a call: a description followed by labelled lines.
-type said struct {
+// callDoc is the comment above a call: a description followed by labelled lines.
+type callDoc struct {
 	words    string
 	rules    []string // from contract.md
 	errors   []string // ErrorCode names without the prefix; empty = no contract errors
@@ -22,15 +22,15 @@ type example struct {
 
 // exampleLine is one message: its sender and its content in proto3 JSON.
 type exampleLine struct {
-	who  byte // '>' the host, '<' the plugin, '!' the plugin, with an Error
-	json string
+	sender byte // '>' the host, '<' the plugin, '!' the plugin, with an Error
+	json   string
 }
 
 var exampleText = regexp.MustCompile(`^([><!]) (\{.*\})$`)
 
-// listen splits a call's comment.
-func listen(comment []string) (said, error) {
-	var s said
+// parseCallDoc splits a call's comment.
+func parseCallDoc(comment []string) (callDoc, error) {
+	var s callDoc
 	var words []string
 	for _, line := range comment {
 		label, rest, _ := strings.Cut(line, ": ")

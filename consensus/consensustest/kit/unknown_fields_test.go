@@ -9,7 +9,7 @@ import (
 )
 
 // Unknown fields must appear in every message at every depth, and leave the known fields unchanged.
-func TestStrange(t *testing.T) {
+func TestUnknownFields(t *testing.T) {
 	m := &consensuspb.OpenGroupRequest{
 		GroupId: 7, InitialMembers: []*consensuspb.Member{{ReplicaId: 1}, {ReplicaId: 2}}, Tuning: &consensuspb.GroupTuning{RetainBytes: 3},
 	}
@@ -22,8 +22,8 @@ func TestStrange(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, inside := range []proto.Message{got, got.GetInitialMembers()[0], got.GetInitialMembers()[1], got.GetTuning()} {
-		if len(inside.ProtoReflect().GetUnknown()) != len(strangeFields) {
-			t.Errorf("%T has %d bytes that nobody knows, want %d", inside, len(inside.ProtoReflect().GetUnknown()), len(strangeFields))
+		if len(inside.ProtoReflect().GetUnknown()) != len(unknownFields) {
+			t.Errorf("%T has %d bytes of unknown fields, want %d", inside, len(inside.ProtoReflect().GetUnknown()), len(unknownFields))
 		}
 		inside.ProtoReflect().SetUnknown(nil)
 	}

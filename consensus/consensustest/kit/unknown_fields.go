@@ -12,9 +12,9 @@ import (
 	"github.com/quorate/quorate/consensus/consensuspb"
 )
 
-// strangeFields are what a later minor version of the contract might add: one
+// unknownFields are what a later minor version of the contract might add: one
 // field of every wire type.
-var strangeFields = func() []byte {
+var unknownFields = func() []byte {
 	b := protowire.AppendVarint(protowire.AppendTag(nil, 20001, protowire.VarintType), 1<<63)
 	b = protowire.AppendFixed32(protowire.AppendTag(b, 20002, protowire.Fixed32Type), 7)
 	b = protowire.AppendFixed64(protowire.AppendTag(b, 20003, protowire.Fixed64Type), 7)
@@ -24,24 +24,24 @@ var strangeFields = func() []byte {
 // strange returns a copy of m with unknown fields added, including in nested messages.
 func strange(m proto.Message) proto.Message {
 	m = proto.Clone(m)
-	estrange(m.ProtoReflect())
+	addUnknownFields(m.ProtoReflect())
 	return m
 }
 
-func estrange(m protoreflect.Message) {
+func addUnknownFields(m protoreflect.Message) {
 	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		switch {
 		case f.Message() == nil || f.IsMap():
 		case f.IsList():
 			for i := range v.List().Len() {
-				estrange(v.List().Get(i).Message())
+				addUnknownFields(v.List().Get(i).Message())
 			}
 		default:
-			estrange(v.Message())
+			addUnknownFields(v.Message())
 		}
 		return true
 	})
-	m.SetUnknown(append(m.GetUnknown(), strangeFields...))
+	m.SetUnknown(append(m.GetUnknown(), unknownFields...))
 }
 
 // ours distinguishes the contract's calls from go-plugin's.
@@ -65,15 +65,15 @@ func (l Launch) dial() []grpc.DialOption {
 		if err != nil || !ours(method) {
 			return s, err
 		}
-		return strangeStream{s}, nil
+		return unknownFieldStream{s}, nil
 	}
 	return []grpc.DialOption{grpc.WithChainUnaryInterceptor(unary), grpc.WithChainStreamInterceptor(stream)}
 }
 
-type strangeStream struct{ grpc.ClientStream }
+type unknownFieldStream struct{ grpc.ClientStream }
 
 // SendMsg implements grpc.ClientStream.
-func (s strangeStream) SendMsg(m any) error {
+func (s unknownFieldStream) SendMsg(m any) error {
 	if p, ok := m.(proto.Message); ok {
 		m = strange(p)
 	}
