@@ -42,7 +42,7 @@ for package in "${packages[@]}"; do
     found=$(wc -l <"$work/inputs")
     all=$(count "$fuzzer" "$cache")
     if [ "$all" != $(($(count "$fuzzer" "$work/none") + found)) ]; then
-      echo "$package $fuzzer: the cache has inputs of a form that it does not take any more: go clean -fuzzcache" >&2
+      echo "$package $fuzzer: the cache has inputs in a format that the fuzzer no longer accepts: run go clean -fuzzcache" >&2
       exit 1
     fi
     begin "$fuzzer" "$cache" "$all" | sed -n 's|.*initial input,.* new bits: \([0-9]*\),.*|\1|p' | tail -n "$found" | paste - "$work/inputs" >"$work/bits"

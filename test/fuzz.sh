@@ -29,7 +29,7 @@ main=(
 all=$logs/all jobs=$logs/jobs
 grep -ro --include='*_test.go' '^func Fuzz[A-Za-z0-9]*' . | sed -E 's|/[^/]*:func | |' >"$all"
 for fuzzer in "${main[@]}"; do
-  grep -qx "$fuzzer" "$all" || { echo "$fuzzer is not there any more"; exit 1; }
+  grep -qx "$fuzzer" "$all" || { echo "$fuzzer no longer exists"; exit 1; }
 done
 while read -r package name; do
   if [ $# != 0 ] && [[ " $* " != *" $package "* ]]; then continue; fi
@@ -53,15 +53,15 @@ one() {
   local input
   input=$(sed -n 's/.*Failing input written to //p' "$log" | head -1)
   if [ -z "$input" ] && grep -q '^ *context deadline exceeded$' "$log" && ! grep -qE 'panic|_test\.go:[0-9]+|DATA RACE' "$log"; then
-    # Go's fuzzing engine says so at the end of -fuzztime if a worker does not answer in
+    # Go's fuzzing engine reports this at the end of -fuzztime if a worker does not answer in
     # time (golang.org/issue/56238): no input has failed.
-    printf 'ok    %s %s: ended by its time, no input has failed\n' "$1" "$2"
+    printf 'ok    %s %s: reached its time limit with no failing input\n' "$1" "$2"
     return
   fi
   sed 's/^/      /' "$log"
   printf 'FOUND %s %s\n' "$1" "$2"
   if [ -n "$input" ]; then
-    printf '      again with: go test -run=%s/%s %s\n' "$2" "$(basename "$input")" "$1"
+    printf '      repeat with: go test -run=%s/%s %s\n' "$2" "$(basename "$input")" "$1"
     local file
     file=$($GO list -f '{{.Dir}}' "$1")/$input
     printf '      the input, %s:\n' "$input"

@@ -50,7 +50,7 @@ in_faults='^Test(KillPlugin|KillAll|PauseLeader|PauseController|RollingRestart|L
 
 list() { sed 1d <<<"${stages%$'\n'}"; }
 
-kafkas_tools='^Test(Tools|MirrorMaker|MetadataQuorumTool|TransactionsTool|ClientMetrics)$'
+in_tools='^Test(Tools|MirrorMaker|MetadataQuorumTool|TransactionsTool|ClientMetrics)$'
 in_eos='^Test(TransactionalClients|JavaTransactions|Streams|Connect|ExactlyOnce)$'
 
 step() { printf '\n=== %s\n' "$*"; }
@@ -144,7 +144,7 @@ stage_hostile() { tests -count=1 -timeout 60m -run TestHostileClients ./core -ar
 
 stage_tools() {
   have_java_client
-  integration -run "$kafkas_tools" ./test/compat
+  integration -run "$in_tools" ./test/compat
 }
 
 stage_java() {
@@ -152,7 +152,7 @@ stage_java() {
   have python3 python3-venv || true
   have npm npm || true
   have kcat kcat || true
-  integration -skip "^Test(Kcat|FranzGo)|$kafkas_tools|$in_eos" ./test/compat
+  integration -skip "^Test(Kcat|FranzGo)|$in_tools|$in_eos" ./test/compat
 }
 
 stage_eos() {
@@ -211,7 +211,7 @@ report() {
   [ -n "$finished" ] || [ $status != 0 ] || status=1 # it was interrupted
   if [ -s "$times" ]; then
     printf '\n%-10s %8s\n' stage seconds
-    awk '{ printf "%-10s %8d\n", $1, $2; sum += $2 } END { printf "%-10s %8d\n", "together", sum }' "$times"
+    awk '{ printf "%-10s %8d\n", $1, $2; sum += $2 } END { printf "%-10s %8d\n", "total", sum }' "$times"
   fi
   local skipped
   skipped=$(find "$work" -name '*.json' -exec sed -n 's/.*\(SKIPPED[^"\\]*\).*/\1/p' {} + | sort -u)
@@ -232,7 +232,7 @@ if [ "${1:-list}" = list ]; then
 fi
 selected=$(names "$@")
 for name in "$@"; do
-  [ -n "$(names "$name")" ] || { echo "$name is no stage and no group of stages; see test/run.sh list" >&2; exit 2; }
+  [ -n "$(names "$name")" ] || { echo "$name is neither a stage nor a group of stages; see test/run.sh list" >&2; exit 2; }
 done
 
 work=$(mktemp -d) runs=0 stage=build

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestHouse(t *testing.T) {
+func TestRepository(t *testing.T) {
 	tree, err := Read("../..")
 	if err != nil {
 		t.Fatal(err)
@@ -33,7 +33,7 @@ func TestRulesFail(t *testing.T) {
 	}
 }
 
-func TestFloors(t *testing.T) {
+func TestLayers(t *testing.T) {
 	tests := []struct {
 		from, to string
 		want     bool
@@ -42,7 +42,7 @@ func TestFloors(t *testing.T) {
 		{"core/wal", "core/replica", true},
 		{"core/wal", "core/log", true},
 		{"core/log/producer", "core/log", true},
-		{"core/log", "core/metadata", true}, // packages on one floor may not import each other
+		{"core/log", "core/metadata", true}, // packages in one layer may not import each other
 		{"core", "core/api", false},
 		{"core/api", "core", true},
 		{"plugins/solo", "consensus/sdk", false},
@@ -56,8 +56,8 @@ func TestFloors(t *testing.T) {
 		{"core/api", "net/http", false},
 	}
 	for _, tt := range tests {
-		if got := climbs(tt.from, tt.to); got != tt.want {
-			t.Errorf("climbs(%s, %s) = %v, want %v", tt.from, tt.to, got, tt.want)
+		if got := breaksLayering(tt.from, tt.to); got != tt.want {
+			t.Errorf("breaksLayering(%s, %s) = %v, want %v", tt.from, tt.to, got, tt.want)
 		}
 	}
 }

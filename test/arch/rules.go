@@ -18,10 +18,10 @@ type Rule struct {
 	Tests bool
 }
 
-// floors lists the layers, lowest first. A package imports packages of lower floors only; one that is not listed takes
-// the floor of its closest listed parent.
-var floors = []struct {
-	floor    float64
+// layers lists the layers, lowest first. A package imports packages of lower layers only; one that is not listed takes
+// the layer of its closest listed parent.
+var layers = []struct {
+	layer    float64
 	packages []string
 }{
 	{0, []string{"protocol", "protocol/record", "consensus", "consensus/sdk/datadir", "consensus/sdk/tlsalert"}},
@@ -40,8 +40,8 @@ var floors = []struct {
 	{8, []string{"test"}},
 }
 
-// sameFloor lists the permitted imports within a floor.
-var sameFloor = [][2]string{
+// sameLayer lists the permitted imports within a layer.
+var sameLayer = [][2]string{
 	{"protocol/record", "protocol"},
 	{"core/metadata", "core/metadata/metadatapb"},
 	{"core/wal/disk/disktest", "core/wal/disk"},
@@ -58,20 +58,20 @@ var sameFloor = [][2]string{
 
 // Rules is the complete and authoritative list of import rules.
 var Rules = []Rule{{
-	Name:    "floors",
-	Because: "a package imports lower floors only, so that data flows one way and every room can be read without those above it",
-	Forbids: climbs,
+	Name:    "layers",
+	Because: "a package imports lower layers only, so that data flows one way and every package can be read without those above it",
+	Forbids: breaksLayering,
 	Example: [2]string{"core/wal", "core/replica"},
 }, {
 	Name:    "protocol stands alone",
-	Because: "the vocabulary of the wire stays readable alone",
+	Because: "the wire protocol must be readable on its own",
 	Forbids: func(from, to string) bool { return under(from, "protocol") && ours(to) && !under(to, "protocol") },
 	Example: [2]string{"protocol", "consensus"},
 	Tests:   true,
 }, {
 	Name:    "the contract stands alone",
-	Because: "the vocabulary of consensus stays readable alone, and a fake needs no gRPC",
-	Forbids: func(from, to string) bool { return from == "consensus" && (ours(to) || spoken(to)) },
+	Because: "the consensus contract must be readable on its own, and a fake needs no gRPC",
+	Forbids: func(from, to string) bool { return from == "consensus" && (ours(to) || isPluginTransport(to)) },
 	Example: [2]string{"consensus", "google.golang.org/grpc"},
 	Tests:   true,
 }, {
@@ -97,21 +97,21 @@ var Rules = []Rule{{
 	Tests:   true,
 }, {
 	Name:    "handlers go through replica",
-	Because: "leadership, epochs and acknowledgements are decided in replica; a handler that wrote to the log itself would pass them by",
+	Because: "leadership, epochs and acknowledgements are decided in replica; a handler that wrote to the log itself would bypass them",
 	Forbids: func(from, to string) bool { return from == "core/api" && (to == "core/log" || to == "core/wal") },
 	Example: [2]string{"core/api", "core/log"},
 }, {
 	Name:    "the log knows batches, not requests",
-	Because: "what is on disk and what is decided must not depend on the shape of a request",
+	Because: "stored data and metadata must not depend on the shape of a request",
 	Forbids: func(from, to string) bool {
 		return (under(from, "core/log") || from == "core/wal" || from == "core/metadata") && to == "github.com/twmb/franz-go/pkg/kmsg"
 	},
 	Example: [2]string{"core/metadata", "github.com/twmb/franz-go/pkg/kmsg"},
 }, {
 	Name:    "one place speaks to plugins",
-	Because: "only sdk, host and internal/wire know how plugins are spoken to",
+	Because: "only sdk, host and internal/wire know how to talk to plugins",
 	Forbids: func(from, to string) bool {
-		return spoken(to) && !slices.Contains([]string{
+		return isPluginTransport(to) && !slices.Contains([]string{
 			"consensus/sdk", "consensus/host", "consensus/internal/wire", "consensus/consensuspb",
 			"consensus/consensustest/kit", // it uses the host's connection for calls that a host would never make
 		}, from)
@@ -142,13 +142,13 @@ func Check(tree Tree) []string {
 	return out
 }
 
-func climbs(from, to string) bool {
-	f, ok := floorOf(from)
-	t, known := floorOf(to)
+func breaksLayering(from, to string) bool {
+	f, ok := layerOf(from)
+	t, known := layerOf(to)
 	if !ok || !known || from == to || t < f {
 		return false
 	}
-	for _, s := range sameFloor {
+	for _, s := range sameLayer {
 		if t == f && under(from, s[0]) && under(to, s[1]) {
 			return false
 		}
@@ -157,16 +157,16 @@ func climbs(from, to string) bool {
 	return !under(to, from) || t > f
 }
 
-func floorOf(path string) (float64, bool) {
-	best, floor := -1, 0.0
-	for _, f := range floors {
+func layerOf(path string) (float64, bool) {
+	best, layer := -1, 0.0
+	for _, f := range layers {
 		for _, p := range f.packages {
 			if under(path, p) && len(p) > best {
-				best, floor = len(p), f.floor
+				best, layer = len(p), f.layer
 			}
 		}
 	}
-	return floor, best >= 0
+	return layer, best >= 0
 }
 
 // under reports whether path is folder or lies below it.
@@ -175,11 +175,11 @@ func under(path, folder string) bool {
 }
 
 func ours(path string) bool {
-	_, ok := floorOf(path)
+	_, ok := layerOf(path)
 	return ok
 }
 
-// spoken lists the libraries used to talk to plugins.
-func spoken(path string) bool {
+// isPluginTransport reports whether path is a library used to talk to plugins.
+func isPluginTransport(path string) bool {
 	return under(path, "google.golang.org/grpc") || under(path, "github.com/hashicorp/go-plugin")
 }

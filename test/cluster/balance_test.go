@@ -16,7 +16,7 @@ import (
 
 // TestLeadersReturnAfterARollingRestart restarts every node, one after the other, as for an
 // upgrade. Within the check interval every partition is led by its first replica again, and
-// a producer has no error of it.
+// the producer sees no errors.
 func TestLeadersReturnAfterARollingRestart(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {

@@ -15,11 +15,11 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// fault is one way to disrupt a cluster. It lasts until mend is called, or is instantaneous if it has no mend.
+// fault is one way to disrupt a cluster. It lasts until repair is called, or is instantaneous if it has no repair.
 type fault struct {
 	name  string
-	nodes []int // whose processes it touches
-	do    func(context.Context) (mend func(context.Context) error, err error)
+	nodes []int // the nodes whose processes it affects
+	do    func(context.Context) (repair func(context.Context) error, err error)
 }
 
 // step is one or two simultaneous faults, and the pause after them.
@@ -43,7 +43,7 @@ type schedule struct {
 }
 
 func newSchedule(c *lab.Cluster, seed uint64) *schedule {
-	return &schedule{random: rand.New(rand.NewPCG(seed, 0)), c: c} //nolint:gosec // a schedule has to repeat
+	return &schedule{random: rand.New(rand.NewPCG(seed, 0)), c: c} //nolint:gosec // schedules must be reproducible
 }
 
 // next draws a step. No data is removed, so the cluster can always recover. Simultaneous faults affect the processes of
@@ -133,13 +133,13 @@ func pauseNode(n *lab.Node) fault {
 }
 
 func pausePlugin(n *lab.Node) fault {
-	return fault{fmt.Sprintf("pause the plugin of node %d", n.ID), []int{n.ID}, func(ctx context.Context) (mend func(context.Context) error, err error) {
+	return fault{fmt.Sprintf("pause the plugin of node %d", n.ID), []int{n.ID}, func(ctx context.Context) (repair func(context.Context) error, err error) {
 		err = onPlugin(ctx, n, func() error {
 			resume, err := n.PausePlugin()
-			mend = func(context.Context) error { return resume() }
+			repair = func(context.Context) error { return resume() }
 			return err
 		})
-		return mend, err
+		return repair, err
 	}}
 }
 

@@ -20,8 +20,8 @@ import (
 )
 
 var (
-	chaosTime = flag.Duration("chaos", 20*time.Second, "how long TestChaos mistreats each backend")
-	chaosSeed = flag.Uint64("seed", 0, "the schedule of TestChaos; 0 draws one")
+	chaosTime = flag.Duration("chaos", 20*time.Second, "how long TestChaos injects faults into each backend")
+	chaosSeed = flag.Uint64("seed", 0, "seed of the fault schedule of TestChaos; 0 picks a random one")
 )
 
 const (
@@ -42,10 +42,10 @@ func chaos(t *testing.T, backend string) {
 	if seed == 0 {
 		seed = uint64(time.Now().UnixNano())
 	}
-	var told story
+	var events timeline
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("repeat with -chaos %v -seed %d; what was done:\n%v", *chaosTime, seed, told)
+			t.Logf("repeat with -chaos %v -seed %d; timeline:\n%v", *chaosTime, seed, events)
 		}
 	})
 	c := start(t, lab.Options{Backend: backend, Nodes: 3, Proxies: true})
@@ -59,44 +59,44 @@ func chaos(t *testing.T, backend string) {
 	s := newSchedule(c, seed)
 	for begun := time.Now(); time.Since(begun) < *chaosTime; {
 		st := s.next()
-		told.tell(time.Now(), st)
+		events.record(time.Now(), st)
 		must(t, st.run(ctx))
 		must(t, allAlive(c))
 	}
-	told.tell(time.Now(), "all is mended")
+	events.record(time.Now(), "all faults are repaired")
 	verifyChaos(t, c, w, group)
 	for _, o := range w.Outages() {
-		told.tell(o.From, fmt.Sprintf("    outage of partition %d for %v", o.Partition, o.For.Round(time.Millisecond)))
+		events.record(o.From, fmt.Sprintf("    outage of partition %d for %v", o.Partition, o.For.Round(time.Millisecond)))
 	}
-	t.Logf("seed %d, %d records acknowledged, longest gap %v\n%v", seed, w.Acked(), w.LongestGap(), told)
+	t.Logf("seed %d, %d records acknowledged, longest gap %v\n%v", seed, w.Acked(), w.LongestGap(), events)
 }
 
-// story records the faults injected into a cluster and their effects.
-type story []string
+// timeline records the faults injected into a cluster and their effects.
+type timeline []string
 
-func (s *story) tell(at time.Time, what any) {
+func (s *timeline) record(at time.Time, what any) {
 	*s = append(*s, fmt.Sprintf("%s %v", at.UTC().Format("15:04:05.000"), what))
 }
 
-// String returns the story in chronological order.
-func (s story) String() string { return strings.Join(slices.Sorted(slices.Values(s)), "\n") }
+// String returns the timeline in chronological order.
+func (s timeline) String() string { return strings.Join(slices.Sorted(slices.Values(s)), "\n") }
 
 // run injects the faults, waits, repairs them and pauses.
 func (s step) run(ctx context.Context) error {
-	var mends []func(context.Context) error
+	var repairs []func(context.Context) error
 	for _, f := range s.faults {
-		mend, err := f.do(ctx)
+		repair, err := f.do(ctx)
 		if err != nil {
 			return fmt.Errorf("%s: %w", f.name, err)
 		}
-		if mend != nil {
-			mends = append(mends, mend)
+		if repair != nil {
+			repairs = append(repairs, repair)
 		}
 	}
 	pause(ctx, s.hold)
 	var errs []error
-	for _, mend := range mends {
-		errs = append(errs, mend(ctx))
+	for _, repair := range repairs {
+		errs = append(errs, repair(ctx))
 	}
 	pause(ctx, s.rest)
 	return errors.Join(errs...)
@@ -155,7 +155,7 @@ func pluginsAre(ctx context.Context, c *lab.Cluster, want int) error {
 // replicasAgree waits until every replica of a topic has the same batches on
 // disk: nothing is produced any more, so followers catch up.
 func replicasAgree(ctx context.Context, c *lab.Cluster, topic string) error {
-	return lab.Await(ctx, "equal logs of "+topic, func(ctx context.Context) (bool, string) {
+	return lab.Await(ctx, "identical logs for "+topic, func(ctx context.Context) (bool, string) {
 		var first map[string][]string
 		for _, n := range c.Nodes() {
 			logs, err := batches(ctx, n, topic)
@@ -182,7 +182,7 @@ func difference(n *lab.Node, first, logs map[string][]string) string {
 			}
 		}
 	}
-	return "other partitions"
+	return "the nodes have different partitions"
 }
 
 var batchLine = regexp.MustCompile(`(?m)^(baseOffset: \d+ lastOffset: \d+).*( partitionLeaderEpoch: \d+).*( crc: \d+)`)

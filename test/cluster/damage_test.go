@@ -24,12 +24,12 @@ import (
 
 var (
 	damageRounds = flag.Int("damage.rounds", 1, "how many times TestDamage damages a file of every kind")
-	damageSeed   = flag.Uint64("damage.seed", 1, "decides which file of a kind it is, where, and how the node was stopped")
-	damageKind   = flag.String("damage.kind", "", "damage files of this kind only; empty: of all")
+	damageSeed   = flag.Uint64("damage.seed", 1, "seed that picks the file, the position of the damage, and how the node is stopped")
+	damageKind   = flag.String("damage.kind", "", "damage files of this kind only; empty means all kinds")
 )
 
-// wayOut is an operator's remedy for a node that refuses to start because of a corrupt file.
-type wayOut func(n *lab.Node, file string) error
+// remedy is an operator's remedy for a node that refuses to start because of a corrupt file.
+type remedy func(n *lab.Node, file string) error
 
 // removePartition removes the directory of the partition that the file is in.
 func removePartition(_ *lab.Node, file string) error { return os.RemoveAll(filepath.Dir(file)) }
@@ -48,7 +48,7 @@ var damageKinds = []struct {
 	kind    string
 	pattern string // in the data directory
 	pick    func(names []string) []string
-	out     wayOut
+	out     remedy
 }{
 	{"closed .log", "*-0/*.log", allButLast, removePartition},
 	{"active .log", "*-0/*.log", lastOnly, removePartition},
@@ -64,8 +64,8 @@ var damageKinds = []struct {
 	{"checkpoint of the commit log", "wal/checkpoint", nil, replaceNode},
 	{"meta.properties", "meta.properties", nil, replaceNode},
 	{"consensus", "consensus/*/*", nil, replaceNode},
-	{"consensus, below", "consensus/*/*/*", nil, replaceNode},
-	{"consensus, further below", "consensus/*/*/*/*", nil, replaceNode},
+	{"consensus, depth 3", "consensus/*/*/*", nil, replaceNode},
+	{"consensus, depth 4", "consensus/*/*/*/*", nil, replaceNode},
 }
 
 // allButLast drops the last segment of every partition.
@@ -95,7 +95,7 @@ func TestDamage(t *testing.T) {
 			t.Logf("seed %d", *damageSeed)
 			d.run()
 			if t.Failed() {
-				t.Logf("again with -damage.seed %d -damage.rounds %d", *damageSeed, *damageRounds)
+				t.Logf("repeat with -damage.seed %d -damage.rounds %d", *damageSeed, *damageRounds)
 			}
 		})
 	}
@@ -119,8 +119,8 @@ type damaged struct {
 	node       *lab.Node
 	kind, file string
 	how        string
-	out        wayOut
-	logged     int // bytes, before its node was started
+	out        remedy
+	logged     int // size of the node's log output before the restart, in bytes
 }
 
 func (d *damager) run() {
@@ -220,7 +220,7 @@ func (d *damager) stopAndRead(ctx context.Context, n *lab.Node) {
 		d.refused(ctx, &d.last)
 		must(d.t, n.AwaitReady(ctx))
 		d.awaitAll(ctx)
-		// Node 3 leads, after both others were away.
+		// Node 3 is the leader now, because both others have been down.
 		third := d.c.Node(3)
 		must(d.t, third.Stop(ctx))
 		must(d.t, third.Start())
@@ -394,18 +394,18 @@ func (d *damager) refused(ctx context.Context, at *damaged) {
 	d.t.Helper()
 	all, err := at.node.Log()
 	must(d.t, err)
-	said := all[at.logged:]
-	if strings.Contains(said, "goroutine ") || strings.Contains(said, "panic") {
+	output := all[at.logged:]
+	if strings.Contains(output, "goroutine ") || strings.Contains(output, "panic") {
 		d.t.Errorf("%s: node %d panics", at, at.node.ID)
 	}
-	if strings.Contains(said, lostEntries) {
-		said = said[:strings.Index(said, lostEntries)+len(lostEntries)] // that message is enough; the node cannot know which file it was
+	if strings.Contains(output, lostEntries) {
+		output = output[:strings.Index(output, lostEntries)+len(lostEntries)] // that message is enough; the node cannot know which file it was
 	}
-	last := said[strings.LastIndexByte(strings.TrimRight(said, "\n"), '\n')+1:]
-	d.t.Logf("%s: node %d ends: %.600s", at, at.node.ID, last)
+	last := output[strings.LastIndexByte(strings.TrimRight(output, "\n"), '\n')+1:]
+	d.t.Logf("%s: node %d exited: %.600s", at, at.node.ID, last)
 	switch {
 	case at.file == "" || at.out == nil:
-		d.t.Fatalf("%s: node %d should serve, but exited:\n%s", at, at.node.ID, said)
+		d.t.Fatalf("%s: node %d should serve, but exited:\n%s", at, at.node.ID, output)
 	case strings.HasSuffix(last, lostEntries):
 	case !strings.Contains(last, filepath.Base(at.file)) && !strings.Contains(last, filepath.Join(at.node.DataDir(), "consensus")+"/"):
 		// For a truncated consensus log, the error is about the snapshot that the log no longer refers to.

@@ -19,21 +19,21 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-var transactionsTime = flag.Duration("transactions", 20*time.Second, "how long TestExactlyOnce mistreats each backend")
+var transactionsTime = flag.Duration("transactions", 20*time.Second, "how long TestExactlyOnce injects faults into each backend")
 
-// chainTopics is the way of a record: each hop consumes one topic and produces to the next.
+// chainTopics is the path that a record takes: each hop consumes one topic and produces to the next.
 var chainTopics = []string{"chain-0", "chain-1", "chain-2", "chain-3"}
 
 const (
 	zombieTopic     = "zombies"
 	chainPartitions = 3
-	// transactionTimeout is short: what a killed client leaves open holds up its readers.
+	// transactionTimeout is short because a transaction that a killed client leaves open blocks readers.
 	transactionTimeout = 10 * time.Second
 	// chainSession is short for the same reason: a member that could not leave keeps its partitions.
 	chainSession = 12 * time.Second
 )
 
-// TestExactlyOnce runs a chain of three hops in two groups while the cluster is mistreated. Under
+// TestExactlyOnce runs a chain of three hops in two groups while faults are injected. Under
 // read_committed each record of the first topic is in the last one exactly once.
 func TestExactlyOnce(t *testing.T) {
 	for _, backend := range backends {
@@ -46,10 +46,10 @@ func exactlyOnce(t *testing.T, backend string) {
 	if seed == 0 {
 		seed = uint64(time.Now().UnixNano())
 	}
-	var told story
+	var events timeline
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("repeat with -transactions %v -seed %d; what was done:\n%v", *transactionsTime, seed, told)
+			t.Logf("repeat with -transactions %v -seed %d; timeline:\n%v", *transactionsTime, seed, events)
 		}
 	})
 	c := start(t, lab.Options{Backend: backend, Nodes: 3, Proxies: true, Kafka: map[string]any{
@@ -67,7 +67,7 @@ func exactlyOnce(t *testing.T, backend string) {
 	feeding, full := context.WithCancel(working)
 	var feeders, hops sync.WaitGroup
 	feeders.Go(func() { ch.feed(feeding) })
-	feeders.Go(func() { ch.raiseZombies(feeding) })
+	feeders.Go(func() { ch.runZombies(feeding) })
 	for hop := range len(chainTopics) - 1 {
 		for member := range 2 {
 			hops.Go(func() { ch.hop(working, hop, member) })
@@ -84,11 +84,11 @@ func exactlyOnce(t *testing.T, backend string) {
 			st.faults = []fault{aimed[n/3%len(aimed)]}
 			ch.awaitCommit(ctx, t) // a fault that hits idle clients proves nothing
 		}
-		told.tell(time.Now(), st)
+		events.record(time.Now(), st)
 		must(t, st.run(ctx))
 		must(t, allAlive(c))
 	}
-	told.tell(time.Now(), "all is mended")
+	events.record(time.Now(), "all faults are repaired")
 	for _, n := range c.Nodes() {
 		must(t, n.AwaitReady(ctx))
 	}
@@ -99,10 +99,10 @@ func exactlyOnce(t *testing.T, backend string) {
 	stop()
 	hops.Wait()
 	ch.verify(ctx, t)
-	t.Logf("seed %d, %d transactions fed, %d by hops\n%v", seed, len(ch.outcome), ch.hopped.Load(), told)
+	t.Logf("seed %d, %d transactions fed, %d by hops\n%v", seed, len(ch.outcome), ch.hopped.Load(), events)
 }
 
-// The outcomes of a transaction, as its producer knows them. Records say so in their values.
+// The outcomes of a transaction, as its producer knows them. Record values carry the intended one.
 const (
 	committed = "committed"
 	aborted   = "aborted"
@@ -115,7 +115,7 @@ type chain struct {
 	hopped    atomic.Int64 // committed transactions of the hops
 
 	mu      sync.Mutex
-	outcome map[int]string // of the transactions that feed the first topic
+	outcome map[int]string // outcomes of the transactions that feed the first topic
 	zombies []string       // commits of fenced producers that were acknowledged
 }
 
@@ -177,7 +177,7 @@ func (ch *chain) feedOne(ctx context.Context, client *kgo.Client, n int, commit 
 
 // hop stamps records and passes them to the next topic in transactions; every fourth is aborted. The first
 // two hops share a classic group, in which one member of each speaks the classic transaction
-// protocol. The last hop's group is one of KIP-848.
+// protocol. The last hop's group uses the KIP-848 protocol.
 func (ch *chain) hop(ctx context.Context, hop, member int) {
 	group := fmt.Sprintf("chain-%d", hop/2)
 	opts := ch.opts(fmt.Sprintf("hop-%d-%d", hop, member),
@@ -226,8 +226,8 @@ func (ch *chain) hopOnce(ctx context.Context, session *kgo.GroupTransactSession,
 	return err == nil && ok
 }
 
-// raiseZombies has a producer commit after another one has taken its transactional id.
-func (ch *chain) raiseZombies(ctx context.Context) {
+// runZombies has a producer commit after another one has taken its transactional id.
+func (ch *chain) runZombies(ctx context.Context) {
 	for n := 0; ctx.Err() == nil; n++ {
 		zombie, err := kgo.NewClient(ch.opts("zombie")...)
 		if err != nil {
@@ -250,14 +250,14 @@ func (ch *chain) raiseZombies(ctx context.Context) {
 				ch.mu.Unlock()
 			}
 		}
-		_ = young.EndTransaction(ctx, kgo.TryCommit) // it may fail: the cluster is being mistreated
+		_ = young.EndTransaction(ctx, kgo.TryCommit) // it may fail: faults are being injected
 		zombie.Close()
 		young.Close()
 		pause(ctx, 500*time.Millisecond)
 	}
 }
 
-// settle finds out how the transactions ended whose producer does not know: whole, or not at all.
+// settle resolves the transactions with unknown outcomes. Each must be complete or entirely absent.
 func (ch *chain) settle(ctx context.Context, t *testing.T) {
 	t.Helper()
 	client, err := lab.Client(ch.bootstrap...)
@@ -285,7 +285,7 @@ func (ch *chain) settle(ctx context.Context, t *testing.T) {
 	}
 }
 
-// awaitEnd waits until all that was committed to the first topic is in the last one.
+// awaitEnd waits until every record committed to the first topic is in the last one.
 func (ch *chain) awaitEnd(ctx context.Context, t *testing.T) {
 	t.Helper()
 	consumer, err := kgo.NewClient(kgo.SeedBrokers(ch.bootstrap...), kgo.ConsumeTopics(chainTopics[len(chainTopics)-1]),
@@ -321,7 +321,7 @@ func parseValue(r *kgo.Record) (n, partition int, intent string) {
 	return n, partition, intent
 }
 
-// verify reads every topic to its end and looks for broken promises.
+// verify reads every topic to its end and checks the guarantees.
 func (ch *chain) verify(ctx context.Context, t *testing.T) {
 	t.Helper()
 	if len(ch.zombies) > 0 {

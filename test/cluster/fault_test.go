@@ -22,14 +22,14 @@ const (
 
 // underLoad starts a workload and injects a fault. After the repair, every node must serve every acknowledged record
 // exactly once.
-func underLoad(t *testing.T, c *lab.Cluster, breakAndMend func(t *testing.T, w *lab.Workload)) *lab.Workload {
+func underLoad(t *testing.T, c *lab.Cluster, breakAndRepair func(t *testing.T, w *lab.Workload)) *lab.Workload {
 	t.Helper()
 	ctx := within(t, 3*time.Minute)
 	must(t, c.CreateTopic(ctx, c.Node(1), faultTopic, faultPartitions, 3, nil))
 	w, err := lab.StartWorkload(ctx, c.Bootstrap(), faultTopic, faultPartitions, faultRate, 1)
 	must(t, err)
 	must(t, w.AwaitProgress(ctx, 200))
-	breakAndMend(t, w)
+	breakAndRepair(t, w)
 	must(t, w.AwaitProgress(ctx, 200))
 	must(t, w.Stop(ctx))
 	for _, n := range c.Nodes() {
@@ -124,7 +124,7 @@ func TestPauseController(t *testing.T) {
 		req := kmsg.NewPtrCreateTopicsRequest()
 		req.TimeoutMillis = 1000
 		req.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "without-controller", NumPartitions: 1, ReplicationFactor: 2}}
-		must(t, lab.Await(ctx, "a topic made without the controller", func(ctx context.Context) (bool, string) {
+		must(t, lab.Await(ctx, "a topic to be created without the controller", func(ctx context.Context) (bool, string) {
 			resp, err := client.Broker(other.ID).Request(ctx, req)
 			if err != nil {
 				return false, err.Error()
@@ -132,7 +132,7 @@ func TestPauseController(t *testing.T) {
 			code := protocol.ErrorCode(resp.(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode)
 			return code == protocol.None || code == protocol.TopicAlreadyExists, code.String()
 		}))
-		t.Logf("decided after %v", time.Since(begun))
+		t.Logf("the topic was created after %v", time.Since(begun))
 	})
 }
 

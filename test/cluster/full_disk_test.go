@@ -16,7 +16,7 @@ import (
 func TestRestartOnAFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1200m"); err != nil {
-		t.Skipf("SKIPPED: a full disk needs the right to mount: %v", err)
+		t.Skipf("SKIPPED: a full disk needs permission to mount: %v", err)
 	}
 	defer func() { must(t, syscall.Unmount(dir, syscall.MNT_DETACH)) }()
 	c, err := lab.New(lab.Options{

@@ -31,7 +31,7 @@ func TestJoinBySnapshotOverTLS(t *testing.T) {
 			s, err := n.Consensus(ctx)
 			must(t, err)
 			if s.Replica.FirstIndex <= 1 || s.Replica.SnapshotIndex == 0 {
-				t.Errorf("it has the log from entry %d on, and a snapshot at %d: it did not join by a snapshot", s.Replica.FirstIndex, s.Replica.SnapshotIndex)
+				t.Errorf("the new node's log starts at %d with a snapshot at %d, want it to have joined from a snapshot", s.Replica.FirstIndex, s.Replica.SnapshotIndex)
 			}
 			must(t, n.AwaitTopic(ctx, "before", 3))
 			must(t, c.CreateTopic(ctx, n, "after", 4, 4, nil))
@@ -41,13 +41,13 @@ func TestJoinBySnapshotOverTLS(t *testing.T) {
 			must(t, n.AwaitReady(ctx))
 			must(t, n.AwaitTopic(ctx, "after", 4))
 			if again := awaitMembers(ctx, t, c.Nodes(), 1, 2, 3, 4); again[4] != replicas[4] {
-				t.Errorf("it came back as replica %d, it was %d", again[4], replicas[4])
+				t.Errorf("the node came back as replica %d, want %d", again[4], replicas[4])
 			}
 			for what, address := range map[string]string{"broker": n.Broker, "plugin": n.Raft} {
 				cert, err := c.Certificates().Shown(address, "node-1")
 				must(t, err)
 				if cert.Subject.CommonName != "node-4" {
-					t.Errorf("its %s shows the certificate of %q", what, cert.Subject.CommonName)
+					t.Errorf("the %s presents the certificate of %q, want node-4", what, cert.Subject.CommonName)
 				}
 			}
 		})

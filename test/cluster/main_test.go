@@ -22,7 +22,7 @@ var backends = []string{"etcd-raft", "hashicorp-raft"}
 
 var binary string
 
-var keep = flag.String("keep", "", "the directory in which data and logs of failed clusters are left; empty: nowhere")
+var keep = flag.String("keep", "", "keep the data and logs of failed clusters in this directory; empty discards them")
 
 // TestMain builds the binary, unless QUORATE_BINARY names one.
 func TestMain(m *testing.M) {
@@ -91,7 +91,7 @@ func clusterDir(t *testing.T) string {
 	if *keep == "" {
 		return t.TempDir()
 	}
-	//nolint:usetesting // what is kept must outlive the test
+	//nolint:usetesting // the kept directory must outlive the test
 	dir, err := os.MkdirTemp(*keep, strings.ReplaceAll(t.Name(), "/", "-")+"-")
 	must(t, err)
 	t.Cleanup(func() {

@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-var replaceSeed = flag.Uint64("replace-seed", 0, "decides the order in which TestReplaceEveryNode replaces the nodes; 0: another one each time")
+var replaceSeed = flag.Uint64("replace-seed", 0, "decides the order in which TestReplaceEveryNode replaces the nodes; 0 picks a random order")
 
 // awaitMembers waits until every given node reports exactly these brokers as the metadata log's members, with one voter
 // each, and returns their replicas by broker.
@@ -174,7 +174,7 @@ func TestJoin(t *testing.T) {
 		must(t, n.AwaitReady(ctx))
 		replicas := awaitMembers(ctx, t, c.Nodes(), 1, 2, 3, 4)
 		if replicas[4] < 4 {
-			t.Errorf("it is replica %d, and there were three", replicas[4])
+			t.Errorf("the new node is replica %d, want at least 4", replicas[4])
 		}
 		must(t, c.CreateTopic(ctx, n, "after", 4, 4, nil))
 		w, err := lab.StartWorkload(ctx, c.Bootstrap(), "after", 4, faultRate, 1)
@@ -188,7 +188,7 @@ func TestJoin(t *testing.T) {
 		must(t, n.AwaitReady(ctx))
 		must(t, n.AwaitTopic(ctx, "after", 4))
 		if again := awaitMembers(ctx, t, c.Nodes(), 1, 2, 3, 4); again[4] != replicas[4] {
-			t.Errorf("it came back as replica %d, it was %d", again[4], replicas[4])
+			t.Errorf("the node came back as replica %d, want %d", again[4], replicas[4])
 		}
 
 		// Its vote counts: with three of four left, the majority depends on it.

@@ -143,7 +143,7 @@ func stored(conn net.Conn, partitions int) error {
 		return err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != partitions {
-		return errors.New("partitions are missing in an answer")
+		return errors.New("partitions are missing from a response")
 	}
 	for _, p := range resp.Topics[0].Partitions {
 		if err := kerr.ErrorForCode(p.ErrorCode); err != nil {

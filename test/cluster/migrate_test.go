@@ -48,7 +48,7 @@ func TestMoveBetweenBackends(t *testing.T) {
 			must(t, w.Verify(ctx, n.Client))
 		}
 		if after := whatClientsSee(ctx, t, c.Bootstrap()...); !maps.Equal(after, before) {
-			t.Errorf("on %s clients see %v, before %v", to, after, before)
+			t.Errorf("on %s clients see %v, want %v", to, after, before)
 		}
 	}
 	client, err := lab.Client(c.Bootstrap()...)
@@ -57,7 +57,7 @@ func TestMoveBetweenBackends(t *testing.T) {
 	must(t, client.ProduceSync(ctx, &kgo.Record{Topic: "moved", Value: []byte("999999")}).FirstErr())
 }
 
-// setOnBrokers sets something on one broker and something on all.
+// setOnBrokers changes one per-broker setting and one cluster-wide setting.
 func setOnBrokers(ctx context.Context, t *testing.T, c *lab.Cluster) {
 	t.Helper()
 	client, err := lab.Client(c.Bootstrap()...)
@@ -94,7 +94,7 @@ func move(ctx context.Context, t *testing.T, c *lab.Cluster, to, older string) {
 	onEveryNode(ctx, t, c, func(n *lab.Node) []string { return []string{"export", "--file", again(n)} })
 	for _, n := range c.Nodes() {
 		if out, errs, err := c.Run(ctx, "consensus", "diff", again(c.Node(1)), again(n)); err != nil {
-			t.Errorf("what node %d has on %s is not what node 1 has: %v\n%s%s", n.ID, to, err, out, errs)
+			t.Errorf("node %d's metadata on %s differs from node 1's: %v\n%s%s", n.ID, to, err, out, errs)
 		}
 	}
 	onlyAhead(ctx, t, c, file(c.Node(1)), again(c.Node(1)))

@@ -32,7 +32,7 @@ func TestNearestReplica(t *testing.T) {
 				"replica.selector.class": settings.RackAwareSelector, "replica.lag.time.max.ms": 3000,
 			}})
 			ctx := within(t, time.Minute)
-			// The controller is neither, so that the follower still hears that it has left the ISR.
+			// The controller is the third node, so that the follower still learns that it has left the ISR.
 			controller, err := c.Controller(ctx, c.Node(1))
 			must(t, err)
 			leader, follower := c.Node(controller).Others()[0], c.Node(controller).Others()[1]

@@ -52,7 +52,7 @@ func TestRecoverFromLostMajority(t *testing.T) {
 			must(t, os.RemoveAll(c.Node(2).DataDir()))
 			survivor := c.Node(3)
 			refusesToGuess(ctx, t, survivor)
-			looksAtOthers(ctx, t, c, survivor)
+			comparesSurvivors(ctx, t, c, survivor)
 			recovered := recoverNode(ctx, t, survivor, "yes\nlab\n")
 			for _, want := range append(absent, "What may be lost", "Taken from node 3", "lost nodes (1,2)", "recovered: cluster lab") {
 				if !strings.Contains(recovered, want) {
@@ -64,7 +64,7 @@ func TestRecoverFromLostMajority(t *testing.T) {
 			must(t, survivor.AwaitTopic(ctx, "moved", 1))
 			must(t, survivor.AwaitTopic(ctx, "__consumer_offsets", 1))
 			if after := whatClientsSee(ctx, t, survivor.Client); !maps.Equal(after, before) {
-				t.Errorf("clients see %v, before %v", after, before)
+				t.Errorf("clients see %v, want %v", after, before)
 			}
 			must(t, w.Verify(ctx, survivor.Client))
 			if got := ledByOthers(ctx, t, survivor, "elsewhere"); !slices.Equal(got, absent) {
@@ -177,11 +177,11 @@ func refusesToGuess(ctx context.Context, t *testing.T, n *lab.Node) {
 		want          string
 	}{
 		{"dry run", "", []string{"--dry-run"}, 0, ""},
-		{"nobody answers", "", nil, 2, "this command asks for confirmation on a terminal"},
+		{"no input", "", nil, 2, "this command asks for confirmation on a terminal"},
 		{"one answer only", "yes\n", nil, 2, "this command asks for confirmation on a terminal"},
 		{"no", "no\nlab\n", nil, 1, `nothing was changed: the answer was "no"`},
 		{"another cluster", "yes\nprod\n", nil, 1, `nothing was changed: the answer was "prod"`},
-		{"half a yes", "", []string{"--yes"}, 2, "must be used together"},
+		{"only --yes", "", []string{"--yes"}, 2, "must be used together"},
 	} {
 		_, errs, code, err := runRecover(ctx, n, tt.answers, tt.args...)
 		must(t, err)
@@ -198,8 +198,8 @@ func refusesToGuess(ctx context.Context, t *testing.T, n *lab.Node) {
 	}
 }
 
-// looksAtOthers has the command compare survivors, without changing any.
-func looksAtOthers(ctx context.Context, t *testing.T, c *lab.Cluster, n *lab.Node) {
+// comparesSurvivors has the command compare survivors, without changing any.
+func comparesSurvivors(ctx context.Context, t *testing.T, c *lab.Cluster, n *lab.Node) {
 	t.Helper()
 	other := filepath.Join(c.Dir, "node-1-as-it-was")
 	out, errs, code, err := runRecover(ctx, n, "", "--dry-run", "--survivor", other)
@@ -234,7 +234,7 @@ func staysOut(ctx context.Context, t *testing.T, c *lab.Cluster, old, survivor *
 	before, err := survivor.Consensus(ctx)
 	must(t, err)
 	must(t, old.Start())
-	must(t, lab.Await(ctx, "the survivor to refuse a node of before the recovery", func(context.Context) (bool, string) {
+	must(t, lab.Await(ctx, "the survivor to refuse a node that predates the recovery", func(context.Context) (bool, string) {
 		log, err := survivor.Log()
 		return err == nil && strings.Contains(log, "refused"), "no refusal"
 	}))

@@ -47,7 +47,7 @@ func TestCertificatesRotate(t *testing.T) {
 				t.Errorf("plugins were restarted: %v, before %v", now, pids)
 			}
 
-			rubbish(ctx, t, c, c.Node(1))
+			corruptCertificate(ctx, t, c, c.Node(1))
 			for _, n := range c.Nodes() { // every connection is reestablished with the new certificates
 				must(t, n.KillPlugin())
 				must(t, recovered(ctx, c, n))
@@ -100,20 +100,20 @@ func shown(t *testing.T, c *lab.Cluster) {
 			cert, err := c.Certificates().Shown(address, "visitor")
 			must(t, err)
 			if !c.Certificates().SignedByNewest(cert) {
-				t.Errorf("the %s of node %d still shows the certificate %d", what, n.ID, cert.SerialNumber)
+				t.Errorf("the %s of node %d still presents certificate %d", what, n.ID, cert.SerialNumber)
 			}
 		}
 	}
 }
 
-// rubbish temporarily replaces a node's certificate file with garbage.
-func rubbish(ctx context.Context, t *testing.T, c *lab.Cluster, n *lab.Node) {
+// corruptCertificate temporarily replaces a node's certificate file with garbage.
+func corruptCertificate(ctx context.Context, t *testing.T, c *lab.Cluster, n *lab.Node) {
 	t.Helper()
 	file := c.Certificates().Cert(fmt.Sprintf("node-%d", n.ID))
 	good, err := os.ReadFile(file)
 	must(t, err)
 	must(t, os.WriteFile(file, []byte("not a certificate"), 0o600))
-	must(t, lab.Await(ctx, "the node to tell of the file", func(context.Context) (bool, string) {
+	must(t, lab.Await(ctx, "the node to report the invalid file", func(context.Context) (bool, string) {
 		log, err := n.Log()
 		return err == nil && strings.Count(log, "new certificates cannot be used: the old ones are kept") == 2, "not yet for both"
 	}))

@@ -26,9 +26,9 @@ func TestServe(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		t.Run("topics through any node", func(t *testing.T) { topicsThroughAnyNode(t, c) })
 		t.Run("a batch reaches every disk", func(t *testing.T) { batchOnEveryDisk(t, c) })
-		t.Run("the wrong node names the right one", func(t *testing.T) { wrongNodeNamesTheRight(t, c) })
+		t.Run("the wrong node names the right one", func(t *testing.T) { followerNamesLeader(t, c) })
 		t.Run("every record through every address", func(t *testing.T) { everyRecordEverywhere(t, c) })
-		t.Run("a client cannot claim to be a replica", func(t *testing.T) { clientIsNoReplica(t, c) })
+		t.Run("a client cannot claim to be a replica", func(t *testing.T) { clientCannotActAsReplica(t, c) })
 		t.Run("a group survives its coordinator", func(t *testing.T) { groupSurvivesCoordinator(t, c) })
 	})
 }
@@ -69,7 +69,7 @@ func logDump(ctx context.Context, n *lab.Node, topic string, partition int32) (s
 	return string(out), nil
 }
 
-func wrongNodeNamesTheRight(t *testing.T, c *lab.Cluster) {
+func followerNamesLeader(t *testing.T, c *lab.Cluster) {
 	ctx := within(t, 30*time.Second)
 	const topic = "elsewhere"
 	must(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, nil))
@@ -157,7 +157,7 @@ func everyRecordEverywhere(t *testing.T, c *lab.Cluster) {
 	}
 }
 
-func clientIsNoReplica(t *testing.T, c *lab.Cluster) {
+func clientCannotActAsReplica(t *testing.T, c *lab.Cluster) {
 	ctx := within(t, 30*time.Second)
 	client, err := lab.Client(c.Node(1).Client)
 	must(t, err)

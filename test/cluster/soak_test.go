@@ -18,7 +18,7 @@ var soakTime = flag.Duration("soak", 0, "how long TestSoak loads each backend; 0
 // of leader, no lost record.
 func TestSoak(t *testing.T) {
 	if *soakTime == 0 {
-		t.Skip("not asked for: make soak")
+		t.Skip("-soak is not set; run make soak")
 	}
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, *soakTime+3*time.Minute)
@@ -29,13 +29,13 @@ func TestSoak(t *testing.T) {
 		must(t, err)
 		changes := 0
 		for end := time.Now().Add(*soakTime); time.Now().Before(end); {
-			stood := standstill(min(soakWindow, time.Until(end)))
+			stall := longestStall(min(soakWindow, time.Until(end)))
 			after := leaders(ctx, t, c, topic, partitions)
 			if after == before {
 				continue
 			}
-			t.Logf("leaders changed; the machine stood still for %v at most:\nbefore %s\nafter  %s", stood, before, after)
-			if before = after; stood < shortLease/2 {
+			t.Logf("leaders changed; the machine's longest stall was %v:\nbefore %s\nafter  %s", stall, before, after)
+			if before = after; stall < shortLease/2 {
 				changes++
 			}
 		}
@@ -61,8 +61,8 @@ const (
 	shortLease = 250 * time.Millisecond
 )
 
-// standstill waits for d and returns the longest stall of this process.
-func standstill(d time.Duration) (longest time.Duration) {
+// longestStall waits for d and returns the longest stall of this process.
+func longestStall(d time.Duration) (longest time.Duration) {
 	const step = 10 * time.Millisecond
 	tick := time.NewTicker(step)
 	defer tick.Stop()

@@ -21,7 +21,7 @@ import (
 
 var (
 	rounds    = flag.Int("rounds", 20, "how many processes TestSupervisionLoop kills or freezes on each backend")
-	roundSeed = flag.Uint64("round-seed", 1, "what TestSupervisionLoop does, in which order")
+	roundSeed = flag.Uint64("round-seed", 1, "seed for the faults of TestSupervisionLoop and their order")
 )
 
 // TestSupervisionLoop kills and freezes brokers and plugins in turn. Each time the node must recover with exactly one
@@ -33,10 +33,10 @@ func TestSupervisionLoop(t *testing.T) {
 		counts := map[string]int{}
 		for round := range *rounds {
 			n := c.Node(1 + random.IntN(3))
-			what := misfortunes[random.IntN(len(misfortunes))]
+			what := nodeFaults[random.IntN(len(nodeFaults))]
 			counts[what.name]++
 			ctx := within(t, time.Minute)
-			if err := what.befall(ctx, n); err != nil {
+			if err := what.inject(ctx, n); err != nil {
 				t.Fatalf("round %d: %s of node %d: %v", round, what.name, n.ID, err)
 			}
 			if err := recovered(ctx, c, n); err != nil {
@@ -54,10 +54,10 @@ func TestSupervisionLoop(t *testing.T) {
 	})
 }
 
-// misfortunes lists the faults for a node. Broker faults leave the broker running again afterwards.
-var misfortunes = []struct {
+// nodeFaults lists the faults for a node. Broker faults leave the broker running again afterwards.
+var nodeFaults = []struct {
 	name   string
-	befall func(context.Context, *lab.Node) error
+	inject func(context.Context, *lab.Node) error
 }{
 	{"kill -9 of the broker", func(_ context.Context, n *lab.Node) error { return errors.Join(n.Kill(), n.Start()) }},
 	{"kill -9 of the plugin", func(_ context.Context, n *lab.Node) error { return n.KillPlugin() }},
@@ -83,17 +83,17 @@ var misfortunes = []struct {
 			return err
 		}
 		return lab.Await(ctx, "the supervisor to kill a frozen plugin", func(context.Context) (bool, string) {
-			return errors.Is(syscall.Kill(pid, 0), syscall.ESRCH), "it is there"
+			return errors.Is(syscall.Kill(pid, 0), syscall.ESRCH), "the plugin still running"
 		})
 	}},
 	{"kill -9 of a frozen broker", func(_ context.Context, n *lab.Node) error { return errors.Join(n.Pause(), n.Kill(), n.Start()) }},
 }
 
 // recovered waits until every node has a running plugin that knows a leader, and no other plugin exists.
-func recovered(ctx context.Context, c *lab.Cluster, hurt *lab.Node) error {
-	return lab.Await(ctx, "one plugin per node, all at work", func(ctx context.Context) (bool, string) {
-		if !hurt.Running() {
-			ok, seen := hurt.Ready(ctx)
+func recovered(ctx context.Context, c *lab.Cluster, victim *lab.Node) error {
+	return lab.Await(ctx, "one plugin per node, all running", func(ctx context.Context) (bool, string) {
+		if !victim.Running() {
+			ok, seen := victim.Ready(ctx)
 			return ok, seen
 		}
 		var own []int

@@ -26,7 +26,7 @@ func TestOldLeaderTruncates(t *testing.T) {
 
 func oldLeaderTruncates(t *testing.T, c *lab.Cluster) {
 	ctx := within(t, 90*time.Second)
-	const topic, lonely, shared = "diverging", "only on the old leader", "on the new leader"
+	const topic, unreplicated, shared = "diverging", "only on the old leader", "on the new leader"
 	must(t, c.CreateTopic(ctx, c.Node(1), topic, 1, 3, nil))
 	old, err := c.Leader(ctx, c.Node(1), topic, 0)
 	must(t, err)
@@ -39,7 +39,7 @@ func oldLeaderTruncates(t *testing.T, c *lab.Cluster) {
 	}
 
 	must(t, c.Isolate(old.ID, lab.Refused))
-	must(t, producer.ProduceSync(ctx, kgo.StringRecord(lonely)).FirstErr())
+	must(t, producer.ProduceSync(ctx, kgo.StringRecord(unreplicated)).FirstErr())
 	must(t, old.Kill())
 	must(t, c.Heal())
 	survivor := c.Node(old.ID%3 + 1)
@@ -53,7 +53,7 @@ func oldLeaderTruncates(t *testing.T, c *lab.Cluster) {
 	must(t, old.AwaitTopic(ctx, topic, 3))
 	for _, n := range c.Nodes() {
 		must(t, lab.Await(ctx, "the new leader's record everywhere", dumped(n, topic, shared, true)))
-		must(t, lab.Await(ctx, "the lonely record to be gone", dumped(n, topic, lonely, false)))
+		must(t, lab.Await(ctx, "the unreplicated record to be gone", dumped(n, topic, unreplicated, false)))
 	}
 	log, err := old.Log()
 	must(t, err)

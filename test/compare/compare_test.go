@@ -63,7 +63,7 @@ func TestPlantedFaults(t *testing.T) {
 	}
 	all, err := exec.Command(binary, "compare", "etcd-raft", plant(t, "slow"), plant(t, "lossy"), "--rounds", "7", "--only", "commits", "-o", "json").Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 1 {
-		t.Fatalf("a loss ends with %v, want exit code 1", err)
+		t.Fatalf("with a lossy backend: got %v, want exit code 1", err)
 	}
 	if err := os.WriteFile(result, all, 0o600); err != nil {
 		t.Fatal(err)
@@ -79,7 +79,7 @@ func TestPlantedFaults(t *testing.T) {
 	}
 }
 
-// A backend is no different from itself in at least nine runs of ten.
+// A backend is no different from itself in at least nine out of ten runs.
 func TestBackendAgainstItself(t *testing.T) {
 	wrong := 0
 	for range 10 {
@@ -97,7 +97,7 @@ func TestBackendAgainstItself(t *testing.T) {
 	}
 }
 
-// One round of the full run has every measure, also for a backend inside its brokers. Ctrl-C in the
+// One round of the full run takes every measurement, even for an in-process backend. Ctrl-C in the
 // second round keeps the first, and leaves no file.
 func TestFullRunInterrupted(t *testing.T) {
 	dir := t.TempDir()
@@ -121,12 +121,12 @@ func TestFullRunInterrupted(t *testing.T) {
 	if !r.Interrupted || r.Rounds != 1 || len(r.Faults) > 0 {
 		t.Errorf("interrupted: %t, rounds: %d, faults: %v", r.Interrupted, r.Rounds, r.Faults)
 	}
-	ofAProcess := regexp.MustCompile(`_broker|_backend|_plugin|cpu_gb|written`)
+	perProcess := regexp.MustCompile(`_broker|_backend|_plugin|cpu_gb|written`)
 	for c, contender := range r.Contenders {
 		for _, m := range compare.Measures {
 			measured := slices.ContainsFunc(r.Samples, func(s compare.Sample) bool { return s.Contender == c && s.Measure == m.Key })
-			if want := !contender.InProcess || !ofAProcess.MatchString(m.Key); measured != want {
-				t.Fatalf("%s has %s: %t, want %t; warnings: %q", contender.Label, m.Key, measured, want, r.Warnings)
+			if want := !contender.InProcess || !perProcess.MatchString(m.Key); measured != want {
+				t.Fatalf("%s: %s measured = %t, want %t; warnings: %q", contender.Label, m.Key, measured, want, r.Warnings)
 			}
 		}
 	}

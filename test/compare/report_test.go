@@ -17,7 +17,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// drawn counts, for each chart, the parts that are there and can be seen; and whether the page is
+// drawn counts, for each chart, the visible parts, and reports whether the page is
 // wider than its window.
 const drawn = `(() => {
   const seen = (selector) => [...document.querySelectorAll(selector)].filter(e => { const b = e.getBoundingClientRect(); return b.width > 0 && b.height > 0 }).length;
@@ -98,7 +98,7 @@ func TestReport(t *testing.T) {
 					t.Error(err)
 				}
 				if len(complaints) > 0 {
-					t.Errorf("the browser says %q", complaints)
+					t.Errorf("got console messages %q, want none", complaints)
 				}
 				if seen.Dots == 0 || seen.Medians == 0 || seen.Lines != 2 || seen.Bands != 2 || seen.Bars == 0 || seen.Whiskers == 0 || seen.Charts < 5 || seen.Data == 0 {
 					t.Errorf("some charts have no data: %+v", seen)

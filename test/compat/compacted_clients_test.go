@@ -17,12 +17,12 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// reader returns what a client reads of partition 0 of a topic, as key=value.
+// reader returns the records that a client reads from partition 0 of a topic, as key=value.
 type reader func(ctx context.Context, c *lab.Cluster, topic string) ([]string, error)
 
 // Clients that never move past a response without records read a compacted topic of twenty
 // segments as kcat does.
-func TestCompactedTopicOfOtherClients(t *testing.T) {
+func TestCompactedTopicWithOtherClients(t *testing.T) {
 	need(t, "kcat", installKcat)
 	readers := map[string]reader{
 		"kafka-go":     readKafkaGo,
@@ -46,7 +46,7 @@ func TestCompactedTopicOfOtherClients(t *testing.T) {
 		for name, read := range readers {
 			t.Run(name, func(t *testing.T) {
 				ctx := within(t, time.Minute)
-				must(t, lab.Await(ctx, "the records that kcat reads", func(ctx context.Context) (bool, string) { // compaction may come in between
+				must(t, lab.Await(ctx, "the records that kcat reads", func(ctx context.Context) (bool, string) { // compaction may run between the two reads
 					want, err := command(ctx, nil, "kcat", "-C", "-q", "-e", "-b", c.Node(1).Client, "-t", topic, "-o", "beginning", "-K", "=")
 					must(t, err)
 					got, err := read(ctx, c, topic)
@@ -82,7 +82,7 @@ func readKafkaGo(ctx context.Context, c *lab.Cluster, topic string) (got []strin
 	}
 }
 
-// pythonReader installs kafka-python where only this test sees it.
+// pythonReader installs kafka-python in a temporary virtual environment.
 func pythonReader(t *testing.T) reader {
 	t.Helper()
 	need(t, "python3", "apt-get install python3 python3-venv")

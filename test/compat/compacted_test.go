@@ -18,7 +18,7 @@ import (
 )
 
 // Many clients never move past a response without records. So a fetch at the beginning of a
-// compacted topic has some, although none is left of the first segments.
+// compacted topic must return some, even if the first segments have none left.
 func TestCompactedTopic(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, 2*time.Minute)
@@ -74,7 +74,7 @@ func putTenKeys(ctx context.Context, t *testing.T, c *lab.Cluster, topic string,
 	return newest
 }
 
-// fetchAt sends one Fetch, as a client does that looks at nothing but records, and returns
+// fetchAt sends one Fetch, like a client that looks only at records, and returns
 // where the first batch begins and how many records there are.
 func fetchAt(ctx context.Context, c *lab.Cluster, topic string, offset int64) (first int64, records int32, err error) {
 	part := kmsg.NewFetchRequestTopicPartition()
@@ -88,7 +88,7 @@ func fetchAt(ctx context.Context, c *lab.Cluster, topic string, offset int64) (f
 	if err != nil {
 		return 0, 0, err
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(leader.Client), kgo.MaxVersions(kversion.V2_4_0())) // later ones fetch by topic id
+	client, err := kgo.NewClient(kgo.SeedBrokers(leader.Client), kgo.MaxVersions(kversion.V2_4_0())) // later versions fetch by topic id
 	if err != nil {
 		return 0, 0, err
 	}
@@ -104,7 +104,7 @@ func fetchAt(ctx context.Context, c *lab.Cluster, topic string, offset int64) (f
 	first = record.Batch(b).BaseOffset()
 	for batch, err := range record.Split(b) {
 		if err != nil {
-			break // the last one may be cut
+			break // the last batch may be truncated
 		}
 		records += batch.Count()
 	}

@@ -31,7 +31,7 @@ func TestJavaConsumerProtocol(t *testing.T) {
 		client, err := kgo.NewClient(kgo.SeedBrokers(c.Bootstrap()...), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 		must(t, err)
 		defer client.Close()
-		produce := func(values []string) { // as many to each partition
+		produce := func(values []string) { // spread evenly over the partitions
 			for _, v := range values {
 				must(t, client.ProduceSync(ctx, kgo.StringRecord(v)).FirstErr())
 			}
@@ -71,7 +71,7 @@ func TestJavaConsumerProtocol(t *testing.T) {
 			got = append(got, r.values...)
 		}
 		produce(want[120:])
-		rest, err := consume("classic", 40) // and back
+		rest, err := consume("classic", 40) // switch back to the classic protocol
 		must(t, err)
 		same(t, append(got, rest...), want)
 	})

@@ -155,7 +155,7 @@ type counts struct {
 type dumpedFiles struct {
 	counts
 	lines   []string
-	offsets [][]int64  // of the records, by segment
+	offsets [][]int64  // record offsets, by segment
 	gaps    [][2]int64 // as reported by the tool, sorted
 }
 

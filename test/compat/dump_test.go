@@ -94,7 +94,7 @@ func dumpSegments(ctx context.Context, t *testing.T, jars, dir string, end int) 
 	d := dumped(ctx, t, jars, dir, "--deep-iteration")
 	for next, offset := range slices.Concat(d.offsets...) {
 		if offset != int64(next) {
-			t.Fatalf("%s: record %d where %d is next", dir, offset, next)
+			t.Fatalf("%s: got offset %d, want %d", dir, offset, next)
 		}
 	}
 	if d.records != end || d.indexed == 0 || d.timed == 0 || d.producers == 0 || len(d.gaps) > 0 {

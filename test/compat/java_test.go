@@ -36,7 +36,7 @@ func TestJava(t *testing.T) {
 			_, err := command(ctx, values, "java", jvmArgs(jars, consoleProducer,
 				"--bootstrap-server", c.Node(1).Client, "--topic", topic, "--compression-codec", codec,
 				"--producer-property", "acks=all", "--producer-property", "enable.idempotence=true",
-				"--producer-property", "compression.zstd.level=20")...) // from there on frames ask for large windows
+				"--producer-property", "compression.zstd.level=20")...) // from level 20, frames declare large windows
 			must(t, err)
 			want = append(want, values...)
 		}

@@ -14,12 +14,12 @@ import (
 
 const installJava = "install it with: apt-get install default-jre-headless"
 
-// jvmArgs returns the arguments of a JVM for which a quick start counts more than speed.
+// jvmArgs returns the arguments of a JVM tuned for startup time rather than speed.
 func jvmArgs(classPath string, args ...string) []string {
 	return append([]string{"-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", classPath}, args...)
 }
 
-// compile compiles a file of the folder java into dir, and returns a class path with it and
+// compile compiles a file from the java folder into dir, and returns a class path with it and
 // Kafka's jars. A Java runtime has the compiler's module, but no javac.
 func compile(t *testing.T, dir, source string) string {
 	t.Helper()
@@ -30,7 +30,7 @@ func compile(t *testing.T, dir, source string) string {
 	return dir + string(os.PathListSeparator) + jars
 }
 
-// startJVM runs a class until kill is called or the test ends. If it exits before, exited is
+// startJVM runs a class until kill is called or the test ends. If it exits early, exited is
 // called. A failed test shows the end of its output.
 func startJVM(t *testing.T, exited context.CancelCauseFunc, classPath, class string, args ...string) (kill func()) {
 	t.Helper()

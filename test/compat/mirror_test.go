@@ -38,7 +38,7 @@ status.storage.replication.factor = 3
 `
 
 // TestMirrorMaker has MirrorMaker 2 copy a topic with its settings from one cluster to
-// another, and follow a change of one.
+// another, and propagate a changed setting.
 func TestMirrorMaker(t *testing.T) {
 	need(t, "java", "install it with: apt-get install default-jre-headless")
 	jars := mirrorJars(t)

@@ -69,7 +69,7 @@ func (c *tally) poll(ctx context.Context, waitingFor string) []*kgo.Record {
 	return records
 }
 
-// awaitRecords waits until each key has n committed records with timestamps from since on.
+// awaitRecords waits until each key has n committed records with timestamps at or after since.
 func (c *tally) awaitRecords(ctx context.Context, what string, keys []string, since time.Time, n int) {
 	c.t.Helper()
 	fresh := map[string]int{}

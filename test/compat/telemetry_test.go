@@ -29,7 +29,7 @@ func TestClientMetrics(t *testing.T) {
 		k.run("ClientMetricsCommand", "--alter", "--name", "producers", "--metrics", "org.apache.kafka.producer.", "--interval", "500",
 			"--match", "client_id=shop.*|perf-.*,client_software_name=kgo|apache-kafka-java")
 		must(t, c.CreateTopic(ctx, c.Node(1), "measured", 1, 3, nil))
-		for _, n := range c.Nodes() { // a node that has the topic has the subscription before it
+		for _, n := range c.Nodes() { // a node that has the topic also has the earlier subscription
 			must(t, n.AwaitTopic(ctx, "measured", 3))
 		}
 		k.want([]string{"producers"}, "ClientMetricsCommand", "--list")

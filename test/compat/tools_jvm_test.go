@@ -34,7 +34,7 @@ func startTools(t *testing.T, jars, server string) *kafkaTools {
 	must(t, cmd.Start())
 	t.Cleanup(func() {
 		in.Close()
-		_ = cmd.Wait() // how it ends says nothing about the test
+		_ = cmd.Wait() // its exit status does not matter
 	})
 	return &kafkaTools{t: t, server: server, in: in, out: bufio.NewReader(out)}
 }
@@ -45,7 +45,7 @@ func (k *kafkaTools) run(tool string, args ...string) string {
 	k.t.Helper()
 	out, code := k.try(tool, args...)
 	if code != "0" {
-		k.t.Fatalf("%s %s ends with exit code %s:\n%s", tool, strings.Join(args, " "), code, out)
+		k.t.Fatalf("%s %s exited with code %s:\n%s", tool, strings.Join(args, " "), code, out)
 	}
 	return out
 }

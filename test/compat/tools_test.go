@@ -70,7 +70,7 @@ func configsTool(_ *testing.T, _ *lab.Cluster, k *kafkaTools) {
 		set := on.name + "=" + on.value
 		k.want([]string{"Completed updating"}, "ConfigCommand", append([]string{"--alter", "--add-config", set}, on.entity...)...)
 		described := func(when string, as func(out string) bool) {
-			must(k.t, lab.Await(within(k.t, time.Minute), set+" "+when, func(context.Context) (bool, string) { // any broker may answer, also one that hears of it last
+			must(k.t, lab.Await(within(k.t, time.Minute), set+" "+when, func(context.Context) (bool, string) { // any broker may answer, even the last to learn of the change
 				out := k.run("ConfigCommand", append([]string{"--describe"}, on.entity...)...)
 				return as(out), out
 			}))
@@ -130,7 +130,7 @@ func logDirsTool(t *testing.T, c *lab.Cluster, k *kafkaTools) {
 		}
 	}
 	if len(all.Brokers) != 3 || size == 0 {
-		t.Errorf("%d brokers with %d bytes", len(all.Brokers), size)
+		t.Errorf("got %d brokers with %d bytes, want 3 with some data", len(all.Brokers), size)
 	}
 }
 
@@ -152,7 +152,7 @@ func leaderElectionTool(t *testing.T, c *lab.Cluster, k *kafkaTools) {
 	now, err := c.Leader(ctx, c.Node(1), "tools", 0)
 	must(t, err)
 	if now != first {
-		t.Errorf("node %d leads after the election, not %d", now.ID, first.ID)
+		t.Errorf("node %d leads after the election, want %d", now.ID, first.ID)
 	}
 }
 
@@ -175,7 +175,7 @@ func reassignTool(t *testing.T, c *lab.Cluster, k *kafkaTools) {
 		}))
 		for _, args := range [][]string{{"--entity-type", "topics", "--entity-name", "moved"}, {"--entity-type", "brokers", "--entity-name", "1"}} {
 			if out := k.run("ConfigCommand", append([]string{"--describe"}, args...)...); strings.Contains(out, "throttled") {
-				t.Errorf("throttles are left:\n%s", out)
+				t.Errorf("throttles were not removed:\n%s", out)
 			}
 		}
 	}
@@ -215,7 +215,7 @@ func featuresTool(t *testing.T, c *lab.Cluster, k *kafkaTools) {
 	k.want([]string{"Feature: quorate.version", "SupportedMinVersion: 1", "SupportedMaxVersion: 3", "FinalizedVersionLevel: 3"}, "FeatureCommand", "describe")
 	k.want([]string{"quorate.version can be upgraded to 3."}, "FeatureCommand", "upgrade", "--feature", "quorate.version=3", "--dry-run")
 	if out, code := k.try("FeatureCommand", "downgrade", "--feature", "quorate.version=1"); code != "1" || !strings.Contains(out, "might delete metadata") {
-		t.Errorf("a downgrade ends with %s:\n%s", code, out)
+		t.Errorf("a downgrade exited with %s, want 1 and a warning about metadata:\n%s", code, out)
 	}
 	k.want([]string{fmt.Sprintf("%s (id: 1 ", c.Node(1).Client)}, "BrokerApiVersionsCommand")
 }

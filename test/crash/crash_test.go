@@ -21,7 +21,7 @@ import (
 
 var (
 	points  = flag.Int("crash.points", 5, "how many times the power is cut")
-	seed    = flag.Uint64("crash.seed", 1, "decides after how many changes it is")
+	seed    = flag.Uint64("crash.seed", 1, "seed for the number of changes before each power cut")
 	backend = flag.String("crash.backend", "solo", "the consensus backend")
 )
 
@@ -31,7 +31,7 @@ func TestPowerCuts(t *testing.T) {
 	w := newWorld(t, *backend)
 	defer func() {
 		if t.Failed() {
-			t.Logf("the seed repeats after how many changes the power is cut, not what the node does until then, nor what is lost: it may take many runs of: make crash BACKEND=%s POINTS=%d SEED=%d", *backend, *points, *seed)
+			t.Logf("the seed fixes the number of changes before each power cut, but not the node's actions or the lost pages; reproducing this may take many runs of: make crash BACKEND=%s POINTS=%d SEED=%d", *backend, *points, *seed)
 		}
 	}()
 	for cut := range *points {
@@ -60,7 +60,7 @@ type world struct {
 	node    *lab.Node
 	made    [partitions]int           // records that were produced
 	acked   [partitions]map[int]int64 // those acknowledged, and their offsets
-	lost    int                       // pages
+	lost    int                       // number of pages lost
 }
 
 func newWorld(t *testing.T, backend string) *world {
@@ -79,13 +79,13 @@ func newWorld(t *testing.T, backend string) *world {
 		t.Fatal(err)
 	}
 	w.node = w.cluster.Node(1)
-	behind := filepath.Join(dir, "disk")
-	for _, d := range []string{behind, w.node.DataDir()} {
+	backing := filepath.Join(dir, "disk")
+	for _, d := range []string{backing, w.node.DataDir()} {
 		if err := os.MkdirAll(d, 0o750); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if w.fs, err = mount(behind, w.node.DataDir()); err != nil {
+	if w.fs, err = mount(backing, w.node.DataDir()); err != nil {
 		// The gate looks for these words to report what was not tested.
 		t.Skipf("SKIPPED, and so not tested: power cuts under a real node: cannot mount a file system (FUSE): %v", err)
 	}
@@ -210,7 +210,7 @@ func (w *world) restart(ctx context.Context, cut int) {
 			w.t.Fatal(err)
 		}
 		waiting, cancel := context.WithTimeout(ctx, 20*time.Second)
-		_ = lab.Await(waiting, "the power to go", func(ctx context.Context) (bool, string) {
+		_ = lab.Await(waiting, "the power cut", func(ctx context.Context) (bool, string) {
 			ready, _ := w.node.Ready(ctx)
 			return ready || w.fs.isOff() || !w.node.Running(), ""
 		})
@@ -273,7 +273,7 @@ func (w *world) check(ctx context.Context) {
 	for p, acked := range w.acked {
 		for n, offset := range acked {
 			if got, ok := seen[p][n]; !ok || got != offset {
-				w.t.Errorf("partition %d: record %d was acknowledged at offset %d and is at %d, %v", p, n, offset, got, ok)
+				w.t.Errorf("partition %d: record %d was acknowledged at offset %d, but is at %d (found: %v)", p, n, offset, got, ok)
 			}
 		}
 	}

@@ -40,10 +40,10 @@ func failSyncUnderLoad(t *testing.T, backend string) {
 		"default.replication.factor": 3, "min.insync.replicas": 2,
 	}})
 	must(err)
-	hurt, other := c.Node(1), c.Node(2)
-	behind := filepath.Join(dir, "disk")
-	must(errors.Join(os.MkdirAll(behind, 0o750), os.MkdirAll(hurt.DataDir(), 0o750)))
-	disk, err := mount(behind, hurt.DataDir())
+	victim, other := c.Node(1), c.Node(2)
+	backing := filepath.Join(dir, "disk")
+	must(errors.Join(os.MkdirAll(backing, 0o750), os.MkdirAll(victim.DataDir(), 0o750)))
+	disk, err := mount(backing, victim.DataDir())
 	if err != nil {
 		t.Skipf("SKIPPED, and so not tested: a failed sync under a real node: cannot mount a file system (FUSE): %v", err)
 	}
@@ -64,7 +64,7 @@ func failSyncUnderLoad(t *testing.T, backend string) {
 	for p := range int32(partitions) {
 		leader, err := c.Leader(ctx, other, topic, p)
 		must(err)
-		if leader.ID == hurt.ID {
+		if leader.ID == victim.ID {
 			led = append(led, p)
 		}
 	}
@@ -79,14 +79,14 @@ func failSyncUnderLoad(t *testing.T, backend string) {
 	// The failure may hit an empty spare file, which the node discards. It then prepares no other
 	// for a minute, so the next failure hits records.
 	must(lab.Await(ctx, "a sync to fail", func(context.Context) (bool, string) {
-		log, err := hurt.Log()
+		log, err := victim.Log()
 		spare := strings.Contains(log, "cannot prepare a commit log file")
 		if spare {
 			disk.failSync("/wal/")
 		}
-		return spare || !hurt.Running(), fmt.Sprint(err)
+		return spare || !victim.Running(), fmt.Sprint(err)
 	}))
-	code, err := hurt.AwaitEnd(ctx)
+	code, err := victim.AwaitEnd(ctx)
 	must(err)
 	disk.failSync("")
 	if code != consensus.ExitStorage {
@@ -95,7 +95,7 @@ func failSyncUnderLoad(t *testing.T, backend string) {
 	for _, p := range led {
 		must(lab.Await(ctx, fmt.Sprintf("another leader of partition %d", p), func(ctx context.Context) (bool, string) {
 			leader, err := c.Leader(ctx, other, topic, p)
-			return err == nil && leader.ID != hurt.ID, fmt.Sprint(leader, err)
+			return err == nil && leader.ID != victim.ID, fmt.Sprint(leader, err)
 		}))
 	}
 	must(w.AwaitProgress(ctx, 400))
@@ -103,8 +103,8 @@ func failSyncUnderLoad(t *testing.T, backend string) {
 	must(awaitPlugins(ctx, c, 2))
 	lost, err := disk.lose(rand.New(rand.NewPCG(*seed, 23)))
 	must(err)
-	must(hurt.Start())
-	must(hurt.AwaitReady(ctx))
+	must(victim.Start())
+	must(victim.AwaitReady(ctx))
 	must(w.AwaitProgress(ctx, 200))
 	must(w.Stop(ctx))
 	for _, n := range c.Nodes() {

@@ -162,7 +162,7 @@ func (l *lossyFS) of(f *os.File) (*unsynced, error) {
 	}
 	st, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
-		return nil, fmt.Errorf("no inode number of %s", f.Name())
+		return nil, fmt.Errorf("no inode number for %s", f.Name())
 	}
 	if u := l.files[st.Ino]; u != nil {
 		return u, nil

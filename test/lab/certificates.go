@@ -124,7 +124,7 @@ func (c *Certificates) template(name string) *x509.Certificate {
 	}
 }
 
-// replaceFile renames the content into its place, as careful tools do.
+// replaceFile replaces a file atomically, by renaming.
 func replaceFile(path string, content []byte) error {
 	if err := os.WriteFile(path+".new", content, 0o600); err != nil {
 		return err
@@ -194,7 +194,7 @@ func (c *Certificates) Refused(address, as string) (bool, error) {
 		return false, err
 	}
 	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: 5 * time.Second}, "tcp", address, &tls.Config{
-		MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, Certificates: []tls.Certificate{pair}, //nolint:gosec // the other side is the question
+		MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, Certificates: []tls.Certificate{pair}, //nolint:gosec // only the server's verdict matters
 	})
 	if err != nil {
 		return false, err

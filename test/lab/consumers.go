@@ -65,7 +65,7 @@ func (c *Consumers) assigned(_ context.Context, offsets map[string]map[int32]kgo
 	defer c.mu.Unlock()
 	for p, o := range offsets[c.topic] {
 		if at, committed := o.EpochOffset().Offset, c.committed[p]; committed > 0 && at < committed {
-			c.failures = append(c.failures, fmt.Errorf("group %s: %s-%d was committed at %d and is assigned from %d", c.group, c.topic, p, committed, at))
+			c.failures = append(c.failures, fmt.Errorf("group %s: %s-%d was committed at %d but is assigned from %d", c.group, c.topic, p, committed, at))
 		}
 	}
 	return offsets, nil
@@ -117,7 +117,7 @@ func (c *Consumers) note(fetches kgo.Fetches) {
 // away while all brokers changed has no broker left to ask.
 func (c *Consumers) AwaitProgress(ctx context.Context, count int64) error {
 	want := c.total() + count
-	return Await(ctx, fmt.Sprintf("group %s to go on", c.group), func(context.Context) (bool, string) {
+	return Await(ctx, fmt.Sprintf("group %s to make progress", c.group), func(context.Context) (bool, string) {
 		at := c.total()
 		return at >= want, fmt.Sprintf("%d of %d records committed", at, want)
 	})
@@ -183,7 +183,7 @@ func (c *Consumers) Verify(ctx context.Context, bootstrap ...string) error {
 	var errs []error
 	for p, want := range c.committed {
 		if got, ok := offsets.Lookup(c.topic, p); !ok || got.At < want {
-			errs = append(errs, fmt.Errorf("group %s: %s-%d was committed at %d and is at %d (known: %v)", c.group, c.topic, p, want, got.At, ok))
+			errs = append(errs, fmt.Errorf("group %s: %s-%d was committed at %d but is at %d (known: %v)", c.group, c.topic, p, want, got.At, ok))
 		}
 	}
 	for p, seen := range c.seen {
@@ -203,7 +203,7 @@ func (c *Consumers) compare(ctx context.Context, bootstrap []string, p int32, se
 	}
 	for offset, value := range seen {
 		if there[offset] != value {
-			return fmt.Errorf("%s-%d: a consumer read record %s at offset %d, where %q is now", c.topic, p, value, offset, there[offset])
+			return fmt.Errorf("%s-%d: a consumer read record %s at offset %d, which now holds %q", c.topic, p, value, offset, there[offset])
 		}
 	}
 	return nil

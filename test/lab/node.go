@@ -23,13 +23,13 @@ type Node struct {
 	ID                          int
 	Client, Broker, Raft, Admin string // addresses
 	Dir                         string
-	Stderr                      *os.File // what Start gives the process; nil: a log file in the cluster's directory
+	Stderr                      *os.File // the process's stderr; nil: a log file in the cluster's directory
 	Binary                      string   // the node's own executable; empty: the cluster's
 	cluster                     *Cluster
 	join                        []*Node // the seeds of a joining node; nil for founders
 	cmd                         *exec.Cmd
 	exited                      chan struct{} // closed once cmd has ended
-	waitErr                     error         // of cmd, once exited is closed
+	waitErr                     error         // result of cmd.Wait, valid once exited is closed
 }
 
 // Start starts the node's process.

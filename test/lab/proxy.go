@@ -294,7 +294,7 @@ func (p *proxy) pump(to, from net.Conn, d direction) {
 			continue
 		}
 		if tcp, ok := to.(*net.TCPConn); ok && errors.Is(err, io.EOF) {
-			_ = tcp.CloseWrite() // the other direction notices if it cannot
+			_ = tcp.CloseWrite() // the other direction notices a failure
 		} else {
 			_ = to.Close()
 		}

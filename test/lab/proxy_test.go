@@ -100,7 +100,7 @@ func TestProxy(t *testing.T) {
 		set(d, Flowing)
 		for name, c := range map[string]caller{"old": old, "late": late} {
 			if got, err := c.ask(t, "", long); got != "frozen\n" {
-				t.Errorf("mended in direction %d, %s connection: got %q, %v", d, name, got, err)
+				t.Errorf("restored in direction %d, %s connection: got %q, %v", d, name, got, err)
 			}
 		}
 	}
@@ -114,7 +114,7 @@ func TestProxy(t *testing.T) {
 	set(requests, Flowing)
 	fresh := call(t, p)
 	if got, err := fresh.ask(t, "again", long); got != "again\n" {
-		t.Errorf("mended: got %q, %v", got, err)
+		t.Errorf("restored: got %q, %v", got, err)
 	}
 	p.hangUp()
 	if _, err := fresh.ask(t, "", long); !errors.Is(err, syscall.ECONNRESET) {

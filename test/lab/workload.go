@@ -22,7 +22,7 @@ type Workload struct {
 
 	mu       sync.Mutex // guards the fields below; never held while producing
 	acked    []map[RecordID]int64
-	last     []time.Time // of each partition's last acknowledgement
+	last     []time.Time // time of each partition's last acknowledgement
 	longest  time.Duration
 	outages  []Outage
 	stopped  bool // no more acknowledgements are expected
@@ -57,7 +57,7 @@ func ParseRecordID(value []byte) (id RecordID, err error) {
 }
 
 // StartWorkload produces about rate records a second, evenly over the
-// partitions of topic, which must exist, and over as many producers.
+// partitions of topic, which must exist, and over the given number of producers.
 func StartWorkload(ctx context.Context, bootstrap []string, topic string, partitions int32, rate, producers int) (*Workload, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	w := &Workload{topic: topic, partitions: partitions, stop: cancel}
@@ -219,7 +219,7 @@ func (w *Workload) verifyPartition(p int32, records []*kgo.Record) error {
 			return fmt.Errorf("%s-%d: acknowledged record %s (offset %d) is missing among %d records", w.topic, p, id, offset, len(records))
 		}
 		if at != offset {
-			return fmt.Errorf("%s-%d: record %s was acknowledged at offset %d and is at %d", w.topic, p, id, offset, at)
+			return fmt.Errorf("%s-%d: record %s was acknowledged at offset %d but is at %d", w.topic, p, id, offset, at)
 		}
 	}
 	return nil

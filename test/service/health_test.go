@@ -31,7 +31,7 @@ func TestHealth(t *testing.T) {
 			}))
 			must(t, c.Node(3).Start())
 			if failed, code, err := health(t.Context(), c.Node(2), "--wait", "--timeout", "3m"); err != nil || code != 0 {
-				t.Errorf("after its return: exit code %d, %v failed (%v)", code, failed, err)
+				t.Errorf("after the node's return: exit code %d, %v failed (%v)", code, failed, err)
 			}
 		})
 	}

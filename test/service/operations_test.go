@@ -24,8 +24,8 @@ func TestUnit(t *testing.T) {
 	must(t, err)
 	path := filepath.Join(t.TempDir(), "quorate.service")
 	must(t, os.WriteFile(path, bytes.ReplaceAll(unit, []byte("/usr/bin/quorate"), []byte(binary)), 0o644))
-	if said := run(t, "systemd-analyze", "verify", "--man=no", path); strings.Contains(said, path) {
-		t.Errorf("systemd-analyze: %s", said)
+	if out := run(t, "systemd-analyze", "verify", "--man=no", path); strings.Contains(out, path) {
+		t.Errorf("systemd-analyze: %s", out)
 	}
 }
 
@@ -38,7 +38,7 @@ func TestAlertRules(t *testing.T) {
 // need skips a test if a program is missing.
 func need(t *testing.T, program, what string) {
 	if _, err := exec.LookPath(program); err != nil {
-		t.Skipf("SKIPPED, and so not tested: %s, for want of %s", what, program)
+		t.Skipf("SKIPPED, and so not tested: %s (missing %s)", what, program)
 	}
 }
 

@@ -18,7 +18,7 @@ func TestPackage(t *testing.T) {
 	}
 	for _, program := range []string{"dpkg", "ip", "make"} {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("SKIPPED, and so not tested: the packages, for want of %s", program)
+			t.Skipf("SKIPPED, and so not tested: the packages (missing %s)", program)
 		}
 	}
 	run(t, "make", "-C", "../..", "package")

@@ -30,7 +30,7 @@ func TestHangup(t *testing.T) {
 // A node that is waiting to join an unreachable cluster is alive, and reports what it is waiting for.
 func TestProbesWhileJoining(t *testing.T) {
 	c := newCluster(t, lab.Options{Backend: "etcd-raft", Nodes: 3})
-	n, err := c.Add(4, c.Node(1)) // which does not run
+	n, err := c.Add(4, c.Node(1)) // node 1 is not running
 	must(t, err)
 	must(t, n.Start())
 	must(t, lab.Await(within(t, 20*time.Second), "the reason that it is not ready", func(ctx context.Context) (bool, string) {

@@ -22,7 +22,7 @@ import (
 // unread is a stderr without a reader: a pipe, as a shell or a container runtime gives, or
 // a socket, as journald does.
 type unread struct {
-	node *os.File             // what the process gets
+	node *os.File             // the end that the process writes to
 	try  func(p []byte) error // writes to the same end; EAGAIN if there is no room
 }
 
@@ -62,12 +62,12 @@ func (u unread) fill(t *testing.T) {
 	}
 }
 
-// A node whose stderr is never read gets ready, creates topics and stops on SIGTERM.
+// A node whose stderr is never read becomes ready, creates topics and stops on SIGTERM.
 func TestUnreadStderr(t *testing.T) {
 	for kind, open := range kinds {
 		t.Run(kind, func(t *testing.T) {
 			u := open(t)
-			u.fill(t) // by the life before, say
+			u.fill(t) // as a previous process might have done
 			c := newCluster(t, lab.Options{Backend: "solo", Nodes: 1})
 			n := c.Node(1)
 			n.Stderr = u.node
@@ -80,7 +80,7 @@ func TestUnreadStderr(t *testing.T) {
 	}
 }
 
-// A crash ends the process, although nothing reads its last words.
+// A crash ends the process, even if nothing reads its final output.
 func TestCrashWithUnreadStderr(t *testing.T) {
 	for kind, open := range kinds {
 		t.Run(kind, func(t *testing.T) {
@@ -90,11 +90,11 @@ func TestCrashWithUnreadStderr(t *testing.T) {
 			must(t, n.Start())
 			must(t, n.AwaitReady(within(t, 20*time.Second)))
 			u.fill(t)
-			must(t, n.Signal(syscall.SIGSEGV)) // as a fault in the process's own code
+			must(t, n.Signal(syscall.SIGSEGV)) // simulate a crash in the process's own code
 			code, err := n.AwaitEnd(within(t, 20*time.Second))
 			must(t, err)
 			if code != -1 { // ended by a signal, SIGABRT: service managers start it again
-				t.Errorf("exit code %d", code)
+				t.Errorf("got exit code %d, want death by a signal", code)
 			}
 		})
 	}
@@ -123,10 +123,10 @@ func TestReaderOfStderrEnds(t *testing.T) {
 	must(t, createTopic(t, c, "returns"))
 	must(t, n.Stop(within(t, 20*time.Second)))
 	must(t, n.Stderr.Close())
-	said, err := io.ReadAll(bufio.NewReader(again))
+	out, err := io.ReadAll(bufio.NewReader(again))
 	must(t, err)
-	if !strings.Contains(string(said), "log lines dropped") || !strings.Contains(string(said), "msg=stopped") {
-		t.Errorf("the new reader got %q", said)
+	if !strings.Contains(string(out), "log lines dropped") || !strings.Contains(string(out), "msg=stopped") {
+		t.Errorf("the new reader got %q", out)
 	}
 }
 

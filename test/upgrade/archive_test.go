@@ -13,7 +13,7 @@ import (
 )
 
 // The metadata that a released version exported, in both of its forms, is imported into
-// another backend, and taken to recover a node, with everything in place.
+// another backend, and used to recover a node, without losing anything.
 func TestArchives(t *testing.T) {
 	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {
 		data := filepath.Join("testdata", release, backend+"-clean.tar.xz")
@@ -42,7 +42,7 @@ func archiveFile(t *testing.T, backend, form string) string {
 	return file
 }
 
-// takesArchive gives a command an archive for a node that is stopped, and starts the node.
+// takesArchive runs a command with an archive on a stopped node, and then starts the node.
 func takesArchive(t *testing.T, data, backend string, want contents, command ...string) {
 	c := cluster(t, lab.Options{Binary: current, Backend: backend, Nodes: 1, Kafka: map[string]any{"log.retention.hours": -1}})
 	n := c.Node(1)

@@ -29,17 +29,17 @@ type contents struct {
 
 type topic struct {
 	ID         string            `json:"id"`
-	Settings   map[string]string `json:"settings"` // that were set for the topic
+	Settings   map[string]string `json:"settings"` // topic-level overrides
 	Partitions []partition       `json:"partitions"`
 }
 
 type partition struct {
 	Records int `json:"records"`
-	// SHA256 is of every record: offset, time, leader epoch, producer, codec, key, headers, value.
+	// SHA256 covers every record: offset, time, leader epoch, producer, codec, key, headers, value.
 	SHA256 string `json:"sha256"`
 	// EpochEnds are the end offsets of the leader epochs that have records.
 	EpochEnds map[int32]int64 `json:"epoch_ends"`
-	// LeaderEpoch is that of the current leader.
+	// LeaderEpoch is the current leader's epoch.
 	LeaderEpoch int32 `json:"leader_epoch"`
 }
 
@@ -109,7 +109,7 @@ func (c *contents) readTopic(ctx context.Context, client *kgo.Client, n *lab.Nod
 	return t, nil
 }
 
-// digest is over all that belongs to records.
+// digest hashes the records' contents and metadata.
 func digest(records []*kgo.Record) string {
 	h := sha256.New()
 	for _, r := range records {

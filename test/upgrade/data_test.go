@@ -24,10 +24,10 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-var record = flag.Bool("record", false, "write down what the released binary finds in its data directories, instead of checking this one")
+var record = flag.Bool("record", false, "record what the released binary finds in its data directories, instead of testing the current binary")
 
-// A data directory that a released version wrote, stopped in order or killed, opens
-// whole, and stays whole over writes, a compaction and another restart.
+// A data directory that a released version wrote, stopped cleanly or killed, opens
+// intact, and stays intact across writes, a compaction and another restart.
 func TestDataDirectories(t *testing.T) {
 	archives, err := filepath.Glob(filepath.Join("testdata", release, "*.tar.xz"))
 	must(t, err)
@@ -60,7 +60,7 @@ func startOn(t *testing.T, binary, archive, backend string) *lab.Cluster {
 	return c
 }
 
-// extract puts a released data directory where the node has its own.
+// extract unpacks a released data directory as the node's own.
 func extract(t *testing.T, archive string, n *lab.Node) {
 	t.Helper()
 	if out, err := exec.Command("tar", "xJf", archive, "-C", n.Dir, "data").CombinedOutput(); err != nil {
@@ -137,7 +137,7 @@ func (c contents) heldBy(t *testing.T, found contents) {
 				t.Errorf("%s-%d: the %d old records are not a prefix of the %d current ones", name, n, want.Records, len(records))
 			}
 			if got.LeaderEpoch < want.LeaderEpoch {
-				t.Errorf("%s-%d: leader epoch %d, it was %d", name, n, got.LeaderEpoch, want.LeaderEpoch)
+				t.Errorf("%s-%d: got leader epoch %d, want at least %d", name, n, got.LeaderEpoch, want.LeaderEpoch)
 			}
 			for epoch, end := range want.EpochEnds {
 				if got.EpochEnds[epoch] != end {
@@ -163,7 +163,7 @@ func (c contents) count(topic string) (n int) {
 // ordersAsWritten checks the topic against testdata/README.md.
 func ordersAsWritten(t *testing.T, c contents) {
 	t.Helper()
-	// A producer leaves batches uncompressed that compression would not shrink; which
+	// A producer leaves a batch uncompressed if compression would not shrink it; which
 	// ones is part of the recorded digests.
 	seen, zstd := map[int]bool{}, 0
 	for p := range c.Topics["orders"].Partitions {
@@ -171,7 +171,7 @@ func ordersAsWritten(t *testing.T, c contents) {
 		for _, r := range c.records[partitionName("orders", int32(p))] {
 			number, err := strconv.Atoi(string(r.Value))
 			if err != nil || number < 1 || number > 6000 || seen[number] {
-				t.Fatalf("orders-%d, offset %d: %q again, or none of 1 to 6000", p, r.Offset, r.Value)
+				t.Fatalf("orders-%d, offset %d: %q is a duplicate or outside 1 to 6000", p, r.Offset, r.Value)
 			}
 			seen[number] = true
 			codec, headers := codecs[r.Attrs.CompressionType()], fmt.Sprint(r.Headers)
@@ -196,7 +196,7 @@ func ordersAsWritten(t *testing.T, c contents) {
 		}
 	}
 	if len(seen) != 6000 || zstd == 0 {
-		t.Errorf("%d orders, want 6000, and %d of them in zstd", len(seen), zstd)
+		t.Errorf("got %d orders, %d of them in zstd; want 6000, some in zstd", len(seen), zstd)
 	}
 }
 
@@ -233,7 +233,7 @@ func produceMore(ctx context.Context, t *testing.T, n *lab.Node, before contents
 	for _, r := range results {
 		old := before.records[partitionName("orders", r.Record.Partition)]
 		if slices.ContainsFunc(old, func(o *kgo.Record) bool { return o.ProducerID == r.Record.ProducerID }) {
-			t.Fatalf("producer id %d was given out before", r.Record.ProducerID)
+			t.Fatalf("producer id %d was reused", r.Record.ProducerID)
 		}
 		if r.Record.Offset < int64(len(old)) {
 			t.Fatalf("orders-%d: a new record at offset %d, after %d records", r.Record.Partition, r.Record.Offset, len(old))
@@ -287,7 +287,7 @@ func stillNewest(t *testing.T, before, after []*kgo.Record) {
 	}
 }
 
-// resumeGroup reads on where the group was, to the end, and commits that.
+// resumeGroup consumes from the group's committed offsets to the end, and commits.
 func resumeGroup(ctx context.Context, t *testing.T, n *lab.Node, committed map[string]int64, total int) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(n.Client), kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())

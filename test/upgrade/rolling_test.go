@@ -106,7 +106,7 @@ func decideEverywhere(ctx context.Context, t *testing.T, c *lab.Cluster, mixture
 		must(t, lead(ctx, c, n))
 		via := c.Node(n.ID%3 + 1)
 		if err := changeEverything(ctx, c, via); err != nil {
-			t.Fatalf("%s upgraded, node %d decides, node %d asks: %v", mixture, n.ID, via.ID, err)
+			t.Fatalf("%s upgraded, controller %d, request through node %d: %v", mixture, n.ID, via.ID, err)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 // binary is a compiled test binary that contains all mutants.
 type binary struct {
 	path      string
-	dir       string // of the package
+	dir       string // the package's directory
 	work      string
 	memoryMiB int
 }

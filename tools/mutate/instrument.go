@@ -45,9 +45,9 @@ type rewriter struct {
 	mutants     []mutant
 	repetitions map[string]int // by key
 
-	source             string // of the current file, which starts at base
+	source             string // text of the current file, which starts at base
 	base               token.Pos
-	function, checksum string // of the current declaration
+	function, checksum string // name and hash of the current declaration
 }
 
 func (r *rewriter) text(from, to token.Pos) string { return r.source[from-r.base : to-r.base] }

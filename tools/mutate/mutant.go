@@ -14,7 +14,7 @@ type mutant struct {
 	id       int
 	position token.Position
 	function string
-	checksum string // of the function's source
+	checksum string // hash of the function's source
 	// key names the mutant without a line number: "Log.trim: n [< to <=] limit".
 	// Repetitions within a function end in " #2", " #3" and so on.
 	key string

@@ -22,7 +22,7 @@ var (
 // test is a top-level test.
 type test struct {
 	name  string
-	usual cost // without a mutant
+	usual cost // the cost of a run without a mutant
 	// The test's record in this run, by mutated function.
 	tries, kills map[string]int
 }

@@ -18,7 +18,7 @@ import (
 var fault string
 
 const (
-	delay = 2 * time.Millisecond // of every answer
+	delay = 2 * time.Millisecond // added to every response
 	lost  = 100                  // the index whose change is lost on every replica
 )
 
@@ -42,7 +42,7 @@ func (g group) Propose(term uint64, data []byte, done func(consensus.Result)) {
 	g.Group.Propose(term, data, done)
 }
 
-// Read delivers an empty entry in the place of one if the fault is lossy.
+// Read replaces one entry with an empty one if the fault is lossy.
 func (g group) Read(from uint64, maxBytes int) ([]consensus.Entry, uint64, <-chan struct{}, error) {
 	entries, commit, next, err := g.Group.Read(from, maxBytes)
 	if fault == "lossy" {

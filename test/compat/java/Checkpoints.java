@@ -3,7 +3,7 @@ import org.apache.kafka.storage.internals.checkpoint.LeaderEpochCheckpointFile;
 import org.apache.kafka.storage.internals.checkpoint.PartitionMetadataFile;
 import org.apache.kafka.storage.internals.log.LogDirFailureChannel;
 
-/** Reads a partition's small files with Kafka's classes and prints them as they should be. */
+/** Reads a partition's small files with Kafka's classes and prints them in their on-disk format. */
 class Checkpoints {
   public static void main(String[] args) throws Exception {
     var dir = Path.of(args[0]);

@@ -7,7 +7,7 @@ import java.util.Arrays;
 import org.apache.kafka.common.utils.internals.Exit;
 
 /**
- * Runs Kafka's command line tools in one JVM, whose start takes longer than they do. A line of
+ * Runs Kafka's command line tools in one JVM, since starting one takes longer than a tool. A line of
  * standard input has the class of a tool and its arguments, separated by tabs. The answer is
  * what the tool prints, and a last line with its exit code.
  */

@@ -53,8 +53,8 @@ grep -q mine "$root/etc/quorate/quorate.yaml" || fail "the settings are lost"
 quorate produce orders second
 kill -HUP $node
 kill -TERM $node
-wait $node || { cat "$root/tmp/log"; fail "the node did not stop in order"; }
-grep -q 'msg=stopped' "$root/tmp/log" || fail "the log does not end: $(cat "$root/tmp/log")"
+wait $node || { cat "$root/tmp/log"; fail "the node did not stop cleanly"; }
+grep -q 'msg=stopped' "$root/tmp/log" || fail "the log has no stop message: $(cat "$root/tmp/log")"
 
 case $package in *.deb) ;; *) exit 0 ;; esac
 for how in remove purge; do

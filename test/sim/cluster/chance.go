@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// seed is the source of all chance in a run.
+// seed is the source of all randomness in a run.
 type seed uint64
 
 // stream returns a generator for a single goroutine. Different names give independent streams.

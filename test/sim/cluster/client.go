@@ -24,7 +24,7 @@ const (
 )
 
 // client is a minimal Kafka client for one goroutine. Unlike a library it hides no retries, so
-// the history sees every response, and it takes all chance from the seed.
+// the history sees every response, and it takes all randomness from the seed.
 type client struct {
 	*cluster
 	name    string
@@ -123,7 +123,7 @@ func (c *client) describe(ctx context.Context, broker int32, name string) ([]kms
 	return t.Partitions, errorOf(t.ErrorCode)
 }
 
-// findLeader asks a random broker for the leader of a partition. It returns 0 with an error.
+// findLeader asks a random broker for the leader of a partition. On error it returns 0.
 func (c *client) findLeader(ctx context.Context, p int32) (leader, epoch int32, err error) {
 	described, err := c.describe(ctx, c.anyBroker(), topic)
 	if err != nil {
@@ -135,7 +135,7 @@ func (c *client) findLeader(ctx context.Context, p int32) (leader, epoch int32, 
 	return described[p].Leader, described[p].LeaderEpoch, nil
 }
 
-// findCoordinator asks a random broker for the group's coordinator. It returns 0 with an error.
+// findCoordinator asks a random broker for the group's coordinator. On error it returns 0.
 func (c *client) findCoordinator(ctx context.Context) (int32, error) {
 	resp, err := call[*kmsg.FindCoordinatorResponse](ctx, c, c.anyBroker(), 3, &kmsg.FindCoordinatorRequest{CoordinatorKey: group})
 	if err := cmp.Or(err, errorOf(resp.ErrorCode)); err != nil {

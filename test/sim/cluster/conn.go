@@ -22,9 +22,9 @@ type conn struct {
 	port  int
 	peer  *conn
 
-	mu       *sync.Mutex // the network's
+	mu       *sync.Mutex // shared with the network
 	inbox    []packet
-	deadline time.Time // of reads
+	deadline time.Time // read deadline
 	err      error     // set once the connection is closed
 	reading  bool
 	wake     *time.Timer // what a blocked reader waits for

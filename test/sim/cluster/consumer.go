@@ -82,7 +82,7 @@ func (c *consumer) fetch(ctx context.Context) error {
 	for _, e := range entries {
 		c.history.promised(consumedIsDurable, c.partition, e.offset, e.value)
 		if e.offset != c.position {
-			c.history.violate(offsetsGrow, c.partition, "%s expected offset %d, and got %v", c.name, c.position, e)
+			c.history.violate(offsetsGrow, c.partition, "%s expected offset %d, but got %v", c.name, c.position, e)
 		}
 		c.position++
 	}

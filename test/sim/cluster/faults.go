@@ -51,11 +51,11 @@ type fault struct {
 
 // plan is what a seed decides before the run.
 type plan struct {
-	settings      map[string]string // of the brokers
+	settings      map[string]string // broker settings
 	segmentBytes  string
 	classicGroup  bool
 	reassignments bool
-	faults        []fault // in order of time
+	faults        []fault // in chronological order
 }
 
 const faultsPerSeed = 10

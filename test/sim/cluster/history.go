@@ -54,7 +54,7 @@ func decodeEntries(batches []byte) (entries []entry, err error) {
 			return nil, err
 		}
 		if !batch.CheckCRC() {
-			return nil, fmt.Errorf("the batch at offset %d has a wrong checksum", batch.BaseOffset())
+			return nil, fmt.Errorf("the batch at offset %d has a bad checksum", batch.BaseOffset())
 		}
 		for r, err := range batch.Records(record.DefaultDecompressLimits()) {
 			if err != nil {

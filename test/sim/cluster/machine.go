@@ -24,7 +24,7 @@ type machine struct {
 	drive    *drive
 	metadata *delayedLog
 
-	down      period // the broker is not restarted before its end
+	down      period // the broker is not restarted until this period ends
 	powerLost atomic.Bool
 	recovered atomic.Bool             // the latest process has replayed its commit log
 	process   atomic.Pointer[process] // the latest one

@@ -15,7 +15,7 @@ import (
 
 const sessionMillis = 2000
 
-// member is a member of the group, in the classic protocol or that of KIP-848. It commits
+// member is a member of the group, in the classic protocol or the KIP-848 one. It commits
 // offsets for its partitions, and now and then restarts under a new id.
 type member struct {
 	*client
@@ -64,7 +64,7 @@ func (m *member) heartbeat(ctx context.Context) error {
 	return cmp.Or(err, errorOf(resp.ErrorCode))
 }
 
-// reconcile sends a heartbeat of KIP-848, which also confirms the last assignment.
+// reconcile sends a KIP-848 heartbeat, which also confirms the last assignment.
 func (m *member) reconcile(ctx context.Context) error {
 	if m.id == "" {
 		m.id = fmt.Sprintf("member-%08x", m.rand.Uint32())

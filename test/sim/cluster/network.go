@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	clientHost     = 0 // brokers run on the hosts from 1
+	clientHost     = 0 // brokers run on hosts 1 and up
 	clientPort     = 9092
 	clusterPort    = 7001
 	ephemeralPort  = 40000
@@ -28,7 +28,7 @@ func address(host, port int) *net.TCPAddr {
 // it heals. Connections then resume one by one, so old requests can arrive after newer ones.
 type network struct {
 	seed seed
-	cut  [brokers + 1][brokers + 1]period // by sending and receiving host
+	cut  [brokers + 1][brokers + 1]period // indexed by sending and receiving host
 
 	mu        sync.Mutex // also guards all connections
 	listeners map[string]*listener
@@ -39,7 +39,7 @@ func newNetwork(s seed) *network {
 	return &network{seed: s, listeners: map[string]*listener{}, conns: map[*conn]struct{}{}}
 }
 
-// delay returns how long a packet takes that is sent now.
+// delay returns the latency of a packet sent now.
 func (n *network) delay(from, to, size int) time.Duration {
 	if wait := n.cut[from][to].left(); wait > 0 {
 		return wait + n.seed.latency(retransmission, from, to, size)

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// operator creates topics, moves replicas, and inspects the cluster in the end.
+// operator creates topics, moves replicas, and inspects the cluster at the end.
 type operator struct{ *client }
 
 // createTopics creates the topic and the group's offsets topic, with a replica on every broker.

@@ -15,7 +15,7 @@ import (
 // Mutex replaces sync.Mutex.
 type Mutex = RWMutex
 
-// RWMutex replaces sync.RWMutex. As there, a waiting writer blocks new readers.
+// RWMutex replaces sync.RWMutex. As in the original, a waiting writer blocks new readers.
 type RWMutex struct {
 	mu       sync.Mutex
 	released sync.Cond

@@ -1,4 +1,4 @@
-"""Prints key=value of every record of a topic's partition 0, from its beginning to its end now."""
+"""Prints key=value of every record of a topic's partition 0, from its beginning to its current end."""
 
 import sys
 
