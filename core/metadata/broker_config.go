@@ -22,7 +22,7 @@ const (
 
 // ConfigSynonym is one place that a value may come from.
 type ConfigSynonym struct {
-	Name   string // in that place: "retention.ms" on a topic, "log.retention.ms" on a broker
+	Name   string // the setting's name there: "retention.ms" on a topic, "log.retention.ms" on a broker
 	Value  string
 	Source ConfigSource
 }
@@ -96,7 +96,7 @@ func (c BrokerConfig) Synonyms(name string) (all []ConfigSynonym) {
 // Int64 returns the value of an integer setting.
 func (c BrokerConfig) Int64(name string) int64 {
 	v, _ := c.Value(name)
-	return wholeNumber(v)
+	return parseInt(v)
 }
 
 // Duration returns n units of time. It saturates at the longest time.Duration, about 292 years,
@@ -121,8 +121,8 @@ func (c BrokerConfig) Bool(name string) bool {
 	return v == "true"
 }
 
-// wholeNumber reads a value that was checked when it was set.
-func wholeNumber(v string) int64 {
+// parseInt reads a value that was checked when it was set.
+func parseInt(v string) int64 {
 	n, _ := strconv.ParseInt(v, 10, 64)
 	return n
 }

@@ -46,7 +46,7 @@ func (d *Delta) Image(index, term uint64, gate consensus.Gate) *Image {
 
 // Replay applies one record. It returns an error only if the record cannot
 // follow the ones before it: the log is corrupt or a writer is broken, so the
-// caller stops the broker instead of skipping the record. The delta is of no use
+// caller stops the broker instead of skipping the record. The delta is unusable
 // after an error.
 func (d *Delta) Replay(rec Record) error {
 	switch rec := rec.(type) {

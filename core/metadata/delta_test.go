@@ -153,22 +153,22 @@ func TestReplayRefuses(t *testing.T) {
 		{"no cluster id", ClusterRecord{}, "empty id"},
 		{"an epoch that does not grow", RegisterBrokerRecord{ID: 4, Epoch: 3}, "epoch 3, want at least 4"},
 		{"a negative broker", RegisterBrokerRecord{ID: -1, Epoch: 9}, "broker -1"},
-		{"a change of an unknown broker", BrokerChangeRecord{ID: 9, Epoch: 1}, "no broker 9"},
-		{"a change of an older registration", BrokerChangeRecord{ID: 2, Epoch: 1}, "broker 2 has epoch 2, not 1"},
+		{"a change to an unknown broker", BrokerChangeRecord{ID: 9, Epoch: 1}, "no broker 9"},
+		{"a change to an older registration", BrokerChangeRecord{ID: 2, Epoch: 1}, "broker 2 has epoch 2, not 1"},
 		{"unregistration of an older registration", UnregisterBrokerRecord{ID: 2, Epoch: 1}, "broker 2 has epoch 2, not 1"},
-		{"a broker epoch that goes back", BrokerEpochRecord{Next: 2}, "2 after 4"},
-		{"a topic's name twice", TopicRecord{Name: "orders", ID: payments}, `"orders" exists`},
-		{"a topic's id twice", TopicRecord{Name: "other", ID: orders}, "exists"},
-		{"a topic without id", TopicRecord{Name: "other"}, `name "other"`},
+		{"a broker epoch that decreases", BrokerEpochRecord{Next: 2}, "2 after 4"},
+		{"a duplicate topic name", TopicRecord{Name: "orders", ID: payments}, `"orders" exists`},
+		{"a duplicate topic id", TopicRecord{Name: "other", ID: orders}, "exists"},
+		{"a topic without an id", TopicRecord{Name: "other"}, `name "other"`},
 		{"a gap in the partitions", PartitionRecord{TopicID: orders, Partition: 3, Replicas: []int32{1}, ISR: []int32{1}}, "after 2 partitions"},
 		{"a partition of an unknown topic", PartitionRecord{TopicID: payments}, "no topic"},
 		{"a partition without replicas", PartitionRecord{TopicID: orders, Partition: 2}, "0 replicas"},
-		{"a replica twice", PartitionRecord{TopicID: orders, Partition: 2, Replicas: []int32{1, 1}, ISR: []int32{1}, Leader: 1}, "replicas [1 1]"},
+		{"a duplicate replica", PartitionRecord{TopicID: orders, Partition: 2, Replicas: []int32{1, 1}, ISR: []int32{1}, Leader: 1}, "replicas [1 1]"},
 		{"removal of an unknown topic", RemoveTopicRecord{ID: payments}, "no topic"},
 		{"config of an unknown topic", ConfigRecord{Resource: ConfigResource{TopicResource, "x"}, Name: "a"}, `no topic "x"`},
 		{"config of a wrong type", ConfigRecord{Resource: ConfigResource{9, "x"}, Name: "a"}, "resource type 9"},
 		{"config without a name", ConfigRecord{Resource: ConfigResource{BrokerResource, ""}}, "no name"},
-		{"producer ids that go back", ProducerIDsRecord{}, "next 0 after 0"},
+		{"producer ids that do not increase", ProducerIDsRecord{}, "next 0 after 0"},
 		{"nil", nil, "unknown record"},
 	}
 	for _, tt := range tests {
@@ -198,7 +198,7 @@ func TestTopicRemovedAndRecreatedInOneDelta(t *testing.T) {
 		t.Errorf("config %v, want only what the new topic was given", got)
 	}
 	if leader, epoch, ok := img.LeaderFor("orders", 0); leader != 3 || epoch != 0 || !ok {
-		t.Errorf("leader %d, epoch %d, %v", leader, epoch, ok)
+		t.Errorf("got leader %d, epoch %d, %v; want 3, 0, true", leader, epoch, ok)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 // Difference is one mismatch between two images.
 type Difference struct {
 	// Kind is topic, partition, config, broker, cluster, producer ids, user, acl, quota, or
-	// records for what this version cannot name.
+	// records for anything that this version cannot name.
 	Kind string `json:"kind"`
 	Name string `json:"name"` // orders, orders-3, topic orders, 1
 	// Field names the differing field as in a record: "leader epoch". It is empty if one image lacks
@@ -23,13 +23,13 @@ type Difference struct {
 	B *string `json:"b"`
 }
 
-// Diff returns the differences between two images, ordered by kind and name. It is empty exactly if
-// SameRecords is true: log positions are not compared.
+// Diff returns the differences between two images, ordered by kind and name. It is empty if and
+// only if SameRecords is true: log positions are not compared.
 func Diff(a, b *Image) []Difference {
 	left, right := describe(a), describe(b)
 	names := maps.Clone(left)
 	maps.Copy(names, right)
-	order := func(a, b thing) int {
+	order := func(a, b object) int {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.name, b.name), cmp.Compare(a.number, b.number))
 	}
 	var out []Difference
@@ -45,28 +45,28 @@ func Diff(a, b *Image) []Difference {
 	return out
 }
 
-// thing is an object with fields. Its rank orders kinds, its number the partitions of a topic.
-type thing struct {
+// object identifies a part of an image. Its rank orders kinds, its number the partitions of a topic.
+type object struct {
 	rank   int
 	name   string
 	number int32
 }
 
 const (
-	theCluster = iota
-	aBroker
-	aTopic
-	aPartition
-	aConfig
-	producerIDs
-	aUser
-	anACL
-	aQuota
+	rankCluster = iota
+	rankBroker
+	rankTopic
+	rankPartition
+	rankConfig
+	rankProducerIDs
+	rankUser
+	rankACL
+	rankQuota
 )
 
 var kinds = [...]string{"cluster", "broker", "topic", "partition", "config", "producer ids", "user", "acl", "quota"}
 
-// fields lists a thing's fields in display order.
+// fields lists an object's fields in display order.
 type fields []field
 
 type field struct{ name, value string }
@@ -88,12 +88,12 @@ func (f fields) String() string {
 	return strings.Join(words, ", ")
 }
 
-func (t thing) compare(a, b fields) (out []Difference) {
+func (t object) compare(a, b fields) (out []Difference) {
 	d := Difference{Kind: kinds[t.rank], Name: t.name}
-	if t.rank == aPartition {
+	if t.rank == rankPartition {
 		d.Name = fmt.Sprintf("%s-%d", t.name, t.number)
 	}
-	whole := t.rank != aConfig // settings are reported one by one
+	whole := t.rank != rankConfig // settings are reported one by one
 	switch {
 	case whole && a == nil:
 		d.B = new(b.String())
@@ -124,19 +124,19 @@ func union(a, b fields) (names []string) {
 	return names
 }
 
-// describe converts an image into things with fields.
-func describe(i *Image) map[thing]fields {
-	out := map[thing]fields{
-		{rank: theCluster}: {
+// describe converts an image into objects with fields.
+func describe(i *Image) map[object]fields {
+	out := map[object]fields{
+		{rank: rankCluster}: {
 			{"id", i.ClusterID},
 			{"next broker epoch", fmt.Sprint(i.NextBrokerEpoch)},
 			{"next replica id", fmt.Sprint(i.NextReplicaID)},
 			{"feature level", fmt.Sprint(i.FeatureLevel)},
 		},
-		{rank: producerIDs}: {{"next", fmt.Sprint(i.NextProducerID)}},
+		{rank: rankProducerIDs}: {{"next", fmt.Sprint(i.NextProducerID)}},
 	}
 	for b := range i.Brokers() {
-		out[thing{rank: aBroker, name: fmt.Sprint(b.ID)}] = fields{
+		out[object{rank: rankBroker, name: fmt.Sprint(b.ID)}] = fields{
 			{"epoch", fmt.Sprint(b.Epoch)},
 			{"incarnation", b.Incarnation.String()},
 			{"replica", fmt.Sprint(b.Replica)},
@@ -149,9 +149,9 @@ func describe(i *Image) map[thing]fields {
 		}
 	}
 	for t := range i.Topics() {
-		out[thing{rank: aTopic, name: t.Name}] = fields{{"id", t.ID.String()}, {"partitions", fmt.Sprint(len(t.Partitions))}}
+		out[object{rank: rankTopic, name: t.Name}] = fields{{"id", t.ID.String()}, {"partitions", fmt.Sprint(len(t.Partitions))}}
 		for n, p := range t.Partitions {
-			out[thing{aPartition, t.Name, int32(n)}] = fields{
+			out[object{rankPartition, t.Name, int32(n)}] = fields{
 				{"replicas", fmt.Sprint(p.Replicas)},
 				{"isr", fmt.Sprint(p.ISR)},
 				{"leader", fmt.Sprint(p.Leader)},
@@ -165,7 +165,7 @@ func describe(i *Image) map[thing]fields {
 	}
 	for r, set := range i.configs {
 		for _, name := range slices.Sorted(maps.Keys(set)) {
-			t := thing{rank: aConfig, name: r.String()}
+			t := object{rank: rankConfig, name: r.String()}
 			out[t] = append(out[t], field{name, set[name]})
 		}
 	}
@@ -173,18 +173,18 @@ func describe(i *Image) map[thing]fields {
 	return out
 }
 
-func describeSecurity(i *Image, out map[thing]fields) {
+func describeSecurity(i *Image, out map[object]fields) {
 	for _, rec := range i.appendSecurity(nil) {
-		var t thing
+		var t object
 		var f field
 		switch rec := rec.(type) {
 		case ScramCredentialRecord:
-			t, f = thing{rank: aUser, name: rec.User}, field{rec.Mechanism.String(), rec.Credential.String()}
+			t, f = object{rank: rankUser, name: rec.User}, field{rec.Mechanism.String(), rec.Credential.String()}
 		case ACLRecord:
 			b := rec.Binding
-			t, f = thing{rank: anACL, name: b.String()}, field{"permission", b.Permission.String()}
+			t, f = object{rank: rankACL, name: b.String()}, field{"permission", b.Permission.String()}
 		case ClientQuotaRecord:
-			t, f = thing{rank: aQuota, name: rec.Entity.String()}, field{rec.Kind.String(), strconv.FormatFloat(rec.Rate, 'f', -1, 64)}
+			t, f = object{rank: rankQuota, name: rec.Entity.String()}, field{rec.Kind.String(), strconv.FormatFloat(rec.Rate, 'f', -1, 64)}
 		}
 		out[t] = append(out[t], f)
 	}

@@ -80,7 +80,7 @@ func TestDiff(t *testing.T) {
 			}
 			back := Diff(tt.b, tt.a)
 			if len(back) != len(tt.want) {
-				t.Errorf("in reverse: %v", lines(back))
+				t.Errorf("reversed diff: got %v, want %d differences", lines(back), len(tt.want))
 			}
 		})
 	}
@@ -98,7 +98,7 @@ func TestDiffSeesEveryRecord(t *testing.T) {
 			next := d.Image(img.Index+1, 1, consensus.Gate{})
 			found := Diff(img, next)
 			if same := img.SameRecords(next); same != (len(found) == 0) {
-				t.Fatalf("the same: %v, but found %v", same, lines(found))
+				t.Fatalf("SameRecords = %v, but Diff found %v", same, lines(found))
 			}
 			for _, f := range found {
 				if f.Kind == "records" {

@@ -13,7 +13,7 @@ import (
 )
 
 // Export returns the image of everything that is committed, read from a backend
-// while no broker proposes: brokers are stopped, a majority of backends runs.
+// while no broker proposes: brokers are stopped and a majority of backends is running.
 // Every replica that exports gets the same records.
 //
 // It is complete when an entry of the current leader's term has been applied:
@@ -94,7 +94,7 @@ func (i *importer) run(ctx context.Context) (*Image, error) {
 		leadership, moved := i.client.LeaderFor(i.group)
 		img := i.images.Current()
 		switch {
-		case img.sameButAhead(i.want):
+		case img.sameIgnoringRaised(i.want):
 			return img, nil
 		case leadership.Role == consensus.LeaderReady && img.Index >= leadership.ReadyIndex && img.Term == leadership.Term && i.proposed != leadership.Term:
 			if !img.SameRecords(Empty()) {

@@ -111,7 +111,7 @@ func TestExportWithoutLeader(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if _, err := metadata.Export(ctx, from, consensus.Metadata, slog.New(slog.DiscardHandler)); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("got %v, want a deadline", err)
+		t.Errorf("got %v, want DeadlineExceeded", err)
 	}
 }
 
@@ -122,7 +122,7 @@ func TestExportRightAfterAnElection(t *testing.T) {
 		from.Elect(2)
 		img, err := metadata.Export(ctx, from, consensus.Metadata, slog.New(slog.DiscardHandler))
 		if err != nil || !img.SameRecords(imageOf(t, someRecords()...)) {
-			t.Errorf("got %+v, %v", img, err)
+			t.Errorf("got %+v, %v; want all committed records", img, err)
 		}
 	})
 }

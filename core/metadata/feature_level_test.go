@@ -65,14 +65,14 @@ func TestNeededFeatureLevel(t *testing.T) {
 		rec  Record
 		want int16
 	}{
-		{"a kind of the first release", ReplicaIDRecord{Next: 3}, 1},
+		{"a kind from the first release", ReplicaIDRecord{Next: 3}, 1},
 		{"a new field that is not set", RegisterBrokerRecord{ID: 1, Replica: 1, Listeners: []Endpoint{{Name: "a"}}}, 1},
 		{"a new field", RegisterBrokerRecord{ID: 1, FeatureLevel: 2}, 2},
 		{"a new resource type", ConfigRecord{Resource: ConfigResource{ClientMetricsResource, "a"}}, 3},
 		{"a new kind", FeatureLevelRecord{Level: 2}, 2},
 	} {
 		if got, err := NeededFeatureLevel(tt.rec); err != nil || got != tt.want {
-			t.Errorf("%s: level %d, %v, want %d", tt.name, got, err, tt.want)
+			t.Errorf("%s: got level %d, %v, want %d", tt.name, got, err, tt.want)
 		}
 	}
 }
@@ -117,7 +117,7 @@ func TestLevelsOnlyRise(t *testing.T) {
 		LatestFeatureLevel + 1: "start this node with a newer version",
 	} {
 		if err := d.Replay(FeatureLevelRecord{Level: level}); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("level %d after %d: %v", level, LatestFeatureLevel, err)
+			t.Errorf("level %d after %d: got %v, want %q", level, LatestFeatureLevel, err, want)
 		}
 	}
 }
@@ -143,7 +143,7 @@ func TestNewerRecordsAreRefused(t *testing.T) {
 		"a field of a record": unknownField(&metadatapb.RecordBatch{Records: []*metadatapb.Record{{Kind: &metadatapb.Record_RegisterBroker{RegisterBroker: broker}}}}),
 	} {
 		if _, err := DecodeRecords(data); err == nil || !strings.Contains(err.Error(), "start this node with a newer version") {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want advice to upgrade", name, err)
 		}
 	}
 }

@@ -17,7 +17,7 @@ type UUID [16]byte
 const NoLeader int32 = -1
 
 // Image is the cluster's metadata at one index of the metadata log. It is never
-// changed after it was published; readers keep it as long as they like.
+// changed once published; readers keep it as long as they like.
 type Image struct {
 	// Index and Term identify the last entry that was applied, void and internal entries included.
 	Index, Term uint64
@@ -48,8 +48,8 @@ type Image struct {
 // Broker is a registered broker.
 type Broker struct {
 	ID          int32
-	Epoch       int64 // of this registration; grows with each one in the cluster
-	Incarnation UUID  // of the broker's process
+	Epoch       int64 // increases with every registration in the cluster
+	Incarnation UUID  // identifies the broker's process
 	Rack        string
 	Listeners   []Endpoint // for clients
 	Cluster     Endpoint   // for brokers
@@ -66,7 +66,7 @@ type Broker struct {
 
 // Endpoint is a listener as clients or brokers dial it.
 type Endpoint struct {
-	Name     string // of the listener: "clients"
+	Name     string // listener name, such as "clients"
 	Host     string
 	Port     int32
 	Security string // PLAINTEXT or SSL
@@ -96,7 +96,7 @@ type Partition struct {
 // ConfigResource identifies the owner of a configuration.
 type ConfigResource struct {
 	Type ResourceType
-	Name string // of the topic; the broker's id, or "" for all brokers
+	Name string // topic name, broker id, or "" for all brokers
 }
 
 // ResourceOf returns the resource that a client names, normalised: 1 and 01 are the same broker.

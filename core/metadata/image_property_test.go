@@ -47,7 +47,7 @@ func throughBytes(t *rapid.T, rec Record) Record {
 		t.Fatal(err)
 	}
 	if size := EncodedSize(rec); size < len(data) {
-		t.Fatalf("EncodedSize %d of %d bytes", size, len(data))
+		t.Fatalf("EncodedSize = %d, want at least %d", size, len(data))
 	}
 	records, err := DecodeRecords(data)
 	if err != nil {

@@ -52,7 +52,7 @@ type publisher struct {
 	call func(old, new *Image)
 }
 
-// NewLoader returns a loader of a group, which has the empty image until Run.
+// NewLoader returns a loader for a group. Its image is empty until Run is called.
 func NewLoader(client consensus.Client, group consensus.GroupID, cfg LoaderConfig, log *slog.Logger) *Loader {
 	if cfg.RetryPause <= 0 {
 		cfg.RetryPause = DefaultLoaderConfig().RetryPause
@@ -69,7 +69,7 @@ func NewLoader(client consensus.Client, group consensus.GroupID, cfg LoaderConfi
 	return l
 }
 
-// OnImage adds a publisher, before Run. Publishers are called in the order in which they were
+// OnImage adds a publisher; call it before Run. Publishers are called in the order they were
 // added, from the loader's goroutine, with the previous and the new image. They must not wait for a
 // later image.
 func (l *Loader) OnImage(name string, f func(old, new *Image)) {
@@ -143,7 +143,7 @@ func endOf(ctx context.Context, err error) error {
 }
 
 // apply replays a batch of entries and publishes the result. A batch is one image; the terms that
-// end within it are judged entry by entry.
+// end within it are tracked entry by entry.
 func (l *Loader) apply(b consensus.Batch) error {
 	if len(b.Entries) == 0 {
 		return nil
@@ -167,7 +167,7 @@ func (l *Loader) apply(b consensus.Batch) error {
 	return nil
 }
 
-// applyEntry replays what the entry holds, if the gate admits it.
+// applyEntry replays the entry's records if the gate admits it.
 func (d *Delta) applyEntry(gate *consensus.Gate, e consensus.Entry) error {
 	payload, ok, err := gate.Admit(e)
 	if err != nil || !ok {

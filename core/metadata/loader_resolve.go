@@ -19,7 +19,7 @@ const maxEndedTerms = 1024
 // endedTerms records the last sequence of past terms, in ascending order of term. The gate itself
 // knows only its current term.
 type endedTerms struct {
-	floor uint64 // terms below were not watched
+	floor uint64 // outcomes in earlier terms are unknown
 	gates []consensus.Gate
 }
 
@@ -56,7 +56,7 @@ func (t *endedTerms) judge(at consensus.Gate, term, sequence uint64) (consensus.
 // Committed, with a published index at or after the proposal's, or Rejected if an entry of a later
 // term came first, so it can never commit. Unknown comes with ctx's error or ErrForgotten.
 //
-// Every entry is watched on its own: one batch may hold the proposal, the end of
+// Every entry is checked individually: one batch may hold the proposal, the end of
 // its term, and another term's entry with the same sequence.
 func (l *Loader) Resolve(ctx context.Context, term, sequence uint64) (index uint64, o consensus.Outcome, err error) {
 	for {

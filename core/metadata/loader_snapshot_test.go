@@ -61,7 +61,7 @@ func TestFailedSaveIsRetriedAfterASecond(t *testing.T) {
 		for _, want := range []int32{1, 2, 2} {
 			time.Sleep(900 * time.Millisecond)
 			if got := backend.saves.Load(); got != want {
-				t.Fatalf("%d attempts, want %d", got, want)
+				t.Fatalf("got %d attempts, want %d", got, want)
 			}
 		}
 	})
@@ -74,7 +74,7 @@ func TestUnavailableSnapshotIsPolledAtTheDefaultPace(t *testing.T) {
 		defer cancel()
 		err := metadata.NewLoader(backend, consensus.Metadata, metadata.LoaderConfig{}, slog.New(slog.DiscardHandler)).Run(ctx)
 		if got := backend.reads.Load(); err != nil || got != 10 {
-			t.Errorf("%d attempts, %v; want 10", got, err)
+			t.Errorf("got %d attempts, %v; want 10", got, err)
 		}
 	})
 }
@@ -84,7 +84,7 @@ func TestSnapshotThatFailsOnCloseIsNotInstalled(t *testing.T) {
 		damaged := errors.New("checksum mismatch")
 		l := follow(t, &faultySnapshots{Fake: withSnapshot(t), closeErr: damaged})
 		if err := <-l.done; !errors.Is(err, damaged) || l.Current().Index != 0 {
-			t.Errorf("stopped at index %d with %v", l.Current().Index, err)
+			t.Errorf("stopped at index %d with %v, want index 0 and the checksum error", l.Current().Index, err)
 		}
 	})
 }

@@ -61,7 +61,7 @@ func wantTopics(t *testing.T, l *metadata.Loader, names ...string) {
 		}
 	}
 	if got != len(names) {
-		t.Errorf("%d topics, want %d", got, len(names))
+		t.Errorf("got %d topics, want %d", got, len(names))
 	}
 }
 
@@ -95,7 +95,7 @@ func TestLoaderPublishesInOrder(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := l.AwaitIndex(ctx, 3); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("waited for an index that does not exist: %v", err)
+			t.Errorf("waiting for a future index: got %v, want DeadlineExceeded", err)
 		}
 	})
 }
@@ -110,7 +110,7 @@ func TestLoaderStopsAtInvalidEntries(t *testing.T) {
 		want string
 	}{
 		{"an unknown record", envelope(1, "\x0a\x03\xa2\x38\x00"), "does not know"},
-		{"no protobuf", envelope(1, "\xff"), "decode metadata records"},
+		{"invalid protobuf", envelope(1, "\xff"), "decode metadata records"},
 		{"a record that does not apply", envelope(1, "\x0a\x04\x12\x02\x08\x09"), "no broker 9"},
 		{"no envelope", []byte("foreign"), "parse envelope"},
 		{"a void entry is not even decoded", envelope(7, "\xff"), ""},
@@ -168,7 +168,7 @@ func TestLoaderResolvesPerEntry(t *testing.T) {
 		synctest.Wait()
 		fake.SetPaused(false)
 		if v := <-early; v.o != consensus.Rejected || v.err != nil {
-			t.Errorf("a late proposal: %v, %v", v.o, v.err)
+			t.Errorf("a late proposal: got %v, %v; want Rejected", v.o, v.err)
 		}
 		tests := []struct {
 			term, sequence uint64
@@ -189,7 +189,7 @@ func TestLoaderResolvesPerEntry(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if _, o, err := l.Resolve(ctx, 4, 1); o != consensus.Unknown || !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("a proposal of the current term: %v, %v", o, err)
+			t.Errorf("a proposal of the current term: got %v, %v; want Unknown, DeadlineExceeded", o, err)
 		}
 		wantTopics(t, l.Loader, "topic-1", "topic-2", "topic-4")
 	})
@@ -207,7 +207,7 @@ func TestLoaderSnapshots(t *testing.T) {
 		a.WantSnapshot(5)
 		synctest.Wait()
 		if _, _, err := a.Snapshot(t.Context(), consensus.Metadata); !errors.Is(err, consensus.ErrNoSnapshot) {
-			t.Fatalf("a snapshot before its index: %v", err)
+			t.Fatalf("before the requested index: got %v, want ErrNoSnapshot", err)
 		}
 		for n := range 6 {
 			a.Propose(t.Context(), proposal(t, 1, uint64(n+2), topic(n+2)))
@@ -239,7 +239,7 @@ func TestLoaderSnapshots(t *testing.T) {
 		cluster.Elect(2, 9)
 		synctest.Wait()
 		if _, _, err := fresh.Resolve(t.Context(), 0, 1); !errors.Is(err, metadata.ErrForgotten) {
-			t.Errorf("a term from before the snapshot: %v", err)
+			t.Errorf("a term from before the snapshot: got %v, want ErrForgotten", err)
 		}
 	})
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/core/quota"
 )
 
-// Record is one change of the metadata, as it is decided, committed and replayed. This file defines
+// Record is one change to the metadata, as it is decided, committed and replayed. This file defines
 // every record type. Slices in a record belong to the image after it was replayed and must not be
 // changed.
 type Record interface{ isRecord() }
@@ -27,8 +27,8 @@ type RegisterBrokerRecord struct {
 	// Fenced is true and InControlledShutdown false except in snapshots.
 	Fenced               bool
 	InControlledShutdown bool
-	Replica              uint64 // of the metadata log; 0 if not reported
-	FeatureLevel         int16  // the highest that the broker supports; 0 if not reported
+	Replica              uint64 // metadata log replica id; 0 if not reported
+	FeatureLevel         int16  // the highest level that the broker supports; 0 if not reported
 }
 
 // BrokerChangeRecord changes a registration. Nil fields stay as they are.

@@ -30,12 +30,12 @@ func (d *Delta) replayRegisterBroker(rec RegisterBrokerRecord) error {
 		FeatureLevel:         rec.FeatureLevel,
 	}
 	d.next.NextBrokerEpoch = rec.Epoch + 1
-	d.next.NextReplicaID = max(d.next.NextReplicaID, rec.Replica+1, uint64(rec.ID)+1) // the first replicas have brokers' ids
+	d.next.NextReplicaID = max(d.next.NextReplicaID, rec.Replica+1, uint64(rec.ID)+1) // the first replicas use their brokers' ids
 	return nil
 }
 
 func (d *Delta) replayBrokerChange(rec BrokerChangeRecord) error {
-	b, err := d.brokerOfEpoch(rec.ID, rec.Epoch)
+	b, err := d.brokerAtEpoch(rec.ID, rec.Epoch)
 	if err != nil {
 		return fmt.Errorf("replay broker change: %w", err)
 	}
@@ -51,7 +51,7 @@ func (d *Delta) replayBrokerChange(rec BrokerChangeRecord) error {
 }
 
 func (d *Delta) replayUnregisterBroker(rec UnregisterBrokerRecord) error {
-	if _, err := d.brokerOfEpoch(rec.ID, rec.Epoch); err != nil {
+	if _, err := d.brokerAtEpoch(rec.ID, rec.Epoch); err != nil {
 		return fmt.Errorf("replay unregistration: %w", err)
 	}
 	delete(d.mutableBrokers(), rec.ID)
@@ -82,7 +82,7 @@ func (d *Delta) replayProducerIDs(rec ProducerIDsRecord) error {
 	return nil
 }
 
-func (d *Delta) brokerOfEpoch(id int32, epoch int64) (*Broker, error) {
+func (d *Delta) brokerAtEpoch(id int32, epoch int64) (*Broker, error) {
 	b, ok := d.next.brokers[id]
 	if !ok {
 		return nil, fmt.Errorf("no broker %d", id)

@@ -9,7 +9,7 @@ func TestReplicaIDsStartAtZero(t *testing.T) {
 			PartitionRecord{TopicID: orders, Replicas: []int32{1, id}, ISR: []int32{1}, Leader: 1},
 		})
 		if (err == nil) != valid {
-			t.Errorf("replica on broker %d: %v", id, err)
+			t.Errorf("replica on broker %d: got %v, want valid = %v", id, err, valid)
 		}
 	}
 }

@@ -39,9 +39,9 @@ func (i *Image) AheadOfLogs(now time.Time) (*Image, error) {
 	return d.Image(i.Index, i.Term, i.Gate), nil
 }
 
-// sameButAhead is like SameRecords but ignores the numbers that AheadOfLogs raises: every replica
-// that imports an image has a clock of its own.
-func (i *Image) sameButAhead(other *Image) bool {
+// sameIgnoringRaised is like SameRecords but ignores the numbers that AheadOfLogs raises:
+// every replica that imports an image has a clock of its own.
+func (i *Image) sameIgnoringRaised(other *Image) bool {
 	return reflect.DeepEqual(withoutRaised(i.Records()), withoutRaised(other.Records()))
 }
 

@@ -78,7 +78,7 @@ func TestAheadOfLogs(t *testing.T) {
 }
 
 // Nodes that import the same export have different clocks. All of them get the leader's numbers.
-func TestImportAtOtherTimes(t *testing.T) {
+func TestImportWithClockSkew(t *testing.T) {
 	ctx := exportTestContext(t)
 	log := slog.New(slog.DiscardHandler)
 	exported := imageOf(t, someRecords()...)
@@ -98,7 +98,7 @@ func TestImportAtOtherTimes(t *testing.T) {
 			t.Fatal(err)
 		}
 		if d := metadata.Diff(arrived, first); len(d) > 0 {
-			t.Errorf("a clock %s ahead: %+v", clock, d)
+			t.Errorf("clock skew %s: got differences %+v, want none", clock, d)
 		}
 	}
 }

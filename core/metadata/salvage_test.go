@@ -59,13 +59,13 @@ func TestSalvage(t *testing.T) {
 		t.Fatal(err)
 	}
 	if whole.Index != uint64(len(entries)) || whole.Term != 2 || whole.ClusterID != "moving" {
-		t.Errorf("got %+v", whole)
+		t.Errorf("got %+v, want index %d, term 2 and cluster id moving", whole, len(entries))
 	}
 	half, err := metadata.Salvage(remains{entries: entries[:4]})
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Run("a snapshot and what follows", func(t *testing.T) {
+	t.Run("a snapshot and later entries", func(t *testing.T) {
 		got, err := metadata.Salvage(remains{snapshot: half, format: metadata.SnapshotFormat, entries: entries})
 		if err != nil || !got.SameRecords(whole) || got.Index != whole.Index || got.Gate != whole.Gate {
 			t.Errorf("got %+v, %v, want %+v", got, err, whole)
@@ -75,7 +75,7 @@ func TestSalvage(t *testing.T) {
 		void := proposed(t, whole.Index+1, 3, 2, metadata.TopicRecord{Name: "void", ID: metadata.UUID{8}}) // out of sequence
 		got, err := metadata.Salvage(remains{entries: append(slices.Clip(entries), void)})
 		if err != nil || !got.SameRecords(whole) || got.Index != whole.Index+1 {
-			t.Errorf("got %+v, %v", got, err)
+			t.Errorf("got %+v, %v; want the same records at the next index", got, err)
 		}
 	})
 	for _, tt := range []struct {
@@ -85,7 +85,7 @@ func TestSalvage(t *testing.T) {
 	}{
 		{"a gap", remains{entries: append(entries[:2:2], entries[3:]...)}, "entry 4 follows entry 2"},
 		{"another format", remains{snapshot: half, format: "other"}, `has format "other"`},
-		{"damage", remains{entries: []consensus.Entry{{Index: 1, Term: 1, Data: []byte("x")}}}, "entry 1 of term 1"},
+		{"a corrupt entry", remains{entries: []consensus.Entry{{Index: 1, Term: 1, Data: []byte("x")}}}, "entry 1 of term 1"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if _, err := metadata.Salvage(tt.r); err == nil || !strings.Contains(err.Error(), tt.want) {

@@ -34,7 +34,7 @@ func TestSnapshotOfManyChunks(t *testing.T) {
 	img := mustImage(t, Empty(), records...)
 	data := snapshotBytes(t, img)
 	if len(data) < 2*snapshotChunkBytes {
-		t.Fatalf("only %d bytes: not many chunks", len(data))
+		t.Fatalf("the snapshot has %d bytes, want at least two full chunks", len(data))
 	}
 	got, err := ReadSnapshot(bytes.NewReader(data))
 	if err != nil {
@@ -56,10 +56,10 @@ func TestReadSnapshotRefuses(t *testing.T) {
 		{"nothing", nil, "header"},
 		{"another version", append([]byte("QUOMETA\x02"), good[8:]...), "it has format version 2: start this node with a newer version"},
 		{"no chunks", good[:snapshotHeader], "chunk length"},
-		{"cut in a chunk", good[:len(good)-9], "chunk of"},
-		{"cut before its end", good[:len(good)-4], "chunk length"},
+		{"truncated in a chunk", good[:len(good)-9], "chunk of"},
+		{"truncated before its end", good[:len(good)-4], "chunk length"},
 		{"trailing bytes", append(bytes.Clone(good), 0), "found trailing bytes"},
-		{"a chunk too large", append(bytes.Clone(good[:snapshotHeader]), length...), "the limit is"},
+		{"an oversized chunk", append(bytes.Clone(good[:snapshotHeader]), length...), "the limit is"},
 		{"a wrong length", append(bytes.Clone(good[:snapshotHeader]), 0, 1, 0, 0, 1), "chunk of 65536 bytes"},
 	}
 	for _, tt := range tests {
@@ -88,12 +88,12 @@ func TestDecodeRecordsRefuses(t *testing.T) {
 		data []byte
 		want string
 	}{
-		{"no protobuf", []byte{0xff}, "decode metadata records"},
+		{"invalid protobuf", []byte{0xff}, "decode metadata records"},
 		{"too large", make([]byte, MaxBatchBytes+1), "the limit is"},
 		{"an unknown kind", unknownKind(), "does not know"},
 		{"no kind", []byte{0x0a, 0}, "unknown kind of record"},
 		{"an unknown field in a record", field(protowire.AppendVarint(protowire.AppendTag(nil, 99, protowire.VarintType), 1)), "Cluster has fields"},
-		{"a topic id of no bytes", protowire.AppendBytes(protowire.AppendTag(nil, 1, protowire.BytesType), topic), "an id of 0 bytes"},
+		{"an empty topic id", protowire.AppendBytes(protowire.AppendTag(nil, 1, protowire.BytesType), topic), "an id of 0 bytes"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -136,7 +136,7 @@ func FuzzReadSnapshot(f *testing.F) {
 		}
 		again, err := ReadSnapshot(bytes.NewReader(snapshotBytes(t, img)))
 		if err != nil {
-			t.Fatalf("a snapshot of a snapshot: %v", err)
+			t.Fatalf("a rewritten snapshot cannot be read: %v", err)
 		}
 		if d := diff(img, again); d != "" {
 			t.Fatalf("(-first +second):\n%s", d)

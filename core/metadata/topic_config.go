@@ -90,7 +90,7 @@ func (c TopicConfig) long(name string) int64 {
 			return n
 		}
 	}
-	return wholeNumber(def.Default)
+	return parseInt(def.Default)
 }
 
 func (c TopicConfig) text(name string) string {
@@ -103,7 +103,7 @@ func (c TopicConfig) list(name string) []string { return settings.Split(c.text(n
 // MinISR is how many in-sync replicas acks=all needs, at least 1.
 func (c TopicConfig) MinISR() int { return max(1, int(c.long("min.insync.replicas"))) }
 
-// maxBatchBytes is the largest batch that a log holds, whatever is set.
+// maxBatchBytes is the largest batch that a log holds, regardless of settings.
 const maxBatchBytes = 100 << 20
 
 // MaxMessageBytes bounds a record batch. It is at least 1, a limit that no batch meets.

@@ -26,10 +26,10 @@ func TestTopicConfigSources(t *testing.T) {
 		t.Errorf("synonyms (-want +got):\n%s", d)
 	}
 	if got := []int64{c.RetentionMillis(), int64(c.MinISR()), c.SegmentBytes(), int64(c.MaxMessageBytes())}; !slices.Equal(got, []int64{5, 2, 1024, 1048588}) {
-		t.Errorf("values %v", got)
+		t.Errorf("got values %v, want [5 2 1024 1048588]", got)
 	}
 	if !c.Deletes() || c.Compacts() || c.UncleanLeaderElection() || c.MinCleanableDirtyRatio() != 0.5 {
-		t.Error("defaults of the table are wrong")
+		t.Error("unset settings do not have their defaults")
 	}
 	if _, _, ok := c.Value("no.such"); ok {
 		t.Error("a setting that does not exist has a value")
@@ -38,7 +38,7 @@ func TestTopicConfigSources(t *testing.T) {
 
 // A topic without an override inherits from the source with the highest precedence and, within it,
 // from the setting with the finest unit.
-func TestRetentionOfABroker(t *testing.T) {
+func TestRetentionInheritedFromTheBroker(t *testing.T) {
 	t.Parallel()
 	of := func(name, value string) Record {
 		return ConfigRecord{Resource: ConfigResource{Type: BrokerResource, Name: "1"}, Name: name, Value: &value}
@@ -113,7 +113,7 @@ func TestOnlyValuesSetAtRunTimeAreDynamic(t *testing.T) {
 func TestTimestampType(t *testing.T) {
 	for value, want := range map[string]bool{"CreateTime": false, "LogAppendTime": true} {
 		if got := (TopicConfig{}).With(map[string]string{"message.timestamp.type": value}).LogAppendTime(); got != want {
-			t.Errorf("%s: LogAppendTime is %v", value, got)
+			t.Errorf("%s: LogAppendTime = %v, want %v", value, got, want)
 		}
 	}
 }
