@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// maxSecurityEntries bounds a cluster's ACLs, its users and its quota entities, each. Every
+	// maxSecurityEntries is the limit on each of a cluster's ACLs, users and quota entities. Every
 	// broker keeps them all in memory.
 	maxSecurityEntries = 100_000
 	// maxACLVisits bounds filters times ACLs in one DeleteAcls request, because the controller
@@ -24,7 +24,7 @@ func errTooMany(what string) error {
 func invalidRequest(err error) error { return protocol.Errorf(protocol.InvalidRequest, "%v", err) }
 
 // createACLs answers CreateAcls (key 30). The valid bindings are committed together, so an allow
-// never takes effect before a deny of the same request.
+// never takes effect before a deny in the same request.
 func (r *round) createACLs(req *kmsg.CreateACLsRequest) *kmsg.CreateACLsResponse {
 	resp := kmsg.NewPtrCreateACLsResponse()
 	resp.Results = make([]kmsg.CreateACLsResponseResult, len(req.Creations))

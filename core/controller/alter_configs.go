@@ -22,7 +22,7 @@ type change struct {
 }
 
 // incrementalAlterConfigs answers IncrementalAlterConfigs (key 44, KIP-339): one
-// result per resource, in order; a resource changes whole or not at all.
+// result per resource, in order; a resource changes atomically.
 func (r *round) incrementalAlterConfigs(req *kmsg.IncrementalAlterConfigsRequest) *kmsg.IncrementalAlterConfigsResponse {
 	resp := kmsg.NewPtrIncrementalAlterConfigsResponse()
 	seen := map[metadata.ConfigResource]bool{}
@@ -76,7 +76,7 @@ func (r *round) alterConfig(resource metadata.ConfigResource, changes []change, 
 	}
 	records, err := changeRecords(resource, r.delta.Config(resource), changes)
 	if err == nil && len(records) > 0 {
-		err = r.checkTogether(resource, records)
+		err = r.checkConflicts(resource, records)
 	}
 	if err != nil || validateOnly {
 		return err
@@ -115,7 +115,7 @@ func (r *round) configurable(resource metadata.ConfigResource) error {
 }
 
 // freelyNamed are the resources that need not exist before they are configured. Groups have no
-// settings here, but tools may delete what is not set.
+// settings here, but tools may delete settings that are not set.
 var freelyNamed = []kmsg.ConfigResourceType{kmsg.ConfigResourceTypeClientMetrics, kmsg.ConfigResourceTypeGroupConfig}
 
 // changeRecords returns a record for each change that alters a value.
@@ -209,9 +209,9 @@ func badValue(resource metadata.ConfigResource) protocol.ErrorCode {
 	return protocol.InvalidConfig
 }
 
-// checkTogether rejects values that conflict once the records are applied. An existing conflict
+// checkConflicts rejects values that conflict once the records are applied. An existing conflict
 // does not block other changes.
-func (r *round) checkTogether(resource metadata.ConfigResource, records []metadata.Record) error {
+func (r *round) checkConflicts(resource metadata.ConfigResource, records []metadata.Record) error {
 	if !slices.ContainsFunc(records, setsCompactionLag) {
 		return nil
 	}
@@ -240,7 +240,7 @@ func setsCompactionLag(rec metadata.Record) bool {
 	return ok && strings.HasSuffix(c.Name, ".compaction.lag.ms")
 }
 
-// checkBroker rejects conflicting values of one broker or of the cluster default. all holds the
+// checkBroker rejects conflicting values for one broker or for the cluster default. all holds the
 // cluster-wide values. The brokers' config files are not known here.
 func checkBroker(values, all map[string]string) error {
 	const from, to = "log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms"

@@ -15,7 +15,7 @@ import (
 // leader sent. No replica joins without a broker epoch.
 func (r *round) alterPartition(req *kmsg.AlterPartitionRequest) *kmsg.AlterPartitionResponse {
 	resp := kmsg.NewPtrAlterPartitionResponse()
-	if _, err := brokerOfEpoch(r.delta, req.BrokerID, req.BrokerEpoch); err != nil {
+	if _, err := brokerAtEpoch(r.delta, req.BrokerID, req.BrokerEpoch); err != nil {
 		resp.ErrorCode, _ = result(err)
 		return resp
 	}
@@ -30,30 +30,30 @@ func (r *round) alterPartition(req *kmsg.AlterPartitionRequest) *kmsg.AlterParti
 	return resp
 }
 
-func (r *round) alterOne(leader int32, topic metadata.UUID, wish kmsg.AlterPartitionRequestTopicPartition) kmsg.AlterPartitionResponseTopicPartition {
+func (r *round) alterOne(leader int32, topic metadata.UUID, requested kmsg.AlterPartitionRequestTopicPartition) kmsg.AlterPartitionResponseTopicPartition {
 	out := kmsg.NewAlterPartitionResponseTopicPartition()
-	out.Partition, out.LeaderID = wish.Partition, metadata.NoLeader
-	members := wishedISR(wish)
-	err := checkISR(r.delta, leader, topic, wish, members)
+	out.Partition, out.LeaderID = requested.Partition, metadata.NoLeader
+	members := requestedISR(requested)
+	err := checkISR(r.delta, leader, topic, requested, members)
 	if err == nil {
 		isr := make([]int32, len(members))
 		for n, m := range members {
 			isr[n] = m.BrokerID
 		}
-		err = r.commit(metadata.PartitionChangeRecord{TopicID: topic, Partition: wish.Partition, ISR: isr})
+		err = r.commit(metadata.PartitionChangeRecord{TopicID: topic, Partition: requested.Partition, ISR: isr})
 	}
 	out.ErrorCode, _ = result(err)
-	if p := r.delta.Partition(topic, wish.Partition); p != nil {
+	if p := r.delta.Partition(topic, requested.Partition); p != nil {
 		out.LeaderID, out.LeaderEpoch, out.ISR, out.PartitionEpoch = p.Leader, p.LeaderEpoch, p.ISR, p.PartitionEpoch
 	}
 	return out
 }
 
-// wishedISR returns the ISR of either form of the request; before version 3 it
+// requestedISR returns the ISR of either form of the request; before version 3 it
 // has no epochs.
-func wishedISR(wish kmsg.AlterPartitionRequestTopicPartition) []kmsg.AlterPartitionRequestTopicPartitionNewEpochISR {
-	members := wish.NewEpochISR
-	for _, id := range wish.NewISR {
+func requestedISR(requested kmsg.AlterPartitionRequestTopicPartition) []kmsg.AlterPartitionRequestTopicPartitionNewEpochISR {
+	members := requested.NewEpochISR
+	for _, id := range requested.NewISR {
 		m := kmsg.NewAlterPartitionRequestTopicPartitionNewEpochISR()
 		m.BrokerID, m.BrokerEpoch = id, -1
 		members = append(members, m)
@@ -63,22 +63,22 @@ func wishedISR(wish kmsg.AlterPartitionRequestTopicPartition) []kmsg.AlterPartit
 
 // checkISR validates a requested ISR. Epochs beyond ours mean that the leader has heard from a
 // later controller than this one.
-func checkISR(d *metadata.Delta, leader int32, topic metadata.UUID, wish kmsg.AlterPartitionRequestTopicPartition, members []kmsg.AlterPartitionRequestTopicPartitionNewEpochISR) error {
+func checkISR(d *metadata.Delta, leader int32, topic metadata.UUID, requested kmsg.AlterPartitionRequestTopicPartition, members []kmsg.AlterPartitionRequestTopicPartitionNewEpochISR) error {
 	if _, ok := d.TopicByID(topic); !ok {
 		return protocol.Errorf(protocol.UnknownTopicID, "no topic %s", topic)
 	}
-	p := d.Partition(topic, wish.Partition)
+	p := d.Partition(topic, requested.Partition)
 	switch {
 	case p == nil:
-		return protocol.Errorf(protocol.UnknownTopicOrPartition, "no partition %s-%d", topic, wish.Partition)
-	case wish.LeaderEpoch > p.LeaderEpoch || wish.PartitionEpoch > p.PartitionEpoch:
-		return protocol.Errorf(protocol.NotController, "epochs %d, %d are ahead of %d, %d", wish.LeaderEpoch, wish.PartitionEpoch, p.LeaderEpoch, p.PartitionEpoch)
-	case wish.LeaderEpoch < p.LeaderEpoch:
-		return protocol.Errorf(protocol.FencedLeaderEpoch, "leader epoch %d, expected %d", wish.LeaderEpoch, p.LeaderEpoch)
+		return protocol.Errorf(protocol.UnknownTopicOrPartition, "no partition %s-%d", topic, requested.Partition)
+	case requested.LeaderEpoch > p.LeaderEpoch || requested.PartitionEpoch > p.PartitionEpoch:
+		return protocol.Errorf(protocol.NotController, "epochs %d, %d are ahead of %d, %d", requested.LeaderEpoch, requested.PartitionEpoch, p.LeaderEpoch, p.PartitionEpoch)
+	case requested.LeaderEpoch < p.LeaderEpoch:
+		return protocol.Errorf(protocol.FencedLeaderEpoch, "leader epoch %d, expected %d", requested.LeaderEpoch, p.LeaderEpoch)
 	case leader != p.Leader:
 		return protocol.Errorf(protocol.InvalidRequest, "broker %d is not the leader, %d is", leader, p.Leader)
-	case wish.PartitionEpoch < p.PartitionEpoch:
-		return protocol.Errorf(protocol.InvalidUpdateVersion, "partition epoch %d, expected %d", wish.PartitionEpoch, p.PartitionEpoch)
+	case requested.PartitionEpoch < p.PartitionEpoch:
+		return protocol.Errorf(protocol.InvalidUpdateVersion, "partition epoch %d, expected %d", requested.PartitionEpoch, p.PartitionEpoch)
 	}
 	return checkMembers(d, p, members)
 }

@@ -16,12 +16,12 @@ type ask struct {
 	answer chan answer // capacity 1
 }
 
-// The states of an ask. It leaves waiting once: either the term takes it and is then certain to
-// answer, or the caller abandons it.
+// The states of an ask. It leaves askWaiting only once: either the term takes it and is then
+// certain to answer, or the caller abandons it.
 const (
 	askWaiting int32 = iota
 	askTaken
-	askGivenUp
+	askAbandoned
 )
 
 type answer struct {
@@ -31,8 +31,8 @@ type answer struct {
 	held  time.Duration // how long the backend refused the proposal
 }
 
-func (a *ask) take() bool   { return a.state.CompareAndSwap(askWaiting, askTaken) }
-func (a *ask) giveUp() bool { return a.state.CompareAndSwap(askWaiting, askGivenUp) }
+func (a *ask) take() bool    { return a.state.CompareAndSwap(askWaiting, askTaken) }
+func (a *ask) abandon() bool { return a.state.CompareAndSwap(askWaiting, askAbandoned) }
 
 // reply sends the answer. The channel is buffered because the caller may be gone.
 func (a *ask) reply(resp kmsg.Response, index uint64, err error) {
@@ -83,12 +83,12 @@ func (t *term) await(ctx context.Context, a *ask) answer {
 		case got := <-a.answer:
 			return got
 		case <-over:
-			if a.giveUp() {
+			if a.abandon() {
 				return answer{err: errNotController()}
 			}
 			over = nil // taken: the answer will come
 		case <-ctx.Done():
-			if a.giveUp() {
+			if a.abandon() {
 				return answer{err: fmt.Errorf("the controller did not process the request: %w", ctx.Err())}
 			}
 			return answer{err: fmt.Errorf("await the controller's decision: %w", ctx.Err())}

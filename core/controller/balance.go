@@ -8,7 +8,7 @@ import (
 
 // maxReturned bounds the leaderships that one round gives back. A partition is not
 // served between the moment when its old leader applies the change and the moment when
-// the new one does, so the changes are few enough for every broker to keep up.
+// the new one does, so a batch must be small enough for every broker to keep up.
 const maxReturned = 1000
 
 // balance schedules the return of leaderships to the preferred replicas, the first of

@@ -27,11 +27,11 @@ func TestReturnLeaders(t *testing.T) {
 		return metadata.PartitionChangeRecord{TopicID: orders, Partition: partition, Leader: new(int32(1))}
 	}
 	if n := r.returnLeaders(10); n != 2 {
-		t.Errorf("%d leaderships returned, want 2", n)
+		t.Errorf("got %d leaderships returned, want 2", n)
 	}
 	wantRecords(t, r, back(0), back(6))
 	if n := r.returnLeaders(10); n != 0 {
-		t.Errorf("%d leaderships returned the second time", n)
+		t.Errorf("got %d leaderships returned the second time, want 0", n)
 	}
 }
 
@@ -74,7 +74,7 @@ func TestBalanceDue(t *testing.T) {
 			s.do()
 		}
 		if got := b.due(img, live, epoch0.Add(s.at)); got != s.want {
-			t.Errorf("%s: due is %v", s.name, got)
+			t.Errorf("%s: due = %v, want %v", s.name, got, s.want)
 		}
 	}
 }
@@ -84,17 +84,17 @@ func TestLeadershipReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		c.log.Elect(1, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		c.node[1].mustCreate("orders", 6, 3)
 		c.kill(3)
 		c.eventually("broker 3 leads nothing", time.Second, func() bool { return c.led("orders", 3) == 0 })
 		c.start(3)
-		c.allIn()
+		c.awaitUnfenced()
 		for p := range 6 {
 			c.rejoin("orders", p)
 		}
 		if n := c.led("orders", 3); n != 0 {
-			t.Fatalf("broker 3 leads %d partitions at once", n)
+			t.Fatalf("broker 3 leads %d partitions right after its restart, want 0", n)
 		}
 		interval := c.node[1].controller.cfg.LeaderBalanceInterval
 		c.eventually("every partition is led by its first replica", interval+time.Second, func() bool {
@@ -108,7 +108,7 @@ func TestLeadershipReturns(t *testing.T) {
 		before := len(c.log.Entries())
 		time.Sleep(2 * interval)
 		if after := len(c.log.Entries()); after != before {
-			t.Errorf("%d entries while leaderships were balanced", after-before)
+			t.Errorf("got %d new entries in a balanced cluster, want 0", after-before)
 		}
 	})
 }
@@ -130,17 +130,17 @@ func (c *cluster) rejoin(topic string, partition int) {
 	t, _ := c.node[1].images.Current().Topic(topic)
 	p := t.Partitions[partition]
 	leader := c.node[p.Leader]
-	wish := kmsg.NewAlterPartitionRequestTopicPartition()
-	wish.Partition, wish.LeaderEpoch, wish.PartitionEpoch = int32(partition), p.LeaderEpoch, p.PartitionEpoch
+	requested := kmsg.NewAlterPartitionRequestTopicPartition()
+	requested.Partition, requested.LeaderEpoch, requested.PartitionEpoch = int32(partition), p.LeaderEpoch, p.PartitionEpoch
 	for _, id := range p.Replicas {
 		m := kmsg.NewAlterPartitionRequestTopicPartitionNewEpochISR()
 		m.BrokerID, m.BrokerEpoch = id, c.node[id].registration.Epoch()
-		wish.NewEpochISR = append(wish.NewEpochISR, m)
+		requested.NewEpochISR = append(requested.NewEpochISR, m)
 	}
 	req := kmsg.NewPtrAlterPartitionRequest()
 	req.SetVersion(3)
 	req.BrokerID, req.BrokerEpoch = leader.id, leader.registration.Epoch()
-	req.Topics = []kmsg.AlterPartitionRequestTopic{{TopicID: t.ID, Partitions: []kmsg.AlterPartitionRequestTopicPartition{wish}}}
+	req.Topics = []kmsg.AlterPartitionRequestTopic{{TopicID: t.ID, Partitions: []kmsg.AlterPartitionRequestTopicPartition{requested}}}
 	resp, err := leader.client.Do(c.t.Context(), req)
 	if err != nil || code(resp.(*kmsg.AlterPartitionResponse).Topics[0].Partitions[0].ErrorCode) != 0 {
 		c.t.Fatalf("rejoin %s-%d: %+v, %v", topic, partition, resp, err)
@@ -151,7 +151,7 @@ func TestOnlyReturnedLeadershipsDelayTheNextBatch(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		n := c.node[1]
 		for returned, want := range map[int]uint64{0: 0, 1: n.images.Current().Index} {
-			active := &term{c: n.controller, flying: &round{returned: returned}}
+			active := &term{c: n.controller, inFlight: &round{returned: returned}}
 			active.finishRound(flight{})
 			if got := active.balance.behind; got != want {
 				t.Errorf("after returning %d leaderships, the next batch waits for index %d, want %d", returned, got, want)

@@ -33,16 +33,16 @@ func TestAlterPartition(t *testing.T) {
 		{name: "no topic", topic: metadata.UUID{9}, isr: good, leaderEpoch: 4, partitionEpoch: 9, want: protocol.UnknownTopicID},
 		{name: "no partition", topic: orders, partition: 5, isr: good, leaderEpoch: 4, partitionEpoch: 9, want: protocol.UnknownTopicOrPartition},
 		{name: "an old leader", topic: orders, isr: good, leaderEpoch: 3, partitionEpoch: 9, want: protocol.FencedLeaderEpoch},
-		{name: "a leader of a later controller", topic: orders, isr: good, leaderEpoch: 5, partitionEpoch: 9, want: protocol.NotController},
+		{name: "a leader epoch from a later controller", topic: orders, isr: good, leaderEpoch: 5, partitionEpoch: 9, want: protocol.NotController},
 		{name: "an old partition epoch", topic: orders, isr: good, leaderEpoch: 4, partitionEpoch: 8, want: protocol.InvalidUpdateVersion},
-		{name: "a partition epoch of a later controller", topic: orders, isr: good, leaderEpoch: 4, partitionEpoch: 10, want: protocol.NotController},
+		{name: "a partition epoch from a later controller", topic: orders, isr: good, leaderEpoch: 4, partitionEpoch: 10, want: protocol.NotController},
 		{name: "not the leader", topic: orders, leader: 2, isr: good, leaderEpoch: 4, partitionEpoch: 9, want: protocol.InvalidRequest},
 		{name: "without the leader", topic: orders, isr: isr{member(2, 2)}, leaderEpoch: 4, partitionEpoch: 9, want: protocol.InvalidRequest},
 		{name: "empty", topic: orders, leaderEpoch: 4, partitionEpoch: 9, want: protocol.InvalidRequest},
-		{name: "a member twice", topic: orders, isr: isr{member(1, 1), member(1, 1)}, leaderEpoch: 4, partitionEpoch: 9, want: protocol.InvalidRequest},
+		{name: "a duplicate member", topic: orders, isr: isr{member(1, 1), member(1, 1)}, leaderEpoch: 4, partitionEpoch: 9, want: protocol.InvalidRequest},
 		{name: "not a replica", topic: orders, isr: isr{member(1, 1), member(4, 4)}, leaderEpoch: 4, partitionEpoch: 9, want: protocol.InvalidRequest},
 		{name: "a fenced member", topic: orders, isr: good, fenced: 3, leaderEpoch: 4, partitionEpoch: 9, want: protocol.IneligibleReplica},
-		{name: "another process of a member", topic: orders, isr: isr{member(1, 1), member(2, 1)}, leaderEpoch: 4, partitionEpoch: 9, want: protocol.IneligibleReplica},
+		{name: "a member with a stale broker epoch", topic: orders, isr: isr{member(1, 1), member(2, 1)}, leaderEpoch: 4, partitionEpoch: 9, want: protocol.IneligibleReplica},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -64,10 +64,10 @@ func TestAlterPartition(t *testing.T) {
 				t.Fatalf("got %v, want %v", code(got.ErrorCode), tt.want)
 			}
 			if granted := len(r.steps) == 1; granted != (tt.want == protocol.None) {
-				t.Fatalf("records %v", r.records())
+				t.Fatalf("got records %v, want one only if the change is granted", r.records())
 			}
 			if tt.want == protocol.None && (got.PartitionEpoch != 10 || got.LeaderEpoch != 4 || len(got.ISR) != len(tt.isr)) {
-				t.Errorf("answer %+v", got)
+				t.Errorf("got %+v, want partition epoch 10, leader epoch 4 and %d ISR members", got, len(tt.isr))
 			}
 		})
 	}
@@ -75,7 +75,7 @@ func TestAlterPartition(t *testing.T) {
 		req := kmsg.NewPtrAlterPartitionRequest()
 		req.BrokerID, req.BrokerEpoch = 1, 99
 		if got := testRound(image(t, brokerRecords(1)...)).alterPartition(req); code(got.ErrorCode) != protocol.StaleBrokerEpoch {
-			t.Errorf("got %v", code(got.ErrorCode))
+			t.Errorf("got %v, want STALE_BROKER_EPOCH", code(got.ErrorCode))
 		}
 	})
 }
@@ -105,11 +105,11 @@ func TestRegisterBroker(t *testing.T) {
 		{name: "no incarnation", req: register(3, 0), want: protocol.InvalidRegistration, epoch: -1},
 		{name: "the same process again", req: register(1, 1), epoch: 1},
 		{name: "another process while the first is alive", req: register(1, 9), want: protocol.DuplicateBrokerRegistration, epoch: -1},
-		{name: "the controller's own process, after a start", req: register(1, 7), others: true, epoch: 3, bumps: 2},
+		{name: "the controller's own process, after a restart", req: register(1, 7), others: true, epoch: 3, bumps: 2},
 		{name: "the same, while another broker's liveness is unknown", req: register(1, 7), want: protocol.DuplicateBrokerRegistration, epoch: -1},
 		{name: "the same, after it has turned out to be dead", req: register(1, 7), silent: time.Hour, epoch: 3, bumps: 2},
-		{name: "the controller's own process, and another one is alive", req: register(1, 7), heard: true, want: protocol.DuplicateBrokerRegistration, epoch: -1},
-		{name: "with the incarnation of the controller's process, but of another broker", req: register(2, 7), want: protocol.DuplicateBrokerRegistration, epoch: -1},
+		{name: "the controller's own process, while another is alive", req: register(1, 7), heard: true, want: protocol.DuplicateBrokerRegistration, epoch: -1},
+		{name: "the controller's incarnation with another broker id", req: register(2, 7), want: protocol.DuplicateBrokerRegistration, epoch: -1},
 		{name: "another process after the first fell silent", req: register(1, 9), others: true, silent: DefaultConfig().ProbeAfter, epoch: 3, bumps: 2},
 	}
 	for _, tt := range tests {
@@ -131,13 +131,13 @@ func TestRegisterBroker(t *testing.T) {
 				return
 			}
 			if b, _ := r.delta.Broker(tt.req.BrokerID); !b.Fenced || b.Epoch != tt.epoch {
-				t.Errorf("registered as %+v", b)
+				t.Errorf("got broker %+v, want it fenced at epoch %d", b, tt.epoch)
 			}
 			if got := len(r.steps) - 1; got != tt.bumps {
-				t.Errorf("%d partitions changed, want %d", got, tt.bumps)
+				t.Errorf("got %d partitions changed, want %d", got, tt.bumps)
 			}
 			if p := r.delta.Partition(orders, 1); tt.bumps > 0 && (p.Leader != metadata.NoLeader || p.LeaderEpoch != 1 || len(p.ISR) != 1) {
-				t.Errorf("the partition with one replica: %+v", p)
+				t.Errorf("single-replica partition: got %+v, want no leader, leader epoch 1 and one ISR member", p)
 			}
 		})
 	}
@@ -157,10 +157,10 @@ func TestHeartbeatDecisions(t *testing.T) {
 		{name: "an old epoch", req: kmsg.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: 9}, want: protocol.StaleBrokerEpoch, leaderOf0: 1},
 		{name: "behind its registration", records: []metadata.Record{fence(3)}, req: kmsg.BrokerHeartbeatRequest{BrokerID: 3, BrokerEpoch: 3, CurrentMetadataOffset: 4}, fenced: true, leaderOf0: 1},
 		{name: "caught up", records: []metadata.Record{fence(3)}, req: kmsg.BrokerHeartbeatRequest{BrokerID: 3, BrokerEpoch: 3, CurrentMetadataOffset: 5}, leaderOf0: 1},
-		{name: "caught up, but wants to stay out", records: []metadata.Record{fence(3)}, req: kmsg.BrokerHeartbeatRequest{BrokerID: 3, BrokerEpoch: 3, CurrentMetadataOffset: 5, WantFence: true}, fenced: true, leaderOf0: 1},
-		{name: "wants out", req: kmsg.BrokerHeartbeatRequest{BrokerID: 3, BrokerEpoch: 3, WantFence: true}, fenced: true, leaderOf0: 1},
-		{name: "leaves: its leaderships first", req: kmsg.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: 1, WantShutdown: true}, fenced: true, shutdown: true, leaderOf0: 2},
-		{name: "fenced, leaves", records: []metadata.Record{fence(1)}, req: kmsg.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: 1, WantShutdown: true}, fenced: true, shutdown: true, leaderOf0: 1},
+		{name: "caught up, but asks to stay fenced", records: []metadata.Record{fence(3)}, req: kmsg.BrokerHeartbeatRequest{BrokerID: 3, BrokerEpoch: 3, CurrentMetadataOffset: 5, WantFence: true}, fenced: true, leaderOf0: 1},
+		{name: "asks to be fenced", req: kmsg.BrokerHeartbeatRequest{BrokerID: 3, BrokerEpoch: 3, WantFence: true}, fenced: true, leaderOf0: 1},
+		{name: "shutdown moves leaderships first", req: kmsg.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: 1, WantShutdown: true}, fenced: true, shutdown: true, leaderOf0: 2},
+		{name: "shutdown while fenced", records: []metadata.Record{fence(1)}, req: kmsg.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: 1, WantShutdown: true}, fenced: true, shutdown: true, leaderOf0: 1},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -168,10 +168,10 @@ func TestHeartbeatDecisions(t *testing.T) {
 			r := testRound(image(t, append(records, tt.records...)...))
 			resp := r.heartbeat(&tt.req)
 			if code(resp.ErrorCode) != tt.want || tt.want == protocol.None && resp.IsFenced != tt.fenced || resp.ShouldShutdown != tt.shutdown {
-				t.Errorf("got %v, fenced %v, shutdown %v", code(resp.ErrorCode), resp.IsFenced, resp.ShouldShutdown)
+				t.Errorf("got %v, fenced %v, shutdown %v; want %v, %v, %v", code(resp.ErrorCode), resp.IsFenced, resp.ShouldShutdown, tt.want, tt.fenced, tt.shutdown)
 			}
 			if got := r.delta.Partition(orders, 0).Leader; got != tt.leaderOf0 {
-				t.Errorf("leader %d, want %d", got, tt.leaderOf0)
+				t.Errorf("got leader %d, want %d", got, tt.leaderOf0)
 			}
 		})
 	}
@@ -183,11 +183,11 @@ func TestAllocateProducerIDs(t *testing.T) {
 	req.BrokerID, req.BrokerEpoch = 1, 1
 	for n := range int64(3) { // blocks of one round do not overlap
 		if resp := r.allocateProducerIDs(req); resp.ErrorCode != 0 || resp.ProducerIDStart != n*1000 || resp.ProducerIDLen != 1000 {
-			t.Errorf("block %d: %+v", n, resp)
+			t.Errorf("block %d: got %+v, want 1000 ids from %d", n, resp, n*1000)
 		}
 	}
 	req.BrokerEpoch = 2
 	if resp := r.allocateProducerIDs(req); code(resp.ErrorCode) != protocol.StaleBrokerEpoch {
-		t.Errorf("got %v", code(resp.ErrorCode))
+		t.Errorf("got %v, want STALE_BROKER_EPOCH", code(resp.ErrorCode))
 	}
 }

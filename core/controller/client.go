@@ -56,7 +56,7 @@ func (c *Client) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error
 			}
 			return resp, nil
 		}
-		if !again(req, err) {
+		if !canRetry(req, err) {
 			return nil, asAnswer(err)
 		}
 		wait(ctx, nil, retryPause)
@@ -83,9 +83,9 @@ func (c *Client) try(ctx context.Context, req kmsg.Request) (kmsg.Response, uint
 	return c.forward(ctx, id, req)
 }
 
-// again reports whether a request may be retried after err: if it was certainly not decided, or if
+// canRetry reports whether a request may be retried after err: if it was certainly not decided, or if
 // it is a broker's own request, since those are idempotent.
-func again(req kmsg.Request, err error) bool {
+func canRetry(req kmsg.Request, err error) bool {
 	if errors.Is(err, errNoLeader) || errors.Is(err, interbroker.ErrUnreachable) || protocol.CodeOf(err) == protocol.NotController {
 		return true
 	}

@@ -42,7 +42,7 @@ func TestOnlyIdempotentRequestsAreRepeatedAfterATimeout(t *testing.T) {
 		kmsg.NewPtrAlterPartitionRequest():  false,
 		createRequest("a"):                  false,
 	} {
-		if got := again(req, protocol.Errorf(protocol.RequestTimedOut, "no answer")); got != want {
+		if got := canRetry(req, protocol.Errorf(protocol.RequestTimedOut, "no answer")); got != want {
 			t.Errorf("%T: repeated %v, want %v", req, got, want)
 		}
 	}

@@ -26,7 +26,7 @@ type cluster struct {
 
 	mu   sync.Mutex
 	down map[int32]bool // the process is gone: connections are refused
-	hung map[int32]bool // connections open, nothing answers
+	hung map[int32]bool // connections are accepted but never answered
 	lost int            // the number of responses to drop
 }
 
@@ -167,7 +167,7 @@ func (c *cluster) eventually(what string, within time.Duration, ok func() bool) 
 	synctest.Wait()
 }
 
-func (c *cluster) allIn() {
+func (c *cluster) awaitUnfenced() {
 	c.t.Helper()
 	c.eventually("every broker is registered and unfenced", 2*time.Second, func() bool {
 		for _, n := range c.node {
@@ -199,7 +199,7 @@ func (n *node) mustCreate(name string, partitions int32, factor int16) {
 		n.c.t.Fatalf("create %s: %v, %v", name, protocol.ErrorCode(out.ErrorCode), err)
 	}
 	if _, ok := n.images.Current().Topic(name); !ok {
-		n.c.t.Fatalf("%s is created and not visible on broker %d", name, n.id)
+		n.c.t.Fatalf("%s was created but is not visible on broker %d", name, n.id)
 	}
 	synctest.Wait() // now it is visible everywhere
 }
@@ -217,7 +217,7 @@ func inCluster(t *testing.T, n int, f func(*testing.T, *cluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, n)
 		c.log.Elect(1, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		f(t, c)
 	})
 }

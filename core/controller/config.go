@@ -44,7 +44,7 @@ type Config struct {
 	// Static holds the values from this broker's config file.
 	Static metadata.Static
 
-	// MaxPartitionsPerRequest bounds what one topic may ask for at once. Default 10000, as
+	// MaxPartitionsPerRequest bounds the partitions added to a topic at once. Default 10000, as
 	// in Kafka.
 	MaxPartitionsPerRequest int
 }
@@ -76,9 +76,9 @@ func (c Config) Validate() error {
 	case c.SessionTimeout < 2*c.HeartbeatInterval:
 		return fmt.Errorf("session timeout %v is shorter than two heartbeat intervals of %v", c.SessionTimeout, c.HeartbeatInterval)
 	case c.NumPartitions < 1 || int(c.NumPartitions) > c.MaxPartitionsPerRequest:
-		return fmt.Errorf("%d partitions by default, want 1 to %d", c.NumPartitions, c.MaxPartitionsPerRequest)
+		return fmt.Errorf("the default of %d partitions is out of range: want 1 to %d", c.NumPartitions, c.MaxPartitionsPerRequest)
 	case c.DefaultReplicationFactor < 1:
-		return fmt.Errorf("replication factor %d by default", c.DefaultReplicationFactor)
+		return fmt.Errorf("default replication factor %d is not positive", c.DefaultReplicationFactor)
 	}
 	return nil
 }

@@ -36,8 +36,8 @@ func New(cfg Config, client consensus.Client, images *metadata.Loader, probe Pro
 	return &Controller{cfg: cfg, client: client, images: images, prober: probe, log: log.With("component", "controller")}
 }
 
-// Run decides whenever this replica leads, one term after the other, until ctx
-// ends; it returns nil then. An error means that the metadata log belongs to
+// Run decides whenever this replica leads, one term after another, and returns nil
+// when ctx ends. An error means that the metadata log belongs to
 // another cluster.
 func (c *Controller) Run(ctx context.Context) error {
 	for ctx.Err() == nil {

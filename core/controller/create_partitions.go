@@ -33,20 +33,20 @@ func (r *round) createPartitions(req *kmsg.CreatePartitionsRequest) *kmsg.Create
 	return resp
 }
 
-func (r *round) addPartitions(wish kmsg.CreatePartitionsRequestTopic, validateOnly bool) error {
-	topic, ok := r.delta.Topic(wish.Topic)
+func (r *round) addPartitions(requested kmsg.CreatePartitionsRequestTopic, validateOnly bool) error {
+	topic, ok := r.delta.Topic(requested.Topic)
 	if !ok {
 		return protocol.Errorf(protocol.UnknownTopicOrPartition, "This server does not host this topic-partition.")
 	}
-	records, err := r.addedPartitions(topic, wish)
+	records, err := r.addedPartitions(topic, requested)
 	if err != nil || validateOnly {
 		return err
 	}
 	return r.commit(records...)
 }
 
-func (r *round) addedPartitions(topic *metadata.Topic, wish kmsg.CreatePartitionsRequestTopic) ([]metadata.Record, error) {
-	have, want := len(topic.Partitions), int(wish.Count)
+func (r *round) addedPartitions(topic *metadata.Topic, requested kmsg.CreatePartitionsRequestTopic) ([]metadata.Record, error) {
+	have, want := len(topic.Partitions), int(requested.Count)
 	switch {
 	case slices.Contains(hashedTopics, topic.Name):
 		return nil, protocol.Errorf(protocol.InvalidRequest, "The number of partitions of %s is fixed.", topic.Name)
@@ -58,14 +58,14 @@ func (r *round) addedPartitions(topic *metadata.Topic, wish kmsg.CreatePartition
 		return nil, r.tooManyPartitions()
 	}
 	factor := len(without(topic.Partitions[0].Replicas, topic.Partitions[0].Adding))
-	if wish.Assignment == nil {
+	if requested.Assignment == nil {
 		return r.placedPartitions(topic.ID, have, want, factor)
 	}
-	if len(wish.Assignment) != want-have {
-		return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "Attempted to add %d additional partition(s), but only %d assignment(s) were specified.", want-have, len(wish.Assignment))
+	if len(requested.Assignment) != want-have {
+		return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "Attempted to add %d additional partition(s), but only %d assignment(s) were specified.", want-have, len(requested.Assignment))
 	}
 	var records []metadata.Record
-	for n, a := range wish.Assignment {
+	for n, a := range requested.Assignment {
 		rec, err := r.assignedPartition(topic.ID, have+n, a.Replicas, factor)
 		if err != nil {
 			return nil, err

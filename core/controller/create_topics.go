@@ -19,7 +19,7 @@ import (
 const reservedTopic = "__cluster_metadata"
 
 // createTopics answers CreateTopics (key 19): one result per topic, in order. A topic is created
-// whole or not at all; a failure does not affect the other topics.
+// atomically; a failure does not affect the other topics.
 func (r *round) createTopics(req *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
 	resp := kmsg.NewPtrCreateTopicsResponse()
 	count := map[string]int{}

@@ -68,8 +68,8 @@ func result(err error) (code int16, message *string) {
 	return int16(protocol.CodeOf(err)), protocol.MessageOf(err)
 }
 
-// brokerOfEpoch returns a broker if the epoch matches its registration.
-func brokerOfEpoch(d *metadata.Delta, id int32, epoch int64) (*metadata.Broker, error) {
+// brokerAtEpoch returns a broker if the epoch matches its registration.
+func brokerAtEpoch(d *metadata.Delta, id int32, epoch int64) (*metadata.Broker, error) {
 	b, ok := d.Broker(id)
 	if !ok {
 		return nil, protocol.Errorf(protocol.BrokerIDNotRegistered, "broker %d is not registered", id)

@@ -4,7 +4,7 @@
 //
 // A decision is a function from the committed metadata, and the earlier decisions of the same
 // batch, to records. Controller batches decisions, proposes one batch at a time, and answers
-// once the batch is committed and visible in this broker's image. Decisions without a request,
+// once the batch is committed and visible in this broker's image. Decisions that need no request,
 // such as fencing and elections, are derived from the image after each of its changes.
 //
 // Client reaches the active controller from any broker. Registration keeps this broker

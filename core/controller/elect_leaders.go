@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// The types of election that ElectLeaders knows.
+// The election types that ElectLeaders supports.
 const (
 	preferredElection = 0
 	uncleanElection   = 1

@@ -12,7 +12,7 @@ import (
 )
 
 // An unclean election is recorded so that followers discard the records that the new leader lacks.
-func TestUncleanElectionIsNoted(t *testing.T) {
+func TestUncleanElectionIsRecorded(t *testing.T) {
 	for _, level := range []int16{metadata.FirstFeatureLevel, metadata.UncleanElectionLevel} {
 		records := append(brokerRecords(2), topicRecords("orders", orders, on(metadata.NoLeader, []int32{2}, 2, 1))...)
 		if level > metadata.FirstFeatureLevel {
@@ -27,7 +27,7 @@ func TestUncleanElectionIsNoted(t *testing.T) {
 			want = 1
 		}
 		if p := r.delta.Partition(orders, 0); p.Leader != 1 || p.UncleanEpoch != want {
-			t.Errorf("at feature level %d: %+v", level, p)
+			t.Errorf("at feature level %d: got %+v, want leader 1 and unclean epoch %d", level, p, want)
 		}
 	}
 }
@@ -69,14 +69,14 @@ func TestElectLeaders(t *testing.T) {
 		},
 		records: []metadata.Record{leads(3, 2, 2)},
 	}, {
-		name: "everything, preferred",
+		name: "all partitions, preferred",
 		want: []string{
 			"orders-0 NONE", "orders-2 PREFERRED_LEADER_NOT_AVAILABLE", "orders-3 PREFERRED_LEADER_NOT_AVAILABLE",
 			"orders-4 PREFERRED_LEADER_NOT_AVAILABLE", "orders-5 PREFERRED_LEADER_NOT_AVAILABLE",
 		},
 		records: []metadata.Record{leads(0, 1)},
 	}, {
-		name: "everything, unclean", election: 1,
+		name: "all partitions, unclean", election: 1,
 		want:    []string{"orders-3 NONE", "orders-4 ELIGIBLE_LEADERS_NOT_AVAILABLE"},
 		records: []metadata.Record{leads(3, 2, 2)},
 	}, {

@@ -61,7 +61,7 @@ func open(e *kmsg.EnvelopeResponse, req kmsg.Request) (kmsg.Response, uint64, er
 	return resp, readIndex(&e.UnknownTags), nil
 }
 
-// HandleForwarded answers an Envelope (key 58) that another broker's Do sent. An
+// HandleForwarded answers an Envelope (key 58) sent by Client.Do on another broker. An
 // error code in the Envelope means that the request in it was not answered.
 func (c *Client) HandleForwarded(ctx context.Context, e *kmsg.EnvelopeRequest) *kmsg.EnvelopeResponse {
 	out := kmsg.NewPtrEnvelopeResponse()
@@ -107,7 +107,7 @@ func unseal(data []byte) (protocol.RequestHeader, kmsg.Request, error) {
 }
 
 // HandleDirect answers a broker's own request (AlterPartition,
-// BrokerRegistration, BrokerHeartbeat, AllocateProducerIDs) that its Do sent here.
+// BrokerRegistration, BrokerHeartbeat, AllocateProducerIDs) sent by Client.Do on another broker.
 func (c *Client) HandleDirect(ctx context.Context, req kmsg.Request) kmsg.Response {
 	ctx, cancel := context.WithTimeout(ctx, decisionTimeout)
 	defer cancel()

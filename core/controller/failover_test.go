@@ -16,7 +16,7 @@ func TestClusterForms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		c.log.Elect(2, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		for id, n := range c.node { // any node accepts the request and sees its result at once
 			n.mustCreate(fmt.Sprint("from-", id), 2, 3)
 		}
@@ -26,12 +26,12 @@ func TestClusterForms(t *testing.T) {
 			t.Errorf("broker 3 is registered as %+v", b)
 		}
 		if img.ClusterID != "test" {
-			t.Errorf("cluster %q", img.ClusterID)
+			t.Errorf("got cluster id %q, want test", img.ClusterID)
 		}
 		before := len(c.log.Entries())
 		time.Sleep(10 * time.Second)
 		if after := len(c.log.Entries()); after != before {
-			t.Errorf("%d entries while nothing happened", after-before)
+			t.Errorf("got %d new entries in an idle cluster, want 0", after-before)
 		}
 	})
 }
@@ -40,7 +40,7 @@ func TestDeadLeaderIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		c.log.Elect(1, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		c.node[1].mustCreate("orders", 3, 3)
 		c.kill(3)
 		c.eventually("broker 3 leads nothing and is in no isr", c.node[1].controller.cfg.ProbeAfter*2, func() bool {
@@ -53,9 +53,9 @@ func TestDeadLeaderIsReplaced(t *testing.T) {
 		})
 		old := c.node[3].registration.Epoch()
 		c.start(3)
-		c.allIn()
+		c.awaitUnfenced()
 		if now := c.node[3].registration.Epoch(); now <= old {
-			t.Errorf("registered with epoch %d after %d", now, old)
+			t.Errorf("got broker epoch %d, want more than %d", now, old)
 		}
 	})
 }
@@ -64,7 +64,7 @@ func TestHungBrokerIsFencedWhenItsSessionEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		c.log.Elect(1, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		c.node[1].mustCreate("orders", 3, 3)
 		c.node[3].stop() // its sockets stay open, so a probe succeeds
 		c.node[3].done.Wait()
@@ -81,7 +81,7 @@ func TestLastReplicaComesBackWithANewEpoch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 2)
 		c.log.Elect(1, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		var name string
 		for n := 0; name == ""; n++ { // find a topic on broker 2
 			try := fmt.Sprint("t", n)
@@ -93,12 +93,12 @@ func TestLastReplicaComesBackWithANewEpoch(t *testing.T) {
 		c.kill(2)
 		c.eventually("the partition has no leader", time.Second, func() bool { return c.node[1].partition(name, 0).Leader == metadata.NoLeader })
 		if p := c.node[1].partition(name, 0); len(p.ISR) != 1 || p.ISR[0] != 2 || p.LeaderEpoch != 1 {
-			t.Errorf("without a leader: %+v", p)
+			t.Errorf("offline partition: got %+v, want ISR [2] and leader epoch 1", p)
 		}
 		c.start(2)
 		c.eventually("broker 2 leads again", time.Second, func() bool { return c.node[1].partition(name, 0).Leader == 2 })
 		if p := c.node[1].partition(name, 0); p.LeaderEpoch != 2 {
-			t.Errorf("with a leader again: %+v", p)
+			t.Errorf("after the restart: got %+v, want leader epoch 2", p)
 		}
 	})
 }
@@ -107,15 +107,15 @@ func TestQuickRestartStartsANewEpoch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1)
 		c.log.Elect(1, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		c.node[1].mustCreate("orders", 1, 1)
 		c.kill(1)
 		c.start(1)
 		c.log.Elect(1, 2)
-		c.allIn()
-		c.eventually("the partition is led", time.Second, func() bool { return c.node[1].partition("orders", 0).Leader == 1 })
+		c.awaitUnfenced()
+		c.eventually("the partition has a leader", time.Second, func() bool { return c.node[1].partition("orders", 0).Leader == 1 })
 		if p := c.node[1].partition("orders", 0); p.LeaderEpoch != 2 {
-			t.Errorf("%+v", p)
+			t.Errorf("got partition %+v, want leader epoch 2", p)
 		}
 	})
 }
@@ -124,7 +124,7 @@ func TestControllerFailover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		c.log.Elect(1, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		c.node[2].mustCreate("orders", 3, 3)
 		c.kill(1)
 		c.log.Elect(2, 2)
@@ -145,12 +145,12 @@ func TestControllerFailover(t *testing.T) {
 	})
 }
 
-func TestHungControllerIsLeftBehind(t *testing.T) {
+func TestBrokersAbandonAHungController(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		c.log.Elect(1, 1)
-		c.allIn()
-		c.set(c.hung, 1, true) // heartbeats to it wait
+		c.awaitUnfenced()
+		c.set(c.hung, 1, true) // heartbeats sent to it hang
 		time.Sleep(500 * time.Millisecond)
 		c.log.Elect(2, 2)
 		c.eventually("the new controller hears from broker 3", 200*time.Millisecond, func() bool {
@@ -170,7 +170,7 @@ func TestControlledShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		c.log.Elect(1, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		c.node[1].mustCreate("orders", 3, 3)
 		epoch := c.node[3].registration.Epoch()
 		if err := c.node[3].registration.Leave(t.Context()); err != nil {
@@ -178,27 +178,27 @@ func TestControlledShutdown(t *testing.T) {
 		}
 		for p := range 3 {
 			if got := c.node[1].partition("orders", p); got.Leader == 3 || len(got.ISR) != 2 {
-				t.Errorf("partition %d: %+v", p, got)
+				t.Errorf("partition %d: got %+v, want broker 3 neither leading nor in the ISR", p, got)
 			}
 		}
 		time.Sleep(5 * time.Second)
 		if b, _ := c.node[1].images.Current().Broker(3); !b.Fenced || b.Epoch != epoch {
-			t.Errorf("it came back: %+v", b)
+			t.Errorf("broker 3 rejoined after its shutdown: %+v", b)
 		}
 		c.kill(3)
 		c.start(3)
-		c.allIn()
+		c.awaitUnfenced()
 		if b, _ := c.node[1].images.Current().Broker(3); b.InControlledShutdown {
-			t.Error("still leaving after a restart")
+			t.Error("broker 3 is still in controlled shutdown after a restart")
 		}
 	})
 }
 
-func TestTwoProcessesOfOneBroker(t *testing.T) {
+func TestTwoProcessesWithOneBrokerID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 2)
 		c.log.Elect(1, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		first := c.node[2]
 		second := c.start(2)
 		time.Sleep(5 * time.Second)
@@ -207,7 +207,7 @@ func TestTwoProcessesOfOneBroker(t *testing.T) {
 		}
 		first.stop()
 		first.done.Wait()
-		c.allIn()
+		c.awaitUnfenced()
 	})
 }
 
@@ -215,13 +215,13 @@ func TestForeignClusterStopsTheBroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1)
 		c.log.Elect(1, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		n := c.node[1]
 		cfg := n.registration.cfg
 		cfg.ClusterID = "other"
 		foreign := NewRegistration(cfg, n.client, n.fake, n.images, slog.New(slog.DiscardHandler))
 		if err := foreign.Run(t.Context()); protocol.CodeOf(err) != protocol.InconsistentClusterID && !errors.Is(err, protocol.Errorf(protocol.InconsistentClusterID, "")) {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want INCONSISTENT_CLUSTER_ID", err)
 		}
 		other := New(cfg.Config, n.fake, n.images, c, slog.New(slog.DiscardHandler))
 		if err := other.Run(t.Context()); err == nil {
@@ -235,7 +235,7 @@ func TestBrokerStaysFencedUntilReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1)
 		c.log.Elect(1, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		n := c.node[1]
 		ready := make(chan struct{})
 		cfg := n.registration.cfg
@@ -244,12 +244,12 @@ func TestBrokerStaysFencedUntilReady(t *testing.T) {
 		n.done.Go(func() { _ = slow.Run(t.Context()) })
 		time.Sleep(10 * time.Second)
 		if slow.Epoch() < 0 || !slow.Fenced() {
-			t.Errorf("epoch %d, fenced %v: want a registration that waits", slow.Epoch(), slow.Fenced())
+			t.Errorf("got epoch %d, fenced %v; want a registered but fenced broker", slow.Epoch(), slow.Fenced())
 		}
 		close(ready)
 		time.Sleep(cfg.HeartbeatInterval / 2)
 		if slow.Fenced() {
-			t.Error("ready and still fenced")
+			t.Error("the broker is ready but still fenced")
 		}
 		n.stop()
 	})

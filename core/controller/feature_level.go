@@ -12,7 +12,7 @@ import (
 
 // levelTag is the tagged field of a heartbeat that holds the highest feature level
 // that the broker supports, big endian, two bytes. The metadata has no room for it at
-// the first level. Brokers of the first level do not send it.
+// the first level. Brokers that support only that level do not send it.
 const levelTag = 10003
 
 // allowed refuses records that a node of the cluster may not understand.
@@ -38,8 +38,8 @@ func (r *round) allowed(records []metadata.Record) error {
 
 // supportedLevel is the highest feature level that a broker supports, or 0 if unknown.
 func (r *round) supportedLevel(b *metadata.Broker) int16 {
-	if told := r.t.live.level(b.ID); told > 0 {
-		return told
+	if reported := r.t.live.level(b.ID); reported > 0 {
+		return reported
 	}
 	return b.FeatureLevel
 }
@@ -177,13 +177,13 @@ func (r *round) refuseOldBroker(req *kmsg.BrokerRegistrationRequest) error {
 	return nil
 }
 
-// tellLevel adds this version's highest feature level to a heartbeat.
-func tellLevel(req *kmsg.BrokerHeartbeatRequest) {
+// advertiseLevel adds this version's highest feature level to a heartbeat.
+func advertiseLevel(req *kmsg.BrokerHeartbeatRequest) {
 	req.UnknownTags.Set(levelTag, binary.BigEndian.AppendUint16(nil, uint16(metadata.LatestFeatureLevel)))
 }
 
-// toldLevel returns the feature level that a heartbeat advertises.
-func toldLevel(req *kmsg.BrokerHeartbeatRequest) int16 {
+// advertisedLevel returns the feature level that a heartbeat advertises.
+func advertisedLevel(req *kmsg.BrokerHeartbeatRequest) int16 {
 	level := metadata.FirstFeatureLevel
 	req.UnknownTags.Each(func(tag uint32, value []byte) {
 		if tag == levelTag && len(value) == 2 {

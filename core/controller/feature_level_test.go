@@ -83,7 +83,7 @@ func TestRecordsNeedTheirLevel(t *testing.T) {
 			r := testRound(image(t, records...))
 			err := r.commit(rec)
 			if allowed := needed <= level; allowed != (err == nil) || allowed != (len(r.steps) == 1) {
-				t.Errorf("%s at level %d: %v, it needs %d", name, level, err, needed)
+				t.Errorf("%s at level %d: got %v, but the record needs level %d", name, level, err, needed)
 			}
 			if err != nil && (protocol.CodeOf(err) != protocol.UnsupportedVersion || !strings.Contains(err.Error(), "quorate cluster upgrade")) {
 				t.Errorf("%s is refused without advice: %v", name, err)
@@ -91,10 +91,10 @@ func TestRecordsNeedTheirLevel(t *testing.T) {
 		}
 	}
 	if !seen[first] || !seen[latest] {
-		t.Errorf("records of levels %v were tried", seen)
+		t.Errorf("the records cover levels %v, want the first and the latest", seen)
 	}
 	if all := (&metadatapb.Record{}).ProtoReflect().Descriptor().Fields(); len(kinds) != all.Len() {
-		t.Errorf("%d kinds of records were tried, and there are %d: add the new one to everyRecord", len(kinds), all.Len())
+		t.Errorf("tested %d of %d record kinds: add the new one to everyRecord", len(kinds), all.Len())
 	}
 }
 
@@ -137,7 +137,7 @@ func TestFirstLevel(t *testing.T) {
 				t.Fatal(r.broken)
 			}
 			if got := r.delta.FeatureLevel(); got != tt.want {
-				t.Errorf("level %d, want %d", got, tt.want)
+				t.Errorf("got level %d, want %d", got, tt.want)
 			}
 		})
 	}
@@ -155,10 +155,10 @@ func TestRegistrationNeedsTheLevel(t *testing.T) {
 		t.Errorf("a broker that no longer supports the level: %v", code(refused.ErrorCode))
 	}
 	if resp := registerAs(r, 1, features()); resp.ErrorCode != 0 {
-		t.Errorf("a broker that supports it: %v", code(resp.ErrorCode))
+		t.Errorf("a broker that supports the level was refused: %v", code(resp.ErrorCode))
 	}
 	if b, _ := r.delta.Broker(1); b == nil || b.FeatureLevel != latest {
-		t.Errorf("registered as %+v", b)
+		t.Errorf("got broker %+v, want feature level %d", b, latest)
 	}
 }
 
@@ -169,26 +169,26 @@ func TestUpdateFeatures(t *testing.T) {
 		feature   string
 		level     int16
 		kind      int8
-		version   int16 // of the request; 0 = 2
-		supported int16 // by broker 2; 0 = unknown
+		version   int16 // request version; 0 means 2
+		supported int16 // broker 2's highest level; 0 means unknown
 		validate  bool
-		want      string // in the error
+		want      string // substring of the error
 		after     int16
 	}{
 		{name: "upgrade", at: first, level: latest, kind: upgrade, supported: latest, after: latest},
 		{name: "v1 has results", at: first, level: latest, kind: upgrade, version: 1, supported: latest, after: latest},
-		{name: "only validated", at: first, level: latest, kind: upgrade, supported: latest, validate: true, after: first},
+		{name: "validate only", at: first, level: latest, kind: upgrade, supported: latest, validate: true, after: first},
 		{name: "no change", at: latest, level: latest, kind: upgrade, supported: latest, after: latest},
-		{name: "no change by a downgrade", at: latest, level: latest, kind: safeDowngrade, supported: latest, after: latest},
-		{name: "no change, and a broker that is down", at: latest, level: latest, kind: upgrade, after: latest},
-		{name: "a broker that is older", at: first, level: latest, kind: upgrade, supported: first, want: "Broker 2 only supports versions up to 1: upgrade it first", after: first},
+		{name: "downgrade to the current level", at: latest, level: latest, kind: safeDowngrade, supported: latest, after: latest},
+		{name: "no change while a broker is down", at: latest, level: latest, kind: upgrade, after: latest},
+		{name: "an older broker", at: first, level: latest, kind: upgrade, supported: first, want: "Broker 2 only supports versions up to 1: upgrade it first", after: first},
 		{name: "a broker that is down", at: first, level: latest, kind: upgrade, want: "broker 2 supports are not known yet", after: first},
 		{name: "too high", at: first, level: latest + 1, kind: upgrade, supported: latest, want: "only supports versions 1-3", after: first},
 		{name: "to level 0", at: latest, level: 0, kind: unsafeDowngrade, supported: latest, want: "only supports versions 1-3", after: latest},
-		{name: "down by an upgrade", at: latest, level: first, kind: upgrade, supported: latest, want: "without setting the upgrade type", after: latest},
-		{name: "safely down", at: latest, level: first, kind: safeDowngrade, supported: latest, want: "might delete metadata", after: latest},
-		{name: "unsafely down", at: latest, level: first, kind: unsafeDowngrade, supported: latest, want: "not supported in this version", after: latest},
-		{name: "up by a downgrade", at: first, level: latest, kind: safeDowngrade, supported: latest, want: "Can't downgrade to a newer version", after: first},
+		{name: "upgrade to a lower level", at: latest, level: first, kind: upgrade, supported: latest, want: "without setting the upgrade type", after: latest},
+		{name: "safe downgrade", at: latest, level: first, kind: safeDowngrade, supported: latest, want: "might delete metadata", after: latest},
+		{name: "unsafe downgrade", at: latest, level: first, kind: unsafeDowngrade, supported: latest, want: "not supported in this version", after: latest},
+		{name: "downgrade to a higher level", at: first, level: latest, kind: safeDowngrade, supported: latest, want: "Can't downgrade to a newer version", after: first},
 		{name: "no upgrade type", at: first, level: latest, kind: 0, supported: latest, want: "does not support the given upgrade type", after: first},
 		{name: "Kafka's own feature", at: first, feature: "metadata.version", level: 7, kind: upgrade, supported: latest, want: "Only quorate.version can be set", after: first},
 	}
@@ -223,10 +223,10 @@ func TestUpdateFeatures(t *testing.T) {
 				results = 1
 			}
 			if code(resp.ErrorCode) != wantCode || !strings.Contains(message, tt.want) || len(resp.Results) != results {
-				t.Errorf("%v, %q, %d results", code(resp.ErrorCode), message, len(resp.Results))
+				t.Errorf("got %v, %q, %d results; want %v, %q, %d", code(resp.ErrorCode), message, len(resp.Results), wantCode, tt.want, results)
 			}
 			if got := r.delta.FeatureLevel(); got != tt.after {
-				t.Errorf("level %d, want %d", got, tt.after)
+				t.Errorf("got level %d, want %d", got, tt.after)
 			}
 		})
 	}
@@ -235,17 +235,17 @@ func TestUpdateFeatures(t *testing.T) {
 // A heartbeat reports the supported level. Without the tag, that is the first level.
 func TestHeartbeatsReportTheLevel(t *testing.T) {
 	req := kmsg.NewPtrBrokerHeartbeatRequest()
-	if got := toldLevel(req); got != first {
-		t.Errorf("without the tag: %d", got)
+	if got := advertisedLevel(req); got != first {
+		t.Errorf("without the tag: got level %d, want %d", got, first)
 	}
-	tellLevel(req)
+	advertiseLevel(req)
 	again := kmsg.NewPtrBrokerHeartbeatRequest()
 	req.Version, again.Version = 1, 1
 	if err := again.ReadFrom(req.AppendTo(nil)); err != nil {
 		t.Fatal(err)
 	}
-	if got := toldLevel(again); got != latest {
-		t.Errorf("with the tag: %d, want %d", got, latest)
+	if got := advertisedLevel(again); got != latest {
+		t.Errorf("with the tag: got level %d, want %d", got, latest)
 	}
 }
 

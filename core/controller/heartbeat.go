@@ -18,7 +18,7 @@ func (t *term) noteHeartbeat(req *kmsg.BrokerHeartbeatRequest, now time.Time) km
 	}
 	t.live.hear(b.ID, now)
 	t.live.apply(b.ID, req.CurrentMetadataOffset)
-	t.live.support(b.ID, toldLevel(req))
+	t.live.support(b.ID, advertisedLevel(req))
 	if b.Fenced || b.InControlledShutdown || req.WantFence || req.WantShutdown {
 		return nil
 	}
@@ -35,7 +35,7 @@ func (t *term) noteHeartbeat(req *kmsg.BrokerHeartbeatRequest, now time.Time) km
 // it has none left it is fenced and may stop.
 func (r *round) heartbeat(req *kmsg.BrokerHeartbeatRequest) *kmsg.BrokerHeartbeatResponse {
 	resp := kmsg.NewPtrBrokerHeartbeatResponse()
-	b, err := brokerOfEpoch(r.delta, req.BrokerID, req.BrokerEpoch)
+	b, err := brokerAtEpoch(r.delta, req.BrokerID, req.BrokerEpoch)
 	if err == nil {
 		r.t.live.hear(b.ID, r.now)
 		resp.IsCaughtUp = req.CurrentMetadataOffset >= 0 && uint64(req.CurrentMetadataOffset) >= r.t.caughtUpAt(b.ID)
@@ -70,7 +70,7 @@ func (r *round) commitState(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequest
 		return nil
 	}
 	r.repairAll()
-	r.t.c.log.Info("broker leaves", "broker", b.ID, "epoch", b.Epoch)
+	r.t.c.log.Info("broker shutting down", "broker", b.ID, "epoch", b.Epoch)
 	return r.commit(metadata.BrokerChangeRecord{ID: b.ID, Epoch: b.Epoch, Fenced: new(true)})
 }
 

@@ -22,8 +22,8 @@ type liveness struct {
 
 // contact is the known state of one broker's process.
 type contact struct {
-	heard   time.Time // last heartbeat or registration; the term's start at first
-	probed  time.Time // when the last probe began; zero: never
+	heard   time.Time // last heartbeat or registration; initially the start of the term
+	probed  time.Time // when the last probe began; zero if never
 	probing bool
 	refused bool   // the probe was refused, and nothing was heard since
 	applied uint64 // the metadata index from its last heartbeat
@@ -166,7 +166,7 @@ func (l *liveness) endProbe(id int32, result interbroker.ProbeResult) {
 }
 
 // probeSilent dials the cluster listener of every broker that is silent. There is
-// one probe per broker at a time, and it takes a session at most.
+// one probe per broker at a time, and it lasts at most one session timeout.
 func (t *term) probeSilent(ctx context.Context) {
 	if t.c.prober == nil {
 		return

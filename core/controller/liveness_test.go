@@ -36,7 +36,7 @@ func TestOnlyANewFeatureLevelTriggersARound(t *testing.T) {
 	}
 }
 
-func TestHeartbeatOfAnotherEpochIsRejected(t *testing.T) {
+func TestHeartbeatWithAStaleEpochIsRejected(t *testing.T) {
 	inCluster(t, 1, func(t *testing.T, c *cluster) {
 		n := c.node[1]
 		got, _ := verdict(n.client.HandleDirect(t.Context(), &kmsg.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: n.registration.Epoch() - 1}))

@@ -27,10 +27,10 @@ func TestRegisterWithAnotherDisk(t *testing.T) {
 	}{
 		{name: "the same disk", replica: 1, isr: []int32{1, 2, 3}, leader: 1, wantISR: []int32{2, 3}, leads: 2},
 		{name: "another disk", replica: 4, isr: []int32{1, 2, 3}, leader: 1, wantISR: []int32{2, 3}, leads: 2},
-		{name: "another disk of a follower", replica: 4, isr: []int32{1, 2}, leader: 2, wantISR: []int32{2}, leads: 2},
-		{name: "the others are down, too: they alone have the records", replica: 4, isr: []int32{1, 2}, leader: metadata.NoLeader, fenced: 2, wantISR: []int32{2}, leads: metadata.NoLeader},
-		{name: "it was the last in sync", replica: 4, isr: []int32{1}, leader: metadata.NoLeader, want: protocol.IneligibleReplica, wantISR: []int32{1}, leads: metadata.NoLeader},
-		{name: "it was the last in sync, and has its disk", replica: 1, isr: []int32{1}, leader: metadata.NoLeader, wantISR: []int32{1}, leads: metadata.NoLeader},
+		{name: "a follower with another disk", replica: 4, isr: []int32{1, 2}, leader: 2, wantISR: []int32{2}, leads: 2},
+		{name: "the only replicas with the records are also down", replica: 4, isr: []int32{1, 2}, leader: metadata.NoLeader, fenced: 2, wantISR: []int32{2}, leads: metadata.NoLeader},
+		{name: "last ISR member with another disk", replica: 4, isr: []int32{1}, leader: metadata.NoLeader, want: protocol.IneligibleReplica, wantISR: []int32{1}, leads: metadata.NoLeader},
+		{name: "last ISR member with the same disk", replica: 1, isr: []int32{1}, leader: metadata.NoLeader, wantISR: []int32{1}, leads: metadata.NoLeader},
 		{name: "an unreported disk", replica: 0, isr: []int32{1, 2, 3}, leader: 1, wantISR: []int32{2, 3}, leads: 2},
 	}
 	for _, tt := range tests {
@@ -55,7 +55,7 @@ func TestRegisterWithAnotherDisk(t *testing.T) {
 				t.Fatalf("got %v, want %v", code(resp.ErrorCode), tt.want)
 			}
 			if reason := reasonOf(&resp.UnknownTags); (tt.want != protocol.None) != strings.Contains(reason, "orders-0") {
-				t.Errorf("reason %q", reason)
+				t.Errorf("got reason %q, want orders-0 named only in a refusal", reason)
 			}
 			p := r.delta.Partition(orders, 0)
 			if !slices.Equal(p.ISR, tt.wantISR) || p.Leader != tt.leads {
@@ -74,7 +74,7 @@ func TestRegisterWithAnOldDisk(t *testing.T) {
 	req.LogDirs = [][16]byte{protocol.DirectoryID(1)}
 	resp, ok := r.registerBroker(req).resp.(*kmsg.BrokerRegistrationResponse)
 	if !ok || code(resp.ErrorCode) != protocol.InvalidVoterKey || !strings.Contains(reasonOf(&resp.UnknownTags), "cluster/join: true") {
-		t.Errorf("got %v, %q", code(resp.ErrorCode), reasonOf(&resp.UnknownTags))
+		t.Errorf("got %v, %q; want INVALID_VOTER_KEY with advice to join", code(resp.ErrorCode), reasonOf(&resp.UnknownTags))
 	}
 	wantRecords(t, r)
 }
@@ -86,7 +86,7 @@ func TestReserveReplica(t *testing.T) {
 		want    protocol.ErrorCode
 		next    uint64
 	}{
-		{replica: 3, want: protocol.DuplicateVoter, next: 4}, // the first replicas have brokers' ids
+		{replica: 3, want: protocol.DuplicateVoter, next: 4}, // the first replicas use their brokers' ids
 		{replica: 4},
 		{replica: 4, want: protocol.DuplicateVoter, next: 5},
 		{replica: 7},
@@ -105,7 +105,7 @@ func TestReserveReplica(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := r.delta.NextReplicaID(); got != 8 {
-		t.Errorf("next %d, want 8", got)
+		t.Errorf("got next replica id %d, want 8", got)
 	}
 }
 

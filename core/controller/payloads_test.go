@@ -36,11 +36,11 @@ func TestPayloadsSplitBetweenSteps(t *testing.T) {
 	}
 	for _, p := range payloads {
 		if len(p) > maxProposalBytes {
-			t.Errorf("a proposal of %d bytes", len(p))
+			t.Errorf("got a proposal of %d bytes, want at most %d", len(p), maxProposalBytes)
 		}
 	}
 	if err := r.commit(metadata.ConfigRecord{Resource: config, Name: "a", Value: new(string(make([]byte, maxStepBytes)))}); protocol.CodeOf(err) != protocol.PolicyViolation {
-		t.Errorf("a step that is too large: %v", err)
+		t.Errorf("oversized step: got %v, want POLICY_VIOLATION", err)
 	}
 }
 
@@ -64,7 +64,7 @@ func TestAnswersDependOnProposals(t *testing.T) {
 				asks = append(asks, &ask{answer: make(chan answer, 1), req: createRequest(name)})
 			}
 			if rest := r.decideAll(asks); rest != nil {
-				t.Fatalf("%d are left", len(rest))
+				t.Fatalf("got %d undecided requests, want 0", len(rest))
 			}
 			if _, err := r.payloads(); err != nil {
 				t.Fatal(err)
@@ -89,13 +89,13 @@ func TestStalledControllerFencesNoBroker(t *testing.T) {
 	r := testRound(img)
 	r.t.live.hear(2, epoch0)
 	r.t.live.contacts[3] = contact{heard: epoch0, refused: true}
-	r.t.noticeSleep(epoch0)
+	r.t.detectStall(epoch0)
 	later := epoch0.Add(r.cfg.SessionTimeout / 2)
-	if r.t.noticeSleep(later); !r.t.live.anyExpired(img, later) {
+	if r.t.detectStall(later); !r.t.live.anyExpired(img, later) {
 		t.Error("sessions were restarted although the controller did not stall")
 	}
 	later = later.Add(r.cfg.SessionTimeout/2 + 1)
-	if r.t.noticeSleep(later); r.t.live.anyExpired(img, later) {
+	if r.t.detectStall(later); r.t.live.anyExpired(img, later) {
 		t.Error("a broker is fenced because the controller stalled")
 	}
 }
@@ -136,7 +136,7 @@ func TestLargestTopic(t *testing.T) {
 		}
 		for _, p := range payloads {
 			if len(p) > maxStepBytes {
-				t.Errorf("a proposal of %d bytes", len(p))
+				t.Errorf("got a proposal of %d bytes, want at most %d", len(p), maxStepBytes)
 			}
 		}
 	}
@@ -157,7 +157,7 @@ func TestFullRoundDefersRequests(t *testing.T) {
 	}
 	rest := r.decideAll([]*ask{{req: createRequest("a")}})
 	if payloads, err := r.payloads(); err != nil || len(payloads) != 1 || len(rest) != 1 {
-		t.Errorf("%d proposals and %d deferred requests, %v; want one of each", len(payloads), len(rest), err)
+		t.Errorf("got %d proposals and %d deferred requests, %v; want one of each", len(payloads), len(rest), err)
 	}
 }
 
@@ -177,7 +177,7 @@ func TestEveryProposalOfARoundIsApplied(t *testing.T) {
 		before := len(c.log.Entries())
 		c.node[1].do(t.Context(), req)
 		if proposals := len(c.log.Entries()) - before; proposals != 2 || c.topics() != 2 {
-			t.Errorf("%d topics from %d proposals, want 2 from 2", c.topics(), proposals)
+			t.Errorf("got %d topics from %d proposals, want 2 from 2", c.topics(), proposals)
 		}
 	})
 }

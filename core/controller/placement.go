@@ -11,14 +11,14 @@ import (
 
 // placement lists the brokers in the order in which they are assigned replicas.
 type placement struct {
-	alive  []*metadata.Broker // racks take turns
-	fenced []*metadata.Broker // take replicas only when the others are not enough
+	alive  []*metadata.Broker // interleaved by rack
+	fenced []*metadata.Broker // used only when there are too few live brokers
 	start  int
 	shift  int
 }
 
-// newPlacement orders the brokers. The start is random, so that topics of one
-// partition do not all land on the same broker.
+// newPlacement orders the brokers. The start is random, so that single-partition
+// topics do not all land on the same broker.
 func newPlacement(d *metadata.Delta, random *rand.Rand) *placement {
 	p := &placement{}
 	for b := range d.Brokers() {
@@ -35,7 +35,7 @@ func newPlacement(d *metadata.Delta, random *rand.Rand) *placement {
 	return p
 }
 
-// rackOrder sorts brokers so that neighbours are of different racks as long as
+// rackOrder sorts brokers so that neighbours are in different racks where
 // possible: the first of each rack, then the second of each.
 func rackOrder(brokers []*metadata.Broker) []*metadata.Broker {
 	slices.SortFunc(brokers, func(a, b *metadata.Broker) int { return cmp.Compare(a.ID, b.ID) })

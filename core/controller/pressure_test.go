@@ -29,22 +29,22 @@ func (n *node) do(ctx context.Context, req kmsg.Request) *kmsg.CreateTopicsRespo
 }
 
 // The response to a delayed request reports the delay, even if another broker forwarded it.
-func TestHeldBackRequestsAreSlowedDown(t *testing.T) {
+func TestDelayedRequestsAreThrottled(t *testing.T) {
 	for _, by := range []int32{1, 2} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t, 2)
 			c.log.Elect(1, 1)
-			c.allIn()
+			c.awaitUnfenced()
 			if resp := c.node[by].do(t.Context(), createRequest("before")); resp.ThrottleMillis != 0 {
-				t.Errorf("by %d: throttle_time_ms is %d without a reason", by, resp.ThrottleMillis)
+				t.Errorf("via broker %d: throttle_time_ms is %d before the overload, want 0", by, resp.ThrottleMillis)
 			}
 			c.refuse(5)
 			resp := c.node[by].do(t.Context(), createRequest("held"))
 			if got, want := resp.ThrottleMillis, int32(50); got != want || resp.Topics[0].ErrorCode != 0 {
-				t.Errorf("by %d: throttle_time_ms is %d, code %d, want %d and 0", by, got, resp.Topics[0].ErrorCode, want)
+				t.Errorf("via broker %d: throttle_time_ms is %d, code %d, want %d and 0", by, got, resp.Topics[0].ErrorCode, want)
 			}
 			if resp := c.node[by].do(t.Context(), createRequest("after")); resp.ThrottleMillis != 0 {
-				t.Errorf("by %d: throttle_time_ms is %d after the pressure", by, resp.ThrottleMillis)
+				t.Errorf("via broker %d: throttle_time_ms is %d after the overload, want 0", by, resp.ThrottleMillis)
 			}
 		})
 	}
@@ -52,11 +52,11 @@ func TestHeldBackRequestsAreSlowedDown(t *testing.T) {
 
 // While the backend keeps refusing, a client that knows the code is refused at once, and its
 // request has no effect; an older one waits.
-func TestLastingPressureRefuses(t *testing.T) {
+func TestSustainedOverloadRejectsRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1)
 		c.log.Elect(1, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		c.refuse(300) // three seconds
 		first := make(chan *kmsg.CreateTopicsResponse, 1)
 		go func() { first <- c.node[1].do(t.Context(), createRequest("first")) }()
@@ -65,13 +65,13 @@ func TestLastingPressureRefuses(t *testing.T) {
 		begun := time.Now()
 		refused := c.node[1].do(t.Context(), createRequest("refused"))
 		if took := time.Since(begun); took != 0 {
-			t.Errorf("it took %v to refuse", took)
+			t.Errorf("the refusal took %v, want no delay", took)
 		}
 		if code := protocol.ErrorCode(refused.Topics[0].ErrorCode); code != protocol.ThrottlingQuotaExceeded || refused.ThrottleMillis < 100 || refused.ThrottleMillis > 1000 {
-			t.Errorf("got %v with throttle_time_ms %d", code, refused.ThrottleMillis)
+			t.Errorf("got %v with throttle_time_ms %d, want THROTTLING_QUOTA_EXCEEDED with a throttle time", code, refused.ThrottleMillis)
 		}
 		if c.node[1].registration.Fenced() {
-			t.Error("heartbeats are refused too")
+			t.Error("the broker was fenced: heartbeats must not be throttled")
 		}
 		old := createRequest("old")
 		old.SetVersion(5)
@@ -83,18 +83,18 @@ func TestLastingPressureRefuses(t *testing.T) {
 			t.Errorf("throttle_time_ms is %d, want %v", got, maxThrottle)
 		}
 		if n := c.topics(); n != 2 {
-			t.Errorf("%d topics, want the two that were not refused", n)
+			t.Errorf("got %d topics, want the two that were not refused", n)
 		}
 		c.node[1].mustCreate("refused", 1, 1) // the retry succeeds
 	})
 }
 
 // Requests are also refused while the mailbox is full.
-func TestFullMailboxRefuses(t *testing.T) {
+func TestFullMailboxRejectsRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1)
 		c.log.Elect(1, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		c.log.Hold()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
@@ -113,7 +113,7 @@ func TestFullMailboxRefuses(t *testing.T) {
 		synctest.Wait()
 		resp := c.node[1].do(ctx, createRequest("refused"))
 		if code := protocol.ErrorCode(resp.Topics[0].ErrorCode); code != protocol.ThrottlingQuotaExceeded || resp.ThrottleMillis == 0 {
-			t.Errorf("got %v with throttle_time_ms %d", code, resp.ThrottleMillis)
+			t.Errorf("got %v with throttle_time_ms %d, want THROTTLING_QUOTA_EXCEEDED with a throttle time", code, resp.ThrottleMillis)
 		}
 		c.log.Release()
 		synctest.Wait()

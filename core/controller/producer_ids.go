@@ -14,7 +14,7 @@ const producerIDBlock = 1000
 func (r *round) allocateProducerIDs(req *kmsg.AllocateProducerIDsRequest) *kmsg.AllocateProducerIDsResponse {
 	resp := kmsg.NewPtrAllocateProducerIDsResponse()
 	start := r.delta.NextProducerID()
-	_, err := brokerOfEpoch(r.delta, req.BrokerID, req.BrokerEpoch)
+	_, err := brokerAtEpoch(r.delta, req.BrokerID, req.BrokerEpoch)
 	if err == nil {
 		err = r.commit(metadata.ProducerIDsRecord{BrokerID: req.BrokerID, BrokerEpoch: req.BrokerEpoch, NextProducerID: start + producerIDBlock})
 	}

@@ -13,8 +13,8 @@ const (
 	// maxProposalBytes keeps a proposal within a size that every backend handles well. It is also the
 	// size at which a round is full.
 	maxProposalBytes = 512<<10 - 64
-	// maxStepBytes bounds what has to be committed together. It may be a proposal of its
-	// own, which every backend takes up to 1 MiB (rule P7), envelope included.
+	// maxStepBytes bounds the records that must commit together. A step may get its own
+	// proposal, and every backend accepts up to 1 MiB (rule P7), envelope included.
 	maxStepBytes = 1<<20 - 64
 	// overloadPause is the delay before retrying an overloaded backend.
 	overloadPause = 10 * time.Millisecond

@@ -33,26 +33,26 @@ func (r *round) alterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsR
 }
 
 // reassign begins, changes or, without replicas, cancels the reassignment of a partition.
-func (r *round) reassign(topic string, wish kmsg.AlterPartitionAssignmentsRequestTopicPartition, mayResize bool) error {
+func (r *round) reassign(topic string, requested kmsg.AlterPartitionAssignmentsRequestTopicPartition, mayResize bool) error {
 	t, ok := r.delta.Topic(topic)
-	if !ok || wish.Partition < 0 || int(wish.Partition) >= len(t.Partitions) {
+	if !ok || requested.Partition < 0 || int(requested.Partition) >= len(t.Partitions) {
 		return protocol.Errorf(protocol.UnknownTopicOrPartition, "The topic-partition was not found.")
 	}
-	p := t.Partitions[wish.Partition]
+	p := t.Partitions[requested.Partition]
 	original := without(p.Replicas, p.Adding)
-	rec := metadata.PartitionChangeRecord{TopicID: t.ID, Partition: wish.Partition}
-	if wish.Replicas == nil {
+	rec := metadata.PartitionChangeRecord{TopicID: t.ID, Partition: requested.Partition}
+	if requested.Replicas == nil {
 		if len(p.Adding)+len(p.Removing) == 0 {
 			return protocol.Errorf(protocol.NoReassignmentInProgress, "There is no reassignment in progress for this partition.")
 		}
 		return r.settle(rec, p, original)
 	}
-	if err := r.checkTarget(wish.Replicas, len(original), mayResize); err != nil {
+	if err := r.checkTarget(requested.Replicas, len(original), mayResize); err != nil {
 		return err
 	}
-	removing := without(original, wish.Replicas)
-	adding := without(wish.Replicas, original)
-	rec.Replicas = slices.Concat(wish.Replicas, removing)
+	removing := without(original, requested.Replicas)
+	adding := without(requested.Replicas, original)
+	rec.Replicas = slices.Concat(requested.Replicas, removing)
 	rec.Reassignment = &metadata.Reassignment{Adding: adding, Removing: removing}
 	// Drop the replicas that an earlier reassignment was adding and this one does not need.
 	return r.shrinkTo(rec, p)

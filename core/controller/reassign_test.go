@@ -27,11 +27,11 @@ func TestReassign(t *testing.T) {
 		after   metadata.PartitionRecord
 	}{
 		{name: "replace one replica", before: on(1, ids{1, 2, 3}, 1, 2, 3), replica: ids{4, 2, 3}, after: moving(1, ids{1, 2, 3}, ids{4}, ids{1}, 4, 2, 3, 1)},
-		{name: "all", before: on(1, ids{1, 2}, 1, 2), replica: ids{3, 4}, after: moving(1, ids{1, 2}, ids{3, 4}, ids{1, 2}, 3, 4, 1, 2)},
-		{name: "one more", before: on(1, ids{1, 2}, 1, 2), replica: ids{1, 2, 3}, resize: true, after: moving(1, ids{1, 2}, ids{3}, nil, 1, 2, 3)},
+		{name: "replace all replicas", before: on(1, ids{1, 2}, 1, 2), replica: ids{3, 4}, after: moving(1, ids{1, 2}, ids{3, 4}, ids{1, 2}, 3, 4, 1, 2)},
+		{name: "add a replica", before: on(1, ids{1, 2}, 1, 2), replica: ids{1, 2, 3}, resize: true, after: moving(1, ids{1, 2}, ids{3}, nil, 1, 2, 3)},
 		{name: "a removal completes at once", before: on(3, ids{1, 2, 3}, 1, 2, 3), replica: ids{2, 1}, resize: true, after: on(2, ids{1, 2}, 2, 1)},
-		{name: "the order only", before: on(1, ids{1, 2}, 1, 2), replica: ids{2, 1}, after: on(1, ids{1, 2}, 2, 1)},
-		{name: "another target", before: moving(1, ids{1, 2, 3}, ids{3}, ids{1}, 3, 2, 1), replica: ids{4, 2}, after: moving(1, ids{1, 2}, ids{4}, ids{1}, 4, 2, 1)},
+		{name: "reorder only", before: on(1, ids{1, 2}, 1, 2), replica: ids{2, 1}, after: on(1, ids{1, 2}, 2, 1)},
+		{name: "change the target", before: moving(1, ids{1, 2, 3}, ids{3}, ids{1}, 3, 2, 1), replica: ids{4, 2}, after: moving(1, ids{1, 2}, ids{4}, ids{1}, 4, 2, 1)},
 		{name: "cancel a replacement", before: moving(1, ids{1, 2}, ids{3}, ids{1}, 3, 2, 1), replica: nil, after: on(1, ids{1, 2}, 2, 1)},
 		{name: "cancel", before: moving(3, ids{1, 2, 3}, ids{3, 4}, ids{1}, 3, 4, 2, 1), replica: nil, after: on(2, ids{1, 2}, 2, 1)},
 		{name: "resizing needs permission", before: on(1, ids{1, 2}, 1, 2), replica: ids{1}, want: protocol.InvalidReplicationFactor},
@@ -77,7 +77,7 @@ func TestReassignmentEnds(t *testing.T) {
 		fenced []int32
 		after  metadata.PartitionRecord
 	}{
-		{name: "all there", before: p, after: on(4, []int32{3, 4}, 4, 3)},
+		{name: "all in sync", before: p, after: on(4, []int32{3, 4}, 4, 3)},
 		{name: "one lags", before: half, after: half},
 		{name: "the new leader is the first that is up", before: p, fenced: []int32{4}, after: metadata.PartitionRecord{
 			Replicas: p.Replicas, ISR: []int32{1, 2, 3}, Leader: 1, Adding: p.Adding, Removing: p.Removing,
@@ -113,7 +113,7 @@ func TestUnregisterBroker(t *testing.T) {
 		fenced []int32
 		want   protocol.ErrorCode
 	}{
-		{name: "gone, and without replicas", id: 3, fenced: []int32{3}},
+		{name: "fenced, with no replicas", id: 3, fenced: []int32{3}},
 		{name: "alive", id: 3, want: protocol.InvalidRequest},
 		{name: "with replicas", id: 2, fenced: []int32{2}, want: protocol.InvalidRequest},
 		{name: "unknown", id: 9, want: protocol.BrokerIDNotRegistered},
@@ -130,7 +130,7 @@ func TestUnregisterBroker(t *testing.T) {
 				t.Fatalf("got %v, want %v", code(resp.ErrorCode), tt.want)
 			}
 			if _, known := r.delta.Broker(tt.id); known && tt.want == protocol.None {
-				t.Error("it is still registered")
+				t.Error("the broker is still registered")
 			}
 		})
 	}

@@ -89,7 +89,7 @@ func (r *round) registration(req *kmsg.BrokerRegistrationRequest) (rec metadata.
 	if b.Fenced {
 		return rec, false, nil
 	}
-	if !r.ownLastLife(rec) && r.t.live.silence(b.ID, r.now) < r.cfg.ProbeAfter {
+	if !r.isOwnRestart(rec) && r.t.live.silence(b.ID, r.now) < r.cfg.ProbeAfter {
 		return rec, false, protocol.Errorf(protocol.DuplicateBrokerRegistration, "another live process is registered as broker %d, incarnation %s", b.ID, b.Incarnation)
 	}
 	if other, ok := r.unheard(b.ID); ok {
@@ -98,11 +98,11 @@ func (r *round) registration(req *kmsg.BrokerRegistrationRequest) (rec metadata.
 	return rec, false, nil
 }
 
-// ownLastLife reports whether a registration comes from the controller's own process, and no other
+// isOwnRestart reports whether a registration comes from the controller's own process, and no other
 // incarnation was heard from in this term. The registered incarnation must then have exited,
 // because this process holds the data directory's lock. There is no need to wait for its session to
 // expire.
-func (r *round) ownLastLife(rec metadata.RegisterBrokerRecord) bool {
+func (r *round) isOwnRestart(rec metadata.RegisterBrokerRecord) bool {
 	return rec.ID == r.cfg.BrokerID && rec.Incarnation == r.cfg.Incarnation && !r.t.live.heard(rec.ID)
 }
 

@@ -27,7 +27,7 @@ type RegistrationConfig struct {
 	// Replica is this broker's replica of the metadata log, which identifies its disk.
 	Replica uint64
 	// Ready is closed once this broker can lead; until then it asks to stay fenced.
-	// Nil: from the start.
+	// Nil means that it is ready immediately.
 	Ready <-chan struct{}
 }
 
@@ -92,7 +92,7 @@ func (r *Registration) Leave(ctx context.Context) error {
 	}
 }
 
-// Run registers and sends heartbeats until ctx ends, and returns nil then. An
+// Run registers and sends heartbeats until ctx ends, then returns nil. An
 // error means that this broker must not be part of this cluster.
 func (r *Registration) Run(ctx context.Context) error {
 	for ctx.Err() == nil && !r.gone() {
@@ -150,9 +150,9 @@ func (r *Registration) Leaving() bool {
 
 // rest waits for the next heartbeat. A change of controller ends the wait immediately. So do a call
 // to Leave and the end of startup, once each.
-func (r *Registration) rest(ctx context.Context, changed <-chan struct{}, well bool) {
+func (r *Registration) rest(ctx context.Context, changed <-chan struct{}, succeeded bool) {
 	leave, ready := r.leave, r.cfg.Ready
-	if r.Leaving() || !well {
+	if r.Leaving() || !succeeded {
 		leave = nil
 	}
 	if r.ready() {
@@ -192,15 +192,15 @@ func (r *Registration) attempt(ctx context.Context, changed <-chan struct{}, exc
 
 // refusal is the controller's reason for rejecting this broker.
 type refusal struct {
-	code  protocol.ErrorCode
-	since time.Time
-	told  bool
+	code   protocol.ErrorCode
+	since  time.Time
+	logged bool
 }
 
-// tellRefusal logs a refusal once, not with every attempt. A broker that restarts quickly is
+// logRefusal logs a refusal once, not with every attempt. A broker that restarts quickly is
 // expected to be refused until its previous session expires. A longer refusal means that another
 // process is using this broker id.
-func (r *Registration) tellRefusal(code protocol.ErrorCode, reason string) {
+func (r *Registration) logRefusal(code protocol.ErrorCode, reason string) {
 	if r.refusal.code != code {
 		r.refusal = refusal{code: code, since: time.Now()}
 		if code == protocol.DuplicateBrokerRegistration {
@@ -208,17 +208,17 @@ func (r *Registration) tellRefusal(code protocol.ErrorCode, reason string) {
 		}
 	}
 	early := code == protocol.DuplicateBrokerRegistration && time.Since(r.refusal.since) <= 2*r.cfg.SessionTimeout
-	if r.refusal.told || early {
+	if r.refusal.logged || early {
 		return
 	}
-	r.refusal.told = true
+	r.refusal.logged = true
 	r.log.Warn("registration refused", "code", code.String(), "broker", r.cfg.BrokerID, "cluster_id", r.cfg.ClusterID, "reason", reason)
 }
 
 // register asks for an epoch.
 func (r *Registration) register(ctx context.Context) error {
 	if r.Leaving() {
-		r.leftNow()
+		r.markLeft()
 		return nil
 	}
 	resp, err := r.client.Do(ctx, r.registrationRequest())
@@ -232,7 +232,7 @@ func (r *Registration) register(ctx context.Context) error {
 	code := protocol.ErrorCode(answer.ErrorCode)
 	if code != protocol.None {
 		reason := reasonOf(&answer.UnknownTags)
-		r.tellRefusal(code, reason)
+		r.logRefusal(code, reason)
 		if reason == "" {
 			reason = fmt.Sprintf("the controller refused broker %d of cluster %q", r.cfg.BrokerID, r.cfg.ClusterID)
 		}
@@ -275,7 +275,7 @@ func (r *Registration) beat(ctx context.Context) error {
 	req := kmsg.NewPtrBrokerHeartbeatRequest()
 	req.BrokerID, req.BrokerEpoch = r.cfg.BrokerID, r.Epoch()
 	req.CurrentMetadataOffset = int64(r.images.Current().Index)
-	tellLevel(req)
+	advertiseLevel(req)
 	req.WantShutdown = r.Leaving()
 	req.WantFence = !r.ready() && !req.WantShutdown
 	resp, err := r.client.Do(ctx, req)
@@ -288,7 +288,7 @@ func (r *Registration) beat(ctx context.Context) error {
 	}
 	switch code := protocol.ErrorCode(answer.ErrorCode); code {
 	case protocol.None:
-		r.takeIn(answer)
+		r.applyHeartbeat(answer)
 		return nil
 	case protocol.StaleBrokerEpoch, protocol.BrokerIDNotRegistered:
 		r.log.Warn("no longer registered", "epoch", req.BrokerEpoch, "code", code.String())
@@ -300,14 +300,14 @@ func (r *Registration) beat(ctx context.Context) error {
 	}
 }
 
-func (r *Registration) takeIn(answer *kmsg.BrokerHeartbeatResponse) {
+func (r *Registration) applyHeartbeat(answer *kmsg.BrokerHeartbeatResponse) {
 	if r.fenced.Swap(answer.IsFenced) != answer.IsFenced {
 		r.log.Info("fencing changed", "fenced", answer.IsFenced)
 	}
 	if answer.ShouldShutdown {
-		r.leftNow()
+		r.markLeft()
 	}
 }
 
-// leftNow ends the exchange. Only Run's goroutine calls it, once.
-func (r *Registration) leftNow() { close(r.left) }
+// markLeft ends the exchange. Only Run's goroutine calls it, once.
+func (r *Registration) markLeft() { close(r.left) }

@@ -20,20 +20,20 @@ func TestRefusalsAreLoggedOnce(t *testing.T) {
 		r := &Registration{cfg: cfg, log: slog.New(slog.NewTextHandler(&log, nil))}
 		attempt := func(code protocol.ErrorCode, times int) {
 			for range times {
-				r.tellRefusal(code, "why")
+				r.logRefusal(code, "why")
 				time.Sleep(100 * time.Millisecond)
 			}
 		}
 		warnings := func(what string, want int) {
 			t.Helper()
 			if got := strings.Count(log.String(), "level=WARN"); got != want {
-				t.Errorf("%s: %d warnings, want %d\n%s", what, got, want, log.String())
+				t.Errorf("%s: got %d warnings, want %d\n%s", what, got, want, log.String())
 			}
 		}
 		attempt(protocol.DuplicateBrokerRegistration, int(2*cfg.SessionTimeout/(100*time.Millisecond)))
-		warnings("as long as the old session may last", 0)
+		warnings("before the old session expires", 0)
 		if got := strings.Count(log.String(), "level=INFO"); got != 1 {
-			t.Errorf("%d lines, want one\n%s", got, log.String())
+			t.Errorf("got %d INFO lines, want 1\n%s", got, log.String())
 		}
 		attempt(protocol.DuplicateBrokerRegistration, 20)
 		warnings("after that", 1)
@@ -45,7 +45,7 @@ func TestRefusalsAreLoggedOnce(t *testing.T) {
 func TestRegistrationCarriesRackAndDisk(t *testing.T) {
 	r := &Registration{cfg: RegistrationConfig{Rack: "east", Replica: 4}}
 	if got := registrationRecord(r.registrationRequest(), 1); got.Rack != "east" || got.Replica != 4 {
-		t.Errorf("registered as %+v", got)
+		t.Errorf("got %+v, want rack east and replica 4", got)
 	}
 }
 

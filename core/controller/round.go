@@ -22,7 +22,7 @@ type round struct {
 	// random chooses where placement begins; the choice is in the records.
 	random *rand.Rand
 
-	steps   [][]metadata.Record // each is committed whole or not at all
+	steps   [][]metadata.Record // each is committed atomically
 	sizes   []int               // encoded size of each step
 	bytes   int
 	replies []reply

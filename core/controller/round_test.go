@@ -102,7 +102,7 @@ func TestReconcile(t *testing.T) {
 		name:    "nothing to do",
 		records: topicRecords("orders", orders, on(1, []int32{1, 2}, 1, 2)),
 	}, {
-		name:    "a dead leader: the next of the isr in the order of replicas leads",
+		name:    "a dead leader is replaced by the first in-sync replica",
 		records: topicRecords("orders", orders, on(1, []int32{3, 1, 2}, 1, 2, 3)),
 		dead:    []int32{1},
 		want:    []metadata.Record{fence(1), changed(0, new(int32(2)), 3, 2)},
@@ -117,7 +117,7 @@ func TestReconcile(t *testing.T) {
 		dead:    []int32{1},
 		want:    []metadata.Record{fence(1), changed(0, new(metadata.NoLeader))},
 	}, {
-		name:    "the last of the isr comes back and leads",
+		name:    "the last isr member comes back and leads",
 		records: topicRecords("orders", orders, on(metadata.NoLeader, []int32{2}, 1, 2)),
 		want:    []metadata.Record{changed(0, new(int32(2)))},
 	}, {

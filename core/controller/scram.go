@@ -24,7 +24,7 @@ const (
 type userChange struct {
 	mechanisms []metadata.ScramMechanism
 	records    []metadata.Record
-	err        error // the first
+	err        error // the first error
 }
 
 func (c *userChange) add(rec metadata.ScramCredentialRecord, err error) {

@@ -79,16 +79,16 @@ func TestRefusedSecurityChangesWriteNothing(t *testing.T) {
 	} {
 		for i, got := range cases {
 			if got != want {
-				t.Errorf("case %d of %v: got %v", i, want, got)
+				t.Errorf("case %d: got %v, want %v", i, got, want)
 			}
 		}
 	}
 	if len(r.steps)+len(old.steps) > 0 {
-		t.Errorf("written: %v, %v", r.steps, old.steps)
+		t.Errorf("got records %v and %v, want none", r.steps, old.steps)
 	}
 }
 
-func TestSecurityEntriesComeAndGo(t *testing.T) {
+func TestAddAndRemoveSecurityEntries(t *testing.T) {
 	r := roundAt(t, metadata.SecurityLevel)
 	for i, got := range []protocol.ErrorCode{
 		upsert(r, password("a", 16384)), allowRead(r, "a"), allowRead(r, "a"), allowRead(r, "b"), alterQuota(r, false, defaultUser, kilobyte),
@@ -99,7 +99,7 @@ func TestSecurityEntriesComeAndGo(t *testing.T) {
 	}
 	c, _ := r.delta.ScramCredential("a", metadata.ScramSHA256)
 	if limit, _ := r.delta.Quotas().Limit(quota.Produce, "a", ""); c.Iterations != 16384 || limit.Rate != 1000 || len(r.steps) != 4 {
-		t.Fatalf("written: %v", r.steps)
+		t.Fatalf("got records %v, want a credential, two ACLs and a quota", r.steps)
 	}
 
 	remove := &kmsg.AlterUserSCRAMCredentialsRequest{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "a", Mechanism: 1}}}
@@ -112,7 +112,7 @@ func TestSecurityEntriesComeAndGo(t *testing.T) {
 	deleted := r.deleteACLs(&kmsg.DeleteACLsRequest{Filters: []kmsg.DeleteACLsRequestFilter{filter}}).Results[0].MatchingACLs
 	alterQuota(r, false, defaultUser, quotaOp{Key: kilobyte.Key, Remove: true})
 	if len(deleted) != 1 || r.delta.ACLs().Len() != 1 || r.delta.ScramUserCount() != 0 || len(r.delta.Quotas()) != 0 {
-		t.Errorf("deleted %v; written: %v", deleted, r.steps)
+		t.Errorf("deleted %v and wrote %v; want one ACL deleted, one left, and no users or quotas", deleted, r.steps)
 	}
 }
 

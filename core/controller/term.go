@@ -35,16 +35,16 @@ type term struct {
 	pressure pressure
 	poke     chan struct{} // capacity 1; signals a probe result
 
-	sequence   uint64 // of the last proposal
+	sequence   uint64 // sequence number of the last proposal
 	waiting    []*ask
-	flying     *round           // nil if there is no proposal
-	landed     chan flight      // the outcome of flying
-	registered map[int32]uint64 // index of the registrations of this term
+	inFlight   *round           // nil if there is no proposal
+	landed     chan flight      // the outcome of inFlight
+	registered map[int32]uint64 // log index of each registration in this term
 	balance    balance
 	reconciled *metadata.Image // the image that the last round saw
 	closed     bool            // whether over is closed
 	failed     bool            // a proposal was refused
-	turned     time.Time       // time of the last loop iteration
+	lastLoop   time.Time       // time of the last loop iteration
 	helpers    sync.WaitGroup  // the proposer and the probes
 }
 
@@ -73,7 +73,7 @@ func (t *term) run(ctx context.Context) {
 		t.close()
 		cancel()
 		t.helpers.Wait()
-		if t.flying != nil {
+		if t.inFlight != nil {
 			t.finishRound(<-t.landed)
 		}
 	}()
@@ -81,13 +81,13 @@ func (t *term) run(ctx context.Context) {
 	tick := time.NewTicker(t.c.cfg.tick())
 	defer tick.Stop()
 	for {
-		t.noticeSleep(time.Now())
+		t.detectStall(time.Now())
 		newer := t.c.images.Changed()
 		changed, leading := t.leading()
 		if !leading || t.failed {
 			t.close()
 		}
-		if t.flying == nil {
+		if t.inFlight == nil {
 			if t.closed {
 				return
 			}
@@ -109,14 +109,14 @@ func (t *term) run(ctx context.Context) {
 	}
 }
 
-// noticeSleep grants every broker a fresh session if this process was stalled, because heartbeats
+// detectStall grants every broker a fresh session if this process was stalled, because heartbeats
 // may have been waiting all along.
-func (t *term) noticeSleep(now time.Time) {
-	if gap := now.Sub(t.turned); gap > t.c.cfg.SessionTimeout/2 && !t.turned.IsZero() {
+func (t *term) detectStall(now time.Time) {
+	if gap := now.Sub(t.lastLoop); gap > t.c.cfg.SessionTimeout/2 && !t.lastLoop.IsZero() {
 		t.c.log.Warn("controller stalled; restarting broker sessions", "for", gap)
 		t.live.restart(now)
 	}
-	t.turned = now
+	t.lastLoop = now
 }
 
 // tick is the interval between checks for silent brokers.
@@ -187,15 +187,15 @@ func (t *term) startRound(ctx context.Context) {
 		r.answer(flight{}, img.Index)
 		return
 	}
-	t.flying = r
+	t.inFlight = r
 	first := t.sequence + 1
 	t.helpers.Go(func() { t.landed <- t.propose(ctx, first, payloads) })
 }
 
 // finishRound answers the round's requests once its proposals are resolved.
 func (t *term) finishRound(f flight) {
-	r := t.flying
-	t.flying = nil
+	r := t.inFlight
+	t.inFlight = nil
 	t.sequence += uint64(len(f.indexes))
 	t.failed = t.failed || f.err != nil
 	index := t.c.images.Current().Index

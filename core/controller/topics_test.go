@@ -50,7 +50,7 @@ func TestCreateTopics(t *testing.T) {
 		{name: "contradictory configs", topic: topic{Topic: "a", NumPartitions: 1, ReplicationFactor: 1, Configs: append(config("min.compaction.lag.ms", new("1000")), config("max.compaction.lag.ms", new("500"))...)}, want: protocol.InvalidConfig, message: "min.compaction.lag.ms (1000)"},
 		{name: "null config", topic: topic{Topic: "a", NumPartitions: 1, ReplicationFactor: 1, Configs: config("retention.ms", nil)}, want: protocol.InvalidConfig, message: "Null value"},
 		{name: "assigned", topic: topic{Topic: "a", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(1, 2, 1), assignment(0, 4, 3)}}},
-		{name: "assigned and counted", topic: topic{Topic: "a", NumPartitions: 2, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(0, 1)}}, want: protocol.InvalidRequest, message: "not both set to -1"},
+		{name: "both an assignment and a count", topic: topic{Topic: "a", NumPartitions: 2, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(0, 1)}}, want: protocol.InvalidRequest, message: "not both set to -1"},
 		{name: "assigned with a gap", topic: topic{Topic: "a", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(0, 1), assignment(2, 1)}}, want: protocol.InvalidReplicaAssignment, message: "consecutive"},
 		{name: "assigned to no broker", topic: topic{Topic: "a", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(0)}}, want: protocol.InvalidReplicaAssignment, message: "empty replica list"},
 		{name: "assigned unevenly", topic: topic{Topic: "a", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(0, 1), assignment(1, 1, 2)}}, want: protocol.InvalidReplicaAssignment, message: "not consistent"},
@@ -78,11 +78,11 @@ func TestCreateTopics(t *testing.T) {
 			}
 			made, ok := r.delta.Topic(tt.topic.Topic)
 			if !ok || made.ID != got.TopicID || len(made.Partitions) != int(got.NumPartitions) || len(r.steps) != 1 {
-				t.Fatalf("made %+v, answered %+v", made, got)
+				t.Fatalf("created topic %+v does not match the response %+v", made, got)
 			}
 			for n, p := range made.Partitions {
 				if p.Leader == 4 || slices.Contains(p.ISR, 4) {
-					t.Errorf("partition %d counts on a fenced broker: %+v", n, p)
+					t.Errorf("partition %d uses a fenced broker: %+v", n, p)
 				}
 			}
 		})
@@ -107,14 +107,14 @@ func TestCreateTopicsTogether(t *testing.T) {
 	req.Topics, req.ValidateOnly = []kmsg.CreateTopicsRequestTopic{one("c"), one("a")}, true
 	out := r.createTopics(req).Topics
 	if out[0].ErrorCode != 0 || out[0].TopicID != [16]byte{} || len(out[0].Configs) != len(settings.Topics)-1 || code(out[1].ErrorCode) != protocol.TopicAlreadyExists {
-		t.Errorf("only validated: %+v", out)
+		t.Errorf("unexpected response to a validate-only request: %+v", out)
 	}
 	if _, ok := r.delta.Topic("c"); ok {
 		t.Error("validation created a topic")
 	}
 }
 
-func TestDeleteAndCreateIsAnotherTopic(t *testing.T) {
+func TestRecreatedTopicGetsANewID(t *testing.T) {
 	r := testRound(image(t, append(brokerRecords(1), topicRecords("orders", orders, on(1, []int32{1}, 1))...)...))
 	del := kmsg.NewPtrDeleteTopicsRequest()
 	del.TopicNames = []string{"missing"}
@@ -130,28 +130,28 @@ func TestDeleteAndCreateIsAnotherTopic(t *testing.T) {
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "orders", NumPartitions: 1, ReplicationFactor: 1}}
 	if o := r.createTopics(create).Topics[0]; o.ErrorCode != 0 || o.TopicID == orders || o.TopicID == (metadata.UUID{}) {
-		t.Errorf("created again as %+v", o)
+		t.Errorf("recreated topic: got %+v, want a new topic id", o)
 	}
 }
 
 func TestCreatePartitions(t *testing.T) {
-	type wish = kmsg.CreatePartitionsRequestTopic
+	type requested = kmsg.CreatePartitionsRequestTopic
 	type assigned = []kmsg.CreatePartitionsRequestTopicAssignment
 	tests := []struct {
-		name string
-		wish wish
-		want protocol.ErrorCode
-		have int
+		name      string
+		requested requested
+		want      protocol.ErrorCode
+		have      int
 	}{
-		{name: "more", wish: wish{Topic: "orders", Count: 5}, have: 5},
-		{name: "assigned", wish: wish{Topic: "orders", Count: 3, Assignment: assigned{{Replicas: []int32{3, 1}}, {Replicas: []int32{1, 2}}}}, have: 3},
-		{name: "no topic", wish: wish{Topic: "x", Count: 5}, want: protocol.UnknownTopicOrPartition},
-		{name: "as many", wish: wish{Topic: "orders", Count: 1}, want: protocol.InvalidPartitions},
-		{name: "fewer", wish: wish{Topic: "orders", Count: 0}, want: protocol.InvalidPartitions},
-		{name: "very many", wish: wish{Topic: "orders", Count: 1 << 30}, want: protocol.PolicyViolation},
-		{name: "assigned in the wrong number", wish: wish{Topic: "orders", Count: 3, Assignment: assigned{{Replicas: []int32{3, 1}}}}, want: protocol.InvalidReplicaAssignment},
-		{name: "assigned with another factor", wish: wish{Topic: "orders", Count: 2, Assignment: assigned{{Replicas: []int32{3}}}}, want: protocol.InvalidReplicaAssignment},
-		{name: "offsets", wish: wish{Topic: "__consumer_offsets", Count: 5}, want: protocol.InvalidRequest},
+		{name: "more", requested: requested{Topic: "orders", Count: 5}, have: 5},
+		{name: "assigned", requested: requested{Topic: "orders", Count: 3, Assignment: assigned{{Replicas: []int32{3, 1}}, {Replicas: []int32{1, 2}}}}, have: 3},
+		{name: "no topic", requested: requested{Topic: "x", Count: 5}, want: protocol.UnknownTopicOrPartition},
+		{name: "same count", requested: requested{Topic: "orders", Count: 1}, want: protocol.InvalidPartitions},
+		{name: "fewer", requested: requested{Topic: "orders", Count: 0}, want: protocol.InvalidPartitions},
+		{name: "too many", requested: requested{Topic: "orders", Count: 1 << 30}, want: protocol.PolicyViolation},
+		{name: "wrong number of assignments", requested: requested{Topic: "orders", Count: 3, Assignment: assigned{{Replicas: []int32{3, 1}}}}, want: protocol.InvalidReplicaAssignment},
+		{name: "assigned with a different replication factor", requested: requested{Topic: "orders", Count: 2, Assignment: assigned{{Replicas: []int32{3}}}}, want: protocol.InvalidReplicaAssignment},
+		{name: "offsets", requested: requested{Topic: "__consumer_offsets", Count: 5}, want: protocol.InvalidRequest},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -159,13 +159,13 @@ func TestCreatePartitions(t *testing.T) {
 			records = append(records, topicRecords("__consumer_offsets", metadata.UUID{2}, on(1, []int32{1}, 1))...)
 			r := testRound(image(t, records...))
 			req := kmsg.NewPtrCreatePartitionsRequest()
-			req.Topics = []wish{tt.wish}
+			req.Topics = []requested{tt.requested}
 			if got := r.createPartitions(req).Topics[0]; code(got.ErrorCode) != tt.want {
 				t.Fatalf("got %v, want %v", code(got.ErrorCode), tt.want)
 			}
 			topic, _ := r.delta.TopicByID(orders)
 			if got := len(topic.Partitions); got != max(1, tt.have) {
-				t.Errorf("%d partitions", got)
+				t.Errorf("got %d partitions, want %d", got, max(1, tt.have))
 			}
 			if last := topic.Partitions[len(topic.Partitions)-1]; len(last.Replicas) != 2 {
 				t.Errorf("replicas %v, want the topic's factor", last.Replicas)
@@ -213,22 +213,22 @@ func TestPlacement(t *testing.T) {
 				used := map[string]int{}
 				for n, id := range replicas {
 					if slices.Contains(replicas[:n], id) {
-						t.Fatalf("partition %d: %v", p, replicas)
+						t.Fatalf("partition %d has duplicate replicas: %v", p, replicas)
 					}
 					used[rack[id]]++
 					holds[fmt.Sprint(id)]++
 				}
 				if tt.perRack && len(used) != tt.factor {
-					t.Errorf("partition %d: %v are on %d racks", p, replicas, len(used))
+					t.Errorf("partition %d: %v are on %d racks, want %d", p, replicas, len(used), tt.factor)
 				}
 			}
 			for id, n := range leads {
 				if n != partitions/alive {
-					t.Errorf("broker %d leads %d of %d", id, n, partitions)
+					t.Errorf("broker %d leads %d of %d partitions, want %d", id, n, partitions, partitions/alive)
 				}
 			}
 			if len(holds) != len(tt.racks) {
-				t.Errorf("replicas per broker: %v", holds)
+				t.Errorf("replicas per broker: got %v, want some on every broker", holds)
 			}
 		})
 	}
@@ -256,8 +256,8 @@ func TestAlterConfigs(t *testing.T) {
 		{name: "null", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: set}}, want: protocol.InvalidRequest},
 		{name: "no such operation", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: 9, Value: new("5")}}, want: protocol.InvalidRequest},
 		{name: "set one, delete an unset value", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: set, Value: new("6")}, {Name: "no.such.config", Op: del}}, config: map[string]string{"retention.ms": "6"}},
-		{name: "blanks and capitals", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: set, Value: new(" 1000 ")}, {Name: "unclean.leader.election.enable", Op: set, Value: new("True")}}, config: map[string]string{"retention.ms": "1000", "unclean.leader.election.enable": "true"}},
-		{name: "a contradiction", kind: topic, resource: "orders", changes: []change{{Name: "min.compaction.lag.ms", Op: set, Value: new("1000")}, {Name: "max.compaction.lag.ms", Op: set, Value: new("500")}}, want: protocol.InvalidConfig},
+		{name: "whitespace and mixed case", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: set, Value: new(" 1000 ")}, {Name: "unclean.leader.election.enable", Op: set, Value: new("True")}}, config: map[string]string{"retention.ms": "1000", "unclean.leader.election.enable": "true"}},
+		{name: "conflicting values", kind: topic, resource: "orders", changes: []change{{Name: "min.compaction.lag.ms", Op: set, Value: new("1000")}, {Name: "max.compaction.lag.ms", Op: set, Value: new("500")}}, want: protocol.InvalidConfig},
 		{name: "append to a number", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: app, Value: new("5")}}, want: protocol.InvalidConfig},
 		{name: "twice", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: del}, {Name: "retention.ms", Op: del}}, want: protocol.InvalidRequest},
 		{name: "all or nothing", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: del}, {Name: "segment.ms", Op: set, Value: new("x")}}, want: protocol.InvalidConfig},
@@ -266,11 +266,11 @@ func TestAlterConfigs(t *testing.T) {
 		{name: "all brokers", kind: broker, changes: []change{{Name: "log.retention.ms", Op: set, Value: new("8")}}, config: map[string]string{"log.retention.ms": "8"}},
 		{name: "all brokers, zero retention", kind: broker, changes: []change{{Name: "log.retention.ms", Op: set, Value: new("0")}}, want: protocol.InvalidRequest},
 		{name: "a topic, zero retention", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: set, Value: new("0")}}, config: map[string]string{"retention.ms": "0"}},
-		{name: "all brokers, a contradiction", kind: broker, changes: []change{{Name: "log.cleaner.min.compaction.lag.ms", Op: set, Value: new("1000")}, {Name: "log.cleaner.max.compaction.lag.ms", Op: set, Value: new("500")}}, want: protocol.InvalidRequest},
-		{name: "one broker, a contradiction", kind: broker, resource: "1", changes: []change{{Name: "log.cleaner.min.compaction.lag.ms", Op: set, Value: new("1000")}, {Name: "log.cleaner.max.compaction.lag.ms", Op: set, Value: new("500")}}, want: protocol.InvalidRequest},
+		{name: "all brokers, conflicting values", kind: broker, changes: []change{{Name: "log.cleaner.min.compaction.lag.ms", Op: set, Value: new("1000")}, {Name: "log.cleaner.max.compaction.lag.ms", Op: set, Value: new("500")}}, want: protocol.InvalidRequest},
+		{name: "one broker, conflicting values", kind: broker, resource: "1", changes: []change{{Name: "log.cleaner.min.compaction.lag.ms", Op: set, Value: new("1000")}, {Name: "log.cleaner.max.compaction.lag.ms", Op: set, Value: new("500")}}, want: protocol.InvalidRequest},
 		{name: "all brokers, delete an unset value", kind: broker, changes: []change{{Name: "no.such.config", Op: del}}},
 		{name: "all brokers, unknown", kind: broker, changes: []change{{Name: "no.such.config", Op: set, Value: new("1")}}, want: protocol.InvalidConfig},
-		{name: "all brokers, read when they start", kind: broker, changes: []change{{Name: "num.partitions", Op: set, Value: new("1")}}, want: protocol.InvalidRequest},
+		{name: "all brokers, a static setting", kind: broker, changes: []change{{Name: "num.partitions", Op: set, Value: new("1")}}, want: protocol.InvalidRequest},
 		{name: "one broker", kind: broker, resource: "1", changes: []change{{Name: "log.cleaner.threads", Op: set, Value: new("2")}}, config: map[string]string{"log.cleaner.threads": "2"}},
 		{name: "one broker, delete an unset value", kind: broker, resource: "1", changes: []change{{Name: "no.such.config", Op: del}}},
 		{name: "no such broker", kind: broker, resource: "7", changes: []change{{Name: "log.cleaner.threads", Op: set, Value: new("2")}}, want: protocol.InvalidRequest},
@@ -298,7 +298,7 @@ func TestAlterConfigs(t *testing.T) {
 			}
 		})
 	}
-	t.Run("an existing contradiction", func(t *testing.T) {
+	t.Run("an existing conflict", func(t *testing.T) {
 		records := append(brokerRecords(1), topicRecords("orders", orders, on(1, []int32{1}, 1))...)
 		resource := metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}
 		r := testRound(image(t, append(records,
@@ -319,7 +319,7 @@ func TestAlterConfigs(t *testing.T) {
 			}
 		}
 	})
-	t.Run("the older form replaces all", func(t *testing.T) {
+	t.Run("the older form replaces all settings", func(t *testing.T) {
 		records := append(brokerRecords(1), topicRecords("orders", orders, on(1, []int32{1}, 1))...)
 		resource := metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}
 		r := testRound(image(t, append(records, metadata.ConfigRecord{Resource: resource, Name: "retention.ms", Value: new("5")})...))
@@ -328,7 +328,7 @@ func TestAlterConfigs(t *testing.T) {
 		req.Resources = []kmsg.AlterConfigsRequestResource{one, one}
 		resp := r.alterConfigs(req)
 		if code(resp.Resources[0].ErrorCode) != protocol.None || code(resp.Resources[1].ErrorCode) != protocol.InvalidRequest {
-			t.Errorf("%+v", resp.Resources)
+			t.Errorf("got %+v, want NONE, then INVALID_REQUEST", resp.Resources)
 		}
 		if d := cmp.Diff(map[string]string{"segment.ms": "9"}, r.delta.Config(resource)); d != "" {
 			t.Errorf("config (-want +got):\n%s", d)

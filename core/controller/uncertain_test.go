@@ -56,8 +56,8 @@ func TestUnknownOutcomes(t *testing.T) {
 		want   protocol.ErrorCode
 		topics int
 	}{
-		{name: "but committed", fault: consensustest.UnknownCommitted, within: time.Second, topics: 1},
-		{name: "and lost", fault: consensustest.UnknownLost, want: protocol.NotController},
+		{name: "unknown but committed", fault: consensustest.UnknownCommitted, within: time.Second, topics: 1},
+		{name: "unknown and lost", fault: consensustest.UnknownLost, want: protocol.NotController},
 		{name: "overloaded, then committed", fault: consensustest.RejectedOverloaded, within: time.Second, topics: 1},
 	}
 	for _, tt := range tests {
@@ -65,7 +65,7 @@ func TestUnknownOutcomes(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newCluster(t, 1)
 				c.log.Elect(1, 1)
-				c.allIn()
+				c.awaitUnfenced()
 				c.log.NextOutcome(tt.fault)
 				got := make(chan error, 1)
 				go func() { got <- c.try(t.Context(), "orders") }()
@@ -83,7 +83,7 @@ func TestUnknownOutcomes(t *testing.T) {
 					t.Errorf("got %v, want %v", err, tt.want)
 				}
 				if n := c.topics(); n != tt.topics {
-					t.Errorf("%d topics, want %d", n, tt.topics)
+					t.Errorf("got %d topics, want %d", n, tt.topics)
 				}
 				c.node[1].mustCreate("after", 1, 1) // the controller still works
 			})
@@ -95,7 +95,7 @@ func TestNothingIsDecidedOnAnUnknownOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1)
 		c.log.Elect(1, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		c.log.NextOutcome(consensustest.UnknownLost)
 		first, second := make(chan error, 1), make(chan error, 1)
 		go func() { first <- c.try(t.Context(), "orders") }()
@@ -104,28 +104,28 @@ func TestNothingIsDecidedOnAnUnknownOutcome(t *testing.T) {
 		defer cancel()
 		go func() { second <- c.try(ctx, "orders") }()
 		if err := <-second; protocol.CodeOf(err) != protocol.RequestTimedOut {
-			t.Errorf("the second got %v", err)
+			t.Errorf("second request: got %v, want REQUEST_TIMED_OUT", err)
 		}
 		if c.node[1].registration.Fenced() {
-			t.Error("heartbeats wait for the proposal")
+			t.Error("the broker was fenced: heartbeats must not wait for the proposal")
 		}
 		c.log.Depose()
 		synctest.Wait()
 		if err := c.try(t.Context(), "x"); protocol.CodeOf(err) != protocol.NotController {
-			t.Errorf("deposed and unresolved, it answers %v", err)
+			t.Errorf("deposed with an unresolved proposal: got %v, want NOT_CONTROLLER", err)
 		}
 		c.log.Elect(1, 2)
 		if err := <-first; protocol.CodeOf(err) != protocol.NotController {
-			t.Errorf("the first got %v", err)
+			t.Errorf("first request: got %v, want NOT_CONTROLLER", err)
 		}
 	})
 }
 
-func TestDeposedInTheMiddle(t *testing.T) {
+func TestDeposedDuringAProposal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		c.log.Elect(1, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		c.log.Hold()
 		results := make(chan error, 20)
 		for n := range 20 {
@@ -136,7 +136,7 @@ func TestDeposedInTheMiddle(t *testing.T) {
 		c.log.Release()
 		for range 20 {
 			if err := <-results; protocol.CodeOf(err) != protocol.NotController {
-				t.Errorf("got %v", err)
+				t.Errorf("got %v, want NOT_CONTROLLER", err)
 			}
 		}
 		c.eventually("the new controller is active", time.Second, func() bool {
@@ -144,7 +144,7 @@ func TestDeposedInTheMiddle(t *testing.T) {
 			return err == nil && (out.ErrorCode == 0 || protocol.ErrorCode(out.ErrorCode) == protocol.TopicAlreadyExists)
 		})
 		if n := c.topics(); n != 1 {
-			t.Errorf("%d topics", n)
+			t.Errorf("got %d topics, want 1", n)
 		}
 	})
 }
@@ -153,7 +153,7 @@ func TestManyCreatesTakeFewProposals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		c.log.Elect(2, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		before := len(c.log.Entries())
 		c.log.Hold()
 		var wg sync.WaitGroup
@@ -168,10 +168,10 @@ func TestManyCreatesTakeFewProposals(t *testing.T) {
 		c.log.Release()
 		wg.Wait()
 		if n := len(c.log.Entries()) - before; n > 3 {
-			t.Errorf("%d proposals", n)
+			t.Errorf("got %d proposals, want at most 3", n)
 		}
 		if n := c.topics(); n != 100 {
-			t.Errorf("%d topics", n)
+			t.Errorf("got %d topics, want 100", n)
 		}
 	})
 }
@@ -180,7 +180,7 @@ func TestLostAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 2)
 		c.log.Elect(1, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		c.mu.Lock()
 		c.lost = 1
 		c.mu.Unlock()
@@ -194,7 +194,7 @@ func TestLostAnswers(t *testing.T) {
 				continue
 			}
 			if protocol.CodeOf(err) != protocol.RequestTimedOut {
-				t.Errorf("a lost answer is %v", err)
+				t.Errorf("lost response: got %v, want REQUEST_TIMED_OUT", err)
 			}
 			synctest.Wait()
 			if got := c.topics(); got != n+1 {
@@ -209,7 +209,7 @@ func TestLostAnswers(t *testing.T) {
 		ids.BrokerID, ids.BrokerEpoch = 2, c.node[2].registration.Epoch()
 		resp, err := c.node[2].client.Do(t.Context(), ids)
 		if err != nil || resp.(*kmsg.AllocateProducerIDsResponse).ProducerIDLen != 1000 {
-			t.Errorf("producer ids: %+v, %v", resp, err)
+			t.Errorf("got %+v, %v; want 1000 producer ids", resp, err)
 		}
 	})
 }
@@ -220,35 +220,35 @@ func TestNoControllerAtAll(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if _, err := c.node[1].create(ctx, "orders", 1, 1); protocol.CodeOf(err) != protocol.RequestTimedOut {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want REQUEST_TIMED_OUT", err)
 		}
 		if err := c.try(t.Context(), "orders"); protocol.CodeOf(err) != protocol.NotController {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want NOT_CONTROLLER", err)
 		}
 	})
 }
 
-func TestEnvelopeLetsOnlyClientsRequestsThrough(t *testing.T) {
+func TestEnvelopeAcceptsOnlyClientRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1)
 		c.log.Elect(1, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		alter := kmsg.NewPtrAlterPartitionRequest()
 		alter.SetVersion(3)
 		bad := []*kmsg.EnvelopeRequest{seal(alter), {RequestData: []byte("rubbish")}, {}}
 		for _, e := range bad {
 			if got := c.node[1].client.HandleForwarded(t.Context(), e); protocol.ErrorCode(got.ErrorCode) != protocol.InvalidRequest {
-				t.Errorf("got %v", protocol.ErrorCode(got.ErrorCode))
+				t.Errorf("got %v, want INVALID_REQUEST", protocol.ErrorCode(got.ErrorCode))
 			}
 		}
 	})
 }
 
-func TestPlentyOfPartitionsSurviveTheirBroker(t *testing.T) {
+func TestFailoverOfManyPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		c.log.Elect(1, 1)
-		c.allIn()
+		c.awaitUnfenced()
 		for n := range 8 { // more changes than a proposal holds
 			c.node[1].mustCreate(fmt.Sprint("t", n), 2000, 3)
 		}
@@ -265,11 +265,11 @@ func TestPlentyOfPartitionsSurviveTheirBroker(t *testing.T) {
 		})
 		for _, e := range c.log.Entries() {
 			if len(e.Data) > 512<<10 {
-				t.Errorf("a proposal of %d bytes", len(e.Data))
+				t.Errorf("got a proposal of %d bytes, want at most 512 KiB", len(e.Data))
 			}
 		}
 		if b, _ := c.node[1].images.Current().Broker(3); b.Fenced {
-			t.Error("broker 3 was fenced meanwhile")
+			t.Error("broker 3 was fenced during the failover")
 		}
 	})
 }
@@ -288,7 +288,7 @@ func (f *forgetful) Propose(ctx context.Context, p consensus.Proposal) consensus
 	return f.Client.Propose(ctx, p)
 }
 
-// The proposal is the one with which a new controller names the cluster, without any request.
+// The dropped proposal holds the cluster id, which a new controller writes without a request.
 func TestProposalThatNeverArrivedIsRepeated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fake, log := consensustest.NewFake(), slog.New(slog.DiscardHandler)
