@@ -37,7 +37,7 @@ func (m *machine) describe(id string) kmsg.DescribeGroupsResponseGroup {
 	dg := kmsg.NewDescribeGroupsResponseGroup()
 	dg.Group = id
 	g := m.groups[id]
-	if g == nil || g.consumer != nil { // ConsumerGroupDescribe has those
+	if g == nil || g.consumer != nil { // ConsumerGroupDescribe handles consumer groups
 		dg.State = dead.String()
 		return dg
 	}
@@ -80,7 +80,7 @@ func (m *machine) remove(t *coordinator.Turn, id string) (code protocol.ErrorCod
 	return protocol.None, false
 }
 
-// removeOffsets deletes offsets of a group, one code for each partition.
+// removeOffsets deletes a group's offsets and returns one code for each partition.
 func (m *machine) removeOffsets(t *coordinator.Turn, req *kmsg.OffsetDeleteRequest, img *metadata.Image) ([][]protocol.ErrorCode, protocol.ErrorCode) {
 	g := m.groups[req.Group]
 	switch {

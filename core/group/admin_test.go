@@ -23,7 +23,7 @@ func TestListGroups(t *testing.T) {
 		{"all", nil, nil, []string{"g stable-group Stable consumer", "simple Empty "}},
 		{"by state", []string{"stable"}, nil, []string{"g stable-group Stable consumer"}},
 		{"by several states", []string{"Dead", "Empty"}, nil, []string{"simple Empty "}},
-		{"by no such state", []string{"Confused"}, nil, nil},
+		{"by an unknown state", []string{"Confused"}, nil, nil},
 		{"by type", nil, []string{"Classic"}, []string{"g stable-group Stable consumer", "simple Empty "}},
 		{"by another type", nil, []string{"consumer"}, nil},
 	}
@@ -34,7 +34,7 @@ func TestListGroups(t *testing.T) {
 		simple := b.consumer()
 		simple.group = "simple"
 		want(t, "commit", simple.commit("orders", 0, 1), protocol.None)
-		want(t, "an id given out", b.consumer().joinOnce(), protocol.MemberIDRequired)
+		want(t, "first join", b.consumer().joinOnce(), protocol.MemberIDRequired)
 		for _, tt := range tests {
 			req := kmsg.NewPtrListGroupsRequest()
 			req.Version, req.StatesFilter, req.TypesFilter = 5, tt.states, tt.types
@@ -52,7 +52,7 @@ func TestListGroups(t *testing.T) {
 		b.topic.Depose(0)
 		synctest.Wait()
 		if resp := b.ListGroups(t.Context(), kmsg.NewPtrListGroupsRequest()); resp.ErrorCode != 0 || len(resp.Groups) != 0 {
-			t.Errorf("another leads: got %+v, want nothing and no error", resp)
+			t.Errorf("after losing leadership: got %+v, want no groups and no error", resp)
 		}
 		b.log.Hold()
 		b.log.Write(0, groupKey("x"), nil)
@@ -72,12 +72,12 @@ func TestDescribeGroups(t *testing.T) {
 		join(t, c)
 		got := b.describe("g")
 		if got.State != "Stable" || got.ProtocolType != "consumer" || got.Protocol != "range" || len(got.Members) != 1 {
-			t.Fatalf("got %+v", got)
+			t.Fatalf("got %+v, want a stable consumer group with protocol range and one member", got)
 		}
 		m := got.Members[0]
 		if m.MemberID != c.id || *m.InstanceID != "one" || m.ClientID != "client" || m.ClientHost != "127.0.0.1" ||
 			string(m.ProtocolMetadata) != "metadata of range" || string(m.MemberAssignment) != "for "+c.id {
-			t.Errorf("member %+v", m)
+			t.Errorf("member description %+v does not match the client", m)
 		}
 	})
 }
@@ -113,25 +113,25 @@ func TestDeleteGroups(t *testing.T) {
 func TestPartitionFor(t *testing.T) {
 	tests := []struct {
 		group string
-		want  int32 // of 50; abs(hashCode) as Java has it
+		want  int32 // Java's abs(hashCode) modulo 50
 	}{
 		{"", 0},
 		{"a", 47},
 		{"test", 48},
-		{"console-consumer-1", partitionOfJava("console-consumer-1", 50)},
-		{"grüße", partitionOfJava("grüße", 50)},
+		{"console-consumer-1", javaPartition("console-consumer-1", 50)},
+		{"grüße", javaPartition("grüße", 50)},
 	}
 	for _, tt := range tests {
 		if got := partitionFor(tt.group, 50); got != tt.want {
-			t.Errorf("%q: partition %d, want %d", tt.group, got, tt.want)
+			t.Errorf("%q: got partition %d, want %d", tt.group, got, tt.want)
 		}
 	}
 }
 
-// partitionOfJava is an independent implementation with 64-bit arithmetic.
-func partitionOfJava(s string, partitions int64) int32 {
+// javaPartition is an independent implementation with 64-bit arithmetic.
+func javaPartition(s string, partitions int64) int32 {
 	var h int64
-	for _, r := range s { // characters outside of the basic plane are two in Java
+	for _, r := range s { // Java counts a character outside the basic plane as two
 		h = (h*31 + int64(r)) % (1 << 32)
 	}
 	return int32((h & 0x7fffffff) % partitions)

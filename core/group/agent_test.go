@@ -21,7 +21,7 @@ type agent struct {
 	regex    *string
 	assignor *string
 	owned    partitions
-	message  string // of the last error
+	message  string // the last error message
 }
 
 func (b *broker) agent(topics ...string) *agent {
@@ -34,7 +34,7 @@ func (a *agent) request() *kmsg.ConsumerGroupHeartbeatRequest {
 	return req
 }
 
-// full adds what a client sends when it joins, or when something has changed.
+// full adds the fields that a client sends when it joins, or when something has changed.
 func (a *agent) full() *kmsg.ConsumerGroupHeartbeatRequest {
 	req := a.request()
 	req.RebalanceTimeoutMillis = int32(rebalanceTimeout.Milliseconds())
@@ -126,7 +126,7 @@ func (b *broker) describeConsumers(group string) kmsg.ConsumerGroupDescribeRespo
 func (b *broker) wantConsumers(state string) {
 	b.t.Helper()
 	if got := b.describeConsumers("g").State; got != state {
-		b.t.Errorf("state %s, want %s", got, state)
+		b.t.Errorf("got state %s, want %s", got, state)
 	}
 }
 
@@ -141,5 +141,5 @@ func settleAgents(t *testing.T, agents ...*agent) {
 			return
 		}
 	}
-	t.Error("the group does not become stable")
+	t.Error("the group did not become stable")
 }

@@ -15,7 +15,7 @@ type assignee struct {
 	instance string // "" for a dynamic member
 	// topics is its subscription, shared by members that subscribe to the same topics.
 	topics *topicSizes
-	// current is what the group's last target gives it.
+	// current is its share of the group's last target assignment.
 	current partitions
 }
 
@@ -28,7 +28,7 @@ func (t topicSizes) has(p partition) bool { return p.index >= 0 && p.index < t[p
 // result depends only on its arguments.
 type assignor func(members []assignee) map[string]partitions
 
-// assignors are those that a member may ask for, by Kafka's names.
+// assignors holds the assignors that a member may request, by their Kafka names.
 var assignors = map[string]assignor{"uniform": assignUniformly, "range": assignRanges}
 
 // assignRanges cuts every topic into one range for each subscriber. Members that subscribe to the
@@ -36,7 +36,7 @@ var assignors = map[string]assignor{"uniform": assignUniformly, "range": assignR
 func assignRanges(members []assignee) map[string]partitions {
 	members = slices.Clone(members)
 	slices.SortFunc(members, func(a, b assignee) int {
-		return cmp.Compare(cmp.Or(a.instance, a.id), cmp.Or(b.instance, b.id)) // restarts keep their place
+		return cmp.Compare(cmp.Or(a.instance, a.id), cmp.Or(b.instance, b.id)) // a restarted member keeps its place
 	})
 	given := map[string][]partition{}
 	for _, pool := range poolsOf(members) {
@@ -76,7 +76,7 @@ type pool struct {
 
 // poolsOf groups the topics by their subscribers, those with the fewest subscribers first.
 func poolsOf(members []assignee) []*pool {
-	kinds := map[*topicSizes]int{} // of subscription
+	kinds := map[*topicSizes]int{} // numbers the distinct subscriptions
 	for _, m := range members {
 		if _, ok := kinds[m.topics]; !ok {
 			kinds[m.topics] = len(kinds)
@@ -113,9 +113,9 @@ func poolsOf(members []assignee) []*pool {
 	})
 }
 
-// maxLevelings bounds how often partitions are evened out between members whose subscriptions
+// maxBalancePasses bounds how often partitions are evened out between members whose subscriptions
 // overlap without being the same. With equal subscriptions once is enough.
-const maxLevelings = 16
+const maxBalancePasses = 16
 
 // assignUniformly gives all members the same number of partitions, or one more, as far as their
 // subscriptions allow, and moves as few as possible.
@@ -134,7 +134,7 @@ func assignUniformly(members []assignee) map[string]partitions {
 			load[to]++
 		}
 	}
-	for range maxLevelings {
+	for range maxBalancePasses {
 		moved := false
 		for _, p := range pools {
 			moved = p.level(load) || moved

@@ -38,7 +38,7 @@ func TestAssignors(t *testing.T) {
 		{"range: same ranges of each topic", assignRanges, []assignee{{id: "b", topics: both}, {id: "a", topics: both}, {id: "c", topics: both}}, map[string]partitions{
 			"a": parts(1, 0, 1).with(parts(2, 0, 1)), "b": parts(1, 2).with(parts(2, 2)), "c": parts(1, 3).with(parts(2, 3)),
 		}},
-		{"range: instances order before ids", assignRanges, []assignee{{id: "a", instance: "2", topics: one}, {id: "b", instance: "1", topics: one}}, map[string]partitions{
+		{"range: instance ids take precedence over member ids", assignRanges, []assignee{{id: "a", instance: "2", topics: one}, {id: "b", instance: "1", topics: one}}, map[string]partitions{
 			"a": parts(1, 2, 3), "b": parts(1, 0, 1),
 		}},
 		{"range: only subscribers", assignRanges, []assignee{{id: "a", topics: one}, {id: "b", topics: both}, {id: "c", topics: none}}, map[string]partitions{
@@ -47,7 +47,7 @@ func TestAssignors(t *testing.T) {
 		{"uniform: a new member takes what it needs and no more", assignUniformly, []assignee{{id: "a", topics: one, current: parts(1, 0, 1, 2, 3)}, {id: "b", topics: one}}, map[string]partitions{
 			"a": parts(1, 0, 1), "b": parts(1, 2, 3),
 		}},
-		{"uniform: what a member left goes to the one with the least", assignUniformly, []assignee{{id: "a", topics: one, current: parts(1, 3, 2)}, {id: "b", topics: one, current: parts(1, 1)}}, map[string]partitions{
+		{"uniform: a free partition goes to the least loaded member", assignUniformly, []assignee{{id: "a", topics: one, current: parts(1, 3, 2)}, {id: "b", topics: one, current: parts(1, 1)}}, map[string]partitions{
 			"a": parts(1, 2, 3), "b": parts(1, 0, 1),
 		}},
 		{"uniform: more members than partitions", assignUniformly, []assignee{{id: "a", topics: sizes(map[byte]int32{1: 1})}, {id: "b", topics: sizes(map[byte]int32{1: 1})}}, map[string]partitions{
@@ -73,7 +73,7 @@ func TestAssignors(t *testing.T) {
 
 // Every subscribed partition goes to exactly one subscriber. With equal subscriptions, the uniform
 // assignor balances the members to within one partition, with the fewest moves.
-func TestAssignorsAnyGroup(t *testing.T) {
+func TestAssignorsOnRandomGroups(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		subs := []*topicSizes{
 			sizes(map[byte]int32{1: rapid.Int32Range(0, 20).Draw(t, "one")}),
@@ -105,7 +105,7 @@ func TestAssignorsAnyGroup(t *testing.T) {
 				kept += len(got[m.id].and(m.current))
 				for _, p := range got[m.id] {
 					if other, twice := seen[p]; twice || !m.topics.has(p) {
-						t.Fatalf("%s gives %v to %s (before to %q)", name, p, m.id, other)
+						t.Fatalf("%s gives %v to %s (previous owner: %q)", name, p, m.id, other)
 					}
 					seen[p] = m.id
 				}
@@ -132,7 +132,7 @@ func TestAssignorsAnyGroup(t *testing.T) {
 				keepable += min(valid, each)
 			}
 			if most-least > 1 || kept != keepable {
-				t.Fatalf("between %d and %d partitions each, %d stayed of %d that could", least, most, kept, keepable)
+				t.Fatalf("members got %d to %d partitions and kept %d; want a spread of at most 1 and %d kept", least, most, kept, keepable)
 			}
 		}
 	})

@@ -41,11 +41,11 @@ func (l *ledger) release(id string, ps partitions) {
 	}
 }
 
-// client is one process that consumes: it joins, runs until its life is over, and leaves or dies.
+// client is one consumer process: it joins, runs for a while, and then leaves or crashes.
 type client interface {
-	// step does what comes next, and returns how long the client then waits.
+	// step performs the client's next action and returns how long to wait afterwards.
 	step() time.Duration
-	// end ends the client; one that crashes says nothing.
+	// end stops the client. A client that crashes does not leave the group.
 	end(crash bool)
 }
 
@@ -68,7 +68,7 @@ func (c *newClient) step() time.Duration {
 		c.ledger.release(c.id, c.owned)
 		c.epoch, c.owned = epochToJoin, nil
 		return 0
-	default: // the coordinator moves
+	default: // the coordinator is moving
 		return time.Second
 	}
 	if assigned == nil {
@@ -138,7 +138,7 @@ func (c *classicClient) forget() {
 	c.owned, c.id = nil, ""
 }
 
-// fetchAssignment has the leader deal the partitions out in turn.
+// fetchAssignment has the leader assign the partitions round-robin.
 func (c *classicClient) fetchAssignment() protocol.ErrorCode {
 	req := kmsg.NewPtrSyncGroupRequest()
 	req.Version, req.Group, req.MemberID, req.Generation = 3, c.group, c.id, c.generation

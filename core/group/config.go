@@ -14,7 +14,7 @@ type Config struct {
 	// Authorization limits a regular expression to the topics that its member may describe. The
 	// caller makes all other checks.
 	Authorization acl.Policy
-	// MinSessionTimeout and MaxSessionTimeout bound what a member may ask for
+	// MinSessionTimeout and MaxSessionTimeout bound the timeout that a member may request
 	// [group.min.session.timeout.ms, group.max.session.timeout.ms]. Short sessions detect failures
 	// sooner but need more heartbeats. Default 6 s and 30 min.
 	MinSessionTimeout, MaxSessionTimeout time.Duration
@@ -22,7 +22,7 @@ type Config struct {
 	// [group.initial.rebalance.delay.ms]. Default 3 s; 0 suits development, where consumers start one
 	// at a time.
 	InitialRebalanceDelay time.Duration
-	// NewMemberJoinTimeout is the session of a member that has joined and waits for
+	// NewMemberJoinTimeout is the session timeout of a new member that is waiting for
 	// its first rebalance to end. Default 5 min, as in Kafka.
 	NewMemberJoinTimeout time.Duration
 	// MaxGroupSize is how many members a group may have, including those that have only received

@@ -7,11 +7,11 @@ import (
 
 func TestConfigValidate(t *testing.T) {
 	if err := DefaultConfig().Validate(); err != nil {
-		t.Errorf("the defaults: %v", err)
+		t.Errorf("the defaults are invalid: %v", err)
 	}
 	err := Config{InitialRebalanceDelay: -1, MaxSessionTimeout: -1, MaxOffsetMetadataBytes: -1}.Validate()
 	if err == nil {
-		t.Fatal("no error")
+		t.Fatal("an invalid config was accepted")
 	}
 	for _, want := range []string{
 		"minimum session timeout", "maximum session timeout", "initial rebalance delay", "new member join timeout", "maximum group size",
@@ -19,7 +19,7 @@ func TestConfigValidate(t *testing.T) {
 		"consumer session timeout", "consumer heartbeat interval", "maximum number of consumers", "assignors", "retention check interval",
 	} {
 		if !strings.Contains(err.Error(), want) {
-			t.Errorf("nothing about %q in %v", want, err)
+			t.Errorf("got %v, want an error about %q", err, want)
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// memberStep is what a member of a consumer group asks for, whichever protocol it speaks.
+// memberStep is a consumer group member's request, in either protocol.
 type memberStep struct {
 	id string
 	// before is the member's current state; nil if it is new. It has another id if the new one takes
@@ -47,7 +47,7 @@ func (m *machine) advance(t *coordinator.Turn, g *group, s memberStep) standing 
 		c = newConsumerGroup()
 	}
 	if s.replaces() {
-		writeGone(t, g.id, s.before.id)
+		writeMemberTombstones(t, g.id, s.before.id)
 	}
 	isNew := s.before == nil || s.replaces()
 	if isNew || !reflect.DeepEqual(s.before.subscription, s.subscription) {
@@ -156,7 +156,7 @@ func (c *consumerGroup) changesAssignor(s memberStep, offered []string) bool {
 	return s.before.assignor != s.subscription.assignor && preferredAssignor(c.inOrder(), offered) != preferredAssignor(c.after(s), offered)
 }
 
-// after returns the members as they will be after the step, by id.
+// after returns the members as they will be after the step, sorted by id.
 func (c *consumerGroup) after(s memberStep) []*consumerMember {
 	members := slices.DeleteFunc(c.inOrder(), func(m *consumerMember) bool { return m == s.before })
 	members = append(members, &consumerMember{id: s.id, subscription: s.subscription})
@@ -164,8 +164,8 @@ func (c *consumerGroup) after(s memberStep) []*consumerMember {
 	return members
 }
 
-// writeGone deletes all records of a member.
-func writeGone(t *coordinator.Turn, group, member string) {
+// writeMemberTombstones deletes all records of a member.
+func writeMemberTombstones(t *coordinator.Turn, group, member string) {
 	for _, version := range memberKeys {
 		t.Write(consumerKey(version, group, member), nil)
 	}
@@ -229,7 +229,7 @@ func (m *machine) removeConsumers(t *coordinator.Turn, g *group, gone ...*consum
 		return
 	}
 	for _, mem := range gone {
-		writeGone(t, g.id, mem.id)
+		writeMemberTombstones(t, g.id, mem.id)
 	}
 	t.Write(consumerKey(consumerEpochKey, g.id), epochValue(g.consumer.epoch+1, g.consumer.topicsHash))
 }

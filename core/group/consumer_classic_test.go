@@ -94,7 +94,7 @@ func TestCommitsExtendAClassicSession(t *testing.T) {
 		want(t, "commit", old.commit("orders", 0, 1), protocol.None)
 		time.Sleep(session - time.Second)
 		req := &kmsg.TxnOffsetCommitRequest{Version: 3, Group: "g", MemberID: old.id, Generation: old.generation}
-		want(t, "commit in a transaction", b.pendAs(req, 0, 2), protocol.None)
+		want(t, "commit in a transaction", b.txnCommitAs(req, 0, 2), protocol.None)
 		time.Sleep(session - time.Second)
 		want(t, "heartbeat", old.heartbeat(), protocol.None)
 	})
@@ -109,7 +109,7 @@ func TestRemovalByInstanceID(t *testing.T) {
 			want(t, "leave", protocol.ErrorCode(b.LeaveGroup(t.Context(), req).Members[0].ErrorCode), code)
 		}
 		if got := b.describeConsumers("g").Epoch; got != old.generation+1 {
-			t.Errorf("epoch %d, want %d", got, old.generation+1)
+			t.Errorf("got epoch %d, want %d", got, old.generation+1)
 		}
 	})
 }

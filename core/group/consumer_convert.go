@@ -53,7 +53,7 @@ func (m *machine) upgrade(t *coordinator.Turn, g *group, fail func(error)) {
 		if err != nil {
 			return
 		}
-		for id, timer := range g.pending { // they join the group as it is now
+		for id, timer := range g.pending { // they will join the upgraded group
 			timer.Stop()
 			delete(g.pending, id)
 		}
@@ -63,7 +63,7 @@ func (m *machine) upgrade(t *coordinator.Turn, g *group, fail func(error)) {
 	converted(t, fail)
 }
 
-// upgraded returns the members of a classic group as those of a consumer group.
+// upgraded converts the members of a classic group to consumer group members.
 func (m *machine) upgraded(g *group) ([]*consumerMember, error) {
 	refused := func(why string) ([]*consumerMember, error) {
 		return nil, protocol.Errorf(protocol.GroupIDNotFound, "group %s is a classic group and cannot be upgraded: %s", g.id, why)
@@ -201,8 +201,8 @@ func (m *machine) downgrade(t *coordinator.Turn, g *group, gone []*consumerMembe
 	return true
 }
 
-// joinConsumers takes a member of the classic protocol into a consumer group, or has it rejoin. It
-// need not wait for the others: it gets what is free, and is told to rejoin when there is more.
+// joinConsumers handles a classic member's JoinGroup in a consumer group. The member does not wait
+// for the others: it gets the free partitions, and is told to rejoin when more become free.
 func (m *machine) joinConsumers(t *coordinator.Turn, g *group, req *kmsg.JoinGroupRequest, client ClientInfo, reply *joinReply) {
 	c := g.consumer
 	if len(c.members) == 0 {
@@ -290,8 +290,8 @@ func (c *consumerGroup) classicMember(id string, instance *string, generation in
 	return mem, protocol.None
 }
 
-// mustRejoin reports whether there is something new for a member of the classic protocol: it only
-// hears of it by joining again.
+// mustRejoin reports whether a classic member's assignment is out of date. The member can only
+// get the new one by rejoining.
 func (c *consumerGroup) mustRejoin(mem *consumerMember) bool {
 	switch {
 	case mem.epoch < c.epoch, mem.state == revoking:
@@ -302,7 +302,7 @@ func (c *consumerGroup) mustRejoin(mem *consumerMember) bool {
 	return false
 }
 
-// syncConsumers gives a member of the classic protocol its assignment.
+// syncConsumers gives a classic member its assignment.
 func (m *machine) syncConsumers(t *coordinator.Turn, g *group, req *kmsg.SyncGroupRequest, reply *syncReply) {
 	mem, code := g.consumer.classicMember(req.MemberID, req.InstanceID, req.Generation)
 	if code != protocol.None {
@@ -326,7 +326,7 @@ func (m *machine) syncConsumers(t *coordinator.Turn, g *group, req *kmsg.SyncGro
 	reply.to.SendCommitted(t, resp)
 }
 
-// heartbeatConsumers renews the session of a member of the classic protocol, and tells it when to
+// heartbeatConsumers renews the session of a classic member, and tells it when to
 // rejoin.
 func (m *machine) heartbeatConsumers(t *coordinator.Turn, g *group, req *kmsg.HeartbeatRequest) protocol.ErrorCode {
 	mem, code := g.consumer.classicMember(req.MemberID, req.InstanceID, req.Generation)
@@ -350,7 +350,7 @@ func (m *machine) leaveClassic(t *coordinator.Turn, g *group, members []kmsg.Lea
 	var gone []*consumerMember
 	for i, lm := range members {
 		id := lm.MemberID
-		if id == "" && lm.InstanceID != nil { // an administrator names a static one by its instance alone
+		if id == "" && lm.InstanceID != nil { // an administrator names a static member by instance id alone
 			id = g.consumer.instances[*lm.InstanceID]
 		}
 		mem, err := g.consumer.find(id, lm.InstanceID, false)

@@ -29,7 +29,7 @@ func until(t *testing.T, what string, done func() bool, clients ...func()) {
 		}
 		time.Sleep(time.Second)
 	}
-	t.Fatalf("not %s after %d rounds", what, 100)
+	t.Fatalf("timed out after 100 rounds waiting until %s", what)
 }
 
 // A live group changes to the new protocol member by member, and back, and keeps its offsets.
@@ -38,29 +38,29 @@ func TestUpgradeAndDowngrade(t *testing.T) {
 		old := b.oldClient()
 		old.step()
 		if !slices.Equal(old.owned, parts(1, 0, 1, 2)) {
-			t.Fatalf("the classic member owns %v", old.owned)
+			t.Fatalf("the classic member owns %v, want all three partitions", old.owned)
 		}
 		want(t, "commit", old.commit("orders", 0, 1), protocol.None)
 
 		next := b.agent("orders")
 		want(t, "join", next.join(), protocol.None)
-		next.wantOwned(nil) // the other one still has all
+		next.wantOwned(nil) // the classic member still owns every partition
 		b.wantState(dead)
-		until(t, "shared", func() bool { return len(next.owned) == 1 && len(old.owned) == 2 },
+		until(t, "both members own partitions", func() bool { return len(next.owned) == 1 && len(old.owned) == 2 },
 			func() { old.step() }, func() { want(t, "heartbeat", next.beat(), protocol.None) })
 		b.wantConsumers("Stable")
-		want(t, "commit of the classic member", old.commit("orders", 0, 2), protocol.None)
-		want(t, "commit of the new one", next.commit("orders", 3), protocol.None)
+		want(t, "commit by the classic member", old.commit("orders", 0, 2), protocol.None)
+		want(t, "commit by the new member", next.commit("orders", 3), protocol.None)
 		if g := b.describeConsumers("g"); g.Members[0].MemberType == g.Members[1].MemberType {
-			t.Errorf("described as %+v", g.Members)
+			t.Errorf("got members %+v, want one of each type", g.Members)
 		}
 
 		b.failover()
 		want(t, "leave", next.leave(epochToLeave), protocol.None)
-		until(t, "alone", func() bool { return len(old.owned) == 3 }, func() { old.step() })
+		until(t, "the classic member owns all partitions", func() bool { return len(old.owned) == 3 }, func() { old.step() })
 		b.wantState(stable)
 		if code := protocol.ErrorCode(b.describeConsumers("g").ErrorCode); code != protocol.GroupIDNotFound {
-			t.Errorf("described as a consumer group too: %v", code)
+			t.Errorf("ConsumerGroupDescribe: got %v, want GROUP_ID_NOT_FOUND", code)
 		}
 		b.failover()
 		b.wantState(stable)
@@ -76,7 +76,7 @@ func TestEmptyGroupsChangeTheirKind(t *testing.T) {
 		want(t, "leave", a.leave(epochToLeave), protocol.None)
 		old.step()
 		b.wantState(stable)
-		want(t, "join while it has members", b.agent("orders").join(), protocol.GroupIDNotFound)
+		want(t, "join while the classic group has members", b.agent("orders").join(), protocol.GroupIDNotFound)
 		want(t, "leave", old.leave(), protocol.None)
 		want(t, "join", a.join(), protocol.None)
 		a.wantOwned(parts(1, 0, 1, 2))
@@ -94,14 +94,14 @@ func TestStaticMembersChangeTheirProtocol(t *testing.T) {
 		next.instance = old.instance
 		want(t, "join", next.join(), protocol.None)
 		next.wantOwned(parts(1, 0, 1, 2))
-		want(t, "heartbeat of the predecessor", old.heartbeat(), protocol.FencedInstanceID)
+		want(t, "heartbeat from the predecessor", old.heartbeat(), protocol.FencedInstanceID)
 		again := b.oldClient()
 		again.instance = old.instance
 		again.step()
 		if !slices.Equal(again.owned, parts(1, 0, 1, 2)) {
-			t.Errorf("the classic member owns %v", again.owned)
+			t.Errorf("the classic member owns %v, want all three partitions", again.owned)
 		}
-		want(t, "heartbeat of the predecessor", next.beat(), protocol.UnknownMemberID)
+		want(t, "heartbeat from the predecessor", next.beat(), protocol.UnknownMemberID)
 		b.wantState(stable)
 	})
 }
@@ -111,7 +111,7 @@ func TestClassicMembersOfConsumerGroups(t *testing.T) {
 		want(t, "join", b.agent("orders").join(), protocol.None)
 		other := b.oldClient()
 		other.kind = "connect"
-		want(t, "join of another type", other.join(), protocol.InconsistentGroupProtocol)
+		want(t, "join with another protocol type", other.join(), protocol.InconsistentGroupProtocol)
 		blind := b.consumer()
 		want(t, "join with metadata that cannot be read", blind.join(), protocol.InconsistentGroupProtocol)
 		old := b.oldClient()
@@ -124,7 +124,7 @@ func TestClassicMembersOfConsumerGroups(t *testing.T) {
 		old.generation = fine
 		want(t, "sync", old.sync(), protocol.None)
 		want(t, "heartbeat", old.heartbeat(), protocol.None)
-		want(t, "join of a third", b.agent("orders").join(), protocol.None)
+		want(t, "join by a third member", b.agent("orders").join(), protocol.None)
 		want(t, "heartbeat", old.heartbeat(), protocol.RebalanceInProgress)
 		want(t, "leave", old.leave(), protocol.None)
 		want(t, "heartbeat", old.heartbeat(), protocol.UnknownMemberID)
@@ -137,10 +137,10 @@ func TestFailoverAfterDowngrade(t *testing.T) {
 		old, next := b.oldClient(), b.agent("orders")
 		old.step()
 		want(t, "join", next.join(), protocol.None)
-		until(t, "shared", func() bool { return len(next.owned) == 1 }, func() { old.step() }, func() { next.beat() })
+		until(t, "both members own partitions", func() bool { return len(next.owned) == 1 }, func() { old.step() }, func() { next.beat() })
 		want(t, "leave", next.leave(epochToLeave), protocol.None)
 		b.failover()
-		until(t, "alone", func() bool { return len(old.owned) == 3 }, func() { old.step() })
+		until(t, "the classic member owns all partitions", func() bool { return len(old.owned) == 3 }, func() { old.step() })
 	})
 }
 
@@ -158,7 +158,7 @@ func TestUpgradePrefersAssignments(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !slices.Equal(members[0].assigned, parts(1, 0, 2)) || !slices.Equal(members[1].assigned, parts(1, 1)) {
-		t.Errorf("the members own %v and %v", members[0].assigned, members[1].assigned)
+		t.Errorf("the members own %v and %v, want partitions [0 2] and [1]", members[0].assigned, members[1].assigned)
 	}
 }
 

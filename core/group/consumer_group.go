@@ -13,16 +13,16 @@ import (
 // consumerGroup is a group's state, apart from its offsets, if the coordinator assigns the
 // partitions (KIP-848). It belongs to the shard's goroutine, and follows the log.
 //
-// The group's epoch grows when a member or a topic comes, goes or changes. The target is the
-// assignment of an epoch. Each member then moves to its part of it at its own pace.
+// The group epoch grows when a member or a topic is added, removed or changed. The target is the
+// assignment of an epoch. Each member then moves to its share of the target at its own pace.
 type consumerGroup struct {
 	epoch       int32
-	topicsHash  int64 // of the topics covered by the epoch
+	topicsHash  int64 // hash of the topics covered by the epoch
 	targetEpoch int32
 	targets     map[string]partitions // by member id
 	members     map[string]*consumerMember
 	instances   map[string]string    // instance id to member id
-	owners      map[partition]string // member ids
+	owners      map[partition]string // partition to member id
 
 	// seen is the image that the topics were last compared with. It is not in the log.
 	seen *metadata.Image
@@ -56,7 +56,7 @@ func (c *consumerGroup) unused() bool {
 	return c.epoch == 0 && c.targetEpoch == 0 && len(c.targets) == 0 && len(c.members) == 0
 }
 
-// inOrder returns the members by id.
+// inOrder returns the members sorted by id.
 func (c *consumerGroup) inOrder() []*consumerMember {
 	return slices.SortedFunc(maps.Values(c.members), func(a, b *consumerMember) int { return cmp.Compare(a.id, b.id) })
 }

@@ -41,7 +41,7 @@ func TestConsumersHandOver(t *testing.T) {
 	})
 }
 
-func TestHeartbeatRefuses(t *testing.T) {
+func TestInvalidHeartbeatsAreRejected(t *testing.T) {
 	tests := []struct {
 		name   string
 		change func(*kmsg.ConsumerGroupHeartbeatRequest)
@@ -52,16 +52,16 @@ func TestHeartbeatRefuses(t *testing.T) {
 		{"empty instance id", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.InstanceID = new("") }, protocol.InvalidRequest},
 		{"no timeout", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.RebalanceTimeoutMillis = -1 }, protocol.InvalidRequest},
 		{"no topics", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.SubscribedTopicNames = nil }, protocol.InvalidRequest},
-		{"owns already", func(r *kmsg.ConsumerGroupHeartbeatRequest) {
+		{"joins with owned partitions", func(r *kmsg.ConsumerGroupHeartbeatRequest) {
 			r.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{{}}
 		}, protocol.InvalidRequest},
-		{"epoch", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.MemberEpoch = -3 }, protocol.InvalidRequest},
-		{"away without an instance", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.MemberEpoch = -2 }, protocol.InvalidRequest},
-		{"assignor", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.ServerAssignor = new("sticky") }, protocol.UnsupportedAssignor},
-		{"regular expression", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.SubscribedTopicRegex = new("(") }, protocol.InvalidRegularExpression},
+		{"invalid epoch", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.MemberEpoch = -3 }, protocol.InvalidRequest},
+		{"static leave without an instance id", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.MemberEpoch = -2 }, protocol.InvalidRequest},
+		{"unknown assignor", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.ServerAssignor = new("sticky") }, protocol.UnsupportedAssignor},
+		{"invalid regular expression", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.SubscribedTopicRegex = new("(") }, protocol.InvalidRegularExpression},
 		{"unbalanced parentheses", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.SubscribedTopicRegex = new("a)|(b") }, protocol.InvalidRegularExpression},
-		{"a member that is not there", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.MemberEpoch = 4 }, protocol.UnknownMemberID},
-		{"leaves and is not there", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.MemberEpoch = -1 }, protocol.UnknownMemberID},
+		{"unknown member", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.MemberEpoch = 4 }, protocol.UnknownMemberID},
+		{"leave by an unknown member", func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.MemberEpoch = -1 }, protocol.UnknownMemberID},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -72,17 +72,17 @@ func TestHeartbeatRefuses(t *testing.T) {
 				_, code := a.send(req)
 				want(t, "heartbeat", code, tt.want)
 				if a.message == "" {
-					t.Error("the answer does not say why")
+					t.Error("the response has no error message")
 				}
 				if n := peek(t, b, func(m *machine) int { return len(m.groups) }); n != 0 {
-					t.Errorf("%d groups are left", n)
+					t.Errorf("got %d groups, want 0", n)
 				}
 			})
 		})
 	}
 }
 
-// A member must be in its epoch, to send heartbeats and to commit.
+// A member needs a valid epoch to send heartbeats and to commit.
 func TestMemberEpochs(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		first, second := b.agent("orders"), b.agent("orders")
@@ -95,7 +95,7 @@ func TestMemberEpochs(t *testing.T) {
 
 		b.failover()
 		want(t, "commit in an old epoch", stale.commit("orders", 1), protocol.None) // it kept the partition
-		want(t, "commit of a foreign partition in an old epoch", stale.commit("clicks", 2), protocol.StaleMemberEpoch)
+		want(t, "commit of an unowned partition in an old epoch", stale.commit("clicks", 2), protocol.StaleMemberEpoch)
 		want(t, "fetch in an old epoch", stale.fetch(), protocol.StaleMemberEpoch)
 		for _, tt := range []struct {
 			epoch int32
@@ -103,18 +103,18 @@ func TestMemberEpochs(t *testing.T) {
 		}{{stale.epoch - 1, protocol.IllegalGeneration}, {stale.epoch, protocol.None}, {first.epoch + 1, protocol.IllegalGeneration}, {first.epoch, protocol.None}} {
 			req := kmsg.NewPtrTxnOffsetCommitRequest()
 			req.Version, req.TransactionalID, req.Group, req.ProducerID, req.MemberID, req.Generation = 3, "t", "g", 7, first.id, tt.epoch
-			want(t, "commit in a transaction", b.pendAs(req, 1, 2), tt.want)
+			want(t, "commit in a transaction", b.txnCommitAs(req, 1, 2), tt.want)
 		}
 		old := *first
 		old.epoch = stale.epoch
-		want(t, "heartbeat of a member that missed the last answer", old.beat(), protocol.None)
-		want(t, "heartbeat with partitions of others", stale.beat(), protocol.FencedMemberEpoch)
+		want(t, "heartbeat from a member that missed the last answer", old.beat(), protocol.None)
+		want(t, "heartbeat with another member's partitions", stale.beat(), protocol.FencedMemberEpoch)
 		stale.epoch += 10
 		want(t, "heartbeat from the future", stale.beat(), protocol.FencedMemberEpoch)
 		want(t, "join again", stale.join(), protocol.None)
 		stale.wantOwned(first.owned)
 		stranger := b.agent("orders")
-		want(t, "commit of a stranger", stranger.commit("orders", 3), protocol.UnknownMemberID)
+		want(t, "commit by a non-member", stranger.commit("orders", 3), protocol.UnknownMemberID)
 		want(t, "commit without a member", b.consumer().commit("orders", 0, 4), protocol.UnknownMemberID)
 		b.wantOffsets("g", map[topicPartition]int64{tp("orders", 0): 1})
 	})
@@ -135,7 +135,7 @@ func TestConsumersExpire(t *testing.T) {
 		want(t, "join", greedy.join(), protocol.None)
 		for range 10 {
 			want(t, "heartbeat", greedy.beat(), protocol.None)
-			_, code := other.send(other.request()) // and never says that it has revoked
+			_, code := other.send(other.request()) // never confirms the revocation
 			if code != protocol.None {
 				want(t, "heartbeat", code, protocol.UnknownMemberID)
 				break
@@ -156,16 +156,16 @@ func TestStaticConsumers(t *testing.T) {
 		want(t, "join", first.join(), protocol.None)
 		settleAgents(t, other, first)
 		epoch := b.describeConsumers("g").Epoch
-		want(t, "join while the first is there", next.join(), protocol.UnreleasedInstanceID)
-		want(t, "leave for a while", first.leave(epochOfLeaving), protocol.None)
+		want(t, "join while the instance id is in use", next.join(), protocol.UnreleasedInstanceID)
+		want(t, "temporary leave", first.leave(epochStaticLeave), protocol.None)
 		b.failover()
 		want(t, "join", next.join(), protocol.None)
 		next.wantOwned(first.owned)
 		if got := b.describeConsumers("g").Epoch; got != epoch {
-			t.Errorf("epoch %d, want %d as before: nothing has changed", got, epoch)
+			t.Errorf("got epoch %d, want %d as before: nothing has changed", got, epoch)
 		}
 		first.epoch = epoch
-		want(t, "heartbeat of the predecessor", first.beat(), protocol.FencedInstanceID)
+		want(t, "heartbeat from the predecessor", first.beat(), protocol.FencedInstanceID)
 		want(t, "heartbeat", other.beat(), protocol.None)
 		b.wantConsumers("Stable")
 	})
@@ -201,7 +201,7 @@ func TestConsumersFailover(t *testing.T) {
 		want(t, "join that is not written", second.join(), protocol.CoordinatorNotAvailable)
 		b.log.FailAppend(errors.New("input/output error"), true)
 		second.join()
-		time.Sleep(2 * DefaultConfig().Shard.LoadBackoff) // what is in the log is read again
+		time.Sleep(2 * DefaultConfig().Shard.LoadBackoff) // the shard reloads the log
 		want(t, "join", second.join(), protocol.None)
 		settleAgents(t, first, second)
 		before := b.describeConsumers("g")
@@ -214,7 +214,7 @@ func TestConsumersFailover(t *testing.T) {
 		}
 		want(t, "heartbeat", first.beat(), protocol.None)
 		time.Sleep(time.Minute)
-		want(t, "heartbeat after the session", first.beat(), protocol.UnknownMemberID)
+		want(t, "heartbeat after the session expired", first.beat(), protocol.UnknownMemberID)
 	})
 }
 
@@ -226,14 +226,14 @@ func TestConsumerGroupAdmin(t *testing.T) {
 		want(t, "commit", a.commit("orders", 1), protocol.None)
 		g := b.describeConsumers("g")
 		if g.AssignorName != "range" || len(g.Members) != 1 || g.Members[0].MemberType != speaksConsumer || g.Members[0].Assignment.TopicPartitions[0].Topic != "orders" {
-			t.Errorf("described as %+v", g)
+			t.Errorf("got %+v, want the range assignor and one consumer of orders", g)
 		}
 		b.wantState(dead) // to clients that ask for classic groups
 		list := kmsg.NewPtrListGroupsRequest()
 		list.Version, list.TypesFilter = 5, []string{"Consumer"}
 		listed := b.ListGroups(t.Context(), list).Groups
 		if len(listed) != 1 || listed[0].GroupType != "consumer" || listed[0].GroupState != "Stable" {
-			t.Errorf("listed %+v", listed)
+			t.Errorf("got groups %+v, want one stable consumer group", listed)
 		}
 		remove := func() protocol.ErrorCode {
 			req := kmsg.NewPtrDeleteGroupsRequest()
@@ -289,14 +289,14 @@ func TestAdministratorRemovesAConsumer(t *testing.T) {
 	})
 }
 
-// A static member restarts with other settings. Nothing of the old ones remains.
+// A static member restarts with different settings, which replace the old ones entirely.
 func TestStaticConsumerIsReconfigured(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		a := b.agent("orders")
 		a.instance, a.regex = new("i"), new("cl.*")
 		want(t, "join", a.join(), protocol.None)
 		restart := func() {
-			want(t, "leave", a.leave(epochOfLeaving), protocol.None)
+			want(t, "leave", a.leave(epochStaticLeave), protocol.None)
 			a.id += "'"
 			want(t, "join", a.join(), protocol.None)
 		}
@@ -322,7 +322,7 @@ func TestLargeGroupsBatchAssignments(t *testing.T) {
 			want(t, "join", agents[i].join(), protocol.None)
 		}
 		if got := b.describeConsumers("g").AssignmentEpoch; got != 100 {
-			t.Errorf("%d assignments at one instant, want 100", got)
+			t.Errorf("got %d assignments at one instant, want 100", got)
 		}
 		time.Sleep(time.Second)
 		settleAgents(t, agents...)

@@ -16,8 +16,8 @@ import (
 const (
 	epochToJoin  = 0
 	epochToLeave = -1
-	// epochOfLeaving is sent by a static member that will be back.
-	epochOfLeaving = -2
+	// epochStaticLeave is sent by a static member that will be back.
+	epochStaticLeave = -2
 )
 
 // heartbeatVersionWithIDs is the first version of ConsumerGroupHeartbeat in which members choose
@@ -40,9 +40,9 @@ func checkHeartbeat(req *kmsg.ConsumerGroupHeartbeatRequest, offered []string) e
 		return invalid("the rack id is empty")
 	case req.MemberID == "" && (!joins || req.Version >= heartbeatVersionWithIDs):
 		return invalid("the member id is empty")
-	case req.MemberEpoch < epochOfLeaving:
+	case req.MemberEpoch < epochStaticLeave:
 		return invalid("member epoch %d", req.MemberEpoch)
-	case req.MemberEpoch == epochOfLeaving && req.InstanceID == nil:
+	case req.MemberEpoch == epochStaticLeave && req.InstanceID == nil:
 		return invalid("member epoch %d without an instance id", req.MemberEpoch)
 	case joins && req.RebalanceTimeoutMillis < 0:
 		return invalid("a joining member must specify a rebalance timeout")
@@ -113,7 +113,7 @@ func (m *machine) consumersOf(req *kmsg.ConsumerGroupHeartbeatRequest) (*group, 
 	case req.MemberEpoch != epochToJoin: // it can join again
 		return nil, protocol.Errorf(protocol.UnknownMemberID, "group %s has no member %s", req.Group, req.MemberID)
 	}
-	g, code := m.found(req.Group)
+	g, code := m.openWithinLimit(req.Group)
 	if code != protocol.None {
 		return nil, protocol.Errorf(code, "this broker has reached its limit of groups")
 	}
@@ -130,7 +130,7 @@ func (m *machine) stepOf(g *group, req *kmsg.ConsumerGroupHeartbeatRequest, clie
 	if err != nil {
 		return s, err
 	}
-	if before != nil && before.id != s.id && before.epoch != epochOfLeaving && before.classic == nil {
+	if before != nil && before.id != s.id && before.epoch != epochStaticLeave && before.classic == nil {
 		return s, protocol.Errorf(protocol.UnreleasedInstanceID, "instance %s is in use by member %s", *req.InstanceID, before.id)
 	}
 	if before != nil {
@@ -191,8 +191,8 @@ func (c *consumerGroup) find(id string, instance *string, joins bool) (*consumer
 	return mem, nil
 }
 
-// accepts reports whether a member may be in an epoch: in its own, or in the one before if it
-// missed the answer that named the new one.
+// accepts reports whether epoch is valid for the member: its current epoch, or the previous one if
+// it missed the response with the new one.
 func (s standing) accepts(epoch int32, owned ownership) bool {
 	return epoch == s.epoch || epoch == s.previous && owned != nil && len(owned.without(s.assigned).without(s.revoked)) == 0
 }
@@ -252,8 +252,8 @@ func (m *machine) leaveConsumers(t *coordinator.Turn, g *group, req *kmsg.Consum
 		r.Fail(err)
 		return
 	}
-	if req.MemberEpoch == epochOfLeaving {
-		away := standing{epoch: epochOfLeaving, previous: epochOfLeaving, assigned: mem.assigned}
+	if req.MemberEpoch == epochStaticLeave {
+		away := standing{epoch: epochStaticLeave, previous: epochStaticLeave, assigned: mem.assigned}
 		t.Write(consumerKey(consumerCurrentKey, g.id, mem.id), standingValue(away))
 		t.OnApplied(func(error) {
 			m.watch(t.Now, g, mem)

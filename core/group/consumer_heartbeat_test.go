@@ -31,7 +31,7 @@ func TestOnlyAFullHeartbeatRepeatsTheAssignment(t *testing.T) {
 			req := a.full()
 			tt.change(req)
 			if assigned, code := a.send(req); code != protocol.None || (assigned != nil) != tt.full {
-				t.Errorf("%s: got assignment %v, %v", tt.name, assigned, code)
+				t.Errorf("%s: got assignment %v, %v; want an assignment: %v", tt.name, assigned, code, tt.full)
 			}
 		}
 	})
@@ -95,7 +95,7 @@ func TestRefusedExpiryIsRetried(t *testing.T) {
 		b.refuseNextWrite()
 		time.Sleep(b.cfg.ConsumerSessionTimeout + 2*emptyRetry)
 		if g := b.describeConsumers("g"); len(g.Members) != 0 || g.Epoch != a.epoch+1 {
-			t.Errorf("%d members in epoch %d, want none in %d", len(g.Members), g.Epoch, a.epoch+1)
+			t.Errorf("got %d members in epoch %d, want none in %d", len(g.Members), g.Epoch, a.epoch+1)
 		}
 		if n := peek(t, b, func(m *machine) int { return len(m.groups["g"].consumer.instances) }); n != 0 {
 			t.Error("the instance id is still reserved")

@@ -192,7 +192,7 @@ func readClassic(value []byte) (*classicMember, error) {
 	return c, r.Complete()
 }
 
-// replayConsumer applies a record of a consumer group.
+// replayConsumer applies a consumer group record.
 func (m *machine) replayConsumer(version int16, key, value []byte) error {
 	k := kbin.Reader{Src: key[2:]}
 	id, member := k.String(), ""
@@ -225,7 +225,7 @@ func (m *machine) replayConsumer(version int16, key, value []byte) error {
 	return nil
 }
 
-// readConsumer reads a value whole, before anything is changed.
+// readConsumer reads the whole value before anything is changed.
 func readConsumer(version int16, member string, r *valueReader) (apply func(*consumerGroup), err error) {
 	switch version {
 	case consumerEpochKey:

@@ -31,7 +31,7 @@ func TestConsumerRecords(t *testing.T) {
 	c := m.groups["g"].consumer
 	mem := c.members["m"]
 	if !reflect.DeepEqual(mem.subscription, sub) || !mem.same(stands) || c.epoch != 9 || c.topicsHash != -3 || c.targetEpoch != 8 || !reflect.DeepEqual(c.targets["m"], parts(1, 5)) {
-		t.Errorf("read %+v of %+v", mem, c)
+		t.Errorf("replayed member %+v and group %+v do not match the records", mem, c)
 	}
 	if len(mem.since) != 4 {
 		t.Errorf("assignment epochs are %v, want one for each of 4 partitions", mem.since)
@@ -44,7 +44,7 @@ func TestConsumerRecords(t *testing.T) {
 		1, 0, // nothing revoked, no tags
 	}
 	if got := standingValue(standing{epoch: 7, previous: 6, state: revoking, assigned: parts(9, 3)}); !reflect.DeepEqual(got, want) {
-		t.Errorf("written\n%v, want\n%v", got, want)
+		t.Errorf("got\n%v, want\n%v", got, want)
 	}
 	eraseConsumers("g", c, func(key []byte) {
 		if err := m.Replay(key, nil); err != nil {
@@ -52,6 +52,6 @@ func TestConsumerRecords(t *testing.T) {
 		}
 	})
 	if len(m.groups) != 0 {
-		t.Errorf("its tombstones left %+v", m.groups["g"].consumer)
+		t.Errorf("got group %+v after its tombstones, want none", m.groups["g"].consumer)
 	}
 }

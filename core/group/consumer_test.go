@@ -19,12 +19,12 @@ type consumer struct {
 	instance   *string
 	generation int32
 	leader     string
-	members    []string // if it leads
+	members    []string // set only for the leader
 	assignment string
 	protocols  []string // "range" if nil
 	version    int16
-	kind       string   // of protocol: consumer if empty
-	topics     []string // it subscribes to; nil: its metadata cannot be read
+	kind       string   // protocol type; "consumer" if empty
+	topics     []string // subscribed topics; nil makes the metadata unreadable
 }
 
 func (b *broker) consumer() *consumer { return &consumer{b: b, group: "g", version: 7} }
@@ -73,7 +73,7 @@ func (c *consumer) joinOnce() protocol.ErrorCode {
 	return protocol.ErrorCode(resp.ErrorCode)
 }
 
-// join joins, twice if it first has to be given its id.
+// join sends JoinGroup, and repeats it after MEMBER_ID_REQUIRED.
 func (c *consumer) join() protocol.ErrorCode {
 	code := c.joinOnce()
 	if code == protocol.MemberIDRequired {
@@ -168,7 +168,7 @@ func join(t *testing.T, consumers ...*consumer) {
 		calls = append(calls, begin(c.join))
 	}
 	for i, c := range calls {
-		want(t, "join of "+consumers[i].id, <-c, protocol.None)
+		want(t, "join by "+consumers[i].id, <-c, protocol.None)
 	}
 	syncAll(t, consumers...)
 }
@@ -184,20 +184,20 @@ func syncAll(t *testing.T, consumers ...*consumer) {
 	}
 	for _, c := range consumers {
 		if c.id == c.leader {
-			want(t, "sync of the leader", c.sync(), protocol.None)
+			want(t, "sync by the leader", c.sync(), protocol.None)
 		}
 	}
 	for c, answer := range calls {
-		want(t, "sync of "+c.id, <-answer, protocol.None)
+		want(t, "sync by "+c.id, <-answer, protocol.None)
 	}
 	for _, c := range consumers {
 		if c.assignment != "for "+c.id {
-			t.Errorf("%s was assigned %q", c.id, c.assignment)
+			t.Errorf("%s was assigned %q, want %q", c.id, c.assignment, "for "+c.id)
 		}
 	}
 }
 
-// wantRemovedAfter sends a heartbeat every second, and expects the member to last exactly for d.
+// wantRemovedAfter sends a heartbeat every second, and expects the member to last for exactly d.
 func wantRemovedAfter(t *testing.T, d time.Duration, heartbeat func() protocol.ErrorCode) {
 	t.Helper()
 	for range d / time.Second {

@@ -87,7 +87,7 @@ func anyDeleted(old, next *metadata.Image) bool {
 	return false
 }
 
-// sweepDeleted has every shard look for offsets without a topic whenever one was
+// sweepDeleted has every shard look for orphaned offsets whenever a topic is
 // deleted.
 func (c *Coordinator) sweepDeleted(ctx context.Context) {
 	for {

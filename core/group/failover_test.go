@@ -27,17 +27,17 @@ func TestFailover(t *testing.T) {
 		want(t, "heartbeat", first.heartbeat(), protocol.None)
 		want(t, "sync", first.sync(), protocol.None)
 		if first.assignment != "for "+first.id {
-			t.Errorf("assigned %q", first.assignment)
+			t.Errorf("got assignment %q, want %q", first.assignment, "for "+first.id)
 		}
 		want(t, "commit", first.commit("orders", 0, 2), protocol.None)
 		time.Sleep(2 * time.Second)
-		want(t, "heartbeat after the other's session", first.heartbeat(), protocol.RebalanceInProgress)
+		want(t, "heartbeat after the other member expired", first.heartbeat(), protocol.RebalanceInProgress)
 		join(t, first)
 	})
 }
 
 // Losing the leadership answers all waiting requests.
-func TestFailoverAnswersAll(t *testing.T) {
+func TestFailoverAnswersWaitingRequests(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		leader, follower, other := b.consumer(), b.consumer(), b.consumer()
 		one, two := begin(leader.join), begin(follower.join)
@@ -58,7 +58,7 @@ func TestFailoverAnswersAll(t *testing.T) {
 }
 
 // An assignment is handed out only once it is replicated. A refused one restarts the rebalance.
-func TestAnAssignmentThatIsNotCommitted(t *testing.T) {
+func TestUncommittedAssignment(t *testing.T) {
 	tests := []struct {
 		name    string
 		fault   func(b *broker)
@@ -95,7 +95,7 @@ func TestAnAssignmentThatIsNotCommitted(t *testing.T) {
 	}
 }
 
-// snapshot is everything that must survive: groups that do not rebalance, and
+// snapshot is everything that must survive: groups that are not rebalancing, and
 // every offset.
 func (m *machine) snapshot() string {
 	var out []string
@@ -146,16 +146,16 @@ func (c *consumerGroup) snapshot(id string) []string {
 type step struct {
 	what  string
 	group int
-	which int // of its consumers
+	which int // index into the group's consumers
 }
 
-var whats = []string{
+var actions = []string{
 	"join", "join", "join", "settle", "settle", "settle", "leave", "commit", "commit", "commit", "restart", "heartbeats",
-	"pend", "pend", "end commit", "end abort", "new member", "new member", "new heartbeats", "new heartbeats", "new leaves",
+	"txnCommit", "txnCommit", "end commit", "end abort", "new member", "new member", "new heartbeats", "new heartbeats", "new leaves",
 	"failover", "refuse", "lose", "tear", "hold", "release", "sleep",
 }
 
-// world is the clients of a property test.
+// world holds the clients of a property test.
 type world struct {
 	b         *broker
 	consumers [2][]*consumer
@@ -191,9 +191,9 @@ func (w *world) do(s step) {
 		}
 	case "commit":
 		w.commit(s.group, c)
-	case "pend":
+	case "txnCommit":
 		w.next++
-		b.pend(int64(s.which), fmt.Sprint("group", s.group), 0, w.next)
+		b.txnCommit(int64(s.which), fmt.Sprint("group", s.group), 0, w.next)
 	case "end commit", "end abort":
 		b.end(int64(s.which), s.what == "end commit")
 	case "restart":
@@ -214,7 +214,7 @@ func (w *world) do(s step) {
 	}
 }
 
-// doNew is what members of the new protocol do.
+// doNew runs a step for members that use the new protocol.
 func (w *world) doNew(s step) {
 	agents := &w.agents[s.group]
 	switch {
@@ -295,7 +295,7 @@ func (w *world) commit(group int, c *consumer) {
 	}
 }
 
-// check compares memory with what a new leader makes of the log.
+// check compares memory with the state that a new leader loads from the log.
 func (w *world) check() error {
 	w.b.log.Heal()
 	time.Sleep(2 * w.b.cfg.Shard.LoadBackoff) // let any load finish
@@ -311,7 +311,7 @@ func (w *world) check() error {
 	w.b.failover()
 	after := peek(w.b.t, w.b, func(m *machine) string {
 		for id, g := range m.groups {
-			if rebalancing[id] { // its last generation is back
+			if rebalancing[id] { // the load restored its last stable generation
 				g.state = preparing
 			}
 		}
@@ -334,7 +334,7 @@ func (w *world) check() error {
 func TestReplayEqualsMemory(t *testing.T) {
 	steps := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) step {
 		return step{
-			what:  rapid.SampledFrom(whats).Draw(t, "what"),
+			what:  rapid.SampledFrom(actions).Draw(t, "what"),
 			group: rapid.IntRange(0, 1).Draw(t, "group"),
 			which: rapid.IntRange(0, 3).Draw(t, "which"),
 		}

@@ -34,14 +34,14 @@ type group struct {
 	instances       map[string]string             // instance id to member id
 	pending         map[string]*coordinator.Timer // member ids that were issued but have not joined yet
 	unsynced        map[string]struct{}           // members that owe a SyncGroup for this generation
-	joined          uint64                        // how many members there have been
+	joined          uint64                        // number of members that have ever joined
 
-	rebalance *coordinator.Timer // the end of preparing
+	rebalance *coordinator.Timer // deadline of the preparing state
 	// extend is set when a member joins during the first rebalance, which then waits
 	// once more, for at most extension altogether.
 	extend    bool
 	extension time.Duration
-	syncing   *coordinator.Timer // the end of the wait for SyncGroups
+	syncing   *coordinator.Timer // deadline for SyncGroup requests
 }
 
 func newGroup(id string) *group {
@@ -144,7 +144,7 @@ func (g *group) bytesWithout(id string) int {
 // allJoined reports whether every member has joined the rebalance.
 func (g *group) allJoined() bool { return len(g.pending) == 0 && g.joining() == len(g.members) }
 
-// rebalanceTimeout is the longest that any member asks for.
+// rebalanceTimeout is the longest timeout that any member asks for.
 func (g *group) rebalanceTimeout() time.Duration {
 	var longest time.Duration
 	for _, m := range g.members {
@@ -159,11 +159,11 @@ func (g *group) compatible(req *kmsg.JoinGroupRequest) bool {
 		return req.ProtocolType != "" && len(req.Protocols) > 0
 	}
 	return req.ProtocolType == g.protocolType && slices.ContainsFunc(req.Protocols, func(p kmsg.JoinGroupRequestProtocol) bool {
-		return g.everybodySupports(p.Name)
+		return g.allSupport(p.Name)
 	})
 }
 
-func (g *group) everybodySupports(name string) bool {
+func (g *group) allSupport(name string) bool {
 	for _, m := range g.members {
 		if !m.supports(name) {
 			return false
@@ -181,7 +181,7 @@ func (g *group) choose() string {
 		for _, p := range m.protocols {
 			ok, known := candidates[p.name]
 			if !known {
-				ok = g.everybodySupports(p.name)
+				ok = g.allSupport(p.name)
 				candidates[p.name] = ok
 			}
 			if ok {

@@ -24,7 +24,7 @@ type images struct{ atomic.Pointer[metadata.Image] }
 
 func (i *images) Current() *metadata.Image { return i.Load() }
 
-// apply changes the image and returns the one before.
+// apply changes the image and returns the previous one.
 func (i *images) apply(t *testing.T, records ...metadata.Record) (old *metadata.Image) {
 	t.Helper()
 	old = i.Load()
@@ -136,7 +136,7 @@ func (b *broker) describe(group string) kmsg.DescribeGroupsResponseGroup {
 func (b *broker) wantState(want state) {
 	b.t.Helper()
 	if got := b.describe("g").State; got != want.String() {
-		b.t.Errorf("state %s, want %s", got, want)
+		b.t.Errorf("got state %s, want %s", got, want)
 	}
 }
 

@@ -30,7 +30,7 @@ func (m *machine) join(t *coordinator.Turn, req *kmsg.JoinGroupRequest, client C
 		reply.fail(req.MemberID, protocol.UnknownMemberID)
 		return
 	}
-	g, code := m.found(req.Group)
+	g, code := m.openWithinLimit(req.Group)
 	if code != protocol.None {
 		reply.fail(req.MemberID, code)
 		return
@@ -126,7 +126,7 @@ func (m *machine) rejoin(t *coordinator.Turn, g *group, mem *member, req *kmsg.J
 		reply.fail(mem.id, protocol.UnknownMemberID)
 	default:
 		mem.update(req, client)
-		mem.failJoin(protocol.RebalanceInProgress) // an older request of the same member
+		mem.failJoin(protocol.RebalanceInProgress) // an older request from the same member
 		mem.join = reply
 		m.rebalance(t, g)
 	}

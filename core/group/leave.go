@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// leave removes members of a classic group, one code for each. The remaining members rebalance.
+// leave removes members of a classic group and returns one code for each. The rest rebalance.
 func (m *machine) leave(t *coordinator.Turn, group string, members []kmsg.LeaveGroupRequestMember) []protocol.ErrorCode {
 	codes := make([]protocol.ErrorCode, len(members))
 	g := m.groups[group]
@@ -25,7 +25,7 @@ func (m *machine) leave(t *coordinator.Turn, group string, members []kmsg.LeaveG
 	return codes
 }
 
-// leaveOne removes a member. An administrator names a static one by its instance
+// leaveOne removes a member. An administrator names a static member by instance id
 // alone.
 func (m *machine) leaveOne(g *group, id string, instance *string) protocol.ErrorCode {
 	if id == "" && instance != nil {

@@ -54,9 +54,9 @@ func TestRoomInAClassicGroup(t *testing.T) {
 		id       string
 		want     bool
 	}{
-		{"a pending member holds the free place", preparing, false, "", false},
-		{"and may take it", preparing, false, "pending", true},
-		{"unless all places are taken", preparing, true, "pending", false},
+		{"a pending member holds the free slot", preparing, false, "", false},
+		{"a pending member may take the free slot", preparing, false, "pending", true},
+		{"a pending member cannot join when all slots are taken", preparing, true, "pending", false},
 		{"a member may repeat its join", preparing, true, "second", true},
 		{"a stable group that is full", stable, false, "pending", false},
 	} {

@@ -27,7 +27,7 @@ func newMachine(cfg Config, images Images, timers *coordinator.Timers, log *slog
 	return m
 }
 
-// Start gives every member a whole session from now: the time of its last heartbeat is not in the
+// Start gives every member a fresh session: the time of its last heartbeat is not in the
 // log.
 func (m *machine) Start(t *coordinator.Turn) {
 	for _, g := range m.groups {
@@ -62,8 +62,8 @@ func (m *machine) open(id string) *group {
 	return g
 }
 
-// found is like open, but for client requests: it enforces the limit on the number of groups.
-func (m *machine) found(id string) (*group, protocol.ErrorCode) {
+// openWithinLimit is like open, but for client requests: it enforces MaxGroups.
+func (m *machine) openWithinLimit(id string) (*group, protocol.ErrorCode) {
 	if m.groups[id] == nil && len(m.groups) >= m.cfg.MaxGroups {
 		m.log.Warn("refusing a new group: this partition has reached its limit", "group", id, "max_groups", m.cfg.MaxGroups)
 		return nil, protocol.CoordinatorNotAvailable

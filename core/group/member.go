@@ -14,7 +14,7 @@ import (
 type member struct {
 	// State that is in the log. Of the protocols, only the chosen one is stored.
 	id                               string
-	instance                         *string // of a static member (KIP-345)
+	instance                         *string // instance id of a static member (KIP-345)
 	clientID, clientHost             string
 	rebalanceTimeout, sessionTimeout time.Duration
 	protocols                        []protocolMetadata // in order of preference
@@ -48,7 +48,7 @@ type syncReply struct {
 }
 
 // maxIDPrefix bounds how much of a client's id goes into the member id, which has to fit into a
-// string of the protocol.
+// protocol string.
 const maxIDPrefix = 255
 
 func newMemberID(client ClientInfo, instance *string) string {
@@ -87,7 +87,7 @@ func protocolBytes(req *kmsg.JoinGroupRequest) int {
 	return n
 }
 
-// matches reports whether the request would change what the leader knows.
+// matches reports whether the request has the same protocols and metadata as the member.
 func (m *member) matches(req *kmsg.JoinGroupRequest) bool {
 	if len(m.protocols) != len(req.Protocols) {
 		return false

@@ -65,7 +65,7 @@ func (m *machine) checkCommit(t *coordinator.Turn, req *kmsg.OffsetCommitRequest
 	case g == nil && req.Generation >= 0:
 		return nil, protocol.IllegalGeneration
 	case g == nil:
-		return m.found(req.Group)
+		return m.openWithinLimit(req.Group)
 	case g.consumer != nil && len(g.consumer.members) > 0:
 		return g, m.checkConsumerCommit(t, g, req)
 	case req.Generation < 0 && g.state == empty:
@@ -77,7 +77,7 @@ func (m *machine) checkCommit(t *coordinator.Turn, req *kmsg.OffsetCommitRequest
 		return nil, code
 	case req.Generation != g.generation:
 		return nil, protocol.IllegalGeneration
-	case g.state == completing: // it has the new generation, and not yet its assignment
+	case g.state == completing: // it has the new generation but no assignment yet
 		return nil, protocol.RebalanceInProgress
 	}
 	m.touch(t.Now, g, mem)
@@ -108,7 +108,7 @@ func (m *machine) commitTopic(t *coordinator.Turn, g *group, req *kmsg.OffsetCom
 	return codes
 }
 
-// expiry returns when a request's offsets expire, if it specifies that, which v2 to v4 can.
+// expiry returns when a request's offsets expire, if it sets a retention time (v2 to v4).
 func expiry(now time.Time, req *kmsg.OffsetCommitRequest) time.Time {
 	if req.Version >= commitHasNoRetention || req.RetentionTimeMillis < 0 {
 		return time.Time{}

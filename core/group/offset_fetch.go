@@ -40,8 +40,8 @@ func (m *machine) fetch(group string, topics []kmsg.OffsetFetchRequestGroupTopic
 	return out
 }
 
-// fetchOne returns one offset. What was committed for a topic that has since been
-// deleted says nothing about another one of the same name.
+// fetchOne returns one offset. An offset committed for a topic that has since been
+// deleted does not apply to a new topic with the same name.
 func (g *group) fetchOne(tp topicPartition, img *metadata.Image) kmsg.OffsetFetchResponseGroupTopicPartition {
 	p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
 	p.Partition, p.Offset, p.LeaderEpoch, p.Metadata = tp.partition, noOffset, -1, new("")
@@ -56,7 +56,7 @@ func (g *group) fetchOne(tp topicPartition, img *metadata.Image) kmsg.OffsetFetc
 	return p
 }
 
-// committedTopics is a request for everything that the group has.
+// committedTopics lists every partition with a committed offset, in request form.
 func (g *group) committedTopics(img *metadata.Image) []kmsg.OffsetFetchRequestGroupTopic {
 	if g == nil {
 		return nil

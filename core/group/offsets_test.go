@@ -41,7 +41,7 @@ func TestOffsetsRoundTrip(t *testing.T) {
 				t.Errorf("v%d: %+v, want no offset and no error", version, none)
 			}
 			if some.Offset != 42 || some.LeaderEpoch != 7 || *some.Metadata != "note" || some.ErrorCode != 0 {
-				t.Errorf("v%d: %+v, want what was committed", version, some)
+				t.Errorf("v%d: got %+v, want the committed offset", version, some)
 			}
 			if _, err := kmsgRoundTrip(resp); err != nil {
 				t.Errorf("v%d: %v", version, err)
@@ -65,7 +65,7 @@ func kmsgRoundTrip(resp kmsg.Response) (kmsg.Response, error) {
 	return fresh, fresh.ReadFrom(resp.AppendTo(nil))
 }
 
-func TestCommitIsJudgedByPartition(t *testing.T) {
+func TestCommitIsValidatedPerPartition(t *testing.T) {
 	long := strings.Repeat("x", DefaultConfig().MaxOffsetMetadataBytes+1)
 	tests := []struct {
 		topic     string
@@ -100,7 +100,7 @@ func TestCommitIsJudgedByPartition(t *testing.T) {
 	})
 }
 
-func TestACommitThatFails(t *testing.T) {
+func TestFailedCommit(t *testing.T) {
 	tests := []struct {
 		name  string
 		err   error
@@ -138,7 +138,7 @@ func TestFetchSeesWhatIsCommitted(t *testing.T) {
 		b.topic.Depose(0)
 		synctest.Wait()
 		_, code = b.offsets("g")
-		want(t, "fetch elsewhere", code, protocol.NotCoordinator)
+		want(t, "fetch after losing leadership", code, protocol.NotCoordinator)
 		b.topic.Lead(0)
 		synctest.Wait()
 		_, code = b.offsets("g")
@@ -150,13 +150,13 @@ func TestFetchSeesWhatIsCommitted(t *testing.T) {
 	})
 }
 
-func TestWithoutTheTopic(t *testing.T) {
+func TestWithoutTheOffsetsTopic(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		b.images.apply(t, metadata.RemoveTopicRecord{ID: metadata.UUID{9}})
 		want(t, "commit", b.consumer().commit("orders", 0, 1), protocol.CoordinatorNotAvailable)
 		want(t, "join", b.consumer().join(), protocol.CoordinatorNotAvailable)
 		if got := b.PartitionFor("g"); got != -1 {
-			t.Errorf("partition %d, want -1", got)
+			t.Errorf("got partition %d, want -1", got)
 		}
 	})
 }
@@ -170,12 +170,12 @@ func TestOffsetsOfDeletedTopics(t *testing.T) {
 		old := b.images.apply(t, append([]metadata.Record{metadata.RemoveTopicRecord{ID: metadata.UUID{1}}}, topicRecords(3, "orders", 3)...)...)
 		b.wantOffsets("g", map[topicPartition]int64{tp("clicks", 0): 2})
 		if left := peek(t, b, func(m *machine) int { return len(m.groups["g"].offsets) }); left != 2 {
-			t.Errorf("%d offsets before the sweep, want 2", left)
+			t.Errorf("got %d offsets before the sweep, want 2", left)
 		}
 		b.OnImage(old, b.images.Current())
 		synctest.Wait()
 		if left := peek(t, b, func(m *machine) int { return len(m.groups["g"].offsets) }); left != 1 {
-			t.Errorf("%d offsets after the sweep, want 1", left)
+			t.Errorf("got %d offsets after the sweep, want 1", left)
 		}
 		want(t, "commit to the new topic", c.commit("orders", 0, 3), protocol.None)
 		b.failover()
@@ -197,7 +197,7 @@ func TestExpiry(t *testing.T) {
 		},
 		left: map[topicPartition]int64{},
 	}, {
-		name: "not yet",
+		name: "within the retention period",
 		run: func(t *testing.T, b *broker) {
 			want(t, "commit", b.consumer().commit("orders", 0, 1), protocol.None)
 			time.Sleep(retention - time.Hour)
@@ -213,7 +213,7 @@ func TestExpiry(t *testing.T) {
 		},
 		left: map[topicPartition]int64{},
 	}, {
-		name: "a group with members keeps its own",
+		name: "a group with members keeps its offsets",
 		run: func(t *testing.T, b *broker) {
 			c := b.consumer()
 			join(t, c)
@@ -224,7 +224,7 @@ func TestExpiry(t *testing.T) {
 		},
 		left: map[topicPartition]int64{tp("orders", 0): 1},
 	}, {
-		name: "an empty group's time begins when it becomes empty",
+		name: "an empty group's retention starts when it becomes empty",
 		run: func(t *testing.T, b *broker) {
 			c := b.consumer()
 			join(t, c)
@@ -236,11 +236,11 @@ func TestExpiry(t *testing.T) {
 		},
 		left: map[topicPartition]int64{tp("orders", 0): 1},
 	}, {
-		name: "a group keeps those of the topics it subscribes to",
+		name: "a group keeps the offsets of subscribed topics",
 		run:  func(t *testing.T, b *broker) { stay(t, b, &consumer{topics: []string{"orders"}}, retention+time.Hour) },
 		left: map[topicPartition]int64{tp("orders", 0): 1},
 	}, {
-		name: "and those of others until the retention is over",
+		name: "a group keeps other offsets for the retention period",
 		run:  func(t *testing.T, b *broker) { stay(t, b, &consumer{topics: []string{"orders"}}, retention-time.Hour) },
 		left: map[topicPartition]int64{tp("orders", 0): 1, tp("clicks", 0): 1},
 	}, {
@@ -257,13 +257,13 @@ func TestExpiry(t *testing.T) {
 		},
 		left: map[topicPartition]int64{tp("orders", 0): 1},
 	}, {
-		name: "a group of another type keeps all",
+		name: "a group of another type keeps all offsets",
 		run: func(t *testing.T, b *broker) {
 			stay(t, b, &consumer{kind: "connect", topics: []string{"orders"}}, retention+time.Hour)
 		},
 		left: map[topicPartition]int64{tp("orders", 0): 1, tp("clicks", 0): 1},
 	}, {
-		name: "so does one whose subscriptions cannot be read",
+		name: "a group with unreadable subscriptions keeps all offsets",
 		run:  func(t *testing.T, b *broker) { stay(t, b, &consumer{}, retention+time.Hour) },
 		left: map[topicPartition]int64{tp("orders", 0): 1, tp("clicks", 0): 1},
 	}, {
@@ -325,7 +325,7 @@ func TestOffsetDelete(t *testing.T) {
 		req.Topics = []kmsg.OffsetDeleteRequestTopic{{Topic: "orders", Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{Partition: 0}, {Partition: 3}}}}
 		resp := b.OffsetDelete(t.Context(), req)
 		want(t, "delete", protocol.ErrorCode(resp.Topics[0].Partitions[0].ErrorCode), protocol.None)
-		want(t, "delete of no partition", protocol.ErrorCode(resp.Topics[0].Partitions[1].ErrorCode), protocol.UnknownTopicOrPartition)
+		want(t, "delete of an unknown partition", protocol.ErrorCode(resp.Topics[0].Partitions[1].ErrorCode), protocol.UnknownTopicOrPartition)
 		b.wantOffsets("g", map[topicPartition]int64{tp("orders", 1): 1})
 		req.Group = "other"
 		want(t, "no group", protocol.ErrorCode(b.OffsetDelete(t.Context(), req).ErrorCode), protocol.GroupIDNotFound)
@@ -360,7 +360,7 @@ func TestCommitFromOutsideAGroupNeedsANegativeGeneration(t *testing.T) {
 		req := b.consumer().commitRequest("orders", 0, 1)
 		req.Generation = 0
 		want(t, "unknown group", b.sendCommit(req), protocol.IllegalGeneration)
-		want(t, "in a transaction", b.pendAs(&kmsg.TxnOffsetCommitRequest{Group: "g"}, 0, 1), protocol.IllegalGeneration)
+		want(t, "in a transaction", b.txnCommitAs(&kmsg.TxnOffsetCommitRequest{Group: "g"}, 0, 1), protocol.IllegalGeneration)
 		a := b.agent("orders")
 		want(t, "join", a.join(), protocol.None)
 		want(t, "leave", a.leave(epochToLeave), protocol.None)

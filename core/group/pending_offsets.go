@@ -2,16 +2,16 @@ package group
 
 // pendingOffsets holds the offsets that producers have sent in transactions that are still open. Of
 // two commits for the same partition the one that is later in the log counts, whichever transaction
-// ends first: a compaction would decide the same.
+// ends first: compaction would keep the same one.
 type pendingOffsets struct {
 	byProducer map[int64]map[groupPartition]pendingOffset
-	count      map[groupPartition]int // of producers that have one
-	written    uint64                 // offsets so far
+	count      map[groupPartition]int // number of producers with a pending offset
+	written    uint64                 // number of offsets added so far
 }
 
 type pendingOffset struct {
 	offset
-	order uint64 // in the log
+	order uint64 // position in log order
 }
 
 func newPendingOffsets() pendingOffsets {

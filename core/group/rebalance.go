@@ -35,7 +35,7 @@ func (m *machine) prepare(t *coordinator.Turn, g *group) {
 		g.rebalance.Set(t.Now.Add(m.cfg.InitialRebalanceDelay))
 		return
 	}
-	m.log.Info("a group rebalances", "group", g.id, "generation", g.generation, "members", len(g.members))
+	m.log.Info("a group is rebalancing", "group", g.id, "generation", g.generation, "members", len(g.members))
 	if g.allJoined() {
 		m.complete(t, g)
 		return
@@ -78,7 +78,7 @@ func (m *machine) completeIfJoined(t *coordinator.Turn, g *group) {
 }
 
 // complete ends the wait for members: those that did not rejoin are removed, and the others begin
-// the next generation. Static members may be away.
+// the next generation. Static members stay even if they did not rejoin.
 func (m *machine) complete(t *coordinator.Turn, g *group) {
 	g.rebalance.Stop()
 	for _, mem := range g.inOrder() {
@@ -114,7 +114,7 @@ func (m *machine) answerJoins(now time.Time, g *group) {
 	}
 }
 
-// awaitSync gives every member as long as a rebalance may take to fetch its
+// awaitSync gives every member one rebalance timeout to fetch its
 // assignment.
 func (m *machine) awaitSync(now time.Time, g *group) {
 	clear(g.unsynced)

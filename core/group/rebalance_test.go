@@ -21,16 +21,16 @@ func TestTwoMembersRebalance(t *testing.T) {
 		want(t, "heartbeat", first.heartbeat(), protocol.None)
 
 		joining := begin(second.join)
-		waits(t, "the second's join", joining)
+		waits(t, "the second member's join", joining)
 		b.wantState(preparing)
 		want(t, "commit while the group prepares", first.commit("orders", 0, 5), protocol.None)
 		want(t, "heartbeat while the group prepares", first.heartbeat(), protocol.RebalanceInProgress)
 		want(t, "sync while the group prepares", first.sync(), protocol.RebalanceInProgress)
 
-		want(t, "the first's rejoin", first.join(), protocol.None)
-		want(t, "the second's join", <-joining, protocol.None)
+		want(t, "the first member's rejoin", first.join(), protocol.None)
+		want(t, "the second member's join", <-joining, protocol.None)
 		if first.generation != 2 || second.generation != 2 || len(first.members) != 2 || second.members != nil {
-			t.Errorf("generations %d and %d, members %v and %v", first.generation, second.generation, first.members, second.members)
+			t.Errorf("generations %d and %d, members %v and %v; want generation 2, and two members sent only to the leader", first.generation, second.generation, first.members, second.members)
 		}
 		b.wantState(completing)
 		want(t, "commit before the assignment", second.commit("orders", 0, 6), protocol.RebalanceInProgress)
@@ -39,7 +39,7 @@ func TestTwoMembersRebalance(t *testing.T) {
 		want(t, "the leader's sync", first.sync(), protocol.None)
 		want(t, "the follower's sync", <-follower, protocol.None)
 		if second.assignment != "for "+second.id {
-			t.Errorf("second was assigned %q", second.assignment)
+			t.Errorf("second was assigned %q, want %q", second.assignment, "for "+second.id)
 		}
 		b.wantState(stable)
 
@@ -52,9 +52,9 @@ func TestTwoMembersRebalance(t *testing.T) {
 	})
 }
 
-// Members that come during the first rebalance prolong it, so that the group
+// Members that join during the first rebalance prolong it, so that the group
 // rebalances once and not for each of them.
-func TestTheFirstRebalanceWaitsForMore(t *testing.T) {
+func TestFirstRebalanceWaitsForMoreMembers(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		first, second := b.consumer(), b.consumer()
 		began := time.Now()
@@ -83,8 +83,8 @@ func TestASessionExpires(t *testing.T) {
 				want(t, "heartbeat", got, protocol.None)
 			}
 		}
-		want(t, "heartbeat after the other's session", first.heartbeat(), protocol.RebalanceInProgress)
-		want(t, "heartbeat of the expired member", second.heartbeat(), protocol.UnknownMemberID)
+		want(t, "heartbeat after the other member expired", first.heartbeat(), protocol.RebalanceInProgress)
+		want(t, "heartbeat from the expired member", second.heartbeat(), protocol.UnknownMemberID)
 		join(t, first)
 		if len(first.members) != 1 {
 			t.Errorf("members %v, want only the first", first.members)
@@ -107,7 +107,7 @@ func TestMemberThatDoesNotRejoinIsRemoved(t *testing.T) {
 		}
 		want(t, "join", <-joining, protocol.None)
 		want(t, "rejoin", <-rejoining, protocol.None)
-		want(t, "heartbeat of the removed member", first.heartbeat(), protocol.UnknownMemberID)
+		want(t, "heartbeat from the removed member", first.heartbeat(), protocol.UnknownMemberID)
 		if second.leader == first.id {
 			t.Errorf("the removed member still leads")
 		}
@@ -129,7 +129,7 @@ func TestMemberThatDoesNotSyncIsRemoved(t *testing.T) {
 		}
 		want(t, "the follower's sync", <-follower, protocol.RebalanceInProgress)
 		join(t, second)
-		want(t, "heartbeat of the removed member", first.heartbeat(), protocol.UnknownMemberID)
+		want(t, "heartbeat from the removed member", first.heartbeat(), protocol.UnknownMemberID)
 	})
 }
 
@@ -157,10 +157,10 @@ func TestProtocolsAreVotedOn(t *testing.T) {
 		name    string
 		members [][]string
 		want    string
-		last    protocol.ErrorCode // of the last member's join
+		last    protocol.ErrorCode // result of the last member's join
 	}{
 		{"the only common one", [][]string{{"a", "b"}, {"c", "b"}}, "b", protocol.None},
-		{"the majority's first", [][]string{{"a", "b"}, {"b", "a"}, {"b", "a"}}, "b", protocol.None},
+		{"the majority's first choice", [][]string{{"a", "b"}, {"b", "a"}, {"b", "a"}}, "b", protocol.None},
 		{"a majority for the first name", [][]string{{"a", "b"}, {"a", "b"}, {"b", "a"}}, "a", protocol.None},
 		{"a tie goes to the first name", [][]string{{"b", "a"}, {"a", "b"}}, "a", protocol.None},
 		{"nothing in common", [][]string{{"a"}, {"b"}}, "a", protocol.InconsistentGroupProtocol},
@@ -186,7 +186,7 @@ func TestProtocolsAreVotedOn(t *testing.T) {
 					return ""
 				})
 				if got != tt.want {
-					t.Errorf("protocol %q, want %q", got, tt.want)
+					t.Errorf("got protocol %q, want %q", got, tt.want)
 				}
 			})
 		})
@@ -203,7 +203,7 @@ func TestRefusedJoins(t *testing.T) {
 		{"session too short", func(r *kmsg.JoinGroupRequest) { r.SessionTimeoutMillis = 5999 }, protocol.InvalidSessionTimeout},
 		{"session too long", func(r *kmsg.JoinGroupRequest) { r.SessionTimeoutMillis = 1800001 }, protocol.InvalidSessionTimeout},
 		{"session negative", func(r *kmsg.JoinGroupRequest) { r.SessionTimeoutMillis = -1 }, protocol.InvalidSessionTimeout},
-		{"member of no group", func(r *kmsg.JoinGroupRequest) { r.MemberID, r.Group = "m", "other" }, protocol.UnknownMemberID},
+		{"member of an unknown group", func(r *kmsg.JoinGroupRequest) { r.MemberID, r.Group = "m", "other" }, protocol.UnknownMemberID},
 		{"no such member", func(r *kmsg.JoinGroupRequest) { r.MemberID = "m" }, protocol.UnknownMemberID},
 		{"no such instance", func(r *kmsg.JoinGroupRequest) { r.MemberID, r.InstanceID = "m", new("i") }, protocol.UnknownMemberID},
 		{"other type", func(r *kmsg.JoinGroupRequest) { r.ProtocolType = "connect" }, protocol.InconsistentGroupProtocol},
@@ -321,7 +321,7 @@ func TestRefusedEmptyRecordIsRetried(t *testing.T) {
 		b.failover()
 		b.wantState(empty)
 		if join(t, next); next.generation != c.generation+2 {
-			t.Errorf("generation %d, want %d", next.generation, c.generation+2)
+			t.Errorf("got generation %d, want %d", next.generation, c.generation+2)
 		}
 	})
 }

@@ -1,10 +1,10 @@
 package group
 
-// memberState is how far a member has followed its group. The numbers are in the log.
+// memberState is a member's progress towards its target. The values are stored in the log.
 type memberState int8
 
 const (
-	// following members have what the group's target gave them, or will be told of a newer one.
+	// following members own their target partitions, or will be told of a newer one.
 	following memberState = 0
 	// revoking members must revoke partitions before they can advance.
 	revoking memberState = 1
@@ -17,7 +17,7 @@ type standing struct {
 	epoch    int32
 	previous int32 // the previous epoch, still used by a member that missed the last response
 	state    memberState
-	assigned partitions // what it may consume
+	assigned partitions // partitions that it may consume
 	revoked  partitions // partitions to revoke; owned until the member confirms
 	// since is the epoch in which each assigned or revoked partition was given to the member
 	// (KIP-1251). It is never changed in place.
@@ -38,13 +38,13 @@ type target struct {
 	partitions partitions
 }
 
-// ownership is what a member says it owns; nil if it does not say.
+// ownership is the partitions that a member reports owning, or nil if it omitted them.
 type ownership = *partitions
 
 // reconcile takes a member one step towards its target, or leaves it where it is. isFree reports
 // whether no other member owns a partition.
 //
-// A partition goes from one member to the next through the group alone: first the former owner
+// A partition never moves directly from one member to another: first the former owner
 // is told to revoke it, then it reports that it did, and only then is the partition free.
 func reconcile(s standing, to target, owned ownership, isFree func(partition) bool) standing {
 	epoch := s.epoch
@@ -69,7 +69,7 @@ func reconcile(s standing, to target, owned ownership, isFree func(partition) bo
 	free := missing.where(isFree)
 	if len(free) > 0 {
 		next.since = make(map[partition]int32, len(next.assigned))
-		for _, p := range next.assigned { // not the revoked ones, which may be among the free
+		for _, p := range next.assigned { // not the revoked ones, which may also be in free
 			if epoch, ok := s.since[p]; ok {
 				next.since[p] = epoch
 			}

@@ -12,25 +12,25 @@ func TestReconcile(t *testing.T) {
 		from  standing
 		to    target
 		owned ownership
-		taken partitions // by others
+		taken partitions // owned by other members
 		want  standing
 	}{
 		{
-			"a new member gets what is free",
+			"a new member gets the free partitions",
 			standing{},
 			target{1, parts(1, 0, 1)},
 			&none, nil,
 			standing{epoch: 1, assigned: parts(1, 0, 1)},
 		},
 		{
-			"and waits for the rest",
+			"a new member waits for partitions that others own",
 			standing{},
 			target{1, parts(1, 0, 1)},
 			&none, parts(1, 1),
 			standing{epoch: 1, state: awaiting, assigned: parts(1, 0)},
 		},
 		{
-			"which it gets when it is free",
+			"a waiting member gets a partition once it is free",
 			standing{epoch: 1, state: awaiting, assigned: parts(1, 0)},
 			target{1, parts(1, 0, 1)},
 			nil, nil,
@@ -58,7 +58,7 @@ func TestReconcile(t *testing.T) {
 			standing{epoch: 1, state: revoking, assigned: parts(1, 0), revoked: parts(1, 1)},
 		},
 		{
-			"nor does one that still lists the partition",
+			"a heartbeat that still lists the partition confirms no revocation",
 			standing{epoch: 1, state: revoking, assigned: parts(1, 0), revoked: parts(1, 1)},
 			target{2, parts(1, 0, 2)},
 			owned(parts(1, 0, 1)), nil,
@@ -72,14 +72,14 @@ func TestReconcile(t *testing.T) {
 			standing{epoch: 3, previous: 1, assigned: parts(1, 0, 2)},
 		},
 		{
-			"or has more to revoke",
+			"a new target requires another revocation",
 			standing{epoch: 1, state: revoking, assigned: parts(1, 0), revoked: parts(1, 1)},
 			target{3, parts(1, 2)},
 			owned(parts(1, 0)), nil,
 			standing{epoch: 1, state: revoking, revoked: parts(1, 0)},
 		},
 		{
-			"a member that waits may lose what it has",
+			"a waiting member may lose its partitions",
 			standing{epoch: 2, previous: 1, state: awaiting, assigned: parts(1, 0)},
 			target{3, parts(1, 1)},
 			nil, parts(1, 1),

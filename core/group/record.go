@@ -15,7 +15,7 @@ import (
 // The versions of the keys in __consumer_offsets identify the record type. Other versions belong to
 // other kinds of group and are ignored.
 const (
-	offsetKeyVersion    = 1 // 0 is an older form of the same
+	offsetKeyVersion    = 1 // 0 is an older version of the same key
 	groupKeyVersion     = 2
 	groupValueVersion   = 3 // the first with instance ids
 	offsetValueVersion  = 4 // the first with the topic's id
@@ -32,7 +32,7 @@ type topicPartition struct {
 // offset is a committed offset.
 type offset struct {
 	offset      int64
-	leaderEpoch int32 // -1 if the client did not say
+	leaderEpoch int32 // -1 if the client did not send one
 	metadata    string
 	committed   time.Time
 	expires     time.Time     // zero if the broker's retention decides
@@ -62,7 +62,7 @@ func groupKey(group string) []byte {
 	return k.AppendTo(nil)
 }
 
-// record is the group as it is kept in the log, with the assignments given.
+// record is the group as it is kept in the log, with the given assignments.
 func (g *group) record(now time.Time, assignments map[string][]byte) kmsg.GroupMetadataValue {
 	v := kmsg.NewGroupMetadataValue()
 	v.Version = groupValueVersion
@@ -102,7 +102,7 @@ func deref(s *string) string {
 	return *s
 }
 
-// Replay applies a record of the partition.
+// Replay applies a record from the partition.
 func (m *machine) Replay(key, value []byte) error {
 	if len(key) < 2 {
 		return fmt.Errorf("replay: a key of %d bytes has no version", len(key))
@@ -232,7 +232,7 @@ func (m *machine) restoreMembers(g *group, v *kmsg.GroupMetadataValue) {
 			continue
 		}
 		code := protocol.UnknownMemberID
-		if old.instance != nil { // another took its place
+		if old.instance != nil { // another member took its place
 			code = protocol.FencedInstanceID
 		}
 		g.drop(old, code)

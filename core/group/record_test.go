@@ -11,7 +11,7 @@ import (
 )
 
 // Records from older brokers are read, and those of unknown group types are skipped.
-func TestRecordsOfOthers(t *testing.T) {
+func TestOldAndUnknownRecords(t *testing.T) {
 	older := kmsg.NewOffsetCommitValue()
 	older.Version, older.Offset, older.CommitTimestamp = 2, 5, time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
 	key := kmsg.NewOffsetCommitKey()
@@ -30,7 +30,7 @@ func TestRecordsOfOthers(t *testing.T) {
 	})
 }
 
-func TestReplayRefusesNonsense(t *testing.T) {
+func TestReplayRejectsMalformedRecords(t *testing.T) {
 	valid := offsetKey("g", tp("t", 0))
 	tests := []struct {
 		name       string
@@ -38,16 +38,16 @@ func TestReplayRefusesNonsense(t *testing.T) {
 	}{
 		{"no key", nil, nil},
 		{"short key", []byte{0}, nil},
-		{"cut offset key", valid[:len(valid)-1], []byte{0, 3}},
+		{"truncated offset key", valid[:len(valid)-1], []byte{0, 3}},
 		{"empty offset value", valid, []byte{}},
-		{"cut group key", []byte{0, 2, 0, 9, 'g'}, nil},
-		{"cut target", consumerKey(targetKey, "g", "m"), targetValue(parts(1, 0))[:9]},
+		{"truncated group key", []byte{0, 2, 0, 9, 'g'}, nil},
+		{"truncated target", consumerKey(targetKey, "g", "m"), targetValue(parts(1, 0))[:9]},
 		{"empty group value", groupKey("g"), []byte{}},
 	}
 	for _, tt := range tests {
 		m := newMachine(DefaultConfig(), &images{}, &coordinator.Timers{}, quiet)
 		if err := m.Replay(tt.key, tt.value); err == nil {
-			t.Errorf("%s: no error", tt.name)
+			t.Errorf("%s: got no error, want one", tt.name)
 		}
 	}
 }

@@ -58,7 +58,7 @@ func (d *disk) await(what string, f func() protocol.ErrorCode) {
 	}
 }
 
-// A group on a log on disk, through a restart of the broker.
+// A group stored in an on-disk log survives a broker restart.
 func TestOnDisk(t *testing.T) {
 	dir, imgs := t.TempDir(), &images{}
 	imgs.apply(t, slices.Concat(topicRecords(9, OffsetsTopic, 3), topicRecords(1, "orders", 3))...)
@@ -76,7 +76,7 @@ func TestOnDisk(t *testing.T) {
 	want(t, "heartbeat", c.heartbeat(), protocol.None)
 	want(t, "sync", c.sync(), protocol.None)
 	if c.assignment != "for "+c.id {
-		t.Errorf("assigned %q", c.assignment)
+		t.Errorf("got assignment %q, want %q", c.assignment, "for "+c.id)
 	}
 	d.wantOffsets("g", map[topicPartition]int64{tp("orders", 0): 5, tp("orders", 1): 6})
 }

@@ -31,12 +31,12 @@ func (c *Coordinator) consumerHeartbeat(ctx context.Context, req *kmsg.ConsumerG
 	if err := checkHeartbeat(req, c.cfg.Assignors); err != nil {
 		return nil, err
 	}
-	return onEither(ctx, c, req.Group, func(m *machine, t *coordinator.Turn, r coordinator.Reply[*kmsg.ConsumerGroupHeartbeatResponse]) {
+	return onConvertible(ctx, c, req.Group, func(m *machine, t *coordinator.Turn, r coordinator.Reply[*kmsg.ConsumerGroupHeartbeatResponse]) {
 		m.consumerHeartbeat(t, req, client, r)
 	})
 }
 
-// checkLevel refuses consumer groups while a broker may be in the cluster that does not know their
+// checkLevel refuses consumer groups while the cluster may have a broker that does not know their
 // records: as their coordinator it would mistake the group for an empty one.
 func checkLevel(img *metadata.Image) error {
 	if img.FeatureLevel < metadata.ConsumerGroupsLevel {
@@ -45,9 +45,9 @@ func checkLevel(img *metadata.Image) error {
 	return nil
 }
 
-// onEither is like on, but for requests that may convert their group, which are then decided on
+// onConvertible is like on, but for requests that may convert their group, which are then decided
 // again.
-func onEither[R any](ctx context.Context, c *Coordinator, group string, run func(m *machine, t *coordinator.Turn, r coordinator.Reply[R])) (R, error) {
+func onConvertible[R any](ctx context.Context, c *Coordinator, group string, run func(m *machine, t *coordinator.Turn, r coordinator.Reply[R])) (R, error) {
 	for {
 		resp, err := on(ctx, c, group, run)
 		if !errors.Is(err, errConverted) {

@@ -27,7 +27,7 @@ func (c *Coordinator) JoinGroup(ctx context.Context, req *kmsg.JoinGroupRequest,
 	if !c.allowsSession(req.SessionTimeoutMillis) {
 		return refused(protocol.InvalidSessionTimeout)
 	}
-	resp, err := onEither(ctx, c, req.Group, func(m *machine, t *coordinator.Turn, r coordinator.Reply[*kmsg.JoinGroupResponse]) {
+	resp, err := onConvertible(ctx, c, req.Group, func(m *machine, t *coordinator.Turn, r coordinator.Reply[*kmsg.JoinGroupResponse]) {
 		m.join(t, req, client, r)
 	})
 	if err != nil {
@@ -36,7 +36,7 @@ func (c *Coordinator) JoinGroup(ctx context.Context, req *kmsg.JoinGroupRequest,
 	return resp
 }
 
-// SyncGroup answers SyncGroup (key 14), v0 to v5. A follower's waits for the
+// SyncGroup answers SyncGroup (key 14), v0 to v5. A follower's request waits for the
 // leader's.
 //
 //	v5  names the protocol, which has to be the group's (KIP-559)
@@ -81,7 +81,7 @@ func (c *Coordinator) Heartbeat(ctx context.Context, req *kmsg.HeartbeatRequest)
 
 // LeaveGroup answers LeaveGroup (key 13), v0 to v5.
 //
-//	v3  several members, also static ones by their instance id alone
+//	v3  several members, including static ones named by instance id alone
 func (c *Coordinator) LeaveGroup(ctx context.Context, req *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse {
 	resp := kmsg.NewPtrLeaveGroupResponse()
 	resp.Version = req.Version

@@ -12,7 +12,7 @@ import (
 // OffsetCommit answers OffsetCommit (key 8), v2 to v9. It waits until the offsets
 // are committed on the in-sync replicas.
 //
-//	v5  no retention of its own any more
+//	v5  no per-request retention time
 //	v6  leader epochs (KIP-320)
 func (c *Coordinator) OffsetCommit(ctx context.Context, req *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse {
 	img := c.images.Current()
@@ -30,7 +30,7 @@ func (c *Coordinator) OffsetCommit(ctx context.Context, req *kmsg.OffsetCommitRe
 //	v2  null topics ask for all of them
 //	v7  require_stable: offsets that an open transaction may change are not final (KIP-447)
 //	v8  several groups at once (KIP-709)
-//	v9  members' epochs: those of consumer groups are checked (KIP-848)
+//	v9  member epochs, which are checked for consumer groups (KIP-848)
 func (c *Coordinator) OffsetFetch(ctx context.Context, req *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
 	resp := kmsg.NewPtrOffsetFetchResponse()
 	resp.Version = req.Version

@@ -16,7 +16,7 @@ import (
 // producer's transaction is committed. guard is from the transaction's coordinator, which knows
 // that the group's partition is part of the transaction.
 //
-//	v3  who commits for the group (KIP-447)
+//	v3  identifies the committing member (KIP-447)
 func (c *Coordinator) TxnOffsetCommit(ctx context.Context, req *kmsg.TxnOffsetCommitRequest, guard replica.TransactionGuard) *kmsg.TxnOffsetCommitResponse {
 	img, plain := c.images.Current(), plainCommit(req)
 	resp, err := on(ctx, c, req.Group, func(m *machine, t *coordinator.Turn, r coordinator.Reply[*kmsg.OffsetCommitResponse]) {
@@ -83,7 +83,7 @@ func (m *machine) commitInTransaction(t *coordinator.Turn, req *kmsg.OffsetCommi
 func (m *machine) checkTxnCommit(t *coordinator.Turn, req *kmsg.OffsetCommitRequest) (*group, protocol.ErrorCode) {
 	g := m.groups[req.Group]
 	if req.MemberID == "" && req.InstanceID == nil && req.Generation < 0 {
-		return m.found(req.Group)
+		return m.openWithinLimit(req.Group)
 	}
 	if g == nil {
 		return nil, protocol.IllegalGeneration

@@ -9,7 +9,7 @@ import (
 
 // replaceStatic gives the place of a static member to its next incarnation, with a new member id;
 // any client that still uses the old one is fenced (KIP-345). A stable group continues unchanged if
-// the newcomer does not change what it agreed on.
+// the newcomer does not change the chosen protocol.
 func (m *machine) replaceStatic(t *coordinator.Turn, g *group, old *member, id string, req *kmsg.JoinGroupRequest, client ClientInfo, reply *joinReply) {
 	successor := &member{
 		id:         id,
@@ -19,7 +19,7 @@ func (m *machine) replaceStatic(t *coordinator.Turn, g *group, old *member, id s
 	}
 	successor.update(req, client)
 	if g.state == stable && g.chooseWith(old, successor) == g.protocol {
-		m.succeedQuietly(t, g, old, successor, reply)
+		m.replaceWithoutRebalance(t, g, old, successor, reply)
 		return
 	}
 	g.succeed(old, successor)
@@ -49,9 +49,9 @@ func (g *group) succeed(old, successor *member) {
 	}
 }
 
-// succeedQuietly writes the group with successor in old's place; memory follows
+// replaceWithoutRebalance writes the group with successor in old's place; memory follows
 // the log.
-func (m *machine) succeedQuietly(t *coordinator.Turn, g *group, old, successor *member, reply *joinReply) {
+func (m *machine) replaceWithoutRebalance(t *coordinator.Turn, g *group, old, successor *member, reply *joinReply) {
 	oldLeader := g.leader
 	v := g.record(t.Now, g.assignments())
 	v.CurrentStateTimestamp = g.since.UnixMilli()
@@ -69,9 +69,9 @@ func (m *machine) succeedQuietly(t *coordinator.Turn, g *group, old, successor *
 		if err != nil {
 			return
 		}
-		g.members[successor.id] = successor // knows all its protocols; the record has one
+		g.members[successor.id] = successor // has all of the member's protocols; the record has one
 		m.touch(t.Now, g, successor)
-		welcome = welcomeBack(g, successor, oldLeader, reply)
+		welcome = staticRejoinResponse(g, successor, oldLeader, reply)
 		m.log.Info("a static member has rejoined", "group", g.id, "member", successor.id)
 	})
 	t.OnCommitted(func(err error) {
@@ -91,9 +91,10 @@ func successorRecord(rm kmsg.GroupMetadataValueMember, g *group, successor *memb
 	return rm
 }
 
-// welcomeBack answers a static member's return without a rebalance. If it is the leader it must not
-// assign again: a client that cannot be told so is told that its previous member id leads.
-func welcomeBack(g *group, successor *member, oldLeader string, reply *joinReply) *kmsg.JoinGroupResponse {
+// staticRejoinResponse answers a static member's return without a rebalance. If it is the leader
+// it must not assign again: a client that cannot be told so is told that its previous member id
+// leads.
+func staticRejoinResponse(g *group, successor *member, oldLeader string, reply *joinReply) *kmsg.JoinGroupResponse {
 	leads := g.leader == successor.id
 	if reply.version < joinSkipsAssignment {
 		resp := reply.current(g, successor, false)

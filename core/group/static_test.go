@@ -12,8 +12,8 @@ import (
 func TestAStaticMemberComesBack(t *testing.T) {
 	tests := []struct {
 		name    string
-		leader  bool  // it is the leader who restarts
-		version int16 // of its JoinGroup
+		leader  bool  // whether the restarted member is the leader
+		version int16 // JoinGroup version
 	}{
 		{"follower", false, 7},
 		{"follower, v9", false, 9},
@@ -29,55 +29,55 @@ func TestAStaticMemberComesBack(t *testing.T) {
 				if tt.leader != (first.leader == first.id) {
 					old, other = second, first
 				}
-				reborn := b.static(*old.instance)
-				reborn.version = tt.version
-				resp := b.JoinGroup(t.Context(), reborn.joinRequest(), ClientInfo{ID: "c", Host: "h"})
+				restarted := b.static(*old.instance)
+				restarted.version = tt.version
+				resp := b.JoinGroup(t.Context(), restarted.joinRequest(), ClientInfo{ID: "c", Host: "h"})
 				want(t, "join", protocol.ErrorCode(resp.ErrorCode), protocol.None)
-				reborn.id, reborn.generation = resp.MemberID, resp.Generation
+				restarted.id, restarted.generation = resp.MemberID, resp.Generation
 				b.wantState(stable)
-				if reborn.id == old.id || reborn.generation != old.generation {
-					t.Errorf("reborn as %s in generation %d, was %s in %d", reborn.id, reborn.generation, old.id, old.generation)
+				if restarted.id == old.id || restarted.generation != old.generation {
+					t.Errorf("restarted as %s in generation %d, was %s in %d", restarted.id, restarted.generation, old.id, old.generation)
 				}
-				if skips := tt.leader && tt.version >= 9; resp.SkipAssignment != skips || (resp.LeaderID == reborn.id) != skips {
+				if skips := tt.leader && tt.version >= 9; resp.SkipAssignment != skips || (resp.LeaderID == restarted.id) != skips {
 					t.Errorf("leader %s, skip %v: the member must not assign again", resp.LeaderID, resp.SkipAssignment)
 				}
-				want(t, "sync", reborn.sync(), protocol.None)
-				if reborn.assignment != "for "+old.id {
-					t.Errorf("assigned %q, want its predecessor's assignment", reborn.assignment)
+				want(t, "sync", restarted.sync(), protocol.None)
+				if restarted.assignment != "for "+old.id {
+					t.Errorf("assigned %q, want its predecessor's assignment", restarted.assignment)
 				}
-				want(t, "heartbeat of the other", other.heartbeat(), protocol.None)
-				want(t, "heartbeat of the predecessor", old.heartbeat(), protocol.FencedInstanceID)
-				want(t, "commit of the predecessor", old.commit("orders", 0, 1), protocol.FencedInstanceID)
-				want(t, "sync of the predecessor", old.sync(), protocol.FencedInstanceID)
-				want(t, "rejoin of the predecessor", old.join(), protocol.FencedInstanceID)
-				want(t, "commit", reborn.commit("orders", 0, 1), protocol.None)
+				want(t, "heartbeat from the other member", other.heartbeat(), protocol.None)
+				want(t, "heartbeat from the predecessor", old.heartbeat(), protocol.FencedInstanceID)
+				want(t, "commit from the predecessor", old.commit("orders", 0, 1), protocol.FencedInstanceID)
+				want(t, "sync from the predecessor", old.sync(), protocol.FencedInstanceID)
+				want(t, "rejoin from the predecessor", old.join(), protocol.FencedInstanceID)
+				want(t, "commit", restarted.commit("orders", 0, 1), protocol.None)
 
 				b.failover()
-				want(t, "heartbeat after failover", reborn.heartbeat(), protocol.None)
-				want(t, "heartbeat of the predecessor after failover", old.heartbeat(), protocol.FencedInstanceID)
+				want(t, "heartbeat after failover", restarted.heartbeat(), protocol.None)
+				want(t, "heartbeat from the predecessor after failover", old.heartbeat(), protocol.FencedInstanceID)
 			})
 		})
 	}
 }
 
-// If the newcomer changes what the group agrees on, the group has to agree again.
+// If the newcomer changes the chosen protocol, the group must rebalance.
 func TestAStaticMemberComesBackChanged(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		first, second := b.static("one"), b.static("two")
 		first.protocols, second.protocols = []string{"a", "b"}, []string{"a", "b"}
 		join(t, first, second)
-		reborn := b.static("one")
-		reborn.protocols = []string{"c"}
-		want(t, "a protocol that not all support", reborn.join(), protocol.InconsistentGroupProtocol)
-		reborn.protocols = []string{"b"}
-		joining := begin(reborn.join)
+		restarted := b.static("one")
+		restarted.protocols = []string{"c"}
+		want(t, "a protocol that not all members support", restarted.join(), protocol.InconsistentGroupProtocol)
+		restarted.protocols = []string{"b"}
+		joining := begin(restarted.join)
 		waits(t, "join", joining)
 		want(t, "rejoin", second.join(), protocol.None)
 		want(t, "join", <-joining, protocol.None)
-		if reborn.generation != 2 {
-			t.Errorf("generation %d, want 2", reborn.generation)
+		if restarted.generation != 2 {
+			t.Errorf("got generation %d, want 2", restarted.generation)
 		}
-		syncAll(t, reborn, second)
+		syncAll(t, restarted, second)
 	})
 }
 
@@ -85,11 +85,11 @@ func TestAStaticMemberFencesItsPredecessor(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		old := b.static("one")
 		joining := begin(old.join)
-		reborn := b.static("one")
-		again := begin(reborn.join)
-		want(t, "join of the predecessor", <-joining, protocol.FencedInstanceID)
+		restarted := b.static("one")
+		again := begin(restarted.join)
+		want(t, "join from the predecessor", <-joining, protocol.FencedInstanceID)
 		want(t, "join", <-again, protocol.None)
-		syncAll(t, reborn)
+		syncAll(t, restarted)
 	})
 }
 
@@ -104,7 +104,7 @@ func TestAStaticMemberMayBeAway(t *testing.T) {
 		time.Sleep(session - time.Second)
 		want(t, "heartbeat", first.heartbeat(), protocol.None)
 		time.Sleep(2 * time.Second)
-		want(t, "heartbeat after the other's session", first.heartbeat(), protocol.RebalanceInProgress)
+		want(t, "heartbeat after the other member expired", first.heartbeat(), protocol.RebalanceInProgress)
 	})
 }
 
@@ -118,7 +118,7 @@ func TestLeave(t *testing.T) {
 		{"by member id", "one", nil, protocol.None},
 		{"by both", "one", new("one"), protocol.None},
 		{"by instance alone", "", new("one"), protocol.None},
-		{"another's instance", "one", new("two"), protocol.FencedInstanceID},
+		{"another member's instance id", "one", new("two"), protocol.FencedInstanceID},
 		{"no such instance", "", new("three"), protocol.UnknownMemberID},
 		{"no such member", "three", nil, protocol.UnknownMemberID},
 		{"no member id", "", nil, protocol.UnknownMemberID},

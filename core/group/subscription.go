@@ -22,11 +22,11 @@ type subscription struct {
 	instance, rack       *string
 	clientID, clientHost string
 	topics               []string // sorted
-	regex                string   // topics whose whole name matches, too; "" for none
+	regex                string   // adds the topics whose whole name matches; "" for none
 	principal            string   // whose ACLs limit regex; "" without regex or authorization
 	rebalanceTimeout     time.Duration
-	assignor             string // that the member prefers; "" if it has no preference
-	// classic is what a member of the classic protocol joined with; nil for all others.
+	assignor             string // preferred assignor; "" for none
+	// classic holds a classic member's join data; nil for all others.
 	classic *classicMember
 }
 

@@ -8,7 +8,7 @@ import (
 )
 
 // maxTombstoneBytes bounds what one turn deletes, so that requests need not
-// wait long. What is left is deleted by the next turn.
+// wait long. The next turn deletes the rest.
 const maxTombstoneBytes = 256 << 10
 
 // tombstones writes deletions into a turn until it has enough of them.
@@ -58,7 +58,7 @@ func (m *machine) sweepGroup(ts *tombstones, g *group, img *metadata.Image) {
 			return
 		}
 		if m.pending.has(groupPartition{g.id, tp}) {
-			continue // the tombstone would overtake what the transaction commits
+			continue // the tombstone would supersede the offset that the transaction commits
 		}
 		if o := g.offsets[tp]; isOrphan(o, tp.topic, img) || !subscribed.has(tp.topic) && m.isExpired(g, o, now) {
 			ts.write(offsetKey(g.id, tp))

@@ -57,7 +57,7 @@ func TestLargeDeletionsTakeSeveralTurns(t *testing.T) {
 				remove(b)
 				b.wantGroups(0)
 				if got := b.log.Appends() - offsets; got != 2 {
-					t.Errorf("%d batches of tombstones, want 2", got)
+					t.Errorf("got %d batches of tombstones, want 2", got)
 				}
 			})
 		})

@@ -30,7 +30,7 @@ func (m *machine) sync(t *coordinator.Turn, req *kmsg.SyncGroupRequest, r coordi
 		r.SendCommitted(t, reply.assigned(g, mem))
 		return
 	}
-	mem.failSync(protocol.RebalanceInProgress) // an older request of the same member
+	mem.failSync(protocol.RebalanceInProgress) // an older request from the same member
 	mem.sync = reply
 	if mem.id == g.leader {
 		m.assign(t, g, req)
@@ -62,7 +62,7 @@ func (m *machine) checkSync(req *kmsg.SyncGroupRequest) (*group, *member, protoc
 func differs(named *string, is string) bool { return named != nil && *named != is }
 
 // assign writes the leader's assignment into the log. The group is stable as soon
-// as the record is there; the members hear of it when it is committed.
+// as the record is there; the members receive it when it is committed.
 func (m *machine) assign(t *coordinator.Turn, g *group, req *kmsg.SyncGroupRequest) {
 	assignments := make(map[string][]byte, len(req.GroupAssignment))
 	for _, a := range req.GroupAssignment {
@@ -106,7 +106,7 @@ func assignedOrFailed(r *syncReply, resp *kmsg.SyncGroupResponse) func(error) {
 // groupCode returns the error code for a failed write of the group.
 func groupCode(err error) protocol.ErrorCode {
 	switch code := protocol.CodeOf(err); code {
-	case protocol.MessageTooLarge, protocol.RecordListTooLarge: // it cannot be told to send less
+	case protocol.MessageTooLarge, protocol.RecordListTooLarge: // the client cannot be told to send less
 		return protocol.UnknownServerError
 	default:
 		return code

@@ -11,14 +11,14 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// pend commits an offset of "orders" in a producer's transaction.
-func (b *broker) pend(producer int64, group string, partition int32, at int64) protocol.ErrorCode {
+// txnCommit commits an offset of "orders" in a producer's transaction.
+func (b *broker) txnCommit(producer int64, group string, partition int32, at int64) protocol.ErrorCode {
 	req := kmsg.NewPtrTxnOffsetCommitRequest()
 	req.Version, req.TransactionalID, req.Group, req.ProducerID, req.Generation = 3, "t", group, producer, -1
-	return b.pendAs(req, partition, at)
+	return b.txnCommitAs(req, partition, at)
 }
 
-func (b *broker) pendAs(req *kmsg.TxnOffsetCommitRequest, partition int32, at int64) protocol.ErrorCode {
+func (b *broker) txnCommitAs(req *kmsg.TxnOffsetCommitRequest, partition int32, at int64) protocol.ErrorCode {
 	rp := kmsg.NewTxnOffsetCommitRequestTopicPartition()
 	rp.Partition, rp.Offset = partition, at
 	rt := kmsg.NewTxnOffsetCommitRequestTopic()
@@ -52,17 +52,17 @@ func TestOffsetsInTransactions(t *testing.T) {
 		for _, failover := range []bool{true, false} {
 			scenario(t, nil, func(t *testing.T, b *broker) {
 				want(t, "commit", b.consumer().commit("orders", 0, 5), protocol.None)
-				want(t, "commit in a transaction", b.pend(7, "g", 0, 9), protocol.None)
-				want(t, "commit in a transaction", b.pend(7, "new", 1, 3), protocol.None)
+				want(t, "commit in a transaction", b.txnCommit(7, "g", 0, 9), protocol.None)
+				want(t, "commit in a transaction", b.txnCommit(7, "new", 1, 3), protocol.None)
 				if failover {
 					b.failover()
 				}
 				b.wantOffsets("g", map[topicPartition]int64{tp("orders", 0): 5})
 				if at, code := b.stable("g", 0); at != -1 || code != protocol.UnstableOffsetCommit {
-					t.Errorf("stable offset of an open transaction: %d, %v", at, code)
+					t.Errorf("stable offset of an open transaction: got %d, %v; want -1, UNSTABLE_OFFSET_COMMIT", at, code)
 				}
 				if _, code := b.stable("g", 1); code != protocol.None {
-					t.Errorf("stable offset of another partition: %v", code)
+					t.Errorf("stable offset of another partition: got %v, want no error", code)
 				}
 				want(t, "end", b.end(7, commit), protocol.None)
 				want(t, "the same marker again", b.end(7, commit), protocol.None)
@@ -76,7 +76,7 @@ func TestOffsetsInTransactions(t *testing.T) {
 				b.wantOffsets("g", map[topicPartition]int64{tp("orders", 0): now})
 				b.wantOffsets("new", created)
 				if at, code := b.stable("g", 0); at != now || code != protocol.None {
-					t.Errorf("stable offset after the end: %d, %v, want %d", at, code, now)
+					t.Errorf("stable offset after the marker: got %d, %v; want %d", at, code, now)
 				}
 			})
 		}
@@ -84,14 +84,14 @@ func TestOffsetsInTransactions(t *testing.T) {
 }
 
 // The latest commit in the log counts, whichever transaction ends first.
-func TestLaterOffsetsOvertake(t *testing.T) {
+func TestLaterOffsetsSupersedePendingOnes(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
-		b.pend(1, "g", 0, 10)
-		b.pend(2, "g", 0, 20)
+		b.txnCommit(1, "g", 0, 10)
+		b.txnCommit(2, "g", 0, 20)
 		b.end(2, true)
 		b.end(1, true)
 		b.wantOffsets("g", map[topicPartition]int64{tp("orders", 0): 20})
-		b.pend(1, "g", 0, 30)
+		b.txnCommit(1, "g", 0, 30)
 		want(t, "commit", b.consumer().commit("orders", 0, 40), protocol.None)
 		if at, code := b.stable("g", 0); at != 40 || code != protocol.None {
 			t.Errorf("stable offset %d, %v, want 40", at, code)
@@ -107,7 +107,7 @@ func TestPendingOffsetsDoNotExpire(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
 		want(t, "commit", b.consumer().commit("orders", 0, 5), protocol.None)
 		time.Sleep(DefaultConfig().OffsetsRetention - time.Second)
-		want(t, "commit in a transaction", b.pend(7, "g", 0, 9), protocol.None)
+		want(t, "commit in a transaction", b.txnCommit(7, "g", 0, 9), protocol.None)
 		time.Sleep(time.Hour)
 		want(t, "end", b.end(7, true), protocol.None)
 		b.wantOffsets("g", map[topicPartition]int64{tp("orders", 0): 9})
@@ -133,7 +133,7 @@ func TestTransactionsOfFormerMembers(t *testing.T) {
 			{"no member id", "", -1, protocol.None},
 		} {
 			req.MemberID, req.Generation = tt.member, tt.generation
-			want(t, tt.name, b.pendAs(req, 0, 1), tt.want)
+			want(t, tt.name, b.txnCommitAs(req, 0, 1), tt.want)
 		}
 	})
 }
@@ -144,7 +144,7 @@ func TestRefusedProducer(t *testing.T) {
 		c := b.consumer()
 		join(t, c)
 		b.log.FailAppend(protocol.Errorf(protocol.InvalidProducerEpoch, "old"), false)
-		want(t, "commit in a transaction", b.pend(7, "g", 0, 9), protocol.InvalidProducerEpoch)
+		want(t, "commit in a transaction", b.txnCommit(7, "g", 0, 9), protocol.InvalidProducerEpoch)
 		want(t, "heartbeat", c.heartbeat(), protocol.None)
 		want(t, "commit", c.commit("orders", 0, 1), protocol.None)
 	})
@@ -152,8 +152,8 @@ func TestRefusedProducer(t *testing.T) {
 
 func TestOvertakingLeavesTheRestOfATransaction(t *testing.T) {
 	scenario(t, nil, func(t *testing.T, b *broker) {
-		b.pend(1, "g", 0, 10)
-		b.pend(1, "g", 1, 10)
+		b.txnCommit(1, "g", 0, 10)
+		b.txnCommit(1, "g", 1, 10)
 		want(t, "commit", b.consumer().commit("orders", 0, 20), protocol.None)
 		b.end(1, true)
 		b.wantOffsets("g", map[topicPartition]int64{tp("orders", 0): 20, tp("orders", 1): 10})
