@@ -188,6 +188,6 @@ func (b *bubble) reload() {
 func (b *bubble) wantValues(t *testing.T, want map[string]string) {
 	t.Helper()
 	if got := b.peek(t); !maps.Equal(got, want) {
-		t.Errorf("state %v, want %v", got, want)
+		t.Errorf("got state %v, want %v", got, want)
 	}
 }

@@ -61,7 +61,7 @@ func TestShardPausesWhileTooManyAnswersWait(t *testing.T) {
 		first := later(func() error { return b.put(t.Context(), "a", "1") })
 		second := later(func() error { return b.put(t.Context(), "b", "1") })
 		if got := b.log.Appends(); got != 1 {
-			t.Errorf("%d appends, want 1", got)
+			t.Errorf("got %d appends, want 1", got)
 		}
 		b.log.Release()
 		wantCode(t, "puts", errors.Join(<-first, <-second), protocol.None)

@@ -15,11 +15,11 @@ type Config struct {
 	// MaxParked is how many turns may wait for their batch to be committed; above
 	// it the shard takes no events until the partition has caught up. Default 8192.
 	MaxParked int
-	// MaxBatchBytes is the size a batch is closed at. A turn that alone writes more
-	// is still sent and judged by the partition (up to 100 MiB). Default 512 KiB.
+	// MaxBatchBytes is the size at which a batch is closed. A single turn that writes more is
+	// still sent, and the partition applies its own limit (100 MiB). Default 512 KiB.
 	MaxBatchBytes int
 	// WriteTimeout is how long an answer waits for its records to be committed
-	// [offsets.commit.timeout.ms]; after it the client is told to retry. Default 5 s.
+	// [offsets.commit.timeout.ms]; after that the client is told to retry. Default 5 s.
 	WriteTimeout time.Duration
 	// LoadBytes is how much of the log is read at a time while loading. Default 1 MiB.
 	LoadBytes int

@@ -1,8 +1,8 @@
-// Package coordinator is what the coordinators of groups and transactions share: a state
+// Package coordinator is the common base of the group and transaction coordinators: a state
 // machine on one partition of an internal topic, which runs on the partition's leader.
 //
 // A Shard is one such machine with the only goroutine that accesses it. Events arrive through
-// a bounded mailbox, decide by the machine's state and write records. The records of a round
+// a bounded mailbox, read the machine's state and write records. The records of a round
 // are appended as one batch and replayed into the machine. The responses are sent when the
 // batch is committed on the in-sync replicas.
 //

@@ -17,7 +17,7 @@ var (
 	ErrUncertain = protocol.Errorf(protocol.CoordinatorNotAvailable, "the write was not committed in time; it may still be committed")
 )
 
-// verdict is what an error of the partition means for the shard.
+// verdict is what a partition error means for the shard.
 type verdict int
 
 const (
@@ -51,7 +51,7 @@ var producerRefusals = map[protocol.ErrorCode]bool{
 	protocol.TransactionCoordinatorFenced: true,
 }
 
-func judgeAppend(err error) verdict {
+func classifyAppendError(err error) verdict {
 	switch code := protocol.CodeOf(err); {
 	case isDeposed(code):
 		return deposed
@@ -77,8 +77,8 @@ func isSlow(err error) bool {
 		protocol.CodeOf(err) == protocol.RequestTimedOut
 }
 
-// answerFor maps a refused append to the client's error: either a retriable one, or that it wrote
-// too much.
+// answerFor maps a refused append to the client's error: either a retriable one, or one that says
+// the write was too large.
 func answerFor(err error) error {
 	switch code := protocol.CodeOf(err); {
 	case code == protocol.MessageTooLarge, code == protocol.RecordListTooLarge, producerRefusals[code]:

@@ -57,11 +57,11 @@ func (s *Shard[M]) replayLog(ctx context.Context, t *term[M], start, end int64) 
 	return records, nil
 }
 
-// decompressLimits bound what a batch of an internal topic may hold. The shards
+// decompressLimits bound the decompressed size of an internal topic's batches. The shards
 // write no compressed ones; other tools might.
 var decompressLimits = record.DefaultDecompressLimits()
 
-// replay replays the records of b from offset from on, and returns the offset
+// replay replays the records of b starting at offset from, and returns the offset
 // after the last batch.
 func replay(m Machine, b []byte, from int64) (next int64, records int, err error) {
 	next = from

@@ -45,11 +45,11 @@ func TestLoad(t *testing.T) {
 		err     error
 	}{
 		{name: "the whole log", records: 2},
-		{name: "from a start inside a batch", log: faultyLog{start: 1}, records: 1},
+		{name: "starting inside a batch", log: faultyLog{start: 1}, records: 1},
 		{name: "a log that ends early", log: faultyLog{emptyReads: true}, err: io.ErrUnexpectedEOF},
 		{name: "waits out a small ISR", log: faultyLog{awaitErr: protocol.Errorf(protocol.NotEnoughReplicasAfterAppend, "one of two")}, records: 2},
 		{name: "waits out a timeout", log: faultyLog{awaitErr: protocol.Errorf(protocol.RequestTimedOut, "slow")}, records: 2},
-		{name: "fails with the disk", log: faultyLog{awaitErr: broken}, records: 2, err: broken},
+		{name: "fails on a disk error", log: faultyLog{awaitErr: broken}, records: 2, err: broken},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			run(t, nil, func(t *testing.T, b *bubble) {

@@ -25,7 +25,7 @@ type Partition interface {
 
 // Source provides a topic's partitions.
 type Source interface {
-	// Partition returns a partition of the topic; an error if this broker has none.
+	// Partition returns a partition of the topic, or an error if this broker has none.
 	Partition(partition int32) (Partition, error)
 	// OnLeadership registers f to be called whenever this broker begins or ceases to lead a partition
 	// of the topic. f does not block.

@@ -72,7 +72,7 @@ func (s *Shard[M]) turn(key string, run func(*Turn)) {
 		s.await()
 		return
 	}
-	alone := turn.producer != nil // in a batch with the producer's id, which the partition may refuse
+	alone := turn.producer != nil // needs its own batch with the producer's id, which the partition may refuse
 	if len(t.batch) > 0 && (alone || t.batchSize+turn.size > s.cfg.MaxBatchBytes) {
 		s.flush()
 		if s.term != t { // the turn was decided in a term that is over
@@ -89,7 +89,7 @@ func (s *Shard[M]) turn(key string, run func(*Turn)) {
 	}
 }
 
-// flush appends what the turns since the last flush wrote, and replays it.
+// flush appends the records written since the last flush and replays them.
 func (s *Shard[M]) flush() {
 	t := s.term
 	if t == nil || len(t.batch) == 0 {
@@ -121,7 +121,7 @@ func (s *Shard[M]) flush() {
 
 // refuse fails the turns of a batch that the partition rejected.
 func (s *Shard[M]) refuse(err error) {
-	switch judgeAppend(err) {
+	switch classifyAppendError(err) {
 	case deposed:
 		s.fail("the partition has another leader", err, ErrNotCoordinator)
 	case uncertain:
@@ -180,7 +180,7 @@ func (t *term[M]) replay(turn *Turn) error {
 	return nil
 }
 
-// transactional returns the machine if it can follow transactions.
+// transactional returns the machine if it supports transactions.
 func transactional(m Machine) (TransactionalMachine, error) {
 	t, ok := m.(TransactionalMachine)
 	if !ok {

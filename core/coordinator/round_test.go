@@ -18,7 +18,7 @@ func TestBatchesAreClosedAtTheirLimit(t *testing.T) {
 				func() error { return b.put(t.Context(), "b", "value") },
 			)
 			if err := errors.Join(errs...); err != nil || b.log.Appends() != want {
-				t.Errorf("limit %d: %d appends, %v; want %d", limit, b.log.Appends(), err, want)
+				t.Errorf("limit %d: got %d appends, %v; want %d", limit, b.log.Appends(), err, want)
 			}
 		})
 	}

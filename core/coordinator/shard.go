@@ -9,7 +9,7 @@ import (
 )
 
 // Shard is one partition of an internal topic and the machine on it. Submit and
-// Lead may be called from any goroutine, also before Run.
+// Lead may be called from any goroutine, even before Run.
 type Shard[M Machine] struct {
 	cfg        Config
 	partition  int32
@@ -58,7 +58,7 @@ func (s *Shard[M]) Lead(leader bool, epoch int32) {
 	s.wanted.Store(&leadership{leader: leader, epoch: epoch})
 	select {
 	case s.wake <- struct{}{}:
-	default: // it will see this one too
+	default: // a wake-up is already pending
 	}
 }
 

@@ -40,10 +40,10 @@ func TestASlowCommitIsUncertainAndKept(t *testing.T) {
 			t.Errorf("took %v, want %v", took, DefaultConfig().WriteTimeout)
 		}
 		_, err := b.get(t.Context(), "a")
-		wantCode(t, "get of what may never be committed", err, protocol.CoordinatorNotAvailable)
+		wantCode(t, "get of an uncommitted write", err, protocol.CoordinatorNotAvailable)
 		b.log.Release()
 		if got, err := b.get(t.Context(), "a"); got != "1" || err != nil {
-			t.Errorf("get after the commit: %q, %v", got, err)
+			t.Errorf("get after the commit: got %q, %v; want 1", got, err)
 		}
 	})
 }
@@ -86,7 +86,7 @@ func TestAFailedAppendLeavesNothingBehind(t *testing.T) {
 				time.Sleep(2 * DefaultConfig().LoadBackoff)
 				synctest.Wait()
 				if got := b.peek(t); !maps.Equal(got, tt.state) {
-					t.Errorf("state %v, want %v", got, tt.state)
+					t.Errorf("got state %v, want %v", got, tt.state)
 				}
 			})
 		})
@@ -107,7 +107,7 @@ func TestLeadership(t *testing.T) {
 		b.Depose(0)
 		wantCode(t, "parked put", <-put, protocol.NotCoordinator)
 		wantCode(t, "wait inside the machine", <-wait, protocol.NotCoordinator)
-		wantCode(t, "put while another leads", b.put(t.Context(), "a", "3"), protocol.NotCoordinator)
+		wantCode(t, "put while another broker leads", b.put(t.Context(), "a", "3"), protocol.NotCoordinator)
 
 		b.log.Write(0, []byte("a"), []byte("theirs"))
 		b.Lead(0)
@@ -116,13 +116,13 @@ func TestLeadership(t *testing.T) {
 		b.log.Release()
 		synctest.Wait()
 		if got, err := b.get(t.Context(), "a"); got != "theirs" || err != nil {
-			t.Errorf("after the load: %q, %v", got, err)
+			t.Errorf("after the load: got %q, %v; want theirs", got, err)
 		}
 	})
 }
 
-// A broker that was deposed and has not heard of it must not write what it
-// decided on its old state.
+// A broker that does not know that it was deposed must not write decisions
+// based on its old state.
 func TestAStaleLeaderWritesNothing(t *testing.T) {
 	run(t, nil, func(t *testing.T, b *bubble) {
 		wantCode(t, "put", b.put(t.Context(), "a", "1"), protocol.None)
@@ -130,9 +130,9 @@ func TestAStaleLeaderWritesNothing(t *testing.T) {
 		listeners.Partitions = b.Partitions
 		listeners.Depose(0)
 		listeners.Lead(0)
-		wantCode(t, "put of the old epoch", b.put(t.Context(), "a", "2"), protocol.NotCoordinator)
+		wantCode(t, "put in the old epoch", b.put(t.Context(), "a", "2"), protocol.NotCoordinator)
 		if got := b.log.Appends(); got != 1 {
-			t.Errorf("%d appends, want 1", got)
+			t.Errorf("got %d appends, want 1", got)
 		}
 	})
 }
@@ -169,14 +169,14 @@ func TestARoundIsOneBatch(t *testing.T) {
 				close(block)
 				synctest.Wait()
 				if got := b.log.Appends(); got != tt.appends {
-					t.Errorf("%d appends, want %d", got, tt.appends)
+					t.Errorf("got %d appends, want %d", got, tt.appends)
 				}
 			})
 		})
 	}
 }
 
-func TestAFullMailboxRefuses(t *testing.T) {
+func TestFullMailboxRejectsEvents(t *testing.T) {
 	run(t, func(c *Config) { c.MailboxLength = 2 }, func(t *testing.T, b *bubble) {
 		block := make(chan struct{})
 		b.shards.Submit(0, Event[*register]{Run: func(*register, *Turn) { <-block }, Refuse: func(error) {}})
@@ -226,7 +226,7 @@ func TestTimers(t *testing.T) {
 	})
 }
 
-func TestEverythingIsAnsweredAtTheEnd(t *testing.T) {
+func TestShutdownAnswersEveryEvent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		topic := coordinatortest.NewTopic(2)
 		shards := NewShards(DefaultConfig(), source{topic}, newRegister, slog.New(slog.DiscardHandler))
@@ -246,7 +246,7 @@ func TestEverythingIsAnsweredAtTheEnd(t *testing.T) {
 		if err := <-done; err != nil {
 			t.Errorf("Run: %v", err)
 		}
-		wantCode(t, "put after the end", b.put(t.Context(), "a", "3"), protocol.NotCoordinator)
+		wantCode(t, "put after shutdown", b.put(t.Context(), "a", "3"), protocol.NotCoordinator)
 	})
 }
 

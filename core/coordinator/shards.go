@@ -13,11 +13,11 @@ type Shards[M Machine] struct {
 	newMachine func(*Timers) M
 	log        *slog.Logger
 
-	mu       sync.Mutex
-	shards   map[int32]*Shard[M]
-	unborn   []*Shard[M]   // not running yet
-	born     chan struct{} // signals that unborn is not empty
-	finished bool          // Run has ended
+	mu        sync.Mutex
+	shards    map[int32]*Shard[M]
+	unstarted []*Shard[M]   // not running yet
+	added     chan struct{} // signals that unstarted is not empty
+	finished  bool          // Run has ended
 }
 
 // NewShards registers with the source and starts nothing. newMachine makes the
@@ -29,7 +29,7 @@ func NewShards[M Machine](cfg Config, source Source, newMachine func(*Timers) M,
 		newMachine: newMachine,
 		log:        log,
 		shards:     map[int32]*Shard[M]{},
-		born:       make(chan struct{}, 1),
+		added:      make(chan struct{}, 1),
 	}
 	source.OnLeadership(s.lead)
 	return s
@@ -40,11 +40,11 @@ func (s *Shards[M]) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for {
-		for _, shard := range s.takeUnborn() {
+		for _, shard := range s.takeUnstarted() {
 			running.Go(func() { shard.Run(ctx) })
 		}
 		select {
-		case <-s.born:
+		case <-s.added:
 		case <-ctx.Done():
 			s.finish()
 			return nil
@@ -81,7 +81,7 @@ func (s *Shards[M]) lead(partition int32, leader bool, epoch int32) {
 	}
 }
 
-// shard returns the shard of a partition; if create is set it makes one.
+// shard returns the shard of a partition, creating it if create is set.
 func (s *Shards[M]) shard(partition int32, create bool) *Shard[M] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -91,30 +91,30 @@ func (s *Shards[M]) shard(partition int32, create bool) *Shard[M] {
 	}
 	shard = newShard(s.cfg, partition, s.source, s.newMachine, s.log)
 	s.shards[partition] = shard
-	s.unborn = append(s.unborn, shard)
+	s.unstarted = append(s.unstarted, shard)
 	select {
-	case s.born <- struct{}{}:
-	default: // Run will see this one too
+	case s.added <- struct{}{}:
+	default: // a signal is already pending
 	}
 	return shard
 }
 
-func (s *Shards[M]) takeUnborn() []*Shard[M] {
+func (s *Shards[M]) takeUnstarted() []*Shard[M] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	unborn := s.unborn
-	s.unborn = nil
-	return unborn
+	unstarted := s.unstarted
+	s.unstarted = nil
+	return unstarted
 }
 
 // finish refuses the events waiting in shards that never ran.
 func (s *Shards[M]) finish() {
 	s.mu.Lock()
 	s.finished = true
-	unborn := s.unborn
-	s.unborn = nil
+	unstarted := s.unstarted
+	s.unstarted = nil
 	s.mu.Unlock()
-	for _, shard := range unborn {
+	for _, shard := range unstarted {
 		shard.stop()
 	}
 }

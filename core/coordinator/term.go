@@ -26,7 +26,7 @@ type term[M Machine] struct {
 	batchSize int
 	builder   *record.Builder
 
-	parked   []parked // in order of their end
+	parked   []parked // ordered by end offset
 	awaiting bool     // a helper waits for the first of them
 	// unsettled maps each key to the end offset of its last append. A key is removed once that is
 	// committed, at the latest when it is looked up.

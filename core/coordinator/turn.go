@@ -37,10 +37,10 @@ type TransactionalMachine interface {
 
 // Event is one piece of work for a shard.
 type Event[M Machine] struct {
-	// Key is what the event reads and writes: a group id. An event with the empty key
+	// Key names the state that the event accesses, such as a group id. An event with the empty key
 	// may touch everything.
 	Key string
-	// Run decides. It sees every record that events before it wrote, may change machine state that is
+	// Run handles the event. It sees all earlier events' records, may change machine state that is
 	// not in the log, and must not block.
 	Run func(m M, t *Turn)
 	// Refuse is called instead of Run, from any goroutine, if Run never will be.

@@ -1,4 +1,4 @@
-// Package coordinatortest is an internal topic in memory, with switches for what can go wrong, for
+// Package coordinatortest provides an in-memory internal topic with fault injection for
 // tests of coordinators. It has no disk or replicas: the test decides what is committed.
 package coordinatortest
 
