@@ -79,7 +79,7 @@ func (c *Coordinator) PartitionFor(id string) int32 {
 	if !ok || len(t.Partitions) == 0 {
 		return -1
 	}
-	var h int32 // of a Java string
+	var h int32 // Java's String.hashCode
 	for _, u := range utf16.Encode([]rune(id)) {
 		h = 31*h + int32(u)
 	}
@@ -108,7 +108,7 @@ func (c *Coordinator) ask(ctx context.Context, id string, run func(m *machine, t
 			if fresh, err = c.newID(ctx); err == nil {
 				continue
 			}
-			c.log.Warn("no producer id", "transactional_id", id, "error", err)
+			c.log.Warn("cannot allocate a producer id", "transactional_id", id, "error", err)
 			return answer{code: protocol.CoordinatorLoadInProgress}
 		}
 		switch {

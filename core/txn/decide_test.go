@@ -21,7 +21,7 @@ func TestTransactions(t *testing.T) {
 				c := b.client("a", bumps)
 				want(t, "init", c.init(), protocol.None)
 				if c.pid != 1001 || c.epoch != 0 {
-					t.Fatalf("producer %d, epoch %d", c.pid, c.epoch)
+					t.Fatalf("got producer %d, epoch %d; want 1001, 0", c.pid, c.epoch)
 				}
 				for i := range 6 {
 					commit := i%2 == 0
@@ -31,12 +31,12 @@ func TestTransactions(t *testing.T) {
 					}
 					want(t, "add", c.add(0, 2), protocol.None)
 					if got := b.state("a"); got != "Ongoing" {
-						t.Errorf("state %s after adding", got)
+						t.Errorf("got state %s after adding partitions, want Ongoing", got)
 					}
 					want(t, "end", c.end(commit), protocol.None)
 					b.wantMarkers("end", commit, marker, 0, 2)
 					if got, want := b.state("a"), map[bool]string{true: "CompleteCommit", false: "CompleteAbort"}[commit]; got != want {
-						t.Errorf("state %s, want %s", got, want)
+						t.Errorf("got state %s, want %s", got, want)
 					}
 					if i == 3 {
 						b.failover()
@@ -60,7 +60,7 @@ func TestEndIsIdempotent(t *testing.T) {
 		again := before
 		want(t, "commit again", again.end(true), protocol.None)
 		if again != *c {
-			t.Errorf("the repeated request gave %d/%d, the first %d/%d", again.pid, again.epoch, c.pid, c.epoch)
+			t.Errorf("repeated request: got producer %d/%d, want %d/%d", again.pid, again.epoch, c.pid, c.epoch)
 		}
 		late := before
 		want(t, "abort after a commit", late.end(false), protocol.InvalidTxnState)
@@ -68,7 +68,7 @@ func TestEndIsIdempotent(t *testing.T) {
 		late = before
 		want(t, "late commit", late.end(true), protocol.ProducerFenced)
 		if got := b.state("a"); got != "Ongoing" {
-			t.Errorf("the next transaction is %s", got)
+			t.Errorf("the next transaction is %s, want Ongoing", got)
 		}
 		classic := b.client("b", false)
 		want(t, "init", classic.init(), protocol.None)
@@ -85,22 +85,22 @@ func TestFencing(t *testing.T) {
 	for name, bumps := range map[string]bool{"classic": false, "bumping": true} {
 		t.Run(name, func(t *testing.T) {
 			scenario(t, func(t *testing.T, b *broker) {
-				old, young := b.client("a", bumps), b.client("a", bumps)
+				old, successor := b.client("a", bumps), b.client("a", bumps)
 				want(t, "init", old.init(), protocol.None)
 				want(t, "add", old.add(1), protocol.None)
-				want(t, "init by the new producer", young.init(), protocol.None)
+				want(t, "init by the new producer", successor.init(), protocol.None)
 				b.wantMarkers("fencing", false, 1, 1)
-				if young.pid != old.pid || young.epoch != 2 {
-					t.Errorf("the second is %d/%d, the first %d/%d", young.pid, young.epoch, old.pid, old.epoch)
+				if successor.pid != old.pid || successor.epoch != 2 {
+					t.Errorf("got producer %d/%d after %d/%d, want the same id with epoch 2", successor.pid, successor.epoch, old.pid, old.epoch)
 				}
 				fenced := protocol.ProducerFenced
 				want(t, "commit by the old producer", old.end(true), fenced)
 				want(t, "add by the old producer", old.add(0), fenced)
 				want(t, "init by the old producer", old.init(), fenced)
-				want(t, "add by the new producer", young.add(0), protocol.None)
+				want(t, "add by the new producer", successor.add(0), protocol.None)
 				want(t, "init by the old producer", old.init(), fenced)
 				if got := b.state("a"); got != "Ongoing" {
-					t.Errorf("the new producer's transaction is %s", got)
+					t.Errorf("the new producer's transaction is %s, want Ongoing", got)
 				}
 			})
 		})
@@ -117,13 +117,13 @@ func TestProducerRecovers(t *testing.T) {
 		want(t, "recover", c.init(), protocol.None)
 		b.wantMarkers("recovery", false, 1, 0)
 		if c.epoch != 1 {
-			t.Errorf("epoch %d after the recovery, want 1", c.epoch)
+			t.Errorf("got epoch %d after the recovery, want 1", c.epoch)
 		}
 		b.failover()
 		again := before
 		want(t, "recover again", again.init(), protocol.None)
 		if again != *c {
-			t.Errorf("the repeated request gave %d/%d, the first %d/%d", again.pid, again.epoch, c.pid, c.epoch)
+			t.Errorf("repeated request: got producer %d/%d, want %d/%d", again.pid, again.epoch, c.pid, c.epoch)
 		}
 		want(t, "add", c.add(0), protocol.None)
 		want(t, "late recovery", before.init(), protocol.ProducerFenced)
@@ -144,12 +144,12 @@ func TestEpochExhaustion(t *testing.T) {
 		want(t, "commit", c.end(true), protocol.None)
 		b.wantMarkers("the last epoch", true, lastEpoch+1, 0)
 		if c.pid == before.pid || c.epoch != 0 {
-			t.Errorf("producer %d/%d after %d/%d", c.pid, c.epoch, before.pid, before.epoch)
+			t.Errorf("got producer %d/%d after %d/%d, want a new id with epoch 0", c.pid, c.epoch, before.pid, before.epoch)
 		}
 		again := before
 		want(t, "commit again", again.end(true), protocol.None)
 		if again != *c {
-			t.Errorf("the repeated request gave %d/%d, the first %d/%d", again.pid, again.epoch, c.pid, c.epoch)
+			t.Errorf("repeated request: got producer %d/%d, want %d/%d", again.pid, again.epoch, c.pid, c.epoch)
 		}
 		want(t, "add", c.add(0), protocol.None)
 		want(t, "abort", c.end(false), protocol.None)
@@ -161,12 +161,12 @@ func TestEpochExhaustion(t *testing.T) {
 		next := *old
 		want(t, "recover", next.init(), protocol.None)
 		if next.pid <= old.pid || next.epoch != 0 {
-			t.Errorf("producer %d/%d after %d/%d", next.pid, next.epoch, old.pid, old.epoch)
+			t.Errorf("got producer %d/%d after %d/%d, want a new id with epoch 0", next.pid, next.epoch, old.pid, old.epoch)
 		}
 		again = *old
 		want(t, "recover again", again.init(), protocol.None)
 		if again != next {
-			t.Errorf("the repeated request gave %d/%d, the first %d/%d", again.pid, again.epoch, next.pid, next.epoch)
+			t.Errorf("repeated request: got producer %d/%d, want %d/%d", again.pid, again.epoch, next.pid, next.epoch)
 		}
 	})
 }
@@ -180,7 +180,7 @@ func TestTimeout(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		b.failover()
 		if got := b.state("a"); got != "Ongoing" {
-			t.Errorf("state %s after half of the timeout", got)
+			t.Errorf("got state %s halfway through the timeout, want Ongoing", got)
 		}
 		time.Sleep(31 * time.Second)
 		b.wantMarkers("timeout", false, 1, 0)
@@ -214,7 +214,7 @@ func TestFailoverAfterDecision(t *testing.T) {
 			synctest.Wait()
 			written := b.markers.take()
 			if len(written) != 1 || written[0].Committed != commit || written[0].CoordinatorEpoch != 3 {
-				t.Errorf("markers %+v, want one of coordinator epoch 3, commit %v", written, commit)
+				t.Errorf("markers %+v, want one with coordinator epoch 3, commit %v", written, commit)
 			}
 			want(t, "add", c.add(2), protocol.None)
 		})
@@ -230,7 +230,7 @@ func TestNoMarkerBeforeCommit(t *testing.T) {
 		b.log.Hold()
 		want(t, "end", c.end(true), protocol.CoordinatorNotAvailable)
 		if got := b.markers.take(); len(got) > 0 {
-			t.Errorf("markers %+v of a decision that is not committed", got)
+			t.Errorf("got markers %+v before the decision was committed, want none", got)
 		}
 		b.log.Release()
 		time.Sleep(6 * time.Second)
@@ -267,7 +267,7 @@ func TestVerification(t *testing.T) {
 		verify("before the transaction", 0, protocol.TransactionAbortable)
 		want(t, "add", c.add(0), protocol.None)
 		verify("an added partition", 0, protocol.None)
-		verify("another one", 1, protocol.TransactionAbortable)
+		verify("a partition that was not added", 1, protocol.TransactionAbortable)
 		want(t, "end", c.end(true), protocol.None)
 		synctest.Wait()
 		verify("after the transaction", 0, protocol.TransactionAbortable)
@@ -301,7 +301,7 @@ func TestExpiration(t *testing.T) {
 			"by id":    func(r *kmsg.ListTransactionsRequest) { r.ProducerIDFilters = []int64{busy.pid} },
 		} {
 			if got := list(change); len(got) != 1 || got[0] != "busy:CompleteAbort" {
-				t.Errorf("%s: %v", name, got)
+				t.Errorf("%s: got %v, want [busy:CompleteAbort]", name, got)
 			}
 		}
 		if got := list(func(r *kmsg.ListTransactionsRequest) { r.DurationFilterMillis = 0 }); len(got) != 0 {
@@ -330,7 +330,7 @@ func TestVerificationWaitsForTheEnd(t *testing.T) {
 		ended := time.Now()
 		b.markers.refuse(protocol.None)
 		if g := <-guard; !g.Verified.After(ended) {
-			t.Errorf("the guard is from %v, the marker was written after %v", g.Verified, ended)
+			t.Errorf("the guard was verified at %v, want after %v", g.Verified, ended)
 		}
 	})
 }
@@ -363,12 +363,12 @@ func TestUnknownPartitionIsNotAdded(t *testing.T) {
 	scenario(t, func(t *testing.T, b *broker) {
 		c := b.client("a", true)
 		want(t, "init", c.init(), protocol.None)
-		want(t, "add of a new partition", c.add(3), protocol.CoordinatorNotAvailable)
+		want(t, "add a new partition", c.add(3), protocol.CoordinatorNotAvailable)
 		b.images.apply(t, topicRecords(1, "orders", 4)[4])
 		want(t, "retry", c.add(3), protocol.None)
 		want(t, "commit", c.end(true), protocol.None)
 		b.wantMarkers("commit", true, 1, 3)
-		want(t, "add of a negative partition", c.add(-1), protocol.CoordinatorNotAvailable)
+		want(t, "add a negative partition", c.add(-1), protocol.CoordinatorNotAvailable)
 	})
 }
 
@@ -400,7 +400,7 @@ func TestRepeatedAddWritesNothing(t *testing.T) {
 		before := b.log.Appends()
 		want(t, "add again", c.add(1), protocol.None)
 		if n := b.log.Appends() - before; n != 0 {
-			t.Errorf("%d batches were appended", n)
+			t.Errorf("got %d new batches, want 0", n)
 		}
 	})
 }

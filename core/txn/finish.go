@@ -24,9 +24,9 @@ type decision struct {
 	partitions       []topicPartition
 }
 
-// finish writes the markers of a decision, however long that takes, and has the end of the
-// transaction recorded. ctx ends with the leadership; the next coordinator then does it. There is
-// at most one for each transactional id.
+// finish writes the markers of a decision, however long that takes, and then records the
+// transaction's completion. ctx ends with the leadership, and the next coordinator takes over. At
+// most one finish runs for each transactional id.
 func (c *Coordinator) finish(ctx context.Context, d decision) {
 	c.finishing.Go(func() {
 		for left := d.partitions; len(left) > 0; {
@@ -74,7 +74,7 @@ func (c *Coordinator) sendMarkers(ctx context.Context, d decision, partitions []
 			left = append(left, p)
 		}
 	}
-	var mu sync.Mutex // of left
+	var mu sync.Mutex // guards left
 	var sending sync.WaitGroup
 	for leader, led := range byLeader {
 		sending.Go(func() {
@@ -127,7 +127,7 @@ func (c *Coordinator) hasMarker(d decision, topic string, partition int32, code 
 	case protocol.None:
 		return true
 	case protocol.InvalidProducerEpoch: // the producer has moved on, so an earlier copy must have arrived
-		c.log.Warn("a partition has a later epoch of the producer than the marker", "transactional_id", d.id,
+		c.log.Warn("a partition has a later producer epoch than the marker", "transactional_id", d.id,
 			"producer_id", d.producerID, "epoch", d.epoch, "topic", topic, "partition", partition)
 		return true
 	default:

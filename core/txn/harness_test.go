@@ -220,7 +220,7 @@ func (b *broker) state(id string) string {
 func want(t *testing.T, what string, got, want protocol.ErrorCode) {
 	t.Helper()
 	if got != want {
-		t.Errorf("%s: %v, want %v", what, got, want)
+		t.Errorf("%s: got %v, want %v", what, got, want)
 	}
 }
 
@@ -230,7 +230,7 @@ func (b *broker) wantMarkers(what string, commit bool, epoch int16, partitions .
 	synctest.Wait()
 	got := b.markers.take()
 	if len(got) != 1 || got[0].Committed != commit || got[0].ProducerEpoch != epoch || !slices.Equal(got[0].Topics[0].Partitions, partitions) {
-		b.t.Errorf("%s: markers %+v, want one of epoch %d, commit %v, for partitions %v", what, got, epoch, commit, partitions)
+		b.t.Errorf("%s: got markers %+v, want one with epoch %d, commit %v, for partitions %v", what, got, epoch, commit, partitions)
 	}
 }
 

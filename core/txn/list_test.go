@@ -34,7 +34,7 @@ func TestListFilters(t *testing.T) {
 				got = append(got, s.TransactionalID)
 			}
 			if slices.Sort(got); !slices.Equal(got, tt.want) {
-				t.Errorf("%+v: got %v", tt, got)
+				t.Errorf("%+v: got %v, want %v", tt, got, tt.want)
 			}
 		}
 	})

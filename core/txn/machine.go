@@ -16,14 +16,14 @@ import (
 type machine struct {
 	cfg     Config
 	timers  *coordinator.Timers
-	finish  func(context.Context, decision) // writes markers, then has the end recorded; does not block
+	finish  func(context.Context, decision) // writes markers, then records completion; does not block
 	log     *slog.Logger
 	metrics *metrics
 
 	ids    map[string]*producer
 	expiry *coordinator.Timer
 
-	// serving ends with the leadership, and with it the writing of markers.
+	// serving is canceled when the leadership ends, which stops marker delivery.
 	serving context.Context
 	stop    context.CancelFunc
 }
@@ -31,7 +31,7 @@ type machine struct {
 // producer is the state of a transactional id.
 type producer struct {
 	transaction
-	// due is when the coordinator has to do something by itself: abort a transaction that takes
+	// due fires when the coordinator must act on its own: abort a transaction that takes
 	// too long, or write the markers of a decision.
 	due *coordinator.Timer
 	// free is closed when the transaction that is being ended is complete, or the leadership is
@@ -45,7 +45,7 @@ func newMachine(cfg Config, timers *coordinator.Timers, finish func(context.Cont
 	return m
 }
 
-// Start implements coordinator.Machine. Decisions without an end have their timers set already.
+// Start implements coordinator.Machine. Replay has already set the timers of unfinished decisions.
 func (m *machine) Start(t *coordinator.Turn) {
 	m.serving, m.stop = context.WithCancel(context.Background())
 	m.expiry.Set(t.Now.Add(m.cfg.IDExpirationInterval))
@@ -59,7 +59,7 @@ func (m *machine) Stop(error) {
 	}
 }
 
-// Replay applies a record of the partition. What the coordinator has to do next follows from the
+// Replay applies a record from the partition. What the coordinator has to do next follows from the
 // transaction's state, whether it was decided here or by a predecessor.
 func (m *machine) Replay(key, value []byte) error {
 	if len(key) < 2 {
@@ -112,7 +112,7 @@ func (p *producer) release() {
 	}
 }
 
-// proceed does what is due for a transaction.
+// proceed takes a transaction's next step when its timer fires.
 func (m *machine) proceed(t *coordinator.Turn, id string) {
 	p := m.ids[id]
 	switch {
@@ -140,7 +140,7 @@ func (m *machine) writeMarkers(t *coordinator.Turn, id string, p *producer) {
 		commit: p.commits(), coordinatorEpoch: t.LeaderEpoch, partitions: sorted(p.partitions),
 	}
 	t.OnCommitted(func(err error) {
-		if err != nil { // slow, or the leadership is over
+		if err != nil { // the commit is slow, or the leadership is over
 			p.due.Set(time.Now().Add(m.cfg.RetryBackoff))
 			return
 		}

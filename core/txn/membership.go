@@ -18,8 +18,8 @@ type Member struct {
 	ProducerEpoch   int16
 	Topic           string
 	Partition       int32
-	// Add makes the partition part of the transaction (KIP-890). Without it the producer has to have
-	// done that.
+	// Add makes the partition part of the transaction (KIP-890). Otherwise the producer must
+	// already have added it.
 	Add bool
 }
 
@@ -27,7 +27,7 @@ type Member struct {
 // meanwhile, and its records hold memory that other producers may need; the client asks again.
 const verifyTimeout = 2 * time.Second
 
-// Verify asks the producer's coordinator, here or elsewhere, whether a partition is part of its
+// Verify asks the producer's coordinator, local or remote, whether a partition is part of its
 // transaction, and returns the guard to append with. Errors are those of AddPartitionsToTxn.
 func (c *Coordinator) Verify(ctx context.Context, m Member) (replica.TransactionGuard, error) {
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
@@ -35,7 +35,7 @@ func (c *Coordinator) Verify(ctx context.Context, m Member) (replica.Transaction
 	waiting, stop := context.WithTimeout(ctx, c.cfg.EndWait)
 	defer stop()
 	for pause := time.Millisecond; ; pause *= 2 {
-		began := time.Now() // each time: the marker of the last transaction may come while this waits
+		began := time.Now() // per attempt: the previous transaction's marker may arrive during the wait
 		code, err := c.verify(ctx, m)
 		switch {
 		case err != nil:

@@ -7,9 +7,9 @@ import (
 )
 
 const (
-	// refusalLife is how long a refused batch is expected back: the default delivery timeout of
+	// refusalTTL is how long to expect a refused batch's retry: the default delivery timeout of
 	// librdkafka, which is longer than the Java client's.
-	refusalLife = 5 * time.Minute
+	refusalTTL  = 5 * time.Minute
 	maxRefusals = 10_000
 )
 
@@ -46,7 +46,7 @@ func (r *refusals) note(s stream, sequence int32, verified bool) (overtakes bool
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()
-	if e, ok := r.earliest[s]; ok && e.sequence < sequence && now.Sub(e.at) < refusalLife {
+	if e, ok := r.earliest[s]; ok && e.sequence < sequence && now.Sub(e.at) < refusalTTL {
 		return true
 	}
 	if verified {

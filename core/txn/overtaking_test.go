@@ -10,7 +10,7 @@ func TestRefusedBatchIsAwaitedForALimitedTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c Coordinator
 		c.Overtakes(Member{}, 0, false)
-		time.Sleep(refusalLife - 1)
+		time.Sleep(refusalTTL - 1)
 		if !c.Overtakes(Member{}, 1, true) {
 			t.Error("the refusal was forgotten early")
 		}
@@ -29,6 +29,6 @@ func TestHalfOfTheRefusalsAreDroppedAtTheLimit(t *testing.T) {
 	full := len(c.refusals.earliest)
 	c.Overtakes(Member{ProducerID: maxRefusals}, 0, false)
 	if after := len(c.refusals.earliest); full != maxRefusals || after != maxRefusals/2+1 {
-		t.Errorf("%d refusals at the limit of %d, and %d after one more", full, maxRefusals, after)
+		t.Errorf("got %d refusals at the limit and %d after one more, want %d and %d", full, after, maxRefusals, maxRefusals/2+1)
 	}
 }

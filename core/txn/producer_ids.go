@@ -17,11 +17,11 @@ type Controller interface {
 }
 
 // producerIDs hands out producer ids from a block that the controller gave to
-// this broker. What is left of a block at a restart is never used.
+// this broker. A restart discards the rest of the block.
 type producerIDs struct {
 	allocate func(context.Context) (first int64, count int32, err error)
 
-	mu   sync.Mutex // of next and end; never held while a block is fetched
+	mu   sync.Mutex // guards next and end; never held while a block is fetched
 	next int64
 	end  int64
 
@@ -32,7 +32,7 @@ func newProducerIDs(allocate func(context.Context) (int64, int32, error)) *produ
 	return &producerIDs{allocate: allocate, fetching: make(chan struct{}, 1)}
 }
 
-// take returns a producer id that no other producer of the cluster has or had.
+// take returns a producer id that has never been used in the cluster.
 func (p *producerIDs) take(ctx context.Context) (int64, error) {
 	for {
 		if id, ok := p.fromBlock(); ok {

@@ -16,7 +16,7 @@ const (
 	addKnowsFencing        = 2
 	addOffsetsKnowsFencing = 2
 	endKnowsFencing        = 2
-	brokersAdd             = 4 // AddPartitionsToTxn of brokers, for several transactions
+	brokersAdd             = 4 // AddPartitionsToTxn from brokers, for several transactions
 	endBumps               = 5 // EndTxn with a new epoch (KIP-890)
 )
 
@@ -58,12 +58,12 @@ func (c *Coordinator) InitProducerID(ctx context.Context, req *kmsg.InitProducer
 	return resp
 }
 
-// initIdempotent answers with a new producer id. Anything that hinders the allocation is
+// initIdempotent answers with a new producer id. Any allocation failure is reported as
 // COORDINATOR_LOAD_IN_PROGRESS, which producers retry.
 func (c *Coordinator) initIdempotent(ctx context.Context, resp *kmsg.InitProducerIDResponse) *kmsg.InitProducerIDResponse {
 	id, err := c.newID(ctx)
 	if err != nil {
-		c.log.Warn("no producer id", "error", err)
+		c.log.Warn("cannot allocate a producer id", "error", err)
 		resp.ErrorCode = int16(protocol.CoordinatorLoadInProgress)
 		return resp
 	}
@@ -73,7 +73,7 @@ func (c *Coordinator) initIdempotent(ctx context.Context, resp *kmsg.InitProduce
 
 // AddPartitionsToTxn answers AddPartitionsToTxn (key 24), v0 to v5.
 //
-//	v4  from brokers, which add or verify what producers write to
+//	v4  from brokers, which add or verify the partitions that producers write to
 func (c *Coordinator) AddPartitionsToTxn(ctx context.Context, req *kmsg.AddPartitionsToTxnRequest) *kmsg.AddPartitionsToTxnResponse {
 	resp := kmsg.NewPtrAddPartitionsToTxnResponse()
 	resp.Version = req.Version
@@ -112,7 +112,7 @@ func (c *Coordinator) AddPartitionsToTxn(ctx context.Context, req *kmsg.AddParti
 	return resp
 }
 
-// missing returns nil if all partitions exist. If not, none of them is added, and it says why for
+// missing returns nil if all partitions exist. Otherwise none is added, and it returns a code for
 // each.
 func (c *Coordinator) missing(partitions []topicPartition) map[topicPartition]protocol.ErrorCode {
 	img, all := c.images.Current(), true
@@ -167,8 +167,8 @@ func (c *Coordinator) addForBroker(ctx context.Context, rx *kmsg.AddPartitionsTo
 	return x
 }
 
-// AddOffsetsToTxn answers AddOffsetsToTxn (key 25), v0 to v4: the group's offsets become part of
-// the transaction, that is their partition of topic.
+// AddOffsetsToTxn answers AddOffsetsToTxn (key 25), v0 to v4: it adds the partition of topic that
+// holds the group's offsets to the transaction.
 func (c *Coordinator) AddOffsetsToTxn(ctx context.Context, req *kmsg.AddOffsetsToTxnRequest, topic string, partition int32) *kmsg.AddOffsetsToTxnResponse {
 	resp := kmsg.NewPtrAddOffsetsToTxnResponse()
 	w := writer{req.TransactionalID, req.ProducerID, req.ProducerEpoch}

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The states of a transaction. Between prepareCommit or prepareAbort, which are decisions, and
-// completeCommit or completeAbort the markers are written.
+// The states of a transaction. The markers are written between the decision (prepareCommit or
+// prepareAbort) and completion (completeCommit or completeAbort).
 const (
 	empty          = kmsg.TransactionStateEmpty
 	ongoing        = kmsg.TransactionStateOngoing
@@ -25,7 +25,7 @@ const (
 
 const (
 	none = -1 // no producer id or epoch
-	// lastEpoch is the last one that a producer gets. The one after it is left for markers.
+	// lastEpoch is the last epoch that a producer gets. The next is reserved for markers.
 	lastEpoch = math.MaxInt16 - 1
 )
 
@@ -41,7 +41,7 @@ type transaction struct {
 	producerID int64
 	epoch      int16
 	// formerEpoch is the epoch that the same producer had before; none if another producer had
-	// it. A producer that did not hear of its new epoch repeats its request with it.
+	// it. A producer that missed its new epoch retries with the former one.
 	formerEpoch int16
 	formerID    int64 // the producer id before the epochs were exhausted, or none
 	nextID      int64 // takes producerID's place when the transaction is complete, or none
@@ -111,7 +111,7 @@ func (x transaction) completed(now time.Time) transaction {
 	return x
 }
 
-// topics returns the partitions by topic, both in order.
+// topics returns the partitions grouped by topic and sorted.
 func (x *transaction) topics() []kmsg.TxnMetadataValueTopic {
 	var topics []kmsg.TxnMetadataValueTopic
 	for _, p := range sorted(x.partitions) {
