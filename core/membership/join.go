@@ -21,17 +21,17 @@ import (
 )
 
 const (
-	// joinPause is the time between two attempts to be added.
+	// joinPause is the time between attempts to join.
 	joinPause = 250 * time.Millisecond
-	// joinRemind is how often the reason for waiting is logged.
-	joinRemind = 10 * time.Second
-	// joinRequest bounds one request to a node of the cluster.
-	joinRequest = 10 * time.Second
-	// joinReplaced is how long to wait while a live broker has this node's id. That broker may be
+	// joinLogInterval is how often the reason for waiting is logged.
+	joinLogInterval = 10 * time.Second
+	// requestTimeout bounds one request to a node of the cluster.
+	requestTimeout = 10 * time.Second
+	// duplicateIDWait is how long to wait while a live broker has this node's id. That broker may be
 	// dead without the controller having noticed.
-	joinReplaced = 15 * time.Second
-	// firstLook bounds CheckFirstStart.
-	firstLook = 2 * time.Second
+	duplicateIDWait = 15 * time.Second
+	// firstStartTimeout bounds CheckFirstStart.
+	firstStartTimeout = 2 * time.Second
 
 	// controllerEndpoints is DescribeCluster's endpoint type.
 	controllerEndpoints = 2
@@ -54,7 +54,7 @@ type Node struct {
 // Admission is a replica that the cluster expects.
 type Admission struct {
 	Replica uint64
-	Members []consensus.Member // of the metadata log, according to the leader
+	Members []consensus.Member // members of the metadata log, according to the leader
 }
 
 // errRefused marks an error that a retry would repeat.
@@ -67,21 +67,21 @@ func Join(ctx context.Context, n Node, log *slog.Logger) (Admission, error) {
 	j := newJoiner(n, log)
 	defer j.pool.Close()
 	begun := time.Now()
-	var said time.Time
+	var lastLogged time.Time
 	for {
 		err := j.attempt(ctx)
 		if err == nil {
 			return j.admission, nil
 		}
-		taken := protocol.CodeOf(err) == protocol.DuplicateBrokerRegistration && time.Since(begun) > joinReplaced
+		taken := protocol.CodeOf(err) == protocol.DuplicateBrokerRegistration && time.Since(begun) > duplicateIDWait
 		if errors.Is(err, errRefused) || taken {
 			return Admission{}, fmt.Errorf("join cluster %q: %w", n.ClusterID, err)
 		}
 		if n.Waiting != nil {
 			n.Waiting(err)
 		}
-		if time.Since(said) > joinRemind {
-			said = time.Now()
+		if time.Since(lastLogged) > joinLogInterval {
+			lastLogged = time.Now()
 			j.log.Warn("waiting to join the cluster; retrying", "cluster", n.ClusterID, "reason", err)
 		}
 		timer := time.NewTimer(joinPause)
@@ -98,7 +98,7 @@ func Join(ctx context.Context, n Node, log *slog.Logger) (Admission, error) {
 // knows the node. That replica may have voted, and without its log it could vote again (rule
 // M1). A cluster that does not answer is assumed not to be running yet.
 func CheckFirstStart(ctx context.Context, n Node, log *slog.Logger) error {
-	ctx, cancel := context.WithTimeout(ctx, firstLook)
+	ctx, cancel := context.WithTimeout(ctx, firstStartTimeout)
 	defer cancel()
 	j := newJoiner(n, log)
 	defer j.pool.Close()
@@ -110,7 +110,7 @@ func CheckFirstStart(ctx context.Context, n Node, log *slog.Logger) error {
 				found <- nil // not running, or not founded yet
 				return
 			}
-			found <- j.known(cluster)
+			found <- j.checkFounder(cluster)
 		}()
 	}
 	var refused error
@@ -120,8 +120,8 @@ func CheckFirstStart(ctx context.Context, n Node, log *slog.Logger) error {
 	return refused
 }
 
-// known returns an error if this node must not found a replica in the running cluster.
-func (j *joiner) known(cluster *kmsg.DescribeClusterResponse) error {
+// checkFounder returns an error if this node must not found a replica in the running cluster.
+func (j *joiner) checkFounder(cluster *kmsg.DescribeClusterResponse) error {
 	if cluster.ClusterID != j.ClusterID {
 		return fmt.Errorf("cluster/peers has nodes of cluster %q, but cluster/id is %q: correct one of them", cluster.ClusterID, j.ClusterID)
 	}
@@ -164,13 +164,13 @@ func (j *joiner) attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if added, err := j.look(ctx, leader); added || err != nil {
+	if added, err := j.fetchMembers(ctx, leader); added || err != nil {
 		return err
 	}
 	if err := j.ask(ctx, leader); err != nil {
 		return err
 	}
-	added, err := j.look(ctx, leader)
+	added, err := j.fetchMembers(ctx, leader)
 	if err == nil && !added {
 		err = errors.New("the leader does not know of the replica that it has added")
 	}
@@ -213,9 +213,9 @@ func (j *joiner) describe(ctx context.Context, id int32) (*kmsg.DescribeClusterR
 	return resp, answerError(resp.ErrorCode, resp.ErrorMessage)
 }
 
-// look fetches the members from the leader, and reports whether they include the requested
+// fetchMembers asks the leader for the members, and reports whether they include the requested
 // replica.
-func (j *joiner) look(ctx context.Context, leader int32) (added bool, err error) {
+func (j *joiner) fetchMembers(ctx context.Context, leader int32) (added bool, err error) {
 	replicas, err := askQuorum(ctx, func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		return joinRoundTrip[kmsg.Response](ctx, j, leader, req)
 	})
@@ -230,7 +230,7 @@ func (j *joiner) look(ctx context.Context, leader int32) (added bool, err error)
 		next = max(next, m.ReplicaID+1)
 	}
 	if j.admission.Replica == 0 {
-		j.admission.Replica = next // a guess; the leader knows what was used before
+		j.admission.Replica = next // a guess; the leader knows which ids were used before
 	}
 	return added, nil
 }
@@ -263,7 +263,7 @@ func (j *joiner) ask(ctx context.Context, leader int32) error {
 
 // joinRoundTrip bounds one request and checks the type of its answer.
 func joinRoundTrip[Resp kmsg.Response](ctx context.Context, j *joiner, id int32, req kmsg.Request) (resp Resp, err error) {
-	ctx, cancel := context.WithTimeout(ctx, joinRequest)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	answer, err := j.pool.Request(ctx, id, interbroker.LaneControl, req)
 	if err != nil {

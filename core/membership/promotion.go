@@ -67,7 +67,7 @@ func (p *Promotion) Run(ctx context.Context) error {
 
 // step fetches the members and requests the next change. It reports whether none was left.
 func (p *Promotion) step(ctx context.Context) (done bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, promotionWait+joinRequest)
+	ctx, cancel := context.WithTimeout(ctx, promotionWait+requestTimeout)
 	defer cancel()
 	members, err := askQuorum(ctx, p.AskLeader)
 	if err != nil {

@@ -16,14 +16,14 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// leaderOf acts as the leader of a metadata log with these members, and records the requests.
-type leaderOf struct {
+// fakeLeader acts as the leader of a metadata log with these members, and records the requests.
+type fakeLeader struct {
 	members []consensus.Member
 	refuse  int // number of promotion requests to refuse
 	asked   []string
 }
 
-func (l *leaderOf) request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+func (l *fakeLeader) request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
 	switch req := req.(type) {
 	case *kmsg.DescribeQuorumRequest:
 		return l.describe(), nil
@@ -45,10 +45,10 @@ func (l *leaderOf) request(_ context.Context, req kmsg.Request) (kmsg.Response, 
 		l.members = slices.DeleteFunc(l.members, func(m consensus.Member) bool { return m.ReplicaID == id })
 		return kmsg.NewPtrRemoveRaftVoterResponse(), nil
 	}
-	return nil, errors.New("what is that")
+	return nil, errors.New("unexpected request")
 }
 
-func (l *leaderOf) describe() *kmsg.DescribeQuorumResponse {
+func (l *fakeLeader) describe() *kmsg.DescribeQuorumResponse {
 	p := kmsg.NewDescribeQuorumResponseTopicPartition()
 	for _, m := range l.members {
 		s := kmsg.NewDescribeQuorumResponseTopicPartitionReplicaState()
@@ -84,17 +84,17 @@ func TestPromotion(t *testing.T) {
 		want    []string
 	}{
 		{name: "is promoted", members: append(voters(2, 3), learner7), want: []string{"promote 7 at node1:7101"}},
-		{name: "until it is granted", members: append(voters(2, 3), learner7), refuse: 2, want: []string{"promote 7 at node1:7101", "promote 7 at node1:7101", "promote 7 at node1:7101"}},
+		{name: "retries until it is promoted", members: append(voters(2, 3), learner7), refuse: 2, want: []string{"promote 7 at node1:7101", "promote 7 at node1:7101", "promote 7 at node1:7101"}},
 		{name: "is a voter already", members: append(voters(2, 3), voter7)},
 		{name: "takes the place of its former replica", members: append(voters(1, 2, 3), learner7), want: []string{"promote 7 at node1:7101", "remove 1"}},
 		{name: "the sixth stays a learner", members: append(voters(2, 3, 4, 5, 6), learner7)},
-		{name: "one of five that comes back is a voter again", members: append(voters(1, 2, 3, 4, 5), learner7), want: []string{"promote 7 at node1:7101", "remove 1"}},
-		{name: "a former replica goes, too, if it stays a learner", members: append(voters(2, 3, 4, 5, 6), learner7, consensus.Member{ReplicaID: 1, BrokerID: 1, Role: consensus.LearnerMember}), want: []string{"remove 1"}},
+		{name: "one of five voters returns as a voter", members: append(voters(1, 2, 3, 4, 5), learner7), want: []string{"promote 7 at node1:7101", "remove 1"}},
+		{name: "a learner also removes its former replica", members: append(voters(2, 3, 4, 5, 6), learner7, consensus.Member{ReplicaID: 1, BrokerID: 1, Role: consensus.LearnerMember}), want: []string{"remove 1"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				leader := &leaderOf{members: slices.Clone(tt.members), refuse: tt.refuse}
+				leader := &fakeLeader{members: slices.Clone(tt.members), refuse: tt.refuse}
 				settled, fenced := 0, 3
 				l := &Promotion{
 					Self:      consensus.Member{ReplicaID: 7, BrokerID: 1, Address: "node1:7101"},
@@ -115,19 +115,19 @@ func TestPromotion(t *testing.T) {
 }
 
 // A replica that is not a member waits, and must not be considered settled.
-func TestPromotionWithoutPlace(t *testing.T) {
+func TestPromotionOfANonMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		leader := &leaderOf{members: voters(2, 3)}
+		leader := &fakeLeader{members: voters(2, 3)}
 		ctx, stop := context.WithTimeout(t.Context(), 20*learnerPause)
 		defer stop()
 		l := &Promotion{
 			Self: consensus.Member{ReplicaID: 7, BrokerID: 1, Address: "node1:7101"}, AskLeader: leader.request,
 			Fenced:  func() bool { return false },
-			Settled: func() error { t.Error("settled"); return nil },
+			Settled: func() error { t.Error("Settled was called for a non-member"); return nil },
 			Log:     slog.New(slog.DiscardHandler),
 		}
 		if err := l.Run(ctx); err != nil || len(leader.asked) > 0 {
-			t.Errorf("got %v, asked for %q", err, leader.asked)
+			t.Errorf("got error %v and requests %q, want neither", err, leader.asked)
 		}
 	})
 }

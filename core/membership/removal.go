@@ -67,7 +67,7 @@ func (w *RemovalWatch) Run(ctx context.Context) error {
 
 // removed finds the leader through the peers, and reports whether it omits the replica.
 func (w *RemovalWatch) removed(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, joinRequest)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	j := newJoiner(w.Self, w.Log)
 	defer j.pool.Close()
@@ -76,6 +76,6 @@ func (w *RemovalWatch) removed(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	member, err := j.look(ctx, leader)
+	member, err := j.fetchMembers(ctx, leader)
 	return err == nil && !member && len(j.admission.Members) > 0
 }

@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// membersEvery is how often the membership is polled.
-	membersEvery = time.Second
-	// membersRetry is the pause after a failed poll, and the minimum between two polls.
-	membersRetry = 50 * time.Millisecond
+	// pollInterval is how often the membership is polled.
+	pollInterval = time.Second
+	// pollRetry is the pause after a failed poll, and the minimum between two polls.
+	pollRetry = 50 * time.Millisecond
 )
 
 // Roster maps replicas of the metadata log to brokers. A replica never changes its broker, so
@@ -62,10 +62,10 @@ func (r *Roster) Run(ctx context.Context) error {
 		if lead.Role == consensus.Removed {
 			return ErrRemoved
 		}
-		pause := membersEvery
+		pause := pollInterval
 		if err := r.ask(ctx); err != nil {
 			r.log.Debug("membership is not known", "error", err)
-			pause = membersRetry
+			pause = pollRetry
 		}
 		r.rest(ctx, pause, changed)
 	}
@@ -76,7 +76,7 @@ func (r *Roster) Run(ctx context.Context) error {
 var ErrRemoved = errors.New("this node's replica of the metadata log was removed from the cluster: to bring the node back, empty its data directory and start it with cluster/join: true")
 
 func (r *Roster) ask(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, membersEvery)
+	ctx, cancel := context.WithTimeout(ctx, pollInterval)
 	defer cancel()
 	now, err := r.client.Members(ctx, consensus.Metadata)
 	if err != nil {
@@ -96,9 +96,9 @@ func (r *Roster) ask(ctx context.Context) error {
 }
 
 // rest waits for d or a change of leadership. A failed lookup shortens the wait to
-// membersRetry.
+// pollRetry.
 func (r *Roster) rest(ctx context.Context, d time.Duration, changed <-chan struct{}) {
-	least, most := time.NewTimer(min(d, membersRetry)), time.NewTimer(d)
+	least, most := time.NewTimer(min(d, pollRetry)), time.NewTimer(d)
 	defer least.Stop()
 	defer most.Stop()
 	select {
