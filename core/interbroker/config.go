@@ -12,9 +12,9 @@ import (
 
 // Config holds the settings of a Pool. DefaultConfig has the defaults.
 type Config struct {
-	SelfID   int32       // of this broker, for the log
-	ClientID string      // in every request header. Default "quorate".
-	TLS      *tls.Config // nil: plaintext. ServerName is the host that is dialled, if empty.
+	SelfID   int32       // this broker's id, for logging
+	ClientID string      // sent in every request header. Default "quorate".
+	TLS      *tls.Config // nil means plaintext. ServerName defaults to the dialled host.
 	// TLSNow, if set, replaces TLS and is loaded for every connection, because certificates are
 	// renewed while the broker runs.
 	TLSNow *atomic.Pointer[tls.Config]
@@ -26,7 +26,7 @@ type Config struct {
 	// WriteTimeout bounds the time to write a request to the socket. Default 10 s.
 	WriteTimeout time.Duration
 	// BackoffMin and BackoffMax bound the pause between connection attempts, which
-	// doubles with each failure. Defaults 50 ms and 1 s. Within the pause requests
+	// doubles with each failure. Defaults 50 ms and 1 s. During the pause, requests
 	// fail with ErrUnreachable at once.
 	BackoffMin, BackoffMax time.Duration
 	// MaxPending bounds the requests of one connection that wait for their answer;
@@ -70,7 +70,7 @@ func dialTCP(ctx context.Context, address string) (net.Conn, error) {
 	return d.DialContext(ctx, "tcp", address)
 }
 
-// Validate checks whether New can work with c; zeros stand for defaults.
+// Validate checks that c is valid for New. Zero values stand for defaults.
 func (c Config) Validate() error {
 	if c.DialTimeout < 0 || c.WriteTimeout < 0 || c.BackoffMin < 0 || c.BackoffMax < 0 {
 		return errors.New("a timeout or back-off is negative")

@@ -20,9 +20,9 @@ import (
 type conn struct {
 	lane   *lane
 	socket net.Conn
-	queue  chan *call    // of Config.MaxPending; a slot is held for each element
+	queue  chan *call    // capacity Config.MaxPending; a slot is held for each element
 	slots  chan struct{} // one for each call that has no answer yet
-	dead   chan struct{} // closed when the connection is gone; cause is set before
+	dead   chan struct{} // closed when the connection is gone; cause is set first
 	cause  error
 
 	once     sync.Once
@@ -37,7 +37,7 @@ type conn struct {
 const (
 	queued    int32 = iota
 	sent            // the writer took it
-	abandoned       // its caller gave up, or the connection ended, before that
+	abandoned       // its caller gave up, or the connection ended, before it was sent
 )
 
 // call is one request in flight.
@@ -90,14 +90,14 @@ func (c *conn) roundTrip(ctx context.Context, req kmsg.Request, buffer []byte) (
 	case frame := <-k.answer:
 		return frame, nil
 	case <-c.dead:
-		return c.afterDeath(k)
+		return c.afterClose(k)
 	case <-ctx.Done():
 		return c.giveUp(ctx, k)
 	}
 }
 
-// afterDeath ends a call whose connection is gone.
-func (c *conn) afterDeath(k *call) ([]byte, error) {
+// afterClose ends a call whose connection is gone.
+func (c *conn) afterClose(k *call) ([]byte, error) {
 	if k.state.CompareAndSwap(queued, abandoned) {
 		return nil, fmt.Errorf("%w: %w", ErrUnreachable, c.cause)
 	}
@@ -200,7 +200,7 @@ func (c *conn) read() error {
 	}
 }
 
-// close ends the connection; the first cause counts. Calls see dead.
+// close ends the connection; the first cause counts. Waiting calls see c.dead close.
 func (c *conn) close(cause error) {
 	c.once.Do(func() {
 		if err := c.socket.Close(); err != nil && !errors.Is(err, net.ErrClosed) {

@@ -21,10 +21,10 @@ func TestFetchReadsIntoTheBuffer(t *testing.T) {
 		}
 		records := resp.Topics[0].Partitions[0].RecordBatches
 		if want := bytes.Repeat([]byte{byte(n)}, fetchedBytes-n); !bytes.Equal(records, want) {
-			t.Fatalf("answer %d is not what was sent", n)
+			t.Fatalf("response %d does not contain the records that were sent", n)
 		}
 		if n > 0 && &memory[0] != &buffer[0] {
-			t.Errorf("answer %d, of %d bytes, is not in the buffer of %d", n, len(records), cap(buffer))
+			t.Errorf("response %d (%d bytes) did not reuse the %d-byte buffer", n, len(records), cap(buffer))
 		}
 		buffer = memory
 	}

@@ -27,10 +27,10 @@ type lane struct {
 	mu       sync.Mutex
 	conn     *conn         // nil if there is none
 	dialing  chan struct{} // closed when the attempt under way is over; nil if there is none
-	failure  error         // of the last attempt; nil after a success
+	failure  error         // error from the last attempt; nil after a success
 	known    []string      // the addresses that the last attempt was for
 	good     string        // the address that answered last
-	backoff  time.Duration // of the pause that retryAt ends
+	backoff  time.Duration // length of the pause that ends at retryAt
 	retryAt  time.Time
 	attempts int // consecutive failures
 }
@@ -113,7 +113,7 @@ func (l *lane) dialLocked() error {
 	return nil
 }
 
-// dial makes one attempt, at each address until one answers, and publishes its result.
+// dial tries each address until one answers, and publishes the result.
 func (l *lane) dial(addresses []string, done chan struct{}) {
 	var (
 		socket  net.Conn

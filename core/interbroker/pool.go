@@ -14,18 +14,18 @@ import (
 
 // The lanes. Others may be added; each costs a connection per broker.
 const (
-	LaneFetch   = "fetch"   // follower fetches: wait at the leader
-	LaneControl = "control" // registration, heartbeats, ISR changes: never wait behind anything
-	LaneForward = "forward" // requests of clients on their way to the controller
+	LaneFetch   = "fetch"   // follower fetches, which wait at the leader
+	LaneControl = "control" // registration, heartbeats, ISR changes, which must never wait behind anything
+	LaneForward = "forward" // client requests on their way to the controller
 	LaneTxn     = "txn"     // requests to transaction coordinators, which producers wait for
-	LaneMarkers = "markers" // transaction markers: wait for replication
+	LaneMarkers = "markers" // transaction markers, which wait for replication
 )
 
-// ErrUnreachable means that the request was certainly not sent: it did not happen.
+// ErrUnreachable means that the request was certainly not sent, so it had no effect.
 var ErrUnreachable = errors.New("broker is unreachable")
 
 // ErrUncertain means that the request was sent, in part or whole, and no answer
-// came: it may or may not have happened.
+// came: it may or may not have taken effect.
 var ErrUncertain = errors.New("no answer from broker")
 
 // Pool holds the connections to the other brokers.

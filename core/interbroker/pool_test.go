@@ -66,7 +66,7 @@ func (p *peer) serve(c net.Conn) {
 		p.mu.Unlock()
 		h, _, err := protocol.ParseHeader(frame)
 		if err != nil {
-			p.t.Errorf("peer got: %v", err)
+			p.t.Errorf("peer cannot parse the header: %v", err)
 			return
 		}
 		if !p.answer(n) {
@@ -105,13 +105,13 @@ func (p *peer) cut() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, c := range p.conns {
-		_ = c.Close() // a test's end
+		_ = c.Close() // errors do not matter during teardown
 	}
 	p.conns = nil
 }
 
 func (p *peer) stop() {
-	_ = p.listener.Close() // a test's end
+	_ = p.listener.Close() // errors do not matter during teardown
 	p.cut()
 }
 
@@ -141,7 +141,7 @@ func eventually(t *testing.T, what string, cond func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(time.Minute); !cond(); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("never happened: %s", what)
+			t.Fatalf("timed out: %s", what)
 		}
 	}
 }
@@ -178,8 +178,8 @@ func TestRequestsArePipelined(t *testing.T) {
 
 func TestFailures(t *testing.T) {
 	t.Parallel()
-	nobody := newPeer(t, never)
-	nobody.stop()
+	stopped := newPeer(t, never)
+	stopped.stop()
 	tests := []struct {
 		name   string
 		broker int32
@@ -188,10 +188,10 @@ func TestFailures(t *testing.T) {
 		during func(*peer)
 		want   error
 	}{
-		{"nobody listens", 2, &kmsg.BrokerHeartbeatRequest{}, nobody, nil, ErrUnreachable},
-		{"unknown broker", 3, &kmsg.BrokerHeartbeatRequest{}, nobody, nil, ErrUnreachable},
-		{"not a request of brokers", 2, &kmsg.JoinGroupRequest{}, nobody, nil, ErrUnreachable},
-		{"cut after the request arrived", 2, &kmsg.BrokerHeartbeatRequest{}, newPeer(t, never), (*peer).cut, ErrUncertain},
+		{"connection refused", 2, &kmsg.BrokerHeartbeatRequest{}, stopped, nil, ErrUnreachable},
+		{"unknown broker", 3, &kmsg.BrokerHeartbeatRequest{}, stopped, nil, ErrUnreachable},
+		{"not an inter-broker request", 2, &kmsg.JoinGroupRequest{}, stopped, nil, ErrUnreachable},
+		{"disconnected after the request arrived", 2, &kmsg.BrokerHeartbeatRequest{}, newPeer(t, never), (*peer).cut, ErrUncertain},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -326,7 +326,7 @@ func TestProbe(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	if got := p.Probe(ended, 0); got != Unclear {
-		t.Errorf("without time: got %v, want %v", got, Unclear)
+		t.Errorf("canceled context: got %v, want %v", got, Unclear)
 	}
 }
 
@@ -350,7 +350,7 @@ func TestSecondAddress(t *testing.T) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if want := b.listener.Addr().String(); l.good != want {
-		t.Errorf("goes to %s first, want %s", l.good, want)
+		t.Errorf("the lane dials %s first, want %s", l.good, want)
 	}
 }
 

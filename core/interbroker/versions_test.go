@@ -25,7 +25,7 @@ var released = map[kmsg.Key]int16{
 }
 
 // A cluster that is upgraded node by node has brokers of the first release in it.
-func TestReleasedBrokersUnderstand(t *testing.T) {
+func TestPinnedVersionsMatchTheFirstRelease(t *testing.T) {
 	for key, version := range released {
 		if pinned[key] != version {
 			t.Errorf("%s is sent in version %d, and the first release accepts %d", key.Name(), pinned[key], version)
