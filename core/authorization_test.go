@@ -185,7 +185,7 @@ func TestPartlyAuthorizedRequests(t *testing.T) {
 	topics, err := b.adm.ListTopicsWithInternal(b.ctx)
 	must(t, err)
 	if !slices.Equal(topics.Names(), []string{"auto", "mine"}) {
-		t.Errorf("created: %v", topics.Names())
+		t.Errorf("got topics %v, want [auto mine]", topics.Names())
 	}
 	groups, err := (&kmsg.DescribeGroupsRequest{Groups: []string{"g"}, IncludeAuthorizedOperations: true}).RequestWith(b.ctx, alice)
 	must(t, err)

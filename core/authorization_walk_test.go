@@ -28,7 +28,7 @@ var (
 	denialCodes   = map[acl.ResourceType]int16{acl.Topic: 29, acl.Group: 30, acl.Cluster: 31, acl.TransactionalID: 53}
 )
 
-// parseNeeds returns alternatives, each of which is enough as a whole.
+// parseNeeds returns alternatives, each a sufficient set of permissions.
 func parseNeeds(t *testing.T, text string) (alternatives [][]need) {
 	if text == "nothing" {
 		return [][]need{nil}
@@ -165,7 +165,7 @@ func (w *walk) allowed(t *testing.T, p probe, needs []need) {
 	}
 }
 
-// denied grants everything on the resources but one of the needs.
+// denied grants every permission on the resources except one that is required.
 func (w *walk) denied(t *testing.T, p probe, needs []need, missing int) {
 	rules := needs[missing].rules(acl.Deny)
 	for _, n := range needs {

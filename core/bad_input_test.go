@@ -95,14 +95,14 @@ func TestProduceRefused(t *testing.T) {
 		{"no such topic", produce("missing", 0, -1, batch("x")), protocol.UnknownTopicOrPartition},
 		{"no such partition", produce("small", 7, -1, batch("x")), protocol.UnknownTopicOrPartition},
 		{"a negative partition", produce("small", -1, -1, batch("x")), protocol.UnknownTopicOrPartition},
-		{"acks that do not exist", produce("small", 0, 2, batch("x")), protocol.InvalidRequiredAcks},
+		{"invalid acks", produce("small", 0, 2, batch("x")), protocol.InvalidRequiredAcks},
 		{"a wrong checksum", produce("small", 0, -1, corrupted(batch("x"))), protocol.CorruptMessage},
 		{"a batch cut short", produce("small", 0, -1, batch("hello")[:60]), protocol.CorruptMessage},
 		{"a batch too large", produce("small", 0, -1, batch(strings.Repeat("x", 2000))), protocol.MessageTooLarge},
 		{"a version that is refused", versioned(produce("small", 0, -1, batch("x")), 2), protocol.UnsupportedVersion},
 		{"an internal topic", produce("__consumer_offsets", 0, -1, batch("x")), protocol.InvalidTopicException},
-		{"a transactional batch of a client without transactional id", produce("small", 0, -1, transactional), protocol.InvalidTxnState},
-		{"a transaction without coordinator", strange, protocol.NotEnoughReplicas},
+		{"a transactional batch without a transactional id", produce("small", 0, -1, transactional), protocol.InvalidTxnState},
+		{"a transaction without a coordinator", strange, protocol.NotEnoughReplicas},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -175,7 +175,7 @@ func TestFetchRefused(t *testing.T) {
 		{"the end", func(_ request, p partition) { p.FetchOffset = 1 }, protocol.None},
 		{"beyond the end", func(_ request, p partition) { p.FetchOffset = 99 }, protocol.OffsetOutOfRange},
 		{"below the start", func(_ request, p partition) { p.FetchOffset = -5 }, protocol.OffsetOutOfRange},
-		{"an epoch to come", func(_ request, p partition) { p.CurrentLeaderEpoch = 99 }, protocol.UnknownLeaderEpoch},
+		{"a future epoch", func(_ request, p partition) { p.CurrentLeaderEpoch = 99 }, protocol.UnknownLeaderEpoch},
 		{"no such partition", func(_ request, p partition) { p.Partition = 5 }, protocol.UnknownTopicOrPartition},
 		{"a replica", func(r request, _ partition) { r.ReplicaState.ID = 1 }, protocol.ClusterAuthorizationFailed},
 		{"a session", func(r request, _ partition) { r.SessionID, r.SessionEpoch = 7, 1 }, protocol.FetchSessionIDNotFound},
@@ -227,7 +227,7 @@ func TestCreateTopicsRefused(t *testing.T) {
 		{"no partitions", "none", 0, 1, nil, protocol.InvalidPartitions},
 		{"more replicas than brokers", "wide", 1, 3, nil, protocol.InvalidReplicationFactor},
 		{"a setting that does not exist", "odd", 1, 1, map[string]*string{"retentoin.ms": new("1")}, protocol.InvalidConfig},
-		{"a value that is no number", "odd", 1, 1, map[string]*string{"retention.ms": new("soon")}, protocol.InvalidConfig},
+		{"a non-numeric value", "odd", 1, 1, map[string]*string{"retention.ms": new("soon")}, protocol.InvalidConfig},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -33,7 +33,7 @@ type Listener struct {
 	SASL []string    // mechanisms; empty: no SASL
 }
 
-// Config is a whole broker.
+// Config configures a whole broker.
 type Config struct {
 	BrokerID  int32
 	ClusterID string
@@ -51,8 +51,8 @@ type Config struct {
 	ClusterBind string
 	// ClusterAdvertise is what the other brokers are told to dial, host:port.
 	ClusterAdvertise string
-	// Peers are the brokers' cluster addresses by broker id, as far as they are known
-	// from the start. Brokers that are not among them are found where they registered.
+	// Peers are the brokers' cluster addresses by broker id, as known at startup. Other brokers are
+	// reached at their registered addresses.
 	Peers map[int32]string
 	// ReplicaAddress is where peers dial this node's replica of the metadata log, host:port.
 	ReplicaAddress string
@@ -75,7 +75,7 @@ type Config struct {
 	Txn         txn.Config
 	API         api.Config
 
-	mostConnections int // client connections that the process may have open; set by New
+	connectionCap int // client connections that the process may have open; set by New
 }
 
 // Member describes the node to package membership.
@@ -114,7 +114,7 @@ func (c Config) filled() Config {
 	return c
 }
 
-// Validate returns every problem of the settings at once.
+// Validate returns every problem with the settings at once.
 func (c Config) Validate() error {
 	var errs []error
 	if len(c.Listeners) == 0 {

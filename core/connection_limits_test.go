@@ -10,7 +10,7 @@ import (
 
 func TestConnectionLimitsChangeAtRunTime(t *testing.T) {
 	b := &Broker{cfg: DefaultConfig()}
-	b.cfg.mostConnections = 5000
+	b.cfg.connectionCap = 5000
 	for _, broker := range []string{"1", ""} { // one broker, all brokers
 		delta := metadata.NewDelta(metadata.Empty())
 		for name, value := range map[string]string{

@@ -43,18 +43,18 @@ func TestConsensusMetrics(t *testing.T) {
 	got := gather(t, client)
 	for _, want := range []string{"quorate_consensus_plugin_up 1", "quorate_consensus_queue_length 3", "quorate_consensus_queue_length 4"} {
 		if !slices.Contains(got, want) {
-			t.Errorf("%s is missing in %q", want, got)
+			t.Errorf("%s is missing from %q", want, got)
 		}
 	}
 	for _, wrong := range []string{"quorate_consensus_queue_length 5", "quorate_consensus_queue_length 6", "quorate_consensus_backend_label 1"} {
 		if slices.Contains(got, wrong) {
-			t.Errorf("%s is there", wrong)
+			t.Errorf("%s was exported, want it dropped", wrong)
 		}
 	}
 	client.err = errors.New("away")
 	client.SetDown(true)
 	if got := gather(t, client); !slices.Contains(got, "quorate_consensus_plugin_up 0") {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want plugin_up 0", got)
 	}
 }
 

@@ -21,8 +21,8 @@ type summary struct {
 	sum       float64
 }
 
-// summarize makes summaries of the gauges that have a label quantile. The counters of the
-// same name with _count and _sum at the end belong to them; without those both are 0.
+// summarize turns gauges with a quantile label into summaries. The matching _count and _sum counters
+// supply the count and sum, which default to 0.
 func summarize(all []consensus.Metric) (summaries map[string]*summary, others []consensus.Metric) {
 	summaries = map[string]*summary{}
 	for _, m := range all {

@@ -79,16 +79,16 @@ func TestConsumerProtocol(t *testing.T) {
 
 	one := member()
 	produce("a", "b", "c", "d")
-	awaitTrue(ctx, t, "the first member reads all", sees(4))
-	awaitTrue(ctx, t, "it has all partitions", settled(4))
+	awaitTrue(ctx, t, "the first member reads every record", sees(4))
+	awaitTrue(ctx, t, "the first member owns all partitions", settled(4))
 	two := member()
-	awaitTrue(ctx, t, "the members share", settled(2, 2))
+	awaitTrue(ctx, t, "the members share the partitions", settled(2, 2))
 	produce("e", "f", "g", "h")
-	awaitTrue(ctx, t, "both read", sees(8))
+	awaitTrue(ctx, t, "both members have read their records", sees(8))
 	one()
 	awaitTrue(ctx, t, "the second one takes over", settled(4))
 	produce("i", "j", "k", "l")
-	awaitTrue(ctx, t, "it reads all", sees(12))
+	awaitTrue(ctx, t, "the second member reads every record", sees(12))
 	two()
 }
 
@@ -97,7 +97,7 @@ func awaitTrue(ctx context.Context, t *testing.T, what string, f func() bool) {
 	for !f() {
 		select {
 		case <-ctx.Done():
-			t.Fatalf("not yet: %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		case <-time.After(50 * time.Millisecond):
 		}
 	}

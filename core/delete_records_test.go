@@ -32,7 +32,7 @@ func TestDeleteRecordsOnTheWire(t *testing.T) {
 		want      error
 	}{
 		{"orders", 0, 3, 3, nil},
-		{"orders", 0, 2, 3, nil}, // nothing comes back
+		{"orders", 0, 2, 3, nil}, // the start offset never moves back
 		{"orders", 0, 11, -1, kerr.OffsetOutOfRange},
 		{"orders", 0, -2, -1, kerr.OffsetOutOfRange},
 		{"orders", 1, 3, -1, kerr.UnknownTopicOrPartition},
@@ -72,6 +72,6 @@ func TestDeleteRecordsOnTheWire(t *testing.T) {
 	must(t, err)
 	must(t, deleted.Error())
 	if d, _ := deleted.Lookup("orders", 0); d.LowWatermark != 10 {
-		t.Errorf("all of it: low watermark %d, want 10", d.LowWatermark)
+		t.Errorf("deleting all records: got low watermark %d, want 10", d.LowWatermark)
 	}
 }

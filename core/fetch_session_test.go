@@ -36,25 +36,26 @@ func TestFetchSessionOnTheWire(t *testing.T) {
 	}
 	whole := fetch(0, 0, 0, 0, 1)
 	if whole.SessionID == 0 || len(whole.Topics) != 1 || len(whole.Topics[0].Partitions) != 2 {
-		t.Fatalf("got %+v", whole)
+		t.Fatalf("got %+v, want a new session with 2 partitions", whole)
 	}
 	if nothing := fetch(whole.SessionID, 1, 0); len(nothing.Topics) != 0 || nothing.SessionID != whole.SessionID {
-		t.Errorf("nothing is new, got %+v", nothing)
+		t.Errorf("got %+v, want an empty response in the same session", nothing)
 	}
 	raw(t, b.addr, versioned(produce("orders", 1, -1, batch("x")), 9))
 	got := fetch(whole.SessionID, 2, 10*time.Second)
 	if len(got.Topics) != 1 || len(got.Topics[0].Partitions) != 1 || got.Topics[0].Partitions[0].Partition != 1 || len(got.Topics[0].Partitions[0].RecordBatches) == 0 {
-		t.Errorf("partition 1 has a record, got %+v", got)
+		t.Errorf("got %+v, want records for partition 1 only", got)
 	}
 }
 
-// TestFetchOfNothingIsAnsweredAtOnce sends an empty fetch, which is how a closing Java consumer ends its session.
-func TestFetchOfNothingIsAnsweredAtOnce(t *testing.T) {
+// TestEmptyFetchReturnsImmediately sends an empty fetch, which is how a closing Java consumer ends
+// its session.
+func TestEmptyFetchReturnsImmediately(t *testing.T) {
 	b := startBroker(t, nil)
 	req := kmsg.NewPtrFetchRequest()
 	req.Version, req.ReplicaID, req.SessionEpoch = 11, -1, -1
 	req.MinBytes, req.MaxBytes, req.MaxWaitMillis = 1, 1<<20, 60_000 // longer than raw's timeout
 	if resp := raw(t, b.addr, req).(*kmsg.FetchResponse); resp.ErrorCode != 0 || len(resp.Topics) > 0 {
-		t.Errorf("got %+v", resp)
+		t.Errorf("got %+v, want an empty response", resp)
 	}
 }

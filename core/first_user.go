@@ -117,7 +117,7 @@ func (r requestor) Request(ctx context.Context, req kmsg.Request) (kmsg.Response
 	return r(ctx, req)
 }
 
-// refusal returns the error in a response of the controller, or nil.
+// refusal returns the error in a controller response, or nil.
 func refusal(code int16, message *string) error {
 	if code == 0 {
 		return nil

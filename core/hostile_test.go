@@ -212,7 +212,7 @@ func attacks(t *testing.T) []attack {
 		{"a flood of tags", again(tags)},
 		{"a flood of topics", again(topics)},
 		{"a huge flood of topics", again(frameOf(names))},
-		{"a huge request that does not come", send(huge)},
+		{"a huge request that never arrives", send(huge)},
 		{"a flood of partitions", again(frameOf(manyPartitions("missing", 40_000, make([]byte, record.HeaderSize))))},
 		{"a flood of partitions without records", again(frameOf(manyPartitions("missing", 40_000, nil)))},
 		{"more partitions than a request may have", again(frameOf(manyPartitions("orders", 300_000, nil)))},
@@ -351,12 +351,12 @@ func TestHostileClients(t *testing.T) {
 	endAttack()
 	largest := <-most
 	t.Logf("memory: %d MiB before, at most %d", before, largest)
-	t.Logf("p50 and p99 of a produce: %v, %v without them; %v, %v beside them; broker and honest client used %.1f CPUs", calm50, calm99, stormy50, stormy99, cpu.Seconds()/took.Seconds())
+	t.Logf("p50 and p99 of a produce: %v, %v without hostile clients; %v, %v with them; broker and honest client used %.1f CPUs", calm50, calm99, stormy50, stormy99, cpu.Seconds()/took.Seconds())
 	verdict := "within"
 	if stormy99 > wantedRatio*calm99 {
 		verdict = "ABOVE"
 	}
-	t.Logf("p99 beside them is %.1f times what it is without: %s the %d times that are wanted", stormy99.Seconds()/calm99.Seconds(), verdict, wantedRatio)
+	t.Logf("p99 with hostile clients is %.1f times the baseline: %s the target of %d times", stormy99.Seconds()/calm99.Seconds(), verdict, wantedRatio)
 	// The normal and the huge request budgets, doubled for uncollected garbage, plus the idle connections and the
 	// decoded requests.
 	if bound := before + 2*(64+32) + idle*20/1024 + 100; largest > bound {

@@ -47,7 +47,7 @@ func TestJoin(t *testing.T) {
 	second, err := membership.Join(ctx, newcomer(2, "test"), log)
 	must(t, err)
 	if second.Replica != 3 || len(second.Members) != 2 {
-		t.Errorf("got %+v, want replica 3 in the place of 2", second)
+		t.Errorf("got %+v, want replica 3 in place of 2", second)
 	}
 	for name, n := range map[string]membership.Node{
 		`belongs to cluster "test"`: newcomer(4, "other"),
@@ -81,7 +81,7 @@ func TestCheckFirstStart(t *testing.T) {
 		{name: "a new node", self: membership.Node{BrokerID: 2, ClusterID: "test", Peers: map[int32]string{2: freeAddress(t), 3: address}}},
 		{name: "known", self: membership.Node{BrokerID: 1, ClusterID: "test", Peers: map[int32]string{1: freeAddress(t), 3: address}}, want: "set cluster/join: true"},
 		{name: "another cluster", self: membership.Node{BrokerID: 2, ClusterID: "prod", Peers: map[int32]string{3: address}}, want: `nodes of cluster "test", but cluster/id is "prod"`},
-		{name: "nobody is there", self: membership.Node{BrokerID: 1, ClusterID: "test", Peers: map[int32]string{3: freeAddress(t)}}},
+		{name: "no peer is reachable", self: membership.Node{BrokerID: 1, ClusterID: "test", Peers: map[int32]string{3: freeAddress(t)}}},
 		{name: "alone", self: membership.Node{BrokerID: 1, ClusterID: "test", Peers: map[int32]string{1: address}}},
 	}
 	for _, tt := range tests {

@@ -37,15 +37,15 @@ func TestLogDirs(t *testing.T) {
 		t.Errorf("%d of %d bytes are usable", all.UsableBytes, all.TotalBytes)
 	}
 	if len(all.Topics) != 2 || len(all.Topics[0].Partitions) != 2 || all.Topics[1].Topic != "other" {
-		t.Fatalf("replicas %+v", all.Topics)
+		t.Fatalf("got replicas %+v, want 2 topics with 2 partitions each", all.Topics)
 	}
 	size := all.Topics[0].Partitions[0].Size + all.Topics[0].Partitions[1].Size
 	if size < 1000 || size > 2000 || all.Topics[1].Partitions[0].Size != 0 {
-		t.Errorf("sizes %+v", all.Topics)
+		t.Errorf("got sizes %+v, want 1000 to 2000 bytes in orders and none in other", all.Topics)
 	}
 	some := describe([]kmsg.DescribeLogDirsRequestTopic{{Topic: "orders", Partitions: []int32{1, 7}}, {Topic: "none", Partitions: []int32{0}}})
 	if len(some.Topics) != 1 || len(some.Topics[0].Partitions) != 1 || some.Topics[0].Partitions[0].Partition != 1 {
-		t.Errorf("replicas that were asked for: %+v", some.Topics)
+		t.Errorf("got replicas %+v, want only orders-1", some.Topics)
 	}
 
 	for _, tt := range []struct {
@@ -53,7 +53,7 @@ func TestLogDirs(t *testing.T) {
 		partition        int32
 		want             protocol.ErrorCode
 	}{
-		{"there already", dir + "/", "orders", 0, protocol.None},
+		{"same directory", dir + "/", "orders", 0, protocol.None},
 		{"another directory", dir + "2", "orders", 0, protocol.LogDirNotFound},
 		{"no such partition", dir, "orders", 2, protocol.ReplicaNotAvailable},
 		{"no such topic", dir, "none", 0, protocol.ReplicaNotAvailable},

@@ -31,7 +31,7 @@ type shown struct {
 
 // TestMetricsPage checks that the metrics page lists exactly the metrics that a broker exports after serving traffic.
 func TestMetricsPage(t *testing.T) {
-	broker := workedBroker(t)
+	broker := brokerAfterTraffic(t)
 	got, helps := shownBy(t, broker.registry)
 	want := documented(t)
 	for _, name := range slices.Sorted(maps.Keys(got)) {
@@ -52,7 +52,7 @@ func TestMetricsPage(t *testing.T) {
 
 // The dashboard and the alert rules refer only to existing metrics.
 func TestMonitoringFiles(t *testing.T) {
-	got, _ := shownBy(t, workedBroker(t).registry)
+	got, _ := shownBy(t, brokerAfterTraffic(t).registry)
 	for _, file := range []string{"../docs/operations/grafana.json", "../docs/operations/alerts.yaml", "../docs/operations/alerts_test.yaml"} {
 		text, err := os.ReadFile(file)
 		if err != nil {
@@ -74,13 +74,13 @@ func TestMonitoringFiles(t *testing.T) {
 
 // Every stage of a request is counted once for each request that has it.
 func TestRequestStages(t *testing.T) {
-	broker := workedBroker(t)
+	broker := brokerAfterTraffic(t)
 	counts := countsOf(t, broker.registry)
 	// A response is counted after it is sent.
 	for deadline := time.Now().Add(time.Minute); counts["quorate_request_stage_seconds Produce client send"] == 0 ||
 		counts["quorate_request_stage_seconds Fetch client send"] == 0; counts = countsOf(t, broker.registry) {
 		if time.Now().After(deadline) {
-			t.Fatal("the stage send was never counted")
+			t.Fatal("the send stage was never counted")
 		}
 		time.Sleep(time.Millisecond)
 	}
@@ -118,8 +118,8 @@ func countsOf(t *testing.T, reg *prometheus.Registry) map[string]uint64 {
 	return counts
 }
 
-// workedBroker returns a broker that has served a producer and a consumer.
-func workedBroker(t *testing.T) *Broker {
+// brokerAfterTraffic returns a broker that has served a producer and a consumer.
+func brokerAfterTraffic(t *testing.T) *Broker {
 	fake := consensustest.NewFake()
 	fake.Elect(1)
 	cfg := DefaultConfig()

@@ -44,6 +44,6 @@ func (c Config) within(limit int, log *slog.Logger) Config {
 	if connections == 0 || connections > most {
 		c.Server.MaxConnections = most
 	}
-	c.mostConnections = most
+	c.connectionCap = most
 	return c
 }

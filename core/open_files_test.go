@@ -20,10 +20,10 @@ func TestOpenFiles(t *testing.T) {
 		wantLog                string // settings that the log mentions
 	}{
 		{"enough for the defaults", 1 << 20, 0, 10_000, 1 << 19, 10_000, ""},
-		{"few for the defaults", 4096, 0, 10_000, 2048, 1536, "max.connections"},
+		{"too few for the defaults", 4096, 0, 10_000, 2048, 1536, "max.connections"},
 		{"no limit was set", 20_000, 0, 0, 10_000, 8976, ""},
 		{"few files leave more connections", 20_000, 5000, 13_000, 5000, 13_000, ""},
-		{"and no more", 20_000, 5000, 14_000, 5000, 13_976, "max.connections"},
+		{"connections beyond the remainder", 20_000, 5000, 14_000, 5000, 13_976, "max.connections"},
 		{"files leave some connections", 4096, 1 << 20, 100, 2688, 100, "log.max.open.files"},
 		{"both", 1024, 1 << 20, 10_000, 672, 224, "log.max.open.files max.connections"},
 	} {
@@ -49,7 +49,7 @@ func TestOpenFiles(t *testing.T) {
 }
 
 // A broker adapts to its process's descriptor limit.
-func TestBrokerLooksAtItsLimit(t *testing.T) {
+func TestBrokerRespectsFileLimit(t *testing.T) {
 	var limit syscall.Rlimit
 	must(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
 	cfg := testConfig(t, 1)

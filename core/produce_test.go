@@ -17,9 +17,9 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// TestProduceTellsAppendTime checks that the response carries a broker-assigned timestamp, including for a retried
-// batch.
-func TestProduceTellsAppendTime(t *testing.T) {
+// TestProduceReturnsAppendTime checks that the response carries a broker-assigned timestamp,
+// including for a retried batch.
+func TestProduceReturnsAppendTime(t *testing.T) {
 	b := startBroker(t, nil)
 	ctx := within(t, 30*time.Second)
 	client := b.client(t, kgo.ConsumeTopics("broker"))
@@ -46,10 +46,10 @@ func TestProduceTellsAppendTime(t *testing.T) {
 	fetches := client.PollFetches(ctx)
 	must(t, fetches.Err())
 	if want := fetches.Records()[0].Timestamp.UnixMilli(); first != want || again != want {
-		t.Errorf("told %d, and %d the second time; the record has %d", first, again, want)
+		t.Errorf("got append time %d, and %d on retry; want the record's %d", first, again, want)
 	}
 	if first, again := told("producer"), told("producer"); first != -1 || again != -1 {
-		t.Errorf("told %d and %d where the producer's time counts", first, again)
+		t.Errorf("got append times %d and %d with CreateTime, want -1", first, again)
 	}
 }
 
@@ -73,7 +73,7 @@ func TestProduceWithoutRecords(t *testing.T) {
 	}{{batch("x"), false}, {nil, true}, {make([]byte, record.HeaderSize-1), true}} {
 		resp := raw(t, b.addr, produce("missing", 0, -1, tt.records)).(*kmsg.ProduceResponse)
 		if code := resp.Topics[0].Partitions[0].ErrorCode; code != int16(protocol.UnknownTopicOrPartition) {
-			t.Errorf("got %s", protocol.ErrorCode(code))
+			t.Errorf("got %s, want UNKNOWN_TOPIC_OR_PARTITION", protocol.ErrorCode(code))
 		}
 		if waits := resp.ThrottleMillis > 0; waits != tt.waits {
 			t.Errorf("throttled for %d ms after %d bytes of records", resp.ThrottleMillis, len(tt.records))
@@ -108,9 +108,9 @@ func TestProduceToTooManyAppendsNothing(t *testing.T) {
 	defer conn.Close()
 	req := manyPartitions("orders", 300_000, nil)
 	req.Topics[0].Partitions[0].Records = batch("x")
-	_, err = conn.Write(frameOf(req)) // which may fail: the broker need not read all of it
+	_, err = conn.Write(frameOf(req)) // may fail: the broker need not read all of it
 	if answer, readErr := protocol.ReadResponseFrame(conn, 64<<20); readErr == nil {
-		t.Fatalf("%d bytes were answered (%v)", len(answer), err)
+		t.Fatalf("got a response of %d bytes (write error: %v), want a closed connection", len(answer), err)
 	}
 	ends, err := admin.ListEndOffsets(within(t, time.Minute), "orders")
 	must(t, err)
@@ -119,9 +119,9 @@ func TestProduceToTooManyAppendsNothing(t *testing.T) {
 	}
 }
 
-// TestManyPartitionsTakeLittle sends requests for partitions that do not exist, all at once, with
+// TestManyPartitionsUseLittleMemory sends requests for partitions that do not exist, all at once, with
 // records that are never read. Their memory stays within the budget, whatever the response is.
-func TestManyPartitionsTakeLittle(t *testing.T) {
+func TestManyPartitionsUseLittleMemory(t *testing.T) {
 	const connections, partitions = 20, 40_000
 	b := startBroker(t, nil)
 	_, err := kadm.NewClient(b.client(t)).CreateTopics(within(t, time.Minute), 1, 1, nil, "orders")
@@ -184,7 +184,7 @@ func TestCompressionTypeOnTheWire(t *testing.T) {
 			t.Errorf("v%d: %s, want %s", version, protocol.ErrorCode(p.ErrorCode), want)
 		}
 		if want == protocol.None && (len(p.RecordBatches) == 0 || record.Batch(p.RecordBatches).Codec() != record.Zstd) {
-			t.Errorf("v%d: %d bytes that are not in zstd", version, len(p.RecordBatches))
+			t.Errorf("v%d: got %d bytes, want a zstd batch", version, len(p.RecordBatches))
 		}
 	}
 }

@@ -27,13 +27,13 @@ func TestQuorum(t *testing.T) {
 		must(t, err)
 		must(t, kerr.ErrorForCode(resp.ErrorCode))
 		if code := resp.Topics[1].Partitions[0].ErrorCode; code != kerr.UnknownTopicOrPartition.Code {
-			t.Errorf("another topic: got code %d", code)
+			t.Errorf("another topic: got code %d, want UnknownTopicOrPartition", code)
 		}
 		return resp.Topics[0].Partitions[0]
 	}
 	p := describe()
 	if p.LeaderID != 1 || p.LeaderEpoch != 1 || p.HighWatermark < 2 || len(p.CurrentVoters) != 1 || len(p.Observers) != 0 {
-		t.Errorf("got %+v", p)
+		t.Errorf("got %+v, want node 1 as the only voter, leading in epoch 1", p)
 	}
 	if v := p.CurrentVoters[0]; v.ReplicaID != 1 || v.LogEndOffset != p.HighWatermark || v.LastCaughtUpTimestamp <= 0 {
 		t.Errorf("the leader: got %+v", v)
@@ -42,19 +42,19 @@ func TestQuorum(t *testing.T) {
 	add := kmsg.NewPtrAddRaftVoterRequest()
 	add.VoterID = 2
 	if code := addVoter(t, client, add); code != kerr.InvalidRequest.Code {
-		t.Errorf("without an address: got code %d", code)
+		t.Errorf("without an address: got code %d, want InvalidRequest", code)
 	}
 	add.Listeners = []kmsg.AddRaftVoterRequestListener{{Name: "CONSENSUS", Host: "node2", Port: 9193}}
 	add.ClusterID = new("another")
 	if code := addVoter(t, client, add); code != kerr.InconsistentClusterID.Code {
-		t.Errorf("another cluster: got code %d", code)
+		t.Errorf("another cluster: got code %d, want InconsistentClusterID", code)
 	}
 	add.ClusterID = nil
 	if code := addVoter(t, client, add); code != 0 {
-		t.Fatalf("add: got code %d", code)
+		t.Fatalf("add: got code %d, want 0", code)
 	}
 	if code := addVoter(t, client, add); code != kerr.DuplicateVoter.Code {
-		t.Errorf("add again: got code %d", code)
+		t.Errorf("add again: got code %d, want DuplicateVoter", code)
 	}
 	if p := describe(); len(p.CurrentVoters) != 2 || p.CurrentVoters[1].LogEndOffset != p.HighWatermark {
 		t.Errorf("after the addition: got %+v", p)
@@ -75,7 +75,7 @@ func TestQuorum(t *testing.T) {
 	resp, err := req.RequestWith(ctx, client)
 	must(t, err)
 	if resp.ErrorCode != kerr.NotLeaderForPartition.Code {
-		t.Errorf("without a leader: got code %d", resp.ErrorCode)
+		t.Errorf("without a leader: got code %d, want NotLeaderForPartition", resp.ErrorCode)
 	}
 }
 

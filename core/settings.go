@@ -29,7 +29,7 @@ func (b *Broker) connectionLimits(k metadata.BrokerConfig) server.Limits {
 	} {
 		*limit = int(k.DynamicInt64(name, int64(*limit)))
 	}
-	l.MaxConnections = min(cmp.Or(l.MaxConnections, b.cfg.mostConnections), b.cfg.mostConnections)
+	l.MaxConnections = min(cmp.Or(l.MaxConnections, b.cfg.connectionCap), b.cfg.connectionCap)
 	return l
 }
 

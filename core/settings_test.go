@@ -43,7 +43,7 @@ func TestTopicSources(t *testing.T) {
 		_, err := kadm.NewClient(client).CreateTopic(ctx, 1, 1, nil, "orders")
 		must(t, err)
 		all := describe(ctx, t, client, kmsg.ConfigResourceTypeTopic, "orders")
-		if len(all) != len(settings.Topics)-1 { // one is for tests
+		if len(all) != len(settings.Topics)-1 { // the internal setting is hidden
 			t.Errorf("%d settings, want %d", len(all), len(settings.Topics)-1)
 		}
 		for name, c := range all {
@@ -51,7 +51,7 @@ func TestTopicSources(t *testing.T) {
 			if name == "retention.ms" && static != nil {
 				source, synonyms = kmsg.ConfigSourceStaticBrokerConfig, 2
 				if *c.Value != "86400000" {
-					t.Errorf("retention.ms is %s", *c.Value)
+					t.Errorf("retention.ms is %s, want 86400000", *c.Value)
 				}
 			}
 			if c.Source != source || len(c.ConfigSynonyms) > synonyms || c.Value == nil || c.Documentation == nil || c.ReadOnly {
@@ -113,7 +113,7 @@ func TestBrokerSettings(t *testing.T) {
 		t.Errorf("asked for one setting, got %d", len(got))
 	}
 	if got := describe(ctx, t, client, kmsg.ConfigResourceTypeBroker, ""); len(got) != 1 || *got["log.cleaner.threads"].Value != "3" {
-		t.Errorf("all brokers have %+v", got)
+		t.Errorf("got cluster-wide settings %+v, want only log.cleaner.threads=3", got)
 	}
 
 	alter("1", "max.connections.per.ip", new("1"))

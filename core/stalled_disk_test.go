@@ -84,20 +84,20 @@ func (f stallingFile) WritevAt(pieces [][]byte, at int64) (int64, error) {
 // acknowledged.
 func TestStalledDiskPushesBack(t *testing.T) {
 	// The request budget plus the commit log's budget.
-	stallDisk(t, stall{clients: 20, requests: 60, recordSize: 1000, mostMiB: 64 + 64, pushesBack: true})
+	stallDisk(t, stall{clients: 20, requests: 60, recordSize: 1000, maxMiB: 64 + 64, pushesBack: true})
 }
 
 // TestStalledDiskPushesBackPartitions does the same with one-byte records. Memory then goes to the broker's
 // per-partition state rather than to the records. That state is charged to the budget, so the total stays within it.
 func TestStalledDiskPushesBackPartitions(t *testing.T) {
-	stallDisk(t, stall{clients: 40, requests: 16, recordSize: 1, mostMiB: 64})
+	stallDisk(t, stall{clients: 40, requests: 16, recordSize: 1, maxMiB: 64})
 }
 
 // stall describes the load on a stalled disk: a number of requests per client, each with a record for each of a
 // thousand partitions.
 type stall struct {
 	clients, requests, recordSize int
-	mostMiB                       int  // allowed heap growth
+	maxMiB                        int  // allowed heap growth
 	pushesBack                    bool // the load exceeds the socket buffers
 }
 
@@ -119,7 +119,7 @@ func stallDisk(t *testing.T, s stall) {
 	for p := range int32(partitions) {
 		req.Topics[0].Partitions = append(req.Topics[0].Partitions, kmsg.ProduceRequestTopicPartition{Partition: p, Records: batch(strings.Repeat("x", s.recordSize))})
 	}
-	raw(t, b.addr, req) // everything is open
+	raw(t, b.addr, req) // opens every partition
 	frame := frameOf(req)
 	runtime.GC()
 	before := heap()
@@ -167,11 +167,11 @@ func stallDisk(t *testing.T, s stall) {
 		t.Errorf("all %d requests were accepted by a broker whose disk is stalled", n)
 	}
 	if n := acked.Load(); n > 0 {
-		t.Errorf("%d requests were acknowledged without the disk", n)
+		t.Errorf("%d requests were acknowledged while the disk was stalled", n)
 	}
-	t.Logf("%d of %d MB were taken; memory: %d MiB before, at most %d", sent.Load()*int64(len(frame))/1e6, int64(s.clients*s.requests*len(frame))/1e6, before, largest)
-	if largest > before+s.mostMiB {
-		t.Errorf("%d MiB were in use, want at most %d", largest, before+s.mostMiB)
+	t.Logf("%d of %d MB were accepted; memory: %d MiB before, at most %d", sent.Load()*int64(len(frame))/1e6, int64(s.clients*s.requests*len(frame))/1e6, before, largest)
+	if largest > before+s.maxMiB {
+		t.Errorf("%d MiB were in use, want at most %d", largest, before+s.maxMiB)
 	}
 	close(full)
 	g.open()

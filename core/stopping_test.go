@@ -18,6 +18,6 @@ func TestStoppingIsNotReady(t *testing.T) {
 	cancel()
 	_ = r.Leave(ctx) // nothing answers
 	if err := b.registered(t.Context()); err == nil || !strings.Contains(err.Error(), "stopping") {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want an error that says the node is stopping", err)
 	}
 }

@@ -81,10 +81,10 @@ func TestZombieProducer(t *testing.T) {
 			must(t, young.BeginTransaction())
 			must(t, young.ProduceSync(ctx, kgo.StringRecord("young")).FirstErr())
 			if err := zombie.ProduceSync(ctx, kgo.StringRecord("zombie")).FirstErr(); err == nil {
-				t.Error("the first producer still writes")
+				t.Error("the fenced producer could still write")
 			}
 			if err := zombie.EndTransaction(ctx, kgo.TryCommit); err == nil {
-				t.Error("the first producer has committed")
+				t.Error("the fenced producer could still commit")
 			}
 			must(t, young.EndTransaction(ctx, kgo.TryCommit))
 			if got := consumeCommitted(ctx, t, b, "orders", 1); !slices.Equal(got, []string{"young"}) {
@@ -123,7 +123,7 @@ func TestExactlyOnceChain(t *testing.T) {
 					session.Produce(ctx, &kgo.Record{Topic: "out", Value: r.Value}, produced.Promise())
 				})
 				must(t, produced.Err())
-				committed, err := session.End(ctx, kgo.TransactionEndTry(round%3 != 1)) // an abort has them read again
+				committed, err := session.End(ctx, kgo.TransactionEndTry(round%3 != 1)) // aborted records are read again
 				must(t, err)
 				if committed {
 					done += fetches.NumRecords()
@@ -150,12 +150,12 @@ func TestAbortedByOperator(t *testing.T) {
 	described, err := admin.DescribeTransactions(ctx, "tx")
 	must(t, err)
 	if d := described["tx"]; d.Err != nil || d.State != "Ongoing" || len(d.Topics["orders"]) != 1 {
-		t.Errorf("described as %+v", d)
+		t.Errorf("got %+v, want an ongoing transaction with one partition", d)
 	}
 	listed, err := admin.ListTransactions(ctx, nil, []string{"Ongoing"})
 	must(t, err)
 	if len(listed) != 1 {
-		t.Errorf("listed: %+v", listed)
+		t.Errorf("got transactions %+v, want one", listed)
 	}
 	var set kadm.TopicsSet
 	set.Add("orders", 0)
@@ -175,6 +175,6 @@ func TestAbortedByOperator(t *testing.T) {
 		t.Errorf("committed up to %d, want 2: the record and the marker", end.Offset)
 	}
 	if err := producer.ProduceSync(ctx, kgo.StringRecord("late")).FirstErr(); err != nil && !errors.Is(err, kerr.InvalidTxnState) {
-		t.Logf("the producer goes on: %v", err)
+		t.Logf("produce after the abort: %v", err)
 	}
 }

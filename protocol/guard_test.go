@@ -148,7 +148,7 @@ func uvarint(n uint32) []byte {
 	return append(b, byte(n))
 }
 
-func TestParseRequestRefusesLies(t *testing.T) {
+func TestParseRequestRejectsFalseLengths(t *testing.T) {
 	t.Parallel()
 	const size = 1 << 20
 	padded := func(b ...byte) []byte { return append(b, make([]byte, size)...) }

@@ -70,7 +70,7 @@ type Server struct {
 	guard  guard
 }
 
-// Option adds to what a server serves.
+// Option adds routes to a server.
 type Option func(*http.ServeMux, *slog.Logger)
 
 // WithConsensus serves the state of a node's metadata log, and changes to its membership and
@@ -144,14 +144,14 @@ func (s *Server) common(checks []Check) *http.ServeMux {
 	return mux
 }
 
-// say writes a short answer. If it cannot be written, its reader is gone.
+// say writes a short plain-text response.
 func say(w http.ResponseWriter, status int, text string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.WriteHeader(status)
-	_, _ = w.Write([]byte(text)) // the reader is gone
+	_, _ = w.Write([]byte(text)) // fails only if the client has disconnected
 }
 
-// Listen binds the address; the error says in one sentence why it cannot.
+// Listen binds the address; the error explains a failure in one sentence.
 func (s *Server) Listen() error {
 	socket, err := net.Listen("tcp", s.cfg.Bind)
 	if errors.Is(err, syscall.EADDRINUSE) {
@@ -177,7 +177,7 @@ func (s *Server) Run(ctx context.Context) error {
 		defer cancel()
 		err := s.http.Shutdown(ctx)
 		if err != nil {
-			err = s.http.Close() // out of time: cut them off
+			err = s.http.Close() // timed out: close the remaining connections
 		}
 		stopped <- err
 	})

@@ -38,7 +38,7 @@ type TransferRequest struct {
 
 // MembersRequest is the body of POST /consensus/members.
 type MembersRequest struct {
-	ConfigIndex uint64         `json:"config_index"` // of the configuration that was read before
+	ConfigIndex uint64         `json:"config_index"` // index of the configuration that the caller last read
 	Changes     []MemberChange `json:"changes"`
 }
 
@@ -201,6 +201,6 @@ func answerJSON(w http.ResponseWriter, status int, value any) error {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_, _ = w.Write(append(body, '\n')) // the reader is gone
+	_, _ = w.Write(append(body, '\n')) // fails only if the client has disconnected
 	return err
 }

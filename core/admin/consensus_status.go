@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// ConsensusStatus is what GET /consensus answers: the metadata log as one node
+// ConsensusStatus is the response to GET /consensus: the metadata log as one node
 // sees it, and the plugin that keeps it there.
 type ConsensusStatus struct {
 	Node    int32  `json:"node"`
@@ -27,18 +27,18 @@ type PluginStatus struct {
 	State         string    `json:"state"`
 	CrashLoop     bool      `json:"crash_loop,omitempty"`
 	PID           int       `json:"pid,omitempty"`
-	Since         time.Time `json:"since"` // of State
+	Since         time.Time `json:"since"` // when State was entered
 	Restarts      int       `json:"restarts"`
 	LastExit      string    `json:"last_exit,omitempty"`
-	LastLines     []string  `json:"last_lines,omitempty"` // of stderr before that
+	LastLines     []string  `json:"last_lines,omitempty"` // stderr output before the last exit
 	Capabilities  []string  `json:"capabilities"`
 	CommitP50     float64   `json:"commit_p50_ms,omitempty"`
 	CommitP99     float64   `json:"commit_p99_ms,omitempty"`
 	FsyncP99      float64   `json:"fsync_p99_ms,omitempty"` // 0: not reported
 	HopP50        float64   `json:"hop_p50_ms,omitempty"`   // to the plugin and back, without consensus
 	HopP99        float64   `json:"hop_p99_ms,omitempty"`
-	LoopAge       float64   `json:"loop_age_ms"` // since its slowest loop last ran
-	SyncAge       float64   `json:"sync_age_ms"` // of a sync in progress; 0 if there is none
+	LoopAge       float64   `json:"loop_age_ms"` // time since its slowest loop last ran
+	SyncAge       float64   `json:"sync_age_ms"` // age of the sync in progress; 0 if there is none
 	SHA256        string    `json:"sha256,omitempty"`
 	ContractMinor uint32    `json:"contract_minor"`
 }

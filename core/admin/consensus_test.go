@@ -90,7 +90,7 @@ func TestConsensusChanges(t *testing.T) {
 	}{
 		{"transfer on a follower", 2, "transfer-leader", "", `{"to":3}`, 409, `"code": "not-leader",
   "leader": 1`},
-		{"transfer to nobody there", 1, "transfer-leader", "", `{"to":9}`, 400, `"invalid"`},
+		{"transfer to an unknown replica", 1, "transfer-leader", "", `{"to":9}`, 400, `"invalid"`},
 		{"transfer", 1, "transfer-leader", "", `{"to":3}`, 200, `"leader": 3`},
 		{"add", 1, "members", "", `{"config_index":0,"changes":[{"op":"add","replica":4,"broker":4,"address":"n4:1"}]}`, 200, `"role": "learner"`},
 		{"stale", 1, "members", "", `{"config_index":7,"changes":[{"op":"promote","replica":2}]}`, 409, `"stale-config"`},
@@ -136,12 +136,12 @@ func TestConsensusOfAnotherBackend(t *testing.T) {
 		t.Errorf("got %d %s", code, body)
 	}
 	if s := status(t, mux); s.Plugin.FsyncP99 != 2.5 {
-		t.Errorf("got %+v", s.Plugin)
+		t.Errorf("got %+v, want FsyncP99 2.5", s.Plugin)
 	}
 	told := http.NewServeMux()
 	WithConsensus(1, telling{unable{fake}}, func() uint64 { return 0 }, nil)(told, slog.New(slog.DiscardHandler))
 	if s := status(t, told); s.Plugin.FsyncP99 != 3 {
-		t.Errorf("the status says 3 ms, and fsync p99 is %v", s.Plugin.FsyncP99)
+		t.Errorf("got fsync p99 %v, want the 3 ms from the status", s.Plugin.FsyncP99)
 	}
 }
 

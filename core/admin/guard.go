@@ -108,7 +108,7 @@ func deny(w http.ResponseWriter, status int, code, message string) {
 
 var errNoCredentials = errors.New("no credentials")
 
-// identify goes by the Authorization header or, if there is none, the client certificate.
+// identify uses the Authorization header or, if there is none, the client certificate.
 func (u *Users) identify(r *http.Request) (auth.Identity, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), loginWait)
 	defer cancel()

@@ -68,9 +68,9 @@ func TestSnapshot(t *testing.T) {
 		}
 	}
 	for name, w := range map[string]*httptest.ResponseRecorder{
-		"no majority":  get(unread{fake}, applied{img: img}, "/consensus/snapshot"),
-		"never so far": get(fake, applied{img: img, stuck: context.DeadlineExceeded}, "/consensus/snapshot"),
-		"broken":       get(fake, applied{img: img, stuck: errors.New("broken")}, "/consensus/snapshot"),
+		"no majority":      get(unread{fake}, applied{img: img}, "/consensus/snapshot"),
+		"never catches up": get(fake, applied{img: img, stuck: context.DeadlineExceeded}, "/consensus/snapshot"),
+		"broken":           get(fake, applied{img: img, stuck: errors.New("broken")}, "/consensus/snapshot"),
 	} {
 		if w.Code == http.StatusOK || !strings.Contains(w.Body.String(), `"error"`) {
 			t.Errorf("%s: got %d %s", name, w.Code, w.Body)

@@ -71,7 +71,7 @@ func TestNamedLeadersHaveEndpoints(t *testing.T) {
 	}
 	h.img = changed(t, img, metadata.UnregisterBrokerRecord{ID: 2, Epoch: 2}, metadata.UnregisterBrokerRecord{ID: 3, Epoch: 3})
 	if leader, epoch := h.leader("orders", 2); leader != -1 || epoch != -1 {
-		t.Errorf("leader %d in epoch %d is named, without an endpoint", leader, epoch)
+		t.Errorf("got leader %d in epoch %d, want -1 and -1 for a leader without an endpoint", leader, epoch)
 	}
 	for _, e := range h.endpoints {
 		delete(named, e.ID)

@@ -23,7 +23,7 @@ import (
 type Identity struct {
 	ClusterID string
 	NodeID    int32
-	Backend   string // that keeps the metadata log
+	Backend   string // the backend that stores the metadata log
 	// Incarnation identifies a recovered cluster, and is empty before the first recovery. A
 	// directory that has one keeps it.
 	Incarnation string

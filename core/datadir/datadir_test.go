@@ -59,7 +59,7 @@ func TestNewerDataDir(t *testing.T) {
 	must(t, os.WriteFile(name, []byte(strings.Replace(string(content), "version=1\n", "version=2\n", 1)), 0o600))
 	_, err = datadir.Open(dir, id)
 	if newer, ok := errors.AsType[*wal.VersionError](err); !ok || newer.Version != 2 {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want a VersionError for version 2", err)
 	}
 }
 
@@ -83,7 +83,7 @@ func TestCheckLeavesNoTrace(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "not", "yet")
 	must(t, datadir.Check(dir, id))
 	if _, err := os.Stat(dir); err == nil {
-		t.Errorf("%s was made", dir)
+		t.Errorf("Check created %s", dir)
 	}
 	d, err := datadir.Open(dir, id)
 	must(t, err)
@@ -106,8 +106,8 @@ func TestDataDirLostItsMetadata(t *testing.T) {
 		{"partitions and their metadata", []string{"orders-0/partition.metadata", "consensus/solo/META.json"}, true, false},
 		{"partitions and an empty consensus directory", []string{"orders-0/partition.metadata", "consensus/other/META.json"}, true, true},
 		{"partitions only", []string{"orders-0/partition.metadata"}, true, true},
-		{"partitions of nobody", []string{"orders-0/partition.metadata"}, false, true},
-		{"directories that are no partitions", []string{"lost+found/x", "run/x"}, true, false},
+		{"partitions without an owner", []string{"orders-0/partition.metadata"}, false, true},
+		{"directories that are not partitions", []string{"lost+found/x", "run/x"}, true, false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

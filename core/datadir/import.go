@@ -72,7 +72,7 @@ func (d *Dir) prepareImport(export string) error {
 	return sdkdir.WriteFile(d.importMarker(), []byte(export+"\n"))
 }
 
-// moveAside renames a folder, if it is there, and returns its new name.
+// moveAside renames a directory, if it exists, and returns its new name.
 func moveAside(path string) (string, error) {
 	to := path + ".before-" + strconv.FormatInt(time.Now().UnixNano(), 10)
 	err := os.Rename(path, to)

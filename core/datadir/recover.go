@@ -16,8 +16,8 @@ import (
 // incarnationKey is a key of metaFile.
 const incarnationKey = "quorate.incarnation"
 
-// IncarnationOf returns the incarnation of the cluster that a data directory belongs to, or
-// otherwise if it has none. It is empty before the first recovery.
+// IncarnationOf returns the incarnation of the cluster that a data directory belongs to, or the
+// value of otherwise if it has none. It is empty before the first recovery.
 func IncarnationOf(path, otherwise string) (string, error) {
 	found, err := readProperties(filepath.Join(path, metaFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -84,8 +84,7 @@ func OpenForRecovery(path string, id Identity) (r *Recovery, finished string, er
 // LogDir is where the node's metadata log is.
 func (r *Recovery) LogDir() string { return filepath.Join(r.Path, "consensus", r.id.Backend) }
 
-// NewLogDir makes an empty directory for the new log. What an earlier attempt left
-// there is removed.
+// NewLogDir makes an empty directory for the new log. Leftovers of an earlier attempt are removed.
 func (r *Recovery) NewLogDir() (string, error) {
 	dir := r.LogDir() + ".recovery"
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)); err != nil {

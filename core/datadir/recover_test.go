@@ -37,7 +37,7 @@ func content(t *testing.T, path string) string {
 func TestRecovery(t *testing.T) {
 	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "etcd-raft"}
 	dir := recoverable(t, id)
-	for _, incarnation := range []string{"one", "two"} { // it may happen again
+	for _, incarnation := range []string{"one", "two"} { // a cluster can be recovered twice
 		r, finished, err := datadir.OpenForRecovery(dir, id)
 		must(t, err)
 		if finished != "" {
@@ -63,7 +63,7 @@ func TestRecovery(t *testing.T) {
 			t.Error("leftovers of an earlier attempt remain")
 		}
 		if got, err := datadir.IncarnationOf(dir, "other"); err != nil || got != incarnation {
-			t.Errorf("incarnation %q, %v", got, err)
+			t.Errorf("got incarnation %q, %v; want %q", got, err, incarnation)
 		}
 		must(t, datadir.Check(dir, id))
 	}
@@ -98,21 +98,21 @@ func TestRecoveryInterrupted(t *testing.T) {
 			put(t, log+".recovered", "abc\n")
 			must(t, tt.do(log))
 			if err := datadir.Check(dir, id); err == nil || !strings.Contains(err.Error(), "in the middle of a recovery") {
-				t.Errorf("a node would start: %v", err)
+				t.Errorf("Check: got %v, want an error about the unfinished recovery", err)
 			}
 			r, finished, err := datadir.OpenForRecovery(dir, id)
 			must(t, err)
 			must(t, r.Close())
 			if got := content(t, filepath.Join(log, "log")); finished != "abc" || got != "new" {
-				t.Errorf("finished %q, the log is %q", finished, got)
+				t.Errorf("got incarnation %q and log %q, want abc and new", finished, got)
 			}
 			must(t, datadir.Check(dir, id))
 		})
 	}
 }
 
-// The new log is not complete: nothing has happened yet.
-func TestRecoveryGivenUp(t *testing.T) {
+// A recovery that is abandoned before the new log is complete changes nothing.
+func TestAbandonedRecovery(t *testing.T) {
 	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "etcd-raft"}
 	dir := recoverable(t, id)
 	r, _, err := datadir.OpenForRecovery(dir, id)
@@ -125,6 +125,6 @@ func TestRecoveryGivenUp(t *testing.T) {
 	must(t, err)
 	must(t, d.Close())
 	if got := content(t, filepath.Join(dir, "consensus", id.Backend, "log")); got != "old" {
-		t.Errorf("the log is %q", got)
+		t.Errorf("got log %q, want old", got)
 	}
 }

@@ -36,8 +36,8 @@ type ReplicaOrigin string
 
 // The origins.
 const (
-	Bootstrapped ReplicaOrigin = "bootstrap" // with the cluster; its id is the node's
-	Joined       ReplicaOrigin = "join"      // later; its id was given to it
+	Bootstrapped ReplicaOrigin = "bootstrap" // a founding member; its id is the node's
+	Joined       ReplicaOrigin = "join"      // joined later, with an assigned id
 )
 
 // ReplicaState is a replica's progress in joining the cluster.
@@ -46,9 +46,9 @@ type ReplicaState string
 // The states, in their order. Up to Added the log may be missing; from then on it
 // must be there.
 const (
-	ReplicaNew     ReplicaState = "new"     // begins with the cluster
+	ReplicaNew     ReplicaState = "new"     // about to bootstrap the cluster
 	ReplicaAdded   ReplicaState = "added"   // the cluster expects it, as a learner
-	ReplicaLearner ReplicaState = "learner" // has begun its log; asks to be promoted
+	ReplicaLearner ReplicaState = "learner" // has opened its log; asks to be promoted
 	ReplicaSettled ReplicaState = "settled"
 )
 

@@ -24,10 +24,10 @@ func TestReplicaOf(t *testing.T) {
 		mayJoin bool
 	}{
 		{name: "undecided", mode: consensus.OpenRecover, mayJoin: true},
-		{name: "begins with the cluster", set: []datadir.Replica{first}, want: first, mode: consensus.OpenBootstrap},
-		{name: "has begun", set: []datadir.Replica{first, first.Opened()}, want: datadir.Replica{ID: 3, Origin: datadir.Bootstrapped, State: datadir.ReplicaSettled}, mode: consensus.OpenRecover},
-		{name: "of an older version", oldLog: true, want: first, mode: consensus.OpenBootstrap},
-		{name: "is expected", set: []datadir.Replica{joined}, want: joined, mode: consensus.OpenJoin, mayJoin: true},
+		{name: "bootstrapping", set: []datadir.Replica{first}, want: first, mode: consensus.OpenBootstrap},
+		{name: "bootstrapped", set: []datadir.Replica{first, first.Opened()}, want: datadir.Replica{ID: 3, Origin: datadir.Bootstrapped, State: datadir.ReplicaSettled}, mode: consensus.OpenRecover},
+		{name: "written by an older version", oldLog: true, want: first, mode: consensus.OpenBootstrap},
+		{name: "added but not started", set: []datadir.Replica{joined}, want: joined, mode: consensus.OpenJoin, mayJoin: true},
 		{name: "has joined", set: []datadir.Replica{joined, joined.Opened()}, want: datadir.Replica{ID: 7, Origin: datadir.Joined, State: datadir.ReplicaLearner}, mode: consensus.OpenRecover, mayJoin: true},
 	}
 	for _, tt := range tests {
@@ -42,7 +42,7 @@ func TestReplicaOf(t *testing.T) {
 				must(t, d.SetReplica(r))
 			}
 			must(t, d.Close())
-			again, err := datadir.Open(dir, id) // keeps it
+			again, err := datadir.Open(dir, id) // reopening preserves the replica
 			must(t, err)
 			must(t, again.Close())
 			got, err := datadir.ReplicaOf(dir, id)

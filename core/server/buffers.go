@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// Buffers come in classes of powers of two, so that one that was given back fits the next request
+// Buffers come in classes of powers of two, so that a returned buffer fits the next request
 // of a similar size.
 const (
 	minBufferBits = 12 // 4 KiB

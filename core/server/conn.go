@@ -114,7 +114,7 @@ func (c *conn) serve(ctx context.Context) {
 		}
 	})
 
-	// The reader sits in a read; a deadline in the past gets it out when ctx ends.
+	// The reader blocks in Read; a deadline in the past unblocks it when ctx ends.
 	stop := context.AfterFunc(ctx, c.input.interrupt)
 	defer stop()
 	err := c.read(ctx, answers)

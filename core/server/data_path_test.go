@@ -368,7 +368,7 @@ func TestShortFileClosesConnection(t *testing.T) {
 }
 
 // Consumers that do not read hold no memory while their socket buffers are full.
-func TestSlowConsumerHoldsLittle(t *testing.T) {
+func TestSlowConsumerUsesLittleMemory(t *testing.T) {
 	t.Parallel()
 	h := start(t, func(c *Config) { c.RequestMemory = 16 << 20 })
 	file := tempFile(t, noise(8<<20))

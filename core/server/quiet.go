@@ -15,7 +15,7 @@ type quiet struct {
 	subjects map[string]*silence
 }
 
-// silence is one subject that was logged a short while ago.
+// silence is the rate-limiting state of a recently logged subject.
 type silence struct {
 	until   time.Time
 	dropped int

@@ -25,7 +25,7 @@ var ClientMetrics = []Setting{
 
 var clientMetricsIndex = index(ClientMetrics)
 
-// ClientMetric returns the setting of subscriptions with that name.
+// ClientMetric returns the subscription setting with that name.
 func ClientMetric(name string) (Setting, bool) {
 	return byName(clientMetricsIndex, ClientMetrics, name)
 }

@@ -28,7 +28,7 @@ func TestManual(t *testing.T) {
 		before, rest, ok := strings.Cut(want, begin)
 		_, after, closed := strings.Cut(rest, end)
 		if !ok || !closed {
-			t.Fatalf("%s has no place for %s", manual, name)
+			t.Fatalf("%s has no section for %s", manual, name)
 		}
 		want = before + begin + table + end + after
 	}

@@ -15,7 +15,7 @@ func (t Type) parse(text string) (string, error) {
 		if word := strings.ToLower(text); word == "true" || word == "false" {
 			return word, nil
 		}
-		return "", errors.New("Expected value to be either true or false") //nolint:staticcheck // Kafka's words
+		return "", errors.New("Expected value to be either true or false") //nolint:staticcheck // Kafka's wording
 	case Short:
 		return integer(text, 16, "SHORT")
 	case Int:
@@ -25,7 +25,7 @@ func (t Type) parse(text string) (string, error) {
 	case Double:
 		f, err := strconv.ParseFloat(text, 64)
 		if err != nil {
-			return "", errors.New("Not a number of type DOUBLE") //nolint:staticcheck // Kafka's words
+			return "", errors.New("Not a number of type DOUBLE") //nolint:staticcheck // Kafka's wording
 		}
 		return formatFloat(f), nil
 	case List:

@@ -26,9 +26,9 @@ func (r within) check(value string) error {
 	case err != nil:
 		return err
 	case n < r.low:
-		return fmt.Errorf("Value must be at least %d", r.low) //nolint:staticcheck // Kafka's words
+		return fmt.Errorf("Value must be at least %d", r.low) //nolint:staticcheck // Kafka's wording
 	case n > r.high:
-		return fmt.Errorf("Value must be no more than %d", r.high) //nolint:staticcheck // Kafka's words
+		return fmt.Errorf("Value must be no more than %d", r.high) //nolint:staticcheck // Kafka's wording
 	}
 	return nil
 }
@@ -125,7 +125,7 @@ type positive struct{}
 
 func (positive) check(value string) error {
 	if f, err := strconv.ParseFloat(value, 64); err != nil || !(f >= 0) {
-		return errors.New("Value must be at least 0") //nolint:staticcheck // Kafka's words
+		return errors.New("Value must be at least 0") //nolint:staticcheck // Kafka's wording
 	}
 	return nil
 }

@@ -80,7 +80,7 @@ func (s Setting) Parse(text string) (string, error) {
 	return value, nil
 }
 
-// Check is Parse with an error that names neither the setting nor the value.
+// Check is like Parse, but its error names neither the setting nor the value.
 func (s Setting) Check(text string) (string, error) {
 	value, err := s.Type.parse(text)
 	if err == nil && s.valid != nil {
@@ -99,8 +99,7 @@ func (s Setting) Fixed() bool {
 	return fixed
 }
 
-// Bounds returns the least and the greatest number that the setting may take, if it is a whole
-// number.
+// Bounds returns the minimum and maximum of an integer setting.
 func (s Setting) Bounds() (low, high int64) {
 	low, high = math.MinInt64, math.MaxInt64
 	switch s.Type {
@@ -115,7 +114,7 @@ func (s Setting) Bounds() (low, high int64) {
 	return low, high
 }
 
-// Words returns the words that the setting takes, or nil if it takes others.
+// Words returns the setting's allowed values, or nil if it is not an enumeration.
 func (s Setting) Words() []string {
 	r, _ := s.valid.(words)
 	return r

@@ -100,7 +100,7 @@ func TestConvert(t *testing.T) {
 		{0, "compact", "compact"}, {minute, "3", "180000"}, {hour, "168", "604800000"}, {hour, "-1", "-1"}, {hour, maxLong, maxLong},
 	} {
 		if got := (Synonym{Unit: tt.unit}).Convert(tt.value); got != tt.want {
-			t.Errorf("%s of %d: got %s, want %s", tt.value, tt.unit, got, tt.want)
+			t.Errorf("%s with unit %d: got %s, want %s", tt.value, tt.unit, got, tt.want)
 		}
 	}
 }
@@ -123,7 +123,7 @@ func TestKafkaDefaults(t *testing.T) {
 	t.Parallel()
 	for _, s := range Brokers {
 		value, ok := kafkaBroker[s.Name]
-		if !ok || s.Key != "" || s.Name == "process.roles" { // which Kafka has no default for
+		if !ok || s.Key != "" || s.Name == "process.roles" { // Kafka has no default for it
 			continue
 		}
 		if got := cmp.Or(s.Kafka, s.Default); got != value || s.Kafka != "" && s.Why == "" {

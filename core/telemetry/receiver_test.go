@@ -88,7 +88,7 @@ func (f fixture) shows(want ...string) {
 		}
 	}
 	if !slices.Equal(got, want) {
-		f.t.Errorf("shown: %q, want %q", got, want)
+		f.t.Errorf("got series %q, want %q", got, want)
 	}
 }
 
@@ -109,7 +109,7 @@ func TestMatchingSubscriptionsAreMerged(t *testing.T) {
 	}
 }
 
-func TestLifeOfAClient(t *testing.T) {
+func TestClientLifecycle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := subscribed(t, map[string]string{"metrics": "org.apache.kafka.", "interval.ms": "60000"})
 		const lag = "org.apache.kafka.consumer.lag"
@@ -225,15 +225,15 @@ func TestRefusedPushes(t *testing.T) {
 		change func(*Push)
 		want   protocol.ErrorCode
 	}{
-		"no instance":      {func(p *Push) { p.Client.Instance[0] = 0 }, protocol.InvalidRequest},
-		"old subscription": {func(p *Push) { p.Subscription++ }, protocol.UnknownSubscriptionID},
-		"unknown codec":    {func(p *Push) { p.Codec = 5 }, protocol.UnsupportedCompressionType},
-		"wrong codec":      {func(p *Push) { p.Codec = record.Zstd }, protocol.InvalidRecord},
-		"cut short":        {func(p *Push) { p.Payload = p.Payload[:5] }, protocol.InvalidRecord},
-		"large":            {func(p *Push) { p.Payload = make([]byte, limit+1) }, protocol.TelemetryTooLarge},
-		"large inside":     {func(p *Push) { p.Codec, p.Payload = record.Zstd, expanding }, protocol.TelemetryTooLarge},
-		"many messages":    {func(p *Push) { p.Payload = bytes.Repeat([]byte{0x0a, 0}, maxMessages) }, protocol.TelemetryTooLarge},
-		"many series":      {func(p *Push) { p.Payload = bytes.Repeat(p.Payload, 15_000) }, protocol.TelemetryTooLarge},
+		"no instance":             {func(p *Push) { p.Client.Instance[0] = 0 }, protocol.InvalidRequest},
+		"old subscription":        {func(p *Push) { p.Subscription++ }, protocol.UnknownSubscriptionID},
+		"unknown codec":           {func(p *Push) { p.Codec = 5 }, protocol.UnsupportedCompressionType},
+		"wrong codec":             {func(p *Push) { p.Codec = record.Zstd }, protocol.InvalidRecord},
+		"cut short":               {func(p *Push) { p.Payload = p.Payload[:5] }, protocol.InvalidRecord},
+		"large":                   {func(p *Push) { p.Payload = make([]byte, limit+1) }, protocol.TelemetryTooLarge},
+		"large when decompressed": {func(p *Push) { p.Codec, p.Payload = record.Zstd, expanding }, protocol.TelemetryTooLarge},
+		"many messages":           {func(p *Push) { p.Payload = bytes.Repeat([]byte{0x0a, 0}, maxMessages) }, protocol.TelemetryTooLarge},
+		"many series":             {func(p *Push) { p.Payload = bytes.Repeat(p.Payload, 15_000) }, protocol.TelemetryTooLarge},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := subscribed(t, map[string]string{"metrics": "*"})

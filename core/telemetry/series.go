@@ -32,7 +32,7 @@ const (
 type series struct {
 	prometheus.Metric
 	sum   bool
-	bytes int // of memory, roughly
+	bytes int // approximate memory use
 }
 
 // converter turns one push into Prometheus series.

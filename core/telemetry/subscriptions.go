@@ -70,7 +70,7 @@ func (s Subscription) covers(metric string) bool {
 type rule struct {
 	Subscription
 	selectors map[string]*regexp.Regexp
-	config    map[string]string // that it was parsed from
+	config    map[string]string // the configuration it was parsed from
 }
 
 func parseRule(config map[string]string) (rule, error) {

@@ -80,7 +80,7 @@ func (b Batch) CheckRecords(rules Rules) (maxTimestamp int64, err error) {
 	return maxTimestamp, unreadable(err)
 }
 
-// check is CheckRecords with errors that wrap ErrMalformed.
+// check is like CheckRecords, but its errors wrap ErrMalformed.
 func (b Batch) check(w *window, rules Rules) (maxTimestamp int64, err error) {
 	c := checker{batch: b, rules: rules, window: w, maxTimestamp: NoTimestamp}
 	if err := c.records(); err != nil {

@@ -235,7 +235,7 @@ func TestCheckRecordsPoison(t *testing.T) {
 		b := rawBatch(t, None, 1, payload)
 		b.SetLogAppendTime(5)
 		if _, err := b.CheckRecords(DefaultRules()); protocol.CodeOf(err) != protocol.InvalidTimestamp {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want INVALID_TIMESTAMP", err)
 		}
 	})
 }
@@ -312,7 +312,7 @@ func TestRejectedErrorIsBounded(t *testing.T) {
 	_, err := rawBatch(t, None, len(records), payloadOf(records...)).CheckRecords(rules)
 	got, ok := errors.AsType[*RejectedError](err)
 	if !ok || got.Total != len(records) || len(got.Records) != maxRejections {
-		t.Fatalf("got %v", err)
+		t.Fatalf("got %v, want a RejectedError that lists maxRejections records", err)
 	}
 }
 

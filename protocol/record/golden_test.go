@@ -119,7 +119,7 @@ func TestReadsXerialSnappy(t *testing.T) {
 	}
 	raw := franzBatch(t, want, kgo.NoCompression(), func(b *kmsg.RecordBatch) { b.Records, b.Attributes = framed, int16(Snappy) })
 	if got := collect(t, Batch(raw)); !slices.EqualFunc(got, want, sameRecord) {
-		t.Errorf("got %v", got)
+		t.Errorf("got %v, want the original records", got)
 	}
 }
 

@@ -52,7 +52,7 @@ func TestRecompress(t *testing.T) {
 	}
 }
 
-// A batch that grows beyond max.message.bytes is refused, and gives back what it reserved.
+// A batch that grows beyond max.message.bytes is refused, and releases its reservation.
 func TestRecompressIsBounded(t *testing.T) {
 	noise := make([]byte, 100_000)
 	_, _ = rand.NewChaCha8([32]byte{1}).Read(noise) // never fails

@@ -37,14 +37,14 @@ var ErrDamaged = errors.New("the archive is damaged")
 type Header struct {
 	Cluster string `json:"cluster"`
 	Backend string `json:"backend"`
-	Node    int32  `json:"node"` // that wrote it
+	Node    int32  `json:"node"` // the node that wrote the archive
 	// Index and Term identify the last metadata log entry included in the content.
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
 	// ConfigIndex and Members are the membership known to the node at that time.
 	ConfigIndex uint64    `json:"config_index"`
 	Members     []Member  `json:"members"`
-	Format      string    `json:"format"` // of the content
+	Format      string    `json:"format"` // the content's format
 	Created     time.Time `json:"created"`
 }
 
@@ -56,7 +56,7 @@ type Member struct {
 	Role    string `json:"role"`
 }
 
-// Write writes an archive whose content is what content writes.
+// Write writes an archive with header h, and calls content to write its body.
 func Write(w io.Writer, h Header, content func(io.Writer) error) error {
 	head, err := json.Marshal(h)
 	if err != nil {
@@ -130,7 +130,7 @@ type Reader struct {
 	r      io.Reader // also feeds whole
 	raw    io.Reader
 	whole  hash.Hash
-	chunk  []byte // what is left of the current one
+	chunk  []byte // unread part of the current chunk
 	number int    // its number, starting at 1
 	size   int64
 	err    error

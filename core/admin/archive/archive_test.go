@@ -20,7 +20,7 @@ func written(t *testing.T, content []byte) (Header, []byte) {
 	}
 	var b bytes.Buffer
 	err := Write(&b, h, func(w io.Writer) error {
-		for rest := content; len(rest) > 0; { // in pieces that are not chunks
+		for rest := content; len(rest) > 0; { // writes are not aligned with chunks
 			n := min(len(rest), 1000)
 			if _, err := w.Write(rest[:n]); err != nil {
 				return err
@@ -63,7 +63,7 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// Every byte counts, and every cut is noticed.
+// Corruption or truncation at any byte is detected.
 func TestDamage(t *testing.T) {
 	_, archive := written(t, bytesOf(500))
 	read := func(b []byte) error {
@@ -81,7 +81,7 @@ func TestDamage(t *testing.T) {
 			t.Errorf("damage to byte %d of %d went undetected", i, len(archive))
 		}
 		if err := read(archive[:i]); !errors.Is(err, ErrDamaged) {
-			t.Errorf("cut at %d of %d: %v", i, len(archive), err)
+			t.Errorf("truncated to %d of %d bytes: got %v, want ErrDamaged", i, len(archive), err)
 		}
 	}
 	if err := read(append(slices.Clone(archive), 0)); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "trailing data") {
@@ -94,7 +94,7 @@ func TestDamage(t *testing.T) {
 	}
 	broken := errors.New("the disk")
 	if _, err := NewReader(iotest.ErrReader(broken)); !errors.Is(err, broken) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want the reader's error", err)
 	}
 }
 
@@ -110,6 +110,6 @@ func FuzzReader(f *testing.F) {
 		if err == nil {
 			_, err = io.Copy(io.Discard, r)
 		}
-		_ = err // any error, no panic
+		_ = err // errors are fine; only a panic fails
 	})
 }
