@@ -14,7 +14,7 @@ import (
 
 // check looks for conflicts between keys. Individually invalid keys have already been reported.
 func (l *loader) check(c *Config) {
-	l.inThemselves = len(l.problems.List)
+	l.valueProblems = len(l.problems.List)
 	for _, f := range []func(*Config){
 		l.checkNode, l.checkListeners, l.checkSockets, l.checkPeers, l.checkOwnPorts, l.checkPlaintextPeers, l.checkConsensus, l.checkKafka, l.checkAdmin,
 		l.checkSASL, l.checkFirstUser, l.checkAuthSettings, l.warnOfBypasses,
@@ -25,7 +25,7 @@ func (l *loader) check(c *Config) {
 
 // wrong adds a problem at the position of a key, or of the key that it is derived from.
 func (l *loader) wrong(key, format string, args ...any) {
-	for _, p := range l.problems.List[:l.inThemselves] {
+	for _, p := range l.problems.List[:l.valueProblems] {
 		if p.Key != "" && below(key, p.Key) {
 			return // already reported as invalid
 		}
@@ -36,7 +36,7 @@ func (l *loader) wrong(key, format string, args ...any) {
 // tainted reports whether a value under key is invalid, so that further checks would only add
 // noise.
 func (l *loader) tainted(key string) bool {
-	return slices.ContainsFunc(l.problems.List[:l.inThemselves], func(p Problem) bool { return below(p.Key, key) })
+	return slices.ContainsFunc(l.problems.List[:l.valueProblems], func(p Problem) bool { return below(p.Key, key) })
 }
 
 func (l *loader) checkNode(c *Config) {
@@ -86,7 +86,7 @@ func (l *loader) checkJoin(c *Config) {
 		}
 	}
 	if c.Consensus.Backend == "solo" {
-		l.wrong("cluster/join", "solo is for one node, which cannot join others")
+		l.wrong("cluster/join", "the solo backend cannot join a cluster")
 	}
 }
 
@@ -115,7 +115,7 @@ func (l *loader) checkListeners(c *Config) {
 	}
 }
 
-// checkSockets refuses one port for two purposes.
+// checkSockets rejects a port that is used twice.
 func (l *loader) checkSockets(c *Config) {
 	type socket struct{ key, bind string }
 	var all []socket
@@ -254,14 +254,14 @@ func (l *loader) checkConsensus(c *Config) {
 		l.wrong("consensus/supervision/backoff_max", "%v is less than backoff_min, %v", x.Supervision.BackoffMax, x.Supervision.BackoffMin)
 	}
 	if x.Backend == "solo" && !c.Single() && !c.Cluster.Join {
-		l.wrong("consensus/backend", "solo is for one node, cluster/peers has %d", len(c.Cluster.Peers))
+		l.wrong("consensus/backend", "solo supports only one node, but cluster/peers has %d", len(c.Cluster.Peers))
 	}
 	if external := x.Backend == "external"; !external && x.External.Path != "" {
-		l.wrong("consensus/external/path", "is for the backend external, but consensus/backend is %s", x.Backend)
+		l.wrong("consensus/external/path", "applies only to the external backend, but consensus/backend is %s", x.Backend)
 	} else if external && x.External.Path == "" {
-		l.wrong("consensus/external/path", "is needed by the backend external")
+		l.wrong("consensus/external/path", "is required for an external backend")
 	} else if external && x.External.SHA256 == "" {
-		l.wrong("consensus/external/sha256", "is needed by the backend external; \"quorate plugin info %s\" prints it", x.External.Path)
+		l.wrong("consensus/external/sha256", "is required for an external backend; \"quorate plugin info %s\" prints it", x.External.Path)
 	}
 }
 

@@ -12,7 +12,7 @@ type Config struct {
 	Cluster   Cluster    `koanf:"cluster"   doc:"The brokers of the cluster. A single node does not need this section."`
 	Consensus Consensus  `koanf:"consensus" doc:"The backend that keeps the metadata log."`
 	Admin     Admin      `koanf:"admin"     doc:"HTTP for operators."`
-	FirstUser FirstUser  `koanf:"first_user" doc:"A user that is created at the start if the cluster has none."`
+	FirstUser FirstUser  `koanf:"first_user" doc:"A user that is created at startup if the cluster has none."`
 	Kafka     Kafka      `koanf:"kafka"     doc:"Kafka's broker settings, by Kafka's names."`
 	Log       Log        `koanf:"log"       doc:"The broker's log, on stderr."`
 
@@ -25,7 +25,7 @@ type Config struct {
 	Warnings []string `koanf:"-"`
 }
 
-// Node is this node.
+// Node identifies this node and its data directory.
 type Node struct {
 	ID      int32  `koanf:"id"       kind:"int" min:"1" max:"2147483647" doc:"Unique in the cluster and never reused. The data directory is tied to it."`
 	Rack    string `koanf:"rack"     kind:"text" doc:"Rack or zone of this node. Replicas of a partition are spread over racks."`
@@ -42,7 +42,7 @@ type Listener struct {
 	AllowPlaintext bool        `koanf:"allow_plaintext" kind:"bool" doc:"Allows this listener beyond loopback without TLS or without authentication."`
 }
 
-// ListenerTLS is the TLS of a client listener.
+// ListenerTLS is the TLS configuration of a client listener.
 type ListenerTLS struct {
 	CA         string `koanf:"ca"          kind:"file" doc:"PEM file of the authorities that sign clients' certificates."`
 	Cert       string `koanf:"cert"        kind:"file" doc:"PEM file of this listener's certificate."`
@@ -104,9 +104,9 @@ type Peer struct {
 	TLS       PeerTLS `koanf:"tls"       doc:"Mutual TLS between backends; empty: the same as cluster/tls."`
 }
 
-// Timing is the timing of leadership.
+// Timing controls heartbeats and elections.
 type Timing struct {
-	Heartbeat       time.Duration `koanf:"heartbeat"        kind:"duration" min:"1ms" max:"24h" doc:"Time between two heartbeats of the leader."`
+	Heartbeat       time.Duration `koanf:"heartbeat"        kind:"duration" min:"1ms" max:"24h" doc:"Time between the leader's heartbeats."`
 	ElectionTimeout time.Duration `koanf:"election_timeout" kind:"duration" min:"10ms" max:"24h" doc:"Time without a heartbeat after which a new leader is elected; at least twice the heartbeat."`
 	LeaderLease     time.Duration `koanf:"leader_lease"     kind:"duration" doc:"How long a leader continues without a quorum; 0s: half the election timeout."`
 }
@@ -114,13 +114,13 @@ type Timing struct {
 // ConsensusLog bounds the metadata log.
 type ConsensusLog struct {
 	SnapshotEntries int `koanf:"snapshot_entries" kind:"int" min:"10" doc:"Number of entries after which a snapshot is taken; 16 MiB of entries also trigger one."`
-	RetainEntries   int `koanf:"retain_entries"   kind:"int" min:"1" doc:"Number of entries kept before the snapshot, for nodes that were away. A node that is further behind gets the snapshot."`
+	RetainEntries   int `koanf:"retain_entries"   kind:"int" min:"1" doc:"Number of entries kept before the snapshot, for nodes that were offline. A node that is further behind gets the snapshot."`
 }
 
-// Supervision is how the backend's process is watched.
+// Supervision controls how the backend's process is monitored and restarted.
 type Supervision struct {
 	StartTimeout   time.Duration `koanf:"start_timeout"   kind:"duration" min:"100ms" doc:"Time from the start of the process to its first response."`
-	HealthInterval time.Duration `koanf:"health_interval" kind:"duration" min:"10ms" doc:"Time between two health checks."`
+	HealthInterval time.Duration `koanf:"health_interval" kind:"duration" min:"10ms" doc:"Time between health checks."`
 	HangAfter      time.Duration `koanf:"hang_after"      kind:"duration" min:"100ms" doc:"Time without progress after which the process is killed and restarted."`
 	StopGrace      time.Duration `koanf:"stop_grace"      kind:"duration" min:"1ms" doc:"Time for an orderly stop before the process is killed."`
 	BackoffMin     time.Duration `koanf:"backoff_min"     kind:"duration" min:"1ms" doc:"Pause before the first restart; doubled each time."`
@@ -136,7 +136,7 @@ type Admin struct {
 	AllowPlaintext bool        `koanf:"allow_plaintext" kind:"bool" doc:"Allows this listener beyond loopback without authentication."`
 }
 
-// FirstUser is how a new cluster gets its administrator.
+// FirstUser is the initial administrator of a new cluster.
 type FirstUser struct {
 	Name         string `koanf:"name" kind:"text" doc:"The user's name. List it in kafka/super.users to make it an administrator."`
 	PasswordFile string `koanf:"password_file" kind:"path" doc:"File with the password. It can be deleted once the user exists."`

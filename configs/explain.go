@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Entry is a key, explained.
+// Entry describes one key.
 type Entry struct {
 	Key     string `json:"key"     yaml:"key"`
 	Value   string `json:"value"   yaml:"value"`  // as it would appear in the file
@@ -15,7 +15,7 @@ type Entry struct {
 
 // Explain returns every key with its value, where that came from, and what it means,
 // in the order of the file. Values that were left empty and follow from others are
-// shown as they will be used. The error is Load's.
+// shown as they will be used. Errors are the same as for Load.
 func Explain(src Source) ([]Entry, error) {
 	cfg, err := Load(src)
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 const maxFileBytes = 1 << 20
 
 // readFile returns what the file sets. lists are the keys of the lists in it: they
-// replace the default's as a whole.
+// replace the default lists entirely.
 func (l *loader) readFile() (settings layer, lists []string) {
 	settings = make(layer)
 	root := l.parseFile()
@@ -89,7 +89,7 @@ func (l *loader) checkRest(decoder *yaml.Decoder, content []byte) {
 	}
 }
 
-// reason returns the last part of an error about a path that is named already.
+// reason returns an error's cause without the path, which the caller already reports.
 func reason(err error) string {
 	if p, ok := errors.AsType[*os.PathError](err); ok {
 		return p.Err.Error()
@@ -97,7 +97,7 @@ func reason(err error) string {
 	return err.Error()
 }
 
-// walker goes through the nodes of a file along the schema.
+// walker traverses a file's YAML nodes, guided by the schema.
 type walker struct {
 	*loader
 	expander
@@ -150,7 +150,7 @@ func (w *walker) mapping(s *node, key string, n *yaml.Node) {
 		path, at := join(key, name), w.origin(e.name)
 		child := s.child(name)
 		switch {
-		case seen[name] && e.merged: // the mapping has its own
+		case seen[name] && e.merged: // the mapping's own key wins
 		case seen[name]:
 			w.complain(path, at, "is set twice")
 		case child == nil:

@@ -31,7 +31,7 @@ func (c *Config) Static() metadata.Static {
 	return static
 }
 
-// Values returns the value of every setting of a broker that has only this file.
+// Values returns the effective settings of a broker configured only by this file.
 func (k Kafka) Values() metadata.BrokerConfig {
 	return metadata.Empty().BrokerConfig(0, metadata.Static(k))
 }
@@ -73,8 +73,8 @@ func valueOf(s settings.Setting) value {
 	return v
 }
 
-// parseSetting reads a value of the kafka section as Kafka does, or else as those of the other
-// sections are read. The result is empty if the text says that the setting is not set.
+// parseSetting reads a value of the kafka section as Kafka does, falling back to the syntax
+// of the other sections. The result is empty if the text says that the setting is not set.
 func (v value) parseSetting(text string) (any, error) {
 	s := *v.setting
 	if s.Key != "" {

@@ -9,7 +9,7 @@ import (
 type Origin struct {
 	File         string // empty if it is not from the file
 	Line, Column int
-	Name         string // of the environment variable or flag, with its kind
+	Name         string // such as "environment variable X" or "flag --x"
 }
 
 // String returns "file:line", the variable or flag, or "default".
@@ -24,14 +24,14 @@ func (o Origin) String() string {
 	}
 }
 
-// layer is what one source sets: keys of leaves to their values.
+// layer maps the leaf keys that one source sets to their values.
 type layer map[string]any
 
 // loader reads the sources, one after the other, and collects their problems.
 type loader struct {
 	src      Source
 	problems Problems
-	origins  map[string]Origin // of values
+	origins  map[string]Origin // where each value was set
 	sections map[string]Origin // positions of sections and lists in the file
 	blank    bool              // the file is empty, without even a comment
 
@@ -39,8 +39,8 @@ type loader struct {
 	// filled in.
 	advertised map[string]bool
 
-	// inThemselves is the number of problems that concern a single value.
-	inThemselves int
+	// valueProblems is the number of problems that concern a single value.
+	valueProblems int
 }
 
 // complain adds a problem with a key, at its origin. message does not include the key.
@@ -56,7 +56,7 @@ func (l *loader) add(key string, at Origin, message string) {
 	l.problems.List = append(l.problems.List, p)
 }
 
-// unknown adds the problem that key does not exist.
+// unknown reports that key does not exist.
 func (l *loader) unknown(key string, at Origin, show func(key string) string) {
 	message := fmt.Sprintf("unknown key %q", show(key))
 	if guess := nearestKey(key); guess != "" {

@@ -21,7 +21,7 @@ type Source struct {
 	Env []string
 	// Flags is a parsed flag set that was passed to AddFlags, or nil.
 	Flags *pflag.FlagSet
-	// Dev takes the defaults of Dev.
+	// Dev selects the development defaults.
 	Dev bool
 }
 

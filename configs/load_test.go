@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/core/settings"
 )
 
-var update = flag.Bool("update", false, "write what is printed into testdata; read the diff")
+var update = flag.Bool("update", false, "rewrite the golden files; review the diff afterwards")
 
 func part(a *txtar.Archive, name string) (string, bool) {
 	for _, f := range a.Files {
@@ -69,9 +69,9 @@ func TestProblems(t *testing.T) {
 				t.Fatalf("got %v, want *Problems", err)
 			}
 			got := problems.Error() + "\n"
-			want, there := part(a, "want")
+			want, exists := part(a, "want")
 			if *update {
-				if !there {
+				if !exists {
 					a.Files = append(a.Files, txtar.File{Name: "want"})
 				}
 				a.Files[len(a.Files)-1].Data = []byte(got)
@@ -185,10 +185,10 @@ cluster: { join: true, insecure_peers: true, bind: "0.0.0.0:7001", advertise: "b
 		t.Error("a joining node considers itself a single-node cluster")
 	}
 	if got, want := cfg.Consensus.Peer.Advertise, "b4:7101"; got != want {
-		t.Errorf("its replica is dialled at %s, want %s", got, want)
+		t.Errorf("got advertised replica address %s, want %s", got, want)
 	}
 	if got := cfg.Kafka["default.replication.factor"]; got != "3" {
-		t.Errorf("replication factor %s, want 3", got)
+		t.Errorf("got replication factor %s, want 3", got)
 	}
 }
 
@@ -234,7 +234,7 @@ func TestExamples(t *testing.T) {
 			t.Error(err)
 		}
 		if nodes := len(cfg.Cluster.Peers); nodes != 1 && nodes != 3 && !cfg.Cluster.Join {
-			t.Errorf("%s has %d nodes", name, nodes)
+			t.Errorf("%s has %d nodes, want 1 or 3", name, nodes)
 		}
 	}
 }
@@ -248,7 +248,7 @@ func TestDev(t *testing.T) {
 	k := cfg.Kafka
 	if cfg.Node.DataDir != "elsewhere" || cfg.Listeners[0].Bind != "127.0.0.1:9092" ||
 		k["default.replication.factor"] != "1" || k["min.insync.replicas"] != "1" || k["offsets.topic.replication.factor"] != "1" {
-		t.Errorf("got %+v", cfg)
+		t.Errorf("got %+v, want the development defaults with data_dir overridden", cfg)
 	}
 	plain, err := Load(Source{Dev: true})
 	if err != nil {
@@ -347,7 +347,7 @@ QUORATE_KAFKA__LOG_ROLL_JITTER_MS=5
 	if diff := cmp.Diff(want, cfg.Kafka); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	delete(want, "default.replication.factor") // chosen, and the default
+	delete(want, "default.replication.factor") // derived, but equal to the default
 	delete(want, "min.insync.replicas")
 	if diff := cmp.Diff(want, Kafka(cfg.Static())); diff != "" {
 		t.Errorf("static (-want +got):\n%s", diff)
@@ -374,7 +374,7 @@ func TestKafkaLists(t *testing.T) {
 	}
 }
 
-// TestEverySynonym holds every setting that topics inherit to be a key of the file.
+// TestEverySynonym checks that every setting that topics inherit is a config key.
 func TestEverySynonym(t *testing.T) {
 	t.Parallel()
 	for _, topic := range settings.Topics {

@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// Problem is one thing that is wrong.
+// Problem is a single configuration error.
 type Problem struct {
-	// Line and Column are the place in the file, from 1; zero if it is not in the file.
+	// Line and Column are the 1-based position in the file; zero if it is not in the file.
 	Line, Column int
 	// Source is its origin outside the file: "environment variable X", "flag --y"; or empty.
 	Source string
@@ -81,7 +81,7 @@ func (p *Problems) name() string {
 	return filepath.Clean(p.File)
 }
 
-// sorted puts the problems of the file first, in its order.
+// sorted puts problems in the file first, ordered by position.
 func (p *Problems) sorted() *Problems {
 	slices.SortStableFunc(p.List, func(a, b Problem) int {
 		return cmp.Or(

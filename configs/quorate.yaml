@@ -60,18 +60,18 @@ consensus:
   incarnation: "" # For nodes that join a recovered cluster: the value that "quorate consensus recover" printed.
   # How quickly a lost leader is replaced.
   timing:
-    heartbeat: 50ms # Time between two heartbeats of the leader.
+    heartbeat: 50ms # Time between the leader's heartbeats.
     election_timeout: 500ms # Time without a heartbeat after which a new leader is elected; at least twice the heartbeat.
     leader_lease: 0s # How long a leader continues without a quorum; 0s: half the election timeout.
   # How much of the metadata log is kept.
   log:
     snapshot_entries: 10000 # Number of entries after which a snapshot is taken; 16 MiB of entries also trigger one.
-    retain_entries: 2000 # Number of entries kept before the snapshot, for nodes that were away. A node that is further behind gets the snapshot.
+    retain_entries: 2000 # Number of entries kept before the snapshot, for nodes that were offline. A node that is further behind gets the snapshot.
   options: {} # The backend's own settings, checked by the backend.
   # How the backend's process is supervised.
   supervision:
     start_timeout: 10s # Time from the start of the process to its first response.
-    health_interval: 500ms # Time between two health checks.
+    health_interval: 500ms # Time between health checks.
     hang_after: 3s # Time without progress after which the process is killed and restarted.
     stop_grace: 5s # Time for an orderly stop before the process is killed.
     backoff_min: 100ms # Pause before the first restart; doubled each time.
@@ -90,7 +90,7 @@ admin:
   auth: auto # users: everything but /livez and /readyz needs a user of the cluster. none: it does not. auto: users if a listener has sasl.
   allow_plaintext: false # Allows this listener beyond loopback without authentication.
 
-# A user that is created at the start if the cluster has none.
+# A user that is created at startup if the cluster has none.
 first_user:
   name: "" # The user's name. List it in kafka/super.users to make it an administrator.
   password_file: "" # File with the password. It can be deleted once the user exists.

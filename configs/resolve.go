@@ -6,16 +6,16 @@ import (
 	"strconv"
 )
 
-// raftPortOffset is the offset between the port of a broker and that of its backend.
+// raftPortOffset is the offset between a broker's port and its backend's port.
 const raftPortOffset = 100
 
-// anyPort is where a single node listens for peers that it does not have.
+// anyPort is the peer address of a single node, which no peer ever dials.
 const anyPort = "127.0.0.1:0"
 
 // Single reports whether the cluster is this node alone.
 func (c *Config) Single() bool { return len(c.Cluster.Peers) <= 1 && !c.Cluster.Join }
 
-// resolve fills in what was left empty and follows from other keys.
+// resolve fills in empty values that can be derived from other keys.
 func (c *Config) resolve() {
 	for i := range c.Listeners {
 		l := &c.Listeners[i]
@@ -82,7 +82,7 @@ func (c *Config) advertisedReplica() string {
 func raftAddress(addr string) string {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
-		return addr // a problem that is reported already
+		return addr // already reported as invalid
 	}
 	n, err := strconv.Atoi(port)
 	if err != nil || n == 0 {

@@ -12,10 +12,10 @@ import (
 type node struct {
 	kind     nodeKind
 	doc      string
-	names    []string // of a section's children, in order
+	names    []string // names of a section's children, in order
 	children map[string]*node
-	elem     *node // of a list or dictionary
-	value    value // of a leaf
+	elem     *node // element of a list or dictionary
+	value    value // constraints on a leaf
 	numbered bool  // a dictionary whose names are node ids
 	hidden   bool  // a key that is accepted but not shown
 }
@@ -27,7 +27,7 @@ const (
 	section             // children by name
 	records             // a list of sections
 	dictionary          // names that the operator chooses
-	free                // anything: the backend's own
+	free                // any value; validated by the backend
 )
 
 // schema is the schema of Config.

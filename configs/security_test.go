@@ -21,17 +21,17 @@ kafka:
 		t.Fatal(err)
 	}
 	if got := cfg.Listeners[0].SASL; !slices.Equal(got, []string{"SCRAM-SHA-512", "SCRAM-SHA-256"}) {
-		t.Errorf("got the mechanisms %q", got)
+		t.Errorf("got mechanisms %q, want SCRAM-SHA-512 and SCRAM-SHA-256", got)
 	}
 	if got := cfg.Kafka.SuperUsers(); !slices.Equal(got, []string{"User:admin", "User:CN=a,O=b"}) {
-		t.Errorf("got the super users %q", got)
+		t.Errorf("got super users %q, want the two in the file", got)
 	}
 	if dev := Dev(); !cfg.AdminNeedsUser() || dev.AdminNeedsUser() {
 		t.Error("the admin listener must need a user if, and only if, a listener has SASL")
 	}
 	for _, want := range []string{"set kafka/authorizer.enable", "set cluster/tls"} {
 		if !strings.Contains(strings.Join(cfg.Warnings, "\n"), want) {
-			t.Errorf("got the warnings %q, want %q", cfg.Warnings, want)
+			t.Errorf("got warnings %q, want %q", cfg.Warnings, want)
 		}
 	}
 }

@@ -16,9 +16,9 @@ import (
 // value says what a leaf must look like.
 type value struct {
 	kind     string            // text, path, file, int, bool, duration, bind, address, choice, sha256, list
-	of       []string          // of a choice
-	min, max *int64            // of an int or duration
-	setting  *settings.Setting // of the kafka section; nil elsewhere
+	of       []string          // allowed values of a choice
+	min, max *int64            // bounds of an int or duration
+	setting  *settings.Setting // set in the kafka section; nil elsewhere
 }
 
 // parse converts a value's text, from any source, to its type in Config. The error describes the problem without naming
@@ -37,7 +37,7 @@ func (v value) parse(text string) (any, error) {
 		if on, ok := boolean(text); ok {
 			return on, nil
 		}
-		return nil, fmt.Errorf("%q is neither true nor false%s", text, instead(text))
+		return nil, fmt.Errorf("%q is neither true nor false%s", text, booleanHint(text))
 	case "duration":
 		return v.duration(text)
 	case "bind", "address":
@@ -61,8 +61,8 @@ func (v value) parse(text string) (any, error) {
 	return text, nil
 }
 
-// instead names the boolean that YAML 1.1, and other programs, mean by a word.
-func instead(text string) string {
+// booleanHint suggests true or false for words that YAML 1.1 and other programs treat as booleans.
+func booleanHint(text string) string {
 	switch strings.ToLower(text) {
 	case "yes", "on", "y", "1":
 		return "; write true"
@@ -112,7 +112,7 @@ func (v value) choice(text string) error {
 	return fmt.Errorf("%s", message)
 }
 
-// address checks host:port. Empty is allowed everywhere: it stands for something else.
+// address checks host:port. Empty is allowed everywhere: it selects a default.
 func address(text string, bind bool) error {
 	if text == "" {
 		return nil

@@ -17,7 +17,7 @@ const maxExpanded = 20_000
 // expander follows aliases and merge keys through the nodes of one file.
 type expander struct {
 	added int                 // mappings, lists and values so far
-	open  map[*yaml.Node]bool // those that are being expanded
+	open  map[*yaml.Node]bool // nodes being expanded
 }
 
 // enter begins to expand a node; leave ends it.
@@ -142,13 +142,13 @@ func (x *expander) dictionary(n *yaml.Node) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := x.enter(n); err != nil { // with the values
+	if err := x.enter(n); err != nil { // again, to detect cycles through the values
 		return nil, err
 	}
 	defer x.leave(n)
 	all := make(map[string]any, len(entries))
 	for _, e := range entries {
-		if _, there := all[e.name.Value]; there {
+		if _, exists := all[e.name.Value]; exists {
 			if e.merged {
 				continue
 			}
@@ -190,7 +190,7 @@ func plain(text string) (any, error) {
 		return int(i), nil
 	}
 	if u, err := strconv.ParseUint(text, 10, 64); err == nil {
-		return u, nil // beyond what integer returns
+		return u, nil // too large for an int64
 	}
 	if infinite.MatchString(text) {
 		return nil, fmt.Errorf("%s cannot be passed to a backend", text)

@@ -65,7 +65,7 @@ func TestNumbersHaveOneMeaning(t *testing.T) {
 }
 
 // Booleans have the six spellings of YAML 1.2; other words are text where text is allowed.
-func TestWordsOfYAML(t *testing.T) {
+func TestPlainScalars(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]any{
 		"true": true, "True": true, "TRUE": true, "false": false, "False": false, "FALSE": false,
@@ -107,10 +107,10 @@ consensus:
 		t.Fatal(err)
 	}
 	if l := cfg.Listeners; len(l) != 2 || l[1].Name != "b" || l[1].Bind != "127.0.0.1:9093" || !l[1].AllowPlaintext {
-		t.Errorf("got listeners %+v", l)
+		t.Errorf("got listeners %+v, want b to inherit allow_plaintext", l)
 	}
 	if s := cfg.Consensus.Supervision; s.CrashLimit != 7 || s.StopGrace.String() != "1s" || s.HangAfter.String() != "4s" {
-		t.Errorf("got supervision %+v", s)
+		t.Errorf("got supervision %+v, want crash_limit 7, stop_grace 1s and hang_after 4s", s)
 	}
 	if diff := cmp.Diff([]string{"a", "x"}, cfg.Consensus.External.Args); diff != "" {
 		t.Errorf("args (-want +got):\n%s", diff)
@@ -122,7 +122,7 @@ consensus:
 }
 
 // Exponentially expanding aliases are rejected before they exhaust memory.
-func TestAliasesThatMultiply(t *testing.T) {
+func TestAliasExpansionLimit(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("consensus:\n  options:\n    a0: &a0 [1, 2, 3, 4, 5, 6, 7, 8, 9]\n")
 	for i := 1; i < 12; i++ {
@@ -135,7 +135,7 @@ func TestAliasesThatMultiply(t *testing.T) {
 }
 
 // The error for unreadable input says what it is and what to do.
-func TestFilesThatAreNoText(t *testing.T) {
+func TestUnreadableFiles(t *testing.T) {
 	dir := t.TempDir()
 	utf16 := func(s string) string {
 		var b strings.Builder
@@ -209,8 +209,8 @@ func TestEmptyDocuments(t *testing.T) {
 	}
 }
 
-// Only a shell replaces ~ and variables in a path.
-func TestPathsForShells(t *testing.T) {
+// Only a shell expands ~ and variables in a path.
+func TestShellSyntaxInPaths(t *testing.T) {
 	path := t.TempDir() + "/quorate.yaml"
 	for dir, warns := range map[string]bool{"~/data": true, "${HOME}/data": true, "data/~": false} {
 		if err := os.WriteFile(path, []byte("node: { data_dir: \""+dir+"\" }\n"), 0o600); err != nil {

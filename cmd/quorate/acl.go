@@ -49,7 +49,7 @@ Without --host the rules apply to all addresses.`,
 			if err != nil {
 				return err
 			}
-			return conn.talk(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				if err := createACLs(ctx, client, bindings); err != nil {
 					return fmt.Errorf("add ACLs: %w", err)
 				}
@@ -75,7 +75,7 @@ and wildcards that cover it.`,
 			if err := f.parse(cmd); err != nil {
 				return err
 			}
-			return conn.talk(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				all, err := readACLs(ctx, client)
 				if err != nil {
 					return err
@@ -100,7 +100,7 @@ func newACLRemove(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "remove",
 		Short: "Remove rules",
-		Long: `Remove the rules that match every flag, and list them. Names must be as in the rule:
+		Long: `Remove the rules that match every flag, and list them. Names must match exactly:
 --topic orders leaves prefixes and wildcards alone. It is an error if no rule matches.`,
 		Example: `  quorate acl remove --user alice --topic orders
   quorate acl remove --user alice --dry-run`,
@@ -112,7 +112,7 @@ func newACLRemove(conn *connection) *cobra.Command {
 			if f.user == "" && len(f.resources) == 0 {
 				return usagef("acl remove needs --user or one of %s", resourceFlags)
 			}
-			return conn.talk(cmd.Context(), func(ctx context.Context, client *kgo.Client) error { return f.run(ctx, cmd.OutOrStdout(), client) })
+			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error { return f.run(ctx, cmd.OutOrStdout(), client) })
 		},
 	}
 	f.registerWithPrefix(cmd)

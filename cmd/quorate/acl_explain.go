@@ -28,7 +28,7 @@ func newACLExplain(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "explain",
 		Short: "Show whether a user may do something, and which rule decides",
-		Long: `Decide one operation as a broker does, and show the rule or setting that decides it. The
+		Long: `Evaluate one operation as a broker does, and show the rule or setting that decides it. The
 exit code is 0 for either outcome; scripts read "allowed" from -o json.`,
 		Example: `  quorate acl explain --user alice --operation read --topic orders`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -41,7 +41,7 @@ exit code is 0 for either outcome; scripts read "allowed" from -o json.`,
 			if err := checkApplies(f.operations[0], f.resources[0].Type); err != nil {
 				return usagef("%w", err)
 			}
-			return conn.talk(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				policy, err := readPolicy(ctx, kadm.NewClient(client))
 				if err != nil {
 					return fmt.Errorf("read the brokers' authorization settings: %w", err)

@@ -65,10 +65,10 @@ func createACLs(ctx context.Context, client *kgo.Client, bindings []acl.Binding)
 	return err
 }
 
-// filtersPerRequest is the number that a controller accepts however many ACLs there are.
+// filtersPerRequest is the number of filters that a controller accepts regardless of the ACL count.
 const filtersPerRequest = 200
 
-// deleteACLs removes the rules that allow first, so that an interruption never widens access.
+// deleteACLs removes allow rules first, so that an interruption never widens access.
 func deleteACLs(ctx context.Context, client *kgo.Client, bindings []acl.Binding) error {
 	ordered := slices.SortedFunc(slices.Values(bindings), func(a, b acl.Binding) int { return cmp.Compare(b.Permission, a.Permission) })
 	for chunk := range slices.Chunk(ordered, filtersPerRequest) {

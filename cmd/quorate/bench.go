@@ -23,7 +23,7 @@ func newBench() *cobra.Command {
 		Long: `Benchmark a cluster under load. Any cluster that speaks Kafka's protocol will do.
 
 With --rate, the latency of a record counts from the time at which it should have been
-sent, whether it could be sent then or not.`,
+sent, even if it was sent later.`,
 	}, newBenchProduce(), newBenchConsume(), newBenchEndToEnd(), newBenchSink())
 }
 
@@ -60,7 +60,7 @@ func (f *benchFlags) check() error {
 	case f.duration < 0 || f.warmup < 0 || f.progress < 0:
 		return usagef("durations must not be negative")
 	case f.duration > 0 && f.warmup >= f.duration:
-		return usagef("--warmup %v leaves nothing to measure of --duration %v", f.warmup, f.duration)
+		return usagef("--warmup %v must be shorter than --duration %v", f.warmup, f.duration)
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ no consumer group: the partitions are distributed over the connections.`,
 	}
 	f.register(cmd)
 	cmd.Flags().StringVar(&offset, "from", "start", "`where` to start: start or end")
-	cmd.Flags().Var(&partition, "partition-size", "maximum bytes of one partition in a response")
-	cmd.Flags().Var(&fetch, "fetch-size", "maximum bytes of a response")
+	cmd.Flags().Var(&partition, "partition-size", "maximum bytes per partition in a response")
+	cmd.Flags().Var(&fetch, "fetch-size", "maximum size of a response")
 	return cmd
 }

@@ -34,13 +34,13 @@ func (f *benchProduceFlags) register(cmd *cobra.Command) {
 	flags.StringArrayVar(&f.topicConfigs, "config", nil, "a setting `NAME=VALUE` of the topic, if the run creates it")
 	flags.Var(&f.record, "record-size", "size of a record's value")
 	flags.Float64Var(&f.rate, "rate", f.rate, "records per second (0: as many as the cluster accepts)")
-	flags.StringVar(&f.acks, "acks", "all", "`who` acknowledges: all for all in-sync replicas, 1 for the leader, 0 for none")
+	flags.StringVar(&f.acks, "acks", "all", "acknowledgement `level`: all for all in-sync replicas, 1 for the leader, 0 for none")
 	flags.IntVar(&f.inFlight, "in-flight", 5, "requests in flight on each connection")
-	flags.Var(&f.batch, "batch-size", "maximum bytes of a batch")
-	flags.Var(&f.request, "request-size", "maximum bytes of a request")
+	flags.Var(&f.batch, "batch-size", "maximum size of a batch")
+	flags.Var(&f.request, "request-size", "maximum size of a request")
 	flags.StringVarP(&f.compression, "compression", "z", "none", "`codec`: none, gzip, snappy, lz4 or zstd")
 	flags.Int64Var(&f.keys, "keys", 0, "number of different keys; the key's hash chooses the partition, as in Kafka (0: no keys, all partitions in turn)")
-	flags.StringVar(&f.distribution, "key-distribution", bench.Uniform, "`how` often each key occurs: uniform, zipf or sequential")
+	flags.StringVar(&f.distribution, "key-distribution", bench.Uniform, "`distribution` of the keys: uniform, zipf or sequential")
 }
 
 func (f *benchProduceFlags) check() error {

@@ -37,7 +37,7 @@ func newBrokerList(conn *connection) *cobra.Command {
 		Short: "List all registered brokers, including those that are down",
 		Args:  arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return conn.talk(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				list, err := brokers(ctx, client)
 				if err != nil {
 					return explain(err, "")
@@ -104,7 +104,7 @@ metadata log is removed separately: see quorate consensus remove.`,
 			if err != nil || id < 0 {
 				return usagef("%q is not a broker id", args[0])
 			}
-			return conn.talk(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				req := kmsg.NewPtrUnregisterBrokerRequest()
 				req.BrokerID = int32(id)
 				resp, err := req.RequestWith(ctx, client)

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// healthPause is the time between two polls of --wait.
+	// healthPause is the polling interval for --wait.
 	healthPause = 500 * time.Millisecond
 	// shownProblems is the number of problems per rule in the table; -o json shows all.
 	shownProblems = 5
@@ -46,7 +46,7 @@ Exit codes: 0 healthy, with or without warnings; 1 not healthy, or not within --
 	}
 	conn.register(cmd)
 	out.register(cmd)
-	cmd.Flags().BoolVarP(&wait, "wait", "w", false, "wait until the cluster is healthy, for as long as --timeout")
+	cmd.Flags().BoolVarP(&wait, "wait", "w", false, "wait until the cluster is healthy, for up to --timeout")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		report, err := conn.health(cmd.Context(), wait)
 		if err != nil {

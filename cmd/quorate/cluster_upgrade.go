@@ -35,9 +35,9 @@ the new version: afterwards no node can run the older one, and the level cannot 
 		Args: arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("to") && to < metadata.FirstFeatureLevel {
-				return usagef("--to is %d, and feature levels begin at %d", to, metadata.FirstFeatureLevel)
+				return usagef("--to is %d, but feature levels start at %d", to, metadata.FirstFeatureLevel)
 			}
-			return conn.talk(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				return raiseLevel(ctx, cmd.OutOrStdout(), client, to, dryRun)
 			})
 		},
@@ -125,7 +125,7 @@ func updateLevel(ctx context.Context, client *kgo.Client, to int16, dryRun bool)
 			message = *resp.ErrorMessage
 		}
 		if _, why, ok := strings.Cut(message, " for feature "+metadata.FeatureName+". "); ok {
-			message = why // without Kafka's introduction
+			message = why // strip Kafka's preamble
 		}
 		return explain(err, message)
 	}

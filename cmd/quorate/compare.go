@@ -27,8 +27,8 @@ func newCompare() *cobra.Command {
 		Use:   "compare BACKEND BACKEND [BACKEND...]",
 		Short: "Measure consensus backends side by side",
 		Long: `Measure consensus backends side by side: commits, outages, cost and throughput. Each runs
-on its own cluster of three nodes, in turns. Every difference that is larger than the noise
-is named.
+on its own cluster of three nodes, in turn. Every difference that is larger than the noise
+is reported.
 
 A backend is a built-in name, the path of a plugin, or a built-in name with :inprocess,
 which shows the cost of the process boundary. Append ?option=value for the backend's own
@@ -153,7 +153,7 @@ func newCompareReport() *cobra.Command {
 	var form, page string
 	cmd := &cobra.Command{
 		Use:     "show RESULT",
-		Short:   "Show a result of compare -o json in another form",
+		Short:   "Show a result of compare -o json in another format",
 		Example: "  quorate compare show result.json --html report.html",
 		Args:    arguments(1, 1),
 	}

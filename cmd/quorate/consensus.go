@@ -33,10 +33,10 @@ the addresses of all nodes, and the command finds the leader.`,
 		newConsensusExport(), newConsensusImport(), newConsensusDiff(), newConsensusRecover())
 }
 
-// defaultAdmin is where a node's admin listener is, unless told otherwise.
+// defaultAdmin is the default address of a node's admin listener.
 const defaultAdmin = "127.0.0.1:9644"
 
-// adminVariable is the environment variable of --admin.
+// adminVariable is the environment variable for --admin.
 const adminVariable = "QUORATE_ADMIN"
 
 // adminNodes are the nodes whose admin listeners a command talks to.
@@ -47,7 +47,7 @@ type adminNodes struct {
 	login     loginFlags
 	transport http.RoundTripper // created on first use
 	prepare   sync.Once
-	err       error // of transport
+	err       error // from creating transport
 }
 
 func (n *adminNodes) register(cmd *cobra.Command) {
@@ -72,8 +72,8 @@ func (n *adminNodes) dialer() (http.RoundTripper, string, error) {
 	return n.transport, "https", n.err
 }
 
-// answered is one admin listener's response.
-type answered struct {
+// adminResponse is one admin listener's response.
+type adminResponse struct {
 	address string
 	status  admin.ConsensusStatus
 	err     error
@@ -81,8 +81,8 @@ type answered struct {
 
 // ask asks every node at once, and returns the answers in the order of the addresses. It fails if
 // no node answers.
-func (n *adminNodes) ask(ctx context.Context) ([]answered, error) {
-	all := make([]answered, len(n.addresses))
+func (n *adminNodes) ask(ctx context.Context) ([]adminResponse, error) {
+	all := make([]adminResponse, len(n.addresses))
 	done := make(chan struct{})
 	for i, address := range n.addresses {
 		go func() {
@@ -103,12 +103,12 @@ func (n *adminNodes) ask(ctx context.Context) ([]answered, error) {
 }
 
 // leader returns the leader's address, according to the known nodes.
-func (n *adminNodes) leader(ctx context.Context) (answered, error) {
+func (n *adminNodes) leader(ctx context.Context) (adminResponse, error) {
 	all, err := n.ask(ctx)
 	if err != nil {
-		return answered{}, err
+		return adminResponse{}, err
 	}
-	var known answered
+	var known adminResponse
 	for _, a := range all {
 		switch {
 		case a.err != nil:
@@ -124,7 +124,7 @@ func (n *adminNodes) leader(ctx context.Context) (answered, error) {
 	return known, errors.New("the metadata log has no leader right now; try again, or see quorate consensus status")
 }
 
-// post asks a node for a change. The answer goes into result.
+// post sends a change request to a node and decodes the response into result.
 func (n *adminNodes) post(ctx context.Context, address, path string, body, result any) error {
 	encoded, err := json.Marshal(body)
 	if err != nil {
@@ -154,7 +154,7 @@ func (n *adminNodes) call(ctx context.Context, method, address, path string, bod
 	return nil
 }
 
-// request asks a node; the caller closes the answer's body.
+// request sends an HTTP request to a node. The caller closes the response body.
 func (n *adminNodes) request(ctx context.Context, method, address, path string, body []byte) (*http.Response, error) {
 	transport, scheme, err := n.dialer()
 	if err != nil {

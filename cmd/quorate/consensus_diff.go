@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// compared is what `consensus diff` shows.
-type compared struct {
+// metadataDiff is what `consensus diff` shows.
+type metadataDiff struct {
 	A           side                  `json:"a"`
 	B           side                  `json:"b"`
 	Same        bool                  `json:"same"`
@@ -58,7 +58,7 @@ read.`,
 		if found == nil {
 			found = []metadata.Difference{}
 		}
-		c := compared{A: side{args[0], a.Index, a.Term}, B: side{args[1], b.Index, b.Term}, Same: len(found) == 0, Differences: found}
+		c := metadataDiff{A: side{args[0], a.Index, a.Term}, B: side{args[1], b.Index, b.Term}, Same: len(found) == 0, Differences: found}
 		if err := c.print(cmd.OutOrStdout(), out, inventory(a)); err != nil || c.Same {
 			return err
 		}
@@ -67,7 +67,7 @@ read.`,
 	return cmd
 }
 
-func (c compared) print(w io.Writer, out *output, has string) error {
+func (c metadataDiff) print(w io.Writer, out *output, has string) error {
 	if out.format == "table" && c.Same {
 		_, err := fmt.Fprintf(w, "the same in both: %s\n", has)
 		return err

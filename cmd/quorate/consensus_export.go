@@ -38,7 +38,7 @@ func (o *offline) register(cmd *cobra.Command) {
 	must(cmd.MarkFlagRequired("config"))
 }
 
-// must is for programming errors in a command.
+// must panics on errors that indicate a bug in a command's definition.
 func must(err error) {
 	if err != nil {
 		panic(err)

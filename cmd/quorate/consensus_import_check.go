@@ -35,7 +35,7 @@ of %s first`, cfg.Node.DataDir)
 	return fmt.Errorf("%s", b.String())
 }
 
-// strayLines names partitions, up to a readable number.
+// strayLines describes up to maxNamed partitions, one per line.
 func strayLines(strays []replica.Stray, file string) []string {
 	var lines []string
 	for _, s := range strays[:min(len(strays), maxNamed)] {
@@ -61,7 +61,7 @@ func wouldImport(w io.Writer, cfg configs.Config, img *metadata.Image) error {
 	return err
 }
 
-// strayNames are what a recovery report lists.
+// strayNames returns the sorted partition names for a recovery report.
 func strayNames(strays []replica.Stray) []string {
 	names := []string{}
 	for _, s := range strays {

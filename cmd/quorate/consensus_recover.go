@@ -32,8 +32,8 @@ type recovery struct {
 	yes, sure bool
 }
 
-// sureFlag is the second question's answer, for scripts.
-const sureFlag = "i-understand-that-data-may-be-lost"
+// confirmFlag lets scripts answer the second confirmation prompt.
+const confirmFlag = "i-understand-that-data-may-be-lost"
 
 func newConsensusRecover() *cobra.Command {
 	r := &recovery{}
@@ -49,7 +49,7 @@ name them. It takes the most recent one, shows what may be lost, and asks twice.
 starts a new log with the same metadata, in which this node is the only voter. Topics keep
 their ids, records their offsets, and groups their committed offsets. Leader epochs, broker
 epochs and producer ids continue far above those that were found, because the partitions'
-logs may contain later ones. The former log is kept beside the new one.
+logs may contain later ones. The old log is kept beside the new one.
 
 The new log belongs to a new incarnation of the cluster. Nodes that return with their old
 data are refused; start them with empty data directories.`,
@@ -62,17 +62,17 @@ data are refused; start them with empty data directories.`,
 	cmd.Flags().StringSliceVar(&r.survivors, "survivor", nil, "the data `directory` of another stopped survivor, or a copy of it")
 	cmd.Flags().StringVar(&r.archive, "archive", "", "take the metadata from this `file`, written by snapshot save, if the survivor's metadata log is damaged")
 	cmd.Flags().BoolVar(&r.dryRun, "dry-run", false, "only show what would be recovered and what may be lost")
-	cmd.Flags().BoolVar(&r.yes, "yes", false, "do not ask; needs --"+sureFlag+" as well")
-	cmd.Flags().BoolVar(&r.sure, sureFlag, false, "required by --yes")
+	cmd.Flags().BoolVar(&r.yes, "yes", false, "do not ask; needs --"+confirmFlag+" as well")
+	cmd.Flags().BoolVar(&r.sure, confirmFlag, false, "required by --yes")
 	cmd.Flags().DurationVar(&r.timeout, "timeout", 2*time.Minute, "how long creating the new log may take")
 	configs.AddFlags(cmd.Flags())
 	must(cmd.MarkFlagRequired("config"))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := notTogether(cmd, "archive", "survivor"); err != nil {
+		if err := mutuallyExclusive(cmd, "archive", "survivor"); err != nil {
 			return err
 		}
 		if r.yes != r.sure {
-			return usagef("--yes and --%s must be used together", sureFlag)
+			return usagef("--yes and --%s must be used together", confirmFlag)
 		}
 		cfg, err := loadConfig(configs.Source{Path: r.config, Env: settingsEnvironment(), Flags: cmd.Flags()}, cmd.ErrOrStderr())
 		if err != nil {
@@ -85,7 +85,7 @@ data are refused; start them with empty data directories.`,
 
 func (r *recovery) run(cmd *cobra.Command, cfg configs.Config) error {
 	if cfg.Log.Level == "info" {
-		cfg.Log.Level = "warn" // there is enough to read
+		cfg.Log.Level = "warn" // keep the log from burying the report
 	}
 	log, err := newLogger(cfg.Log, cmd.ErrOrStderr(), isTerminal(cmd.ErrOrStderr()))
 	if err != nil {
@@ -101,7 +101,7 @@ func (r *recovery) run(cmd *cobra.Command, cfg configs.Config) error {
 	}
 	defer dir.Close()
 	if finished != "" {
-		_, err := fmt.Fprintf(cmd.OutOrStdout(), "the interrupted recovery is now complete\n%s", afterwards(cfg, finished))
+		_, err := fmt.Fprintf(cmd.OutOrStdout(), "the interrupted recovery is now complete\n%s", nextSteps(cfg, finished))
 		return err
 	}
 	found, err := r.find(salvager, cfg, dir.LogDir())
@@ -177,7 +177,7 @@ func (r *recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir
 	if err != nil {
 		return fmt.Errorf("move the new log into place: %w; run this again to finish", err)
 	}
-	_, err = fmt.Fprintf(stdout, "\nrecovered: %s\nthe former log is kept in %s\n%s", inventory(img), kept, afterwards(cfg, incarnation))
+	_, err = fmt.Fprintf(stdout, "\nrecovered: %s\nthe former log is kept in %s\n%s", inventory(img), kept, nextSteps(cfg, incarnation))
 	return err
 }
 
@@ -190,8 +190,8 @@ func newIncarnation() (string, error) {
 	return hex.EncodeToString(b[:]), nil
 }
 
-// afterwards describes the operator's remaining steps.
-func afterwards(cfg configs.Config, incarnation string) string {
+// nextSteps describes the operator's remaining steps.
+func nextSteps(cfg configs.Config, incarnation string) string {
 	return fmt.Sprintf(`this is now incarnation %s of cluster %s. Start node %d. Nodes that join it need an empty
 data directory, and in their config file:
 
@@ -210,7 +210,7 @@ func (r recoveryReport) ask(in io.Reader, out io.Writer) error {
 		fmt.Fprint(out, q.question)
 		if !lines.Scan() {
 			fmt.Fprintln(out)
-			return errors.Join(usagef("nothing was changed: this command asks for confirmation on a terminal; in scripts, pass --yes --%s", sureFlag), lines.Err())
+			return errors.Join(usagef("nothing was changed: this command asks for confirmation on a terminal; in scripts, pass --yes --%s", confirmFlag), lines.Err())
 		}
 		if got := strings.TrimSpace(lines.Text()); got != q.want {
 			return fmt.Errorf("nothing was changed: the answer was %q, not %q", got, q.want)

@@ -11,14 +11,14 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// recoveryReport is what a recovery would do, and lose.
+// recoveryReport describes what a recovery would do and what it would lose.
 type recoveryReport struct {
 	Cluster   string           `json:"cluster"`
-	Node      int32            `json:"node"` // that recovers
+	Node      int32            `json:"node"` // the recovering node
 	Backend   string           `json:"backend"`
 	Survivors []survivorReport `json:"survivors"`
 	From      int32            `json:"from"`              // the node whose metadata is taken
-	Archive   string           `json:"archive,omitempty"` // or the file
+	Archive   string           `json:"archive,omitempty"` // the archive used instead, if any
 	Has       string           `json:"has"`
 	Lost      []int32          `json:"lost_nodes"`
 
@@ -89,7 +89,7 @@ func (r *recoveryReport) addPartitions(img *metadata.Image, alive []int32) {
 	slices.Sort(r.OutOfSync)
 }
 
-// others are the nodes that must not come back with their old data.
+// others names the nodes that must not come back with their old data.
 func (r recoveryReport) others() string {
 	if len(r.Lost) == 0 {
 		return "the other nodes"
@@ -140,14 +140,14 @@ func (r recoveryReport) losses() []string {
 	return out
 }
 
-// maxNamed is how many partitions are named; -o json has all.
+// maxNamed is the maximum number of partitions listed; -o json lists them all.
 const maxNamed = 20
 
 func some(names []string) string {
 	if len(names) <= maxNamed {
 		return strings.Join(names, ", ")
 	}
-	return fmt.Sprintf("%s and %d more (-o json has all)", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
+	return fmt.Sprintf("%s and %d more (-o json lists them all)", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
 }
 
 func orNone(s string) string {

@@ -134,7 +134,7 @@ func copyTree(from, to string) (written time.Time, err error) {
 		case d.IsDir():
 			return os.MkdirAll(target, 0o700)
 		case !d.Type().IsRegular():
-			return nil // no backend keeps anything else
+			return nil // backends store only regular files
 		}
 		info, err := d.Info()
 		if err != nil {
@@ -162,7 +162,7 @@ func copyFile(from, to string) error {
 	return errors.Join(err, out.Close())
 }
 
-// furthest returns the survivor whose log is ahead of the others', as voters judge it:
+// furthest returns the survivor with the most up-to-date log, compared as in an election:
 // by the last entry's term, then by its index.
 func furthest(all []survivor) survivor {
 	best := all[0]

@@ -17,10 +17,10 @@ func TestSalvageOfEveryBackend(t *testing.T) {
 	for _, name := range []string{"etcd-raft", "hashicorp-raft"} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			had, snapshot := ranOnce(t, backends[name](), dir)
+			had, snapshot := runOnce(t, backends[name](), dir)
 			salvager, ok := backends[name]().(consensus.Salvager)
 			if !ok {
-				t.Fatal("it cannot be salvaged")
+				t.Fatal("the backend does not implement Salvager")
 			}
 			r, err := salvager.Salvage(dir, nil, consensus.Metadata)
 			if err != nil {
@@ -29,7 +29,7 @@ func TestSalvageOfEveryBackend(t *testing.T) {
 			defer r.Close()
 			last := had[len(had)-1]
 			if e := r.Extent(); e.LastIndex < last.Index || e.SnapshotIndex != snapshot || e.Committed < snapshot {
-				t.Errorf("extent %+v; the last entry was %d, the snapshot %d", e, last.Index, snapshot)
+				t.Errorf("got extent %+v, want it to cover entry %d and snapshot %d", e, last.Index, snapshot)
 			}
 			m, content, err := r.Snapshot()
 			if err != nil {
@@ -37,7 +37,7 @@ func TestSalvageOfEveryBackend(t *testing.T) {
 			}
 			b, err := io.ReadAll(content)
 			if err := errors.Join(err, content.Close()); err != nil || string(b) != "state" || m.Index != snapshot || m.Format != "test" {
-				t.Errorf("snapshot %+v %q, %v", m, b, err)
+				t.Errorf("got snapshot %+v %q, %v, want the saved one", m, b, err)
 			}
 			for _, want := range had {
 				if want.Index <= snapshot {
@@ -52,9 +52,9 @@ func TestSalvageOfEveryBackend(t *testing.T) {
 	}
 }
 
-// ranOnce runs a backend alone, with a snapshot in the middle, and returns what it
+// runOnce runs a backend alone, with a snapshot in the middle, and returns what it
 // delivered.
-func ranOnce(t *testing.T, b consensus.Backend, dir string) (had []consensus.Entry, snapshot uint64) {
+func runOnce(t *testing.T, b consensus.Backend, dir string) (had []consensus.Entry, snapshot uint64) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
@@ -91,7 +91,7 @@ func ranOnce(t *testing.T, b consensus.Backend, dir string) (had []consensus.Ent
 		}
 		if n == 9 {
 			snapshot = r.Index
-			must(awaitEntry(ctx, g, r.Index)) // a host's state has only what was delivered to it
+			must(awaitEntry(ctx, g, r.Index)) // a host can snapshot only delivered entries
 			must(g.SaveSnapshot(ctx, consensus.SnapshotMeta{Index: r.Index, Term: lead.Term, Format: "test"}, strings.NewReader("state")))
 		}
 		had = append(had, consensus.Entry{Index: r.Index, Term: lead.Term, Data: fmt.Appendf(nil, "proposal %d", n)})
@@ -124,10 +124,10 @@ func TestFurthest(t *testing.T) {
 		all  []survivor
 		want int32
 	}{
-		{"alone", []survivor{at(1, 1, 1)}, 1},
+		{"single survivor", []survivor{at(1, 1, 1)}, 1},
 		{"a longer log", []survivor{at(1, 2, 10), at(2, 2, 12)}, 2},
-		{"a later term goes before a longer log", []survivor{at(1, 2, 100), at(2, 3, 12)}, 2},
-		{"this node, if they are equal", []survivor{at(3, 2, 10), at(1, 2, 10)}, 3},
+		{"a later term beats a longer log", []survivor{at(1, 2, 100), at(2, 3, 12)}, 2},
+		{"this node wins a tie", []survivor{at(3, 2, 10), at(1, 2, 10)}, 3},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

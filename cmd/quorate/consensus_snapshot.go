@@ -35,7 +35,7 @@ func newSnapshotSave(nodes *adminNodes) *cobra.Command {
 		Long: `Write the cluster's metadata to a file, while the cluster runs: topics with their ids
 and settings, partitions, brokers and counters, but no records and no committed offsets of
 groups. It includes every change that was acknowledged before. "quorate consensus import"
-and "quorate consensus recover --archive" take it.`,
+and "quorate consensus recover --archive" read the file.`,
 		Example: `  quorate consensus snapshot save metadata.qa
   quorate consensus snapshot save metadata.qa --local --admin node3:9644`,
 		Args: arguments(1, 1),
@@ -88,7 +88,7 @@ func saveArchive(ctx context.Context, nodes *adminNodes, address, path, file str
 	return os.Rename(f.Name(), file)
 }
 
-// fetch reads an answer that is not JSON.
+// fetch reads a non-JSON response.
 func (n *adminNodes) fetch(ctx context.Context, address, path string, take func(io.Reader) error) error {
 	ctx, cancel := context.WithTimeout(ctx, n.timeout)
 	defer cancel()
@@ -107,11 +107,11 @@ func (n *adminNodes) fetch(ctx context.Context, address, path string, take func(
 	return refusal(address, resp.Status, content)
 }
 
-// inspected is what `snapshot inspect` shows.
-type inspected struct {
+// archiveSummary is what `snapshot inspect` shows.
+type archiveSummary struct {
 	archive.Header
 	File    string         `json:"file"`
-	Bytes   int64          `json:"bytes"` // of the content
+	Bytes   int64          `json:"bytes"` // size of the content
 	SHA256  string         `json:"sha256"`
 	Records map[string]int `json:"records"` // by kind
 }
@@ -140,12 +140,12 @@ func readArchive(file string) (*archive.Reader, *metadata.Image, error) {
 	return r, img, nil
 }
 
-func inspectArchive(file string) (inspected, error) {
+func inspectArchive(file string) (archiveSummary, error) {
 	r, img, err := readArchive(file)
 	if err != nil {
-		return inspected{}, err
+		return archiveSummary{}, err
 	}
-	out := inspected{Header: r.Header, File: file, Bytes: r.Size(), SHA256: hex.EncodeToString(r.Digest()), Records: map[string]int{}}
+	out := archiveSummary{Header: r.Header, File: file, Bytes: r.Size(), SHA256: hex.EncodeToString(r.Digest()), Records: map[string]int{}}
 	for _, rec := range img.Records() {
 		out.Records[recordKind(rec)]++
 	}
@@ -185,7 +185,7 @@ func newSnapshotInspect() *cobra.Command {
 	return cmd
 }
 
-func (i inspected) rows() [][]any {
+func (i archiveSummary) rows() [][]any {
 	rows := [][]any{
 		{"cluster", i.Cluster},
 		{"written", fmt.Sprintf("%s by node %d, backend %s", i.Created.Format(time.RFC3339), i.Node, i.Backend)},

@@ -73,9 +73,9 @@ func (f *consumeFlags) run(cmd *cobra.Command, topics []string) error {
 	return f.consume(cmd.Context(), client, formatter, left, cmd.OutOrStdout())
 }
 
-// check reports what is wrong with the flags.
+// check validates and parses the flags.
 func (f *consumeFlags) check(cmd *cobra.Command) (position, *kgo.RecordFormatter, error) {
-	if err := errors.Join(notTogether(cmd, "group", "partitions"), notTogether(cmd, "group", "exit")); err != nil {
+	if err := errors.Join(mutuallyExclusive(cmd, "group", "partitions"), mutuallyExclusive(cmd, "group", "exit")); err != nil {
 		return position{}, nil, err
 	}
 	if f.count < 0 {
@@ -159,7 +159,7 @@ func (f *consumeFlags) consume(ctx context.Context, client *kgo.Client, formatte
 // retries them.
 func lost(fetches kgo.Fetches) error {
 	for _, e := range fetches.Errors() {
-		if passing(e.Err) {
+		if isTransient(e.Err) {
 			continue
 		}
 		if e.Topic == "" {
@@ -170,9 +170,9 @@ func lost(fetches kgo.Fetches) error {
 	return nil
 }
 
-func passing(err error) bool {
+func isTransient(err error) bool {
 	if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID) {
-		return false // it has been deleted
+		return false // the topic has been deleted
 	}
 	_, session := errors.AsType[*kgo.ErrGroupSession](err)
 	return session || kerr.IsRetriable(err) || kgo.IsRetryableBrokerErr(err)

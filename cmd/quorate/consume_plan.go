@@ -12,7 +12,7 @@ import (
 // position is where to begin in each partition.
 type position struct {
 	fromEnd bool
-	n       int64 // an offset; from the end: how many records before it
+	n       int64 // an offset or, with fromEnd, the number of records before the end
 }
 
 func parseOffset(s string) (position, error) {

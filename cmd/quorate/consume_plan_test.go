@@ -60,8 +60,8 @@ func TestRemaining(t *testing.T) {
 		topic     string
 		partition int32
 		offset    int64
-		before    bool // the end
-		empty     bool // afterwards
+		before    bool // the record is before the end
+		empty     bool // nothing remains afterwards
 	}{
 		{"a", 0, 0, true, false},
 		{"a", 1, 0, true, false},
@@ -80,7 +80,7 @@ func TestRemaining(t *testing.T) {
 	// Compaction and transactions leave gaps: the last record may be missing.
 	gap := remaining{"a": {0: 5}}
 	if gap.read(&kgo.Record{Topic: "a", Offset: 7}) || !gap.empty() {
-		t.Errorf("a record beyond the end: %v is left", gap)
+		t.Errorf("a record beyond the end: got %v remaining, want nothing", gap)
 	}
 }
 
@@ -107,8 +107,8 @@ func TestPlan(t *testing.T) {
 	}{
 		{"all from the start", nil, position{}, ends, remaining{"a": {0: 3, 1: 9}}, ""},
 		{"one partition", []int32{1}, position{}, ends, remaining{"a": {1: 9}}, ""},
-		{"from the end there is nothing", nil, position{fromEnd: true}, ends, remaining{"a": {}}, ""},
-		{"beyond the end of some", nil, position{n: 4}, ends, remaining{"a": {1: 9}}, ""},
+		{"nothing to read from the end", nil, position{fromEnd: true}, ends, remaining{"a": {}}, ""},
+		{"beyond the end of some partitions", nil, position{n: 4}, ends, remaining{"a": {1: 9}}, ""},
 		{"no such partition", []int32{0, 3}, position{}, ends, nil, "topic a has no partition 3, only 0 to 2"},
 		{"no offset", nil, position{}, offsets(3, 9), nil, "a-2: no broker returned its offsets"},
 		{"no leader", []int32{1}, position{}, failed, nil, "a-1: "},

@@ -8,10 +8,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// crashBytes is the buffer for the dump of a crash in a pipe or socket without a reader.
+// crashBytes is the pipe or socket buffer size, enough for a crash dump that nothing reads.
 const crashBytes = 1 << 20
 
-// crashWithoutReader lets a process that has panicked end although nothing reads stderr.
+// crashWithoutReader lets a panicking process exit even if nothing reads stderr.
 // The runtime would block while it prints the goroutines, with all of them stopped.
 // Terminals stay as they are. Errors are ignored: they matter for such a crash only, since
 // everything else is written through a logqueue.Writer.
@@ -25,8 +25,8 @@ func crashWithoutReader(stderr *os.File) {
 	case unix.S_IFIFO:
 		_ = ownPipe(fd)
 		_ = unix.SetNonblock(fd, true)
-		_, _ = unix.FcntlInt(uintptr(fd), unix.F_SETPIPE_SZ, crashBytes) // an administrator may allow less
-	case unix.S_IFSOCK: // journald's
+		_, _ = unix.FcntlInt(uintptr(fd), unix.F_SETPIPE_SZ, crashBytes) // an administrator may have set a lower limit
+	case unix.S_IFSOCK: // as under journald
 		_ = unix.SetNonblock(fd, true)
 		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF, crashBytes)
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/logqueue"
 )
 
-// flushWait bounds how long an exiting node waits for the reader of its last lines.
+// flushWait bounds how long an exiting node waits for its last log lines to be read.
 const flushWait = 5 * time.Second
 
 // daemon replaces the process's stdout and stderr for a node. Writing to them never blocks
@@ -28,7 +28,7 @@ type daemon struct {
 	stdout, stderr *logqueue.Writer
 	terminal       bool                        // stderr is a terminal
 	log            atomic.Pointer[configs.Log] // the log format; nil until the config is read
-	// hangups has a value after a SIGHUP.
+	// hangups receives SIGHUP.
 	hangups chan os.Signal
 }
 
@@ -60,7 +60,7 @@ func (d *daemon) logger(cfg configs.Log) (*slog.Logger, error) {
 	log, err := newLogger(cfg, d.stderr, d.terminal)
 	if err == nil {
 		d.log.Store(&cfg)
-		slog.SetDefault(log) // for libraries that log by themselves
+		slog.SetDefault(log) // for libraries that use the default logger
 	}
 	return log, err
 }

@@ -42,7 +42,7 @@ line.`,
 		}
 		cfg.Quorate, cfg.In, cfg.Out = self, cmd.InOrStdin(), cmd.OutOrStdout()
 		cfg.Terminal = term.IsTerminal(os.Stdin.Fd()) && term.IsTerminal(os.Stdout.Fd())
-		ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGHUP) // the terminal is closed
+		ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGHUP) // stop when the terminal is closed
 		defer stop()
 		return demo.Run(ctx, cfg)
 	}

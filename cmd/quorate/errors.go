@@ -21,8 +21,8 @@ type explainedError struct {
 func (e *explainedError) Error() string { return e.text }
 func (e *explainedError) Unwrap() error { return e.err }
 
-// ownWords replace those Kafka messages that refer to its internals.
-var ownWords = map[string]string{
+// errorMessages replace those Kafka messages that refer to its internals.
+var errorMessages = map[string]string{
 	"TOPIC_AUTHORIZATION_FAILED":   "not authorized for the topic; quorate acl explain shows why",
 	"GROUP_AUTHORIZATION_FAILED":   "not authorized for the group; quorate acl explain shows why",
 	"CLUSTER_AUTHORIZATION_FAILED": "not authorized for the cluster; quorate acl explain shows why",
@@ -39,7 +39,7 @@ func explain(err error, message string) error {
 		return &explainedError{reason(err), err}
 	}
 	if message == "" || message == code.Message || message == code.Description {
-		message = ownWords[code.Message]
+		message = errorMessages[code.Message]
 	}
 	if message == "" {
 		message = code.Description
@@ -47,8 +47,8 @@ func explain(err error, message string) error {
 	return &explainedError{strings.TrimRight(message, ".") + " (" + code.Message + ")", err}
 }
 
-// reason is the part of an error that a person can act on: neither the calls
-// that led to it nor the names of functions.
+// reason returns the part of an error that a user can act on, without the call chain
+// or function names.
 func reason(err error) string {
 	if _, ok := errors.AsType[*kerr.Error](err); ok {
 		return explain(err, "").Error()
@@ -66,7 +66,7 @@ func reason(err error) string {
 		return "no answer in time"
 	}
 	if _, ok := errors.AsType[*kgo.ErrFirstReadEOF](err); ok {
-		return "the connection was closed at once: is it a Kafka listener, and does it want TLS (--tls)?"
+		return "the connection was closed at once: is it a Kafka listener, and does it require TLS (--tls)?"
 	}
 	return err.Error()
 }
@@ -74,7 +74,7 @@ func reason(err error) string {
 // oneLine formats a joined error as one sentence.
 func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 
-// noSuchTopic is the error of commands that do not create topics.
+// noSuchTopic returns the error for commands that do not create topics.
 func noSuchTopic(name string) error {
 	return &explainedError{fmt.Sprintf("there is no topic %q", name), kerr.UnknownTopicOrPartition}
 }

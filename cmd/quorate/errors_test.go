@@ -19,19 +19,19 @@ import (
 
 func TestExitCode(t *testing.T) {
 	tests := []struct {
-		name string
-		err  error
-		code int
-		said string
+		name    string
+		err     error
+		code    int
+		printed string
 	}{
-		{"nothing", nil, 0, ""},
+		{"no error", nil, 0, ""},
 		{"a failure", errors.New("it broke"), 1, "quorate: it broke\n"},
 		{"usage", usagef("no flag %s", "x"), 2, "quorate: no flag x\n"},
 		{"usage, wrapped", fmt.Errorf("serve: %w", usagef("no flag")), 2, "quorate: serve: no flag\n"},
 		{"printed already", &exitError{exitUsage, nil}, 2, ""},
-		{"the backend's code", withExitCode(&host.ExitError{Code: 78, Reason: "bad options"}), 78, "quorate: bad options\n"},
-		{"the backend's damage", withExitCode(&host.ExitError{Code: 74, Reason: "damage in 1.seg", Err: consensus.ErrStorageFailed}), 74, "quorate: damage in 1.seg; if a file is damaged and a majority of the nodes is alive, start with an empty data directory and cluster/join: true; otherwise see quorate consensus recover\n"},
-		{"the backend's end", withExitCode(fmt.Errorf("run: %w", &host.FailedError{ExitCode: 74, Reason: "the disk failed"})), 74, "quorate: the disk failed\n"},
+		{"backend exit code", withExitCode(&host.ExitError{Code: 78, Reason: "bad options"}), 78, "quorate: bad options\n"},
+		{"damaged backend storage", withExitCode(&host.ExitError{Code: 74, Reason: "damage in 1.seg", Err: consensus.ErrStorageFailed}), 74, "quorate: damage in 1.seg; if a file is damaged and a majority of the nodes is alive, start with an empty data directory and cluster/join: true; otherwise see quorate consensus recover\n"},
+		{"backend failure", withExitCode(fmt.Errorf("run: %w", &host.FailedError{ExitCode: 74, Reason: "the disk failed"})), 74, "quorate: the disk failed\n"},
 		{"a broken disk", nodeError(&os.PathError{Op: "write", Path: "x.tmp", Err: syscall.EIO}), 74, "quorate: write x.tmp: input/output error\n"},
 		{"a disk that became read-only", nodeError(&os.PathError{Op: "open", Path: "x.tmp", Err: syscall.EROFS}), 74, "quorate: open x.tmp: read-only file system\n"},
 		{"a log that has failed", nodeError(fmt.Errorf("append: %w", wal.ErrFailed)), 74, "quorate: append: log has failed\n"},
@@ -40,9 +40,9 @@ func TestExitCode(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			var said strings.Builder
-			if code := exitCode(tt.err, &said); code != tt.code || said.String() != tt.said {
-				t.Errorf("got %d and %q, want %d and %q", code, said.String(), tt.code, tt.said)
+			var printed strings.Builder
+			if code := exitCode(tt.err, &printed); code != tt.code || printed.String() != tt.printed {
+				t.Errorf("got %d and %q, want %d and %q", code, printed.String(), tt.code, tt.printed)
 			}
 		})
 	}
@@ -51,15 +51,15 @@ func TestExitCode(t *testing.T) {
 func TestQuietly(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	if err := quietly(ctx, os.ErrClosed); !errors.Is(err, os.ErrClosed) {
-		t.Errorf("got %v, want the error", err)
+		t.Errorf("got %v, want os.ErrClosed", err)
 	}
 	interrupt()
-	var said strings.Builder
-	if code := exitCode(quietly(ctx, os.ErrClosed), &said); code != exitInterrupted || said.Len() > 0 {
-		t.Errorf("interrupted: got %d and %q", code, said.String())
+	var printed strings.Builder
+	if code := exitCode(quietly(ctx, os.ErrClosed), &printed); code != exitInterrupted || printed.Len() > 0 {
+		t.Errorf("interrupted: got exit code %d and output %q, want 130 and none", code, printed.String())
 	}
 	if err := quietly(ctx, nil); err != nil {
-		t.Errorf("done before the interruption: got %v", err)
+		t.Errorf("done before the interruption: got %v, want nil", err)
 	}
 }
 
@@ -71,14 +71,14 @@ func TestExplain(t *testing.T) {
 		message string
 		want    string
 	}{
-		{"the broker's words", kerr.TopicAlreadyExists, "Topic 'a' already exists.", "Topic 'a' already exists (TOPIC_ALREADY_EXISTS)"},
-		{"our words", kerr.UnknownTopicOrPartition, "", "there is no such topic (UNKNOWN_TOPIC_OR_PARTITION)"},
-		{"our words instead of Kafka's", kerr.UnknownTopicOrPartition, kerr.UnknownTopicOrPartition.Description, "there is no such topic (UNKNOWN_TOPIC_OR_PARTITION)"},
-		{"Kafka's words", kerr.InvalidPartitions, "", "Number of partitions is below 1 (INVALID_PARTITIONS)"},
+		{"the broker's message", kerr.TopicAlreadyExists, "Topic 'a' already exists.", "Topic 'a' already exists (TOPIC_ALREADY_EXISTS)"},
+		{"our message", kerr.UnknownTopicOrPartition, "", "there is no such topic (UNKNOWN_TOPIC_OR_PARTITION)"},
+		{"our message instead of Kafka's", kerr.UnknownTopicOrPartition, kerr.UnknownTopicOrPartition.Description, "there is no such topic (UNKNOWN_TOPIC_OR_PARTITION)"},
+		{"Kafka's description", kerr.InvalidPartitions, "", "Number of partitions is below 1 (INVALID_PARTITIONS)"},
 		{"no connection", fmt.Errorf("unable to dial: %w", refused), "", "connection refused"},
 		{"no address", &net.DNSError{Name: "nowhere", IsNotFound: true}, "", "no address for nowhere"},
 		{"no answer", fmt.Errorf("read: %w", context.DeadlineExceeded), "", "no answer in time"},
-		{"another", errors.New("odd"), "", "odd"},
+		{"other error", errors.New("odd"), "", "odd"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -28,10 +28,10 @@ func TestExitCodesAreDocumented(t *testing.T) {
 	}
 	want := []int{consensus.ExitOK, exitFailure, exitUsage, consensus.ExitBug, consensus.ExitStorage, consensus.ExitLocked, consensus.ExitConfig}
 	if !slices.Equal(got, want) {
-		t.Errorf("the page has %v, and the code %v", got, want)
+		t.Errorf("the page lists exit codes %v, want %v", got, want)
 	}
 	if !strings.Contains(string(page), "or "+strconv.Itoa(exitInterrupted)+" if they were\ninterrupted") {
-		t.Errorf("the page does not have %d for commands that were interrupted", exitInterrupted)
+		t.Errorf("the page does not list exit code %d for interrupted commands", exitInterrupted)
 	}
 	unit, err := os.ReadFile("../../configs/package/quorate.service")
 	if err != nil {

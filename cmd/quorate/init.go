@@ -14,8 +14,8 @@ func newInit() *cobra.Command {
 	var plan setup.Cluster
 	cmd := &cobra.Command{
 		Use:   "init DIR [HOST...]",
-		Short: "Write the files of a secure cluster: configs, certificates, an administrator",
-		Long: `Write the files of a cluster with TLS on every port, users and ACLs:
+		Short: "Write the files for a secure cluster: configs, certificates, an administrator",
+		Long: `Write the files for a cluster with TLS on every port, users and ACLs:
 
   DIR/node-N     the config file and certificate of each node
   DIR/admin      the administrator's password, and files for quorate, Java, librdkafka and franz-go
@@ -59,7 +59,7 @@ func splitHosts(args []string) []string {
 
 func stepsAfterInit(plan setup.Cluster) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Wrote the files of %s to %s. Start each node:\n\n", plural(len(plan.Hosts), "node"), plan.Dir)
+	fmt.Fprintf(&b, "Wrote the files for %s to %s. Start each node:\n\n", plural(len(plan.Hosts), "node"), plan.Dir)
 	for i, host := range plan.Hosts {
 		dir, note := filepath.Join(plan.Dir, setup.NodeFolder(i+1)), "on "+host
 		if plan.ConfigDir != "" {
@@ -91,7 +91,7 @@ func newCertificate() *cobra.Command {
 			return err
 		}
 	}
-	cmd := parent(&cobra.Command{Use: "certificate", Short: "Issue certificates with the authority of quorate init"}, &cobra.Command{
+	cmd := parent(&cobra.Command{Use: "certificate", Short: "Issue certificates from the authority that quorate init created"}, &cobra.Command{
 		Use:     "node DIR HOST...",
 		Short:   "Write a node's certificate, for all of its names, to a new directory",
 		Example: "  quorate certificate node renewed kafka1 --authority secure/authority",

@@ -31,7 +31,7 @@ type connection struct {
 	login     loginFlags
 }
 
-// bootstrapVariable is the environment variable of --bootstrap.
+// bootstrapVariable is the environment variable for --bootstrap.
 const bootstrapVariable = "QUORATE_BOOTSTRAP"
 
 // settingsEnvironment returns the environment without the variables that are not node settings, so that a shell that
@@ -41,7 +41,7 @@ func settingsEnvironment() []string {
 		name, _, _ := strings.Cut(v, "=")
 		return slices.Contains([]string{
 			bootstrapVariable, adminVariable, tlsVariable, tlsCAVariable, tlsCertVariable, tlsKeyVariable, tlsServerNameVariable,
-			faults.DirKey, // the plugin's
+			faults.DirKey, // read by the plugin
 		}, name)
 	})
 }
@@ -61,7 +61,7 @@ func envOr(name, fallback string) string {
 	return fallback
 }
 
-// client makes a client; opts are added to those of every command. Nothing is
+// client creates a client with the common options plus opts. Nothing is
 // dialed yet.
 func (c *connection) client(opts ...kgo.Opt) (*kgo.Client, error) {
 	if err := c.check(); err != nil {
@@ -102,7 +102,7 @@ func (c *connection) check() error {
 	for _, addr := range c.bootstrap {
 		_, port, err := net.SplitHostPort(addr)
 		if err != nil {
-			continue // without a port; the client library has the last word
+			continue // no port; leave validation to the client library
 		}
 		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 			return usagef("--bootstrap %s has no port between 1 and 65535 (example: %s)", addr, defaultBootstrap)
@@ -117,11 +117,11 @@ func (c *connection) admin(cmd *cobra.Command, f func(ctx context.Context, adm *
 }
 
 func (c *connection) ask(ctx context.Context, f func(ctx context.Context, adm *kadm.Client) error) error {
-	return c.talk(ctx, func(ctx context.Context, client *kgo.Client) error { return f(ctx, kadm.NewClient(client)) })
+	return c.withClient(ctx, func(ctx context.Context, client *kgo.Client) error { return f(ctx, kadm.NewClient(client)) })
 }
 
-// talk connects to the cluster and runs f with the client and the command's time limit.
-func (c *connection) talk(ctx context.Context, f func(ctx context.Context, client *kgo.Client) error) error {
+// withClient connects to the cluster and runs f with the client and the command's time limit.
+func (c *connection) withClient(ctx context.Context, f func(ctx context.Context, client *kgo.Client) error) error {
 	client, err := c.client()
 	if err != nil {
 		return err
@@ -150,7 +150,7 @@ func (c *connection) unreachable(err error) error {
 	return &explainedError{fmt.Sprintf("no broker answers at %s: %s; is it running, and is --bootstrap right?", strings.Join(c.bootstrap, ", "), reason(err)), err}
 }
 
-// partitionsOf asks for topics that must exist.
+// partitionsOf describes the given topics, and fails if one does not exist.
 func partitionsOf(ctx context.Context, adm *kadm.Client, topics ...string) (kadm.TopicDetails, error) {
 	details, err := adm.ListTopicsWithInternal(ctx, topics...)
 	if err != nil {
@@ -167,5 +167,5 @@ func partitionsOf(ctx context.Context, adm *kadm.Client, topics ...string) (kadm
 	return details, nil
 }
 
-// topicID is a topic's id as Kafka's tools print it.
+// topicID formats a topic id as Kafka's tools do.
 func topicID(id kadm.TopicID) string { return base64.RawURLEncoding.EncodeToString(id[:]) }

@@ -33,7 +33,7 @@ node is writing may look damaged.
 
 --verify checks every checksum, the order of offsets, the targets of index entries and the
 chain of frames in the commit log. It reads everything, names each problem with its file
-and byte, and then ends with an error if there was one.`,
+and byte, and then exits with an error if it found any.`,
 		Example: "  quorate log dump --records data/orders-0\n  quorate log dump data/wal\n  quorate log dump --verify -o json data",
 		Args:    arguments(1, -1),
 		PreRunE: func(*cobra.Command, []string) error { return oneOf("output", format, "text", "json") },
@@ -99,7 +99,7 @@ func dumpsOf(named []string) (dumps []logDump, err error) {
 	return dumps, nil
 }
 
-// dumpOf determines whether dir is a partition's or a commit log's.
+// dumpOf determines whether dir holds a partition or a commit log.
 func dumpOf(dir string) (d logDump, ok bool, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

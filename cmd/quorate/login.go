@@ -23,7 +23,7 @@ import (
 	"github.com/quorate/quorate/core/auth"
 )
 
-// loginFlags say who runs a command. No flag takes a secret: it would end up in the shell's
+// loginFlags hold a command's credentials. No flag takes a secret: it would end up in the shell's
 // history and the process list.
 type loginFlags struct {
 	user, passwordFile, tokenFile, mechanism string
@@ -81,7 +81,7 @@ func (f *loginFlags) token() (string, error) {
 func (f *loginFlags) mechanisms(encrypted bool) ([]sasl.Mechanism, error) {
 	switch {
 	case !encrypted && (f.tokenFile != "" || f.mechanism == auth.Plain):
-		return nil, errSecretInTheOpen
+		return nil, errUnencryptedSecret
 	case f.tokenFile != "":
 		_, err := f.token()
 		return []sasl.Mechanism{oauth.Oauth(func(context.Context) (oauth.Auth, error) {
@@ -108,7 +108,7 @@ func (f *loginFlags) mechanisms(encrypted bool) ([]sasl.Mechanism, error) {
 	return all, nil
 }
 
-var errSecretInTheOpen = usagef("the password or token would not be encrypted: add --tls or --tls-ca")
+var errUnencryptedSecret = usagef("the password or token would not be encrypted: add --tls or --tls-ca")
 
 // authorize adds the credentials to a request for an admin listener.
 func (f *loginFlags) authorize(req *http.Request) error {
@@ -116,7 +116,7 @@ func (f *loginFlags) authorize(req *http.Request) error {
 	case f.user == "" && f.tokenFile == "":
 		return nil
 	case req.URL.Scheme != "https" && req.URL.Hostname() != "localhost" && !net.ParseIP(req.URL.Hostname()).IsLoopback():
-		return errSecretInTheOpen
+		return errUnencryptedSecret
 	case f.tokenFile != "":
 		token, err := f.token()
 		req.Header.Set("Authorization", "Bearer "+token)

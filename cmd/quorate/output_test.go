@@ -52,7 +52,7 @@ func TestHelp(t *testing.T) {
 		usage := cmd.UsageString()
 		for _, untidy := range []string{"[=true|false]", "[flags] [flags]", "\n\n\n", " \n", "(default [])"} {
 			if strings.Contains(usage, untidy) {
-				t.Errorf("%s: %q in\n%s", cmd.CommandPath(), untidy, usage)
+				t.Errorf("%s: usage contains %q:\n%s", cmd.CommandPath(), untidy, usage)
 			}
 		}
 	}

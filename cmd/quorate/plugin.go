@@ -17,7 +17,7 @@ import (
 )
 
 // backends are the consensus backends in this binary. The broker runs them as
-// processes of their own: this executable again, as `quorate plugin serve NAME`.
+// separate processes, by re-executing itself as `quorate plugin serve NAME`.
 var backends = map[string]func() consensus.Backend{
 	"solo":           solo.New,
 	"etcd-raft":      etcdraft.New,

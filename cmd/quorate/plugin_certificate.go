@@ -37,7 +37,7 @@ func certificateOf(executable, backend, sha256 string) (c kit.Certificate, probl
 const certifiedLevel = 3
 
 // warnUncertified logs a warning if the metadata log is about to be entrusted to a backend that is
-// not ours and has not shown that it keeps the contract. It never blocks the start, because running
+// external and has not been shown to honour the contract. It never blocks the start, because running
 // a custom plugin is a deliberate choice.
 func warnUncertified(cfg configs.Consensus, backend string, log *slog.Logger) {
 	if cfg.Backend != host.External {

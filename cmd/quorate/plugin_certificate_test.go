@@ -30,10 +30,10 @@ func TestWarnUncertified(t *testing.T) {
 		grade       string
 	}{
 		{"no certificate", nil, "external", "level=WARN msg=\"the consensus plugin is not certified\"", "-"},
-		{"one of another executable", &kit.Certificate{Backend: "my-raft", SHA256: strings.Repeat("00", 32), Level: 3}, "external", "another executable", "-"},
+		{"for another executable", &kit.Certificate{Backend: "my-raft", SHA256: strings.Repeat("00", 32), Level: 3}, "external", "another executable", "-"},
 		{"a low level", &kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 1}, "external", "certified only to a low level", "1"},
-		{"one of a kit that did not look at the disk", &kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 3}, "external", "does not cover durability", "3"},
-		{"a good one", &good, "external", "level=INFO msg=\"the consensus plugin is certified\"", "3"},
+		{"from a kit without durability checks", &kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 3}, "external", "does not cover durability", "3"},
+		{"valid", &good, "external", "level=INFO msg=\"the consensus plugin is certified\"", "3"},
 		{"a built-in backend", nil, "etcd-raft", "", ""},
 	}
 	for _, tt := range tests {

@@ -109,7 +109,7 @@ func newDescribedPlugin(d consensus.Description, source, file string) (described
 	}
 	settings, err := settingsOf(d.ConfigSchema)
 	if err != nil {
-		return describedPlugin{}, fmt.Errorf("the schema of the settings of %s: %w", d.Backend, err)
+		return describedPlugin{}, fmt.Errorf("settings schema of %s: %w", d.Backend, err)
 	}
 	p := describedPlugin{
 		Name:     d.Backend,

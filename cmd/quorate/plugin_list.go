@@ -16,7 +16,7 @@ import (
 // listedPlugin is one line of `plugin list`.
 type listedPlugin struct {
 	describedPlugin
-	Level string `json:"level"` // of the certificate beside its executable; "-" without one
+	Level string `json:"level"` // from the certificate next to the executable, or "-" if there is none
 	// NoLevel explains why an existing certificate is invalid.
 	NoLevel string `json:"certificate_problem,omitempty"`
 	// Durability is "judged", or why the certificate does not cover it.
@@ -24,7 +24,7 @@ type listedPlugin struct {
 	// Carried holds the largest sizes that the kit has verified.
 	Carried kit.Carried `json:"carried,omitzero"`
 	InUse   bool        `json:"in_use"`
-	Error   string      `json:"error,omitempty"` // why it could not be asked
+	Error   string      `json:"error,omitempty"` // why the plugin could not be queried
 }
 
 func newPluginList() *cobra.Command {
@@ -86,13 +86,13 @@ func listPlugins(cmd *cobra.Command, cfg configs.Consensus) ([]listedPlugin, err
 	return append(list, external), nil
 }
 
-// listed is a plugin with the level that its certificate gives it.
+// listed returns a plugin's list entry, with the level from its certificate.
 func listed(p describedPlugin, executable string, inUse bool) listedPlugin {
 	l := listedPlugin{describedPlugin: p, Level: "-", InUse: inUse}
 	c, problem := certificateOf(executable, p.Name, p.SHA256)
 	if l.NoLevel = problem; c.Level > 0 {
 		l.Level, l.Carried = c.Grade(), c.Carried
-		l.Durability = cmp.Or(c.Durability, "not judged: the certificate was issued before that was")
+		l.Durability = cmp.Or(c.Durability, "not judged: the certificate predates the durability checks")
 	}
 	return l
 }
@@ -110,7 +110,7 @@ func (p listedPlugin) row() []any {
 	}
 	level := p.Level
 	if p.NoLevel != "" {
-		level = "- (a certificate of something else)"
+		level = "- (certificate does not match)"
 	}
 	if strings.HasPrefix(p.Durability, "not judged") {
 		level += ", durability not judged"
@@ -118,13 +118,13 @@ func (p listedPlugin) row() []any {
 	row := []any{p.Name, orDash(p.Version), orDash(p.Contract), level, p.SHA256[:min(len(p.SHA256), shortSum)], p.Source, inUse}
 	limits := consensus.Limits{MaxMembers: p.Limits.Members, MaxGroups: p.Limits.Groups, MaxProposalBytes: p.Limits.ProposalBytes}
 	for _, load := range kit.Loads(limits, p.Carried) {
-		row = append(row, carries(load))
+		row = append(row, formatLimit(load))
 	}
 	return row
 }
 
-// carries returns a plugin's declared limit, and the size that the kit observed if that is lower.
-func carries(l kit.Load) string {
+// formatLimit returns a plugin's declared limit, and the size that the kit observed if that is lower.
+func formatLimit(l kit.Load) string {
 	switch {
 	case l.Seen == "-" || l.Seen == l.Limit:
 		return l.Limit

@@ -26,7 +26,7 @@ type newProject struct {
 	Package    string // myraft
 	Executable string
 	Module     string // example.org/my-raft
-	Version    string // of Quorate, which the module requires
+	Version    string // the Quorate version that the module requires
 	Source     string // the folder of Quorate's repository; empty for a released version
 
 	files map[string]string // content by slash-separated path

@@ -53,7 +53,7 @@ keep running. Ctrl-C stops everything and removes the folder.`,
 			return err
 		}
 		cfg.Dir, cfg.Quorate, cfg.Out = args[0], self, cmd.OutOrStdout()
-		ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGHUP) // the terminal is closed
+		ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGHUP) // stop when the terminal is closed
 		defer stop()
 		return workbench.Run(ctx, cfg)
 	}

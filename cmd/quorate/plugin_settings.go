@@ -27,7 +27,7 @@ type schemaProperty struct {
 	Maximum     json.Number `json:"maximum"`
 }
 
-// settingsOf returns the settings in a schema by name; none gives an empty list.
+// settingsOf returns the settings in a schema, sorted by name. Without a schema the list is empty.
 func settingsOf(schema json.RawMessage) ([]setting, error) {
 	settings := []setting{}
 	if len(schema) == 0 {

@@ -60,7 +60,7 @@ and linearizability; 4 all faults together for a long time.`,
 	f.BoolVar(&v.options.Quick, "quick", false, "the short form of every case, for CI")
 	f.StringVar(&v.options.Skip, "skip", "", "skip the cases with this `text` in their number or name, such as known deviations")
 	f.StringVar(&v.options.Only, "only", "", "run only the cases with this `text` in their number or name")
-	f.IntVar(&v.options.Parallel, "parallel", 1, "`how many` cases run at the same time; those that measure run alone")
+	f.IntVar(&v.options.Parallel, "parallel", 1, "`number` of cases to run at once; cases that take measurements run alone")
 	f.DurationVar(&v.options.Soak, "soak", 30*time.Minute, "how long level 4 mixes all faults")
 	f.StringVar(&v.previous, "previous", "", "`path` of an earlier version of the plugin: also check upgrades from it")
 	f.StringVar(&v.settings, "options", "", "the backend's own settings, as `JSON`")
@@ -109,11 +109,11 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 		}
 	}
 	v.options.Dir = folder.Dir
-	return v.judge(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), front, judged{path, sum})
+	return v.judge(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), front, verifyTarget{path, sum})
 }
 
-// judged is the executable under test.
-type judged struct{ path, sha256 string }
+// verifyTarget is the executable under test.
+type verifyTarget struct{ path, sha256 string }
 
 // earlier is like front, but uses the executable of --previous.
 func (v *verification) earlier(front kit.Binary) (kit.Front, error) {
@@ -132,7 +132,7 @@ func (v *verification) earlier(front kit.Binary) (kit.Front, error) {
 	return front, nil
 }
 
-// front returns how the backend is run, and its executable.
+// front returns the backend's launcher and the path of its executable.
 func (v *verification) front(args []string, folder *scratch.Folder) (kit.Binary, string, error) {
 	log := slog.New(slog.DiscardHandler)
 	if v.verbose {
@@ -168,7 +168,7 @@ func sumOf(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	defer func() { _ = f.Close() }() // only read
+	defer func() { _ = f.Close() }() // opened read-only
 	h := sha256.New()
 	if _, err := io.Copy(h, f); err != nil {
 		return "", err
@@ -177,7 +177,7 @@ func sumOf(path string) (string, error) {
 }
 
 // judge runs the kit, reports, and certifies.
-func (v *verification) judge(ctx context.Context, out, progress io.Writer, front kit.Front, what judged) error {
+func (v *verification) judge(ctx context.Context, out, progress io.Writer, front kit.Front, what verifyTarget) error {
 	if v.output == "table" {
 		progress = out
 	}

@@ -34,14 +34,14 @@ func newProduce() *cobra.Command {
 	cmd.Flags().StringVarP(&f.keyDelimiter, "key-delimiter", "K", "", "separator between a record's key and its value")
 	cmd.Flags().StringVarP(&f.key, "key", "k", "", "the key of every record")
 	cmd.Flags().Int32VarP(&f.partition, "partition", "p", -1, "the partition `N` (-1: by key, or distributed)")
-	cmd.Flags().StringVar(&f.acks, "acks", "all", "`who` acknowledges: all for all in-sync replicas, 1 for the leader, 0 for none")
+	cmd.Flags().StringVar(&f.acks, "acks", "all", "acknowledgement `level`: all for all in-sync replicas, 1 for the leader, 0 for none")
 	cmd.Flags().StringVarP(&f.compression, "compression", "z", "none", "`codec`: none, gzip, snappy, lz4 or zstd")
 	cmd.Flags().BoolVarP(&f.quiet, "quiet", "q", false, "do not print the number of records")
 	return cmd
 }
 
 func (f *produceFlags) run(cmd *cobra.Command, topic string, values []string) error {
-	if err := notTogether(cmd, "key", "key-delimiter"); err != nil {
+	if err := mutuallyExclusive(cmd, "key", "key-delimiter"); err != nil {
 		return err
 	}
 	opts, err := f.options(topic)

@@ -31,7 +31,7 @@ func valuesOf(values []string) source {
 }
 
 // linesOf yields the lines of r. They are read in a goroutine of their own, since a read from a
-// terminal does not end when ctx does; it ends with the process.
+// terminal does not end when ctx does; the goroutine then runs until the process exits.
 func linesOf(r io.Reader) source {
 	return func(ctx context.Context, f func(string)) error {
 		lines, end := make(chan string), make(chan error, 1)

@@ -21,7 +21,7 @@ func TestSources(t *testing.T) {
 		{"lines", linesOf(strings.NewReader("a\n\nb\r\nc")), []string{"a", "", "b", "c"}, ""},
 		{"lines as Notepad saves them", linesOf(strings.NewReader("\ufeffa\r\n\ufeffb\r\n")), []string{"a", "\ufeffb"}, ""},
 		{"lines as PowerShell saves them", linesOf(strings.NewReader("\xff\xfea\x00\n\x00")), nil, "the input is text in UTF-16, as PowerShell writes it: save it as UTF-8"},
-		{"nothing", linesOf(strings.NewReader("")), nil, ""},
+		{"empty input", linesOf(strings.NewReader("")), nil, ""},
 		{"a long line", linesOf(strings.NewReader("a\n" + long + "\n")), []string{"a"}, "line 2 of the input is longer than 16 MiB"},
 	}
 	for _, tt := range tests {
@@ -50,7 +50,7 @@ func TestLinesInterrupted(t *testing.T) {
 		interrupt()
 	})
 	if err != nil || len(got) != 1 || got[0] != "typed" {
-		t.Errorf("got %q, %v", got, err)
+		t.Errorf("got %q, %v, want the one typed line", got, err)
 	}
 }
 
@@ -64,7 +64,7 @@ func TestRecord(t *testing.T) {
 		partition  int32
 	}{
 		{name: "a value", flags: produceFlags{partition: -1}, line: "k:v", value: "k:v", noKey: true},
-		{name: "a key for all", flags: produceFlags{partition: 2, key: "k"}, line: "v", key: "k", value: "v", partition: 2},
+		{name: "a fixed key", flags: produceFlags{partition: 2, key: "k"}, line: "v", key: "k", value: "v", partition: 2},
 		{name: "key and value", flags: produceFlags{keyDelimiter: ":"}, line: "k:v:w", key: "k", value: "v:w"},
 		{name: "an empty key", flags: produceFlags{keyDelimiter: ":"}, line: ":v", value: "v"},
 		{name: "no delimiter in the line", flags: produceFlags{keyDelimiter: ":"}, line: "v", value: "v", noKey: true},

@@ -69,7 +69,7 @@ func quotaCommand(conn *connection, done string, parse func([]string) ([]quotaOp
 		if err != nil {
 			return usagef("%w", err)
 		}
-		return conn.talk(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+		return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 			if err := alterQuotas(ctx, client, entity, ops); err != nil {
 				return fmt.Errorf("change the quotas of %s: %w", entity, err)
 			}
@@ -116,7 +116,7 @@ func newQuotaList(conn *connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return conn.talk(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				list, err := readQuotas(ctx, client, entity)
 				if err != nil {
 					return fmt.Errorf("list quotas: %w", err)

@@ -37,7 +37,7 @@ func (f *entityFlags) entity(cmd *cobra.Command) (quota.Entity, error) {
 		return quota.Name{}
 	}
 	e := quota.Entity{User: part(strings.TrimPrefix(f.user, acl.UserPrefix), f.defaultUser), ClientID: part(f.clientID, f.defaultClientID)}
-	return e, cmp.Or(refuseEmptyFlags(cmd), notTogether(cmd, "user", "default-user"), notTogether(cmd, "client-id", "default-client-id"))
+	return e, cmp.Or(refuseEmptyFlags(cmd), mutuallyExclusive(cmd, "user", "default-user"), mutuallyExclusive(cmd, "client-id", "default-client-id"))
 }
 
 func quotaKind(name string) (quota.Kind, error) {

@@ -36,7 +36,7 @@ func newServe() *cobra.Command {
 	must(cmd.Flags().MarkHidden("backend-in-process"))
 	configs.AddFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := notTogether(cmd, "config", "dev"); err != nil {
+		if err := mutuallyExclusive(cmd, "config", "dev"); err != nil {
 			return err
 		}
 		if !dev && path == "" {
@@ -122,9 +122,9 @@ func nodeError(err error) error {
 	_, misconfigured := errors.AsType[*node.ConfigError](err)
 	switch {
 	case misconfigured, membership.Excluded(err), isNewer(err), errors.Is(err, wal.ErrDamaged):
-		return &exitError{consensus.ExitConfig, err} // another start would end in the same way
+		return &exitError{consensus.ExitConfig, err} // a restart would fail the same way
 	case errors.Is(err, wal.ErrFailed), diskFailed(err):
-		return &exitError{consensus.ExitStorage, err} // whichever part noticed
+		return &exitError{consensus.ExitStorage, err} // regardless of which component hit it
 	}
 	return withExitCode(err)
 }
@@ -140,13 +140,13 @@ func diskFailed(err error) bool {
 	return false
 }
 
-// isNewer reports whether a newer version of Quorate wrote what is in the data directory.
+// isNewer reports whether a newer version of Quorate wrote the data directory.
 func isNewer(err error) bool {
 	_, newer := errors.AsType[*wal.VersionError](err)
 	return newer
 }
 
-// withExitCode gives an error of the backend the exit code that it asks for.
+// withExitCode attaches the requested exit code to a backend error.
 func withExitCode(err error) error {
 	if e, ok := errors.AsType[*host.ExitError](err); ok {
 		return &exitError{e.Code, errors.New(e.Reason + replaceAdvice(err))}

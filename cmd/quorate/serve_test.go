@@ -23,11 +23,11 @@ func TestGreeting(t *testing.T) {
 			greeting(tt.dev, configs.Config{Listeners: []configs.Listener{{Advertise: tt.advertise}}}, &out)()
 			for _, line := range tt.want {
 				if !strings.Contains(out.String(), line) {
-					t.Errorf("no %q in %q", line, out.String())
+					t.Errorf("got greeting %q, want it to contain %q", out.String(), line)
 				}
 			}
 			if tt.want == nil && out.Len() > 0 {
-				t.Errorf("got %q", out.String())
+				t.Errorf("got %q, want no greeting", out.String())
 			}
 		})
 	}

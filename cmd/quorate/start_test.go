@@ -38,10 +38,10 @@ func TestValidConfigsStart(t *testing.T) {
 			accepted := 0
 			for _, e := range entries {
 				if e.Key == "node/data_dir" {
-					continue // it would be made here
+					continue // it would create directories in the source tree
 				}
 				if backend != "solo" && !strings.HasPrefix(e.Key, "consensus/timing/") && !strings.HasPrefix(e.Key, "consensus/log/") {
-					continue // means the same with every backend
+					continue // the setting behaves the same with every backend
 				}
 				for _, value := range around(e.Value) {
 					if startsIfValid(t, backend, e.Key, value) {
@@ -50,11 +50,11 @@ func TestValidConfigsStart(t *testing.T) {
 				}
 			}
 			if accepted < 10 {
-				t.Errorf("only %d values were accepted; does the test still try possible ones?", accepted)
+				t.Errorf("only %d values were accepted; does the test still generate valid values?", accepted)
 			}
 			for _, option := range optionsOf(t, backend) {
 				if !startsIfValid(t, backend, "consensus/options/"+option.name, option.value) {
-					t.Errorf("%s=%s is refused, which the schema allows", option.name, option.value)
+					t.Errorf("%s=%s was rejected although the schema allows it", option.name, option.value)
 				}
 			}
 		})
@@ -88,7 +88,7 @@ func optionsOf(t *testing.T, backend string) (all []option) {
 	for _, s := range settings {
 		for value := range strings.SplitSeq(strings.ReplaceAll(s.Range, " to ", ", "), ", ") {
 			if s.Name == "log_segment_bytes" && value == "1073741824" {
-				continue // it is filled with zeros at once
+				continue // the whole segment would be zero-filled at startup
 			}
 			all = append(all, option{s.Name, value})
 		}
@@ -131,7 +131,7 @@ func start(ctx context.Context, cfg configs.Config, key string) error {
 		return err
 	}
 	if strings.HasPrefix(key, "kafka/") {
-		return nil // nothing else uses it
+		return nil // only the broker uses Kafka settings
 	}
 	for range 2 { // the second start must accept what the first one wrote
 		dir, err := datadir.Open(cfg.Node.DataDir, node.Identity(cfg))
@@ -157,7 +157,7 @@ func start(ctx context.Context, cfg configs.Config, key string) error {
 }
 
 // Backend and certificate errors that would stop a start are reported like any other problem, with key and line.
-func TestProblemsBeyondTheFile(t *testing.T) {
+func TestStartupProblemsAreReported(t *testing.T) {
 	t.Chdir(t.TempDir())
 	must := func(err error) {
 		t.Helper()
@@ -177,12 +177,12 @@ func TestProblemsBeyondTheFile(t *testing.T) {
 			"x.yaml:4:19: consensus/timing/leader_lease: 1ms is too short for hashicorp-raft, the least is 5ms",
 		},
 		{
-			"an election that never comes",
+			"an election timeout that is too long",
 			"consensus:\n  timing:\n    election_timeout: 2h\n",
 			"x.yaml:3:23: consensus/timing/election_timeout: 2h0m0s is too long for etcd-raft, the most is 1h0m0s",
 		},
 		{
-			"more nodes than the backend takes",
+			"more nodes than the backend supports",
 			"cluster:\n  peers:\n" + peers.String() + "consensus: { backend: etcd-raft }\n",
 			"consensus/peers: has 10 nodes, the most that etcd-raft takes is 9",
 		},
@@ -192,7 +192,7 @@ func TestProblemsBeyondTheFile(t *testing.T) {
 			"x.yaml:2:12: kafka/wal.dir: x.pem is not a directory",
 		},
 		{
-			"a file that is no certificate",
+			"a file that is not a certificate",
 			"listeners:\n  - name: a\n    bind: 127.0.0.1:1\n    tls: { cert: x.pem, key: x.pem }\n",
 			"x.yaml:4:18: listeners/0/tls: tls: failed to find any PEM data in certificate input",
 		},

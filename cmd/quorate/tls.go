@@ -21,7 +21,7 @@ type tlsFlags struct {
 	ca, cert, key, serverName string
 }
 
-// The environment variables of the flags of the same names.
+// The environment variables that correspond to the flags.
 const (
 	tlsVariable           = "QUORATE_TLS"
 	tlsCAVariable         = "QUORATE_TLS_CA"
@@ -46,7 +46,7 @@ func (f *tlsFlags) config() (*tls.Config, error) {
 	if !f.on && !f.insecure && f.ca == "" && f.cert == "" && f.key == "" && f.serverName == "" {
 		return nil, nil
 	}
-	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: f.serverName, InsecureSkipVerify: f.insecure} //nolint:gosec // it is what the flag says
+	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: f.serverName, InsecureSkipVerify: f.insecure} //nolint:gosec // explicitly requested by the flag
 	if f.ca != "" {
 		pem, err := os.ReadFile(f.ca)
 		if err != nil {
@@ -81,7 +81,7 @@ func tlsReason(err error) string {
 		return "its certificate is signed by an unknown authority: name it with --tls-ca"
 	}
 	if name, ok := errors.AsType[x509.HostnameError](err); ok {
-		return fmt.Sprintf("its certificate is not for %s: give the name in it with --tls-server-name", name.Host)
+		return fmt.Sprintf("its certificate is not for %s: pass its name with --tls-server-name", name.Host)
 	}
 	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok {
 		return "its certificate is not valid: " + invalid.Error()
@@ -89,7 +89,7 @@ func tlsReason(err error) string {
 	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
 		return "it does not use TLS: omit the --tls flags"
 	}
-	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" { // crypto/tls, for an alert
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" { // how crypto/tls reports an alert
 		if strings.Contains(op.Err.Error(), "certificate required") {
 			return "it requires a client certificate: give one with --tls-cert and --tls-key"
 		}

@@ -35,7 +35,7 @@ func newTopicCreate(conn *connection) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return conn.talk(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				created, err := kadm.NewClient(client).CreateTopics(ctx, partitions, replicas, configs, names...)
 				if err != nil {
 					return explain(err, "")
@@ -141,7 +141,7 @@ type partitionRow struct {
 type topicDescription struct {
 	Name       string            `json:"name"`
 	ID         string            `json:"id"`
-	Configs    map[string]string `json:"configs"` // those that were set
+	Configs    map[string]string `json:"configs"` // explicitly set values only
 	Partitions []partitionRow    `json:"partitions"`
 }
 
@@ -227,7 +227,7 @@ func newTopicDelete(conn *connection) *cobra.Command {
 		Short: "Delete topics and their records",
 		Args:  arguments(1, -1),
 		RunE: func(cmd *cobra.Command, names []string) error {
-			return conn.talk(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				deleted, err := kadm.NewClient(client).DeleteTopics(ctx, names...)
 				if err != nil {
 					return explain(err, "")

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// everywhereLimit bounds how long a command waits for brokers to show what it did.
+	// everywhereLimit bounds how long a command waits for brokers to see its change.
 	everywhereLimit = 5 * time.Second
 	everywherePoll  = 10 * time.Millisecond
 )
@@ -22,11 +22,11 @@ const (
 // topicIDs maps topic names to the ids that the controller returned.
 type topicIDs map[string]kadm.TopicID
 
-// shownEverywhere waits until every live broker lists the topics or, if the argument there is
+// shownEverywhere waits until every live broker lists the topics or, if exists is
 // false, until none does. The other brokers learn of a change slightly after the controller, and
 // the next command may ask any of them. Slow brokers are reported to w; that is not an error,
 // because the change is committed.
-func shownEverywhere(ctx context.Context, client *kgo.Client, w io.Writer, topics topicIDs, there bool) error {
+func shownEverywhere(ctx context.Context, client *kgo.Client, w io.Writer, topics topicIDs, exists bool) error {
 	if len(topics) == 0 {
 		return nil
 	}
@@ -39,14 +39,14 @@ func shownEverywhere(ctx context.Context, client *kgo.Client, w io.Writer, topic
 	late := make([]bool, len(brokers))
 	var asked sync.WaitGroup
 	for i, b := range brokers {
-		asked.Go(func() { late[i] = !shownAt(ctx, client.Broker(int(b.NodeID)), topics, there) })
+		asked.Go(func() { late[i] = !shownAt(ctx, client.Broker(int(b.NodeID)), topics, exists) })
 	}
 	asked.Wait()
 	for i, b := range brokers {
 		if !late[i] {
 			continue
 		}
-		if _, err := fmt.Fprintf(w, "broker %d does not show it yet\n", b.NodeID); err != nil {
+		if _, err := fmt.Fprintf(w, "broker %d has not seen the change yet\n", b.NodeID); err != nil {
 			return err
 		}
 	}
@@ -55,12 +55,12 @@ func shownEverywhere(ctx context.Context, client *kgo.Client, w io.Writer, topic
 
 // shownAt asks one broker until it shows the topics, or none of them. It returns false if ctx ends
 // first. An unreachable broker may come back.
-func shownAt(ctx context.Context, broker *kgo.Broker, topics topicIDs, there bool) bool {
+func shownAt(ctx context.Context, broker *kgo.Broker, topics topicIDs, exists bool) bool {
 	tick := time.NewTicker(everywherePoll)
 	defer tick.Stop()
 	for {
 		resp, err := metadataOf(topics).RequestWith(ctx, broker)
-		if err == nil && shown(resp, topics, there) {
+		if err == nil && shown(resp, topics, exists) {
 			return true
 		}
 		select {
@@ -82,11 +82,11 @@ func metadataOf(topics topicIDs) *kmsg.MetadataRequest {
 	return req
 }
 
-// shown reports whether a broker's answer has all of the topics, or, if the argument there is
+// shown reports whether a broker's answer has all of the topics, or, if exists is
 // false, none: another topic of the same name does not count.
-func shown(resp *kmsg.MetadataResponse, topics topicIDs, there bool) bool {
+func shown(resp *kmsg.MetadataResponse, topics topicIDs, exists bool) bool {
 	return !slices.ContainsFunc(resp.Topics, func(t kmsg.MetadataResponseTopic) bool {
 		has := t.Topic != nil && t.ErrorCode == 0 && topics[*t.Topic] == kadm.TopicID(t.TopicID)
-		return has != there
+		return has != exists
 	})
 }

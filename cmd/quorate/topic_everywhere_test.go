@@ -22,18 +22,18 @@ func TestShown(t *testing.T) {
 		topics        []kmsg.MetadataResponseTopic
 		created, gone bool
 	}{
-		{"all there", []kmsg.MetadataResponseTopic{topic("a", mine, 0), topic("b", mine, 0)}, true, false},
-		{"one there", []kmsg.MetadataResponseTopic{topic("a", mine, 0), topic("b", kadm.TopicID{}, unknown)}, false, false},
-		{"none there", []kmsg.MetadataResponseTopic{topic("a", kadm.TopicID{}, unknown), topic("b", kadm.TopicID{}, unknown)}, false, true},
-		{"made again", []kmsg.MetadataResponseTopic{topic("a", other, 0), topic("b", other, 0)}, false, true},
+		{"all present", []kmsg.MetadataResponseTopic{topic("a", mine, 0), topic("b", mine, 0)}, true, false},
+		{"one present", []kmsg.MetadataResponseTopic{topic("a", mine, 0), topic("b", kadm.TopicID{}, unknown)}, false, false},
+		{"none present", []kmsg.MetadataResponseTopic{topic("a", kadm.TopicID{}, unknown), topic("b", kadm.TopicID{}, unknown)}, false, true},
+		{"recreated", []kmsg.MetadataResponseTopic{topic("a", other, 0), topic("b", other, 0)}, false, true},
 	} {
 		resp := kmsg.NewPtrMetadataResponse()
 		resp.Topics = tt.topics
 		if got := shown(resp, asked, true); got != tt.created {
-			t.Errorf("%s: created is shown: %v", tt.name, got)
+			t.Errorf("%s: got creation visible = %v, want %v", tt.name, got, tt.created)
 		}
 		if got := shown(resp, asked, false); got != tt.gone {
-			t.Errorf("%s: deleted is shown: %v", tt.name, got)
+			t.Errorf("%s: got deletion visible = %v, want %v", tt.name, got, tt.gone)
 		}
 	}
 }

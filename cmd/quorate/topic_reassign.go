@@ -48,7 +48,7 @@ in sync, the old one is removed. With --wait the command returns when all are mo
 	cmd.Flags().Int32Var(&r.to, "to", 0, "the `broker` to move them to")
 	cmd.Flags().BoolVar(&r.list, "list", false, "only list the reassignments in progress")
 	cmd.Flags().BoolVar(&r.cancel, "cancel", false, "cancel the reassignments in progress; the old replicas stay")
-	cmd.Flags().BoolVar(&r.wait, "wait", false, "wait until the replicas are moved, for as long as --timeout")
+	cmd.Flags().BoolVar(&r.wait, "wait", false, "wait until the replicas are moved, for up to --timeout")
 	r.out.register(cmd)
 	return cmd
 }
@@ -133,8 +133,8 @@ func alterAssignments(ctx context.Context, adm *kadm.Client, req kadm.AlterParti
 	return nil
 }
 
-// underWay asks for the reassignments of the topics that are named, or of all.
-func underWay(ctx context.Context, adm *kadm.Client, names []string) ([]kadm.ListPartitionReassignmentsResponse, error) {
+// listReassignments asks for the reassignments of the topics that are named, or of all.
+func listReassignments(ctx context.Context, adm *kadm.Client, names []string) ([]kadm.ListPartitionReassignmentsResponse, error) {
 	var asked kadm.TopicsSet
 	if len(names) > 0 {
 		topics, err := partitionsOf(ctx, adm, names...)
@@ -154,7 +154,7 @@ func (r *reassignment) awaitEnd(ctx context.Context, adm *kadm.Client, names []s
 	tick := time.NewTicker(reassignPoll)
 	defer tick.Stop()
 	for {
-		left, err := underWay(ctx, adm, names)
+		left, err := listReassignments(ctx, adm, names)
 		if err != nil || len(left) == 0 {
 			return err
 		}
@@ -167,7 +167,7 @@ func (r *reassignment) awaitEnd(ctx context.Context, adm *kadm.Client, names []s
 }
 
 func (r *reassignment) stop(ctx context.Context, cmd *cobra.Command, adm *kadm.Client, names []string) error {
-	left, err := underWay(ctx, adm, names)
+	left, err := listReassignments(ctx, adm, names)
 	if err != nil {
 		return err
 	}
@@ -194,7 +194,7 @@ type reassignRow struct {
 }
 
 func (r *reassignment) print(ctx context.Context, cmd *cobra.Command, adm *kadm.Client, names []string) error {
-	left, err := underWay(ctx, adm, names)
+	left, err := listReassignments(ctx, adm, names)
 	if err != nil {
 		return err
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// trimming holds the flags of `topic trim`.
-type trimming struct {
+// trimFlags holds the flags of `topic trim`.
+type trimFlags struct {
 	partitions []int32
 	before     string
 	out        output
@@ -26,7 +26,7 @@ type trimRow struct {
 }
 
 func newTopicTrim(conn *connection) *cobra.Command {
-	t := &trimming{}
+	t := &trimFlags{}
 	cmd := &cobra.Command{
 		Use:   "trim NAME",
 		Short: "Delete a partition's records before an offset",
@@ -53,7 +53,7 @@ Records of topics that are only compacted cannot be deleted this way.`,
 }
 
 // offset returns the offset to request, or -1 for the end.
-func (t *trimming) offset() (int64, error) {
+func (t *trimFlags) offset() (int64, error) {
 	if t.before == "end" {
 		return -1, nil
 	}
@@ -69,7 +69,7 @@ func (t *trimming) offset() (int64, error) {
 	return before, nil
 }
 
-func (t *trimming) run(ctx context.Context, cmd *cobra.Command, adm *kadm.Client, name string, before int64) error {
+func (t *trimFlags) run(ctx context.Context, cmd *cobra.Command, adm *kadm.Client, name string, before int64) error {
 	partitions := t.partitions
 	if len(partitions) == 0 {
 		topics, err := partitionsOf(ctx, adm, name)
@@ -90,7 +90,7 @@ func (t *trimming) run(ctx context.Context, cmd *cobra.Command, adm *kadm.Client
 	list, rows := []trimRow{}, [][]any{}
 	for _, d := range deleted.Sorted() {
 		if d.Err != nil {
-			errs = append(errs, fmt.Errorf("trim %s, partition %d: %w", name, d.Partition, explain(d.Err, trimWords(d.Err))))
+			errs = append(errs, fmt.Errorf("trim %s, partition %d: %w", name, d.Partition, explain(d.Err, trimErrorMessage(d.Err))))
 			continue
 		}
 		list = append(list, trimRow{d.Topic, d.Partition, d.LowWatermark})
@@ -102,8 +102,8 @@ func (t *trimming) run(ctx context.Context, cmd *cobra.Command, adm *kadm.Client
 	return errors.Join(errs...)
 }
 
-// trimWords explains why records cannot be deleted, since the response has no message field.
-func trimWords(err error) string {
+// trimErrorMessage explains why records cannot be deleted, since the response has no message field.
+func trimErrorMessage(err error) string {
 	switch {
 	case errors.Is(err, kerr.PolicyViolation):
 		return "the topic is only compacted; add delete to its cleanup.policy first"

@@ -141,7 +141,7 @@ func newTxnAbort(conn *connection) *cobra.Command {
 			if hanging.on {
 				return conn.admin(cmd, func(ctx context.Context, adm *kadm.Client) error { return abortHanging(ctx, cmd, adm, hanging) })
 			}
-			return conn.talk(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				return eachName(ids, func(id string) error { return abortTxn(ctx, cmd, client, id) })
 			})
 		},

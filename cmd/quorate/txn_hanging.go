@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// hangingFlags choose transactions that are open in a partition although no coordinator has them.
+// hangingFlags select transactions that are open in a partition but unknown to every coordinator.
 type hangingFlags struct {
 	on        bool
 	olderThan time.Duration

@@ -54,8 +54,8 @@ func parent(cmd *cobra.Command, children ...*cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// notTogether refuses two flags that contradict each other.
-func notTogether(cmd *cobra.Command, one, other string) error {
+// mutuallyExclusive refuses two flags that contradict each other.
+func mutuallyExclusive(cmd *cobra.Command, one, other string) error {
 	if cmd.Flags().Changed(one) && cmd.Flags().Changed(other) {
 		return usagef("--%s and --%s cannot be used together", one, other)
 	}
@@ -71,7 +71,7 @@ func oneOf(flag, value string, values ...string) error {
 	return usagef("--%s is %q, which is not %s or %s", flag, value, strings.Join(values[:last], ", "), values[last])
 }
 
-// usageTemplate is cobra's, shorter, and with flags as people type them.
+// usageTemplate is a shorter version of cobra's template that shows flags as users type them.
 const usageTemplate = `Usage:
   {{if .HasAvailableSubCommands}}{{.CommandPath}} COMMAND{{else}}{{.UseLine}}{{end}}{{if .HasExample}}
 

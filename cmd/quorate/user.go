@@ -51,7 +51,7 @@ func newUserPassword(conn *connection, create bool) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return conn.talk(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+		return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 			changed, err := setPassword(ctx, client, name, password, create)
 			report := cmd.OutOrStdout()
 			if *generate && changed { // even after an error: it may be the only password that works now
@@ -67,12 +67,12 @@ func newUserPassword(conn *connection, create bool) *cobra.Command {
 	return cmd
 }
 
-// userName accepts a user as ACLs spell it, too.
+// userName strips the optional "User:" prefix that ACLs use.
 func userName(arg string) string { return strings.TrimPrefix(arg, "User:") }
 
 func newPassword(cmd *cobra.Command, name, file string, generate bool) (string, error) {
 	if generate {
-		return rand.Text(), notTogether(cmd, "generate", "new-password-file")
+		return rand.Text(), mutuallyExclusive(cmd, "generate", "new-password-file")
 	}
 	password, err := readPassword(cmd, "--new-password-file", file, "New password for "+name)
 	if err != nil || file != "" {
@@ -172,7 +172,7 @@ re-authenticate. To lock a user out at once, remove its ACLs too.`,
 			if name == conn.login.user {
 				return usagef("you are logged in as %s; log in as another administrator to delete this one", name)
 			}
-			return conn.talk(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
+			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				broker, credentials, err := credentialsOf(ctx, client, name)
 				if err != nil {
 					return err

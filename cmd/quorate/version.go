@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// version is set by a release build; otherwise the module's own is shown.
+// version is set by a release build; otherwise the module version is shown.
 var version = ""
 
 func newVersion() *cobra.Command {

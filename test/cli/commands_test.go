@@ -106,22 +106,22 @@ func exits(ts *testscript.TestScript, _ bool, args []string) {
 	}
 }
 
-// insides are internal terms that an operator should never see.
-var insides = regexp.MustCompile(`dial tcp|listen tcp|bind:|syscall|goroutine|panic|context |rpc error|strconv|%!|level=`)
+// internalTerms are internal terms that an operator should never see.
+var internalTerms = regexp.MustCompile(`dial tcp|listen tcp|bind:|syscall|goroutine|panic|context |rpc error|strconv|%!|level=`)
 
 // sentence PATTERN checks that all of stderr is one human-readable line that matches.
 func sentence(ts *testscript.TestScript, _ bool, args []string) {
 	if len(args) != 1 {
 		ts.Fatalf("usage: sentence PATTERN")
 	}
-	said := ts.ReadFile("stderr")
+	output := ts.ReadFile("stderr")
 	switch {
-	case !strings.HasPrefix(said, "quorate: ") || strings.Count(said, "\n") != 1:
-		ts.Fatalf("not one sentence:\n%s", said)
-	case insides.MatchString(said):
-		ts.Fatalf("not human-readable (%q):\n%s", insides.FindString(said), said)
-	case !regexp.MustCompile("(?m)" + args[0]).MatchString(said):
-		ts.Fatalf("no match for %q:\n%s", args[0], said)
+	case !strings.HasPrefix(output, "quorate: ") || strings.Count(output, "\n") != 1:
+		ts.Fatalf("not one sentence:\n%s", output)
+	case internalTerms.MatchString(output):
+		ts.Fatalf("not human-readable (%q):\n%s", internalTerms.FindString(output), output)
+	case !regexp.MustCompile("(?m)" + args[0]).MatchString(output):
+		ts.Fatalf("no match for %q:\n%s", args[0], output)
 	}
 }
 
@@ -143,7 +143,7 @@ func eventually(ts *testscript.TestScript, _ bool, args []string) {
 func addressesOf(ts *testscript.TestScript, _ bool, args []string) {
 	reserved, err := ports.Reserve(len(args))
 	ts.Check(err)
-	ts.Defer(func() { _ = reserved.Release() }) // with the script
+	ts.Defer(func() { _ = reserved.Release() }) // when the script ends
 	for i, name := range args {
 		ts.Setenv(name, net.JoinHostPort("127.0.0.1", strconv.Itoa(reserved.Numbers[i])))
 	}
@@ -154,7 +154,7 @@ func occupy(ts *testscript.TestScript, _ bool, args []string) {
 	for _, addr := range args {
 		l, err := net.Listen("tcp", addr)
 		ts.Check(err)
-		ts.Defer(func() { _ = l.Close() }) // with the script
+		ts.Defer(func() { _ = l.Close() }) // when the script ends
 	}
 }
 
@@ -175,7 +175,7 @@ func ready(ts *testscript.TestScript, _ bool, args []string) {
 // alone waits until no consensus plugin started in the script's folder is running; with !, until one is.
 func alone(ts *testscript.TestScript, neg bool, _ []string) {
 	work := ts.Getenv("WORK")
-	await(ts, fmt.Sprintf("no plugin to be %v", !neg), func(context.Context) (bool, string) {
+	await(ts, fmt.Sprintf("plugin running = %v", neg), func(context.Context) (bool, string) {
 		var left []string
 		processes, err := filepath.Glob("/proc/[0-9]*")
 		ts.Check(err)
@@ -202,9 +202,9 @@ func sum(ts *testscript.TestScript, _ bool, args []string) {
 func paste(ts *testscript.TestScript, _ bool, args []string) {
 	var lines []string
 	await(ts, "two lines to paste", func(context.Context) (bool, string) {
-		said := ts.ReadFile(args[0])
-		lines = indented.FindAllString(said, -1)
-		return len(lines) == 2, said
+		output := ts.ReadFile(args[0])
+		lines = indented.FindAllString(output, -1)
+		return len(lines) == 2, output
 	})
 	var out strings.Builder
 	for _, line := range lines {

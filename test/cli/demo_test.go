@@ -27,7 +27,7 @@ import (
 func TestDemo(t *testing.T) {
 	d := startDemo(t)
 	d.await("records/s")
-	for _, step := range []struct{ command, told string }{
+	for _, step := range []struct{ command, want string }{
 		{"kill 2", "node 2 died; "},
 		{"restart 2", "node 2 started; all replicas are in sync after"},
 		{"pause 1", "node 1 is paused; "},
@@ -38,15 +38,15 @@ func TestDemo(t *testing.T) {
 		{"switch hashicorp-raft", "the cluster moved to hashicorp-raft"},
 	} {
 		d.input(step.command + "\r")
-		text := d.await(step.told)
+		text := d.await(step.want)
 		if !strings.HasPrefix(step.command, "kill 7") && !strings.Contains(text, "no acknowledged record lost") {
-			t.Errorf("%s is followed by %q", step.command, text)
+			t.Errorf("%s: got %q, want a report that no record was lost", step.command, text)
 		}
 	}
 	d.await("three nodes on hashicorp-raft")
 	d.input("quit\r")
 	if err := d.cmd.Wait(); err != nil {
-		t.Errorf("it exited with %v", err)
+		t.Errorf("the demo exited with %v", err)
 	}
 	d.nothingLeft()
 }
@@ -147,12 +147,12 @@ func (d *demo) await(text string) string {
 // nothingLeft waits until no process and no file of the demo is left.
 func (d *demo) nothingLeft() {
 	d.t.Helper()
-	awaitThat(d.t, "nothing of the demo is left", func() (bool, string) {
+	awaitThat(d.t, "the demo's processes and files to be removed", func() (bool, string) {
 		left := replicasBelow(d.temporary)
 		files, err := os.ReadDir(d.temporary)
 		return err == nil && len(left) == 0 && len(files) == 0, fmt.Sprintf("%v %v %v", left, files, err)
 	})
 	if err := d.cmd.Process.Signal(syscall.Signal(0)); !errors.Is(err, os.ErrProcessDone) {
-		d.t.Errorf("the demo itself: %v", err)
+		d.t.Errorf("signalling the demo: got %v, want os.ErrProcessDone", err)
 	}
 }

@@ -38,7 +38,7 @@ func TestVerifyKilled(t *testing.T) {
 				_ = cmd.Wait() // it is killed, or has already finished
 				close(ended)
 			}()
-			awaitThat(t, "it runs a replica", func() (bool, string) {
+			awaitThat(t, "a replica to start", func() (bool, string) {
 				select {
 				case <-ended:
 					return true, ""
@@ -51,7 +51,7 @@ func TestVerifyKilled(t *testing.T) {
 				killed++
 			}
 			<-ended
-			awaitThat(t, "nothing of it is left", func() (bool, string) {
+			awaitThat(t, "all processes, mounts and files to be removed", func() (bool, string) {
 				left := append(replicasBelow(temporary), mountsBelow(temporary)...)
 				files, err := os.ReadDir(temporary)
 				return err == nil && len(left) == 0 && len(files) == 0, fmt.Sprintf("%v %v %v", left, files, err)
@@ -59,7 +59,7 @@ func TestVerifyKilled(t *testing.T) {
 		})
 	}
 	if killed == 0 {
-		t.Error("nothing was killed while it ran")
+		t.Error("every run finished before it could be killed")
 	}
 }
 

@@ -12,7 +12,7 @@ type backlog struct {
 	partitions []waiting
 	homes      map[int32]*home // by broker
 	size, max  int64
-	roomy      *sync.Cond // size is below max
+	hasRoom    *sync.Cond // signalled when size drops below max
 	closed     bool
 }
 
@@ -21,12 +21,12 @@ type waiting struct {
 	indexes []int64
 	head    int   // position in indexes; earlier entries were taken
 	home    int32 // the broker whose workers take it
-	queued  bool  // in its home's ready
+	queued  bool  // listed in its home's ready queue
 }
 
 // home is the queue of one broker.
 type home struct {
-	ready []int32 // partitions with records, each once
+	ready []int32 // partitions that have records; no duplicates
 	wake  *sync.Cond
 }
 
@@ -38,7 +38,7 @@ type portion struct {
 
 func newBacklog(leaders []int32, brokers []int32, limit int64) *backlog {
 	b := &backlog{partitions: make([]waiting, len(leaders)), homes: map[int32]*home{}, max: limit}
-	b.roomy = sync.NewCond(&b.mu)
+	b.hasRoom = sync.NewCond(&b.mu)
 	for _, id := range brokers {
 		b.homes[id] = &home{wake: sync.NewCond(&b.mu)}
 	}
@@ -46,7 +46,7 @@ func newBacklog(leaders []int32, brokers []int32, limit int64) *backlog {
 	return b
 }
 
-// rehome follows a change of leaders.
+// rehome reassigns partitions to brokers after a leader change.
 func (b *backlog) rehome(leaders []int32) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -58,7 +58,7 @@ func (b *backlog) rehome(leaders []int32) {
 		if _, known := b.homes[leaders[p]]; known {
 			w.home = leaders[p]
 		} else if _, known := b.homes[w.home]; !known {
-			for id := range b.homes { // any broker will do: the batch goes to the leader at sending time
+			for id := range b.homes { // any broker will do: the batch goes to the leader when it is sent
 				w.home = id
 				break
 			}
@@ -101,12 +101,12 @@ func (b *backlog) awaitRoom(ctx context.Context) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for b.size >= b.max && ctx.Err() == nil {
-		b.roomy.Wait()
+		b.hasRoom.Wait()
 	}
 }
 
 // take waits for records for a broker and returns up to perRequest of them, at most
-// perBatch of a partition. It returns nothing if the backlog is closed and nothing
+// perBatch per partition. It returns nothing if the backlog is closed and nothing
 // is left.
 func (b *backlog) take(broker int32, perRequest, perBatch int) []portion {
 	b.mu.Lock()
@@ -134,7 +134,7 @@ func (b *backlog) take(broker int32, perRequest, perBatch int) []portion {
 		b.enqueue(p)
 	}
 	b.size -= int64(perRequest - left)
-	b.roomy.Broadcast()
+	b.hasRoom.Broadcast()
 	if b.closed && b.size == 0 {
 		b.wakeAll()
 	}
@@ -151,7 +151,7 @@ func (b *backlog) close() {
 
 // wakeAll wakes all waiters. The caller holds mu.
 func (b *backlog) wakeAll() {
-	b.roomy.Broadcast()
+	b.hasRoom.Broadcast()
 	for _, h := range b.homes {
 		h.wake.Broadcast()
 	}

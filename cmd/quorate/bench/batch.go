@@ -23,21 +23,21 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// stampBytes is the space at the start of a value for the run's and the record's
+// stampBytes is the space at the start of a value for the run id and the record
 // number.
 const stampBytes = 16
 
-// payloadBytes is how much random text the values are cut from.
+// payloadBytes is the size of the random text that values are cut from.
 const payloadBytes = 1 << 20
 
 // recordOverhead is the approximate size of a record without its key and value.
 const recordOverhead = 12
 
-// batcher builds record batches. It has scratch memory: one per worker.
+// batcher builds record batches. It reuses its buffers, so each worker needs its own.
 type batcher struct {
 	recordBytes int
 	keys        *keys  // nil: no keys
-	stamp       uint64 // of the run, in front of each value; 0: none
+	stamp       uint64 // run id that prefixes each value, or 0 for none
 	payload     []byte
 	compressor  kgo.Compressor // nil: no compression
 	builder     *record.Builder
@@ -113,7 +113,7 @@ func (b *batcher) compress(batch []byte) []byte {
 	return out
 }
 
-// stampOf returns the number of a record of the run with this stamp.
+// stampOf returns the record number in value, if it carries the given stamp.
 func stampOf(stamp uint64, value []byte) (index int64, ok bool) {
 	if len(value) < stampBytes || binary.BigEndian.Uint64(value) != stamp {
 		return 0, false

@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// In every codec, a batch is valid for a broker and has the requested records.
+// With every codec, a batch passes broker validation and holds the requested records.
 func TestBuild(t *testing.T) {
 	for name := range codecs {
 		for _, keyed := range []bool{false, true} {
@@ -22,7 +22,7 @@ func TestBuild(t *testing.T) {
 				t.Fatal(err)
 			}
 			indexes := []int64{3, 4, 1 << 40}
-			for range 2 { // its memory is reused
+			for range 2 { // the second build reuses the buffers
 				checkBatch(t, name, keyed, b.build(indexes), indexes)
 			}
 		}
@@ -41,10 +41,10 @@ func checkBatch(t *testing.T, codec string, keyed bool, built []byte, indexes []
 		}
 		i, ok := stampOf(7, r.Value)
 		if !ok || len(r.Value) != 100 || (r.Key != nil) != keyed {
-			t.Fatalf("%s, keyed %v: record %+v", codec, keyed, r)
+			t.Fatalf("%s, keyed %v: unexpected record %+v", codec, keyed, r)
 		}
 		if keyed && !bytes.Equal(r.Key, newKeys(5, Sequential).append(nil, i)) {
-			t.Errorf("record %d has key %s", i, r.Key)
+			t.Errorf("record %d has the wrong key %s", i, r.Key)
 		}
 		got = append(got, i)
 	}
@@ -53,12 +53,12 @@ func checkBatch(t *testing.T, codec string, keyed bool, built []byte, indexes []
 	}
 }
 
-// Every record is taken once, from the home of its partition, even when homes change.
+// Every record is taken once, from its partition's leader, even when leaders change.
 func TestBacklog(t *testing.T) {
 	b := newBacklog([]int32{1, 2, 1}, []int32{1, 2}, 100)
 	modulo := func(i int64) int32 { return int32(i % 3) }
 	if dropped := b.push(0, 9, modulo); dropped != 0 {
-		t.Fatalf("%d dropped", dropped)
+		t.Fatalf("dropped %d records, want 0", dropped)
 	}
 	seen := set{}
 	take := func(broker int32, perRequest, perBatch int, want ...int64) {
@@ -67,7 +67,7 @@ func TestBacklog(t *testing.T) {
 		for _, x := range b.take(broker, perRequest, perBatch) {
 			for _, i := range x.indexes {
 				if modulo(i) != x.partition || !seen.add(i) {
-					t.Errorf("record %d in partition %d, or twice", i, x.partition)
+					t.Errorf("record %d was taken twice or from the wrong partition (%d)", i, x.partition)
 				}
 				got = append(got, i)
 			}
@@ -77,14 +77,14 @@ func TestBacklog(t *testing.T) {
 		}
 	}
 	take(2, 2, 5, 1, 4)
-	take(1, 100, 2, 0, 3, 2, 5) // two of each
+	take(1, 100, 2, 0, 3, 2, 5) // two per partition
 	b.rehome([]int32{2, 2, 2})
 	if dropped := b.push(9, 10, modulo); dropped != 0 {
-		t.Fatalf("%d dropped", dropped)
+		t.Fatalf("dropped %d records, want 0", dropped)
 	}
 	take(2, 100, 100, 6, 9, 7, 8)
 	if dropped := b.push(10, 210, modulo); dropped != 100 {
-		t.Errorf("%d dropped of 200, with room for 100", dropped)
+		t.Errorf("dropped %d of 200 records, want 100", dropped)
 	}
 	b.close()
 	for range 100 {

@@ -21,7 +21,7 @@ type ConsumeConfig struct {
 	Records  int64
 	Duration time.Duration
 	Warmup   time.Duration // the first part of the run; it is not measured
-	// Connections share the partitions among them.
+	// Connections is the number of clients that the partitions are divided among.
 	Connections int
 	// PartitionBytes and FetchBytes bound what a fetch returns per partition and in total.
 	PartitionBytes, FetchBytes int32
@@ -35,7 +35,7 @@ type ConsumeConfig struct {
 // span is a partition's start offset and, if the run ends there, its end offset.
 type span struct{ from, to int64 }
 
-// consumer is one run.
+// consumer holds the state of one consume run.
 type consumer struct {
 	ConsumeConfig
 	spans   map[int32]span
@@ -44,10 +44,10 @@ type consumer struct {
 
 	failed  failures
 	lost    atomic.Int64
-	records atomic.Int64 // all
+	records atomic.Int64 // including the warm-up
 	bytes   atomic.Int64
 	last    atomic.Int64 // when the last record arrived, nanoseconds since epoch
-	open    atomic.Int64 // partitions that are not read to their end
+	open    atomic.Int64 // partitions not yet read to the end
 }
 
 // Consume runs a workload. Data loss that the client saw is in the result.
@@ -73,12 +73,12 @@ func (k *consumer) prepare(ctx context.Context) error {
 		return err
 	}
 	defer client.Close()
-	asking, cancel := context.WithTimeout(ctx, k.Timeout)
+	lookupCtx, cancel := context.WithTimeout(ctx, k.Timeout)
 	defer cancel()
-	if _, err := discover(asking, client, k.Topic, 1); err != nil {
+	if _, err := discover(lookupCtx, client, k.Topic, 1); err != nil {
 		return err
 	}
-	if k.spans, err = spansOf(asking, client, k.Topic, k.FromEnd); err != nil {
+	if k.spans, err = spansOf(lookupCtx, client, k.Topic, k.FromEnd); err != nil {
 		return err
 	}
 	for _, s := range k.spans {
@@ -149,7 +149,7 @@ func spansNow(ctx context.Context, client *kgo.Client, topic string, fromEnd boo
 	return spans, nil
 }
 
-// untilEnd reports whether the end of the topic ends the run.
+// untilEnd reports whether the run stops at the end of the topic.
 func (k *consumer) untilEnd() bool { return k.Duration == 0 && k.Records == 0 }
 
 func (k *consumer) run(ctx context.Context) (*ConsumeResult, error) {
@@ -183,7 +183,7 @@ func (k *consumer) run(ctx context.Context) (*ConsumeResult, error) {
 	return r, nil
 }
 
-// note counts what was read.
+// note counts the fetched records and errors.
 func (k *consumer) note(fetches kgo.Fetches) {
 	fetches.EachError(func(_ string, partition int32, err error) {
 		if errors.Is(err, context.Canceled) {
@@ -225,8 +225,8 @@ func (k *consumer) watch(done <-chan struct{}, r *ConsumeResult) (err error) {
 	defer progress.Stop()
 	warm := time.NewTimer(k.Warmup)
 	defer warm.Stop()
-	patience := time.NewTicker(time.Second)
-	defer patience.Stop()
+	timeout := time.NewTicker(time.Second)
+	defer timeout.Stop()
 	var up <-chan time.Time
 	if k.Duration > 0 {
 		timer := time.NewTimer(k.Duration)
@@ -236,8 +236,8 @@ func (k *consumer) watch(done <-chan struct{}, r *ConsumeResult) (err error) {
 	var begun usage
 	var began time.Time
 	var own time.Duration
-	var records, bytes, told, toldBytes int64
-	toldAt := r.Start
+	var records, bytes, reported, reportedBytes int64
+	reportedAt := r.Start
 	for {
 		select {
 		case <-warm.C:
@@ -247,15 +247,15 @@ func (k *consumer) watch(done <-chan struct{}, r *ConsumeResult) (err error) {
 			}
 		case <-up:
 			k.cancel()
-		case <-patience.C:
+		case <-timeout.C:
 			if silent := time.Since(epoch.Add(time.Duration(k.last.Load()))); silent > k.Timeout && k.Duration == 0 {
 				return fmt.Errorf("no record arrived for %v; %d were read", silent.Round(time.Second), k.records.Load())
 			}
 		case <-progress.C:
 			if k.Progress != nil && k.ProgressEvery > 0 {
 				now, n, b := time.Now(), k.records.Load(), k.bytes.Load()
-				k.Progress(Progress{What: "read", Records: n - told, Bytes: b - toldBytes, For: now.Sub(toldAt)})
-				told, toldBytes, toldAt = n, b, now
+				k.Progress(Progress{What: "read", Records: n - reported, Bytes: b - reportedBytes, For: now.Sub(reportedAt)})
+				reported, reportedBytes, reportedAt = n, b, now
 			}
 		case <-done:
 			end := time.Now()

@@ -44,11 +44,11 @@ type arrivals struct {
 	acked, seen  set
 	wanted       int64 // acknowledged and not seen
 	count, twice int64
-	changed      chan struct{} // has a value after a change; cap 1
+	changed      chan struct{} // signals a change; capacity 1
 }
 
-// EndToEnd produces at a rate, which must be set, reads the records again, and
-// measures how long both took together.
+// EndToEnd produces at a rate, which must be set, reads the records back, and
+// measures the end-to-end latency.
 func EndToEnd(ctx context.Context, c ProduceConfig) (*EndToEndResult, error) {
 	p, err := newProducer(ctx, c)
 	if err != nil {
@@ -57,9 +57,9 @@ func EndToEnd(ctx context.Context, c ProduceConfig) (*EndToEndResult, error) {
 	defer p.close()
 	a := &arrivals{stamp: rand.Uint64() | 1, latency: newHistogram(), changed: make(chan struct{}, 1)} //nolint:gosec // not a secret
 	p.stamp, p.observe = a.stamp, a.acknowledged
-	asking, cancel := context.WithTimeout(ctx, c.Timeout)
+	lookupCtx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	spans, err := spansOf(asking, p.clients[0], c.Topic.Name, true)
+	spans, err := spansOf(lookupCtx, p.clients[0], c.Topic.Name, true)
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +85,7 @@ func EndToEnd(ctx context.Context, c ProduceConfig) (*EndToEndResult, error) {
 			a.note(reader.PollFetches(reading))
 		}
 	})
-	r, err := p.carry(ctx, workers)
+	r, err := p.execute(ctx, workers)
 	missing := int64(0)
 	if err == nil {
 		missing = a.await(ctx, c.Timeout)
@@ -142,9 +142,9 @@ func (a *arrivals) note(fetches kgo.Fetches) {
 }
 
 // await waits until everything that was acknowledged has come back, and returns how
-// many records have not when patience or ctx ends.
-func (a *arrivals) await(ctx context.Context, patience time.Duration) int64 {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+// many records are still missing at the timeout.
+func (a *arrivals) await(ctx context.Context, timeout time.Duration) int64 {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	for {
 		a.mu.Lock()

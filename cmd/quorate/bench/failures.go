@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// mostKinds bounds how many kinds of errors are told apart.
-const mostKinds = 50
+// maxErrorKinds bounds the number of distinct error kinds.
+const maxErrorKinds = 50
 
 // failures counts errors by kind.
 type failures struct {
@@ -29,7 +29,7 @@ func (f *failures) add(err error, n int64) {
 	if f.kinds == nil {
 		f.kinds = map[string]int64{}
 	}
-	if _, known := f.kinds[kind]; !known && len(f.kinds) >= mostKinds {
+	if _, known := f.kinds[kind]; !known && len(f.kinds) >= maxErrorKinds {
 		kind = "others"
 	}
 	f.kinds[kind] += n
@@ -58,9 +58,9 @@ func kindOf(err error) string {
 	return err.Error()
 }
 
-// mayPass reports whether to retry after an error: if it is retriable, or the broker did not
+// isRetriable reports whether an error is transient: Kafka marks it retriable, or the broker did not
 // answer.
-func mayPass(err error) bool {
+func isRetriable(err error) bool {
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		return code.Retriable
 	}

@@ -11,7 +11,7 @@ import (
 const (
 	Uniform    = "uniform"    // all keys equally likely
 	Zipf       = "zipf"       // the k-th key in proportion to 1/k
-	Sequential = "sequential" // one after the other
+	Sequential = "sequential" // round-robin
 )
 
 // keys derives every record's key, and thus its partition, deterministically from its number.
@@ -25,7 +25,7 @@ func newKeys(count int64, distribution string) *keys {
 	return &keys{count, distribution, kgo.StickyKeyPartitioner(nil).ForTopic("")}
 }
 
-// of returns the number of the key of record i.
+// of returns the key number for record i.
 func (k *keys) of(i int64) int64 {
 	switch k.distribution {
 	case Sequential:

@@ -8,15 +8,15 @@ import (
 )
 
 // Latencies are recorded in microseconds, with three significant digits. Values above
-// longestLatency are clamped.
-const longestLatency = int64(10 * time.Minute / time.Microsecond)
+// maxLatency are clamped.
+const maxLatency = int64(10 * time.Minute / time.Microsecond)
 
-func newHistogram() *hdr.Histogram { return hdr.New(1, longestLatency, 3) }
+func newHistogram() *hdr.Histogram { return hdr.New(1, maxLatency, 3) }
 
 // note adds n records with the same latency.
 func note(h *hdr.Histogram, d time.Duration, n int64) {
-	// Within the bounds it cannot fail.
-	_ = h.RecordValues(min(max(1, d.Microseconds()), longestLatency), n)
+	// RecordValues cannot fail for a clamped value.
+	_ = h.RecordValues(min(max(1, d.Microseconds()), maxLatency), n)
 }
 
 // Latency is a distribution in milliseconds.

@@ -8,12 +8,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// longestNap bounds a sleep that nothing can interrupt.
-const longestNap = 50 * time.Millisecond
+// maxSleep bounds a sleep that nothing can interrupt.
+const maxSleep = 50 * time.Millisecond
 
-// pacer sleeps with the precision of the kernel: a timer of the runtime may be a
-// millisecond late when the process is idle, which would be counted as latency of
-// the server. It holds its thread.
+// pacer sleeps with kernel precision: a runtime timer may be a
+// millisecond late when the process is idle, which would be counted as server
+// latency. It locks its OS thread.
 type pacer struct{}
 
 func newPacer() pacer {
@@ -27,8 +27,8 @@ func (pacer) stop() { runtime.UnlockOSThread() }
 
 func (pacer) until(ctx context.Context, t time.Time) {
 	for left := time.Until(t); left > 0 && ctx.Err() == nil; left = time.Until(t) {
-		nap := unix.NsecToTimespec(int64(min(left, longestNap)))
-		// A signal may end it early; the loop sees that.
+		nap := unix.NsecToTimespec(int64(min(left, maxSleep)))
+		// A signal may interrupt the sleep; the loop then retries.
 		_ = unix.Nanosleep(&nap, nil)
 	}
 }

@@ -18,16 +18,16 @@ const clockTicks = 100
 
 // Server is the resource usage of the server's processes.
 type Server struct {
-	PIDs []int `json:"pids"` // with their children: a broker's plugin
-	// CPUSeconds are user and system time of all of them, in the measured time.
+	PIDs []int `json:"pids"` // includes children, such as a broker's plugin
+	// CPUSeconds is their total user and system time during the measured period.
 	CPUSeconds float64 `json:"cpu_seconds"`
 	// CPUSecondsPerGB is the same per 10^9 bytes of values.
 	CPUSecondsPerGB float64 `json:"cpu_seconds_per_gb"`
 	RSSBytes        int64   `json:"rss_bytes"`      // at the end
-	PeakRSSBytes    int64   `json:"peak_rss_bytes"` // since the processes began
+	PeakRSSBytes    int64   `json:"peak_rss_bytes"` // since the processes started
 }
 
-// usage is what some processes have used so far.
+// usage is the cumulative resource usage of a set of processes.
 type usage struct {
 	pids      []int
 	cpu       time.Duration
@@ -52,7 +52,7 @@ func usageOf(roots []int) (usage, error) {
 	}
 	for todo := roots; len(todo) > 0; todo = todo[1:] {
 		if err := u.add(todo[0]); err != nil && (slices.Contains(roots, todo[0]) || !errors.Is(err, fs.ErrNotExist)) {
-			return u, err // a child may have ended meanwhile
+			return u, err // a child may have exited in the meantime
 		}
 		todo = append(todo, children[todo[0]]...)
 	}
@@ -69,9 +69,9 @@ func processTree() (map[int][]int, error) {
 	for _, name := range files {
 		fields, err := statFields(name)
 		if err != nil {
-			continue // it ended meanwhile
+			continue // the process has exited
 		}
-		pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(name))) // the pattern says that it is a number
+		pid, _ := strconv.Atoi(filepath.Base(filepath.Dir(name))) // the glob matches only pids
 		parent, err := strconv.Atoi(fields[1])
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", name, err)
@@ -81,7 +81,7 @@ func processTree() (map[int][]int, error) {
 	return children, nil
 }
 
-// statFields are the fields of a stat file after the name of the program, which may
+// statFields returns the fields of a stat file after the name of the program, which may
 // contain anything: state, parent and so on (proc_pid_stat(5), from the third).
 func statFields(name string) ([]string, error) {
 	b, err := os.ReadFile(name)
@@ -96,17 +96,17 @@ func statFields(name string) ([]string, error) {
 	return fields, nil
 }
 
-// add adds one process, and its children that have ended and were waited for.
+// add adds one process, and its reaped children.
 func (u *usage) add(pid int) error {
 	fields, err := statFields(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
-		return fmt.Errorf("process %d of the server: %w", pid, err)
+		return fmt.Errorf("server process %d: %w", pid, err)
 	}
 	ticks := int64(0)
 	for _, f := range fields[11:15] { // utime stime cutime cstime
 		n, err := strconv.ParseInt(f, 10, 64)
 		if err != nil {
-			return fmt.Errorf("process %d of the server: %w", pid, err)
+			return fmt.Errorf("server process %d: %w", pid, err)
 		}
 		ticks += n
 	}
@@ -123,7 +123,7 @@ func (u *usage) add(pid int) error {
 func memoryOf(pid int) (rss, peak int64, err error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
-		return 0, 0, fmt.Errorf("process %d of the server: %w", pid, err)
+		return 0, 0, fmt.Errorf("server process %d: %w", pid, err)
 	}
 	for line := range strings.Lines(string(b)) {
 		fields := strings.Fields(line)
@@ -153,7 +153,7 @@ func between(a, b usage, bytes int64) *Server {
 	return s
 }
 
-// ownCPU is the time that this process has used.
+// ownCPU returns the CPU time that this process has used.
 func ownCPU() time.Duration {
 	var r syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &r); err != nil {

@@ -15,7 +15,7 @@ import (
 // ProduceConfig is a produce workload.
 type ProduceConfig struct {
 	Topic       Topic
-	RecordBytes int // of each value
+	RecordBytes int // size of each value
 	// Rate is the open-loop rate in records per second; 0 means as fast as the server accepts them.
 	Rate float64
 	// Records and Duration each end the run unless 0. At least one must be set.
@@ -54,18 +54,18 @@ type Progress struct {
 	Latency        Latency
 }
 
-// mostWaiting bounds the records that are due and not sent.
-const mostWaiting = 10_000_000
+// maxBacklog bounds the records that are due and not sent.
+const maxBacklog = 10_000_000
 
-// producer is one run.
+// producer holds the state of one produce run.
 type producer struct {
 	ProduceConfig
 	top     *topology
 	clients []*kgo.Client
 	keys    *keys
 	plan    schedule
-	from    time.Time // of the measured time
-	until   time.Time // of the measured time; zero: not known before the end
+	from    time.Time // start of the measured period
+	until   time.Time // end of the measured period, or zero if not known in advance
 	backlog *backlog  // nil in the closed loop without keys
 	full    []byte    // the batch that is sent repeatedly in that case
 	next    []atomic.Int64
@@ -78,13 +78,13 @@ type producer struct {
 
 	failed  failures
 	lost    atomic.Int64
-	acked   atomic.Int64 // in the measured time
+	acked   atomic.Int64 // during the measured period
 	lastAck atomic.Int64 // nanoseconds since epoch
 	retried atomic.Int64
 
 	mu     sync.Mutex
 	total  *hdr.Histogram
-	recent *hdr.Histogram // since the last progress
+	recent *hdr.Histogram // since the last progress report
 }
 
 // perBatch and perRequest return the number of records in a batch and in a request.
@@ -94,7 +94,7 @@ func (c ProduceConfig) perRequest() int {
 	return max(1, c.RequestBytes/(c.RecordBytes+recordOverhead))
 }
 
-// Produce runs a workload. Records that were lost are in the result, not an error.
+// Produce runs a workload. Lost records are reported in the result, not as an error.
 func Produce(ctx context.Context, c ProduceConfig) (*ProduceResult, error) {
 	p, err := newProducer(ctx, c)
 	if err != nil {
@@ -121,7 +121,7 @@ func newProducer(ctx context.Context, c ProduceConfig) (*producer, error) {
 	p.top, err = prepare(ctx, p.clients[0], c.Topic, c.Timeout)
 	for _, client := range p.clients {
 		if err == nil {
-			err = client.Ping(ctx) // it learns which broker has which id
+			err = client.Ping(ctx) // so that the client learns the broker ids
 		}
 	}
 	if err != nil {
@@ -148,11 +148,11 @@ func (p *producer) run(ctx context.Context) (*ProduceResult, error) {
 		return nil, err
 	}
 	p.begin()
-	return p.carry(ctx, workers)
+	return p.execute(ctx, workers)
 }
 
-// carry is the part of run that follows begin.
-func (p *producer) carry(ctx context.Context, workers []*worker) (*ProduceResult, error) {
+// execute is the part of run that follows begin.
+func (p *producer) execute(ctx context.Context, workers []*worker) (*ProduceResult, error) {
 	// Records in flight are completed, however the run ends.
 	sending := context.WithoutCancel(ctx)
 	var wg sync.WaitGroup
@@ -177,7 +177,7 @@ func (p *producer) carry(ctx context.Context, workers []*worker) (*ProduceResult
 	return p.result(m)
 }
 
-// begin fixes the times of the run.
+// begin sets the run's schedule and measured period.
 func (p *producer) begin() {
 	start := time.Now()
 	p.plan = schedule{start: start, rate: p.Rate, count: math.MaxInt64 / 2} // leave headroom for additions
@@ -196,7 +196,7 @@ func (p *producer) begin() {
 // workers creates the senders and their source of records.
 func (p *producer) workers() ([]*worker, error) {
 	if p.Rate > 0 || p.Keys > 0 {
-		limit := int64(mostWaiting)
+		limit := int64(maxBacklog)
 		if p.Rate == 0 {
 			limit = int64(4 * p.perRequest() * p.Connections * p.InFlight)
 		}
@@ -240,7 +240,7 @@ func (p *producer) feed(ctx context.Context) {
 	p.plan.run(ctx, func(from, to int64) {
 		if dropped := p.backlog.push(from, to, p.partitionOf()); dropped > 0 {
 			p.lost.Add(dropped)
-			p.failed.add(fmt.Errorf("more than %d records are waiting to be sent", int64(mostWaiting)), dropped)
+			p.failed.add(fmt.Errorf("more than %d records are waiting to be sent", int64(maxBacklog)), dropped)
 		}
 	})
 }
@@ -270,7 +270,7 @@ func (p *producer) partitionOf() func(int64) int32 {
 	}
 }
 
-// measurement holds the readings at the start and end of the measured time.
+// measurement holds the readings at the start and end of the measured period.
 type measurement struct {
 	begun, ended       usage
 	ownBegun, ownEnded time.Duration
@@ -308,17 +308,17 @@ func (p *producer) watch(ctx context.Context, done <-chan struct{}, stop func())
 			}
 		case <-up:
 			if p.Rate > 0 {
-				continue // the schedule ends by itself, and what is due by then is measured
+				continue // the schedule ends by itself, and records due by then are measured
 			}
 			end()
-			err = p.finish(&m) // what is in flight is not measured
+			err = p.finish(&m) // records in flight are not measured
 			<-done
 			return m, err
 		case <-interrupted:
 			interrupted = nil
 			end()
 		case <-progress.C:
-			lastRecords, lastTime = p.tell(lastRecords, lastTime)
+			lastRecords, lastTime = p.reportProgress(lastRecords, lastTime)
 		case <-done:
 			return m, p.finish(&m)
 		}
@@ -328,7 +328,7 @@ func (p *producer) watch(ctx context.Context, done <-chan struct{}, stop func())
 // end stops new records from being started.
 func (p *producer) end() { p.endOnce.Do(func() { close(p.ended) }) }
 
-// finish reads the clocks at the end of the measured time.
+// finish reads the clocks at the end of the measured period.
 func (p *producer) finish(m *measurement) (err error) {
 	m.endTime, m.ownEnded, m.acked = time.Now(), ownCPU(), p.acked.Load()
 	m.ended, err = usageOf(p.ServerPIDs)
@@ -338,7 +338,7 @@ func (p *producer) finish(m *measurement) (err error) {
 	return err
 }
 
-func (p *producer) tell(last int64, at time.Time) (int64, time.Time) {
+func (p *producer) reportProgress(last int64, at time.Time) (int64, time.Time) {
 	if p.Progress == nil || p.ProgressEvery == 0 {
 		return last, at
 	}

@@ -47,9 +47,9 @@ func TestProduce(t *testing.T) {
 		{"closed loop", func(c *ProduceConfig) { c.Records = 10_000 }, 10_000, 10_008},
 		{"closed loop, no acks", func(c *ProduceConfig) { c.Records, c.Acks = 10_000, 0 }, 10_000, 10_008},
 		{"closed loop with keys", func(c *ProduceConfig) { c.Records, c.Keys, c.KeyDistribution = 10_000, 100, Uniform }, 10_000, 10_000},
-		{"closed loop for a time", func(c *ProduceConfig) { c.Duration, c.Warmup = time.Second, 500*time.Millisecond }, 1, 1 << 40},
+		{"closed loop by duration", func(c *ProduceConfig) { c.Duration, c.Warmup = time.Second, 500*time.Millisecond }, 1, 1 << 40},
 		{"open loop", func(c *ProduceConfig) { c.Rate, c.Duration = 10_000, 200*time.Millisecond }, 2000, 2000},
-		{"open loop, warm", func(c *ProduceConfig) {
+		{"open loop with warm-up", func(c *ProduceConfig) {
 			c.Rate, c.Duration, c.Warmup = 10_000, 200*time.Millisecond, 100*time.Millisecond
 		}, 999, 1001},
 		{"many partitions", func(c *ProduceConfig) { c.Topic, c.Records = Topic{"many", 5000, 1, nil}, 10_000 }, 10_000, 10_008},
@@ -65,13 +65,13 @@ func TestProduce(t *testing.T) {
 				t.Fatal(err)
 			}
 			if r.Records < tt.least || r.Records > tt.most || r.Lost != 0 || len(r.Errors) != 0 {
-				t.Errorf("%d records, %d lost, errors %v; want %d to %d", r.Records, r.Lost, r.Errors, tt.least, tt.most)
+				t.Errorf("got %d records, %d lost, errors %v; want %d to %d", r.Records, r.Lost, r.Errors, tt.least, tt.most)
 			}
 			if r.Bytes != 100*r.Records || r.Seconds <= 0 || r.LatencyMillis.P50 <= 0 || r.LatencyMillis.Max < r.LatencyMillis.P99 {
-				t.Errorf("%+v", r)
+				t.Errorf("inconsistent totals or latencies: %+v", r)
 			}
 			if r.Server == nil || r.Server.PeakRSSBytes < r.Server.RSSBytes || r.Server.RSSBytes == 0 {
-				t.Errorf("server %+v", r.Server)
+				t.Errorf("got server usage %+v, want 0 < RSS <= peak RSS", r.Server)
 			}
 		})
 	}
@@ -94,7 +94,7 @@ func TestNoOmission(t *testing.T) {
 		t.Errorf("the stall of %v is not in the latencies: 95th %v ms, max %v ms", stall, got.P95, got.Max)
 	}
 	if r.Records != 2000 {
-		t.Errorf("%d records, want 2000", r.Records)
+		t.Errorf("got %d records, want 2000", r.Records)
 	}
 }
 
@@ -128,18 +128,18 @@ func TestLost(t *testing.T) {
 	}
 	defer p.close()
 	p.Timeout = 100 * time.Millisecond // applies to the records only; setup may take longer
-	nobody := make([]int32, 12)
-	for i := range nobody {
-		nobody[i] = -1
+	noLeaders := make([]int32, 12)
+	for i := range noLeaders {
+		noLeaders[i] = -1
 	}
-	p.top.leaders.Store(&nobody)
+	p.top.leaders.Store(&noLeaders)
 	p.top.topic = "missing" // a refresh finds nothing
 	r, err := p.run(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	if r.Lost != 200 || r.Records != 0 || r.Errors["given up"] != 200 || r.Errors["LEADER_NOT_AVAILABLE"] == 0 {
-		t.Errorf("%d lost, %d acknowledged, errors %v", r.Lost, r.Records, r.Errors)
+		t.Errorf("got %d lost, %d acknowledged, errors %v; want all 200 lost for lack of a leader", r.Lost, r.Records, r.Errors)
 	}
 }
 
@@ -152,17 +152,17 @@ func TestLeaderless(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer p.close()
-	nobody := make([]int32, 12)
-	for i := range nobody {
-		nobody[i] = -1
+	noLeaders := make([]int32, 12)
+	for i := range noLeaders {
+		noLeaders[i] = -1
 	}
-	p.top.leaders.Store(&nobody)
+	p.top.leaders.Store(&noLeaders)
 	r, err := p.run(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	if r.Lost != 0 || r.Records == 0 || r.Seconds < 0.9 {
-		t.Errorf("%d records in %.1f s, %d lost, errors %v", r.Records, r.Seconds, r.Lost, r.Errors)
+		t.Errorf("got %d records in %.1f s, %d lost, errors %v; want a full run without loss", r.Records, r.Seconds, r.Lost, r.Errors)
 	}
 }
 
@@ -178,6 +178,6 @@ func TestIdleBroker(t *testing.T) {
 	p.top.brokers = append(p.top.brokers, 2)
 	r, err := p.run(t.Context())
 	if err != nil || r.Records < 1000 {
-		t.Errorf("%+v, %v", r, err)
+		t.Errorf("got %+v, %v, want at least 1000 records", r, err)
 	}
 }

@@ -87,7 +87,7 @@ func (p Progress) Line() string {
 	return line + "."
 }
 
-// Print prints the line of kafka-producer-perf-test and further details.
+// Print prints a summary in kafka-producer-perf-test's format, followed by details.
 func (r *ProduceResult) Print(w io.Writer) {
 	fmt.Fprintf(w, "%d records sent, %.1f records/sec (%.2f MB/sec), %s.\n", r.Records, r.RecordsPerSecond, r.BytesPerSecond/mebibyte, r.LatencyMillis.line())
 	printErrors(w, r.Errors, r.Retried, r.Lost)
@@ -126,13 +126,13 @@ type ConsumeResult struct {
 	End         time.Time `json:"end"`
 	Throughput
 	Errors    map[string]int64 `json:"errors"` // by kind
-	Lost      int64            `json:"lost"`   // records that the client found to be gone
+	Lost      int64            `json:"lost"`   // records that the client detected as lost
 	ClientCPU float64          `json:"client_cpu_seconds"`
 	Server    *Server          `json:"server,omitempty"`
 }
 
-// Print prints the lines of kafka-consumer-perf-test and further details. There is no rebalance:
-// partitions are assigned by hand.
+// Print prints a summary like kafka-consumer-perf-test's, then details. There is no rebalance:
+// partitions are assigned manually.
 func (r *ConsumeResult) Print(w io.Writer) {
 	const layout = "2006-01-02 15:04:05:000"
 	mb, s := float64(r.Bytes)/mebibyte, max(r.Seconds, 1e-9)

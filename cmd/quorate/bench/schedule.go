@@ -13,7 +13,7 @@ const tick = 100 * time.Microsecond
 type schedule struct {
 	start time.Time
 	rate  float64 // records per second
-	count int64   // of all records
+	count int64   // total number of records
 }
 
 func (s schedule) due(i int64) time.Time {
@@ -26,14 +26,14 @@ func (s schedule) dueAt(now time.Time) int64 {
 }
 
 // run calls hand with each range [from, to) of records when it is due, until all are handed over or
-// ctx ends. It never waits for anything but time.
-func (s schedule) run(ctx context.Context, hand func(from, to int64)) {
+// ctx ends. It waits only for the clock.
+func (s schedule) run(ctx context.Context, emit func(from, to int64)) {
 	p := newPacer()
 	defer p.stop()
 	for next := int64(0); next < s.count && ctx.Err() == nil; {
 		now := time.Now()
 		if n := s.dueAt(now); n > next {
-			hand(next, n)
+			emit(next, n)
 			next = n
 		}
 		until := s.due(next)

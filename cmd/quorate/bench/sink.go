@@ -29,8 +29,8 @@ var sinkVersions = map[int16][2]int16{
 	int16(kmsg.CreatePartitions): {0, 3},
 }
 
-// mostSinkBytes bounds a request.
-const mostSinkBytes = 100 << 20
+// maxSinkRequestBytes bounds a request.
+const maxSinkRequestBytes = 100 << 20
 
 // Sink is a broker that acknowledges and discards records, to measure the limits of the client, the
 // protocol and the network. It reads every request whole and looks at nothing but its structure. It
@@ -45,7 +45,7 @@ type Sink struct {
 
 	mu     sync.Mutex
 	topics map[string]sinkTopic
-	conns  map[net.Conn]struct{} // nil when it is closed
+	conns  map[net.Conn]struct{} // nil once the sink is closed
 }
 
 type sinkTopic struct {
@@ -70,7 +70,7 @@ func NewSink(addr string) (*Sink, error) {
 	return &Sink{listener: l, host: host, port: int32(number), topics: map[string]sinkTopic{}, conns: map[net.Conn]struct{}{}}, nil
 }
 
-// Addr is where it listens.
+// Addr returns the address that the sink listens on.
 func (s *Sink) Addr() string { return s.listener.Addr().String() }
 
 // Run serves until ctx ends.
@@ -94,7 +94,7 @@ func (s *Sink) Run(ctx context.Context) error {
 		}
 		wg.Go(func() {
 			defer s.drop(conn)
-			_ = s.serve(conn) // the client notices that it is gone
+			_ = s.serve(conn) // on an error, the client sees the connection close
 		})
 	}
 }
@@ -136,8 +136,8 @@ func (s *Sink) serve(conn net.Conn) error {
 			return err
 		}
 		size := int(binary.BigEndian.Uint32(head[:]))
-		if size > mostSinkBytes {
-			return fmt.Errorf("a request of %d bytes", size)
+		if size > maxSinkRequestBytes {
+			return fmt.Errorf("request of %d bytes is too large", size)
 		}
 		if cap(frame) < size {
 			frame = make([]byte, size)
@@ -159,7 +159,7 @@ func (s *Sink) serve(conn net.Conn) error {
 	}
 }
 
-// answer returns nil if the client wants no answer.
+// answer returns nil if the client expects no response.
 func (s *Sink) answer(frame []byte) (kmsg.Response, protocol.RequestHeader, error) {
 	h, body, err := protocol.ParseHeader(frame)
 	if err != nil {

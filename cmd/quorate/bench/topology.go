@@ -27,7 +27,7 @@ type Topic struct {
 // refreshEvery bounds how often the leaders are looked up.
 const refreshEvery = 50 * time.Millisecond
 
-// topology tracks the leaders of the partitions of a topic.
+// topology tracks a topic's partition leaders.
 type topology struct {
 	client  *kgo.Client
 	topic   string
@@ -41,8 +41,8 @@ type topology struct {
 }
 
 // prepare creates the topic unless it exists, and waits until every partition has a leader.
-func prepare(ctx context.Context, client *kgo.Client, t Topic, patience time.Duration) (*topology, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func prepare(ctx context.Context, client *kgo.Client, t Topic, timeout time.Duration) (*topology, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	made, err := create(ctx, kadm.NewClient(client), t)
 	if err != nil {
@@ -58,12 +58,12 @@ func prepare(ctx context.Context, client *kgo.Client, t Topic, patience time.Dur
 	return top, err
 }
 
-// mostAtOnce is the maximum number of partitions to create in one request.
-const mostAtOnce = 2000
+// maxPartitionsPerRequest is the maximum number of partitions to create in one request.
+const maxPartitionsPerRequest = 2000
 
 // create creates a topic unless it exists, adding its partitions in steps. It returns the number of partitions created.
 func create(ctx context.Context, adm *kadm.Client, t Topic) (made int32, err error) {
-	made = min(t.Partitions, mostAtOnce)
+	made = min(t.Partitions, maxPartitionsPerRequest)
 	resp, err := adm.CreateTopics(ctx, made, t.Replicas, t.Configs, t.Name)
 	if err != nil {
 		return 0, err
@@ -74,7 +74,7 @@ func create(ctx context.Context, adm *kadm.Client, t Topic) (made int32, err err
 		return 0, fmt.Errorf("%w %s", r.Err, r.ErrMessage)
 	}
 	for made < t.Partitions {
-		made = min(t.Partitions, made+mostAtOnce)
+		made = min(t.Partitions, made+maxPartitionsPerRequest)
 		resp, err := adm.UpdatePartitions(ctx, int(made), t.Name)
 		if err != nil {
 			return 0, err
@@ -129,8 +129,8 @@ func (t *topology) ask(ctx context.Context) error {
 	return nil
 }
 
-// refresh asks again, after a broker said that it does not lead, or did not answer. It waits rather
-// than asking too often.
+// refresh looks up the leaders again after a broker denied being the leader or did not respond.
+// Calls are rate-limited.
 func (t *topology) refresh(ctx context.Context) error {
 	asked := time.Now()
 	t.mu.Lock()

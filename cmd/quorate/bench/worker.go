@@ -13,12 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// worker sends one request at a time: it is one of those in flight on a connection.
+// worker sends one request at a time. A connection has one worker per in-flight request.
 type worker struct {
 	p       *producer
 	client  *kgo.Client
 	broker  int32
-	cursor  *atomic.Int64 // of the broker's partitions, in the closed loop
+	cursor  *atomic.Int64 // round-robin position among the broker's partitions, for the closed loop
 	batcher *batcher
 }
 
@@ -82,11 +82,11 @@ func (w *worker) repeat(ctx context.Context) []parcel {
 	return out
 }
 
-// lookAgain is how often a worker checks whether its broker has become a leader.
-const lookAgain = 100 * time.Millisecond
+// leaderPollInterval is how often a worker checks whether its broker has become a leader.
+const leaderPollInterval = 100 * time.Millisecond
 
-// awaitLed waits until the worker's broker leads partitions, and returns them; or
-// none, when the run is over.
+// awaitLed waits until the worker's broker leads partitions, and returns them. It returns
+// nil when the run is over.
 func (w *worker) awaitLed(ctx context.Context) []int32 {
 	for {
 		select {
@@ -102,7 +102,7 @@ func (w *worker) awaitLed(ctx context.Context) []int32 {
 				w.p.failed.add(fmt.Errorf("metadata: %w", err), 1)
 			}
 		}
-		pause := time.NewTimer(lookAgain)
+		pause := time.NewTimer(leaderPollInterval)
 		select {
 		case <-w.p.ended:
 		case <-pause.C:
@@ -168,7 +168,7 @@ func (w *worker) unexpired(parcels []parcel) []parcel {
 	return out
 }
 
-// send sends one request and returns what has to be sent again.
+// send sends one request and returns the batches to retry.
 func (w *worker) send(ctx context.Context, leader int32, parcels []parcel) (again []parcel) {
 	if leader < 0 {
 		w.p.failed.add(kerr.LeaderNotAvailable, int64(len(parcels)))
@@ -237,17 +237,17 @@ func codesOf(resp *kmsg.ProduceResponse) func(partition int32) (code int16, ok b
 	}
 }
 
-// refused notes an error and returns what to send again.
+// refused records an error and returns the batches to retry.
 func (w *worker) refused(parcels []parcel, err error) []parcel {
 	w.p.failed.add(err, int64(len(parcels)))
-	if mayPass(err) {
+	if isRetriable(err) {
 		return parcels
 	}
 	w.p.lost.Add(sum(parcels))
 	return nil
 }
 
-// acknowledged notes the latencies of what was acknowledged by now.
+// acknowledged records the latencies of acknowledged batches.
 func (w *worker) acknowledged(parcels []parcel, now time.Time) {
 	if len(parcels) == 0 {
 		return
@@ -255,7 +255,7 @@ func (w *worker) acknowledged(parcels []parcel, now time.Time) {
 	w.p.mu.Lock()
 	var counted int64
 	for _, x := range parcels {
-		counted += w.p.noteBoth(x, now)
+		counted += w.p.recordLatencies(x, now)
 	}
 	w.p.mu.Unlock()
 	w.p.acked.Add(counted)
@@ -268,9 +268,9 @@ func (w *worker) acknowledged(parcels []parcel, now time.Time) {
 	}
 }
 
-// noteBoth notes the latencies of a batch and returns how many of its records are
-// in the measured time. The caller holds mu.
-func (p *producer) noteBoth(x parcel, now time.Time) int64 {
+// recordLatencies records the latencies of a batch and returns how many of its records are
+// in the measured period. The caller holds mu.
+func (p *producer) recordLatencies(x parcel, now time.Time) int64 {
 	if p.Rate == 0 {
 		note(p.recent, now.Sub(x.since), x.count)
 		if x.since.Before(p.from) {

@@ -24,7 +24,7 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Interval is the time between two polls of the files.
+// Interval is how often the files are polled.
 const Interval = 2 * time.Second
 
 // maxFileBytes limits the size of a file; a CA bundle is a few hundred kilobytes.
@@ -85,7 +85,7 @@ func (m Material) equal(other Material) bool {
 	return bytes.Equal(m.CA, other.CA) && bytes.Equal(m.Cert, other.Cert) && bytes.Equal(m.Key, other.Key)
 }
 
-// Pair returns certificate and key, if they belong together and are valid now.
+// Pair returns the certificate and key, if they match and are currently valid.
 func (m Material) Pair() (tls.Certificate, error) {
 	pair, err := tls.X509KeyPair(m.Cert, m.Key)
 	if err != nil {
@@ -100,14 +100,14 @@ func (m Material) Pair() (tls.Certificate, error) {
 	return pair, nil
 }
 
-// Authorities returns the pool of CA; nil if there is none.
+// Authorities returns the CA certificates as a pool, or nil if there are none.
 func (m Material) Authorities() (*x509.CertPool, error) {
 	if len(m.CA) == 0 {
 		return nil, nil
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(m.CA) {
-		return nil, errors.New("the file of authorities holds no PEM certificate")
+		return nil, errors.New("the CA file holds no PEM certificate")
 	}
 	return pool, nil
 }
@@ -123,16 +123,16 @@ func (m Material) CheckPeer() error {
 	if err != nil {
 		return err
 	}
-	between := x509.NewCertPool()
+	intermediates := x509.NewCertPool()
 	for _, der := range pair.Certificate[1:] {
 		c, err := x509.ParseCertificate(der)
 		if err != nil {
 			return err
 		}
-		between.AddCert(c)
+		intermediates.AddCert(c)
 	}
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		_, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: pool, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{usage}})
+		_, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: pool, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{usage}})
 		if err != nil {
 			return fmt.Errorf("other nodes would refuse the certificate: %w", err)
 		}
@@ -157,7 +157,7 @@ type watched struct {
 	use     func(context.Context, Material) error
 	current Material
 	problem string // found by the last poll
-	told    bool   // problem has been logged
+	logged  bool   // problem has been logged
 }
 
 // NewWatcher returns a watcher that polls every interval.
@@ -165,7 +165,7 @@ func NewWatcher(interval time.Duration, log *slog.Logger) *Watcher {
 	return &Watcher{interval: interval, log: log.With("component", "certificates"), asked: make(chan struct{}, 1)}
 }
 
-// Add watches files whose present content is current. Run calls use when the content changes. If
+// Add watches files; current is their initial content. Run calls use when it changes. If
 // use fails, the old material stays in effect and use is called again at the next poll.
 func (w *Watcher) Add(name string, files Files, current Material, use func(context.Context, Material) error) {
 	w.mu.Lock()
@@ -193,7 +193,7 @@ func (w *Watcher) Run(ctx context.Context) error {
 		case <-w.asked:
 		}
 		for _, f := range w.all() {
-			w.look(ctx, f)
+			w.poll(ctx, f)
 		}
 	}
 }
@@ -204,35 +204,35 @@ func (w *Watcher) all() []*watched {
 	return slices.Clone(w.watched)
 }
 
-func (w *Watcher) look(ctx context.Context, f *watched) {
+func (w *Watcher) poll(ctx context.Context, f *watched) {
 	fresh, err := f.files.Read()
 	if err == nil {
 		if fresh.equal(f.current) {
-			f.problem, f.told = "", false
+			f.problem, f.logged = "", false
 			return
 		}
 		if err = f.use(ctx, fresh); err == nil {
-			f.current, f.problem, f.told = fresh, "", false
+			f.current, f.problem, f.logged = fresh, "", false
 			w.log.Info("certificates renewed", "for", f.name, "valid_until", fresh.until())
 			return
 		}
 	}
 	if ctx.Err() == nil {
-		w.complain(f, err)
+		w.logProblem(f, err)
 	}
 }
 
-// complain logs a problem once, and not before it was seen twice: certificate and key are rarely
+// logProblem logs a problem once, and not before it was seen twice: certificate and key are rarely
 // replaced atomically.
-func (w *Watcher) complain(f *watched, err error) {
+func (w *Watcher) logProblem(f *watched, err error) {
 	if f.problem != err.Error() {
-		f.problem, f.told = err.Error(), false
+		f.problem, f.logged = err.Error(), false
 		return
 	}
-	if f.told {
+	if f.logged {
 		return
 	}
-	f.told = true
+	f.logged = true
 	w.log.Error("new certificates cannot be used: the old ones are kept", "for", f.name, "cert", f.files.Cert, "key", f.files.Key,
 		"ca", f.files.CA, "error", err, "valid_until", f.current.until())
 }

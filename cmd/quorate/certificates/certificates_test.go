@@ -22,7 +22,7 @@ import (
 	"time"
 )
 
-// issuer is an authority.
+// issuer is a test CA.
 type issuer struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
@@ -81,14 +81,14 @@ func TestCheckPeer(t *testing.T) {
 	tests := []struct {
 		name string
 		m    Material
-		want string // in the error; "" = none
+		want string // substring of the error, or "" for none
 	}{
 		{"good", good, ""},
-		{"another key", Material{good.CA, good.Cert, ca.issue(t, 0, time.Hour).Key}, "private key does not match"},
+		{"mismatched key", Material{good.CA, good.Cert, ca.issue(t, 0, time.Hour).Key}, "private key does not match"},
 		{"no PEM", Material{good.CA, []byte("x"), good.Key}, "failed to find any PEM data"},
 		{"expired", ca.issue(t, -2*time.Hour, -time.Hour), "expired on"},
 		{"not valid yet", ca.issue(t, time.Hour, 2*time.Hour), "not valid before"},
-		{"of an authority that is not trusted", Material{other.pem, good.Cert, good.Key}, "other nodes would refuse"},
+		{"untrusted CA", Material{other.pem, good.Cert, good.Key}, "other nodes would refuse"},
 		{"no authority in the file", Material{[]byte("x"), good.Cert, good.Key}, "holds no PEM certificate"},
 	}
 	for _, tt := range tests {
@@ -101,7 +101,7 @@ func TestCheckPeer(t *testing.T) {
 	}
 }
 
-// buffer is a log that is read while it is written.
+// buffer is a log buffer that is safe for concurrent use.
 type buffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -168,30 +168,30 @@ func TestWatch(t *testing.T) {
 		first := ca.issue(t, -time.Hour, 100*time.Hour)
 		h.write(t, first)
 		h = watch(ctx, t, dir, files)
-		looks := func(n int) { // runs n polls
+		poll := func(n int) { // runs n polls
 			time.Sleep(time.Duration(n) * Interval)
 			synctest.Wait()
 		}
 		uses := func(what string, m Material) {
 			t.Helper()
 			if !h.used.Load().equal(m) {
-				t.Errorf("%s: other certificates are used\n%s", what, h.log.String())
+				t.Errorf("%s: the wrong certificates are in use\n%s", what, h.log.String())
 			}
 		}
 		time.Sleep(Interval / 2) // between two polls
 		second := ca.issue(t, -time.Hour, 200*time.Hour)
 		h.write(t, second)
-		looks(1)
+		poll(1)
 		uses("new files", second)
 
 		// The certificate comes before its key, and that must not be reported.
 		third := ca.issue(t, -time.Hour, 300*time.Hour)
 		must(t, os.WriteFile(files.Cert, third.Cert, 0o600))
-		looks(1)
-		uses("half of it", second)
+		poll(1)
+		uses("new certificate, old key", second)
 		must(t, os.WriteFile(files.Key, third.Key, 0o600))
-		looks(1)
-		uses("all of it", third)
+		poll(1)
+		uses("new certificate and key", third)
 		if strings.Contains(h.log.String(), "level=ERROR") {
 			t.Errorf("a change in progress was reported as a problem:\n%s", h.log.String())
 		}
@@ -203,31 +203,31 @@ func TestWatch(t *testing.T) {
 		}{
 			{"rubbish", Material{third.CA, []byte("rubbish"), third.Key}, "failed to find any PEM data"},
 			{"expired", ca.issue(t, -2*time.Hour, -time.Hour), "expired on"},
-			{"of nobody's authority", Material{third.CA, newIssuer(t).issue(t, 0, time.Hour).Cert, nil}, "failed to find any PEM data in key"},
+			{"unknown CA, no key", Material{third.CA, newIssuer(t).issue(t, 0, time.Hour).Cert, nil}, "failed to find any PEM data in key"},
 		} {
 			h.log.Reset()
 			h.write(t, bad.m)
-			looks(5)
+			poll(5)
 			uses(bad.name, third)
 			if got := h.log.String(); strings.Count(got, "level=ERROR") != 1 || !strings.Contains(got, bad.want) || !strings.Contains(got, "the old ones are kept") {
-				t.Errorf("%s: the log has\n%s", bad.name, got)
+				t.Errorf("%s: want one error that names the cause, got log:\n%s", bad.name, got)
 			}
 		}
 		h.log.Reset()
 		must(t, os.Remove(files.Cert))
-		looks(5)
+		poll(5)
 		uses("no file", third)
 		if got := h.log.String(); strings.Count(got, "level=ERROR") != 1 || !strings.Contains(got, "tls.crt: no such file") {
-			t.Errorf("no file: the log has\n%s", got)
+			t.Errorf("no file: want one error that names the cause, got log:\n%s", got)
 		}
 		h.write(t, second)
-		looks(1)
-		uses("after all that", second)
+		poll(1)
+		uses("valid files again", second)
 
 		h.write(t, third)
 		h.w.LookNow()
 		synctest.Wait() // no time passes
-		uses("asked to look now", third)
+		uses("after LookNow", third)
 	})
 }
 
@@ -258,12 +258,12 @@ func TestWatchSwitchedLink(t *testing.T) {
 		time.Sleep(Interval + Interval/2)
 		synctest.Wait()
 		if !h.used.Load().equal(second) {
-			t.Errorf("other certificates are used\n%s", h.log.String())
+			t.Errorf("the wrong certificates are in use\n%s", h.log.String())
 		}
 	})
 }
 
-// Certificates keep their meaning in the forms that Windows saves text in.
+// Certificates can be read in the text encodings that Windows uses.
 func TestReadAsSavedByWindows(t *testing.T) {
 	want := newIssuer(t).issue(t, -time.Hour, time.Hour)
 	utf16 := func(b []byte) []byte {
@@ -274,7 +274,7 @@ func TestReadAsSavedByWindows(t *testing.T) {
 		return out
 	}
 	for name, save := range map[string]func([]byte) []byte{
-		"as it is":          func(b []byte) []byte { return b },
+		"unchanged":         func(b []byte) []byte { return b },
 		"CRLF":              func(b []byte) []byte { return bytes.ReplaceAll(b, []byte("\n"), []byte("\r\n")) },
 		"a byte order mark": func(b []byte) []byte { return append([]byte("\ufeff"), b...) },
 		"UTF-16":            utf16,

@@ -27,7 +27,7 @@ func (r *Result) PrintBenchmarks(w io.Writer) error {
 	for _, s := range r.Samples {
 		unit, ok := units[s.Measure]
 		if !ok || r.broken(s.Contender) {
-			continue // a point of a curve, or void
+			continue // a curve point, or a disqualified backend
 		}
 		name := strings.ReplaceAll(r.Contenders[s.Contender].Label, " ", "_")
 		if _, err := fmt.Fprintf(w, "Benchmark%s/backend=%s 1 %g %s\n", camel(s.Measure), name, s.Value, unit); err != nil {

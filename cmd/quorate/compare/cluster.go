@@ -43,7 +43,7 @@ func (r *run) startCluster(ctx context.Context, v visit, name string, proxies bo
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	if err := c.Start(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("start three brokers: %w\n%s", err, c.Logs(10)), c.Close())
@@ -76,7 +76,7 @@ func (r *run) measureCluster(ctx context.Context, v visit) (err error) {
 
 // createTopics returns the number of topics created per second.
 func createTopics(ctx context.Context, c *lab.Cluster) (perSecond float64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	client, err := lab.Client(c.Bootstrap()...)
 	if err != nil {
@@ -84,7 +84,7 @@ func createTopics(ctx context.Context, c *lab.Cluster) (perSecond float64, err e
 	}
 	defer client.Close()
 	admin := kadm.NewClient(client)
-	if _, err := admin.CreateTopic(ctx, 1, replicas, nil, "first"); err != nil { // connects
+	if _, err := admin.CreateTopic(ctx, 1, replicas, nil, "first"); err != nil { // opens the connections
 		return 0, err
 	}
 	begun := time.Now()
@@ -100,8 +100,8 @@ func createTopics(ctx context.Context, c *lab.Cluster) (perSecond float64, err e
 	return created / time.Since(begun).Seconds(), err
 }
 
-// usageByRole returns what the nodes' "broker" and "backend" processes have used. A backend in
-// process is part of its broker.
+// usageByRole returns what the nodes' "broker" and "backend" processes have used. An in-process
+// backend is part of its broker.
 func (r *run) usageByRole(v visit, nodes ...*lab.Node) (_ map[string]usage, err error) {
 	pids := map[string][]int{}
 	for _, n := range nodes {
@@ -177,7 +177,7 @@ func (r *run) measureCost(ctx context.Context, v visit, c *lab.Cluster) error {
 
 // underLoad runs do while records are written to a new topic and read, and records any violated guarantees.
 func (r *run) underLoad(ctx context.Context, v visit, c *lab.Cluster, topic string, rate int, do func(context.Context, *load.Load) error) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*patience)
+	ctx, cancel := context.WithTimeout(ctx, 2*stepTimeout)
 	defer cancel()
 	if err := createOnController(ctx, c, topic); err != nil {
 		return err
@@ -200,7 +200,7 @@ func (r *run) underLoad(ctx context.Context, v visit, c *lab.Cluster, topic stri
 	if err == nil {
 		_, err = l.Settle(ctx)
 	}
-	if broken := l.Broken(); broken != (load.Faults{}) { // it outweighs any failure that followed
+	if broken := l.Broken(); broken != (load.Faults{}) { // takes precedence over any later failure
 		err = nil
 		r.result.Faults = append(r.result.Faults, Fault{
 			Contender: v.contender, Round: v.round, During: topic,
@@ -212,7 +212,7 @@ func (r *run) underLoad(ctx context.Context, v visit, c *lab.Cluster, topic stri
 }
 
 // createOnController creates a topic that the active controller leads. Every outage of its leader
-// then includes an election in the backend; that of any other node would not.
+// then includes an election in the backend; an outage of any other node would not.
 func createOnController(ctx context.Context, c *lab.Cluster, topic string) error {
 	controller, err := c.AwaitController(ctx)
 	if err != nil {

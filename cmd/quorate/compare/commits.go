@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-// percentile is a point of the curve of commit latencies.
+// percentile is a point on the commit latency curve.
 type percentile float64
 
 // curve lists the points that the report draws. They are not compared individually.
@@ -20,7 +20,7 @@ func (p percentile) of(sorted []float64) float64 {
 
 // measureGroup measures a backend without brokers.
 func (r *run) measureGroup(ctx context.Context, v visit) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, 3*patience)
+	ctx, cancel := context.WithTimeout(ctx, 3*stepTimeout)
 	defer cancel()
 	g, err := r.source.startGroup(ctx, r.result.Contenders[v.contender], v.dir("group"), r.cfg.Seed)
 	if err != nil {
@@ -44,7 +44,7 @@ func (r *run) measureGroup(ctx context.Context, v visit) (err error) {
 }
 
 func (r *run) measureCommits(ctx context.Context, v visit, g *group) error {
-	if _, err := g.propose(ctx, small, 1, window/2); err != nil { // creates its files and opens its connections
+	if _, err := g.propose(ctx, small, 1, window/2); err != nil { // warm up: create files and open connections
 		return err
 	}
 	hop, err := g.hop(ctx)
@@ -94,7 +94,7 @@ func (r *run) measureBytes(ctx context.Context, v visit, g *group, kilobytes, in
 	}
 	r.note(v, "mb"+suffix, busy.perSecond*float64(size)/1e6)
 	if len(g.pids) == 0 {
-		return nil // its CPU time is this process's own
+		return nil // an in-process backend's CPU time cannot be separated from ours
 	}
 	after, err := usageOf(g.pids)
 	if err != nil {

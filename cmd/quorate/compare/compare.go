@@ -19,9 +19,9 @@ import (
 
 // Config says what to compare, and how thoroughly.
 type Config struct {
-	Arguments []string // backends, as Source reads them
+	Arguments []string // backends, in the syntax that Source parses
 	Source    Source
-	Quorate   string // the executable of the brokers
+	Quorate   string // path of the broker executable
 	Version   string
 	Seed      uint64
 	Full      bool
@@ -49,21 +49,21 @@ const (
 	// overtime is how far the quick run's last round may exceed its estimate.
 	overtime   = 14 * time.Second
 	fullRounds = 20
-	// patience is the timeout for steps that take a healthy cluster a second or two.
-	patience = time.Minute
-	// tries is how often a contender may fail before the run ends.
+	// stepTimeout is the timeout for steps that take a healthy cluster a second or two.
+	stepTimeout = time.Minute
+	// tries is how many times a contender may fail before the run ends.
 	tries = 3
 )
 
 var errOvertime = errors.New("the quick run is out of time")
 
-// run is a comparison under way. One goroutine works on it.
+// run is a comparison in progress. It is not safe for concurrent use.
 type run struct {
 	cfg     Config
 	source  Source
 	folder  *scratch.Folder
 	result  *Result
-	samples []Sample // of the current visit
+	samples []Sample // collected during the current visit
 	failed  map[int]int
 	busy    []float64 // share of the CPUs that other programs used before each turn
 }
@@ -76,7 +76,7 @@ type visit struct {
 	folder    string
 }
 
-// dir is a folder for a part of the visit.
+// dir returns the directory for one step of the visit.
 func (v visit) dir(name string) string { return filepath.Join(v.folder, name) }
 
 // Run compares the backends. When ctx ends it returns the results so far. If a backend keeps failing, it returns them
@@ -137,7 +137,7 @@ func (r *run) rounds(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.tell(limit, 0)
+	r.showProgress(limit, 0)
 	for round := 0; round < cmp.Or(limit, fullRounds); round++ {
 		if used := time.Since(r.result.Began); limit == 0 && round > 0 && used+used/time.Duration(round) > r.cfg.quick() {
 			break
@@ -182,7 +182,7 @@ func (r *run) round(ctx context.Context, turns []visit, limit int, deadline time
 			}
 			return false, err
 		}
-		r.tell(limit, float64(v.round)+float64(n+1)/float64(len(turns)))
+		r.showProgress(limit, float64(v.round)+float64(n+1)/float64(len(turns)))
 	}
 	return true, nil
 }
@@ -211,7 +211,7 @@ func (r *run) turn(ctx context.Context, v visit) error {
 	}
 	name := r.result.Contenders[v.contender].Label
 	if r.failed[v.contender]++; r.failed[v.contender] == tries {
-		return fmt.Errorf("%s failed %d times, the last time: %w", name, tries, err)
+		return fmt.Errorf("%s failed %d times; last error: %w", name, tries, err)
 	}
 	r.result.Warnings = append(r.result.Warnings, fmt.Sprintf("%s failed in round %d, which is discarded: %v", name, v.round+1, firstLine(err)))
 	return nil
@@ -271,8 +271,8 @@ func (r *run) quiet(ctx context.Context) error {
 	return nil
 }
 
-// tell shows the run's progress and remaining time.
-func (r *run) tell(limit int, rounds float64) {
+// showProgress shows the run's progress and remaining time.
+func (r *run) showProgress(limit int, rounds float64) {
 	if r.cfg.Progress == nil {
 		return
 	}
@@ -294,20 +294,20 @@ func (r *run) tell(limit int, rounds float64) {
 
 // warnings returns the caveats that apply to the figures.
 func warnings(r *Result) (out []string) {
-	if r.Machine.Busy > tooBusy {
+	if r.Machine.Busy > maxBusy {
 		out = append(out, fmt.Sprintf("the machine was busy: other programs used %.0f %% of its CPUs between turns", 100*r.Machine.Busy))
 	}
-	if r.Machine.Steal > tooStole {
+	if r.Machine.Steal > maxSteal {
 		out = append(out, fmt.Sprintf("the hypervisor took %.0f %% of the CPU time", 100*r.Machine.Steal))
 	}
 	if r.Machine.Disk == "tmpfs" {
 		out = append(out, "the data was in memory (tmpfs), where a sync costs nothing; set TMPDIR to a folder on a disk")
 	}
-	const once = 50 // syncs for a hundred commits, one in flight
+	const minSyncs = 50 // minimum syncs per 100 sequential commits for a durable backend
 	var syncing, lax []string
 	for c, contender := range r.Contenders {
 		if syncs := r.values("syncs", c, both); len(syncs) > 0 {
-			if median(syncs) < once {
+			if median(syncs) < minSyncs {
 				lax = append(lax, contender.Label)
 			} else {
 				syncing = append(syncing, contender.Label)

@@ -16,6 +16,6 @@ func TestRoundEndsAtTheDeadline(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
 	if _, err := r.round(ctx, turns, 0, time.Now().Add(time.Hour)); !errors.Is(err, context.Canceled) {
-		t.Errorf("interrupted: %v", err)
+		t.Errorf("interrupted: got %v, want context.Canceled", err)
 	}
 }

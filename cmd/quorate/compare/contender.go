@@ -11,13 +11,13 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// Contender is a backend that takes part.
+// Contender is a backend being compared.
 type Contender struct {
 	Label     string `json:"label"` // unique in a run
 	Argument  string `json:"argument"`
 	Backend   string `json:"backend"` // the name that it reports
 	Version   string `json:"version"`
-	SHA256    string `json:"sha256"` // of its executable
+	SHA256    string `json:"sha256"` // checksum of the executable
 	InProcess bool   `json:"in_process,omitempty"`
 	// Path is the executable of a plugin that is not built in.
 	Path string `json:"path,omitempty"`

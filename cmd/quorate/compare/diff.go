@@ -13,10 +13,10 @@ func PrintDiff(w io.Writer, before, after *Result) error {
 		fmt.Fprintf(w, "Note: the runs are from different machines (%s, %d cores, %s; %s, %d cores, %s)\n",
 			before.Machine.CPU, before.Machine.Cores, before.Machine.Disk, after.Machine.CPU, after.Machine.Cores, after.Machine.Disk)
 	}
-	for _, line := range before.distrust() {
+	for _, line := range before.violations() {
 		fmt.Fprintln(w, "Before:", line)
 	}
-	for _, line := range after.distrust() {
+	for _, line := range after.violations() {
 		fmt.Fprintln(w, "After:", line)
 	}
 	type change struct {

@@ -5,8 +5,8 @@
 //
 //	measures.go    what is measured, in which unit, and which direction is better
 //	contender.go   a backend: its name and how to run it
-//	compare.go     rounds, their time limit, and what is kept of them
-//	group.go       a backend without brokers: commits, bytes, the way to the plugin
+//	compare.go     rounds, their time limit, and which samples are kept
+//	group.go       a backend without brokers: commits, bytes, the round trip to the plugin
 //	witness.go     checks that committed proposals are delivered everywhere
 //	cluster.go     brokers on a backend: topics, load, cost
 //	outage.go      how long nothing is acknowledged after a failure

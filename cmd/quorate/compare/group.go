@@ -24,7 +24,7 @@ const replicas = 3
 // group is three replicas of a backend, driven as brokers drive them but without brokers.
 type group struct {
 	clients []consensus.Client
-	pids    []int // of the plugins; none in process
+	pids    []int // plugin pids; empty for an in-process backend
 	stops   []func() error
 
 	leader   consensus.Client
@@ -118,7 +118,7 @@ func (g *group) stop() error {
 	return errors.Join(errs...)
 }
 
-// elect waits until a replica leads and may act.
+// elect waits until a replica is the leader and ready for proposals.
 func (g *group) elect(ctx context.Context) error {
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()

@@ -20,7 +20,7 @@ var reportTemplate = template.Must(template.New("report").Funcs(template.FuncMap
 	return template.CSS(fmt.Sprintf("%.3f%%", 100*share)) //nolint:gosec // a number
 }}).Parse(reportPage))
 
-// report is what the page shows. All positions are shares of the chart's width or height, so
+// report is what the page shows. All positions are fractions of the chart's width or height, so
 // that it fits every screen.
 type report struct {
 	Title, Kind string
@@ -116,7 +116,7 @@ func (r *Result) PrintHTML(w io.Writer) error {
 	}
 	for _, f := range findings {
 		if f.Topic == outages {
-			continue // every trial of them is shown
+			continue // outages have their own chart, which shows every trial
 		}
 		if len(page.Topics) == 0 || page.Topics[len(page.Topics)-1].Topic != f.Topic {
 			page.Topics = append(page.Topics, section{Topic: f.Topic})
@@ -230,7 +230,7 @@ func (r *Result) settings() (out []string) {
 	for _, c := range r.Contenders {
 		facts := []string{fmt.Sprintf("%s: %s %s", c.Label, c.Backend, c.Version), fmt.Sprintf("SHA-256 %.12s…", c.SHA256)}
 		if c.InProcess {
-			facts = append(facts, "without a process of its own")
+			facts = append(facts, "in-process")
 		}
 		if len(c.Options) == 0 {
 			facts = append(facts, "default settings")

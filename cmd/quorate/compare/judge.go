@@ -16,7 +16,7 @@ const negligible = 1.05
 // Finding holds every contender's results for one measure.
 type Finding struct {
 	Measure
-	Estimates []Estimate // by contender; Count 0: not measured
+	Estimates []Estimate // by contender; Count is 0 if not measured
 	// Noise is the ratio, at least 1, between the two halves of the first contender.
 	Noise float64
 	Pairs []Pair
@@ -25,9 +25,9 @@ type Finding struct {
 // Pair compares two contenders.
 type Pair struct {
 	A, B  int     // contenders
-	Ratio float64 // of B's median to A's
+	Ratio float64 // B's median divided by A's
 	P     float64 // corrected for the number of comparisons
-	// Winner is the better one, or -1: no difference, or none that is larger than the noise.
+	// Winner is the better contender, or -1 if the difference is within the noise.
 	Winner int
 }
 
@@ -93,8 +93,8 @@ func (r *Result) broken(contender int) bool {
 	return slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Contender == contender })
 }
 
-// distrust names each contender that violated a guarantee.
-func (r *Result) distrust() (out []string) {
+// violations names each contender that violated a guarantee.
+func (r *Result) violations() (out []string) {
 	for c, name := range r.Contenders {
 		if !r.broken(c) {
 			continue
@@ -127,7 +127,7 @@ const tooFewRounds = "Too few rounds to decide every comparison: measure with --
 
 // verdict summarizes a run in sentences, most important first.
 func verdict(r *Result, findings []Finding) []string {
-	out := r.distrust()
+	out := r.violations()
 	for _, f := range clearest(findings) {
 		out = append(out, f.sentence(r))
 	}

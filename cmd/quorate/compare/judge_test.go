@@ -12,7 +12,7 @@ func TestHolm(t *testing.T) {
 	got := holm([]float64{0.04, 0.01, 0.03, 0.005})
 	for i, want := range []float64{0.06, 0.03, 0.06, 0.02} {
 		if math.Abs(got[i]-want) > 1e-12 {
-			t.Errorf("got %v", got)
+			t.Errorf("got p-values %v, want %v at index %d", got, want, i)
 			break
 		}
 	}
@@ -21,7 +21,7 @@ func TestHolm(t *testing.T) {
 func TestEstimate(t *testing.T) {
 	e := estimate([]float64{5, 1, 4, 2, 3, 100})
 	if e.Median != 3.5 || e.Low < 1 || e.Low > 3 || e.High < 4 || e.High > 100 || e.Count != 6 {
-		t.Errorf("got %+v", e)
+		t.Errorf("got %+v, want the median 3.5 of 6 values, inside its interval", e)
 	}
 	if again := estimate([]float64{5, 1, 4, 2, 3, 100}); again != e {
 		t.Errorf("the same values give %+v and %+v", e, again)
@@ -36,9 +36,9 @@ func simulated(seed uint64, rounds int, slower func(measure string) float64) *Re
 	r := &Result{Contenders: []Contender{{Label: "one"}, {Label: "two"}}, Rounds: rounds, Full: true}
 	for round := range rounds {
 		for _, turn := range []Sample{{}, {Again: true}, {Contender: 1}} {
-			mood := noise()
+			drift := noise()
 			for _, m := range Measures {
-				turn.Measure, turn.Round, turn.Value = m.Key, round, 10*mood*noise()
+				turn.Measure, turn.Round, turn.Value = m.Key, round, 10*drift*noise()
 				if turn.Contender == 1 {
 					turn.Value *= slower(m.Key)
 				}
@@ -70,19 +70,19 @@ func TestDifference(t *testing.T) {
 		}
 		return 1
 	})
-	said := verdict(r, judge(r))
-	if len(said) != 1 || !strings.HasPrefix(said[0], "one commits a single change faster than two: ") {
-		t.Errorf("the verdict is %q", said)
+	lines := verdict(r, judge(r))
+	if len(lines) != 1 || !strings.HasPrefix(lines[0], "one commits a single change faster than two: ") {
+		t.Errorf("unexpected verdict %q", lines)
 	}
 }
 
-// A broken promise is the headline, and the figures of that backend are void.
-func TestBrokenPromise(t *testing.T) {
+// A violated guarantee is the headline, and the figures of that backend are void.
+func TestViolatedGuarantee(t *testing.T) {
 	r := simulated(7, 6, func(string) float64 { return 0.2 })
 	r.Faults = []Fault{{Contender: 1, Round: 2, During: "outage_kill", What: "3 acknowledged records were lost"}}
-	said := verdict(r, judge(r))
-	if len(said) != 1 || !strings.HasPrefix(said[0], "two cannot be trusted: 3 acknowledged records were lost (round 3") {
-		t.Errorf("the verdict is %q", said)
+	lines := verdict(r, judge(r))
+	if len(lines) != 1 || !strings.HasPrefix(lines[0], "two cannot be trusted: 3 acknowledged records were lost (round 3") {
+		t.Errorf("unexpected verdict %q", lines)
 	}
 	if e := judge(r)[0].Estimates; e[0].Count == 0 || e[1].Count > 0 {
 		t.Errorf("only the second backend's figures should be void: %+v", e)
@@ -92,14 +92,14 @@ func TestBrokenPromise(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !strings.HasPrefix(diff.String(), "After: two cannot be trusted") || strings.Contains(diff.String(), "better") {
-		t.Errorf("the diff is:\n%s", &diff)
+		t.Errorf("unexpected diff:\n%s", &diff)
 	}
 }
 
-func TestTooFewRoundsAreNotEquality(t *testing.T) {
+func TestTooFewRoundsAreInconclusive(t *testing.T) {
 	r := simulated(7, 3, func(string) float64 { return 10 })
-	if said := verdict(r, judge(r)); !strings.HasPrefix(said[0], "Too few rounds") {
-		t.Errorf("the verdict is %q", said)
+	if lines := verdict(r, judge(r)); !strings.HasPrefix(lines[0], "Too few rounds") {
+		t.Errorf("unexpected verdict %q", lines)
 	}
 }
 
@@ -127,7 +127,7 @@ func TestWarnings(t *testing.T) {
 func TestOptions(t *testing.T) {
 	got, err := parseOptions("log_store=raft-wal&max_inflight=64&fast=true")
 	if err != nil || len(got) != 3 || got["log_store"] != "raft-wal" || got["max_inflight"] != 64.0 || got["fast"] != true {
-		t.Errorf("got %v, %v", got, err)
+		t.Errorf("got %v, %v, want three typed options", got, err)
 	}
 	if _, err := parseOptions("log_store"); err == nil {
 		t.Error("an option without a value was accepted")
@@ -138,7 +138,7 @@ func TestTicks(t *testing.T) {
 	for largest, want := range map[float64]float64{0.07: 0.08, 1: 1, 2.7: 3, 36: 40, 5000: 5000} {
 		marks, end := ticks(largest)
 		if math.Abs(end-want) > 1e-9 || len(marks) < 3 || len(marks) > 7 || !slices.IsSortedFunc(marks, func(a, b tickMark) int { return int(math.Copysign(1, a.At-b.At)) }) {
-			t.Errorf("up to %v: it ends at %v, with %v", largest, end, marks)
+			t.Errorf("ticks(%v): got end %v and marks %v, want end %v and 3 to 7 sorted marks", largest, end, marks, want)
 		}
 	}
 }

@@ -15,17 +15,17 @@ type Machine struct {
 	Cores  int    `json:"cores"`
 	Memory int64  `json:"memory_bytes"`
 	Kernel string `json:"kernel"`
-	Disk   string `json:"disk"` // the file system under the data
+	Disk   string `json:"disk"` // the file system that holds the data
 	Go     string `json:"go"`
-	// Busy is the share of the CPUs that others used between turns (90th percentile), and Steal the
-	// share that the hypervisor kept during the run.
+	// Busy is the share of the CPUs that other programs used between turns (90th percentile), and Steal the
+	// share that the hypervisor took during the run.
 	Busy  float64 `json:"busy"`
 	Steal float64 `json:"steal"`
 }
 
 const (
-	tooBusy  = 0.15
-	tooStole = 0.05
+	maxBusy  = 0.15
+	maxSteal = 0.05
 )
 
 // fileSystems lists the statfs(2) magic numbers of common file systems.

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// beat is the load's rate during outages, high enough to measure a gap to within a few milliseconds.
-const beat = 300
+// outageRate is the load's rate during outages, high enough to measure a gap to within a few milliseconds.
+const outageRate = 300
 
 // outage is one way to take the leader's node down and bring it back.
 type outage struct {
@@ -25,7 +25,7 @@ type outage struct {
 
 func startAgain(_ *lab.Cluster, n *lab.Node) error { return n.Start() }
 
-var ways = []outage{
+var outageKinds = []outage{
 	{"outage_stop", false, func(ctx context.Context, _ *lab.Cluster, n *lab.Node) error { return n.Stop(ctx) }, startAgain},
 	{"outage_pause", true, func(_ context.Context, _ *lab.Cluster, n *lab.Node) error { return n.Pause() }, func(_ *lab.Cluster, n *lab.Node) error { return n.Resume() }},
 	{"outage_kill", false, func(_ context.Context, _ *lab.Cluster, n *lab.Node) error { return n.Kill() }, startAgain},
@@ -50,14 +50,14 @@ func (r *run) measureCut(ctx context.Context, v visit) error {
 // measureOutages causes each outage in turn.
 func (r *run) measureOutages(ctx context.Context, v visit, c *lab.Cluster) error {
 	if !r.result.Contenders[v.contender].InProcess { // an in-process backend has no process to kill
-		err := r.underLoad(ctx, v, c, "outage_plugin", beat, func(ctx context.Context, l *load.Load) error {
+		err := r.underLoad(ctx, v, c, "outage_plugin", outageRate, func(ctx context.Context, l *load.Load) error {
 			return r.killController(ctx, v, c, l)
 		})
 		if err != nil {
 			return fmt.Errorf("outage_plugin: %w\n%s", err, c.Logs(10))
 		}
 	}
-	for _, way := range ways {
+	for _, way := range outageKinds {
 		if way.full && !r.cfg.Full {
 			continue
 		}
@@ -69,8 +69,8 @@ func (r *run) measureOutages(ctx context.Context, v visit, c *lab.Cluster) error
 }
 
 func (r *run) measureOutage(ctx context.Context, v visit, c *lab.Cluster, way outage) error {
-	err := r.underLoad(ctx, v, c, way.measure, beat, func(ctx context.Context, l *load.Load) error {
-		gap, err := way.happen(ctx, c, l)
+	err := r.underLoad(ctx, v, c, way.measure, outageRate, func(ctx context.Context, l *load.Load) error {
+		gap, err := way.trigger(ctx, c, l)
 		if err == nil {
 			r.note(v, way.measure, gap.Seconds())
 		}
@@ -82,8 +82,8 @@ func (r *run) measureOutage(ctx context.Context, v visit, c *lab.Cluster, way ou
 	return nil
 }
 
-// happen returns the longest time without an acknowledgement.
-func (o outage) happen(ctx context.Context, c *lab.Cluster, l *load.Load) (time.Duration, error) {
+// trigger causes the outage and returns the longest time without an acknowledgement.
+func (o outage) trigger(ctx context.Context, c *lab.Cluster, l *load.Load) (time.Duration, error) {
 	leader, err := c.Leader(ctx, c.Node(1), o.measure, 0)
 	if err != nil {
 		return 0, err

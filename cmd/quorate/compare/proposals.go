@@ -15,13 +15,13 @@ const (
 	window = 600 * time.Millisecond
 	// small is the size of an ordinary metadata change.
 	small = 256
-	// fewest is the number of commits that a slow backend's burst is extended to.
-	fewest = 20
+	// minCommits is the minimum number of commits in a burst; a slow backend gets extra time.
+	minCommits = 20
 )
 
 // burst is the outcome of proposing for a while.
 type burst struct {
-	times     []float64 // of the commits, in milliseconds, ascending; never empty
+	times     []float64 // commit latencies in milliseconds, ascending; never empty
 	perSecond float64
 }
 
@@ -57,7 +57,7 @@ func (g *group) proposeToLeader(ctx context.Context, size, inFlight int, d time.
 	var waiting []sent
 	begun := time.Now()
 	for {
-		for err == nil && len(waiting) < inFlight && (time.Since(begun) < d || len(b.times) < fewest) {
+		for err == nil && len(waiting) < inFlight && (time.Since(begun) < d || len(b.times) < minCommits) {
 			p, serial := g.next(size)
 			waiting = append(waiting, sent{serial, time.Now(), q.Enqueue(p)})
 		}

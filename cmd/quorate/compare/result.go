@@ -32,7 +32,7 @@ type Result struct {
 // Sample is one value of a measure.
 type Sample struct {
 	Measure string `json:"measure"`
-	// Contender is its number in Result.Contenders; Again is the second half of the first one.
+	// Contender is an index into Result.Contenders; Again marks the second half of the first one.
 	Contender int     `json:"contender"`
 	Again     bool    `json:"again,omitempty"`
 	Round     int     `json:"round"`
@@ -65,7 +65,7 @@ func both(bool) bool         { return true }
 func first(again bool) bool  { return !again }
 func second(again bool) bool { return again }
 
-// Read reads what `quorate compare -o json` has written.
+// Read reads a result written by `quorate compare -o json`.
 func Read(path string) (*Result, error) {
 	content, err := os.ReadFile(path)
 	if err != nil {

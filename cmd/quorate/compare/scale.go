@@ -19,7 +19,7 @@ func (r *run) measureScale(ctx context.Context, v visit) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
-	ctx, cancel := context.WithTimeout(ctx, 10*patience)
+	ctx, cancel := context.WithTimeout(ctx, 10*stepTimeout)
 	defer cancel()
 	client, err := lab.Client(c.Bootstrap()...)
 	if err != nil {

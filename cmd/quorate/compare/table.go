@@ -65,7 +65,7 @@ func (f Finding) difference(r *Result) string {
 	return cmp.Or(strings.Join(out, "; "), "~")
 }
 
-// remarks are what a reader should know before the verdict.
+// remarks returns the caveats to show before the verdict.
 func (r *Result) remarks() []string {
 	var out []string
 	if !r.Full {

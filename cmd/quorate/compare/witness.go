@@ -19,7 +19,7 @@ type witness struct {
 
 	mu        sync.Mutex
 	serial    uint64
-	committed map[uint64]uint64 // serial to index, as answered
+	committed map[uint64]uint64 // serial to index, as reported by the backend
 	last      uint64            // the highest index in committed
 	replicas  []deliveries
 	moved     chan struct{}
@@ -27,9 +27,9 @@ type witness struct {
 
 // deliveries is what one replica has delivered.
 type deliveries struct {
-	index              map[uint64]uint64 // by serial
-	reached, newest    uint64            // the last index and the highest serial
-	doubled, reordered int
+	index                 map[uint64]uint64 // by serial
+	reached, newest       uint64            // the last index and the highest serial
+	duplicated, reordered int
 }
 
 func (d *deliveries) add(e consensus.Entry) {
@@ -39,7 +39,7 @@ func (d *deliveries) add(e consensus.Entry) {
 	}
 	serial := binary.BigEndian.Uint64(e.Data)
 	if _, again := d.index[serial]; again {
-		d.doubled++
+		d.duplicated++
 		return
 	}
 	if serial < d.newest {
@@ -89,7 +89,7 @@ func (w *witness) watch(ctx context.Context, replica int, client consensus.Clien
 		w.moved = make(chan struct{})
 		return nil
 	})
-	if ctx.Err() != nil { // which is how a subscription ends
+	if ctx.Err() != nil { // cancellation is the normal way to end a subscription
 		err = nil
 	}
 	return err
@@ -107,7 +107,7 @@ func (w *witness) judge(ctx context.Context) (string, error) {
 		}
 		select {
 		case <-moved:
-		case <-time.After(patience):
+		case <-time.After(stepTimeout):
 			return fmt.Sprintf("replica %d does not deliver what was committed", behind+1), nil
 		case <-ctx.Done():
 			return "", ctx.Err()
@@ -115,7 +115,7 @@ func (w *witness) judge(ctx context.Context) (string, error) {
 	}
 }
 
-// broken judges what has been delivered so far.
+// broken describes any violation in the entries delivered so far.
 func (w *witness) broken() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -126,8 +126,8 @@ func (w *witness) broken() string {
 				lost++
 			}
 		}
-		if lost+d.doubled+d.reordered > 0 {
-			return fmt.Sprintf("of %d committed changes, replica %d lost %d, duplicated %d and reordered %d", len(w.committed), n+1, lost, d.doubled, d.reordered)
+		if lost+d.duplicated+d.reordered > 0 {
+			return fmt.Sprintf("of %d committed changes, replica %d lost %d, duplicated %d and reordered %d", len(w.committed), n+1, lost, d.duplicated, d.reordered)
 		}
 	}
 	return ""

@@ -13,14 +13,14 @@ import (
 func TestWitness(t *testing.T) {
 	for _, tt := range []struct {
 		name      string
-		indexes   []uint64 // answered for the serials 1, 2, …
+		indexes   []uint64 // reported for serials 1, 2, …
 		delivered []uint64 // serials at the indexes 1, 2, …
 		want      string
 	}{
-		{"sound", []uint64{1, 2}, []uint64{1, 2, 3}, ""},
+		{"correct", []uint64{1, 2}, []uint64{1, 2, 3}, ""},
 		{"replaced", []uint64{1, 2}, []uint64{1, 3}, "lost 1, duplicated 0 and reordered 0"},
-		{"one index answered twice", []uint64{1, 1}, []uint64{2}, "lost 1, duplicated 0 and reordered 0"},
-		{"doubled", []uint64{1, 3}, []uint64{1, 1, 2}, "lost 0, duplicated 1 and reordered 0"},
+		{"one index reported twice", []uint64{1, 1}, []uint64{2}, "lost 1, duplicated 0 and reordered 0"},
+		{"duplicated", []uint64{1, 3}, []uint64{1, 1, 2}, "lost 0, duplicated 1 and reordered 0"},
 		{"reordered", []uint64{2, 1}, []uint64{2, 1}, "lost 0, duplicated 0 and reordered 1"},
 	} {
 		w := newWitness(1, 1)
@@ -37,12 +37,12 @@ func TestWitness(t *testing.T) {
 	}
 }
 
-func TestInterruptAccusesNoBackend(t *testing.T) {
+func TestInterruptIsNotAViolation(t *testing.T) {
 	w := newWitness(1, 1)
 	w.answer(1, 1)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if wrong, err := w.judge(ctx); wrong != "" || !errors.Is(err, context.Canceled) {
-		t.Errorf("got %q, %v", wrong, err)
+		t.Errorf("got %q, %v, want no violation and context.Canceled", wrong, err)
 	}
 }

@@ -22,9 +22,9 @@ const (
 	topic      = "orders"
 	partitions = 3
 	rate       = 300 // records per second
-	// patience is how long to wait for an outage to end before reporting it as ongoing.
-	patience = 30 * time.Second
-	settled  = 10 * time.Second // for reading back what was acknowledged
+	// outageTimeout is how long to wait for an outage to end before reporting it as ongoing.
+	outageTimeout   = 30 * time.Second
+	readBackTimeout = 10 * time.Second // timeout for reading back acknowledged records
 )
 
 // cluster is three nodes under load. Only one goroutine calls the methods that change nodes; any goroutine may call
@@ -37,11 +37,11 @@ type cluster struct {
 	mu         sync.Mutex
 	backend    string
 	conditions map[int]condition
-	resume     map[int]func() error // of paused nodes
-	isolated   map[int]bool         // until heal, whatever else happens to the node
+	resume     map[int]func() error // resumes each paused node
+	isolated   map[int]bool         // nodes that stay cut off until heal, even across restarts
 }
 
-// connected returns the nodes that run and reach each other.
+// connected returns the nodes that are running and can reach each other.
 func (c *cluster) connected() (out []*lab.Node) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -59,7 +59,7 @@ func (c *cluster) condition(node int) condition {
 	return c.conditions[node]
 }
 
-func (c *cluster) become(node int, to condition) {
+func (c *cluster) setCondition(node int, to condition) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.isolated[node] = c.isolated[node] || to == cutOff
@@ -138,16 +138,16 @@ func (c *cluster) lose(ctx context.Context, node int, to condition, what string,
 	if err := do(); err != nil {
 		return "", err
 	}
-	c.become(node, to)
+	c.setCondition(node, to)
 	subject := fmt.Sprintf("node %d %s", node, what)
 	if len(c.connected()) <= nodes/2 {
 		return fmt.Sprintf("%s; without a majority nothing is acknowledged until another node is back", subject), nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, outageTimeout)
 	defer cancel()
 	after, gap, err := c.recovered(ctx, node)
 	if err != nil {
-		return fmt.Sprintf("%s; after %v some partitions still acknowledge nothing", subject, patience), nil
+		return fmt.Sprintf("%s; after %v some partitions still acknowledge nothing", subject, outageTimeout), nil
 	}
 	return fmt.Sprintf("%s; %s; %s", subject, successors(node, before, after, gap), c.verdict(ctx)), nil
 }
@@ -174,27 +174,27 @@ func (c *cluster) recovered(ctx context.Context, without int) (after []partition
 
 // successors describes the new leaders of a node's partitions.
 func successors(node int, before, after []partitionState, gap time.Duration) string {
-	var heirs []int32
+	var leaders []int32
 	for p, was := range before {
-		if was.leader == int32(node) && !slices.Contains(heirs, after[p].leader) {
-			heirs = append(heirs, after[p].leader)
+		if was.leader == int32(node) && !slices.Contains(leaders, after[p].leader) {
+			leaders = append(leaders, after[p].leader)
 		}
 	}
-	slices.Sort(heirs)
+	slices.Sort(leaders)
 	took := fmt.Sprintf("after %.2f s", gap.Seconds())
-	switch len(heirs) {
+	switch len(leaders) {
 	case 0:
 		return fmt.Sprintf("it led no partition, and the longest wait for an acknowledgement was %.2f s", gap.Seconds())
 	case 1:
-		return fmt.Sprintf("node %d took over %s", heirs[0], took)
+		return fmt.Sprintf("node %d took over %s", leaders[0], took)
 	default:
-		return fmt.Sprintf("nodes %d and %d took over %s", heirs[0], heirs[1], took)
+		return fmt.Sprintf("nodes %d and %d took over %s", leaders[0], leaders[1], took)
 	}
 }
 
 // verdict reads back what was acknowledged and says whether all of it is there.
 func (c *cluster) verdict(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(ctx, settled)
+	ctx, cancel := context.WithTimeout(ctx, readBackTimeout)
 	defer cancel()
 	f, err := c.load.Settle(ctx)
 	switch {
@@ -219,7 +219,7 @@ func (c *cluster) heal(ctx context.Context) (string, error) {
 			if err := c.unfreeze(n.ID); err != nil {
 				return "", err
 			}
-			c.become(n.ID, up)
+			c.setCondition(n.ID, up)
 			back = append(back, fmt.Sprint(n.ID))
 		}
 	}
@@ -257,17 +257,17 @@ func (c *cluster) restart(ctx context.Context, node int) (string, error) {
 		if err := c.unfreeze(node); err != nil {
 			return "", err
 		}
-		stopping, cancel := context.WithTimeout(ctx, patience)
+		stopping, cancel := context.WithTimeout(ctx, outageTimeout)
 		defer cancel()
 		if err := n.Stop(stopping); err != nil {
 			return "", err
 		}
-		c.become(node, killed)
+		c.setCondition(node, killed)
 	}
 	if err := n.Start(); err != nil {
 		return "", err
 	}
-	c.become(node, up)
+	c.setCondition(node, up)
 	if c.condition(node) == cutOff {
 		return what + "; it stays cut off until heal", nil
 	}
@@ -276,12 +276,12 @@ func (c *cluster) restart(ctx context.Context, node int) (string, error) {
 
 // rejoined waits until every connected node is in sync again.
 func (c *cluster) rejoined(ctx context.Context, begun time.Time, what string) string {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, outageTimeout)
 	defer cancel()
 	want := len(c.connected())
 	for _, n := range c.connected() {
 		if err := n.AwaitReady(ctx); err != nil {
-			return fmt.Sprintf("%s; node %d is not ready after %v", what, n.ID, patience)
+			return fmt.Sprintf("%s; node %d is not ready after %v", what, n.ID, outageTimeout)
 		}
 	}
 	ready := time.Now()
@@ -293,7 +293,7 @@ func (c *cluster) rejoined(ctx context.Context, begun time.Time, what string) st
 		}), "not yet"
 	})
 	if err != nil {
-		return fmt.Sprintf("%s; after %v not every replica is in sync", what, patience)
+		return fmt.Sprintf("%s; after %v not every replica is in sync", what, outageTimeout)
 	}
 	return fmt.Sprintf("%s; all replicas are in sync after %.2f s; %s", what, time.Since(begun).Seconds(), c.verdict(ctx))
 }
@@ -316,9 +316,9 @@ func (c *cluster) switchTo(ctx context.Context, backend string) (string, error) 
 				return "", err
 			}
 		}
-		c.become(n.ID, up)
+		c.setCondition(n.ID, up)
 	}
-	waiting, cancel := context.WithTimeout(ctx, 2*patience)
+	waiting, cancel := context.WithTimeout(ctx, 2*outageTimeout)
 	defer cancel()
 	for _, n := range c.lab.Nodes() {
 		if err := n.AwaitReady(waiting); err != nil {
@@ -328,7 +328,7 @@ func (c *cluster) switchTo(ctx context.Context, backend string) (string, error) 
 	if err := c.move(waiting, backend); err != nil {
 		for _, n := range c.lab.Nodes() {
 			if !n.Running() {
-				c.become(n.ID, killed)
+				c.setCondition(n.ID, killed)
 			}
 		}
 		return "", err

@@ -23,10 +23,10 @@ func TestSuccessors(t *testing.T) {
 	}
 }
 
-func TestRestartDoesNotMendACut(t *testing.T) {
+func TestRestartDoesNotHealPartition(t *testing.T) {
 	c := &cluster{conditions: map[int]condition{}, isolated: map[int]bool{}}
 	for _, to := range []condition{cutOff, killed, up} {
-		c.become(3, to)
+		c.setCondition(3, to)
 	}
 	if got := c.condition(3); got != cutOff {
 		t.Errorf("the node is %v, want %v", got, cutOff)

@@ -17,12 +17,12 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// Backends are the ones that a demo can run on and move between.
+// Backends lists the backends that a demo can run on and switch between.
 var Backends = []string{"etcd-raft", "hashicorp-raft"}
 
 // Config configures a demo.
 type Config struct {
-	Quorate  string // the executable of the nodes
+	Quorate  string // path of the node executable
 	Backend  string // one of Backends
 	In       io.Reader
 	Out      io.Writer
@@ -82,7 +82,7 @@ func startCluster(ctx context.Context, cfg Config, folder *scratch.Folder) (*clu
 	for _, n := range l.Nodes() {
 		c.conditions[n.ID] = up
 	}
-	starting, cancel := context.WithTimeout(ctx, 2*patience)
+	starting, cancel := context.WithTimeout(ctx, 2*outageTimeout)
 	defer cancel()
 	err = l.Start(starting)
 	if err == nil {
@@ -99,7 +99,7 @@ func startCluster(ctx context.Context, cfg Config, folder *scratch.Folder) (*clu
 
 // loaded waits until the load runs in every partition.
 func (c *cluster) loaded(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, outageTimeout)
 	defer cancel()
 	begun := time.Now()
 	return lab.Await(ctx, "the load", func(context.Context) (bool, string) {

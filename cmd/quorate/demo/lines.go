@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// between is the interval between status lines.
-const between = 5 * time.Second
+// statusInterval is the interval between status lines.
+const statusInterval = 5 * time.Second
 
 // printLines reads commands from the input, one per line, and prints what happens.
 func printLines(ctx context.Context, cfg Config, c *cluster) error {
 	commands := make(chan string)
-	go func() { // ends with the input, or with the process if that never ends
+	go func() { // runs until EOF or process exit
 		defer close(commands)
 		in := bufio.NewScanner(cfg.In)
 		for in.Scan() {
@@ -28,7 +28,7 @@ func printLines(ctx context.Context, cfg Config, c *cluster) error {
 	say := func(text string) { fmt.Fprintf(cfg.Out, "%s  %s\n", time.Now().Format(time.TimeOnly), text) }
 	say(summary(c.look(ctx)))
 	fmt.Fprintln(cfg.Out, "commands:", Help)
-	tick := time.NewTicker(between)
+	tick := time.NewTicker(statusInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -36,15 +36,15 @@ func printLines(ctx context.Context, cfg Config, c *cluster) error {
 			if !ok {
 				return nil
 			}
-			told, err := c.do(ctx, line)
+			message, err := c.do(ctx, line)
 			if errors.Is(err, errQuit) || ctx.Err() != nil {
 				return nil
 			}
 			if err != nil {
-				told = err.Error()
+				message = err.Error()
 			}
-			if told != "" {
-				say(told)
+			if message != "" {
+				say(message)
 			}
 		case <-tick.C:
 			say(summary(c.look(ctx)))

@@ -13,7 +13,7 @@ import (
 
 const (
 	refresh = 500 * time.Millisecond
-	shown   = 4 // events
+	shown   = 4 // number of events on screen
 )
 
 // showScreen redraws the view in place and takes commands below it.
@@ -41,8 +41,8 @@ type screen struct {
 }
 
 type outcome struct {
-	told string
-	err  error
+	message string
+	err     error
 }
 
 func (s screen) Init() tea.Cmd { return tea.Batch(textinput.Blink, s.look) }
@@ -56,7 +56,7 @@ func (s screen) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 		s.state = msg
 		return s, tea.Tick(refresh, func(time.Time) tea.Msg { return s.look() })
 	case outcome:
-		return s.tell(msg)
+		return s.showOutcome(msg)
 	case tea.WindowSizeMsg:
 		s.width = msg.Width
 		return s, nil
@@ -73,7 +73,7 @@ func (s screen) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	return s, cmd
 }
 
-// enter begins the command that was typed; there is one at a time.
+// enter starts the typed command. Only one runs at a time.
 func (s screen) enter() (tea.Model, tea.Cmd) {
 	line := strings.TrimSpace(s.input.Value())
 	switch {
@@ -85,25 +85,25 @@ func (s screen) enter() (tea.Model, tea.Cmd) {
 	s.input.Reset()
 	s.busy = line
 	return s, func() tea.Msg {
-		told, err := s.cluster.do(s.ctx, line)
-		return outcome{told, err}
+		message, err := s.cluster.do(s.ctx, line)
+		return outcome{message, err}
 	}
 }
 
-func (s screen) tell(o outcome) (tea.Model, tea.Cmd) {
+func (s screen) showOutcome(o outcome) (tea.Model, tea.Cmd) {
 	s.busy = ""
 	if errors.Is(o.err, errQuit) {
 		return s, tea.Quit
 	}
 	if o.err != nil {
-		o.told = o.err.Error()
+		o.message = o.err.Error()
 	}
-	s.events = append(s.events, time.Now().Format(time.TimeOnly)+"  "+o.told)
+	s.events = append(s.events, time.Now().Format(time.TimeOnly)+"  "+o.message)
 	s.events = s.events[max(0, len(s.events)-shown):]
 	return s, nil
 }
 
-// View draws the state, the last events and the line for commands.
+// View draws the state, the last events and the prompt.
 func (s screen) View() tea.View {
 	var b strings.Builder
 	b.WriteString(render(s.state))

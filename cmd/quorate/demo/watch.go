@@ -38,7 +38,7 @@ type nodeState struct {
 	id        int
 	clients   string // address
 	condition condition
-	role      string // of its replica of the metadata log; empty if it does not answer
+	role      string // role in the metadata log; empty if the node does not answer
 	term      uint64
 }
 

@@ -17,7 +17,7 @@ import (
 
 // Plugin is the plugin to examine.
 type Plugin struct {
-	Path    string // of the executable
+	Path    string // path to the executable
 	SHA256  string // expected checksum in hexadecimal; empty: not checked
 	Args    []string
 	Env     map[string]string
@@ -73,15 +73,15 @@ func Examine(ctx context.Context, p Plugin, ask func(context.Context) (string, e
 		if f.Check != "" {
 			e.findings = append(e.findings, f)
 		}
-		if !f.OK && !f.goesOn() {
+		if !f.OK && !f.canContinue() {
 			break
 		}
 	}
 	return e.findings, e.end()
 }
 
-// goesOn reports whether the checks after a failure are still meaningful.
-func (f Finding) goesOn() bool {
+// canContinue reports whether the checks after a failure are still meaningful.
+func (f Finding) canContinue() bool {
 	return f.Check == "" || f.Check == checkChecksum || f.Check == checkCookie || f.Check == checkStdout || f.Check == checkSignals
 }
 
@@ -101,14 +101,14 @@ const (
 // examination is one run of the checks.
 type examination struct {
 	plugin   Plugin
-	dir      string // of sockets
+	dir      string // directory for sockets
 	describe func(context.Context) (string, error)
 	findings []Finding
 
-	identity host.Identity // the host's, using P-521
-	running  *process      // from the handshake on
-	line     line          // what it printed
-	refused  string        // how it ended without the cookie
+	identity host.Identity // the host's P-521 identity
+	running  *process      // set by the handshake check
+	line     line          // the plugin's handshake line
+	refused  string        // how the plugin exited without the cookie
 }
 
 func (e *examination) end() error {
@@ -124,7 +124,7 @@ func (e *examination) executable(context.Context) (Finding, error) {
 	case errors.Is(err, os.ErrNotExist):
 		return bad(checkExecutable, "install it there, or correct consensus/external/path", "%s does not exist", e.plugin.Path), nil
 	case err != nil:
-		return bad(checkExecutable, "let this user read it", "%s cannot be read: %v", e.plugin.Path, err), nil
+		return bad(checkExecutable, "make it readable by this user", "%s cannot be read: %v", e.plugin.Path, err), nil
 	case !info.Mode().IsRegular():
 		return bad(checkExecutable, "name the executable itself", "%s is not a file", e.plugin.Path), nil
 	case info.Mode().Perm()&0o111 == 0:
@@ -138,7 +138,7 @@ func (e *examination) executable(context.Context) (Finding, error) {
 func (e *examination) checksum(context.Context) (Finding, error) {
 	f, err := os.Open(e.plugin.Path)
 	if err != nil {
-		return bad(checkChecksum, "let this user read it", "%v", err), nil
+		return bad(checkChecksum, "make it readable by this user", "%v", err), nil
 	}
 	defer f.Close()
 	h := sha256.New()
@@ -208,16 +208,16 @@ func (e *examination) noLine(inTime bool) Finding {
 			"it exits as if it were started by hand (%s): it does not recognize the cookie", state)
 	default:
 		return bad(checkHandshake, "read its output; run \"quorate plugin doctor\" with the --args that it needs",
-			"it exits immediately with %s%s", state, e.running.lastWords())
+			"it exits immediately with %s%s", state, e.running.lastStderrLine())
 	}
 }
 
 // stdout requires silence after the line (rule L7): a broker would misread or drop anything that
 // follows.
 func (e *examination) stdout(context.Context) (Finding, error) {
-	if said := e.running.chatter.String(); said != "" {
+	if output := e.running.chatter.String(); output != "" {
 		return bad(checkStdout, "write log messages to stderr, as lines of JSON",
-			"after the handshake line there is more on stdout: %q", shorten(said)), nil
+			"after the handshake line there is more on stdout: %q", shorten(output)), nil
 	}
 	return good(checkStdout, "nothing but the handshake line"), nil
 }
@@ -226,11 +226,11 @@ func (e *examination) describes(ctx context.Context) (Finding, error) {
 	if e.describe == nil {
 		return Finding{}, nil
 	}
-	said, err := e.describe(ctx)
+	output, err := e.describe(ctx)
 	if err != nil {
 		return bad(checkDescribe, "serve the services consensus.v1.Consensus and grpc.health.v1.Health (\"plugin\") on the socket", "%v", err), nil
 	}
-	return good(checkDescribe, "%s", said), nil
+	return good(checkDescribe, "%s", output), nil
 }
 
 func shorten(s string) string {

@@ -21,7 +21,7 @@ func TestExamine(t *testing.T) {
 	tests := []struct {
 		name     string
 		path     string
-		script   string // or the plugins of TestMain, by args
+		script   string // if empty, args selects one of TestMain's plugins
 		args     []string
 		mode     os.FileMode
 		sum      string
@@ -31,41 +31,41 @@ func TestExamine(t *testing.T) {
 		fix      string
 	}{
 		{name: "a good plugin", args: []string{"solo"}},
-		{name: "a good plugin that is ours", args: []string{"plugin", ""}},
+		{name: "a good plugin without the SDK", args: []string{"plugin", ""}},
 		{name: "it cannot describe itself", args: []string{"solo"}, describe: errors.New("unknown service"), check: checkDescribe, says: "unknown service"},
 		{name: "P-256 only", args: []string{"plugin", "p256"}, check: checkTLS, says: "accepts one with P-256", fix: "ecdsa_secp521r1_sha512"},
 		{name: "no ALPN", args: []string{"plugin", "no-alpn"}, check: checkTLS, says: "does not choose HTTP/2", fix: "h2"},
-		{name: "it takes anybody", args: []string{"plugin", "takes-anybody"}, check: checkTLS, says: "other than its broker", fix: "PLUGIN_CLIENT_CERT"},
-		{name: "it takes nobody", args: []string{"plugin", "takes-nobody"}, check: checkTLS, says: "TLS handshake fails", fix: "PLUGIN_CLIENT_CERT"},
+		{name: "accepts any client", args: []string{"plugin", "takes-anybody"}, check: checkTLS, says: "other than its broker", fix: "PLUGIN_CLIENT_CERT"},
+		{name: "rejects every client", args: []string{"plugin", "takes-nobody"}, check: checkTLS, says: "TLS handshake fails", fix: "PLUGIN_CLIENT_CERT"},
 		{name: "it never answers", args: []string{"plugin", "mute"}, check: checkTLS, says: "after the handshake", fix: "HTTP/2"},
-		{name: "no socket behind the line", args: []string{"plugin", "no-socket"}, check: checkSocket, says: "no such file", fix: "before the line"},
+		{name: "advertised socket is missing", args: []string{"plugin", "no-socket"}, check: checkSocket, says: "no such file", fix: "before the line"},
 		{name: "a socket with a long name", args: []string{"plugin", "long-name"}, check: checkHandshake, says: "longer than 107 bytes", fix: "short name"},
-		{name: "a certificate for somebody else", args: []string{"plugin", "no-localhost"}, check: checkHandshake, says: "not for localhost", fix: "DNS name localhost"},
-		{name: "SIGTERM ends it", args: []string{"plugin", "sigterm"}, check: checkSignals, says: "it exits on terminated", fix: "ignore SIGTERM and SIGINT"},
-		{name: "SIGINT ends it", args: []string{"plugin", "sigint"}, check: checkSignals, says: "it exits on interrupt", fix: "ignore SIGTERM and SIGINT"},
+		{name: "a certificate for another host", args: []string{"plugin", "no-localhost"}, check: checkHandshake, says: "not for localhost", fix: "DNS name localhost"},
+		{name: "exits on SIGTERM", args: []string{"plugin", "sigterm"}, check: checkSignals, says: "it exits on terminated", fix: "ignore SIGTERM and SIGINT"},
+		{name: "exits on SIGINT", args: []string{"plugin", "sigint"}, check: checkSignals, says: "it exits on interrupt", fix: "ignore SIGTERM and SIGINT"},
 		{name: "it outlives its broker", args: []string{"plugin", "orphan"}, check: checkHostDeath, says: "keeps running", fix: sdk.HostFDKey},
-		{name: "the broker's death is an error to it", args: []string{"plugin", "dies-badly"}, check: checkHostDeath, says: "exit status 5", fix: "exit with 0"},
-		{name: "it talks on", args: []string{"plugin", "talks"}, check: checkStdout, says: "after the handshake", fix: "stderr"},
-		{name: "not there", path: "/no/such/plugin", check: checkExecutable, says: "does not exist", fix: "consensus/external/path"},
+		{name: "non-zero exit when the broker dies", args: []string{"plugin", "dies-badly"}, check: checkHostDeath, says: "exit status 5", fix: "exit with 0"},
+		{name: "output after the handshake", args: []string{"plugin", "talks"}, check: checkStdout, says: "after the handshake", fix: "stderr"},
+		{name: "missing file", path: "/no/such/plugin", check: checkExecutable, says: "does not exist", fix: "consensus/external/path"},
 		{name: "a folder", path: "/", check: checkExecutable, says: "is not a file", fix: "the executable itself"},
-		{name: "no program at all", script: "what is this", check: checkCookie, says: "cannot be started", fix: "by hand"},
+		{name: "not a program", script: "what is this", check: checkCookie, says: "cannot be started", fix: "by hand"},
 		{name: "not executable", script: refuses, mode: 0o644, check: checkExecutable, says: "is not executable", fix: "chmod +x"},
 		{name: "writable by others", script: refuses, mode: 0o777, check: checkExecutable, says: "changed by other users", fix: "chmod go-w"},
 		{name: "wrong checksum", args: []string{"solo"}, sum: "abcd", check: checkChecksum, says: "should be abcd", fix: "consensus/external/sha256"},
-		{name: "no cookie asked for", script: "#!/bin/sh\nexec sleep 60\n", check: checkCookie, says: "does not refuse", fix: sdk.CookieKey},
-		{name: "another cookie", script: "#!/bin/sh\necho not by hand >&2\nexit 78\n", check: checkHandshake, says: "does not recognize the cookie", fix: sdk.CookieValue},
+		{name: "cookie not checked", script: "#!/bin/sh\nexec sleep 60\n", check: checkCookie, says: "does not refuse", fix: sdk.CookieKey},
+		{name: "wrong cookie", script: "#!/bin/sh\necho not by hand >&2\nexit 78\n", check: checkHandshake, says: "does not recognize the cookie", fix: sdk.CookieValue},
 		{name: "a banner", script: refuses + "echo Welcome\nexec sleep 60\n", check: checkHandshake, says: `"Welcome"`, fix: "stderr"},
 		{name: "exits at once", script: refuses + "echo no such file >&2\nexit 3\n", check: checkHandshake, says: "exit status 3; it said: no such file"},
 		{name: "no line in time", script: refuses + "exec sleep 60\n", check: checkHandshake, says: "prints nothing", fix: "Start"},
 		{name: "no AutoMTLS", script: refuses + "echo '1|1|unix|/x|grpc|'\nexec sleep 60\n", check: checkHandshake, says: "AutoMTLS", fix: "PLUGIN_CLIENT_CERT"},
-		{name: "another major", script: refuses + "echo '1|9|unix|/x|grpc|'\nexec sleep 60\n", check: checkHandshake, says: "version 9", fix: "PLUGIN_PROTOCOL_VERSIONS"},
+		{name: "wrong major version", script: refuses + "echo '1|9|unix|/x|grpc|'\nexec sleep 60\n", check: checkHandshake, says: "version 9", fix: "PLUGIN_PROTOCOL_VERSIONS"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			p := Plugin{Path: os.Args[0], Args: tt.args, SHA256: tt.sum, Timeout: 20 * time.Second}
 			if strings.Contains(tt.script, "sleep") {
-				p.Timeout = 200 * time.Millisecond // it never comes
+				p.Timeout = 200 * time.Millisecond // the handshake line never comes
 			}
 			if strings.Contains(tt.script, "echo '") || strings.Contains(tt.script, "echo W") {
 				p.Timeout = 20 * time.Second

@@ -13,7 +13,7 @@ const (
 	deathWait = 3 * time.Second
 )
 
-// signals sends what a terminal and systemd send to a whole group (rule L5).
+// signals sends the signals that terminals and systemd send to a whole process group (rule L5).
 func (e *examination) signals(context.Context) (Finding, error) {
 	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
 		e.running.signal(s)

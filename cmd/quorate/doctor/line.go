@@ -40,11 +40,11 @@ func parseLine(text string) (line, Finding) {
 	case fields[0] != coreProtocol:
 		return wrong("the first field is go-plugin's own version, "+coreProtocol, "the first field is %q", fields[0])
 	case fields[1] != major:
-		return wrong("choose one of PLUGIN_PROTOCOL_VERSIONS; this broker speaks "+major, "the plugin speaks version %s of the contract, the broker %s", fields[1], major)
+		return wrong("choose one of PLUGIN_PROTOCOL_VERSIONS; this broker speaks "+major, "the plugin speaks version %s of the contract, but the broker speaks %s", fields[1], major)
 	case fields[2] != "unix":
 		return wrong("listen on a Unix socket in $PLUGIN_UNIX_SOCKET_DIR", "it listens on %s, not on a Unix socket", fields[2])
 	case fields[4] != "grpc":
-		return wrong("the fifth field is grpc", "it speaks %q, the broker gRPC", fields[4])
+		return wrong("the fifth field is grpc", "it speaks %q, but the broker requires gRPC", fields[4])
 	case len(fields) < 6 || fields[5] == "":
 		return wrong("make a self-signed certificate, require the one in PLUGIN_CLIENT_CERT from clients, and print its own as the sixth field",
 			"there is no sixth field: the plugin does not support AutoMTLS")

@@ -45,7 +45,7 @@ func servePlugin(fault string) (code int, err error) {
 	if os.Getenv(sdk.CookieKey) != sdk.CookieValue {
 		return 78, errors.New("a broker starts this")
 	}
-	signal.Notify(make(chan os.Signal, 1), signalsNotFor(fault)...)
+	signal.Notify(make(chan os.Signal, 1), ignoredSignals(fault)...)
 	id, err := pluginIdentity(fault)
 	if err != nil {
 		return 70, err
@@ -77,7 +77,7 @@ func servePlugin(fault string) (code int, err error) {
 	}
 }
 
-func signalsNotFor(fault string) []os.Signal {
+func ignoredSignals(fault string) []os.Signal {
 	switch fault {
 	case "sigterm":
 		return []os.Signal{syscall.SIGINT}

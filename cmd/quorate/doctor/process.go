@@ -65,7 +65,7 @@ const maxLine = 64 << 10
 // read reads the first line and drains the rest.
 func (p *process) read(stdout io.Reader) {
 	r := bufio.NewReaderSize(stdout, maxLine)
-	text, _ := r.ReadSlice('\n') // at the end of file without a line there is none
+	text, _ := r.ReadSlice('\n') // text is empty if stdout closes without output
 	if s := strings.TrimSpace(string(text)); s != "" {
 		p.lines <- s
 	}
@@ -117,7 +117,7 @@ func (p *process) kill() error {
 // state describes how the process exited.
 func (p *process) state() string {
 	if !p.hasEnded(0) {
-		return "nothing: it runs"
+		return "no status yet (still running)"
 	}
 	return p.cmd.ProcessState.String()
 }
@@ -125,8 +125,8 @@ func (p *process) state() string {
 // ending summarises how the process ended, for comparison.
 func (p *process) ending() string { return p.state() + "\n" + p.stderr.String() }
 
-// lastWords is the last line on stderr, to be appended to a sentence.
-func (p *process) lastWords() string {
+// lastStderrLine is the last line on stderr, to be appended to a sentence.
+func (p *process) lastStderrLine() string {
 	lines := strings.Split(strings.TrimSpace(p.stderr.String()), "\n")
 	if last := lines[len(lines)-1]; last != "" {
 		return fmt.Sprintf("; it said: %s", last)
@@ -154,7 +154,7 @@ func (t *tail) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// String returns what is kept.
+// String returns the retained output.
 func (t *tail) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -34,7 +34,7 @@ func (e *examination) tls(ctx context.Context) (Finding, error) {
 		return bad(checkTLS, "use a TLS stack with ecdsa_secp521r1_sha512: OpenSSL, Go, rustls with aws-lc-rs; not BoringSSL (PyPI's grpcio) and not rustls with ring",
 			"the plugin's TLS stack refuses the broker's certificate, which uses P-521, and accepts one with P-256"), nil
 	}
-	return bad(checkTLS, "require client certificates, and verify them against the one in PLUGIN_CLIENT_CERT only", "the TLS handshake fails: %v%s", err, e.running.lastWords()), nil
+	return bad(checkTLS, "require client certificates, and verify them against the one in PLUGIN_CLIENT_CERT only", "the TLS handshake fails: %v%s", err, e.running.lastStderrLine()), nil
 }
 
 // strangers tries to connect with a certificate that the plugin does not know.

@@ -15,7 +15,7 @@ import (
 // minISR is the name of the setting.
 const minISR = "min.insync.replicas"
 
-// Ask gathers the facts from a cluster that answers.
+// Ask gathers the facts from a reachable cluster.
 func Ask(ctx context.Context, client *kgo.Client) (f Facts, err error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeFencedBrokers = true
@@ -40,7 +40,7 @@ func Ask(ctx context.Context, client *kgo.Client) (f Facts, err error) {
 			continue
 		}
 		if v, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, client.Broker(int(b.NodeID))); err == nil {
-			f.Versions[b.NodeID] = v // the broker rules will soon report a broker that has gone since
+			f.Versions[b.NodeID] = v // the broker rules will soon report a broker that has since gone down
 		}
 	}
 	return f, ctx.Err()

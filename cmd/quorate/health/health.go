@@ -43,19 +43,19 @@ func Unreachable(err error) Report {
 }
 
 const (
-	// silent is how long a voter may go unheard by the leader, which normally hears from it several
+	// maxSilence is how long a voter may go unheard by the leader, which normally hears from it several
 	// times a second.
-	silent = 5 * time.Second
+	maxSilence = 5 * time.Second
 	// enoughVoters is how many replicas of the metadata log a cluster promotes to voters
 	// automatically.
 	enoughVoters = 5
-	// behind is how many entries a voter may lag, since some are always in flight.
-	behind = 1000
+	// maxLag is how many entries a voter may lag, since some are always in flight.
+	maxLag = 1000
 )
 
 // Facts are what a cluster reports about itself.
 type Facts struct {
-	Brokers []kmsg.DescribeClusterResponseBroker // the fenced ones too
+	Brokers []kmsg.DescribeClusterResponseBroker // including fenced brokers
 	Topics  kadm.TopicDetails
 	MinISR  map[string]int // min.insync.replicas by topic
 	// Quorum is the metadata log as its leader sees it; QuorumError says why it is nil.
@@ -65,10 +65,10 @@ type Facts struct {
 	Versions map[int32]*kmsg.ApiVersionsResponse
 }
 
-// rules are all rules, the most urgent first.
+// rules lists all rules, most urgent first.
 var rules = []struct {
 	name    string
-	failure State // what a problem means
+	failure State // the state to report if check finds problems
 	check   func(Facts) []string
 }{
 	{"metadata-leader", Failed, metadataLeader},
@@ -141,9 +141,9 @@ func metadataVoters(f Facts) (problems []string) {
 			continue // a node that has lost its disk may have a former replica, too
 		}
 		switch lag := f.Quorum.HighWatermark - v.LogEndOffset; {
-		case v.LastFetchTimestamp < 0 || now-v.LastFetchTimestamp > silent.Milliseconds():
+		case v.LastFetchTimestamp < 0 || now-v.LastFetchTimestamp > maxSilence.Milliseconds():
 			problems = append(problems, fmt.Sprintf("the leader has not heard from the voter on node %d", v.ReplicaID))
-		case lag > behind:
+		case lag > maxLag:
 			problems = append(problems, fmt.Sprintf("the voter on node %d is %d entries behind", v.ReplicaID, lag))
 		}
 	}

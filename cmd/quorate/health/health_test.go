@@ -51,7 +51,7 @@ func TestJudge(t *testing.T) {
 		{"a voter is silent", func(f *Facts) { f.Quorum.CurrentVoters[2].LastFetchTimestamp -= 6000 }, false, []string{
 			"metadata-voters failed: the leader has not heard from the voter on node 3",
 		}},
-		{"a voter was never heard of", func(f *Facts) { f.Quorum.CurrentVoters[2].LastFetchTimestamp = -1 }, false, []string{
+		{"a voter was never heard from", func(f *Facts) { f.Quorum.CurrentVoters[2].LastFetchTimestamp = -1 }, false, []string{
 			"metadata-voters failed: the leader has not heard from the voter on node 3",
 		}},
 		{"a voter lags", func(f *Facts) { f.Quorum.CurrentVoters[1].LogEndOffset = 10 }, false, []string{
@@ -60,7 +60,7 @@ func TestJudge(t *testing.T) {
 		{"a replica joins", func(f *Facts) {
 			f.Quorum.Observers = []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{ReplicaID: 4}}
 		}, true, []string{"metadata-learners warning: the replica on node 4 does not vote: it is joining, or was demoted"}},
-		{"the leader says nothing of itself", func(f *Facts) {
+		{"the leader reports no fetch time for itself", func(f *Facts) {
 			f.Quorum.CurrentVoters[0].LastFetchTimestamp = -1
 			f.Quorum.CurrentVoters[0].LogEndOffset = 5000
 		}, true, nil},
@@ -81,7 +81,7 @@ func TestJudge(t *testing.T) {
 		{"an upgrade under way", func(f *Facts) { f.Versions[3] = version(3, 2) }, true, []string{
 			"same-version warning: these brokers run different versions: [1,2] and [3]",
 		}},
-		{"an upgrade to be finished", func(f *Facts) {
+		{"an unfinished upgrade", func(f *Facts) {
 			for id := range f.Versions {
 				f.Versions[id] = version(3, 2)
 			}

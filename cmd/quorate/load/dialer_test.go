@@ -19,7 +19,7 @@ func TestDialerBacksOffAfterATimeout(t *testing.T) {
 			t.Helper()
 			// An unknown network makes a real attempt fail with another error, before any socket exists.
 			if _, err := d.dial(t.Context(), "unknown", "127.0.0.1:1"); errors.Is(err, syscall.ECONNREFUSED) != refused {
-				t.Errorf("%s: %v", when, err)
+				t.Errorf("%s: got %v, want refused = %t", when, err, refused)
 			}
 		}
 		d.OnBrokerRead(broker, 0, 0, 0, 0, io.EOF)

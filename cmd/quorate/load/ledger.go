@@ -24,7 +24,7 @@ type ledger struct {
 	faults     Faults
 }
 
-// account is one partition's part of the ledger. Records are known by their number, which
+// account is one partition's part of the ledger. Records are identified by their number, which
 // grows within a partition.
 type account struct {
 	acked    map[int64]int64 // offset to number: acknowledged, not read yet
@@ -50,7 +50,7 @@ func (l *ledger) acknowledge(partition int32, offset, number int64) {
 		delete(a.read, offset)
 		return
 	}
-	if offset < a.position { // another record is there, or none
+	if offset < a.position { // the offset held a different record, or none
 		l.faults.Lost++
 		return
 	}
@@ -154,7 +154,7 @@ func (l *ledger) follow(ctx context.Context, bootstrap []string, topic string) e
 	for p := range l.partitions {
 		offsets[int32(p)] = kgo.NewOffset().AtStart()
 	}
-	client, err := kgo.NewClient(append(patient(bootstrap),
+	client, err := kgo.NewClient(append(clientOptions(bootstrap),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: offsets}),
 		kgo.FetchMaxWait(100*time.Millisecond),
 	)...)

@@ -16,9 +16,9 @@ func TestLedger(t *testing.T) {
 		{"read before its acknowledgement came", []step{read(0, 0), read(1, 3), ack(1, 3), ack(0, 0)}, Faults{}, 0},
 		{"not read yet", []step{ack(0, 0), ack(1, 3), read(0, 0)}, Faults{}, 1},
 		{"never acknowledged", []step{read(0, 0), read(1, 3), ack(0, 0)}, Faults{}, 0},
-		{"another record is there", []step{ack(0, 0), read(0, 3)}, Faults{Lost: 1}, 0},
-		{"another record was there", []step{read(0, 3), ack(0, 0)}, Faults{Lost: 1}, 0},
-		{"nothing is there", []step{ack(0, 0), ack(1, 3), ack(2, 6), read(2, 6)}, Faults{Lost: 2}, 0},
+		{"replaced after the acknowledgement", []step{ack(0, 0), read(0, 3)}, Faults{Lost: 1}, 0},
+		{"replaced before the acknowledgement", []step{read(0, 3), ack(0, 0)}, Faults{Lost: 1}, 0},
+		{"missing records", []step{ack(0, 0), ack(1, 3), ack(2, 6), read(2, 6)}, Faults{Lost: 2}, 0},
 		{"stored twice", []step{ack(0, 0), read(0, 0), read(1, 0)}, Faults{Doubled: 1}, 0},
 		{"read again after a change of leader", []step{ack(0, 0), ack(1, 3), read(0, 0), read(1, 3), read(0, 0)}, Faults{}, 0},
 	} {

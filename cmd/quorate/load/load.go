@@ -31,7 +31,7 @@ type Load struct {
 
 	mu     sync.Mutex
 	total  int
-	latest []ack // of the last seconds
+	latest []ack // acknowledgements within the recent window
 	last   []time.Time
 	gaps   []time.Duration // longest time without an acknowledgement since Mark
 }
@@ -41,9 +41,9 @@ type ack struct {
 	took time.Duration
 }
 
-// New returns a load that has not begun.
+// New returns a load that has not been started.
 func New(cfg Config) (*Load, error) {
-	client, err := kgo.NewClient(append(patient(cfg.Bootstrap),
+	client, err := kgo.NewClient(append(clientOptions(cfg.Bootstrap),
 		kgo.DefaultProduceTopic(cfg.Topic),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerLinger(0),
@@ -58,9 +58,9 @@ func New(cfg Config) (*Load, error) {
 	}, nil
 }
 
-// patient returns the options for a client that survives any cluster failure and detects it within a second or two. A
+// clientOptions returns the options for a client that survives any cluster failure and detects it within a second or two. A
 // frozen or isolated node sends nothing, so the client's own timeout adds to the outage.
-func patient(bootstrap []string) []kgo.Opt {
+func clientOptions(bootstrap []string) []kgo.Opt {
 	d := newDialer()
 	return []kgo.Opt{
 		kgo.Dialer(d.dial), kgo.WithHooks(d),

@@ -30,18 +30,18 @@ func adminServer(cfg configs.Config, opts Options, certs *certificates.Watcher, 
 // withAdmin calls run. Meanwhile it serves the admin listener and reloads certificates, every
 // few seconds and on SIGHUP.
 func (n *Node) withAdmin(ctx context.Context, run func(context.Context) error) error {
-	around, release := context.WithCancel(context.WithoutCancel(ctx))
+	adminCtx, release := context.WithCancel(context.WithoutCancel(ctx))
 	defer release()
 	g, failed := errgroup.WithContext(ctx)
-	g.Go(func() error { return n.broker.Admin.Run(around) })
-	g.Go(func() error { return n.certs.Run(around) })
+	g.Go(func() error { return n.broker.Admin.Run(adminCtx) })
+	g.Go(func() error { return n.certs.Run(adminCtx) })
 	g.Go(func() error {
 		for {
 			select {
 			case <-n.opts.Hangups:
 				n.log.Info("SIGHUP: looking for new certificates")
 				n.certs.LookNow()
-			case <-around.Done():
+			case <-adminCtx.Done():
 				return nil
 			}
 		}

@@ -70,17 +70,17 @@ func joinCluster(c *core.Config, cluster configs.Cluster, certs *certificates.Wa
 	return clusterTLS(c, cluster, certs)
 }
 
-// longest caps durations, so that the sum of two does not overflow.
-const longest = 100 * 365 * 24 * time.Hour
+// maxDuration caps durations, so that the sum of two does not overflow.
+const maxDuration = 100 * 365 * 24 * time.Hour
 
-func lasting(n int64, unit time.Duration) time.Duration {
-	return time.Duration(min(n, int64(longest/unit))) * unit
+func cappedDuration(n int64, unit time.Duration) time.Duration {
+	return time.Duration(min(n, int64(maxDuration/unit))) * unit
 }
 
 // applyKafka copies Kafka's settings to the components that use them.
 func applyKafka(c *core.Config, k metadata.BrokerConfig) {
 	number := func(name string) int { return int(k.Int64(name)) }
-	millis := func(name string) time.Duration { return lasting(k.Int64(name), time.Millisecond) }
+	millis := func(name string) time.Duration { return cappedDuration(k.Int64(name), time.Millisecond) }
 
 	c.Controller.NumPartitions = int32(k.Int64("num.partitions"))
 	c.Controller.DefaultReplicationFactor = int16(k.Int64("default.replication.factor"))
@@ -88,7 +88,7 @@ func applyKafka(c *core.Config, k metadata.BrokerConfig) {
 	c.Controller.HeartbeatInterval = millis("broker.heartbeat.interval.ms")
 	c.Controller.LeaderBalanceInterval = 0
 	if k.Bool("auto.leader.rebalance.enable") {
-		c.Controller.LeaderBalanceInterval = lasting(k.Int64("leader.imbalance.check.interval.seconds"), time.Second)
+		c.Controller.LeaderBalanceInterval = cappedDuration(k.Int64("leader.imbalance.check.interval.seconds"), time.Second)
 	}
 	c.Controller.ProbeAfter = max(c.Controller.ProbeAfter, c.Controller.HeartbeatInterval)
 
@@ -121,7 +121,7 @@ func applyKafka(c *core.Config, k metadata.BrokerConfig) {
 	if offered, _ := k.Value("group.consumer.assignors"); offered != "" {
 		c.Group.Assignors = settings.Split(offered)
 	}
-	c.Group.OffsetsRetention = lasting(k.Int64("offsets.retention.minutes"), time.Minute)
+	c.Group.OffsetsRetention = cappedDuration(k.Int64("offsets.retention.minutes"), time.Minute)
 	c.Group.OffsetsRetentionCheckInterval = millis("offsets.retention.check.interval.ms")
 	c.Group.MaxOffsetMetadataBytes = number("offset.metadata.max.bytes")
 
@@ -147,6 +147,6 @@ func applyKafka(c *core.Config, k metadata.BrokerConfig) {
 	c.Server.MaxConnections, c.Server.MaxConnectionsPerIP = number("max.connections"), number("max.connections.per.ip")
 	c.Server.MaxConnectionRate, c.Server.MaxConnectionRatePerIP = number("max.connection.creation.rate"), number("max.connection.creation.rate.per.ip")
 	if c.Server.IdleTimeout = millis("connections.max.idle.ms"); c.Server.IdleTimeout < 0 {
-		c.Server.IdleTimeout = longest
+		c.Server.IdleTimeout = maxDuration
 	}
 }

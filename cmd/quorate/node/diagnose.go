@@ -33,7 +33,7 @@ func diagnoseCommitLog(cfg configs.Config) []consensus.Diagnostic {
 	return nil
 }
 
-// diagnoseCertificates reads every certificate as a start does.
+// diagnoseCertificates reads every certificate as the node does at startup.
 func diagnoseCertificates(cfg configs.Config) []consensus.Diagnostic {
 	var problems []consensus.Diagnostic
 	check := func(key string, err error) {

@@ -13,9 +13,9 @@ import (
 	"github.com/quorate/quorate/core/datadir"
 )
 
-// pluginEnds is how long to wait for the backend's port. The plugin of a broker that was just
+// pluginExitTimeout is how long to wait for the backend's port. The plugin of a broker that was just
 // killed may still hold it.
-const pluginEnds = 3 * time.Second
+const pluginExitTimeout = 3 * time.Second
 
 // socket is an address that the node will bind, with the key that configures it.
 type socket struct {
@@ -23,7 +23,7 @@ type socket struct {
 	patience  time.Duration
 }
 
-// sockets lists what a node binds.
+// sockets lists the addresses that a node binds.
 func sockets(cfg configs.Config) []socket {
 	var all []socket
 	for i, l := range cfg.Listeners {
@@ -33,7 +33,7 @@ func sockets(cfg configs.Config) []socket {
 		all = append(all, socket{key: "cluster/bind", bind: cfg.Cluster.Bind})
 	}
 	if cfg.Consensus.Backend != "solo" {
-		all = append(all, socket{key: "consensus/peer/listen", bind: cfg.Consensus.Peer.Listen, patience: pluginEnds})
+		all = append(all, socket{key: "consensus/peer/listen", bind: cfg.Consensus.Peer.Listen, patience: pluginExitTimeout})
 	}
 	return append(all, socket{key: "admin/bind", bind: cfg.Admin.Bind})
 }

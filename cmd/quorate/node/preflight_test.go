@@ -29,7 +29,7 @@ func TestSocketExplain(t *testing.T) {
 }
 
 // A port that is released in time is not an error.
-func TestSocketPatience(t *testing.T) {
+func TestSocketWaitsForPort(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -38,13 +38,13 @@ func TestSocketPatience(t *testing.T) {
 	if err := s.try(t.Context()); !errors.Is(err, syscall.EADDRINUSE) {
 		t.Errorf("got %v, want an address-in-use error", err)
 	}
-	s.patience = pluginEnds
+	s.patience = pluginExitTimeout
 	ended := make(chan error)
 	go func() { ended <- s.try(t.Context()) }()
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if err := <-ended; err != nil {
-		t.Errorf("got %v once the port is free", err)
+		t.Errorf("got %v once the port is free, want nil", err)
 	}
 }

@@ -15,7 +15,7 @@ import (
 // applySecurity translates the settings for authentication and authorization.
 func applySecurity(c *core.Config, cfg configs.Config, log *slog.Logger) (err error) {
 	k := cfg.Kafka.Values()
-	millis := func(name string) time.Duration { return lasting(k.Int64(name), time.Millisecond) }
+	millis := func(name string) time.Duration { return cappedDuration(k.Int64(name), time.Millisecond) }
 	text := func(name string) string {
 		value, _ := k.Value(name)
 		return value
@@ -38,7 +38,7 @@ func applySecurity(c *core.Config, cfg configs.Config, log *slog.Logger) (err er
 			Issuer:    text("sasl.oauthbearer.expected.issuer"),
 			Audiences: settings.Split(text("sasl.oauthbearer.expected.audience")),
 			UserClaim: text("sasl.oauthbearer.sub.claim.name"),
-			ClockSkew: lasting(k.Int64("sasl.oauthbearer.clock.skew.seconds"), time.Second),
+			ClockSkew: cappedDuration(k.Int64("sasl.oauthbearer.clock.skew.seconds"), time.Second),
 		}, log)
 	}
 	return err

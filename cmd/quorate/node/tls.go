@@ -118,7 +118,7 @@ func watchPluginTLS(c configs.PeerTLS, initial *consensus.PeerTLS, certs *certif
 		err := backend.ReloadPeerTLS(ctx, *fresh)
 		switch {
 		case errors.Is(err, consensus.ErrUnavailable):
-			return nil // it gets them when it starts again
+			return nil // the backend gets them when it restarts
 		case errors.Is(err, consensus.ErrUnsupported):
 			return fmt.Errorf("the consensus backend reads them only when it starts: restart the node (%w)", err)
 		default:

@@ -19,7 +19,7 @@ import (
 	"time"
 )
 
-// Command is the argument with which the program is to call Sweep.
+// Command is the argument that tells the program to call Sweep.
 const Command = "sweep-scratch"
 
 // key is the variable that marks the processes that belong to a folder.
@@ -39,7 +39,7 @@ type Folder struct {
 
 // New makes a folder in the system's temporary folder, and starts its sweeper.
 func New(prefix string) (*Folder, error) {
-	parent, err := filepath.Abs(os.TempDir()) // the sweeper has another working directory
+	parent, err := filepath.Abs(os.TempDir()) // the sweeper has a different working directory
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func (f *Folder) Mark() (name, value string) { return key, f.Dir }
 // Env returns Mark as an environment entry.
 func (f *Folder) Env() string { return key + "=" + f.Dir }
 
-// Remove removes the folder and what belongs to it, and waits for that.
+// Remove removes the folder with its processes and mounts, and waits until they are gone.
 func (f *Folder) Remove() (err error) {
 	if f.outerTemp != "" {
 		defer func() { err = errors.Join(err, os.Setenv("TMPDIR", f.outerTemp)) }()
@@ -94,7 +94,7 @@ func (f *Folder) Remove() (err error) {
 	return nil
 }
 
-// Sweep waits until alive ends, and cleans up after the process that had its other end.
+// Sweep waits for EOF on alive, then cleans up after the process that held its other end.
 func Sweep(dir string, alive io.Reader) error {
 	if !filepath.IsAbs(dir) {
 		return fmt.Errorf("%s is not an absolute path", dir)
@@ -105,7 +105,7 @@ func Sweep(dir string, alive io.Reader) error {
 	return clear(dir)
 }
 
-// clear ends the folder's processes, unmounts what is below it and removes it.
+// clear kills the folder's processes, unmounts what is below it and removes it.
 func clear(dir string) error {
 	deadline := time.Now().Add(patience)
 	for {

@@ -47,7 +47,7 @@ func hold() {
 	if err := cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		panic(err)
 	}
-	_, _ = fmt.Fprintln(os.Stdout, f.Dir, cmd.Process.Pid) // the parent notices
+	_, _ = fmt.Fprintln(os.Stdout, f.Dir, cmd.Process.Pid) // the parent detects a failed write
 	select {}
 }
 
@@ -73,7 +73,7 @@ func started(t *testing.T) (holder *exec.Cmd, dir string, pid int) {
 	line, err := bufio.NewReader(out).ReadString('\n')
 	fields := strings.Fields(line)
 	if err != nil || len(fields) != 2 {
-		t.Fatalf("the holder says %q: %v", line, err)
+		t.Fatalf("got holder output %q, %v, want a directory and a pid", line, err)
 	}
 	if pid, err = strconv.Atoi(fields[1]); err != nil {
 		t.Fatal(err)
@@ -92,7 +92,7 @@ func eventually(t *testing.T, what string, done func() bool) {
 
 func TestKilled(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("processes are found by /proc")
+		t.Skip("finding processes requires /proc")
 	}
 	holder, dir, pid := started(t)
 	if err := holder.Process.Kill(); err != nil {
@@ -114,7 +114,7 @@ func runs(pid int) bool {
 
 func TestRemove(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("processes are found by /proc")
+		t.Skip("finding processes requires /proc")
 	}
 	t.Setenv("TMPDIR", t.TempDir())
 	f, err := New("quorate-test-")
@@ -154,7 +154,7 @@ func TestRemove(t *testing.T) {
 
 func TestUnmounts(t *testing.T) {
 	if runtime.GOOS != "linux" || os.Getuid() != 0 {
-		t.Skip("only root mounts")
+		t.Skip("mounting requires root on Linux")
 	}
 	t.Setenv("TMPDIR", t.TempDir())
 	f, err := New("quorate-test-")
@@ -176,7 +176,7 @@ func TestUnmounts(t *testing.T) {
 	}
 	table, err := os.ReadFile("/proc/self/mountinfo")
 	if err != nil || strings.Contains(string(table), f.Dir) {
-		t.Errorf("it is still mounted: %v", err)
+		t.Errorf("the tmpfs is still mounted: %v", err)
 	}
 }
 

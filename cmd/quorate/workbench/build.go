@@ -26,7 +26,7 @@ func (m module) check(ctx context.Context) error {
 	name := string(bytes.TrimSpace(out))
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s is not a folder of a Go module: %w\n%s", m.dir, err, name)
+		return fmt.Errorf("%s is not in a Go module: %w\n%s", m.dir, err, name)
 	case name != "main" && name != "": // without a name it does not parse, which the build reports more clearly
 		return fmt.Errorf("%s holds package %s: name the folder of the plugin's main package", m.dir, name)
 	default:
@@ -46,7 +46,7 @@ func (m module) build(ctx context.Context, dir string) (executable, error) {
 	if err != nil {
 		return executable{}, err
 	}
-	// Named for its content: nodes that still run the former one keep it.
+	// Name the file after its checksum, so that running nodes keep the previous build.
 	built := executable{path: filepath.Join(dir, "plugin-"+sum[:12]), sha256: sum}
 	return built, os.Rename(path, built.path)
 }
@@ -55,8 +55,8 @@ func (m module) build(ctx context.Context, dir string) (executable, error) {
 // modules that a replace directive takes from a folder.
 const localPackages = `{{with .Module}}{{if or .Main (and .Replace (not .Replace.Version))}}{{$.Dir}}{{end}}{{end}}`
 
-// sources returns the folders that the module is made from. One that does not
-// parse is listed as far as it goes.
+// sources returns the folders that the module is built from. The list may be
+// incomplete if the module does not parse.
 func (m module) sources(ctx context.Context) ([]string, error) {
 	out, err := m.goCommand(ctx, "list", "-e", "-deps", "-f", localPackages, ".").Output()
 	if err != nil {
@@ -78,7 +78,7 @@ func checksum(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	defer func() { _ = f.Close() }() // only read
+	defer func() { _ = f.Close() }() // opened read-only
 	h := sha256.New()
 	if _, err := io.Copy(h, f); err != nil {
 		return "", err

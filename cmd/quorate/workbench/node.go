@@ -16,13 +16,13 @@ import (
 )
 
 const (
-	stopPatience = 15 * time.Second // for an orderly stop of a node
-	readyPoll    = 100 * time.Millisecond
-	pollTimeout  = time.Second
+	stopTimeout = 15 * time.Second // for an orderly stop of a node
+	readyPoll   = 100 * time.Millisecond
+	pollTimeout = time.Second
 )
 
-// portsOfNode is the number of ports a node listens on: for clients, brokers, the plugin's peers and operators.
-const portsOfNode = 4
+// portsPerNode is the number of ports a node listens on: for clients, brokers, the plugin's peers and operators.
+const portsPerNode = 4
 
 // node is one broker of the cluster. Its ports and its data stay from one build
 // of the plugin to the next.
@@ -32,7 +32,7 @@ type node struct {
 	clients, brokers, raft, ops string // addresses
 	cmd                         *exec.Cmd
 	ended                       chan struct{} // closed when cmd has exited; nil if it was never started
-	err                         error         // of cmd; after ended
+	err                         error         // result of cmd; valid once ended is closed
 }
 
 // newNodes gives every node four of the ports, which must stay reserved across restarts.
@@ -41,7 +41,7 @@ func newNodes(count int, dir string, numbers []int) []*node {
 	for id := 1; id <= count; id++ {
 		n := &node{id: id, dir: filepath.Join(dir, fmt.Sprintf("node-%d", id))}
 		for i, address := range []*string{&n.clients, &n.brokers, &n.raft, &n.ops} {
-			*address = net.JoinHostPort("127.0.0.1", strconv.Itoa(numbers[(id-1)*portsOfNode+i]))
+			*address = net.JoinHostPort("127.0.0.1", strconv.Itoa(numbers[(id-1)*portsPerNode+i]))
 		}
 		nodes = append(nodes, n)
 	}
@@ -73,7 +73,7 @@ func (n *node) configure(all []*node, plugin executable, options json.RawMessage
 		consensus["peers"] = rafts
 		consensus["peer"] = map[string]any{"listen": n.raft, "advertise": n.raft}
 	}
-	// JSON is YAML, and takes the options as they are.
+	// JSON is valid YAML, and lets us embed the options verbatim.
 	content, err := json.Marshal(file)
 	if err != nil {
 		return "", err
@@ -87,7 +87,7 @@ func (n *node) start(program, config, mark string, log io.Writer) error {
 	n.cmd = exec.Command(program, "serve", "--config", config)
 	n.cmd.Env = append(os.Environ(), mark)
 	n.cmd.Stdout, n.cmd.Stderr = log, log
-	n.cmd.WaitDelay = stopPatience // a plugin that outlives it must not keep its pipe open indefinitely
+	n.cmd.WaitDelay = stopTimeout // a plugin that outlives it must not keep its pipe open indefinitely
 	if err := n.cmd.Start(); err != nil {
 		n.ended = nil
 		return fmt.Errorf("start node %d: %w", n.id, err)
@@ -108,7 +108,7 @@ func (n *node) stop() {
 	_ = n.cmd.Process.Signal(syscall.SIGTERM) // it may have exited already
 	select {
 	case <-n.ended:
-	case <-time.After(stopPatience):
+	case <-time.After(stopTimeout):
 		_ = n.cmd.Process.Kill() // likewise
 		<-n.ended
 	}

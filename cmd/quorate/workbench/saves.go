@@ -17,7 +17,7 @@ const quiet = 150 * time.Millisecond
 // saves watches folders. Watching a folder twice is harmless, and removed folders are dropped automatically.
 type saves struct {
 	watcher *fsnotify.Watcher
-	told    chan struct{} // cap 1: something was saved
+	saved   chan struct{} // signals a save; capacity 1
 }
 
 func newSaves() (*saves, error) {
@@ -25,7 +25,7 @@ func newSaves() (*saves, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &saves{watcher: w, told: make(chan struct{}, 1)}, nil
+	return &saves{watcher: w, saved: make(chan struct{}, 1)}, nil
 }
 
 // watch adds folders and drops those that are not named any more.
@@ -43,7 +43,7 @@ func (s *saves) watch(dirs []string) error {
 	return nil
 }
 
-// run reports saves until ctx ends, and returns why the watcher failed.
+// run reports saves until ctx ends or the watcher fails.
 func (s *saves) run(ctx context.Context) error {
 	defer func() { _ = s.watcher.Close() }() // the watcher is no longer needed
 	var settled <-chan time.Time
@@ -61,7 +61,7 @@ func (s *saves) run(ctx context.Context) error {
 		case <-settled:
 			settled = nil
 			select {
-			case s.told <- struct{}{}:
+			case s.saved <- struct{}{}:
 			default:
 			}
 		case <-ctx.Done():

@@ -25,12 +25,12 @@ type Described struct {
 
 // Config says what to run.
 type Config struct {
-	Dir      string          // of the plugin's main package
+	Dir      string          // directory of the plugin's main package
 	Quorate  string          // the executable of the broker
 	Command  string          // the name by which the user runs it
 	Nodes    int             // 0: three, or as many as the plugin supports if that is fewer
 	Options  json.RawMessage // backend-specific settings: a JSON object, or empty
-	LogLevel string          // of nodes and plugins
+	LogLevel string          // for nodes and plugins
 	Fresh    bool            // a new build begins without data
 	// Describe starts an executable as a broker does and returns its description.
 	Describe func(ctx context.Context, path string) (Described, error)
@@ -70,14 +70,14 @@ type bench struct {
 	cfg    Config
 	module module
 	dir    string
-	mark   string // environment entry of the processes that end with it
+	mark   string // environment entry that marks processes for cleanup
 	out    *lines
 	saves  *saves
 
 	plugin  executable // what the nodes run
 	nodes   []*node
-	ports   *ports.Set         // theirs, from one build to the next; nil before the first
-	ends    chan *node         // nodes that ended without being asked
+	ports   *ports.Set         // the nodes' ports, kept across builds; nil before the first
+	ends    chan *node         // nodes that exited unexpectedly
 	waiting context.CancelFunc // ends the wait for the current nodes
 	watches sync.WaitGroup
 }
@@ -85,7 +85,7 @@ type bench struct {
 func (b *bench) run(ctx context.Context) error {
 	for {
 		b.out.say("building %s", b.cfg.Dir)
-		if err := b.renew(ctx); err != nil && ctx.Err() == nil {
+		if err := b.rebuild(ctx); err != nil && ctx.Err() == nil {
 			b.out.say("%v", err)
 			b.out.say("%s; it will be rebuilt when a file is saved", b.remains())
 		}
@@ -99,7 +99,7 @@ func (b *bench) run(ctx context.Context) error {
 func (b *bench) awaitSave(ctx context.Context) bool {
 	for {
 		select {
-		case <-b.saves.told:
+		case <-b.saves.saved:
 			return true
 		case n := <-b.ends:
 			b.out.say("node %d exited (%s); see its last output above; save a file to start it again", n.id, n.end())
@@ -116,10 +116,10 @@ func (b *bench) remains() string {
 	return "the nodes keep running"
 }
 
-// renew builds the plugin and starts the nodes with it. On an error the nodes keep running the
+// rebuild builds the plugin and starts the nodes with it. On an error the nodes keep running the
 // previous build.
-func (b *bench) renew(ctx context.Context) error {
-	// First, so that what is saved during the build is not missed.
+func (b *bench) rebuild(ctx context.Context) error {
+	// Watch first, so that saves during the build are not missed.
 	dirs, err := b.module.sources(ctx)
 	if err == nil {
 		err = b.saves.watch(dirs)
@@ -131,7 +131,7 @@ func (b *bench) renew(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if built == b.plugin && b.allRun() {
+	if built == b.plugin && b.allRunning() {
 		b.out.say("nothing has changed")
 		return nil
 	}
@@ -141,7 +141,7 @@ func (b *bench) renew(ctx context.Context) error {
 	}
 	if b.nodes == nil {
 		count := b.count(d)
-		if b.ports, err = ports.Reserve(count * portsOfNode); err != nil {
+		if b.ports, err = ports.Reserve(count * portsPerNode); err != nil {
 			return errors.Join(err, b.forget(built))
 		}
 		b.nodes = newNodes(count, b.dir, b.ports.Numbers)
@@ -185,7 +185,7 @@ func (b *bench) starting() string {
 	return fmt.Sprintf("%s %d nodes", what, len(b.nodes))
 }
 
-func (b *bench) allRun() bool {
+func (b *bench) allRunning() bool {
 	for _, n := range b.nodes {
 		select {
 		case <-n.ended:
@@ -215,7 +215,7 @@ func (b *bench) start(ctx context.Context, plugin executable) error {
 		}
 		b.watches.Go(func() { b.watchEnd(ctx, n) })
 	}
-	b.watches.Go(func() { b.tellReady(ctx) })
+	b.watches.Go(func() { b.reportReady(ctx) })
 	return nil
 }
 
@@ -230,7 +230,7 @@ func (b *bench) watchEnd(ctx context.Context, n *node) {
 	}
 }
 
-func (b *bench) tellReady(ctx context.Context) {
+func (b *bench) reportReady(ctx context.Context) {
 	var addresses []string
 	for _, n := range b.nodes {
 		if !n.awaitReady(ctx) {
@@ -282,7 +282,7 @@ const maxLine = 64 << 10
 type prefixed struct {
 	lines  *lines
 	prefix string
-	rest   []byte // of a line that has not ended
+	rest   []byte // an unterminated line
 }
 
 func (p *prefixed) Write(b []byte) (int, error) {

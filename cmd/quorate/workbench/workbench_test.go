@@ -56,15 +56,15 @@ func TestModule(t *testing.T) {
 	}
 	write(t, m.dir, "main_test.go", "package main\n")
 	if again, err := m.build(t.Context(), out); err != nil || again != first {
-		t.Errorf("the same source gives %v and %v, %v", first, again, err)
+		t.Errorf("unchanged source: got %v and %v, %v, want identical builds", first, again, err)
 	}
 	write(t, m.dir, "inner/inner.go", "package inner\n\nfunc Do() { println() }\n")
 	if other, err := m.build(t.Context(), out); err != nil || other.path == first.path || other.sha256 == first.sha256 {
-		t.Errorf("another source gives %v and %v, %v", first, other, err)
+		t.Errorf("changed source: got %v and %v, %v, want different builds", first, other, err)
 	}
 	write(t, m.dir, "inner/inner.go", "package inner\n\nfunc Do() { nonsense() }\n")
 	if _, err := m.build(t.Context(), out); err == nil || !strings.Contains(err.Error(), "undefined: nonsense") {
-		t.Errorf("nonsense: %v", err)
+		t.Errorf("got %v, want a compiler error", err)
 	}
 	if got, err := m.sources(t.Context()); err != nil || !slices.Equal(got, want) {
 		t.Errorf("sources of an invalid module are %v, %v, want %v", got, err, want)
@@ -74,9 +74,9 @@ func TestModule(t *testing.T) {
 func TestNoModule(t *testing.T) {
 	m := newModule(t)
 	for name, dir := range map[string]string{
-		"holds package inner: name the folder":     filepath.Join(m.dir, "inner"),
-		"no such file":                             filepath.Join(m.dir, "nowhere"),
-		"is not a folder of a Go module: exit sta": t.TempDir(),
+		"holds package inner: name the folder": filepath.Join(m.dir, "inner"),
+		"no such file":                         filepath.Join(m.dir, "nowhere"),
+		"is not in a Go module: exit sta":      t.TempDir(),
 	} {
 		if err := (module{dir}).check(t.Context()); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: got %v, want an error saying it %s", dir, err, name)
@@ -125,25 +125,25 @@ func TestSaves(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- s.run(ctx) }()
-	toldNothing := func(what string) {
+	wantNoReport := func(what string) {
 		t.Helper()
 		select {
-		case <-s.told:
+		case <-s.saved:
 			t.Error(what)
 		case <-time.After(3 * quiet):
 		}
 	}
 	write(t, one, "a.go", "")
-	toldNothing("a folder that is not watched any more is told")
+	wantNoReport("a save in an unwatched folder was reported")
 	for range 5 {
 		write(t, other, "a.go", "")
 	}
 	select {
-	case <-s.told:
+	case <-s.saved:
 	case <-time.After(time.Minute):
 		t.Fatal("nothing was reported")
 	}
-	toldNothing("a burst is told twice")
+	wantNoReport("a burst was reported twice")
 	cancel()
 	if err := <-done; err != nil {
 		t.Error(err)
@@ -153,7 +153,7 @@ func TestSaves(t *testing.T) {
 // A broker accepts the generated config file.
 func TestConfigure(t *testing.T) {
 	for _, count := range []int{1, 3} {
-		numbers := make([]int, count*portsOfNode)
+		numbers := make([]int, count*portsPerNode)
 		for i := range numbers {
 			numbers[i] = 10000 + i
 		}
@@ -169,7 +169,7 @@ func TestConfigure(t *testing.T) {
 		}
 		if cfg.Consensus.Backend != "external" || cfg.Consensus.External.SHA256 != plugin.sha256 || cfg.Log.Level != "debug" ||
 			count == 3 && len(cfg.Cluster.Peers) != 3 || cfg.Listeners[0].Bind != nodes[0].clients {
-			t.Errorf("%d nodes: got %+v", count, cfg)
+			t.Errorf("%d nodes: unexpected config %+v", count, cfg)
 		}
 	}
 }
@@ -189,6 +189,6 @@ func TestPrefixedLines(t *testing.T) {
 	}
 	want := "node 1 | one\nnode 1 | two\nnode 1 | \n--- what it says\nnode 1 | three" + strings.Repeat("x", maxLine) + "\n"
 	if out.String() != want {
-		t.Errorf("got %q", out.String())
+		t.Errorf("got %q, want %q", out.String(), want)
 	}
 }

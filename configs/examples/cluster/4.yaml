@@ -1,4 +1,4 @@
-# A fourth node, which joins the three while they run: quorate serve --config examples/cluster/4.yaml
+# A fourth node, which joins the running cluster: quorate serve --config examples/cluster/4.yaml
 node:
   id: 4
   rack: zone-d
@@ -14,7 +14,7 @@ cluster:
     1: 127.0.0.1:7001
     2: 127.0.0.1:7002
 consensus:
-  backend: etcd-raft # the cluster's
+  backend: etcd-raft # must match the cluster's backend
   peer:
     listen: 127.0.0.1:7104
 admin:
