@@ -8,7 +8,7 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          action: See the node's log and `quorate cluster health`. A second one in the same state may stop the cluster.
+          action: See the node's log and `quorate cluster health`. Losing a second node may stop the cluster.
       - alert: QuorateOfflinePartitions
         expr: quorate_replica_offline_partitions > 0
         for: 1m
@@ -22,7 +22,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $value }} partitions led by {{ $labels.instance }} refuse acks=all"
-          action: Start the nodes that are down, or find what slows them.
+          action: Start the nodes that are down, or find out why they are slow.
       - alert: QuorateUnderReplicated
         expr: quorate_replica_under_replicated_partitions > 0
         for: 15m
@@ -62,7 +62,7 @@ groups:
         expr: increase(quorate_stderr_dropped_lines_total[10m]) > 0
         labels: {severity: warn}
         annotations:
-          summary: "{{ $labels.instance }} logs and nothing reads it"
+          summary: "{{ $labels.instance }} is dropping log lines because nothing reads them"
           action: Restart the process that collects the node's stderr.
       - alert: QuorateMixedVersions
         expr: count(count by (version) (quorate_build_info)) > 1

@@ -18,7 +18,7 @@ tests:
           - exp_labels: {severity: warn, job: quorate, instance: b}
             exp_annotations:
               summary: b does not answer
-              action: See the node's log and `quorate cluster health`. A second one in the same state may stop the cluster.
+              action: See the node's log and `quorate cluster health`. Losing a second node may stop the cluster.
       - alertname: QuorateOfflinePartitions
         eval_time: 2m
         exp_alerts:
@@ -32,7 +32,7 @@ tests:
           - exp_labels: {severity: page, instance: a}
             exp_annotations:
               summary: 2 partitions led by a refuse acks=all
-              action: Start the nodes that are down, or find what slows them.
+              action: Start the nodes that are down, or find out why they are slow.
       - {alertname: QuorateUnderReplicated, eval_time: 15m, exp_alerts: []} # as in a restart
       - alertname: QuorateUnderReplicated
         eval_time: 16m

@@ -55,7 +55,7 @@ metadata:
 spec:
   serviceName: quorate
   replicas: 3
-  podManagementPolicy: Parallel # one node alone never gets ready
+  podManagementPolicy: Parallel # one node alone never becomes ready
   selector:
     matchLabels: {app: quorate}
   template:
@@ -118,7 +118,7 @@ spec:
         resources:
           requests: {storage: 100Gi}
 ---
-# A rolling update or a drained machine takes one node at a time.
+# A rolling update or a drained machine takes down one node at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
