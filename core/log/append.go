@@ -68,7 +68,7 @@ func (l *Log) AppendAsFollower(batches []byte, res *wal.Reservation) (Appended, 
 		}
 	}
 	if !l.pub.gaps.Load() && hasGap(batches, l.pub.end.Load()) {
-		if err := l.maintain(l.syncer.allowGaps); err != nil {
+		if err := l.maintain(func(m maintainer) error { return m.syncer.allowGaps() }); err != nil {
 			return Appended{}, err
 		}
 	}

@@ -3,7 +3,7 @@ package log
 import (
 	"context"
 	"errors"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/core/log/compaction"
@@ -32,8 +32,8 @@ func (l *Log) Clean(ctx context.Context, p CleanPolicy) (stats CleanStats, err e
 	defer leave()
 	began := time.Now()
 	var c *cleaning
-	err = l.maintain(func() (err error) {
-		c, err = l.pruner.beginCleaning(l.reader, p)
+	err = l.maintain(func(m maintainer) (err error) {
+		c, err = m.pruner.beginCleaning(l.reader, p)
 		return err
 	})
 	if err != nil || c == nil {
@@ -50,7 +50,7 @@ func (l *Log) Clean(ctx context.Context, p CleanPolicy) (stats CleanStats, err e
 	return stats, err
 }
 
-// compact runs c without a lock and installs each replacement under mu.
+// compact runs c, and borrows the maintainer only to install each replacement.
 func (l *Log) compact(ctx context.Context, c *cleaning, stats *CleanStats) error {
 	stats.Clean = c.clean
 	if err := c.collect(ctx); err != nil {
@@ -64,57 +64,53 @@ func (l *Log) compact(ctx context.Context, c *cleaning, stats *CleanStats) error
 		if r == nil {
 			continue
 		}
-		err = l.maintain(func() error { return l.pruner.install(c, r) })
+		err = l.maintain(func(m maintainer) error { return m.pruner.install(c, r) })
 		if err = errors.Join(err, r.close()); err != nil {
 			return err
 		}
 		stats.Segments += len(r.old)
 	}
-	return l.maintain(func() error {
-		if err := l.pruner.finishCleaning(c); err != nil {
+	return l.maintain(func(m maintainer) error {
+		if err := m.pruner.finishCleaning(c); err != nil {
 			return err
 		}
-		stats.Clean = l.syncer.checkpoint.Clean
+		stats.Clean = m.syncer.checkpoint.Clean
 		return nil
 	})
 }
 
 // compactionSlot admits one compaction at a time and lets Close and Discard interrupt it.
-type compactionSlot struct {
-	occupied sync.Mutex // held for a whole compaction
+type compactionSlot struct{ holder atomic.Pointer[slotHolder] }
 
-	mu     sync.Mutex
-	cancel context.CancelCauseFunc // interrupts the running compaction; nil if there is none
-	closed bool
+type slotHolder struct {
+	interrupt context.CancelCauseFunc
+	left      chan struct{}
 }
 
 // enter waits for the slot. The returned context is canceled with ErrClosed when the slot is shut.
 func (s *compactionSlot) enter(ctx context.Context) (_ context.Context, leave func()) {
-	s.occupied.Lock()
-	ctx, cancel := context.WithCancelCause(ctx)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed {
-		cancel(ErrClosed)
-	}
-	s.cancel = cancel
-	return ctx, func() {
-		s.mu.Lock()
-		s.cancel = nil
-		s.mu.Unlock()
-		cancel(nil)
-		s.occupied.Unlock()
-	}
+	return s.occupy(ctx, func(*slotHolder) {})
 }
 
 // shut interrupts the running compaction, waits for it, and occupies the slot until leave is called.
 func (s *compactionSlot) shut() (leave func()) {
-	s.mu.Lock()
-	s.closed = true
-	if s.cancel != nil {
-		s.cancel(ErrClosed)
+	_, leave = s.occupy(context.Background(), func(h *slotHolder) { h.interrupt(ErrClosed) })
+	return leave
+}
+
+// occupy takes the slot. It passes each holder that it has to wait for to beforeWait.
+func (s *compactionSlot) occupy(ctx context.Context, beforeWait func(*slotHolder)) (_ context.Context, leave func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	own := &slotHolder{cancel, make(chan struct{})}
+	for !s.holder.CompareAndSwap(nil, own) {
+		if other := s.holder.Load(); other != nil {
+			beforeWait(other)
+			<-other.left
+		}
 	}
-	s.mu.Unlock()
-	s.occupied.Lock()
-	return s.occupied.Unlock
+	return ctx, func() {
+		cancel(nil)
+		s.holder.Store(nil)
+		close(own.left)
+	}
 }

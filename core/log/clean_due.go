@@ -43,9 +43,9 @@ func (d Dirt) Ratio() float64 {
 
 // Dirt reports whether a compaction is due. It reads at most one batch header.
 func (l *Log) Dirt(p CleanPolicy) (Dirt, error) {
-	l.mu.Lock()
-	clean := l.syncer.checkpoint.Clean
-	l.mu.Unlock()
+	m := <-l.maintainer
+	clean := m.syncer.checkpoint.Clean
+	l.giveBack(m)
 	if err := l.health.err(); err != nil {
 		return Dirt{}, err
 	}

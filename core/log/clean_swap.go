@@ -77,7 +77,7 @@ func (r *replacement) holdOld() error {
 }
 
 // close releases all files. After a successful install this frees the space of the old segments, which
-// is slow, so the caller must not hold Log.mu.
+// is slow, so the caller must not hold the maintainer.
 func (r *replacement) close() error {
 	for _, h := range r.handles {
 		_ = h.Release() // the files were only read

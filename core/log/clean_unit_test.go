@@ -184,8 +184,10 @@ func TestCleanTransactions(t *testing.T) {
 	if got[late] != "" || got[2] != "c=old" || got[3] != "d=old" || got[undecided-1] != "d=undecided" {
 		t.Errorf("unexpected records after compaction: %v", got)
 	}
-	if l.syncer.checkpoint.Clean > undecided-1 {
-		t.Errorf("compacted to %d, beyond the open transaction at %d", l.syncer.checkpoint.Clean, undecided-1)
+	m := <-l.maintainer
+	l.giveBack(m)
+	if m.syncer.checkpoint.Clean > undecided-1 {
+		t.Errorf("compacted to %d, beyond the open transaction at %d", m.syncer.checkpoint.Clean, undecided-1)
 	}
 	for _, when := range []string{"after the compaction", "after a restart"} {
 		aborted, err := l.AbortedTransactions(0, l.End())
@@ -299,11 +301,9 @@ func TestCleanHoldsFewFiles(t *testing.T) {
 			fsys.most = 0
 			if limit > 4 { // otherwise the cache also closes files to make room
 				fsys.closing = func() {
-					if !l.mu.TryLock() {
-						t.Error("disk space was freed under Log.mu, which blocks checkpoints")
-						return
+					if len(l.maintainer) == 0 {
+						t.Error("disk space was freed while the maintainer was borrowed, which blocks checkpoints")
 					}
-					l.mu.Unlock()
 				}
 			}
 			if stats := mustClean(t, l, everything(l)); stats.Segments < 10 {

@@ -11,11 +11,11 @@ import (
 // the log has failed, Close only closes the files and returns the failure. Further calls do nothing.
 func (l *Log) Close() error {
 	defer l.compaction.shut()()
-	return l.exclusively(func() error {
+	return l.exclusively(func(m maintainer) error {
 		if l.health.closed.Load() {
 			return nil
 		}
-		err := l.writer.seal(l.syncer.sync)
+		err := l.writer.seal(m.syncer.sync)
 		l.health.closed.Store(true)
 		l.journal.detach()
 		return errors.Join(err, closeAll(l.pub.view.Load().segments))

@@ -78,7 +78,7 @@ func (w *benchLogs) commitOne(b *testing.B, l *Log, batch []byte) {
 // BenchmarkCommit runs 64 writers, each of which appends 1 KB to a partition and waits for the commit before appending
 // again. The modes alternate because other processes share the disk:
 //
-//	go test -run xxx -bench Commit/partitions -benchtime 2000x -count 3 ./core/wal
+//	go test -run xxx -bench Commit/partitions -benchtime 2000x -count 3 ./core/log
 func BenchmarkCommit(b *testing.B) {
 	for _, partitions := range []int{1, 12, 1000} {
 		for _, mode := range []string{"logs", "wal", "os"} {

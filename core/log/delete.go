@@ -51,7 +51,7 @@ func (l *Log) Delete() error {
 // directory.
 func (l *Log) Discard() error {
 	defer l.compaction.shut()()
-	return l.exclusively(func() error {
+	return l.exclusively(func(maintainer) error {
 		var err error
 		if !l.health.closed.Swap(true) {
 			err = closeAll(l.pub.view.Load().segments)

@@ -19,9 +19,9 @@
 // All methods of Log are safe for concurrent use. They fall into three groups:
 //
 //   - Reads take no lock. They work on an immutable list of segments and retry if it was replaced.
-//   - Appends take the writer's mutex, so they proceed while the files are being synced.
-//   - Maintenance (syncing files, truncation, retention, installing compacted segments, closing) takes
-//     the log's mutex, and then the writer's for the steps that must exclude appends.
+//   - Appends take the log's only mutex, which belongs to the writer.
+//   - Maintenance (syncing files, truncation, retention, installing compacted segments, closing) runs one
+//     operation at a time. It takes the mutex only for the steps that must exclude appends.
 //
 // log.go lists which part of a Log changes which state. DESIGN.md has the invariants that span files,
 // and docs/formats/partition-log.md describes the bytes.

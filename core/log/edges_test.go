@@ -9,7 +9,7 @@ import (
 
 func TestReadsDoNotWaitForTheMutexes(t *testing.T) {
 	r := newRig(t, DefaultConfig()).populate()
-	must(t, r.exclusively(func() error { return errorOf(r.Read(0, r.End(), 1000, true)) }))
+	must(t, r.exclusively(func(maintainer) error { return errorOf(r.Read(0, r.End(), 1000, true)) }))
 }
 
 // A reader's view may lack the offset it asks for, for example if it predates a roll.

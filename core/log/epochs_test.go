@@ -144,7 +144,7 @@ func TestIdleEpochCostsNoWrite(t *testing.T) {
 		if records > 0 {
 			mustAppend(t, l, 1, batchOf(1, "a", 1))
 			mustSync(t, l)
-			must(t, l.maintain(l.syncer.sync))
+			must(t, l.maintain(syncOwnFiles))
 		}
 		lead := func(epoch int32) {
 			t.Helper()
@@ -160,7 +160,7 @@ func TestIdleEpochCostsNoWrite(t *testing.T) {
 		fsys.Fail = nil
 
 		lead(3)
-		must(t, l.maintain(l.syncer.sync)) // now the epoch is in the file
+		must(t, l.maintain(syncOwnFiles)) // now the epoch is in the file
 		must(t, l.Truncate(l.End()))
 		epochs, err := logfile.ReadEpochs(fsys, l.dir.path)
 		if err != nil || len(epochs) != records {

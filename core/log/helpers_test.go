@@ -126,3 +126,5 @@ func mustRoll(t *testing.T, l *Log) {
 		t.Fatal(err)
 	}
 }
+
+func syncOwnFiles(m maintainer) error { return m.syncer.sync() }

@@ -13,7 +13,7 @@ import (
 // methods that concern the commit log do nothing.
 type journal struct {
 	participant *wal.Participant
-	mode        atomic.Uint32 // a SyncMode; changed under both mutexes
+	mode        atomic.Uint32 // a SyncMode; changed only inside Log.exclusively
 }
 
 func (j *journal) syncMode() SyncMode { return SyncMode(j.mode.Load()) }

@@ -2,14 +2,14 @@ package log
 
 import (
 	"fmt"
-	"sync"
 	"sync/atomic"
 )
 
 // Log is one partition's log. Each of its parts owns its state, and none refers back to the Log.
 //
-// The lock order is: the compaction slot, mu, writer.mu, then the committer's locks. Only methods of Log
-// take mu.
+// It has one mutex, writer.mu, which guards what appends change. Slow file operations belong to the
+// maintainer, which one goroutine at a time borrows, so that they do not block appends. The order of
+// acquisition is: the compaction slot, the maintainer, writer.mu, then the committer's locks.
 type Log struct {
 	// Shared by all parts, and safe to use without a lock.
 	dir     *directory // file names and file operations
@@ -20,43 +20,50 @@ type Log struct {
 	reader *reader // reads and verifies batches; changes only its own caches
 	writer *writer // appends; writer.mu guards the config, the fence, the producers and the active segment
 
-	mu     sync.Mutex // serializes maintenance and guards the next two fields
-	syncer *syncer    // syncs files; owns log-checkpoint and leader-epoch-checkpoint
-	pruner *pruner    // removes records: truncation, retention and installing compacted segments
+	maintainer chan maintainer // holds the only maintainer while it is not borrowed
+	compaction compactionSlot  // admits one Clean at a time, and lets Close interrupt it
+}
 
-	syncs      syncGroup      // lets concurrent Sync calls share a round when the commit log is not used
-	compaction compactionSlot // admits one Clean at a time, and lets Close interrupt it
+// maintainer is the only way to reach the parts that sync and remove files. It belongs to the goroutine
+// that has received it from Log.maintainer.
+type maintainer struct {
+	syncer *syncer // syncs files; owns log-checkpoint and leader-epoch-checkpoint
+	pruner *pruner // removes records: truncation, retention and installing compacted segments
 }
 
 // published is the state that any goroutine may read without a lock. The comments say who changes it.
 type published struct {
-	// Appends extend these three under writer.mu. The pruner cuts them under both mutexes.
+	// Appends extend these three and the pruner cuts them, both under writer.mu.
 	view   atomic.Pointer[view]
 	end    atomic.Int64
 	epochs epochCache
 
-	start   atomic.Int64 // written by the pruner, under both mutexes
-	gaps    atomic.Bool  // written by the syncer or the pruner, under Log.mu; mirrors the checkpoint
-	durable atomic.Int64 // raised by the committer or the syncer; lowered by the pruner, under both mutexes
+	start   atomic.Int64 // written by the pruner, under writer.mu
+	gaps    atomic.Bool  // written by the syncer or the pruner; mirrors the checkpoint
+	durable atomic.Int64 // raised by the committer or the syncer; lowered by the pruner, under writer.mu
 }
 
-// maintain runs f under mu, unless the log has failed or is closed. Appends continue meanwhile.
-func (l *Log) maintain(f func() error) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+// giveBack returns the borrowed maintainer.
+func (l *Log) giveBack(m maintainer) { l.maintainer <- m }
+
+// maintain lends the maintainer to f, unless the log has failed or is closed. Appends continue meanwhile.
+func (l *Log) maintain(f func(maintainer) error) error {
+	m := <-l.maintainer
+	defer l.giveBack(m)
 	if err := l.health.err(); err != nil {
 		return err
 	}
-	return f()
+	return f(m)
 }
 
-// exclusively runs f under both mutexes, whatever the log's health. Only reads continue meanwhile.
-func (l *Log) exclusively(f func() error) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+// exclusively lends the maintainer to f under writer.mu, whatever the log's health. Only reads continue
+// meanwhile.
+func (l *Log) exclusively(f func(maintainer) error) error {
+	m := <-l.maintainer
+	defer l.giveBack(m)
 	l.writer.mu.Lock()
 	defer l.writer.mu.Unlock()
-	return f()
+	return f(m)
 }
 
 // Err returns ErrFailed or ErrClosed if the log no longer accepts writes, and nil otherwise.
@@ -102,10 +109,10 @@ func (l *Log) Reconfigure(cfg Config) error {
 	if err := cfg.Validate(); err != nil {
 		return fmt.Errorf("log config: %w", err)
 	}
-	return l.exclusively(func() error {
+	return l.exclusively(func(m maintainer) error {
 		if cfg.Sync < l.writer.cfg.Sync {
 			// The commit log only covers later appends, so earlier ones must be durable first.
-			if err := l.syncer.sync(); err != nil {
+			if err := m.syncer.sync(); err != nil {
 				return err
 			}
 		}

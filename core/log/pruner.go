@@ -3,7 +3,7 @@ package log
 import "github.com/quorate/quorate/core/log/logfile"
 
 // pruner removes records from a log: from its end (truncate.go), from its start (retention.go) and from
-// its middle (clean_swap.go). Log.mu guards it.
+// its middle (clean_swap.go). It is part of the maintainer.
 //
 // Each operation first records on disk that records may be missing, so that a crash leaves a shorter
 // log rather than a damaged one.
@@ -19,7 +19,7 @@ type pruner struct {
 }
 
 // uncommit syncs the files and commits a barrier, so that recovery never replays old frames over what
-// the caller changes next. The caller holds both mutexes.
+// the caller changes next. The caller holds writer.mu.
 func (p *pruner) uncommit() error {
 	if p.journal.participant == nil {
 		return nil

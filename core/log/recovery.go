@@ -114,9 +114,10 @@ func (r *recovery) run(topicID *[16]byte) (err error) {
 // finish assembles the recovered parts into a Log and attaches it to the committer.
 func (r *recovery) finish(onDurable func()) (*Log, error) {
 	l := &Log{
-		dir: r.dir, health: r.health, journal: r.journal, pub: r.pub, writer: r.writer, syncer: r.syncer, pruner: r.pruner,
+		dir: r.dir, health: r.health, journal: r.journal, pub: r.pub, writer: r.writer, maintainer: make(chan maintainer, 1),
 		reader: &reader{dir: r.dir, health: r.health, pub: r.pub, writer: r.writer},
 	}
+	l.maintainer <- maintainer{r.syncer, r.pruner}
 	if l.journal.participant == nil {
 		return l, nil
 	}

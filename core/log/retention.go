@@ -52,20 +52,20 @@ func (l *Log) Retain(ctx context.Context, p RetentionPolicy) (deleted int, err e
 	if err := ctx.Err(); err != nil {
 		return 0, err
 	}
-	return l.trim(func() ([]*segment, error) { return l.pruner.retain(p) })
+	return l.trim(func(pr *pruner) ([]*segment, error) { return pr.retain(p) })
 }
 
 // SetStart durably advances Start to offset and deletes the segments before it. It does nothing if
 // offset is at or before Start, and returns ErrOffsetOutOfRange if it is after End.
 func (l *Log) SetStart(offset int64) error {
-	_, err := l.trim(func() ([]*segment, error) { return l.pruner.setStart(offset) })
+	_, err := l.trim(func(p *pruner) ([]*segment, error) { return p.setStart(offset) })
 	return err
 }
 
 // MoveStart is like SetStart, but leaves the segments before the new start for RemoveBelowStart or the
 // next Open to delete.
 func (l *Log) MoveStart(offset int64) error {
-	return l.maintain(func() error { return l.pruner.hideBefore(offset) })
+	return l.maintain(func(m maintainer) error { return m.pruner.hideBefore(offset) })
 }
 
 // RemoveBelowStart deletes the files of segments that lie before the start.
@@ -73,16 +73,16 @@ func (l *Log) RemoveBelowStart(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	_, err := l.trim(l.pruner.dropBelowStart)
+	_, err := l.trim((*pruner).dropBelowStart)
 	return err
 }
 
-// trim runs drop under mu, then unlinks and counts the segments that it returns. Freeing gigabytes is
-// slow and happens without the lock, which a checkpoint of the commit log may be waiting for.
-func (l *Log) trim(drop func() ([]*segment, error)) (int, error) {
+// trim runs drop, then unlinks and counts the segments that it returns. Freeing gigabytes is
+// slow and happens without the maintainer, which a checkpoint of the commit log may be waiting for.
+func (l *Log) trim(drop func(*pruner) ([]*segment, error)) (int, error) {
 	var gone []*segment
-	err := l.maintain(func() (err error) {
-		gone, err = drop()
+	err := l.maintain(func(m maintainer) (err error) {
+		gone, err = drop(m.pruner)
 		return err
 	})
 	if err != nil {

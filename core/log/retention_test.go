@@ -189,11 +189,9 @@ func TestDeletionLocksNothing(t *testing.T) {
 					return nil
 				}
 				removed++
-				if !l.mu.TryLock() {
-					t.Errorf("%s is removed under the lock", name)
-					return nil
+				if len(l.maintainer) == 0 {
+					t.Errorf("%s was removed while the maintainer was borrowed", name)
 				}
-				l.mu.Unlock()
 				return nil
 			}
 			if err := deletion(l); err != nil || removed == 0 {

@@ -39,7 +39,7 @@ type segment struct {
 
 	writtenBack int64 // write-back has been started up to this position; see startWriteBack
 
-	// Guarded by Log.mu.
+	// Owned by the maintainer.
 	sealedSynced   bool // sealed, and file and indexes are on stable storage
 	snapshotSynced bool // the producer snapshot at base is on stable storage
 }

@@ -25,21 +25,16 @@ func (l *Log) Sync(ctx context.Context, end int64) error {
 	if l.journal.active() {
 		return l.journal.participant.Await(ctx, func() (bool, error) { return l.isDurable(end) })
 	}
-	r := l.syncs.join()
 	select {
-	case <-r.token:
-		l.syncs.run(r, func() error { return l.maintain(l.syncer.sync) })
-	case <-r.done:
+	case m := <-l.maintainer:
+		defer l.giveBack(m)
+		if done, err := l.isDurable(end); done || err != nil {
+			return err // usually an earlier caller's sync has covered end
+		}
+		return m.syncer.sync()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if r.err != nil {
-		return r.err
-	}
-	if d := l.pub.durable.Load(); d < end {
-		return fmt.Errorf("%w: sync up to %d, the log ends at %d", ErrOffsetOutOfRange, end, d)
-	}
-	return nil
 }
 
 // isDurable reports whether the records before end are durable. An error means they never will be.
@@ -57,15 +52,15 @@ func (l *Log) isDurable(end int64) (bool, error) {
 }
 
 // checkpoint syncs the log's own files up to the current end and gives the committer the new recovery
-// point. Holding mu keeps a truncation from invalidating the point before it is set.
+// point. Holding the maintainer keeps a truncation from invalidating the point before it is set.
 func (l *Log) checkpoint() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	m := <-l.maintainer
+	defer l.giveBack(m)
 	t, err := l.writer.captureTail()
 	if err != nil {
 		return err
 	}
-	p, err := l.syncer.syncTail(t)
+	p, err := m.syncer.syncTail(t)
 	if err != nil {
 		return err
 	}

@@ -57,7 +57,7 @@ func TestSyncAndCheckpointLeaveNothingVolatile(t *testing.T) {
 		},
 		"sync": func(r *rig) error {
 			mustRoll(t, r.Log) // a sync leaves the indexes of the active segment to recovery
-			return r.maintain(r.syncer.sync)
+			return r.maintain(syncOwnFiles)
 		},
 	} {
 		r, _ := newCommittedRig(t, smallConfig())

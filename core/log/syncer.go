@@ -9,7 +9,7 @@ import (
 )
 
 // syncer makes a log's own files durable, in the order that recovery depends on, and tracks what is on
-// disk. Log.mu guards it. It never blocks appends.
+// disk. It is part of the maintainer. It never blocks appends.
 type syncer struct {
 	dir    *directory
 	health *health

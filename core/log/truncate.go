@@ -14,14 +14,14 @@ import (
 // inside that batch. An offset at or after End only removes epochs. An offset before Start is
 // ErrOffsetOutOfRange.
 func (l *Log) Truncate(to int64) error {
-	return l.exclusively(func() error {
+	return l.exclusively(func(m maintainer) error {
 		if err := l.health.err(); err != nil {
 			return err
 		}
 		if to < l.pub.start.Load() {
 			return fmt.Errorf("%w: truncate to %d, the log starts at %d", ErrOffsetOutOfRange, to, l.pub.start.Load())
 		}
-		if err := l.pruner.truncate(to); err != nil {
+		if err := m.pruner.truncate(to); err != nil {
 			return l.health.fail("truncate", err)
 		}
 		return nil
@@ -31,21 +31,21 @@ func (l *Log) Truncate(to int64) error {
 // Reset durably discards all records and restarts the log at offset start. A follower uses it when its
 // leader has nothing older.
 func (l *Log) Reset(start int64) error {
-	return l.exclusively(func() error {
+	return l.exclusively(func(m maintainer) error {
 		if err := l.health.err(); err != nil {
 			return err
 		}
 		if start < 0 {
 			return fmt.Errorf("%w: reset to %d", ErrOffsetOutOfRange, start)
 		}
-		if err := l.pruner.reset(start); err != nil {
+		if err := m.pruner.reset(start); err != nil {
 			return l.health.fail("reset", err)
 		}
 		return nil
 	})
 }
 
-// truncate implements Log.Truncate. The caller holds both mutexes.
+// truncate implements Log.Truncate. The caller holds writer.mu.
 func (p *pruner) truncate(to int64) error {
 	if to >= p.pub.end.Load() {
 		p.pub.epochs.truncateEnd(to)
@@ -117,7 +117,7 @@ func (p *pruner) cutAt(s *segment, to int64) (cut *segment, begins, end int64, e
 	return cut, begins, end, err
 }
 
-// reset implements Log.Reset. The caller holds both mutexes.
+// reset implements Log.Reset. The caller holds writer.mu.
 func (p *pruner) reset(start int64) error {
 	// A crash may leave some segments, and the removed ones may hold the only trace of a producer; see
 	// moveStart.
