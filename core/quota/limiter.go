@@ -87,14 +87,14 @@ func (l *Limiter) bucket(now time.Time, limit Limit) *bucket {
 	return b
 }
 
-// sweep drops full buckets, which are the same as new ones.
+// sweep drops full buckets, which are the same as new ones. It does not advance the others,
+// because their rates may have been raised since they were last used.
 func (l *Limiter) sweep(now time.Time) {
 	if now.Sub(l.swept) < sweepInterval {
 		return
 	}
 	l.swept = now
 	maps.DeleteFunc(l.buckets, func(_ uint64, b *bucket) bool {
-		b.advance(now)
-		return b.credit >= b.burst
+		return b.balance()+b.rate*now.Sub(b.updated).Seconds() >= b.burst
 	})
 }

@@ -72,6 +72,8 @@ func TestCharge(t *testing.T) {
 		{"debts survive a sweep", 25 * time.Second, megabyte("a"), 0, 10 * time.Second},
 		{"a raised quota pays faster", 25 * time.Second, raised, 0, time.Second},
 		{"a lowered quota revives no debt", 26 * time.Second, megabyte("a"), 0, 0},
+		{"a new debt", 26 * time.Second, megabyte("a"), 50e6, 50 * time.Second},
+		{"a sweep does not pay at the old rate", 36 * time.Second, raised, 0, 0},
 		{"a tiny rate", time.Minute, Limit{Kind: Mutation, Rate: 1e-300}, 1, maxPause},
 	} {
 		if got := l.Charge(start.Add(step.at), step.limit, 1, step.amount); got.Round(time.Millisecond) != step.want {
