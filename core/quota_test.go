@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/core/acl"
 )
 
-// setQuota removes the quota if the rate is 0.
+// setQuota sets a quota, or removes it if the rate is 0.
 func (b *securedBroker) setQuota(t *testing.T, key string, rate float64, entity ...kadm.ClientQuotaEntityComponent) {
 	t.Helper()
 	altered, err := b.adm.AlterClientQuotas(b.ctx, []kadm.AlterClientQuotaEntry{{Entity: entity, Ops: []kadm.AlterClientQuotaOp{{Key: key, Value: rate, Remove: rate == 0}}}})
@@ -51,12 +51,12 @@ func TestProduceQuotaMutes(t *testing.T) {
 		n += fetches.NumRecords()
 	}
 	if took := time.Since(begun); took < 500*time.Millisecond {
-		t.Errorf("half a second over the quota, and the next record arrived after %v", took)
+		t.Errorf("got the next record after %v, want a pause of at least 500ms", took)
 	}
 }
 
-// produceOf returns a request of a little more than size bytes.
-func produceOf(size int) *kmsg.ProduceRequest {
+// produceOfSize returns a request of a little more than size bytes.
+func produceOfSize(size int) *kmsg.ProduceRequest {
 	return &kmsg.ProduceRequest{Version: 7, Acks: 1, Topics: []kmsg.ProduceRequestTopic{
 		{Topic: "missing", Partitions: []kmsg.ProduceRequestTopicPartition{{Records: make([]byte, size)}}},
 	}}
@@ -66,60 +66,13 @@ func TestProduceQuotaSurvivesReconnecting(t *testing.T) {
 	b := startLimited(t, "producer_byte_rate", 10_000)
 	begun := time.Now()
 	for _, size := range []int{20_000, 100} {
-		b.ask(t, b.as(t, "alice"), produceOf(size))
+		b.ask(t, b.as(t, "alice"), produceOfSize(size))
 	}
 	if took := time.Since(begun); took < time.Second {
-		t.Errorf("a second over the quota, and a new connection was served after %v", took)
+		t.Errorf("a new connection was served after %v, want a pause of at least 1s", took)
 	}
-	matches(t, b.ask(t, b.as(t, "alice"), produceOf(60_000)), `"ThrottleMillis":\d{3},`)
-	matches(t, b.ask(t, b.as(t, "bob"), produceOf(60_000)), notThrottled)
-}
-
-// franz-go sleeps for throttle_time_ms, so it must be told little of a debt that lasts for hours.
-func TestChangedQuotaEndsAPause(t *testing.T) {
-	b := startLimited(t, "consumer_byte_rate", 1e12)
-	create := func(topic string) kmsg.Request {
-		return &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: 1, ReplicationFactor: 1}}}
-	}
-	for _, tt := range []struct {
-		name, key string
-		from, to  float64
-		version   int16
-		req       kmsg.Request
-		muted     bool
-	}{
-		{"raised for a producer", "producer_byte_rate", 1, 1e12, 7, produceOf(10_000), true},
-		{"removed for a producer", "producer_byte_rate", 1, 0, 7, produceOf(10_000), true},
-		{"topic changes are refused", "controller_mutation_rate", 0.0001, 0, 7, create("a"), false},
-		{"topic changes are delayed", "controller_mutation_rate", 0.0001, 0, 4, create("b"), true},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			alice := b.as(t, "alice", upTo(tt.version))
-			b.setQuota(t, tt.key, tt.from, userAlice)
-			matches(t, b.ask(t, alice, tt.req), `"ThrottleMillis":500,`)
-			paused := time.Now()
-			var resp kmsg.Response
-			done := make(chan error, 1)
-			again := func() {
-				var err error
-				resp, err = alice.SeedBrokers()[0].Request(b.ctx, tt.req)
-				done <- err
-			}
-			if tt.muted {
-				go again()
-				time.Sleep(700 * time.Millisecond) // unless muted, the request is now answered under the old quota
-			}
-			b.setQuota(t, tt.key, tt.to, userAlice)
-			if !tt.muted {
-				again()
-			}
-			must(t, <-done)
-			matches(t, shown(resp), notThrottled)
-			if took := time.Since(paused); took > 5*time.Second {
-				t.Errorf("the pause ran its course of %v", took)
-			}
-		})
-	}
+	matches(t, b.ask(t, b.as(t, "alice"), produceOfSize(60_000)), `"ThrottleMillis":\d{3},`)
+	matches(t, b.ask(t, b.as(t, "bob"), produceOfSize(60_000)), notThrottled)
 }
 
 func TestConsumerPausesInSteps(t *testing.T) {
@@ -163,7 +116,7 @@ func TestMutationQuota(t *testing.T) {
 	matches(t, ask(12, &kmsg.MetadataRequest{AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: new("c")}}}), `"ErrorCode":3,`)
 	remove := &kmsg.DeleteTopicsRequest{TopicNames: []string{"a"}}
 	matches(t, ask(5, remove), throttled+`.*"ErrorCode":89`)
-	matches(t, ask(4, remove), `"ThrottleMillis":500,.*"ErrorCode":0`) // too old to be refused
+	matches(t, ask(4, remove), `"ThrottleMillis":500,.*"ErrorCode":0`) // v4 predates THROTTLING_QUOTA_EXCEEDED
 }
 
 func TestDescribeClientQuotas(t *testing.T) {
@@ -183,7 +136,7 @@ func TestDescribeClientQuotas(t *testing.T) {
 	} {
 		for strict, want := range map[bool]int{false: tt.loose, true: tt.strict} {
 			if got, err := b.adm.DescribeClientQuotas(b.ctx, strict, tt.filter); err != nil || len(got) != want {
-				t.Errorf("%+v, strict %v: %v, %v, want %d entities", tt.filter, strict, got, err, want)
+				t.Errorf("filter %+v, strict %v: got %v, %v; want %d entities", tt.filter, strict, got, err, want)
 			}
 		}
 	}

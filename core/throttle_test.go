@@ -14,7 +14,6 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
-	"github.com/quorate/quorate/protocol"
 )
 
 // pushBack makes the metadata log reject the given number of proposals. Each is retried after ten milliseconds.
@@ -34,9 +33,8 @@ func createTopic(name string) *kmsg.CreateTopicsRequest {
 	return req
 }
 
-// While the metadata log pushes back, a connection that asked for a change is told how long it was
-// held back, and is not read for as long again: a client that does not wait by itself waits in its
-// socket.
+// When the metadata log delays a change, the response reports the delay and the connection is
+// muted for the same time. This also slows down clients that ignore throttle_time_ms.
 func TestPushedBackConnectionWaits(t *testing.T) {
 	b := startBroker(t, nil)
 	ctx := within(t, time.Minute)
@@ -45,36 +43,31 @@ func TestPushedBackConnectionWaits(t *testing.T) {
 	must(t, err)
 	defer socket.Close()
 	must(t, socket.SetDeadline(time.Now().Add(time.Minute)))
-	exchange := func(id int32, req kmsg.Request) kmsg.Response {
+	exchange := func(req kmsg.Request) kmsg.Response {
 		t.Helper()
-		header := protocol.RequestHeader{CorrelationID: id, Key: req.Key(), Version: req.GetVersion()}
-		_, err := socket.Write(protocol.AppendRequest(nil, header, req))
-		must(t, err)
-		frame, err := protocol.ReadResponseFrame(socket, 1<<20)
-		must(t, err)
-		resp, err := protocol.ParseResponse(frame, req)
+		resp, err := roundTripOn(socket, req)
 		must(t, err)
 		return resp
 	}
 
 	b.pushBack(30)
 	begun := time.Now()
-	created, ok := exchange(1, createTopic("held")).(*kmsg.CreateTopicsResponse)
+	created, ok := exchange(createTopic("held")).(*kmsg.CreateTopicsResponse)
 	if !ok || created.Topics[0].ErrorCode != 0 {
-		t.Fatalf("got %+v", created)
+		t.Fatalf("got %+v, want the topic to be created", created)
 	}
 	held := time.Since(begun)
 	throttle := time.Duration(created.ThrottleMillis) * time.Millisecond
 	if throttle < 300*time.Millisecond || throttle > held {
-		t.Errorf("throttle_time_ms is %v after 30 refusals in %v", throttle, held)
+		t.Errorf("got a throttle time of %v after 30 rejections, want 300ms to %v", throttle, held)
 	}
 	list := kmsg.NewPtrMetadataRequest()
 	list.SetVersion(9)
-	exchange(2, list)
+	exchange(list)
 	if took := time.Since(begun); took < 2*throttle-time.Millisecond {
-		t.Errorf("the next request was answered after %v, held back and muted for %v each", took, throttle)
+		t.Errorf("the next request was answered after %v, want at least twice the throttle time of %v", took, throttle)
 	}
-	exchange(3, list)
+	exchange(list)
 }
 
 // throttles counts the throttling that a Kafka client observes.
@@ -87,16 +80,16 @@ func (h *throttles) OnBrokerThrottle(_ kgo.BrokerMetadata, _ time.Duration, afte
 }
 
 // A client library handles both cases: it waits, and it gets a throttling error if the pressure persists.
-func TestPushedBackClientUnderstands(t *testing.T) {
+func TestPushedBackClientIsThrottled(t *testing.T) {
 	b := startBroker(t, nil)
 	ctx := within(t, time.Minute)
-	heard := &throttles{}
-	adm := kadm.NewClient(b.client(t, kgo.WithHooks(heard)))
+	observed := &throttles{}
+	adm := kadm.NewClient(b.client(t, kgo.WithHooks(observed)))
 	other := kadm.NewClient(b.client(t))
 	_, err := other.CreateTopic(ctx, 1, 1, nil, "before")
 	must(t, err)
 
-	b.pushBack(6000) // a minute
+	b.pushBack(6000) // enough for a minute of retries
 	first := make(chan error, 1)
 	go func() {
 		_, err := other.CreateTopic(ctx, 1, 1, nil, "first")
@@ -108,9 +101,9 @@ func TestPushedBackClientUnderstands(t *testing.T) {
 		refused = s.Rejected
 	}
 	if _, err = adm.CreateTopic(ctx, 1, 1, nil, "refused"); !errors.Is(err, kerr.ThrottlingQuotaExceeded) {
-		t.Errorf("got %v while the metadata log is refusing proposals", err)
+		t.Errorf("got %v, want THROTTLING_QUOTA_EXCEEDED while the metadata log is refusing proposals", err)
 	}
-	if heard.count.Load() == 0 {
+	if observed.count.Load() == 0 {
 		t.Error("the client never received throttle_time_ms")
 	}
 	b.log.Cluster().NoFaults()
