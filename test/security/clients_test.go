@@ -17,7 +17,7 @@ import (
 )
 
 // attempt is a login as alice. If it succeeds, the client writes the value to each partition of
-// orders, repeatedly for some seconds and at least once.
+// orders at least once, and repeats that for the given number of seconds.
 type attempt struct {
 	address, mechanism, dir, value string
 	seconds                        int
@@ -35,9 +35,12 @@ var clients = []struct {
 	{"franz-go", func(*testing.T) driver { return driveFranz }, "SASL_AUTHENTICATION_FAILED", "tls: "},
 	{"java", func(t *testing.T) driver { return script(java(t, "testdata/Login.java")...) }, "SaslAuthenticationException", "SslAuthenticationException"},
 	{"librdkafka", python("confluent-kafka==2.11.1", "librdkafka_login.py"), "_AUTHENTICATION", "alert"},
-	// kafka-python logs a SASL error, retries and raises a timeout, with Apache Kafka too.
+	// kafka-python's producer logs a SASL error, retries and raises a timeout, also with Apache Kafka.
+	// 2.2.15 replaces every error code with a retriable connection error (conn.py:797-801 and 817).
+	// 3.0.13 catches the error while bootstrapping (net/manager.py:142), but its connection API raises it.
 	{"kafka-python-2", python("kafka-python==2.2.15", "python_login.py"), "raised KafkaTimeoutError.* logged .*SaslAuthenticationFailed", "raised SSLError.*ALERT"},
 	{"kafka-python-3", python("kafka-python==3.0.13", "python_login.py"), "raised KafkaTimeoutError.* logged .*SaslAuthenticationFailed", "raised KafkaTimeoutError.* logged .*ALERT"},
+	{"kafka-python-3-net", python("kafka-python==3.0.13", "python_login.py", "--connect-first"), "raised SaslAuthenticationFailedError", "raised .*ALERT.*, logged"},
 	{"kafkajs", installKafkaJS, "KafkaJSSASLAuthenticationError", "alert"},
 }
 
@@ -62,12 +65,15 @@ func TestReauthentication(t *testing.T) {
 	const sessionSeconds = 8
 	c := startCluster(t, backends[0], sessionSeconds*time.Second)
 	for _, client := range clients {
+		if client.name == "kafka-python-3-net" {
+			continue // it uses the same producer as kafka-python-3
+		}
 		t.Run(client.name, func(t *testing.T) {
 			drive, before := client.install(t), c.extraLogins(t)
 			got := drive(t, c, []attempt{{c.Node(1).Client, "SCRAM-SHA-256", c.file("right/alice"), "long", 2 * sessionSeconds}})
 			reconnects := client.name == "kafka-python-2" // it lacks KIP-368
 			if n := c.extraLogins(t) - before; !strings.HasSuffix(got[0], " ok") || (n <= 0) != reconnects {
-				t.Errorf("got %q, and %v more logins than connections", got, n)
+				t.Errorf("got %q and %v re-authentications; want ok, re-authenticated = %v", got, n, !reconnects)
 			}
 		})
 	}
@@ -158,7 +164,7 @@ func script(command ...string) driver {
 
 var installPython, installNode sync.Once
 
-func python(requirement, file string) func(*testing.T) driver {
+func python(requirement, file string, args ...string) func(*testing.T) driver {
 	return func(t *testing.T) driver {
 		need(t, "python3")
 		installPython.Do(func() { run(t, "", "python3", "-m", "venv", libraries) })
@@ -167,7 +173,7 @@ func python(requirement, file string) func(*testing.T) driver {
 			run(t, "", libraries+"/bin/pip", "install", "-q", "--no-compile", "--target", dir, requirement)
 		}
 		t.Setenv("PYTHONPATH", dir)
-		return script(libraries+"/bin/python", filepath.Join("testdata", file))
+		return script(append([]string{libraries + "/bin/python", filepath.Join("testdata", file)}, args...)...)
 	}
 }
 

@@ -10,8 +10,11 @@ if __version__.startswith("2."):
     from kafka.sasl.oauth import AbstractTokenProvider
     BOOTSTRAP_TIMEOUT = "api_version_auto_timeout_ms"
 else:
+    from kafka.net import KafkaConnectionManager, NetworkSelector
     from kafka.net.sasl.oauth import AbstractTokenProvider
     BOOTSTRAP_TIMEOUT = "bootstrap_timeout_ms"
+
+CONNECT_FIRST = "--connect-first" in sys.argv
 
 
 class Token(AbstractTokenProvider):
@@ -22,16 +25,33 @@ class Token(AbstractTokenProvider):
         return self.path.read_text()
 
 
+def connect(**settings):
+    """Opens one connection with kafka.net (3.0), the only API that raises authentication errors."""
+    net = NetworkSelector()
+    manager = KafkaConnectionManager(net, **settings)
+
+    async def log_in():
+        await manager.get_connection(manager.cluster.bootstrap_brokers()[0].node_id)
+
+    try:
+        net.run(log_in)
+    finally:
+        manager.close()
+        net.close()
+
+
 def attempt(address, mechanism, folder, value, seconds):
     if mechanism == "certificate":
         settings = dict(security_protocol="SSL", ssl_certfile=folder + "/client.pem", ssl_keyfile=folder + "/client.key")
     else:
         settings = dict(security_protocol="SASL_SSL", sasl_mechanism=mechanism, sasl_oauth_token_provider=Token(folder),
                         sasl_plain_username="alice", sasl_plain_password=Path(folder, "password").read_text())
-    patience = 5000 if value.endswith("/wrong") else 60000  # a failure uses all of it
-    settings[BOOTSTRAP_TIMEOUT] = patience
-    producer = KafkaProducer(bootstrap_servers=address, ssl_cafile=folder + "/ca.pem", acks="all",
-                             max_block_ms=patience, **settings)
+    settings |= dict(bootstrap_servers=address, ssl_cafile=folder + "/ca.pem")
+    if CONNECT_FIRST:
+        connect(**settings)
+    timeout_ms = 5000 if value.endswith("/wrong") else 60000  # a failed login waits for the full timeout
+    settings[BOOTSTRAP_TIMEOUT] = timeout_ms
+    producer = KafkaProducer(acks="all", max_block_ms=timeout_ms, **settings)
     try:
         end = time.monotonic() + int(seconds)
         while True:
@@ -44,8 +64,8 @@ def attempt(address, mechanism, folder, value, seconds):
         producer.close()
 
 
-# This client logs an authentication error and retries until its own timeout.
-# The time of a failure is that of the first log line.
+# The producer logs an authentication error and retries until its own timeout.
+# Its failures are therefore timed by the first log line.
 log = logging.handlers.BufferingHandler(10000)
 log.setLevel(logging.ERROR)
 logging.getLogger("kafka").addHandler(log)
@@ -57,5 +77,5 @@ for line in sys.stdin:
         result, ended = "ok", time.time()
     except Exception as e:
         result = f"raised {e!r}, logged {[r.getMessage() for r in log.buffer[:3]]}"
-        ended = log.buffer[0].created if log.buffer else time.time()
+        ended = log.buffer[0].created if log.buffer and not CONNECT_FIRST else time.time()
     print(int(1000 * (ended - began)), result)
