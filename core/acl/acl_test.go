@@ -23,7 +23,7 @@ func rule(p Permission, o Operation, topic string) Binding {
 	return b
 }
 
-func (b Binding) of(principal, host string) Binding {
+func (b Binding) withClient(principal, host string) Binding {
 	b.Principal, b.Host = principal, host
 	return b
 }
@@ -41,22 +41,22 @@ func TestDecide(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		policy  Policy
-		rules   []Binding // the first decides, if any does
+		rules   []Binding // if reason is Rule, the first binding decides
 		op      Operation
 		allowed bool
 		reason  Reason
 	}{
 		{"no ACL", Policy{}, nil, Read, false, NoACL},
-		{"no ACL, open", Policy{AllowIfNoACL: true}, []Binding{rule(Deny, All, "order")}, Read, true, NoACL},
-		{"another's ACL closes", Policy{AllowIfNoACL: true}, []Binding{read.of("User:bob", "*")}, Read, false, NoRule},
+		{"no ACL, allowed by default", Policy{AllowIfNoACL: true}, []Binding{rule(Deny, All, "order")}, Read, true, NoACL},
+		{"another user's ACL disables the default", Policy{AllowIfNoACL: true}, []Binding{read.withClient("User:bob", "*")}, Read, false, NoRule},
 		{"super user", Policy{SuperUsers: []string{"User:alice"}}, []Binding{rule(Deny, All, "*")}, Read, true, SuperUser},
 		{"most specific", Policy{}, []Binding{rule(Allow, Read, "ord..."), rule(Allow, Read, "o..."), rule(Allow, All, "*")}, Read, true, Rule},
-		{"deny first", Policy{}, []Binding{rule(Deny, All, "*").of(Everyone, "*"), read}, Read, false, Rule},
+		{"deny first", Policy{}, []Binding{rule(Deny, All, "*").withClient(Everyone, "*"), read}, Read, false, Rule},
 		{"an asterisk as a prefix", Policy{}, []Binding{rule(Allow, Read, "*...")}, Read, false, NoACL},
 		{"read implies describe", Policy{}, []Binding{read, rule(Deny, Read, "orders")}, Describe, true, Rule},
-		{"create does not", Policy{}, []Binding{rule(Allow, Create, "orders")}, Describe, false, NoRule},
-		{"configs", Policy{}, []Binding{rule(Allow, AlterConfigs, "orders")}, DescribeConfigs, true, Rule},
-		{"another host", Policy{}, []Binding{read.of("User:alice", "10.0.0.2")}, Read, false, NoRule},
+		{"create does not imply describe", Policy{}, []Binding{rule(Allow, Create, "orders")}, Describe, false, NoRule},
+		{"alter-configs implies describe-configs", Policy{}, []Binding{rule(Allow, AlterConfigs, "orders")}, DescribeConfigs, true, Rule},
+		{"another host", Policy{}, []Binding{read.withClient("User:alice", "10.0.0.2")}, Read, false, NoRule},
 	} {
 		tt.policy.Enabled = true
 		want := Decision{Allowed: tt.allowed, Reason: tt.reason}
@@ -69,7 +69,7 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-func TestIndexAgreesWithAList(t *testing.T) {
+func TestIndexAgreesWithLinearSearch(t *testing.T) {
 	names := rapid.SampledFrom([]string{"a", "ab", "abc", "b", "*"})
 	bindings := rapid.Custom(func(t *rapid.T) Binding {
 		return Binding{
@@ -94,10 +94,10 @@ func TestIndexAgreesWithAList(t *testing.T) {
 			}
 			p := Policy{Enabled: true, AllowIfNoACL: true}
 			if got := p.Decide(s, alice, Read, Resource{Topic, name}); got.Allowed != (!covered || applies[Allow] && !applies[Deny]) {
-				t.Fatalf("%+v by %v", got, list)
+				t.Fatalf("topic %q, bindings %v: got %+v, want allowed = %v", name, list, got, !got.Allowed)
 			}
 			if got := s.Find(AnyBinding()); s.Len() != len(list) || !slices.Equal(got, slices.SortedFunc(slices.Values(list), compare)) {
-				t.Fatalf("found %v, want %v", got, list)
+				t.Fatalf("got bindings %v, want %v", got, list)
 			}
 		}
 	})
@@ -112,13 +112,13 @@ func TestAllowsSome(t *testing.T) {
 		want        bool
 	}{{"a", "b", true}, {"a", "a", false}, {"a...", "a", true}, {"ab...", "a...", false}, {"a...", "ab...", true}, {"*", "a...", true}, {"a", "*", false}} {
 		if got := p.AllowsSome(setOf(rule(Allow, Write, tt.allow), rule(Deny, Write, tt.deny)), alice, Write, Topic); got != tt.want {
-			t.Errorf("%+v: got %v", tt, got)
+			t.Errorf("allow %q, deny %q: got %v, want %v", tt.allow, tt.deny, got, tt.want)
 		}
 	}
 }
 
 func TestFind(t *testing.T) {
-	s := setOf(rule(Allow, Read, "orders"), rule(Allow, Write, "orders..."), rule(Deny, All, "o..."), rule(Allow, Read, "*").of(Everyone, "::1"), rule(Allow, Read, "x"))
+	s := setOf(rule(Allow, Read, "orders"), rule(Allow, Write, "orders..."), rule(Deny, All, "o..."), rule(Allow, Read, "*").withClient(Everyone, "::1"), rule(Allow, Read, "x"))
 	for name, tt := range map[string]struct {
 		narrow func(*Filter)
 		want   int
@@ -134,45 +134,45 @@ func TestFind(t *testing.T) {
 	} {
 		f := AnyBinding()
 		if tt.narrow(&f); len(s.Find(f)) != tt.want {
-			t.Errorf("%s: found %v, want %d", name, s.Find(f), tt.want)
+			t.Errorf("%s: got %v, want %d bindings", name, s.Find(f), tt.want)
 		}
 	}
 }
 
-func TestCheckRefuses(t *testing.T) {
+func TestCheckRejectsInvalidBindings(t *testing.T) {
 	good := rule(Allow, Read, "a")
 	for _, b := range []Binding{
 		rule(AnyPermission, Read, "a"), rule(Allow, AnyOperation, "a"), rule(Allow, 99, "a"), rule(Allow, Read, ""), rule(Allow, Read, "\xff"),
-		good.of("alice", "*"), good.of("user:alice", "*"), good.of(Everyone, "example.com"),
+		good.withClient("alice", "*"), good.withClient("user:alice", "*"), good.withClient(Everyone, "example.com"),
 		{Pattern{Cluster, Literal, "mine"}, Everyone, "*", All, Allow},
 		{Pattern{Topic, Match, "a"}, Everyone, "*", All, Allow},
 	} {
 		if b.Check() == nil {
-			t.Errorf("accepted: %s", b)
+			t.Errorf("%s: Check succeeded, want an error", b)
 		}
 	}
 }
 
-func crowded(n int) *Set {
+func largeSet(n int) *Set {
 	s := setOf(rule(Allow, Read, "ord..."))
 	for i := range n / 2 {
 		s.Add(rule(Allow, Read, fmt.Sprint(i, "...")))
-		s.Add(rule(Allow, Read, "orders").of(fmt.Sprint("User:", i), "*"))
+		s.Add(rule(Allow, Read, "orders").withClient(fmt.Sprint("User:", i), "*"))
 	}
 	return s
 }
 
 func TestDecideDoesNotAllocate(t *testing.T) {
-	p, s := Policy{Enabled: true}, crowded(100)
+	p, s := Policy{Enabled: true}, largeSet(100)
 	if n := testing.AllocsPerRun(10, func() { p.Decide(s, alice, Read, orders) }); n != 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("got %v allocations, want 0", n)
 	}
 }
 
 func BenchmarkDecide(b *testing.B) {
 	for _, n := range []int{100, 100_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
-			p, s := Policy{Enabled: true}, crowded(n)
+			p, s := Policy{Enabled: true}, largeSet(n)
 			for b.Loop() {
 				p.Decide(s, alice, Read, orders)
 			}

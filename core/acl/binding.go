@@ -11,7 +11,7 @@ import (
 const (
 	// Wildcard matches every host and, as the name of a literal pattern, every resource.
 	Wildcard = "*"
-	// UserPrefix begins the principal of every client.
+	// UserPrefix is the prefix of every client's principal.
 	UserPrefix = "User:"
 	// Everyone matches every principal.
 	Everyone = UserPrefix + Wildcard
@@ -63,7 +63,7 @@ func (p Pattern) String() string {
 type Binding struct {
 	Pattern    Pattern
 	Principal  string // "User:alice", or Everyone
-	Host       string // as CanonicalHost returns it
+	Host       string // normalized by CanonicalHost
 	Operation  Operation
 	Permission Permission
 }
@@ -76,7 +76,7 @@ func (b Binding) String() string {
 	return fmt.Sprintf("%s %s on %s for %s from %s", b.Permission, b.Operation, b.Pattern, b.Principal, host)
 }
 
-// CheckTypes returns an error if an enumeration is unknown or belongs in a filter.
+// CheckTypes returns an error if an enum value is unknown or is valid only in filters.
 func (b Binding) CheckTypes() error {
 	switch {
 	case b.Pattern.Type == AnyResource || !known(resourceNames, b.Pattern.Type):
@@ -91,7 +91,7 @@ func (b Binding) CheckTypes() error {
 	return nil
 }
 
-// Check returns why the binding cannot be created, or nil.
+// Check returns an error if the binding is invalid.
 func (b Binding) Check() error {
 	if b.Pattern.Type == Cluster && b.Pattern.Name != TheCluster.Name {
 		return fmt.Errorf("the cluster's resource name is %s, not %.64q", TheCluster.Name, b.Pattern.Name)
@@ -127,7 +127,7 @@ func CheckHost(host string) error {
 	return nil
 }
 
-// CanonicalHost returns the one spelling of an IP address, so that Java's 0:0:0:0:0:0:0:1 equals
+// CanonicalHost returns the canonical form of an IP address, so that Java's 0:0:0:0:0:0:0:1 equals
 // ::1. Other strings are returned unchanged.
 func CanonicalHost(host string) string {
 	if !strings.Contains(host, ":") {

@@ -6,7 +6,7 @@ import "fmt"
 // only the wildcard.
 type Filter struct {
 	Type ResourceType
-	// Kind Match selects every pattern that covers the resource called Name.
+	// If Kind is Match, the filter selects every pattern that covers the resource called Name.
 	Kind                  PatternType
 	Name, Principal, Host *string
 	Operation             Operation
@@ -18,7 +18,7 @@ func AnyBinding() Filter {
 	return Filter{Type: AnyResource, Kind: AnyPattern, Operation: AnyOperation, Permission: AnyPermission}
 }
 
-// Check returns an error if an enumeration is unknown.
+// Check returns an error if an enum value is unknown.
 func (f Filter) Check() error {
 	if known(resourceNames, f.Type) && known(patternNames, f.Kind) && known(operationNames, f.Operation) && known(permissionNames, f.Permission) {
 		return nil

@@ -19,7 +19,7 @@ const (
 	User
 )
 
-// PatternType is how a pattern's name is compared with a resource's.
+// PatternType determines how a pattern's name is compared with a resource's.
 type PatternType int8
 
 // The pattern types. AnyPattern and Match occur only in filters.
@@ -30,7 +30,7 @@ const (
 	Prefixed
 )
 
-// Operation is what a client does with a resource.
+// Operation is an action that a client performs on a resource.
 type Operation int8
 
 // The operations. AnyOperation occurs only in filters; All stands for every operation in a binding.

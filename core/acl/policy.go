@@ -2,13 +2,13 @@ package acl
 
 import "slices"
 
-// Policy is a broker's authorization settings. The zero value allows everything.
+// Policy holds a broker's authorization settings. The zero value allows everything.
 type Policy struct {
 	// Enabled turns authorization on.
 	Enabled bool
 	// SuperUsers are principals that no ACL restricts (super.users).
 	SuperUsers []string
-	// AllowIfNoACL opens the resources that no ACL covers (allow.everyone.if.no.acl.found).
+	// AllowIfNoACL allows access to resources that no ACL covers (allow.everyone.if.no.acl.found).
 	AllowIfNoACL bool
 }
 
@@ -18,14 +18,14 @@ type Client struct {
 	Host      string // an IP address
 }
 
-// Reason is what settled a decision.
+// Reason explains a decision.
 type Reason int8
 
 // The reasons, in the order in which they are considered.
 const (
 	Disabled  Reason = iota // authorization is off
 	SuperUser               // the principal is in super.users
-	Rule                    // a binding denies, or else one allows
+	Rule                    // a binding denies or allows the operation
 	NoRule                  // the resource has bindings, but none applies
 	NoACL                   // the resource has no bindings
 )
@@ -34,7 +34,7 @@ const (
 type Decision struct {
 	Allowed bool
 	Reason  Reason
-	Binding Binding // the most specific one that decides, if Reason is Rule
+	Binding Binding // the most specific deciding binding, if Reason is Rule
 }
 
 // Decide reports whether a client may perform an operation on a resource. A binding that denies

@@ -10,8 +10,8 @@ import (
 // number. The zero value is empty. A set that is no longer changed may be read concurrently.
 type Set struct {
 	rules    map[scope]effects
-	patterns map[Pattern]int // how many bindings each has
-	prefixes []prefixLength  // ascending
+	patterns map[Pattern]int // number of bindings per pattern
+	prefixes []prefixLength  // sorted by length, shortest first
 	size     int
 }
 
@@ -35,7 +35,7 @@ type operations uint16
 
 func (o operations) first() Operation { return Operation(bits.TrailingZeros16(uint16(o))) }
 
-// prefixLength counts the prefixed bindings whose names have one length. A resource's name is
+// prefixLength counts the prefixed bindings whose names have a given length. A resource's name is
 // looked up only at those lengths.
 type prefixLength struct{ bytes, bindings int }
 
@@ -94,7 +94,7 @@ func putOrDelete[K, V comparable](m map[K]V, key K, value V) {
 	}
 }
 
-// Find returns the bindings that match the filter, sorted, with those of one pattern adjacent.
+// Find returns the bindings that match the filter, sorted and grouped by pattern.
 func (s *Set) Find(f Filter) []Binding {
 	if f.Host != nil {
 		f.Host = new(CanonicalHost(*f.Host))

@@ -18,7 +18,7 @@ func (a *API) describeClientQuotas(_ context.Context, _ *Session, req *kmsg.Desc
 	if resp.ErrorCode, resp.ErrorMessage = codeAndMessage(checkQuotaFilter(req)); resp.ErrorCode != 0 {
 		return resp, nil
 	}
-	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{} // null is for errors
+	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{} // null would indicate an error
 	quotas := a.images.Current().Quotas()
 	for _, e := range quotas.Entities() {
 		if !matchesQuotaFilter(req, e) {

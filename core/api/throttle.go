@@ -49,8 +49,8 @@ func (m meter) charge(amount float64) time.Duration {
 	return m.limiter.Charge(time.Now(), m.limit, m.conn, amount)
 }
 
-// maxRequestPause bounds the pause for request time, as in Kafka: the time is measured by the
-// clock, and a stall of the broker must not cost a consumer its session.
+// maxRequestPause bounds the pause for request time, as in Kafka: it is wall-clock time,
+// and a broker stall must not cost a consumer its session.
 const maxRequestPause = time.Second
 
 // chargeTime is charge for the request quota.
@@ -82,20 +82,20 @@ func throttle(resp protocol.Response, pause time.Duration) {
 }
 
 // makeLiftable lets a change of the client's quotas end the pause that a response announces. The
-// client is told one step of it, and muting enforces the rest.
+// response reports at most pauseStep, and muting enforces the rest.
 func (a *API) makeLiftable(s *Session, r *Request, since *metadata.Image, resp protocol.Response) {
-	told, ok := resp.(throttledResponse)
+	throttled, ok := resp.(throttledResponse)
 	if !ok || s.Kind == Cluster {
 		return
 	}
-	if millis, _ := told.Throttle(); millis > 0 {
+	if millis, _ := throttled.Throttle(); millis > 0 {
 		r.UnmuteWhen(a.quotasChanged(s, since))
 		r.Mute(time.Duration(millis) * time.Millisecond)
-		told.SetThrottle(min(millis, int32(pauseStep.Milliseconds())))
+		throttled.SetThrottle(min(millis, int32(pauseStep.Milliseconds())))
 	}
 }
 
-// waitingCost is the most request time that is charged for a step that waits for records, other
+// waitingCost is the maximum request time charged for a step that waits for records, other
 // members, replicas or the controller. Go does not measure the CPU time of a goroutine.
 const waitingCost = 100 * time.Microsecond
 
@@ -111,13 +111,13 @@ func workOf(key kmsg.Key, elapsed time.Duration) time.Duration {
 }
 
 const (
-	// pauseStep is how much of a pause a client is told at a time. Clients sleep for
+	// pauseStep is the part of a pause that one response reports. Clients sleep for
 	// throttle_time_ms, and the broker cannot wake them when the quota changes.
 	pauseStep = 500 * time.Millisecond
-	// maxUntold bounds the rest of a producer's pause, during which its requests wait unread.
+	// maxUnreported bounds the rest of a producer's pause, during which its requests wait unread.
 	// Five pipelined requests then stay within the usual request timeout of 30 s.
-	maxUntold = 5 * time.Second
-	// maxProducerPause bounds the pause of a producer that maxUntold cannot hold to its rate.
+	maxUnreported = 5 * time.Second
+	// maxProducerPause bounds the pause of a producer whose requests are too large for maxUnreported.
 	maxProducerPause = 30 * time.Second
 	// maxHold bounds the wait of a new producer. One that timed out would reconnect and never get in.
 	maxHold = 10 * time.Second
@@ -128,15 +128,15 @@ func (m meter) chargeProduced(bytes int) time.Duration {
 	if !m.limited() {
 		return 0
 	}
-	return m.limiter.ChargeInSteps(time.Now(), m.limit, m.conn, float64(bytes), pauseStep+maxUntold, maxProducerPause)
+	return m.limiter.ChargeInSteps(time.Now(), m.limit, m.conn, float64(bytes), pauseStep+maxUnreported, maxProducerPause)
 }
 
 // producerThrottle returns the part of a producer's pause that goes into throttle_time_ms.
 func producerThrottle(pause time.Duration) time.Duration {
-	return max(min(pause, pauseStep), pause-maxUntold)
+	return max(min(pause, pauseStep), pause-maxUnreported)
 }
 
-// holdNewProducer delays a connection's first Produce request by the time that its quota is
+// holdNewProducer delays a connection's first Produce request for as long as its quota is
 // overdrawn. Otherwise a producer could skip every pause by reconnecting.
 func (a *API) holdNewProducer(ctx context.Context, s *Session, r *Request) error {
 	if !r.FirstProduce {
@@ -152,12 +152,12 @@ func (a *API) holdNewProducer(ctx context.Context, s *Session, r *Request) error
 }
 
 const (
-	// fetchSeconds is how much of its rate a consumer gets in one response, to keep pauses short.
+	// fetchSeconds limits a response to this many seconds' worth of the rate, to keep pauses short.
 	fetchSeconds = 0.25
 	// maxDebtSeconds is how far a quota can be overdrawn before all its fetches return nothing.
 	// This stops consumers that reconnect instead of pausing.
 	maxDebtSeconds = 10
-	// fetchSlack is the rest of a pause that is added to the next one, to save an empty response.
+	// fetchSlack is the longest remaining pause that is carried over instead of causing an empty response.
 	fetchSlack = 50 * time.Millisecond
 )
 

@@ -1,7 +1,7 @@
 // Package auth establishes who a client is: from a SCRAM proof or a password, both checked
 // against the credentials in the metadata log, from a signed token, or from a certificate.
 //
-// It knows no connections. Package server carries the SASL messages, package admin the HTTP
+// It does not handle connections. Package server carries the SASL messages, package admin the HTTP
 // headers, and package acl decides what an identity may do.
 //
 // Errors are written for the broker's log. They never contain a password, a proof or a token,
@@ -31,7 +31,7 @@ const (
 	OAuthBearer = "OAUTHBEARER"
 )
 
-// ParseMechanism returns the wire name of a mechanism, ignoring case and surrounding blanks.
+// ParseMechanism returns the wire name of a mechanism, ignoring case and surrounding whitespace.
 func ParseMechanism(text string) (string, error) {
 	all := []string{ScramSHA256, ScramSHA512, Plain, OAuthBearer}
 	name := strings.ToUpper(strings.TrimSpace(text))
@@ -44,7 +44,7 @@ func ParseMechanism(text string) (string, error) {
 // Identity is an authenticated client.
 type Identity struct {
 	User    string
-	Expires time.Time // zero: never
+	Expires time.Time // zero if the identity never expires
 }
 
 // Principal returns the identity's name in ACLs.
@@ -52,7 +52,7 @@ func (id Identity) Principal() string { return "User:" + id.User }
 
 // Exchange is the server's side of one SASL authentication.
 type Exchange interface {
-	// Step returns the reply to a message of the client. The exchange is over when it
+	// Step returns the reply to a client message. The exchange is over when it
 	// returns an identity or an error.
 	Step(ctx context.Context, message []byte) (reply []byte, id *Identity, err error)
 }
@@ -65,7 +65,7 @@ type Authenticator struct {
 	credentials Credentials
 	tokens      *Tokens
 	decoyKey    []byte
-	// hashing keeps password checks, which any stranger can ask for, off half of the CPUs.
+	// hashing limits password checks, which unauthenticated clients can trigger, to half of the CPUs.
 	hashing *semaphore.Weighted
 }
 

@@ -65,12 +65,12 @@ func TestPasswords(t *testing.T) {
 	t.Parallel()
 	a := New(users{}.set(t, "alice", "s3cret").set(t, "a,b=2C ü", " s3cret,=ß ").lookup, nil)
 	for _, tt := range []struct{ name, as, user, password, want string }{
-		{"right", "", "alice", "s3cret", ""},
-		{"as oneself", "alice", "alice", "s3cret", ""},
+		{"correct password", "", "alice", "s3cret", ""},
+		{"matching authorization id", "alice", "alice", "s3cret", ""},
 		{"special characters", "", "a,b=2C ü", " s3cret,=ß ", ""},
 		{"wrong password", "", "alice", "s3cret!", `wrong password for user "alice"`},
 		{"fields swapped", "", "s3cret", "alice", errUnknownUser.Error()},
-		{"as somebody else", "admin", "alice", "s3cret", errImpersonation.Error()},
+		{"impersonation", "admin", "alice", "s3cret", errImpersonation.Error()},
 	} {
 		c := scram.Auth{Zid: tt.as, User: tt.user, Pass: tt.password}
 		for _, m := range []sasl.Mechanism{c.AsSha256Mechanism(), c.AsSha512Mechanism(), plain.Auth{Zid: tt.as, User: tt.user, Pass: tt.password}.AsMechanism()} {
@@ -84,7 +84,7 @@ func TestPasswords(t *testing.T) {
 	}
 }
 
-// The example of RFC 7677, and final messages that must not pass for it.
+// The example from RFC 7677 is accepted, and invalid variations of it are rejected.
 func TestScramExample(t *testing.T) {
 	t.Parallel()
 	const nonce = "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0"
@@ -98,7 +98,7 @@ func TestScramExample(t *testing.T) {
 		deleted            bool
 		want               string
 	}{
-		{"right", nonce, final, false, "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="},
+		{"valid proof", nonce, final, false, "v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="},
 		{"replayed", "another", final, false, ""},
 		{"short proof", nonce, final[:len(final)-4], false, ""},
 		{"user deleted between the steps", nonce, final, true, ""},
@@ -142,10 +142,10 @@ func TestReadSecretFile(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "password")
 	if _, err := ReadSecretFile(path); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("a missing file: got %v", err)
+		t.Errorf("missing file: got %v, want os.ErrNotExist", err)
 	}
 	for content, want := range map[string]string{
-		"pw": "pw", " p w \n": " p w ", "\ufeffpw\r\n": "pw", "\xff\xfep\x00w\x00\r\x00\n\x00": "pw", //nolint:gocritic // blanks belong to the password
+		"pw": "pw", " p w \n": " p w ", "\ufeffpw\r\n": "pw", "\xff\xfep\x00w\x00\r\x00\n\x00": "pw", //nolint:gocritic // spaces are part of the password
 		"": "", "\n": "", "alice\npw\n": "", strings.Repeat("x", maxSecretBytes+1): "",
 	} {
 		must(t, os.WriteFile(path, []byte(content), 0o600))

@@ -16,7 +16,7 @@ type Rules []rule
 type rule struct {
 	pattern     *regexp.Regexp // nil for DEFAULT
 	replacement string
-	letters     string // "L" for lower case, "U" for upper case
+	letterCase  string // "L" for lower case, "U" for upper case
 }
 
 var (
@@ -34,7 +34,7 @@ func ParseRules(text string) (Rules, error) {
 			return nil, fmt.Errorf("%q is neither DEFAULT nor RULE:pattern/replacement/ with an optional L or U", rest)
 		}
 		rest = rest[len(m[0]):]
-		r := rule{replacement: javaSyntax.ReplaceAllStringFunc(m[2], goSyntax), letters: m[3]}
+		r := rule{replacement: javaSyntax.ReplaceAllStringFunc(m[2], goSyntax), letterCase: m[3]}
 		if m[1] != "" {
 			var err error
 			if r.pattern, err = regexp.Compile("^(?:" + m[1] + ")$"); err != nil {
@@ -73,7 +73,7 @@ func (rules Rules) Identify(cert *x509.Certificate) (Identity, error) {
 
 func (r rule) apply(subject string) string {
 	user := r.pattern.ReplaceAllString(subject, r.replacement)
-	switch r.letters {
+	switch r.letterCase {
 	case "L":
 		return strings.ToLower(user)
 	case "U":
@@ -82,7 +82,7 @@ func (r rule) apply(subject string) string {
 	return user
 }
 
-// attributeSET is one part of a subject. Package asn1 goes by the suffix of the type's name.
+// attributeSET is one part of a subject. Package asn1 decodes it as a SET because of the name's suffix.
 type attributeSET []struct {
 	Type  asn1.ObjectIdentifier
 	Value asn1.RawValue
@@ -96,7 +96,7 @@ var keywords = map[string]string{
 
 var needsEscape = regexp.MustCompile(`[,=+<>#;"\\]|^ | $`)
 
-// distinguishedName spells a subject as Java does, so that ACLs and rules carry over from
+// distinguishedName formats a subject as Java does, so that ACLs and rules carry over from
 // Kafka. pkix.Name.String would reorder the attributes, and knows neither DC nor UID.
 func distinguishedName(der []byte) (string, error) {
 	var sets []attributeSET

@@ -34,7 +34,7 @@ func TestRules(t *testing.T) {
 	}
 	for _, text := range []string{"RULE:a/b", "RULE:a/b/X", "RULE:(/b/", "DEFAULT DEFAULT"} {
 		if _, err := ParseRules(text); err == nil {
-			t.Errorf("%q was accepted", text)
+			t.Errorf("ParseRules(%q) succeeded, want an error", text)
 		}
 	}
 }

@@ -35,7 +35,7 @@ type keyCache struct {
 type keySet struct {
 	keys          []jose.JSONWebKey
 	loaded, tried time.Time
-	err           error // of the last try
+	err           error // error from the last attempt
 }
 
 func newKeyCache(source keySource, refresh time.Duration, log *slog.Logger) *keyCache {
@@ -62,7 +62,7 @@ func (c *keyCache) find(ctx context.Context, id string) ([]jose.JSONWebKey, erro
 	return nil, fmt.Errorf("the token's signing key %.64q is not in the key set", id)
 }
 
-func (c *keyCache) awaitReload(ctx context.Context, patience time.Duration) {
+func (c *keyCache) awaitReload(ctx context.Context, timeout time.Duration) {
 	done := c.loading.DoChan("", func() (any, error) {
 		c.reload(context.WithoutCancel(ctx)) // other logins wait for it too
 		return nil, nil
@@ -70,7 +70,7 @@ func (c *keyCache) awaitReload(ctx context.Context, patience time.Duration) {
 	select {
 	case <-done:
 	case <-ctx.Done():
-	case <-time.After(patience):
+	case <-time.After(timeout):
 	}
 }
 

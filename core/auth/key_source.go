@@ -23,7 +23,7 @@ const (
 // keySource is the location of a JSON web key set: a file or a URL.
 type keySource struct{ file, url string }
 
-// CheckKeysURL reports what is wrong with the location of a key set. It reads a file, but
+// CheckKeysURL validates the location of a key set. It reads a file, but
 // does not contact a server.
 func CheckKeysURL(text string) error {
 	source, err := parseKeysURL(text)
@@ -49,13 +49,13 @@ func parseKeysURL(text string) (keySource, error) {
 	return keySource{}, errors.New("must be a path, a file:///path URL, an https URL, or an http URL on loopback")
 }
 
-// tamperProof reports whether keys from u cannot be replaced on their way.
+// tamperProof reports whether keys from u cannot be replaced in transit.
 func tamperProof(u *url.URL) bool {
 	host := u.Hostname()
 	return u.Scheme == "https" && host != "" || u.Scheme == "http" && (host == "localhost" || net.ParseIP(host).IsLoopback())
 }
 
-// load returns the public signing keys. It skips other keys, as RFC 7517 section 5 asks.
+// load returns the public signing keys. It skips other keys, as RFC 7517 section 5 recommends.
 func (s keySource) load(ctx context.Context) ([]jose.JSONWebKey, error) {
 	body, err := s.open(ctx)
 	if err != nil {
@@ -104,7 +104,7 @@ func (s keySource) open(ctx context.Context) (io.ReadCloser, error) {
 	}
 	if resp.StatusCode != http.StatusOK {
 		resp.Body.Close()
-		return nil, fmt.Errorf("%s answers %s", s.url, resp.Status)
+		return nil, fmt.Errorf("%s returned %s", s.url, resp.Status)
 	}
 	return resp.Body, nil
 }

@@ -74,7 +74,7 @@ func (x *scramExchange) verify(message string) (string, error) {
 	if !strings.HasSuffix(nonce, x.nonce) {
 		return "", errors.New("the SCRAM proof belongs to another exchange")
 	}
-	// Look again: a client must not outlast a password change by pausing between the steps.
+	// Reload the credential: a client must not evade a password change by pausing between the steps.
 	credential, known := x.auth.credential(x.user, x.mechanism)
 	transcript := x.transcript + "," + signed
 	clientKey := sign(x.mechanism, credential.StoredKey, transcript)

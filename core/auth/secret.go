@@ -13,8 +13,8 @@ import (
 
 const maxSecretBytes = 64 << 10
 
-// ReadSecretFile returns the password or token in a file. A byte order mark and the line end
-// are not part of it; blanks are.
+// ReadSecretFile returns the password or token in a file. A byte order mark and trailing
+// newlines are removed, but spaces are kept.
 func ReadSecretFile(path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {

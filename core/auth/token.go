@@ -12,13 +12,13 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 )
 
-// TokenConfig says which JSON web tokens are accepted. The fields are Kafka's settings below
+// TokenConfig says which JSON web tokens are accepted. The fields are Kafka's settings under
 // sasl.oauthbearer (KIP-768).
 type TokenConfig struct {
 	KeysURL   string        // jwks.endpoint.url
 	Refresh   time.Duration // jwks.endpoint.refresh.ms
-	Issuer    string        // expected.issuer; empty: any
-	Audiences []string      // expected.audience; empty: a token must not name one
+	Issuer    string        // expected.issuer; if empty, any issuer is accepted
+	Audiences []string      // expected.audience; if empty, tokens must have no audience
 	UserClaim string        // sub.claim.name
 	ClockSkew time.Duration // clock.skew.seconds
 }
@@ -54,7 +54,7 @@ func (a *Authenticator) CheckToken(ctx context.Context, token string) (Identity,
 
 func (t *Tokens) check(ctx context.Context, text string) (Identity, error) {
 	token, err := jwt.ParseSigned(text, algorithms)
-	if err != nil { // it may quote the token
+	if err != nil { // not wrapped, because it may quote the token
 		return Identity{}, errors.New("the token is not a JWT signed with RSA, ECDSA or Ed25519")
 	}
 	header := token.Headers[0]
@@ -72,7 +72,7 @@ func (t *Tokens) check(ctx context.Context, text string) (Identity, error) {
 			return t.identify(registered, all)
 		}
 	}
-	return Identity{}, errors.New("the token has a wrong signature or malformed claims")
+	return Identity{}, errors.New("the token has an invalid signature or malformed claims")
 }
 
 // identify checks the claims of a token whose signature is valid.

@@ -37,7 +37,7 @@ func published(t *testing.T, key jose.JSONWebKey) []byte {
 	return fmt.Appendf(nil, `{"keys": [{"kty": "future"}, %s]}`, encoded)
 }
 
-// mint returns a token that is valid but for the changes; nil removes a claim.
+// mint returns a valid token with the changes applied; nil removes a claim.
 func mint(t *testing.T, key jose.JSONWebKey, changes claims) string {
 	all := claims{"sub": "4711", "name": "alice", "iss": "idp", "aud": "kafka", "exp": time.Now().Add(time.Hour).Unix()}
 	maps.Copy(all, changes)
@@ -72,7 +72,7 @@ func TestTokens(t *testing.T) {
 	for _, tt := range []struct{ name, as, token, want string }{
 		{"valid", "", good, ""},
 		{"expired within the skew", "alice", mint(t, key, claims{"exp": now - 1}), ""},
-		{"as somebody else", "admin", good, "authorization id"},
+		{"impersonation", "admin", good, "authorization id"},
 		{"expired", "", mint(t, key, claims{"exp": now - 3600}), "expired"},
 		{"not valid yet", "", mint(t, key, claims{"nbf": now + 3600}), "not valid yet"},
 		{"no expiry", "", mint(t, key, claims{"exp": nil}), "no expiry"},
@@ -80,7 +80,7 @@ func TestTokens(t *testing.T) {
 		{"other issuer", "", mint(t, key, claims{"iss": "x"}), "expected.issuer"},
 		{"other audience", "", mint(t, key, claims{"aud": []string{"x"}}), "expected.audience"},
 		{"no audience", "", mint(t, key, claims{"aud": nil}), "expected.audience"},
-		{"other key", "", mint(t, newKey(t, "one"), nil), "wrong signature"},
+		{"other key", "", mint(t, newKey(t, "one"), nil), "invalid signature"},
 		{"unsigned", "", unsigned, "not a JWT"},
 		{"HMAC", "", mint(t, jose.JSONWebKey{Key: published(t, key), KeyID: "one", Algorithm: "HS256"}, nil), "not a JWT"},
 	} {
@@ -94,7 +94,7 @@ func TestTokens(t *testing.T) {
 		t.Errorf("the keys were loaded %d times, want once", n)
 	}
 	if _, err := verifier(t, provider.URL).CheckToken(t.Context(), good); err == nil {
-		t.Error("a token for some audience passes although none is expected")
+		t.Error("a token with an audience was accepted, want an error because no audience is configured")
 	}
 }
 

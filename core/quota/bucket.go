@@ -10,7 +10,7 @@ import (
 const (
 	// maxDebts bounds a bucket's memory when clients reconnect instead of pausing.
 	maxDebts = 1024
-	// maxPause is the most that throttle_time_ms can express.
+	// maxPause is the longest pause that throttle_time_ms can express.
 	maxPause = math.MaxInt32 * time.Millisecond
 )
 
@@ -21,7 +21,7 @@ type bucket struct {
 	rate, burst float64
 	updated     time.Time
 	credit      float64 // 0 while there are debts
-	debts       []debt  // ascending
+	debts       []debt  // sorted by amount, smallest first
 }
 
 type debt struct {
@@ -29,7 +29,8 @@ type debt struct {
 	amount float64
 }
 
-// advance pays debts, and then saves credit, with what the rate has earned until now.
+// advance adds the tokens earned since the last update. They pay off debts first, and the rest
+// becomes credit.
 func (b *bucket) advance(now time.Time) {
 	if !now.After(b.updated) {
 		return
@@ -47,7 +48,8 @@ func (b *bucket) advance(now time.Time) {
 	b.debts, b.credit = owing, min(b.credit+earned, b.burst)
 }
 
-// charge returns how long the connection needs to pay off its debt at its present share.
+// charge records usage and returns how long the connection needs to pay off its debt at its
+// current share.
 func (b *bucket) charge(conn uint64, amount float64) time.Duration {
 	covered := min(amount, b.credit)
 	b.credit -= covered
@@ -65,20 +67,20 @@ func (b *bucket) charge(conn uint64, amount float64) time.Duration {
 	}
 	at, _ = slices.BinarySearchFunc(b.debts, owed, func(d debt, amount float64) int { return cmp.Compare(d.amount, amount) })
 	b.debts = slices.Insert(b.debts, at, debt{conn, owed})
-	// Other debtors are assumed to stay busy, but only for a second beyond what all of them owe:
+	// Other debtors are assumed to stay busy, but only for a second beyond their total debt:
 	// if they leave, the unused rate then fits into the burst.
 	seconds := min(owed*float64(len(b.debts))/b.rate, -b.balance()/b.rate+1, maxPause.Seconds())
 	return time.Duration(seconds * float64(time.Second))
 }
 
-// forgive lowers a connection's debt to what its share pays off within most, and reports whether
-// it has a debt.
-func (b *bucket) forgive(conn uint64, most time.Duration) bool {
+// forgive caps a connection's debt at the amount that its share pays off within period, and reports
+// whether it has a debt.
+func (b *bucket) forgive(conn uint64, period time.Duration) bool {
 	at := slices.IndexFunc(b.debts, func(d debt) bool { return d.conn == conn })
 	if at < 0 {
 		return false
 	}
-	if limit := b.share() * most.Seconds(); b.debts[at].amount > limit {
+	if limit := b.share() * period.Seconds(); b.debts[at].amount > limit {
 		b.debts = slices.Delete(b.debts, at, at+1)
 		b.charge(conn, limit)
 	}

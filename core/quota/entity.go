@@ -15,16 +15,16 @@ const (
 
 const maxNameBytes = 1024
 
-// Entity is the subject of a quota: a user, a client id, or a client id of a user.
+// Entity is the subject of a quota: a user, a client id, or a combination of both.
 type Entity struct{ User, ClientID Name }
 
 // Name is one part of an entity. The zero value means that the entity lacks the part.
 type Name struct {
 	Scope Scope
-	Value string // if Scope is One
+	Value string // set only if Scope is One
 }
 
-// Scope is which users or client ids a Name stands for. The numbers are stored.
+// Scope determines which users or client ids a Name matches. Its numeric values are persisted.
 type Scope int8
 
 // The scopes.
@@ -59,7 +59,7 @@ func (n Name) compare(other Name) int {
 	return cmp.Or(cmp.Compare(n.Scope, other.Scope), cmp.Compare(n.Value, other.Value))
 }
 
-// Set adds a part as Kafka's protocol spells it.
+// Set adds a part, given in the form that Kafka's protocol uses.
 func (e *Entity) Set(entityType string, name *string) error {
 	part := &e.User
 	if entityType == ClientIDType {
@@ -77,7 +77,7 @@ func (e *Entity) Set(entityType string, name *string) error {
 	return nil
 }
 
-// Parts yields the type and name of each part as Kafka's protocol spells them.
+// Parts yields the type and name of each part in the form that Kafka's protocol uses.
 func (e Entity) Parts(yield func(entityType string, name *string) bool) {
 	part := func(entityType string, n Name) bool {
 		if n == Default {

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// Seconds of its rate that an idle client may use at once. Topics are created in bursts, so
-	// they get the length of Kafka's window.
+	// An idle client may use this many seconds' worth of its rate at once. Topics are created in
+	// bursts, so they get the length of Kafka's window.
 	burstSeconds         = 1
 	mutationBurstSeconds = 11
 
@@ -25,11 +25,11 @@ type Limiter struct {
 	seed maphash.Seed
 
 	mu      sync.Mutex
-	buckets map[uint64]*bucket // by hash, because a client id can be 32 KiB long
+	buckets map[uint64]*bucket // keyed by hash, because a client id can be 32 KiB long
 	swept   time.Time
 }
 
-// NewLimiter returns a limiter without any usage.
+// NewLimiter returns a limiter with no recorded usage.
 func NewLimiter() *Limiter {
 	return &Limiter{seed: maphash.MakeSeed(), buckets: map[uint64]*bucket{}}
 }
@@ -42,16 +42,17 @@ func (l *Limiter) Charge(now time.Time, limit Limit, conn uint64, amount float64
 }
 
 // ChargeInSteps is like Charge, but pauses a connection for at most step and carries the rest of
-// its debt over to its next request. Such pauses cannot hold the rate if an indebted connection
-// adds more than a step pays off; then it pauses for up to most. No more than that is carried over.
-func (l *Limiter) ChargeInSteps(now time.Time, limit Limit, conn uint64, amount float64, step, most time.Duration) time.Duration {
+// its debt over to its next request. Short pauses cannot enforce the rate if a connection that is
+// already in debt adds more than one step pays off, so such a connection pauses for up to ceiling.
+// The debt that is carried over is also capped at ceiling.
+func (l *Limiter) ChargeInSteps(now time.Time, limit Limit, conn uint64, amount float64, step, ceiling time.Duration) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	b := l.bucket(now, limit)
-	indebted := b.forgive(conn, most)
+	indebted := b.forgive(conn, ceiling)
 	pause := b.charge(conn, amount)
 	if indebted && amount > b.share()*step.Seconds() {
-		return min(pause, most)
+		return min(pause, ceiling)
 	}
 	return min(pause, step)
 }
@@ -71,7 +72,7 @@ func (l *Limiter) bucket(now time.Time, limit Limit) *bucket {
 	}
 	key := maphash.Comparable(l.seed, Limit{Kind: limit.Kind, Shared: limit.Shared})
 	if l.buckets[key] == nil && len(l.buckets) >= maxBuckets {
-		// Clients that find no room share one bucket for each configured rate.
+		// Once the map is full, new clients share one bucket per configured rate.
 		key = maphash.Comparable(l.seed, Limit{Kind: limit.Kind, Rate: limit.Rate})
 	}
 	b := l.buckets[key]

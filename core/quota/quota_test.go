@@ -29,11 +29,11 @@ func TestPrecedence(t *testing.T) {
 	for i, e := range slices.Backward(order) {
 		table[e.set] = Rates{Fetch: float64(i + 1)}
 		if got, _ := table.Limit(Fetch, "alice", "app"); got != (Limit{Fetch, float64(i + 1), e.shared}) {
-			t.Errorf("%s: got %+v", e.set, got)
+			t.Errorf("%s: got limit %+v, want rate %d shared by %s", e.set, got, i+1, e.shared)
 		}
 	}
 	if got, ok := table.Limit(Produce, "alice", "app"); ok {
-		t.Errorf("a fetch quota limits producing: %+v", got)
+		t.Errorf("got produce limit %+v from a fetch quota, want none", got)
 	}
 }
 
@@ -50,7 +50,7 @@ func TestBusyConnectionsGetEqualShares(t *testing.T) {
 		}
 		for c := range sent {
 			if share := sent[c] * float64(len(sizes)) / (seconds * 1e6); math.Abs(share-1) > 0.05 {
-				t.Errorf("requests of %v: connection %d got %.2f of its share", sizes, c, share)
+				t.Errorf("request sizes %v: connection %d got %.2f of its share, want 1 ± 0.05", sizes, c, share)
 			}
 		}
 	}
@@ -66,7 +66,7 @@ func TestCharge(t *testing.T) {
 		amount float64
 		want   time.Duration
 	}{
-		{"the burst", 0, megabyte("a"), 1e6, 0},
+		{"within the burst", 0, megabyte("a"), 1e6, 0},
 		{"idle time saves only the burst", 5 * time.Second, megabyte("a"), 31e6, 30 * time.Second},
 		{"another user", 5 * time.Second, megabyte("b"), 1e6, 0},
 		{"debts survive a sweep", 25 * time.Second, megabyte("a"), 0, 10 * time.Second},
@@ -77,16 +77,16 @@ func TestCharge(t *testing.T) {
 		{"a tiny rate", time.Minute, Limit{Kind: Mutation, Rate: 1e-300}, 1, maxPause},
 	} {
 		if got := l.Charge(start.Add(step.at), step.limit, 1, step.amount); got.Round(time.Millisecond) != step.want {
-			t.Errorf("%s: pause %v, want %v", step.name, got, step.want)
+			t.Errorf("%s: got pause %v, want %v", step.name, got, step.want)
 		}
 	}
 }
 
 func TestChargeInSteps(t *testing.T) {
 	for name, tt := range map[string]struct{ megabytes, seconds []float64 }{
-		"one large request is paid in steps": {[]float64{14, 1, 1, 1}, []float64{5, 5, 5, 1}},
-		"another one needs a long pause":     {[]float64{11, 10, 1}, []float64{5, 15, 1}},
-		"pauses and debts are bounded":       {[]float64{1000, 1000, 0, 0, 0, 0, 0, 0, 0}, []float64{5, 30, 5, 5, 5, 5, 5, 5, 0}},
+		"one large request is paid in steps":        {[]float64{14, 1, 1, 1}, []float64{5, 5, 5, 1}},
+		"a second large request needs a long pause": {[]float64{11, 10, 1}, []float64{5, 15, 1}},
+		"pauses and debts are bounded":              {[]float64{1000, 1000, 0, 0, 0, 0, 0, 0, 0}, []float64{5, 30, 5, 5, 5, 5, 5, 5, 0}},
 	} {
 		l, now := NewLimiter(), start
 		var got []float64
@@ -95,7 +95,7 @@ func TestChargeInSteps(t *testing.T) {
 			now, got = now.Add(pause), append(got, pause.Seconds())
 		}
 		if !slices.Equal(got, tt.seconds) {
-			t.Errorf("%s: pauses of %v s, want %v", name, got, tt.seconds)
+			t.Errorf("%s: got pauses of %v s, want %v", name, got, tt.seconds)
 		}
 	}
 }
@@ -106,13 +106,13 @@ func TestMemoryIsBounded(t *testing.T) {
 		l.Charge(start, megabyte("a"), conn, 1e6)
 	}
 	if b := l.bucket(start, megabyte("a")); len(b.debts) != maxDebts || b.balance() != (1-2*maxDebts)*1e6 {
-		t.Errorf("%d debts, balance %v", len(b.debts), b.balance())
+		t.Errorf("got %d debts and balance %v, want %d and %v", len(b.debts), b.balance(), maxDebts, (1-2*maxDebts)*1e6)
 	}
 	for i := range maxBuckets + 10 {
 		l.Charge(start, megabyte(strconv.Itoa(i)), 1, 1)
 	}
-	crowded := len(l.buckets)
-	if l.sweep(start.Add(time.Hour)); crowded != maxBuckets+1 || len(l.buckets) != 0 {
-		t.Errorf("%d buckets, and %d an hour later", crowded, len(l.buckets))
+	peak := len(l.buckets)
+	if l.sweep(start.Add(time.Hour)); peak != maxBuckets+1 || len(l.buckets) != 0 {
+		t.Errorf("got %d buckets before the sweep and %d after, want %d and 0", peak, len(l.buckets), maxBuckets+1)
 	}
 }

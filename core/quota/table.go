@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Kind is what a quota limits.
+// Kind identifies the resource that a quota limits.
 type Kind int8
 
 // The kinds of quota.
@@ -34,7 +34,7 @@ func ParseKind(key string) (Kind, error) {
 	return Kind(at), nil
 }
 
-// Check returns why a quota of this kind cannot have the rate, or nil.
+// Check returns an error if the rate is invalid for this kind of quota.
 func (k Kind) Check(rate float64) error {
 	switch {
 	case rate <= 0 || math.IsNaN(rate) || math.IsInf(rate, 0):
@@ -76,8 +76,8 @@ type Limit struct {
 	Shared Entity
 }
 
-// Limit returns the most specific quota of a kind for a client. The user counts for more than the
-// client id; for each, a name comes before the default, and the default before neither.
+// Limit returns the most specific quota of a kind for a client. The user takes precedence over the
+// client id; for each, an exact name is tried first, then the default, then its absence.
 func (t Table) Limit(k Kind, user, clientID string) (Limit, bool) {
 	if len(t) == 0 {
 		return Limit{}, false

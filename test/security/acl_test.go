@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// connections returns a connection of alice to each broker. Requests on them are not retried, so
+// connections returns a connection to each broker as alice. Requests on them are not retried, so
 // they fail if the broker hangs up.
 func (c *cluster) connections(t *testing.T) (all []*kgo.Broker) {
 	for _, n := range c.Nodes() {
@@ -71,7 +71,7 @@ func TestACLsAndQuotasApplyAndSurvive(t *testing.T) {
 				onEveryBroker(t, brokers, "password and ACL on "+next, seesOrders, true)
 				onEveryBroker(t, brokers, "quota on "+next, isThrottled, true)
 				if after := stored(); after != before {
-					t.Errorf("on %s:\n%s\nbefore:\n%s", next, after, before)
+					t.Errorf("ACLs, quotas and users on %s: got\n%s\nwant\n%s", next, after, before)
 				}
 			}
 			c.admin(t, "quota", "remove", "--user", "alice")
@@ -80,7 +80,7 @@ func TestACLsAndQuotasApplyAndSurvive(t *testing.T) {
 	}
 }
 
-// restartOn restarts all nodes, with an export and import if the backend is another one.
+// restartOn restarts all nodes, with an export and import if the backend changes.
 func (c *cluster) restartOn(t *testing.T, backend string) {
 	var g errgroup.Group
 	for _, n := range c.Nodes() {
@@ -94,7 +94,7 @@ func (c *cluster) restartOn(t *testing.T, backend string) {
 	c.admin(t, "cluster", "health", "--wait")
 }
 
-func TestKafkasToolsManageACLsAndQuotas(t *testing.T) {
+func TestKafkaToolsManageACLsAndQuotas(t *testing.T) {
 	need(t, "java")
 	c := startCluster(t, backends[0], 0)
 	for _, tt := range []struct{ command, want string }{
@@ -115,6 +115,6 @@ func TestKafkasToolsManageACLsAndQuotas(t *testing.T) {
 	}
 	left := c.admin(t, "acl", "list") + c.admin(t, "quota", "list")
 	if !strings.Contains(left, "billing") || strings.Contains(left, "bob") || strings.Contains(left, "request_percentage") {
-		t.Errorf("the tools left:\n%s", left)
+		t.Errorf("got these ACLs and quotas, want billing but neither bob nor request_percentage:\n%s", left)
 	}
 }

@@ -23,7 +23,7 @@ type attempt struct {
 	seconds                        int
 }
 
-// driver makes attempts and returns a line for each: the milliseconds it took, then "ok" or the
+// driver runs login attempts and returns a line for each: the milliseconds it took, then "ok" or the
 // client's error.
 type driver func(t *testing.T, c *cluster, attempts []attempt) []string
 

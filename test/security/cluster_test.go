@@ -34,11 +34,11 @@ import (
 
 type section = map[string]any
 
-// cluster is three nodes, each with a listener for every SASL mechanism and one for
-// certificates. The user alice may write to the topic orders, and nothing else.
+// cluster has three nodes, each with one listener for all SASL mechanisms and another for
+// client certificates. The user alice may write to the topic orders, and nothing else.
 type cluster struct {
 	*lab.Cluster
-	mutual []string // the addresses of the listeners for certificates
+	mutual []string // the addresses of the mutual TLS listeners
 }
 
 func (c *cluster) file(path string) string { return filepath.Join(c.Dir, path) }
@@ -92,7 +92,7 @@ func startCluster(t *testing.T, backend string, session time.Duration) *cluster 
 	return c
 }
 
-// writeCredentials writes an authority, an identity provider's keys, and a folder with alice's
+// writeCredentials writes a CA, an identity provider's keys, and a directory with alice's
 // password, token and certificate.
 func writeCredentials(t *testing.T, dir string) {
 	run(t, "", binary, "init", dir)
@@ -142,7 +142,7 @@ var mechanisms = []string{"SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN", "OAUTHBEARE
 
 const byCertificate = "certificate"
 
-// connect returns a client that logs in with the credentials in a folder named after the user.
+// connect returns a client that logs in with the credentials in a directory named after the user.
 func (c *cluster) connect(t *testing.T, address, mechanism, dir string) *kgo.Client {
 	t.Helper()
 	secure := trusting(t, c.file("right/admin/ca.pem"))
@@ -186,6 +186,6 @@ func presenting(t *testing.T, cfg *tls.Config, path string) *tls.Config {
 	pair, err := tls.LoadX509KeyPair(path+".pem", path+".key")
 	must(t, err)
 	cfg = cfg.Clone()
-	cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil } // even if the server asks for another authority
+	cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &pair, nil } // sent even if the server asks for another CA
 	return cfg
 }

@@ -19,7 +19,7 @@ var (
 	backends  = []string{"etcd-raft", "hashicorp-raft"}
 	binary    = os.Getenv("QUORATE_BINARY")
 	jars      = os.Getenv("QUORATE_JAVA_CLIENT")
-	libraries string // the directory for Python's and Node's clients
+	libraries string // where the Python and Node.js clients are installed
 )
 
 func TestMain(m *testing.M) {

@@ -25,18 +25,18 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// The ports of the first node of quorate init.
+// The ports that quorate init assigns to the first node.
 const clientPort, adminPort, clusterPort, pluginPort = 9092, 9644, 7001, 7101
 
-// documented is the cluster of docs/security.md.
-type documented struct{ dir, host string }
+// manualCluster is the cluster described in docs/security.md.
+type manualCluster struct{ dir, host string }
 
-func (d documented) address(port int) string { return fmt.Sprintf("%s:%d", d.host, port) }
+func (d manualCluster) address(port int) string { return fmt.Sprintf("%s:%d", d.host, port) }
 
-// followManual runs the page's shell blocks. A loopback address of its own replaces 127.0.0.1, so
+// followManual runs the page's shell blocks. A random loopback address replaces 127.0.0.1, so
 // that the standard ports are free.
-func followManual(t *testing.T, backend string) documented {
-	d := documented{t.TempDir(), fmt.Sprintf("127.%d.%d.1", 1+rand.N(250), rand.N(250))}
+func followManual(t *testing.T, backend string) manualCluster {
+	d := manualCluster{t.TempDir(), fmt.Sprintf("127.%d.%d.1", 1+rand.N(250), rand.N(250))}
 	for _, port := range []int{clientPort, adminPort, clusterPort, pluginPort} {
 		for node := range 3 {
 			l, err := net.Listen("tcp", d.address(port+node))
@@ -51,7 +51,7 @@ func followManual(t *testing.T, backend string) documented {
 	must(t, os.Symlink(binary, filepath.Join(d.dir, "quorate")))
 	shell := exec.CommandContext(t.Context(), "bash", "-exc", "trap 'kill $(jobs -p); wait' EXIT\n"+steps.String()+"echo finished; exec >&- 2>&-; read")
 	shell.Env = append(os.Environ(), "PATH="+d.dir+":"+os.Getenv("PATH"), "QUORATE_CONSENSUS__BACKEND="+backend, "QUORATE_KAFKA__BROKER_SESSION_TIMEOUT_MS=9000")
-	_, err := shell.StdinPipe() // the shell, and with it the cluster, ends with this process at the latest
+	_, err := shell.StdinPipe() // closed when this process exits, which stops the shell and the cluster
 	must(t, err)
 	output, err := shell.StdoutPipe()
 	must(t, err)
@@ -83,14 +83,14 @@ func TestManual(t *testing.T) {
 	}
 }
 
-func (d documented) anonymous(t *testing.T) *tls.Config {
+func (d manualCluster) anonymous(t *testing.T) *tls.Config {
 	cfg := trusting(t, d.dir+"/secure/admin/ca.pem")
 	cfg.ServerName = d.host
 	return cfg
 }
 
-// askMetadata sends a request, with TLS unless cfg is nil, and returns the reason why no
-// response came.
+// askMetadata sends a request, with TLS unless cfg is nil, and returns the error that ended
+// the connection.
 func askMetadata(t *testing.T, address string, cfg *tls.Config) error {
 	t.Helper()
 	conn, err := net.Dial("tcp", address)
@@ -103,20 +103,20 @@ func askMetadata(t *testing.T, address string, cfg *tls.Config) error {
 	_, sendErr := conn.Write(protocol.AppendRequest(nil, protocol.RequestHeader{}, &kmsg.MetadataRequest{}))
 	_, err = protocol.ReadResponseFrame(conn, 1<<20)
 	if err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Fatalf("%s did not hang up on a stranger: %v", address, err)
+		t.Fatalf("%s: got %v, want the unauthenticated connection closed", address, err)
 	}
 	return errors.Join(sendErr, err)
 }
 
-func (d documented) checkClientPort(t *testing.T, address string) {
+func (d manualCluster) checkClientPort(t *testing.T, address string) {
 	askMetadata(t, address, nil)
 	if err := askMetadata(t, address, d.anonymous(t)); !errors.Is(err, io.EOF) {
 		t.Errorf("%s: got %v, want the connection closed after the TLS handshake", address, err)
 	}
 }
 
-// checkNodePort also tries a client's certificate of the same cluster.
-func (d documented) checkNodePort(t *testing.T, address string) {
+// checkNodePort also tries a client certificate from the same cluster.
+func (d manualCluster) checkNodePort(t *testing.T, address string) {
 	askMetadata(t, address, nil)
 	for _, cfg := range []*tls.Config{d.anonymous(t), presenting(t, d.anonymous(t), d.dir+"/billing-tls/client")} {
 		if err := askMetadata(t, address, cfg); !strings.Contains(err.Error(), "remote error: tls") {
@@ -142,7 +142,7 @@ func (c *eagerConn) Write(p []byte) (int, error) {
 
 // checkAlert presents another cluster's certificate. The connection must end with an alert and
 // without a reset, which clients would report instead.
-func (d documented) checkAlert(t *testing.T, address string) {
+func (d manualCluster) checkAlert(t *testing.T, address string) {
 	socket, err := net.Dial("tcp", address)
 	must(t, err)
 	defer socket.Close()
@@ -155,7 +155,7 @@ func (d documented) checkAlert(t *testing.T, address string) {
 	}
 }
 
-func (d documented) checkAdminPort(t *testing.T, address string) {
+func (d manualCluster) checkAdminPort(t *testing.T, address string) {
 	client := http.Client{Transport: &http.Transport{TLSClientConfig: d.anonymous(t)}}
 	defer client.CloseIdleConnections()
 	for _, tt := range []struct {
@@ -187,14 +187,14 @@ func (d documented) checkAdminPort(t *testing.T, address string) {
 	}
 }
 
-// The client files of quorate init work as they are.
+// The client files that quorate init writes work unmodified.
 func TestClientFiles(t *testing.T) {
 	d := followManual(t, backends[0])
 	files := d.dir + "/secure/admin/"
 	t.Run("librdkafka", func(t *testing.T) {
 		need(t, "kcat")
 		if got := run(t, "", "kcat", "-F", files+"librdkafka.properties", "-C", "-e", "-t", "orders"); got != "hello\n" {
-			t.Errorf("got %q", got)
+			t.Errorf("kcat printed %q, want hello", got)
 		}
 	})
 	t.Run("franz-go", func(t *testing.T) {
@@ -208,7 +208,7 @@ func TestClientFiles(t *testing.T) {
 		}
 		configs("--entity-name", "bob", "--alter", "--add-config", "SCRAM-SHA-256=[iterations=8192,password=from-java]")
 		if got := configs("--describe"); !regexp.MustCompile(`'bob'.*SCRAM-SHA-256=iterations=8192`).MatchString(got) {
-			t.Errorf("got %q", got)
+			t.Errorf("got %q, want bob's SCRAM-SHA-256 credential", got)
 		}
 		for _, mechanism := range []string{"SCRAM-SHA-256", "PLAIN"} {
 			run(t, "from-java", binary, "topic", "list", "--profile", files+"profile.yaml",

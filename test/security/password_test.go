@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// awaitPassword waits until every node accepts the password in a folder.
+// awaitPassword waits until every node accepts the password in a directory.
 func (c *cluster) awaitPassword(t *testing.T, dir string) {
 	t.Helper()
 	for _, n := range c.Nodes() {
@@ -73,7 +73,7 @@ func TestPasswordChange(t *testing.T) {
 
 func (c *cluster) migrate(t *testing.T, backend string) {
 	everywhere := func(command string) {
-		g, ctx := errgroup.WithContext(step(t)) // at the same time: they need a quorum
+		g, ctx := errgroup.WithContext(step(t)) // run concurrently, because the commands need a quorum
 		for _, n := range c.Nodes() {
 			g.Go(func() error {
 				if _, stderr, err := c.Run(ctx, "consensus", command, "--config", n.ConfigFile(), "--file", n.Dir+"/metadata.export"); err != nil {
@@ -88,7 +88,7 @@ func (c *cluster) migrate(t *testing.T, backend string) {
 	info, err := os.Stat(c.Node(1).Dir + "/metadata.export")
 	must(t, err)
 	if info.Mode().Perm() != 0o600 {
-		t.Errorf("the export holds credentials, but its mode is %v", info.Mode())
+		t.Errorf("got export file mode %v, want 0600 because it contains credentials", info.Mode())
 	}
 	must(t, c.SetBackend(backend))
 	c.secureConfigs(t)
@@ -106,8 +106,8 @@ func TestDeletedUserCannotReauthenticate(t *testing.T) {
 	}))
 }
 
-// A founder is missing, and the password file arrives late: the cluster still gets its user.
-func TestFirstUserOfABumpyStart(t *testing.T) {
+// The first user is created even if a founding node is missing and the password file arrives late.
+func TestFirstUserAfterIncompleteStart(t *testing.T) {
 	c := newCluster(t, backends[0], 0)
 	must(t, c.Forget(3))
 	file := c.file("right/node-1/admin.password")

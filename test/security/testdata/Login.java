@@ -1,4 +1,4 @@
-// Makes the attempts of clients_test.go with Kafka's Java client.
+// Runs the login attempts from clients_test.go with Kafka's Java client.
 import java.io.*;
 import java.nio.file.*;
 import java.util.*;

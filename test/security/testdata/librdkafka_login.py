@@ -1,4 +1,4 @@
-"""Makes the attempts of clients_test.go with librdkafka."""
+"""Runs the login attempts from clients_test.go with librdkafka."""
 import sys
 import time
 from pathlib import Path

@@ -1,4 +1,4 @@
-// Makes the attempts of clients_test.go with kafkajs.
+// Runs the login attempts from clients_test.go with kafkajs.
 const fs = require('fs')
 const { setTimeout } = require('timers/promises')
 const { Kafka, logLevel } = require('kafkajs')

@@ -1,4 +1,4 @@
-"""Makes the attempts of clients_test.go with kafka-python."""
+"""Runs the login attempts from clients_test.go with kafka-python."""
 import logging.handlers
 import sys
 import time
