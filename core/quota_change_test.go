@@ -9,15 +9,52 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"google.golang.org/grpc/test/bufconn"
 
 	"github.com/quorate/quorate/core"
 	"github.com/quorate/quorate/protocol"
 )
 
+// pipeListener is a net.Listener for in-memory connections.
+type pipeListener struct {
+	conns  chan net.Conn
+	closed <-chan struct{}
+	cancel context.CancelFunc
+}
+
+func newPipeListener() *pipeListener {
+	ctx, cancel := context.WithCancel(context.Background())
+	return &pipeListener{conns: make(chan net.Conn), closed: ctx.Done(), cancel: cancel}
+}
+
+func (l *pipeListener) Addr() net.Addr { return &net.TCPAddr{Port: 9092} }
+
+func (l *pipeListener) Close() error {
+	l.cancel()
+	return nil
+}
+
+func (l *pipeListener) Accept() (net.Conn, error) {
+	select {
+	case conn := <-l.conns:
+		return conn, nil
+	case <-l.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+func (l *pipeListener) dial() (net.Conn, error) {
+	client, server := net.Pipe()
+	select {
+	case l.conns <- server:
+		return client, nil
+	case <-l.closed:
+		return nil, net.ErrClosed
+	}
+}
+
 // bubbleBroker is a broker with an in-memory listener, so that it can run on synctest's fake clock.
 type bubbleBroker struct {
-	listener *bufconn.Listener
+	listener *pipeListener
 	admin    sendFunc
 }
 
@@ -28,9 +65,8 @@ type sendFunc func(kmsg.Request) (kmsg.Response, error)
 func runInBubble(t *testing.T, name string, test func(*testing.T, *bubbleBroker)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			b := &bubbleBroker{listener: bufconn.Listen(1 << 20)}
+			b := &bubbleBroker{listener: newPipeListener()}
 			startBroker(t, func(cfg *core.Config) {
-				cfg.Listeners[0].Port = 9092 // advertised, but never bound
 				cfg.Server.Listen = func(string) (net.Listener, error) { return b.listener, nil }
 			})
 			b.admin = b.rawClient(t)
@@ -41,8 +77,8 @@ func runInBubble(t *testing.T, name string, test func(*testing.T, *bubbleBroker)
 
 // franzClient returns a client that sleeps for throttle_time_ms before its next request.
 func (b *bubbleBroker) franzClient(t *testing.T, maxVersion int16) sendFunc {
-	client, err := kgo.NewClient(upTo(maxVersion), kgo.Dialer(func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return b.listener.DialContext(ctx)
+	client, err := kgo.NewClient(upTo(maxVersion), kgo.Dialer(func(context.Context, string, string) (net.Conn, error) {
+		return b.listener.dial()
 	}))
 	must(t, err)
 	t.Cleanup(client.Close)
@@ -53,7 +89,7 @@ func (b *bubbleBroker) franzClient(t *testing.T, maxVersion int16) sendFunc {
 
 // rawClient returns a client that ignores throttle_time_ms.
 func (b *bubbleBroker) rawClient(t *testing.T) sendFunc {
-	conn, err := b.listener.DialContext(t.Context())
+	conn, err := b.listener.dial()
 	must(t, err)
 	t.Cleanup(func() { conn.Close() })
 	return func(req kmsg.Request) (kmsg.Response, error) { return roundTripOn(conn, req) }
