@@ -61,12 +61,41 @@ func (g *group) forgetLeader(ctx context.Context, gone uint64) {
 	}
 	slog.Info("the leader's process is gone", "component", "raft", "replica", gone)
 	g.leadersGone.Add(1)
-	lease := leaderLease(g.b.cfg.Timing)
-	wait := time.Until(g.raft.LastContact().Add(lease)) + detector.Turn(g.b.cfg.ReplicaID, gone, g.voters(), g.b.cfg.Timing.Heartbeat)
-	if !g.stillGone(changed, wait) || g.b.streams.connected(gone) {
-		return
+	if g.awaitTurn(gone, changed) && !g.b.streams.connected(gone) {
+		g.hurry(changed)
 	}
-	g.hurry(changed)
+}
+
+// awaitTurn waits for the lease, and then for one heartbeat per voter with a lower id, to
+// avoid a split vote. It returns false if the leadership changes or the group is closed.
+//
+// A voter that is needed for the first majority goes as soon as the previous voter asks
+// for its pre-vote. The library refuses that request, so the previous campaign has failed.
+func (g *group) awaitTurn(gone uint64, changed <-chan struct{}) bool {
+	voters := g.voters()
+	majority := len(voters)/2 + 1
+	ahead := slices.DeleteFunc(voters, func(id uint64) bool { return id == gone || id >= g.b.cfg.ReplicaID })
+	asked := make(chan raft.Observation, 1)
+	if len(ahead) > 0 && len(ahead) < majority {
+		observer := raft.NewObserver(asked, false, func(o *raft.Observation) bool {
+			req, ok := o.Data.(raft.RequestPreVoteRequest)
+			return ok && replicaID(raft.ServerID(req.ID)) == slices.Max(ahead)
+		})
+		g.raft.RegisterObserver(observer)
+		defer g.raft.DeregisterObserver(observer)
+	}
+	if !g.stillGone(changed, time.Until(g.raft.LastContact().Add(leaderLease(g.b.cfg.Timing)))) {
+		return false
+	}
+	select {
+	case <-asked:
+	case <-time.After(time.Duration(len(ahead)) * g.b.cfg.Timing.Heartbeat):
+	case <-changed:
+		return false
+	case <-g.stopWatch:
+		return false
+	}
+	return true
 }
 
 // hurry lowers the heartbeat timeout to the lease, which makes the library check it

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/quorate/quorate/consensus"
 )
 
@@ -62,5 +64,34 @@ func TestAloneAtOnce(t *testing.T) {
 	c.leader()
 	c.eventually("the time-outs are the usual ones again", func() bool {
 		return n.group.raft.ReloadableConfig() == n.group.timing
+	})
+}
+
+// A voter campaigns as soon as it has refused the previous voter, without waiting for a heartbeat.
+func TestRefusedPreVoteEndsTheWait(t *testing.T) {
+	c := newCluster(t)
+	c.timing = consensus.Timing{Heartbeat: time.Hour, ElectionTimeout: 10 * time.Hour}
+	first, second, gone := c.start(1, 1), c.start(2, 2), c.start(3, 3)
+	for _, n := range []*node{first, second, gone} {
+		n.open(consensus.OpenBootstrap, first.member, second.member, gone.member)
+	}
+	turn := make(chan bool, 1)
+	go func() { turn <- second.group.awaitTurn(3, nil) }()
+	ask := func(from *node) {
+		req := &raft.RequestPreVoteRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(from.group.self)}}
+		err := from.group.transport.RequestPreVote(second.group.self, raft.ServerAddress(second.member.Address), req, new(raft.RequestPreVoteResponse))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range 20 {
+		ask(gone)
+	}
+	if len(turn) > 0 {
+		t.Fatal("the wait ended before the previous voter campaigned")
+	}
+	c.eventually("the second voter's turn", func() bool {
+		ask(first)
+		return len(turn) > 0 && <-turn
 	})
 }
