@@ -130,7 +130,7 @@ func (g *group) SaveSnapshot(ctx context.Context, m consensus.SnapshotMeta, r io
 
 // Snapshot implements consensus.Group.
 func (g *group) Snapshot(context.Context) (consensus.SnapshotMeta, io.ReadCloser, error) {
-	return g.snapshots.open()
+	return g.snapshots.files.Open()
 }
 
 // SnapshotWanted implements consensus.Group.
@@ -163,5 +163,5 @@ func (g *group) Destroy() error {
 	if err := g.backend.writer.do(&seglog.Write{Group: g.id, Delete: true}); err != nil {
 		return err
 	}
-	return os.RemoveAll(g.snapshots.dir.Path)
+	return os.RemoveAll(g.snapshots.files.Path())
 }

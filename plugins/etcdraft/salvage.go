@@ -30,10 +30,8 @@ func (b *Backend) Salvage(dir string, raw json.RawMessage, g consensus.GroupID) 
 	if err != nil {
 		return nil, fmt.Errorf("salvage group %d: %w", g, err)
 	}
-	r := &remains{
-		storage:   storage{log: log, group: uint64(g), fail: func(error) {}}, // every caller gets the error itself
-		snapshots: snapshotDir(dir, uint64(g)),
-	}
+	store := &storage{log: log, group: uint64(g), fail: func(error) {}} // errors are returned to the caller instead
+	r := &remains{storage: store, snapshots: snapshotFiles(dir, store)}
 	if err := r.look(); err != nil {
 		return nil, errors.Join(fmt.Errorf("salvage group %d: %w", g, err), log.Close())
 	}
@@ -42,8 +40,8 @@ func (b *Backend) Salvage(dir string, raw json.RawMessage, g consensus.GroupID) 
 
 // remains reads a group from a stopped replica's log.
 type remains struct {
-	storage   storage
-	snapshots snapshot.Dir
+	storage   *storage
+	snapshots *snapshot.Store
 	info      seglog.Info
 	extent    consensus.Extent
 }
@@ -73,7 +71,7 @@ func (r *remains) Extent() consensus.Extent { return r.extent }
 
 // Snapshot implements consensus.Remains.
 func (r *remains) Snapshot() (consensus.SnapshotMeta, io.ReadCloser, error) {
-	return openSnapshot(r.snapshots, r.info.Mark)
+	return r.snapshots.Open()
 }
 
 // Read implements consensus.Remains.

@@ -53,15 +53,15 @@ func (s *snapshotSender) start(m *raftpb.Message) {
 }
 
 func (s *snapshotSender) send(ctx context.Context, p *peer, m *raftpb.Message) error {
-	mark := s.snapshots.store.info().Mark
-	if want := snapshotPosition(m).Index; mark.Index != want {
-		return fmt.Errorf("%w: snapshot %d was replaced", consensus.ErrSnapshotStale, want)
-	}
-	_, content, err := openSnapshot(s.snapshots.dir, mark)
+	opened, content, err := s.snapshots.files.Open()
 	if err != nil {
 		return err
 	}
 	defer func() { _ = content.Close() }() // read-only
+	mark := s.snapshots.store.info().Mark
+	if want := snapshotPosition(m).Index; opened.Index != want || mark.Index != want {
+		return fmt.Errorf("%w: snapshot %d was replaced", consensus.ErrSnapshotStale, want)
+	}
 	head, err := newSnapshotHead(s.link.group, m, mark.Data)
 	if err != nil {
 		return err

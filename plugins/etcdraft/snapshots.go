@@ -22,7 +22,7 @@ const snapshotsFolder = "snapshots"
 // host's bytes. It counts once the log's mark, which holds its size, checksum and
 // configuration, refers to it. It is safe for concurrent use, but saves must not overlap.
 type snapshots struct {
-	dir     snapshot.Dir
+	files   *snapshot.Store
 	store   *storage
 	writer  *writer
 	history *history
@@ -37,27 +37,31 @@ type snapshots struct {
 	receiving  atomic.Bool // one receive at a time
 }
 
-func snapshotDir(dataDir string, group uint64) snapshot.Dir {
-	return snapshot.Dir{Path: filepath.Join(dataDir, snapshotsFolder, strconv.FormatUint(group, 10)), Naming: snapshot.DefaultNaming()}
+// snapshotFiles returns a group's snapshot store. The log's mark selects the current file
+// and takes the place of its header.
+func snapshotFiles(dataDir string, log *storage) *snapshot.Store {
+	return snapshot.NewStore(filepath.Join(dataDir, snapshotsFolder, strconv.FormatUint(log.group, 10)), snapshot.Layout{
+		Naming: snapshot.DefaultNaming(),
+		Current: func() snapshot.Position {
+			mark := log.info().Mark
+			return snapshot.Position{Term: mark.Term, Index: mark.Index}
+		},
+		Decode: func(f *os.File) (consensus.SnapshotMeta, *snapshot.Reader, error) {
+			mark := log.info().Mark
+			meta, err := parseSnapshotMeta(mark.Data)
+			content := snapshot.NewReader(f, snapshot.Digest{Size: meta.Size, SHA256: meta.SHA256})
+			return consensus.SnapshotMeta{Index: mark.Index, Term: mark.Term, Format: meta.Format}, content, err
+		},
+	})
 }
 
 // openSnapshots checks that the marked snapshot exists and removes all others.
 func openSnapshots(g *group, tuning consensus.GroupTuning) (*snapshots, error) {
 	s := &snapshots{
-		dir: snapshotDir(g.backend.cfg.DataDir, g.id), store: g.store, writer: g.backend.writer,
+		files: snapshotFiles(g.backend.cfg.DataDir, g.store), store: g.store, writer: g.backend.writer,
 		history: g.history, view: g.view, tuning: tuning, log: g.log, wish: snapshot.NewWish(tuning),
 	}
-	if err := s.dir.Recover(); err != nil {
-		return nil, fmt.Errorf("recover snapshot directory: %w", err)
-	}
-	mark := s.store.info().Mark
-	marked := snapshot.Position{Term: mark.Term, Index: mark.Index}
-	if marked.Index > 0 {
-		if _, err := os.Stat(s.dir.File(marked)); err != nil {
-			return nil, fmt.Errorf("%w: the log refers to a missing snapshot: %w", consensus.ErrStorageFailed, err)
-		}
-	}
-	return s, s.dir.RemoveExcept(marked)
+	return s, s.files.Recover()
 }
 
 // save stores a snapshot from the host.
@@ -80,7 +84,7 @@ func (s *snapshots) save(ctx context.Context, m consensus.SnapshotMeta, r io.Rea
 }
 
 func (s *snapshots) write(ctx context.Context, r io.Reader) (file *snapshot.Draft, digest snapshot.Digest, err error) {
-	file, err = s.dir.Write(func(w io.Writer) (err error) {
+	file, err = s.files.Write(func(w io.Writer) (err error) {
 		digest, err = snapshot.Copy(ctx, w, r)
 		return err
 	})
@@ -146,12 +150,9 @@ func (s *snapshots) compactTo(index uint64) (compacted, term uint64, err error) 
 	return compacted, term, err
 }
 
-// replaced cleans up once the mark of a snapshot at index is durable. Files above the
-// mark are kept, because one may be about to be installed.
+// replaced cleans up once the mark of a snapshot at index is durable.
 func (s *snapshots) replaced(index uint64) {
-	if err := s.dir.RemoveBelow(s.store.info().Mark.Index); err != nil {
-		s.log.Warn("remove old snapshots", "error", err)
-	}
+	s.files.Prune()
 	s.history.forget(index)
 	s.bytesSince.Store(0)
 	s.wish.Update(s.logLength)
@@ -168,32 +169,4 @@ func (s *snapshots) logGrew(bytes uint64) {
 func (s *snapshots) logLength() (delivered, marked, bytes uint64) {
 	delivered, _ = s.view.delivered.Get()
 	return delivered, s.store.info().Mark.Index, s.bytesSince.Load()
-}
-
-// open opens the newest snapshot, and retries if that is replaced in the meantime.
-func (s *snapshots) open() (consensus.SnapshotMeta, io.ReadCloser, error) {
-	for {
-		mark := s.store.info().Mark
-		m, r, err := openSnapshot(s.dir, mark)
-		if !errors.Is(err, os.ErrNotExist) || s.store.info().Mark.Index == mark.Index {
-			return m, r, err
-		}
-	}
-}
-
-// openSnapshot opens the snapshot that mark refers to. The reader verifies the content.
-func openSnapshot(dir snapshot.Dir, mark seglog.Mark) (consensus.SnapshotMeta, io.ReadCloser, error) {
-	if mark.Index == 0 {
-		return consensus.SnapshotMeta{}, nil, consensus.ErrNoSnapshot
-	}
-	meta, err := parseSnapshotMeta(mark.Data)
-	if err != nil {
-		return consensus.SnapshotMeta{}, nil, err
-	}
-	f, err := os.Open(dir.File(snapshot.Position{Term: mark.Term, Index: mark.Index}))
-	if err != nil {
-		return consensus.SnapshotMeta{}, nil, fmt.Errorf("open snapshot: %w", err)
-	}
-	m := consensus.SnapshotMeta{Index: mark.Index, Term: mark.Term, Format: meta.Format, Size: meta.Size}
-	return m, snapshot.NewReader(f, snapshot.Digest{Size: meta.Size, SHA256: meta.SHA256}), nil
 }

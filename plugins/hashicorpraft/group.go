@@ -187,7 +187,7 @@ func (g *group) peerStatus(l consensus.Leadership) []consensus.PeerStatus {
 }
 
 func (g *group) Snapshot(context.Context) (consensus.SnapshotMeta, io.ReadCloser, error) {
-	return g.snapshots.open()
+	return g.snapshots.files.Open()
 }
 
 func (g *group) SnapshotWanted() (minIndex uint64, changed <-chan struct{}) { return g.wish.Get() }

@@ -46,15 +46,13 @@ func (g *group) recover() error {
 	}
 	g.store = &store{wal: w, fatal: g.b.fatal}
 	if g.snapshots, err = openSnapshots(filepath.Join(g.dir, "snapshots")); err != nil {
-		return fmt.Errorf("%w: recover the snapshot: %w", consensus.ErrStorageFailed, err)
+		return err
 	}
 	g.snapshots.installed, g.snapshots.received = g.installed, g.turned
-	if s := g.snapshots.newest; s.Index > 0 {
-		if err := g.store.cover(s.Index, s.Term, configuration{s.Configuration, s.ConfigurationIndex}); err != nil {
-			return err
-		}
-		g.commit.Set(s.Index)
+	if err := g.snapshots.cover(g.store); err != nil {
+		return err
 	}
+	g.commit.Set(g.store.snapshotIndex())
 	if err := errors.Join(g.store.recoverMembers(), g.store.recoverMark()); err != nil {
 		return err
 	}
@@ -78,7 +76,7 @@ func (g *group) checkSelf() error {
 // crash between its two writes.
 func (g *group) bootstrap() error {
 	last, err := g.store.LastIndex()
-	if err != nil || last > 0 || g.snapshots.newest.Index > 0 {
+	if err != nil || last > 0 || g.store.snapshotIndex() > 0 {
 		return err
 	}
 	switch g.spec.Mode {

@@ -52,7 +52,7 @@ func TestReleasedSnapshotFile(t *testing.T) {
 	if s, err = openSnapshots(dir); err != nil {
 		t.Fatal(err)
 	}
-	m, r, err := s.open()
+	m, r, err := s.files.Open()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -51,12 +51,10 @@ func (r *remains) look(dir string) (err error) {
 	if r.snapshots, err = openSnapshots(filepath.Join(dir, "snapshots")); err != nil {
 		return err
 	}
-	s := r.snapshots.newest
-	if s.Index > 0 {
-		if err := r.store.cover(s.Index, s.Term, configuration{s.Configuration, s.ConfigurationIndex}); err != nil {
-			return err
-		}
+	if err := r.snapshots.cover(r.store); err != nil {
+		return err
 	}
+	s := r.snapshots.files.Newest()
 	r.extent = consensus.Extent{LastIndex: s.Index, LastTerm: s.Term, Committed: s.Index, SnapshotIndex: s.Index}
 	_, last, err := r.store.bounds()
 	if err != nil {
@@ -85,7 +83,7 @@ func (r *remains) Extent() consensus.Extent { return r.extent }
 
 // Snapshot implements consensus.Remains.
 func (r *remains) Snapshot() (consensus.SnapshotMeta, io.ReadCloser, error) {
-	return r.snapshots.open()
+	return r.snapshots.files.Open()
 }
 
 // Read implements consensus.Remains.

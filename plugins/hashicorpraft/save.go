@@ -16,7 +16,7 @@ func (g *group) SaveSnapshot(ctx context.Context, m consensus.SnapshotMeta, r io
 	g.saving.Lock()
 	defer g.saving.Unlock()
 	commit, _ := g.commit.Get()
-	previous := g.snapshots.current()
+	previous := g.snapshots.files.Newest()
 	switch {
 	case g.closed.Load():
 		return consensus.ErrShuttingDown

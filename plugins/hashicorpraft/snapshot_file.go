@@ -54,19 +54,7 @@ func (m fileMeta) encode() ([]byte, error) {
 	return binary.LittleEndian.AppendUint32(append(b, meta...), crc32.Checksum(meta, castagnoli)), nil
 }
 
-// openFile opens a snapshot file for reading its content from the start.
-func openFile(path string) (f *os.File, m raft.SnapshotMeta, err error) {
-	if f, err = os.Open(path); err != nil {
-		return nil, m, err
-	}
-	m, err = readMeta(f)
-	if err != nil {
-		return nil, m, errors.Join(fmt.Errorf("%w: %s: %w", consensus.ErrSnapshotInvalid, filepath.Base(path), err), f.Close())
-	}
-	m.ID = filepath.Base(path)
-	return f, m, nil
-}
-
+// readMeta reads the header and leaves f at the start of the content.
 func readMeta(f *os.File) (m raft.SnapshotMeta, err error) {
 	head := make([]byte, len(snapshotMagic)+4)
 	if _, err := io.ReadFull(f, head); err != nil {
@@ -96,7 +84,7 @@ func readMeta(f *os.File) (m raft.SnapshotMeta, err error) {
 		return m, err
 	}
 	return raft.SnapshotMeta{
-		Version: fm.Version, Index: fm.Index, Term: fm.Term,
+		ID: filepath.Base(f.Name()), Version: fm.Version, Index: fm.Index, Term: fm.Term,
 		Configuration: raft.DecodeConfiguration(fm.Configuration), ConfigurationIndex: fm.ConfigurationIndex,
 		Size: info.Size() - int64(len(head)+len(meta)),
 	}, nil
@@ -112,32 +100,23 @@ func writeContent(ctx context.Context, w io.Writer, format string, r io.Reader) 
 	return err
 }
 
-// readContent returns a reader for the host's bytes. The file must come from openFile.
-func readContent(f *os.File) (format string, r *snapshot.Reader, err error) {
+// decodeFile reads both headers and returns a reader for the host's bytes.
+func decodeFile(f *os.File) (m consensus.SnapshotMeta, r *snapshot.Reader, err error) {
+	meta, err := readMeta(f)
+	if err != nil {
+		return m, nil, err
+	}
 	var size [2]byte
 	if _, err := io.ReadFull(f, size[:]); err != nil {
-		return "", nil, err
+		return m, nil, err
 	}
-	name := make([]byte, binary.LittleEndian.Uint16(size[:]))
-	if len(name) > maxFormatBytes {
-		return "", nil, errors.New("the format name is too long")
+	format := make([]byte, binary.LittleEndian.Uint16(size[:]))
+	if len(format) > maxFormatBytes {
+		return m, nil, errors.New("the format name is too long")
 	}
-	if _, err := io.ReadFull(f, name); err != nil {
-		return "", nil, err
+	if _, err := io.ReadFull(f, format); err != nil {
+		return m, nil, err
 	}
-	r, err = snapshot.Unseal(f, append(size[:], name...))
-	return string(name), r, err
-}
-
-// verifyFile reads a whole snapshot file and checks it.
-func verifyFile(path string) (raft.SnapshotMeta, error) {
-	f, m, err := openFile(path)
-	if err != nil {
-		return m, err
-	}
-	_, c, err := readContent(f)
-	if err == nil {
-		_, err = io.Copy(io.Discard, c)
-	}
-	return m, errors.Join(err, f.Close())
+	r, err = snapshot.Unseal(f, append(size[:], format...))
+	return consensus.SnapshotMeta{Index: meta.Index, Term: meta.Term, Format: string(format)}, r, err
 }

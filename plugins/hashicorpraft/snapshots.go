@@ -5,9 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
+	"os"
 	"path/filepath"
-	"sync"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -22,14 +21,11 @@ import (
 // A snapshot's index is always the host's applied index. The library would use its own,
 // which is higher, so a replica restored from the snapshot would miss entries.
 type snapshots struct {
-	dir       snapshot.Dir
+	files     *snapshot.Store
 	installed func(raft.SnapshotMeta) // called once a leader's snapshot is stored
 	received  func()                  // called for each chunk, because receiving occupies the library's main loop
 
 	saves, installs atomic.Uint64
-
-	mu     sync.Mutex
-	newest raft.SnapshotMeta // Index 0 = none
 }
 
 var _ raft.SnapshotStore = (*snapshots)(nil)
@@ -37,57 +33,53 @@ var _ raft.SnapshotStore = (*snapshots)(nil)
 // openSnapshots recovers and verifies the newest snapshot in dir, and removes older ones
 // and drafts.
 func openSnapshots(dir string) (*snapshots, error) {
-	s := &snapshots{dir: snapshot.Dir{Path: dir, Naming: snapshotNaming}, installed: func(raft.SnapshotMeta) {}, received: func() {}}
-	if err := s.dir.Recover(); err != nil {
-		return nil, err
+	files := snapshot.NewStore(dir, snapshot.Layout{Naming: snapshotNaming, Decode: decodeFile, VerifyOnRecover: true})
+	return &snapshots{files: files, installed: func(raft.SnapshotMeta) {}, received: func() {}}, files.Recover()
+}
+
+// newest returns the newest snapshot's header. Its Index is 0 if there is no snapshot.
+func (s *snapshots) newest() (m raft.SnapshotMeta, err error) {
+	f, err := s.files.OpenFile()
+	if errors.Is(err, consensus.ErrNoSnapshot) {
+		return m, nil
 	}
-	newest, err := s.dir.Newest()
-	if err != nil || newest.Index == 0 {
-		return s, err
+	if err != nil {
+		return m, err
 	}
-	if s.newest, err = verifyFile(s.dir.File(newest)); err != nil {
-		return nil, err
+	m, err = readMeta(f)
+	return m, errors.Join(err, f.Close())
+}
+
+// cover passes the newest snapshot, if there is one, to a log that was just opened.
+func (s *snapshots) cover(log *store) error {
+	m, err := s.newest()
+	if err != nil || m.Index == 0 {
+		return err
 	}
-	return s, s.dir.RemoveExcept(newest)
+	return log.cover(m.Index, m.Term, configuration{m.Configuration, m.ConfigurationIndex})
 }
 
 // List implements raft.SnapshotStore.
 func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.newest.Index == 0 {
-		return nil, nil
+	m, err := s.newest()
+	if err != nil || m.Index == 0 {
+		return nil, err
 	}
-	m := s.newest
 	return []*raft.SnapshotMeta{&m}, nil
 }
 
 // Open implements raft.SnapshotStore. It returns the content in its wire format. The file
 // remains readable after it is replaced.
 func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	f, m, err := openFile(filepath.Join(s.dir.Path, filepath.Base(id)))
+	f, err := os.Open(filepath.Join(s.files.Path(), filepath.Base(id)))
 	if err != nil {
 		return nil, nil, err
 	}
+	m, err := readMeta(f)
+	if err != nil {
+		return nil, nil, errors.Join(fmt.Errorf("%w: %s: %w", consensus.ErrSnapshotInvalid, id, err), f.Close())
+	}
 	return &m, f, nil
-}
-
-// open opens the host's bytes in the newest snapshot.
-func (s *snapshots) open() (consensus.SnapshotMeta, io.ReadCloser, error) {
-	s.mu.Lock() // keeps the file from being replaced before it is open
-	defer s.mu.Unlock()
-	if s.newest.Index == 0 {
-		return consensus.SnapshotMeta{}, nil, consensus.ErrNoSnapshot
-	}
-	f, m, err := openFile(filepath.Join(s.dir.Path, s.newest.ID))
-	if err != nil {
-		return consensus.SnapshotMeta{}, nil, err
-	}
-	format, c, err := readContent(f)
-	if err != nil {
-		return consensus.SnapshotMeta{}, nil, errors.Join(fmt.Errorf("%w: %w", consensus.ErrSnapshotInvalid, err), f.Close())
-	}
-	return consensus.SnapshotMeta{Index: m.Index, Term: m.Term, Format: format, Size: c.Size()}, c, nil
 }
 
 // save stores what the host wrote as the snapshot m.
@@ -99,7 +91,7 @@ func (s *snapshots) save(ctx context.Context, m fileMeta, format string, r io.Re
 	if err := writeContent(ctx, k.draft, format, r); err != nil {
 		return errors.Join(err, k.Cancel())
 	}
-	if err := k.store(); err != nil {
+	if err := s.files.Install(k.draft, m.position()); err != nil {
 		return err
 	}
 	s.saves.Add(1)
@@ -117,7 +109,7 @@ func (s *snapshots) create(m fileMeta) (*sink, error) {
 	if err != nil {
 		return nil, err
 	}
-	draft, err := s.dir.Create()
+	draft, err := s.files.Create()
 	if err != nil {
 		return nil, err
 	}
@@ -159,53 +151,18 @@ func (k *sink) Close() error {
 	if k.done {
 		return nil
 	}
-	if _, err := verifyFile(k.draft.Path()); err != nil {
-		return errors.Join(fmt.Errorf("a leader's snapshot: %w", err), k.Cancel())
-	}
-	if err := k.store(); err != nil {
-		return err
-	}
-	k.s.installs.Add(1)
-	k.s.installed(k.s.current())
-	return nil
-}
-
-// store makes the snapshot durable and replaces the previous one.
-func (k *sink) store() error {
-	if err := k.publish(); err != nil {
-		return errors.Join(err, k.Cancel())
-	}
 	k.done = true
-	if err := k.s.dir.RemoveBelow(k.meta.Index); err != nil { // the next snapshot tries again
-		slog.Warn("an old snapshot could not be removed", "error", err)
+	if err := k.s.files.Verify(k.draft, k.meta.position()); err != nil {
+		return errors.Join(fmt.Errorf("verify the leader's snapshot: %w", err), k.draft.Discard())
 	}
-	return nil
-}
-
-func (k *sink) publish() error {
-	if err := k.draft.Sync(); err != nil {
+	if err := k.s.files.Install(k.draft, k.meta.position()); err != nil {
 		return err
 	}
-	s, at := k.s, k.meta.position()
-	s.mu.Lock() // the host and the leader may both be storing a snapshot
-	defer s.mu.Unlock()
-	if at.Index < s.newest.Index || at.Index == s.newest.Index && at.Term != s.newest.Term {
-		return fmt.Errorf("snapshot at %d: %w, at %d", at.Index, consensus.ErrSnapshotStale, s.newest.Index)
-	}
-	if err := k.draft.Publish(at); err != nil {
-		return err
-	}
-	f, m, err := openFile(s.dir.File(at))
+	m, err := k.s.newest()
 	if err != nil {
 		return err
 	}
-	s.newest = m
-	return f.Close()
-}
-
-// current returns the newest snapshot's meta; its Index is 0 if there is none.
-func (s *snapshots) current() raft.SnapshotMeta {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.newest
+	k.s.installs.Add(1)
+	k.s.installed(m)
+	return nil
 }

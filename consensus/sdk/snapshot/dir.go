@@ -21,7 +21,7 @@ type Naming struct {
 	IndexFirst bool
 }
 
-// DefaultNaming returns the naming that Store uses: term and index in hexadecimal.
+// DefaultNaming returns the naming that OpenStore uses: term and index in hexadecimal.
 func DefaultNaming() Naming { return Naming{Format: "%016x-%016x.snap"} }
 
 // Name returns the file name of the snapshot at p.
@@ -40,17 +40,17 @@ func (n Naming) parse(name string) (p Position, ok bool) {
 	return p, err == nil && name == n.Name(p)
 }
 
-// Dir is a directory in which snapshot files appear atomically (rule S4). It does not
+// directory holds snapshot files, which appear atomically (rule S4). It does not
 // interpret their content, and it ignores files that are neither snapshots nor drafts.
 // After Recover, its methods may be called concurrently.
-type Dir struct {
+type directory struct {
 	Path   string
 	Naming Naming
 }
 
 // Recover creates the directory if necessary and removes leftover drafts. The parent
 // directory must exist.
-func (d Dir) Recover() error {
+func (d directory) Recover() error {
 	if err := os.Mkdir(d.Path, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
 		return err
 	}
@@ -63,10 +63,10 @@ func (d Dir) Recover() error {
 }
 
 // File returns the path of the snapshot at p.
-func (d Dir) File(p Position) string { return filepath.Join(d.Path, d.Naming.Name(p)) }
+func (d directory) File(p Position) string { return filepath.Join(d.Path, d.Naming.Name(p)) }
 
 // Newest returns the position of the snapshot file with the highest index.
-func (d Dir) Newest() (Position, error) {
+func (d directory) Newest() (Position, error) {
 	files, err := os.ReadDir(d.Path)
 	var newest Position
 	for _, f := range files {
@@ -78,7 +78,7 @@ func (d Dir) Newest() (Position, error) {
 }
 
 // RemoveBelow removes the snapshots with a lower index. Open files remain readable.
-func (d Dir) RemoveBelow(index uint64) error {
+func (d directory) RemoveBelow(index uint64) error {
 	return d.remove(func(name string) bool {
 		p, ok := d.Naming.parse(name)
 		return ok && p.Index < index
@@ -86,14 +86,14 @@ func (d Dir) RemoveBelow(index uint64) error {
 }
 
 // RemoveExcept removes every snapshot but keep, including newer ones.
-func (d Dir) RemoveExcept(keep Position) error {
+func (d directory) RemoveExcept(keep Position) error {
 	return d.remove(func(name string) bool {
 		p, ok := d.Naming.parse(name)
 		return ok && p != keep
 	})
 }
 
-func (d Dir) remove(match func(name string) bool) error {
+func (d directory) remove(match func(name string) bool) error {
 	files, err := os.ReadDir(d.Path)
 	for _, f := range files {
 		if match(f.Name()) {

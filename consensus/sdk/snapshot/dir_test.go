@@ -11,7 +11,7 @@ import (
 
 func TestDirRemovesOnlyWhatItIsAskedTo(t *testing.T) {
 	// The brackets would break a glob pattern.
-	d := Dir{Path: filepath.Join(t.TempDir(), "data[1]"), Naming: Naming{Format: "%02d-%02d.snap", IndexFirst: true}}
+	d := directory{Path: filepath.Join(t.TempDir(), "data[1]"), Naming: Naming{Format: "%02d-%02d.snap", IndexFirst: true}}
 	leaves := func(err error, want string) {
 		t.Helper()
 		entries, readErr := os.ReadDir(d.Path)
@@ -26,7 +26,7 @@ func TestDirRemovesOnlyWhatItIsAskedTo(t *testing.T) {
 	leaves(d.Recover(), "")
 	leaves(os.WriteFile(filepath.Join(d.Path, "1-1.snap"), nil, 0o600), "1-1.snap")
 	for _, p := range []Position{{1, 7}, {2, 8}, {2, 9}, {}} {
-		draft, err := d.Write(func(io.Writer) error { return nil })
+		draft, err := (&Store{dir: d}).Write(func(io.Writer) error { return nil })
 		if err == nil && p.Index != 0 { // the last draft is abandoned
 			err = errors.Join(draft.Publish(p), draft.Discard())
 		}

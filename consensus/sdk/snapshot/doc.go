@@ -3,11 +3,11 @@
 // [Store] keeps the newest snapshot in a file that appears atomically (rule S4). [Wish]
 // decides when to ask the host for a snapshot (rule S6).
 //
-// A backend that needs its own file layout, for example to store the members or to
-// receive a snapshot before deciding to install it, uses the parts that Store is built
-// from: [Dir] and [Draft] for atomic files, [Seal], [Copy] and [Reader] for checksums.
+// [OpenStore] uses the file layout below. A backend that needs its own header, or whose
+// log decides which snapshot is in use, passes a [Layout] to [NewStore]. It writes each
+// snapshot as a [Draft], with a checksum from [Seal] or [Copy].
 //
-// # Store's file
+// # The default layout
 //
 //	0000000000000002-00000000000003e8.snap   the snapshot of term 2 at index 1000
 //	*.tmp                                    a draft; removed at the next start

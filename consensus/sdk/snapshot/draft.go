@@ -8,27 +8,27 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/datadir"
 )
 
-// Draft is a snapshot file under a temporary name. Its owner must either publish it
-// successfully or discard it. A Draft is not safe for concurrent use.
+// Draft is a snapshot file under a temporary name. Its owner must install, publish or
+// discard it. A Draft is not safe for concurrent use.
 type Draft struct {
-	dir    Dir
+	dir    directory
 	file   *os.File
 	synced bool
 }
 
 // Create starts a draft.
-func (d Dir) Create() (*Draft, error) {
-	f, err := os.CreateTemp(d.Path, "*"+datadir.DraftSuffix)
+func (s *Store) Create() (*Draft, error) {
+	f, err := os.CreateTemp(s.dir.Path, "*"+datadir.DraftSuffix)
 	if err != nil {
 		return nil, err
 	}
-	return &Draft{dir: d, file: f}, nil
+	return &Draft{dir: s.dir, file: f}, nil
 }
 
 // Write returns a synced draft that contains what fill wrote. It leaves no file behind
 // when it fails.
-func (d Dir) Write(fill func(io.Writer) error) (*Draft, error) {
-	draft, err := d.Create()
+func (s *Store) Write(fill func(io.Writer) error) (*Draft, error) {
+	draft, err := s.Create()
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +60,8 @@ func (d *Draft) Sync() error {
 }
 
 // Publish durably renames the draft to the snapshot at p. If only the directory sync
-// fails, the complete file remains and is found after a restart.
+// fails, the complete file remains and is found after a restart. Unless the layout has
+// a Current function, call Store.Install instead.
 func (d *Draft) Publish(p Position) error {
 	if err := d.Sync(); err != nil {
 		return err

@@ -57,25 +57,14 @@ func readHead(r io.Reader) (m consensus.SnapshotMeta, head []byte, err error) {
 	return m, head, nil
 }
 
-// openFile opens the snapshot at p and checks its header.
-func openFile(dir Dir, p Position) (consensus.SnapshotMeta, *Reader, error) {
-	f, err := os.Open(dir.File(p))
-	if err != nil {
-		return consensus.SnapshotMeta{}, nil, err
-	}
+// decode is the Layout.Decode of the default layout.
+func decode(f *os.File) (consensus.SnapshotMeta, *Reader, error) {
 	m, head, err := readHead(f)
-	if err == nil && position(m) != p {
-		err = fmt.Errorf("its header belongs to %s", dir.Naming.Name(position(m)))
-	}
-	var r *Reader
-	if err == nil {
-		r, err = Unseal(f, head)
-	}
 	if err != nil {
-		return m, nil, errors.Join(fmt.Errorf("%s: %w: %w", dir.Naming.Name(p), consensus.ErrSnapshotInvalid, err), f.Close())
+		return m, nil, err
 	}
-	m.Size = r.Size()
-	return m, r, nil
+	r, err := Unseal(f, head)
+	return m, r, err
 }
 
 func position(m consensus.SnapshotMeta) Position { return Position{Term: m.Term, Index: m.Index} }
