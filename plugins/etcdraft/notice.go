@@ -3,9 +3,11 @@ package etcdraft
 import (
 	"bufio"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"net"
+	"syscall"
 	"time"
 )
 
@@ -89,8 +91,9 @@ func (n *notifier) removed(group, index uint64) {
 }
 
 // heed reads notices on an outbound connection until it closes or reaches maxNotices. The
-// limit matters because each notice queues a call for the loop.
-func (t *transport) heed(conn net.Conn, peer uint64) {
+// limit matters because each notice queues a call for the loop. It reports whether the peer
+// closed the connection.
+func (t *transport) heed(conn net.Conn, peer uint64) (hungUp bool) {
 	r := bufio.NewReaderSize(conn, 512)
 	for range maxNotices {
 		n, err := readNotice(r)
@@ -98,7 +101,7 @@ func (t *transport) heed(conn net.Conn, peer uint64) {
 			if t.ctx.Err() == nil {
 				t.log.Debug("no more notices of a peer", "peer", peer, "error", err)
 			}
-			return
+			return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
 		}
 		if n.kind != noticeRemoved {
 			continue
@@ -107,4 +110,5 @@ func (t *transport) heed(conn net.Conn, peer uint64) {
 			g.inbox.call(func(l *loop) { l.removal.learn(l.node, peer, n.index) })
 		}
 	}
+	return false
 }

@@ -94,7 +94,8 @@ func (p *peer) run(ctx context.Context) {
 // sender is the state of a peer's goroutine.
 type sender struct {
 	p       *peer
-	conn    net.Conn // nil while disconnected
+	conn    net.Conn     // nil while disconnected
+	hungUp  *atomic.Bool // set once the peer has closed conn
 	backoff time.Duration
 	buf     []byte
 }
@@ -108,6 +109,12 @@ func (s *sender) close() {
 
 // send sends next and any other queued messages, connecting first if necessary.
 func (s *sender) send(ctx context.Context, next outgoing) {
+	// Followers do not talk to each other, so an election may be the first use of a
+	// connection since the peer restarted. A write to it would succeed and lose the vote.
+	if s.conn != nil && s.hungUp.Load() {
+		s.close()
+		s.p.transport.unreachable(s.p.id)
+	}
 	if s.conn == nil && !s.connect(ctx) {
 		return
 	}
@@ -130,8 +137,9 @@ func (s *sender) connect(ctx context.Context) bool {
 		s.p.drain() // messages queued during the backoff are stale
 		return false
 	}
-	s.conn, s.backoff = conn, minBackoff
-	s.p.transport.workers.Go(func() { s.p.transport.heed(conn, s.p.id) })
+	hungUp := new(atomic.Bool)
+	s.conn, s.hungUp, s.backoff = conn, hungUp, minBackoff
+	s.p.transport.workers.Go(func() { hungUp.Store(s.p.transport.heed(conn, s.p.id)) })
 	s.p.transport.log.Info("connected to peer", "peer", s.p.id, "address", conn.RemoteAddr().String())
 	return true
 }

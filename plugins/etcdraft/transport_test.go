@@ -222,3 +222,21 @@ func TestReceiveHoldsBackOnePeerOnly(t *testing.T) {
 		t.Errorf("%d messages in the inbox, want 3", n)
 	}
 }
+
+func TestFirstMessageAfterAPeerRestartArrives(t *testing.T) {
+	t.Parallel()
+	here, _ := newTestTransport(t, 1, 64)
+	s := sender{p: newPeer(2, here)}
+	defer s.close()
+	for range 2 {
+		there, _ := newTestTransport(t, 2, 64)
+		s.p.addresses.Store(&[]string{there.advertise})
+		s.send(t.Context(), outgoing{1, heartbeat(1, 2, 0)})
+		eventually(t, "the message to arrive", func() bool {
+			p := there.peer(1)
+			return p != nil && p.lastSeen.Load() > 0
+		})
+		there.stop()
+		eventually(t, "the sender to notice the closed connection", s.hungUp.Load)
+	}
+}

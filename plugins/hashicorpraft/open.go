@@ -108,7 +108,7 @@ func (g *group) launch() error {
 	book := g.addresses()
 	layer := g.b.streams.open(book.owner, g.suspect)
 	g.transport = &transport{peers: g.peers, layer: layer, NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		ServerAddressProvider: book, Logger: log, Stream: layer, MaxPool: 3,
+		ServerAddressProvider: book, Logger: log, Stream: layer, MaxPool: maxPool,
 		Timeout: rpcTimeout(g.b.cfg.Timing), MsgpackUseNewTimeFormat: true,
 	})}
 	cfg := raftConfig(g.b.cfg, g.b.options)

@@ -1,7 +1,9 @@
 package hashicorpraft
 
 import (
+	"errors"
 	"io"
+	"net"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -43,6 +45,32 @@ func clampCommit(req *raft.AppendEntriesRequest) {
 		proven = req.Entries[n-1].Index
 	}
 	req.LeaderCommitIndex = min(req.LeaderCommitIndex, proven)
+}
+
+// RequestPreVote implements raft.WithPreVote.
+func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+	return skipStale(func() error { return t.NetworkTransport.RequestPreVote(id, target, req, resp) })
+}
+
+// maxPool is how many idle connections the library keeps per peer.
+const maxPool = 3
+
+// skipStale repeats a request that may have failed on a pooled connection to a peer that has
+// since restarted. The library would count that as a refusal and wait for an election timeout.
+func skipStale(request func() error) error {
+	err := request()
+	for i := 0; i < maxPool && hungUp(err); i++ {
+		err = request()
+	}
+	return err
+}
+
+// hungUp reports whether err means that the peer closed an established connection.
+func hungUp(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		return op.Op != "dial" && !op.Timeout()
+	}
+	return errors.Is(err, io.EOF)
 }
 
 // InstallSnapshot implements raft.Transport.

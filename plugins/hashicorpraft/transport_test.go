@@ -33,3 +33,25 @@ func TestClampCommit(t *testing.T) {
 		})
 	}
 }
+
+func TestPreVoteSkipsClosedConnections(t *testing.T) {
+	t.Parallel()
+	sender, to := transportOver(t, listenFor(t, "c")), listenFor(t, "c")
+	for restarts := range 3 {
+		receiver := transportOver(t, to.open(nil, nil))
+		go func() {
+			select {
+			case rpc := <-receiver.Consumer():
+				rpc.Respond(&raft.RequestPreVoteResponse{Granted: true}, nil)
+			case <-t.Context().Done():
+			}
+		}()
+		var resp raft.RequestPreVoteResponse
+		if err := sender.RequestPreVote("2", receiver.LocalAddr(), new(raft.RequestPreVoteRequest), &resp); err != nil || !resp.Granted {
+			t.Fatalf("after %d restarts: got %+v, %v; want a granted pre-vote", restarts, resp, err)
+		}
+		if err := receiver.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
