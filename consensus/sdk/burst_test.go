@@ -16,31 +16,31 @@ func TestBurst(t *testing.T) {
 		var b burst
 		b.sent(entries(burstBytes - 1))
 		if w := b.wait(); w != 0 {
-			t.Errorf("waits %v for the end of a few bytes", w)
+			t.Errorf("wait below the threshold: got %v, want 0", w)
 		}
 		b.sent(entries(1))
 		time.Sleep(burstOver / 2)
 		b.sent(entries(1))
 		if b.over() {
-			t.Error("over while entries come")
+			t.Error("the burst ended while entries were still arriving")
 		}
 		if w := b.wait(); w != burstOver {
-			t.Errorf("waits %v, want %v after the last entry", w, burstOver)
+			t.Errorf("got wait %v, want %v after the last entry", w, burstOver)
 		}
 		time.Sleep(b.wait())
 		if !b.over() {
-			t.Error("not over after a pause")
+			t.Error("the burst did not end after a pause")
 		}
 		b.sent(entries(1))
 		time.Sleep(burstOver)
 		if b.over() || b.wait() != 0 {
-			t.Error("a burst ends twice")
+			t.Error("the burst ended twice")
 		}
 		for range 2 * burstBytes / 1024 {
 			b.sent(entries(1024))
 			time.Sleep(burstOver)
 			if b.over() {
-				t.Fatal("what comes a little at a time, with pauses, is a burst")
+				t.Fatal("a trickle was treated as a burst")
 			}
 		}
 		b.sent(entries(burstBytes))
@@ -48,7 +48,7 @@ func TestBurst(t *testing.T) {
 		b.sent(entries(1)) // before the first query
 		time.Sleep(burstOver)
 		if !b.over() {
-			t.Error("the end of a burst was never told")
+			t.Error("the end of a burst was never reported")
 		}
 	})
 }

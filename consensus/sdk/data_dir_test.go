@@ -23,7 +23,7 @@ func TestDataDirIsLocked(t *testing.T) {
 	}
 	_, err = openDataDir(t.Context(), dir, 0, mine)
 	if !errors.Is(err, consensus.ErrDataDirLocked) || !strings.Contains(err.Error(), fmt.Sprintf("process %d", os.Getpid())) {
-		t.Errorf("second: got %v", err)
+		t.Errorf("second open: got %v, want ErrDataDirLocked with the process id", err)
 	}
 	waited := make(chan error, 1)
 	go func() {
@@ -33,7 +33,7 @@ func TestDataDirIsLocked(t *testing.T) {
 	}()
 	d.release()
 	if err := <-waited; err != nil {
-		t.Errorf("one that waits for the lock: got %v", err)
+		t.Errorf("open after waiting for the lock: %v", err)
 	}
 }
 
@@ -51,7 +51,7 @@ func TestMeta(t *testing.T) {
 		err  error
 	}{
 		{"empty directory", "", "", mine, nil},
-		{"half-written before", "", metaDraft, mine, nil},
+		{"leftover draft", "", metaDraft, mine, nil},
 		{"our own", `{"backend":"b","format":1,"cluster_id":"c","replica_id":7}`, "log", mine, nil},
 		{"another cluster", `{"backend":"b","format":1,"cluster_id":"x","replica_id":7}`, "", mine, consensus.ErrDataIncompatible},
 		{"another replica", `{"backend":"b","format":1,"cluster_id":"c","replica_id":8}`, "", mine, consensus.ErrDataIncompatible},
@@ -85,6 +85,6 @@ func TestMeta(t *testing.T) {
 func TestDataDirMissing(t *testing.T) {
 	_, err := openDataDir(t.Context(), filepath.Join(t.TempDir(), "no"), 0, mine)
 	if !errors.Is(err, consensus.ErrInvalidArgument) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want ErrInvalidArgument", err)
 	}
 }

@@ -30,7 +30,7 @@ func TestEnding(t *testing.T) {
 				}
 			}
 			if s.ending(g, nil) != nil {
-				t.Error("no error became one")
+				t.Error("a nil error became non-nil")
 			}
 		})
 	}

@@ -13,7 +13,7 @@ func TestStartExitCode(t *testing.T) {
 		err  error
 		want int
 	}{
-		{errors.New("for now"), consensus.ExitOK},
+		{errors.New("temporary"), consensus.ExitOK},
 		{consensus.ErrDataDirLocked, consensus.ExitLocked},
 		{consensus.ErrInvalidArgument, consensus.ExitConfig},
 		{fmt.Errorf("open the log: %w", consensus.ErrStorageFailed), consensus.ExitStorage},

@@ -59,7 +59,7 @@ func (s *Server) mayOpen(spec consensus.GroupSpec) error {
 	case spec.ID == 0:
 		return fmt.Errorf("%w: group 0", consensus.ErrInvalidArgument)
 	case spec.Mode < consensus.OpenBootstrap || spec.Mode > consensus.OpenRecover:
-		return fmt.Errorf("%w: the open mode is not set, or one that this version does not know", consensus.ErrInvalidArgument)
+		return fmt.Errorf("%w: the open mode is unset or unknown", consensus.ErrInvalidArgument)
 	case s.groups[spec.ID] != nil:
 		return consensus.ErrGroupExists
 	case len(s.groups) >= int(s.description.Limits.MaxGroups):
@@ -122,7 +122,7 @@ func (s *Server) ending(g *group, err error) error {
 	default:
 		return err
 	}
-	return fmt.Errorf("%w: %v", consensus.ErrShuttingDown, err) //nolint:errorlint // on purpose: what it wraps would end the process
+	return fmt.Errorf("%w: %v", consensus.ErrShuttingDown, err) //nolint:errorlint // wrapping err would end the process
 }
 
 func (g *group) position() *consensuspb.GroupPosition {

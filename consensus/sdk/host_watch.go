@@ -43,7 +43,7 @@ func (s *Server) pollHost(parent int) string {
 		now := time.Now()
 		if paused := now.Sub(last) > 5*hostPoll; paused {
 			// This process was suspended, not the host, whose calls are waiting.
-			s.lastCall.Store(int64(now.Sub(s.born)))
+			s.lastCall.Store(int64(now.Sub(s.created)))
 		}
 		last = now
 		if s.silentFor(now, 1) {
@@ -56,12 +56,12 @@ func (s *Server) pollHost(parent int) string {
 	return "the clock has stopped" // a ticker's channel is never closed
 }
 
-// silentFor reports whether no call came for longer than a part of the lease.
+// silentFor reports whether the host has been silent for longer than lease/part.
 func (s *Server) silentFor(now time.Time, part time.Duration) bool {
 	s.mu.Lock()
 	lease := s.lease
 	s.mu.Unlock()
-	return lease > 0 && now.Sub(s.born)-time.Duration(s.lastCall.Load()) > lease/part
+	return lease > 0 && now.Sub(s.created)-time.Duration(s.lastCall.Load()) > lease/part
 }
 
 // handOver transfers leaderships away from a silent host, which would otherwise block all
@@ -70,7 +70,7 @@ func (s *Server) silentFor(now time.Time, part time.Duration) bool {
 func (s *Server) handOver() {
 	groups, _ := s.openGroups()
 	leads := slices.ContainsFunc(groups, func(g *group) bool {
-		_, _, ok := g.heir()
+		_, _, ok := g.transferTarget()
 		return ok
 	})
 	if !leads || !s.handingOver.CompareAndSwap(false, true) {

@@ -30,7 +30,7 @@ func TestHostPipe(t *testing.T) {
 		t.Fatal(err)
 	}
 	if why := <-gone; !strings.Contains(why, "pipe") {
-		t.Errorf("got %q", why)
+		t.Errorf("got reason %q, want it to mention the pipe", why)
 	}
 }
 
@@ -54,7 +54,7 @@ func TestSilentHostHandsOver(t *testing.T) {
 	s := NewServer(noBackend{})
 	s.groups[1] = &group{id: 1, log: g}
 	s.lease = time.Second
-	s.born = s.born.Add(-500 * time.Millisecond) // half a lease without a call
+	s.created = s.created.Add(-500 * time.Millisecond) // half a lease without a call
 	gone := make(chan string, 1)
 	go func() { gone <- s.pollHost(os.Getppid()) }()
 	select {
@@ -63,9 +63,9 @@ func TestSilentHostHandsOver(t *testing.T) {
 			t.Error("handed over to itself")
 		}
 	case why := <-gone:
-		t.Fatalf("not handed over before the end: %s", why)
+		t.Fatalf("leadership was not transferred before the exit: %s", why)
 	}
 	if why := <-gone; !strings.Contains(why, "lease") {
-		t.Errorf("got %q", why)
+		t.Errorf("got reason %q, want it to mention the lease", why)
 	}
 }

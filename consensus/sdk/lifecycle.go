@@ -23,7 +23,8 @@ func (s *Server) ValidateConfig(_ context.Context, req *consensuspb.ValidateConf
 	return &consensuspb.ValidateConfigResponse{Diagnostics: wire.DiagnosticsToProto(ds)}, nil
 }
 
-// Start implements the service: capabilities, lock, META.json, then the backend. A permanent failure ends the process.
+// Start implements the service. It checks the capabilities, locks the data directory, checks META.json and starts
+// the backend. A permanent failure ends the process.
 func (s *Server) Start(ctx context.Context, req *consensuspb.StartRequest) (*consensuspb.StartResponse, error) {
 	s.lifecycle.Lock()
 	defer s.lifecycle.Unlock()
@@ -41,7 +42,7 @@ func (s *Server) Start(ctx context.Context, req *consensuspb.StartRequest) (*con
 	}
 	s.log.Info("backend started", "cluster_id", cfg.ClusterID, "replica_id", cfg.ReplicaID,
 		"peer_address", s.backend.BoundPeerAddress(), "host_session_id", cfg.SessionID)
-	s.lastCall.Store(int64(time.Since(s.born))) // the lease runs from here
+	s.lastCall.Store(int64(time.Since(s.created))) // the lease runs from here
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.state = consensuspb.HealthResponse_STATE_RUNNING
@@ -73,7 +74,7 @@ func (s *Server) start(ctx context.Context, cfg consensus.StartConfig) error {
 // should wait for another attempt.
 func startExitCode(err error) int {
 	switch {
-	case errors.Is(err, consensus.ErrDataIncompatible): // also if reading it has failed for that reason
+	case errors.Is(err, consensus.ErrDataIncompatible): // takes precedence over ErrStorageFailed
 		return consensus.ExitConfig
 	case errors.Is(err, consensus.ErrStorageFailed):
 		return consensus.ExitStorage

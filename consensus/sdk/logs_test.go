@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func TestLogLinesAreHclogs(t *testing.T) {
+func TestLogLinesUseHclogFormat(t *testing.T) {
 	var out bytes.Buffer
 	log := slog.New(newLogHandler(&out, "DEBUG"))
 	log.Warn("something happened", "term", 3, "time", "mine", "level", "mine too")
@@ -19,7 +19,7 @@ func TestLogLinesAreHclogs(t *testing.T) {
 		t.Fatal(err)
 	}
 	if line["@level"] != "warn" || line["@message"] != "something happened" || line["term"] != 3.0 || line["time"] != "mine" {
-		t.Errorf("got %s", out.String())
+		t.Errorf("got %s, want hclog's keys and the unchanged attributes", out.String())
 	}
 	stamp, _ := line["@timestamp"].(string)
 	if _, err := time.Parse(hclogTime, stamp); err != nil {
@@ -35,7 +35,7 @@ func TestLogLinesAreHclogs(t *testing.T) {
 }
 
 // Dropped lines are reported in the host's format at every log level.
-func TestDroppedLinesAreTold(t *testing.T) {
+func TestDroppedLinesAreReported(t *testing.T) {
 	var out bytes.Buffer
 	broken := true
 	q := newLogQueue(writerFunc(func(p []byte) (int, error) {
@@ -52,7 +52,7 @@ func TestDroppedLinesAreTold(t *testing.T) {
 	first, rest, _ := strings.Cut(out.String(), "\n")
 	var line map[string]any
 	if err := json.Unmarshal([]byte(first), &line); err != nil || line["lines"] != 1.0 || rest != "two\n" {
-		t.Errorf("got %q (%v)", out.String(), err)
+		t.Errorf("got %q (%v), want a notice of one dropped line, then the second line", out.String(), err)
 	}
 }
 

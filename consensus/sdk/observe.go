@@ -155,9 +155,9 @@ func successor(g consensus.Group) uint64 {
 	return best
 }
 
-// heir returns the replica to transfer g's leadership to, if this one leads and the
+// transferTarget returns the replica to transfer g's leadership to, if this one leads and the
 // backend supports transfers.
-func (g *group) heir() (t consensus.LeadershipTransferer, to uint64, ok bool) {
+func (g *group) transferTarget() (t consensus.LeadershipTransferer, to uint64, ok bool) {
 	lead, _ := g.log.Leadership()
 	if t, ok = g.log.(consensus.LeadershipTransferer); !ok || lead.Role != consensus.LeaderReady {
 		return nil, consensus.NoLeader, false
@@ -171,7 +171,7 @@ func (s *Server) transferAll(ctx context.Context) {
 	groups, _ := s.openGroups()
 	var wg sync.WaitGroup
 	for _, g := range groups {
-		t, to, ok := g.heir()
+		t, to, ok := g.transferTarget()
 		if !ok {
 			continue
 		}

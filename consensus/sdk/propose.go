@@ -81,7 +81,7 @@ func (s *Server) receiveProposals(stream consensuspb.Consensus_ProposeServer, w 
 			return stream.Context().Err() // the host has abandoned the stream
 		}
 		if !s.propose(wire.ProposalFromProto(req), w) {
-			return status.Error(codes.ResourceExhausted, "the answers to proposals are not read")
+			return status.Error(codes.ResourceExhausted, "the host is not reading proposal responses")
 		}
 	}
 }

@@ -20,7 +20,7 @@ func TestSequence(t *testing.T) {
 		{"repeat", []step{{term: 1, n: 1, ok: true}, {term: 1, n: 1}}, 1},
 		{"not from the start", []step{{term: 1, n: 2}}, 0},
 		{"a new term starts again", []step{{term: 1, n: 1, ok: true}, {term: 2, n: 2}, {term: 2, n: 1, ok: true}}, 1},
-		{"a rejected one steps back", []step{
+		{"a rejection rewinds", []step{
 			{term: 1, n: 1, ok: true},
 			{term: 1, n: 2, ok: true},
 			{term: 1, n: 3, ok: true},
@@ -28,7 +28,7 @@ func TestSequence(t *testing.T) {
 			{term: 1, n: 4},
 			{term: 1, n: 2, ok: true},
 		}, 2},
-		{"a late rejection of an older run says nothing", []step{
+		{"a late rejection of an older run is ignored", []step{
 			{term: 1, n: 1, ok: true},
 			{term: 1, n: 2, ok: true},
 			{term: 1, n: 1, reject: true, run: 1},
@@ -48,7 +48,7 @@ func TestSequence(t *testing.T) {
 			{term: 1, n: 2, ok: true},
 			{term: 1, n: 3, ok: true},
 		}, 3},
-		{"a lower one steps back behind what was sent again", []step{
+		{"a lower rejection rewinds past a resent proposal", []step{
 			{term: 1, n: 1, ok: true},
 			{term: 1, n: 2, ok: true},
 			{term: 1, n: 2, reject: true, run: 1},
@@ -57,7 +57,7 @@ func TestSequence(t *testing.T) {
 			{term: 1, n: 2, reject: true, run: 2},
 			{term: 1, n: 1, ok: true},
 		}, 1},
-		{"an answer that comes twice counts once", []step{
+		{"a duplicate answer counts once", []step{
 			{term: 1, n: 1, ok: true},
 			{term: 1, n: 1, reject: true, run: 1},
 			{term: 1, n: 1, reject: true, run: 1},
@@ -65,7 +65,7 @@ func TestSequence(t *testing.T) {
 			{term: 1, n: 1, reject: true, run: 1},
 			{term: 1, n: 2, ok: true},
 		}, 2},
-		{"a rejection of an older term says nothing", []step{
+		{"a rejection of an older term is ignored", []step{
 			{term: 1, n: 1, ok: true}, {term: 2, n: 1, ok: true}, {term: 1, n: 1, reject: true, run: 1},
 		}, 1},
 	}

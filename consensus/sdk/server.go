@@ -31,8 +31,8 @@ type Server struct {
 	backend     consensus.Backend
 	description consensus.Description
 	log         *slog.Logger
-	lastCall    atomic.Int64 // time of the last unary call, in nanoseconds since born
-	born        time.Time
+	lastCall    atomic.Int64 // time of the last unary call, in nanoseconds since created
+	created     time.Time
 	handingOver atomic.Bool // because the host is silent
 
 	lifecycle sync.Mutex // serializes Start, OpenGroup, CloseGroup, DestroyGroup and shutdown
@@ -65,7 +65,7 @@ func NewServer(b consensus.Backend, opts ...Option) *Server {
 		backend:     b,
 		description: d,
 		log:         slog.Default().With("backend", d.Backend),
-		born:        time.Now(),
+		created:     time.Now(),
 		state:       consensuspb.HealthResponse_STATE_STARTING,
 		groups:      make(map[consensus.GroupID]*group),
 		changed:     make(chan struct{}),
@@ -111,7 +111,7 @@ func (s *Server) Register(g *grpc.Server) { consensuspb.RegisterConsensusServer(
 
 // intercept notes that the host is alive, converts errors to their wire form and handles fatal ones.
 func (s *Server) intercept(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handle grpc.UnaryHandler) (any, error) {
-	s.lastCall.Store(int64(time.Since(s.born)))
+	s.lastCall.Store(int64(time.Since(s.created)))
 	resp, err := handle(ctx, req)
 	return resp, s.callError(err)
 }

@@ -28,7 +28,7 @@ type window struct {
 type answer struct {
 	response *consensuspb.ProposeResponse
 	taken    bool // sending it frees room in the window
-	bytes    int  // how much
+	bytes    int  // the proposal's size
 }
 
 func (w *window) reserve(p consensus.Proposal) bool {
@@ -71,7 +71,7 @@ func (w *window) answer(p consensus.Proposal, r consensus.Result, taken bool) {
 	}
 }
 
-// sendAll sends what is queued. Only one goroutine calls it.
+// sendAll sends the queued responses. Only one goroutine calls it.
 func (w *window) sendAll(send func(*consensuspb.ProposeResponse) error) error {
 	w.mu.Lock()
 	answers := w.answers

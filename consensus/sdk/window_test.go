@@ -49,7 +49,7 @@ func TestWindow(t *testing.T) {
 	w := &window{limits: consensus.Limits{MaxInflightProposals: 2, MaxInflightBytes: 10}, wake: make(chan struct{}, 1)}
 	five, six := consensus.Proposal{Data: make([]byte, 5)}, consensus.Proposal{Data: make([]byte, 6)}
 	if !w.reserve(five) || w.reserve(six) || !w.reserve(five) || w.reserve(consensus.Proposal{}) {
-		t.Error("the window takes too much or too little")
+		t.Error("the window does not enforce its exact limits")
 	}
 	for _, p := range []consensus.Proposal{six, five} { // one was rejected and the other accepted
 		w.answer(p, consensus.Result{}, len(p.Data) == 5)
@@ -61,22 +61,22 @@ func TestWindow(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !w.reserve(five) || w.reserve(consensus.Proposal{}) {
-		t.Error("an answer that was sent gives too much room or too little")
+		t.Error("sending an answer freed the wrong amount of room")
 	}
 }
 
 func TestLimitsAreCompleted(t *testing.T) {
 	l := completeLimits(consensus.Limits{MaxProposalBytes: 1 << 40})
 	if l.MaxProposalBytes >= maxMessageBytes || l.MaxInflightBytes < l.MaxProposalBytes || l.MaxInflightProposals == 0 || l.MaxGroups == 0 {
-		t.Errorf("got %+v", l)
+		t.Errorf("got %+v, want consistent, non-zero limits", l)
 	}
 }
 
 func TestLease(t *testing.T) {
 	s := NewServer(noBackend{})
-	after := func(d time.Duration) bool { return s.silentFor(s.born.Add(d), 1) }
+	after := func(d time.Duration) bool { return s.silentFor(s.created.Add(d), 1) }
 	if after(time.Hour) {
-		t.Error("a lease that was not asked for ran out")
+		t.Error("the lease expired although none was set")
 	}
 	s.lease = 10 * time.Second
 	s.lastCall.Store(int64(time.Minute))

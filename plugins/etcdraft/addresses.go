@@ -88,9 +88,9 @@ func (t *transport) forgetGroup(group uint64) {
 	t.updatePeers()
 }
 
-// welcome records the address from a replica's hello. A missing host is taken from the
+// addVisitor records the address from a replica's hello. A missing host is taken from the
 // connection.
-func (t *transport) welcome(id uint64, address string, conn net.Conn) {
+func (t *transport) addVisitor(id uint64, address string, conn net.Conn) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil || port == "" || port == "0" {
 		return
@@ -108,8 +108,8 @@ func (t *transport) welcome(id uint64, address string, conn net.Conn) {
 	t.updatePeers()
 }
 
-// farewell undoes welcome when the connection closes.
-func (t *transport) farewell(id uint64, conn net.Conn) {
+// removeVisitor undoes addVisitor when the connection closes.
+func (t *transport) removeVisitor(id uint64, conn net.Conn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.book.visitors[id].conn == conn {

@@ -19,33 +19,33 @@ func TestAddressBook(t *testing.T) {
 		visitors map[uint64]string
 		want     map[uint64][]string
 	}{
-		{"nobody", nil, nil, map[uint64][]string{}},
+		{"empty", nil, nil, map[uint64][]string{}},
 		{
-			"members, but not this one",
+			"members except self",
 			[]groupAddresses{{members: []consensus.Member{member(1, "a"), member(2, "b")}}},
 			nil,
 			map[uint64][]string{2: {"b"}},
 		},
 		{
-			"what the host and the replica say comes behind",
+			"hints and hellos follow the configuration",
 			[]groupAddresses{{members: []consensus.Member{member(2, "b")}, hints: []consensus.Member{member(2, "host")}}},
 			map[uint64]string{2: "self"},
 			map[uint64][]string{2: {"b", "host", "self"}},
 		},
 		{
-			"the host's members count only until there are some",
+			"hints for non-members are ignored",
 			[]groupAddresses{{members: []consensus.Member{member(2, "b")}, hints: []consensus.Member{member(3, "c")}}},
 			nil,
 			map[uint64][]string{2: {"b"}},
 		},
 		{
-			"a group that is joined",
+			"joining a group",
 			[]groupAddresses{{hints: []consensus.Member{member(3, "c")}}},
 			map[uint64]string{4: "d"},
 			map[uint64][]string{3: {"c"}, 4: {"d"}},
 		},
 		{
-			"a stranger may lead by now",
+			"an unknown replica may be the leader",
 			[]groupAddresses{{members: []consensus.Member{member(2, "b")}}},
 			map[uint64]string{4: "d"},
 			map[uint64][]string{2: {"b"}, 4: {"d"}},
@@ -57,7 +57,7 @@ func TestAddressBook(t *testing.T) {
 			map[uint64][]string{2: {"b"}},
 		},
 		{
-			"unless another group has it",
+			"a removed replica that is in another group",
 			[]groupAddresses{{members: []consensus.Member{member(2, "b")}, removed: []uint64{4}}, {members: []consensus.Member{member(4, "d")}}},
 			nil,
 			map[uint64][]string{2: {"b"}, 4: {"d"}},
@@ -93,18 +93,18 @@ func TestSenderTriesEveryAddress(t *testing.T) {
 	here.setGroup(1, config{Members: []consensus.Member{
 		{ReplicaID: 2, Address: nobody},
 	}}, []consensus.Member{{ReplicaID: 2, Address: other.listener.Addr().String()}})
-	here.welcome(2, there.advertise, nil)
+	here.addVisitor(2, there.advertise, nil)
 	eventually(t, "a message to arrive", func() bool {
 		here.peer(2).enqueue(1, heartbeat(1, 2, 0), func(uint64) {})
 		p := there.peer(1) // known from its hello
 		return p != nil && p.lastSeen.Load() > 0
 	})
 	if got := *there.peer(1).addresses.Load(); len(got) != 1 || got[0] != here.advertise {
-		t.Errorf("the visitor is believed to be at %v, it is at %s", got, here.advertise)
+		t.Errorf("got visitor addresses %v, want %s", got, here.advertise)
 	}
 }
 
-func TestVisitorWithoutAHostIsWhereItConnectsFrom(t *testing.T) {
+func TestVisitorHostDefaultsToRemoteAddress(t *testing.T) {
 	tr, err := newTransport(consensus.StartConfig{ClusterID: "test", ReplicaID: 1, Peer: consensus.PeerEndpoint{Listen: "127.0.0.1:0"}},
 		64, &noHost{}, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -120,17 +120,17 @@ func TestVisitorWithoutAHostIsWhereItConnectsFrom(t *testing.T) {
 		"[::]:9193": "127.0.0.1:9193", "0.0.0.0:9193": "127.0.0.1:9193", ":9193": "127.0.0.1:9193",
 		"b2:9193": "b2:9193", "b2:0": "", "nonsense": "", "": "",
 	} {
-		tr.welcome(2, address, conn)
+		tr.addVisitor(2, address, conn)
 		got := ""
 		if p := tr.peer(2); p != nil {
 			got = (*p.addresses.Load())[0]
 		}
 		if got != want {
-			t.Errorf("%q: at %q, want %q", address, got, want)
+			t.Errorf("%q: got address %q, want %q", address, got, want)
 		}
-		tr.farewell(2, conn)
+		tr.removeVisitor(2, conn)
 		if tr.peer(2) != nil {
-			t.Errorf("%q: known after its connection has ended", address)
+			t.Errorf("%q: the peer is still known after its connection has ended", address)
 		}
 	}
 }

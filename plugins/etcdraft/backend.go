@@ -87,7 +87,7 @@ func (b *Backend) Start(_ context.Context, cfg consensus.StartConfig) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.started {
-		return fmt.Errorf("%w: started already", consensus.ErrInvalidArgument)
+		return fmt.Errorf("%w: the backend was already started", consensus.ErrInvalidArgument)
 	}
 	options, err := parseOptions(cfg.Options)
 	if err != nil {
@@ -172,7 +172,7 @@ func (b *Backend) ReloadPeerTLS(settings consensus.PeerTLS) error {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
 	if !b.started || b.transport.tls.Load() == nil {
-		return fmt.Errorf("%w: peers talk plaintext", consensus.ErrUnsupported)
+		return fmt.Errorf("%w: peer TLS is not enabled", consensus.ErrUnsupported)
 	}
 	b.transport.tls.Store(&settings)
 	return nil

@@ -43,7 +43,7 @@ func planChange(c config, changes []consensus.Change) (*raftpb.ConfChangeV2, err
 	for i, change := range changes {
 		for _, other := range changes[:i] {
 			if other.Member.ReplicaID == change.Member.ReplicaID {
-				return nil, fmt.Errorf("%w: two changes of replica %d", consensus.ErrInvalidArgument, change.Member.ReplicaID)
+				return nil, fmt.Errorf("%w: multiple changes to replica %d", consensus.ErrInvalidArgument, change.Member.ReplicaID)
 			}
 		}
 		if err := plan.add(change); err != nil {

@@ -16,7 +16,7 @@ import (
 )
 
 // seeds is the number of runs in each randomized test.
-var seeds = flag.Int("seeds", 1, "how many random runs to do")
+var seeds = flag.Int("seeds", 1, "number of randomized runs")
 
 // smallSegments reduces disk writes, since spare segments are zero-filled in advance.
 const smallSegments = `{"log_segment_bytes": 1048576}`

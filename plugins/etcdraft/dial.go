@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/consensus/peertls"
 )
 
-// dial connects to p and says hello.
+// dial connects to p and sends the hello.
 func (t *transport) dial(ctx context.Context, p *peer, kind connKind) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()

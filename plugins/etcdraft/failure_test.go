@@ -59,6 +59,6 @@ func TestRaftPanicEndsTheProcessWithTheGroupsName(t *testing.T) {
 		t.Errorf("exit code %d, want %d", code, consensus.ExitBug)
 	}
 	if r := propose(g, 1, nil); r.Outcome != consensus.Rejected {
-		t.Errorf("propose afterwards: %+v", r)
+		t.Errorf("proposal after the panic: got %+v, want Rejected", r)
 	}
 }

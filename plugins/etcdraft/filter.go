@@ -13,7 +13,7 @@ import (
 // filter drops well-formed messages that contradict this replica's state. Raft trusts its
 // peers and would panic on them. It belongs to the loop.
 type filter struct {
-	lastIndex  uint64 // of raft's log
+	lastIndex  uint64 // last index in raft's log
 	readCtx    uint64 // highest read confirmation requested in readTerm
 	readTerm   uint64
 	lastLogged time.Time
@@ -39,9 +39,9 @@ func (f *filter) trackSent(m *raftpb.Message) {
 	f.readCtx = max(f.readCtx, binary.LittleEndian.Uint64(m.GetContext()))
 }
 
-// void reports whether m concerns a read that this replica is not serving. Raft would
+// strayRead reports whether m concerns a read that this replica is not serving. Raft would
 // forward such a request under the sender's id, and would count any confirmation.
-func (f *filter) void(n *node, m *raftpb.Message, status raft.BasicStatus) bool {
+func (f *filter) strayRead(n *node, m *raftpb.Message, status raft.BasicStatus) bool {
 	switch m.GetType() {
 	case raftpb.MsgReadIndex:
 		return n.readyAt(status) == 0

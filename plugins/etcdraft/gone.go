@@ -59,16 +59,16 @@ func (b *Backend) peerGone(peer uint64) {
 	}
 }
 
-// maxCandidacies is how many times a replica campaigns before it falls back to the
+// maxCampaigns is how many times a replica campaigns before it falls back to the
 // election timeout.
-const maxCandidacies = 4
+const maxCampaigns = 4
 
 // candidacy schedules this replica's campaigns after its leader has died. The zero value
 // schedules none. It belongs to the loop.
 type candidacy struct {
-	at    time.Time
-	stood int // campaigns so far
-	gone  uint64
+	at       time.Time
+	attempts int // campaigns so far
+	gone     uint64
 }
 
 // forgetLeader reports whether gone was this replica's leader. If so, it lets raft grant
@@ -84,13 +84,13 @@ func (c *candidacy) forgetLeader(n *node, gone uint64) bool {
 		return false
 	}
 	*c = candidacy{gone: gone}
-	c.at = c.turnToStand(n)
+	c.at = c.nextCampaign(n)
 	return true
 }
 
-// turnToStand returns when this replica may campaign, or the zero time if it is not a
+// nextCampaign returns when this replica may campaign, or the zero time if it is not a
 // voter.
-func (c *candidacy) turnToStand(n *node) time.Time {
+func (c *candidacy) nextCampaign(n *node) time.Time {
 	voters := n.history.current().Voters
 	if !slices.Contains(voters, n.self) {
 		return time.Time{}
@@ -98,18 +98,18 @@ func (c *candidacy) turnToStand(n *node) time.Time {
 	return time.Now().Add(detector.Turn(n.self, c.gone, voters, n.timing.heartbeat))
 }
 
-// stand campaigns if it is this replica's turn and there is still no leader. Two busy
+// campaignIfDue campaigns if it is this replica's turn and there is still no leader. Two busy
 // replicas may split the vote, so it schedules a retry after the other voters' turns.
-func (c *candidacy) stand(n *node, now time.Time) {
+func (c *candidacy) campaignIfDue(n *node, now time.Time) {
 	if c.at.IsZero() || now.Before(c.at) {
 		return
 	}
-	if n.BasicStatus().Lead != raft.None || c.stood == maxCandidacies {
+	if n.BasicStatus().Lead != raft.None || c.attempts == maxCampaigns {
 		*c = candidacy{}
 		return
 	}
-	c.stood++
-	if c.at = c.turnToStand(n); c.at.IsZero() {
+	c.attempts++
+	if c.at = c.nextCampaign(n); c.at.IsZero() {
 		return
 	}
 	round := time.Duration(len(n.history.current().Voters)) * n.timing.heartbeat

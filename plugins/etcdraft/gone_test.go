@@ -32,7 +32,7 @@ func TestLeaderGone(t *testing.T) {
 		before := c.commit([]byte("before"))
 		// All replicas know the leader, so an election requires a majority to forget it.
 		for _, g := range c.groups {
-			eventually(t, "all have what is committed", func() bool {
+			eventually(t, "all replicas to catch up", func() bool {
 				commit, _ := g.(*group).view.delivered.Get()
 				l, _ := g.Leadership()
 				return commit >= before.Index && l.Leader == 1
@@ -40,10 +40,10 @@ func TestLeaderGone(t *testing.T) {
 		}
 		c.stop(0)
 		if _, l := c.leader(c.groups); l.Leader == 1 {
-			t.Errorf("of %d: %+v", n, l)
+			t.Errorf("%d replicas: got %+v, want a new leader", n, l)
 		}
 		if r := c.commit([]byte("after")); r.Index <= before.Index {
-			t.Errorf("of %d: committed at %d, after %d", n, r.Index, before.Index)
+			t.Errorf("%d replicas: got index %d, want more than %d", n, r.Index, before.Index)
 		}
 	}
 }
@@ -61,11 +61,11 @@ func TestLeaderOnlyDisconnected(t *testing.T) {
 	}
 	c.commit([]byte("after"))
 	if _, l := c.leader(c.groups); l.Term != before.Term {
-		t.Errorf("term %d after term %d", l.Term, before.Term)
+		t.Errorf("got term %d, want %d", l.Term, before.Term)
 	}
 	for i, g := range c.groups {
 		if n := g.(*group).view.leadersGone.Load(); n != 0 {
-			t.Errorf("replica %d took its leader for gone %d times", i+1, n)
+			t.Errorf("replica %d considered its leader dead %d times, want 0", i+1, n)
 		}
 	}
 }

@@ -43,6 +43,6 @@ func TestGroupsShareLogAndConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := c.backends[0].OpenGroup(t.Context(), consensus.GroupSpec{ID: 4, Mode: consensus.OpenRecover}); !errors.Is(err, consensus.ErrDataIncompatible) {
-		t.Errorf("recover a destroyed group: %v", err)
+		t.Errorf("recover a destroyed group: got %v, want ErrDataIncompatible", err)
 	}
 }

@@ -38,7 +38,7 @@ var errNotPeer = errors.New("the other side is not a replica of this backend")
 
 func writeHello(w io.Writer, h hello) error {
 	if len(h.cluster) > maxHelloText || len(h.address) > maxHelloText {
-		return fmt.Errorf("cluster id of %d bytes, address of %d", len(h.cluster), len(h.address))
+		return fmt.Errorf("cluster id (%d bytes) or address (%d bytes) is too long", len(h.cluster), len(h.address))
 	}
 	b := binary.LittleEndian.AppendUint16([]byte(helloMagic), helloVersion)
 	b = append(b, byte(h.kind), byte(len(h.cluster)))
@@ -116,7 +116,7 @@ func readAnswer(r io.Reader, want uint64) error {
 		return fmt.Errorf("refused by the peer: %q", text)
 	}
 	if got := binary.LittleEndian.Uint64(b[8:]); got != want {
-		return fmt.Errorf("replica %d answers where replica %d was expected", got, want)
+		return fmt.Errorf("reached replica %d, want replica %d", got, want)
 	}
 	return nil
 }

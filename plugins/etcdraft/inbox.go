@@ -13,7 +13,7 @@ import (
 // limit messages, the backend's limits bound proposals, and raft's flow control bounds the
 // writer's responses.
 type inbox struct {
-	wake chan struct{} // 1-deep
+	wake chan struct{} // capacity 1
 
 	mu    sync.Mutex
 	items inboxItems
@@ -38,8 +38,8 @@ type receivedMessage struct {
 // written tells the loop what the writer has made durable.
 type written struct {
 	responses []*raftpb.Message // for this replica itself
-	term      uint64            // durable by now, 0 = not changed
-	snapshot  *receivedSnapshot // installed
+	term      uint64            // newly durable term, or 0 if unchanged
+	snapshot  *receivedSnapshot // the snapshot that was installed, if any
 }
 
 type proposal struct {

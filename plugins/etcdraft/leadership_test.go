@@ -51,18 +51,18 @@ func TestTransferLeadership(t *testing.T) {
 		to   func(leader int) uint64
 		want error // nil = the transfer succeeds
 	}{
-		{"to the best", func(int) uint64 { return consensus.NoLeader }, nil},
+		{"to the best voter", func(int) uint64 { return consensus.NoLeader }, nil},
 		{"to a voter", func(leader int) uint64 { return id(leader + 1) }, nil},
 		{"to itself", func(leader int) uint64 { return id(leader) }, nil},
 		{"to a learner", func(int) uint64 { return 4 }, consensus.ErrInvalidArgument},
-		{"to a stranger", func(int) uint64 { return 9 }, consensus.ErrInvalidArgument},
+		{"to a non-member", func(int) uint64 { return 9 }, consensus.ErrInvalidArgument},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			var err error
 			var leader int
 			var to uint64
-			eventually(t, "the transfer to be answered as it should", func() bool {
+			eventually(t, "the transfer to return the expected result", func() bool {
 				leader, _ = c.leader(c.groups)
 				to = tt.to(leader)
 				err = c.groups[leader].(consensus.LeadershipTransferer).TransferLeadership(t.Context(), to)
@@ -80,7 +80,7 @@ func TestTransferLeadership(t *testing.T) {
 	leader, _ := c.leader(c.groups)
 	err := c.groups[(leader+1)%3].(consensus.LeadershipTransferer).TransferLeadership(t.Context(), 1)
 	if !errors.Is(err, consensus.ErrNotLeader) {
-		t.Errorf("transfer by a follower: %v", err)
+		t.Errorf("transfer by a follower: got %v, want ErrNotLeader", err)
 	}
 	down := (leader + 1) % 3
 	c.stop(down)

@@ -50,7 +50,7 @@ func deaf(t *testing.T, id uint64) (address string) {
 	return l.Addr().String()
 }
 
-func TestStoppedPeerDelaysNobody(t *testing.T) {
+func TestStoppedPeerDoesNotDelayOthers(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 2, `{"peer_queue_length": 64, "log_segment_bytes": 1048576}`, nil)
 	c.members = append(c.members, consensus.Member{ReplicaID: 3, Address: deaf(t, 3), Role: consensus.Voter})
@@ -70,7 +70,7 @@ func TestStoppedPeerDelaysNobody(t *testing.T) {
 		}
 		return p.dropped.Load() > 0
 	})
-	eventually(t, "the status to tell", func() bool {
+	eventually(t, "the status to report the drops", func() bool {
 		for _, s := range c.groups[i].Status().Peers {
 			if s.ReplicaID == 3 && s.Dropped > 0 && s.LastContact == -1 {
 				return true

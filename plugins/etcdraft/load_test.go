@@ -22,7 +22,7 @@ type load struct {
 func startLoad(c *cluster) *load {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	l := &load{c: c, acked: make(map[string]uint64), stop: cancel}
-	l.see()
+	l.refresh()
 	l.ended.Go(func() {
 		for n := 0; ctx.Err() == nil; n++ {
 			l.mu.Lock()
@@ -46,8 +46,8 @@ func startLoad(c *cluster) *load {
 	return l
 }
 
-// see updates the load's list of replicas.
-func (l *load) see() {
+// refresh updates the load's list of replicas.
+func (l *load) refresh() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.groups = nil
@@ -74,6 +74,6 @@ func (l *load) check(i int) {
 		}
 	}
 	if len(l.acked) == 0 {
-		l.c.t.Error("the load had nothing committed")
+		l.c.t.Error("the load committed no proposals")
 	}
 }

@@ -62,7 +62,7 @@ func (l *loop) run(ctx context.Context) {
 	ticker := time.NewTicker(l.node.timing.tick)
 	defer ticker.Stop()
 	l.nextTick = time.Now().Add(l.node.timing.tick)
-	l.removal.knockAt = time.Now().Add(2 * l.node.timing.election)
+	l.removal.probeAt = time.Now().Add(2 * l.node.timing.election)
 	for {
 		l.turn(time.Now())
 		select {
@@ -95,9 +95,9 @@ func (l *loop) turn(now time.Time) {
 	l.proposals.step(l.node, items.proposals)
 	l.reads.waiting = append(l.reads.waiting, items.reads...)
 	l.tick(now)
-	l.candidacy.stand(l.node, now)
+	l.candidacy.campaignIfDue(l.node, now)
 	l.members.leaveJoint(l.node, now)
-	l.removal.knock(l.node, now)
+	l.removal.probe(l.node, now)
 	l.drain()
 	l.stepReads(now)
 	l.drain()

@@ -16,8 +16,8 @@ var _ consensus.MembershipChanger = (*group)(nil)
 // the loop.
 type memberChange struct {
 	term, index uint64
-	applied     bool                    // but perhaps still joint
-	done        chan memberChangeResult // 1-deep
+	applied     bool                    // the configuration may still be joint
+	done        chan memberChangeResult // capacity 1
 }
 
 type memberChangeResult struct {

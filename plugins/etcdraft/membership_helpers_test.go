@@ -39,12 +39,12 @@ func (c *cluster) change(changes ...consensus.Change) consensus.Membership {
 		return err == nil
 	})
 	if m.Pending || len(m.Outgoing) > 0 || !made(m, changes) {
-		c.t.Fatalf("after %+v: %+v", changes, m)
+		c.t.Fatalf("changes %+v are incomplete: got membership %+v", changes, m)
 	}
 	return m
 }
 
-// made reports whether m is as changes want it.
+// made reports whether m reflects all the changes.
 func made(m consensus.Membership, changes []consensus.Change) bool {
 	for _, change := range changes {
 		i := slices.IndexFunc(m.Members, func(o consensus.Member) bool { return o.ReplicaID == change.Member.ReplicaID })
@@ -106,7 +106,7 @@ func (c *cluster) wantAddresses(i int) {
 	})
 	for _, m := range c.groups[i].Members().Members {
 		if m.Address != c.listen[m.ReplicaID-1] {
-			c.t.Errorf("replica %d believes replica %d to be at %q, it is at %q", i+1, m.ReplicaID, m.Address, c.listen[m.ReplicaID-1])
+			c.t.Errorf("replica %d has replica %d at %q, want %q", i+1, m.ReplicaID, m.Address, c.listen[m.ReplicaID-1])
 		}
 	}
 }

@@ -22,7 +22,7 @@ func TestReplaceTwoAtOnce(t *testing.T) {
 	c.join()
 	c.join()
 	c.change(consensus.Change{Op: consensus.AddLearner, Member: c.member(3)}, consensus.Change{Op: consensus.AddLearner, Member: c.member(4)})
-	load.see()
+	load.refresh()
 	c.awaitCaughtUp(3)
 	c.awaitCaughtUp(4)
 	leader, _ := c.leader(c.groups)
@@ -30,7 +30,7 @@ func TestReplaceTwoAtOnce(t *testing.T) {
 	other := (leader + 1) % 3
 	m := c.change(change(consensus.Promote, 3), change(consensus.Promote, 4), change(consensus.Remove, leader), change(consensus.Demote, other))
 	if len(m.Members) != 4 {
-		t.Errorf("members %+v", m.Members)
+		t.Errorf("got members %+v, want 4", m.Members)
 	}
 	c.awaitRole(leader, consensus.Removed)
 	c.awaitRole(other, consensus.Learner)
@@ -88,7 +88,7 @@ func TestRestartInTheMiddleOfAJointChange(t *testing.T) {
 		return true
 	})
 	if err := <-started; !errors.Is(err, consensus.ErrLeadershipLost) {
-		t.Errorf("a change without a quorum of the new voters: %v", err)
+		t.Errorf("a change without a quorum of the new voters: got %v, want ErrLeadershipLost", err)
 	}
 	c.saveSnapshot(leader, "taken in the joint configuration")
 	want := c.groups[leader].Members()
@@ -96,7 +96,7 @@ func TestRestartInTheMiddleOfAJointChange(t *testing.T) {
 		c.restart(i)
 	}
 	if got := c.groups[leader].Members(); !reflect.DeepEqual(got, want) {
-		t.Errorf("after the restart %+v, before %+v", got, want)
+		t.Errorf("members after the restart: got %+v, want %+v", got, want)
 	}
 	c.restart(3)
 	c.restart(4)
@@ -134,7 +134,7 @@ func TestJoinBySnapshot(t *testing.T) {
 	c.grow(i)
 	c.wantAddresses(i)
 	if _, content, err := c.groups[i].Snapshot(t.Context()); err != nil {
-		t.Errorf("it joined without the snapshot: %v", err)
+		t.Errorf("the replica joined without the snapshot: %v", err)
 	} else {
 		_ = content.Close()
 	}
@@ -143,7 +143,7 @@ func TestJoinBySnapshot(t *testing.T) {
 	configs := slices.Clone(joined.history.configs)
 	joined.history.mu.Unlock()
 	if len(configs) != 4 { // the snapshot's, the move, the learner, the voter
-		t.Errorf("%d configurations: %+v", len(configs), configs)
+		t.Errorf("got %d configurations, want 4: %+v", len(configs), configs)
 	}
 	for _, got := range configs {
 		if want := leading.history.at(got.Index); !reflect.DeepEqual(got.membership(), want.membership()) {

@@ -27,16 +27,16 @@ func TestChangesThatAreRefused(t *testing.T) {
 		{"stale", 7, one(consensus.AddLearner, 9), consensus.ErrStaleConfig},
 		{"none", 0, nil, consensus.ErrInvalidArgument},
 		{"add a member", 0, one(consensus.AddLearner, 2), consensus.ErrInvalidArgument},
-		{"add nobody", 0, one(consensus.AddLearner, 0), consensus.ErrInvalidArgument},
+		{"add replica 0", 0, one(consensus.AddLearner, 0), consensus.ErrInvalidArgument},
 		{"add without an address", 0, []consensus.Change{{Op: consensus.AddLearner, Member: consensus.Member{ReplicaID: 9}}}, consensus.ErrInvalidArgument},
 		{"add a witness", 0, []consensus.Change{{Op: consensus.AddLearner, Member: consensus.Member{ReplicaID: 9, Address: "x:1", Role: consensus.WitnessMember}}}, consensus.ErrUnsupported},
 		{"promote a voter", 0, one(consensus.Promote, 2), consensus.ErrInvalidArgument},
-		{"promote a stranger", 0, one(consensus.Promote, 9), consensus.ErrInvalidArgument},
-		{"demote a stranger", 0, one(consensus.Demote, 9), consensus.ErrInvalidArgument},
-		{"remove a stranger", 0, one(consensus.Remove, 9), consensus.ErrInvalidArgument},
-		{"move to nowhere", 0, []consensus.Change{{Op: consensus.SetAddress, Member: consensus.Member{ReplicaID: 2}}}, consensus.ErrInvalidArgument},
+		{"promote a non-member", 0, one(consensus.Promote, 9), consensus.ErrInvalidArgument},
+		{"demote a non-member", 0, one(consensus.Demote, 9), consensus.ErrInvalidArgument},
+		{"remove a non-member", 0, one(consensus.Remove, 9), consensus.ErrInvalidArgument},
+		{"move without an address", 0, []consensus.Change{{Op: consensus.SetAddress, Member: consensus.Member{ReplicaID: 2}}}, consensus.ErrInvalidArgument},
 		{"no such change", 0, one(99, 2), consensus.ErrUnsupported},
-		{"twice the same replica", 0, append(one(consensus.Demote, 2), one(consensus.Remove, 2)...), consensus.ErrInvalidArgument},
+		{"the same replica twice", 0, append(one(consensus.Demote, 2), one(consensus.Remove, 2)...), consensus.ErrInvalidArgument},
 		{"no voter left", 0, slices.Concat(one(consensus.Remove, 1), one(consensus.Demote, 2), one(consensus.Remove, 3)), consensus.ErrInvalidArgument},
 	}
 	for _, tt := range tests {
@@ -53,7 +53,7 @@ func TestChangesThatAreRefused(t *testing.T) {
 		})
 	}
 	if m := c.membership(); len(m.Members) != 3 || m.ConfigIndex != 0 {
-		t.Errorf("the membership is %+v", m)
+		t.Errorf("got membership %+v, want it unchanged", m)
 	}
 }
 
@@ -79,10 +79,10 @@ func TestConcurrentChanges(t *testing.T) {
 		case err == nil:
 			made++
 		case !errors.Is(err, consensus.ErrConfigPending) && !errors.Is(err, consensus.ErrStaleConfig):
-			t.Errorf("refused with %v", err)
+			t.Errorf("got %v, want ErrConfigPending or ErrStaleConfig", err)
 		}
 	}
 	if m := c.membership(); made != 1 || len(m.Members) != 2 || m.ConfigIndex <= expect {
-		t.Errorf("%d of the changes were made: %+v", made, m)
+		t.Errorf("%d changes succeeded, want 1: %+v", made, m)
 	}
 }

@@ -20,10 +20,10 @@ func TestGrowFromOneToThree(t *testing.T) {
 	for range 2 {
 		i := c.join()
 		if l, _ := c.groups[i].Leadership(); l.Role != consensus.Follower || l.Term != 0 {
-			t.Errorf("a replica that waits to be added: %+v", l)
+			t.Errorf("leadership before joining: got %+v, want a follower in term 0", l)
 		}
 		c.grow(i)
-		load.see()
+		load.refresh()
 	}
 	for i := range 3 {
 		c.wantAddresses(i)
@@ -32,7 +32,7 @@ func TestGrowFromOneToThree(t *testing.T) {
 	c.stop(0)
 	c.commit([]byte("without the first"))
 	c.restart(2)
-	c.commit([]byte("with what the third has on its disk"))
+	c.commit([]byte("after the third has restarted"))
 }
 
 func TestReplaceEveryReplica(t *testing.T) {
@@ -43,10 +43,10 @@ func TestReplaceEveryReplica(t *testing.T) {
 	for old := range 3 {
 		i := c.join()
 		c.grow(i)
-		load.see()
+		load.refresh()
 		c.remove(old)
 		c.awaitRole(old, consensus.Removed)
-		load.see()
+		load.refresh()
 	}
 	for i := 3; i < 6; i++ {
 		c.wantAddresses(i)
@@ -61,7 +61,7 @@ func TestReplaceEveryReplica(t *testing.T) {
 	c.commit([]byte("the new ones have started again"))
 	for _, m := range c.membership().Members {
 		if m.ReplicaID < 4 {
-			t.Errorf("%+v", m)
+			t.Errorf("replaced replica is still a member: %+v", m)
 		}
 	}
 }
@@ -81,7 +81,7 @@ func TestRemoveTheLeader(t *testing.T) {
 	c.restart(i)
 	c.awaitRole(i, consensus.Removed)
 	if r := propose(c.groups[i], 1, nil); r.Outcome != consensus.Rejected {
-		t.Errorf("propose to a removed replica: %+v", r)
+		t.Errorf("proposal on a removed replica: got %+v, want Rejected", r)
 	}
 }
 
@@ -115,7 +115,7 @@ func TestRemoveAFollowerThatIsDown(t *testing.T) {
 	c.commit(bytes.Repeat([]byte("z"), 10))
 	if _, err := c.groups[leader].(consensus.MembershipChanger).ChangeMembers(t.Context(), c.membership().ConfigIndex,
 		[]consensus.Change{{Op: consensus.AddLearner, Member: c.member(down)}}); !errors.Is(err, consensus.ErrInvalidArgument) && !errors.Is(err, consensus.ErrNotLeader) {
-		t.Errorf("the id of a removed replica is used again: %v", err)
+		t.Errorf("reuse a removed replica's id: got %v, want ErrInvalidArgument", err)
 	}
 }
 
@@ -133,7 +133,7 @@ func TestSetAddress(t *testing.T) {
 	before := c.membership()
 	m := c.change(consensus.Change{Op: consensus.SetAddress, Member: consensus.Member{ReplicaID: uint64(moved + 1), Address: c.listen[moved]}})
 	if len(m.Members) != 3 || m.ConfigIndex <= before.ConfigIndex {
-		t.Errorf("%+v after %+v", m, before)
+		t.Errorf("got %+v, want 3 members and a higher index than %+v", m, before)
 	}
 	for i := range 3 {
 		c.wantAddresses(i)

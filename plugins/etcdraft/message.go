@@ -60,7 +60,7 @@ func checkAppend(m *raftpb.Message) error {
 	for _, e := range m.GetEntries() {
 		index++
 		if e.GetIndex() != index || e.GetTerm() < term || e.GetTerm() > m.GetTerm() {
-			return fmt.Errorf("append in term %d: entry %d/%d where %d/%d or above belongs",
+			return fmt.Errorf("append in term %d: got entry %d/%d, want %d/%d or a later term",
 				m.GetTerm(), e.GetTerm(), e.GetIndex(), term, index)
 		}
 		if t := e.GetType(); t < raftpb.EntryNormal || t > raftpb.EntryConfChangeV2 {

@@ -10,7 +10,7 @@ import (
 func TestMetrics(t *testing.T) {
 	t.Parallel()
 	if m := New().(*Backend).Metrics(); len(m) != 0 {
-		t.Errorf("metrics before the start: %v", m)
+		t.Errorf("metrics before Start: got %v, want none", m)
 	}
 	c := newCluster(t, 3, "", nil)
 	c.openAll()

@@ -31,7 +31,7 @@ const (
 type notice struct {
 	kind  uint8
 	group uint64
-	index uint64 // of a configuration; for noticeRemoved
+	index uint64 // configuration index, for noticeRemoved
 }
 
 func appendNotice(dst []byte, n notice) []byte {
@@ -56,7 +56,7 @@ func readNotice(r io.Reader) (notice, error) {
 		return n, nil
 	}
 	if size < 8 {
-		return notice{}, fmt.Errorf("%w: a removal in %d bytes", errNotPeer, size)
+		return notice{}, fmt.Errorf("%w: removal notice is too short (%d bytes)", errNotPeer, size)
 	}
 	n.index = binary.LittleEndian.Uint64(data)
 	return n, nil
@@ -90,16 +90,16 @@ func (n *notifier) removed(group, index uint64) {
 	}
 }
 
-// heed reads notices on an outbound connection until it closes or reaches maxNotices. The
+// readNotices reads notices on an outbound connection until it closes or reaches maxNotices. The
 // limit matters because each notice queues a call for the loop. It reports whether the peer
 // closed the connection.
-func (t *transport) heed(conn net.Conn, peer uint64) (hungUp bool) {
+func (t *transport) readNotices(conn net.Conn, peer uint64) (hungUp bool) {
 	r := bufio.NewReaderSize(conn, 512)
 	for range maxNotices {
 		n, err := readNotice(r)
 		if err != nil {
 			if t.ctx.Err() == nil {
-				t.log.Debug("no more notices of a peer", "peer", peer, "error", err)
+				t.log.Debug("stopped reading notices from peer", "peer", peer, "error", err)
 			}
 			return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
 		}

@@ -20,7 +20,7 @@ type peer struct {
 	queue     chan outgoing
 	retired   chan struct{}            // closed when the replica leaves the address book
 	addresses atomic.Pointer[[]string] // at least one
-	attempt   atomic.Uint32            // which of them is next
+	attempt   atomic.Uint32            // selects the next address to dial
 
 	dropped  atomic.Uint64
 	lastSeen atomic.Int64 // unix nanoseconds of the last message from it, 0 = never
@@ -48,7 +48,7 @@ type outgoing struct {
 }
 
 const (
-	writeTimeout = 5 * time.Second // then a peer that does not read counts as unreachable
+	writeTimeout = 5 * time.Second // after this, a peer that does not read counts as unreachable
 	minBackoff   = 20 * time.Millisecond
 	maxBackoff   = time.Second
 	maxFlush     = 1 << 20 // bytes gathered for one write
@@ -139,7 +139,7 @@ func (s *sender) connect(ctx context.Context) bool {
 	}
 	hungUp := new(atomic.Bool)
 	s.conn, s.hungUp, s.backoff = conn, hungUp, minBackoff
-	s.p.transport.workers.Go(func() { hungUp.Store(s.p.transport.heed(conn, s.p.id)) })
+	s.p.transport.workers.Go(func() { hungUp.Store(s.p.transport.readNotices(conn, s.p.id)) })
 	s.p.transport.log.Info("connected to peer", "peer", s.p.id, "address", conn.RemoteAddr().String())
 	return true
 }
@@ -173,7 +173,7 @@ func (p *peer) write(conn net.Conn, b []byte) error {
 	return err
 }
 
-// lost drops what is queued and tells raft: messages from before a
+// lost drops the queued messages and tells raft: messages from before a
 // reconnection would only cause probes.
 func (p *peer) lost(ctx context.Context, err error) {
 	if ctx.Err() != nil {

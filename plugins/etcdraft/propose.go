@@ -52,7 +52,7 @@ func (g *group) answer(done func(consensus.Result), r consensus.Result) {
 // proposals tracks the proposals that raft has accepted until their outcome is known. It
 // belongs to the loop.
 type proposals struct {
-	term uint64 // of all of them
+	term uint64 // shared by all tracked proposals
 	// fifo holds the proposals whose index is still unknown, in the order in which they
 	// will appear in a Ready.
 	fifo []proposal

@@ -16,7 +16,7 @@ const maxWaitingReads = 4096
 
 type readRequest struct {
 	expires time.Time
-	done    chan readResult // 1-deep
+	done    chan readResult // capacity 1
 }
 
 type readResult struct {
@@ -29,8 +29,8 @@ type readResult struct {
 type reads struct {
 	waiting []*readRequest
 	round   []*readRequest
-	id      uint64 // of the newest round
-	term    uint64 // in which the round was started
+	id      uint64 // identifies the newest round
+	term    uint64 // term in which the round was started
 	started time.Time
 }
 

@@ -10,7 +10,7 @@ import (
 
 // These are the bytes that replicas of the first release exchange. Rolling upgrades depend on them; changing them
 // requires a new helloVersion and a full cluster stop.
-func TestReleasedPeersUnderstand(t *testing.T) {
+func TestReleasedPeerProtocol(t *testing.T) {
 	var greeting, answer bytes.Buffer
 	if err := writeHello(&greeting, hello{kind: messageConn, from: 1, to: 2, cluster: "c", address: "a:1"}); err != nil {
 		t.Fatal(err)

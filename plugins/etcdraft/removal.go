@@ -13,8 +13,8 @@ import (
 // removal tracks whether this replica was removed by a configuration that never reached
 // its log. Peers report such a removal in a notice. It belongs to the loop.
 type removal struct {
-	index   uint64    // of a configuration without this replica, according to a peer; 0 = none
-	knockAt time.Time // when a learner without a leader next contacts the members
+	index   uint64    // index of a configuration without this replica, according to a peer; 0 = none
+	probeAt time.Time // when a learner without a leader next contacts the members
 }
 
 // learn accepts a peer's report that the configuration at index excludes this replica,
@@ -66,8 +66,8 @@ func (r *removal) keepQuiet(n *node) bool {
 	return true
 }
 
-// tempts reports whether m could make an expelled replica campaign or win an election.
-func (r *removal) tempts(n *node, m *raftpb.Message, status raft.BasicStatus) bool {
+// invitesCampaign reports whether m could make an expelled replica campaign or win an election.
+func (r *removal) invitesCampaign(n *node, m *raftpb.Message, status raft.BasicStatus) bool {
 	switch m.GetType() {
 	case raftpb.MsgTimeoutNow, raftpb.MsgVoteResp, raftpb.MsgPreVoteResp:
 		return status.RaftState != raft.StateLeader && r.expelled(n)
@@ -75,14 +75,14 @@ func (r *removal) tempts(n *node, m *raftpb.Message, status raft.BasicStatus) bo
 	return false
 }
 
-// knock makes a leaderless learner contact the members, so that they can report its
+// probe makes a leaderless learner contact the members, so that they can report its
 // removal. A learner never campaigns and would otherwise stay silent. A leader treats the
 // message as an ordinary heartbeat response.
-func (r *removal) knock(n *node, now time.Time) {
-	if now.Before(r.knockAt) {
+func (r *removal) probe(n *node, now time.Time) {
+	if now.Before(r.probeAt) {
 		return
 	}
-	r.knockAt = now.Add(2 * n.timing.election)
+	r.probeAt = now.Add(2 * n.timing.election)
 	if n.durableTerm == 0 || r.passiveRole(n) != consensus.Learner {
 		return
 	}
@@ -95,9 +95,9 @@ func (r *removal) knock(n *node, now time.Time) {
 	}
 }
 
-// heard postpones the next knock if m comes from a leader.
+// heard postpones the next probe if m comes from a leader.
 func (r *removal) heard(n *node, m *raftpb.Message, now time.Time) {
 	if t := m.GetType(); t == raftpb.MsgApp || t == raftpb.MsgHeartbeat {
-		r.knockAt = now.Add(2 * n.timing.election)
+		r.probeAt = now.Add(2 * n.timing.election)
 	}
 }

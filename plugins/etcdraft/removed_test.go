@@ -47,11 +47,11 @@ func TestRemovedWhileCutOff(t *testing.T) {
 				c.awaitRole(gone, consensus.Removed)
 				g := c.groups[gone].(*group)
 				if !g.history.current().has(g.link.self) {
-					t.Error("it learned of its removal from its log")
+					t.Error("the replica learned of its removal from its log, not from a notice")
 				}
 				c.commit([]byte("y"))
 				if r := propose(g, 1, nil); r.Outcome != consensus.Rejected {
-					t.Errorf("propose to a removed replica: %+v", r)
+					t.Errorf("proposal on a removed replica: got %+v, want Rejected", r)
 				}
 				c.restart(gone) // and is told again
 			}
@@ -69,7 +69,7 @@ func TestRemovalOutlivesSnapshots(t *testing.T) {
 	gone := (leader + 1) % 3
 	c.stop(gone)
 	c.remove(gone)
-	c.commit([]byte("behind the removal"))
+	c.commit([]byte("after the removal"))
 	for i, g := range c.groups {
 		if g != nil {
 			c.awaitCaughtUp(i)
@@ -88,20 +88,20 @@ func TestRemovalOutlivesSnapshots(t *testing.T) {
 	}
 }
 
-func TestWhoIsToldOfARemoval(t *testing.T) {
+func TestRemovalOf(t *testing.T) {
 	one, two := []uint64{1}, []uint64{2}
 	tests := []struct {
 		name   string
 		config config
-		want   bool // of replica 2
+		want   bool // whether replica 2 counts as removed
 	}{
 		{"a voter", config{Index: 7, Voters: two}, false},
 		{"a learner", config{Index: 7, Voters: one, Learners: two}, false},
-		{"a voter that leaves", config{Index: 7, Voters: one, VotersOutgoing: two}, false},
-		{"one that is not known yet", config{Index: 7, Voters: one}, false},
-		{"one that waits, and knows nobody", config{}, false},
-		{"one that was removed", config{Index: 7, Voters: one, Removed: two}, true},
-		{"one that was removed, but is a member", config{Index: 7, Voters: two, Removed: two}, false},
+		{"an outgoing voter", config{Index: 7, Voters: one, VotersOutgoing: two}, false},
+		{"not added yet", config{Index: 7, Voters: one}, false},
+		{"empty configuration", config{}, false},
+		{"removed", config{Index: 7, Voters: one, Removed: two}, true},
+		{"removed, but is a member", config{Index: 7, Voters: two, Removed: two}, false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -114,8 +114,8 @@ func TestWhoIsToldOfARemoval(t *testing.T) {
 	}
 }
 
-// TestWhoKnowsBetterIsNotTold checks that a replica's own log takes precedence over a peer's notice.
-func TestWhoKnowsBetterIsNotTold(t *testing.T) {
+// TestOutdatedRemovalNoticeIsIgnored checks that a replica's own log takes precedence over a peer's notice.
+func TestOutdatedRemovalNoticeIsIgnored(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, "", nil)
 	c.openAll()
@@ -180,16 +180,16 @@ func TestNoticesOnTheWire(t *testing.T) {
 	}
 }
 
-func TestNotifierEnds(t *testing.T) {
+func TestNotifierStopsAfterAFailedWrite(t *testing.T) {
 	here, there := net.Pipe()
 	defer func() { _ = here.Close() }()
-	n := notifier{conn: here} // nobody reads
+	n := notifier{conn: here} // the other end is never read
 	for group := range uint64(10) {
 		n.removed(group, 7)
 	}
 	_ = there.Close()
 	if n.written != maxNotices || len(n.next) != 1 {
-		t.Errorf("%d notices written, to %d groups", n.written, len(n.next))
+		t.Errorf("got %d notices for %d groups, want maxNotices for 1", n.written, len(n.next))
 	}
 }
 
@@ -198,19 +198,19 @@ func TestReadNotice(t *testing.T) {
 	later := append(append([]byte("QRFT\x02\x00\x09\x02"), make([]byte, 8)...), "??"...)
 	r := bytes.NewReader(append(bytes.Clone(later), good...))
 	if n, err := readNotice(r); err != nil || n.kind != 9 {
-		t.Errorf("a kind that is not known: %+v, %v", n, err)
+		t.Errorf("unknown kind: got %+v, %v; want kind 9", n, err)
 	}
 	if n, err := readNotice(r); err != nil || n != (notice{noticeRemoved, 3, 7}) {
-		t.Errorf("behind it: %+v, %v", n, err)
+		t.Errorf("next notice: got %+v, %v; want the removal", n, err)
 	}
 	if _, err := readNotice(r); !errors.Is(err, io.EOF) {
-		t.Errorf("at the end: %v", err)
+		t.Errorf("at the end: got %v, want io.EOF", err)
 	}
 	short := bytes.Clone(good[:17])
 	short[7] = 1
 	for name, b := range map[string][]byte{"short": good[:20], "short data": short, "foreign": []byte("HTTP/1.1 410 Gone"), "nothing": nil} {
 		if n, err := readNotice(bytes.NewReader(b)); err == nil {
-			t.Errorf("%s: read %+v", name, n)
+			t.Errorf("%s: got %+v, want an error", name, n)
 		}
 	}
 }

@@ -32,7 +32,7 @@ func (b *Backend) Salvage(dir string, raw json.RawMessage, g consensus.GroupID) 
 	}
 	store := &storage{log: log, group: uint64(g), fail: func(error) {}} // errors are returned to the caller instead
 	r := &remains{storage: store, snapshots: snapshotFiles(dir, store)}
-	if err := r.look(); err != nil {
+	if err := r.load(); err != nil {
 		return nil, errors.Join(fmt.Errorf("salvage group %d: %w", g, err), log.Close())
 	}
 	return r, nil
@@ -46,7 +46,7 @@ type remains struct {
 	extent    consensus.Extent
 }
 
-func (r *remains) look() error {
+func (r *remains) load() error {
 	var ok bool
 	if r.info, ok = r.storage.log.Info(r.storage.group); !ok {
 		return consensus.ErrGroupNotFound

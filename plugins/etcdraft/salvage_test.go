@@ -13,7 +13,7 @@ import (
 )
 
 // Entries that were only appended are salvaged just like those known to be committed.
-func TestSalvageTakesTheUndecidedEnd(t *testing.T) {
+func TestSalvageIncludesUncommittedEntries(t *testing.T) {
 	dir := t.TempDir()
 	b := newBackend(nil, seglog.OS())
 	b.cfg.DataDir, b.options = dir, DefaultOptions()
@@ -46,20 +46,20 @@ func TestSalvageTakesTheUndecidedEnd(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	if _, _, err := r.Snapshot(); !errors.Is(err, consensus.ErrNoSnapshot) {
-		t.Errorf("snapshot: %v", err)
+		t.Errorf("snapshot: got %v, want ErrNoSnapshot", err)
 	}
 	got, err := r.Read(1)
 	if err != nil || len(got) != 5 || !got[0].Internal || got[4].Index != 5 || string(got[4].Data) != "\x05" {
-		t.Errorf("entries %+v, %v", got, err)
+		t.Errorf("got %+v, %v; want entries 1 to 5", got, err)
 	}
 	if rest, err := r.Read(6); err != nil || len(rest) != 0 {
-		t.Errorf("behind the end: %v, %v", rest, err)
+		t.Errorf("read past the end: got %v, %v; want no entries", rest, err)
 	}
 }
 
-func TestSalvageNothing(t *testing.T) {
+func TestSalvageWithoutData(t *testing.T) {
 	dir := t.TempDir()
 	if _, err := newBackend(nil, seglog.OS()).Salvage(filepath.Join(dir, "nowhere"), nil, 1); err == nil {
-		t.Error("no directory, no error")
+		t.Error("Salvage succeeded on a missing directory")
 	}
 }

@@ -47,27 +47,27 @@ func TestFollowerBehindTheLogGetsTheSnapshot(t *testing.T) {
 			t.Fatalf("replica %d: %v", i+1, err)
 		}
 		if err := g.SaveSnapshot(t.Context(), meta, bytes.NewReader(content)); !errors.Is(err, consensus.ErrSnapshotStale) {
-			t.Errorf("the same snapshot again: %v", err)
+			t.Errorf("the same snapshot again: got %v, want ErrSnapshotStale", err)
 		}
 	}
-	r := c.commit([]byte("behind the snapshot"))
+	r := c.commit([]byte("after the snapshot"))
 	c.restart(behind)
 	eventually(t, "the follower to catch up", func() bool {
 		_, commit, _, err := c.groups[behind].Read(r.Index, 1)
 		return err == nil && commit >= r.Index
 	})
 	if _, _, _, err := c.groups[behind].Read(2, 1); !errors.Is(err, consensus.ErrCompacted) {
-		t.Errorf("read below the snapshot: %v", err)
+		t.Errorf("read below the snapshot: got %v, want ErrCompacted", err)
 	}
 	check := func() {
 		t.Helper()
 		meta, content2, err := c.groups[behind].Snapshot(t.Context())
 		if err != nil || meta.Format != "test" || meta.Size != uint64(len(content)) {
-			t.Fatalf("%+v, %v", meta, err)
+			t.Fatalf("got %+v, %v; want the leader's snapshot", meta, err)
 		}
 		defer func() { _ = content2.Close() }()
 		if got, err := io.ReadAll(content2); err != nil || !bytes.Equal(got, content) {
-			t.Fatalf("snapshot of %d bytes, %v", len(got), err)
+			t.Fatalf("snapshot content differs: got %d bytes, %v", len(got), err)
 		}
 	}
 	check()
@@ -86,7 +86,7 @@ func TestDamagedSnapshotIsNotReadToTheEnd(t *testing.T) {
 	}
 	for _, m := range []consensus.SnapshotMeta{{Index: r.Index + 5, Term: l.Term}, {Index: r.Index, Term: l.Term}} {
 		if err := c.groups[0].SaveSnapshot(t.Context(), m, strings.NewReader("")); err == nil {
-			t.Errorf("snapshot %+v was taken", m)
+			t.Errorf("snapshot %+v was accepted", m)
 		}
 	}
 	path := filepath.Join(c.dirs[0], "snapshots", "1", fmt.Sprintf("%016x-%016x.snap", l.Term, r.Index))
@@ -99,7 +99,7 @@ func TestDamagedSnapshotIsNotReadToTheEnd(t *testing.T) {
 	}
 	defer func() { _ = content.Close() }()
 	if _, err := io.ReadAll(content); !errors.Is(err, consensus.ErrSnapshotInvalid) {
-		t.Errorf("read a damaged snapshot: %v", err)
+		t.Errorf("read a damaged snapshot: got %v, want ErrSnapshotInvalid", err)
 	}
 	c.stop(0)
 	if err := os.Remove(path); err != nil {
@@ -108,6 +108,6 @@ func TestDamagedSnapshotIsNotReadToTheEnd(t *testing.T) {
 	c.bind(0)
 	_, err = c.backends[0].OpenGroup(t.Context(), consensus.GroupSpec{ID: 1, Mode: consensus.OpenRecover})
 	if !errors.Is(err, consensus.ErrStorageFailed) {
-		t.Errorf("open without the snapshot: %v", err)
+		t.Errorf("open without the snapshot: got %v, want ErrStorageFailed", err)
 	}
 }

@@ -26,9 +26,9 @@ import (
 //	answer | the answer of the hello      |
 const (
 	maxSnapshotHead  = 1 << 20
-	snapshotIdle     = 10 * time.Second // without any progress
+	snapshotIdle     = 10 * time.Second // maximum time without progress
 	snapshotStoring  = 2 * time.Minute  // from the last byte to the answer
-	snapshotCooldown = time.Second      // before a failure is reported and raft tries again
+	snapshotCooldown = time.Second      // delay before a failure is reported and raft tries again
 )
 
 type snapshotHead struct {

@@ -19,7 +19,7 @@ import (
 const snapshotsFolder = "snapshots"
 
 // snapshots stores a group's snapshots and compacts its log. A file contains only the
-// host's bytes. It counts once the log's mark, which holds its size, checksum and
+// host's bytes. It takes effect once the log's mark, which holds its size, checksum and
 // configuration, refers to it. It is safe for concurrent use, but saves must not overlap.
 type snapshots struct {
 	files   *snapshot.Store

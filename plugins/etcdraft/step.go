@@ -9,7 +9,7 @@ import (
 // stepMessage passes a peer's message to raft unless it is filtered out.
 func (l *loop) stepMessage(m *raftpb.Message, now time.Time) {
 	status := l.node.BasicStatus()
-	if l.filter.void(l.node, m, status) || l.removal.tempts(l.node, m, status) {
+	if l.filter.strayRead(l.node, m, status) || l.removal.invitesCampaign(l.node, m, status) {
 		return
 	}
 	l.removal.heard(l.node, m, now)

@@ -17,10 +17,10 @@ func TestMessagesThatRaftMustNotSee(t *testing.T) {
 		return m
 	}
 	tests := []struct {
-		name             string
-		m                *raftpb.Message
-		state            raft.StateType
-		void, impossible bool
+		name                  string
+		m                     *raftpb.Message
+		state                 raft.StateType
+		strayRead, impossible bool
 	}{
 		{"confirmation that was asked for", message(raftpb.MsgHeartbeatResp, 5, 0, 0, 7), raft.StateLeader, false, false},
 		{"confirmation beyond what was asked", message(raftpb.MsgHeartbeatResp, 5, 0, 0, 8), raft.StateLeader, true, false},
@@ -38,8 +38,8 @@ func TestMessagesThatRaftMustNotSee(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			f, n := filter{lastIndex: 10, readTerm: 5, readCtx: 7}, &node{readyTerm: 5, readyIndex: 9}
 			status := raft.BasicStatus{HardState: &raftpb.HardState{Term: new(uint64(5))}, SoftState: raft.SoftState{RaftState: tt.state}}
-			if got := f.void(n, tt.m, status); got != tt.void {
-				t.Errorf("void: %t, want %t", got, tt.void)
+			if got := f.strayRead(n, tt.m, status); got != tt.strayRead {
+				t.Errorf("strayRead: %t, want %t", got, tt.strayRead)
 			}
 			if got := f.impossible(tt.m, status); (got != "") != tt.impossible {
 				t.Errorf("impossible: %q, want %t", got, tt.impossible)

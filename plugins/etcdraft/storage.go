@@ -44,7 +44,7 @@ func (s *storage) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
 			consensus.ErrStorageFailed, commit, info.Last)
 	}
 	state := &raftpb.HardState{Term: new(info.State.Term), Vote: new(info.State.Vote), Commit: new(commit)}
-	if info.State.Term < info.Mark.Term { // the same, for the term of an installed snapshot
+	if info.State.Term < info.Mark.Term { // the term may also lag behind an installed snapshot
 		state.Term, state.Vote = new(info.Mark.Term), new(uint64(0))
 	}
 	return state, meta.Config.confState(), nil

@@ -85,8 +85,8 @@ func TestPeersVerifyEachOther(t *testing.T) {
 		{"same ca", ours.issue("a"), ours.issue("b"), true},
 		{"named for this replica", ours.issue("replica-1.test"), ours.issue("replica-2.test"), true},
 		{"named for another replica", ours.issue("replica-1.test"), ours.issue("replica-3.test"), false},
-		{"answers in another's name", ours.issue("replica-3.test"), ours.issue("replica-2.test"), false},
-		{"bound, and both are who they say", bound(ours.issue("replica-1.test", "brokers")), bound(ours.issue("REPLICA-2.test", "brokers")), true},
+		{"server named for another replica", ours.issue("replica-3.test"), ours.issue("replica-2.test"), false},
+		{"bound, and both names match", bound(ours.issue("replica-1.test", "brokers")), bound(ours.issue("REPLICA-2.test", "brokers")), true},
 		{"bound, a peer without a replica's name", bound(ours.issue("replica-1.test", "brokers")), ours.issue("brokers"), false},
 		{"bound, a server without a replica's name", ours.issue("brokers"), bound(ours.issue("replica-2.test", "brokers")), false},
 		{"bound, a peer of another cluster", bound(ours.issue("replica-1.test", "brokers")), ours.issue("replica-2.other", "brokers"), false},
@@ -151,11 +151,11 @@ func TestCertificatesAreReplacedUnderLoad(t *testing.T) {
 	reload(func(replica uint64) *consensus.PeerTLS { return issue(after, replica, after) })
 	for i := range 3 {
 		c.restart(i)
-		load.see()
+		load.refresh()
 		c.awaitCaughtUp(i)
 	}
 	load.check(0)
 	if err := c.backends[0].ReloadPeerTLS(consensus.PeerTLS{}); !errors.Is(err, consensus.ErrInvalidArgument) {
-		t.Errorf("reload of nothing: %v", err)
+		t.Errorf("reload empty settings: got %v, want ErrInvalidArgument", err)
 	}
 }

@@ -88,7 +88,7 @@ func (n *node) handOver(before raft.Status) {
 	if to == consensus.NoLeader {
 		return
 	}
-	n.log.Info("leads no more: not a voter", "successor", to)
+	n.log.Info("stepping down: no longer a voter", "successor", to)
 	n.link.send(&raftpb.Message{
 		Type: raftpb.MsgTimeoutNow.Enum(), From: new(n.self), To: new(to), Term: new(before.GetTerm()),
 	})

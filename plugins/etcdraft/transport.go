@@ -34,7 +34,7 @@ type transport struct {
 	refused atomic.Int64 // unix nanoseconds of the last refusal logged
 
 	listener net.Listener
-	ctx      context.Context // ends with stop
+	ctx      context.Context // cancelled by stop
 	cancel   context.CancelFunc
 	workers  sync.WaitGroup
 
@@ -65,7 +65,7 @@ func newTransport(cfg consensus.StartConfig, queue int, host messageHost, log *s
 	}
 	t.peers.Store(new(map[uint64]*peer))
 	if len(cfg.ClusterID) > maxHelloText {
-		return nil, fmt.Errorf("%w: cluster id of %d bytes", consensus.ErrInvalidArgument, len(cfg.ClusterID))
+		return nil, fmt.Errorf("%w: cluster id is too long (%d bytes)", consensus.ErrInvalidArgument, len(cfg.ClusterID))
 	}
 	if cfg.Peer.TLS != nil {
 		if _, err := peertls.Server(cfg.Peer.TLS); err != nil {
@@ -89,7 +89,7 @@ func (t *transport) start() { t.workers.Go(t.accept) }
 
 func (t *transport) unreachable(peer uint64) { t.host.peerUnreachable(peer) }
 
-// peer returns the peer with this id, nil if there is none.
+// peer returns the peer with this id, or nil if there is none.
 func (t *transport) peer(id uint64) *peer { return (*t.peers.Load())[id] }
 
 // accept takes connections until the listener is closed.
@@ -146,9 +146,9 @@ func (t *transport) serve(conn net.Conn) {
 		return
 	}
 	t.replace(conn, h.from)
-	t.welcome(h.from, h.address, conn)
+	t.addVisitor(h.from, h.address, conn)
 	err = t.receive(secured, h.from)
-	t.farewell(h.from, conn)
+	t.removeVisitor(h.from, conn)
 	if t.ctx.Err() == nil {
 		t.log.Debug("peer connection ended", "peer", h.from, "error", err)
 		t.suspect(h.from, conn)
@@ -211,9 +211,9 @@ func (t *transport) checkHello(h hello) error {
 	case h.cluster != t.cluster:
 		return fmt.Errorf("replica %d belongs to cluster %q, this is cluster %q", h.from, h.cluster, t.cluster)
 	case h.to != t.self:
-		return fmt.Errorf("replica %d looks for replica %d, this is replica %d", h.from, h.to, t.self)
+		return fmt.Errorf("replica %d expects replica %d, but this is replica %d", h.from, h.to, t.self)
 	case h.from == t.self || h.from == consensus.NoLeader:
-		return fmt.Errorf("replica id %d is not a peer's", h.from)
+		return fmt.Errorf("replica id %d is not a valid peer id", h.from)
 	}
 	return nil
 }

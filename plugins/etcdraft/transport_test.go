@@ -78,7 +78,7 @@ func TestEnqueueNeverBlocks(t *testing.T) {
 		p.enqueue(1, m, func(uint64) { reports++ })
 	}
 	if dropped := int(p.dropped.Load()); dropped < 1000 || reports == 0 || reports > dropped {
-		t.Errorf("%d dropped, %d reported", dropped, reports)
+		t.Errorf("got %d drops and %d reports, want at least 1000 drops and some reported", dropped, reports)
 	}
 }
 
@@ -136,8 +136,8 @@ func TestHello(t *testing.T) {
 	}{
 		{"peer", hello{messageConn, 2, 1, "test", ""}, ""},
 		{"foreign cluster", hello{messageConn, 2, 1, "other", ""}, `cluster \"other\"`},
-		{"for another replica", hello{messageConn, 2, 3, "test", ""}, "looks for replica 3"},
-		{"from itself", hello{messageConn, 1, 1, "test", ""}, "not a peer's"},
+		{"for another replica", hello{messageConn, 2, 3, "test", ""}, "expects replica 3"},
+		{"from itself", hello{messageConn, 1, 1, "test", ""}, "not a valid peer id"},
 		{"no kind", hello{9, 2, 1, "test", ""}, "EOF"},
 	}
 	for _, tt := range tests {
@@ -157,7 +157,7 @@ func TestHello(t *testing.T) {
 		})
 	}
 	if err := readAnswer(strings.NewReader("HTTP/1.1 400 Bad Request"), 1); !errors.Is(err, errNotPeer) {
-		t.Errorf("an answer of somebody else: %v", err)
+		t.Errorf("an HTTP response: got %v, want errNotPeer", err)
 	}
 }
 
@@ -216,7 +216,7 @@ func TestReceiveHoldsBackOnePeerOnly(t *testing.T) {
 	}
 	cancel()
 	if err := <-full; !errors.Is(err, context.Canceled) {
-		t.Errorf("a message over the budget: %v", err)
+		t.Errorf("a message over the budget: got %v, want context.Canceled", err)
 	}
 	if n := len(k.inbox.take().messages); n != 3 {
 		t.Errorf("%d messages in the inbox, want 3", n)

@@ -23,7 +23,7 @@ func TestOptions(t *testing.T) {
 		{"null", `null`, nil},
 		{"empty", `{}`, nil},
 		{"all good", `{"log_segment_bytes": 1048576, "peer_queue_length": 64}`, nil},
-		{"no object", `[1]`, []string{""}},
+		{"not an object", `[1]`, []string{""}},
 		{
 			"every problem", `{"log_segment_bytes": 1, "peer_queue_length": "x", "max_inflight_msgs": null, "nonsense": 1}`,
 			[]string{"log_segment_bytes", "max_inflight_msgs", "peer_queue_length", "nonsense"},
@@ -52,11 +52,11 @@ func TestOptions(t *testing.T) {
 	}
 	raw, err := json.Marshal(defaults)
 	if err != nil || len(New().Validate(raw)) > 0 {
-		t.Errorf("the defaults do not pass: %v", New().Validate(raw))
+		t.Errorf("the defaults are invalid: %v", New().Validate(raw))
 	}
 }
 
-func TestTimingKeepsTicksFine(t *testing.T) {
+func TestTimingUsesFineGrainedTicks(t *testing.T) {
 	tests := []struct {
 		in                  consensus.Timing
 		heartbeat, election int
@@ -73,7 +73,7 @@ func TestTimingKeepsTicksFine(t *testing.T) {
 		}
 	}
 	if _, err := newTiming(consensus.Timing{Heartbeat: time.Second, ElectionTimeout: time.Second}); err == nil {
-		t.Error("an election timeout of one heartbeat was taken")
+		t.Error("an election timeout of one heartbeat was accepted")
 	}
 }
 
@@ -103,7 +103,7 @@ func TestProposalsGetTheOutcomeOfTheirOwnEntry(t *testing.T) {
 		commits:  []*raftpb.Entry{entry(5, 4, "\x01z")},
 		want:     []consensus.Outcome{consensus.Unknown, consensus.Unknown}, index: []uint64{0, 0},
 	}, {
-		name:     "appended, and no more is known",
+		name:     "appended but not committed",
 		appended: []*raftpb.Entry{entry(5, 3, "\x01a")},
 		want:     []consensus.Outcome{consensus.Unknown, consensus.Unknown}, index: []uint64{0, 0},
 	}}
@@ -160,7 +160,7 @@ func TestHistoryKnowsTheConfigurationAtAnIndex(t *testing.T) {
 	}
 	h.forget(15)
 	if got := h.at(16).Index; got != 10 || len(h.configs) != 2 {
-		t.Errorf("after forgetting: %d of %d", got, len(h.configs))
+		t.Errorf("after forget: got index %d and %d configurations, want 10 and 2", got, len(h.configs))
 	}
 }
 

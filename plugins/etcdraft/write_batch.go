@@ -46,7 +46,7 @@ func (b *writeBatch) find(group uint64) *seglog.Write {
 	return nil
 }
 
-// hardState returns the hard state in a MsgStorageAppend, nil if it has none.
+// hardState returns the hard state in a MsgStorageAppend, or nil if it has none.
 func hardState(m *raftpb.Message) *seglog.State {
 	if m.GetTerm() == 0 && m.GetVote() == 0 && m.GetCommit() == 0 {
 		return nil

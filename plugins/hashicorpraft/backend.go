@@ -34,7 +34,7 @@ func newBackend() *backend {
 
 type backend struct {
 	fatal   func(error)                              // ends the process; tests replace it
-	openLog func(dir string, o Options) (wal, error) // of the group in dir; tests replace it
+	openLog func(dir string, o Options) (wal, error) // opens the log of the group in dir; tests replace it
 
 	mu      sync.Mutex
 	cfg     consensus.StartConfig
@@ -67,16 +67,16 @@ func (b *backend) Start(_ context.Context, cfg consensus.StartConfig) error {
 	if cfg.Timing.ElectionTimeout == 0 {
 		cfg.Timing = consensus.DefaultTiming()
 	}
-	wrongTiming := checkTiming(cfg.Timing)
+	timingProblems := checkTiming(cfg.Timing)
 	switch {
 	case b.streams != nil || b.stopped:
-		return fmt.Errorf("start: %w: it was started before", consensus.ErrInvalidArgument)
+		return fmt.Errorf("start: %w: the backend was already started", consensus.ErrInvalidArgument)
 	case cfg.ReplicaID == consensus.NoLeader || cfg.DataDir == "":
-		return fmt.Errorf("start: %w: a replica id and a data directory are needed", consensus.ErrInvalidArgument)
+		return fmt.Errorf("start: %w: a replica id and a data directory are required", consensus.ErrInvalidArgument)
 	case err != nil:
 		return fmt.Errorf("start: %w", err)
-	case len(wrongTiming) > 0:
-		return fmt.Errorf("start: %w: %s: %s", consensus.ErrInvalidArgument, wrongTiming[0].Path, wrongTiming[0].Message)
+	case len(timingProblems) > 0:
+		return fmt.Errorf("start: %w: %s: %s", consensus.ErrInvalidArgument, timingProblems[0].Path, timingProblems[0].Message)
 	}
 	s, err := listen(cfg)
 	if err != nil {

@@ -39,7 +39,7 @@ func TestEntries(t *testing.T) {
 		} {
 			entries, err := s.entries(test.from, test.last, test.bytes)
 			if err != nil || len(entries) < test.atLeast || len(entries) > test.atMost {
-				t.Errorf("%+v: %d entries, %v", test, len(entries), err)
+				t.Errorf("%+v: got %d entries, error %v", test, len(entries), err)
 				continue
 			}
 			for i, e := range entries {
@@ -55,7 +55,7 @@ func TestEntries(t *testing.T) {
 		}
 		for _, from := range []uint64{101, 200} {
 			if _, err := s.entries(from, from, 1000); !errors.Is(err, raft.ErrLogNotFound) {
-				t.Errorf("entry %d of 100: %v", from, err)
+				t.Errorf("entry %d of 100: got %v, want raft.ErrLogNotFound", from, err)
 			}
 		}
 	})

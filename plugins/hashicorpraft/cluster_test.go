@@ -349,7 +349,7 @@ func (c *cluster) change(op consensus.ChangeOp, m consensus.Member, done func(co
 		case errors.Is(err, consensus.ErrUnsupported):
 			c.t.Fatal(err)
 		}
-		c.t.Logf("try again: %v", err)
+		c.t.Logf("retrying: %v", err)
 		return false
 	})
 }
@@ -372,7 +372,7 @@ func (c *cluster) add(n *node) {
 	learner := n.member
 	learner.Role = consensus.LearnerMember
 	c.change(consensus.AddLearner, n.member, hasMember(learner))
-	c.eventually("the learner learns", func() bool {
+	c.eventually("the learner knows its role and leader", func() bool {
 		l, _ := n.group.Leadership()
 		return l.Role == consensus.Learner && l.Leader != consensus.NoLeader
 	})

@@ -35,7 +35,7 @@ func TestConfigurationsFollowTheLog(t *testing.T) {
 	want := func(when string, at, index uint64) {
 		t.Helper()
 		if got := s.configurationAt(at); got.index != index {
-			t.Errorf("%s: at %d the members are those of %d, want %d", when, at, got.index, index)
+			t.Errorf("%s: configuration at %d: got index %d, want %d", when, at, got.index, index)
 		}
 	}
 	want("appended", 100, 8)
@@ -46,12 +46,12 @@ func TestConfigurationsFollowTheLog(t *testing.T) {
 	}
 	want("cut off", 100, 4)
 	if s.install(2, 1, configuration{members("1"), 1}) {
-		t.Error("a snapshot below a change of members must be told")
+		t.Error("install below a membership change: got true, want false")
 	}
 	want("a snapshot below", 100, 4)
 	want("a snapshot below", 3, 1)
 	if !s.install(20, 2, configuration{members("1", "5"), 15}) {
-		t.Error("a snapshot above the log is not told apart")
+		t.Error("install past the end of the log: got false, want true")
 	}
 	want("a snapshot above", 100, 15)
 	want("a snapshot above", 20, 15)

@@ -21,9 +21,9 @@ func (g *group) suspect(replica uint64) {
 	}
 }
 
-// succeed abandons a dead leader without waiting for the library's heartbeat timer, which
+// replaceDeadLeaders abandons a dead leader without waiting for the library's heartbeat timer, which
 // fires once every one to two timeouts and so can take three.
-func (g *group) succeed() {
+func (g *group) replaceDeadLeaders() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	g.running.Go(func() {
@@ -84,7 +84,7 @@ func (g *group) awaitTurn(gone uint64, changed <-chan struct{}) bool {
 		g.raft.RegisterObserver(observer)
 		defer g.raft.DeregisterObserver(observer)
 	}
-	if !g.stillGone(changed, time.Until(g.raft.LastContact().Add(leaderLease(g.b.cfg.Timing)))) {
+	if !g.unchangedFor(changed, time.Until(g.raft.LastContact().Add(leaderLease(g.b.cfg.Timing)))) {
 		return false
 	}
 	select {
@@ -105,12 +105,12 @@ func (g *group) hurry(changed <-chan struct{}) {
 	hurried.HeartbeatTimeout = leaderLease(g.b.cfg.Timing)
 	g.reload(hurried)
 	defer g.reload(g.timing)
-	g.stillGone(changed, g.b.cfg.Timing.ElectionTimeout)
+	g.unchangedFor(changed, g.b.cfg.Timing.ElectionTimeout)
 }
 
-// stillGone waits, and returns false if the leadership changes meanwhile or the
+// unchangedFor waits, and returns false if the leadership changes meanwhile or the
 // group is closed.
-func (g *group) stillGone(changed <-chan struct{}, wait time.Duration) bool {
+func (g *group) unchangedFor(changed <-chan struct{}, wait time.Duration) bool {
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
 	select {
@@ -125,7 +125,7 @@ func (g *group) stillGone(changed <-chan struct{}, wait time.Duration) bool {
 
 func (g *group) reload(timing raft.ReloadableConfig) {
 	if err := g.raft.ReloadConfig(timing); err != nil {
-		slog.Warn("change the heartbeat time-out", "component", "raft", "error", err)
+		slog.Warn("cannot change the heartbeat timeout", "component", "raft", "error", err)
 	}
 }
 

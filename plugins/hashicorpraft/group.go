@@ -23,13 +23,13 @@ import (
 
 const (
 	defaultRetainEntries = 5_000
-	maxReadIndexes       = 64 // at a time
+	maxReadIndexes       = 64 // concurrent ReadIndex calls
 )
 
 // group is the backend's only replicated log.
 //
-// It runs five goroutines besides the library's: watch publishes leadership, pulse probes
-// the library's main loop, succeed reacts to a dead leader, and the proposer's submit and
+// It runs five goroutines in addition to the library's: watch publishes leadership, pulse probes
+// the library's main loop, replaceDeadLeaders reacts to a dead leader, and the proposer's submit and
 // complete forward and answer proposals.
 type group struct {
 	b    *backend
@@ -46,11 +46,11 @@ type group struct {
 	wish      *snapshot.Wish
 
 	timing    raft.ReloadableConfig // the normal timing, which hurry overrides briefly
-	suspected chan uint64           // a replica without connections, for succeed
+	suspected chan uint64           // replicas that have disconnected, for replaceDeadLeaders
 	observed  chan raft.Observation // wakes watch
 	stopWatch chan struct{}
-	running   sync.WaitGroup // watch, pulse, submit and succeed
-	verifying chan struct{}  // slots
+	running   sync.WaitGroup // watch, pulse, submit and replaceDeadLeaders
+	verifying chan struct{}  // limits concurrent ReadIndex calls
 	changing  chan struct{}  // one membership change at a time
 	failed    chan struct{}  // closed when the group must be opened again
 	failing   sync.Once
@@ -58,7 +58,7 @@ type group struct {
 	closing   sync.Once
 	closeErr  error
 
-	lastTurn, lastLook         atomic.Int64 // of the library's main loop, and of watch; unix nanoseconds
+	lastTurn, lastPoll         atomic.Int64 // when the library's main loop and watch last ran, in Unix nanoseconds
 	leadersGone, leaderChanges atomic.Uint64
 	bytes                      atomic.Uint64 // approximate size of the entries committed since the newest snapshot
 
@@ -78,7 +78,7 @@ func newGroup(b *backend, spec consensus.GroupSpec) *group {
 		verifying: make(chan struct{}, maxReadIndexes), changing: make(chan struct{}, 1), failed: make(chan struct{}),
 	}
 	g.turned()
-	g.lastLook.Store(time.Now().UnixNano())
+	g.lastPoll.Store(time.Now().UnixNano())
 	return g
 }
 
@@ -113,11 +113,11 @@ var _ consensus.Failer = (*group)(nil)
 // Failed implements consensus.Failer.
 func (g *group) Failed() <-chan struct{} { return g.failed }
 
-// Err implements consensus.Failer. There is one reason: see store.install.
+// Err implements consensus.Failer. For the only possible cause, see store.install.
 func (g *group) Err() error {
 	select {
 	case <-g.failed:
-		return errors.New("the group must be opened again: a snapshot was installed below a change of members")
+		return errors.New("the group must be reopened: an installed snapshot predates a membership change")
 	default:
 		return nil
 	}

@@ -69,14 +69,14 @@ func TestFailedWriteIsFatal(t *testing.T) {
 		return <-results
 	}
 	if r := propose(); r.Outcome != consensus.Committed {
-		t.Fatalf("before the failure: %+v", r)
+		t.Fatalf("before the failure: got %+v, want Committed", r)
 	}
 	broken.Store(true)
 	if r := propose(); r.Outcome != consensus.Unknown || !errors.Is(r.Err, consensus.ErrStorageFailed) {
-		t.Fatalf("the write that failed: %+v", r)
+		t.Fatalf("failed write: got %+v, want Unknown with ErrStorageFailed", r)
 	}
 	if err := <-fatal; !errors.Is(err, errDisk) {
-		t.Fatalf("fatal: %v", err)
+		t.Fatalf("fatal: got %v, want errDisk", err)
 	}
 	broken.Store(false) // the disk may seem to work again, and must not be trusted
 	if r := propose(); r.Outcome == consensus.Committed {
@@ -99,7 +99,7 @@ func TestOneGroup(t *testing.T) {
 	}
 	spec.ID = 2
 	if _, err := b.OpenGroup(t.Context(), spec); !errors.Is(err, consensus.ErrGroupLimit) {
-		t.Fatalf("a second group: %v", err)
+		t.Fatalf("a second group: got %v, want ErrGroupLimit", err)
 	}
 	if err := b.Stop(t.Context()); err != nil {
 		t.Fatal(err)

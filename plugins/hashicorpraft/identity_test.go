@@ -118,15 +118,15 @@ func TestCertificateOfAnotherReplica(t *testing.T) {
 		from, to *consensus.PeerTLS
 		want     bool
 	}{
-		{"its own", ca.issue("replica-1.c"), two, true},
-		{"nobody's", ca.issue("brokers"), ca.issue("brokers"), true},
-		{"another cluster's", ca.issue("replica-9.d"), two, true},
+		{"matching names", ca.issue("replica-1.c"), two, true},
+		{"no replica names", ca.issue("brokers"), ca.issue("brokers"), true},
+		{"name from another cluster", ca.issue("replica-9.d"), two, true},
 		{"two names", ca.issue("replica-9.c", "replica-1.c"), two, true},
-		{"the dialler's is another's", ca.issue("replica-3.c"), two, false},
-		{"the listener's is another's", ca.issue("replica-1.c"), ca.issue("replica-3.c"), false},
-		{"names configured, and none of a replica", allow(ca.issue("brokers"), "brokers"), allow(ca.issue("brokers"), "brokers"), false},
+		{"dialer has another replica's certificate", ca.issue("replica-3.c"), two, false},
+		{"listener has another replica's certificate", ca.issue("replica-1.c"), ca.issue("replica-3.c"), false},
+		{"names configured, replica name missing", allow(ca.issue("brokers"), "brokers"), allow(ca.issue("brokers"), "brokers"), false},
 		{"names configured", allow(ca.issue("brokers", "replica-1.c"), "brokers"), allow(ca.issue("brokers", "replica-2.c"), "brokers"), true},
-		{"another authority's", newAuthority(t).issue("replica-1.c"), two, false},
+		{"untrusted CA", newAuthority(t).issue("replica-1.c"), two, false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -143,13 +143,13 @@ func TestReloadPeerTLS(t *testing.T) {
 	before, after := newAuthority(t), newAuthority(t)
 	from, to := listenAs(t, 1, before.issue("replica-1.c")), listenAs(t, 2, before.issue("replica-2.c"))
 	if !connects(t, from, to) {
-		t.Fatal("not connected in the first place")
+		t.Fatal("cannot connect before the reload")
 	}
 	if err := to.reload(consensus.PeerTLS{CA: []byte("x")}); err == nil {
-		t.Error("nonsense was taken")
+		t.Error("an invalid CA was accepted")
 	}
 	if !connects(t, from, to) {
-		t.Error("not connected after nonsense was refused")
+		t.Error("cannot connect after a rejected reload")
 	}
 	if err := to.reload(*after.issue("replica-2.c")); err != nil {
 		t.Fatal(err)

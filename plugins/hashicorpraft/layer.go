@@ -24,13 +24,13 @@ type layer struct {
 	owner    func(raft.ServerAddress) uint64
 	lost     func(replica uint64) // called when a replica's last connection closes; must not block; may be nil
 	accepted chan net.Conn
-	ctx      context.Context // ends with cut
+	ctx      context.Context // cancelled by cut
 	cancel   context.CancelFunc
 	closing  sync.Once
 	closed   chan struct{}
 
 	mu    sync.Mutex
-	conns map[net.Conn]struct{} // accepted and dialled, and not closed
+	conns map[net.Conn]struct{} // open connections in both directions
 }
 
 var _ raft.StreamLayer = (*layer)(nil)
@@ -106,7 +106,7 @@ func (l *layer) hold(conn net.Conn) *held {
 	defer l.mu.Unlock()
 	l.conns[conn] = struct{}{}
 	if l.ctx.Err() != nil {
-		_ = conn.Close() // too late; its user gets an error
+		_ = conn.Close() // already shut down; its user gets an error
 	}
 	return &held{Conn: conn, layer: l}
 }

@@ -28,7 +28,7 @@ const (
 // openLog opens the log in dir with the store that created it. A new log uses the store
 // that o selects.
 func openLog(dir string, o Options) (wal, error) {
-	made, err := madeWith(dir)
+	made, err := storeOf(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +42,7 @@ func openLog(dir string, o Options) (wal, error) {
 			return nil, fmt.Errorf("%w: %w", consensus.ErrStorageFailed, err)
 		}
 	case o.LogStore != "" && o.LogStore != made:
-		return nil, fmt.Errorf("%w: the log in %s was made with log_store %s, and %s is asked for: ask for %[3]s, or begin with an empty directory",
+		return nil, fmt.Errorf("%w: the log in %s was created with log_store %s, but %s is configured: set it to %[3]s, or start with an empty directory",
 			consensus.ErrDataIncompatible, dir, made, o.LogStore)
 	}
 	open := openSegmentLog
@@ -56,9 +56,9 @@ func openLog(dir string, o Options) (wal, error) {
 	return w, nil
 }
 
-// madeWith returns the store that created the log in dir, or "" if there is no log. A log
+// storeOf returns the store that created the log in dir, or "" if there is no log. A log
 // without the marker file predates seglog support.
-func madeWith(dir string) (string, error) {
+func storeOf(dir string) (string, error) {
 	b, err := os.ReadFile(filepath.Join(dir, storeMark))
 	switch name := strings.TrimSuffix(string(b), "\n"); {
 	case err == nil && (name == storeSegments || name == storeRaftWAL):
@@ -78,5 +78,5 @@ func madeWith(dir string) (string, error) {
 	case slices.ContainsFunc(files, func(f os.DirEntry) bool { return f.Name() == metadb.FileName }):
 		return storeRaftWAL, nil
 	}
-	return "", fmt.Errorf("%w: there is a log in %s, and no %s that says what made it", consensus.ErrStorageFailed, dir, storeMark)
+	return "", fmt.Errorf("%w: %s contains a log, but its %s file is missing", consensus.ErrStorageFailed, dir, storeMark)
 }

@@ -13,7 +13,7 @@ func (g *group) LoopAge() (loop, sync time.Duration) {
 	if since := g.store.writing.Load(); since != 0 {
 		sync = time.Duration(now - since)
 	}
-	return time.Duration(now - min(g.lastTurn.Load(), g.lastLook.Load())), sync
+	return time.Duration(now - min(g.lastTurn.Load(), g.lastPoll.Load())), sync
 }
 
 func (g *group) turned() { g.lastTurn.Store(time.Now().UnixNano()) }
@@ -29,7 +29,7 @@ func (g *group) pulse() {
 		case <-g.stopWatch:
 			return
 		}
-		if err := g.raft.BootstrapCluster(raft.Configuration{}).Error(); err != raft.ErrRaftShutdown { //nolint:errorlint // the library's own, unwrapped
+		if err := g.raft.BootstrapCluster(raft.Configuration{}).Error(); err != raft.ErrRaftShutdown { //nolint:errorlint // the library never wraps it
 			g.turned()
 		}
 	}

@@ -60,7 +60,7 @@ func serverOf(c raft.Configuration, replica uint64) (raft.Server, bool) {
 	return c.Servers[i], true
 }
 
-// Members returns the newest configuration in the log here, which is the one in
+// Members returns the newest configuration in the local log, which is the one in
 // force; it is Pending until it is committed.
 func (g *group) Members() consensus.Membership {
 	current := g.store.configuration()
@@ -143,7 +143,7 @@ func (g *group) plan(current configuration, expect uint64, changes []consensus.C
 		return nil, fmt.Errorf("%w: no change", consensus.ErrInvalidArgument)
 	}
 	if expect != current.index {
-		return nil, fmt.Errorf("%w: it is at %d, not %d", consensus.ErrStaleConfig, current.index, expect)
+		return nil, fmt.Errorf("%w: the configuration index is %d, not %d", consensus.ErrStaleConfig, current.index, expect)
 	}
 	if g.pending(current) {
 		return nil, consensus.ErrConfigPending
@@ -204,7 +204,7 @@ func (g *group) changeError(err error, expect uint64) error {
 		return consensus.ErrShuttingDown
 	}
 	if now := g.store.configuration().index; now != expect {
-		return fmt.Errorf("%w: it is at %d, not %d", consensus.ErrStaleConfig, now, expect)
+		return fmt.Errorf("%w: the configuration index is %d, not %d", consensus.ErrStaleConfig, now, expect)
 	}
 	return fmt.Errorf("%w: %w", consensus.ErrInvalidArgument, err) // such as the last voter's demotion
 }

@@ -25,10 +25,10 @@ func TestGrow(t *testing.T) {
 
 	second := c.start(2, 2).open(consensus.OpenJoin)
 	if l, _ := second.group.Leadership(); l.Term != 0 || l.Role != consensus.Follower {
-		t.Errorf("waiting to be added: %+v", l)
+		t.Errorf("leadership before joining: got %+v, want a follower in term 0", l)
 	}
 	if m := second.group.Members(); len(m.Members) != 0 {
-		t.Errorf("waiting to be added: %+v", m)
+		t.Errorf("members before joining: got %+v, want none", m)
 	}
 	c.add(second)
 	c.more(50)
@@ -38,7 +38,7 @@ func TestGrow(t *testing.T) {
 	stop()
 	c.check()
 	for _, n := range c.all() {
-		c.eventually("all know the members", func() bool {
+		c.eventually("all replicas know the members", func() bool {
 			m := n.group.Members()
 			return hasMember(first.member)(m) && hasMember(second.member)(m) && hasMember(third.member)(m) && !m.Pending
 		})
@@ -57,7 +57,7 @@ func TestGrow(t *testing.T) {
 		t.Fatal(err)
 	}
 	if m := g.Members(); !hasMember(third.member)(m) || m.ConfigIndex != first.group.Members().ConfigIndex {
-		t.Errorf("after a restart: %+v", m)
+		t.Errorf("the membership changed across a restart: %+v", m)
 	}
 	if err := again.Stop(context.Background()); err != nil {
 		t.Fatal(err)
@@ -78,7 +78,7 @@ func TestReplaceEveryNodeUnderLoad(t *testing.T) {
 		leader.save()
 		c.add(fresh)
 		c.remove(old)
-		c.eventually("the removed replica knows", old.is(consensus.Removed))
+		c.eventually("the replica learns of its removal", old.is(consensus.Removed))
 		old.end()
 		c.more(20)
 	}
@@ -86,7 +86,7 @@ func TestReplaceEveryNodeUnderLoad(t *testing.T) {
 	c.check()
 	leader, _ := c.leader()
 	if m := leader.group.Members(); len(m.Members) != 3 || !hasMember(c.nodes[11].member)(m) || c.nodes[11].member.BrokerID != 1 {
-		t.Errorf("members in the end: %+v", m)
+		t.Errorf("got members %+v, want the three replacements", m)
 	}
 }
 
@@ -106,18 +106,18 @@ func TestRemoveTheLeaderAndADeadFollower(t *testing.T) {
 	c.more(20)
 	old, at := c.leader()
 	c.remove(old)
-	c.eventually("the removed leader knows", old.is(consensus.Removed))
+	c.eventually("the leader learns of its removal", old.is(consensus.Removed))
 	c.more(20)
 	if _, now := c.leader(); now.Term <= at.Term || now.Leader == at.Leader {
-		t.Errorf("after %+v was removed: %+v", at, now)
+		t.Errorf("after removing leader %+v: got %+v, want a new leader and term", at, now)
 	}
 	if _, _, err := old.group.ReadIndex(t.Context()); !errors.Is(err, consensus.ErrNotLeader) {
-		t.Errorf("a read index of a removed leader: %v", err)
+		t.Errorf("ReadIndex on a removed leader: got %v, want ErrNotLeader", err)
 	}
 	stop()
 	c.check()
 	if l, _ := old.group.Leadership(); l.Role != consensus.Removed {
-		t.Errorf("the removed leader is not quiet: %+v", l)
+		t.Errorf("removed leader: got %+v, want role Removed", l)
 	}
 }
 
@@ -138,13 +138,13 @@ func TestChangesThatAreRefused(t *testing.T) {
 		{"an older configuration", here + 1, []consensus.Change{{Op: consensus.AddLearner, Member: learner}}, consensus.ErrStaleConfig},
 		{"no configuration", 0, []consensus.Change{{Op: consensus.AddLearner, Member: learner}}, consensus.ErrStaleConfig},
 		{"a learner without an address", here, []consensus.Change{{Op: consensus.AddLearner, Member: consensus.Member{ReplicaID: 9}}}, consensus.ErrInvalidArgument},
-		{"a member again", here, []consensus.Change{{Op: consensus.AddLearner, Member: n.member}}, consensus.ErrInvalidArgument},
-		{"a member's address again", here, []consensus.Change{{Op: consensus.AddLearner, Member: consensus.Member{ReplicaID: 9, Address: n.member.Address}}}, consensus.ErrInvalidArgument},
-		{"a stranger's promotion", here, []consensus.Change{{Op: consensus.Promote, Member: learner}}, consensus.ErrInvalidArgument},
+		{"duplicate member", here, []consensus.Change{{Op: consensus.AddLearner, Member: n.member}}, consensus.ErrInvalidArgument},
+		{"duplicate address", here, []consensus.Change{{Op: consensus.AddLearner, Member: consensus.Member{ReplicaID: 9, Address: n.member.Address}}}, consensus.ErrInvalidArgument},
+		{"a non-member's promotion", here, []consensus.Change{{Op: consensus.Promote, Member: learner}}, consensus.ErrInvalidArgument},
 		{"a voter's promotion", here, []consensus.Change{{Op: consensus.Promote, Member: n.member}}, consensus.ErrInvalidArgument},
 		{"the last voter's demotion", here, []consensus.Change{{Op: consensus.Demote, Member: n.member}}, consensus.ErrInvalidArgument},
 		{"the last voter's removal", here, []consensus.Change{{Op: consensus.Remove, Member: n.member}}, consensus.ErrInvalidArgument},
-		{"what is no change", here, []consensus.Change{{Member: n.member}}, consensus.ErrInvalidArgument},
+		{"missing operation", here, []consensus.Change{{Member: n.member}}, consensus.ErrInvalidArgument},
 	}
 	for _, tt := range tests {
 		if _, err := n.group.ChangeMembers(t.Context(), tt.expect, tt.changes); !errors.Is(err, tt.want) {
@@ -167,7 +167,7 @@ func TestDemoteMoveAndPending(t *testing.T) {
 	learner := other.member
 	learner.Role = consensus.LearnerMember
 	c.change(consensus.Demote, consensus.Member{ReplicaID: learner.ReplicaID}, hasMember(learner))
-	c.eventually("the demoted knows", other.is(consensus.Learner))
+	c.eventually("the replica learns of its demotion", other.is(consensus.Learner))
 	c.more(10)
 	moved := learner
 	moved.Address = "127.0.0.1:1" // nothing is listening there

@@ -29,14 +29,14 @@ func TestJoinBySnapshotIsNotRemoved(t *testing.T) {
 			t.Fatal(err)
 		}
 		if m := n.group.Members(); len(m.Members) != 1 || m.Members[0].ReplicaID != 1 {
-			t.Fatalf("after the snapshot: %+v", m)
+			t.Fatalf("members after the snapshot: got %+v, want only replica 1", m)
 		}
 		if role := n.group.passiveRole(); role != consensus.Follower {
-			t.Errorf("after a snapshot without it, a replica that joins is %s, want %s", role, consensus.Follower)
+			t.Errorf("role after a snapshot that predates the join: got %s, want %s", role, consensus.Follower)
 		}
-		n = n.again()
+		n = n.restart()
 		if role := n.group.passiveRole(); role != consensus.Follower {
-			t.Errorf("and after a restart it is %s", role)
+			t.Errorf("role after a restart: got %s, want follower", role)
 		}
 		n.end()
 	})
@@ -53,26 +53,26 @@ func TestRemovedIsRememberedWithoutTheLog(t *testing.T) {
 		stop()
 		old, _ := c.leader()
 		c.remove(old)
-		c.eventually("the removed leader knows", old.is(consensus.Removed))
+		c.eventually("the leader learns of its removal", old.is(consensus.Removed))
 		c.eventually("it has applied its removal", func() bool {
 			old.mu.Lock()
 			defer old.mu.Unlock()
 			return old.state.Index >= old.group.Members().ConfigIndex
 		})
 		old.save()
-		old = old.again()
+		old = old.restart()
 		if first, _ := old.group.store.firstReadable(); first < 3 {
 			t.Fatalf("the log still begins at %d", first)
 		}
 		if role := old.group.passiveRole(); role != consensus.Removed {
-			t.Errorf("after a restart on a log that begins behind its removal it is %s", role)
+			t.Errorf("role after compaction and a restart: got %s, want removed", role)
 		}
 		old.end()
 	})
 }
 
-// again restarts n on the same data.
-func (n *node) again() *node {
+// restart restarts n on the same data.
+func (n *node) restart() *node {
 	n.c.t.Helper()
 	n.end()
 	next := &node{c: n.c, backend: newBackend(), member: n.member, state: state{Counts: map[string]int{}}}

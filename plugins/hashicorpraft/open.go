@@ -67,7 +67,7 @@ func (g *group) recover() error {
 func (g *group) checkSelf() error {
 	server, known := serverOf(g.store.configuration().Configuration, g.b.cfg.ReplicaID)
 	if known && server.ID != g.self {
-		return fmt.Errorf("%w: the members have replica %s, this one is %s", consensus.ErrDataIncompatible, server.ID, g.self)
+		return fmt.Errorf("%w: the configuration lists this replica as %s, not %s", consensus.ErrDataIncompatible, server.ID, g.self)
 	}
 	return nil
 }
@@ -88,7 +88,7 @@ func (g *group) bootstrap() error {
 	var c raft.Configuration
 	for _, m := range g.spec.Members {
 		if m.ReplicaID == consensus.NoLeader || m.Role != consensus.Voter {
-			return fmt.Errorf("%w: a first member must be a voter with an id: %+v", consensus.ErrInvalidArgument, m)
+			return fmt.Errorf("%w: an initial member must be a voter with an id: %+v", consensus.ErrInvalidArgument, m)
 		}
 		address := m.Address
 		if m.ReplicaID == g.b.cfg.ReplicaID {
@@ -125,11 +125,11 @@ func (g *group) launch() error {
 		}
 		return false
 	}))
-	g.look()
+	g.poll()
 	g.running.Go(g.watch)
 	g.running.Go(g.pulse)
 	g.running.Go(func() { g.proposer.submit(r) })
-	g.running.Go(g.succeed)
+	g.running.Go(g.replaceDeadLeaders)
 	go g.proposer.complete() // may be stuck in a future that is never answered; see close
 	return nil
 }

@@ -52,7 +52,7 @@ func parseOptions(raw json.RawMessage) (Options, error) {
 	return o, options.Error(problems)
 }
 
-// raftConfig maps what the host asked for onto the library's settings.
+// raftConfig maps the host's configuration onto the library's settings.
 //
 // Heartbeats go out every HeartbeatTimeout/10, whatever Timing.Heartbeat says.
 // The library's own snapshots are switched off by an interval that never ends.

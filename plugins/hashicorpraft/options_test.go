@@ -17,17 +17,17 @@ func TestLeaderLease(t *testing.T) {
 		name        string
 		asked, want time.Duration
 	}{
-		{"nothing was asked for", 0, election / 2},
-		{"less", 50 * time.Millisecond, 50 * time.Millisecond},
-		{"more than it may be", time.Second, election},
+		{"default", 0, election / 2},
+		{"shorter than the default", 50 * time.Millisecond, 50 * time.Millisecond},
+		{"above the maximum", time.Second, election},
 	} {
 		cfg := consensus.StartConfig{ReplicaID: 1, Timing: consensus.Timing{Heartbeat: 20 * time.Millisecond, ElectionTimeout: election, LeaderLease: test.asked}}
 		c := raftConfig(cfg, DefaultOptions())
 		if c.LeaderLeaseTimeout != test.want {
-			t.Errorf("%s: a lease of %s, want %s", test.name, c.LeaderLeaseTimeout, test.want)
+			t.Errorf("%s: got lease %s, want %s", test.name, c.LeaderLeaseTimeout, test.want)
 		}
 		if err := raft.ValidateConfig(c); err != nil {
-			t.Errorf("%s: the library refuses: %v", test.name, err)
+			t.Errorf("%s: ValidateConfig: %v", test.name, err)
 		}
 	}
 }

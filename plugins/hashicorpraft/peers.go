@@ -36,7 +36,7 @@ type peers struct {
 }
 
 type peer struct {
-	term      uint64 // of the latest request; progress resets when it changes
+	term      uint64 // term of the latest request; progress resets when it changes
 	agreed    bool   // the peer has accepted an entry in this term
 	match     uint64
 	confirmed uint64 // latest round in which the peer acknowledged this leader
@@ -52,7 +52,7 @@ func newPeers(log *slog.Logger) *peers {
 	return &peers{log: log, byID: map[raft.ServerID]*peer{}, answered: make(chan struct{})}
 }
 
-func (p *peers) ofLocked(id raft.ServerID) *peer {
+func (p *peers) peerLocked(id raft.ServerID) *peer {
 	one := p.byID[id]
 	if one == nil {
 		one = &peer{state: stateProbe}
@@ -66,10 +66,10 @@ func (p *peers) ofLocked(id raft.ServerID) *peer {
 // A leader's first request in a term carries an entry of that term. Once one has
 // succeeded, the peer's last index is also in the leader's log.
 func (p *peers) appended(id raft.ServerID, round uint64, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, err error) {
-	p.say(id, err)
+	p.logReachability(id, err)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	one := p.ofLocked(id)
+	one := p.peerLocked(id)
 	if one.failing = err != nil; one.failing {
 		one.failures++
 		return
@@ -88,7 +88,7 @@ func (p *peers) appended(id raft.ServerID, round uint64, req *raft.AppendEntries
 		one.match = max(one.match, resp.LastLog)
 	}
 	one.confirmed = max(one.confirmed, round)
-	p.toldLocked()
+	p.notifyLocked()
 }
 
 // matched records that a peer accepted a pipelined request. Its round is unknown, so it
@@ -96,11 +96,11 @@ func (p *peers) appended(id raft.ServerID, round uint64, req *raft.AppendEntries
 func (p *peers) matched(id raft.ServerID, req *raft.AppendEntriesRequest) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	one := p.ofLocked(id)
+	one := p.peerLocked(id)
 	one.contact = time.Now()
 	if n := len(req.Entries); n > 0 && req.Term == one.term {
 		one.agreed, one.match = true, max(one.match, req.Entries[n-1].Index)
-		p.toldLocked()
+		p.notifyLocked()
 	}
 }
 
@@ -115,8 +115,8 @@ func (p *peers) matchOf(id raft.ServerID, term uint64) (uint64, <-chan struct{})
 	return 0, p.answered
 }
 
-// toldLocked wakes the goroutines waiting for a response.
-func (p *peers) toldLocked() {
+// notifyLocked wakes the goroutines waiting for a response.
+func (p *peers) notifyLocked() {
 	close(p.answered)
 	p.answered = make(chan struct{})
 }
@@ -124,13 +124,13 @@ func (p *peers) toldLocked() {
 func (p *peers) setState(id raft.ServerID, state string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.ofLocked(id).state = state
+	p.peerLocked(id).state = state
 }
 
 func (p *peers) snapshotSent(id raft.ServerID, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	one := p.ofLocked(id)
+	one := p.peerLocked(id)
 	one.state = stateProbe
 	if ok {
 		one.snapshots++
@@ -187,7 +187,7 @@ func (p *peers) status(servers []raft.Server, self raft.ServerID, term uint64) [
 		if s.ID == self {
 			continue
 		}
-		status := consensus.PeerStatus{ReplicaID: replicaID(s.ID), State: stateProbe, LastContact: -1} // never
+		status := consensus.PeerStatus{ReplicaID: replicaID(s.ID), State: stateProbe, LastContact: -1} // -1 means never
 		if one := p.byID[s.ID]; one != nil {
 			status.State = one.state
 			if one.term == term && one.agreed {

@@ -28,15 +28,15 @@ func TestConfirmed(t *testing.T) {
 		with func(p *peers)
 		want int
 	}{
-		{"nobody", func(*peers) {}, 0},
+		{"no requests", func(*peers) {}, 0},
 		{"a voter", func(p *peers) { answer(p, "2", 5, 1) }, 1},
 		{"two voters, one later", func(p *peers) { answer(p, "2", 5, 1); answer(p, "3", 7, 1) }, 2},
 		{"a learner", func(p *peers) { answer(p, "4", 5, 1) }, 0},
-		{"an answer to what was sent before", func(p *peers) { answer(p, "2", 4, 1) }, 0},
-		{"one that refuses", func(p *peers) {
+		{"a response from an earlier round", func(p *peers) { answer(p, "2", 4, 1) }, 0},
+		{"a rejection", func(p *peers) {
 			p.appended("2", 5, &raft.AppendEntriesRequest{Term: 1}, &raft.AppendEntriesResponse{Term: 1}, nil)
 		}, 0},
-		{"one of a later term", func(p *peers) {
+		{"a response from a later term", func(p *peers) {
 			p.appended("2", 5, &raft.AppendEntriesRequest{Term: 1}, &raft.AppendEntriesResponse{Term: 2, Success: true}, nil)
 		}, 0},
 		{"no answer", func(p *peers) {
@@ -63,13 +63,13 @@ func TestPeerStatus(t *testing.T) {
 	got := p.status(servers, "1", 4)
 	if len(got) != 2 || got[0].ReplicaID != 2 || got[0].Match != 0 || got[0].State != stateUnreachable ||
 		got[1].ReplicaID != 3 || got[1].Match != 10 || got[1].Next != 11 || got[1].State != stateReplicate {
-		t.Errorf("got %+v", got)
+		t.Errorf("got %+v, want replica 2 unreachable and replica 3 replicating at 10", got)
 	}
 	if later := p.status(servers, "1", 5); later[1].Match != 0 {
-		t.Errorf("in a later term: %+v", later)
+		t.Errorf("in a later term: got %+v, want match 0", later)
 	}
 	if best, ok := p.best(servers, "1"); !ok || best.ID != "3" {
-		t.Errorf("the best is %+v", best)
+		t.Errorf("got best voter %+v, want replica 3", best)
 	}
 }
 
@@ -93,7 +93,7 @@ func TestReadIndexIsConfirmed(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if index, _, err := leader.group.ReadIndex(ctx); err == nil {
-		t.Errorf("without a quorum: %d", index)
+		t.Errorf("ReadIndex without a quorum: got %d, want an error", index)
 	}
 }
 
@@ -116,7 +116,7 @@ func TestLoopAge(t *testing.T) {
 		return loop > 200*time.Millisecond && sync > 200*time.Millisecond
 	})
 	close(release)
-	c.eventually("the loop turns again", func() bool {
+	c.eventually("the loop resumes", func() bool {
 		loop, sync := n.group.LoopAge()
 		return loop < 100*time.Millisecond && sync == 0
 	})

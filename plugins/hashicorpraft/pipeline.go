@@ -33,7 +33,7 @@ type pipeline struct {
 	peers   *peers
 	answers chan raft.AppendFuture
 	once    sync.Once
-	closed  chan struct{} // by the sender
+	closed  chan struct{} // closed by the sender
 }
 
 // relay forwards responses in order until one fails or the pipeline is closed.

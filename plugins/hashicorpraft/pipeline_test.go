@@ -52,7 +52,7 @@ func TestPipelineEndsWhileTheSenderWaitsForRoom(t *testing.T) {
 	select {
 	case <-ended:
 	case <-time.After(patience):
-		t.Error("the sender waits for ever")
+		t.Error("the sender is still blocked")
 	}
 	if err := p.Close(); err != nil {
 		t.Error(err)
@@ -60,7 +60,7 @@ func TestPipelineEndsWhileTheSenderWaitsForRoom(t *testing.T) {
 }
 
 // Entries that a peer accepts through a pipeline are tracked, and responses arrive in order.
-func TestPipelineTellsWhatMatches(t *testing.T) {
+func TestPipelineTracksMatchIndex(t *testing.T) {
 	t.Parallel()
 	from, to := listenFor(t, "c"), listenFor(t, "c")
 	sender, receiver := transportOver(t, from), transportOver(t, to)
@@ -88,7 +88,7 @@ func TestPipelineTellsWhatMatches(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := (<-p.Consumer()).Request(); got != req {
-			t.Fatalf("answer to %+v, want %+v", got, req)
+			t.Fatalf("got a response to %+v, want %+v", got, req)
 		}
 	}
 	if err := p.Close(); err != nil {
@@ -96,7 +96,7 @@ func TestPipelineTellsWhatMatches(t *testing.T) {
 	}
 	server := raft.Server{ID: "2", Suffrage: raft.Voter}
 	if got := sender.peers.status([]raft.Server{server}, "1", 3)[0]; got.Match != 20 || got.State != stateProbe {
-		t.Errorf("after a pipeline up to 20: %+v", got)
+		t.Errorf("got status %+v, want match 20 in the probe state", got)
 	}
 }
 

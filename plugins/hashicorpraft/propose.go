@@ -37,7 +37,7 @@ func (g *group) canPropose(term uint64) error {
 	case l.Role != consensus.Leader && l.Role != consensus.LeaderReady:
 		return consensus.ErrNotLeader
 	case l.Term != term:
-		return fmt.Errorf("%w: it is %d, not %d", consensus.ErrTermMismatch, l.Term, term)
+		return fmt.Errorf("%w: the term is %d, not %d", consensus.ErrTermMismatch, l.Term, term)
 	case l.Role == consensus.Leader:
 		return consensus.ErrLeaderNotReady
 	}

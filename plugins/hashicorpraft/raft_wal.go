@@ -136,7 +136,7 @@ func (f filer) Open(info types.SegmentInfo) (types.SegmentReader, error) {
 		return nil, fmt.Errorf("read segment of entry %d: %w", info.BaseIndex, err)
 	}
 	if last := r.LastIndex(); last < info.MaxIndex {
-		return nil, errors.Join(fmt.Errorf("%w: the segment of entry %d should end at %d, and ends at %d",
+		return nil, errors.Join(fmt.Errorf("%w: the segment of entry %d should end at %d, but ends at %d",
 			types.ErrCorrupt, info.BaseIndex, info.MaxIndex, last), r.Close())
 	}
 	return r, nil

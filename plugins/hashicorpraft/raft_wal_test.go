@@ -9,7 +9,7 @@ import (
 
 // raft-wal trusts the data it reads, which a previous process may have failed to sync. Its active files are therefore
 // rewritten before it opens them.
-func TestRaftWALIsWrittenAgainBeforeItIsRead(t *testing.T) {
+func TestRaftWALIsRewrittenOnOpen(t *testing.T) {
 	dir := t.TempDir()
 	s := openStore(t, storeRaftWAL, dir)
 	fill(t, s, 1, 20, 1)
@@ -30,7 +30,7 @@ func TestRaftWALIsWrittenAgainBeforeItIsRead(t *testing.T) {
 	wantTerms(t, s, 1, 20, func(uint64) uint64 { return 1 })
 	for _, f := range files {
 		if info, err := os.Stat(f); err != nil || !info.ModTime().After(past) {
-			t.Errorf("%s was not written again: %v", filepath.Base(f), err)
+			t.Errorf("%s was not rewritten: %v", filepath.Base(f), err)
 		}
 	}
 	if err := s.wal.Close(); err != nil {

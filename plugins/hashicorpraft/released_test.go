@@ -16,7 +16,7 @@ import (
 
 // These are the bytes that replicas of the first release exchange. Rolling upgrades depend on them; changing them
 // requires a new peerProtocol and a full cluster stop.
-func TestReleasedPeersUnderstand(t *testing.T) {
+func TestReleasedPeerProtocol(t *testing.T) {
 	s, err := listen(consensus.StartConfig{ClusterID: "c", ReplicaID: 7, Peer: consensus.PeerEndpoint{Listen: "127.0.0.1:0"}})
 	if err != nil {
 		t.Fatal(err)
@@ -59,6 +59,6 @@ func TestReleasedSnapshotFile(t *testing.T) {
 	defer r.Close()
 	content, err := io.ReadAll(r)
 	if err != nil || string(content) != "state" || m != (consensus.SnapshotMeta{Index: 17, Term: 3, Format: "test", Size: 5}) {
-		t.Errorf("read %+v, %q, %v", m, content, err)
+		t.Errorf("got %+v, %q, %v; want the saved snapshot", m, content, err)
 	}
 }

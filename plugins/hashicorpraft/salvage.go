@@ -33,8 +33,8 @@ func (b *backend) Salvage(dir string, raw json.RawMessage, g consensus.GroupID) 
 	if err != nil {
 		return nil, fmt.Errorf("salvage group %d: %w", g, err)
 	}
-	r := &remains{store: &store{wal: w, fatal: func(error) {}}} // every caller gets the error itself
-	if err := r.look(dir); err != nil {
+	r := &remains{store: &store{wal: w, fatal: func(error) {}}} // errors are returned to the caller instead
+	if err := r.load(dir); err != nil {
 		return nil, errors.Join(fmt.Errorf("salvage group %d: %w", g, err), w.Close())
 	}
 	return r, nil
@@ -47,7 +47,7 @@ type remains struct {
 	extent    consensus.Extent
 }
 
-func (r *remains) look(dir string) (err error) {
+func (r *remains) load(dir string) (err error) {
 	if r.snapshots, err = openSnapshots(filepath.Join(dir, "snapshots")); err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (r *remains) look(dir string) (err error) {
 	if r.extent.LastIndex == 0 {
 		return consensus.ErrGroupNotFound
 	}
-	term, err := r.store.GetUint64([]byte("CurrentTerm")) // the library's name for it
+	term, err := r.store.GetUint64([]byte("CurrentTerm")) // the library's key
 	if err != nil {
 		return err
 	}

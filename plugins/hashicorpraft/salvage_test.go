@@ -10,7 +10,7 @@ import (
 )
 
 // The library does not persist the commit index, so all appended entries are salvaged.
-func TestSalvageTakesTheUndecidedEnd(t *testing.T) {
+func TestSalvageIncludesUncommittedEntries(t *testing.T) {
 	dir := t.TempDir()
 	s := openStore(t, storeSegments, groupDir(dir, 1))
 	if err := s.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogNoop}); err != nil {
@@ -30,19 +30,19 @@ func TestSalvageTakesTheUndecidedEnd(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	if _, _, err := r.Snapshot(); !errors.Is(err, consensus.ErrNoSnapshot) {
-		t.Errorf("snapshot: %v", err)
+		t.Errorf("snapshot: got %v, want ErrNoSnapshot", err)
 	}
 	got, err := r.Read(1)
 	if err != nil || len(got) != 5 || !got[0].Internal || got[4].Index != 5 || string(got[4].Data) != "entry" {
-		t.Errorf("entries %+v, %v", got, err)
+		t.Errorf("got %+v, %v; want entries 1 to 5", got, err)
 	}
 	if rest, err := r.Read(6); err != nil || len(rest) != 0 {
-		t.Errorf("behind the end: %v, %v", rest, err)
+		t.Errorf("read past the end: got %v, %v; want no entries", rest, err)
 	}
 }
 
-func TestSalvageNothing(t *testing.T) {
+func TestSalvageWithoutData(t *testing.T) {
 	if _, err := newBackend().Salvage(t.TempDir(), nil, 1); !errors.Is(err, consensus.ErrGroupNotFound) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want ErrGroupNotFound", err)
 	}
 }

@@ -21,7 +21,7 @@ func (g *group) SaveSnapshot(ctx context.Context, m consensus.SnapshotMeta, r io
 	case g.closed.Load():
 		return consensus.ErrShuttingDown
 	case m.Index == 0 || m.Index > commit:
-		return fmt.Errorf("save snapshot at %d: %w: committed is %d", m.Index, consensus.ErrInvalidArgument, commit)
+		return fmt.Errorf("save snapshot at %d: %w: the commit index is %d", m.Index, consensus.ErrInvalidArgument, commit)
 	case m.Index <= previous.Index:
 		return fmt.Errorf("save snapshot at %d: %w, at %d", m.Index, consensus.ErrSnapshotStale, previous.Index)
 	}

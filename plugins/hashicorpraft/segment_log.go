@@ -106,7 +106,7 @@ func (s *segmentLog) GetLogs(from, last uint64, maxBytes int) ([]raft.Log, error
 func (s *segmentLog) read(from, to uint64, maxBytes int64) ([]seglog.Entry, error) {
 	entries, err := s.log.Entries(entriesGroup, from, to, maxBytes)
 	switch {
-	case s.closed.Load(): // what is in the cache could still be read
+	case s.closed.Load(): // cached entries would otherwise remain readable
 		return nil, fmt.Errorf("%w: the log is closed", consensus.ErrShuttingDown)
 	case errors.Is(err, seglog.ErrCompacted), errors.Is(err, seglog.ErrUnavailable):
 		return nil, raft.ErrLogNotFound
@@ -131,8 +131,8 @@ func (s *segmentLog) StoreLogs(logs []*raft.Log) error {
 	return s.append(w)
 }
 
-// DeleteRange implements raft.LogStore: from the beginning of the log, or up to
-// its end.
+// DeleteRange implements raft.LogStore. The range must include the first or the
+// last entry.
 func (s *segmentLog) DeleteRange(from, to uint64) error {
 	first, last := s.extent()
 	w := seglog.Write{Group: entriesGroup}
@@ -171,7 +171,7 @@ func (s *segmentLog) Set(key, value []byte) error {
 	stable[string(key)] = slices.Clone(value)
 	data := encodeStable(stable)
 	if len(data) > maxStableBytes {
-		return fmt.Errorf("set %q: %d bytes beside the log, at most %d", key, len(data), maxStableBytes)
+		return fmt.Errorf("set %q: the stable store would hold %d bytes, the limit is %d", key, len(data), maxStableBytes)
 	}
 	if err := s.append(seglog.Write{Group: stableGroup, Mark: &seglog.Mark{Data: data}}); err != nil {
 		return err
@@ -180,7 +180,7 @@ func (s *segmentLog) Set(key, value []byte) error {
 	return nil
 }
 
-// Get implements raft.StableStore: nothing for a key that was not set.
+// Get implements raft.StableStore. It returns nil for a key that was not set.
 func (s *segmentLog) Get(key []byte) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -192,7 +192,7 @@ func (s *segmentLog) SetUint64(key []byte, value uint64) error {
 	return s.Set(key, binary.BigEndian.AppendUint64(nil, value))
 }
 
-// GetUint64 implements raft.StableStore: 0 for a key that was not set.
+// GetUint64 implements raft.StableStore. It returns 0 for a key that was not set.
 func (s *segmentLog) GetUint64(key []byte) (uint64, error) {
 	value, err := s.Get(key)
 	if err != nil || len(value) == 0 {
@@ -233,7 +233,7 @@ func encodeLogs(logs []*raft.Log) []seglog.Entry {
 }
 
 func decodeLog(e seglog.Entry, l *raft.Log) error {
-	malformed := fmt.Errorf("%w: entry %d is not one of this backend's", consensus.ErrStorageFailed, e.Index)
+	malformed := fmt.Errorf("%w: entry %d was not written by this backend", consensus.ErrStorageFailed, e.Index)
 	if len(e.Data) < 9 {
 		return malformed
 	}

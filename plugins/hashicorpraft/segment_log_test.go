@@ -15,9 +15,9 @@ import (
 )
 
 // The library's data reads back unchanged from both memory and disk.
-func TestLogKeepsWhatItIsGiven(t *testing.T) { onBothStores(t, logKeepsWhatItIsGiven) }
+func TestLogRoundTrip(t *testing.T) { onBothStores(t, logRoundTrip) }
 
-func logKeepsWhatItIsGiven(t *testing.T, name string) {
+func logRoundTrip(t *testing.T, name string) {
 	dir := t.TempDir()
 	s := openStore(t, name, dir)
 	at := time.Unix(1_700_000_000, 123_456_789)
@@ -49,13 +49,13 @@ func logKeepsWhatItIsGiven(t *testing.T, name string) {
 			}
 			if !got.AppendedAt.Equal(want.AppendedAt) || !bytes.Equal(got.Data, want.Data) || !bytes.Equal(got.Extensions, want.Extensions) ||
 				got.Index != want.Index || got.Term != want.Term || got.Type != want.Type {
-				t.Errorf("entry %d is not what it was: %v", want.Index, got.Type)
+				t.Errorf("entry %d (type %v) differs from the one stored", want.Index, got.Type)
 			}
 		}
 		var l raft.Log
 		for _, index := range []uint64{0, 5} {
 			if err := s.GetLog(index, &l); !errors.Is(err, raft.ErrLogNotFound) {
-				t.Errorf("entry %d: %v", index, err)
+				t.Errorf("entry %d: got %v, want raft.ErrLogNotFound", index, err)
 			}
 		}
 		for key, want := range stable {
@@ -64,10 +64,10 @@ func logKeepsWhatItIsGiven(t *testing.T, name string) {
 			}
 		}
 		if got, err := s.GetUint64([]byte("CurrentTerm")); err != nil || got != 3 {
-			t.Errorf("term %d, %v", got, err)
+			t.Errorf("got term %d, %v; want 3", got, err)
 		}
 		if got, err := s.GetUint64([]byte("LastVoteTerm")); err != nil || got != 0 {
-			t.Errorf("a number that was not set is %d, %v", got, err)
+			t.Errorf("unset key: got %d, %v; want 0", got, err)
 		}
 		if err := s.wal.Close(); err != nil {
 			t.Fatal(err)
@@ -80,9 +80,9 @@ func logKeepsWhatItIsGiven(t *testing.T, name string) {
 }
 
 // The stable values and the log's first index survive the deletion of the segments that recorded them.
-func TestLogAfterItsFirstSegments(t *testing.T) { onBothStores(t, logAfterItsFirstSegments) }
+func TestStateSurvivesSegmentDeletion(t *testing.T) { onBothStores(t, stateSurvivesSegmentDeletion) }
 
-func logAfterItsFirstSegments(t *testing.T, name string) {
+func stateSurvivesSegmentDeletion(t *testing.T, name string) {
 	dir := t.TempDir()
 	s := openStore(t, name, dir)
 	if err := s.Set([]byte("LastVoteCand"), []byte("2")); err != nil {
@@ -104,7 +104,7 @@ func logAfterItsFirstSegments(t *testing.T, name string) {
 	s = openStore(t, name, dir)
 	wantTerms(t, s, 91, 110, func(i uint64) uint64 { return 1 + i/101 })
 	if got, err := s.Get([]byte("LastVoteCand")); err != nil || string(got) != "2" {
-		t.Errorf("the vote is %q, %v", got, err)
+		t.Errorf("got vote %q, %v; want 2", got, err)
 	}
 	if err := s.wal.Close(); err != nil {
 		t.Fatal(err)
@@ -165,7 +165,7 @@ func TestLogStoreOfADirectory(t *testing.T) {
 					continue
 				}
 				if _, err := openLog(dir, smallLog(asked)); !errors.Is(err, consensus.ErrDataIncompatible) {
-					t.Errorf("opened with %s: %v", asked, err)
+					t.Errorf("opened with %s: got %v, want ErrDataIncompatible", asked, err)
 				}
 			}
 			s = openStore(t, "", dir) // no store is specified
@@ -178,7 +178,7 @@ func TestLogStoreOfADirectory(t *testing.T) {
 				t.Fatal(err)
 			}
 			if _, err := openLog(dir, smallLog("")); !errors.Is(err, consensus.ErrStorageFailed) {
-				t.Errorf("opened with a damaged %s: %v", storeMark, err)
+				t.Errorf("opened with a damaged %s: got %v, want ErrStorageFailed", storeMark, err)
 			}
 			if err := os.Remove(mark); err != nil {
 				t.Fatal(err)
@@ -186,7 +186,7 @@ func TestLogStoreOfADirectory(t *testing.T) {
 			w, err := openLog(dir, smallLog(""))
 			if made == storeSegments {
 				if !errors.Is(err, consensus.ErrStorageFailed) {
-					t.Errorf("opened a segment log without its mark: %v", err)
+					t.Errorf("opened a segment log without its mark: got %v, want ErrStorageFailed", err)
 				}
 				return
 			}
@@ -194,18 +194,18 @@ func TestLogStoreOfADirectory(t *testing.T) {
 				t.Fatal(err)
 			}
 			if last, err := w.LastIndex(); err != nil || last != 3 {
-				t.Errorf("the log ends at %d, %v", last, err)
+				t.Errorf("got last index %d, %v; want 3", last, err)
 			}
 			if err := w.Close(); err != nil {
 				t.Fatal(err)
 			}
 		})
 	}
-	t.Run("a new one", func(t *testing.T) {
+	t.Run("new directory", func(t *testing.T) {
 		dir := t.TempDir()
 		s := openStore(t, "", dir)
-		if made, err := madeWith(dir); err != nil || made != storeSegments {
-			t.Errorf("made with %q, %v", made, err)
+		if made, err := storeOf(dir); err != nil || made != storeSegments {
+			t.Errorf("got store %q, %v; want seglog", made, err)
 		}
 		if err := s.wal.Close(); err != nil {
 			t.Fatal(err)

@@ -8,22 +8,22 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// sayAgain is the minimum interval between warnings about one peer.
-const sayAgain = time.Minute
+// warnInterval is the minimum interval between warnings about one peer.
+const warnInterval = time.Minute
 
 // silence decides when to log that a peer stopped or resumed responding. A flapping peer
-// is logged at most once per sayAgain.
+// is logged at most once per warnInterval.
 type silence struct {
-	since  time.Time // first unanswered request; zero while the peer responds
-	said   time.Time // time of the last warning
-	spoken bool      // of this silence
-	missed int       // requests
+	since       time.Time // first unanswered request; zero while the peer responds
+	lastWarning time.Time
+	warned      bool // this outage has been logged
+	missed      int  // unanswered requests
 }
 
-// say records the result of a request and logs a change in the peer's reachability.
-func (p *peers) say(id raft.ServerID, err error) {
+// logReachability records the result of a request and logs a change in the peer's reachability.
+func (p *peers) logReachability(id raft.ServerID, err error) {
 	p.mu.Lock()
-	one := p.ofLocked(id)
+	one := p.peerLocked(id)
 	record := one.silence.note(err, time.Now())
 	p.mu.Unlock() // before logging
 	if record.message == "" {
@@ -48,17 +48,17 @@ func (s *silence) note(err error, now time.Time) record {
 	if s.since.IsZero() {
 		s.since = now
 	}
-	if s.spoken || now.Sub(s.said) < sayAgain {
+	if s.warned || now.Sub(s.lastWarning) < warnInterval {
 		return record{}
 	}
-	s.spoken, s.said = true, now
+	s.warned, s.lastWarning = true, now
 	return record{slog.LevelWarn, "a peer does not answer", []slog.Attr{slog.Any("error", err)}}
 }
 
 func (s *silence) end(now time.Time) record {
 	was := *s
-	*s = silence{said: was.said}
-	if !was.spoken {
+	*s = silence{lastWarning: was.lastWarning}
+	if !was.warned {
 		return record{}
 	}
 	return record{slog.LevelInfo, "a peer answers again", []slog.Attr{

@@ -13,7 +13,7 @@ import (
 )
 
 // An unreachable peer is logged once when it goes down and once when it returns, however many requests fail.
-func TestSilenceIsSaidOnce(t *testing.T) {
+func TestOutageIsLoggedOnce(t *testing.T) {
 	var log bytes.Buffer
 	to := slog.New(slog.NewTextHandler(&log, nil))
 	p, library := newPeers(to), logger{to: to}
@@ -36,7 +36,7 @@ func TestSilenceIsSaidOnce(t *testing.T) {
 	}
 }
 
-func TestSilenceComesAndGoes(t *testing.T) {
+func TestFlappingPeerWarningsAreThrottled(t *testing.T) {
 	lost := errors.New("lost")
 	now := time.Now()
 	steps := []struct {
@@ -45,16 +45,16 @@ func TestSilenceComesAndGoes(t *testing.T) {
 		err   error
 		want  string
 	}{
-		{"it answers", 0, nil, ""},
-		{"it does not", 0, lost, "a peer does not answer"},
-		{"still not", time.Hour, lost, ""},
+		{"healthy", 0, nil, ""},
+		{"first failure", 0, lost, "a peer does not answer"},
+		{"still failing", time.Hour, lost, ""},
 		{"it is back", 0, nil, "a peer answers again"},
 		{"gone again, an hour later", time.Hour, lost, "a peer does not answer"},
 		{"back", time.Second, nil, "a peer answers again"},
 		{"gone again at once", time.Second, lost, ""},
-		{"back, and nothing was said of it", time.Second, nil, ""},
+		{"back after an unlogged outage", time.Second, nil, ""},
 		{"gone", time.Second, lost, ""},
-		{"and it stays away", sayAgain, lost, "a peer does not answer"},
+		{"still gone after the interval", warnInterval, lost, "a peer does not answer"},
 		{"back at last", time.Second, nil, "a peer answers again"},
 	}
 	var s silence
@@ -71,6 +71,6 @@ func TestLibraryErrorsAreLogged(t *testing.T) {
 	var log bytes.Buffer
 	logger{to: slog.New(slog.NewTextHandler(&log, nil))}.Log(hclog.Error, "failed to persist vote", "error", "no")
 	if got := log.String(); !strings.Contains(got, "level=ERROR msg=\"failed to persist vote\"") {
-		t.Errorf("logged %q", got)
+		t.Errorf("got log %q, want the library's error", got)
 	}
 }

@@ -20,7 +20,7 @@ import (
 // A snapshot file:
 //
 //	magic (8), length of meta (4, little endian), meta as JSON, crc32c of meta (4)
-//	content: length of format (2), format, what the host wrote, SHA-256 of the content before it
+//	content: length of format (2), format, the host's bytes, SHA-256 of the content before it
 //
 // The content is sent to followers, which verify it before use.
 const snapshotMagic = "quohrs01"

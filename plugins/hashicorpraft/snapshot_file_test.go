@@ -17,6 +17,6 @@ func TestNewerSnapshotIsNotDamaged(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := openSnapshots(dir); !errors.Is(err, consensus.ErrDataIncompatible) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want ErrDataIncompatible", err)
 	}
 }

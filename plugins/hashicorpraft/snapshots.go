@@ -82,7 +82,7 @@ func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return &m, f, nil
 }
 
-// save stores what the host wrote as the snapshot m.
+// save stores the host's bytes as the snapshot m.
 func (s *snapshots) save(ctx context.Context, m fileMeta, format string, r io.Reader) error {
 	k, err := s.create(m)
 	if err != nil {

@@ -36,7 +36,7 @@ type store struct {
 
 	failed  atomic.Pointer[error]
 	writing atomic.Int64    // unix nanoseconds at which the write in progress began, or 0
-	latency metrics.Latency // of writes, each of which is synced
+	latency metrics.Latency // duration of writes, each of which is synced
 
 	mu       sync.Mutex
 	snapshot struct{ index, term uint64 }
@@ -242,7 +242,7 @@ func (s *store) firstReadable() (uint64, error) {
 	return max(first, s.floor), nil
 }
 
-// ranged is a wal that reads many entries at once.
+// ranged is implemented by a wal that reads many entries at once.
 type ranged interface {
 	// GetLogs returns entries in [from, last]: at least one, and more up to maxBytes. The
 	// data is shared with the log.
@@ -259,7 +259,7 @@ func (s *store) entries(from, last uint64, maxBytes int) ([]consensus.Entry, err
 		var l raft.Log
 		if err := s.wal.GetLog(index, &l); err != nil {
 			if len(entries) > 0 {
-				break // the next call learns why
+				break // the next call returns the error
 			}
 			return nil, fmt.Errorf("read entry %d: %w", index, err)
 		}

@@ -78,7 +78,7 @@ func committer(b *testing.B, name string, inflight int) (round func()) {
 		}
 		for range inflight {
 			if r := <-results; r.Outcome != consensus.Committed {
-				b.Fatalf("%+v", r)
+				b.Fatalf("got %+v, want Committed", r)
 			}
 		}
 	}

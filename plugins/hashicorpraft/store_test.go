@@ -22,7 +22,7 @@ func onBothStores(t *testing.T, test func(t *testing.T, name string)) {
 func smallLog(name string) Options { return Options{LogStore: name, LogSegmentBytes: 1 << 20} }
 
 // openStore opens the store in a group's folder; it fails the test if the store
-// gives up.
+// reports a fatal error.
 func openStore(t *testing.T, name, dir string) *store {
 	t.Helper()
 	if err := os.MkdirAll(filepath.Join(dir, logFolder), 0o700); err != nil {
@@ -95,22 +95,22 @@ func snapshotAndLog(t *testing.T, name string) {
 		first, end  uint64 // what remains of the log if the snapshot is found at startup
 		installed   uint64 // first remaining index if the snapshot is installed; 0 = none
 	}{
-		{name: "of the same history", last: 20, index: 10, term: 1, first: 1, end: 20, installed: 11},
+		{name: "matching history", last: 20, index: 10, term: 1, first: 1, end: 20, installed: 11},
 		{name: "beyond the end", last: 5, index: 10, term: 1},
 		{name: "at the end", last: 10, index: 10, term: 1, first: 1, end: 10},
-		{name: "of another history", last: 20, index: 10, term: 2, first: 11, end: 20, installed: 11},
+		{name: "divergent history", last: 20, index: 10, term: 2, first: 11, end: 20, installed: 11},
 		{name: "an empty log", last: 0, index: 10, term: 1},
 	}
 	one := func(uint64) uint64 { return 1 }
 	for _, tt := range tests {
-		t.Run(tt.name+", at the start", func(t *testing.T) {
+		t.Run(tt.name+", at startup", func(t *testing.T) {
 			s := openStore(t, name, t.TempDir())
 			fill(t, s, 1, tt.last, 1)
 			if err := s.cover(tt.index, tt.term, configuration{}); err != nil {
 				t.Fatal(err)
 			}
 			wantTerms(t, s, tt.first, tt.end, one)
-			goesOn(t, s, max(tt.end, tt.index), tt.index, tt.term)
+			wantAppendable(t, s, max(tt.end, tt.index), tt.index, tt.term)
 		})
 		t.Run(tt.name+", installed", func(t *testing.T) {
 			s := openStore(t, name, t.TempDir())
@@ -131,13 +131,13 @@ func snapshotAndLog(t *testing.T, name string) {
 			} else {
 				wantTerms(t, s, 0, 0, one)
 			}
-			goesOn(t, s, max(tt.last, tt.index), tt.index, tt.term)
+			wantAppendable(t, s, max(tt.last, tt.index), tt.index, tt.term)
 		})
 	}
 }
 
-// goesOn checks that the log accepts an entry after last, and that the snapshot's own position has its term.
-func goesOn(t *testing.T, s *store, last, index, term uint64) {
+// wantAppendable checks that the log accepts an entry after last, and that the snapshot's own position has its term.
+func wantAppendable(t *testing.T, s *store, last, index, term uint64) {
 	t.Helper()
 	var l raft.Log
 	if err := s.GetLog(index, &l); err != nil || l.Term != term {
@@ -163,7 +163,7 @@ func compactKeepsTheLastEntry(t *testing.T, name string) {
 	wantTerms(t, s, 10, 10, func(uint64) uint64 { return 1 })
 	var l raft.Log
 	if err := s.GetLog(9, &l); !errors.Is(err, raft.ErrLogNotFound) {
-		t.Fatalf("entry 9 was compacted away: %v", err)
+		t.Fatalf("read compacted entry 9: got %v, want raft.ErrLogNotFound", err)
 	}
 	if err := s.wal.Close(); err != nil {
 		t.Fatal(err)
@@ -182,7 +182,7 @@ func useAfterCloseIsNotFatal(t *testing.T, name string) {
 	var l raft.Log
 	for name, err := range map[string]error{"read": s.GetLog(1, &l), "append": s.StoreLog(&raft.Log{Index: 4}), "compact": s.compact(2)} {
 		if !errors.Is(err, consensus.ErrShuttingDown) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want ErrShuttingDown", name, err)
 		}
 	}
 }

@@ -44,11 +44,11 @@ type streams struct {
 	self      uint64
 	preamble  []byte                   // without the recipient
 	identity  atomic.Pointer[identity] // nil: plaintext
-	layer     atomic.Pointer[layer]    // the open group's, nil without one
+	layer     atomic.Pointer[layer]    // nil unless a group is open
 	refused   atomic.Uint64
 	stall     time.Duration // how long a peer may be silent within a request
 
-	ctx     context.Context // ends with Close
+	ctx     context.Context // cancelled by Close
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 	slots   chan struct{}
@@ -124,7 +124,7 @@ func (s *streams) welcome(raw net.Conn) {
 	if err := s.greet(conn); err != nil {
 		s.refused.Add(1)
 		slog.Warn("a peer was refused", "remote", raw.RemoteAddr().String(), "error", err)
-		_ = conn.Close() // it is refused already
+		_ = conn.Close() // the refusal has been logged
 		return
 	}
 	l := s.layer.Load()
@@ -187,7 +187,7 @@ func (s *streams) greet(c *tracked) error {
 	}
 	replica, meant := binary.BigEndian.Uint64(got[cluster:]), binary.BigEndian.Uint64(got[cluster+8:])
 	if meant != consensus.NoLeader && meant != s.self {
-		return fmt.Errorf("replica %d expects replica %d, this is %d", replica, meant, s.self)
+		return fmt.Errorf("replica %d expects replica %d, but this is replica %d", replica, meant, s.self)
 	}
 	if secure != nil {
 		if err := who.checkOwner(secure.ConnectionState(), s.cluster, replica); err != nil {
@@ -210,7 +210,7 @@ func (s *streams) track(conn net.Conn) *tracked {
 	defer s.mu.Unlock()
 	s.conns[conn] = true
 	if s.ctx.Err() != nil {
-		_ = conn.Close() // too late; its user gets an error
+		_ = conn.Close() // already shut down; its user gets an error
 	}
 	return t
 }

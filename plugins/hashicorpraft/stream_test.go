@@ -54,7 +54,7 @@ func TestPeerOfTheSameClusterIsAccepted(t *testing.T) {
 	}
 	got := make([]byte, 5)
 	if _, err := io.ReadFull(in, got); err != nil || string(got) != "hello" {
-		t.Fatalf("got %q, %v", got, err)
+		t.Fatalf("got %q, %v; want hello", got, err)
 	}
 	// Close closes accepted and dialled connections even if the library still holds them. The listener stays open,
 	// since the group may be reopened.
@@ -64,7 +64,7 @@ func TestPeerOfTheSameClusterIsAccepted(t *testing.T) {
 	}
 	for what, conn := range map[string]net.Conn{"accepted": in, "dialled": back} {
 		if _, err := conn.Read(got); !errors.Is(err, net.ErrClosed) {
-			t.Errorf("a connection that was %s outlived Close: %v", what, err)
+			t.Errorf("a connection that was %s outlived Close: got %v, want net.ErrClosed", what, err)
 		}
 	}
 	if _, err := b.Accept(); err == nil {
@@ -76,12 +76,12 @@ func TestPeerOfTheSameClusterIsAccepted(t *testing.T) {
 	again := b.open(nil, nil)
 	dial(t, a, again)
 	if _, err := again.Accept(); err != nil {
-		t.Errorf("after it was opened again: %v", err)
+		t.Errorf("accept after reopening: %v", err)
 	}
 }
 
 // A replica that listens on another replica's address does not answer in its place.
-func TestAnotherReplicaIsMeant(t *testing.T) {
+func TestConnectionForAnotherReplicaIsRefused(t *testing.T) {
 	t.Parallel()
 	endpoint := consensus.PeerEndpoint{Listen: "127.0.0.1:0"}
 	b := listenWith(t, consensus.StartConfig{ClusterID: "c", ReplicaID: 2, Peer: endpoint})
@@ -99,7 +99,7 @@ func TestAnotherReplicaIsMeant(t *testing.T) {
 			continue
 		}
 		if _, err := b.Accept(); err != nil {
-			t.Errorf("replica %d was meant: %v", meant, err)
+			t.Errorf("accept a connection for replica %d: %v", meant, err)
 		}
 	}
 }

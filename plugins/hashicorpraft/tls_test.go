@@ -45,7 +45,7 @@ func TestClusterOverTLS(t *testing.T) {
 	consensustest.Run(t, consensustest.Config{New: New, PeerTLS: selfSigned(t), Only: "a follower gets the snapshot"})
 }
 
-func TestPlaintextIsRefusedWhereTLSIsAsked(t *testing.T) {
+func TestTLSListenerRefusesPlaintext(t *testing.T) {
 	s := listenWith(t, consensus.StartConfig{ClusterID: "c", Peer: consensus.PeerEndpoint{Listen: "127.0.0.1:0", TLS: selfSigned(t)}})
 	conn := dial(t, listenFor(t, "c"), s)
 	if _, err := io.ReadAll(conn); err != nil {

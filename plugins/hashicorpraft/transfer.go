@@ -20,7 +20,7 @@ var _ consensus.LeadershipTransferer = (*group)(nil)
 func (g *group) TransferLeadership(ctx context.Context, to uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*g.b.cfg.Timing.ElectionTimeout)
 	defer cancel()
-	server, err := g.heir(to)
+	server, err := g.transferTarget(to)
 	if err != nil || server.ID == g.self {
 		return err
 	}
@@ -52,9 +52,9 @@ func (g *group) TransferLeadership(ctx context.Context, to uint64) error {
 	return membership.AwaitTransfer(ctx, &g.leadership, g.stopWatch, l.Term, replicaID(server.ID))
 }
 
-// heir returns the transfer's target. It refuses an unresponsive one, for which the
+// transferTarget selects the next leader. It refuses an unresponsive one, for which the
 // library would reject proposals until its timeout.
-func (g *group) heir(to uint64) (raft.Server, error) {
+func (g *group) transferTarget(to uint64) (raft.Server, error) {
 	if l, _ := g.Leadership(); l.Role != consensus.Leader && l.Role != consensus.LeaderReady {
 		return raft.Server{}, consensus.ErrNotLeader
 	}
@@ -88,14 +88,14 @@ func transferError(err error) error {
 	return fmt.Errorf("%w: %w", consensus.ErrTimeout, err)
 }
 
-// prepare waits up to one election timeout until every proposal is answered and heir has
+// prepare waits up to one election timeout until every proposal is answered and target has
 // the whole log.
 //
 // During a transfer the library rejects queued proposals and may then accept later ones,
-// leaving a gap (rule P2). It also must not catch the heir up itself: if it loses
+// leaving a gap (rule P2). It also must not catch the target up itself: if it loses
 // leadership meanwhile, the transfer can hang and block all proposals until the process
 // restarts (v1.8.0).
-func (g *group) prepare(ctx context.Context, heir raft.ServerID, term uint64, drained <-chan struct{}) error {
+func (g *group) prepare(ctx context.Context, target raft.ServerID, term uint64, drained <-chan struct{}) error {
 	ctx, cancel := context.WithTimeout(ctx, g.b.cfg.Timing.ElectionTimeout)
 	defer cancel()
 	select {
@@ -104,7 +104,7 @@ func (g *group) prepare(ctx context.Context, heir raft.ServerID, term uint64, dr
 		return fmt.Errorf("%w: proposals are in flight: %w", consensus.ErrTimeout, ctx.Err())
 	}
 	for {
-		match, answered := g.peers.matchOf(heir, term)
+		match, answered := g.peers.matchOf(target, term)
 		switch l, changed := g.Leadership(); {
 		case l.Term != term || l.Role != consensus.Leader && l.Role != consensus.LeaderReady:
 			return consensus.ErrNotLeader
@@ -115,7 +115,7 @@ func (g *group) prepare(ctx context.Context, heir raft.ServerID, term uint64, dr
 			case <-answered:
 			case <-changed:
 			case <-ctx.Done():
-				return fmt.Errorf("%w: replica %s is behind: %w", consensus.ErrTimeout, heir, ctx.Err())
+				return fmt.Errorf("%w: replica %s is behind: %w", consensus.ErrTimeout, target, ctx.Err())
 			}
 		}
 	}

@@ -25,7 +25,7 @@ func TestTransferUnderLoad(t *testing.T) {
 		if err := leader.group.TransferLeadership(t.Context(), to); err != nil {
 			t.Logf("to replica %d: %v", to, err) // it may fail, but nothing may be lost
 		} else if l, _ := leader.group.Leadership(); l.Term <= at.Term || l.Role == consensus.LeaderReady && l.Term == at.Term {
-			t.Errorf("handed over, and still %+v after %+v", l, at)
+			t.Errorf("after a transfer: got %+v, want a later term than %+v", l, at)
 		}
 		c.more(20)
 	}
@@ -44,17 +44,17 @@ func TestTransferTo(t *testing.T) {
 
 	leader, at := c.leader()
 	if err := leader.group.TransferLeadership(t.Context(), at.Leader); err != nil {
-		t.Errorf("to itself: %v", err)
+		t.Errorf("transfer to itself: %v", err)
 	}
 	for _, to := range []uint64{4, 99} {
 		if err := leader.group.TransferLeadership(t.Context(), to); !errors.Is(err, consensus.ErrInvalidArgument) {
-			t.Errorf("to replica %d, who can not lead: %v", to, err)
+			t.Errorf("transfer to non-voter %d: got %v, want ErrInvalidArgument", to, err)
 		}
 	}
 	for _, n := range c.all() {
 		if n != leader && n != learner {
 			if err := n.group.TransferLeadership(t.Context(), at.Leader); !errors.Is(err, consensus.ErrNotLeader) {
-				t.Errorf("a follower: %v", err)
+				t.Errorf("transfer from a follower: got %v, want ErrNotLeader", err)
 			}
 		}
 	}
@@ -65,7 +65,7 @@ func TestTransferTo(t *testing.T) {
 	}
 	c.more(20) // and proposals are accepted again
 	if err := handOver(t, c); err != nil {
-		t.Errorf("to whoever is best: %v", err)
+		t.Errorf("transfer to the best voter: %v", err)
 	}
 	c.more(20)
 	stop()
@@ -141,18 +141,18 @@ func TestTransferWaitsForProposalsInFlight(t *testing.T) {
 		return leader.group.proposer.drained != nil || len(moved) > 0
 	})
 	if r := <-propose(2); r.Outcome != consensus.Rejected || !errors.Is(r.Err, consensus.ErrTransferPending) {
-		t.Errorf("proposed during a transfer: %+v", r)
+		t.Errorf("proposal during a transfer: got %+v, want ErrTransferPending", r)
 	}
 	if err := <-moved; !errors.Is(err, consensus.ErrTimeout) {
-		t.Errorf("a transfer with a proposal in flight: %v", err)
+		t.Errorf("a transfer with a proposal in flight: got %v, want ErrTimeout", err)
 	}
 	fast()
 	if r := <-slow; r.Outcome != consensus.Committed {
-		t.Errorf("what was in flight: %+v", r)
+		t.Errorf("proposal in flight: got %+v, want Committed", r)
 	}
 	if l, _ := leader.group.Leadership(); l == at {
 		if r := <-propose(2); r.Outcome != consensus.Committed {
-			t.Errorf("after a transfer that was given up: %+v", r)
+			t.Errorf("proposal after an aborted transfer: got %+v, want Committed", r)
 		}
 	}
 }

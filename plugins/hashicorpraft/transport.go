@@ -27,7 +27,7 @@ var (
 	_ raft.WithClose   = (*transport)(nil)
 )
 
-// AppendEntries implements raft.Transport. Heartbeats are among them.
+// AppendEntries implements raft.Transport. The library also uses it for heartbeats.
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	clampCommit(req)
 	round := t.peers.round.Load() // read before sending; see group.confirm

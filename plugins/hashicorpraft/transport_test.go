@@ -21,7 +21,7 @@ func TestClampCommit(t *testing.T) {
 		{"a heartbeat", raft.AppendEntriesRequest{}, 0},
 		{"no entries, more committed", raft.AppendEntriesRequest{PrevLogEntry: 12, LeaderCommitIndex: 13}, 12},
 		{"no entries, all committed", raft.AppendEntriesRequest{PrevLogEntry: 13, LeaderCommitIndex: 13}, 13},
-		{"entries up to below the commit index", raft.AppendEntriesRequest{PrevLogEntry: 10, Entries: entries(11, 12), LeaderCommitIndex: 20}, 12},
+		{"entries below the commit index", raft.AppendEntriesRequest{PrevLogEntry: 10, Entries: entries(11, 12), LeaderCommitIndex: 20}, 12},
 		{"entries beyond the commit index", raft.AppendEntriesRequest{PrevLogEntry: 10, Entries: entries(11, 12), LeaderCommitIndex: 9}, 9},
 	}
 	for _, tt := range tests {

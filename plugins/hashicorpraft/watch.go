@@ -21,8 +21,8 @@ func (g *group) watch() {
 		case <-g.stopWatch:
 			return
 		}
-		g.lastLook.Store(time.Now().UnixNano())
-		if g.look() == consensus.Leader {
+		g.lastPoll.Store(time.Now().UnixNano())
+		if g.poll() == consensus.Leader {
 			timer.Reset(time.Millisecond) // it will be ready any moment
 		} else {
 			timer.Reset(slow)
@@ -30,8 +30,8 @@ func (g *group) watch() {
 	}
 }
 
-// look publishes the library's state, and returns the role.
-func (g *group) look() consensus.Role {
+// poll publishes the library's state, and returns the role.
+func (g *group) poll() consensus.Role {
 	l := g.state()
 	applied := g.raft.AppliedIndex() // unlike CommitIndex, safe to compact: the library has read up to here
 	if l.Role == consensus.Leader {
@@ -96,8 +96,8 @@ func (g *group) passiveRole() consensus.Role {
 	}
 }
 
-// readiness reports whether a leader has committed an entry of its term, and which
-// was the first. The library's Barrier would prove the same with one more entry.
+// readiness reports whether a leader has committed an entry of its term, and returns the index of
+// the first one. The library's Barrier would prove the same with one more entry.
 func (g *group) readiness(term, applied uint64) (consensus.Role, uint64) {
 	known, _ := g.leadership.Get()
 	if known.Term == term && known.Role == consensus.LeaderReady {

@@ -26,7 +26,7 @@ func (l *Log) records(batch []Write) ([]record, int64, error) {
 	return b.records, size, nil
 }
 
-// view returns the group for checking a write against it, nil if the batch
+// view returns the group for checking a write against it, or nil if the batch
 // names it twice: a batch has one Write per group.
 func (l *Log) view(id uint64, before []Write) *group {
 	for i := range before {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Config has the settings of a Log.
+// Config holds the settings of a Log.
 type Config struct {
 	// SegmentBytes is the size at which a segment is closed and the next one is started; an oversized batch makes its
 	// segment larger. Default 64 MiB.

@@ -15,7 +15,7 @@ import (
 )
 
 // seeds is the number of random runs; raise it to find rarer failures.
-var seeds = flag.Int("seeds", 100, "how many random runs to do")
+var seeds = flag.Int("seeds", 100, "number of randomized runs")
 
 var quiet = slog.New(slog.DiscardHandler)
 
@@ -208,7 +208,7 @@ func appendUntilFailure(t *testing.T, rng *rand.Rand, l *Log, possible []model) 
 				t.Fatalf("append: %v", err)
 			}
 			if again := l.Append(true); !errors.Is(again, consensus.ErrStorageFailed) {
-				t.Fatalf("append after a failure: %v", again)
+				t.Fatalf("append after a failure: got %v, want ErrStorageFailed", again)
 			}
 			return possible, errors.Is(err, errPowerCut)
 		}

@@ -3,7 +3,7 @@
 // segment files, so that a batch of many groups costs one write and one
 // fdatasync.
 //
-// # What it promises
+// # Guarantees
 //
 // When [Log.Append] with sync returns nil, all records of this call and of
 // earlier calls are on stable storage. After a crash the log holds a prefix of
@@ -33,7 +33,7 @@
 //	| records …                                                    |
 //	| four zero bytes            (at the end of what was written)  |
 //	| end record                 (all segments but the last)       |
-//	| zeros, or older records of a file that is used again         |
+//	| zeros, or older records of a reused file         |
 //	+--------------------------------------------------------------+
 //
 // A record, integers little endian:
@@ -65,7 +65,7 @@
 // synced. The new one is written and synced under its spare name and renamed, and
 // the directory is synced, before anything is appended to it. A segment is
 // released when it has no live entry left, after the sync that made this durable;
-// the base records at the head of every later segment replace what it said.
+// the base records at the head of every later segment preserve its state.
 //
 // # Recovery
 //

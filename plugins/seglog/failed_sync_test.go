@@ -67,6 +67,6 @@ func TestOpenRewritesLittle(t *testing.T) {
 	before := disk.written.Load()
 	mustOpen(t, "/log", cfg, disk)
 	if n := disk.written.Load() - before; n < 1000 || n > 3000 {
-		t.Errorf("%d bytes were written again, the last batch has 1000", n)
+		t.Errorf("rewrote %d bytes, want only the last batch of about 1000", n)
 	}
 }

@@ -33,14 +33,14 @@ type group struct {
 	state   State
 	mark    Mark
 	entries []position // entries[i] has index mark.CompactedIndex+1+i
-	bytes   int64      // of entries' data
+	bytes   int64      // total size of the entries' data
 }
 
 // position locates an entry.
 type position struct {
 	segment *segment // nil while recovering, if the segment is gone
-	offset  int64    // of the record
-	length  uint32   // of the data
+	offset  int64    // start of the record
+	length  uint32   // size of the data
 	typ     uint8
 	term    uint64
 	data    []byte // nil if not cached
@@ -54,7 +54,7 @@ func (g *group) at(index uint64) *position { return &g.entries[index-g.first()] 
 
 func (g *group) has(index uint64) bool { return index >= g.first() && index <= g.last() }
 
-// apply applies the record located at at. Recovery and appends both use it.
+// apply applies the record at offset in s. Recovery and appends both use it.
 func (g *group) apply(r *record, s *segment, offset int64) error {
 	switch r.kind {
 	case kindEntry:
@@ -115,7 +115,7 @@ func (g *group) setMark(m Mark, replaces bool) error {
 	dropped := len(g.entries) - len(keep)
 	g.drop(g.entries[:dropped])
 	if dropped > 0 {
-		g.entries = slices.Clone(keep) // lets go of the old array
+		g.entries = slices.Clone(keep) // releases the old array
 	}
 	g.mark = m
 	return nil
@@ -137,7 +137,7 @@ func (g *group) replaces(m Mark) bool {
 	return !g.has(m.CompactedIndex) || g.at(m.CompactedIndex).term != m.CompactedTerm
 }
 
-// rebase takes the base record at the head of a segment. For a group not seen
+// rebase applies the base record at the head of a segment. For a group not seen
 // before, its entries up to the base's index are in segments that are gone.
 func (g *group) rebase(r *record) error {
 	state, m, ok := r.base()

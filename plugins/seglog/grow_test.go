@@ -53,11 +53,11 @@ func TestGrowsInSteps(t *testing.T) {
 		t.Errorf("after a restart: %d bytes, want %d", got, want)
 	}
 	if got := add(growStep - 4000); got != cfg.SegmentBytes && got != 3*growStep {
-		t.Errorf("near its end: %d bytes, of at most %d", got, cfg.SegmentBytes)
+		t.Errorf("nearly full segment: got %d bytes, want at most %d", got, cfg.SegmentBytes)
 	}
 	before := l.active.sequence
 	if got := add(4 * growStep); l.active.sequence == before || got <= cfg.SegmentBytes || got > 4*growStep+1000 {
-		t.Errorf("a batch that fits nowhere: %d bytes in segment %d", got, l.active.sequence)
+		t.Errorf("oversized batch: got %d bytes in segment %d, want a new segment that just fits it", got, l.active.sequence)
 	}
 	if info, _ := l.Info(1); info.Last != index {
 		t.Errorf("the log ends at %d, want %d", info.Last, index)

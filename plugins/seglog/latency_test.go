@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestSyncLatencyIsThatOfTheLastMinute(t *testing.T) {
+func TestSyncLatencyCoversTheLastMinute(t *testing.T) {
 	const long = 24 * time.Hour
 	tests := []struct {
 		name string

@@ -42,8 +42,8 @@ type Log struct {
 	failed  error
 	closed  bool
 	active  *segment
-	head    int64 // of active; up to the end of the base records
-	end     int64 // of active
+	head    int64 // offset in active at which the base records end
+	end     int64 // offset in active of the next record
 	synced  int64 // offset in active up to which data is on stable storage
 	filled  int64 // size of active
 	buf     []byte
@@ -192,7 +192,7 @@ func (l *Log) sync() error {
 	return nil
 }
 
-// SyncAge returns how long the sync in progress has taken, 0 without one. It
+// SyncAge returns how long the sync in progress has taken, or 0 if there is none. It
 // takes no lock.
 func (l *Log) SyncAge() time.Duration {
 	start := l.syncStart.Load()

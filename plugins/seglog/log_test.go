@@ -36,7 +36,7 @@ func entry(index, term uint64, data string) Entry {
 	return Entry{Index: index, Term: term, Data: []byte(data)}
 }
 
-func TestAppendRefusesWhatDoesNotFit(t *testing.T) {
+func TestAppendRejectsInvalidBatches(t *testing.T) {
 	l := mustOpen(t, t.TempDir(), testConfig(), OS())
 	mustAppend(t, l, Write{Group: 1, Mark: &Mark{Index: 5, Term: 1, CompactedIndex: 5, CompactedTerm: 1}, Entries: []Entry{entry(6, 1, "a")}})
 	tests := []struct {
@@ -63,7 +63,7 @@ func TestAppendRefusesWhatDoesNotFit(t *testing.T) {
 	}
 	big := Entry{Index: 7, Term: 1, Data: make([]byte, testConfig().MaxRecordBytes)}
 	if err := l.Append(true, Write{Group: 1, Entries: []Entry{big}}); !errors.Is(err, ErrInvalid) {
-		t.Fatalf("record over the limit: %v", err)
+		t.Fatalf("record over the limit: got %v, want ErrInvalid", err)
 	}
 	mustAppend(t, l, Write{Group: 1, Entries: []Entry{entry(7, 1, "b")}})
 }
@@ -119,18 +119,18 @@ func TestSegmentsAreReleasedWhenAllGroupsMovedOn(t *testing.T) {
 	mark := func(i uint64) *Mark { return &Mark{Index: i, Term: 1, CompactedIndex: i, CompactedTerm: 1} }
 	mustAppend(t, l, Write{Group: 1, Mark: mark(199)})
 	if n := countSegments(t, dir); n < 10 {
-		t.Errorf("%d segments while group 2 needs the first", n)
+		t.Errorf("got %d segments while group 2 needs the first, want at least 10", n)
 	}
 	mustAppend(t, l, Write{Group: 2, Mark: mark(1)})
 	if n := countSegments(t, dir); n > 2 {
-		t.Errorf("%d segments left", n)
+		t.Errorf("got %d segments, want at most 2", n)
 	}
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
 	l = mustOpen(t, dir, testConfig(), OS())
 	if info, _ := l.Info(1); info.First != 200 || info.Last != 200 {
-		t.Errorf("group 1 after recovery: %+v", info)
+		t.Errorf("group 1 after recovery: got %+v, want only entry 200", info)
 	}
 }
 
@@ -242,23 +242,23 @@ func TestTornBatchDoesNotComeBack(t *testing.T) {
 	}
 }
 
-func TestFailureIsForEver(t *testing.T) {
+func TestFailureIsPermanent(t *testing.T) {
 	disk := newCrashFS(rand.New(rand.NewPCG(1, 1)))
 	l := mustOpen(t, "/log", testConfig(), disk)
 	disk.budget = 1 // the write works, the sync does not
 	w := Write{Group: 1, Entries: []Entry{entry(1, 1, "a")}}
 	if err := l.Append(true, w); !errors.Is(err, consensus.ErrStorageFailed) {
-		t.Fatalf("failed sync: %v", err)
+		t.Fatalf("failed sync: got %v, want ErrStorageFailed", err)
 	}
 	disk.budget = 100
 	for range 3 {
 		if err := l.Append(true, Write{Group: 1, State: &State{Term: 1}}); !errors.Is(err, consensus.ErrStorageFailed) {
-			t.Fatalf("after a failed sync: %v", err)
+			t.Fatalf("after a failed sync: got %v, want ErrStorageFailed", err)
 		}
 	}
 }
 
-func TestSparesAreFilledAheadAndUsedAgain(t *testing.T) {
+func TestSparesArePreallocatedAndReused(t *testing.T) {
 	dir := t.TempDir()
 	l, err := Open(dir, testConfig(), OS(), quiet)
 	if err != nil {
@@ -284,15 +284,15 @@ func TestSparesAreFilledAheadAndUsedAgain(t *testing.T) {
 	}
 	names, err := OS().List(dir)
 	if err != nil || len(names) > 4 {
-		t.Errorf("files left: %v, %v", names, err)
+		t.Errorf("got files %v, %v; want at most 4", names, err)
 	}
 	l = mustOpen(t, dir, testConfig(), OS())
 	if info, _ := l.Info(1); info.Mark.Index != 100 {
-		t.Errorf("after recovery: %+v", info)
+		t.Errorf("after recovery: got %+v, want a mark at 100", info)
 	}
 }
 
-func TestReadersAndWriterAtOnce(t *testing.T) {
+func TestConcurrentReadersAndWriter(t *testing.T) {
 	l, err := Open(t.TempDir(), testConfig(), OS(), quiet)
 	if err != nil {
 		t.Fatal(err)
@@ -378,7 +378,7 @@ func FuzzRecovery(f *testing.F) {
 		mustAppend(t, l, Write{Group: 99, State: &State{Term: 1}})
 		again := mustOpen(t, "/log", testConfig(), disk)
 		if dumpLog(t, again) != got {
-			t.Fatal("recovered twice, with two results")
+			t.Fatal("two recoveries gave different results")
 		}
 	})
 }

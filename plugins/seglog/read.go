@@ -24,7 +24,7 @@ type Info struct {
 	State       State
 	Mark        Mark
 	First, Last uint64 // First = Last + 1 without entries
-	Bytes       int64  // of the entries' data
+	Bytes       int64  // total size of the entries' data
 }
 
 // Groups returns the ids of the groups that the log knows, ascending.
@@ -108,7 +108,7 @@ func (l *Log) Entries(id, lo, hi uint64, maxBytes int64) ([]Entry, error) {
 // pageBytes limits one read of adjacent entries. A single entry may exceed it.
 const pageBytes = 256 << 10
 
-// page is a piece of a segment, or why it could not be read.
+// page is a piece of a segment, or the error from reading it.
 type page struct {
 	segment *segment
 	offset  int64

@@ -87,7 +87,7 @@ func decodeRecord(sequence uint64, b []byte, maxBytes int) (record, int, error) 
 		return record{}, 0, errBadRecord
 	}
 	if k := kind(b[12]); k == 0 || k >= kindLimit {
-		return record{}, 0, fmt.Errorf("a record of the unknown kind %d: %w", k, errNewer)
+		return record{}, 0, fmt.Errorf("a record of unknown kind %d: %w", k, errNewer)
 	}
 	return record{
 		synced: binary.LittleEndian.Uint32(b[8:]),

@@ -124,7 +124,7 @@ func (l *Log) replay(s *segment, last bool) error {
 		}
 		offset += int64(n)
 		if durable = max(durable, int64(r.synced)); r.kind == kindBase {
-			durable = offset // the segment got its name after that
+			durable = offset // base records are synced before the segment is renamed
 		}
 	}
 }
@@ -167,10 +167,10 @@ func (l *Log) cutTail(s *segment, b []byte, durable, offset int64, why error) er
 // datadir.Rewrite.
 func rewrite(s *segment, b []byte, from, to int64) error {
 	if err := s.file.Forget(); err != nil {
-		return fmt.Errorf("read %s anew: %w", s.name, err)
+		return fmt.Errorf("drop the cached pages of %s: %w", s.name, err)
 	}
 	if _, err := s.file.WriteAt(append(slices.Clone(b[from:to]), terminator...), from); err != nil {
-		return fmt.Errorf("write the end of %s again: %w", s.name, err)
+		return fmt.Errorf("rewrite the end of %s: %w", s.name, err)
 	}
 	if err := s.file.Sync(); err != nil {
 		return fmt.Errorf("sync %s: %w", s.name, err)

@@ -22,8 +22,8 @@ type segment struct {
 	sequence uint64
 	name     string // base name
 	file     File
-	live     int          // entries that are the current ones of their group; Log.mu
-	readers  atomic.Int64 // raised only under Log.mu; keeps the file from being used again
+	live     int          // number of entries still in use; guarded by Log.mu
+	readers  atomic.Int64 // raised only under Log.mu; keeps the file from being reused
 }
 
 func segmentName(sequence uint64) string { return fmt.Sprintf("%016x%s", sequence, segmentSuffix) }

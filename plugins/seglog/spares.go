@@ -15,7 +15,7 @@ type spares struct {
 	mu      sync.Mutex
 	ready   []spare
 	next    uint64
-	wanted  chan struct{} // 1-deep
+	wanted  chan struct{} // capacity 1
 	cancel  context.CancelFunc
 	stopped sync.WaitGroup
 }
@@ -49,7 +49,7 @@ func (s *spares) adopt(l *Log, names []string) error {
 		}
 		size, err := f.Size()
 		if err == nil {
-			err = f.Forget() // or a process that could not sync them leaves pages that are never written
+			err = f.Forget() // a failed sync may have left cached pages that would never be written
 		}
 		if err == nil && size >= l.cfg.SegmentBytes && len(s.ready) < l.cfg.Spares {
 			s.ready = append(s.ready, spare{name, f})

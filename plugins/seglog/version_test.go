@@ -29,7 +29,7 @@ func TestNewerSegmentsAreRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 			if _, err := open(filepath.Dir(path), testConfig(), OS(), quiet); !errors.Is(err, consensus.ErrDataIncompatible) {
-				t.Errorf("got %v", err)
+				t.Errorf("got %v, want ErrDataIncompatible", err)
 			}
 			if now, err := os.ReadFile(path); err != nil || string(now) != string(content) {
 				t.Errorf("the segment was changed (%v)", err)

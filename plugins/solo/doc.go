@@ -1,17 +1,17 @@
 // Package solo is a single-node consensus backend: a log on one disk, without replication, elections or peers. It is
 // for development, for tests, and for backend authors, who can copy it as a small but complete starting point.
 //
-//	backend.go    what the backend says of itself
+//	backend.go    the backend's description and lifecycle
 //	group.go      a group: leadership, proposals, delivery
-//	snapshot.go   its snapshots, and what becomes of the log behind one
+//	snapshot.go   snapshots and log compaction
 //
 // These packages provide the rest, and any backend can use them:
 //
 //	consensus/sdk            the process around it: handshake, streams, windows, order
-//	consensus/sdk/queue      proposals for one writer, bounded
+//	consensus/sdk/queue      a bounded proposal queue for one writer
 //	consensus/sdk/watched    values whose readers wait for the next change
 //	consensus/sdk/snapshot   snapshot files, and when one is wanted
-//	consensus/sdk/options    settings, their schema and their check
+//	consensus/sdk/options    settings, their schema and validation
 //	plugins/seglog           the log: entries, votes, marks; cuts a torn tail, refuses damage
 //
 // It follows the rules of package consensus that apply to a single node: an entry is on stable storage before it is

@@ -76,7 +76,7 @@ func (g *group) check(spec consensus.GroupSpec) error {
 	case spec.Mode == consensus.OpenRecover:
 		return fmt.Errorf("%w: there is no data in %s", consensus.ErrGroupNotFound, g.dir)
 	case len(spec.Members) != 1 || spec.Members[0].ReplicaID != g.self.ReplicaID:
-		return fmt.Errorf("%w: this backend is one node: the members must be replica %d alone", consensus.ErrInvalidArgument, g.self.ReplicaID)
+		return fmt.Errorf("%w: this is a single-node backend: replica %d must be the only member", consensus.ErrInvalidArgument, g.self.ReplicaID)
 	default:
 		return nil
 	}

@@ -94,19 +94,19 @@ func TestFailedSync(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r := g.proposeAndWait(); r.Outcome != consensus.Committed {
-		t.Fatalf("before: %+v", r)
+		t.Fatalf("before the failure: got %+v, want Committed", r)
 	}
 	for _, broken := range []bool{true, false} {
 		disk.broken.Store(broken)
 		if r := g.proposeAndWait(); r.Outcome != consensus.Unknown || !errors.Is(r.Err, consensus.ErrStorageFailed) {
-			t.Errorf("the disk is broken: %v, the proposal is %+v", broken, r)
+			t.Errorf("broken=%v: got %+v, want Unknown with ErrStorageFailed", broken, r)
 		}
 		if l, _ := g.Leadership(); l.Role != consensus.Follower {
-			t.Errorf("it still leads: %+v", l)
+			t.Errorf("the replica still leads: %+v", l)
 		}
 	}
 	if err := g.SaveSnapshot(t.Context(), consensus.SnapshotMeta{Index: 1, Term: 1}, strings.NewReader("")); !errors.Is(err, consensus.ErrStorageFailed) {
-		t.Errorf("a snapshot after that: %v", err)
+		t.Errorf("snapshot after the failure: got %v, want ErrStorageFailed", err)
 	}
 	if entries, committed, _, err := g.Read(1, 1<<20); len(entries) != 2 || committed != 2 || err != nil {
 		t.Errorf("%d entries up to %d can be read, %v: want the two that are on disk", len(entries), committed, err)
@@ -130,7 +130,7 @@ func TestTerms(t *testing.T) {
 }
 
 // A crash may fall between saving a snapshot and compacting the log. The reverse order would lose entries.
-func TestCrashBesideASnapshot(t *testing.T) {
+func TestCrashDuringSnapshot(t *testing.T) {
 	const entries = 5
 	tests := []struct {
 		name    string
@@ -138,10 +138,10 @@ func TestCrashBesideASnapshot(t *testing.T) {
 		wantErr string
 		first   uint64
 	}{
-		{"behind the file", func(t *testing.T, g *group) error {
+		{"after writing the file", func(t *testing.T, g *group) error {
 			return g.snapshots.Save(t.Context(), consensus.SnapshotMeta{Index: 3, Term: 1}, strings.NewReader("content"))
 		}, "", 4},
-		{"behind all of it", func(t *testing.T, g *group) error {
+		{"after compaction", func(t *testing.T, g *group) error {
 			return g.SaveSnapshot(t.Context(), consensus.SnapshotMeta{Index: 3, Term: 1}, strings.NewReader("content"))
 		}, "", 4},
 		{"a draft", func(_ *testing.T, g *group) error {
@@ -174,14 +174,14 @@ func TestCrashBesideASnapshot(t *testing.T) {
 				t.Fatal(err)
 			}
 			if st := again.Status(); st.FirstIndex != tt.first || st.LastIndex != entries+1 || st.SnapshotIndex != tt.first-1 {
-				t.Errorf("the log has %d to %d behind a snapshot at %d, want from %d to %d", st.FirstIndex, st.LastIndex, st.SnapshotIndex, tt.first, entries+1)
+				t.Errorf("the log has %d to %d after a snapshot at %d, want %d to %d", st.FirstIndex, st.LastIndex, st.SnapshotIndex, tt.first, entries+1)
 			}
 		})
 	}
 }
 
 // An older format has a file in place of the directory.
-func TestFormerData(t *testing.T) {
+func TestOldFormatIsRefused(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "group-1"), []byte("former"), 0o600); err != nil {
 		t.Fatal(err)

@@ -23,7 +23,7 @@ func Lock(f *os.File) error {
 		switch {
 		case err == nil:
 			return nil
-		case errors.Is(err, syscall.EINTR): // a signal
+		case errors.Is(err, syscall.EINTR): // interrupted by a signal; retry
 		case errors.Is(err, syscall.EWOULDBLOCK):
 			return ErrLocked
 		default:

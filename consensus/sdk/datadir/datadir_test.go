@@ -33,7 +33,7 @@ func TestSyncWithoutSupport(t *testing.T) {
 		t.Errorf("sync: %v", err)
 	}
 	if datadir.CanSync(unsynced) {
-		t.Error("CanSync is true")
+		t.Error("CanSync: got true, want false")
 	}
 }
 
@@ -68,7 +68,7 @@ func TestLock(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := datadir.Lock(second); err != nil {
-		t.Errorf("after the first has closed: %v", err)
+		t.Errorf("lock after the holder has closed: %v", err)
 	}
 }
 
@@ -89,7 +89,7 @@ func TestLockWithoutSupport(t *testing.T) {
 func TestWriteFile(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "x")
-	if err := os.WriteFile(path+datadir.DraftSuffix, []byte("longer than what comes, left by a crash"), 0o600); err != nil {
+	if err := os.WriteFile(path+datadir.DraftSuffix, []byte("a longer draft left by a crash"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, content := range []string{"first", "2nd"} {

@@ -13,7 +13,7 @@ type Rewritable interface {
 	Forget(off, n int64) error
 }
 
-// File is a file of the operating system as a Rewritable.
+// File adapts an os.File to Rewritable.
 type File struct{ *os.File }
 
 // Forget implements Rewritable.

@@ -38,13 +38,13 @@ func TestGone(t *testing.T) {
 		addresses []string
 		want      bool
 	}{
-		{"nobody listens", t.Context(), []string{dead.Addr().String()}, true},
-		{"somebody listens", t.Context(), []string{alive.Addr().String()}, false},
-		{"somebody listens at the other address", t.Context(), []string{dead.Addr().String(), alive.Addr().String()}, false},
-		{"it is about to go", t.Context(), []string{dying.Addr().String()}, true},
-		{"the asker ends", ended, []string{dead.Addr().String()}, false},
+		{"no listener", t.Context(), []string{dead.Addr().String()}, true},
+		{"live listener", t.Context(), []string{alive.Addr().String()}, false},
+		{"live listener at the other address", t.Context(), []string{dead.Addr().String(), alive.Addr().String()}, false},
+		{"listener about to close", t.Context(), []string{dying.Addr().String()}, true},
+		{"cancelled context", ended, []string{dead.Addr().String()}, false},
 		{"no address", t.Context(), nil, false},
-		{"an address that cannot be", t.Context(), []string{"127.0.0.1:none"}, false},
+		{"invalid address", t.Context(), []string{"127.0.0.1:none"}, false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

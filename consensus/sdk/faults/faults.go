@@ -89,7 +89,7 @@ func (i *Injector) Before(operation string) error {
 			return fmt.Errorf("fault injection: %w", err)
 		}
 		if strings.TrimSpace(string(data)) != "hold" {
-			return i.does(operation, data)
+			return i.apply(operation, data)
 		}
 		<-time.After(time.Millisecond)
 	}
@@ -104,8 +104,8 @@ func (i *Injector) Holds(operation string) bool {
 	return err == nil && strings.TrimSpace(string(data)) == "hold"
 }
 
-// does applies the fault that data describes.
-func (i *Injector) does(operation string, data []byte) error {
+// apply applies the fault that data describes.
+func (i *Injector) apply(operation string, data []byte) error {
 	what, value, _ := strings.Cut(strings.TrimSpace(string(data)), " ")
 	switch what {
 	case "error":

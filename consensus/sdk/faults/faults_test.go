@@ -19,7 +19,7 @@ func TestBefore(t *testing.T) {
 		t.Errorf("without a fault: %v", err)
 	}
 	if _, err := os.Stat(filepath.Join(dir, Armed)); err != nil {
-		t.Errorf("the first operation does not say that it looked: %v", err)
+		t.Errorf("the first operation did not create the armed file: %v", err)
 	}
 	if err := os.WriteFile(filepath.Join(dir, Write), []byte("hold"), 0o600); err != nil {
 		t.Fatal(err)
@@ -28,11 +28,11 @@ func TestBefore(t *testing.T) {
 	go func() { passed <- i.Before(Write) }()
 	select {
 	case err := <-passed:
-		t.Errorf("the write does not wait: %v", err)
+		t.Errorf("the write was not held: %v", err)
 	case <-time.After(20 * time.Millisecond):
 	}
 	if !i.Holds(Write) || i.Holds(Sync) {
-		t.Error("writes are held, syncs are not, and Holds says something else")
+		t.Error("Holds must report true for writes and false for syncs")
 	}
 	if err := os.Remove(filepath.Join(dir, Write)); err != nil {
 		t.Fatal(err)
@@ -65,7 +65,7 @@ func TestBefore(t *testing.T) {
 			t.Errorf("%q: got %v, want %v", tt.content, err, tt.want)
 		}
 		if err := i.Before(Read); err != nil {
-			t.Errorf("another operation is hit by %q: %v", tt.content, err)
+			t.Errorf("another operation is affected by %q: %v", tt.content, err)
 		}
 	}
 }

@@ -112,14 +112,14 @@ func (w *Writer) run() {
 			if len(batch) == 0 && dropped == 0 {
 				break
 			}
-			missing = w.tell(missing) // the reader may be back since the last attempt
-			missing = w.tell(missing + w.writeLines(batch) + dropped)
+			missing = w.reportDropped(missing) // the reader may be back since the last attempt
+			missing = w.reportDropped(missing + w.writeLines(batch) + dropped)
 		}
 	}
 }
 
-// tell reports the dropped lines and returns how many remain unreported.
-func (w *Writer) tell(missing uint64) uint64 {
+// reportDropped reports the dropped lines and returns how many remain unreported.
+func (w *Writer) reportDropped(missing uint64) uint64 {
 	if missing > 0 && w.write(w.notice(missing)) == nil {
 		return 0
 	}

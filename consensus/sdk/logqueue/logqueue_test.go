@@ -85,7 +85,7 @@ func TestReaderComesBack(t *testing.T) {
 	}
 }
 
-// stuck never takes anything.
+// stuck is a writer that blocks until the test ends.
 type stuck struct{ forever chan struct{} }
 
 func (s stuck) Write([]byte) (int, error) {
@@ -106,7 +106,7 @@ func TestFlushGivesUp(t *testing.T) {
 			begun := time.Now()
 			w.Flush(time.Hour)
 			if got := time.Since(begun); got != want {
-				t.Errorf("it took %s, want %s", got, want)
+				t.Errorf("Flush took %s, want %s", got, want)
 			}
 		}
 	})

@@ -7,7 +7,7 @@ import (
 
 const (
 	buckets       = 128
-	perDoubling   = 4 // buckets
+	perDoubling   = 4 // buckets per power of two
 	firstExponent = 2 // the first bucket starts at 2² µs
 )
 

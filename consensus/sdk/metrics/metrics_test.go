@@ -40,7 +40,7 @@ func TestLatencyForgetsAfterAMinute(t *testing.T) {
 	want(time.Minute, 2, 2*time.Second)
 	want(2*time.Minute, 0, 0)
 	if count, sum := l.Totals(); count != 3 || sum != 6*time.Second {
-		t.Errorf("totals: %d, %s", count, sum)
+		t.Errorf("got totals %d, %s; want 3, 6s", count, sum)
 	}
 }
 

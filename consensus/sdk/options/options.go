@@ -4,8 +4,8 @@
 //
 //	func settings(o *Options) *options.Set {
 //		s := &options.Set{}
-//		s.Int(&o.SegmentBytes, "log_segment_bytes", 64<<20, 1<<20, 1<<30, "size of a file of the log")
-//		s.Choice(&o.Profile, "profile", "lan", []string{"lan", "small", "wan"}, "what to save")
+//		s.Int(&o.SegmentBytes, "log_segment_bytes", 64<<20, 1<<20, 1<<30, "size of a log segment")
+//		s.Choice(&o.Profile, "profile", "lan", []string{"lan", "small", "wan"}, "tuning profile")
 //		return s
 //	}
 //
@@ -130,13 +130,13 @@ func (s *Set) Read(raw json.RawMessage) []consensus.Diagnostic {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(given)) {
-		problems = append(problems, consensus.Diagnostic{Path: name, Message: "there is no such option" + s.instead()})
+		problems = append(problems, consensus.Diagnostic{Path: name, Message: "there is no such option" + s.knownNames()})
 	}
 	return problems
 }
 
-// instead lists the valid options.
-func (s *Set) instead() string {
+// knownNames lists the valid options.
+func (s *Set) knownNames() string {
 	var names []string
 	for _, f := range s.fields {
 		names = append(names, f.name)

@@ -19,7 +19,7 @@ type values struct {
 func settings(v *values) *Set {
 	s := &Set{}
 	s.Int(&v.Bytes, "bytes", 64, 1, 1024, "size of a file")
-	s.Choice(&v.Profile, "profile", "lan", []string{"lan", "wan"}, "what to save")
+	s.Choice(&v.Profile, "profile", "lan", []string{"lan", "wan"}, "tuning profile")
 	s.Bool(&v.Sync, "sync", true, "whether to wait for the disk")
 	return s
 }
@@ -36,7 +36,7 @@ func TestRead(t *testing.T) {
 		{"null", `null`, defaults, nil},
 		{"an empty object", `{}`, defaults, nil},
 		{"all of them", `{"bytes": 1024, "profile": "wan", "sync": false}`, values{1024, "wan", false}, nil},
-		{"no object", `[1]`, defaults, []consensus.Diagnostic{{Message: "the options are not a JSON object: json: cannot unmarshal array into Go value of type map[string]json.RawMessage"}}},
+		{"not an object", `[1]`, defaults, []consensus.Diagnostic{{Message: "the options are not a JSON object: json: cannot unmarshal array into Go value of type map[string]json.RawMessage"}}},
 		{"every problem", `{"z": 1, "sync": null, "bytes": 1025, "profile": "moon", "a": 2}`, defaults, []consensus.Diagnostic{
 			{Path: "bytes", Message: "want a whole number from 1 to 1024, got 1025"},
 			{Path: "profile", Message: `want one of lan, wan, got "moon"`},
@@ -61,11 +61,11 @@ func TestRead(t *testing.T) {
 // A backend without settings accepts none.
 func TestNoSettings(t *testing.T) {
 	if problems := new(Set).Read(nil); problems != nil {
-		t.Errorf("nothing: %v", problems)
+		t.Errorf("no options: got %v, want no problems", problems)
 	}
 	want := []consensus.Diagnostic{{Path: "x", Message: "there is no such option, the backend has none"}}
 	if problems := new(Set).Read(json.RawMessage(`{"x": 1}`)); !slices.Equal(problems, want) {
-		t.Errorf("something: %v, want %v", problems, want)
+		t.Errorf("unknown option: got %v, want %v", problems, want)
 	}
 }
 
@@ -78,7 +78,7 @@ func TestSchema(t *testing.T) {
 		"$schema": "https://json-schema.org/draft/2020-12/schema", "type": "object", "additionalProperties": false,
 		"properties": map[string]any{
 			"bytes":   map[string]any{"type": "integer", "minimum": 1.0, "maximum": 1024.0, "default": 64.0, "description": "size of a file"},
-			"profile": map[string]any{"type": "string", "enum": []any{"lan", "wan"}, "default": "lan", "description": "what to save"},
+			"profile": map[string]any{"type": "string", "enum": []any{"lan", "wan"}, "default": "lan", "description": "tuning profile"},
 			"sync":    map[string]any{"type": "boolean", "default": true, "description": "whether to wait for the disk"},
 		},
 	}
@@ -89,7 +89,7 @@ func TestSchema(t *testing.T) {
 
 func TestError(t *testing.T) {
 	if err := Error([]consensus.Diagnostic{{Path: "x", Message: "better not", Warning: true}}); err != nil {
-		t.Errorf("a warning: %v", err)
+		t.Errorf("warnings only: got %v, want nil", err)
 	}
 	err := Error([]consensus.Diagnostic{{Path: "x", Message: "bad"}, {Path: "y", Message: "worse"}})
 	if !errors.Is(err, consensus.ErrInvalidArgument) || err.Error() != "invalid argument: options/x: bad\ninvalid argument: options/y: worse" {

@@ -18,10 +18,10 @@ import (
 // once and in order, even if the queue is closed meanwhile. All methods may be called
 // concurrently.
 type Queue[T any] struct {
-	size int
-	done chan struct{} // closed when Run has returned
-	busy atomic.Int64  // when the current batch was handed out, in nanoseconds since born; 0 = idle
-	born time.Time
+	size    int
+	done    chan struct{} // closed when Run has returned
+	busy    atomic.Int64  // when the current batch was handed out, in nanoseconds since created; 0 = idle
+	created time.Time
 
 	mu     sync.Mutex
 	ready  sync.Cond // signaled when items or closed changes
@@ -31,7 +31,7 @@ type Queue[T any] struct {
 
 // New returns a queue that grows on demand up to size items. The caller must call Run.
 func New[T any](size int) *Queue[T] {
-	q := &Queue[T]{size: max(size, 1), done: make(chan struct{}), born: time.Now()}
+	q := &Queue[T]{size: max(size, 1), done: make(chan struct{}), created: time.Now()}
 	q.ready.L = &q.mu
 	return q
 }
@@ -57,7 +57,7 @@ func (q *Queue[T]) Put(item T) error {
 func (q *Queue[T]) Run(handle func([]T)) {
 	defer close(q.done)
 	for batch := q.swap(nil); len(batch) > 0; batch = q.swap(batch[:0]) {
-		q.busy.Store(int64(max(time.Since(q.born), 1)))
+		q.busy.Store(int64(max(time.Since(q.created), 1)))
 		handle(batch)
 		q.busy.Store(0)
 		clear(batch) // so that the items can be garbage collected
@@ -84,7 +84,7 @@ func (q *Queue[T]) Age() time.Duration {
 	if since == 0 {
 		return 0
 	}
-	return time.Since(q.born) - time.Duration(since)
+	return time.Since(q.created) - time.Duration(since)
 }
 
 // Close refuses new items and waits until the queued ones are handled. It may be called

@@ -18,10 +18,10 @@ func TestBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q := New[int](8)
 		var got [][]int
-		goOn := make(chan struct{})
+		resume := make(chan struct{})
 		go q.Run(func(batch []int) {
 			got = append(got, slices.Clone(batch))
-			<-goOn
+			<-resume
 		})
 		put := func(items ...int) {
 			for _, n := range items {
@@ -33,7 +33,7 @@ func TestBatches(t *testing.T) {
 		put(1)
 		synctest.Wait() // the reader is handling the first item
 		put(2, 3, 4)
-		close(goOn)
+		close(resume)
 		q.Close()
 		if want := [][]int{{1}, {2, 3, 4}}; !slices.EqualFunc(got, want, slices.Equal) {
 			t.Errorf("got %v, want %v", got, want)
@@ -50,7 +50,7 @@ func TestRefusals(t *testing.T) {
 		}
 	}
 	if err := q.Put(2); !errors.Is(err, consensus.ErrOverloaded) {
-		t.Errorf("full: %v", err)
+		t.Errorf("full: got %v, want ErrOverloaded", err)
 	}
 	var handled atomic.Int64
 	go q.Run(func(batch []int) { handled.Add(int64(len(batch))) })
@@ -60,7 +60,7 @@ func TestRefusals(t *testing.T) {
 		t.Errorf("%d of 2 were handled before Close returned", handled.Load())
 	}
 	if err := q.Put(3); !errors.Is(err, consensus.ErrShuttingDown) {
-		t.Errorf("closed: %v", err)
+		t.Errorf("closed: got %v, want ErrShuttingDown", err)
 	}
 }
 
@@ -69,18 +69,18 @@ func TestAge(t *testing.T) {
 		q := New[int](1)
 		go q.Run(func([]int) { time.Sleep(3 * time.Second) })
 		if age := q.Age(); age != 0 {
-			t.Errorf("without work: %s", age)
+			t.Errorf("age when idle: got %s, want 0", age)
 		}
 		if err := q.Put(1); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * time.Second)
 		if age := q.Age(); age < time.Second || age > 2*time.Second {
-			t.Errorf("after 2 s of 3: %s", age)
+			t.Errorf("age 2s into a batch: got %s, want 1s to 2s", age)
 		}
 		q.Close()
 		if age := q.Age(); age != 0 {
-			t.Errorf("at the end: %s", age)
+			t.Errorf("age after Close: got %s, want 0", age)
 		}
 	})
 }
@@ -112,7 +112,7 @@ func TestNothingIsLost(t *testing.T) {
 		q.Close()
 		writers.Wait()
 		if taken.Load() != handled.Load() {
-			t.Fatalf("%d were taken, %d handled", taken.Load(), handled.Load())
+			t.Fatalf("%d items were accepted, but %d were handled", taken.Load(), handled.Load())
 		}
 	}
 }

@@ -36,7 +36,7 @@ func TestDirRemovesOnlyWhatItIsAskedTo(t *testing.T) {
 	}
 	leaves(d.Recover(), "07-01.snap 08-02.snap 09-02.snap 1-1.snap")
 	if got, err := d.Newest(); err != nil || got != (Position{2, 9}) {
-		t.Errorf("newest: %+v, %v", got, err)
+		t.Errorf("Newest: got %+v, %v; want term 2, index 9", got, err)
 	}
 	leaves(d.RemoveBelow(8), "08-02.snap 09-02.snap 1-1.snap")
 	leaves(d.RemoveExcept(Position{2, 8}), "08-02.snap 1-1.snap")

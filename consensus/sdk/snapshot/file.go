@@ -38,7 +38,7 @@ func encodeHead(m consensus.SnapshotMeta) ([]byte, error) {
 func readHead(r io.Reader) (m consensus.SnapshotMeta, head []byte, err error) {
 	head = make([]byte, fixedHead)
 	if _, err := io.ReadFull(r, head); err != nil {
-		return m, nil, fmt.Errorf("read its head: %w", err)
+		return m, nil, fmt.Errorf("read header: %w", err)
 	}
 	format := int(little.Uint16(head[fixedHead-2:]))
 	if string(head[:len(magic)]) != magic || format > maxFormat {
@@ -46,7 +46,7 @@ func readHead(r io.Reader) (m consensus.SnapshotMeta, head []byte, err error) {
 	}
 	head = append(head, make([]byte, format+4)...)
 	if _, err := io.ReadFull(r, head[fixedHead:]); err != nil {
-		return m, nil, fmt.Errorf("read its head: %w", err)
+		return m, nil, fmt.Errorf("read header: %w", err)
 	}
 	if end := len(head) - 4; crc32.Checksum(head[:end], castagnoli) != little.Uint32(head[end:]) {
 		return m, nil, errors.New("header checksum mismatch")

@@ -63,20 +63,20 @@ func TestRoundTrip(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "group-1")
 	s := open(t, dir)
 	if _, _, err := s.Open(); !errors.Is(err, consensus.ErrNoSnapshot) {
-		t.Fatalf("an empty store: %v", err)
+		t.Fatalf("an empty store: got %v, want ErrNoSnapshot", err)
 	}
 	for i, content := range []string{"", "x", strings.Repeat("much ", 1<<16)} {
 		s.mustSave(t, uint64(i+1), content)
-		for life, s := range []*Store{s, open(t, dir)} {
+		for restarts, s := range []*Store{s, open(t, dir)} {
 			want := meta(uint64(i + 1))
 			want.Size = uint64(len(content))
 			if m, got := s.mustRead(t); got != content || m != want || s.Newest() != want {
-				t.Errorf("life %d, %d bytes: got %d, %+v, %+v", life, len(content), len(got), m, s.Newest())
+				t.Errorf("restarts %d, %d bytes: got %d, %+v, %+v", restarts, len(content), len(got), m, s.Newest())
 			}
 		}
 	}
 	if got, want := names(t, dir), []string{"0000000000000002-0000000000000003.snap"}; !slices.Equal(got, want) {
-		t.Errorf("the folder holds %v, want %v", got, want)
+		t.Errorf("got files %v, want %v", got, want)
 	}
 }
 
@@ -91,7 +91,7 @@ func TestReplacedWhileItIsRead(t *testing.T) {
 	defer r.Close()
 	s.mustSave(t, 2, "the new one")
 	if got, err := io.ReadAll(r); err != nil || string(got) != "the old one" {
-		t.Errorf("got %q, %v", got, err)
+		t.Errorf("got %q, %v; want the old content", got, err)
 	}
 }
 
@@ -112,10 +112,10 @@ func TestFailedSave(t *testing.T) {
 		want error
 	}{
 		{"a stream that breaks", t.Context(), meta(8), half, broken},
-		{"a host that gave up", gone, meta(8), strings.NewReader("whole"), context.Canceled},
+		{"a cancelled context", gone, meta(8), strings.NewReader("whole"), context.Canceled},
 		{"the same index", t.Context(), meta(7), strings.NewReader("new"), consensus.ErrSnapshotStale},
 		{"an older one", t.Context(), meta(6), strings.NewReader("new"), consensus.ErrSnapshotStale},
-		{"a format that is a book", t.Context(), consensus.SnapshotMeta{Index: 8, Format: strings.Repeat("x", maxFormat+1)}, strings.NewReader("new"), consensus.ErrInvalidArgument},
+		{"an oversized format name", t.Context(), consensus.SnapshotMeta{Index: 8, Format: strings.Repeat("x", maxFormat+1)}, strings.NewReader("new"), consensus.ErrInvalidArgument},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -123,10 +123,10 @@ func TestFailedSave(t *testing.T) {
 				t.Errorf("got %v, want %v", err, tt.want)
 			}
 			if m, got := s.mustRead(t); got != "old" || m.Index != 7 {
-				t.Errorf("the newest is %q at %d", got, m.Index)
+				t.Errorf("got snapshot %q at %d, want the old one at 7", got, m.Index)
 			}
 			if got := names(t, dir); len(got) != 1 {
-				t.Errorf("the folder holds %v", got)
+				t.Errorf("got files %v, want only the old snapshot", got)
 			}
 		})
 	}
@@ -150,11 +150,11 @@ func TestRecovery(t *testing.T) {
 		}
 	}
 	if _, got := open(t, dir).mustRead(t); got != "three hundred" {
-		t.Errorf("the newest is %q", got)
+		t.Errorf("got snapshot %q, want the one at 300", got)
 	}
 	want := []string{"0000000000000002-000000000000012c.snap", "1-2.snap", "README"}
 	if got := names(t, dir); !slices.Equal(got, want) {
-		t.Errorf("the folder holds %v, want %v", got, want)
+		t.Errorf("got files %v, want %v", got, want)
 	}
 }
 
@@ -175,7 +175,7 @@ func TestDamage(t *testing.T) {
 		s, err := OpenStore(dir)
 		if err != nil {
 			if !errors.Is(err, consensus.ErrStorageFailed) {
-				t.Errorf("the start fails with %v, which is not the storage's failure", err)
+				t.Errorf("OpenStore: got %v, want ErrStorageFailed", err)
 			}
 			return err
 		}
@@ -194,14 +194,14 @@ func TestDamage(t *testing.T) {
 		bad := slices.Clone(good)
 		bad[at] ^= 0x10
 		if err := refused(bad); !errors.Is(err, consensus.ErrSnapshotInvalid) {
-			t.Errorf("a bit in byte %d of %d: %v", at, len(good), err)
+			t.Errorf("flipped bit in byte %d of %d: got %v, want ErrSnapshotInvalid", at, len(good), err)
 		}
 		if err := refused(good[:at]); !errors.Is(err, consensus.ErrSnapshotInvalid) {
-			t.Errorf("cut to %d of %d bytes: %v", at, len(good), err)
+			t.Errorf("cut to %d of %d bytes: got %v, want ErrSnapshotInvalid", at, len(good), err)
 		}
 	}
 	if err := refused(append(slices.Clone(good), 0)); !errors.Is(err, consensus.ErrSnapshotInvalid) {
-		t.Errorf("a byte more: %v", err)
+		t.Errorf("one extra byte: got %v, want ErrSnapshotInvalid", err)
 	}
 }
 

@@ -31,7 +31,7 @@ func NewWish(t consensus.GroupTuning) *Wish {
 	}
 }
 
-// Get is consensus.Group's SnapshotWanted.
+// Get implements consensus.Group's SnapshotWanted.
 func (w *Wish) Get() (minIndex uint64, changed <-chan struct{}) { return w.wanted.Get() }
 
 // Update reevaluates the wish. Call it after committing entries and after storing a

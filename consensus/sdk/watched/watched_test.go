@@ -24,7 +24,7 @@ func TestValue(t *testing.T) {
 		{"another value", func(v *Value[int]) { v.Set(2) }, 2, true},
 		{"the same value", func(v *Value[int]) { v.Set(1) }, 1, false},
 		{"there and back", func(v *Value[int]) { v.Set(2); v.Set(1) }, 1, true},
-		{"the end", func(v *Value[int]) { v.Wake() }, 1, true},
+		{"wake", func(v *Value[int]) { v.Wake() }, 1, true},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -44,7 +44,7 @@ func TestValue(t *testing.T) {
 }
 
 // A watcher always sees the final value, however fast it changes.
-func TestFollowersSeeTheLastOne(t *testing.T) {
+func TestWatchersSeeTheFinalValue(t *testing.T) {
 	const last = 1000
 	var v Value[int]
 	var followers sync.WaitGroup

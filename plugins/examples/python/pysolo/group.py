@@ -38,7 +38,7 @@ class Group:
         self._pending = []
         self._inflight, self._inflight_bytes = 0, 0  # accepted but not answered: pending, or being written
         self._compact_to = 0
-        self._bytes_since = 0  # of proposals, since the newest snapshot; after a start, of the whole log
+        self._bytes_since = 0  # proposal bytes since the newest snapshot; after a start, of the whole log
         self._saving = threading.Lock()
         self.delivered = self.committed = self.rejected = 0
         self._sync_since, self._last_turn = 0.0, time.monotonic()
@@ -52,11 +52,11 @@ class Group:
         new = not os.path.exists(path)
         members = [m.replica_id for m in request.initial_members]
         if request.mode == pb.OPEN_MODE_JOIN:
-            raise Failure(pb.ERROR_CODE_UNSUPPORTED, "this backend is one node and joins nobody", self.id)
+            raise Failure(pb.ERROR_CODE_UNSUPPORTED, "this single-node backend cannot join a cluster", self.id)
         if new and request.mode == pb.OPEN_MODE_RECOVER:
             raise Failure(pb.ERROR_CODE_GROUP_NOT_FOUND, "there is no data in %s" % self._dir, self.id)
         if new and members != [self._replica]:
-            raise Failure(pb.ERROR_CODE_INVALID_ARGUMENT, "this backend is one node: the members must be replica %d alone" % self._replica, self.id)
+            raise Failure(pb.ERROR_CODE_INVALID_ARGUMENT, "this is a single-node backend: replica %d must be the only member" % self._replica, self.id)
         try:
             os.makedirs(self._dir, mode=0o700, exist_ok=True)
             sync_dir(os.path.dirname(self._dir))
@@ -102,11 +102,11 @@ class Group:
         elif r.expected_term != self.term:
             code, why = pb.ERROR_CODE_TERM_MISMATCH, "the term is %d, the proposal expects %d" % (self.term, r.expected_term)
         elif len(r.data) > MAX_PROPOSAL:
-            code, why = pb.ERROR_CODE_TOO_LARGE, "%d bytes, at most %d are taken" % (len(r.data), MAX_PROPOSAL)
+            code, why = pb.ERROR_CODE_TOO_LARGE, "%d bytes, the limit is %d" % (len(r.data), MAX_PROPOSAL)
         elif r.sequence != self.last_sequence + 1:
             code, why = pb.ERROR_CODE_OUT_OF_SEQUENCE, "got %d, the last one was %d" % (r.sequence, self.last_sequence)
         elif self._inflight >= MAX_INFLIGHT or self._inflight_bytes + len(r.data) > MAX_INFLIGHT_BYTES:
-            code, why = pb.ERROR_CODE_OVERLOADED, "too many proposals wait for the disk"
+            code, why = pb.ERROR_CODE_OVERLOADED, "too many proposals are waiting for the disk"
         if code:
             self.rejected += 1
             raise Failure(code, why, self.id)
@@ -193,7 +193,7 @@ class Group:
             if header.index == 0 or header.index > last:
                 raise Failure(pb.ERROR_CODE_INVALID_ARGUMENT, "a snapshot at %d, the log ends at %d" % (header.index, last), self.id)
             if header.index <= stored:
-                raise Failure(pb.ERROR_CODE_SNAPSHOT_STALE, "one at %d is stored already" % stored, self.id)
+                raise Failure(pb.ERROR_CODE_SNAPSHOT_STALE, "a snapshot at %d is already stored" % stored, self.id)
             try:
                 snapshot = snapshots.receive(self._dir, header, parts)
                 with self.changed:
@@ -258,7 +258,7 @@ class Group:
         now, since = time.monotonic(), self._sync_since
         return now - self._last_turn, now - since if since else 0.0
 
-    # The end.
+    # Shutdown.
 
     def close(self):
         """Writes and answers the pending proposals."""

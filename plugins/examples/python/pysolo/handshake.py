@@ -15,7 +15,7 @@ from . import tls_front
 COOKIE_KEY = "QUORATE_CONSENSUS_PLUGIN"
 COOKIE_VALUE = "5f6e2b5c-8a1d-4a55-9c3e-quorate-consensus"
 CORE_PROTOCOL = 1  # go-plugin's own version, the first field
-MAJOR = 1  # of the contract, the second field
+MAJOR = 1  # the contract's version, the second field
 
 
 def check_cookie():

@@ -1,6 +1,6 @@
 """The log file of a group, all numbers little endian:
 
-    header   magic (8), salt (8), base (8): the file's length when it was created, whole
+    header   magic (8), salt (8), base (8): the file's length when it was first written
     records  crc32 (4) over the salt and the rest, length of data (4), durable (8),
              index (8), term (8), internal (1), data
 
@@ -22,7 +22,7 @@ _MAGIC = b"qpysolo1"
 _HEADER = struct.Struct("<8s8sQ")
 _RECORD = struct.Struct("<IIQQQB")
 _BODY = struct.Struct("<IQQQB")
-_DURABLE, _DURABLE_AT = struct.Struct("<Q"), 8  # alone, and where it is in a record
+_DURABLE, _DURABLE_AT = struct.Struct("<Q"), 8  # the durable field and its offset in a record
 
 Entry = collections.namedtuple("Entry", "index term internal data")
 
@@ -71,7 +71,7 @@ class Journal:
 
 
 def _write(file, data, at):
-    """Writes data at a position and returns the position behind it."""
+    """Writes data at a position and returns the position after it."""
     view = memoryview(data)
     while view:
         n = os.pwrite(file.fileno(), view, at)
@@ -106,7 +106,7 @@ def recover(path, first):
     with mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as data:
         magic, salt, base = _HEADER.unpack_from(data)
         if magic != _MAGIC:
-            raise storage_failed("recover %s" % path, "this is no log of this backend")
+            raise storage_failed("recover %s" % path, "the file was not written by this backend")
         begins, at, index, durable = array.array("Q"), _HEADER.size, None, base
         while record := _parse(data, at, salt):
             entry, known, size = record
@@ -122,8 +122,8 @@ def recover(path, first):
     if at < base:
         raise storage_failed("recover %s" % path, "the log is cut at byte %d of at least %d" % (at, base))
     os.ftruncate(file.fileno(), at)
-    # The process before this one may have failed to sync the tail. Linux then marks its pages
-    # clean: they can be read, and a sync does not write them. ext4 takes their blocks for
+    # The previous process may have failed to sync the tail. Linux then marks its pages
+    # clean: they can be read, and a sync does not write them. ext4 treats their blocks as
     # initialized only if the pages have left the cache before they are written again.
     os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
     _write(file, tail, durable)

@@ -59,7 +59,7 @@ class Lifeline:
             time.sleep(_POLL)
             now = time.monotonic()
             if os.getppid() != parent:
-                return self._dead("the parent process is another one")
+                return self._dead("the parent process changed")
             if now - last > 5 * _POLL:
                 self.called()  # this process was suspended: the broker's calls are waiting
             last = now

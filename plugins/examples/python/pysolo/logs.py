@@ -1,4 +1,4 @@
-"""Logs: one line of JSON each on stderr, in the keys of hclog (rule L7).
+"""Logs: one line of JSON each on stderr, with hclog's keys (rule L7).
 
 The broker forwards them to its own log. A separate thread writes them from a bounded queue, so a
 stalled or dead broker never blocks the process; lines are dropped instead.

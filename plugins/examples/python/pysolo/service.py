@@ -73,7 +73,7 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
             self.fail(FATAL[failure.code], failure)
 
     def fail(self, code, failure):
-        log("error", "the backend cannot go on", error=failure.message, exit_code=code)
+        log("error", "the backend cannot continue", error=failure.message, exit_code=code)
         self._state, self._detail = pb.HealthResponse.STATE_FAILED, failure.message
         self._end(code)
 
@@ -179,7 +179,7 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
             raise Failure(pb.ERROR_CODE_SHUTTING_DOWN, "the backend is not running", group_id)
         if group_id == 0:
             raise Failure(pb.ERROR_CODE_INVALID_ARGUMENT, "groups begin at 1")
-        if mode not in (pb.OPEN_MODE_BOOTSTRAP, pb.OPEN_MODE_JOIN, pb.OPEN_MODE_RECOVER):  # of a later version (V2)
+        if mode not in (pb.OPEN_MODE_BOOTSTRAP, pb.OPEN_MODE_JOIN, pb.OPEN_MODE_RECOVER):  # possibly from a later version (V2)
             raise Failure(pb.ERROR_CODE_INVALID_ARGUMENT, "the open mode is not set, or unknown", group_id)
         if group_id in self._groups:
             raise Failure(pb.ERROR_CODE_GROUP_EXISTS, "group %d is open already" % group_id, group_id)
@@ -242,8 +242,8 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
         """Sends from here; another thread receives, so that neither waits for the other."""
         if self._state != pb.HealthResponse.STATE_RUNNING:
             Failure(pb.ERROR_CODE_UNAVAILABLE, "the backend is not running").abort(context)
-        # What was sent on the stream before this one is decided first: the positions
-        # below must be the last word on it (P5).
+        # The previous stream's proposals are handled first, because the positions
+        # below must be final (P5).
         while not self._proposing.acquire(timeout=_PROGRESS):
             if not context.is_active():
                 return
@@ -263,7 +263,7 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
             for r in requests:
                 self.called()
                 if answers.qsize() > _MAX_UNREAD:
-                    log("warn", "the answers to proposals are not read: the stream is given up")
+                    log("warn", "the broker is not reading proposal responses; closing the stream")
                     context.cancel()
                     break
                 self._propose(r, answers)
@@ -279,7 +279,7 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
 
         try:
             if answers.qsize() > MAX_INFLIGHT:
-                raise Failure(pb.ERROR_CODE_OVERLOADED, "too many answers are not read", r.group_id)
+                raise Failure(pb.ERROR_CODE_OVERLOADED, "too many unread responses", r.group_id)
             self._group(r.group_id).propose(r, answer)
         except Failure as e:
             answer(pb.Result(outcome=pb.OUTCOME_REJECTED, error=e.to_proto()))

@@ -84,7 +84,7 @@ def receive(directory, header, parts):
         if (trailer.index, trailer.term) != (header.index, header.term):
             raise _invalid("header and trailer name different positions")
         if trailer.size != size or header.size not in (0, size) or trailer.sha256 != digest.digest():
-            raise _invalid("size or checksum are wrong")
+            raise _invalid("wrong size or checksum")
         meta = {"index": header.index, "term": header.term, "format": header.format, "size": size, "sha256": digest.hexdigest()}
         with open(draft, "wb") as f, open(body, "rb") as content:
             f.write(json.dumps(meta).encode() + b"\n")

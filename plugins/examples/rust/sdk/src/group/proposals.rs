@@ -23,7 +23,7 @@ pub struct Proposal {
     pub receipt: Receipt,
 }
 
-/// The duty to answer a proposal. Answering consumes it.
+/// The obligation to answer a proposal. Answering consumes it.
 pub struct Receipt {
     pub group_id: u64,
     pub term: u64,

@@ -58,7 +58,7 @@ async fn run(transport: Arc<Transport>, to: u64, mut frames: mpsc::Receiver<Queu
         if !std::mem::replace(&mut reported, true) {
             log::warn!(peer = to, error:%; "peer is unreachable");
         }
-        while frames.try_recv().is_ok() {} // the algorithm sends again what still matters
+        while frames.try_recv().is_ok() {} // the algorithm resends any that still matter
         for group in transport.groups.all() {
             group.receive(PeerEvent::Unreachable { to }).await;
         }

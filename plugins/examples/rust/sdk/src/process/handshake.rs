@@ -19,13 +19,13 @@ pub struct Environment {
     /// In PEM.
     pub broker_certificate: String,
     pub socket_dir: PathBuf,
-    /// Reaches its end when the broker dies.
+    /// Reaches EOF when the broker dies.
     pub host_pipe: Option<File>,
     pub log_level: String,
 }
 
 impl Environment {
-    /// Reads the environment, and removes what would make a child process take itself for a plugin.
+    /// Reads the environment, and removes what would make a child process mistake itself for a plugin.
     pub fn take() -> Result<Self, Failure> {
         if take_variable("QUORATE_CONSENSUS_PLUGIN") != COOKIE {
             return Err("This program is a consensus plugin, which a Quorate broker starts. \

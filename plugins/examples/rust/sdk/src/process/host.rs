@@ -1,4 +1,4 @@
-//! Noticing that the broker is dead or hangs (L4).
+//! Detects a dead or hung broker (L4).
 
 use std::fs::File;
 use std::io;
@@ -22,7 +22,7 @@ const HAND_OVER_DIVISOR: u32 = 6;
 pub fn exit_with_host(pipe: Option<File>) {
     if let Some(mut pipe) = pipe {
         std::thread::spawn(move || {
-            let _ = io::copy(&mut pipe, &mut io::sink()); // an error means the same as the end
+            let _ = io::copy(&mut pipe, &mut io::sink()); // an error is treated as EOF
             gone("its pipe was closed")
         });
     }

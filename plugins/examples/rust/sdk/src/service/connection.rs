@@ -42,7 +42,7 @@ impl Service {
         });
         let connection = http2::Builder::new(TokioExecutor::new())
             .max_concurrent_streams(MAX_STREAMS)
-            // Calls that timed out while the plugin was frozen arrive together, and would pass for an attack.
+            // Calls that timed out while the plugin was frozen arrive together, and would look like an attack.
             .max_pending_accept_reset_streams(MAX_STREAMS as usize)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
             .serve_connection(TokioIo::new(socket), route);
