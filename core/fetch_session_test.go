@@ -54,7 +54,7 @@ func TestEmptyFetchReturnsImmediately(t *testing.T) {
 	b := startBroker(t, nil)
 	req := kmsg.NewPtrFetchRequest()
 	req.Version, req.ReplicaID, req.SessionEpoch = 11, -1, -1
-	req.MinBytes, req.MaxBytes, req.MaxWaitMillis = 1, 1<<20, 60_000 // longer than raw's timeout
+	req.MinBytes, req.MaxBytes, req.MaxWaitMillis = 1, 1<<20, 300_000 // longer than raw's two-minute timeout
 	if resp := raw(t, b.addr, req).(*kmsg.FetchResponse); resp.ErrorCode != 0 || len(resp.Topics) > 0 {
 		t.Errorf("got %+v, want an empty response", resp)
 	}

@@ -49,7 +49,7 @@ func TestReadCommittedOnTheWire(t *testing.T) {
 		return record.Batch(b.Bytes())
 	}
 	var want []string
-	for i := range 60 { // three producers, whose transactions overlap; every third aborts
+	for i := range 60 { // three producers, whose transactions overlap; every fourth aborts
 		id := int64(i % 3)
 		first, second := fmt.Sprintf("%d/%d", id, i), fmt.Sprintf("%d/%d/second", id, i)
 		appendAll(data(id, first))

@@ -281,7 +281,7 @@ func TestReconnects(t *testing.T) {
 	first.stop()
 	eventually(t, "the pause after a refusal", func() bool { return errors.Is(ask(), ErrUnreachable) })
 	mu.Lock()
-	addr = second.listener.Addr().String() // a new address is tried at once, regardless of the back-off
+	addr = second.listener.Addr().String() // a new address is tried immediately, regardless of the back-off
 	mu.Unlock()
 	if err := ask(); err != nil {
 		t.Errorf("after the broker moved: %v", err)
@@ -302,7 +302,7 @@ func TestProbe(t *testing.T) {
 	t.Parallel()
 	alive, dead := newPeer(t, never), newPeer(t, never)
 	dead.stop()
-	good, refusing, wrong := alive.listener.Addr().String(), dead.listener.Addr().String(), "256.0.0.1:1"
+	good, refusing, wrong := alive.listener.Addr().String(), dead.listener.Addr().String(), "unresolvable"
 	tests := []struct {
 		addresses []string
 		want      ProbeResult
@@ -316,7 +316,13 @@ func TestProbe(t *testing.T) {
 		{[]string{wrong, refusing}, Unclear},
 		{[]string{refusing, refusing}, Refused},
 	}
-	p := New(Config{}, func(id int32) []string { return tests[id].addresses }, slog.New(slog.DiscardHandler))
+	dial := func(ctx context.Context, address string) (net.Conn, error) {
+		if address == wrong {
+			return nil, &net.DNSError{Err: "no such host", Name: address, IsNotFound: true}
+		}
+		return dialTCP(ctx, address)
+	}
+	p := New(Config{Dial: dial}, func(id int32) []string { return tests[id].addresses }, slog.New(slog.DiscardHandler))
 	defer p.Close()
 	for id, tt := range tests {
 		if got := p.Probe(within(t, time.Minute), int32(id)); got != tt.want {
