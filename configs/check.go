@@ -287,7 +287,7 @@ func (l *loader) checkKafka(c *Config) {
 	}
 	all := metadata.Empty().TopicConfig("", k)
 	if from := all.Synonyms("retention.ms")[0]; all.RetentionMillis() == 0 { // Kafka refuses it too; a topic may have retention.ms=0
-		l.wrong("kafka/"+from.Name, "0 would delete the records of every topic at once; use at least 1, or -1 to keep them permanently")
+		l.wrong("kafka/"+from.Name, "0 would delete the records of every topic immediately; use at least 1, or -1 to keep them permanently")
 	}
 	if size, file := k.Int64("wal.size.bytes"), k.Int64("wal.segment.bytes"); size/2 < file {
 		key := "kafka/wal.size.bytes"

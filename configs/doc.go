@@ -11,7 +11,7 @@
 // and yes is not a boolean. Merge keys work too.
 //
 // Load reports every problem at once, with the line and column, the variable or the flag that it
-// comes from. Explain returns the value, origin and meaning of every key. quorate.yaml, beside this
+// comes from. Explain returns the value, origin and meaning of every key. quorate.yaml, next to this
 // file, has all keys with their defaults; examples/ has files to start from.
 //
 // The package holds plain data. cmd/quorate maps it to the Config of each component.

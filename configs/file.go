@@ -43,7 +43,7 @@ func (l *loader) parseFile() *yaml.Node {
 	content, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
 	switch {
 	case errors.Is(err, syscall.EISDIR):
-		l.add("", Origin{}, "is a folder: name the config file in it")
+		l.add("", Origin{}, "is a directory: name the config file in it")
 		return nil
 	case err != nil:
 		l.add("", Origin{}, "cannot be read: "+reason(err))

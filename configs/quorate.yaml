@@ -127,7 +127,7 @@ kafka:
   log.flush.interval.messages: 9223372036854775807 # Number of records after which the log is synced even if no producer waits for it; 1 syncs before each acknowledgement.
   log.flush.interval.ms: null # Time after which the log is synced even if no producer waits for it; 0 syncs before each acknowledgement. Overrides log.flush.scheduler.interval.ms.
   log.flush.scheduler.interval.ms: 9223372036854775807 # The same; log.flush.interval.ms overrides it.
-  log.message.timestamp.type: CreateTime # Whose clock gives a record its timestamp: the producer's (CreateTime) or the broker's (LogAppendTime).
+  log.message.timestamp.type: CreateTime # Which clock sets a record's timestamp: the producer's (CreateTime) or the broker's (LogAppendTime).
   log.message.timestamp.before.max.ms: 9223372036854775807 # How far a record's timestamp may be behind the broker's clock.
   log.message.timestamp.after.max.ms: 3600000 # How far a record's timestamp may be ahead of the broker's clock.
   message.max.bytes: 1048588 # Size of the largest record batch, as it is stored; 100 MiB at most regardless of this value.
@@ -136,9 +136,9 @@ kafka:
   compression.gzip.level: -1 # Level for compression.type gzip; -1 is the codec's default.
   compression.lz4.level: 9 # Level for compression.type lz4.
   compression.zstd.level: 3 # Level for compression.type zstd.
-  log.max.open.files: 0 # Maximum number of open partition files; 0: half of what the process may open (ulimit -n).
+  log.max.open.files: 0 # Maximum number of open partition files; 0: half of the open file limit (ulimit -n).
   producer.id.expiration.ms: 86400000 # How long an idle producer's sequence numbers are kept, so that its retries are not stored twice.
-  produce.check.records: true # Whether every record is read before it is stored, compressed ones too. Without it a broken producer can store what consumers cannot read.
+  produce.check.records: true # Whether every record is validated before it is stored, including compressed ones. Otherwise a broken producer can store records that consumers cannot read.
   replica.lag.time.max.ms: 10000 # A follower that is behind for this long leaves the ISR.
   replica.fetch.wait.max.ms: 500 # How long a follower's fetch waits at the leader for new records.
   replica.fetch.min.bytes: 1 # Bytes that the leader waits for before it answers a follower's fetch, for up to replica.fetch.wait.max.ms.
@@ -148,14 +148,14 @@ kafka:
   replica.selector.class: "" # Set it to have consumers read from an in-sync replica whose node/rack is their client.rack. Otherwise they read from the leader.
   unclean.leader.election.enable: false # Whether a replica outside the ISR may become leader when no other can. This loses records.
   auto.leader.rebalance.enable: true # Whether leadership returns to a partition's preferred leader, its first replica, once it is back in sync.
-  leader.imbalance.check.interval.seconds: 300 # Time between checks for partitions that their preferred leader does not lead.
+  leader.imbalance.check.interval.seconds: 300 # Time between checks for partitions that are not led by their preferred leader.
   leader.imbalance.per.broker.percentage: 10 # Has no effect, as in Kafka: every check rebalances all eligible partitions.
   leader.replication.throttled.rate: 9223372036854775807 # Maximum number of bytes per second that this broker sends to followers of the partitions in leader.replication.throttled.replicas.
   follower.replication.throttled.rate: 9223372036854775807 # Maximum number of bytes per second that this broker fetches for the partitions in follower.replication.throttled.replicas.
   replica.alter.log.dirs.io.max.bytes.per.second: 9223372036854775807 # Has no effect: a broker has one log directory, so replicas do not move between directories.
-  wal.sync: always # When a record may be acknowledged: once it is on disk (always), or at once, to be written soon after (interval) or when the operating system does (os). Topics override it with durability.sync.
-  wal.sync.interval.ms: 100 # With wal.sync interval: time within which records are on disk.
-  wal.sync.interval.bytes: 16777216 # With wal.sync interval: bytes after which they are on disk, if that is sooner.
+  wal.sync: always # When a record may be acknowledged: after it is synced to disk (always), immediately with a periodic sync (interval), or immediately with syncing left to the operating system (os). Topics override it with durability.sync.
+  wal.sync.interval.ms: 100 # With wal.sync interval: maximum time before records are synced to disk.
+  wal.sync.interval.bytes: 16777216 # With wal.sync interval: number of unsynced bytes that triggers an earlier sync.
   wal.dir: "" # Directory of the commit log, on a disk of its own if the data disk is slow; empty: wal in node/data_dir.
   wal.segment.bytes: 268435456 # Size of the commit log's largest files.
   wal.size.bytes: 1073741824 # Size that the commit log grows to under load. It bounds what is replayed after a crash, and holds at least two files.
@@ -163,7 +163,7 @@ kafka:
   offsets.topic.replication.factor: 0 # Replicas of __consumer_offsets; 0: the number of nodes, at most 3.
   offsets.retention.minutes: 10080 # How long the offsets of an empty group are kept.
   offsets.retention.check.interval.ms: 600000 # Time between checks for offsets to delete.
-  offset.metadata.max.bytes: 4096 # Longest text that a consumer may store with an offset.
+  offset.metadata.max.bytes: 4096 # Maximum size of the metadata that a consumer may store with an offset.
   group.initial.rebalance.delay.ms: 3000 # How long an empty group waits for more members before its first rebalance.
   group.min.session.timeout.ms: 6000 # Shortest session timeout that a member may ask for.
   group.max.session.timeout.ms: 1800000 # Longest session timeout that a member may ask for.
@@ -184,7 +184,7 @@ kafka:
   max.connections: 10000 # Maximum number of open client connections, capped at what ulimit -n leaves after log.max.open.files and a reserve; 0: use that cap.
   max.connections.per.ip: 0 # Maximum number of open client connections from one address; 0: no limit.
   max.connection.creation.rate: 0 # Maximum number of client connections that are accepted per second; others wait; 0: no limit.
-  max.connection.creation.rate.per.ip: 0 # Maximum number of client connections from one address per second; others are closed at once; 0: no limit.
+  max.connection.creation.rate.per.ip: 0 # Maximum number of client connections from one address per second; others are closed immediately; 0: no limit.
   connections.max.idle.ms: 600000 # A client connection without requests is closed after this time; -1: never.
   max.incremental.fetch.session.cache.slots: 1000 # Maximum number of consumers whose fetch sessions are kept, so that they send and receive only what changes; 0: none.
   fetch.max.bytes: 57671680 # Maximum size of a response to a fetch, whatever the client asks for.
@@ -202,7 +202,7 @@ kafka:
   sasl.oauthbearer.expected.audience: "" # A token must name one of these in its aud claim; empty: it must not have that claim.
   sasl.oauthbearer.sub.claim.name: sub # The claim that names the user.
   sasl.oauthbearer.scope.claim.name: scope # Has no effect, as with Kafka's standard authorizer: ACLs depend only on the user.
-  sasl.oauthbearer.clock.skew.seconds: 30 # Tolerance for the times in a token.
+  sasl.oauthbearer.clock.skew.seconds: 30 # Allowed clock skew for a token's timestamps.
 
 # The broker's log, on stderr.
 log:

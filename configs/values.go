@@ -147,7 +147,7 @@ func readable(path string) error {
 	}
 	defer f.Close()
 	if info, err := f.Stat(); err == nil && info.IsDir() {
-		return fmt.Errorf("%s is a folder, not a file", path)
+		return fmt.Errorf("%s is a directory, not a file", path)
 	}
 	return nil
 }

@@ -148,7 +148,7 @@ func TestUnreadableFiles(t *testing.T) {
 		{"UTF-16 without a byte order mark", utf16("node: {}\n"), "save it as UTF-8"},
 		{"Windows-1252", "node:\n  rack: caf\xe9\n", "2:12: is not UTF-8 text"},
 		{"too large", strings.Repeat("#", maxFileBytes+1), "is larger than 1048576 bytes"},
-		{"a folder", "", "is a folder"},
+		{"a directory", "", "is a directory"},
 	}
 	for _, tt := range tests {
 		path := dir

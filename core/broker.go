@@ -183,11 +183,11 @@ func (b *Broker) identity() (controller.RegistrationConfig, error) {
 	}
 	host, port, err := net.SplitHostPort(b.cfg.ClusterAdvertise)
 	if err != nil {
-		return who, fmt.Errorf("own address for brokers: %w", err)
+		return who, fmt.Errorf("this node's inter-broker address: %w", err)
 	}
 	number, err := strconv.ParseUint(port, 10, 16)
 	if err != nil {
-		return who, fmt.Errorf("own address for brokers: %w", err)
+		return who, fmt.Errorf("this node's inter-broker address: %w", err)
 	}
 	who.Cluster = metadata.Endpoint{Name: clusterListener, Host: host, Port: int32(number), Security: securityOf(b.cfg.ClusterServerTLS != nil)}
 	return who, nil

@@ -121,7 +121,7 @@ func (c Config) Validate() error {
 		errs = append(errs, errors.New("no listener for clients"))
 	}
 	if len(c.Peers) > 1 && c.ClusterBind == "" {
-		errs = append(errs, fmt.Errorf("%d peers and no cluster listener", len(c.Peers)))
+		errs = append(errs, fmt.Errorf("%d peers are configured, but no cluster listener", len(c.Peers)))
 	}
 	f := c.filled()
 	return errors.Join(append(errs, f.Replica.Validate(), f.Controller.Validate(), f.Group.Validate(), f.Txn.Validate())...)

@@ -153,7 +153,7 @@ func TestListConfigResources(t *testing.T) {
 	}
 }
 
-// served reports whether a new connection gets an answer.
+// served reports whether a new connection gets a response.
 func served(t *testing.T, addr string) bool {
 	t.Helper()
 	conn, err := net.Dial("tcp", addr)

@@ -143,7 +143,7 @@ func (b *body) uvarint() uint32 {
 			return uint32(v)
 		}
 	}
-	b.refuse(errors.New("a varint of more than 32 bits"))
+	b.refuse(errors.New("varint exceeds 32 bits"))
 	return 0
 }
 
@@ -177,7 +177,7 @@ func (b *body) nullableString(flexible bool) (s string, ok bool) {
 		return "", false
 	}
 	if n > maxName {
-		b.refuse(fmt.Errorf("a string of %d bytes, %d are allowed", n, maxName))
+		b.refuse(fmt.Errorf("string of %d bytes exceeds the limit of %d", n, maxName))
 		return "", false
 	}
 	return string(b.take(n)), true

@@ -33,7 +33,7 @@ func ReadRequestHead(r io.Reader) (key, version int16, size int, err error) {
 	}
 	announced := int32(binary.BigEndian.Uint32(head[:4])) // negative is refused below
 	if announced < requestPrefix {
-		return 0, 0, 0, fmt.Errorf("%w: a request of %d bytes", ErrMalformed, announced)
+		return 0, 0, 0, fmt.Errorf("%w: invalid request size of %d bytes", ErrMalformed, announced)
 	}
 	if _, err := io.ReadFull(r, head[4:]); err != nil {
 		return 0, 0, 0, midFrame(err)
@@ -87,7 +87,7 @@ func ReadResponseHead(r io.Reader, limit int) (size int, correlationID int32, er
 	}
 	n := int32(binary.BigEndian.Uint32(head[:])) // negative is refused below
 	if n < 4 || int(n) > limit {
-		return 0, 0, fmt.Errorf("%w: a response of %d bytes, %d are allowed", ErrMalformed, n, limit)
+		return 0, 0, fmt.Errorf("%w: invalid response size of %d bytes; the limit is %d", ErrMalformed, n, limit)
 	}
 	if _, err := io.ReadFull(r, head[4:]); err != nil {
 		return 0, 0, midFrame(err)

@@ -117,7 +117,7 @@ func ParseRequest(h RequestHeader, body []byte) (kmsg.Request, error) {
 func ParseRequestSize(h RequestHeader, body []byte) (req kmsg.Request, memory int, err error) {
 	req = kmsg.RequestForKey(h.Key)
 	if req == nil || h.Version < 0 || h.Version > req.MaxVersion() {
-		return nil, 0, fmt.Errorf("%w: no request key %d version %d", ErrMalformed, h.Key, h.Version)
+		return nil, 0, fmt.Errorf("%w: unsupported request key %d version %d", ErrMalformed, h.Key, h.Version)
 	}
 	req.SetVersion(h.Version)
 	limit := int(RequestWeight(h.Key, len(body))) - len(body)

@@ -22,7 +22,7 @@ type WholeResponse interface {
 }
 
 // AppendResponse appends a whole response, its length first, at the version that is
-// set in resp, which is the request's, except in an answer to an ApiVersions request
+// set in resp, which is the request's, except in a response to an ApiVersions request
 // of an unknown version. The header of ApiVersions never has tagged fields, so that a
 // client that knows nothing yet can read it (KIP-511).
 func AppendResponse(dst []byte, h RequestHeader, resp WholeResponse) []byte {
@@ -44,7 +44,7 @@ func CorrelationID(frame []byte) (int32, error) {
 	c := cursor{src: frame}
 	id := c.int32()
 	if c.bad {
-		return 0, fmt.Errorf("%w: a response of %d bytes", ErrMalformed, len(frame))
+		return 0, fmt.Errorf("%w: response of %d bytes is too short", ErrMalformed, len(frame))
 	}
 	return id, nil
 }

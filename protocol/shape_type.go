@@ -94,7 +94,7 @@ func grow(v reflect.Value, n int) {
 	}
 }
 
-// setDefault gives v the defaults of kmsg, if it has any.
+// setDefault sets v to kmsg's defaults, if it has any.
 func setDefault(v reflect.Value) {
 	if d, ok := reflect.TypeAssert[interface{ Default() }](v.Addr()); ok {
 		d.Default()

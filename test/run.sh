@@ -30,16 +30,16 @@ gate  upgrade   data directories, archives and running clusters of released vers
 gate  service   a node as a service: signals, probes, logs, alerts, the .deb, the tarball, a secure start
 gate  crash     power cuts: 3000 of each kind in memory, and some under a real node on each backend
 gate  rust      a new Rust plugin is built, verified and run, if its inputs have changed
-more  hostile   clients that break the protocol, beside 5000 idle ones
+more  hostile   clients that break the protocol, alongside 5000 idle ones
 more  tools     Kafka'\''s own command-line tools and MirrorMaker 2
 more  java      the Java client, kafka-go, kafkajs and kafka-python; Kafka reading our files
 more  eos       transactions of five clients, Streams, Connect; a chain under faults, CHAIN=5m; their cost
 more  groups    200 members join and leave a group in each protocol and in both; CHURN=2m
 more  security  five clients with every way to authenticate; passwords, ACLs and quotas on real nodes
-more  chaos     random faults, damaged files, lost disks, nodes replaced, backends exchanged
+more  chaos     random faults, damaged files, lost disks, nodes replaced, backends switched
 more  guards    the simulation detects the removal of safety conditions from the broker
 more  compare   the report of quorate compare in a browser, planted faults; quorate demo in a terminal
-more  plugins   the example plugins and a new one, built as a stranger would
+more  plugins   the example plugins and a new one, built outside the repository
 more  fuzz      every fuzzer; FUZZ=60 seconds for each kind of file or frame
 more  soak      steady load on each backend; SOAK=60s
 '

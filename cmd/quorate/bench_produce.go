@@ -180,7 +180,7 @@ func newBenchSink() *cobra.Command {
 			if err != nil {
 				return &explainedError{listen + " cannot be bound: " + reason(err), err}
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "a sink listens on %s\n", sink.Addr())
+			fmt.Fprintf(cmd.OutOrStdout(), "sink listening on %s\n", sink.Addr())
 			return sink.Run(cmd.Context())
 		},
 	}

@@ -118,7 +118,7 @@ metadata log is removed separately: see quorate consensus remove.`,
 					}
 					return fmt.Errorf("unregister broker %d: %w", id, explain(err, message))
 				}
-				_, err = fmt.Fprintf(cmd.OutOrStdout(), "broker %d is forgotten\n", id)
+				_, err = fmt.Fprintf(cmd.OutOrStdout(), "unregistered broker %d\n", id)
 				return err
 			})
 		},

@@ -149,7 +149,7 @@ func (n *adminNodes) call(ctx context.Context, method, address, path string, bod
 		return refusal(address, resp.Status, content)
 	}
 	if err := json.Unmarshal(content, result); err != nil {
-		return fmt.Errorf("%s does not answer like a node: %w; is --admin the address of an admin listener?", address, err)
+		return fmt.Errorf("%s did not respond like a Quorate node: %w; is --admin the address of an admin listener?", address, err)
 	}
 	return nil
 }
@@ -186,7 +186,7 @@ func (n *adminNodes) request(ctx context.Context, method, address, path string, 
 func refusal(address, status string, content []byte) error {
 	var e admin.ConsensusError
 	if err := json.Unmarshal(content, &e); err != nil || e.Message == "" {
-		return fmt.Errorf("%s answers %s; is --admin the address of an admin listener?", address, status)
+		return fmt.Errorf("%s responded with %s; is --admin the address of an admin listener?", address, status)
 	}
 	switch e.Code {
 	case "not-leader":

@@ -36,7 +36,7 @@ func newConsensusDiff() *cobra.Command {
 snapshot save" wrote: brokers, topics with their ids, partitions with their replicas,
 leaders and epochs, settings, and the next producer, broker and replica ids. Their
 positions in the log are shown but not compared. Offsets of consumer groups are not
-metadata but records of __consumer_offsets.
+metadata; they are stored in __consumer_offsets.
 
 The exit code is 0 if the metadata is equal, 1 if it differs, and 2 if a file cannot be
 read.`,

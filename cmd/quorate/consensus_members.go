@@ -13,7 +13,7 @@ func newConsensusDemote(nodes *adminNodes) *cobra.Command {
 		Use:   "demote REPLICA",
 		Short: "Demote a voter to a learner, which does not count towards the quorum",
 		Long: `Demote a voter to a learner: it receives the log, but does not count towards the quorum.
-Do this before a node is down for a while, so that the majority does not depend on it, and
+Do this before an extended shutdown, so that the majority does not depend on it, and
 promote it when it is back.`,
 		Example: `  quorate consensus demote 3`,
 		Args:    arguments(1, 1),

@@ -49,7 +49,7 @@ name them. It takes the most recent one, shows what may be lost, and asks twice.
 starts a new log with the same metadata, in which this node is the only voter. Topics keep
 their ids, records their offsets, and groups their committed offsets. Leader epochs, broker
 epochs and producer ids continue far above those that were found, because the partitions'
-logs may contain later ones. The old log is kept beside the new one.
+logs may contain later ones. The old log is kept next to the new one.
 
 The new log belongs to a new incarnation of the cluster. Nodes that return with their old
 data are refused; start them with empty data directories.`,

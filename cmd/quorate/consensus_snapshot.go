@@ -31,7 +31,7 @@ func newSnapshotSave(nodes *adminNodes) *cobra.Command {
 	out := &output{}
 	cmd := &cobra.Command{
 		Use:   "save FILE",
-		Short: "Write the cluster's metadata to a file, while the cluster runs",
+		Short: "Write the cluster's metadata to a file, while the cluster is running",
 		Long: `Write the cluster's metadata to a file, while the cluster runs: topics with their ids
 and settings, partitions, brokers and counters, but no records and no committed offsets of
 groups. It includes every change that was acknowledged before. "quorate consensus import"

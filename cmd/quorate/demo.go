@@ -23,7 +23,7 @@ backend. After each command one sentence says what happened.
 
   ` + demo.Help + `
 
-Every acknowledged record is read back. All data is in a temporary folder, which is
+Every acknowledged record is read back. All data is in a temporary directory, which is
 removed at the end. Without a terminal, commands are read from standard input, one per
 line.`,
 		Example: `  quorate demo

@@ -66,7 +66,7 @@ func reason(err error) string {
 		return "no answer in time"
 	}
 	if _, ok := errors.AsType[*kgo.ErrFirstReadEOF](err); ok {
-		return "the connection was closed at once: is it a Kafka listener, and does it require TLS (--tls)?"
+		return "the connection was closed immediately: is it a Kafka listener, and does it require TLS (--tls)?"
 	}
 	return err.Error()
 }

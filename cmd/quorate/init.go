@@ -48,7 +48,7 @@ a host get consecutive ports. DIR must be new or empty.`,
 	flags.StringVar(&plan.ID, "cluster-id", "quorate", "`name` of the cluster")
 	flags.StringVar(&plan.Backend, "backend", "etcd-raft", "consensus `backend`: etcd-raft or hashicorp-raft")
 	flags.StringVar(&plan.ConfigDir, "config-dir", "", "`directory` on each host that you will copy the node's files to (default: they stay in DIR)")
-	flags.StringVar(&plan.DataDir, "data-dir", "", "`directory` for the data on each host (default: data, beside the config file)")
+	flags.StringVar(&plan.DataDir, "data-dir", "", "`directory` for the data on each host (default: data, next to the config file)")
 	return cmd
 }
 
@@ -78,7 +78,7 @@ func newCertificate() *cobra.Command {
 		return func(cmd *cobra.Command, args []string) error {
 			ca, err := setup.ReadAuthority(authority)
 			if err != nil {
-				return usagef("--authority must be the folder \"authority\" that quorate init wrote: %w", err)
+				return usagef("--authority must be the directory \"authority\" that quorate init wrote: %w", err)
 			}
 			issued, err := files(ca, args[1:])
 			if err != nil {

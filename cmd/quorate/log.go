@@ -82,7 +82,7 @@ var (
 func dumpsOf(named []string) (dumps []logDump, err error) {
 	for _, dir := range named {
 		if d, ok, err := dumpOf(dir); err != nil {
-			return nil, fmt.Errorf("%s: %s; name a partition's folder, such as <data_dir>/orders-0, or <data_dir>/wal, or <data_dir>", dir, reason(err))
+			return nil, fmt.Errorf("%s: %s; name a partition's directory, such as <data_dir>/orders-0, or <data_dir>/wal, or <data_dir>", dir, reason(err))
 		} else if ok {
 			dumps = append(dumps, d)
 			continue
@@ -92,7 +92,7 @@ func dumpsOf(named []string) (dumps []logDump, err error) {
 			return nil, err
 		}
 		if len(within) == 0 {
-			return nil, fmt.Errorf("%s and its subfolders contain no segments (*.log): name a partition's folder, such as <data_dir>/orders-0, or <data_dir>/wal, or <data_dir>", dir)
+			return nil, fmt.Errorf("%s and its subdirectories contain no segments (*.log): name a partition's directory, such as <data_dir>/orders-0, or <data_dir>/wal, or <data_dir>", dir)
 		}
 		dumps = append(dumps, within...)
 	}

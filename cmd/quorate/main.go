@@ -57,7 +57,7 @@ func main() {
 		os.Exit(exitCode(syncgate.Exec(os.Args[2:]), os.Stderr))
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the process at once
+	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the process immediately
 	err := newRoot().ExecuteContext(ctx)
 	stop()
 	os.Exit(exitCode(err, os.Stderr))

@@ -36,7 +36,7 @@ func pluginToServe(args []string) (name string, ok bool) {
 func servePlugin(name string) {
 	newBackend, ok := backends[name]
 	if !ok {
-		fmt.Fprintf(os.Stderr, "quorate: no built-in consensus backend %q; there are: %s\n", name, strings.Join(backendNames(), ", "))
+		fmt.Fprintf(os.Stderr, "quorate: no built-in consensus backend %q; available backends: %s\n", name, strings.Join(backendNames(), ", "))
 		os.Exit(consensus.ExitConfig)
 	}
 	sdk.Serve(newBackend())

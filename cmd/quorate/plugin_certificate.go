@@ -22,7 +22,7 @@ func certificateIn(path, executable, backend string) string {
 	return path
 }
 
-// certificateOf returns the certificate beside the executable of a backend. It returns level 0 if
+// certificateOf returns the certificate next to the executable of a backend. It returns level 0 if
 // there is none, with a reason if the certificate is for something else.
 func certificateOf(executable, backend, sha256 string) (c kit.Certificate, problem string) {
 	c, err := kit.ReadCertificate(kit.CertificatePath(executable, backend), backend, sha256)

@@ -94,7 +94,7 @@ func pluginPath(nameOrPath string) (string, error) {
 	}
 	info, err := os.Stat(path)
 	if err == nil && info.IsDir() {
-		return "", usagef("%s is a folder, but a plugin is an executable; \"quorate plugin run %s\" builds one from its source", nameOrPath, nameOrPath)
+		return "", usagef("%s is a directory, but a plugin is an executable; \"quorate plugin run %s\" builds one from its source", nameOrPath, nameOrPath)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", usagef("there is neither a built-in plugin (%s) nor a file %s", strings.Join(backendNames(), ", "), nameOrPath)

@@ -27,7 +27,7 @@ type newProject struct {
 	Executable string
 	Module     string // example.org/my-raft
 	Version    string // the Quorate version that the module requires
-	Source     string // the folder of Quorate's repository; empty for a released version
+	Source     string // the directory of Quorate's repository; empty for a released version
 
 	files map[string]string // content by slash-separated path
 	next  []string          // the commands that build and verify it
@@ -57,9 +57,9 @@ func newPluginNew() *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&p.language, "language", "go", "go, rust or python")
-	f.StringVar(&p.dir, "dir", "", "the `folder` to create (default ./NAME)")
+	f.StringVar(&p.dir, "dir", "", "the `directory` to create (default ./NAME)")
 	f.StringVar(&p.Module, "module", "", "Go only: the module's `path` (default example.org/NAME)")
-	f.StringVar(&p.Source, "source", "", "Go only: the `folder` of Quorate's repository, to build the module against it (default: found from within the repository)")
+	f.StringVar(&p.Source, "source", "", "Go only: the `directory` of Quorate's repository, to build the module against it (default: found from within the repository)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		p.Name, p.dir, p.language = args[0], cmp.Or(p.dir, args[0]), strings.ToLower(strings.TrimSpace(p.language))
 		if err := p.validate(); err != nil {
@@ -81,7 +81,7 @@ func newPluginNew() *cobra.Command {
 	return cmd
 }
 
-// pluginName matches valid backend names, which must work as a file name, a folder name and a config value.
+// pluginName matches valid backend names, which must work as a file name, a directory name and a config value.
 var pluginName = regexp.MustCompile(`^[a-z][a-z0-9]*(-[a-z0-9]+)*$`)
 
 func (p *newProject) validate() error {

@@ -65,7 +65,7 @@ func (p *newProject) planGo() error {
 		return err
 	}
 	if p.Executable = p.Name; p.Name == p.Package {
-		p.Executable = "quorate-" + p.Name // the package's folder has the plain name
+		p.Executable = "quorate-" + p.Name // the package's directory has the plain name
 	}
 	p.next = []string{"go mod tidy", "go test ./...", "go build -o " + p.Executable + " .", "quorate plugin verify ./" + p.Executable + " --level 1"}
 	err := p.addTree(solo.Source, ".", func(name, content string) (string, string) {
@@ -91,14 +91,14 @@ func (p *newProject) findQuorate() error {
 		}
 		for ; !isQuorate(dir); dir = filepath.Dir(dir) {
 			if dir == filepath.Dir(dir) {
-				return usagef("this binary is not a release, so the module needs Quorate's repository: name its folder with --source")
+				return usagef("this binary is not a release, so the module needs Quorate's repository: name its directory with --source")
 			}
 		}
 		p.Source = dir
 	}
 	var err error
 	if p.Source, err = filepath.Abs(p.Source); err == nil && !isQuorate(p.Source) {
-		return usagef("%s is not the folder of Quorate's repository", p.Source)
+		return usagef("%s is not the directory of Quorate's repository", p.Source)
 	}
 	return err
 }

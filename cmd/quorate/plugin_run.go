@@ -19,11 +19,11 @@ func newPluginRun() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run DIR",
 		Short: "Run a cluster on a plugin under development, and rebuild it when you save",
-		Long: `Run a cluster on a plugin under development. DIR is the folder of its main package, in Go.
-The command builds the plugin, starts three nodes with it in a temporary folder (one if the
+		Long: `Run a cluster on a plugin under development. DIR is the directory of its Go main package.
+The command builds the plugin, starts three nodes with it in a temporary directory (one if the
 backend supports only one), and prints their addresses. When you save a file, it rebuilds
 the plugin and restarts the nodes. If the build fails, it shows the errors and the nodes
-keep running. Ctrl-C stops everything and removes the folder.`,
+keep running. Ctrl-C stops everything and removes the directory.`,
 		Example: `  quorate plugin new my-raft && cd my-raft && go mod tidy
   quorate plugin run .
   quorate plugin run ./my-raft --options '{"profile": "small"}' --log-level debug`,

@@ -88,7 +88,7 @@ func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, adm *kadm.Cl
 		}
 	}
 	if partitions == 0 {
-		_, err := fmt.Fprintf(cmd.OutOrStdout(), "broker %d has no replicas there\n", r.from)
+		_, err := fmt.Fprintf(cmd.OutOrStdout(), "broker %d has no replicas to move\n", r.from)
 		return err
 	}
 	if err := alterAssignments(ctx, adm, req); err != nil {

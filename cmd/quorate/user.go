@@ -164,7 +164,7 @@ func newUserDelete(conn *connection) *cobra.Command {
 		Use:   "delete NAME",
 		Short: "Delete a user",
 		Long: `Delete a user. Its ACLs and quotas stay, and its open connections last until they have to
-re-authenticate. To lock a user out at once, remove its ACLs too.`,
+re-authenticate. To lock a user out immediately, remove its ACLs too.`,
 		Example: "  quorate user delete alice",
 		Args:    arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -57,7 +57,7 @@ func NewFakeCluster(n int) *FakeCluster {
 // Replica returns the client of a replica; ids count from 1.
 func (c *FakeCluster) Replica(id uint64) *Fake { return c.replicas[id-1] }
 
-// Elect makes replica the leader of term, ready at once: the term's internal entry is committed before it returns. It
+// Elect makes replica the leader of term, ready immediately: the term's internal entry is committed before it returns. It
 // panics if term is not higher than every earlier term, which is a bug in the test.
 func (c *FakeCluster) Elect(replica, term uint64) {
 	c.mu.Lock()

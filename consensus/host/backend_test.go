@@ -32,7 +32,7 @@ type fileBackend struct {
 
 // Proposals that the backend treats as commands.
 const (
-	orderCrash   = "crash"           // the process exits at once
+	orderCrash   = "crash"           // the process exits immediately
 	orderPanic   = "panic"           // a background goroutine panics
 	orderStorage = "storage"         // the log cannot be written
 	orderReject  = "reject"          // rejected, and not appended

@@ -142,14 +142,14 @@ func (b *Bare) positions(ctx context.Context) ([]*consensuspb.SequencePosition, 
 	defer cancel()
 	stream, err := consensuspb.NewConsensusClient(b.proc.conn).Propose(ctx)
 	if err != nil {
-		return nil, callError(ctx, "open the stream of proposals", err)
+		return nil, callError(ctx, "open the proposal stream", err)
 	}
 	first, err := stream.Recv()
 	if err != nil {
-		return nil, callError(ctx, "open the stream of proposals", err)
+		return nil, callError(ctx, "open the proposal stream", err)
 	}
 	if first.GetWindow() == nil {
-		return nil, fmt.Errorf("the first message of the stream of proposals is not a window: %v", first)
+		return nil, fmt.Errorf("the first message of the proposal stream is not a window: %v", first)
 	}
 	return first.GetWindow().GetPositions(), nil
 }
@@ -158,7 +158,7 @@ func (b *Bare) positions(ctx context.Context) ([]*consensuspb.SequencePosition, 
 func (b *Bare) Ask(ctx context.Context) (loop, sync time.Duration, err error) {
 	h, err := consensuspb.NewConsensusClient(b.proc.conn).Health(ctx, &consensuspb.HealthRequest{})
 	if err != nil {
-		return 0, 0, callError(ctx, "ask for health", err)
+		return 0, 0, callError(ctx, "check health", err)
 	}
 	return wire.Duration(uint32(min(h.GetMaxLoopAgeMs(), 1<<31))), wire.Duration(uint32(min(h.GetCurrentSyncMs(), 1<<31))), nil
 }

@@ -89,7 +89,7 @@ func (h *Host) Run(ctx context.Context) error {
 			h.stopped()
 			return nil
 		}
-		h.log.Error("consensus plugin ended", "reason", i.end)
+		h.log.Error("consensus plugin exited", "reason", i.end)
 		h.state.ended(i.end.Error(), i.proc.stderr.last())
 		b.lived(time.Since(i.started))
 		next, end := h.start(ctx, b, 0, i.end)

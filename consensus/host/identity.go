@@ -24,7 +24,7 @@ type Identity struct {
 func NewIdentity(curve elliptic.Curve) (Identity, error) {
 	key, err := ecdsa.GenerateKey(curve, rand.Reader)
 	if err != nil {
-		return Identity{}, fmt.Errorf("make a key: %w", err)
+		return Identity{}, fmt.Errorf("generate a key: %w", err)
 	}
 	template := &x509.Certificate{
 		SerialNumber:          big.NewInt(time.Now().UnixNano()),
@@ -39,7 +39,7 @@ func NewIdentity(curve elliptic.Curve) (Identity, error) {
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
-		return Identity{}, fmt.Errorf("make a certificate: %w", err)
+		return Identity{}, fmt.Errorf("create a certificate: %w", err)
 	}
 	return Identity{
 		PEM:  pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),

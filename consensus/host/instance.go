@@ -54,7 +54,7 @@ func (h *Host) startInstance(ctx context.Context) (*instance, *attemptError) {
 	}
 	h.opened.Store(true)
 	h.state.set(StateRunning, proc.pid())
-	i.log.Info("consensus plugin runs")
+	i.log.Info("consensus plugin started")
 	i.startRepair()
 	go i.run(s)
 	return i, nil
@@ -70,7 +70,7 @@ func (i *instance) startMonitor() {
 		}
 		i.killed.Store(new("it hung and was killed: " + why))
 		i.host.state.set(StateHung, i.proc.pid())
-		i.log.Error("consensus plugin hangs: killing it", "reason", why)
+		i.log.Error("consensus plugin is hung: killing it", "reason", why)
 		i.proc.killHung(i.host.spec.Supervision.DumpGrace)
 	})
 }
@@ -190,7 +190,7 @@ func (i *instance) stop() {
 	}
 	_ = i.proc.death.Close()
 	if !i.proc.hasExited(grace) {
-		i.log.Error("consensus plugin does not exit: killing it")
+		i.log.Error("consensus plugin did not exit: killing it")
 		i.proc.kill()
 	}
 	<-i.done

@@ -45,7 +45,7 @@ func startProcess(spec Spec, log *slog.Logger, dial ...grpc.DialOption) (*proces
 	}
 	read, write, err := os.Pipe()
 	if err != nil {
-		return nil, fmt.Errorf("make the pipe to the plugin: %w", err)
+		return nil, fmt.Errorf("create the pipe to the plugin: %w", err)
 	}
 	cmd.ExtraFiles = []*os.File{read}
 	p := &process{cmd: cmd, sockets: socketDir, death: write, stderr: &stderrLog{log: log}, dial: dial}

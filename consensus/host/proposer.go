@@ -79,7 +79,7 @@ func (p *proposer) enqueue(proposal consensus.Proposal) (*pending, error) {
 	case p.maxProposalBytes > 0 && size > p.maxProposalBytes:
 		return nil, fmt.Errorf("%w: %d bytes, the limit is %d", consensus.ErrTooLarge, size, p.maxProposalBytes)
 	case p.pending[key] != nil:
-		return nil, fmt.Errorf("%w: it is in flight already", consensus.ErrOutOfSequence)
+		return nil, fmt.Errorf("%w: it is already in flight", consensus.ErrOutOfSequence)
 	case len(p.pending) >= p.maxProposals || p.bytes+size > p.maxBytes:
 		return nil, consensus.ErrOverloaded
 	}

@@ -52,14 +52,14 @@ func (s *session) open(ctx context.Context) (consensuspb.Consensus_ProposeClient
 	defer context.AfterFunc(ctx, s.cancel)() // a stream has no deadline of its own until it is open
 	proposals, err := s.rpc.Propose(s.ctx)
 	if err != nil {
-		return nil, nil, callError(ctx, "open the stream of proposals", err)
+		return nil, nil, callError(ctx, "open the proposal stream", err)
 	}
 	first, err := proposals.Recv()
 	if err != nil {
-		return nil, nil, callError(ctx, "open the stream of proposals", err)
+		return nil, nil, callError(ctx, "open the proposal stream", err)
 	}
 	if first.GetWindow() == nil {
-		return nil, nil, errors.New("open the stream of proposals: the first message is not a window")
+		return nil, nil, errors.New("open the proposal stream: the first message is not a window")
 	}
 	events, err := s.rpc.WatchEvents(s.ctx, &consensuspb.WatchEventsRequest{})
 	if err != nil {

@@ -103,10 +103,10 @@ func (s Supervision) Validate() error {
 		{"slow sync", s.SlowSync},
 		{"stuck sync", s.StuckSync},
 		{"stop grace", s.StopGrace},
-		{"minimal back-off", s.BackoffMin},
+		{"minimum back-off", s.BackoffMin},
 		{"lock wait", s.LockWait},
 		{"slow commit", s.SlowCommit},
-		{"window of slow commits", s.SlowCommitFor},
+		{"slow commit window", s.SlowCommitFor},
 	} {
 		if d.value <= 0 {
 			errs = append(errs, fmt.Errorf("%s must be positive", d.name))

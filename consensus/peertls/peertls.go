@@ -79,7 +79,7 @@ func verifier(allowed []string) func(tls.ConnectionState) error {
 	allowed = slices.Clone(allowed)
 	return func(s tls.ConnectionState) error {
 		if len(s.PeerCertificates) == 0 {
-			return errors.New("peer tls: the peer showed no certificate")
+			return errors.New("peer tls: the peer presented no certificate")
 		}
 		names := sans(s.PeerCertificates[0])
 		for _, want := range allowed {

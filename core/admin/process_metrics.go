@@ -9,7 +9,7 @@ import (
 // many lines of its log were dropped.
 func NewRegistry(version string, droppedLines func() uint64) *prometheus.Registry {
 	build := prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "quorate_build_info", Help: "Always 1. The version that the node runs is a label.", ConstLabels: prometheus.Labels{"version": version},
+		Name: "quorate_build_info", Help: "Always 1, labelled with the node's version.", ConstLabels: prometheus.Labels{"version": version},
 	})
 	build.Set(1)
 	reg := prometheus.NewRegistry()

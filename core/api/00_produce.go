@@ -59,7 +59,7 @@ func beginProduce(ctx context.Context, a *API, s *Session, r *Request) Answer {
 	req := r.Produce
 	if req == nil {
 		return func(context.Context) (protocol.Response, error) {
-			return nil, fmt.Errorf("request of key %d decoded as %T", r.Key, r.Body)
+			return nil, fmt.Errorf("request with API key %d was decoded as %T", r.Key, r.Body)
 		}
 	}
 	if err := a.holdNewProducer(ctx, s, r); err != nil {

@@ -37,7 +37,7 @@ const maxFetchWait = 5 * time.Minute
 func beginFetch(_ context.Context, a *API, s *Session, r *Request) Answer {
 	return func(ctx context.Context) (protocol.Response, error) {
 		if r.Fetch == nil {
-			return nil, fmt.Errorf("request of key %d decoded as %T", r.Key, r.Body)
+			return nil, fmt.Errorf("request with API key %d was decoded as %T", r.Key, r.Body)
 		}
 		img := a.images.Current()
 		resp := a.meteredFetch(ctx, s, r.Fetch)

@@ -13,7 +13,7 @@ import (
 //
 // A version that is not known gets a v0 body with UNSUPPORTED_VERSION and the range of this API
 // alone, so that the client asks again (KIP-511). Given every range, franz-go would continue
-// without the feature levels and without naming its software. From v3 on the answer includes the
+// without the feature levels and without naming its software. From v3 on the response includes the
 // feature levels that this broker supports and the cluster's current level (KIP-584).
 func beginAPIVersions(_ context.Context, a *API, s *Session, r *Request) Answer {
 	resp := kmsg.NewPtrApiVersionsResponse()

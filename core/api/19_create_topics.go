@@ -8,7 +8,7 @@ import (
 
 // createTopics answers CreateTopics (key 19), v2 to v7.
 //
-// Any broker accepts it; the active controller decides (KIP-590). The answer
+// Any broker accepts it; the active controller decides (KIP-590). The response
 // waits until this broker's own image has the topics, so that a Metadata request
 // right after it finds them here.
 //

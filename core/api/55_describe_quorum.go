@@ -55,7 +55,7 @@ func (a *API) quorumHere(ctx context.Context, req *kmsg.DescribeQuorumRequest) (
 			}
 			unknown := kmsg.NewDescribeQuorumResponseTopicPartition()
 			unknown.Partition, unknown.ErrorCode = p.Partition, int16(protocol.UnknownTopicOrPartition)
-			unknown.ErrorMessage = new("only " + metadataTopic + "-0 is kept by a quorum")
+			unknown.ErrorMessage = new("only " + metadataTopic + "-0 is replicated by a quorum")
 			topic.Partitions = append(topic.Partitions, unknown)
 		}
 		resp.Topics = append(resp.Topics, topic)
@@ -107,7 +107,7 @@ func replicaState(m consensus.Member, s consensus.Status, now time.Time) kmsg.De
 	return out
 }
 
-// quorumListener is the name that the plugins' own listeners get in answers.
+// quorumListener is the name that the plugins' own listeners get in responses.
 const quorumListener = "CONSENSUS"
 
 // quorumNodes returns the nodes and where the newest replica of each listens.

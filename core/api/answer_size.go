@@ -14,7 +14,7 @@ const (
 	settingAnswer   = 300
 )
 
-// answerBytes estimates the memory of an answer that may be far larger than its request; 0 for
+// answerBytes estimates the memory of a response that may be far larger than its request; 0 for
 // all others.
 func (a *API) answerBytes(req kmsg.Request) (bytes int) {
 	img := a.images.Current()

@@ -11,7 +11,7 @@ import (
 )
 
 // decide has the active controller answer req, here or elsewhere, within the
-// client's timeout. The answer is visible in this broker's image when it
+// client's timeout. The response is visible in this broker's image when it
 // returns, so that a Metadata request right after it agrees with it.
 func decide[Resp kmsg.Response](ctx context.Context, a *API, timeoutMillis int32, req kmsg.Request) (resp Resp, err error) {
 	timeout := time.Duration(timeoutMillis) * time.Millisecond
@@ -26,7 +26,7 @@ func decide[Resp kmsg.Response](ctx context.Context, a *API, timeoutMillis int32
 	}
 	resp, ok := answer.(Resp)
 	if !ok {
-		return resp, fmt.Errorf("request of key %d answered with %T", req.Key(), answer)
+		return resp, fmt.Errorf("request with API key %d got unexpected response %T", req.Key(), answer)
 	}
 	return resp, nil
 }
@@ -35,7 +35,7 @@ func decide[Resp kmsg.Response](ctx context.Context, a *API, timeoutMillis int32
 // reached: time ran out, and the change may or may not happen yet.
 func undecided(err error) error {
 	if protocol.CodeOf(err) == protocol.RequestTimedOut {
-		return protocol.Errorf(protocol.RequestTimedOut, "not decided in time; it may still happen: %v", err)
+		return protocol.Errorf(protocol.RequestTimedOut, "not decided in time; the change may still be applied: %v", err)
 	}
 	return err
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// leaderHints collects partition leaders for answers that send a client to another broker
+// leaderHints collects partition leaders for responses that send a client to another broker
 // (KIP-951). Every leader that is named gets its endpoint; a leader whose endpoint is not known is
 // not named.
 type leaderHints struct {

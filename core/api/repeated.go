@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// dropRepeated removes duplicate names from a request. A name of a few bytes may have an answer of
+// dropRepeated removes duplicate names from a request. A name of a few bytes may have a response of
 // a megabyte: a request that repeats it often enough would take all memory. Kafka drops repeated
 // topics of Metadata, too.
 //

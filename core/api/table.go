@@ -118,7 +118,7 @@ func handle[Req kmsg.Request, Resp kmsg.Response](f func(*API, context.Context, 
 		return func(ctx context.Context) (protocol.Response, error) {
 			req, ok := r.Body.(Req)
 			if !ok {
-				return nil, fmt.Errorf("request of key %d decoded as %T", r.Key, r.Body)
+				return nil, fmt.Errorf("request with API key %d was decoded as %T", r.Key, r.Body)
 			}
 			begun, img := time.Now(), a.images.Current()
 			resp, err := a.guarded(s, req, func() (kmsg.Response, error) { return f(a, ctx, s, req) })

@@ -72,7 +72,7 @@ func checkISR(d *metadata.Delta, leader int32, topic metadata.UUID, requested km
 	case p == nil:
 		return protocol.Errorf(protocol.UnknownTopicOrPartition, "no partition %s-%d", topic, requested.Partition)
 	case requested.LeaderEpoch > p.LeaderEpoch || requested.PartitionEpoch > p.PartitionEpoch:
-		return protocol.Errorf(protocol.NotController, "epochs %d, %d are ahead of %d, %d", requested.LeaderEpoch, requested.PartitionEpoch, p.LeaderEpoch, p.PartitionEpoch)
+		return protocol.Errorf(protocol.NotController, "leader epoch %d or partition epoch %d is ahead of the controller's (%d and %d)", requested.LeaderEpoch, requested.PartitionEpoch, p.LeaderEpoch, p.PartitionEpoch)
 	case requested.LeaderEpoch < p.LeaderEpoch:
 		return protocol.Errorf(protocol.FencedLeaderEpoch, "leader epoch %d, expected %d", requested.LeaderEpoch, p.LeaderEpoch)
 	case leader != p.Leader:
@@ -88,12 +88,12 @@ func checkMembers(d *metadata.Delta, p *metadata.Partition, members []kmsg.Alter
 	for n, m := range members {
 		same := func(o kmsg.AlterPartitionRequestTopicPartitionNewEpochISR) bool { return o.BrokerID == m.BrokerID }
 		if !slices.Contains(p.Replicas, m.BrokerID) || slices.ContainsFunc(members[:n], same) {
-			return protocol.Errorf(protocol.InvalidRequest, "isr member %d, replicas %v", m.BrokerID, p.Replicas)
+			return protocol.Errorf(protocol.InvalidRequest, "ISR member %d is listed twice or is not among replicas %v", m.BrokerID, p.Replicas)
 		}
 		hasLeader = hasLeader || m.BrokerID == p.Leader
 	}
 	if !hasLeader {
-		return protocol.Errorf(protocol.InvalidRequest, "the isr lacks its leader %d", p.Leader)
+		return protocol.Errorf(protocol.InvalidRequest, "the ISR does not include leader %d", p.Leader)
 	}
 	for _, m := range members {
 		b, ok := d.Broker(m.BrokerID)

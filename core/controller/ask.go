@@ -34,13 +34,13 @@ type answer struct {
 func (a *ask) take() bool    { return a.state.CompareAndSwap(askWaiting, askTaken) }
 func (a *ask) abandon() bool { return a.state.CompareAndSwap(askWaiting, askAbandoned) }
 
-// reply sends the answer. The channel is buffered because the caller may be gone.
+// reply sends the response. The channel is buffered because the caller may be gone.
 func (a *ask) reply(resp kmsg.Response, index uint64, err error) {
 	a.answer <- answer{resp: resp, index: index, err: err}
 }
 
-// submit hands a request to the term's goroutine and waits for the answer. While the metadata log
-// pushes back, clients that understand it are refused at once, with throttle_time_ms; the others,
+// submit hands a request to the term's goroutine and waits for the response. While the metadata log
+// pushes back, clients that understand it are refused immediately, with throttle_time_ms; the others,
 // and brokers, wait for as long as ctx allows. A delayed response tells the client the length of
 // the delay.
 func (t *term) submit(ctx context.Context, req kmsg.Request) (kmsg.Response, uint64, error) {
@@ -75,7 +75,7 @@ func (t *term) post(ctx context.Context, a *ask) (blocked time.Duration, err err
 	}
 }
 
-// await waits for the answer to an ask that is in the mailbox.
+// await waits for the response to an ask that is in the mailbox.
 func (t *term) await(ctx context.Context, a *ask) answer {
 	over := t.over
 	for {
@@ -86,7 +86,7 @@ func (t *term) await(ctx context.Context, a *ask) answer {
 			if a.abandon() {
 				return answer{err: errNotController()}
 			}
-			over = nil // taken: the answer will come
+			over = nil // taken: the response will come
 		case <-ctx.Done():
 			if a.abandon() {
 				return answer{err: fmt.Errorf("the controller did not process the request: %w", ctx.Err())}

@@ -40,8 +40,8 @@ func NewClient(self int32, c *Controller, pool Forwarder, leader func() (int32, 
 	return &Client{self: self, controller: c, pool: pool, leader: leader, images: images, log: log.With("component", "controller-client")}
 }
 
-// Do has the active controller decide req, and returns its answer once this broker's image has
-// reached the index that the answer depends on, so a subsequent request to this broker sees the
+// Do has the active controller decide req, and returns its response once this broker's image has
+// reached the index that the response depends on, so a subsequent request to this broker sees the
 // change.
 //
 // It looks for the controller until ctx ends. A request that may have been decided already is
@@ -135,7 +135,7 @@ func (c *Client) forward(ctx context.Context, id int32, req kmsg.Request) (kmsg.
 	}
 	envelope, ok := resp.(*kmsg.EnvelopeResponse)
 	if !ok {
-		return nil, 0, fmt.Errorf("an Envelope was answered with %T", resp)
+		return nil, 0, fmt.Errorf("unexpected response %T to an Envelope", resp)
 	}
 	return open(envelope, req)
 }

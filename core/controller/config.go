@@ -28,7 +28,7 @@ type Config struct {
 	// (broker.session.timeout.ms). Default 1.5 s.
 	SessionTimeout time.Duration
 	// ProbeAfter is how long after its last heartbeat a broker's cluster listener is dialled: if
-	// nothing listens there, the broker is fenced at once. Default 250 ms.
+	// nothing listens there, the broker is fenced immediately. Default 250 ms.
 	ProbeAfter time.Duration
 
 	// LeaderBalanceInterval is the time between checks for partitions whose preferred replica could

@@ -103,7 +103,7 @@ func (c *Controller) catchUp(ctx context.Context, lead consensus.Leadership) boo
 // Handle decides one of the requests that decide.go lists.
 //
 // It returns once the decision is committed and visible in this broker's image; index is the
-// metadata index that the answer depends on, or 0. The error is NOT_CONTROLLER if the request was
+// metadata index that the response depends on, or 0. The error is NOT_CONTROLLER if the request was
 // certainly not decided, and ctx's error if it may still be decided.
 func (c *Controller) Handle(ctx context.Context, req kmsg.Request) (resp kmsg.Response, index uint64, err error) {
 	t := c.active.Load()

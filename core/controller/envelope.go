@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// indexTag is the tagged field of a response that holds the metadata index which the answer depends
+// indexTag is the tagged field of a response that holds the metadata index which the response depends
 // on, big endian, eight bytes. Kafka has no such tag; Quorate brokers read it and other readers
 // skip it.
 const indexTag = 10000
@@ -45,7 +45,7 @@ func seal(req kmsg.Request) *kmsg.EnvelopeRequest {
 // Envelope.
 const lengthBytes = 4
 
-// open takes the answer to req, and the index, out of an Envelope.
+// open takes the response to req, and the index, out of an Envelope.
 func open(e *kmsg.EnvelopeResponse, req kmsg.Request) (kmsg.Response, uint64, error) {
 	switch code := protocol.ErrorCode(e.ErrorCode); code {
 	case protocol.None:
@@ -56,7 +56,7 @@ func open(e *kmsg.EnvelopeResponse, req kmsg.Request) (kmsg.Response, uint64, er
 	}
 	resp, err := protocol.ParseResponse(e.ResponseData, req)
 	if err != nil {
-		return nil, 0, fmt.Errorf("answer in an Envelope: %w", err)
+		return nil, 0, fmt.Errorf("response in an Envelope: %w", err)
 	}
 	return resp, readIndex(&e.UnknownTags), nil
 }
@@ -131,7 +131,7 @@ func (c *Client) codeOf(err error, req kmsg.Request) int16 {
 	return int16(code)
 }
 
-// verdict returns the error code and the index of the answer to a broker's own
+// verdict returns the error code and the index of the response to a broker's own
 // request.
 func verdict(resp kmsg.Response) (protocol.ErrorCode, uint64) {
 	code, tags := parts(resp)
@@ -153,7 +153,7 @@ func setVerdictIndex(resp kmsg.Response, index uint64) {
 	}
 }
 
-// parts returns the fields that the answers to brokers' own requests share.
+// parts returns the fields that the responses to brokers' own requests share.
 func parts(resp kmsg.Response) (code *int16, tags *kmsg.Tags) {
 	switch resp := resp.(type) {
 	case *kmsg.AlterPartitionResponse:

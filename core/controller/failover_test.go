@@ -17,7 +17,7 @@ func TestClusterForms(t *testing.T) {
 		c := newCluster(t, 3)
 		c.log.Elect(2, 1)
 		c.awaitUnfenced()
-		for id, n := range c.node { // any node accepts the request and sees its result at once
+		for id, n := range c.node { // any node accepts the request and sees its result immediately
 			n.mustCreate(fmt.Sprint("from-", id), 2, 3)
 		}
 		img := c.node[1].images.Current()

@@ -58,7 +58,7 @@ func slowDown(resp kmsg.Response, held time.Duration) {
 	}
 }
 
-// throttled is the answer to a request that is refused because too many are queued: each of its
+// throttled is the response to a request that is refused because too many are queued: each of its
 // topics gets THROTTLING_QUOTA_EXCEEDED. It is nil for requests, and versions of them, that do not
 // know the code (KIP-599): they wait.
 func throttled(req kmsg.Request) kmsg.Response {

@@ -50,7 +50,7 @@ func TestDelayedRequestsAreThrottled(t *testing.T) {
 	}
 }
 
-// While the backend keeps refusing, a client that knows the code is refused at once, and its
+// While the backend keeps refusing, a client that knows the code is refused immediately, and its
 // request has no effect; an older one waits.
 func TestSustainedOverloadRejectsRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -64,9 +64,9 @@ func (r *round) registration(req *kmsg.BrokerRegistrationRequest) (rec metadata.
 	}
 	switch {
 	case req.ClusterID != r.cfg.ClusterID:
-		return rec, false, protocol.Errorf(protocol.InconsistentClusterID, "broker %d belongs to cluster %q, this is %q", req.BrokerID, req.ClusterID, r.cfg.ClusterID)
+		return rec, false, protocol.Errorf(protocol.InconsistentClusterID, "broker %d belongs to cluster %q, but this cluster is %q", req.BrokerID, req.ClusterID, r.cfg.ClusterID)
 	case req.BrokerID < 0 || rec.Incarnation == metadata.UUID{}:
-		return rec, false, protocol.Errorf(protocol.InvalidRegistration, "broker id %d, incarnation %s", req.BrokerID, rec.Incarnation)
+		return rec, false, protocol.Errorf(protocol.InvalidRegistration, "invalid broker id %d or incarnation %s", req.BrokerID, rec.Incarnation)
 	}
 	if err := r.refuseOldBroker(req); err != nil {
 		return rec, false, err

@@ -38,7 +38,7 @@ type Leadership interface {
 
 // Registration keeps this broker registered with the active controller: it
 // registers, sends heartbeats, and registers again when it is told that it is not
-// registered any more. A new controller hears from it at once.
+// registered any more. A new controller hears from it immediately.
 //
 // Run owns the exchange; the other methods may be called concurrently.
 type Registration struct {
@@ -107,7 +107,7 @@ func (r *Registration) Run(ctx context.Context) error {
 		case protocol.CodeOf(err) == protocol.InconsistentClusterID, protocol.CodeOf(err) == protocol.InvalidVoterKey,
 			protocol.CodeOf(err) == protocol.UnsupportedVersion:
 			return fmt.Errorf("register this broker: %w", err)
-		case errors.Is(err, errUnregistered): // registers again at once
+		case errors.Is(err, errUnregistered): // registers again immediately
 		default:
 			r.rest(ctx, changed, err == nil)
 		}
@@ -227,7 +227,7 @@ func (r *Registration) register(ctx context.Context) error {
 	}
 	answer, ok := resp.(*kmsg.BrokerRegistrationResponse)
 	if !ok {
-		return fmt.Errorf("registration was answered with %T", resp)
+		return fmt.Errorf("unexpected response %T to a registration", resp)
 	}
 	code := protocol.ErrorCode(answer.ErrorCode)
 	if code != protocol.None {
@@ -284,7 +284,7 @@ func (r *Registration) beat(ctx context.Context) error {
 	}
 	answer, ok := resp.(*kmsg.BrokerHeartbeatResponse)
 	if !ok {
-		return fmt.Errorf("a heartbeat was answered with %T", resp)
+		return fmt.Errorf("unexpected response %T to a heartbeat", resp)
 	}
 	switch code := protocol.ErrorCode(answer.ErrorCode); code {
 	case protocol.None:

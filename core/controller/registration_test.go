@@ -63,7 +63,7 @@ func TestRefusedBrokerLearnsTheReason(t *testing.T) {
 		cfg := n.registration.cfg
 		cfg.ClusterID = "other"
 		err := NewRegistration(cfg, n.client, n.fake, n.images, slog.New(slog.DiscardHandler)).Run(t.Context())
-		if err == nil || !strings.Contains(err.Error(), `this is "test"`) {
+		if err == nil || !strings.Contains(err.Error(), `this cluster is "test"`) {
 			t.Errorf("got %v, want the controller's cluster id", err)
 		}
 	})

@@ -31,14 +31,14 @@ type round struct {
 	returned int
 }
 
-// reply is an answer that is given when the steps [from, to) are committed. Once
+// reply is a response that is sent when the steps [from, to) are committed. Once
 // the steps are packed, from and to count proposals.
 type reply struct {
 	ask      *ask
 	resp     kmsg.Response
 	err      error
 	from, to int
-	// visible is called with the index, before the answer is given. May be nil.
+	// visible is called with the index, before the response is sent. May be nil.
 	visible func(index uint64)
 }
 
@@ -77,7 +77,7 @@ func (r *round) commit(records ...metadata.Record) error {
 		size += metadata.EncodedSize(rec)
 	}
 	if size > maxStepBytes {
-		return protocol.Errorf(protocol.PolicyViolation, "this needs %d bytes of metadata at once, the limit is %d: ask for less at a time", size, maxStepBytes)
+		return protocol.Errorf(protocol.PolicyViolation, "this needs %d bytes of metadata at once, but the limit is %d: split the request", size, maxStepBytes)
 	}
 	if len(records) == 0 {
 		return nil

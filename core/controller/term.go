@@ -162,7 +162,7 @@ func (t *term) close() {
 }
 
 // startRound decides the waiting requests, reconciles, and proposes the records. A round without
-// records is answered at once.
+// records is answered immediately.
 func (t *term) startRound(ctx context.Context) {
 	img, now := t.c.images.Current(), time.Now()
 	balance, learned := t.balance.due(img, t.live, now), t.live.takeLearned()

@@ -72,7 +72,7 @@ type bubble struct {
 	shards *Shards[*register]
 }
 
-// run gives f a bubble in which this broker leads partition 0.
+// run runs f in a bubble in which this broker leads partition 0.
 func run(t *testing.T, change func(*Config), f func(t *testing.T, b *bubble)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {

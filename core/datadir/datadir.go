@@ -125,9 +125,9 @@ func claim(path string, id Identity, flags int) (*Dir, error) {
 
 // unusable explains why a directory cannot be used, and what to do.
 func unusable(path string, err error) error {
-	advice := "make it writable for this user"
+	advice := "make it writable by this user"
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		advice = "free some"
+		advice = "free up disk space"
 	}
 	return fmt.Errorf("data directory %s cannot be used: %w; %s, or set node/data_dir to another directory", path, bare(err), advice)
 }

@@ -48,7 +48,7 @@ func (a *agent) full() *kmsg.ConsumerGroupHeartbeatRequest {
 	return req
 }
 
-// send returns the assignment if there is one in the answer.
+// send returns the assignment if there is one in the response.
 func (a *agent) send(req *kmsg.ConsumerGroupHeartbeatRequest) (assigned ownership, code protocol.ErrorCode) {
 	resp := a.b.ConsumerGroupHeartbeat(a.b.t.Context(), req, ClientInfo{ID: "client", Host: "127.0.0.1"})
 	if resp.ErrorCode != 0 {

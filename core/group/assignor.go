@@ -24,7 +24,7 @@ type topicSizes map[metadata.UUID]int32
 
 func (t topicSizes) has(p partition) bool { return p.index >= 0 && p.index < t[p.topic] }
 
-// assignor gives every partition of the topics to one of the members that subscribe to it. Its
+// assignor assigns every partition of the topics to one of the members that subscribe to it. Its
 // result depends only on its arguments.
 type assignor func(members []assignee) map[string]partitions
 

@@ -163,7 +163,7 @@ func writeAssignment(img *metadata.Image, ps partitions) []byte {
 }
 
 // downgrade converts a group to a classic one if all remaining members speak the classic protocol.
-// They rebalance at once.
+// They rebalance immediately.
 func (m *machine) downgrade(t *coordinator.Turn, g *group, gone []*consumerMember) bool {
 	stay := slices.DeleteFunc(g.consumer.inOrder(), func(mem *consumerMember) bool { return slices.Contains(gone, mem) })
 	speaksNew := func(mem *consumerMember) bool { return mem.classic == nil }

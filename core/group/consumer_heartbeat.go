@@ -41,9 +41,9 @@ func checkHeartbeat(req *kmsg.ConsumerGroupHeartbeatRequest, offered []string) e
 	case req.MemberID == "" && (!joins || req.Version >= heartbeatVersionWithIDs):
 		return invalid("the member id is empty")
 	case req.MemberEpoch < epochStaticLeave:
-		return invalid("member epoch %d", req.MemberEpoch)
+		return invalid("member epoch %d is invalid", req.MemberEpoch)
 	case req.MemberEpoch == epochStaticLeave && req.InstanceID == nil:
-		return invalid("member epoch %d without an instance id", req.MemberEpoch)
+		return invalid("member epoch %d requires an instance id", req.MemberEpoch)
 	case joins && req.RebalanceTimeoutMillis < 0:
 		return invalid("a joining member must specify a rebalance timeout")
 	case joins && (req.Topics == nil || len(req.Topics) > 0):
@@ -52,7 +52,7 @@ func checkHeartbeat(req *kmsg.ConsumerGroupHeartbeatRequest, offered []string) e
 		return invalid("a joining member must subscribe to topics")
 	}
 	if a := req.ServerAssignor; a != nil && !slices.Contains(offered, *a) {
-		return protocol.Errorf(protocol.UnsupportedAssignor, "assignor %q: this broker has %s", *a, strings.Join(offered, ", "))
+		return protocol.Errorf(protocol.UnsupportedAssignor, "unknown assignor %q: this broker supports %s", *a, strings.Join(offered, ", "))
 	}
 	if re := req.SubscribedTopicRegex; re != nil && *re != "" {
 		_, err := compileTopics(*re)

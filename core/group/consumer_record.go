@@ -208,7 +208,7 @@ func (m *machine) replayConsumer(version int16, key, value []byte) error {
 	}
 	r := valueReader{kbin.Reader{Src: value}}
 	if v := r.Int16(); v != valueVersion {
-		return fmt.Errorf("replay consumer group %q: value of version %d: want %d", id, v, valueVersion)
+		return fmt.Errorf("replay consumer group %q: value has version %d, want %d", id, v, valueVersion)
 	}
 	apply, err := readConsumer(version, member, &r)
 	if err == nil {

@@ -141,7 +141,7 @@ func (c *Coordinator) codeOf(err error) protocol.ErrorCode {
 		return protocol.CoordinatorNotAvailable
 	}
 	if code == protocol.UnknownServerError {
-		c.log.Error("a group's request failed", "error", err)
+		c.log.Error("group request failed", "error", err)
 	}
 	return code
 }

@@ -114,7 +114,7 @@ func (m *machine) joinKnown(t *coordinator.Turn, g *group, req *kmsg.JoinGroupRe
 }
 
 // rejoin begins a rebalance if the member has new information for the group. Otherwise its last
-// answer was lost, and it gets it again.
+// response was lost, and it gets it again.
 func (m *machine) rejoin(t *coordinator.Turn, g *group, mem *member, req *kmsg.JoinGroupRequest, client ClientInfo, reply *joinReply) {
 	leads := mem.id == g.leader
 	switch {

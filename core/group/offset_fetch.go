@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// noOffset is the answer for a partition without a committed offset.
+// noOffset is the result for a partition without a committed offset.
 const noOffset = -1
 
 // fetch returns a group's offsets: those asked for, or all if topics is nil. An unknown group has

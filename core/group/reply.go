@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// noGeneration is the generation in the answer to a JoinGroup that failed.
+// noGeneration is the generation in the response to a JoinGroup that failed.
 const noGeneration = -1
 
 func newJoinResponse(version int16) *kmsg.JoinGroupResponse {

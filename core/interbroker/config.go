@@ -27,9 +27,9 @@ type Config struct {
 	WriteTimeout time.Duration
 	// BackoffMin and BackoffMax bound the pause between connection attempts, which
 	// doubles with each failure. Defaults 50 ms and 1 s. During the pause, requests
-	// fail with ErrUnreachable at once.
+	// fail with ErrUnreachable immediately.
 	BackoffMin, BackoffMax time.Duration
-	// MaxPending bounds the requests of one connection that wait for their answer;
+	// MaxPending bounds the requests of one connection that wait for their response;
 	// above it Request waits for room. Default 1024.
 	MaxPending int
 	// MaxResponseBytes bounds a response. Default 256 MiB.

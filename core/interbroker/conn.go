@@ -16,18 +16,18 @@ import (
 )
 
 // conn is a live connection: a writer goroutine that sends calls from a bounded
-// queue and a reader goroutine that matches answers to them.
+// queue and a reader goroutine that matches responses to them.
 type conn struct {
 	lane   *lane
 	socket net.Conn
 	queue  chan *call    // capacity Config.MaxPending; a slot is held for each element
-	slots  chan struct{} // one for each call that has no answer yet
+	slots  chan struct{} // one for each call that has no response yet
 	dead   chan struct{} // closed when the connection is gone; cause is set first
 	cause  error
 
 	once     sync.Once
 	nextID   atomic.Int32
-	lastRead atomic.Int64 // UnixNano of the last answer
+	lastRead atomic.Int64 // UnixNano of the last response
 
 	mu      sync.Mutex
 	pending map[int32]*call // sent, not answered; nil when the connection is gone
@@ -156,7 +156,7 @@ func (c *conn) write() error {
 	}
 }
 
-// register moves k to the calls that wait for an answer, or drops it if its caller
+// register moves k to the calls that wait for a response, or drops it if its caller
 // has given up.
 func (c *conn) register(k *call) bool {
 	c.mu.Lock()
@@ -173,7 +173,7 @@ func (c *conn) register(k *call) bool {
 	return true
 }
 
-// read hands each answer to its call.
+// read hands each response to its call.
 func (c *conn) read() error {
 	in := bufio.NewReaderSize(c.socket, 64<<10)
 	for {

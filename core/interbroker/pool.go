@@ -24,7 +24,7 @@ const (
 // ErrUnreachable means that the request was certainly not sent, so it had no effect.
 var ErrUnreachable = errors.New("broker is unreachable")
 
-// ErrUncertain means that the request was sent, in part or whole, and no answer
+// ErrUncertain means that the request was sent, in part or whole, and no response
 // came: it may or may not have taken effect.
 var ErrUncertain = errors.New("no answer from broker")
 
@@ -76,7 +76,7 @@ func (p *Pool) Request(ctx context.Context, broker int32, lane string, req kmsg.
 	return resp, err
 }
 
-// Fetch is Request for a Fetch, whose answer may be large: it is read into buffer if that has the
+// Fetch is Request for a Fetch, whose response may be large: it is read into buffer if that has the
 // capacity, else into new memory. The response's records alias the returned buffer, which may be
 // passed to the next Fetch once they are no longer needed. The call takes ownership of buffer and
 // does not give it back on failure.

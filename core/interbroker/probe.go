@@ -54,7 +54,7 @@ func (p *Pool) probe(ctx context.Context, broker int32, address string) ProbeRes
 		return Unclear
 	}
 	if err := socket.Close(); err != nil {
-		p.log.Debug("probe did not hang up cleanly", "broker", broker, "error", err)
+		p.log.Debug("probe connection did not close cleanly", "broker", broker, "error", err)
 	}
 	return Alive
 }

@@ -261,7 +261,7 @@ func (j *joiner) ask(ctx context.Context, leader int32) error {
 	}
 }
 
-// joinRoundTrip bounds one request and checks the type of its answer.
+// joinRoundTrip bounds one request and checks the type of its response.
 func joinRoundTrip[Resp kmsg.Response](ctx context.Context, j *joiner, id int32, req kmsg.Request) (resp Resp, err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -271,7 +271,7 @@ func joinRoundTrip[Resp kmsg.Response](ctx context.Context, j *joiner, id int32,
 	}
 	resp, ok := answer.(Resp)
 	if !ok {
-		return resp, fmt.Errorf("%s was answered with %T", kmsg.NameForKey(req.Key()), answer)
+		return resp, fmt.Errorf("%s: unexpected response %T", kmsg.NameForKey(req.Key()), answer)
 	}
 	return resp, nil
 }

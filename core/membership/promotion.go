@@ -114,7 +114,7 @@ func (p *Promotion) promote(ctx context.Context) error {
 	}
 	resp, ok := answer.(*kmsg.AddRaftVoterResponse)
 	if !ok {
-		return fmt.Errorf("AddRaftVoter was answered with %T", answer)
+		return fmt.Errorf("unexpected response %T to AddRaftVoter", answer)
 	}
 	return answerError(resp.ErrorCode, resp.ErrorMessage)
 }
@@ -127,7 +127,7 @@ func (p *Promotion) remove(ctx context.Context, m consensus.Member) error {
 	}
 	resp, ok := answer.(*kmsg.RemoveRaftVoterResponse)
 	if !ok {
-		return fmt.Errorf("RemoveRaftVoter was answered with %T", answer)
+		return fmt.Errorf("unexpected response %T to RemoveRaftVoter", answer)
 	}
 	return answerError(resp.ErrorCode, resp.ErrorMessage)
 }

@@ -34,13 +34,13 @@ func askQuorum(ctx context.Context, request func(context.Context, kmsg.Request) 
 	}
 	resp, ok := answer.(*kmsg.DescribeQuorumResponse)
 	if !ok {
-		return nil, fmt.Errorf("DescribeQuorum was answered with %T", answer)
+		return nil, fmt.Errorf("unexpected response %T to DescribeQuorum", answer)
 	}
 	if err := answerError(resp.ErrorCode, resp.ErrorMessage); err != nil {
 		return nil, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, fmt.Errorf("DescribeQuorum was answered with %d topics", len(resp.Topics))
+		return nil, fmt.Errorf("the DescribeQuorum response has %d topics", len(resp.Topics))
 	}
 	p := resp.Topics[0].Partitions[0]
 	if err := answerError(p.ErrorCode, p.ErrorMessage); err != nil {

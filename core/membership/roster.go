@@ -80,7 +80,7 @@ func (r *Roster) ask(ctx context.Context) error {
 	defer cancel()
 	now, err := r.client.Members(ctx, consensus.Metadata)
 	if err != nil {
-		return fmt.Errorf("ask for the members: %w", err)
+		return fmt.Errorf("get the members: %w", err)
 	}
 	old := *r.brokers.Load()
 	next := make(map[uint64]int32, len(old))

@@ -115,7 +115,7 @@ func decodeTopicRecord(r *metadatapb.Record) (Record, error) {
 	case *metadatapb.Record_Config:
 		c := k.Config
 		if t := c.GetResourceType(); t != int32(TopicResource) && t != int32(BrokerResource) && t != int32(ClientMetricsResource) {
-			return nil, fmt.Errorf("resource type %d", t)
+			return nil, fmt.Errorf("unknown resource type %d", t)
 		}
 		resource := ConfigResource{Type: ResourceType(c.GetResourceType()), Name: c.GetResourceName()}
 		return ConfigRecord{Resource: resource, Name: c.GetName(), Value: c.Value}, nil
@@ -146,7 +146,7 @@ func decodeRegisterBroker(r *metadatapb.RegisterBroker) (Record, error) {
 
 func decodeLevel(level int32) (int16, error) {
 	if level < 0 || level > math.MaxInt16 {
-		return 0, fmt.Errorf("feature level %d", level)
+		return 0, fmt.Errorf("feature level %d is out of range", level)
 	}
 	return int16(level), nil
 }
@@ -164,7 +164,7 @@ func decodeEndpoint(e *metadatapb.Endpoint) Endpoint {
 
 func decodeUUID(b []byte) (id UUID, err error) {
 	if len(b) != len(id) {
-		return id, fmt.Errorf("an id of %d bytes", len(b))
+		return id, fmt.Errorf("id has %d bytes, want 16", len(b))
 	}
 	return UUID(b), nil
 }

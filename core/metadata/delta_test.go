@@ -100,19 +100,19 @@ func TestReplayPartitionChange(t *testing.T) {
 	}, {
 		name:    "a change to an unknown partition is corruption",
 		records: []Record{PartitionChangeRecord{TopicID: orders, Partition: 9}},
-		wantErr: "replay partition change: no partition 01000000000000000000000000000000-9",
+		wantErr: "replay partition change: unknown partition 01000000000000000000000000000000-9",
 	}, {
 		name:    "a negative partition is corruption",
 		records: []Record{PartitionChangeRecord{TopicID: orders, Partition: -1}},
-		wantErr: "no partition",
+		wantErr: "unknown partition",
 	}, {
 		name:    "a leader outside the isr is corruption",
 		records: []Record{PartitionChangeRecord{TopicID: orders, Leader: new(int32(3))}},
-		wantErr: "leader 3 is not in isr [1 2]",
+		wantErr: "leader 3 is not in ISR [1 2]",
 	}, {
 		name:    "an isr outside the replicas is corruption",
 		records: []Record{PartitionChangeRecord{TopicID: orders, ISR: []int32{1, 3}}},
-		wantErr: "isr [1 3] of replicas [1 2]",
+		wantErr: "ISR [1 3] has duplicates or is not a subset of replicas [1 2]",
 	}}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -149,26 +149,26 @@ func TestReplayRefuses(t *testing.T) {
 		rec  Record
 		want string
 	}{
-		{"another cluster", ClusterRecord{ID: "other"}, `id "other", the cluster is "test"`},
+		{"another cluster", ClusterRecord{ID: "other"}, `id "other" does not match the current id "test"`},
 		{"no cluster id", ClusterRecord{}, "empty id"},
 		{"an epoch that does not grow", RegisterBrokerRecord{ID: 4, Epoch: 3}, "epoch 3, want at least 4"},
 		{"a negative broker", RegisterBrokerRecord{ID: -1, Epoch: 9}, "broker -1"},
-		{"a change to an unknown broker", BrokerChangeRecord{ID: 9, Epoch: 1}, "no broker 9"},
+		{"a change to an unknown broker", BrokerChangeRecord{ID: 9, Epoch: 1}, "broker 9 is not registered"},
 		{"a change to an older registration", BrokerChangeRecord{ID: 2, Epoch: 1}, "broker 2 has epoch 2, not 1"},
 		{"unregistration of an older registration", UnregisterBrokerRecord{ID: 2, Epoch: 1}, "broker 2 has epoch 2, not 1"},
-		{"a broker epoch that decreases", BrokerEpochRecord{Next: 2}, "2 after 4"},
-		{"a duplicate topic name", TopicRecord{Name: "orders", ID: payments}, `"orders" exists`},
+		{"a broker epoch that decreases", BrokerEpochRecord{Next: 2}, "next epoch 2 is below the current value 4"},
+		{"a duplicate topic name", TopicRecord{Name: "orders", ID: payments}, `"orders" already exists`},
 		{"a duplicate topic id", TopicRecord{Name: "other", ID: orders}, "exists"},
 		{"a topic without an id", TopicRecord{Name: "other"}, `name "other"`},
-		{"a gap in the partitions", PartitionRecord{TopicID: orders, Partition: 3, Replicas: []int32{1}, ISR: []int32{1}}, "after 2 partitions"},
-		{"a partition of an unknown topic", PartitionRecord{TopicID: payments}, "no topic"},
-		{"a partition without replicas", PartitionRecord{TopicID: orders, Partition: 2}, "0 replicas"},
+		{"a gap in the partitions", PartitionRecord{TopicID: orders, Partition: 3, Replicas: []int32{1}, ISR: []int32{1}}, "out of order: the topic has 2 partitions"},
+		{"a partition of an unknown topic", PartitionRecord{TopicID: payments}, "unknown topic"},
+		{"a partition without replicas", PartitionRecord{TopicID: orders, Partition: 2}, "must not be empty, but have 0 and"},
 		{"a duplicate replica", PartitionRecord{TopicID: orders, Partition: 2, Replicas: []int32{1, 1}, ISR: []int32{1}, Leader: 1}, "replicas [1 1]"},
-		{"removal of an unknown topic", RemoveTopicRecord{ID: payments}, "no topic"},
-		{"config of an unknown topic", ConfigRecord{Resource: ConfigResource{TopicResource, "x"}, Name: "a"}, `no topic "x"`},
+		{"removal of an unknown topic", RemoveTopicRecord{ID: payments}, "unknown topic"},
+		{"config of an unknown topic", ConfigRecord{Resource: ConfigResource{TopicResource, "x"}, Name: "a"}, `unknown topic "x"`},
 		{"config of a wrong type", ConfigRecord{Resource: ConfigResource{9, "x"}, Name: "a"}, "resource type 9"},
-		{"config without a name", ConfigRecord{Resource: ConfigResource{BrokerResource, ""}}, "no name"},
-		{"producer ids that do not increase", ProducerIDsRecord{}, "next 0 after 0"},
+		{"config without a name", ConfigRecord{Resource: ConfigResource{BrokerResource, ""}}, "the setting name is empty"},
+		{"producer ids that do not increase", ProducerIDsRecord{}, "next id 0 is not above the current value 0"},
 		{"nil", nil, "unknown record"},
 	}
 	for _, tt := range tests {

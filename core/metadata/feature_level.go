@@ -87,7 +87,7 @@ func (d *Delta) replayFeatureLevel(rec FeatureLevelRecord) error {
 		return fmt.Errorf("the cluster is at feature level %d, and this version of quorate supports at most %d: %w", rec.Level, LatestFeatureLevel, ErrNewer)
 	}
 	if rec.Level <= d.next.FeatureLevel {
-		return fmt.Errorf("replay feature level: %d after %d", rec.Level, d.next.FeatureLevel)
+		return fmt.Errorf("replay feature level: %d is not above the current level %d", rec.Level, d.next.FeatureLevel)
 	}
 	d.next.FeatureLevel = rec.Level
 	return nil

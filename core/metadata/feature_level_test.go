@@ -112,8 +112,8 @@ func TestLevelsOnlyRise(t *testing.T) {
 		t.Fatal(err)
 	}
 	for level, want := range map[int16]string{
-		FirstFeatureLevel:      "after",
-		LatestFeatureLevel:     "after",
+		FirstFeatureLevel:      "is not above the current level",
+		LatestFeatureLevel:     "is not above the current level",
 		LatestFeatureLevel + 1: "start this node with a newer version",
 	} {
 		if err := d.Replay(FeatureLevelRecord{Level: level}); err == nil || !strings.Contains(err.Error(), want) {

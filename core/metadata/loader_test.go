@@ -111,7 +111,7 @@ func TestLoaderStopsAtInvalidEntries(t *testing.T) {
 	}{
 		{"an unknown record", envelope(1, "\x0a\x03\xa2\x38\x00"), "does not know"},
 		{"invalid protobuf", envelope(1, "\xff"), "decode metadata records"},
-		{"a record that does not apply", envelope(1, "\x0a\x04\x12\x02\x08\x09"), "no broker 9"},
+		{"a record that does not apply", envelope(1, "\x0a\x04\x12\x02\x08\x09"), "broker 9 is not registered"},
 		{"no envelope", []byte("foreign"), "parse envelope"},
 		{"a void entry is not even decoded", envelope(7, "\xff"), ""},
 	}

@@ -7,7 +7,7 @@ func (d *Delta) replayCluster(rec ClusterRecord) error {
 		return fmt.Errorf("replay cluster: empty id")
 	}
 	if d.next.ClusterID != "" && d.next.ClusterID != rec.ID {
-		return fmt.Errorf("replay cluster: id %q, the cluster is %q", rec.ID, d.next.ClusterID)
+		return fmt.Errorf("replay cluster: id %q does not match the current id %q", rec.ID, d.next.ClusterID)
 	}
 	d.next.ClusterID = rec.ID
 	return nil
@@ -60,7 +60,7 @@ func (d *Delta) replayUnregisterBroker(rec UnregisterBrokerRecord) error {
 
 func (d *Delta) replayBrokerEpoch(rec BrokerEpochRecord) error {
 	if rec.Next < d.next.NextBrokerEpoch {
-		return fmt.Errorf("replay broker epoch: %d after %d", rec.Next, d.next.NextBrokerEpoch)
+		return fmt.Errorf("replay broker epoch: next epoch %d is below the current value %d", rec.Next, d.next.NextBrokerEpoch)
 	}
 	d.next.NextBrokerEpoch = rec.Next
 	return nil
@@ -68,7 +68,7 @@ func (d *Delta) replayBrokerEpoch(rec BrokerEpochRecord) error {
 
 func (d *Delta) replayReplicaID(rec ReplicaIDRecord) error {
 	if rec.Next < d.next.NextReplicaID {
-		return fmt.Errorf("replay replica id: next %d after %d", rec.Next, d.next.NextReplicaID)
+		return fmt.Errorf("replay replica id: next id %d is below the current value %d", rec.Next, d.next.NextReplicaID)
 	}
 	d.next.NextReplicaID = rec.Next
 	return nil
@@ -76,7 +76,7 @@ func (d *Delta) replayReplicaID(rec ReplicaIDRecord) error {
 
 func (d *Delta) replayProducerIDs(rec ProducerIDsRecord) error {
 	if rec.NextProducerID <= d.next.NextProducerID {
-		return fmt.Errorf("replay producer ids: next %d after %d", rec.NextProducerID, d.next.NextProducerID)
+		return fmt.Errorf("replay producer ids: next id %d is not above the current value %d", rec.NextProducerID, d.next.NextProducerID)
 	}
 	d.next.NextProducerID = rec.NextProducerID
 	return nil
@@ -85,7 +85,7 @@ func (d *Delta) replayProducerIDs(rec ProducerIDsRecord) error {
 func (d *Delta) brokerAtEpoch(id int32, epoch int64) (*Broker, error) {
 	b, ok := d.next.brokers[id]
 	if !ok {
-		return nil, fmt.Errorf("no broker %d", id)
+		return nil, fmt.Errorf("broker %d is not registered", id)
 	}
 	if b.Epoch != epoch {
 		return nil, fmt.Errorf("broker %d has epoch %d, not %d", id, b.Epoch, epoch)

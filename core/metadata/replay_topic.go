@@ -7,13 +7,13 @@ import (
 
 func (d *Delta) replayTopic(rec TopicRecord) error {
 	if rec.Name == "" || rec.ID == (UUID{}) {
-		return fmt.Errorf("replay topic: name %q, id %s", rec.Name, rec.ID)
+		return fmt.Errorf("replay topic: name %q or id %s is empty", rec.Name, rec.ID)
 	}
 	if _, ok := d.next.names[rec.Name]; ok {
-		return fmt.Errorf("replay topic: %q exists", rec.Name)
+		return fmt.Errorf("replay topic: %q already exists", rec.Name)
 	}
 	if _, ok := d.next.topics[rec.ID]; ok {
-		return fmt.Errorf("replay topic: id %s exists", rec.ID)
+		return fmt.Errorf("replay topic: id %s already exists", rec.ID)
 	}
 	d.putTopic(&Topic{Name: rec.Name, ID: rec.ID})
 	return nil
@@ -22,10 +22,10 @@ func (d *Delta) replayTopic(rec TopicRecord) error {
 func (d *Delta) replayPartition(rec PartitionRecord) error {
 	t := d.mutableTopic(rec.TopicID)
 	if t == nil {
-		return fmt.Errorf("replay partition: no topic %s", rec.TopicID)
+		return fmt.Errorf("replay partition: unknown topic %s", rec.TopicID)
 	}
 	if int(rec.Partition) != len(t.Partitions) {
-		return fmt.Errorf("replay partition: %s-%d after %d partitions", rec.TopicID, rec.Partition, len(t.Partitions))
+		return fmt.Errorf("replay partition: %s-%d is out of order: the topic has %d partitions", rec.TopicID, rec.Partition, len(t.Partitions))
 	}
 	p := &Partition{
 		Replicas:       rec.Replicas,
@@ -47,7 +47,7 @@ func (d *Delta) replayPartition(rec PartitionRecord) error {
 func (d *Delta) replayPartitionChange(rec PartitionChangeRecord) error {
 	old := d.Partition(rec.TopicID, rec.Partition)
 	if old == nil {
-		return fmt.Errorf("replay partition change: no partition %s-%d", rec.TopicID, rec.Partition)
+		return fmt.Errorf("replay partition change: unknown partition %s-%d", rec.TopicID, rec.Partition)
 	}
 	p := *old
 	if len(rec.Replicas) > 0 {
@@ -77,30 +77,30 @@ func (d *Delta) replayPartitionChange(rec PartitionChangeRecord) error {
 // check verifies the partition invariants that every reader relies on.
 func (p *Partition) check() error {
 	if len(p.Replicas) == 0 || len(p.ISR) == 0 {
-		return fmt.Errorf("%d replicas, %d of them in sync", len(p.Replicas), len(p.ISR))
+		return fmt.Errorf("replicas and ISR must not be empty, but have %d and %d members", len(p.Replicas), len(p.ISR))
 	}
 	for i, id := range p.Replicas {
 		if id < 0 || slices.Contains(p.Replicas[:i], id) {
-			return fmt.Errorf("replicas %v", p.Replicas)
+			return fmt.Errorf("replicas %v include a negative or duplicate id", p.Replicas)
 		}
 	}
 	for i, id := range p.ISR {
 		if !slices.Contains(p.Replicas, id) || slices.Contains(p.ISR[:i], id) {
-			return fmt.Errorf("isr %v of replicas %v", p.ISR, p.Replicas)
+			return fmt.Errorf("ISR %v has duplicates or is not a subset of replicas %v", p.ISR, p.Replicas)
 		}
 	}
 	if p.Leader != NoLeader && !slices.Contains(p.ISR, p.Leader) {
-		return fmt.Errorf("leader %d is not in isr %v", p.Leader, p.ISR)
+		return fmt.Errorf("leader %d is not in ISR %v", p.Leader, p.ISR)
 	}
 	for _, ids := range [][]int32{p.Adding, p.Removing} {
 		for i, id := range ids {
 			if !slices.Contains(p.Replicas, id) || slices.Contains(ids[:i], id) {
-				return fmt.Errorf("adding %v, removing %v of replicas %v", p.Adding, p.Removing, p.Replicas)
+				return fmt.Errorf("the adding list %v or removing list %v has duplicates or is not a subset of replicas %v", p.Adding, p.Removing, p.Replicas)
 			}
 		}
 	}
 	if p.LeaderEpoch < 0 || p.PartitionEpoch < 0 {
-		return fmt.Errorf("leader epoch %d, partition epoch %d", p.LeaderEpoch, p.PartitionEpoch)
+		return fmt.Errorf("leader epoch %d or partition epoch %d is negative", p.LeaderEpoch, p.PartitionEpoch)
 	}
 	return nil
 }
@@ -108,7 +108,7 @@ func (p *Partition) check() error {
 func (d *Delta) replayRemoveTopic(rec RemoveTopicRecord) error {
 	t, ok := d.next.topics[rec.ID]
 	if !ok {
-		return fmt.Errorf("replay topic removal: no topic %s", rec.ID)
+		return fmt.Errorf("replay topic removal: unknown topic %s", rec.ID)
 	}
 	d.mutableTopics()
 	delete(d.next.topics, t.ID)
@@ -126,14 +126,14 @@ func (d *Delta) replayConfig(rec ConfigRecord) error {
 	switch rec.Resource.Type {
 	case TopicResource:
 		if _, ok := d.next.names[rec.Resource.Name]; !ok {
-			return fmt.Errorf("replay config %q: no topic %q", rec.Name, rec.Resource.Name)
+			return fmt.Errorf("replay config %q: unknown topic %q", rec.Name, rec.Resource.Name)
 		}
 	case BrokerResource, ClientMetricsResource:
 	default:
-		return fmt.Errorf("replay config %q: resource type %d", rec.Name, rec.Resource.Type)
+		return fmt.Errorf("replay config %q: unknown resource type %d", rec.Name, rec.Resource.Type)
 	}
 	if rec.Name == "" {
-		return fmt.Errorf("replay config of %q: no name", rec.Resource.Name)
+		return fmt.Errorf("replay config of %q: the setting name is empty", rec.Resource.Name)
 	}
 	values := d.mutableConfig(rec.Resource)
 	if rec.Value != nil {

@@ -146,7 +146,7 @@ func readChunk(r io.Reader) ([]Record, error) {
 	}
 	records, err := DecodeRecords(data.Bytes())
 	if err == nil && len(records) == 0 {
-		err = errors.New("a chunk without records")
+		err = errors.New("chunk has no records")
 	}
 	return records, err
 }

@@ -93,7 +93,7 @@ func TestDecodeRecordsRefuses(t *testing.T) {
 		{"an unknown kind", unknownKind(), "does not know"},
 		{"no kind", []byte{0x0a, 0}, "unknown kind of record"},
 		{"an unknown field in a record", field(protowire.AppendVarint(protowire.AppendTag(nil, 99, protowire.VarintType), 1)), "Cluster has fields"},
-		{"an empty topic id", protowire.AppendBytes(protowire.AppendTag(nil, 1, protowire.BytesType), topic), "an id of 0 bytes"},
+		{"an empty topic id", protowire.AppendBytes(protowire.AppendTag(nil, 1, protowire.BytesType), topic), "id has 0 bytes"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

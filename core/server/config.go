@@ -51,7 +51,7 @@ type Limits struct {
 	// Kafka: max.connection.creation.rate (KIP-612).
 	MaxConnectionRate int
 	// MaxConnectionRatePerIP bounds the new connections per second from one address; excess connections
-	// are closed at once. Zero, the default: no limit. Kafka: the quota
+	// are closed immediately. Zero, the default: no limit. Kafka: the quota
 	// connection_creation_rate of an ip (KIP-612).
 	MaxConnectionRatePerIP int
 }
@@ -73,7 +73,7 @@ type Config struct {
 	// half of it is for producers: their records, and the state kept for each partition until it is
 	// acknowledged. When it is used up the sockets are not read: TCP slows the clients down. Requests
 	// above 1 MiB, which are common only when administering large clusters, have a separate budget
-	// of half this size, and so do answers that are much larger than their requests. A listener for
+	// of half this size, and so do responses that are much larger than their requests. A listener for
 	// brokers has its own. Default 64 MiB. Kafka: queued.max.request.bytes.
 	RequestMemory int64
 
@@ -93,7 +93,7 @@ type Config struct {
 	WriteTimeout time.Duration
 	// HandshakeTimeout bounds the TLS handshake and SASL together. Default 10 s.
 	HandshakeTimeout time.Duration
-	// DrainTimeout is how long answers that were begun may take when the server
+	// DrainTimeout is how long responses that were begun may take when the server
 	// stops, before their context ends. Default 1 s.
 	DrainTimeout time.Duration
 }

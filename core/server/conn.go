@@ -55,7 +55,7 @@ type exchange struct {
 	answer      Answer
 	ready       Readiness // may be nil
 	reserved    reservation
-	answerBytes int64         // estimated size of a huge answer; 0 for all others
+	answerBytes int64         // estimated size of a huge response; 0 for all others
 	penalty     time.Duration // the connection's delay for a malformed request
 	api         string
 	seen        time.Time // when its first byte arrived

@@ -42,7 +42,7 @@ func isSASL(key int16) bool {
 	return key == kmsg.SASLHandshake.Int16() || key == kmsg.SASLAuthenticate.Int16()
 }
 
-// admit judges a request by its first bytes.
+// admit accepts or rejects a request by its first bytes.
 func (l *login) admit(key int16, size int, now time.Time) error {
 	if l.principal != "" && !isSASL(key) {
 		if !l.expires.IsZero() && now.After(l.expires) {

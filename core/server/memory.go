@@ -7,17 +7,18 @@ import (
 )
 
 // memory holds the budgets for the requests and responses of one kind of listener: together
-// Config.RequestMemory, plus half that amount each for huge requests and for huge answers, and as
-// much for huge requests that wait for the members of a group. It has several parts, so that
-// heartbeats and the like wait neither for records nor for large requests, records do not wait for
-// acknowledgements, and producers do not wait for consumers that are not reading.
+// Config.RequestMemory. On top of that, huge requests and huge responses each get half that amount,
+// decoded huge requests a quarter, and huge requests that wait for the members of a group the full
+// amount. The budgets are separate so that heartbeats and the like wait neither for records nor for
+// large requests, records do not wait for acknowledgements, and producers do not wait for consumers
+// that are not reading.
 type memory struct {
 	requests               budget // requests, excluding their records, until they are answered
 	decoding               budget // large requests, until they are decoded: see budgetFor
 	huge                   budget // frames of requests above hugeRequest, from before they are read until they are answered
 	hugeDecoded            budget // the decoded form of those requests
 	members                budget // replaces huge for requests that wait for the members of a group
-	hugeAnswers            budget // answers above hugeAnswer, until they are sent
+	hugeAnswers            budget // responses above hugeAnswer, until they are sent
 	records, answers       *semaphore.Weighted
 	kept                   *kept
 	recordsMax, answersMax int64 // bytes
@@ -90,13 +91,13 @@ func (m *memory) takeRecords(ctx context.Context, h *held, n int) error {
 	return nil
 }
 
-// tryAnswer takes memory for n bytes of an answer if it is available.
+// tryAnswer takes memory for n bytes of a response if it is available.
 func (m *memory) tryAnswer(n int) (taken int64, ok bool) {
 	taken = min(int64(n), m.answersMax)
 	return taken, m.answers.TryAcquire(taken)
 }
 
-// tryChunk takes memory for a chunk of an answer if it is available.
+// tryChunk takes memory for a chunk of a response if it is available.
 func (m *memory) tryChunk(h *held) bool {
 	weight := int64(bufferSize(sendChunk))
 	if !m.answers.TryAcquire(weight) {

@@ -56,7 +56,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 			Name: "quorate_connections", Help: "Open connections.",
 		}, []string{"listener"}),
 		accepted:        counter("quorate_connections_accepted_total", "Connections accepted.", "listener"),
-		refused:         counter("quorate_connections_refused_total", "Connections closed at once because of a limit.", "listener", "reason"),
+		refused:         counter("quorate_connections_refused_total", "Connections closed immediately because of a limit.", "listener", "reason"),
 		authentications: counter("quorate_authentications_total", "Authentications by SASL or certificate, including re-authentications.", "listener", "result"),
 		requests:        counter("quorate_requests_total", "Requests answered, by top-level error code.", "api", "error"),
 		requestBytes:    counter("quorate_request_bytes_total", "Bytes of requests.", "api"),

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A throttled response is sent at once. Its connection is then muted for that time, while others
+// A throttled response is sent immediately. Its connection is then muted for that time, while others
 // are served (KIP-219).
 func TestThrottledConnectionIsMuted(t *testing.T) {
 	t.Parallel()

@@ -122,8 +122,8 @@ func (c *conn) awaitRequest(ctx context.Context) error {
 	}
 }
 
-// idleSince returns when the connection was last busy: now if an answer is pending, otherwise the
-// later of begun and the time of the last answer.
+// idleSince returns when the connection was last busy: now if a response is pending, otherwise the
+// later of begun and the time of the last response.
 func (c *conn) idleSince(begun time.Time) time.Time {
 	if c.open.Load() > 0 {
 		return time.Now()
@@ -134,7 +134,7 @@ func (c *conn) idleSince(begun time.Time) time.Time {
 	return begun
 }
 
-// admit judges a request by its first bytes, before anything is allocated for it.
+// admit accepts or rejects a request by its first bytes, before anything is allocated for it.
 func (c *conn) admit(x *exchange, key, version int16, size int) error {
 	x.header.Key = key
 	if c.login != nil {

@@ -8,14 +8,14 @@ import (
 )
 
 // sendChunk is how much of a fetch response is put together in memory at a time, and
-// fallbackChunk how much if the memory for answers is used up.
+// fallbackChunk how much if the memory for responses is used up.
 const (
 	sendChunk     = 64 << 10
 	fallbackChunk = 4 << 10
 )
 
 // sendFetch sends a fetch response and returns its size. The records are read a chunk at a time, so
-// that an answer of any size needs little memory.
+// that a response of any size needs little memory.
 func (c *conn) sendFetch(x *exchange, resp *protocol.FetchResponse) (int, error) {
 	head := getBuffer(minResponse)
 	defer func() { putBuffer(head) }()

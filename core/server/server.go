@@ -120,7 +120,7 @@ func (s *Server) Addr(name string) net.Addr {
 }
 
 // Run serves what Listen has bound, until ctx ends or a listener fails. It then stops accepting and
-// reading, gives pending answers DrainTimeout to complete, and returns when the last connection is
+// reading, gives pending responses DrainTimeout to complete, and returns when the last connection is
 // closed: nil if ctx ended.
 func (s *Server) Run(ctx context.Context) error {
 	s.mu.Lock()

@@ -33,9 +33,9 @@ type fakeHandler struct {
 	hold        map[int32]chan struct{} // answers that wait
 	fail        map[int32]error         // answers that fail
 	quiet       map[int32]bool          // answers that are not sent
-	throttle    map[int32]int32         // throttle_time_ms of answers to Metadata
+	throttle    map[int32]int32         // throttle_time_ms of responses to Metadata
 	broken      map[int32]bool          // requests to mark as malformed
-	answerBytes map[int32]int           // estimated sizes of huge answers
+	answerBytes map[int32]int           // estimated sizes of huge responses
 	called      []int32                 // answers
 	seen        chan Session            // each request's session, dropped if the channel is full
 	ended       chan error              // contexts of answers that ended while they waited
@@ -375,7 +375,7 @@ func TestUnknownAPIVersionsVersion(t *testing.T) {
 	}
 }
 
-// The second answer is ready at once and still comes second; the requests behind the
+// The second response is ready immediately and still comes second; the requests behind the
 // first are begun while it waits.
 func TestAnswersInOrder(t *testing.T) {
 	t.Parallel()

@@ -162,19 +162,19 @@ func (c *conn) sendSteadily(p []byte, step int) error {
 	return nil
 }
 
-// hugeAnswer is the estimated size in bytes at which an answer must reserve from a separate budget
-// before it is built. hugeStep is how much of such an answer a client must read within each
+// hugeAnswer is the estimated size in bytes at which a response must reserve from a separate budget
+// before it is built. hugeStep is how much of such a response a client must read within each
 // stepTime, since others wait for that memory.
 const (
 	hugeAnswer = 1 << 20
-	// encodedShare is about how many times smaller a huge answer is once it is encoded.
+	// encodedShare is about how many times smaller a huge response is once it is encoded.
 	encodedShare = 8
-	// firstHuge bounds the initial buffer of a huge answer, in bytes.
+	// firstHuge bounds the initial buffer of a huge response, in bytes.
 	firstHuge = 8 << 20
 	hugeStep  = 256 << 10
 )
 
-// minResponse is the initial buffer size of an answer, in bytes.
+// minResponse is the initial buffer size of a response, in bytes.
 const minResponse = 4 << 10
 
 // write sends bytes of a response; a peer that does not read is cut off.
@@ -208,7 +208,7 @@ func (*conn) writeError(err error, n int) error {
 	return classify(err)
 }
 
-// releaseResponse releases the records of an answer, if it has any.
+// releaseResponse releases the records of a response, if it has any.
 func releaseResponse(resp protocol.Response) {
 	if r, ok := resp.(*protocol.FetchResponse); ok && r != nil {
 		r.Release()
@@ -217,8 +217,8 @@ func releaseResponse(resp protocol.Response) {
 
 // Request results other than top-level error codes.
 const (
-	resultFailed = "FAILED" // no answer could be given or sent: the connection was closed
-	resultSilent = "SILENT" // no answer was wanted: acks=0
+	resultFailed = "FAILED" // no response could be given or sent: the connection was closed
+	resultSilent = "SILENT" // no response was wanted: acks=0
 )
 
 // resultOf returns the name of the error code of a whole response. Codes of topics and partitions

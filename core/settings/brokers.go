@@ -37,7 +37,7 @@ var Brokers = []Setting{
 		Doc: "The same in minutes. Overrides log.retention.hours.",
 	},
 	{
-		Name: "log.retention.ms", Type: Long, Unset: "-2", valid: except{atLeast(-1), "0", "it would delete the records of every topic at once"}, Dynamic: true,
+		Name: "log.retention.ms", Type: Long, Unset: "-2", valid: except{atLeast(-1), "0", "it would delete the records of every topic immediately"}, Dynamic: true,
 		Doc: "The same in milliseconds. Overrides log.retention.minutes and log.retention.hours.",
 	},
 	inherited("retention.bytes"),
@@ -111,7 +111,7 @@ var Brokers = []Setting{
 	inherited("remote.copy.lag.bytes"),
 	{
 		Name: "log.max.open.files", Type: Int, Default: "0", valid: within{0, 10_000_000},
-		Doc: "Maximum number of open partition files; 0: half of what the process may open (ulimit -n).",
+		Doc: "Maximum number of open partition files; 0: half of the open file limit (ulimit -n).",
 	},
 	{
 		Name: "producer.id.expiration.ms", Type: Int, Default: "86400000", valid: atLeast(1), Dynamic: true,
@@ -119,7 +119,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "produce.check.records", Type: Boolean, Default: "true",
-		Doc: "Whether every record is read before it is stored, compressed ones too. Without it a broken producer can store what consumers cannot read.",
+		Doc: "Whether every record is validated before it is stored, including compressed ones. Otherwise a broken producer can store records that consumers cannot read.",
 	},
 
 	{
@@ -158,7 +158,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "leader.imbalance.check.interval.seconds", Type: Long, Default: "300", valid: atLeast(1),
-		Doc: "Time between checks for partitions that their preferred leader does not lead.",
+		Doc: "Time between checks for partitions that are not led by their preferred leader.",
 	},
 	{
 		Name: "leader.imbalance.per.broker.percentage", Type: Int, Default: "10", valid: atLeast(0),
@@ -179,15 +179,15 @@ var Brokers = []Setting{
 
 	{
 		Name: "wal.sync", Type: String, Default: "always", valid: words{"always", "interval", "os"}, Dynamic: true,
-		Doc: "When a record may be acknowledged: once it is on disk (always), or at once, to be written soon after (interval) or when the operating system does (os). Topics override it with durability.sync.",
+		Doc: "When a record may be acknowledged: after it is synced to disk (always), immediately with a periodic sync (interval), or immediately with syncing left to the operating system (os). Topics override it with durability.sync.",
 	},
 	{
 		Name: "wal.sync.interval.ms", Type: Long, Default: "100", valid: within{1, 60_000},
-		Doc: "With wal.sync interval: time within which records are on disk.",
+		Doc: "With wal.sync interval: maximum time before records are synced to disk.",
 	},
 	{
 		Name: "wal.sync.interval.bytes", Type: Long, Default: "16777216", valid: atLeast(1),
-		Doc: "With wal.sync interval: bytes after which they are on disk, if that is sooner.",
+		Doc: "With wal.sync interval: number of unsynced bytes that triggers an earlier sync.",
 	},
 	{
 		Name: "wal.dir", Type: String,
@@ -221,7 +221,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "offset.metadata.max.bytes", Type: Int, Default: "4096", valid: within{0, 32_767},
-		Doc: "Longest text that a consumer may store with an offset.",
+		Doc: "Maximum size of the metadata that a consumer may store with an offset.",
 	},
 	{
 		Name: "group.initial.rebalance.delay.ms", Type: Int, Default: "3000", valid: within{0, 600_000},
@@ -300,7 +300,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "max.connections", Type: Int, Default: "10000", valid: atLeast(0), Dynamic: true,
-		Kafka: "2147483647", Why: "Bounds memory, and leaves files for partitions.",
+		Kafka: "2147483647", Why: "Bounds memory, and leaves file descriptors for partitions.",
 		Doc: "Maximum number of open client connections, capped at what ulimit -n leaves after log.max.open.files and a reserve; 0: use that cap.",
 	},
 	{
@@ -315,7 +315,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "max.connection.creation.rate.per.ip", Type: Int, Default: "0", valid: atLeast(0), Dynamic: true,
-		Doc: "Maximum number of client connections from one address per second; others are closed at once; 0: no limit.",
+		Doc: "Maximum number of client connections from one address per second; others are closed immediately; 0: no limit.",
 	},
 	{
 		Name: "connections.max.idle.ms", Type: Long, Default: "600000", valid: or{atLeast(1000), "-1"},
@@ -391,7 +391,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "sasl.oauthbearer.clock.skew.seconds", Type: Int, Default: "30", valid: atLeast(0),
-		Doc: "Tolerance for the times in a token.",
+		Doc: "Allowed clock skew for a token's timestamps.",
 	},
 
 	// Settings that describe Quorate to tools that query it by Kafka's names.

@@ -33,14 +33,14 @@ var Topics = dynamic([]Setting{
 		Doc: "How long compaction keeps tombstones.",
 	}, {
 		Name: "durability.sync", Type: String, Default: "always", Inherits: from("wal.sync"), valid: words{"always", "interval", "os"},
-		Doc: "When a record may be acknowledged: once it is on disk (always), or at once, to be written soon after (interval) or when the operating system does (os).",
+		Doc: "When a record may be acknowledged: after it is synced to disk (always), immediately with a periodic sync (interval), or immediately with syncing left to the operating system (os).",
 	}, {
 		Name: "errors.deadletterqueue.group.enable", Type: Boolean, Default: "false", valid: only{"false", "there are no share groups"},
-		Doc: "Whether share groups may write records that they gave up on to this topic. There are no share groups.",
+		Doc: "Whether share groups may write undeliverable records to this topic. There are no share groups.",
 	}, {
-		Name: "file.delete.delay.ms", Type: Long, Default: "0", Inherits: from("log.segment.delete.delay.ms"), valid: or{only{"0", "files are removed at once, and readers keep what they have open"}, "60000"},
-		Kafka: "60000", Why: "Kafka waits because readers lose a file that is removed; here they keep it.",
-		Doc: "Has no effect: files are removed at once, and readers keep what they have open. Kafka's default, 60000, is accepted.",
+		Name: "file.delete.delay.ms", Type: Long, Default: "0", Inherits: from("log.segment.delete.delay.ms"), valid: or{only{"0", "files are removed immediately, and open files stay readable"}, "60000"},
+		Kafka: "60000", Why: "Kafka delays removal to protect readers; here they can still read a removed file.",
+		Doc: "Has no effect: files are removed immediately, and open files stay readable. Kafka's default, 60000, is accepted.",
 	}, {
 		Name: "flush.messages", Type: Long, Default: maxLong, Inherits: from("log.flush.interval.messages"), valid: atLeast(1),
 		Doc: "Number of records after which the log is synced even if no producer waits for it; 1 syncs before each acknowledgement.",
@@ -58,7 +58,7 @@ var Topics = dynamic([]Setting{
 		Doc: "Replaces segment.bytes in tests, where it may be smaller.",
 	}, {
 		Name: "leader.replication.throttled.replicas", Type: List, valid: throttledReplicas{},
-		Doc: "Replicas that leaders send records to within leader.replication.throttled.rate: * for all, or partition:broker pairs.",
+		Doc: "Replicas whose outgoing replication is limited by leader.replication.throttled.rate: * for all, or partition:broker pairs.",
 	}, {
 		Name: "local.retention.bytes", Type: Long, Default: "-2", Inherits: from("log.local.retention.bytes"), valid: only{"-2", "there is no remote storage, so all records are local"},
 		Doc: "Has no effect without remote storage; -2 stands for retention.bytes.",
@@ -82,7 +82,7 @@ var Topics = dynamic([]Setting{
 		Doc: "How far a record's timestamp may be behind the broker's clock.",
 	}, {
 		Name: "message.timestamp.type", Type: String, Default: "CreateTime", Inherits: from("log.message.timestamp.type"), valid: words{"CreateTime", "LogAppendTime"},
-		Doc: "Whose clock gives a record its timestamp: the producer's (CreateTime) or the broker's (LogAppendTime).",
+		Doc: "Which clock sets a record's timestamp: the producer's (CreateTime) or the broker's (LogAppendTime).",
 	}, {
 		Name: "min.cleanable.dirty.ratio", Type: Double, Default: "0.5", Inherits: from("log.cleaner.min.cleanable.ratio"), valid: fraction{},
 		Doc: "Share of a log that must be uncompacted before it is compacted.",
@@ -93,7 +93,7 @@ var Topics = dynamic([]Setting{
 		Name: "min.insync.replicas", Type: Int, Default: "1", Inherits: from("min.insync.replicas"), valid: atLeast(1),
 		Doc: "Minimum number of in-sync replicas for an acks=all write to be accepted.",
 	}, {
-		Name: "preallocate", Type: Boolean, Default: "false", Inherits: from("log.preallocate"), valid: only{"false", "segments grow as they are written; the commit log is what is allocated in advance (wal.size.bytes)"},
+		Name: "preallocate", Type: Boolean, Default: "false", Inherits: from("log.preallocate"), valid: only{"false", "segments grow as they are written; only the commit log is preallocated (wal.size.bytes)"},
 		Doc: "Whether a segment's file gets its full size when it is created. It never does.",
 	}, {
 		Name: "remote.copy.lag.bytes", Type: Long, Default: "-1", Inherits: from("log.remote.copy.lag.bytes"), valid: or{only{"-1", "there is no remote storage"}, "0"},

@@ -60,7 +60,7 @@ func (c Config) Validate() error {
 		{"transactional id expiration interval", int64(c.IDExpirationInterval)},
 		{"maximum number of transactional ids", int64(c.MaxIDs)},
 		{"marker retry back-off", int64(c.RetryBackoff)},
-		{"wait for the end of a transaction", int64(c.EndWait)},
+		{"transaction completion wait", int64(c.EndWait)},
 		{"request timeout", int64(c.RequestTimeout)},
 	} {
 		if n.value <= 0 {

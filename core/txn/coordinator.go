@@ -131,7 +131,7 @@ func (c *Coordinator) codeOf(err error) protocol.ErrorCode {
 	case protocol.RequestTimedOut: // our own timeout, or the connection is gone
 		return protocol.CoordinatorNotAvailable
 	case protocol.UnknownServerError:
-		c.log.Error("a transaction's request failed", "error", err)
+		c.log.Error("transaction request failed", "error", err)
 		return protocol.CoordinatorNotAvailable
 	default:
 		return code

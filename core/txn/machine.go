@@ -96,7 +96,7 @@ func (m *machine) Replay(key, value []byte) error {
 	case x.state == ongoing:
 		p.due.Set(x.started.Add(x.timeout))
 	case x.decided():
-		p.due.Set(time.Time{}) // at once
+		p.due.Set(time.Time{}) // immediately
 	default:
 		p.due.Stop()
 		p.release()

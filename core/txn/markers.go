@@ -26,7 +26,7 @@ type Offsets interface {
 }
 
 // ackTimeout is how long a marker may take to be replicated. It is short because later requests
-// wait for the answer; the coordinator asks again.
+// wait for the response; the coordinator asks again.
 const ackTimeout = 2 * time.Second
 
 // Markers writes transaction markers into the partitions that this broker leads.

@@ -94,7 +94,7 @@ func allocator(brokerID int32, images Images, controller Controller) func(contex
 		}
 		block, ok := resp.(*kmsg.AllocateProducerIDsResponse)
 		if !ok {
-			return 0, 0, fmt.Errorf("allocate producer ids: answered with %T", resp)
+			return 0, 0, fmt.Errorf("allocate producer ids: unexpected response %T", resp)
 		}
 		if block.ErrorCode != 0 {
 			return 0, 0, protocol.Errorf(protocol.ErrorCode(block.ErrorCode), "allocate producer ids")

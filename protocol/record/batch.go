@@ -58,7 +58,7 @@ const (
 
 // ErrShort is returned when the bytes end before the batch does, as after a size-limited fetch or a
 // torn write.
-var ErrShort = errors.New("record batch is cut short")
+var ErrShort = errors.New("record batch is truncated")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -173,7 +173,7 @@ func (b Batch) CheckCRC() bool { return crc32.Checksum(b[attributesAt:], castagn
 
 // Next cuts the first batch off b. It reads the length only: ErrShort if b ends
 // before the batch does, another error if the length is less than a header.
-// An empty b gives a nil batch and no error.
+// An empty b yields a nil batch and no error.
 func Next(b []byte) (batch Batch, rest []byte, err error) {
 	if len(b) == 0 {
 		return nil, nil, nil

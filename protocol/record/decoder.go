@@ -99,7 +99,7 @@ const (
 	lz4Uncompressed = 1 << 31
 )
 
-var errLZ4Frame = errors.New("not one LZ4 frame of independent blocks, which is all that Java's consumer reads")
+var errLZ4Frame = errors.New("not a single LZ4 frame of independent blocks, which the Java consumer requires")
 
 // checkLZ4 checks that src is exactly one frame, of the kind that every client reads. It looks at
 // the sizes of the blocks, not into them.

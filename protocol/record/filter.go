@@ -83,7 +83,7 @@ func (r *rewrite) appendTo(dst []byte, from Batch) ([]byte, error) {
 	}
 	b := Batch(dst[at:])
 	if len(b) > math.MaxInt32 {
-		return nil, errors.New("batch of more than 2 GiB")
+		return nil, errors.New("batch exceeds 2 GiB")
 	}
 	binary.BigEndian.PutUint32(b[lengthAt:], uint32(len(b)-LogOverhead))
 	binary.BigEndian.PutUint16(b[attributesAt:], uint16(r.attributes))

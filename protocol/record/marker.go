@@ -57,7 +57,7 @@ func (b Batch) Marker() (m Marker, ok bool, err error) {
 		return m, false, fmt.Errorf("%w: key of a control record has %d bytes", ErrMalformed, len(r.Key))
 	}
 	if version := int16(binary.BigEndian.Uint16(r.Key)); version < 0 {
-		return m, false, fmt.Errorf("%w: control record of version %d", ErrMalformed, version)
+		return m, false, fmt.Errorf("%w: control record has unsupported version %d", ErrMalformed, version)
 	}
 	m.Type = MarkerType(binary.BigEndian.Uint16(r.Key[2:]))
 	if m.Type != Abort && m.Type != Commit {

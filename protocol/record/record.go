@@ -77,7 +77,7 @@ func (b Batch) nextRecord(payload []byte) (r Record, rest []byte, err error) {
 		return Record{}, nil, fmt.Errorf("%w: fields do not fill the length of %d", ErrMalformed, length)
 	}
 	if offsetDelta < 0 || offsetDelta > int64(b.LastOffsetDelta()) {
-		return Record{}, nil, fmt.Errorf("%w: offset delta %d of %d", ErrMalformed, offsetDelta, b.LastOffsetDelta())
+		return Record{}, nil, fmt.Errorf("%w: offset delta %d is not between 0 and %d", ErrMalformed, offsetDelta, b.LastOffsetDelta())
 	}
 	r.Offset = b.BaseOffset() + offsetDelta
 	r.Timestamp = b.FirstTimestamp() + timestampDelta

@@ -36,7 +36,7 @@ func (b Batch) nextPlace(w *window) (offset, timestamp int64) {
 	delta := w.varint()
 	rest := end - w.position()
 	if rest < 0 || delta < 0 || delta > int64(b.LastOffsetDelta()) {
-		w.fail(fmt.Errorf("%w: length %d, offset delta %d of %d", ErrMalformed, length, delta, b.LastOffsetDelta()))
+		w.fail(fmt.Errorf("%w: invalid length %d or offset delta %d (the last is %d)", ErrMalformed, length, delta, b.LastOffsetDelta()))
 		return 0, 0
 	}
 	w.skip(rest)

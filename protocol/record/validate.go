@@ -50,12 +50,12 @@ func validateNext(b []byte, limits Limits) (rest []byte, err error) {
 	// Old formats have the magic at the same place but a shorter header, so check the magic before the length.
 	if len(b) > magicAt && b[magicAt] < magicV2 {
 		return nil, protocol.Errorf(protocol.UnsupportedForMessageFormat,
-			"record batches must be of format v2, not of magic %d: use a client of Kafka 0.11 or later", b[magicAt])
+			"record batches must be of format v2, not of magic %d: use a client for Kafka 0.11 or later", b[magicAt])
 	}
 	batch, rest, err := Next(b)
 	switch {
 	case errors.Is(err, ErrShort):
-		return nil, protocol.Errorf(protocol.CorruptMessage, "record batch ends after %d bytes, before its own length", len(b))
+		return nil, protocol.Errorf(protocol.CorruptMessage, "record batch ends after %d bytes, short of its declared length", len(b))
 	case err != nil:
 		return nil, protocol.Errorf(protocol.CorruptMessage, "%v", err)
 	case batch.Magic() != magicV2:
@@ -88,7 +88,7 @@ func validateHeader(b Batch, limits Limits) error {
 	case b.IsControl() && !limits.AllowControl:
 		return protocol.Errorf(protocol.InvalidRecord, "clients may not write control records")
 	case b.ProducerID() < NoProducerID:
-		return protocol.Errorf(protocol.InvalidRecord, "record batch has the producer id %d", b.ProducerID())
+		return protocol.Errorf(protocol.InvalidRecord, "record batch has invalid producer id %d", b.ProducerID())
 	case b.HasProducerID():
 		return validateProducer(b, limits)
 	case b.IsTransactional():

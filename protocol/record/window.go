@@ -117,7 +117,7 @@ func (w *window) varint() int64 {
 	return v
 }
 
-var errEndsEarly = fmt.Errorf("%w: the batch ends within it", ErrMalformed)
+var errEndsEarly = fmt.Errorf("%w: the batch ends in the middle of the record", ErrMalformed)
 
 // skip discards n bytes.
 func (w *window) skip(n int64) {
@@ -143,7 +143,7 @@ func (w *window) skipNullable() int64 {
 	n := w.varint()
 	switch {
 	case n < -1:
-		w.fail(fmt.Errorf("%w: a length of %d", ErrMalformed, n))
+		w.fail(fmt.Errorf("%w: invalid length %d", ErrMalformed, n))
 	case n > 0:
 		w.skip(n)
 	}
@@ -159,7 +159,7 @@ func (w *window) skipHeaders() {
 	}
 	for ; n > 0 && w.err == nil; n-- {
 		if w.skipNullable() < 0 {
-			w.fail(fmt.Errorf("%w: a header without a key", ErrMalformed))
+			w.fail(fmt.Errorf("%w: a header has no key", ErrMalformed))
 		}
 		w.skipNullable()
 	}

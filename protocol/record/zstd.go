@@ -23,7 +23,7 @@ const (
 // errFarMatch is returned when a frame has to be read again with the window it asks for.
 var errFarMatch = fmt.Errorf("%w: a match lies further back than %d bytes", ErrMalformed, zstdWindow)
 
-var errZstdWindow = fmt.Errorf("%w: consumers take a window of %d bytes at most", ErrMalformed, zstdMaxWindow)
+var errZstdWindow = fmt.Errorf("%w: consumers accept a window of at most %d bytes", ErrMalformed, zstdMaxWindow)
 
 type zstdDecoder struct {
 	*zstd.Decoder

@@ -45,7 +45,7 @@ var commands = map[string]func(ts *testscript.TestScript, neg bool, args []strin
 // patience bounds every wait for a condition.
 const patience = lab.Slack * 30 * time.Second
 
-// certificates DIR NAME... creates a CA in a folder and issues certificates from it.
+// certificates DIR NAME... creates a CA in a directory and issues certificates from it.
 func certificates(ts *testscript.TestScript, _ bool, args []string) {
 	c, err := lab.NewCertificates(ts.MkAbs(args[0]))
 	ts.Check(err)
@@ -172,7 +172,7 @@ func ready(ts *testscript.TestScript, _ bool, args []string) {
 	})
 }
 
-// alone waits until no consensus plugin started in the script's folder is running; with !, until one is.
+// alone waits until no consensus plugin started in the script's directory is running; with !, until one is.
 func alone(ts *testscript.TestScript, neg bool, _ []string) {
 	work := ts.Getenv("WORK")
 	await(ts, fmt.Sprintf("plugin running = %v", neg), func(context.Context) (bool, string) {

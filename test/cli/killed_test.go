@@ -72,7 +72,7 @@ func awaitThat(t *testing.T, what string, ok func() (bool, string)) {
 	}
 }
 
-// replicasBelow returns the processes started by a command whose temporary folder is in dir.
+// replicasBelow returns the processes started by a command whose temporary directory is in dir.
 func replicasBelow(dir string) (found []string) {
 	paths, err := filepath.Glob("/proc/[0-9]*/environ")
 	if err != nil {

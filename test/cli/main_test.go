@@ -20,7 +20,7 @@ import (
 // backends lists the interchangeable backends.
 var backends = []string{"etcd-raft", "hashicorp-raft"}
 
-// bin is a folder with the quorate binary, for PATH.
+// bin is a directory with the quorate binary, for PATH.
 var bin string
 
 // TestMain builds the binary, unless QUORATE_BINARY names one.
@@ -77,7 +77,7 @@ func TestCluster(t *testing.T) {
 	}
 }
 
-// scripts runs the scripts of a folder below testdata, each with its own folder
+// scripts runs the scripts of a directory below testdata, each with its own directory
 // to work in.
 func scripts(t *testing.T, folder string, env []string) {
 	testscript.Run(t, testscript.Params{

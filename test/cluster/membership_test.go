@@ -148,7 +148,7 @@ func replaceByNewBroker(ctx context.Context, t *testing.T, c *lab.Cluster, old, 
 	must(t, gone.Stop(ctx))
 	must(t, c.Forget(old))
 	run("removed", "consensus", "remove", fmt.Sprint(replicas[old]))
-	run(fmt.Sprintf("broker %d is forgotten", old), "broker", "unregister", "-b", strings.Join(c.Bootstrap(), ","), fmt.Sprint(old))
+	run(fmt.Sprintf("unregistered broker %d", old), "broker", "unregister", "-b", strings.Join(c.Bootstrap(), ","), fmt.Sprint(old))
 	awaitMembers(ctx, t, c.Nodes(), runningIDs(c)...)
 }
 

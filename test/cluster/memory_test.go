@@ -131,7 +131,7 @@ func everything(topic string, partitions int32) []byte {
 	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("deaf")).AppendRequest(nil, req, 1)
 }
 
-// stored reads the answer to a wideProduce.
+// stored reads the response to a wideProduce.
 func stored(conn net.Conn, partitions int) error {
 	frame, err := protocol.ReadResponseFrame(conn, 1<<20)
 	if err != nil {

@@ -101,7 +101,7 @@ func nodeReader(t *testing.T) reader {
 	install(t, "npm", "install", "--silent", "--prefix", dir, "kafkajs@2.2.4")
 	script, err := os.ReadFile("testdata/clients/read.js")
 	must(t, err)
-	path := filepath.Join(dir, "read.js") // beside its modules
+	path := filepath.Join(dir, "read.js") // next to its modules
 	must(t, os.WriteFile(path, script, 0o600))
 	return scriptReader("node", path)
 }

@@ -70,7 +70,7 @@ func produceTo(ctx context.Context, c *lab.Cluster, topic string, config map[str
 	return client.ProduceSync(ctx, records...).FirstErr()
 }
 
-// javaClient returns the class path of the Java client. test/run.sh fetches the jars from Maven into the folder that
+// javaClient returns the class path of the Java client. test/run.sh fetches the jars from Maven into the directory that
 // QUORATE_JAVA_CLIENT names.
 func javaClient(t *testing.T) string {
 	t.Helper()

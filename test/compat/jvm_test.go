@@ -19,7 +19,7 @@ func jvmArgs(classPath string, args ...string) []string {
 	return append([]string{"-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", classPath}, args...)
 }
 
-// compile compiles a file from the java folder into dir, and returns a class path with it and
+// compile compiles a file from the java directory into dir, and returns a class path with it and
 // Kafka's jars. A Java runtime has the compiler's module, but no javac.
 func compile(t *testing.T, dir, source string) string {
 	t.Helper()

@@ -66,7 +66,7 @@ func TestTransactionalClients(t *testing.T) {
 		need(t, "npm", "apt-get install npm")
 		dir := t.TempDir()
 		install(t, "npm", "install", "--silent", "--no-audit", "--prefix", dir, "kafkajs@2.2.4")
-		must(t, os.CopyFS(dir, os.DirFS(filepath.Dir(script)))) // beside the modules
+		must(t, os.CopyFS(dir, os.DirFS(filepath.Dir(script)))) // next to the modules
 		transact(t, "classic", programTransactor("node", []string{filepath.Join(dir, "transact.js")}))
 	})
 }

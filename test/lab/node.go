@@ -125,7 +125,7 @@ func (n *Node) Pause() error { return n.cmd.Process.Signal(syscall.SIGSTOP) }
 // Resume lets a paused broker continue.
 func (n *Node) Resume() error { return n.cmd.Process.Signal(syscall.SIGCONT) }
 
-// isPlugin tells a plugin's command line from a broker's. An external plugin may have any command
+// isPlugin distinguishes a plugin's command line from a broker's. An external plugin may have any command
 // line.
 func (c *Cluster) isPlugin(commandLine []byte) bool {
 	if c.External != "" {

@@ -19,7 +19,7 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// unread is a stderr without a reader: a pipe, as a shell or a container runtime gives, or
+// unread is a stderr without a reader: a pipe, as a shell or a container runtime provides, or
 // a socket, as journald does.
 type unread struct {
 	node *os.File             // the end that the process writes to

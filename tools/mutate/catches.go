@@ -40,7 +40,7 @@ func (c *catches) killer(m mutant) string {
 	return ""
 }
 
-// record saves a result at once, so that an interrupted run can be resumed.
+// record saves a result immediately, so that an interrupted run can be resumed.
 func (c *catches) record(m mutant, killer string) error {
 	c.byKey[m.key] = catch{Test: killer, Checksum: m.checksum}
 	return writeJSON(c.path, c.byKey)

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// operators gives the switch for each binary operator and its mutants, in the order of
+// operators lists the switch for each binary operator and its mutants, in the order of
 // their ids. Equality needs no switch of its own.
 var operators = map[token.Token]struct {
 	function string

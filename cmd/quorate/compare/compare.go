@@ -301,7 +301,7 @@ func warnings(r *Result) (out []string) {
 		out = append(out, fmt.Sprintf("the hypervisor took %.0f %% of the CPU time", 100*r.Machine.Steal))
 	}
 	if r.Machine.Disk == "tmpfs" {
-		out = append(out, "the data was in memory (tmpfs), where a sync costs nothing; set TMPDIR to a folder on a disk")
+		out = append(out, "the data was in memory (tmpfs), where a sync costs nothing; set TMPDIR to a directory on a disk")
 	}
 	const minSyncs = 50 // minimum syncs per 100 sequential commits for a durable backend
 	var syncing, lax []string

@@ -68,7 +68,7 @@ func PrintDiff(w io.Writer, before, after *Result) error {
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%+.0f %%, %s\n", before.Contenders[c.old].Label, c.measure.Label, c.measure.value(x), c.measure.value(y), 100*(y/x-1), word)
 	}
 	if found == 0 {
-		_, err := fmt.Fprintf(w, "No difference that is larger than the noise, in %d comparisons.\n", len(changes))
+		_, err := fmt.Fprintf(w, "No difference larger than the noise, in %d comparisons.\n", len(changes))
 		return err
 	}
 	return t.Flush()

@@ -135,7 +135,7 @@ func verdict(r *Result, findings []Finding) []string {
 		return append(out, tooFewRounds)
 	}
 	if len(out) == 0 {
-		return []string{"No difference that is larger than the noise."}
+		return []string{"No difference larger than the noise."}
 	}
 	return out
 }

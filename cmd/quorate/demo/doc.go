@@ -2,7 +2,7 @@
 // a steady load, a live view, and commands that kill, pause and cut off nodes or switch the
 // consensus backend.
 //
-// All data is in one temporary folder. The folder and the processes are removed when the demo
+// All data is in one temporary directory. The directory and the processes are removed when the demo
 // ends, even if it is killed with -9.
 //
 //	demo.go      the demo's life cycle, and parsing of commands

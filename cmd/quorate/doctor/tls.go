@@ -14,13 +14,13 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 )
 
-// tls connects with the broker's kind of certificate, and with a stranger's. If the first fails it
+// tls connects with the broker's kind of certificate, and with an untrusted one. If the first fails it
 // tries a P-256 certificate on a fresh plugin process, to locate the fault.
 func (e *examination) tls(ctx context.Context) (Finding, error) {
 	err := connect(ctx, e.line, e.identity)
 	switch {
 	case err == nil:
-		return e.strangers(ctx)
+		return e.untrustedClient(ctx)
 	case errors.Is(err, errNoSocket):
 		return bad(checkSocket, "listen on it before the line is printed, and print its absolute path", "nothing listens at the address in the line: %v", err), nil
 	case errors.Is(err, errNoHTTP2):
@@ -37,8 +37,8 @@ func (e *examination) tls(ctx context.Context) (Finding, error) {
 	return bad(checkTLS, "require client certificates, and verify them against the one in PLUGIN_CLIENT_CERT only", "the TLS handshake fails: %v%s", err, e.running.lastStderrLine()), nil
 }
 
-// strangers tries to connect with a certificate that the plugin does not know.
-func (e *examination) strangers(ctx context.Context) (Finding, error) {
+// untrustedClient tries to connect with a certificate that the plugin does not know.
+func (e *examination) untrustedClient(ctx context.Context) (Finding, error) {
 	stranger, err := host.NewIdentity(elliptic.P521())
 	if err != nil {
 		return Finding{}, err

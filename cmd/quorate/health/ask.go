@@ -24,11 +24,11 @@ func Ask(ctx context.Context, client *kgo.Client) (f Facts, err error) {
 		err = kerr.ErrorForCode(cluster.ErrorCode)
 	}
 	if err != nil {
-		return f, fmt.Errorf("request the brokers: %w", err)
+		return f, fmt.Errorf("list brokers: %w", err)
 	}
 	f.Brokers = cluster.Brokers
 	if f.Topics, err = kadm.NewClient(client).ListTopicsWithInternal(ctx); err != nil {
-		return f, fmt.Errorf("request the topics: %w", err)
+		return f, fmt.Errorf("list topics: %w", err)
 	}
 	if f.MinISR, err = askMinISR(ctx, client, f.Topics); err != nil {
 		return f, fmt.Errorf("request %s: %w", minISR, err)

@@ -1,4 +1,4 @@
-// Package health judges a cluster by named rules, from what any of its brokers tells a Kafka
+// Package health checks a cluster against named rules, from what any of its brokers tells a Kafka
 // client. [Ask] gathers the facts, and [Judge] is a pure function of them.
 package health
 

@@ -51,7 +51,7 @@ func newAuthority(cluster string) (*Authority, Files, error) {
 	return a, files, nil
 }
 
-// ReadAuthority reads the folder "authority" of a generated cluster.
+// ReadAuthority reads the directory "authority" of a generated cluster.
 func ReadAuthority(dir string) (*Authority, error) {
 	a := &Authority{}
 	for name, signer := range a.signers() {

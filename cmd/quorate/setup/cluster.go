@@ -25,7 +25,7 @@ type Cluster struct {
 	Hosts       []string // one per node
 	ID, Backend string
 	// ConfigDir and DataDir are paths on the nodes' hosts. By default a node runs from its
-	// folder in Dir.
+	// directory in Dir.
 	ConfigDir, DataDir string
 }
 
@@ -36,7 +36,7 @@ const (
 	adminPort   = 9644
 )
 
-// NodeFolder returns the name of the folder with a node's files.
+// NodeFolder returns the name of the directory with a node's files.
 func NodeFolder(id int) string { return "node-" + strconv.Itoa(id) }
 
 // Validate reports what would keep the cluster from working.

@@ -14,7 +14,7 @@ import (
 	"strings"
 )
 
-// module is a folder with the main package of a plugin.
+// module is a directory with the main package of a plugin.
 type module struct{ dir string }
 
 // executable is the result of building a module.
@@ -28,7 +28,7 @@ func (m module) check(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("%s is not in a Go module: %w\n%s", m.dir, err, name)
 	case name != "main" && name != "": // without a name it does not parse, which the build reports more clearly
-		return fmt.Errorf("%s holds package %s: name the folder of the plugin's main package", m.dir, name)
+		return fmt.Errorf("%s holds package %s: name the directory of the plugin's main package", m.dir, name)
 	default:
 		return nil
 	}
@@ -51,11 +51,11 @@ func (m module) build(ctx context.Context, dir string) (executable, error) {
 	return built, os.Rename(path, built.path)
 }
 
-// localPackages prints the folders of packages that the user may edit: those of the module, and of
-// modules that a replace directive takes from a folder.
+// localPackages prints the directories of packages that the user may edit: those of the module, and of
+// modules that a replace directive takes from a directory.
 const localPackages = `{{with .Module}}{{if or .Main (and .Replace (not .Replace.Version))}}{{$.Dir}}{{end}}{{end}}`
 
-// sources returns the folders that the module is built from. The list may be
+// sources returns the directories that the module is built from. The list may be
 // incomplete if the module does not parse.
 func (m module) sources(ctx context.Context) ([]string, error) {
 	out, err := m.goCommand(ctx, "list", "-e", "-deps", "-f", localPackages, ".").Output()

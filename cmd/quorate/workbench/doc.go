@@ -2,7 +2,7 @@
 // nodes with the result, and repeats both whenever a file is saved.
 //
 // If the build fails, or the plugin cannot describe itself, the error is shown and the nodes keep
-// running with the previous build. All data is in one temporary folder, which is removed at the
+// running with the previous build. All data is in one temporary directory, which is removed at the
 // end. The nodes keep their data between builds unless the caller asks for a fresh start.
 //
 //	workbench.go   the loop: build, try, restart, wait for the next save

@@ -14,7 +14,7 @@ import (
 // and a checkout writes hundreds.
 const quiet = 150 * time.Millisecond
 
-// saves watches folders. Watching a folder twice is harmless, and removed folders are dropped automatically.
+// saves watches directories. Watching a directory twice is harmless, and removed directories are dropped automatically.
 type saves struct {
 	watcher *fsnotify.Watcher
 	saved   chan struct{} // signals a save; capacity 1
@@ -28,7 +28,7 @@ func newSaves() (*saves, error) {
 	return &saves{watcher: w, saved: make(chan struct{}, 1)}, nil
 }
 
-// watch adds folders and drops those that are not named any more.
+// watch adds directories and drops those that are not named any more.
 func (s *saves) watch(dirs []string) error {
 	for _, dir := range s.watcher.WatchList() {
 		if !slices.Contains(dirs, dir) {

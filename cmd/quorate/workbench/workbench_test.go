@@ -28,7 +28,7 @@ func write(t *testing.T, dir, name, content string) {
 	}
 }
 
-// newModule writes a module of two packages that imports a third from a local folder.
+// newModule writes a module of two packages that imports a third from a local directory.
 func newModule(t *testing.T) module {
 	t.Helper()
 	dir := t.TempDir()
@@ -74,9 +74,9 @@ func TestModule(t *testing.T) {
 func TestNoModule(t *testing.T) {
 	m := newModule(t)
 	for name, dir := range map[string]string{
-		"holds package inner: name the folder": filepath.Join(m.dir, "inner"),
-		"no such file":                         filepath.Join(m.dir, "nowhere"),
-		"is not in a Go module: exit sta":      t.TempDir(),
+		"holds package inner: name the directory": filepath.Join(m.dir, "inner"),
+		"no such file":                    filepath.Join(m.dir, "nowhere"),
+		"is not in a Go module: exit sta": t.TempDir(),
 	} {
 		if err := (module{dir}).check(t.Context()); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: got %v, want an error saying it %s", dir, err, name)
@@ -109,7 +109,7 @@ func TestMatters(t *testing.T) {
 	}
 }
 
-// A burst of saves is reported once, when it ends. Folders that are no longer watched are not reported.
+// A burst of saves is reported once, when it ends. Directories that are no longer watched are not reported.
 func TestSaves(t *testing.T) {
 	one, other := t.TempDir(), t.TempDir()
 	s, err := newSaves()

@@ -76,7 +76,7 @@ func TestCertificateOf(t *testing.T) {
 // A report does not claim durability unless a case could observe it.
 func TestDurabilityNotJudged(t *testing.T) {
 	const why = "syncs cannot be held back here: EPERM"
-	killed := Result{Case: durabilityCases[1]} // it judges S1 by a kill, which the page cache survives
+	killed := Result{Case: durabilityCases[1]} // it tests S1 with a kill, which the page cache survives
 	seen, unseen := Result{Case: diskCases[0]}, Result{Case: diskCases[0], Skipped: why}
 	for _, tt := range []struct {
 		name    string

@@ -13,7 +13,7 @@
 // check what the replicas report meanwhile. If no such case could run, S1 and D1 are not judged, whatever
 // else passed.
 //
-// A [Case] names the rules that it judges. A [Report] has a result for each rule; if all passed, it can
+// A [Case] names the rules that it checks. A [Report] has a result for each rule; if all passed, it can
 // become a [Certificate]. Random choices follow from the seed, as far as processes and networks allow.
 //
 // The kit's tests run it on backends with planted faults.

@@ -59,8 +59,8 @@ func (c *cluster) connected() map[uint64]*replica {
 	return best
 }
 
-// stranger sets the leadership that a non-voter reports, and returns true for a non-voter.
-func (b *replica) stranger(l *consensus.Leadership) bool {
+// nonVoter sets the leadership that a non-voter reports, and returns true for a non-voter.
+func (b *replica) nonVoter(l *consensus.Leadership) bool {
 	c := b.c
 	switch {
 	case c.removed[b.id]:

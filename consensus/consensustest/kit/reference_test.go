@@ -341,7 +341,7 @@ func (b *replica) Leadership() (consensus.Leadership, <-chan struct{}) {
 	defer c.mu.Unlock()
 	c.notice()
 	l := consensus.Leadership{Term: c.disks[b.id].term, Leader: c.leader, Role: consensus.Follower}
-	if b.stranger(&l) {
+	if b.nonVoter(&l) {
 		return l, c.changed
 	}
 	if c.up[b.id] == b && (c.leader == b.id || c.wrong.twoLeaders && c.leader != 0) {

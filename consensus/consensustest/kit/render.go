@@ -202,16 +202,16 @@ td,th{border:1px solid #ccc;padding:.3em .6em;text-align:left;vertical-align:top
 .bad{background:#fdd}.idle{color:#777}code{overflow-wrap:anywhere}
 </style>
 <h1>{{.Backend}} {{.Version}}: {{verdict .}}, level {{.Level}}{{if .Quick}} (quick){{end}}</h1>
-<p>Contract {{.Contract}}, {{.Front}}, seed {{.Seed}}, {{.Finished.UTC.Format "2006-01-02 15:04"}} UTC{{if .Partial}}, not every case of the level was asked for{{end}}.
+<p>Contract {{.Contract}}, {{.Front}}, seed {{.Seed}}, {{.Finished.UTC.Format "2006-01-02 15:04"}} UTC{{if .Partial}}, not every case of the level was selected{{end}}.
 SHA-256 <code>{{.SHA256}}</code></p>
 <h2>Rules</h2>
 <table>
 <tr><th>Rule</th><th>Result</th></tr>
 {{range .Rules}}<tr{{if .Broken}} class="bad"{{else if not .Judged}} class="idle"{{end}}><td>{{.Rule}}</td><td>{{.Verdict}}</td></tr>
 {{end}}</table>
-<h2>What it can carry</h2>
+<h2>Capacity</h2>
 <table>
-<tr><th></th><th>It says</th><th>Seen here</th></tr>
+<tr><th></th><th>Declared</th><th>Observed</th></tr>
 {{range loads .}}<tr><td>{{.What}}</td><td>{{.Limit}}</td><td>{{.Seen}}</td></tr>
 {{end}}</table>
 <h2>Cases</h2>

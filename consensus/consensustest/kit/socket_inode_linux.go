@@ -35,7 +35,7 @@ func inodeOf(dialler, proxy netip.AddrPort) (inode uint32, err error) {
 	buf := make([]byte, 4096)
 	n, _, err := unix.Recvfrom(fd, buf, 0)
 	if err != nil {
-		return 0, fmt.Errorf("read the answer of sock_diag: %w", err)
+		return 0, fmt.Errorf("read the sock_diag response: %w", err)
 	}
 	return inetDiagInode(buf[:n])
 }
@@ -65,7 +65,7 @@ func inetDiagRequest(dialler, proxy netip.AddrPort) []byte {
 func inetDiagInode(answer []byte) (uint32, error) {
 	const inodeAt = unix.SizeofNlMsghdr + 68
 	if len(answer) < unix.SizeofNlMsghdr+4 {
-		return 0, fmt.Errorf("sock_diag answers with %d bytes", len(answer))
+		return 0, fmt.Errorf("sock_diag responded with %d bytes", len(answer))
 	}
 	switch kind := binary.NativeEndian.Uint16(answer[4:]); {
 	case kind == unix.NLMSG_ERROR:
@@ -75,7 +75,7 @@ func inetDiagInode(answer []byte) (uint32, error) {
 		}
 		return 0, fmt.Errorf("sock_diag: %w", errno)
 	case kind != sockDiagByFamily || len(answer) < inodeAt+4:
-		return 0, fmt.Errorf("sock_diag answers with message %d of %d bytes", kind, len(answer))
+		return 0, fmt.Errorf("sock_diag responded with message %d of %d bytes", kind, len(answer))
 	}
 	return binary.NativeEndian.Uint32(answer[inodeAt:]), nil
 }

@@ -16,7 +16,7 @@ func (r *Report) Text() string {
 		fmt.Fprintf(&b, "%-15s  %s\n", rule.Rule, rule.Verdict())
 	}
 	if seen := r.Carried(); seen != (Carried{}) && !r.Partial {
-		fmt.Fprintf(&b, "\n%-15s  %-10s  %s\n", "it can carry", "it says", "seen here")
+		fmt.Fprintf(&b, "\n%-15s  %-10s  %s\n", "capacity", "declared", "observed")
 		for _, l := range Loads(r.Limits, seen) {
 			fmt.Fprintf(&b, "%-15s  %-10s  %s\n", l.What, l.Limit, l.Seen)
 		}

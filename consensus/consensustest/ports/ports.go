@@ -59,7 +59,7 @@ func take(port int) (io.Closer, error) {
 	return held, nil
 }
 
-// Release gives the ports back.
+// Release frees the ports.
 func (s *Set) Release() error {
 	var errs []error
 	for _, h := range s.holds {

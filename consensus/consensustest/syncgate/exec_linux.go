@@ -21,7 +21,7 @@ var syncs = []uint32{unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_SYNCFS, unix.S
 // so.
 func Exec(args []string) error {
 	if len(args) < 2 {
-		return errors.New("a gate and a program must be named")
+		return errors.New("a gate and a program are required")
 	}
 	runtime.LockOSThread() // the filter is per thread, and this thread becomes the process on exec
 	socket, err := unix.Socket(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)

@@ -42,7 +42,7 @@ const readyWithin = 30 * time.Second
 func New() (*Gate, error) {
 	g := &Gate{name: "quorate-" + rand.Text(), ready: make(chan struct{}), listener: -1}
 	if err := unix.Pipe2(g.closed[:], unix.O_CLOEXEC); err != nil {
-		return nil, fmt.Errorf("make a pipe: %w", err)
+		return nil, fmt.Errorf("create a pipe: %w", err)
 	}
 	var err error
 	if g.socket, err = net.ListenUnix("unix", &net.UnixAddr{Name: "@" + g.name, Net: "unix"}); err != nil {

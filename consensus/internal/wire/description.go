@@ -69,7 +69,7 @@ func DiagnosticsFromProto(ps []*consensuspb.Diagnostic) []consensus.Diagnostic {
 	})
 }
 
-// each translates a slice; an empty one gives nil.
+// each translates a slice; an empty one yields nil.
 func each[A, B any](as []A, f func(A) B) []B {
 	if len(as) == 0 {
 		return nil

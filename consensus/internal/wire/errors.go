@@ -61,7 +61,7 @@ type remoteError struct {
 func (e *remoteError) Error() string { return e.message }
 func (e *remoteError) Unwrap() error { return e.sentinel }
 
-// ErrorToProto translates err; nil gives nil. An error outside the contract becomes INTERNAL with err's text.
+// ErrorToProto translates err; nil maps to nil. An error outside the contract becomes INTERNAL with err's text.
 func ErrorToProto(err error) *consensuspb.Error {
 	if err == nil {
 		return nil
@@ -79,7 +79,7 @@ func ErrorToProto(err error) *consensuspb.Error {
 	return e
 }
 
-// ErrorFromProto is the reverse of ErrorToProto. An unknown code gives an error
+// ErrorFromProto is the reverse of ErrorToProto. An unknown code yields an error
 // that matches no sentinel.
 func ErrorFromProto(e *consensuspb.Error) error {
 	if e == nil {

@@ -118,7 +118,7 @@ func (r *SnapshotReader) next() {
 	switch p := part.GetPart().(type) {
 	case *consensuspb.SnapshotPart_Chunk:
 		if len(p.Chunk) > maxChunkBytes {
-			r.err = fmt.Errorf("%w: a chunk of %d bytes, at most %d are allowed", consensus.ErrSnapshotInvalid, len(p.Chunk), maxChunkBytes)
+			r.err = fmt.Errorf("%w: chunk of %d bytes exceeds the limit of %d", consensus.ErrSnapshotInvalid, len(p.Chunk), maxChunkBytes)
 			return
 		}
 		r.sum.Write(p.Chunk)
@@ -129,7 +129,7 @@ func (r *SnapshotReader) next() {
 			r.ready, r.held, r.err = r.held, nil, io.EOF
 		}
 	default:
-		r.err = fmt.Errorf("%w: a part that is neither chunk nor trailer", consensus.ErrSnapshotInvalid)
+		r.err = fmt.Errorf("%w: a part is neither a chunk nor a trailer", consensus.ErrSnapshotInvalid)
 	}
 }
 

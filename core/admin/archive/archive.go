@@ -152,7 +152,7 @@ func NewReader(r io.Reader) (*Reader, error) {
 	}
 	size := binary.BigEndian.Uint32(first[len(Magic):])
 	if size > maxHeaderBytes {
-		return nil, fmt.Errorf("%w: a header of %d bytes", ErrDamaged, size)
+		return nil, fmt.Errorf("%w: header of %d bytes is too large", ErrDamaged, size)
 	}
 	head := make([]byte, size)
 	if _, err := io.ReadFull(a.r, head); err != nil {

@@ -81,7 +81,7 @@ func (c *cluster) exercise(ctx context.Context) {
 	for _, a := range actors {
 		clients.Go(func() {
 			for a.pause(faulty, a.pace) {
-				_ = a.step(ctx) // faults make requests fail; the history judges the outcome
+				_ = a.step(ctx) // faults make requests fail; the history checks the outcome
 			}
 		})
 	}

@@ -160,14 +160,14 @@ func (h *history) mayHaveCommitted(p int32, offset int64) {
 	h.partitions[p].inDoubt = append(h.partitions[p].inDoubt, offset)
 }
 
-// checkCommit judges the group's final offset. All members must have stopped.
+// checkCommit verifies the group's final offset. All members must have stopped.
 func (h *history) checkCommit(p int32, offset int64) {
 	if ph := &h.partitions[p]; offset != ph.committed && !slices.Contains(ph.inDoubt, offset) {
 		h.violate(commitsAreDurable, groupPartition, "the group committed %d for partition %d, but the coordinator has %d", ph.committed, p, offset)
 	}
 }
 
-// checkLog judges a partition's final log. All clients must have stopped.
+// checkLog verifies a partition's final log. All clients must have stopped.
 func (h *history) checkLog(p int32, log []entry) {
 	ph, first := &h.partitions[p], map[string]int64{}
 	for i, e := range log {

@@ -95,7 +95,7 @@ func (o operator) allInSync(ctx context.Context) error {
 	return nil
 }
 
-// checkCommits has the history judge the group's offsets.
+// checkCommits has the history verify the group's offsets.
 func (o operator) checkCommits(ctx context.Context) error {
 	coordinator, err := o.findCoordinator(ctx)
 	if err != nil {
@@ -118,7 +118,7 @@ func (o operator) checkCommits(ctx context.Context) error {
 	return nil
 }
 
-// checkDisks fails until all replicas hold the same records, and then has the history judge them.
+// checkDisks fails until all replicas hold the same records, and then has the history verify them.
 func (o operator) checkDisks() error {
 	for p := range int32(partitions) {
 		log, err := o.commonLog(fmt.Sprintf("%s-%d", topic, p))
