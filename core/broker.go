@@ -125,6 +125,7 @@ func (b *Broker) buildServers() (err error) {
 		return err
 	}
 	if b.cfg.ClusterBind != "" {
+		own.BrokerHungUp = b.controller.Suspect
 		own.MaxRequestBytes = max(own.MaxRequestBytes, maxClusterRequestBytes) + envelopeBytes
 		own.Listeners = []server.ListenerConfig{{Name: clusterListener, Kind: server.Cluster, Bind: b.cfg.ClusterBind, TLS: b.cfg.ClusterServerTLS}}
 		if b.cluster, err = server.New(own, apis, b.log, prometheus.WrapRegistererWith(prometheus.Labels{"kind": "cluster"}, b.registry)); err != nil {

@@ -25,6 +25,7 @@ type contact struct {
 	heard   time.Time // last heartbeat or registration; initially the start of the term
 	probed  time.Time // when the last probe began; zero if never
 	probing bool
+	hungUp  bool   // its heartbeat connection closed, and nothing was heard since
 	refused bool   // the probe was refused, and nothing was heard since
 	applied uint64 // the metadata index from its last heartbeat
 	level   int16  // the highest feature level that it supports; 0: not reported yet
@@ -57,8 +58,25 @@ func (l *liveness) hear(id int32, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c := l.contactLocked(id)
-	c.heard, c.refused = now, false
+	c.heard, c.refused, c.hungUp = now, false, false
 	l.contacts[id] = c
+}
+
+// Suspect reports that a broker has closed its heartbeat connection, as a dying process does. The active
+// controller then probes it at every tick until it is heard from again.
+func (c *Controller) Suspect(broker int32) {
+	if t := c.active.Load(); t != nil {
+		t.live.suspect(broker)
+	}
+}
+
+func (l *liveness) suspect(id int32) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if c, known := l.contacts[id]; known {
+		c.hungUp = true
+		l.contacts[id] = c
+	}
 }
 
 // apply records the metadata index that a broker has applied.
@@ -147,7 +165,8 @@ func (l *liveness) beginProbe(id int32, now time.Time) bool {
 	defer l.mu.Unlock()
 	c := l.contactLocked(id)
 	silent := now.Sub(c.heard) >= l.cfg.ProbeAfter || c.heard.Equal(l.start)
-	if c.probing || c.refused || !silent || !c.probed.IsZero() && now.Sub(c.probed) < l.cfg.ProbeAfter {
+	due := c.hungUp || silent && (c.probed.IsZero() || now.Sub(c.probed) >= l.cfg.ProbeAfter)
+	if c.probing || c.refused || !due {
 		return false
 	}
 	c.probed, c.probing = now, true

@@ -26,6 +26,28 @@ func TestSilentBrokersAreProbedAtIntervals(t *testing.T) {
 	}
 }
 
+func TestBrokerThatHungUpIsProbedUntilItIsHeard(t *testing.T) {
+	live, now := newLiveness(testConfig(1), epoch0), epoch0.Add(time.Second)
+	var c Controller
+	c.Suspect(2) // an inactive controller ignores it
+	c.active.Store(&term{live: live})
+	live.hear(2, now)
+	c.Suspect(2)
+	for n := range 2 { // a dying process may close its listener last
+		if !live.beginProbe(2, now) {
+			t.Fatalf("probe %d is not due after the hang-up", n+1)
+		}
+		live.endProbe(2, interbroker.Alive)
+	}
+	if live.expired(2, now) {
+		t.Error("a hang-up alone made the broker expire")
+	}
+	live.hear(2, now)
+	if live.beginProbe(2, now) {
+		t.Error("the broker is still probed after a heartbeat")
+	}
+}
+
 func TestOnlyANewFeatureLevelTriggersARound(t *testing.T) {
 	live := newLiveness(testConfig(1), epoch0)
 	for n, want := range []bool{true, false} {

@@ -80,6 +80,7 @@ func (t *term) run(ctx context.Context) {
 	t.c.active.Store(t)
 	tick := time.NewTicker(t.c.cfg.tick())
 	defer tick.Stop()
+	t.probeSilent(helpers)
 	for {
 		t.detectStall(time.Now())
 		newer := t.c.images.Changed()

@@ -62,6 +62,8 @@ type Config struct {
 	// Listen binds an address; nil means TCP.
 	Listen         func(address string) (net.Listener, error)
 	Authentication Authentication
+	// BrokerHungUp, if not nil, is called when a broker closes the connection that carried its heartbeats.
+	BrokerHungUp func(id int32)
 
 	// MaxRequestBytes bounds a request on the wire. Default 100 MiB.
 	// Kafka: socket.request.max.bytes.

@@ -45,6 +45,8 @@ type conn struct {
 	mute     mute
 	// produced is set by the first Produce request. Only the reader uses it.
 	produced bool
+	// broker is the sender of heartbeats on this connection, or nil. Only the reader uses it.
+	broker *int32
 }
 
 // exchange is a request that was begun and its pending answer.
@@ -119,6 +121,9 @@ func (c *conn) serve(ctx context.Context) {
 	defer stop()
 	err := c.read(ctx, answers)
 	c.report(ctx, err) // before the writer closes the socket
+	if notify := c.server.cfg.BrokerHungUp; notify != nil && c.broker != nil && errors.Is(err, errPeerGone) {
+		notify(*c.broker)
+	}
 	close(c.ring)
 	c.drain(&wg, errors.Is(err, errPeerGone), cancel)
 }

@@ -167,6 +167,9 @@ func (c *conn) begin(ctx context.Context, x *exchange, req *Request, size int) {
 		req.ClientID = *id
 	}
 	c.introduce(req)
+	if beat, ok := req.Body.(*kmsg.BrokerHeartbeatRequest); ok {
+		c.broker = &beat.BrokerID
+	}
 	c.server.metrics.spent(x, stageRequestQueue, x.arrived.Sub(x.seen))
 	if c.login != nil && isSASL(req.Key) {
 		x.answer = c.beginSASL(ctx, x, req.Body)

@@ -68,6 +68,8 @@ func (*fakeHandler) Versions(kind Kind, key int16) (int16, int16, bool) {
 		return 0, 1, true
 	case 18:
 		return 0, 4, true
+	case 63:
+		return 1, 1, kind == Cluster
 	case 56:
 		return 2, 3, kind == Cluster
 	}
@@ -459,4 +461,21 @@ func TestStopFinishesAnswers(t *testing.T) {
 	}
 	c.wantClosed()
 	<-stopped
+}
+
+func TestOnlyHeartbeatConnectionsReportAHangUp(t *testing.T) {
+	t.Parallel()
+	hungUp := make(chan int32, 2)
+	h := start(t, func(c *Config) { c.BrokerHungUp = func(id int32) { hungUp <- id } })
+	for _, frame := range [][]byte{request(1, &kmsg.AlterPartitionRequest{BrokerID: 3}, 3), request(2, &kmsg.BrokerHeartbeatRequest{BrokerID: 7}, 1)} {
+		c := h.dial(t, "cluster")
+		c.send(frame)
+		c.answer()
+		c.Close()
+	}
+	eventually(t, "a reported hang-up", func() bool { return len(hungUp) > 0 })
+	h.stop()
+	if id := <-hungUp; id != 7 || len(hungUp) > 0 {
+		t.Errorf("got broker %d and %d more, want only broker 7", id, len(hungUp))
+	}
 }
