@@ -63,6 +63,11 @@ public class Load {
             if (acks.failure != null) {
                 throw acks.failure;
             }
+            producer.metrics().forEach((name, metric) -> {
+                if (name.group().equals("producer-metrics") && name.name().equals("request-latency-max")) {
+                    acks.slowestRequestMillis = (Double) metric.metricValue();
+                }
+            });
             report(acks.count * size, began, acks);
         }
     }
@@ -88,8 +93,8 @@ public class Load {
     }
 
     static void report(long bytes, long began, Acknowledgements acks) {
-        System.out.printf(Locale.ROOT, "{\"bytes\":%d,\"seconds\":%f,\"p50\":%f,\"p99\":%f,\"max\":%f}%n",
-                bytes, (System.nanoTime() - began) / 1e9, acks.millis(0.5), acks.millis(0.99), acks.slowest / 1e6);
+        System.out.printf(Locale.ROOT, "{\"bytes\":%d,\"seconds\":%f,\"p50\":%f,\"p99\":%f,\"max\":%f,\"request\":%f}%n",
+                bytes, (System.nanoTime() - began) / 1e9, acks.millis(0.5), acks.millis(0.99), acks.slowest / 1e6, acks.slowestRequestMillis);
     }
 
     /** Counts latencies in steps of 50 microseconds. Only the producer's network thread adds to it. */
@@ -98,6 +103,7 @@ public class Load {
         final int[] steps = new int[400_000];
         long count;
         long slowest;
+        double slowestRequestMillis;
         Exception failure;
 
         void add(long nanos, Exception error) {

@@ -190,7 +190,7 @@ func (t turn) record(load string, o outcome, err error) error {
 		t.seen[load] = table{}
 	}
 	gb := float64(o.Bytes) / 1e9
-	values := map[string]float64{"MB/s": 1e3 * gb / o.Seconds, "CPU-s/GB": o.cpu / gb, "ms p50": o.P50, "ms p99": o.P99, "ms max": o.Max}
+	values := map[string]float64{"MB/s": 1e3 * gb / o.Seconds, "CPU-s/GB": o.cpu / gb, "ms p50": o.P50, "ms p99": o.P99, "ms max": o.Max, "ms request": o.Request}
 	fmt.Fprintf(t.r.log, "%-36s %-9s", load, t.variant)
 	for _, unit := range slices.Sorted(maps.Keys(values)) {
 		t.seen[load].add(t.variant, unit, values[unit])

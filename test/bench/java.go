@@ -32,6 +32,7 @@ type outcome struct {
 	P50     float64 `json:"p50"`
 	P99     float64 `json:"p99"`
 	Max     float64 `json:"max"`
+	Request float64 `json:"request"` // like Max, but without the time in the producer's buffer
 
 	cpu float64 // seconds that the brokers and their plugins used
 }

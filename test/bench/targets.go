@@ -102,21 +102,25 @@ func ratio(name, unit string, ours, theirs samples, bound float64, peer string) 
 }
 
 // slowest compares the slowest acknowledgement of a mode with Kafka's, over the loads that both ran.
-// Full speed is judged separately, because its latency is mostly time in the producer's buffer.
+// At full speed a record spends most of its time in the producer's buffer, so that figure is given with
+// and without this time.
 func slowest(nodes string, seen map[string]table, mode string) []figure {
-	over := func(kind string, loads ...string) []figure {
+	over := func(kind, unit string, loads ...string) []figure {
 		var ours, theirs samples
 		for _, load := range loads {
 			if t := seen[load]; t[mode] != nil {
-				ours, theirs = append(ours, t[mode]["ms max"]...), append(theirs, t[kafkaOS]["ms max"]...)
+				ours, theirs = append(ours, t[mode][unit]...), append(theirs, t[kafkaOS][unit]...)
 			}
 		}
 		if len(ours) == 0 {
 			return nil
 		}
-		return ratio(fmt.Sprintf("%s, slowest acknowledgement %s, %s", nodes, kind, mode), "ms", samples{ours.max()}, samples{theirs.max()}, 1, "Kafka")
+		return ratio(fmt.Sprintf("%s, slowest %s, %s", nodes, kind, mode), "ms", samples{ours.max()}, samples{theirs.max()}, 1, "Kafka")
 	}
-	return append(over("at fixed rates", singleRecords, afterBurst, steady), over("at full speed", smallRecords, largeRecords, burst)...)
+	return slices.Concat(
+		over("acknowledgement at fixed rates", "ms max", singleRecords, afterBurst, steady),
+		over("acknowledgement at full speed", "ms max", smallRecords, largeRecords, burst),
+		over("request at full speed", "ms request", smallRecords, largeRecords, burst))
 }
 
 func oneNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
