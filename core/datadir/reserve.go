@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/quorate/quorate/core/wal/disk"
 )
 
 // Startup replaces a few small files. reserveFile reserves space for them, so that a node
@@ -29,11 +31,11 @@ func (d *Dir) release() error {
 // disk it leaves half of the free space for the small files that a running node replaces. It
 // does nothing on a file system that cannot preallocate.
 func (d *Dir) Reserve() error {
-	var disk unix.Statfs_t
-	if err := unix.Statfs(d.Path, &disk); err != nil {
+	free, err := disk.OS{}.Free(d.Path)
+	if err != nil {
 		return &fs.PathError{Op: "statfs", Path: d.Path, Err: err}
 	}
-	size := min(reserveBytes, int64(disk.Bavail)*disk.Bsize/2)
+	size := min(reserveBytes, free/2)
 	path := filepath.Join(d.Path, reserveFile)
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {

@@ -14,13 +14,19 @@ import (
 
 // The disk starts with enough room for appends to be buffered. Replaying them must need no new space.
 func TestRestartOnAFullDisk(t *testing.T) {
+	for _, backend := range backends {
+		t.Run(backend, func(t *testing.T) { restartOnAFullDisk(t, backend) })
+	}
+}
+
+func restartOnAFullDisk(t *testing.T, backend string) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1200m"); err != nil {
 		t.Skipf("SKIPPED: a full disk needs permission to mount: %v", err)
 	}
 	defer func() { must(t, syscall.Unmount(dir, syscall.MNT_DETACH)) }()
 	c, err := lab.New(lab.Options{
-		Binary: binary, Dir: t.TempDir(), Backend: "etcd-raft", Nodes: 1,
+		Binary: binary, Dir: t.TempDir(), Backend: backend, Nodes: 1,
 		Kafka: map[string]any{"wal.dir": t.TempDir()},
 	})
 	must(t, err)
