@@ -13,7 +13,7 @@ import (
 // Producers and consumers do not wait for its mutex to append or read. They load the leadership and the
 // high watermark, and the log orders appends and refuses those from an old epoch.
 type Partition struct {
-	*localReplica
+	localReplica
 
 	leader    leaderRole   // tracks followers, advances the high watermark and proposes ISR changes
 	follower  followerRole // copies the leader's log and reports what is durable
@@ -26,9 +26,10 @@ type Partition struct {
 }
 
 func (m *Manager) newPartition(key partitionKey, a assignment) *Partition {
-	r := &localReplica{key: key, topic: a.topic.Name, m: m, dir: m.partitionDir(a.topic.Name, key.partition)}
+	p := &Partition{localReplica: localReplica{key: key, topic: a.topic.Name, m: m, dir: m.partitionDir(a.topic.Name, key.partition)}}
+	r := &p.localReplica
 	r.logger = slog.New((*partitionHandler)(r))
-	p := &Partition{localReplica: r, leader: leaderRole{localReplica: r}, compactor: compactor{localReplica: r}}
+	p.leader, p.compactor = leaderRole{localReplica: r}, compactor{localReplica: r}
 	p.flusher = flusher{localReplica: r, onSynced: p.safeEndMoved}
 	p.follower = followerRole{localReplica: r, flusher: &p.flusher}
 	return p

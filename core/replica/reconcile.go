@@ -135,12 +135,7 @@ func (m *Manager) open(parts map[partitionKey]*Partition, assigned map[partition
 			fresh = append(fresh, m.newPartition(key, a))
 		}
 	}
-	var g errgroup.Group
-	g.SetLimit(m.cfg.SyncParallel)
-	for _, p := range fresh {
-		g.Go(func() error { return m.openLog(p, assigned[p.key]) })
-	}
-	if err := g.Wait(); err != nil {
+	if err := m.openLogs(fresh, assigned); err != nil {
 		return errors.Join(err, closeAll(fresh))
 	}
 	if len(fresh) > 0 {
@@ -154,6 +149,27 @@ func (m *Manager) open(parts map[partitionKey]*Partition, assigned map[partition
 	}
 	m.marks = map[checkpointKey]int64{} // partitions assigned later have no checkpoint from the last run
 	return nil
+}
+
+// openLogs uses a few long-lived workers, because each new goroutine would have to grow its stack.
+func (m *Manager) openLogs(parts []*Partition, assigned map[partitionKey]assignment) error {
+	queue := make(chan *Partition, len(parts))
+	for _, p := range parts {
+		queue <- p
+	}
+	close(queue)
+	var g errgroup.Group
+	for range min(len(parts), m.cfg.SyncParallel) {
+		g.Go(func() error {
+			for p := range queue {
+				if err := m.openLog(p, assigned[p.key]); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	return g.Wait()
 }
 
 func (m *Manager) openLog(p *Partition, a assignment) error {
