@@ -49,13 +49,22 @@ func (d *directory) newSegment(base int64) *segment {
 
 // newSegmentAs is like newSegment, but appends suffix to the file names.
 func (d *directory) newSegmentAs(base int64, suffix string) *segment {
-	name := d.offsetFile(base, logfile.LogSuffix) + suffix
-	s := &segment{
-		dir: d, base: base, name: name, file: d.files.Lazy(d.fsys, name),
-		offsets: newIndex(d.files.LazyCreate(d.fsys, d.offsetFile(base, logfile.IndexSuffix)+suffix), logfile.OffsetEntrySize, 0),
-		times:   newIndex(d.files.LazyCreate(d.fsys, d.offsetFile(base, logfile.TimeIndexSuffix)+suffix), logfile.TimeEntrySize, 0),
-		txns:    newTxnIndex(d.fsys, d.files, name),
+	var p struct { // one allocation; see logParts
+		segment        segment
+		files          [3]filecache.File
+		offsets, times index
+		txns           txnIndex
 	}
+	stem := d.offsetFile(base, "")
+	name := stem + logfile.LogSuffix + suffix
+	p.offsets.init(p.files[0].Init(d.files, d.fsys, stem+logfile.IndexSuffix+suffix, os.O_RDWR|os.O_CREATE), logfile.OffsetEntrySize, 0)
+	p.times.init(p.files[1].Init(d.files, d.fsys, stem+logfile.TimeIndexSuffix+suffix, os.O_RDWR|os.O_CREATE), logfile.TimeEntrySize, 0)
+	p.txns = txnIndex{fsys: d.fsys, files: d.files, segment: name}
+	p.segment = segment{
+		dir: d, base: base, name: name, file: p.files[2].Init(d.files, d.fsys, name, os.O_RDWR),
+		offsets: &p.offsets, times: &p.times, txns: &p.txns,
+	}
+	s := &p.segment
 	s.maxTime.Store(record.NoTimestamp)
 	s.arrival.Store(record.NoTimestamp)
 	return s

@@ -154,7 +154,7 @@ func FuzzTxnIndex(f *testing.F) {
 		if err := disk.WriteFile(fsys, "/x"+logfile.TxnIndexSuffix, b, false); err != nil {
 			t.Fatal(err)
 		}
-		x := newTxnIndex(fsys, nil, "/x"+logfile.LogSuffix)
+		x := &txnIndex{fsys: fsys, segment: "/x" + logfile.LogSuffix}
 		usable, err := x.load(0, 1000)
 		if err != nil {
 			t.Fatal(err)

@@ -32,10 +32,26 @@ type indexTail struct {
 	n       atomic.Int32
 }
 
+// smallTails are shared by the indexes of small idle segments. A tail without a buffer never changes.
+var smallTails = [...]indexTail{{flushed: 0}, {flushed: 1}}
+
+// emptyTail returns the tail of an index whose entries are all in its file.
+func emptyTail(flushed int) *indexTail {
+	if flushed < len(smallTails) {
+		return &smallTails[flushed]
+	}
+	return &indexTail{flushed: flushed}
+}
+
 func newIndex(file *filecache.File, width, flushed int) *index {
-	x := &index{file: file, width: width}
-	x.tail.Store(&indexTail{flushed: flushed})
+	x := &index{}
+	x.init(file, width, flushed)
 	return x
+}
+
+func (x *index) init(file *filecache.File, width, flushed int) {
+	x.file, x.width = file, width
+	x.tail.Store(emptyTail(flushed))
 }
 
 func (x *index) count() int {

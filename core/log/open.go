@@ -79,15 +79,13 @@ func Open(dir string, cfg Config, log *slog.Logger, opts ...Option) (*Log, error
 }
 
 func recoverLog(dir string, cfg Config, log *slog.Logger, o options) (*Log, error) {
-	j := &journal{}
+	r := newRecovery(dir, cfg, log, o)
 	if o.committer != nil {
 		if o.topicID == nil {
 			return nil, errors.New("a log with a committer needs a topic id")
 		}
-		j.participant = o.committer.Join(wal.Owner{TopicID: *o.topicID, Partition: o.partition}, dir)
+		r.journal.participant = o.committer.Join(wal.Owner{TopicID: *o.topicID, Partition: o.partition}, dir)
 	}
-	r := newRecovery(&directory{path: dir, fsys: o.fsys, files: o.files, log: log, now: o.now, maxBatch: cfg.MaxBatchBytes}, j, cfg)
-	r.salvage, r.maxEpoch = o.salvage, o.maxEpoch
 	if err := r.run(o.topicID); err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"log/slog"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,13 +19,7 @@ import (
 // recovery builds a Log from a directory. It creates the parts, fills them from the files and is then
 // discarded. No other goroutine can reach the parts before finish, so it needs no locks.
 type recovery struct {
-	dir     *directory
-	health  *health
-	journal *journal
-	pub     *published
-	writer  *writer
-	syncer  *syncer
-	pruner  *pruner
+	*logParts
 
 	salvage        bool      // truncate at the first damage instead of failing
 	maxEpoch       int32     // when salvaging, a higher leader epoch counts as damage
@@ -34,21 +29,36 @@ type recovery struct {
 	txns           txnRebuild
 }
 
-func newRecovery(dir *directory, j *journal, cfg Config) *recovery {
-	h, pub := &health{dir: dir}, &published{}
+// logParts holds a log's fixed parts in one allocation. As separate small objects they would be scattered
+// among the garbage of a start and pin its pages, which adds up with thousands of partitions.
+type logParts struct {
+	log     Log
+	dir     directory
+	health  health
+	journal journal
+	pub     published
+	reader  reader
+	writer  writer
+	syncer  syncer
+	pruner  pruner
+}
+
+func newRecovery(path string, cfg Config, log *slog.Logger, o options) *recovery {
+	p := &logParts{}
+	dir, h, j, pub, w, y := &p.dir, &p.health, &p.journal, &p.pub, &p.writer, &p.syncer
 	seed := fnv.New64a()
-	_, _ = seed.Write([]byte(dir.path)) // writing to a hash never fails
-	w := &writer{
+	_, _ = seed.Write([]byte(path)) // writing to a hash never fails
+	p.dir = directory{path: path, fsys: o.fsys, files: o.files, log: log, now: o.now, maxBatch: cfg.MaxBatchBytes}
+	p.health = health{dir: dir}
+	p.reader = reader{dir: dir, health: h, pub: pub, writer: w}
+	p.writer = writer{
 		dir: dir, health: h, journal: j, pub: pub, seed: seed.Sum64(),
 		producers: producer.NewState(cfg.producerLimits()), snapshots: snapshots{dir: dir},
 	}
 	w.configure(cfg)
-	y := &syncer{dir: dir, health: h, pub: pub}
-	return &recovery{
-		dir: dir, health: h, journal: j, pub: pub, writer: w, syncer: y,
-		pruner: &pruner{dir: dir, health: h, journal: j, pub: pub, writer: w, syncer: y},
-		point:  wal.NoPoint, txns: txnRebuild{from: none, marker: none},
-	}
+	p.syncer = syncer{dir: dir, health: h, pub: pub}
+	p.pruner = pruner{dir: dir, health: h, journal: j, pub: pub, writer: w, syncer: y}
+	return &recovery{logParts: p, salvage: o.salvage, maxEpoch: o.maxEpoch, point: wal.NoPoint, txns: txnRebuild{from: none, marker: none}}
 }
 
 // run recovers the log in the directory, or creates it.
@@ -113,11 +123,14 @@ func (r *recovery) run(topicID *[16]byte) (err error) {
 
 // finish assembles the recovered parts into a Log and attaches it to the committer.
 func (r *recovery) finish(onDurable func()) (*Log, error) {
-	l := &Log{
-		dir: r.dir, health: r.health, journal: r.journal, pub: r.pub, writer: r.writer, maintainer: make(chan maintainer, 1),
-		reader: &reader{dir: r.dir, health: r.health, pub: r.pub, writer: r.writer},
+	l := &r.log
+	*l = Log{dir: &r.dir, health: &r.health, journal: &r.journal, pub: &r.pub, reader: &r.reader, writer: &r.writer, maintainer: make(chan maintainer, 1)}
+	l.maintainer <- maintainer{&r.syncer, &r.pruner}
+	if r.writer.cleanMarker {
+		for _, s := range r.pub.view.Load().segments {
+			s.closeUntilUsed()
+		}
 	}
-	l.maintainer <- maintainer{r.syncer, r.pruner}
 	if l.journal.participant == nil {
 		return l, nil
 	}
@@ -126,7 +139,7 @@ func (r *recovery) finish(onDurable func()) (*Log, error) {
 		OnDurable:  onDurable,
 		Fail:       l.health.failWith,
 		Checkpoint: l.checkpoint,
-		WriteBack:  func() error { return l.pub.view.Load().active().startWriteBack() },
+		WriteBack:  func() (int64, error) { return l.pub.view.Load().active().startWriteBack() },
 		Bypassed:   func(offset int64) bool { return !l.journal.active() && offset < l.End() },
 	}
 	if err := l.journal.participant.Attach(hooks, l.pub.point()); err != nil {

@@ -50,7 +50,7 @@ func (s *segment) loadIndexes() (usable bool, err error) {
 		if size%int64(x.width) != 0 {
 			return false, nil
 		}
-		x.tail.Store(&indexTail{flushed: int(size / int64(x.width))})
+		x.tail.Store(emptyTail(int(size / int64(x.width))))
 		x.synced.Store(size / int64(x.width))
 		e, ok, err := x.lastEntry()
 		if err != nil {

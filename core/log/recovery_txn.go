@@ -58,7 +58,7 @@ func (r *recovery) restoreTransactions() error {
 	if err := r.writer.restoreProducers(r.txns.marker, r.txns.add); err != nil {
 		return err
 	}
-	return r.txns.finish(r.dir, r.pub.view.Load())
+	return r.txns.finish(&r.dir, r.pub.view.Load())
 }
 
 func (r *txnRebuild) add(s *segment, a AbortedTransaction) {

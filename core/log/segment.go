@@ -126,6 +126,13 @@ func (s *segment) sync() error {
 	return errors.Join(s.file.Sync(), s.offsets.sync(), s.times.sync(), s.txns.sync())
 }
 
+// closeUntilUsed releases the segment's descriptors, because most files are not needed again after Open.
+func (s *segment) closeUntilUsed() {
+	s.file.CloseUntilUsed()
+	s.offsets.file.CloseUntilUsed()
+	s.times.file.CloseUntilUsed()
+}
+
 func (s *segment) close() error {
 	return errors.Join(s.file.Close(), s.offsets.close(), s.times.close(), s.txns.close())
 }

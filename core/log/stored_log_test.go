@@ -168,7 +168,7 @@ func (s *storedLog) mount(t *testing.T) *probedFS {
 // recoverFrom is like Open, but takes the recovery point from s instead of a commit log.
 func (s *storedLog) recoverFrom(fsys *probedFS) (*Log, error) {
 	cfg := storedConfig()
-	r := newRecovery(&directory{path: "/t", fsys: fsys, log: fsys.logger(), now: storedClock, maxBatch: cfg.MaxBatchBytes}, &journal{}, cfg)
+	r := newRecovery("/t", cfg, fsys.logger(), options{fsys: fsys, now: storedClock})
 	r.point, r.salvage, r.maxEpoch = s.point, s.salvage, 2
 	if err := r.run(&[16]byte{1}); err != nil {
 		return nil, err

@@ -97,12 +97,12 @@ const writeBackBytes = 2 * filecache.MaxTail
 
 // startWriteBack asks the kernel to start writing the segment's new bytes, if there are enough. Only
 // the committer's write-back goroutine calls it.
-func (s *segment) startWriteBack() error {
+func (s *segment) startWriteBack() (bytes int64, err error) {
 	to := s.size.Load() &^ (writeBackBytes - 1)
 	from := s.writtenBack
 	if to-from < writeBackBytes {
-		return nil
+		return 0, nil
 	}
 	s.writtenBack = to
-	return s.file.StartWrite(from, to-from)
+	return to - from, s.file.StartWrite(from, to-from)
 }

@@ -32,11 +32,6 @@ type txnIndex struct {
 	checked rangeSet     // loaded entries that have been verified
 }
 
-// newTxnIndex returns an empty index for the segment with the given .log file.
-func newTxnIndex(fsys disk.FS, files *filecache.Cache, segment string) *txnIndex {
-	return &txnIndex{fsys: fsys, files: files, segment: segment}
-}
-
 // name returns the file's path. It keeps any suffix of the segment's name, such as .cleaned.
 func (x *txnIndex) name() string {
 	i := strings.LastIndex(x.segment, logfile.LogSuffix)

@@ -125,7 +125,7 @@ func TestRepairFindsATransactionInTheSnapshot(t *testing.T) {
 
 func TestTransactionIndexOfSeveralPages(t *testing.T) {
 	fsys := &probedFS{FS: disktest.New()}
-	x := newTxnIndex(fsys, nil, "/1.log")
+	x := &txnIndex{fsys: fsys, segment: "/1.log"}
 	var want []AbortedTransaction
 	for i := range int64(70) {
 		want = append(want, AbortedTransaction{First: i, Last: i + 1})

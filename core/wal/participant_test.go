@@ -76,7 +76,7 @@ func withMember(t *testing.T, f func(*testing.T, *member), opts ...CommitOption)
 			OnDurable:  func() { m.notified.Add(1) },
 			Fail:       func(error) {},
 			Checkpoint: func() error { m.synced.Add(1); return nil },
-			WriteBack:  func() error { m.writtenBack.Add(1); return nil },
+			WriteBack:  func() (int64, error) { m.writtenBack.Add(1); return drainBytes / 2, nil },
 			Bypassed:   func(int64) bool { return m.bypassed.Load() },
 		}, NoPoint))
 		f(t, m)
@@ -189,6 +189,31 @@ func TestWriteBackCanBeRequestedRepeatedly(t *testing.T) {
 			m.WantWriteBack()
 			synctest.Wait()
 			equal(t, "write-backs", m.writtenBack.Load(), n+1)
+		}
+	})
+}
+
+func TestWriteBackDrainsTheDevice(t *testing.T) {
+	withMember(t, func(t *testing.T, m *member) {
+		writeBack := func(times int) {
+			for range times {
+				m.WantWriteBack()
+				synctest.Wait()
+			}
+		}
+		before := m.fsys.Syncs
+		writeBack(4)
+		equal(t, "syncs after twice drainBytes", m.fsys.Syncs-before, 2)
+
+		check(t, m.fsys.Rename("/data/"+referenceFile, "/data/moved"))
+		writeBack(2)
+		check(t, m.c.Err()) // a failed open is not a disk error
+		check(t, m.fsys.Rename("/data/moved", "/data/"+referenceFile))
+
+		m.failDisk()
+		writeBack(2)
+		if err := m.c.Err(); !errors.Is(err, syscall.EIO) {
+			t.Errorf("after a failed drain: got %v, want EIO", err)
 		}
 	})
 }

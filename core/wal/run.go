@@ -2,6 +2,7 @@ package wal
 
 import (
 	"context"
+	"runtime"
 	"time"
 )
 
@@ -34,6 +35,9 @@ func (c *Committer) runRounds(ctx context.Context) {
 		}
 		timer.Stop()
 		armed = false
+		// The goroutines that the last round woke are queued on this thread's processor, and would wait
+		// there while it blocks on the disk.
+		runtime.Gosched()
 		_ = c.Commit() // every log is notified of an error
 	}
 }

@@ -3,6 +3,8 @@ package wal
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"sync"
 
 	"golang.org/x/sys/unix"
@@ -43,6 +45,7 @@ func (q *writeBackQueue) take(spare []*Participant) (logs []*Participant) {
 // error is permanent, like a failed sync.
 func (c *Committer) runWriteBack(ctx context.Context) {
 	var logs []*Participant
+	var undrained int64
 	for supported := true; ; {
 		select {
 		case <-ctx.Done():
@@ -52,7 +55,11 @@ func (c *Committer) runWriteBack(ctx context.Context) {
 		logs = c.writeBack.take(logs)
 		for i := 0; supported && i < len(logs); i++ {
 			logs[i].writingBack.Store(false)
-			switch err := logs[i].hooks.WriteBack(); {
+			n, err := logs[i].hooks.WriteBack()
+			if undrained += n; err == nil && undrained >= drainBytes {
+				undrained, err = 0, c.drainDevice()
+			}
+			switch {
 			case errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EINVAL):
 				c.log.Warn("write-back is not supported; expect latency peaks during checkpoints", "dir", logs[i].dir, "error", err)
 				supported = false
@@ -62,4 +69,20 @@ func (c *Committer) runWriteBack(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// drainBytes is how much is written back between two calls of drainDevice.
+const drainBytes = 32 << 20
+
+// drainDevice empties the write cache of the data directory's disk, by syncing an unchanged file.
+//
+// Write-back only moves data into that cache, which holds gigabytes on a virtual disk. The next sync of
+// any file would then occupy the disk for a second, and stall every append that needs it.
+func (c *Committer) drainDevice() error {
+	f, err := c.fsys.OpenFile(filepath.Join(c.cfg.DataDir, referenceFile), os.O_RDWR)
+	if err != nil { // for example, no free descriptor; only latency suffers
+		c.log.Debug("cannot drain the disk's write cache", "error", err)
+		return nil
+	}
+	return errors.Join(f.Sync(), f.Close())
 }

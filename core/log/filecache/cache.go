@@ -116,6 +116,7 @@ func (c *Cache) remove(f *File) {
 func (c *Cache) evict(n int) {
 	for _, f := range c.victims(n, false) {
 		if f.evict(false) {
+			c.evictions.Add(1)
 			n--
 		}
 	}
@@ -130,7 +131,9 @@ func (c *Cache) evict(n int) {
 	}
 	for _, f := range victims {
 		g.Go(func() error {
-			f.evict(true)
+			if f.evict(true) {
+				c.evictions.Add(1)
+			}
 			return nil
 		})
 	}

@@ -30,13 +30,19 @@ type File struct {
 
 // Lazy returns a file that is opened at its first use, for reading and writing.
 func (c *Cache) Lazy(fsys disk.FS, name string) *File {
-	return &File{cache: c, fsys: fsys, name: name, flag: os.O_RDWR}
+	return new(File).Init(c, fsys, name, os.O_RDWR)
 }
 
 // LazyCreate is like Lazy, but writing, truncating or syncing creates a missing file. Reading does
 // not.
 func (c *Cache) LazyCreate(fsys disk.FS, name string) *File {
-	return &File{cache: c, fsys: fsys, name: name, flag: os.O_RDWR | os.O_CREATE}
+	return new(File).Init(c, fsys, name, os.O_RDWR|os.O_CREATE)
+}
+
+// Init sets up a zero File that is part of a larger value, and returns it. Writers open it with flag.
+func (f *File) Init(c *Cache, fsys disk.FS, name string, flag int) *File {
+	f.cache, f.fsys, f.name, f.flag = c, fsys, name, flag
+	return f
 }
 
 // Name returns the file's path.
@@ -93,6 +99,13 @@ func (f *File) open(flag int) (*Handle, error) {
 	return h, nil
 }
 
+// CloseUntilUsed releases the descriptor of a cached file, unless it is held or has unsynced writes.
+func (f *File) CloseUntilUsed() {
+	if f.cache != nil {
+		f.evict(false)
+	}
+}
+
 // evict closes the file and reports whether it did. It skips a file that is held, being opened or
 // being closed. A file with unsynced writes is synced first, and skipped unless dirty is set.
 func (f *File) evict(dirty bool) bool {
@@ -113,7 +126,6 @@ func (f *File) evict(dirty bool) bool {
 	}
 	f.handle.Store(nil)
 	f.cache.remove(f)
-	f.cache.evictions.Add(1)
 	if err := h.file.Close(); err != nil {
 		f.fail(err) // any earlier write may have been lost
 	}
