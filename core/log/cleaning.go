@@ -13,7 +13,7 @@ import (
 )
 
 // A cleaning is one compaction in progress. It reads a fixed list of sealed segments and writes
-// replacements beside them. It holds no lock and leaves it to the pruner to change the log.
+// replacements next to them. It holds no lock and leaves it to the pruner to change the log.
 type cleaning struct {
 	dir    *directory
 	reader *reader

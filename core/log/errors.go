@@ -17,7 +17,7 @@ var (
 	ErrFencedEpoch = errors.New("leader epoch is fenced")
 	// ErrNotContiguous is returned when a follower's batches overlap the log or each other. Nothing
 	// was written.
-	ErrNotContiguous = errors.New("batches do not follow the end of the log")
+	ErrNotContiguous = errors.New("batches are not contiguous with the end of the log")
 	// ErrFailed is returned after a disk error in this log or in the commit log. It is permanent.
 	ErrFailed = wal.ErrFailed
 	// ErrDamaged is wrapped by every error about a file that was durable and is now unusable, such as

@@ -61,7 +61,7 @@ func (r *recovery) reportLoss(start, known int64) error {
 	if end >= known {
 		return nil
 	}
-	r.dir.log.Error("the log was truncated at its damage: records that were acknowledged are lost",
+	r.dir.log.Error("truncated the damaged log; acknowledged records are lost",
 		"dir", r.dir.path, "end_offset", end, "known_end_offset", known)
 	return r.journal.barrier()
 }

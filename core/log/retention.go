@@ -160,7 +160,7 @@ func (p *pruner) dropBelowStart() (gone []*segment, err error) {
 // movesStart reports whether offset is a valid new start.
 func (p *pruner) movesStart(offset int64) (bool, error) {
 	if end := p.pub.end.Load(); offset > end {
-		return false, fmt.Errorf("%w: start at %d, the log ends at %d", ErrOffsetOutOfRange, offset, end)
+		return false, fmt.Errorf("%w: cannot start at %d: the log ends at %d", ErrOffsetOutOfRange, offset, end)
 	}
 	return offset > p.pub.start.Load(), nil
 }

@@ -46,7 +46,7 @@ func (l *Log) isDurable(end int64) (bool, error) {
 		return false, err
 	}
 	if e := l.End(); e < end {
-		return false, fmt.Errorf("%w: sync up to %d, the log ends at %d", ErrOffsetOutOfRange, end, e)
+		return false, fmt.Errorf("%w: cannot sync up to %d: the log ends at %d", ErrOffsetOutOfRange, end, e)
 	}
 	return false, nil
 }

@@ -19,7 +19,7 @@ func (l *Log) Truncate(to int64) error {
 			return err
 		}
 		if to < l.pub.start.Load() {
-			return fmt.Errorf("%w: truncate to %d, the log starts at %d", ErrOffsetOutOfRange, to, l.pub.start.Load())
+			return fmt.Errorf("%w: cannot truncate to %d: the log starts at %d", ErrOffsetOutOfRange, to, l.pub.start.Load())
 		}
 		if err := m.pruner.truncate(to); err != nil {
 			return l.health.fail("truncate", err)

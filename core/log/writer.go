@@ -43,7 +43,7 @@ func (w *writer) checkEpoch(epoch int32) error {
 		return err
 	}
 	if epoch < w.fence {
-		return fmt.Errorf("%w: %d, the log has seen %d", ErrFencedEpoch, epoch, w.fence)
+		return fmt.Errorf("%w: got epoch %d, but the log has seen %d", ErrFencedEpoch, epoch, w.fence)
 	}
 	return nil
 }
@@ -149,10 +149,10 @@ func (w *writer) appendAsFollower(batches []byte, res *wal.Reservation) (Appende
 		}
 		// Compaction keeps each segment's last batch, so no gap exceeds a segment's offset range.
 		if b.BaseOffset() < a.End || b.BaseOffset() > a.End && (!w.pub.gaps.Load() || b.LastOffset()-a.End > math.MaxInt32) {
-			return Appended{}, fmt.Errorf("%w: batch of offsets %d to %d instead of %d", ErrNotContiguous, b.BaseOffset(), b.LastOffset(), a.End)
+			return Appended{}, fmt.Errorf("%w: batch has offsets %d to %d, but must start at %d", ErrNotContiguous, b.BaseOffset(), b.LastOffset(), a.End)
 		}
 		if b.LeaderEpoch() < epoch {
-			return Appended{}, fmt.Errorf("%w: batch at offset %d has %d after %d", ErrFencedEpoch, a.End, b.LeaderEpoch(), epoch)
+			return Appended{}, fmt.Errorf("%w: batch at offset %d has epoch %d after epoch %d", ErrFencedEpoch, a.End, b.LeaderEpoch(), epoch)
 		}
 		epoch = b.LeaderEpoch()
 		a.End = b.LastOffset() + 1

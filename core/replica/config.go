@@ -40,7 +40,7 @@ type Config struct {
 	// FetchMaxWait is how long a leader may hold a follower's fetch without new data.
 	// Default 500 ms. Kafka: replica.fetch.wait.max.ms.
 	FetchMaxWait time.Duration
-	// FetchTimeout is how long beyond FetchMaxWait a follower waits for an answer.
+	// FetchTimeout is how long beyond FetchMaxWait a follower waits for a response.
 	// Default 5 s.
 	FetchTimeout time.Duration
 	// FetchMinBytes is how many bytes a leader waits for. Default 1. Kafka: replica.fetch.min.bytes.

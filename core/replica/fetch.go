@@ -66,7 +66,7 @@ func (m *Manager) Fetch(ctx context.Context, plan FetchPlan) []FetchResult {
 	return f.results
 }
 
-// await waits until the answer can be sent.
+// await waits until the response can be sent.
 func (f *longPoll) await(ctx context.Context) {
 	m, plan := f.m, &f.plan
 	watch := WatchHighWatermark

@@ -218,7 +218,7 @@ func (f *fetcher) prepare(now time.Time) (map[*followerRole]position, int) {
 // errInterrupted means that set abandoned the fetch.
 var errInterrupted = errors.New("fetch interrupted")
 
-// fetch sends a request and waits for the answer.
+// fetch sends a request and waits for the response.
 func (f *fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest, changes int) (*kmsg.FetchResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, f.m.cfg.FetchMaxWait+f.m.cfg.FetchTimeout)
 	defer cancel()

@@ -77,8 +77,8 @@ func sorted(positions map[*followerRole]position, turn int) []*followerRole {
 	return append(parts[by:len(parts):len(parts)], parts[:by]...)
 }
 
-// apply hands every partition its part of the answer. Parts that were not asked
-// for are ignored; partitions without an answer are asked for again.
+// apply hands every partition its part of the response. Parts that were not asked
+// for are ignored; partitions without a response are asked for again.
 func (f *fetcher) apply(positions map[*followerRole]position, resp *kmsg.FetchResponse) {
 	var lag int64
 	f.eachAnswer(positions, resp, func(p *followerRole, part *kmsg.FetchResponseTopicPartition) {

@@ -36,7 +36,7 @@ type runningFetcher struct {
 
 // runFetchers keeps one fetcher per leader, and waits for all when ctx ends.
 //
-// A fetcher that was stopped may still be handling its last answer while another
+// A fetcher that was stopped may still be handling its last response while another
 // one for the same leader starts: the positions keep the two apart.
 func (m *Manager) runFetchers(ctx context.Context) error {
 	var wg sync.WaitGroup

@@ -106,7 +106,7 @@ func (m *Manager) alterPartition(ctx context.Context, req *kmsg.AlterPartitionRe
 	}
 	altered, ok := resp.(*kmsg.AlterPartitionResponse)
 	if !ok {
-		return nil, fmt.Errorf("alter partition was answered with %T", resp)
+		return nil, fmt.Errorf("unexpected response %T to AlterPartition", resp)
 	}
 	if altered.ErrorCode != 0 {
 		return nil, protocol.Errorf(protocol.ErrorCode(altered.ErrorCode), "the controller refused to alter partitions")

@@ -61,7 +61,7 @@ func (p peersOf) Fetch(ctx context.Context, broker int32, _ string, fetch *kmsg.
 	return resp, moveRecords(resp, buffer), nil
 }
 
-// moveRecords puts the records of an answer into a buffer.
+// moveRecords puts the records of a response into a buffer.
 func moveRecords(resp *kmsg.FetchResponse, buffer []byte) []byte {
 	for i := range buffer[:cap(buffer)] {
 		buffer[:cap(buffer)][i] = 0xdd // exposes any use after reuse

@@ -24,7 +24,7 @@ func (m *Manager) OnImage(_, img *metadata.Image) {
 	m.reconcile(img)
 }
 
-// assignment is a replica that an image gives to this broker.
+// assignment is a replica that an image assigns to this broker.
 type assignment struct {
 	topic    *metadata.Topic
 	part     *metadata.Partition

@@ -145,7 +145,7 @@ func (f *fetcher) report(ctx context.Context, positions map[*followerRole]positi
 	return nil
 }
 
-// eachAnswer calls do for the partitions of an answer that were asked for.
+// eachAnswer calls do for the partitions of a response that were asked for.
 func (f *fetcher) eachAnswer(positions map[*followerRole]position, resp *kmsg.FetchResponse, do func(*followerRole, *kmsg.FetchResponseTopicPartition)) {
 	for i := range resp.Topics {
 		t := &resp.Topics[i]

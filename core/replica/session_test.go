@@ -29,7 +29,7 @@ type leaderSession struct {
 }
 
 // sessionOf returns the session of a request, a new one if it begins one or has none;
-// nil if it is not known. whole reports whether the answer has to name everything.
+// nil if it is not known. whole reports whether the response has to name everything.
 func (p peersOf) sessionOf(to *node, req *kmsg.FetchRequest) (s *leaderSession, whole bool) {
 	p.c.mu.Lock()
 	defer p.c.mu.Unlock()
@@ -61,7 +61,7 @@ func (c *cluster) forgetSessions() {
 	c.sessions = map[int32]*leaderSession{}
 }
 
-// named counts how often partitions are named, in fetches and in their answers.
+// named counts how often partitions are named, in fetches and in their responses.
 func (s *leaderSession) named(key partitionKey) {
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()

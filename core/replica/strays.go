@@ -50,7 +50,7 @@ func Strays(dataDir string, broker int32, img *metadata.Image) ([]Stray, error) 
 	return strays, err
 }
 
-// whyStray returns "" if img gives the partition to the broker.
+// whyStray returns "" if img assigns the partition to the broker.
 func whyStray(img *metadata.Image, broker int32, id metadata.UUID, topic string, partition int32) string {
 	t, ok := img.TopicByID(id)
 	switch {

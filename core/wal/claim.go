@@ -109,7 +109,7 @@ func (c *claim) bind() error {
 func (c *claim) remember(state string) error {
 	text := fmt.Sprintf("%s %s %s\n", c.id, state, c.cfg.Dir)
 	if err := disk.ReplaceFile(c.fsys, filepath.Join(c.cfg.DataDir, referenceFile), []byte(text)); err != nil {
-		return fmt.Errorf("remember the commit log: %w", err)
+		return fmt.Errorf("record the commit log's location: %w", err)
 	}
 	return nil
 }

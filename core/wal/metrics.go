@@ -73,7 +73,7 @@ func (m *commitMetrics) watch(c *Committer) {
 	gauge("quorate_wal_queue_bytes", "Bytes of record batches waiting for the commit log's disk.", func() float64 {
 		return float64(c.Stats().QueuedBytes)
 	})
-	gauge("quorate_wal_used_bytes", "Bytes of the commit log that a start after a crash would replay.", func() float64 { return float64(c.ring.Used()) })
+	gauge("quorate_wal_used_bytes", "Bytes of the commit log that would be replayed after a crash.", func() float64 { return float64(c.ring.Used()) })
 }
 
 // committed counts a round.

@@ -61,10 +61,10 @@ func (c *Committer) runWriteBack(ctx context.Context) {
 			}
 			switch {
 			case errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EINVAL):
-				c.log.Warn("write-back is not supported; expect latency peaks during checkpoints", "dir", logs[i].dir, "error", err)
+				c.log.Warn("write-back is not supported; expect latency spikes during checkpoints", "dir", logs[i].dir, "error", err)
 				supported = false
 			case err != nil:
-				_ = c.fail("write ahead of a checkpoint", err) // notifies every log
+				_ = c.fail("write back before a checkpoint", err) // notifies every log
 				return
 			}
 		}

@@ -65,7 +65,7 @@ func (d *dumper) timeIndex(base, end int64) {
 	last := logfile.IndexEntry{Timestamp: record.NoTimestamp}
 	for i, e := range d.entries(base, logfile.TimeIndexSuffix, logfile.TimeEntrySize) {
 		if e.Timestamp <= last.Timestamp || e.Relative < last.Relative || base+int64(e.Relative) >= end {
-			d.problem("%s: entry at byte %d: timestamp %d offset %d after %d and %d, the segment ends at %d",
+			d.problem("%s: entry at byte %d: timestamp %d or offset %d is out of order: the previous entry has %d and %d, and the segment ends at %d",
 				name, i*logfile.TimeEntrySize, e.Timestamp, base+int64(e.Relative), last.Timestamp, base+int64(last.Relative), end)
 		}
 		last = e

@@ -42,7 +42,7 @@ func (s *Scanner) Next() (batch record.Batch, at int64, err error) {
 		return nil, at, nil
 	}
 	if left < record.HeaderSize {
-		return nil, at, &Damage{Pos: at, Reason: fmt.Sprintf("%d bytes are too few for a batch", left)}
+		return nil, at, &Damage{Pos: at, Reason: fmt.Sprintf("%d bytes is too short for a batch", left)}
 	}
 	head, err := s.Bytes(at, record.HeaderSize)
 	if err != nil {

@@ -62,7 +62,7 @@ func TestScannerNamesTheDamage(t *testing.T) {
 		return b
 	}
 	for reason, bad := range map[string]record.Batch{
-		"too few":    good[:record.HeaderSize-1],
+		"too short":  good[:record.HeaderSize-1],
 		"remain":     good[:len(good)-1],
 		"magic is 1": with(16, 1),
 		"size of 60": with(11, 60-record.LogOverhead),

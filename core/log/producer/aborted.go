@@ -43,7 +43,7 @@ func EncodeAborted(entries []AbortedTransaction) []byte {
 // DecodeAborted decodes the first AbortedSize bytes of e.
 func DecodeAborted(e []byte) (AbortedTransaction, error) {
 	if v := binary.BigEndian.Uint16(e); v != AbortedVersion {
-		return AbortedTransaction{}, fmt.Errorf("entry of a transaction index has version %d", v)
+		return AbortedTransaction{}, fmt.Errorf("transaction index entry has version %d", v)
 	}
 	number := func(i int) int64 { return int64(binary.BigEndian.Uint64(e[2+8*i:])) }
 	return AbortedTransaction{ProducerID: number(0), First: number(1), Last: number(2), LastStable: number(3)}, nil
