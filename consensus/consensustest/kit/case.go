@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -82,10 +83,16 @@ type Case struct {
 	Members int  // peak number of members, if greater than Nodes
 	Needs   consensus.Capability
 	run     func(*lab)
+
+	formerly string // its String in an earlier release, which scripts may still select it by
 }
 
 // String returns the case's number and name, which Options.Only is matched against.
 func (c Case) String() string { return fmt.Sprintf("%02d %s", c.Number, c.Name) }
+
+func (c Case) matches(text string) bool {
+	return strings.Contains(c.String(), text) || strings.Contains(c.formerly, text)
+}
 
 // Cases returns every case, in the order in which they run.
 func Cases() []Case {

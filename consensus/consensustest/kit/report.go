@@ -44,8 +44,8 @@ func NewReport(front Front, o Options, d consensus.Description) *Report {
 func Selected(o Options) []Case {
 	var out []Case
 	for _, c := range Cases() {
-		skipped := o.Skip != "" && strings.Contains(c.String(), o.Skip)
-		if c.Level <= o.Level && strings.Contains(c.String(), o.Only) && !skipped {
+		skipped := o.Skip != "" && c.matches(o.Skip)
+		if c.Level <= o.Level && c.matches(o.Only) && !skipped {
 			out = append(out, c)
 		}
 	}
