@@ -174,17 +174,17 @@ func TestStartupProblemsAreReported(t *testing.T) {
 		{
 			"a lease that the library refuses",
 			"consensus:\n  backend: hashicorp-raft\n  timing:\n    leader_lease: 1ms\n",
-			"x.yaml:4:19: consensus/timing/leader_lease: 1ms is too short for hashicorp-raft, the least is 5ms",
+			"x.yaml:4:19: consensus/timing/leader_lease: 1ms is too short for hashicorp-raft; the minimum is 5ms",
 		},
 		{
 			"an election timeout that is too long",
 			"consensus:\n  timing:\n    election_timeout: 2h\n",
-			"x.yaml:3:23: consensus/timing/election_timeout: 2h0m0s is too long for etcd-raft, the most is 1h0m0s",
+			"x.yaml:3:23: consensus/timing/election_timeout: 2h0m0s is too long for etcd-raft; the maximum is 1h0m0s",
 		},
 		{
 			"more nodes than the backend supports",
 			"cluster:\n  peers:\n" + peers.String() + "consensus: { backend: etcd-raft }\n",
-			"consensus/peers: has 10 nodes, the most that etcd-raft takes is 9",
+			"consensus/peers: has 10 nodes; etcd-raft supports at most 9",
 		},
 		{
 			"a file in place of a directory",

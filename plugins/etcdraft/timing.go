@@ -39,13 +39,13 @@ const maxElection = time.Hour
 func checkTiming(t consensus.Timing) []consensus.Diagnostic {
 	var problems []consensus.Diagnostic
 	if t.Heartbeat < time.Millisecond {
-		problems = append(problems, consensus.Diagnostic{Path: "timing/heartbeat", Message: fmt.Sprintf("%s is too short, the least is 1ms", t.Heartbeat)})
+		problems = append(problems, consensus.Diagnostic{Path: "timing/heartbeat", Message: fmt.Sprintf("%s is too short; the minimum is 1ms", t.Heartbeat)})
 	}
 	if t.ElectionTimeout/2 < t.Heartbeat {
 		problems = append(problems, consensus.Diagnostic{Path: "timing/election_timeout", Message: fmt.Sprintf("%s is less than twice the heartbeat, %s", t.ElectionTimeout, t.Heartbeat)})
 	}
 	if t.ElectionTimeout > maxElection {
-		problems = append(problems, consensus.Diagnostic{Path: "timing/election_timeout", Message: fmt.Sprintf("%s is too long for %s, the most is %s", t.ElectionTimeout, name, maxElection)})
+		problems = append(problems, consensus.Diagnostic{Path: "timing/election_timeout", Message: fmt.Sprintf("%s is too long for %s; the maximum is %s", t.ElectionTimeout, name, maxElection)})
 	}
 	return problems
 }
@@ -55,7 +55,7 @@ func checkTiming(t consensus.Timing) []consensus.Diagnostic {
 func (b *Backend) CheckStart(t consensus.Timing, first []consensus.Member) []consensus.Diagnostic {
 	problems := checkTiming(t)
 	if len(first) > maxMembers {
-		problems = append(problems, consensus.Diagnostic{Path: "peers", Message: fmt.Sprintf("has %d nodes, the most that %s takes is %d", len(first), name, maxMembers)})
+		problems = append(problems, consensus.Diagnostic{Path: "peers", Message: fmt.Sprintf("has %d nodes; %s supports at most %d", len(first), name, maxMembers)})
 	}
 	return problems
 }

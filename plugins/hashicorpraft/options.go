@@ -82,9 +82,9 @@ func checkTiming(t consensus.Timing) []consensus.Diagnostic {
 	lease := leaderLease(t)
 	switch {
 	case lease < shortestLease && t.LeaderLease == 0:
-		return []consensus.Diagnostic{{Path: "timing/election_timeout", Message: fmt.Sprintf("%s is too short for hashicorp-raft, the least is %s", t.ElectionTimeout, 2*shortestLease)}}
+		return []consensus.Diagnostic{{Path: "timing/election_timeout", Message: fmt.Sprintf("%s is too short for hashicorp-raft; the minimum is %s", t.ElectionTimeout, 2*shortestLease)}}
 	case lease < shortestLease:
-		return []consensus.Diagnostic{{Path: "timing/leader_lease", Message: fmt.Sprintf("%s is too short for hashicorp-raft, the least is %s", lease, shortestLease)}}
+		return []consensus.Diagnostic{{Path: "timing/leader_lease", Message: fmt.Sprintf("%s is too short for hashicorp-raft; the minimum is %s", lease, shortestLease)}}
 	}
 	if err := raft.ValidateConfig(raftConfig(consensus.StartConfig{ReplicaID: 1, Timing: t}, DefaultOptions())); err != nil {
 		return []consensus.Diagnostic{{Path: "timing", Message: err.Error()}}
