@@ -113,6 +113,10 @@ func (c *contest) warm(ctx context.Context, h heat, variant string, nodes int) e
 	return nil
 }
 
+// settleTime separates a turn from the deletion of the previous topic. A virtual machine returns freed
+// page cache to its host two seconds later, which can stall the disk and sends no signal to wait for.
+const settleTime = 3 * time.Second
+
 // take runs one turn. It starts on an idle disk, so that no server pays for another's dirty pages.
 func (c *contest) take(ctx context.Context, h heat, variant string, warmup bool) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
@@ -124,6 +128,7 @@ func (c *contest) take(ctx context.Context, h heat, variant string, warmup bool)
 	}
 	if !warmup {
 		syscall.Sync()
+		time.Sleep(settleTime)
 		if err := c.r.fillMemory(); err != nil {
 			return err
 		}

@@ -40,11 +40,14 @@ func failover(ctx context.Context, r *runner) ([]figure, error) {
 			return err
 		}
 		for range kills / r.rounds() {
-			gap, err := killLeader(ctx, s.cluster)
+			gap, wasController, err := killLeader(ctx, s.cluster)
 			if err != nil {
 				return fmt.Errorf("%w\n%s", err, s.cluster.Logs(20))
 			}
 			t.add(backend, "s", gap.Seconds())
+			if wasController {
+				t.add(backend, "controller s", gap.Seconds())
+			}
 			fmt.Fprintf(r.log, "failover %-14s %.2f s\n", backend, gap.Seconds())
 		}
 		return nil
@@ -54,43 +57,51 @@ func failover(ctx context.Context, r *runner) ([]figure, error) {
 	}
 	var out []figure
 	for _, b := range backends {
-		s := t[b]["s"]
+		s, controller := t[b]["s"], t[b]["controller s"]
+		seen := fmt.Sprintf("p50 %.2f s, max %.2f s; %d kills hit the controller", s.median(), s.max(), len(controller))
+		if len(controller) > 0 {
+			seen += fmt.Sprintf(" (p50 %.2f s)", controller.median())
+		}
 		out = append(out, judged(fmt.Sprintf("failover over %d kills, %s", len(s), b), "p50 <= 0.3 s, max <= 1 s",
-			fmt.Sprintf("p50 %.2f s, max %.2f s", s.median(), s.max()), s.median() <= 0.3 && s.max() <= 1, t))
+			seen, s.median() <= 0.3 && s.max() <= 1, t))
 	}
 	return out, nil
 }
 
 // killLeader returns the longest time without an acknowledgement.
-func killLeader(ctx context.Context, c *lab.Cluster) (time.Duration, error) {
+func killLeader(ctx context.Context, c *lab.Cluster) (gap time.Duration, wasController bool, err error) {
 	w, err := lab.StartWorkload(ctx, c.Bootstrap(), "failover", 1, 200, 1)
 	if err != nil {
-		return 0, err
+		return 0, false, err
 	}
 	if err := w.AwaitProgress(ctx, 50); err != nil {
-		return 0, err
+		return 0, false, err
 	}
 	leader, err := c.Leader(ctx, c.Node(1), "failover", 0)
 	if err != nil {
-		return 0, err
+		return 0, false, err
+	}
+	controller, err := c.AwaitController(ctx)
+	if err != nil {
+		return 0, false, err
 	}
 	if err := leader.Kill(); err != nil {
-		return 0, err
+		return 0, false, err
 	}
 	if err := w.AwaitProgress(ctx, 200); err != nil {
-		return 0, err
+		return 0, false, err
 	}
-	gap := w.LongestGap()
+	gap = w.LongestGap()
 	if err := w.Stop(ctx); err != nil {
-		return 0, err
+		return 0, false, err
 	}
 	if err := leader.Start(); err != nil {
-		return 0, err
+		return 0, false, err
 	}
 	if err := leader.AwaitReady(ctx); err != nil {
-		return 0, err
+		return 0, false, err
 	}
-	return gap, leader.AwaitTopic(ctx, "failover", 3)
+	return gap, controller == leader, leader.AwaitTopic(ctx, "failover", 3)
 }
 
 // pluginKilled kills only the active controller's plugin, while clients produce with acks=1, consume and
