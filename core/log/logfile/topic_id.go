@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"strings"
 
 	"github.com/quorate/quorate/core/wal/disk"
 )
@@ -25,10 +26,11 @@ func ReadTopicID(fsys disk.FS, dir string) (id [16]byte, ok bool, err error) {
 	if err != nil {
 		return id, false, err
 	}
-	var text string
-	if _, err := fmt.Sscanf(string(b), "version: 0\ntopic_id: %s", &text); err != nil {
+	words := strings.Fields(string(b))
+	if len(words) < 4 || [3]string(words) != [3]string{"version:", "0", "topic_id:"} {
 		return id, false, &CorruptError{File: name, Reason: "it has no topic id"}
 	}
+	text := words[3]
 	raw, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil || len(raw) != len(id) {
 		return id, false, &CorruptError{File: name, Reason: fmt.Sprintf("%q is not a topic id", text)}
