@@ -11,6 +11,8 @@ CUTS    ?= 10000
 FUZZ    ?= 60
 VERIFY_SOAK ?= 30m
 MUTATE  ?= core/metadata core/controller core/txn core/group core/coordinator core/replica/isr core/replica core/log core/log/logfile core/log/filecache core/log/producer core/log/compaction core/wal core/wal/disk core/wal/ring
+# Tests that take seconds each, which is too slow to repeat for every mutant.
+MUTATE_SKIP ?= Crash|DuringConcurrentChanges|TestReadsDuringCompaction|TestDiskErrorDuringRecovery|TestCleanModel|TestUnsafeTruncate|TestTransactionIndexIsVerified|TestChurn|TestNoAcknowledgedRecordIsLost|TestLargeRebalanceOnDisk
 PKG     ?= ./...
 TRIMPATH ?= -trimpath
 GENERATED = '*.pb.go' docs/plugins/rpc tools/proto/baseline.yaml
@@ -74,7 +76,7 @@ fuzz:
 ## mutate: change one operator at a time and see whether the tests notice; MUTATE=core/txn:decide.go, SCORE=90, MUTATE_FLAGS=-resume
 mutate:
 	$(GO) -C tools build -o ../bin/mutate/mutate ./mutate
-	bin/mutate/mutate -score $(or $(SCORE),90) $(MUTATE_FLAGS) $(MUTATE)
+	bin/mutate/mutate -score $(or $(SCORE),90) -skip '$(MUTATE_SKIP)' $(MUTATE_FLAGS) $(MUTATE)
 
 ## verify: run the conformance kit's quick level 3 on both Raft backends; SEED=1 repeats its choices
 verify: build
