@@ -155,14 +155,23 @@ func (k *sink) Close() error {
 	if err := k.s.files.Verify(k.draft, k.meta.position()); err != nil {
 		return errors.Join(fmt.Errorf("verify the leader's snapshot: %w", err), k.draft.Discard())
 	}
-	if err := k.s.files.Install(k.draft, k.meta.position()); err != nil {
-		return err
-	}
-	m, err := k.s.newest()
+	m, err := metaOf(k.draft.Path()) // read first, because nothing may fail after Install
 	if err != nil {
+		return errors.Join(err, k.draft.Discard())
+	}
+	if err := k.s.files.Install(k.draft, k.meta.position()); err != nil {
 		return err
 	}
 	k.s.installs.Add(1)
 	k.s.installed(m)
 	return nil
+}
+
+func metaOf(path string) (m raft.SnapshotMeta, err error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return m, err
+	}
+	m, err = readMeta(f)
+	return m, errors.Join(err, f.Close())
 }
