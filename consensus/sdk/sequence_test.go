@@ -28,7 +28,7 @@ func TestSequence(t *testing.T) {
 			{term: 1, n: 4},
 			{term: 1, n: 2, ok: true},
 		}, 2},
-		{"a late rejection of an older run is ignored", []step{
+		{"a late rejection from an older run is ignored", []step{
 			{term: 1, n: 1, ok: true},
 			{term: 1, n: 2, ok: true},
 			{term: 1, n: 1, reject: true, run: 1},
@@ -65,7 +65,7 @@ func TestSequence(t *testing.T) {
 			{term: 1, n: 1, reject: true, run: 1},
 			{term: 1, n: 2, ok: true},
 		}, 2},
-		{"a rejection of an older term is ignored", []step{
+		{"a rejection from an older term is ignored", []step{
 			{term: 1, n: 1, ok: true}, {term: 2, n: 1, ok: true}, {term: 1, n: 1, reject: true, run: 1},
 		}, 1},
 	}

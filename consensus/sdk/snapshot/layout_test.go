@@ -66,6 +66,13 @@ func TestBackendChoosesTheCurrentSnapshot(t *testing.T) {
 	if err := s.Save(t.Context(), meta(8), strings.NewReader("")); !errors.Is(err, consensus.ErrUnsupported) {
 		t.Errorf("Save with a custom layout: got %v, want ErrUnsupported", err)
 	}
+	draft, err := s.Create()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Install(draft, Position{Term: 1, Index: 8}); !errors.Is(err, consensus.ErrUnsupported) {
+		t.Errorf("Install with a Current function: got %v, want ErrUnsupported", err)
+	}
 }
 
 func TestInstallRejectsStaleSnapshots(t *testing.T) {

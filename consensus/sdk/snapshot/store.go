@@ -191,6 +191,9 @@ func (s *Store) Install(d *Draft, at Position) error {
 }
 
 func (s *Store) install(d *Draft, at Position) error {
+	if s.layout.Current != nil {
+		return fmt.Errorf("%w: the layout has a Current function; use Draft.Publish", consensus.ErrUnsupported)
+	}
 	if err := d.Sync(); err != nil {
 		return err
 	}
