@@ -60,6 +60,21 @@ func TestDeadLeaderIsReplaced(t *testing.T) {
 	})
 }
 
+func TestDeadBrokerThatHungUpIsFencedBeforeItMissesAHeartbeat(t *testing.T) {
+	for _, uptime := range []time.Duration{time.Second, 1200 * time.Millisecond} { // different phases of the timers
+		inCluster(t, 3, func(_ *testing.T, c *cluster) {
+			n := c.node[1]
+			time.Sleep(uptime)
+			c.kill(3)
+			n.controller.Suspect(3)
+			c.eventually("broker 3 is fenced", n.controller.cfg.HeartbeatInterval/2, func() bool {
+				b, _ := n.images.Current().Broker(3)
+				return b.Fenced
+			})
+		})
+	}
+}
+
 func TestHungBrokerIsFencedWhenItsSessionEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
