@@ -2,7 +2,7 @@
 //
 // [Open] recovers the files and returns a [Log]. A leader appends with AppendAsLeader, which assigns
 // offsets and checks idempotent producers. A follower appends with AppendAsFollower, which keeps the
-// leader's offsets. An append only writes to memory; call Sync with the end that it returned
+// leader's offsets. An append does not wait for the disk; call Sync with the end that it returned
 // before acknowledging it. Logs opened [WithCommitter] share one fdatasync of the node's commit log.
 //
 // # Guarantees
@@ -18,10 +18,14 @@
 //
 // All methods of Log are safe for concurrent use. They fall into three groups:
 //
-//   - Reads take no lock. They work on an immutable list of segments and retry if it was replaced.
-//   - Appends take the log's only mutex, which belongs to the writer.
-//   - Maintenance (syncing files, truncation, retention, installing compacted segments, closing) runs one
-//     operation at a time. It takes the mutex only for the steps that must exclude appends.
+//   - Reads work on a view, an immutable list of segments, and retry if it was replaced. They take the
+//     log's mutex only after a failed read and to repair a damaged transaction index.
+//   - Appends take the log's mutex, which belongs to the writer.
+//   - Maintenance runs one operation at a time. Syncing files, retention and compaction take the mutex
+//     only briefly. Truncate, Reset, Reconfigure and closing hold it throughout.
+//
+// Sync is maintenance only if the log bypasses the commit log. A follower's append waits for maintenance
+// when it brings the log's first gap or resets an empty log.
 //
 // log.go lists which part of a Log changes which state. DESIGN.md has the invariants that span files,
 // and docs/formats/partition-log.md describes the bytes.

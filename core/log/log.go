@@ -8,17 +8,18 @@ import (
 // Log is one partition's log. Each of its parts owns its state, and none refers back to the Log.
 //
 // It has one mutex, writer.mu, which guards what appends change. Slow file operations belong to the
-// maintainer, which one goroutine at a time borrows, so that they do not block appends. The order of
-// acquisition is: the compaction slot, the maintainer, writer.mu, then the committer's locks.
+// maintainer, which one goroutine at a time borrows, so that a sync does not block appends. The order of
+// acquisition is: the compaction slot, the maintainer, writer.mu, then the committer's locks. Open
+// files and the reader's caches have private locks, which callers never see.
 type Log struct {
 	// Shared by all parts, and safe to use without a lock.
 	dir     *directory // file names and file operations
-	health  *health    // whether the log has failed or is closed
-	journal *journal   // the sync mode and the link to the commit log
+	health  *health    // whether the log has failed (set by any part) or is closed (set by Close or Discard)
+	journal *journal   // the link to the commit log, and the sync mode (set by Reconfigure)
 	pub     *published // what readers see
 
-	reader *reader // reads and verifies batches; changes only its own caches
-	writer *writer // appends; writer.mu guards the config, the fence, the producers and the active segment
+	reader *reader // reads and verifies batches; changes only its caches, and leaves repairs to the writer
+	writer *writer // appends; owns the config, the lowest accepted leader epoch, the producers and the active segment
 
 	maintainer chan maintainer // holds the only maintainer while it is not borrowed
 	compaction compactionSlot  // admits one Clean at a time, and lets Close interrupt it
@@ -33,14 +34,17 @@ type maintainer struct {
 
 // published is the state that any goroutine may read without a lock. The comments say who changes it.
 type published struct {
-	// Appends extend these three and the pruner cuts them, both under writer.mu.
+	// The writer extends these three and the pruner cuts them, both under writer.mu.
 	view   atomic.Pointer[view]
 	end    atomic.Int64
 	epochs epochCache
 
-	start   atomic.Int64 // written by the pruner, under writer.mu
-	gaps    atomic.Bool  // written by the syncer or the pruner; mirrors the checkpoint
-	durable atomic.Int64 // raised by the committer or the syncer; lowered by the pruner, under writer.mu
+	start atomic.Int64 // written by the pruner, under writer.mu
+	gaps  atomic.Bool  // written by the syncer or the pruner; mirrors the checkpoint
+
+	// The committer or the syncer raises durable. The pruner lowers it under writer.mu, after it has
+	// committed all queued appends.
+	durable atomic.Int64
 }
 
 // giveBack returns the borrowed maintainer.
