@@ -128,7 +128,11 @@ func (c *contest) take(ctx context.Context, h heat, variant string, warmup bool)
 	}
 	if !warmup {
 		syscall.Sync()
-		time.Sleep(settleTime)
+		select {
+		case <-time.After(settleTime):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 		if err := c.r.fillMemory(); err != nil {
 			return err
 		}

@@ -44,7 +44,7 @@ func run(ctx context.Context) error {
 	flag.StringVar(&minimalDir, "serve-minimal", "", "internal: run the minimal broker in this directory")
 	flag.Parse()
 	if minimalDir != "" {
-		return serveMinimal(ctx, minimalDir)
+		return serveMinimal(ctx, minimalDir, os.Stdout)
 	}
 	if from != "" {
 		rep, err := readReport(from)

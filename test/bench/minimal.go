@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -41,7 +42,7 @@ func (r *runner) startMinimal(ctx context.Context) (*server, error) {
 }
 
 // serveMinimal prints its address and serves until ctx ends.
-func serveMinimal(ctx context.Context, dir string) error {
+func serveMinimal(ctx context.Context, dir string, stdout io.Writer) error {
 	f, err := os.OpenFile(filepath.Join(dir, minimalFile), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 	if err != nil {
 		return err
@@ -64,6 +65,6 @@ func serveMinimal(ctx context.Context, dir string) error {
 		_, err := out.Write(batches)
 		return err
 	}
-	fmt.Println(sink.Addr())
+	fmt.Fprintln(stdout, sink.Addr())
 	return sink.Run(ctx)
 }

@@ -73,7 +73,7 @@ func judgeTargets(nodes string, seen map[string]table, targets []target) (out []
 		}
 		for _, f := range ratio(name, g.unit, t[g.mode][g.unit], t[kafkaOS][g.unit], g.bound, "Kafka") {
 			if t[minimal] != nil {
-				f.Seen += fmt.Sprintf("; minimal broker %.2f x", t.ratio(minimal, kafkaOS, g.unit))
+				f.Seen += fmt.Sprintf("; one minimal broker %.2f x", t.ratio(minimal, kafkaOS, g.unit))
 				f.Samples[minimal] = map[string]samples{g.unit: t[minimal][g.unit]}
 			}
 			out = append(out, f)
