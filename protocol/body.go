@@ -156,9 +156,9 @@ func (b *body) length(flexible bool) int {
 }
 
 // count reads the length of an array whose elements have the given minimum size in bytes.
-func (b *body) count(flexible bool, least int) int {
+func (b *body) count(flexible bool, minSize int) int {
 	n := b.length(flexible)
-	if n > b.rest()/least {
+	if n > b.rest()/minSize {
 		b.refuse(errTruncated)
 		return 0
 	}

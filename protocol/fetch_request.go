@@ -122,25 +122,25 @@ func (r *FetchRequest) tag(tag uint32, field *body) {
 	}
 }
 
-// leastPartition is the minimum encoded size of a partition in a version.
-func leastPartition(version int16) int {
-	least := 16
+// minPartitionSize is the minimum encoded size of a partition in a version.
+func minPartitionSize(version int16) int {
+	minSize := 16
 	if version >= 5 {
-		least += 8
+		minSize += 8
 	}
 	if version >= 9 {
-		least += 4
+		minSize += 4
 	}
 	if version >= flexibleFetch {
-		least += 5
+		minSize += 5
 	}
-	return least
+	return minSize
 }
 
 // list reads the length of a list whose elements have the given minimum size on the wire and exact
 // size in memory.
-func list[T any](r *FetchRequest, b *body, flexible bool, least int) []T {
-	n := b.count(flexible, least)
+func list[T any](r *FetchRequest, b *body, flexible bool, minSize int) []T {
+	n := b.count(flexible, minSize)
 	if n == 0 {
 		return nil
 	}
@@ -153,12 +153,12 @@ func list[T any](r *FetchRequest, b *body, flexible bool, least int) []T {
 }
 
 func (r *FetchRequest) readTopics(b *body, flexible bool) {
-	least := leastPartition(r.Version)
+	minSize := minPartitionSize(r.Version)
 	r.Topics = list[FetchTopic](r, b, flexible, 2)
 	for i := range r.Topics {
 		t := &r.Topics[i]
 		t.Name, t.ID = r.readTopicName(b, flexible)
-		t.Partitions = list[FetchPartition](r, b, flexible, least)
+		t.Partitions = list[FetchPartition](r, b, flexible, minSize)
 		for j := range t.Partitions {
 			r.readPartition(b, &t.Partitions[j], flexible)
 		}

@@ -85,13 +85,13 @@ func (g *guard) walk(s *shape) {
 	}
 }
 
-// array checks that the announced number of elements can fit, before any is decoded.
+// array checks that the declared number of elements can fit, before any is decoded.
 func (g *guard) array(elem *shape) {
 	n := g.length(g.flexible)
 	if n <= 0 || g.bad {
 		return
 	}
-	if n > len(g.src)/max(elem.least, 1) {
+	if n > len(g.src)/max(elem.minSize, 1) {
 		g.fail()
 		return
 	}

@@ -106,15 +106,15 @@ func TestGuardFollowsEveryRequest(t *testing.T) {
 // allocated returns the bytes that f allocates: the minimum of several runs, because the runtime counts the whole
 // process and allocates for itself now and then.
 func allocated(f func()) int {
-	least := math.MaxInt
+	minSize := math.MaxInt
 	for range 5 {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		f()
 		runtime.ReadMemStats(&after)
-		least = min(least, int(after.TotalAlloc-before.TotalAlloc))
+		minSize = min(minSize, int(after.TotalAlloc-before.TotalAlloc))
 	}
-	return least
+	return minSize
 }
 
 // What kmsg allocates stays within what the guard measured.
@@ -194,7 +194,7 @@ func TestWeightHasRoom(t *testing.T) {
 	visit = func(name string, s *shape) {
 		if s.kind == kindArray || s.kind == kindOption {
 			if s.kind == kindArray {
-				if d := float64(s.elem.memory+32) / float64(s.elem.least+8); d > worst {
+				if d := float64(s.elem.memory+32) / float64(s.elem.minSize+8); d > worst {
 					worst, which = d, name
 				}
 			}

@@ -21,14 +21,14 @@ const (
 
 // shape is the wire format of one type in one version of one request.
 type shape struct {
-	kind   kind
-	size   int               // for kindFixed
-	least  int               // minimum size on the wire, in bytes
-	memory int               // bytes of the decoded value itself, without what it points to
-	elem   *shape            // for kindArray and kindOption
-	fields []*shape          // for kindStruct: those on the wire, in order
-	tags   map[uint32]*shape // for kindStruct: the tagged fields that kmsg decodes
-	tagged bool              // for kindStruct: ends with a tag section
+	kind    kind
+	size    int               // for kindFixed
+	minSize int               // minimum size on the wire, in bytes
+	memory  int               // bytes of the decoded value itself, without what it points to
+	elem    *shape            // for kindArray and kindOption
+	fields  []*shape          // for kindStruct: those on the wire, in order
+	tags    map[uint32]*shape // for kindStruct: the tagged fields that kmsg decodes
+	tagged  bool              // for kindStruct: ends with a tag section
 }
 
 // flat reports whether a value has a fixed length and allocates nothing.
@@ -98,14 +98,14 @@ func (p *prober) structure(v reflect.Value) *shape {
 func (s *shape) seal() {
 	fixed := !s.tagged
 	for _, f := range s.fields {
-		s.least += f.least
+		s.minSize += f.minSize
 		fixed = fixed && f.flat()
 	}
 	if s.tagged {
-		s.least++
+		s.minSize++
 	}
 	if fixed {
-		s.kind, s.size = kindFixed, s.least
+		s.kind, s.size = kindFixed, s.minSize
 	}
 }
 
@@ -133,7 +133,7 @@ func (p *prober) field(s *shape, f reflect.Value) {
 	// A tagged field adds its number and size when it is no longer the default.
 	plain := len(one)-len(base) == len(two)-len(one)
 	if shape.kind == kindOption {
-		plain = len(one)-len(base) == shape.elem.least
+		plain = len(one)-len(base) == shape.elem.minSize
 	}
 	if plain {
 		s.fields = append(s.fields, shape)

@@ -11,20 +11,20 @@ func plainShape(t reflect.Type, flexible bool) *shape {
 	s := &shape{memory: int(t.Size())}
 	switch k := t.Kind(); {
 	case k == reflect.String, k == reflect.Pointer && t.Elem().Kind() == reflect.String:
-		s.kind, s.least = kindString, wide(flexible, 2)
+		s.kind, s.minSize = kindString, wide(flexible, 2)
 	case k == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
-		s.kind, s.least = kindBytes, wide(flexible, 4)
+		s.kind, s.minSize = kindBytes, wide(flexible, 4)
 	case k == reflect.Slice:
-		s.kind, s.least = kindArray, wide(flexible, 4)
+		s.kind, s.minSize = kindArray, wide(flexible, 4)
 		if t.Elem().Kind() != reflect.Struct {
 			s.elem = plainShape(t.Elem(), flexible)
 		}
 	case k == reflect.Pointer && t.Elem().Kind() == reflect.Struct:
-		s.kind, s.least = kindOption, 1
+		s.kind, s.minSize = kindOption, 1
 	case k == reflect.Array && t.Elem().Kind() == reflect.Uint8,
 		k == reflect.Bool, k >= reflect.Int8 && k <= reflect.Int64,
 		k >= reflect.Uint8 && k <= reflect.Uint64, k == reflect.Float64:
-		s.kind, s.size, s.least = kindFixed, int(t.Size()), int(t.Size())
+		s.kind, s.size, s.minSize = kindFixed, int(t.Size()), int(t.Size())
 	default:
 		panic(fmt.Sprintf("protocol: kmsg has a field of type %s, whose wire format is unknown", t))
 	}

@@ -29,8 +29,8 @@ func (c *cluster) crash(id int32) {
 	n.dir = dir
 }
 
-// copyCrashed copies a partition without what was written at or after its
-// durable end. Nothing is truncated meanwhile.
+// copyCrashed copies a partition up to its durable end. It holds the partition's mutex to prevent
+// a truncation.
 func copyCrashed(t tester, p *Partition, to string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -16,7 +16,7 @@ type Carried struct {
 	SnapshotBytes int `json:"snapshot_bytes,omitempty"`
 }
 
-func (c Carried) or(other Carried) Carried {
+func (c Carried) merge(other Carried) Carried {
 	return Carried{
 		Members: max(c.Members, other.Members), Groups: max(c.Groups, other.Groups),
 		ProposalBytes: max(c.ProposalBytes, other.ProposalBytes), SnapshotBytes: max(c.SnapshotBytes, other.SnapshotBytes),
@@ -33,7 +33,7 @@ func (cl *cluster) carried(c Case) Carried {
 // Carried returns the maximum sizes over all cases that passed.
 func (r *Report) Carried() (all Carried) {
 	for _, one := range r.Results {
-		all = all.or(one.Carried)
+		all = all.merge(one.Carried)
 	}
 	return all
 }
