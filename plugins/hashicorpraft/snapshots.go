@@ -162,6 +162,7 @@ func (k *sink) Close() error {
 	if err := k.s.files.Install(k.draft, k.meta.position()); err != nil {
 		return err
 	}
+	m.ID = k.ID() // the draft had a temporary name
 	k.s.installs.Add(1)
 	k.s.installed(m)
 	return nil
