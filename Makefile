@@ -12,7 +12,7 @@ FUZZ    ?= 60
 VERIFY_SOAK ?= 30m
 MUTATE  ?= core/metadata core/controller core/txn core/group core/coordinator core/replica/isr core/replica core/log core/log/logfile core/log/filecache core/log/producer core/log/compaction core/wal core/wal/disk core/wal/ring
 # Tests that take seconds each, which is too slow to repeat for every mutant.
-MUTATE_SKIP ?= Crash|DuringConcurrentChanges|TestReadsDuringCompaction|TestDiskErrorDuringRecovery|TestCleanModel|TestUnsafeTruncate|TestTransactionIndexIsVerified|TestChurn|TestNoAcknowledgedRecordIsLost|TestLargeRebalanceOnDisk
+MUTATE_SKIP ?= TestCrash|TestCleanCrash|CommitCrash|DuringConcurrentChanges|TestReadsDuringCompaction|TestCleanModel|TestUnsafeTruncate|TestTransactionIndexIsVerified|TestChurn|TestNoAcknowledgedRecordIsLost|TestLargeRebalanceOnDisk
 PKG     ?= ./...
 TRIMPATH ?= -trimpath
 GENERATED = '*.pb.go' docs/plugins/rpc tools/proto/baseline.yaml

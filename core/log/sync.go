@@ -104,5 +104,6 @@ func (s *segment) startWriteBack() (bytes int64, err error) {
 		return 0, nil
 	}
 	s.writtenBack = to
-	return to - from, s.file.StartWrite(from, to-from)
+	bytes = to - from
+	return bytes, s.file.StartWrite(from, bytes)
 }

@@ -176,3 +176,16 @@ func TestRateOfZeroIsUnlimited(t *testing.T) {
 		t.Errorf("got %v and a debt until %v, want neither", err, l.next)
 	}
 }
+
+func TestCleanerRestartsOnlyWhenItsSettingsChange(t *testing.T) {
+	c := newCleaner()
+	for n, step := range []struct {
+		settings cleanerSettings
+		signals  int
+	}{{cleanerSettings{bytesPerSecond: 1}, 0}, {cleanerSettings{bytesPerSecond: 1}, 0}, {cleanerSettings{bytesPerSecond: 2}, 1}} {
+		c.configure(step.settings)
+		if got := len(c.changed); got != step.signals {
+			t.Errorf("step %d: got %d restart signals, want %d", n, got, step.signals)
+		}
+	}
+}

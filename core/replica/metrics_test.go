@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"bytes"
+	"log/slog"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -50,5 +52,22 @@ func TestFetchLagCountsMissingCommittedRecords(t *testing.T) {
 	asFollower(t, func(t *testing.T, p fixture) {
 		newFetcher(p.m, 2).apply(map[*followerRole]position{&p.follower: p.position()}, wholeResponse(p.response(2, 5)))
 		wantMetric(t, "lag", p.m.metrics.fetchLag, 3)
+	})
+}
+
+func TestMissingLeaderIsLoggedExceptAtStartup(t *testing.T) {
+	asFollower(t, func(t *testing.T, p fixture) {
+		for _, tt := range []struct {
+			prev   *leadership
+			leader int32
+			want   bool
+		}{{nil, metadata.NoLeader, false}, {nil, 0, true}, {&leadership{}, metadata.NoLeader, true}} {
+			var out bytes.Buffer
+			logged := &Partition{localReplica: localReplica{log: p.log, logger: slog.New(slog.NewTextHandler(&out, nil))}}
+			logged.count(tt.prev, &leadership{leader: tt.leader}, true)
+			if got := out.Len() > 0; got != tt.want {
+				t.Errorf("leader %d after %v: logged = %v, want %v", tt.leader, tt.prev, got, tt.want)
+			}
+		}
 	})
 }

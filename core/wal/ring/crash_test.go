@@ -13,17 +13,17 @@ import (
 )
 
 // crashPoints is small for everyday runs; use 10000 or more to find rare failures.
-var crashPoints = flag.Uint64("crash.points", 400, "how many power cuts TestCrash tries")
+var crashPoints = flag.Uint64("crash.points", 400, "how many power cuts TestRingCrash tries")
 
 // crashSeed sets the first seed, to replay a reported failure.
 var crashSeed = flag.Uint64("crash.seed", 0, "the seed of the first power cut")
 
-// TestCrash commits, checkpoints and creates files at random, cuts the power at a random file system call, and replays.
-func TestCrash(t *testing.T) {
+// TestRingCrash commits, checkpoints and creates files at random, cuts the power at a random file system call, and replays.
+func TestRingCrash(t *testing.T) {
 	for seed := *crashSeed; seed < *crashSeed+*crashPoints; seed++ {
 		runCrash(t, seed, nil)
 		if t.Failed() {
-			t.Fatalf("to reproduce: go test ./core/wal/ring -count=1 -run '^TestCrash$' -crash.seed %d -crash.points 1", seed)
+			t.Fatalf("to reproduce: go test ./core/wal/ring -count=1 -run '^TestRingCrash$' -crash.seed %d -crash.points 1", seed)
 		}
 	}
 }
