@@ -37,8 +37,8 @@ func (r *runner) fillMemory() error {
 		return err
 	}
 	if after > free-free/10 {
-		r.noBallast = true // a memory limit of this process only, perhaps
-		fmt.Fprintf(r.log, "the page cache cannot be filled: %d MB were free, %d are\n", free>>20, after>>20)
+		r.noBallast = true // for example, because this process has a memory limit
+		fmt.Fprintf(r.log, "the page cache cannot be filled: %d MB free before, %d MB after\n", free>>20, after>>20)
 	}
 	return nil
 }
@@ -72,5 +72,5 @@ func memFree() (int64, error) {
 			return kb << 10, err
 		}
 	}
-	return 0, errors.New("/proc/meminfo does not say what is free")
+	return 0, errors.New("/proc/meminfo has no MemFree line")
 }

@@ -12,7 +12,7 @@ import (
 // tooBusy is the share of the CPUs that other programs may use before a row is marked as disturbed.
 const tooBusy = 0.2
 
-// busy is how much of the machine's CPUs others use at the moment, from 0 to 1.
+// busy returns the share of the CPUs that other programs are using, from 0 to 1.
 func busy(ctx context.Context) (float64, error) {
 	idle, all, err := cpuTimes()
 	if err != nil {
@@ -32,7 +32,7 @@ func busy(ctx context.Context) (float64, error) {
 	return 1 - float64(idleThen-idle)/float64(allThen-all), nil
 }
 
-// cpuTimes are the first line of /proc/stat (proc_stat(5)).
+// cpuTimes parses the first line of /proc/stat (proc_stat(5)).
 func cpuTimes() (idle, all int64, err error) {
 	b, err := os.ReadFile("/proc/stat")
 	if err != nil {
@@ -43,7 +43,7 @@ func cpuTimes() (idle, all int64, err error) {
 	if len(fields) < 9 || fields[0] != "cpu" {
 		return 0, 0, fmt.Errorf("/proc/stat begins with %q", line)
 	}
-	for i, f := range fields[1:9] { // user to steal; what guests use is in user
+	for i, f := range fields[1:9] { // user to steal; guest time is included in user
 		n, err := strconv.ParseInt(f, 10, 64)
 		if err != nil {
 			return 0, 0, fmt.Errorf("/proc/stat: %w", err)

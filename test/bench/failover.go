@@ -24,7 +24,7 @@ func (r *runner) three(ctx context.Context, backend string) (*server, error) {
 	return s, err
 }
 
-// failover kills the broker that leads a partition, again and again, and measures how
+// failover repeatedly kills the broker that leads a partition, and measures how
 // long its producer gets no acknowledgement.
 func failover(ctx context.Context, r *runner) ([]figure, error) {
 	t := table{}
@@ -154,7 +154,7 @@ func (r *runner) killPlugin(ctx context.Context, s *server, t table, backend str
 	if err := s.cluster.Node(1).AwaitTopic(ctx, topic, 3); err != nil {
 		return err
 	}
-	wait := time.NewTimer(2 * time.Second) // the load is warm
+	wait := time.NewTimer(2 * time.Second) // let the load warm up
 	defer wait.Stop()
 	select {
 	case <-wait.C:

@@ -53,7 +53,7 @@ func hop(ctx context.Context, r *runner) ([]figure, error) {
 
 // onBackend runs a backend as a single node, as a broker does, until do returns.
 func (r *runner) onBackend(ctx context.Context, backend string, do func(h *host.Host, term uint64) error) error {
-	c, err := r.cluster(1, nil) // for its directory, and its ports
+	c, err := r.cluster(1, nil) // only to get a directory and ports
 	if err != nil {
 		return err
 	}
@@ -109,13 +109,13 @@ func awaitLeader(ctx context.Context, h *host.Host) (term uint64, err error) {
 	}
 }
 
-// hops measures one at a time, then many.
+// hops measures with one proposal in flight, then with many.
 func (r *runner) hops(ctx context.Context, h *host.Host, term uint64, t table, backend string) error {
 	var sequence atomic.Uint64
 	once := func() error {
 		result := h.Propose(ctx, consensus.Proposal{Group: consensus.Metadata, Term: term + 1000, Sequence: sequence.Add(1), Data: make([]byte, hopBytes)})
 		if result.Outcome != consensus.Rejected || !errors.Is(result.Err, consensus.ErrTermMismatch) {
-			return fmt.Errorf("a proposal of another term was %v: %w", result.Outcome, result.Err)
+			return fmt.Errorf("a proposal from another term was %v: %w", result.Outcome, result.Err)
 		}
 		return nil
 	}
@@ -173,7 +173,7 @@ func commit(ctx context.Context, r *runner) ([]figure, error) {
 			} `json:"cases"`
 		}
 		if err := json.Unmarshal(out, &report); err != nil {
-			return fmt.Errorf("the report of the kit: %w", err)
+			return fmt.Errorf("decode the kit's report: %w", err)
 		}
 		for _, c := range report.Cases {
 			_, replicas, _ := strings.Cut(c.Name, ", ") // one replica, three replicas

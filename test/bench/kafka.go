@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// The variants that are Apache Kafka: as it is out of the box, and with an fsync
+// The Apache Kafka variants: with its defaults, and with an fsync
 // before every acknowledgement.
 const (
 	kafkaOS     = "kafka"
@@ -100,7 +100,7 @@ log.initial.task.delay.ms=200
 	if err != nil {
 		return 0, err
 	}
-	defer log.Close() // the child has its own
+	defer log.Close() // the child has its own descriptor
 	// The heap and collector settings are those of kafka-server-start.sh.
 	cmd := exec.Command("java", "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
 		"-cp", r.kafka, "kafka.Kafka", file)

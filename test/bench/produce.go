@@ -21,7 +21,7 @@ const checkpointed = 8 * time.Second
 func (r *runner) throughputArgs(partitions, recordBytes int, more ...string) []string {
 	batch, warmup := "64KiB", r.warmup()
 	if partitions >= 1000 {
-		batch = strconv.Itoa(recordBytes) // a record of each partition: the spread at its worst
+		batch = strconv.Itoa(recordBytes) // one record per partition, the worst case
 		warmup = checkpointed
 	}
 	return append([]string{
@@ -136,7 +136,7 @@ func produceMade(ctx context.Context, r *runner) ([]figure, error) {
 	return out, nil
 }
 
-// line is a variant's throughput in a few words.
+// line summarizes a variant's throughput and CPU cost.
 func (t table) line(variant string) string {
 	return fmt.Sprintf("%s, %s CPU-s/GB", t[variant]["MB/s"].seen("%.0f MB/s"), t[variant]["CPU-s/GB"].seen("%.2f"))
 }

@@ -16,9 +16,9 @@ import (
 // figure is one line of the table.
 type figure struct {
 	Name  string `json:"figure"`
-	Reach string `json:"reach,omitempty"` // in words; empty: only shown
+	Reach string `json:"reach,omitempty"` // the target in words, or empty
 	Seen  string `json:"seen"`
-	// Reached is nil if there is nothing to reach.
+	// Reached is nil if there is no target.
 	Reached *bool `json:"reached,omitempty"`
 	Samples table `json:"samples,omitempty"`
 }
@@ -37,7 +37,7 @@ type group struct {
 	Row     string    `json:"row"`
 	Form    string    `json:"form"`
 	Time    time.Time `json:"time"`
-	Busy    float64   `json:"busy"` // how much of the CPUs others used before, from 0 to 1
+	Busy    float64   `json:"busy"` // CPU share of other programs before the row ran, from 0 to 1
 	Figures []figure  `json:"figures"`
 }
 

@@ -52,7 +52,7 @@ func TestReport(t *testing.T) {
 	add(late, 0.5, judged("late", "<= 1", "2", false, nil))
 	add(early, 0, shown("early", "old", nil))
 	add(early, 0, judged("early", ">= 1", "3 ±1 %", true, table{"a": {"s": {1, 2}}}))
-	rep := add(rows[1], 0) // saw nothing, changes nothing
+	rep := add(rows[1], 0) // an empty result leaves the report unchanged
 	var b strings.Builder
 	if err := rep.print(&b); err != nil {
 		t.Fatal(err)
@@ -73,7 +73,7 @@ func TestReport(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := again.Rows[0].Figures[0].Samples["a"]["s"]; len(got) != 2 || got[1] != 2 {
-		t.Errorf("samples %v are not those that were added", got)
+		t.Errorf("got samples %v, want the ones that were added", got)
 	}
 }
 

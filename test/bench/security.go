@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// The variants of the security row. Encryption is apart because its cost is per byte, while that
-// of users and ACLs is per request.
+// The variants of the security row. Encryption is separate because it costs per byte, while users
+// and ACLs cost per request.
 const (
 	unsecured = "open"
 	withUsers = "SCRAM and ACLs"
@@ -28,7 +28,7 @@ var securityLoads = []struct{ name, partitions, batch string }{
 	{"one record per request", "1", "1000"},
 }
 
-// securityCost measures what authentication and authorization take from a producer that is not
+// securityCost measures what authentication and authorization cost a producer that is not
 // a super user.
 func securityCost(ctx context.Context, r *runner) ([]figure, error) {
 	t := table{}
@@ -75,7 +75,7 @@ func (r *runner) produceSecurely(ctx context.Context, t table, variant string) e
 	return nil
 }
 
-// startSecured starts a node as the variant asks, and returns the producer's flags.
+// startSecured starts a node configured for the variant, and returns the producer's flags.
 func startSecured(ctx context.Context, c *lab.Cluster, variant string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

@@ -67,7 +67,7 @@ func (r *runner) startOnce(ctx context.Context, t table) error {
 		return err
 	}
 	begun := time.Now()
-	var got bench.ProduceResult // makes the topic; a record into each partition
+	var got bench.ProduceResult // the load creates the topic and writes a record to each partition
 	s := &server{bootstrap: c.Bootstrap(), cluster: c}
 	if err := r.load(ctx, s, &got, "produce", "many", "-p", strconv.Itoa(manyPartitions), "-r", "1", "-n", strconv.Itoa(manyPartitions), "--record-size", "100", "--batch-size", "100"); err != nil {
 		return err
@@ -231,7 +231,7 @@ func (r *runner) recoverOnce(ctx context.Context, t table, mode string, cold boo
 	t.add(variant, "s", time.Since(begun).Seconds())
 	t.add(variant, "GB", float64(bytes)/1e9)
 	fmt.Fprintf(r.log, "recovery %s: %.2f s, %.2f GB\n", variant, time.Since(begun).Seconds(), float64(bytes)/1e9)
-	var got bench.ProduceResult // it works again
+	var got bench.ProduceResult // check that the node accepts records again
 	s.pids = pidsOf(s.cluster)
 	return r.load(ctx, s, &got, "produce", "load", "-n", "12", "--record-size", "1000", "--batch-size", "1000")
 }
@@ -272,7 +272,7 @@ func evict(dir string) error {
 			return err
 		}
 		defer f.Close()
-		if err := f.Sync(); err != nil { // what is dirty cannot be evicted
+		if err := f.Sync(); err != nil { // dirty pages cannot be evicted
 			return err
 		}
 		return unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)

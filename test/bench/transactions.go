@@ -21,14 +21,14 @@ const (
 )
 
 const (
-	// commitInterval is that of Kafka Streams with exactly_once_v2.
+	// commitInterval is the default of Kafka Streams with exactly_once_v2.
 	commitInterval = 100 * time.Millisecond
 	txnProducers   = 4
 	txnRecordBytes = 1000
 )
 
 // transactions compares transactional with idempotent producers on three nodes with a mode of
-// wal.sync, and on Apache Kafka with the same durability if there is one.
+// wal.sync, and on Apache Kafka with the same durability if it is available.
 func transactions(mode string) func(context.Context, *runner) ([]figure, error) {
 	return func(ctx context.Context, r *runner) (out []figure, err error) {
 		variants := []string{mode}
