@@ -1,6 +1,7 @@
 package hashicorpraft
 
 import (
+	"errors"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -18,8 +19,7 @@ func (g *group) LoopAge() (loop, sync time.Duration) {
 
 func (g *group) turned() { g.lastTurn.Store(time.Now().UnixNano()) }
 
-// pulse probes the library's main loop periodically. The loop itself refuses an empty
-// bootstrap in every state, without side effects; cheaper calls bypass the loop.
+// pulse probes the library's main loop periodically.
 func (g *group) pulse() {
 	every := time.NewTicker(max(g.b.cfg.Timing.Heartbeat, 10*time.Millisecond))
 	defer every.Stop()
@@ -29,8 +29,14 @@ func (g *group) pulse() {
 		case <-g.stopWatch:
 			return
 		}
-		if err := g.raft.BootstrapCluster(raft.Configuration{}).Error(); err != raft.ErrRaftShutdown { //nolint:errorlint // the library never wraps it
-			g.turned()
-		}
+		g.probeLoop()
+	}
+}
+
+// probeLoop returns when the library's main loop has finished its current task. The loop itself
+// refuses an empty bootstrap in every state, without side effects; cheaper calls bypass the loop.
+func (g *group) probeLoop() {
+	if err := g.raft.BootstrapCluster(raft.Configuration{}).Error(); !errors.Is(err, raft.ErrRaftShutdown) {
+		g.turned()
 	}
 }

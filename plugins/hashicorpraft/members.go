@@ -155,21 +155,34 @@ func (g *group) plan(current configuration, expect uint64, changes []consensus.C
 	}
 	address := raft.ServerAddress(member.Address)
 	return func(timeout time.Duration) raft.IndexFuture {
-		switch {
-		case op == consensus.AddLearner:
+		switch op {
+		case consensus.AddLearner:
 			return g.raft.AddNonvoter(serverID(member.ReplicaID, member.BrokerID), address, expect, timeout)
-		case op == consensus.Promote:
+		case consensus.Promote:
 			return g.raft.AddVoter(server.ID, server.Address, expect, timeout)
-		case op == consensus.Demote:
+		case consensus.Demote:
 			return g.raft.DemoteVoter(server.ID, expect, timeout)
-		case op == consensus.Remove:
+		case consensus.Remove:
 			return g.raft.RemoveServer(server.ID, expect, timeout)
-		case server.Suffrage == raft.Voter: // a new address
-			return g.raft.AddVoter(server.ID, address, expect, timeout)
 		default:
-			return g.raft.AddNonvoter(server.ID, address, expect, timeout)
+			return g.move(server, address, expect, timeout)
 		}
 	}, nil
+}
+
+// move asks the library to change a member's address.
+func (g *group) move(server raft.Server, to raft.ServerAddress, expect uint64, timeout time.Duration) (f raft.IndexFuture) {
+	add := g.raft.AddNonvoter
+	if server.Suffrage == raft.Voter {
+		add = g.raft.AddVoter
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), min(timeout, rpcTimeout(g.b.cfg.Timing)))
+	defer cancel()
+	g.transport.gate.hold(ctx, server.ID, func() {
+		f = add(server.ID, to, expect, timeout) // returns when the main loop has received the change
+		g.probeLoop()
+	})
+	return f
 }
 
 // checkChange refuses an invalid change, which the library would ignore or reinterpret.

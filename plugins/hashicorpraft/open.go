@@ -107,7 +107,7 @@ func (g *group) launch() error {
 	log := logger{to: slog.Default().With("component", "raft", "consensus_group", uint64(g.spec.ID))}
 	book := g.addresses()
 	layer := g.b.streams.open(book.owner, g.suspect)
-	g.transport = &transport{peers: g.peers, layer: layer, NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+	g.transport = &transport{peers: g.peers, layer: layer, gate: newResponseGate(), NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		ServerAddressProvider: book, Logger: log, Stream: layer, MaxPool: maxPool,
 		Timeout: rpcTimeout(g.b.cfg.Timing), MsgpackUseNewTimeFormat: true,
 	})}

@@ -9,11 +9,12 @@ import (
 // AppendEntriesPipeline implements raft.Transport. The library uses one for a
 // peer that keeps up.
 func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
+	t.gate.idle(handler{peer: id})
 	inner, err := t.NetworkTransport.AppendEntriesPipeline(id, target)
 	if err != nil {
 		return nil, err
 	}
-	p := &pipeline{AppendPipeline: inner, id: id, peers: t.peers, answers: make(chan raft.AppendFuture), closed: make(chan struct{})}
+	p := &pipeline{AppendPipeline: inner, id: id, peers: t.peers, gate: t.gate, answers: make(chan raft.AppendFuture), closed: make(chan struct{})}
 	t.peers.setState(id, stateReplicate)
 	go p.relay()
 	return p, nil
@@ -31,6 +32,7 @@ type pipeline struct {
 	raft.AppendPipeline
 	id      raft.ServerID
 	peers   *peers
+	gate    *responseGate
 	answers chan raft.AppendFuture
 	once    sync.Once
 	closed  chan struct{} // closed by the sender
@@ -46,7 +48,7 @@ func (p *pipeline) relay() {
 				p.peers.matched(p.id, f.Request())
 			}
 			select {
-			case p.answers <- f:
+			case p.answers <- gatedResponse{AppendFuture: f, gate: p.gate, peer: p.id}:
 			case <-p.closed:
 				return
 			}
@@ -66,13 +68,19 @@ func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.answers }
 // AppendEntries implements raft.AppendPipeline.
 func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	clampCommit(req)
-	return p.AppendPipeline.AppendEntries(req, resp)
+	f, err := p.AppendPipeline.AppendEntries(req, resp)
+	if err != nil { // the library logs the peer
+		p.gate.pass(handler{peer: p.id})
+	}
+	return f, err
 }
 
 // Close implements raft.AppendPipeline.
 func (p *pipeline) Close() error {
 	p.once.Do(func() {
 		close(p.closed)
+		p.gate.idle(handler{peer: p.id})
+		p.gate.idle(handler{peer: p.id, pipelined: true})
 		p.peers.setState(p.id, stateProbe)
 	})
 	return p.AppendPipeline.Close()

@@ -16,6 +16,7 @@ type transport struct {
 	*raft.NetworkTransport
 	layer *layer
 	peers *peers
+	gate  *responseGate
 }
 
 // rpcTimeout is how long a peer has to respond.
@@ -29,10 +30,17 @@ var (
 
 // AppendEntries implements raft.Transport. The library also uses it for heartbeats.
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	heartbeat := req.PrevLogEntry == 0 && len(req.Entries) == 0 // sent by another goroutine
+	if !heartbeat {
+		t.gate.idle(handler{peer: id})
+	}
 	clampCommit(req)
 	round := t.peers.round.Load() // read before sending; see group.confirm
 	err := t.NetworkTransport.AppendEntries(id, target, req, resp)
 	t.peers.appended(id, round, req, resp, err)
+	if !heartbeat && err == nil && readsPeer(req, resp) {
+		t.gate.pass(handler{peer: id})
+	}
 	return err
 }
 
@@ -75,8 +83,12 @@ func hungUp(err error) bool {
 
 // InstallSnapshot implements raft.Transport.
 func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	t.gate.idle(handler{peer: id})
 	t.peers.setState(id, stateSnapshot)
 	err := t.NetworkTransport.InstallSnapshot(id, target, req, resp, data)
 	t.peers.snapshotSent(id, err == nil && resp.Success)
+	if err == nil && resp.Term > req.Term {
+		t.gate.pass(handler{peer: id})
+	}
 	return err
 }
