@@ -20,7 +20,7 @@ const leftFree = 512 << 20
 
 // fillMemory fills free memory with page cache.
 func (r *runner) fillMemory() error {
-	if r.noBallast {
+	if r.noBallast || reclaimsIdlePages() {
 		return nil
 	}
 	free, err := memFree()
@@ -41,6 +41,13 @@ func (r *runner) fillMemory() error {
 		fmt.Fprintf(r.log, "the page cache cannot be filled: %d MB free before, %d MB after\n", free>>20, after>>20)
 	}
 	return nil
+}
+
+// reclaimsIdlePages reports whether the kernel's DAMON is running. It would free the ballast within seconds,
+// and stall the disk during a turn.
+func reclaimsIdlePages() bool {
+	state, err := os.ReadFile("/sys/kernel/mm/damon/admin/kdamonds/0/state")
+	return err == nil && strings.TrimSpace(string(state)) == "on"
 }
 
 // readHoles creates a sparse file and reads it into the page cache.

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -113,11 +112,7 @@ func (c *contest) warm(ctx context.Context, h heat, variant string, nodes int) e
 	return nil
 }
 
-// settleTime separates a turn from the deletion of the previous topic. A virtual machine returns freed
-// page cache to its host two seconds later, which can stall the disk and sends no signal to wait for.
-const settleTime = 3 * time.Second
-
-// take runs one turn. It starts on an idle disk, so that no server pays for another's dirty pages.
+// take runs one turn.
 func (c *contest) take(ctx context.Context, h heat, variant string, warmup bool) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -127,13 +122,7 @@ func (c *contest) take(ctx context.Context, h heat, variant string, warmup bool)
 		return err
 	}
 	if !warmup {
-		syscall.Sync()
-		select {
-		case <-time.After(settleTime):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-		if err := c.r.fillMemory(); err != nil {
+		if err := errors.Join(c.r.fillMemory(), c.r.settle(ctx)); err != nil {
 			return err
 		}
 	}

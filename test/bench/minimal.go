@@ -43,7 +43,7 @@ func (r *runner) startMinimal(ctx context.Context) (*server, error) {
 
 // serveMinimal prints its address and serves until ctx ends.
 func serveMinimal(ctx context.Context, dir string, stdout io.Writer) error {
-	f, err := os.OpenFile(filepath.Join(dir, minimalFile), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	f, err := os.OpenFile(filepath.Join(dir, minimalFile), os.O_WRONLY|os.O_CREATE, 0o644)
 	if err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func serveMinimal(ctx context.Context, dir string, stdout io.Writer) error {
 		return err
 	}
 	var mu sync.Mutex
-	out := bufio.NewWriterSize(f, floorPiece)
+	out := bufio.NewWriterSize(&wrappingFile{file: f}, floorPiece)
 	sink.Store = func(batches []byte) error {
 		for b, err := range record.Split(batches) {
 			if err != nil || !b.CheckCRC() {
@@ -67,4 +67,19 @@ func serveMinimal(ctx context.Context, dir string, stdout io.Writer) error {
 	}
 	fmt.Fprintln(stdout, sink.Addr())
 	return sink.Run(ctx)
+}
+
+// wrapBytes gives the minimal broker as much page cache as Quorate uses for a burst.
+const wrapBytes = 256 << 20
+
+// wrappingFile overwrites its file from the start after every wrapBytes.
+type wrappingFile struct {
+	file    *os.File
+	written int64
+}
+
+func (w *wrappingFile) Write(p []byte) (int, error) {
+	n, err := w.file.WriteAt(p, w.written%wrapBytes)
+	w.written += int64(n)
+	return n, err
 }
