@@ -35,6 +35,12 @@ func (j *journal) wantWriteBack() {
 	}
 }
 
+func (j *journal) noteRead(offset int64) {
+	if j.participant != nil {
+		j.participant.NoteRead(offset)
+	}
+}
+
 func (j *journal) barrier() error {
 	if j.participant == nil {
 		return nil

@@ -33,6 +33,7 @@ func (l *Log) Read(from, upTo int64, maxBytes int, minOne bool) ([]byte, error) 
 
 // AppendRead is like Read, but appends to dst. maxBytes excludes the bytes already in dst.
 func (l *Log) AppendRead(dst []byte, from, upTo int64, maxBytes int, minOne bool) ([]byte, error) {
+	l.journal.noteRead(from)
 	var b []byte
 	err := l.reader.stable(func(v *view) (err error) {
 		end := l.pub.end.Load()

@@ -134,12 +134,14 @@ func (r *recovery) finish(onDurable func()) (*Log, error) {
 	if l.journal.participant == nil {
 		return l, nil
 	}
+	active := r.pub.view.Load().active()
+	active.writtenBack = active.wholeUnits()
 	hooks := wal.Hooks{
 		Committed:  l.pub.raiseDurable,
 		OnDurable:  onDurable,
 		Fail:       l.health.failWith,
 		Checkpoint: l.checkpoint,
-		WriteBack:  func() (int64, error) { return l.pub.view.Load().active().startWriteBack() },
+		WriteBack:  l.pub.startWriteBack,
 		Bypassed:   func(offset int64) bool { return !l.journal.active() && offset < l.End() },
 	}
 	if err := l.journal.participant.Attach(hooks, l.pub.point()); err != nil {

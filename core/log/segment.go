@@ -190,6 +190,7 @@ func (s *segment) truncated(size, end int64) (*segment, error) {
 		offsets: s.offsets.truncated(offsets), times: s.times.truncated(times), txns: txns,
 	}
 	c.size.Store(size)
+	c.writtenBack = c.wholeUnits()
 	c.trusted.Store(min(s.trusted.Load(), size))
 	c.indexDamaged.Store(s.indexDamaged.Load())
 	c.maxTime.Store(record.NoTimestamp)

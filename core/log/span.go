@@ -71,6 +71,7 @@ func (s *Span) Release() {
 // Span is like Read, but returns the location of the batches instead of a copy, or nil if there are
 // none. The caller must release it.
 func (l *Log) Span(from, upTo int64, maxBytes int, minOne bool) (*Span, error) {
+	l.journal.noteRead(from)
 	var found *Span
 	err := l.reader.stable(func(v *view) error {
 		if found != nil {

@@ -95,15 +95,18 @@ func (w *writer) captureTail() (tail, error) {
 // file rather than in its buffer, and no append dirties it again.
 const writeBackBytes = 2 * filecache.MaxTail
 
-// startWriteBack asks the kernel to start writing the segment's new bytes, if there are enough. Only
-// the committer's write-back goroutine calls it.
-func (s *segment) startWriteBack() (bytes int64, err error) {
-	to := s.size.Load() &^ (writeBackBytes - 1)
-	from := s.writtenBack
-	if to-from < writeBackBytes {
-		return 0, nil
+// startWriteBack asks the kernel to start writing the active segment's new bytes, if there are enough.
+// Only the committer's write-back goroutine calls it.
+func (p *published) startWriteBack() (wal.Extent, error) {
+	s := p.view.Load().active()
+	from, to := s.writtenBack, s.wholeUnits()
+	if to == from {
+		return wal.Extent{}, nil
 	}
 	s.writtenBack = to
-	bytes = to - from
-	return bytes, s.file.StartWrite(from, bytes)
+	e := wal.Extent{File: s.name, Position: from, Bytes: to - from, End: p.end.Load()}
+	return e, s.file.StartWrite(e.Position, e.Bytes)
 }
+
+// wholeUnits returns the segment's size, rounded down to a multiple of writeBackBytes.
+func (s *segment) wholeUnits() int64 { return s.size.Load() &^ (writeBackBytes - 1) }

@@ -201,6 +201,10 @@ var Brokers = []Setting{
 		Name: "wal.size.bytes", Type: Long, Default: "1073741824", valid: atLeast(2 << 20),
 		Doc: "Size that the commit log grows to under load. It bounds what is replayed after a crash, and holds at least two files.",
 	},
+	{
+		Name: "log.burst.cache.bytes", Type: Long, Default: "268435456", valid: atLeast(0),
+		Doc: "While the node writes more than this in five seconds, older records leave the page cache, except in partitions with a lagging reader; 0: no limit.",
+	},
 
 	{
 		Name: "offsets.topic.num.partitions", Type: Int, Default: "50", valid: within{1, 1000},

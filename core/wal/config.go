@@ -29,6 +29,9 @@ type CommitConfig struct {
 	SyncIntervalBytes int64
 	// QueueBytes limits the bytes waiting for the disk; further appends block. Default 32 MiB.
 	QueueBytes int64
+	// BurstCacheBytes is how much of a burst of appends stays in the page cache; 0 means no limit.
+	// Default 256 MiB.
+	BurstCacheBytes int64
 	// CheckpointInterval is the shortest time between two checkpoints, unless half of
 	// SizeBytes is used. Default 5 s. Kafka: log.flush.offset.checkpoint.interval.ms.
 	CheckpointInterval time.Duration
@@ -55,6 +58,7 @@ func DefaultCommitConfig() CommitConfig {
 		SyncInterval:       100 * time.Millisecond,
 		SyncIntervalBytes:  16 << 20,
 		QueueBytes:         32 << 20,
+		BurstCacheBytes:    256 << 20,
 		CheckpointInterval: 5 * time.Second,
 		FlushInterval:      15 * time.Second,
 		SyncParallel:       8,

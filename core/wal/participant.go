@@ -29,7 +29,7 @@ type Hooks struct {
 	// Checkpoint syncs the log's own files and calls SetPoint. Any error but ErrClosed is permanent.
 	Checkpoint func() error
 	// WriteBack starts writing recently appended bytes to disk, without waiting for them.
-	WriteBack func() (bytes int64, err error)
+	WriteBack func() (Extent, error)
 	// Bypassed reports whether the log bypasses the commit log and has records at or after offset. It
 	// runs under the committer's mutex and must not block.
 	Bypassed func(offset int64) bool
@@ -42,6 +42,7 @@ type Participant struct {
 	dir   string
 
 	writingBack atomic.Bool // in the write-back queue
+	readers     readerLag
 
 	// Guarded by c.mu.
 	hooks      Hooks  // set once, by Attach

@@ -76,7 +76,7 @@ func withMember(t *testing.T, f func(*testing.T, *member), opts ...CommitOption)
 			OnDurable:  func() { m.notified.Add(1) },
 			Fail:       func(error) {},
 			Checkpoint: func() error { m.synced.Add(1); return nil },
-			WriteBack:  func() (int64, error) { m.writtenBack.Add(1); return drainBytes / 2, nil },
+			WriteBack:  func() (Extent, error) { m.writtenBack.Add(1); return Extent{Bytes: drainBytes / 2}, nil },
 			Bypassed:   func(int64) bool { return m.bypassed.Load() },
 		}, NoPoint))
 		f(t, m)

@@ -46,6 +46,7 @@ func (q *writeBackQueue) take(spare []*Participant) (logs []*Participant) {
 func (c *Committer) runWriteBack(ctx context.Context) {
 	var logs []*Participant
 	var undrained int64
+	cache := burstCache{limit: c.cfg.BurstCacheBytes}
 	for supported := true; ; {
 		select {
 		case <-ctx.Done():
@@ -55,9 +56,13 @@ func (c *Committer) runWriteBack(ctx context.Context) {
 		logs = c.writeBack.take(logs)
 		for i := 0; supported && i < len(logs); i++ {
 			logs[i].writingBack.Store(false)
-			n, err := logs[i].hooks.WriteBack()
-			if undrained += n; err == nil && undrained >= drainBytes {
+			written, err := logs[i].hooks.WriteBack()
+			if undrained += written.Bytes; err == nil && undrained >= drainBytes {
 				undrained, err = 0, c.drainDevice()
+			}
+			if err == nil {
+				cache.add(written, &logs[i].readers)
+				err = c.evict(&cache)
 			}
 			switch {
 			case errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EINVAL):
@@ -69,6 +74,16 @@ func (c *Committer) runWriteBack(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// evict removes the extents that cache has chosen from the page cache.
+func (c *Committer) evict(cache *burstCache) error {
+	for e, ok := cache.nextEviction(); ok; e, ok = cache.nextEviction() {
+		if err := c.fsys.Evict(e.File, e.Position, e.Bytes); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // drainBytes is how much is written back between two calls of drainDevice.

@@ -68,6 +68,20 @@ func (OS) ReadDir(dir string) ([]string, error) {
 // SyncDir implements FS.
 func (OS) SyncDir(dir string) error { return datadir.Sync(dir) }
 
+// Evict implements FS. The kernel reports a failed write once per open file, so Evict opens its own.
+func (OS) Evict(name string, off, n int64) error {
+	opened, err := open(name, os.O_RDONLY)
+	if err != nil {
+		return nil //nolint:nilerr // the file is gone, or no descriptor is free; its pages are left to the kernel
+	}
+	f := osFile{opened}
+	err = f.control("sync_file_range", func(fd int) error { return unix.SyncFileRange(fd, off, n, unix.SYNC_FILE_RANGE_WAIT_BEFORE) })
+	if err == nil {
+		err = f.Forget(off, n)
+	}
+	return errors.Join(err, f.Close())
+}
+
 // Free implements FS.
 func (OS) Free(dir string) (int64, error) {
 	var s unix.Statfs_t

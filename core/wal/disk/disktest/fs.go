@@ -317,5 +317,8 @@ func (m *FS) Lock(dir string) (io.Closer, error) {
 	return io.NopCloser(nil), nil
 }
 
+// Evict implements disk.FS. Dropping pages that match the disk has no visible effect.
+func (*FS) Evict(string, int64, int64) error { return nil }
+
 // Free implements disk.FS. The space is unlimited.
 func (*FS) Free(string) (int64, error) { return 1 << 60, nil }
