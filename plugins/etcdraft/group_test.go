@@ -46,3 +46,20 @@ func TestGroupsShareLogAndConnections(t *testing.T) {
 		t.Errorf("recover a destroyed group: got %v, want ErrDataIncompatible", err)
 	}
 }
+
+// A caller may read or snapshot an entry as soon as it learns that the entry is committed.
+func TestOutcomeFollowsTheCommitIndex(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, "", nil)
+	c.openAll()
+	_, l := c.leader(c.groups)
+	g := c.groups[0]
+	answered := make(chan struct{})
+	g.Propose(l.Term, []byte("x"), func(r consensus.Result) {
+		defer close(answered)
+		if commit := g.Status().CommitIndex; r.Outcome != consensus.Committed || commit < r.Index {
+			t.Errorf("got %+v at commit index %d, want a committed entry at or below it", r, commit)
+		}
+	})
+	<-answered
+}

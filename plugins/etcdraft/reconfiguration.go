@@ -43,7 +43,6 @@ func (r *reconfiguration) apply(n *node, e *raftpb.Entry, into proto.Message, cc
 	n.link.setConfig(next)
 	r.jointUntil = time.Now().Add(2 * n.timing.election)
 	n.log.Info("membership", "index", next.Index, "voters", next.Voters, "learners", next.Learners, "joint", next.joint())
-	r.finish(e, next)
 	n.handOver(led)
 }
 
@@ -63,13 +62,13 @@ func (r *reconfiguration) withoutGuest(n *node, cc *raftpb.ConfChangeV2, cs *raf
 
 // finish answers ChangeMembers once its change is made and no joint
 // configuration is left.
-func (r *reconfiguration) finish(e *raftpb.Entry, now config) {
+func (r *reconfiguration) finish(n *node, e *raftpb.Entry) {
 	c := r.pending
 	if c == nil {
 		return
 	}
 	c.applied = c.applied || (e.GetIndex() == c.index && e.GetTerm() == c.term)
-	if c.applied && !now.joint() {
+	if now := n.history.at(e.GetIndex()); c.applied && !now.joint() {
 		c.done <- memberChangeResult{membership: now.membership()}
 		r.pending = nil
 	}

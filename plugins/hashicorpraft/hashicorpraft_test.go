@@ -116,3 +116,17 @@ func TestValidateNamesEveryProblem(t *testing.T) {
 		t.Fatalf("got problems with %q, want %q", got, want)
 	}
 }
+
+// A caller may read or snapshot an entry as soon as it learns that the entry is committed.
+func TestOutcomeFollowsTheCommitIndex(t *testing.T) {
+	t.Parallel()
+	n, l := bootstrap(t, 1).leader()
+	answered := make(chan struct{})
+	n.group.Propose(l.Term, consensus.Envelope{ExpectedTerm: l.Term, Sequence: 1}.Append(nil), func(r consensus.Result) {
+		defer close(answered)
+		if commit, _ := n.group.commit.Get(); r.Outcome != consensus.Committed || commit < r.Index {
+			t.Errorf("got %+v at commit index %d, want a committed entry at or below it", r, commit)
+		}
+	})
+	<-answered
+}
