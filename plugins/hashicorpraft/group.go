@@ -28,7 +28,7 @@ const (
 
 // group is the backend's only replicated log.
 //
-// It runs five goroutines in addition to the library's: watch publishes leadership, pulse probes
+// It runs five goroutines besides the library's and the transport's: watch publishes leadership, pulse probes
 // the library's main loop, replaceDeadLeaders reacts to a dead leader, and the proposer's submit and
 // complete forward and answer proposals.
 type group struct {

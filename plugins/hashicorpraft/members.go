@@ -176,10 +176,13 @@ func (g *group) move(server raft.Server, to raft.ServerAddress, expect uint64, t
 	if server.Suffrage == raft.Voter {
 		add = g.raft.AddVoter
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), min(timeout, rpcTimeout(g.b.cfg.Timing)))
+	deadline := time.Now().Add(timeout)
+	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
+	expiry := time.AfterFunc(min(timeout, rpcTimeout(g.b.cfg.Timing)), cancel)
 	g.transport.gate.hold(ctx, server.ID, func() {
-		f = add(server.ID, to, expect, timeout) // returns when the main loop has received the change
+		f = add(server.ID, to, expect, max(time.Until(deadline), time.Millisecond))
+		expiry.Stop() // the main loop has the change, and now waits only for the disk
 		g.probeLoop()
 	})
 	return f

@@ -107,10 +107,11 @@ func (g *group) launch() error {
 	log := logger{to: slog.Default().With("component", "raft", "consensus_group", uint64(g.spec.ID))}
 	book := g.addresses()
 	layer := g.b.streams.open(book.owner, g.suspect)
-	g.transport = &transport{peers: g.peers, layer: layer, gate: newResponseGate(), NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		ServerAddressProvider: book, Logger: log, Stream: layer, MaxPool: maxPool,
 		Timeout: rpcTimeout(g.b.cfg.Timing), MsgpackUseNewTimeFormat: true,
-	})}
+	})
+	g.transport = newTransport(network, g.self, layer, g.peers)
 	cfg := raftConfig(g.b.cfg, g.b.options)
 	cfg.Logger = log
 	r, err := raft.NewRaft(cfg, counter{g.advance}, g.store, g.store, g.snapshots, g.transport)
@@ -118,6 +119,7 @@ func (g *group) launch() error {
 		return fmt.Errorf("start raft: %w", errors.Join(err, g.transport.Close()))
 	}
 	g.raft, g.timing = r, r.ReloadableConfig()
+	g.transport.inbox.raft.Store(r)
 	r.RegisterObserver(raft.NewObserver(g.observed, false, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
 		case raft.RaftState, raft.LeaderObservation:

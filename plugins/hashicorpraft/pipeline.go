@@ -67,6 +67,7 @@ func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.answers }
 
 // AppendEntries implements raft.AppendPipeline.
 func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	p.gate.idle(handler{peer: p.id}) // an earlier term's handler may have exited while busy
 	clampCommit(req)
 	f, err := p.AppendPipeline.AppendEntries(req, resp)
 	if err != nil { // the library logs the peer

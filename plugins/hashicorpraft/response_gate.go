@@ -9,7 +9,7 @@ import (
 
 // responseGate works around a data race in the library (v1.8.0, hashicorp/raft#681). A leader
 // overwrites its record of a peer when the address changes, and the goroutines that handle the
-// peer's responses read that record without its lock. The gate holds them back meanwhile.
+// peer's responses read that record without its lock. The gate delays them until the change is applied.
 //
 // The library does not report when it has handled a response, so a handler counts as busy until
 // it next calls the transport.

@@ -17,7 +17,18 @@ type transport struct {
 	layer *layer
 	peers *peers
 	gate  *responseGate
+	inbox *inbox
 }
+
+func newTransport(network *raft.NetworkTransport, self raft.ServerID, l *layer, p *peers) *transport {
+	return &transport{NetworkTransport: network, layer: l, peers: p, gate: newResponseGate(), inbox: newInbox(network, self, l.closed)}
+}
+
+// Consumer implements raft.Transport.
+func (t *transport) Consumer() <-chan raft.RPC { return t.inbox.requests }
+
+// SetHeartbeatHandler implements raft.Transport. It discards the library's handler; see inbox.
+func (*transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
 // rpcTimeout is how long a peer has to respond.
 func rpcTimeout(t consensus.Timing) time.Duration { return max(2*time.Second, 4*t.ElectionTimeout) }
