@@ -29,7 +29,7 @@ type CommitConfig struct {
 	SyncIntervalBytes int64
 	// QueueBytes limits the bytes waiting for the disk; further appends block. Default 32 MiB.
 	QueueBytes int64
-	// BurstCacheBytes is how much of a burst of appends stays in the page cache; 0 means no limit.
+	// BurstCacheBytes is how much of a burst of appends stays in the page cache; 0 disables eviction.
 	// Default 256 MiB.
 	BurstCacheBytes int64
 	// CheckpointInterval is the shortest time between two checkpoints, unless half of

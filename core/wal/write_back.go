@@ -76,9 +76,10 @@ func (c *Committer) runWriteBack(ctx context.Context) {
 	}
 }
 
-// evict removes the extents that cache has chosen from the page cache.
+// evict removes the extents that cache has chosen from the page cache. After a failure the cache may
+// hold their only copy.
 func (c *Committer) evict(cache *burstCache) error {
-	for e, ok := cache.nextEviction(); ok; e, ok = cache.nextEviction() {
+	for e, ok := cache.nextEviction(); ok && c.failed() == nil; e, ok = cache.nextEviction() {
 		if err := c.fsys.Evict(e.File, e.Position, e.Bytes); err != nil {
 			return err
 		}

@@ -33,6 +33,6 @@ func TestEvictLosesNothing(t *testing.T) {
 		t.Errorf("the file differs or cannot be read: %v", err)
 	}
 	if fsys.Evict(name, -1, size) == nil {
-		t.Error("an error of the kernel was not reported")
+		t.Error("a kernel error was not reported")
 	}
 }

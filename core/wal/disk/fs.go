@@ -16,8 +16,9 @@ type FS interface {
 	RemoveAll(name string) error
 	// SyncDir makes creations, renames and removals in dir durable.
 	SyncDir(dir string) error
-	// Evict waits for the write-back of n bytes at off and, if it succeeded, drops them from the page
-	// cache. It skips a file that cannot be opened, and hides no error from File.Sync.
+	// Evict waits for the write-back of n bytes at off and drops them from the page cache. If the file
+	// has a write error that no Sync has reported, Evict returns it instead, and Sync still reports it.
+	// A file that cannot be opened is skipped.
 	Evict(name string, off, n int64) error
 	// Free returns the bytes available on the file system that holds dir.
 	Free(dir string) (int64, error)
