@@ -203,7 +203,7 @@ func (l *loader) checkPeers(c *Config) {
 	}
 }
 
-// checkOwnPorts refuses a listener whose port differs from the one that other nodes dial, unless
+// checkOwnPorts refuses a listener whose port differs from the port that other nodes dial, unless
 // the advertised address is set explicitly, which implies forwarding.
 func (l *loader) checkOwnPorts(c *Config) {
 	for _, x := range []struct{ listen, bind, peers, dialled, advertise string }{
@@ -220,7 +220,7 @@ func (l *loader) checkOwnPorts(c *Config) {
 	}
 }
 
-// checkPlaintextPeers refuses plaintext between machines unless it was asked for.
+// checkPlaintextPeers refuses plaintext between machines unless it is explicitly allowed.
 func (l *loader) checkPlaintextPeers(c *Config) {
 	for _, t := range []struct {
 		key string

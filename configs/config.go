@@ -16,8 +16,8 @@ type Config struct {
 	Kafka     Kafka      `koanf:"kafka"     doc:"Kafka's broker settings, by Kafka's names."`
 	Log       Log        `koanf:"log"       doc:"The broker's log, on stderr."`
 
-	// Origins records where the value of a key comes from: file, environment or flag. A key with its
-	// default is omitted.
+	// Origins records where the value of a key comes from: file, environment or flag. Keys left at
+	// their defaults are omitted.
 	Origins map[string]Origin `koanf:"-"`
 
 	// Warnings are for the operator, one sentence each: settings that are valid but may be
@@ -53,7 +53,7 @@ type ListenerTLS struct {
 // Enabled reports whether the listener speaks TLS.
 func (t ListenerTLS) Enabled() bool { return t.Cert != "" && t.Key != "" }
 
-// PeerTLS is the identity that this node presents to the others. Both sides are verified.
+// PeerTLS is the identity that this node presents to its peers. Both sides are verified.
 type PeerTLS struct {
 	CA          string   `koanf:"ca"           kind:"file" doc:"PEM file of the authority that signs the nodes' certificates."`
 	Cert        string   `koanf:"cert"         kind:"file" doc:"PEM file of this node's certificate."`

@@ -1,14 +1,13 @@
 // Package configs turns a config file, the environment and flags into one Config.
 //
 // Later sources override earlier ones: defaults, file (YAML), environment, flags. A key is a path
-// with slashes, such as consensus/timing/heartbeat. The names below kafka/ are Kafka's own,
-// including their dots. As an environment variable the key is
-// QUORATE_CONSENSUS__TIMING__HEARTBEAT: a double underscore for each slash, a single one for each
-// dot in Kafka's names. Variables that begin with QUORATE_ but have no double underscore are
-// ignored.
+// with slashes, such as consensus/timing/heartbeat. The names under kafka/ are Kafka's own,
+// including their dots. As an environment variable the key is QUORATE_CONSENSUS__TIMING__HEARTBEAT:
+// a double underscore for each slash, a single underscore for each dot in Kafka's names. Variables
+// that begin with QUORATE_ but have no double underscore are ignored.
 //
-// Values without quotes follow YAML 1.2's core schema, also below consensus/options: 010 is ten,
-// and yes is not a boolean. Merge keys work too.
+// Unquoted values follow YAML 1.2's core schema, including those under consensus/options: 010 is
+// ten, and yes is not a boolean. Merge keys work too.
 //
 // Load reports every problem at once, with the line and column, the variable or the flag that it
 // comes from. Explain returns the value, origin and meaning of every key. quorate.yaml, next to this

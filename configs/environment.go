@@ -49,7 +49,7 @@ func (l *loader) notAKey(name string, at Origin) {
 	}
 }
 
-// assign sets a key from a source that has text only.
+// assign sets a key from a text-only source.
 func (l *loader) assign(into layer, key, text string, at Origin, show func(string) string) {
 	text = strings.TrimSuffix(text, "\r") // docker --env-file with a Windows file
 	n := schema.find(key)

@@ -13,9 +13,9 @@ type Entry struct {
 	Meaning string `json:"meaning" yaml:"meaning"`
 }
 
-// Explain returns every key with its value, where that came from, and what it means,
-// in the order of the file. Values that were left empty and follow from others are
-// shown as they will be used. Errors are the same as for Load.
+// Explain returns every key with its value, origin and meaning, in file order.
+// Values that were left empty and are derived from other keys are shown as they will
+// be used. Errors are the same as for Load.
 func Explain(src Source) ([]Entry, error) {
 	cfg, err := Load(src)
 	if err != nil {

@@ -71,7 +71,7 @@ func (l *loader) parseFile() *yaml.Node {
 	return doc.Content[0]
 }
 
-// checkRest allows only empty documents, which templates leave, after the first.
+// checkRest rejects any document after the first unless it is empty, as templates may leave it.
 func (l *loader) checkRest(decoder *yaml.Decoder, content []byte) {
 	for {
 		var doc yaml.Node

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/core/settings"
 )
 
-// Kafka holds the settings of package settings that the sources set, and those that Quorate has
-// chosen itself, such as the replication factor. All others have their defaults.
+// Kafka holds the Kafka settings (see package settings) that a source set or that Quorate chose
+// itself, such as the replication factor. All other settings have their defaults.
 type Kafka map[string]string
 
 var kafkaType = reflect.TypeFor[Kafka]()
@@ -117,7 +117,7 @@ func (l *loader) setOf(merged Kafka) Kafka {
 	return k
 }
 
-// addKafka adds every setting, using the default for any that is unset.
+// addKafka adds every setting, using the default for any that are unset.
 func (s *leaves) addKafka(key string, k Kafka) {
 	for _, def := range settings.Brokers {
 		if !listed(def) {

@@ -27,7 +27,7 @@ func (o Origin) String() string {
 // layer maps the leaf keys that one source sets to their values.
 type layer map[string]any
 
-// loader reads the sources, one after the other, and collects their problems.
+// loader reads the sources in order and collects their problems.
 type loader struct {
 	src      Source
 	problems Problems

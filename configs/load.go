@@ -33,7 +33,7 @@ func (s Source) defaults() Config {
 	return Default()
 }
 
-// Load reads, merges and checks a configuration, and fills in what follows from other
+// Load reads, merges and checks a configuration, and fills in the values derived from other
 // keys (the peers of the backend, replication factors). Its error is *Problems.
 func Load(src Source) (Config, error) {
 	l := &loader{

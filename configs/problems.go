@@ -20,8 +20,8 @@ type Problem struct {
 	Message string
 }
 
-// Problem returns a problem with a key that was found after Load, at the place where the key or the
-// section around it was set. message does not include the key.
+// Problem returns a problem that was found after Load, positioned where the key or its enclosing
+// section was set. message does not include the key.
 func (c *Config) Problem(key, message string) Problem {
 	p := Problem{Key: key, Message: key + ": " + message}
 	at, ok := c.Origins[key]
@@ -81,7 +81,7 @@ func (p *Problems) name() string {
 	return filepath.Clean(p.File)
 }
 
-// sorted puts problems in the file first, ordered by position.
+// sorted puts the config file's problems first, ordered by position.
 func (p *Problems) sorted() *Problems {
 	slices.SortStableFunc(p.List, func(a, b Problem) int {
 		return cmp.Or(

@@ -57,7 +57,7 @@ func (c *Config) resolveConsensus() {
 }
 
 // dialledReplica is where the backend listens by default: on the host of the cluster listener, at
-// the port at which the others dial it.
+// the port that its peers dial.
 func (c *Config) dialledReplica() string {
 	host, _, err := net.SplitHostPort(c.Cluster.Bind)
 	_, port, dialledErr := net.SplitHostPort(c.Consensus.Peers[c.Node.ID])
@@ -67,7 +67,7 @@ func (c *Config) dialledReplica() string {
 	return net.JoinHostPort(host, port)
 }
 
-// advertisedReplica is where the backend of a node that joins is dialled by default: on the host of
+// advertisedReplica is where the backend of a joining node is dialled by default: on the host of
 // its cluster listener, at the port that it listens on.
 func (c *Config) advertisedReplica() string {
 	host, _, err := net.SplitHostPort(c.Cluster.Advertise)

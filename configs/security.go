@@ -86,7 +86,7 @@ func (l *loader) checkAuthSettings(c *Config) {
 	}
 }
 
-// warnOfBypasses points out ways around the users and ACLs that the file asks for.
+// warnOfBypasses points out ways to bypass the configured users and ACLs.
 func (l *loader) warnOfBypasses(c *Config) {
 	warn := func(text string) { c.Warnings = append(c.Warnings, text) }
 	authorizes := c.Kafka.Values().Bool("authorizer.enable")

@@ -15,7 +15,7 @@ func nearest(text string, candidates []string) string {
 	return best
 }
 
-// nearestKey returns the key that an unknown one was probably meant to be, or "": a
+// nearestKey returns the key that an unknown key was probably meant to be, or "": a
 // sibling with a similar name, or a key elsewhere with the same name.
 func nearestKey(key string) string {
 	at := strings.LastIndex(key, "/")

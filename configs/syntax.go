@@ -31,7 +31,7 @@ func encoding(content []byte) (at Origin, problem string) {
 
 var yamlLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?(.*)`)
 
-// syntax turns an error of the YAML parser, which has its line in the text, into a problem.
+// syntax turns a YAML parser error, whose message contains the line number, into a problem.
 func (l *loader) syntax(err error, content []byte) {
 	if line, cause := stray(content); cause != "" {
 		l.add("", Origin{File: l.src.Path, Line: line, Column: 1}, "is not YAML: "+cause)

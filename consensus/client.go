@@ -42,13 +42,13 @@ type Client interface {
 	// Status returns the group as this replica sees it.
 	Status(ctx context.Context, g GroupID) (Status, error)
 	// ChangeMembers applies changes to the membership of g that has the given config index, and returns the resulting
-	// membership. It returns once the change is committed and out of any joint configuration. Replicas other than the
-	// leader return ErrNotLeader. ErrStaleConfig means that the membership has changed since it was read,
+	// membership. It returns once the change is committed and out of any joint configuration. Any replica other than
+	// the leader returns ErrNotLeader. ErrStaleConfig means that the membership has changed since it was read,
 	// ErrConfigPending that another change is under way, ErrUnsupported that the backend does not support the change.
 	// After ErrTimeout or ErrUnavailable the change may have happened: read Members.
 	ChangeMembers(ctx context.Context, g GroupID, expectConfigIndex uint64, changes []Change) (Membership, error)
 	// TransferLeadership asks this replica, g's leader, to hand over to the given voter,
-	// or to the most up-to-date one for NoLeader. It returns once that voter leads or the
+	// or to the most up-to-date voter for NoLeader. It returns once that voter leads or the
 	// transfer has failed.
 	TransferLeadership(ctx context.Context, g GroupID, to uint64) error
 	// Metrics returns the backend's own metrics, or ErrUnsupported.

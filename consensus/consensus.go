@@ -234,7 +234,7 @@ type Description struct {
 
 // Diagnostic is one problem in a backend's options.
 type Diagnostic struct {
-	Path    string // slash-separated, below options: "log_segment_bytes"
+	Path    string // slash-separated, relative to options: "log_segment_bytes"
 	Message string
 	Warning bool // does not prevent a start
 }
@@ -370,7 +370,8 @@ type Change struct {
 // MembershipChanger is a Group whose members can change.
 type MembershipChanger interface {
 	// ChangeMembers returns once the change is committed and out of any joint
-	// configuration; ErrStaleConfig if expectConfigIndex is not the current one.
+	// configuration. It returns ErrStaleConfig if expectConfigIndex is not the current config
+	// index.
 	ChangeMembers(ctx context.Context, expectConfigIndex uint64, changes []Change) (Membership, error)
 }
 

@@ -69,13 +69,13 @@
 //
 // # Exactly once, whatever the backend
 //
-// The broker does not trust a backend to append a proposal once. Every proposal
+// The broker does not trust a backend to append a proposal only once. Every proposal
 // is wrapped in an [Envelope] {expected term, sequence, payload}, and every
 // broker admits a delivered entry only through a [Gate]: an entry counts if its
-// own term is the expected one and its sequence is the next. A proposal that is
-// appended late, twice or after a gap is void, identically on every replica.
+// own term matches the expected term and its sequence is next in order. A proposal that
+// is appended late, twice or after a gap is void, identically on every replica.
 //
-// An outcome is therefore [Committed], [Rejected] or [Unknown], and unknown is
-// resolved by watching: once an entry of a higher term has been delivered, a
+// An outcome is therefore [Committed], [Rejected] or [Unknown], and an unknown outcome
+// is resolved by watching the log: once an entry of a higher term has been delivered, a
 // proposal of the lower term that was not delivered before it never will be.
 package consensus

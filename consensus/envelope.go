@@ -43,10 +43,10 @@ func ParseEnvelope(data []byte) (Envelope, error) {
 }
 
 // Gate decides which delivered entries count. It is part of the replicated
-// state: it goes into every snapshot, and replicas that differ in it diverge.
+// state: it goes into every snapshot, and replicas whose gates differ diverge.
 type Gate struct {
 	Term     uint64 // the highest term seen in any entry, internal ones included
-	Sequence uint64 // the last one admitted in Term; 0 = none
+	Sequence uint64 // the last sequence admitted in Term; 0 = none
 }
 
 // Admit takes the next entry in log order and returns its payload if it counts.
@@ -74,7 +74,7 @@ func (g *Gate) Admit(e Entry) (payload []byte, ok bool, err error) {
 }
 
 // Resolve returns the outcome of the proposal (term, sequence) as of the gate's position:
-// Committed, Rejected (it never will be) or Unknown (keep watching).
+// Committed, Rejected (it will never be committed) or Unknown (keep watching).
 func (g Gate) Resolve(term, sequence uint64) Outcome {
 	switch {
 	case g.Term == term && g.Sequence >= sequence:

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/core/acl"
 )
 
-// aclFlags name the rules, or the request, that an acl command is about.
+// aclFlags identify the rules or the request that an acl command applies to.
 type aclFlags struct {
 	user, host                       string
 	topics, groups, transactionalIDs []string

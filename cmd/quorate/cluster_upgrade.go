@@ -48,8 +48,8 @@ the new version: afterwards no node can run the older one, and the level cannot 
 	return cmd
 }
 
-// raiseLevel raises the level to the given one, or, for 0, to the highest that a broker
-// supports. The controller has the last word on what the others support.
+// raiseLevel raises the feature level to the given value or, for 0, to the highest level that any
+// broker supports. The controller has the last word on what the other brokers support.
 func raiseLevel(ctx context.Context, out io.Writer, client *kgo.Client, to int16, dryRun bool) error {
 	brokers, err := kadm.NewClient(client).ApiVersions(ctx)
 	if err != nil {
@@ -83,8 +83,8 @@ func raiseLevel(ctx context.Context, out io.Writer, client *kgo.Client, to int16
 	return err
 }
 
-// featureLevels returns the cluster's level, and the highest that each broker supports. Brokers of
-// the first release report neither, and are at the first level.
+// featureLevels returns the cluster's level, and the highest level that each broker supports.
+// Brokers of the first release report neither, and are at the first level.
 func featureLevels(brokers kadm.BrokersApiVersions) (current int16, supported map[int32]int16) {
 	current, supported = metadata.FirstFeatureLevel, map[int32]int16{}
 	for id, b := range brokers {

@@ -22,14 +22,15 @@ type recoveryReport struct {
 	Has       string           `json:"has"`
 	Lost      []int32          `json:"lost_nodes"`
 
-	// Undecided are the first and the last entry that are not known to be committed,
-	// and are kept; 0 if there is none.
+	// Undecided holds the first and last of the entries that are kept although they
+	// are not known to be committed; 0 if there are none.
 	Undecided [2]uint64 `json:"undecided_entries"`
-	// Absent are the partitions without a replica on a survivor.
+	// Absent lists the partitions without a replica on a survivor.
 	Absent []string `json:"partitions_without_a_replica"`
-	// OutOfSync are those whose replicas on survivors were not in sync.
+	// OutOfSync lists the partitions whose surviving replicas were not in sync.
 	OutOfSync []string `json:"partitions_out_of_sync"`
-	// Unknown are those on this node's disk that the metadata does not assign to it.
+	// Unknown lists the partitions on this node's disk that the metadata does not
+	// assign to it.
 	Unknown []string `json:"partitions_unknown"`
 }
 

@@ -41,8 +41,8 @@ var statusHeader = []string{
 	"node", "replica", "role", "term", "last", "commit", "applied", "lag", "drops", "backend", "sha256", "pid", "restarts", "state", "hop p50", "hop p99", "commit p99", "fsync p99",
 }
 
-// statusRows has a row for each node that answered, and one for each other replica that the leader
-// among them reports.
+// statusRows returns a row for each node that answered. If the leader answered, it adds a row for
+// each other replica that the leader reports.
 func statusRows(statuses []admin.ConsensusStatus) [][]any {
 	var rows [][]any
 	var commit uint64

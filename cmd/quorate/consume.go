@@ -124,8 +124,8 @@ func (f *consumeFlags) options(ctx context.Context, adm *kadm.Client, topics []s
 	return []kgo.Opt{kgo.ConsumePartitions(plan.assignment)}, plan.left, nil
 }
 
-// consume prints until ctx ends, --num records were printed, or left is empty.
-// An interrupted group member has committed what it printed.
+// consume prints until ctx ends, --num records have been printed, or left is empty.
+// An interrupted group member commits what it printed before returning.
 func (f *consumeFlags) consume(ctx context.Context, client *kgo.Client, formatter *kgo.RecordFormatter, left remaining, w io.Writer) error {
 	out := bufio.NewWriter(w)
 	for printed := 0; ; {

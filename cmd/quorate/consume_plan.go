@@ -32,7 +32,7 @@ func parseOffset(s string) (position, error) {
 	return position{n: n}, nil
 }
 
-// in returns the offset to begin at in a partition with offsets from start up to end.
+// in returns the starting offset in a partition whose offsets run from start to end.
 func (p position) in(start, end int64) int64 {
 	at := p.n
 	if p.fromEnd {
@@ -53,8 +53,8 @@ func (p position) offset() kgo.Offset {
 	}
 }
 
-// remaining tracks which partitions have not been read to their end yet: the next offset that
-// counts as the end, by topic and partition.
+// remaining tracks the partitions that have not been read to the end yet. It holds their end
+// offsets by topic and partition.
 type remaining map[string]map[int32]int64
 
 func (r remaining) empty() bool {
@@ -110,7 +110,7 @@ func (p plan) add(topic kadm.TopicDetail, wanted []int32, at position, starts, e
 	return nil
 }
 
-// bounds returns the first offset of a partition and the one after its last.
+// bounds returns a partition's start offset and its exclusive end offset.
 func bounds(topic string, id int32, starts, ends kadm.ListedOffsets) (start, end int64, err error) {
 	first, _ := starts.Lookup(topic, id)
 	last, ok := ends.Lookup(topic, id)

@@ -12,9 +12,9 @@ import (
 const crashBytes = 1 << 20
 
 // crashWithoutReader lets a panicking process exit even if nothing reads stderr.
-// The runtime would block while it prints the goroutines, with all of them stopped.
-// Terminals stay as they are. Errors are ignored: they matter for such a crash only, since
-// everything else is written through a logqueue.Writer.
+// Otherwise the runtime would block while printing the stack traces, with every goroutine
+// stopped. Terminals are left unchanged. Errors are ignored: they matter only for such a
+// crash, since everything else is written through a logqueue.Writer.
 func crashWithoutReader(stderr *os.File) {
 	fd := int(stderr.Fd())
 	var s unix.Stat_t

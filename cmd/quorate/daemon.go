@@ -23,7 +23,7 @@ import (
 const flushWait = 5 * time.Second
 
 // daemon replaces the process's stdout and stderr for a node. Writing to them never blocks
-// or fails, whether or not something reads them.
+// or fails, whether or not anything reads them.
 type daemon struct {
 	stdout, stderr *logqueue.Writer
 	terminal       bool                        // stderr is a terminal

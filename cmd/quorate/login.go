@@ -30,7 +30,8 @@ type loginFlags struct {
 	password                                 func() (string, error) // reads or asks only once
 }
 
-// register adds the flags, and --profile, which supplies them and the other connection flags.
+// register adds the flags, and --profile, which supplies values for them and for the other
+// connection flags.
 func (f *loginFlags) register(cmd *cobra.Command) {
 	flags := cmd.PersistentFlags()
 	profile := flags.String("profile", fromEnvironment("profile"), "YAML `file` with defaults for the connection flags (environment: QUORATE_PROFILE)")

@@ -15,15 +15,15 @@ import (
 	"github.com/quorate/quorate/consensus/consensustest/syncgate"
 )
 
-// Exit codes in addition to those of consensus: 1 for a failure, 2 for bad usage or a bad config file, 130 for a
-// command that was interrupted before it was done.
+// Exit codes in addition to those of consensus: 1 for a failure, 2 for a usage error or a bad config file, 130
+// for an interrupted command.
 const (
 	exitFailure     = 1
 	exitUsage       = 2
 	exitInterrupted = 130
 )
 
-// exitError is an error with an exit code. A nil err has been printed already.
+// exitError is an error with an exit code. A nil err means that the error has already been printed.
 type exitError struct {
 	code int
 	err  error

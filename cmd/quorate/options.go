@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/core/datadir"
 )
 
-// reportOptions reports diagnostics of the settings in the same format as every other problem of a
+// reportOptions reports diagnostics for the settings in the same format as every other problem in a
 // config file. Warnings are printed; errors end the command.
 func reportOptions(cfg configs.Config, file string, diagnostics []consensus.Diagnostic, stderr io.Writer) error {
 	problems := configs.Problems{File: file}

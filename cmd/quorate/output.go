@@ -50,7 +50,7 @@ func printYAML(w io.Writer, value any) error {
 	return enc.Close()
 }
 
-// printTable leaves no blanks at the ends of lines: tables are piped and compared.
+// printTable leaves no trailing whitespace, because tables are piped and compared.
 func printTable(w io.Writer, header []string, rows [][]any) error {
 	t := table.NewWriter()
 	style := table.StyleLight

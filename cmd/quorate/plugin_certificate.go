@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 )
 
-// certificateIn is where `plugin verify --certificate path` writes: path itself,
+// certificateIn returns the file that `plugin verify --certificate path` writes: path itself,
 // or, if that is a directory, the file in it that belongs to the executable.
 func certificateIn(path, executable, backend string) string {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
@@ -23,7 +23,7 @@ func certificateIn(path, executable, backend string) string {
 }
 
 // certificateOf returns the certificate next to the executable of a backend. It returns level 0 if
-// there is none, with a reason if the certificate is for something else.
+// there is none, with a reason if the certificate is for a different backend or build.
 func certificateOf(executable, backend, sha256 string) (c kit.Certificate, problem string) {
 	c, err := kit.ReadCertificate(kit.CertificatePath(executable, backend), backend, sha256)
 	if err != nil && !errors.Is(err, kit.ErrNoCertificate) {
@@ -32,12 +32,12 @@ func certificateOf(executable, backend, sha256 string) (c kit.Certificate, probl
 	return c, problem
 }
 
-// certifiedLevel is the lowest level at which an external plugin counts as verified: one of three
-// replicas has been killed, cut off and frozen.
+// certifiedLevel is the lowest level at which an external plugin counts as verified: the kit has
+// killed, isolated and frozen one of three replicas.
 const certifiedLevel = 3
 
-// warnUncertified logs a warning if the metadata log is about to be entrusted to a backend that is
-// external and has not been shown to honour the contract. It never blocks the start, because running
+// warnUncertified logs a warning if the metadata log is about to be entrusted to an external backend
+// that has not been shown to honour the contract. It never blocks the start, because running
 // a custom plugin is a deliberate choice.
 func warnUncertified(cfg configs.Consensus, backend string, log *slog.Logger) {
 	if cfg.Backend != host.External {

@@ -47,7 +47,7 @@ type pluginLimits struct {
 }
 
 // describePlugin returns a plugin's description. A built-in plugin is found by name and queried in process. An external
-// one is started from its path, with args and env as under a broker, and its checksum is verified if one is set.
+// one is started from its path, with args and env as under a broker, and its checksum is verified if configured.
 func describePlugin(ctx context.Context, nameOrPath string, external host.Spec) (describedPlugin, error) {
 	if newBackend, ok := backends[nameOrPath]; ok {
 		return describeBuiltIn(newBackend())

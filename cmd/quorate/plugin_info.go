@@ -99,7 +99,7 @@ func quoted(list []string) string {
 	return strings.Join(out, ", ")
 }
 
-// atMost is a limit, or a dash if the backend leaves it to the SDK.
+// atMost formats a limit, or returns a dash if the backend leaves it to the SDK.
 func atMost(n uint64, unit string) string {
 	if n == 0 {
 		return "-"

@@ -58,7 +58,7 @@ func newPluginList() *cobra.Command {
 	return cmd
 }
 
-// listPlugins returns the built-in plugins by name, then the external one.
+// listPlugins returns the built-in plugins by name, then the external plugin.
 func listPlugins(cmd *cobra.Command, cfg configs.Consensus) ([]listedPlugin, error) {
 	self, err := os.Executable()
 	if err != nil {

@@ -125,7 +125,7 @@ func (p *newProject) plan() error {
 	return nil
 }
 
-// addTree adds the files below root, with the names and contents that adapt returns.
+// addTree adds the files under root, with the names and contents that adapt returns.
 func (p *newProject) addTree(source fs.FS, root string, adapt func(name, content string) (string, string)) error {
 	return fs.WalkDir(source, root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {

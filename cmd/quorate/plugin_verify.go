@@ -115,7 +115,7 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 // verifyTarget is the executable under test.
 type verifyTarget struct{ path, sha256 string }
 
-// earlier is like front, but uses the executable of --previous.
+// earlier returns a copy of front that runs the executable given by --previous.
 func (v *verification) earlier(front kit.Binary) (kit.Front, error) {
 	path, err := filepath.Abs(v.previous)
 	if err != nil {
@@ -176,7 +176,7 @@ func sumOf(path string) (string, error) {
 	return hex.EncodeToString(h.Sum(nil)), nil
 }
 
-// judge runs the kit, reports, and certifies.
+// judge runs the kit, prints the report and issues the certificate.
 func (v *verification) judge(ctx context.Context, out, progress io.Writer, front kit.Front, what verifyTarget) error {
 	if v.output == "table" {
 		progress = out

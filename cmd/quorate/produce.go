@@ -99,7 +99,7 @@ func (f *produceFlags) options(topic string) ([]kgo.Opt, error) {
 	return opts, nil
 }
 
-// checkPartition reports a partition that an existing topic does not have.
+// checkPartition fails if the topic exists but does not have the partition.
 func (f *produceFlags) checkPartition(ctx context.Context, adm *kadm.Client, topic string) error {
 	if f.partition < 0 {
 		return nil
@@ -114,8 +114,8 @@ func (f *produceFlags) checkPartition(ctx context.Context, adm *kadm.Client, top
 	return nil
 }
 
-// produce sends the input and returns how many records were acknowledged. It stops at the first one that was not. An
-// interrupt is not an error; the input read so far is sent.
+// produce sends the input and returns how many records were acknowledged. It stops at the first unacknowledged
+// record. An interrupt is not an error; the input read so far is sent.
 func (f *produceFlags) produce(ctx context.Context, client *kgo.Client, input source) (int64, error) {
 	sending, failed := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer failed(nil)

@@ -30,7 +30,7 @@ func valuesOf(values []string) source {
 	}
 }
 
-// linesOf yields the lines of r. They are read in a goroutine of their own, since a read from a
+// linesOf yields the lines of r. They are read in a separate goroutine, since a read from a
 // terminal does not end when ctx does; the goroutine then runs until the process exits.
 func linesOf(r io.Reader) source {
 	return func(ctx context.Context, f func(string)) error {
@@ -49,7 +49,7 @@ func linesOf(r io.Reader) source {
 	}
 }
 
-// scan sends the lines of r until it ends or ctx does.
+// scan sends the lines of r until EOF or until ctx is done.
 func scan(ctx context.Context, r io.Reader, lines chan<- string) error {
 	scanner := bufio.NewScanner(r)
 	scanner.Buffer(make([]byte, 64<<10), maxLine)

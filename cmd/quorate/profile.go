@@ -29,7 +29,7 @@ func fromEnvironment(flag string) string {
 }
 
 // applyProfile sets the flags that neither the command line nor the environment has set. If
-// those name another user or a token, the profile's credentials are left out.
+// either names another user or a token, the profile's credentials are left out.
 func applyProfile(path string, flags *pflag.FlagSet, user string, hasToken bool) error {
 	if path == "" {
 		return nil

@@ -134,7 +134,7 @@ func newQuotaList(conn *connection) *cobra.Command {
 	return cmd
 }
 
-// readQuotas returns the quotas of the entities that have every part of filter.
+// readQuotas returns the quotas of the entities that match every part of filter.
 func readQuotas(ctx context.Context, client *kgo.Client, filter quota.Entity) ([]quotaRow, error) {
 	req := kmsg.NewPtrDescribeClientQuotasRequest()
 	for entityType, name := range filter.Parts {

@@ -32,7 +32,7 @@ follows the contract can take their place.
 	return root
 }
 
-// allBelow returns a command and everything below it.
+// allBelow returns a command and all its descendants.
 func allBelow(cmd *cobra.Command) []*cobra.Command {
 	all := []*cobra.Command{cmd}
 	for _, c := range cmd.Commands() {

@@ -160,8 +160,8 @@ func withExitCode(err error) error {
 	return err
 }
 
-// replaceAdvice returns the remedy for a damaged metadata log. The backend names the file, and
-// only the other nodes still have its content.
+// replaceAdvice returns the remedy for a damaged metadata log. The backend names the file, whose
+// content now exists only on the other nodes.
 func replaceAdvice(err error) string {
 	for _, damaged := range []error{consensus.ErrStorageFailed, consensus.ErrSnapshotInvalid, consensus.ErrDataIncompatible} {
 		if errors.Is(err, damaged) {

@@ -46,8 +46,8 @@ becomes leader, and the records that it lacks are lost.`,
 	return cmd
 }
 
-// elect runs elections in the topics that are named, or in all. It returns how many partitions have
-// a new leader, and an error for each that has none and needs one.
+// elect runs elections in the named topics, or in all topics. It returns the number of partitions
+// with a new leader, and an error for each partition whose required election failed.
 func elect(ctx context.Context, adm *kadm.Client, names []string, unclean bool) (elected int, failed []error, err error) {
 	topics, err := partitionsOf(ctx, adm, names...)
 	if err != nil {

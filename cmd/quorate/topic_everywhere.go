@@ -53,8 +53,8 @@ func shownEverywhere(ctx context.Context, client *kgo.Client, w io.Writer, topic
 	return nil
 }
 
-// shownAt asks one broker until it shows the topics, or none of them. It returns false if ctx ends
-// first. An unreachable broker may come back.
+// shownAt asks one broker until it shows all of the topics or, if exists is false, none. It
+// returns false if ctx ends first. An unreachable broker may come back.
 func shownAt(ctx context.Context, broker *kgo.Broker, topics topicIDs, exists bool) bool {
 	tick := time.NewTicker(everywherePoll)
 	defer tick.Stop()
@@ -83,7 +83,7 @@ func metadataOf(topics topicIDs) *kmsg.MetadataRequest {
 }
 
 // shown reports whether a broker's answer has all of the topics, or, if exists is
-// false, none: another topic of the same name does not count.
+// false, none. A different topic with the same name does not count.
 func shown(resp *kmsg.MetadataResponse, topics topicIDs, exists bool) bool {
 	return !slices.ContainsFunc(resp.Topics, func(t kmsg.MetadataResponseTopic) bool {
 		has := t.Topic != nil && t.ErrorCode == 0 && topics[*t.Topic] == kadm.TopicID(t.TopicID)

@@ -105,7 +105,7 @@ func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, adm *kadm.Cl
 	return err
 }
 
-// target returns replicas with one broker replaced by the other. A broker cannot hold two replicas,
+// target returns replicas with one broker replaced by another. A broker cannot hold two replicas,
 // so if the new broker already has one, the departing broker is not replaced.
 func (r *reassignment) target(replicas []int32) ([]int32, bool) {
 	at := slices.Index(replicas, r.from)
@@ -133,7 +133,7 @@ func alterAssignments(ctx context.Context, adm *kadm.Client, req kadm.AlterParti
 	return nil
 }
 
-// listReassignments asks for the reassignments of the topics that are named, or of all.
+// listReassignments asks for the reassignments of the named topics, or of all topics.
 func listReassignments(ctx context.Context, adm *kadm.Client, names []string) ([]kadm.ListPartitionReassignmentsResponse, error) {
 	var asked kadm.TopicsSet
 	if len(names) > 0 {

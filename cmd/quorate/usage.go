@@ -35,8 +35,8 @@ func arguments(least, most int) cobra.PositionalArgs {
 	}
 }
 
-// parent makes a command that only has subcommands: without one it lists them, and an unknown one
-// is an error.
+// parent makes a command that only has subcommands: run on its own, it lists them, and it rejects
+// an unknown subcommand.
 func parent(cmd *cobra.Command, children ...*cobra.Command) *cobra.Command {
 	cmd.AddCommand(children...)
 	cmd.Args = cobra.ArbitraryArgs

@@ -85,8 +85,8 @@ func newPassword(cmd *cobra.Command, name, file string, generate bool) (string, 
 	return password, err
 }
 
-// setPassword sets the password of a user, which must be new if create is set and exist
-// otherwise. changed reports that the password may be in effect.
+// setPassword sets the password of a user. The user must be new if create is set, and must
+// exist otherwise. changed reports that the password may be in effect.
 func setPassword(ctx context.Context, client *kgo.Client, name, password string, create bool) (changed bool, err error) {
 	broker, credentials, err := credentialsOf(ctx, client, name)
 	switch {
@@ -146,7 +146,8 @@ func alterCredentials(ctx context.Context, broker *kgo.Broker, req *kmsg.AlterUs
 	return err
 }
 
-// explainCode is explain for the error fields of a response. It returns nil for code 0.
+// explainCode is like explain, but for the error fields of a response. It returns nil for
+// code 0.
 func explainCode(code int16, message *string) error {
 	if code == 0 {
 		return nil

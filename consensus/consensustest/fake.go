@@ -79,8 +79,8 @@ func (f *Fake) SetPaused(paused bool) {
 	f.c.signalLocked()
 }
 
-// Compact drops this replica's entries up to and including index to. A snapshot that covers them must exist; another
-// replica's is copied if this one has none, as if the leader had sent it.
+// Compact drops this replica's entries up to and including index to. A snapshot that covers them must exist; if this
+// replica has none, it copies another replica's snapshot, as if the leader had sent it.
 func (f *Fake) Compact(to uint64) error {
 	f.c.mu.Lock()
 	defer f.c.mu.Unlock()

@@ -33,7 +33,7 @@ type FakeCluster struct {
 	term     uint64
 	leader   uint64
 	ready    uint64 // index of the term's internal entry
-	sequence uint64 // last one accepted in term
+	sequence uint64 // last sequence accepted in term
 	faults   []Fault
 	held     bool
 	replicas []*Fake
@@ -57,8 +57,8 @@ func NewFakeCluster(n int) *FakeCluster {
 // Replica returns the client of a replica; ids count from 1.
 func (c *FakeCluster) Replica(id uint64) *Fake { return c.replicas[id-1] }
 
-// Elect makes replica the leader of term, ready immediately: the term's internal entry is committed before it returns. It
-// panics if term is not higher than every earlier term, which is a bug in the test.
+// Elect makes replica the leader of term. It is ready immediately: the term's internal entry is committed before it
+// returns. It panics if term is not higher than every earlier term, which is a bug in the test.
 func (c *FakeCluster) Elect(replica, term uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

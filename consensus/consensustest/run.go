@@ -14,8 +14,8 @@ type Config struct {
 	New func() consensus.Backend
 	// Name is the backend's name in the report. It defaults to the name in its description.
 	Name string
-	// Nodes is the largest cluster to form, 1 or 3; as many as the backend's
-	// Limits.MaxMembers allow if 0.
+	// Nodes is the largest cluster to form, 1 or 3. Zero means as many as the backend's
+	// Limits.MaxMembers allows.
 	Nodes int
 	// Options are passed to Start.
 	Options json.RawMessage
@@ -26,11 +26,11 @@ type Config struct {
 	// Kill stops a backend as abruptly as is possible in process, and releases its port. If it is nil, Stop is called
 	// with a cancelled context.
 	Kill func(consensus.Backend)
-	// Only, if not empty, runs only the cases that have it in their name.
+	// Only, if not empty, runs only the cases whose name contains it.
 	Only string
 	// Level is the conformance level, 1 to 4; see package kit. It defaults to 2.
 	Level int
-	// Full asks for the long form of every case. The short one is for unit tests.
+	// Full asks for the long form of every case. The short form is for unit tests.
 	Full bool
 	// Seed determines all random choices.
 	Seed uint64

@@ -66,7 +66,7 @@ func (b *Bare) Signal(sig os.Signal) error { return b.proc.cmd.Process.Signal(si
 // Exited is closed once the process has exited and been reaped.
 func (b *Bare) Exited() <-chan struct{} { return b.proc.exited }
 
-// ExitCode returns the exit code once Exited is closed; -1 if a signal ended it.
+// ExitCode returns the exit code once Exited is closed, or -1 if a signal killed the process.
 func (b *Bare) ExitCode() int { return b.proc.exitCode() }
 
 // LastWords returns the plugin's last warnings and errors, oldest first, or its last

@@ -26,7 +26,7 @@ type client struct {
 	mu      sync.Mutex
 	session *session
 	failure error         // why there will be no further session
-	broken  error         // why there is none now, if the plugin ended the last one
+	broken  error         // why there is no session, if the plugin ended the previous one
 	changed chan struct{} // closed and replaced when session or failure changes
 }
 
@@ -261,8 +261,8 @@ func (c *client) Status(ctx context.Context, g consensus.GroupID) (consensus.Sta
 	return wire.StatusFromProto(resp.GetGroups()[0]), nil
 }
 
-// callError converts a failed call's error to ctx's error if ctx has ended, or else to the
-// contract's.
+// callError converts a failed call's error to ctx's error if ctx has ended, or else to a contract
+// error.
 func callError(ctx context.Context, doing string, err error) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("%s: %w", doing, ctx.Err())

@@ -92,8 +92,8 @@ func checkExecutable(path string) error {
 	}
 }
 
-// secureConfig returns a new checksum verifier, because go-plugin's works for only one launch. It returns nil if no
-// checksum is configured.
+// secureConfig returns a new checksum verifier, because a go-plugin verifier works for only one launch. It returns
+// nil if no checksum is configured.
 func (s Spec) secureConfig() *plugin.SecureConfig {
 	if s.Name != External || s.SHA256 == "" {
 		return nil

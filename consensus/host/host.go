@@ -135,8 +135,8 @@ func (h *Host) stopped() {
 	h.fail(consensus.ErrShuttingDown)
 }
 
-// start starts an instance; end describes how the previous one exited, if any. It retries until the instance is up, the
-// failure is final, the attempts (0 = unlimited) are exhausted, or ctx ends.
+// start starts an instance; end describes how the previous instance exited, if any. It retries until the instance is
+// up, the failure is final, the attempts (0 = unlimited) are exhausted, or ctx ends.
 func (h *Host) start(ctx context.Context, b *backoff, attempts int, end *attemptError) (*instance, *attemptError) {
 	for n := 0; ; n++ {
 		if end != nil {

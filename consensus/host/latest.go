@@ -13,7 +13,7 @@ type latest[T comparable] struct {
 
 type version[T comparable] struct {
 	value   T
-	changed chan struct{} // closed when there is a newer one
+	changed chan struct{} // closed when there is a newer value
 }
 
 func newLatest[T comparable](value T) *latest[T] {

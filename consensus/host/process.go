@@ -138,8 +138,7 @@ func firstWords(complaint string) string {
 
 func (p *process) pid() int { return p.cmd.Process.Pid }
 
-// exitCode returns the exit code once the process has been reaped; -1 if a
-// signal ended it.
+// exitCode returns the exit code once the process has been reaped, or -1 if a signal killed it.
 func (p *process) exitCode() int {
 	if p.cmd.ProcessState == nil {
 		return -1

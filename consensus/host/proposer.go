@@ -131,7 +131,7 @@ func (p *proposer) next() *pending {
 
 // receive is the only goroutine that reads from the stream.
 func (p *proposer) receive(stream consensuspb.Consensus_ProposeClient) error {
-	for received := 1; ; received++ { // the first was the window
+	for received := 1; ; received++ { // the first response announced the window
 		resp, err := stream.Recv()
 		if err != nil {
 			return streamEnded("Propose", received, err)

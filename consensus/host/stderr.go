@@ -19,7 +19,7 @@ const (
 )
 
 // stderrLog forwards a plugin's stderr to slog and keeps the last lines. Lines in hclog's
-// JSON keep their level and attributes; others, such as a panic dump, pass unchanged.
+// JSON keep their level and attributes; other lines, such as a panic dump, pass through unchanged.
 type stderrLog struct {
 	log *slog.Logger
 
@@ -28,7 +28,7 @@ type stderrLog struct {
 	panicked bool
 	crash    string   // the first line of a panic
 	tail     []string // at most tailLines, oldest first
-	worst    []string // at most worstLines warnings and errors, formatted for people
+	worst    []string // at most worstLines warnings and errors, in human-readable form
 }
 
 // Write implements io.Writer.
@@ -77,7 +77,7 @@ func (s *stderrLog) complain(line string) {
 	s.worst = append(s.worst, line[:min(len(line), maxTailBytes)])
 }
 
-// readable formats a log line for people.
+// readable formats a log line for display.
 func readable(level slog.Level, message string, attrs []slog.Attr) string {
 	words := []string{level.String(), message}
 	for _, a := range attrs {

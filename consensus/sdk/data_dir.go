@@ -85,7 +85,7 @@ func lockDir(ctx context.Context, path string, wait time.Duration) (*os.File, er
 			return nil, errors.Join(err, f.Close())
 		}
 	}
-	// The pid is for people and error messages only; the lock is what counts.
+	// The pid is only for operators and error messages; the lock is what counts.
 	if err := f.Truncate(0); err == nil {
 		_, _ = fmt.Fprintf(f, "%d\n", os.Getpid())
 	}

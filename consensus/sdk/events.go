@@ -16,8 +16,8 @@ import (
 // notification channel.
 const membershipPoll = time.Second
 
-// WatchEvents implements the service. One goroutine per group watches its state, and this
-// one sends. A newer state replaces an unsent one.
+// WatchEvents implements the service. One goroutine per group watches its state, and the
+// calling goroutine sends. A newer state replaces an unsent one.
 func (s *Server) WatchEvents(req *consensuspb.WatchEventsRequest, stream consensuspb.Consensus_WatchEventsServer) error {
 	ctx, cancel := context.WithCancel(stream.Context())
 	var wg sync.WaitGroup

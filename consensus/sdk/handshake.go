@@ -14,10 +14,9 @@ const (
 	// PluginName is the only entry of the plugin set.
 	PluginName = "consensus"
 
-	// HostFDKey names the variable with the number of the descriptor that reaches
+	// HostFDKey names the variable that holds the number of the descriptor that reaches
 	// EOF when the host dies.
 	HostFDKey = "QUORATE_PLUGIN_HOST_FD"
-	// LogLevelKey names the variable with the lowest level that is logged, one of
-	// slog's names.
+	// LogLevelKey names the variable that holds the minimum log level, as an slog level name.
 	LogLevelKey = "QUORATE_PLUGIN_LOG_LEVEL"
 )

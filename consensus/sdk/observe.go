@@ -155,8 +155,8 @@ func successor(g consensus.Group) uint64 {
 	return best
 }
 
-// transferTarget returns the replica to transfer g's leadership to, if this one leads and the
-// backend supports transfers.
+// transferTarget returns the replica to transfer g's leadership to, if this replica leads and
+// the backend supports transfers.
 func (g *group) transferTarget() (t consensus.LeadershipTransferer, to uint64, ok bool) {
 	lead, _ := g.log.Leadership()
 	if t, ok = g.log.(consensus.LeadershipTransferer); !ok || lead.Role != consensus.LeaderReady {

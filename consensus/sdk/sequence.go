@@ -6,12 +6,12 @@ import "sync"
 // After a rejection it rewinds so that the host can resend; the envelope rule voids the
 // proposals that followed.
 //
-// Rejections can arrive in any order. One with a lower sequence rewinds further, and one
-// for a sequence that has since been accepted again is ignored.
+// Rejections can arrive in any order. A rejection of a lower sequence rewinds further, and a
+// rejection of a sequence that has since been accepted again is ignored.
 type sequence struct {
 	mu   sync.Mutex
 	term uint64
-	last uint64 // the last one accepted in term
+	last uint64 // the last sequence accepted in term
 	run  uint64 // number of rewinds
 	// undecided maps each undecided sequence to the run that last accepted it. The window
 	// limits its size.

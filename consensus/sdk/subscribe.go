@@ -124,7 +124,7 @@ func sooner(a, b time.Duration) time.Duration {
 	return min(a, b)
 }
 
-// progress decides when a commit index alone is worth a message.
+// progress decides when to send a message that carries only the commit index.
 type progress struct {
 	commit uint64
 	at     time.Time

@@ -8,8 +8,9 @@ import (
 )
 
 // addressBook holds up to three addresses per replica, which the sender tries in turn:
-// from the group's configuration, from the host, and from the replica's own hello. A
-// joining replica, or one that was down while its leader was added, has only the last.
+// one from the group's configuration, one from the host, and one from the replica's own
+// hello. A joining replica, or one that was down while its leader was added, has only the
+// last.
 type addressBook struct {
 	groups   map[uint64]groupAddresses
 	visitors map[uint64]visitor

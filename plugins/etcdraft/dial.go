@@ -56,7 +56,7 @@ func (t *transport) greet(ctx context.Context, conn net.Conn, to uint64, address
 }
 
 // checkCertificate refuses another replica's certificate. Unlike peertls.CheckReplica
-// alone, it also refuses one that was issued for a replica of another cluster.
+// alone, it also refuses a certificate issued to a replica of another cluster.
 func (t *transport) checkCertificate(conn *tls.Conn, replica uint64, nameRequired bool) error {
 	state := conn.ConnectionState()
 	if len(state.PeerCertificates) > 0 {

@@ -22,8 +22,8 @@ import (
 // len and crc32c cover the bytes after crc32c.
 const (
 	frameHeader = 8
-	// maxFrameBytes has room for one message of the largest max_message_bytes
-	// and the largest proposal on top.
+	// maxFrameBytes allows for one message at the largest max_message_bytes, plus the
+	// largest proposal.
 	maxFrameBytes = 12 << 20
 	// maxFrameEntries bounds the memory that a small frame can ask for: an entry
 	// takes two bytes on the wire and a hundred in memory.
@@ -52,7 +52,7 @@ func appendFrame(dst []byte, group uint64, m *raftpb.Message) ([]byte, error) {
 	return dst, nil
 }
 
-// readFrame reads one frame. buf is used for it if large enough and returned;
+// readFrame reads one frame. It reuses buf if it is large enough, and returns the buffer;
 // the message does not alias it.
 func readFrame(r io.Reader, buf []byte) (group uint64, m *raftpb.Message, _ []byte, err error) {
 	var head [frameHeader]byte
@@ -100,7 +100,7 @@ func parseMessage(b []byte) (*raftpb.Message, error) {
 	return m, nil
 }
 
-// The fields of raftpb.Message that hold messages.
+// The fields of raftpb.Message that hold nested messages.
 const (
 	entriesField   = 7
 	snapshotField  = 9

@@ -139,7 +139,7 @@ func (g *group) SnapshotWanted() (uint64, <-chan struct{}) { return g.snapshots.
 // Members implements consensus.Group.
 func (g *group) Members() consensus.Membership { return g.history.current().membership() }
 
-// Close implements consensus.Group. Proposals without an outcome are unknown.
+// Close implements consensus.Group. Pending proposals get the outcome Unknown.
 func (g *group) Close() error {
 	g.stop()
 	g.backend.forget(g)

@@ -114,7 +114,7 @@ func (l *loop) turn(now time.Time) {
 }
 
 // tick tells raft how much time has passed. After a pause it catches up by at
-// most a heartbeat interval: the others' messages may still be on their way.
+// most a heartbeat interval: the peers' messages may still be in transit.
 func (l *loop) tick(now time.Time) {
 	if l.removal.keepQuiet(l.node) {
 		l.candidacy = candidacy{}

@@ -12,7 +12,7 @@ import (
 )
 
 // A replica usually learns of its removal from its log. If it misses that commit, no peer
-// contacts it again. A replica that receives a message from a removed one therefore
+// contacts it again. A replica that receives a message from a removed replica therefore
 // replies with a notice on the same connection, whose reverse direction is otherwise
 // unused after the hello. Peers that do not support notices never read them.
 //

@@ -54,7 +54,7 @@ const (
 	maxFlush     = 1 << 20 // bytes gathered for one write
 )
 
-// enqueue hands m to the sender. If the queue is full it is dropped, and raft is
+// enqueue hands m to the sender. If the queue is full, m is dropped, and raft is
 // told through report.
 func (p *peer) enqueue(group uint64, m *raftpb.Message, report func(peer uint64)) {
 	select {

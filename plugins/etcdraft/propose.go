@@ -140,7 +140,8 @@ func (p *proposals) locate(entries []*raftpb.Entry) {
 	}
 }
 
-// commit answers the proposal at a committed entry, if the entry is the proposal.
+// commit answers the proposal waiting at a committed entry's index. The outcome is
+// unknown if the entry is from another term.
 func (p *proposals) commit(e *raftpb.Entry) {
 	waiting, ok := p.waiting[e.GetIndex()]
 	if !ok {

@@ -48,8 +48,8 @@ func (r *removal) passiveRole(n *node) consensus.Role {
 
 // keepQuiet reports whether ticks must be withheld so that an expelled replica never
 // campaigns, and makes it forget its leader. The replica still votes: in a group of two,
-// the other may need that vote to learn that it is alone. An expelled leader keeps ticking
-// until the quorum check deposes it.
+// the other member may need that vote to learn that it is alone. An expelled leader keeps
+// ticking until the quorum check deposes it.
 func (r *removal) keepQuiet(n *node) bool {
 	if !r.expelled(n) {
 		return false

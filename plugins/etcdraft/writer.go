@@ -168,8 +168,8 @@ func (t *appendTask) deliver() {
 }
 
 // needsSync reports whether the task's part of the batch must be durable before
-// anything else happens. Raft asks for it with responses; a new term or vote is
-// synced even without them, because the term is reported to the host.
+// anything else happens. Raft requests a sync by attaching responses; a new term or vote
+// is synced even without responses, because the term is reported to the host.
 func (t *appendTask) needsSync() bool {
 	return len(t.m.GetResponses()) > 0 || t.newTerm
 }

@@ -1,9 +1,9 @@
 // Package hashicorpraft is a consensus backend on github.com/hashicorp/raft. Its log is plugins/seglog
-// or, by the option log_store, github.com/hashicorp/raft-wal.
+// or, depending on the log_store option, github.com/hashicorp/raft-wal.
 //
 // The library handles elections, replication and the transfer of snapshots. Features of the library that
 // the contract forbids are not used: its state machine only counts entries, entries are delivered from the
-// log store, and the host decides about snapshots and compaction. DESIGN.md explains why.
+// log store, and the host controls snapshots and compaction. DESIGN.md explains why.
 //
 // The backend keeps one group (Limits.MaxGroups is 1).
 //

@@ -16,7 +16,7 @@ type counter struct {
 
 var _ raft.BatchingFSM = counter{}
 
-// ApplyBatch answers each proposal with the term that its entry got.
+// ApplyBatch answers each proposal with the term of its entry.
 func (c counter) ApplyBatch(logs []*raft.Log) []any {
 	terms := make([]any, len(logs))
 	bytes := 0

@@ -22,7 +22,7 @@ func (g *group) suspect(replica uint64) {
 }
 
 // replaceDeadLeaders abandons a dead leader without waiting for the library's heartbeat timer, which
-// fires once every one to two timeouts and so can take three.
+// fires once every one to two timeouts and so can take three timeouts.
 func (g *group) replaceDeadLeaders() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

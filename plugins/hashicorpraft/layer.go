@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// layer is the raft.StreamLayer for one opening of the group. The library closes it with
-// its transport, while the listener stays open for the next opening.
+// layer is the raft.StreamLayer for a group from open to close. The library closes it
+// with its transport, while the listener stays open so that the group can be reopened.
 //
 // The library never closes connections that are in use, and waits several seconds for a
 // frozen peer. The layer tracks them so that a stop can close them.

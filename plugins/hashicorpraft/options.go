@@ -18,8 +18,8 @@ type Options struct {
 	// write. An existing data directory keeps its store and is refused if another is
 	// requested. Empty means the existing store, or seglog for a new directory.
 	LogStore string `json:"log_store"`
-	// LogSegmentBytes is the size of a log segment, which is allocated at once.
-	// Default 64 MiB; smaller ones free disk sooner after a compaction.
+	// LogSegmentBytes is the size of a log segment, which is allocated up front.
+	// Default 64 MiB; smaller segments free disk space sooner after a compaction.
 	LogSegmentBytes int64 `json:"log_segment_bytes"`
 	// MaxAppendEntries bounds how many entries are written with one sync, and
 	// sent in one message. Default 512; 64 costs a fifth of the throughput.
@@ -55,7 +55,7 @@ func parseOptions(raw json.RawMessage) (Options, error) {
 // raftConfig maps the host's configuration onto the library's settings.
 //
 // Heartbeats go out every HeartbeatTimeout/10, whatever Timing.Heartbeat says.
-// The library's own snapshots are switched off by an interval that never ends.
+// The library's own snapshots are switched off by an effectively infinite interval.
 // CommitTimeout is how long a follower may wait to learn of the last commit.
 func raftConfig(cfg consensus.StartConfig, o Options) *raft.Config {
 	c := raft.DefaultConfig()

@@ -63,7 +63,7 @@ func (p *peers) peerLocked(id raft.ServerID) *peer {
 
 // appended records the result of an append request.
 //
-// A leader's first request in a term carries an entry of that term. Once one has
+// A leader's first request in a term carries an entry of that term. Once a request has
 // succeeded, the peer's last index is also in the leader's log.
 func (p *peers) appended(id raft.ServerID, round uint64, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, err error) {
 	p.logReachability(id, err)

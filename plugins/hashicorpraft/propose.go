@@ -52,7 +52,7 @@ type proposal struct {
 }
 
 // result waits for the library. Only errors raised before the append mean Rejected; after
-// any other, the entry may still be committed.
+// any other error, the entry may still be committed.
 func (p *proposal) result() consensus.Result {
 	err := p.future.Error()
 	switch {

@@ -88,10 +88,10 @@ func (l *ownedLog) SetUint64(key []byte, value uint64) error {
 	return l.WAL.SetUint64(key, value)
 }
 
-// filer opens segments that were sealed without an index. raft-wal creates one whenever it truncates its newest
-// segment, as happens to a leader that lost its term, and cannot read it after a restart
+// filer opens segments that were sealed without an index. raft-wal creates such a segment whenever it truncates its
+// newest segment, as happens to a leader that lost its term, and cannot read it after a restart
 // (https://github.com/hashicorp/raft-wal/issues/31). Its recovery of the newest segment finds the entries by reading
-// them, and works for these as well.
+// them, and works for these segments as well.
 type filer struct {
 	types.SegmentFiler
 	dir string

@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/plugins/seglog"
 )
 
-// Groups in the segment log. One holds the entries; the latest mark of the other holds the
-// library's stable store.
+// Groups in the segment log. One holds the entries; the other holds the library's stable
+// store in its latest mark.
 const (
 	entriesGroup = 1
 	stableGroup  = 2

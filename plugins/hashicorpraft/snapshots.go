@@ -15,11 +15,11 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/snapshot"
 )
 
-// snapshots keeps the newest snapshot of the group: the host's, saved here, or
-// one that the leader sent. The library only ever writes the second kind.
+// snapshots keeps the newest snapshot of the group: either saved locally by the host or
+// received from the leader. The library only ever writes the second kind.
 //
-// A snapshot's index is always the host's applied index. The library would use its own,
-// which is higher, so a replica restored from the snapshot would miss entries.
+// A snapshot's index is always the host's applied index. The library would use its own
+// index, which is higher, so a replica restored from the snapshot would miss entries.
 type snapshots struct {
 	files     *snapshot.Store
 	installed func(raft.SnapshotMeta) // called once a leader's snapshot is stored
@@ -99,7 +99,7 @@ func (s *snapshots) save(ctx context.Context, m fileMeta, format string, r io.Re
 }
 
 // Create implements raft.SnapshotStore. The library calls it when a leader
-// sends a snapshot, never for one of its own.
+// sends a snapshot, never to take a snapshot of its own.
 func (s *snapshots) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, cIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	return s.create(fileMeta{Version: v, Index: index, Term: term, Configuration: raft.EncodeConfiguration(c), ConfigurationIndex: cIndex})
 }

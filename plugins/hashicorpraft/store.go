@@ -168,7 +168,7 @@ func (s *store) GetUint64(key []byte) (uint64, error) { return s.wal.GetUint64(k
 // are kept, because the library still expects them and compares them with the leader's.
 //
 // It returns false if those entries contain a configuration: the library has reverted to
-// the snapshot's and will not reread the entry.
+// the snapshot's configuration and will not reread the entry.
 func (s *store) install(index, term uint64, members configuration) (ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -15,8 +15,8 @@ import (
 var _ consensus.LeadershipTransferer = (*group)(nil)
 
 // TransferLeadership hands over to a voter and returns once it leads. NoLeader selects the
-// most up-to-date one. Proposals are rejected until the leader is known, which may be this
-// replica again in the same term.
+// most up-to-date voter. Proposals are rejected until the leader is known, which may be
+// this replica again in the same term.
 func (g *group) TransferLeadership(ctx context.Context, to uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*g.b.cfg.Timing.ElectionTimeout)
 	defer cancel()
@@ -52,8 +52,8 @@ func (g *group) TransferLeadership(ctx context.Context, to uint64) error {
 	return membership.AwaitTransfer(ctx, &g.leadership, g.stopWatch, l.Term, replicaID(server.ID))
 }
 
-// transferTarget selects the next leader. It refuses an unresponsive one, for which the
-// library would reject proposals until its timeout.
+// transferTarget selects the next leader. It refuses an unresponsive replica, for which
+// the library would reject proposals until its timeout.
 func (g *group) transferTarget(to uint64) (raft.Server, error) {
 	if l, _ := g.Leadership(); l.Role != consensus.Leader && l.Role != consensus.LeaderReady {
 		return raft.Server{}, consensus.ErrNotLeader

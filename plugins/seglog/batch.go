@@ -26,8 +26,8 @@ func (l *Log) records(batch []Write) ([]record, int64, error) {
 	return b.records, size, nil
 }
 
-// view returns the group for checking a write against it, or nil if the batch
-// names it twice: a batch has one Write per group.
+// view returns the group to validate a write against. It returns nil if the group already
+// appears in the batch, which may have only one Write per group.
 func (l *Log) view(id uint64, before []Write) *group {
 	for i := range before {
 		if before[i].Group == id {
@@ -75,8 +75,8 @@ func (b *batcher) add(g *group, w *Write) error {
 	return nil
 }
 
-// truncate adds a truncate record if w asks for one or its entries need one, and
-// returns the last index after it.
+// truncate adds a truncate record if w requests a truncation or its entries require one,
+// and returns the last index after it.
 func (b *batcher) truncate(id uint64, w *Write, first, last uint64) (uint64, error) {
 	from := w.Truncate
 	if len(w.Entries) > 0 && (from == 0 || w.Entries[0].Index < from) {

@@ -15,8 +15,8 @@ type cached struct {
 	bytes        int64
 }
 
-// remember keeps the data of an entry that was just appended, and forgets the
-// oldest beyond the limit.
+// remember caches the data of a newly appended entry, and evicts the oldest entries
+// beyond the limit.
 func (l *Log) remember(r *record) {
 	if r.kind != kindEntry || len(r.data) == 0 {
 		return

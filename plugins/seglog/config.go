@@ -16,7 +16,7 @@ type Config struct {
 	// MaxRecordBytes bounds one record, when it is written and when it is read
 	// back. Default 32 MiB.
 	MaxRecordBytes int
-	// Spares is how many segment files are kept ready: used ones, or new ones
+	// Spares is how many segment files are kept ready: recycled segments, or new files
 	// filled with zeros in the background. Overwriting is twice as fast as
 	// extending. 0 prepares none. Default 1.
 	Spares int

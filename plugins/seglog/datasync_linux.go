@@ -8,7 +8,7 @@ import (
 )
 
 // datasync flushes the file's data and size to stable storage. It retries only an
-// interrupted call, because a failed one may have dropped the pages.
+// interrupted call, because a failed call may have dropped the pages.
 func datasync(f *os.File) error {
 	for {
 		err := unix.Fdatasync(int(f.Fd()))

@@ -1,7 +1,6 @@
 // Package seglog is a write-ahead log for the consensus groups of one process:
 // entries, hard states and snapshot marks of all groups go into one sequence of
-// segment files, so that a batch of many groups costs one write and one
-// fdatasync.
+// segment files, so that a batch spanning many groups costs one write and one fdatasync.
 //
 // # Guarantees
 //
@@ -22,7 +21,7 @@
 //	0000000000000001.seg   a segment; the number, in hex, is its sequence
 //	spare-00000003         a file of segment size, zero-filled or used before
 //
-// A segment that was not made from a spare grows by zeros, 256 KiB at a time.
+// A segment that was not made from a spare is extended with zeros, 256 KiB at a time.
 //
 // A segment:
 //
@@ -61,11 +60,11 @@
 //
 // # What is synced when
 //
-// Before a new segment is begun, the segment before it gets its end record and is
-// synced. The new one is written and synced under its spare name and renamed, and
-// the directory is synced, before anything is appended to it. A segment is
-// released when it has no live entry left, after the sync that made this durable;
-// the base records at the head of every later segment preserve its state.
+// Before a new segment is started, the previous segment gets its end record and is synced. The new
+// segment is written and synced under its spare name and renamed, and the directory is synced,
+// before anything is appended to it. A segment is released when it has no live entry left, after
+// the sync that made this durable; the base records at the head of every later segment preserve its
+// state.
 //
 // # Recovery
 //

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/metrics"
 )
 
-// ErrInvalid is wrapped by the error of an Append that does not fit the log; nothing
+// ErrInvalid is wrapped by the error from an Append that conflicts with the log; nothing
 // was written.
 var ErrInvalid = errors.New("does not fit the log")
 
@@ -21,7 +21,7 @@ type Write struct {
 	Group    uint64
 	Mark     *Mark
 	Truncate uint64  // drop the entries from this index on; 0 = none
-	Entries  []Entry // dense; the first one may replace others, which truncates
+	Entries  []Entry // dense; the first may replace existing entries, which truncates the log
 	State    *State
 	Delete   bool // forget the group
 }

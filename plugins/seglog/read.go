@@ -122,8 +122,8 @@ func (g page) holds(p position) bool {
 	return g.segment == p.segment && g.offset <= p.offset && p.end() <= g.offset+int64(len(g.data))
 }
 
-// readPage reads the first of ps, and with it those that follow in the same piece of
-// its segment: a backlog of small entries costs one read for thousands of them.
+// readPage reads the first entry in ps along with the entries that follow it in the same
+// page, so that one read serves thousands of small entries.
 func (l *Log) readPage(ps []position) page {
 	first := ps[0]
 	end := first.end()

@@ -42,7 +42,7 @@ var (
 	errNewer = errors.New("start this node with the newer version of quorate that wrote it")
 )
 
-// record is one record of a segment; data aliases what it was decoded from.
+// record is one record of a segment; data aliases the buffer it was decoded from.
 type record struct {
 	synced      uint32
 	kind        kind

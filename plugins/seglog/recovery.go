@@ -53,7 +53,7 @@ func (l *Log) recover() error {
 		return fmt.Errorf("list segments: %w", err)
 	}
 	slices.Sort(names)
-	// The names were made by a process that may have died before they were durable.
+	// The process that created the files may have died before their names were durable.
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return fmt.Errorf("sync directory: %w", err)
 	}
@@ -92,8 +92,8 @@ func (l *Log) openSegments(names []string) error {
 	return nil
 }
 
-// replay applies the records of one segment. The last one becomes the active
-// segment, or is followed by a new one if it was ended already.
+// replay applies the records of one segment. The last segment becomes active; if it
+// already has an end record, a new segment follows it.
 func (l *Log) replay(s *segment, last bool) error {
 	b, err := readAll(s.file)
 	if err != nil {
@@ -194,7 +194,7 @@ func (l *Log) checkTail(s *segment, b []byte, offset int64) (leftovers bool, err
 	return leftovers, nil
 }
 
-// checkComplete fails if an entry is missing that no record has dropped.
+// checkComplete fails if an entry is missing although no record dropped it.
 func (l *Log) checkComplete() error {
 	for _, g := range l.groups {
 		if index := g.missing(); index != 0 {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// spares are the files that become segments: used ones and new ones that were
+// spares are the files that become segments: recycled segments, and new files
 // filled with zeros ahead of time.
 type spares struct {
 	mu      sync.Mutex
@@ -85,8 +85,8 @@ func (s *spares) take(l *Log) (spare, error) {
 	return spare{name, f}, nil
 }
 
-// put recycles or removes an unneeded segment. Its old name is durably gone before the
-// file can be overwritten.
+// put recycles or removes an unneeded segment. The removal of its old name is made durable
+// before the file can be overwritten.
 func (s *spares) put(l *Log, seg *segment) error {
 	s.mu.Lock()
 	keep := len(s.ready) < l.cfg.Spares

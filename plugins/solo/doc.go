@@ -21,7 +21,6 @@
 // # On disk
 //
 // A folder group-<id> with the segments of the log (package seglog) and the newest
-// snapshot (package snapshot). The snapshot is durable before the log drops what
-// it covers. The data directory around it is locked, and stamped with its owner,
-// by the SDK.
+// snapshot (package snapshot). The snapshot is durable before the log drops the entries it covers.
+// The SDK locks the enclosing data directory and stamps it with its owner.
 package solo

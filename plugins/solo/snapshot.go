@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/plugins/seglog"
 )
 
-// SaveSnapshot stores a snapshot, and then drops what it covers from the log.
+// SaveSnapshot stores a snapshot, and then drops the entries it covers from the log.
 func (g *group) SaveSnapshot(ctx context.Context, m consensus.SnapshotMeta, r io.Reader) error {
 	g.saving.Lock()
 	defer g.saving.Unlock()

@@ -146,8 +146,8 @@ func (c *Cluster) Controller(ctx context.Context, via *Node) (int, error) {
 	return int(meta.Controller), err
 }
 
-// CreateTopicOn creates a topic whose partitions all have the given replicas, the first as their leader.
-// It waits for replicas that are fenced.
+// CreateTopicOn creates a topic whose partitions all have the given replicas, with the first as leader.
+// It waits for any fenced replicas.
 func (c *Cluster) CreateTopicOn(ctx context.Context, topic string, partitions int32, replicas ...*Node) error {
 	client, err := Client(c.Bootstrap()...)
 	if err != nil {

@@ -160,8 +160,8 @@ func (c *Cluster) Renew() error {
 	return nil
 }
 
-// Shown returns the certificate that a listener presents to a client with the certificate of the
-// given name.
+// Shown returns the certificate that a listener presents to a client that uses the named
+// certificate.
 func (c *Certificates) Shown(address, as string) (*x509.Certificate, error) {
 	pair, err := tls.LoadX509KeyPair(c.Cert(as), c.Key(as))
 	if err != nil {
@@ -187,7 +187,7 @@ func (c *Certificates) SignedByNewest(cert *x509.Certificate) bool {
 // is over.
 const refusal = 30 * time.Second
 
-// Refused reports whether a listener hangs up on the certificate of the given name.
+// Refused reports whether a listener hangs up on a client that uses the named certificate.
 func (c *Certificates) Refused(address, as string) (bool, error) {
 	pair, err := tls.LoadX509KeyPair(c.Cert(as), c.Key(as))
 	if err != nil {

@@ -31,7 +31,7 @@ type Options struct {
 	// SnapshotEntries and RetainEntries bound the metadata log; 0: the default.
 	SnapshotEntries, RetainEntries int
 	// Proxies puts a proxy into every link between nodes, for Cut and Isolate. A
-	// node that is not running then looks as if it hung up instead of refusing.
+	// node that is not running then appears to hang up instead of refusing the connection.
 	Proxies bool
 	// Env is added to the environment of every node.
 	Env []string
@@ -94,8 +94,8 @@ func (c *Cluster) newNode(id int, numbers []int) *Node {
 	}
 }
 
-// Add creates a node that joins the cluster through seeds; the others' config files stay as they are. It is not
-// started.
+// Add creates a node that joins the cluster through seeds; the other nodes' config files are unchanged. The
+// node is not started.
 func (c *Cluster) Add(id int, seeds ...*Node) (*Node, error) {
 	if c.nodes[id] != nil {
 		return nil, fmt.Errorf("node %d already exists", id)

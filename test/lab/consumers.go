@@ -13,8 +13,8 @@ import (
 )
 
 // Consumers are the members of a consumer group that read one topic, commit what they have read,
-// and note when the group or the log violates a guarantee: a member that is handed a partition
-// below what was committed before, or a record that later changes.
+// and note when the group or the log violates a guarantee: a member is assigned a partition at an
+// offset below the committed offset, or a record changes after it was read.
 type Consumers struct {
 	group, topic string
 	stop         func()
@@ -26,8 +26,8 @@ type Consumers struct {
 	failures  []error
 }
 
-// StartConsumers starts the members of a group. Their session outlasts every pause of a node: a
-// coordinator that sleeps for longer may answer from stale state.
+// StartConsumers starts the members of a group. Their session outlasts any node pause, because a
+// coordinator that is paused for longer may answer from stale state.
 func StartConsumers(ctx context.Context, bootstrap []string, group, topic string, members int) (*Consumers, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	c := &Consumers{group: group, topic: topic, stop: cancel, committed: map[int32]int64{}, seen: map[int32]map[int64]string{}}
@@ -113,7 +113,7 @@ func (c *Consumers) note(fetches kgo.Fetches) {
 	})
 }
 
-// AwaitProgress waits until the group has committed count more records than now. A client that was
+// AwaitProgress waits until the group has committed count more records. A client that was
 // away while all brokers changed has no broker left to ask.
 func (c *Consumers) AwaitProgress(ctx context.Context, count int64) error {
 	want := c.total() + count

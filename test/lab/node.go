@@ -91,7 +91,7 @@ func (n *Node) Kill() error {
 	return nil
 }
 
-// End is like Kill, for a broker that may have ended, or be about to end, by itself.
+// End is like Kill, but for a broker that may have exited, or may be about to exit, on its own.
 func (n *Node) End() error {
 	if !n.Running() {
 		return nil
@@ -166,7 +166,7 @@ func (n *Node) KillPlugin() error {
 }
 
 // PausePlugin stops the plugin with SIGSTOP and returns a function that resumes it. The broker may
-// have ended it by then, which is not an error.
+// have killed it by then, which is not an error.
 func (n *Node) PausePlugin() (resume func() error, err error) {
 	pid, err := n.PluginPID()
 	if err != nil {
@@ -294,7 +294,8 @@ func (n *Node) Others() (others []*Node) {
 	return others
 }
 
-// Watch calls ended if the process ends before ctx does. The channel receives true in that case, and false otherwise.
+// Watch calls ended if the process exits before ctx is done. The channel receives true in that case, and false
+// otherwise.
 func (n *Node) Watch(ctx context.Context, ended func()) <-chan bool {
 	out, exited := make(chan bool, 1), n.exited
 	go func() {

@@ -74,9 +74,9 @@ func (c *Cluster) peers(of int) (brokers, rafts map[int]string) {
 	return brokers, rafts
 }
 
-// Cut stops what one node sends to another, but not what it receives. Frozen holds back its bytes,
-// whichever side dialled; Refused affects the connections that from dials. The cluster must have
-// been made with Options.Proxies.
+// Cut blocks traffic from one node to another, but not in the reverse direction. Frozen holds back
+// its bytes, whichever side dialled; Refused affects the connections that from dials. The cluster
+// must have been made with Options.Proxies.
 func (c *Cluster) Cut(from, to int, how Traffic) error {
 	var errs []error
 	for _, p := range c.network[link{from, to}] {
@@ -221,7 +221,7 @@ func (p *proxy) close() error {
 	err := errors.Join(p.set(requests, Refused), p.set(requests, Frozen), p.set(answers, Frozen))
 	p.mu.Lock()
 	for _, gate := range p.gates {
-		close(gate) // nothing flows any more: every connection is closed
+		close(gate) // no more bytes can flow: every connection is closed
 	}
 	p.mu.Unlock()
 	p.workers.Wait()
@@ -277,7 +277,7 @@ func (p *proxy) gate(d direction) <-chan struct{} {
 	return p.gates[d]
 }
 
-// pump forwards one direction, the end of the stream included. Bytes read while the link is frozen
+// pump forwards one direction, including the end of the stream. Bytes read while the link is frozen
 // are held; an abnormal close ends both directions.
 func (p *proxy) pump(to, from net.Conn, d direction) {
 	buf := make([]byte, 32<<10)

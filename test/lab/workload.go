@@ -163,8 +163,8 @@ func (w *Workload) AwaitProgress(ctx context.Context, count int) error {
 	})
 }
 
-// Stop stops producing and waits until every record is acknowledged or failed. A record that failed
-// is an error: an idempotent producer retries for as long as its cluster lives.
+// Stop stops producing and waits until every record has been acknowledged or has failed. A failed
+// record is an error: an idempotent producer retries for as long as its cluster lives.
 func (w *Workload) Stop(ctx context.Context) error {
 	w.stop()
 	w.done.Wait()

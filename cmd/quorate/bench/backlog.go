@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// backlog holds the records that are due and not sent yet, by partition. Workers take records for
+// backlog holds the records that are due but not yet sent, by partition. Workers take records for
 // one broker at a time, starting with the partition that has waited longest.
 type backlog struct {
 	mu         sync.Mutex
@@ -106,8 +106,7 @@ func (b *backlog) awaitRoom(ctx context.Context) {
 }
 
 // take waits for records for a broker and returns up to perRequest of them, at most
-// perBatch per partition. It returns nothing if the backlog is closed and nothing
-// is left.
+// perBatch per partition. It returns nothing once the backlog is closed and empty.
 func (b *backlog) take(broker int32, perRequest, perBatch int) []portion {
 	b.mu.Lock()
 	defer b.mu.Unlock()

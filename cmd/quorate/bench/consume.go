@@ -107,7 +107,7 @@ func (k *consumer) prepare(ctx context.Context) error {
 }
 
 // spansOf returns the range to read in every partition. Brokers that do not know yet that they lead
-// one are asked again.
+// a partition are asked again.
 func spansOf(ctx context.Context, client *kgo.Client, topic string, fromEnd bool) (map[int32]span, error) {
 	pause := time.NewTicker(refreshEvery)
 	defer pause.Stop()

@@ -42,7 +42,7 @@ type arrivals struct {
 	mu           sync.Mutex // guards the fields below
 	latency      *hdr.Histogram
 	acked, seen  set
-	wanted       int64 // acknowledged and not seen
+	wanted       int64 // acknowledged but not yet seen
 	count, twice int64
 	changed      chan struct{} // signals a change; capacity 1
 }

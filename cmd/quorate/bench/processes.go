@@ -21,7 +21,7 @@ type Server struct {
 	PIDs []int `json:"pids"` // includes children, such as a broker's plugin
 	// CPUSeconds is their total user and system time during the measured period.
 	CPUSeconds float64 `json:"cpu_seconds"`
-	// CPUSecondsPerGB is the same per 10^9 bytes of values.
+	// CPUSecondsPerGB is CPUSeconds per 10^9 bytes of values.
 	CPUSecondsPerGB float64 `json:"cpu_seconds_per_gb"`
 	RSSBytes        int64   `json:"rss_bytes"`      // at the end
 	PeakRSSBytes    int64   `json:"peak_rss_bytes"` // since the processes started
@@ -81,8 +81,9 @@ func processTree() (map[int][]int, error) {
 	return children, nil
 }
 
-// statFields returns the fields of a stat file after the name of the program, which may
-// contain anything: state, parent and so on (proc_pid_stat(5), from the third).
+// statFields returns the fields of a stat file that follow the program name, which may
+// contain any character. They start with the state, the third field in
+// proc_pid_stat(5).
 func statFields(name string) ([]string, error) {
 	b, err := os.ReadFile(name)
 	if err != nil {

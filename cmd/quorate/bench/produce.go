@@ -31,11 +31,11 @@ type ProduceConfig struct {
 	// batches and requests are filled to these sizes. One record always fits.
 	BatchBytes, RequestBytes int
 	Compression              string // none, gzip, snappy, lz4, zstd
-	// Keys is how many different keys there are; 0: none, and records go to the
+	// Keys is the number of distinct keys. If it is 0, records have no key and go to the
 	// partitions in turn. KeyDistribution is Uniform, Zipf or Sequential.
 	Keys            int64
 	KeyDistribution string
-	// Timeout is how long after its intended time a record may be tried again.
+	// Timeout is how long after its intended time a record may be retried.
 	Timeout time.Duration
 	// ServerPIDs are the processes whose CPU usage is measured.
 	ServerPIDs []int
@@ -54,7 +54,7 @@ type Progress struct {
 	Latency        Latency
 }
 
-// maxBacklog bounds the records that are due and not sent.
+// maxBacklog bounds the records that are due but not yet sent.
 const maxBacklog = 10_000_000
 
 // producer holds the state of one produce run.
@@ -308,7 +308,7 @@ func (p *producer) watch(ctx context.Context, done <-chan struct{}, stop func())
 			}
 		case <-up:
 			if p.Rate > 0 {
-				continue // the schedule ends by itself, and records due by then are measured
+				continue // the schedule ends on its own, and records due by then are measured
 			}
 			end()
 			err = p.finish(&m) // records in flight are not measured

@@ -147,11 +147,11 @@ func (r *ConsumeResult) Print(w io.Writer) {
 // side.
 type EndToEndResult struct {
 	ProduceResult
-	// EndToEndMillis is from the intended time to the arrival at the consumer.
+	// EndToEndMillis runs from the intended send time to arrival at the consumer.
 	EndToEndMillis Latency          `json:"end_to_end_ms"`
 	Received       int64            `json:"received"`
 	Twice          int64            `json:"duplicates"`
-	Missing        int64            `json:"missing"` // acknowledged, and never read
+	Missing        int64            `json:"missing"` // acknowledged but never read
 	FetchErrors    map[string]int64 `json:"fetch_errors"`
 }
 

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// tick is the minimum interval between checks of the schedule. Records that fall due within one are
-// handed over together.
+// tick is the minimum interval between checks of the schedule. Records that fall due within a tick
+// are handed over together.
 const tick = 100 * time.Microsecond
 
 // schedule defines when records are due: record i at i/rate after the start.

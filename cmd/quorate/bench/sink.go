@@ -33,8 +33,8 @@ var sinkVersions = map[int16][2]int16{
 const maxSinkRequestBytes = 100 << 20
 
 // Sink is a broker that acknowledges and discards records, to measure the limits of the client, the
-// protocol and the network. It reads every request whole and looks at nothing but its structure. It
-// leads every partition of every topic that was created, and has one node, 1.
+// protocol and the network. It reads every request in full but inspects only its structure. It
+// is the only node, with id 1, and leads every partition of every topic.
 type Sink struct {
 	// Store, if set before Run, receives the batches of each partition before they are acknowledged.
 	Store func(batches []byte) error

@@ -217,8 +217,8 @@ func (w *worker) request(parcels []parcel) *kmsg.ProduceRequest {
 	return req
 }
 
-// codesOf finds the error code of a partition. Brokers answer in the order of the
-// request, so the next one is looked at first.
+// codesOf returns a function that looks up a partition's error code. Brokers answer in request
+// order, so each search starts after the previous match.
 func codesOf(resp *kmsg.ProduceResponse) func(partition int32) (code int16, ok bool) {
 	var all []kmsg.ProduceResponseTopicPartition
 	for _, t := range resp.Topics {
@@ -277,7 +277,7 @@ func (p *producer) recordLatencies(x parcel, now time.Time) int64 {
 			if now.Before(p.from) {
 				return 0
 			}
-			return x.count // its bytes count, its latency does not
+			return x.count // its bytes count, but its latency does not
 		}
 		note(p.total, now.Sub(x.since), x.count)
 		return x.count

@@ -30,8 +30,8 @@ const Interval = 2 * time.Second
 // maxFileBytes limits the size of a file; a CA bundle is a few hundred kilobytes.
 const maxFileBytes = 4 << 20
 
-// Files are the paths of a certificate, its key, and the authorities that sign others. An empty
-// path means no file.
+// Files are the paths of a certificate, its key, and the authorities that sign the peers'
+// certificates. An empty path means no file.
 type Files struct{ CA, Cert, Key string }
 
 // Material is the content of the files, in PEM.
@@ -222,7 +222,7 @@ func (w *Watcher) poll(ctx context.Context, f *watched) {
 	}
 }
 
-// logProblem logs a problem once, and not before it was seen twice: certificate and key are rarely
+// logProblem logs a problem once, and only after seeing it twice: certificate and key are rarely
 // replaced atomically.
 func (w *Watcher) logProblem(f *watched, err error) {
 	if f.problem != err.Error() {

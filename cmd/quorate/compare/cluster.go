@@ -141,7 +141,7 @@ func (r *run) usageDuring(ctx context.Context, v visit, c *lab.Cluster, d time.D
 	for role, u := range after {
 		u.cpu -= before[role].cpu
 		used["node"] = usage{cpu: used["node"].cpu + u.cpu, memory: used["node"].memory + u.memory}
-		if len(after) > 1 { // a broker with its backend inside cannot be compared with one without
+		if len(after) > 1 { // brokers with and without an in-process backend are not comparable
 			used[role] = u
 		}
 	}

@@ -44,7 +44,7 @@ func (c Config) asks(question string) bool {
 func (c Config) quick() time.Duration { return quickShare * time.Duration(len(c.Arguments)+1) }
 
 const (
-	// quickShare is the quick run's time for each backend, and for the first one's second half.
+	// quickShare is the quick run's time for each backend, and for the first backend's second half.
 	quickShare = 112 * time.Second
 	// overtime is how far the quick run's last round may exceed its estimate.
 	overtime   = 14 * time.Second

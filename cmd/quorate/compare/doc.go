@@ -1,7 +1,7 @@
 // Package compare measures consensus backends side by side. Each runs on its own clusters of real
 // processes with fresh data, in rounds whose order is drawn from a seed. The first backend takes part
-// twice: the difference between its two halves is the noise, and a difference between backends that is
-// not larger gets no verdict.
+// twice: the difference between its two halves is the noise, and a difference between backends that
+// does not exceed it gets no verdict.
 //
 //	measures.go    what is measured, in which unit, and which direction is better
 //	contender.go   a backend: its name and how to run it

@@ -81,7 +81,7 @@ func (s Source) startGroup(ctx context.Context, c Contender, dir string, seed ui
 	return g, g.elect(ctx)
 }
 
-// add starts one replica: in a process of its own, or in this one.
+// add starts one replica: either in its own process or in this process.
 func (g *group) add(ctx context.Context, s Source, c Contender, start consensus.StartConfig, groups []consensus.GroupSpec) error {
 	if c.InProcess {
 		client, stop, err := host.InProcess(ctx, s.BuiltIn[c.Backend](), start, groups)

@@ -9,7 +9,7 @@ import (
 	"syscall"
 )
 
-// Machine describes the machine that a run was measured on.
+// Machine describes the machine on which a run was measured.
 type Machine struct {
 	CPU    string `json:"cpu"`
 	Cores  int    `json:"cores"`

@@ -145,8 +145,8 @@ func (r *run) killController(ctx context.Context, v visit, c *lab.Cluster, l *lo
 	return err
 }
 
-// longestGap waits for the next acknowledgement, and returns the longest time without one since
-// the load's mark.
+// longestGap waits for the next acknowledgement, and returns the longest time between
+// acknowledgements since the load's mark.
 func longestGap(ctx context.Context, l *load.Load) (gap time.Duration, err error) {
 	now := time.Now()
 	err = lab.Await(ctx, "an acknowledgement", func(context.Context) (acknowledged bool, _ string) {

@@ -32,7 +32,7 @@ type Result struct {
 // Sample is one value of a measure.
 type Sample struct {
 	Measure string `json:"measure"`
-	// Contender is an index into Result.Contenders; Again marks the second half of the first one.
+	// Contender is an index into Result.Contenders; Again marks the second half of the first contender.
 	Contender int     `json:"contender"`
 	Again     bool    `json:"again,omitempty"`
 	Round     int     `json:"round"`

@@ -85,7 +85,7 @@ func holm(p []float64) []float64 {
 	return corrected
 }
 
-// ratio is how many times larger the larger of two medians is; 1 if one of them is 0.
+// ratio returns the larger of two medians divided by the smaller, or 1 if either is 0.
 func ratio(a, b float64) float64 {
 	if !(a > 0 && b > 0) {
 		return 1

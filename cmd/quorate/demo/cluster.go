@@ -152,8 +152,8 @@ func (c *cluster) lose(ctx context.Context, node int, to condition, what string,
 	return fmt.Sprintf("%s; %s; %s", subject, successors(node, before, after, gap), c.verdict(ctx)), nil
 }
 
-// recovered waits until other nodes lead every partition and each has acknowledged a
-// record since. It returns the longest time without an acknowledgement.
+// recovered waits until other nodes lead every partition and each partition has since acknowledged
+// a record. It returns the longest time without an acknowledgement.
 func (c *cluster) recovered(ctx context.Context, without int) (after []partitionState, gap time.Duration, err error) {
 	err = lab.Await(ctx, "other leaders", func(ctx context.Context) (bool, string) {
 		after = c.partitionsNow(ctx)
@@ -236,7 +236,7 @@ func noun(ids []string) string {
 	return "nodes " + strings.Join(ids, " and ") + " are"
 }
 
-// unfreeze lets a paused node continue; it does nothing for others.
+// unfreeze resumes a node if it is paused.
 func (c *cluster) unfreeze(node int) error {
 	c.mu.Lock()
 	resume := c.resume[node]

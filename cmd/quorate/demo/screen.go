@@ -31,7 +31,7 @@ func showScreen(ctx context.Context, cfg Config, c *cluster) error {
 
 // screen is the model of the terminal program. Only Update changes it.
 type screen struct {
-	ctx     context.Context //nolint:containedctx // bubbletea's commands have none of their own
+	ctx     context.Context //nolint:containedctx // bubbletea's commands do not take a context
 	cluster *cluster
 	input   textinput.Model
 	state   state

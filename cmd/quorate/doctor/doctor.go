@@ -152,7 +152,7 @@ func (e *examination) checksum(context.Context) (Finding, error) {
 	return good(checkChecksum, "%s", sum), nil
 }
 
-// cookie starts the plugin as a user would by hand. It must refuse.
+// cookie starts the plugin as a user would by hand. The plugin must refuse to run.
 func (e *examination) cookie(context.Context) (Finding, error) {
 	p, err := startProcess(e.plugin, e.dir, nil)
 	if err != nil {

@@ -75,7 +75,7 @@ func (p *process) read(stdout io.Reader) {
 	close(p.ended)
 }
 
-// firstLine returns the first line on stdout, or none; inTime is false if nothing
+// firstLine returns the first line on stdout, if any; inTime is false if nothing
 // happened within wait.
 func (p *process) firstLine(wait time.Duration) (text string, inTime bool) {
 	select {

@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/consensus/host"
 )
 
-// tls connects with the broker's kind of certificate, and with an untrusted one. If the first fails it
-// tries a P-256 certificate on a fresh plugin process, to locate the fault.
+// tls connects once with a certificate like a broker's and once with an untrusted certificate. If the
+// first attempt fails, it tries a P-256 certificate on a fresh plugin process, to locate the fault.
 func (e *examination) tls(ctx context.Context) (Finding, error) {
 	err := connect(ctx, e.line, e.identity)
 	switch {

@@ -1,5 +1,5 @@
-// Package health checks a cluster against named rules, from what any of its brokers tells a Kafka
-// client. [Ask] gathers the facts, and [Judge] is a pure function of them.
+// Package health checks a cluster against named rules, using only what its brokers report to a
+// Kafka client. [Ask] gathers the facts, and [Judge] is a pure function of them.
 package health
 
 import (
@@ -31,7 +31,7 @@ type Finding struct {
 	Problems []string `json:"problems,omitempty"`
 }
 
-// Report holds the findings of all rules. Healthy means that none has failed.
+// Report holds the findings of all rules. Healthy means that no rule failed.
 type Report struct {
 	Healthy  bool      `json:"healthy"`
 	Findings []Finding `json:"rules"`
@@ -43,7 +43,7 @@ func Unreachable(err error) Report {
 }
 
 const (
-	// maxSilence is how long a voter may go unheard by the leader, which normally hears from it several
+	// maxSilence is how long a voter may be silent. The leader normally hears from it several
 	// times a second.
 	maxSilence = 5 * time.Second
 	// enoughVoters is how many replicas of the metadata log a cluster promotes to voters

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// reconnectBackoff is how long a broker is not dialled after a request to it timed out.
+// reconnectBackoff is how long to wait before redialling a broker after a request to it timed out.
 const reconnectBackoff = 500 * time.Millisecond
 
 // dialer backs off from silent brokers. A frozen broker still accepts connections, so every request

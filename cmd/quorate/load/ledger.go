@@ -121,7 +121,7 @@ func (l *ledger) ends() []int64 {
 	return ends
 }
 
-// reached reports whether everything before the ends was read.
+// reached reports whether everything up to the end offsets has been read.
 func (l *ledger) reached(ends []int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

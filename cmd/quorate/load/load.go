@@ -135,8 +135,8 @@ func (l *Load) Mark() {
 	clear(l.gaps)
 }
 
-// Since reports whether every partition has acknowledged a record since the given time, and the longest time without an
-// acknowledgement since Mark.
+// Since reports whether every partition has acknowledged a record since the given time, and returns the longest time
+// without an acknowledgement since Mark.
 func (l *Load) Since(moment time.Time) (longest time.Duration, all bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

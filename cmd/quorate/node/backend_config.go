@@ -16,7 +16,8 @@ import (
 	"github.com/quorate/quorate/core/datadir"
 )
 
-// snapshotBytes is the total size of entries that triggers a snapshot, however few they are.
+// snapshotBytes is the total size of entries that triggers a snapshot, regardless of their
+// number.
 const snapshotBytes = 16 << 20
 
 // HostSpec describes how to launch the consensus plugin of cfg. The replica id comes from the

@@ -80,8 +80,9 @@ func (n *Node) launch(ctx context.Context, dir *datadir.Dir) (backend, datadir.R
 	return backend, replica, nil
 }
 
-// replica returns the data directory's replica. A directory without one gets it here: a founding
-// node uses its own id, and a joining node receives an id and the members from the cluster.
+// replica returns the data directory's replica. It creates the replica if the directory has
+// none: a founding node uses its own id, and a joining node receives an id and the members from
+// the cluster.
 func (n *Node) replica(ctx context.Context, dir *datadir.Dir) (datadir.Replica, []consensus.Member, error) {
 	r, err := datadir.ReplicaOf(dir.Path, Identity(n.cfg))
 	if err != nil || r.ID != 0 {

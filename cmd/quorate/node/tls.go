@@ -86,8 +86,8 @@ func clusterTLS(c *core.Config, cluster configs.Cluster, certs *certificates.Wat
 		if err != nil {
 			return err
 		}
-		// The pool dials many brokers: it fills in the name of each, unless one is set
-		// that all of them share.
+		// The pool dials many brokers: it fills in each broker's name, unless a shared
+		// name is configured.
 		cl.ServerName = identity.ServerName
 		server.Store(s)
 		client.Store(cl)

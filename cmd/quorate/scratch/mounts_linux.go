@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// unmountBelow unmounts what is mounted below dir, the innermost first.
+// unmountBelow unmounts everything mounted under dir, innermost first.
 func unmountBelow(dir string) error {
 	table, err := os.ReadFile("/proc/self/mountinfo")
 	if err != nil {

@@ -1,10 +1,11 @@
-// Package scratch gives a command a temporary folder that does not outlive it, however it ends,
-// kill -9 included. Processes started with Env, even frozen ones, are killed with it, and mounts
-// below it are unmounted.
+// Package scratch gives a command a temporary folder that is removed however the command ends, even
+// by kill -9. Processes started with Env, even frozen ones, are killed at the same time, and mounts
+// under the folder are unmounted.
 //
 // A killed process cannot clean up, so New starts a second instance of the program, the sweeper, in its own session.
-// Its standard input is a pipe whose other end only the command has; when the kernel closes that, the sweeper does what
-// Remove would have done, and ends. The program must call Sweep if it is started with Command as its first argument.
+// Its standard input is a pipe whose other end is held only by the command. When the kernel closes that end, the
+// sweeper does what Remove would have done and exits. The program must call Sweep if it is started with Command as its
+// first argument.
 package scratch
 
 import (
@@ -105,7 +106,7 @@ func Sweep(dir string, alive io.Reader) error {
 	return clear(dir)
 }
 
-// clear kills the folder's processes, unmounts what is below it and removes it.
+// clear kills the folder's processes, unmounts everything under it and removes it.
 func clear(dir string) error {
 	deadline := time.Now().Add(patience)
 	for {

@@ -23,8 +23,8 @@ const (
 	certificateYears = 2
 )
 
-// Authority signs the certificates of one cluster. Clients have a signer of their own, which
-// the ports between nodes do not trust, so a client cannot pose as a node.
+// Authority signs the certificates of one cluster. Clients have a separate signer, which
+// the inter-node listeners do not trust, so a client cannot pose as a node.
 type Authority struct{ nodes, clients tls.Certificate }
 
 // signers returns the signers by the name of their files.
@@ -71,7 +71,7 @@ func certificatePEM(der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 }
 
-// trusted returns ca.pem, with which anybody can verify a node.
+// trusted returns ca.pem, the bundle for verifying a node.
 func (a *Authority) trusted() []byte { return certificatePEM(a.nodes.Leaf.Raw) }
 
 var hostName = regexp.MustCompile(`^\w[\w-]*(\.\w[\w-]*)*$`)

@@ -24,8 +24,7 @@ const (
 // portsPerNode is the number of ports a node listens on: for clients, brokers, the plugin's peers and operators.
 const portsPerNode = 4
 
-// node is one broker of the cluster. Its ports and its data stay from one build
-// of the plugin to the next.
+// node is one broker of the cluster. Its ports and its data are kept across builds of the plugin.
 type node struct {
 	id                          int
 	dir                         string

@@ -28,7 +28,7 @@ func newSaves() (*saves, error) {
 	return &saves{watcher: w, saved: make(chan struct{}, 1)}, nil
 }
 
-// watch adds directories and drops those that are not named any more.
+// watch adds directories and drops those that are no longer listed.
 func (s *saves) watch(dirs []string) error {
 	for _, dir := range s.watcher.WatchList() {
 		if !slices.Contains(dirs, dir) {

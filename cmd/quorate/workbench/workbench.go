@@ -243,14 +243,14 @@ func (b *bench) reportReady(ctx context.Context) {
 		at, b.cfg.Command, b.cfg.Dir)
 }
 
-// stop stops every node, all at once.
+// stop stops all nodes concurrently.
 func (b *bench) stop() {
 	if b.waiting != nil {
 		b.waiting()
 	}
 	b.watches.Wait()
 	select {
-	case <-b.ends: // it exited by itself and will be restarted
+	case <-b.ends: // it exited on its own and will be restarted
 	default:
 	}
 	var stopping sync.WaitGroup

@@ -133,7 +133,7 @@ func (f file) kindOf(d *declared, m member, here map[string]bool) string {
 	return "`" + m.kind + "`"
 }
 
-// resolve returns the name of a field's type; an inner one hides an outer one.
+// resolve returns the name of a field's type; a nested type shadows an outer type.
 func (f file) resolve(d *declared, kind string) string {
 	if _, after, modified := strings.Cut(kind, " "); modified && !strings.HasPrefix(kind, "map<") {
 		kind = after

@@ -8,7 +8,7 @@ import (
 )
 
 // Carried holds the largest sizes that a backend handled in cases it passed. These are observed values; the declared
-// ones are in consensus.Limits.
+// limits are in consensus.Limits.
 type Carried struct {
 	Members       int `json:"members,omitempty"` // peak size of one group
 	Groups        int `json:"groups,omitempty"`
@@ -55,7 +55,7 @@ func Loads(l consensus.Limits, seen Carried) []Load {
 	}
 }
 
-// witnesses describes whether a backend has members that vote and store no entries. No case tests them.
+// witnesses describes whether a backend has members that vote but store no entries. No case tests them.
 func witnesses(capabilities []consensus.Capability) string {
 	if slices.Contains(capabilities, consensus.CapWitness) {
 		return "offered"

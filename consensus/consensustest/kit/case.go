@@ -120,7 +120,7 @@ type Result struct {
 	committed  bool // something was committed in it
 }
 
-// Failed reports whether the case found a rule broken.
+// Failed reports whether the case found a violation.
 func (r Result) Failed() bool { return len(r.Findings) > 0 }
 
 // skip returns why c cannot be run, or "".
@@ -209,7 +209,7 @@ func RunCase(ctx context.Context, front Front, o Options, c Case, d consensus.De
 // noLeader is why the rest of a run is skipped.
 const noLeader = "no leader became ready in the cases before"
 
-// seedOf makes the random choices of one case independent of the others'.
+// seedOf makes the random choices of one case independent of those of other cases.
 func seedOf(c Case) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(c.Name)) // a hash does not fail
@@ -220,7 +220,7 @@ func seedOf(c Case) uint64 {
 const maxLeaderlessCases = 2
 
 // Run runs every case of the level selected by o and calls done for each, one at a time. It skips the remaining cases
-// if the first ones elect no leader. It returns an error only if the backend cannot even describe itself.
+// if the first few elect no leader. It returns an error only if the backend cannot even describe itself.
 func Run(ctx context.Context, front Front, o Options, done func(Result)) (*Report, error) {
 	o = o.complete()
 	d, err := front.Describe(ctx)

@@ -138,8 +138,8 @@ func withoutFollowers(l *lab) {
 // staleReads is the number of reads sent to a frozen leader.
 const staleReads = 8
 
-// frozenLeader suspends the leader's process, lets the others continue, and resumes it. It must notice that it has been
-// deposed before it acts.
+// frozenLeader suspends the leader's process, lets the other replicas continue, and resumes it. The leader must notice
+// that it has been deposed before it acts.
 func frozenLeader(l *lab) {
 	l.cluster.startAll(consensus.OpenBootstrap)
 	for range l.scale(3, 8, 30) {

@@ -122,7 +122,7 @@ func residentBytes(pid int) int {
 	return 0
 }
 
-// manyGroups opens several groups and writes to all.
+// manyGroups opens several groups and writes to all of them.
 func manyGroups(l *lab) {
 	count := min(l.scale(8, 50, 100), int(l.described.Limits.MaxGroups))
 	for id := 2; id <= count; id++ {

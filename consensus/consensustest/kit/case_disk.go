@@ -17,14 +17,14 @@ var diskCases = []Case{
 	{Number: 29, Name: "votes wait for the disk", Level: 2, Nodes: 3, Rules: []string{"S1"}, Gate: true, run: votesWait},
 }
 
-// How long the kit watches a replica whose syncs are blocked: the time after it starts a sync, which a correct replica
-// does immediately, and the overall limit.
+// How long the kit watches a replica whose syncs are blocked, after the replica starts a sync and in total. A correct
+// replica starts its sync immediately.
 const (
 	watchedAfterSync = 300 * time.Millisecond
 	watchedAtMost    = 2 * time.Second
 )
 
-// gateAll starts every replica behind a gate, which is open.
+// gateAll starts every replica behind an open gate.
 func gateAll(l *lab) map[*node]gate {
 	for _, n := range l.cluster.nodes {
 		putBehindGate(l, n)
@@ -130,7 +130,7 @@ func answersWait(l *lab) {
 	l.load.converge()
 }
 
-// outcome returns the result of a proposal if there is one by now.
+// outcome returns the result of a proposal if it has arrived.
 func outcome(before *consensus.Result, results <-chan consensus.Result) *consensus.Result {
 	select {
 	case r := <-results:
@@ -140,8 +140,8 @@ func outcome(before *consensus.Result, results <-chan consensus.Result) *consens
 	}
 }
 
-// replicasWait blocks the syncs of one replica, which then must not deliver what the others commit, and of two, in
-// which case nothing may be committed.
+// replicasWait blocks the syncs of one replica, which must then not deliver what the others commit. With the syncs
+// of two replicas blocked, nothing may be committed.
 func replicasWait(l *lab) {
 	gates := gateAll(l)
 	defer openAll(gates)
@@ -197,8 +197,8 @@ func proposeWhileHeld(l *lab, leader *node, at consensus.Leadership, gates map[*
 	return early == nil && !lost
 }
 
-// votesWait keeps two of three replicas running and blocks the syncs of one. It cannot store a vote, so no replica may
-// lead in a new term.
+// votesWait keeps two of three replicas running and blocks the syncs of one of them. That replica cannot store a vote,
+// so no replica may lead in a new term.
 func votesWait(l *lab) {
 	gates := gateAll(l)
 	defer openAll(gates)

@@ -119,7 +119,7 @@ func injectRandomFault(l *lab, n *node) {
 			l.must(p.Signal(syscall.SIGCONT))
 		}
 	case 3:
-		_, _ = n.save(0) // a newer one may have come from the leader
+		_, _ = n.save(0) // a newer snapshot may have come from the leader
 	case 4:
 		l.cluster.links.hangUp()
 	case 5: // no effect unless the plugin supports fault injection
@@ -163,7 +163,7 @@ const (
 // checkGrowth checks that resource usage does not grow with running time.
 func checkGrowth(l *lab, before []footprint) {
 	for _, n := range l.cluster.nodes {
-		_, _ = n.save(0) // an equally recent one may exist
+		_, _ = n.save(0) // an equally recent snapshot may exist
 	}
 	var worst footprint
 	for i, now := range footprints(l) {

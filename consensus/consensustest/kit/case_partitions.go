@@ -19,7 +19,7 @@ var partitionCases = []Case{
 	{Number: 21, Name: "a leader is replaced unawares", Level: 3, Nodes: 3, Rules: []string{"R1"}, Process: true, Links: true, Needs: consensus.CapLeaderTransfer, run: replacedUnawares},
 }
 
-// The kinds of network failure. Frozen bytes arrive late over old connections, after new ones are up.
+// The kinds of network failure. Frozen bytes arrive late over old connections, after new connections are up.
 var lost = []traffic{{cut: true}, {frozen: true}}
 
 func cutOff(l *lab) {
@@ -51,8 +51,8 @@ func cutOff(l *lab) {
 
 // replacedUnawares reads from a leader that has handed over but has not heard the result.
 // A transfer is faster than an election timeout, so this catches reads without a quorum
-// even in a leader that steps down on time. A partition alone never does, and a frozen
-// leader only if it wakes to the read before its timer.
+// even in a leader that steps down on time. A partition alone never catches them, and freezing the
+// leader does so only if it handles the read before its timer fires.
 func replacedUnawares(l *lab) {
 	timing := consensus.Timing{Heartbeat: 50 * time.Millisecond, ElectionTimeout: time.Second}
 	l.cluster.timing = timing

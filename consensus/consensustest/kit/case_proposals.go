@@ -109,7 +109,7 @@ func brokenStreams(l *lab) {
 	l.load.converge()
 }
 
-// resume continues the sequencer after last. Proposals that the plugin accepted must be delivered; the others never may
+// resume continues the sequencer after last. Proposals that the plugin accepted must be delivered; the rest must never
 // be.
 func resume(l *lab, n *node, term, last uint64) {
 	l.cluster.eventually("P5", "everything that was accepted before the stream broke is delivered", func() bool {

@@ -212,7 +212,7 @@ func failingReads(l *lab) {
 	n.kill()
 	n.fault(faults.Read, "error EIO")
 	if err := n.tryStart(consensus.OpenRecover); err == nil {
-		// It may not have read anything yet; then it must not get far.
+		// It may not have read anything yet, in which case it must fail soon.
 		p := n.process()
 		n.ending.Store(true)
 		if !l.within(3*l.cluster.timing.ElectionTimeout, func() bool { return hasExited(p) }) {
@@ -290,7 +290,8 @@ func fillFileSystem(l *lab, path string) {
 	l.must(f.Close())
 }
 
-// leadersDiskFails makes the leader's disk fail. The others continue, and it restarts with everything it acknowledged.
+// leadersDiskFails makes the leader's disk fail. The other replicas continue, and the leader restarts with everything
+// it acknowledged.
 func leadersDiskFails(l *lab) {
 	for _, n := range l.cluster.nodes {
 		n.withFaults()

@@ -137,7 +137,7 @@ func upgradeNode(l *lab, n *node) {
 	}
 }
 
-// startEarlier starts every replica in the earlier version.
+// startEarlier starts every replica on the earlier version.
 func startEarlier(l *lab) {
 	for _, n := range l.cluster.nodes {
 		n.front = l.opts.Previous

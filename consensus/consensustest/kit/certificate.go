@@ -96,7 +96,7 @@ func ReadCertificate(path, backend, sha256 string) (Certificate, error) {
 	return c, nil
 }
 
-// durabilityJudged is the Durability of a certificate that covers it.
+// durabilityJudged is the Durability of a certificate that covers durability.
 const durabilityJudged = "judged"
 
 // Durable reports whether the certificate covers durability: that the backend neither

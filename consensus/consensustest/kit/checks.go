@@ -170,8 +170,8 @@ func (c *checks) entry(who life, e consensus.Entry, chain [32]byte) {
 	c.commandLocked(e, env)
 }
 
-// differsLocked names the rule that is broken if there are two entries at an index. A
-// term in which nothing was COMMITTED up to there had no such entry to deliver.
+// differsLocked reports the rule violated by two different entries at one index. If the older term
+// COMMITTED nothing at or beyond that index, its entry should never have been delivered.
 func (c *checks) differsLocked(index uint64, before, this link) {
 	stale, valid := before, this
 	if this.term < before.term {
@@ -297,7 +297,7 @@ func (c *checks) count() int {
 	return len(c.committed)
 }
 
-// tear allows for a log that may have lost its tail, so that new terms may overwrite entries from earlier ones. The
+// tear allows for a log that may have lost its tail, so that new terms may overwrite entries from earlier terms. The
 // earlier terms are read from the entries. A term sampled from a replica's status may be seen late or never, and the
 // next term's entries would then be reported as altering the log.
 func (c *checks) tear() {

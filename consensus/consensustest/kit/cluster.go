@@ -34,7 +34,7 @@ type cluster struct {
 	unmount []func()
 
 	mu              sync.Mutex
-	nodes           []*node // only the case's goroutine appends; others call allNodes
+	nodes           []*node // only the case's goroutine appends; other goroutines call allNodes
 	largestSnapshot int     // in bytes
 }
 
@@ -98,7 +98,7 @@ func (cl *cluster) advertised(n *node) string {
 	return n.listen
 }
 
-// groups are the groups that n opens; all have the same members. A joining replica
+// groups returns the groups that n opens; all have the same members. A joining replica
 // is given no members.
 func (cl *cluster) groups(n *node, mode consensus.OpenMode) []consensus.GroupSpec {
 	spec := consensus.GroupSpec{ID: consensus.Metadata, Name: "metadata", Mode: mode, Tuning: cl.tuning}

@@ -10,7 +10,7 @@ import (
 )
 
 // eventually waits for done, and ends the case on a timeout or if the kit has
-// lost every plugin that could do something.
+// lost contact with every plugin that should be running.
 func (cl *cluster) eventually(rule, what string, done func() bool) {
 	var lost error
 	reached := cl.t.within(cl.t.opts.Patience, func() bool {
@@ -57,7 +57,7 @@ func (cl *cluster) ready() (*node, consensus.Leadership) {
 	return leader, at
 }
 
-// leader waits for a leader that is ready.
+// leader waits for a ready leader.
 func (cl *cluster) leader() (leader *node, at consensus.Leadership) {
 	cl.t.leaderless = true
 	cl.eventually("T4", "a leader that is ready", func() bool {

@@ -3,13 +3,13 @@
 // front ends: [InProcess] for backends in Go, under the race detector, and [Binary] for plugins in any
 // language, through the real handshake.
 //
-// Every replica has a small host that applies the envelope rule and keeps a state machine. Besides the
-// goal of each case, some rules are checked on everything that any host sees in any case: an index holds
-// the same entry on every replica, permanently; a term has one leader; no COMMITTED proposal is lost; no
-// REJECTED one appears; terms never decrease.
+// Every replica has a small host that applies the envelope rule and keeps a state machine. In addition
+// to each case's own checks, some rules are checked against everything that any host observes: an index
+// holds the same entry on every replica, permanently; a term has one leader; no COMMITTED proposal is
+// lost; no REJECTED proposal appears; terms never decrease.
 //
 // Whether data is on disk is not visible from outside, because the page cache survives the death of a
-// process. Some cases therefore delay the syncs of replicas, for processes with package syncgate, and
+// process. Some cases therefore delay the replicas' syncs (using package syncgate for processes) and
 // check what the replicas report meanwhile. If no such case could run, S1 and D1 are not judged, whatever
 // else passed.
 //

@@ -33,7 +33,7 @@ type Launch struct {
 	Env map[string]string
 	// Gated asks for a process whose syncs can be held back.
 	Gated bool
-	// Strange adds fields to every message that no version of the contract defines.
+	// Strange adds to every message fields that no version of the contract defines.
 	Strange bool
 }
 
@@ -77,7 +77,7 @@ type faultInjector interface{ passesEnvironment() bool }
 // why it cannot do so here.
 type gatekeeper interface{ holdsSyncs() error }
 
-// gated is a replica whose syncs can be held back. The error says why they cannot.
+// gated is a replica whose syncs can be held back. The error says why that is not possible.
 type gated interface{ gate() (gate, error) }
 
 // gate stands between one replica and its disk.

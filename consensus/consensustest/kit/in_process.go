@@ -39,7 +39,7 @@ func (f InProcess) Validate(_ context.Context, options json.RawMessage) ([]conse
 	return f.New().Validate(options), nil
 }
 
-// enqueuer is what package host's clients implement in addition to consensus.Client.
+// enqueuer is the interface that package host's clients implement in addition to consensus.Client.
 type enqueuer interface {
 	consensus.Client
 	Enqueue(p consensus.Proposal) <-chan consensus.Result

@@ -27,7 +27,7 @@ type operation struct {
 	old, new string
 }
 
-// reply is the response to an operation. An operation without one may still have taken effect.
+// reply is the response to an operation. An operation without a reply may still have taken effect.
 type reply struct {
 	known   bool
 	value   string // result of a get

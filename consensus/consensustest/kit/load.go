@@ -92,7 +92,7 @@ func (w *workload) commit(count, inflight int) {
 	}
 }
 
-// pipeline proposes count commands through n, or until one is not committed.
+// pipeline proposes count commands through n, stopping early if one is not committed.
 func (w *workload) pipeline(n *node, at consensus.Leadership, count, inflight int) {
 	var window []<-chan consensus.Result
 	going := true
@@ -111,14 +111,14 @@ func (w *workload) pipeline(n *node, at consensus.Leadership, count, inflight in
 	}
 }
 
-// mustCommit is for clusters of one, which cannot lose their leader.
+// mustCommit is for single-replica clusters, which cannot lose their leader.
 func (w *workload) mustCommit(results <-chan consensus.Result) {
 	if r := w.await(results); r.Outcome != consensus.Committed {
 		w.t.giveUp("P3", "a stable, ready leader answers %s: %v", r.Outcome, r.Err)
 	}
 }
 
-// converge waits until every node that is up has applied everything that was COMMITTED. It times out only if a node
+// converge waits until every running node has applied everything that was COMMITTED. It times out only if a node
 // stops making progress, however long the backlog.
 func (w *workload) converge() {
 	target := w.t.checks.highestCommitted()
@@ -154,7 +154,7 @@ func (w *workload) anyLogHas(index uint64) bool {
 	return false
 }
 
-// missing returns a command that was COMMITTED, up to the index last, and that n has not applied. It scans all
+// missing returns a command that was COMMITTED at an index up to last but that n has not applied. It scans all
 // commands, and blocks n while it does.
 func (w *workload) missing(n *node, last uint64) (command string, index uint64) {
 	n.mu.Lock()
@@ -166,7 +166,7 @@ func (w *workload) missing(n *node, last uint64) (command string, index uint64) 
 // proposals were committed.
 func (w *workload) start(inflight int) (stop func() int) { return w.startPaced(inflight, 0) }
 
-// startPaced is start with a pause after every proposal. Long runs need it because
+// startPaced is like start, but pauses after every proposal. Long runs need it because
 // the kit remembers every command.
 func (w *workload) startPaced(inflight int, pause time.Duration) (stop func() int) {
 	ctx, cancel := context.WithCancel(w.t.ctx)

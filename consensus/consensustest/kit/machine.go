@@ -18,7 +18,8 @@ import (
 const snapshotFormat = "quorate-kit"
 
 // machine is the state that a mini-host builds from the log: a digest of every entry, the commands that the gate
-// admitted, and registers. Its JSON is its snapshot. Any payload is a command; the following ones also have an effect:
+// admitted, and registers. Its JSON is its snapshot. Any payload is a command; the following commands also have an
+// effect:
 //
 //	set KEY VALUE ID        the register KEY becomes VALUE
 //	cas KEY OLD NEW ID      it becomes NEW if it is OLD

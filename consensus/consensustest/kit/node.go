@@ -132,7 +132,7 @@ func (n *node) end(how func(Replica)) {
 	n.replica = nil
 }
 
-// said saves a process's last errors. A process without any does not erase the earlier ones.
+// said saves a process's last errors. If it has none, the earlier errors are kept.
 func (n *node) said(words []string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -284,7 +284,7 @@ func (n *node) hasApplied(command string) bool {
 	return ok
 }
 
-// awaitApplied waits until the host has applied index; false if ctx ends first.
+// awaitApplied waits until the host has applied index. It returns false if ctx ends first.
 func (n *node) awaitApplied(ctx context.Context, index uint64) bool {
 	for {
 		n.mu.Lock()

@@ -55,8 +55,8 @@ func (s *sequencer) enqueue(checks *checks, c Replica, replica, term uint64, com
 	return sequence, c.Enqueue(consensus.Proposal{Group: consensus.Metadata, Term: term, Sequence: sequence, Data: env.Append(nil)}), nil
 }
 
-// settle waits until every proposal has its outcome: one that was in flight when its replica ended may still be
-// answered COMMITTED.
+// settle waits until every proposal has its outcome. A proposal that was in flight when its replica stopped may
+// still be answered COMMITTED.
 func (s *sequencer) settle() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

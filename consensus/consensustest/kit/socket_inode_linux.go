@@ -24,7 +24,7 @@ func inodeOf(dialler, proxy netip.AddrPort) (inode uint32, err error) {
 		return 0, fmt.Errorf("open a socket for sock_diag: %w", err)
 	}
 	defer func() { err = errors.Join(err, unix.Close(fd)) }()
-	// The kernel normally answers synchronously; this guards against one that does not.
+	// The kernel normally answers synchronously; this guards against a kernel that does not.
 	limit := unix.NsecToTimeval(time.Second.Nanoseconds())
 	if err := unix.SetsockoptTimeval(fd, unix.SOL_SOCKET, unix.SO_RCVTIMEO, &limit); err != nil {
 		return 0, err

@@ -37,8 +37,8 @@ func (cl *cluster) persists(rule string, window func() (what string, stalled boo
 	cl.t.notRun(machineStalls)
 }
 
-// watch polls for d and reports whether this process stalled in the meantime. Little of a stall counts towards d, since
-// nothing could happen during it.
+// watch polls for d and reports whether this process stalled in the meantime. Only a small part of a stall counts
+// towards d, since nothing could happen during it.
 func (cl *cluster) watch(d time.Duration, look func()) (stalled bool) {
 	limit := cl.timing.ElectionTimeout / 4
 	for last := time.Now(); d > 0; {

@@ -18,7 +18,7 @@ type trial struct {
 	checks *checks
 
 	// Only the case's goroutine uses these.
-	leaderless bool   // it is waiting for a leader, or gave up doing so
+	leaderless bool   // it is waiting for a leader, or gave up waiting
 	unfinished bool   // it ended early, so not all its rules were judged
 	skipped    string // why it cannot be run to its end
 
@@ -48,14 +48,14 @@ func (t *trial) notRun(format string, args ...any) {
 	panic(abandoned{})
 }
 
-// must ends the case on an error for which the machine is to blame, not the backend.
+// must ends the case on an error caused by the machine rather than the backend.
 func (t *trial) must(err error) {
 	if err != nil {
 		t.giveUp("kit", "%v", err)
 	}
 }
 
-// checkMachine reports what went wrong with the machine after the case.
+// checkMachine reports a machine error that occurred after the case.
 func (t *trial) checkMachine(err error) {
 	if err != nil {
 		t.checks.breaks("kit", "%v", err)

@@ -68,8 +68,8 @@ func childrenOf(pid int) (children []int) {
 	return children
 }
 
-// inodeInTables finds the socket that is bound to dialler and connected to proxy in the list of all sockets; 0 if it is
-// not there. This is slow on a machine with many sockets.
+// inodeInTables finds the socket that is bound to dialler and connected to proxy in the list of all sockets, or returns
+// 0. This is slow on a machine with many sockets.
 func inodeInTables(dialler, proxy netip.AddrPort) uint32 {
 	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
 		if inode := searchTable(table, fmt.Sprintf(":%04X", dialler.Port()), fmt.Sprintf(":%04X", proxy.Port())); inode != 0 {

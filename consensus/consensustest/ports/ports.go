@@ -2,8 +2,8 @@
 // replica can bind it again after a restart.
 //
 // An ephemeral port (":0") has no such guarantee: once it is closed, the system may assign it to any socket. This
-// package picks ports outside the ephemeral range and locks each against its other users, in this and other processes.
-// The locks are released when the process exits, even if it crashes.
+// package picks ports outside the ephemeral range and locks each port against other users of the package, in this and
+// other processes. The locks are released when the process exits, even if it crashes.
 package ports
 
 import (

@@ -17,8 +17,8 @@ import (
 var syncs = []uint32{unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_SYNCFS, unix.SYS_SYNC, unix.SYS_SYNC_FILE_RANGE, unix.SYS_MSYNC}
 
 // Exec replaces this process with the program named by the arguments after [Command], behind their gate. It returns
-// only if the program cannot be run. If this system has no gates, the program runs without one, and [Gate.Ready] says
-// so.
+// only if the program cannot be run. If this system does not support gates, the program runs ungated and [Gate.Ready]
+// reports why.
 func Exec(args []string) error {
 	if len(args) < 2 {
 		return errors.New("a gate and a program are required")

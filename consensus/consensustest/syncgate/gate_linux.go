@@ -53,8 +53,8 @@ func New() (*Gate, error) {
 	return g, nil
 }
 
-// Args returns the arguments with which a program that calls [Exec] becomes path with
-// args, behind this gate.
+// Args returns the arguments that make a program calling [Exec] run path with args behind this
+// gate.
 func (g *Gate) Args(path string, args ...string) []string {
 	return append([]string{Command, g.name, path}, args...)
 }
@@ -97,7 +97,7 @@ func (g *Gate) Waiting() int {
 }
 
 // Close opens the gate and removes it. The process should have exited: if it or one of
-// its children has not, all its syncs fail from now on. It may be called again.
+// its children has not, all its syncs fail from now on. Close may be called more than once.
 func (g *Gate) Close() {
 	g.once.Do(func() {
 		g.Open()
@@ -149,7 +149,7 @@ func (g *Gate) accept() (int, error) {
 	return fds[0], nil
 }
 
-// notification is struct seccomp_notif: the system call that a process waits in.
+// notification is struct seccomp_notif: the system call that a process is blocked in.
 type notification struct {
 	id    uint64
 	pid   uint32

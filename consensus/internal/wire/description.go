@@ -49,8 +49,8 @@ func CapabilitiesToProto(cs []consensus.Capability) []consensuspb.Capability {
 	return each(cs, func(c consensus.Capability) consensuspb.Capability { return consensuspb.Capability(c) })
 }
 
-// CapabilitiesFromProto is the reverse of CapabilitiesToProto. Unknown ones are kept so that a host can name them in an
-// error.
+// CapabilitiesFromProto is the reverse of CapabilitiesToProto. Unknown capabilities are kept so that a host can name
+// them in an error.
 func CapabilitiesFromProto(ps []consensuspb.Capability) []consensus.Capability {
 	return each(ps, func(p consensuspb.Capability) consensus.Capability { return consensus.Capability(p) })
 }
@@ -69,7 +69,7 @@ func DiagnosticsFromProto(ps []*consensuspb.Diagnostic) []consensus.Diagnostic {
 	})
 }
 
-// each translates a slice; an empty one yields nil.
+// each translates a slice; an empty slice yields nil.
 func each[A, B any](as []A, f func(A) B) []B {
 	if len(as) == 0 {
 		return nil

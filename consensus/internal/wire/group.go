@@ -182,7 +182,7 @@ func StatusFromProto(p *consensuspb.GroupStatus) consensus.Status {
 }
 
 // never is the wire value for a peer that has never responded. A receiver that does not
-// know it still reads it as the longest possible time.
+// recognize the value still reads it as the longest possible time.
 const never = 1 << 40
 
 // contactToProto returns the milliseconds since a peer's last answer.

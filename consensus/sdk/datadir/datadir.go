@@ -63,7 +63,7 @@ func writeDraft(draft string, content []byte) error {
 }
 
 // Sync makes creations, renames and removals in a directory durable. It does nothing on
-// a file system that has no sync for directories, as PostgreSQL does; see CanSync.
+// a file system that cannot sync directories, as PostgreSQL does; see CanSync.
 func Sync(dir string) error {
 	err := syncDir(dir)
 	if unsupported(err) {
@@ -73,7 +73,7 @@ func Sync(dir string) error {
 }
 
 // CanSync reports whether Sync has an effect in dir. VirtualBox's shared folders, for
-// one, have no sync for directories.
+// example, cannot sync directories.
 func CanSync(dir string) bool { return !unsupported(syncDir(dir)) }
 
 func syncDir(dir string) error {

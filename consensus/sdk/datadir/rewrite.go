@@ -23,13 +23,13 @@ func (f File) Forget(off, n int64) error { return Forget(f.File, off, n) }
 // largest page cache unit, because a partly covered unit is not dropped.
 const rewriteWindow = 2 << 20
 
-// Rewrite writes the bytes of a file between two offsets again, as they are, so that the
-// next sync makes them durable. A sync alone does not, if an earlier process has failed to
+// Rewrite writes the bytes between two offsets back to the file unchanged, so that the next
+// sync makes them durable. A sync alone is not enough if an earlier process failed to
 // write them: Linux marks such pages clean and still returns their new content to readers.
 //
-// Writing to such a page is not enough either. ext4 remembers with it that its block has been
-// initialized, which was to happen after the write that failed; after a power cut the block
-// reads as zeros. So the page is dropped from the cache before it is written.
+// Writing to such a page is not enough either. ext4 records in the cached page that its block
+// is initialized, although the initialization was to follow the failed write. After a power
+// cut, the block reads as zeros. So the page is dropped from the cache before it is written.
 func Rewrite(f Rewritable, from, to int64) error {
 	if from >= to {
 		return nil

@@ -1,6 +1,6 @@
 // Package faults injects storage faults into a plugin for the conformance kit. A backend
 // calls [BeforeWrite], [BeforeSync] or [BeforeRead] before each log operation and treats
-// an error as that operation's. Unless QUORATE_PLUGIN_FAULT_DIR is set, which brokers
+// an error as a failure of that operation. Unless QUORATE_PLUGIN_FAULT_DIR is set, which brokers
 // never do, each call costs one comparison.
 //
 // The variable names a directory. A file in it called "write", "sync" or "read" controls

@@ -1,7 +1,6 @@
 // Package logqueue keeps a log from holding up the program that writes it. The reader
-// of a daemon's stderr may stop reading or go away: a terminal that was paused, a log
-// collector that hangs or is restarted. A plain write then blocks, and so does every
-// goroutine that logs.
+// of a daemon's stderr may stop reading or go away: a terminal may be paused, and a log collector
+// may hang or restart. A plain write then blocks, and so does every goroutine that logs.
 //
 // A [Writer] accepts lines without blocking and writes them from its own goroutine. Lines that do not fit are dropped
 // and counted. When the reader resumes, a single line in their place reports how many are missing.
@@ -37,7 +36,7 @@ type Writer struct {
 
 	mu       sync.Mutex
 	waiting  []byte
-	dropped  uint64 // lines that came after waiting was full
+	dropped  uint64 // lines dropped because the queue was full
 	lost     uint64 // all lines that were ever dropped
 	writing  bool
 	moved    time.Time     // when a batch was begun or a write ended
@@ -76,7 +75,7 @@ func (w *Writer) Lost() uint64 {
 }
 
 // Flush waits until everything is written, for at most limit. It returns early if the
-// reader does not read.
+// reader has stalled.
 func (w *Writer) Flush(limit time.Duration) {
 	deadline := time.Now().Add(limit)
 	for {

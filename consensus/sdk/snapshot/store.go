@@ -181,7 +181,7 @@ func (s *Store) Verify(d *Draft, at Position) error {
 
 // Install durably makes d the snapshot in use and removes older ones. It accepts the
 // current position again, since a leader may resend a snapshot, and returns
-// consensus.ErrSnapshotStale for any other that is not newer. It discards d on failure.
+// consensus.ErrSnapshotStale for any other position that is not newer. It discards d on failure.
 func (s *Store) Install(d *Draft, at Position) error {
 	if err := s.install(d, at); err != nil {
 		return errors.Join(err, d.Discard())

@@ -13,9 +13,9 @@ const (
 	defaultRequestBytes   = 64 << 20
 )
 
-// Wish asks the host for a snapshot once the entries since the last one reach the count or
-// size in the group's tuning. The requested index stays fixed until a snapshot satisfies
-// it. All methods may be called concurrently.
+// Wish asks the host for a snapshot once the entries since the last snapshot reach the
+// count or size in the group's tuning. The requested index stays fixed until a snapshot
+// satisfies it. All methods may be called concurrently.
 type Wish struct {
 	entries, bytes uint64
 

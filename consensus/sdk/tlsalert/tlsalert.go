@@ -1,4 +1,4 @@
-// Package tlsalert lets a client that a TLS server rejects learn the reason.
+// Package tlsalert lets a client learn why a TLS server rejected it.
 //
 // In TLS 1.3 a client starts sending before the server has checked its certificate. Closing a
 // socket with unread input resets it, so the client would report a broken connection instead of

@@ -44,7 +44,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// period is a condition that ends by itself. The zero value is over.
+// period is a condition that ends on its own. The zero value is over.
 type period struct{ end atomic.Int64 }
 
 // extend makes the period last for at least d from now.

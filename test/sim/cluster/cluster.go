@@ -19,7 +19,8 @@ const (
 	group        = "readers"
 	dataDir      = "/simulated" // on each machine's drive
 
-	// patience is how long, in simulated time, a cluster without faults may take for anything.
+	// patience is how long, in simulated time, a cluster without faults may take for any
+	// operation.
 	patience = 30 * time.Second
 )
 
@@ -68,7 +69,8 @@ func Run(ctx context.Context, number uint64, w io.Writer, verbose bool) error {
 	return err
 }
 
-// exercise runs the phases. After a violation ctx has ended, and the remaining ones do nothing.
+// exercise runs the phases. After a violation ctx is canceled, and the remaining phases do
+// nothing.
 func (c *cluster) exercise(ctx context.Context) {
 	o := operator{c.newClient(ctx, "operator")}
 	o.insist(ctx, o.createTopics)

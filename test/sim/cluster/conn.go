@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// packet is data on its way. One without data ends the stream.
+// packet is data in transit. An empty packet ends the stream.
 type packet struct {
 	arrives time.Time
 	data    []byte

@@ -85,7 +85,7 @@ func (d *drive) entries(dir string) ([]entry, error) {
 	return decodeEntries(withoutPartialBatch(batches))
 }
 
-// withoutPartialBatch drops a last batch whose end is still in the broker's buffer.
+// withoutPartialBatch drops the last batch if its end is still in the broker's buffer.
 func withoutPartialBatch(batches []byte) []byte {
 	whole := 0
 	for b, err := range record.Split(batches) {

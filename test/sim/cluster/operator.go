@@ -58,7 +58,8 @@ func (o operator) reassign(ctx context.Context, p int32, replicas int) error {
 	return errorOf(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
-// converged gives every broker its replicas back, and fails until they are equal and in sync.
+// converged moves every partition back onto all brokers, and fails until the replicas are
+// identical and in sync.
 func (o operator) converged(ctx context.Context) error {
 	for _, m := range o.machines { // a broker answers only once it has recovered its files
 		described, err := o.describe(ctx, int32(m.host), topic)

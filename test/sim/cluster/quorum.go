@@ -73,7 +73,8 @@ func (q *quorum) leader() (host int, term uint64) {
 	return host, term
 }
 
-// reach returns the running replicas that the one on a host can talk to, including itself.
+// reach returns the running replicas that a host's replica can reach, including that replica
+// itself.
 func (q *quorum) reach(from int) (hosts []int) {
 	for to := 1; to <= brokers; to++ {
 		if q.running(from) && q.running(to) && q.net.connected(from, to) {

@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// Events and violations concern a partition of the topic, or one of these.
+// Events and violations concern a partition of the topic, or one of these
+// pseudo-partitions.
 const (
 	anyPartition   int32 = -1
 	groupPartition int32 = -2 // the group, and the partition that stores it

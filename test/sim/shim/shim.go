@@ -1,4 +1,4 @@
-// Package shim holds what a simulated broker uses instead of parts of sync and math/rand/v2.
+// Package shim provides a simulated broker's replacements for parts of sync and math/rand/v2.
 //
 // The clock of testing/synctest stands still while a goroutine waits for a sync.Mutex, so a slow
 // disk under a contended lock would hang the simulation. The locks here wait on a sync.Cond,
