@@ -9,7 +9,8 @@ import (
 	"runtime"
 )
 
-// maxName bounds strings in streamed requests, in bytes. Kafka's topic names have 249 at most.
+// maxName bounds strings in streamed requests, in bytes. Kafka's topic names are at most
+// 249 bytes long.
 const maxName = 4 << 10
 
 // timeSlice is how many bytes of a request are decoded before yielding the CPU. Tiny elements are

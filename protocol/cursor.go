@@ -84,8 +84,8 @@ func (c *cursor) length(flexible bool) int {
 	return int(c.int32())
 }
 
-// maxTags is how many tagged fields one struct may have (KIP-482). Kafka's own have a few; half a
-// million of them in one request would only waste CPU.
+// maxTags is how many tagged fields one struct may have (KIP-482). Kafka's structs have only a
+// few; half a million in one request would only waste CPU.
 const maxTags = 1000
 
 // tagCount reads the count of a tag section. Each tag needs at least two bytes.

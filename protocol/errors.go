@@ -9,8 +9,8 @@ import (
 )
 
 // Error is an error that a client may see: a Kafka code and a sentence that says
-// what was wrong and how to fix it. Everything else that goes wrong reaches a
-// client as UNKNOWN_SERVER_ERROR without its text.
+// what was wrong and how to fix it. Any other error reaches a client as
+// UNKNOWN_SERVER_ERROR without its text.
 type Error struct {
 	Code    ErrorCode
 	Message string
@@ -47,8 +47,8 @@ func (c ErrorCode) String() string {
 	return fmt.Sprintf("ERROR_%d", int16(c))
 }
 
-// CodeOf maps any error to the code a client gets: nil to None, an *Error to its
-// own, an ended context to REQUEST_TIMED_OUT, all else to UNKNOWN_SERVER_ERROR.
+// CodeOf maps an error to the code that a client receives: None for nil, the code of an *Error,
+// REQUEST_TIMED_OUT for a canceled or expired context, and UNKNOWN_SERVER_ERROR otherwise.
 func CodeOf(err error) ErrorCode {
 	if err == nil {
 		return None

@@ -56,16 +56,16 @@ type FetchedPartition struct {
 	Partition                           int32
 	ErrorCode                           int16
 	HighWatermark, LastStable, LogStart int64
-	// DivergingEpoch and DivergingEnd are -1, or where the follower's log diverges from the leader's
-	// (KIP-595).
+	// DivergingEpoch and DivergingEnd say where the follower's log diverges from the leader's
+	// (KIP-595), or are -1.
 	DivergingEpoch int32
 	DivergingEnd   int64
-	// Leader and LeaderEpoch are -1, or the leader to ask instead (KIP-951).
+	// Leader and LeaderEpoch identify the leader to ask instead (KIP-951), or are -1.
 	Leader, LeaderEpoch int32
 	// Aborted is nil for read_uncommitted consumers.
 	Aborted []AbortedTransaction
 	Records Records // nil: none
-	// ReadFrom is nil, or the replica that the consumer should read from (v11, KIP-392).
+	// ReadFrom is the replica that the consumer should read from (v11, KIP-392), or nil.
 	ReadFrom *int32
 }
 
@@ -91,7 +91,7 @@ func (r *FetchResponse) SetVersion(version int16) { r.Version = version }
 // IsFlexible reports whether the version has tagged fields.
 func (r *FetchResponse) IsFlexible() bool { return r.Version >= flexibleFetch }
 
-// Throttle returns throttle_time_ms, and whether the client pauses by itself (KIP-219).
+// Throttle returns throttle_time_ms, and whether the client pauses on its own (KIP-219).
 func (r *FetchResponse) Throttle() (millis int32, afterwards bool) {
 	return r.ThrottleMillis, r.Version >= 8
 }
@@ -130,8 +130,8 @@ type Insert struct {
 	Records Records
 }
 
-// AppendFetchResponse appends a whole response, its length first, without the records: their
-// positions are appended to inserts.
+// AppendFetchResponse appends a length-prefixed response without the records, whose positions
+// are appended to inserts.
 func AppendFetchResponse(dst []byte, inserts []Insert, correlationID int32, r *FetchResponse) ([]byte, []Insert, error) {
 	start := len(dst)
 	dst = append(dst, 0, 0, 0, 0)

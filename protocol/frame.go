@@ -78,8 +78,8 @@ func ReadResponseFrame(r io.Reader, limit int) ([]byte, error) {
 	return ReadResponseRest(r, id, size, nil)
 }
 
-// ReadResponseHead reads the beginning of a response: its size without the length
-// itself, at most limit, and the correlation id, which is the first part of it.
+// ReadResponseHead reads the beginning of a response: its size and its correlation id. The size
+// includes the correlation id but not the length prefix, and must not exceed limit.
 func ReadResponseHead(r io.Reader, limit int) (size int, correlationID int32, err error) {
 	var head [8]byte
 	if _, err := io.ReadFull(r, head[:4]); err != nil {
@@ -96,7 +96,7 @@ func ReadResponseHead(r io.Reader, limit int) (size int, correlationID int32, er
 }
 
 // ReadResponseRest reads the remainder after ReadResponseHead and returns the same frame as ReadResponseFrame. It uses
-// buffer if that is large enough, and allocates otherwise.
+// buffer if it is large enough, and allocates otherwise.
 func ReadResponseRest(r io.Reader, correlationID int32, size int, buffer []byte) ([]byte, error) {
 	var begun [4]byte
 	binary.BigEndian.PutUint32(begun[:], uint32(correlationID))

@@ -27,9 +27,8 @@ type guard struct {
 }
 
 // measure returns the bytes that decoding body allocates, to within the rounding of
-// the allocator, or why body must not be decoded: because it lies about a length or
-// because the sum is above limit. Bytes that the decoded request shares with body
-// are not counted.
+// the allocator. It returns an error if body declares a false length or the total
+// exceeds limit. Bytes that the decoded request shares with body are not counted.
 func measure(s *shape, body []byte, flexible bool, limit int) (int, error) {
 	g := guard{cursor: cursor{src: body}, flexible: flexible, limit: limit}
 	g.charge(s.memory)
@@ -108,7 +107,7 @@ func (g *guard) array(elem *shape) {
 	}
 }
 
-// tags walks a tag section, descending into the fields that the decoder knows and skipping the others.
+// tags walks a tag section, descending into the fields that the decoder knows and skipping the rest.
 func (g *guard) tags(s *shape) {
 	unknown := 0
 	for range g.tagCount() {

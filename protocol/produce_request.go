@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// ProduceRequest is a Produce request that is read partition by partition, so that
-// no more than one of them is in memory. Version 0 to 13.
+// ProduceRequest is a Produce request that is read partition by partition, so that at most one
+// partition is in memory. It supports versions 0 to 13.
 //
 // Call Next until io.EOF. Between calls, Records reads the current partition's records; unread
 // records are skipped. Finish skips the rest of the request.
@@ -65,7 +65,8 @@ func DecodeProduce(version int16, src []byte) (*ProduceRequest, error) {
 	return r, r.begin()
 }
 
-// StreamProduce starts reading a request with size bytes remaining in in. Its buffers come from memory.
+// StreamProduce starts reading a request of which size bytes are still to come. Its buffers
+// come from memory.
 func StreamProduce(version int16, in *bufio.Reader, size int, memory ProduceMemory) (*ProduceRequest, error) {
 	r := &ProduceRequest{Version: version, body: body{in: in, left: size}, memory: memory}
 	return r, r.begin()
@@ -166,8 +167,8 @@ func (r *ProduceRequest) nextTopic() bool {
 	return true
 }
 
-// Records reads the records of the partition that Next returned. They may be
-// overwritten, and are valid until the next call of any method. Null is nil.
+// Records reads the records of the partition that Next returned. They may be overwritten, and are valid
+// until the next method call. Null records are returned as nil.
 func (r *ProduceRequest) Records() ([]byte, error) {
 	n := r.unread
 	if r.part.Size < 0 {

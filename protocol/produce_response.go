@@ -23,7 +23,7 @@ type ProducedPartition struct {
 	// AppendTime is -1 if the records keep their producer's timestamps.
 	AppendTime int64
 	LogStart   int64
-	// Leader and LeaderEpoch are -1, or the leader to ask instead (KIP-951).
+	// Leader and LeaderEpoch identify the leader to ask instead (KIP-951), or are -1.
 	Leader, LeaderEpoch int32
 	Fault               *ProduceFault // nil: no detail beyond the code
 }
@@ -54,7 +54,7 @@ func (r *ProduceResponse) SetVersion(version int16) { r.Version = version }
 // IsFlexible reports whether the version has tagged fields.
 func (r *ProduceResponse) IsFlexible() bool { return r.Version >= flexibleProduce }
 
-// Throttle returns throttle_time_ms, and whether the client pauses by itself (KIP-219).
+// Throttle returns throttle_time_ms, and whether the client pauses on its own (KIP-219).
 func (r *ProduceResponse) Throttle() (millis int32, afterwards bool) {
 	return r.ThrottleMillis, r.Version >= 6
 }

@@ -16,8 +16,8 @@ const (
 	KeyAPIVersions int16 = 18
 )
 
-// RequestHeader is the header of a request. Its tagged fields are checked and
-// then forgotten: Kafka has defined none.
+// RequestHeader is the header of a request. Its tagged fields are checked and then
+// discarded, because Kafka has defined none.
 type RequestHeader struct {
 	Key, Version  int16
 	CorrelationID int32
@@ -142,8 +142,8 @@ func decode(into interface{ ReadFrom([]byte) error }, body []byte) (err error) {
 	return into.ReadFrom(body)
 }
 
-// AppendRequest appends a whole request, its length first, at the version that is set in req. Key
-// and Version of h are ignored.
+// AppendRequest appends a length-prefixed request at the version that is set in req. Key and
+// Version of h are ignored.
 func AppendRequest(dst []byte, h RequestHeader, req kmsg.Request) []byte {
 	start := len(dst)
 	dst = append(dst, 0, 0, 0, 0)

@@ -21,9 +21,9 @@ type WholeResponse interface {
 	AppendTo(dst []byte) []byte
 }
 
-// AppendResponse appends a whole response, its length first, at the version that is
-// set in resp, which is the request's, except in a response to an ApiVersions request
-// of an unknown version. The header of ApiVersions never has tagged fields, so that a
+// AppendResponse appends a length-prefixed response at the version that is set in
+// resp. That is the request's version, except for an ApiVersions request of an
+// unknown version. The header of ApiVersions never has tagged fields, so that a
 // client that knows nothing yet can read it (KIP-511).
 func AppendResponse(dst []byte, h RequestHeader, resp WholeResponse) []byte {
 	start := len(dst)

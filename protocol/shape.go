@@ -60,7 +60,7 @@ func shapeOf(req kmsg.Request) *shape {
 
 // prober learns the shape of a request from kmsg's own encoder: kmsg's types give the fields and their order, but not
 // which of them a version has. The prober sets one field at a time in an empty request and looks at what changes in the
-// encoding. So the guard cannot drift away from the decoder when kmsg is upgraded.
+// encoding. The guard therefore cannot drift away from the decoder when kmsg is upgraded.
 type prober struct {
 	req      kmsg.Request
 	flexible bool
@@ -186,7 +186,7 @@ func (p *prober) value(v reflect.Value) *shape {
 	return p.container(v.Type())
 }
 
-// elemStruct returns the struct that v, a slice or pointer, holds, if it does.
+// elemStruct returns the struct held by v, a slice or pointer, if there is one.
 func elemStruct(v reflect.Value) reflect.Value {
 	switch {
 	case v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Struct:

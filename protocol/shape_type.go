@@ -31,7 +31,7 @@ func plainShape(t reflect.Type, flexible bool) *shape {
 	return s
 }
 
-// wide is the size of a length: a varint, one byte at least, or fixed.
+// wide is the size of a length field: at least one byte for a varint, or else its fixed size.
 func wide(flexible bool, fixed int) int {
 	if flexible {
 		return 1

@@ -8,10 +8,10 @@ var slowLane = make(chan struct{}, SlowLaneWidth())
 // SlowLaneWidth returns the slow lane's capacity, which leaves one CPU free if there are at least two.
 func SlowLaneWidth() int { return max(1, runtime.GOMAXPROCS(0)-1) }
 
-// EnterSlowLane waits for a turn at work that a client can make expensive with a few bytes, like
-// the decoding of a flood of tiny elements or of a bomb. All such work of the process together
-// leaves one CPU free for other clients. Call leave when the work is done. Until then the caller
-// must not wait for anything else, and must call YieldSlowLane if the work takes many milliseconds.
+// EnterSlowLane waits for a turn to do work that a client can make expensive with a few bytes, such as
+// decoding a flood of tiny elements or a decompression bomb. Across the process, such work always
+// leaves one CPU free for other clients. Call leave when the work is done. Until then the caller must
+// not wait for anything else, and must call YieldSlowLane if the work takes many milliseconds.
 func EnterSlowLane() (leave func()) {
 	slowLane <- struct{}{}
 	return func() { <-slowLane }

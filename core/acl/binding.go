@@ -119,7 +119,7 @@ func CheckPrincipal(principal string) error {
 	return nil
 }
 
-// CheckHost refuses host names and networks: a rule with one would silently never apply.
+// CheckHost rejects host names and networks, because a rule that used them would silently never apply.
 func CheckHost(host string) error {
 	if _, err := netip.ParseAddr(host); err != nil && host != Wildcard {
 		return fmt.Errorf("host %.64q must be one IP address, or * for all", host)

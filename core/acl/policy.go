@@ -37,8 +37,8 @@ type Decision struct {
 	Binding Binding // the most specific deciding binding, if Reason is Rule
 }
 
-// Decide reports whether a client may perform an operation on a resource. A binding that denies
-// wins over any that allows, however specific.
+// Decide reports whether a client may perform an operation on a resource. A deny binding
+// overrides any allow binding, however specific.
 func (p *Policy) Decide(s *Set, c Client, o Operation, r Resource) Decision {
 	switch {
 	case !p.Enabled:
@@ -61,7 +61,7 @@ func (p *Policy) Decide(s *Set, c Client, o Operation, r Resource) Decision {
 	return d
 }
 
-// consider keeps the first binding that denies, or else the first that allows.
+// consider keeps the first deny binding or, failing that, the first allow binding.
 func (d *Decision) consider(sc scope, e effects, o Operation) {
 	if denied := e[Deny] & (1<<All | 1<<o); denied != 0 && d.Binding.Permission != Deny {
 		*d = Decision{Reason: Rule, Binding: sc.binding(denied.first(), Deny)}
@@ -71,7 +71,7 @@ func (d *Decision) consider(sc scope, e effects, o Operation) {
 	}
 }
 
-// implying returns the operations that allow o when they are allowed. Denials imply nothing.
+// implying returns the operations whose permission implies permission for o. Denials imply nothing.
 func implying(o Operation) operations {
 	var by operations = 1<<All | 1<<o
 	switch o {

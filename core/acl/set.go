@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Set is a set of bindings, indexed so that the cost of a decision does not depend on their
-// number. The zero value is empty. A set that is no longer changed may be read concurrently.
+// Set is a set of bindings, indexed so that the cost of a decision does not depend on their number. The
+// zero value is empty. Concurrent reads are safe as long as the set is not modified.
 type Set struct {
 	rules    map[scope]effects
 	patterns map[Pattern]int // number of bindings per pattern

@@ -21,7 +21,7 @@ const (
 )
 
 // keyCache holds the identity provider's keys. It reloads them when they are old or a token
-// names an unknown one, and keeps the old ones while the provider is down.
+// names an unknown key, and keeps the old keys while the provider is down.
 type keyCache struct {
 	source  keySource
 	refresh time.Duration

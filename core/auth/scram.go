@@ -60,8 +60,8 @@ func (x *scramExchange) challenge(message string) (string, error) {
 	return reply, nil
 }
 
-// verify answers "c=HEADER,r=NONCE,p=PROOF". The header is not compared with the first one:
-// without channel binding it protects nothing, and franz-go sends a constant.
+// verify answers "c=HEADER,r=NONCE,p=PROOF". The header is not compared with that of the first
+// message: without channel binding it protects nothing, and franz-go sends a constant.
 func (x *scramExchange) verify(message string) (string, error) {
 	signed, encoded, _ := strings.Cut(message, ",p=")
 	_, nonce, ok := attributes(signed, "c=", "r=")

@@ -39,7 +39,7 @@ func NewTokens(cfg TokenConfig, log *slog.Logger) (*Tokens, error) {
 	return &Tokens{cfg: cfg, keys: newKeyCache(source, cfg.Refresh, log.With("component", "auth"))}, nil
 }
 
-// algorithms are all asymmetric: with HMAC, anybody who knows a published key could sign.
+// algorithms are all asymmetric: with HMAC, anyone who knows a published key could sign.
 var algorithms = []jose.SignatureAlgorithm{
 	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA,
 }

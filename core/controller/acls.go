@@ -12,8 +12,8 @@ const (
 	// maxSecurityEntries is the limit on each of a cluster's ACLs, users and quota entities. Every
 	// broker keeps them all in memory.
 	maxSecurityEntries = 100_000
-	// maxACLVisits bounds filters times ACLs in one DeleteAcls request, because the controller
-	// decides nothing else meanwhile.
+	// maxACLVisits bounds the number of filters times the number of ACLs in one DeleteAcls request,
+	// because the controller decides nothing else meanwhile.
 	maxACLVisits = 20_000_000
 )
 

@@ -127,7 +127,7 @@ func changeRecords(resource metadata.ConfigResource, now map[string]string, chan
 		}
 		old, isSet := now[c.name]
 		if isSet && c.op == kmsg.IncrementalAlterConfigOpSet && c.value != nil && *c.value == old {
-			continue // even if it was set when other values were allowed
+			continue // unchanged, so accepted even if the value is no longer allowed
 		}
 		value, err := c.result(resource, now)
 		if err != nil {
@@ -141,8 +141,8 @@ func changeRecords(resource metadata.ConfigResource, now map[string]string, chan
 	return records, nil
 }
 
-// result returns the value that the change leads to; nil means that none is set. A deleted setting
-// need not exist: tools delete every setting that their source lacks.
+// result returns the value after the change, or nil if the setting is then unset. A deleted
+// setting need not exist: tools delete every setting that their source lacks.
 func (c change) result(resource metadata.ConfigResource, now map[string]string) (*string, error) {
 	if c.op == kmsg.IncrementalAlterConfigOpDelete {
 		return nil, nil
@@ -175,7 +175,7 @@ func (c change) result(resource metadata.ConfigResource, now map[string]string) 
 	return &value, nil
 }
 
-// settingOf returns a setting of a resource that can be changed while brokers run.
+// settingOf looks up a resource's setting, which must be changeable at run time.
 func settingOf(resource metadata.ConfigResource, name string) (settings.Setting, error) {
 	if resource.Type == metadata.TopicResource {
 		if def, ok := settings.Topic(name); ok {
@@ -201,7 +201,7 @@ func settingOf(resource metadata.ConfigResource, name string) (settings.Setting,
 	return def, nil
 }
 
-// badValue is the error code for a value that a setting does not take, as in Kafka.
+// badValue is the error code for a value that a setting does not accept, as in Kafka.
 func badValue(resource metadata.ConfigResource) protocol.ErrorCode {
 	if resource.Type == metadata.BrokerResource {
 		return protocol.InvalidRequest

@@ -10,9 +10,9 @@ import (
 )
 
 // alterPartition answers AlterPartition (key 56, KIP-497, KIP-841, KIP-903): a leader's request to
-// change the ISR. It is granted only to the leader of the current leader epoch, on the current
-// partition epoch, and only with members that are up and whose broker epoch matches the one the
-// leader sent. No replica joins without a broker epoch.
+// change the ISR. It is granted only to the leader of the current leader epoch, at the current
+// partition epoch, and only if every member is up and has the broker epoch that the leader sent.
+// No replica joins without a broker epoch.
 func (r *round) alterPartition(req *kmsg.AlterPartitionRequest) *kmsg.AlterPartitionResponse {
 	resp := kmsg.NewPtrAlterPartitionResponse()
 	if _, err := brokerAtEpoch(r.delta, req.BrokerID, req.BrokerEpoch); err != nil {
@@ -61,8 +61,8 @@ func requestedISR(requested kmsg.AlterPartitionRequestTopicPartition) []kmsg.Alt
 	return members
 }
 
-// checkISR validates a requested ISR. Epochs beyond ours mean that the leader has heard from a
-// later controller than this one.
+// checkISR validates a requested ISR. Epochs ahead of ours mean that the leader has heard from
+// a newer controller.
 func checkISR(d *metadata.Delta, leader int32, topic metadata.UUID, requested kmsg.AlterPartitionRequestTopicPartition, members []kmsg.AlterPartitionRequestTopicPartitionNewEpochISR) error {
 	if _, ok := d.TopicByID(topic); !ok {
 		return protocol.Errorf(protocol.UnknownTopicID, "no topic %s", topic)

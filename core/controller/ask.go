@@ -39,10 +39,10 @@ func (a *ask) reply(resp kmsg.Response, index uint64, err error) {
 	a.answer <- answer{resp: resp, index: index, err: err}
 }
 
-// submit hands a request to the term's goroutine and waits for the response. While the metadata log
-// pushes back, clients that understand it are refused immediately, with throttle_time_ms; the others,
-// and brokers, wait for as long as ctx allows. A delayed response tells the client the length of
-// the delay.
+// submit hands a request to the term's goroutine and waits for the response. While the
+// metadata log pushes back, clients that understand it are refused immediately, with
+// throttle_time_ms; other clients and brokers wait for as long as ctx allows. A delayed
+// response tells the client the length of the delay.
 func (t *term) submit(ctx context.Context, req kmsg.Request) (kmsg.Response, uint64, error) {
 	if resp := t.refuse(req, time.Now()); resp != nil {
 		return resp, 0, nil

@@ -6,9 +6,9 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// maxReturned bounds the leaderships that one round gives back. A partition is not
-// served between the moment when its old leader applies the change and the moment when
-// the new one does, so a batch must be small enough for every broker to keep up.
+// maxReturned bounds the leaderships that one round moves back. A partition is
+// unavailable from when its old leader applies the change until its new leader does,
+// so a batch must be small enough for every broker to keep up.
 const maxReturned = 1000
 
 // balance schedules the return of leaderships to the preferred replicas, the first of
@@ -16,15 +16,15 @@ const maxReturned = 1000
 type balance struct {
 	interval time.Duration // 0: leaderships stay where they are
 	next     time.Time
-	behind   uint64 // the index of the last batch: the next one waits until it is applied
+	behind   uint64 // index of the last batch, which must be applied before the next
 }
 
 func newBalance(interval time.Duration, now time.Time) balance {
 	return balance{interval: interval, next: now.Add(interval)}
 }
 
-// due reports whether a round should return leaderships. A batch waits for the slowest
-// live broker to reach the one before it.
+// due reports whether a round should return leaderships. A batch waits for the slowest live
+// broker to apply the previous batch.
 func (b *balance) due(img *metadata.Image, live *liveness, now time.Time) bool {
 	return b.interval > 0 && !now.Before(b.next) && live.reached(img, b.behind)
 }

@@ -23,8 +23,8 @@ type Forwarder interface {
 	Request(ctx context.Context, broker int32, lane string, req kmsg.Request) (kmsg.Response, error)
 }
 
-// Client reaches the active controller from any broker: by a direct call if it is local, otherwise
-// through its cluster listener. It is safe for concurrent use.
+// Client reaches the active controller from any broker: by a direct call if the controller is
+// local, and otherwise through its cluster listener. It is safe for concurrent use.
 type Client struct {
 	self       int32
 	controller *Controller
@@ -34,7 +34,7 @@ type Client struct {
 	log        *slog.Logger
 }
 
-// NewClient returns the client of broker self, which runs c. leader returns the broker whose
+// NewClient returns a client for broker self, which runs c. leader returns the broker whose
 // replica leads the metadata log. A single node has no pool.
 func NewClient(self int32, c *Controller, pool Forwarder, leader func() (int32, bool), images *metadata.Loader, log *slog.Logger) *Client {
 	return &Client{self: self, controller: c, pool: pool, leader: leader, images: images, log: log.With("component", "controller-client")}
@@ -44,8 +44,8 @@ func NewClient(self int32, c *Controller, pool Forwarder, leader func() (int32, 
 // reached the index that the response depends on, so a subsequent request to this broker sees the
 // change.
 //
-// It looks for the controller until ctx ends. A request that may have been decided already is
-// repeated only if that does no harm. The error is a *protocol.Error, or maps to REQUEST_TIMED_OUT
+// It looks for the controller until ctx ends. A request that may already have been decided is
+// retried only if that is harmless. The error is a *protocol.Error, or maps to REQUEST_TIMED_OUT
 // if it is unknown whether the request was decided.
 func (c *Client) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	for {
@@ -84,7 +84,7 @@ func (c *Client) try(ctx context.Context, req kmsg.Request) (kmsg.Response, uint
 }
 
 // canRetry reports whether a request may be retried after err: if it was certainly not decided, or if
-// it is a broker's own request, since those are idempotent.
+// it is an internal request, all of which are idempotent.
 func canRetry(req kmsg.Request, err error) bool {
 	if errors.Is(err, errNoLeader) || errors.Is(err, interbroker.ErrUnreachable) || protocol.CodeOf(err) == protocol.NotController {
 		return true
@@ -105,7 +105,7 @@ func asAnswer(err error) error {
 	return err
 }
 
-// isDirect reports whether a request is a broker's own, which is sent without an Envelope.
+// isDirect reports whether a request is internal, and is therefore sent without an Envelope.
 func isDirect(req kmsg.Request) bool {
 	switch req.(type) {
 	case *kmsg.AlterPartitionRequest, *kmsg.BrokerRegistrationRequest, *kmsg.BrokerHeartbeatRequest, *kmsg.AllocateProducerIDsRequest:
@@ -114,7 +114,7 @@ func isDirect(req kmsg.Request) bool {
 	return false
 }
 
-// direct sends a broker's own request.
+// direct sends an internal request.
 func (c *Client) direct(ctx context.Context, id int32, req kmsg.Request) (kmsg.Response, uint64, error) {
 	resp, err := c.pool.Request(ctx, id, interbroker.LaneControl, req)
 	if err != nil {

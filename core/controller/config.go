@@ -17,8 +17,7 @@ type Config struct {
 	// Founders are the initial brokers of a new cluster, as far as this broker knows. The cluster
 	// gets its first feature level when all of them have registered.
 	Founders []int32
-	// ClusterID names the cluster; a metadata log that belongs to another one is
-	// refused.
+	// ClusterID names the cluster; a metadata log that belongs to another cluster is refused.
 	ClusterID string
 
 	// HeartbeatInterval is the time between a broker's heartbeats
@@ -32,8 +31,8 @@ type Config struct {
 	ProbeAfter time.Duration
 
 	// LeaderBalanceInterval is the time between checks for partitions whose preferred replica could
-	// lead but does not (leader.imbalance.check.interval.seconds); 0 if leaderships stay where they
-	// are (auto.leader.rebalance.enable). Default 5 min.
+	// lead but does not (leader.imbalance.check.interval.seconds); 0 disables leader rebalancing
+	// (auto.leader.rebalance.enable). Default 5 min.
 	LeaderBalanceInterval time.Duration
 
 	// NumPartitions is the default partition count of a new topic (num.partitions). Default 1.

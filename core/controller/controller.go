@@ -20,24 +20,24 @@ type Prober interface {
 	Probe(ctx context.Context, broker int32) interbroker.ProbeResult
 }
 
-// Controller decides while this broker's replica leads the metadata log.
+// Controller makes the cluster's decisions while this broker's replica leads the metadata log.
 type Controller struct {
 	cfg    Config
 	client consensus.Client
 	images *metadata.Loader
 	prober Prober
 	log    *slog.Logger
-	active atomic.Pointer[term] // nil while another broker decides
+	active atomic.Pointer[term] // nil while another broker is the active controller
 }
 
-// New returns a controller. probe may be nil: then brokers are fenced when their
-// session ends, and not before.
+// New returns a controller. probe may be nil, in which case a broker is not fenced until
+// its session expires.
 func New(cfg Config, client consensus.Client, images *metadata.Loader, probe Prober, log *slog.Logger) *Controller {
 	return &Controller{cfg: cfg, client: client, images: images, prober: probe, log: log.With("component", "controller")}
 }
 
-// Run decides whenever this replica leads, one term after another, and returns nil
-// when ctx ends. An error means that the metadata log belongs to
+// Run acts as the controller for each term in which this replica leads, and
+// returns nil when ctx ends. An error means that the metadata log belongs to
 // another cluster.
 func (c *Controller) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
@@ -59,8 +59,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	return nil
 }
 
-// lead decides for one term, once this replica has applied everything that was
-// committed before it.
+// lead runs one term, once this replica has applied everything committed in earlier terms.
 func (c *Controller) lead(ctx context.Context, lead consensus.Leadership) error {
 	if !c.catchUp(ctx, lead) {
 		return nil
@@ -100,7 +99,7 @@ func (c *Controller) catchUp(ctx context.Context, lead consensus.Leadership) boo
 	}
 }
 
-// Handle decides one of the requests that decide.go lists.
+// Handle decides one of the requests listed in decide.go.
 //
 // It returns once the decision is committed and visible in this broker's image; index is the
 // metadata index that the response depends on, or 0. The error is NOT_CONTROLLER if the request was

@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// reservedTopic is Kafka's name for its metadata log. Tools would mistake a topic of that name for
-// it.
+// reservedTopic is Kafka's name for its metadata log. Tools would mistake a topic of
+// that name for that log.
 const reservedTopic = "__cluster_metadata"
 
 // createTopics answers CreateTopics (key 19): one result per topic, in order. A topic is created
@@ -189,7 +189,7 @@ func (r *round) assignedPartition(id metadata.UUID, partition int, replicas []in
 	return rec, nil
 }
 
-// newTopicConfig returns the overrides of a new topic. The last of several values for one setting
+// newTopicConfig returns the overrides of a new topic. If a setting is repeated, the last value
 // wins, as in Kafka.
 func newTopicConfig(topic kmsg.CreateTopicsRequestTopic) (map[string]string, error) {
 	resource := metadata.ConfigResource{Type: metadata.TopicResource, Name: topic.Topic}
@@ -207,8 +207,7 @@ func newTopicConfig(topic kmsg.CreateTopicsRequestTopic) (map[string]string, err
 	return values, nil
 }
 
-// effectiveConfigs is the whole configuration of a topic that was or would be
-// created.
+// effectiveConfigs returns the full configuration of a topic that was or would be created.
 func effectiveConfigs(config metadata.TopicConfig) []kmsg.CreateTopicsResponseTopicConfig {
 	var out []kmsg.CreateTopicsResponseTopicConfig
 	for _, def := range settings.Topics {

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// decision is the response to a request, valid once the records that the request has committed to the
+// decision is the response to a request. It is valid once the records that the request added to the
 // round are in the log.
 type decision struct {
 	resp    kmsg.Response

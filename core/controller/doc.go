@@ -2,10 +2,10 @@
 // leads a partition, which topics exist. It runs on every broker, and is active on the one
 // whose replica leads the metadata log, for one term at a time.
 //
-// A decision is a function from the committed metadata, and the earlier decisions of the same
-// batch, to records. Controller batches decisions, proposes one batch at a time, and answers
-// once the batch is committed and visible in this broker's image. Decisions that need no request,
-// such as fencing and elections, are derived from the image after each of its changes.
+// A decision turns the committed metadata, plus the earlier decisions of the same batch, into
+// records. Controller batches decisions, proposes one batch at a time, and answers once the batch
+// is committed and visible in this broker's image. Decisions that need no request, such as
+// fencing and elections, are derived from the image after each of its changes.
 //
 // Client reaches the active controller from any broker. Registration keeps this broker
 // registered with it. See DESIGN.md.

@@ -6,10 +6,9 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// reconcile brings the metadata in line with broker liveness: dead brokers are fenced; brokers that
-// are not up leave ISRs and lead nothing; partitions without a leader get one. It is
-// level-triggered: whatever the image looks like, it ends in the same state, and in that state it
-// does nothing.
+// reconcile brings the metadata in line with broker liveness: dead brokers are fenced; brokers that are
+// not up leave ISRs and lead nothing; partitions without a leader get one. It is level-triggered:
+// whatever the image looks like, it converges on the same state, after which it does nothing.
 func (r *round) reconcile() {
 	if r.delta.ClusterID() == "" {
 		r.must(metadata.ClusterRecord{ID: r.cfg.ClusterID})
@@ -51,8 +50,8 @@ func (r *round) repairAll() {
 	r.finishReassignments()
 }
 
-// unclean reports whether a new leader may lack committed records. Followers that have them then
-// discard them. The flag is not recorded while the cluster has nodes that do not support it.
+// unclean reports whether a new leader may lack committed records. Followers that have those records
+// will discard them. The flag is not recorded while the cluster has nodes that do not support it.
 func (r *round) unclean(p *metadata.Partition, leader *int32) bool {
 	return leader != nil && *leader != metadata.NoLeader && !slices.Contains(p.ISR, *leader) && r.delta.FeatureLevel() >= metadata.UncleanElectionLevel
 }
@@ -66,10 +65,10 @@ func (r *round) alive() map[int32]bool {
 	return alive
 }
 
-// repair returns the change that a partition needs: replicas that are not alive leave the ISR,
-// unless none would remain, because only the last members have all records. The leader stays if it
-// can, or else is the first replica of the ISR that is alive, in the order of preference; or none.
-// A replica outside the ISR leads only if the whole ISR is gone and unclean election is allowed.
+// repair returns the change that a partition needs. Dead replicas leave the ISR unless it would
+// become empty, because only its last members have all records. The leader stays if it can.
+// Otherwise the first live ISR member in preference order leads, if there is one. A replica
+// outside the ISR leads only if the whole ISR is gone and unclean election is allowed.
 func repair(p *metadata.Partition, alive map[int32]bool, unclean func() bool) (rec metadata.PartitionChangeRecord, changed bool) {
 	isr := filter(p.ISR, alive)
 	leader := p.Leader

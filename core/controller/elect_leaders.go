@@ -60,9 +60,9 @@ func electionResult(partition int32, err error) kmsg.ElectLeadersResponseTopicPa
 	return out
 }
 
-// electOne runs one election. A preferred one gives the leadership to the first replica if that is
-// in sync; an unclean one gives a partition without a leader to any replica that is alive, at the
-// price of the records that it lacks.
+// electOne runs one election. A preferred election moves leadership to the first replica if it is
+// in sync. An unclean election gives a leaderless partition to any live replica, losing the
+// records that the replica lacks.
 func (r *round) electOne(topic string, partition int32, election int8, alive map[int32]bool) error {
 	t, ok := r.delta.Topic(topic)
 	if !ok {

@@ -11,9 +11,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// indexTag is the tagged field of a response that holds the metadata index which the response depends
-// on, big endian, eight bytes. Kafka has no such tag; Quorate brokers read it and other readers
-// skip it.
+// indexTag is the tagged field of a response that holds the metadata index it depends on, as eight
+// big-endian bytes. Kafka has no such tag; Quorate brokers read it and other readers skip it.
 const indexTag = 10000
 
 // reasonTag is the tagged field of a refused registration that holds the reason as text. Kafka's
@@ -30,8 +29,8 @@ func reasonOf(tags *kmsg.Tags) (reason string) {
 	return reason
 }
 
-// decisionTimeout bounds how long the controller works for another broker, which
-// may have given up long ago.
+// decisionTimeout bounds how long the controller works on a request from another broker,
+// which may have given up long ago.
 const decisionTimeout = 30 * time.Second
 
 // seal puts a request in an Envelope.
@@ -45,7 +44,7 @@ func seal(req kmsg.Request) *kmsg.EnvelopeRequest {
 // Envelope.
 const lengthBytes = 4
 
-// open takes the response to req, and the index, out of an Envelope.
+// open extracts the response to req and its index from an Envelope.
 func open(e *kmsg.EnvelopeResponse, req kmsg.Request) (kmsg.Response, uint64, error) {
 	switch code := protocol.ErrorCode(e.ErrorCode); code {
 	case protocol.None:
@@ -61,8 +60,8 @@ func open(e *kmsg.EnvelopeResponse, req kmsg.Request) (kmsg.Response, uint64, er
 	return resp, readIndex(&e.UnknownTags), nil
 }
 
-// HandleForwarded answers an Envelope (key 58) sent by Client.Do on another broker. An
-// error code in the Envelope means that the request in it was not answered.
+// HandleForwarded answers an Envelope (key 58) sent by Client.Do on another broker. An error
+// code in the Envelope means that the enclosed request was not answered.
 func (c *Client) HandleForwarded(ctx context.Context, e *kmsg.EnvelopeRequest) *kmsg.EnvelopeResponse {
 	out := kmsg.NewPtrEnvelopeResponse()
 	out.SetVersion(e.Version)
@@ -84,8 +83,8 @@ func (c *Client) HandleForwarded(ctx context.Context, e *kmsg.EnvelopeRequest) *
 	return out
 }
 
-// unseal takes the request out of an Envelope. Only client requests for the controller are
-// accepted: a broker's own requests do not come this way.
+// unseal extracts the request from an Envelope. Only client requests for the controller are
+// accepted: internal requests are sent directly.
 func unseal(data []byte) (protocol.RequestHeader, kmsg.Request, error) {
 	header, body, err := protocol.ParseHeader(data)
 	if err != nil {
@@ -106,8 +105,8 @@ func unseal(data []byte) (protocol.RequestHeader, kmsg.Request, error) {
 	return header, nil, fmt.Errorf("%s is not forwarded", kmsg.NameForKey(header.Key))
 }
 
-// HandleDirect answers a broker's own request (AlterPartition,
-// BrokerRegistration, BrokerHeartbeat, AllocateProducerIDs) sent by Client.Do on another broker.
+// HandleDirect answers an internal request (AlterPartition, BrokerRegistration, BrokerHeartbeat,
+// AllocateProducerIDs) sent by Client.Do on another broker.
 func (c *Client) HandleDirect(ctx context.Context, req kmsg.Request) kmsg.Response {
 	ctx, cancel := context.WithTimeout(ctx, decisionTimeout)
 	defer cancel()
@@ -131,8 +130,7 @@ func (c *Client) codeOf(err error, req kmsg.Request) int16 {
 	return int16(code)
 }
 
-// verdict returns the error code and the index of the response to a broker's own
-// request.
+// verdict returns the error code and the index of the response to an internal request.
 func verdict(resp kmsg.Response) (protocol.ErrorCode, uint64) {
 	code, tags := parts(resp)
 	if code == nil {
@@ -153,7 +151,7 @@ func setVerdictIndex(resp kmsg.Response, index uint64) {
 	}
 }
 
-// parts returns the fields that the responses to brokers' own requests share.
+// parts returns the fields common to all responses to internal requests.
 func parts(resp kmsg.Response) (code *int16, tags *kmsg.Tags) {
 	switch resp := resp.(type) {
 	case *kmsg.AlterPartitionResponse:

@@ -11,8 +11,8 @@ import (
 )
 
 // levelTag is the tagged field of a heartbeat that holds the highest feature level
-// that the broker supports, big endian, two bytes. The metadata has no room for it at
-// the first level. Brokers that support only that level do not send it.
+// that the broker supports, as two big-endian bytes. The metadata has no room for it
+// at the first level. Brokers that support only that level do not send it.
 const levelTag = 10003
 
 // allowed refuses records that a node of the cluster may not understand.
@@ -74,7 +74,7 @@ const (
 	unsafeDowngrade int8 = 3
 )
 
-// updateFeatures answers UpdateFeatures (key 57, KIP-584): all updates are made, or none.
+// updateFeatures answers UpdateFeatures (key 57, KIP-584): either all updates are applied or none are.
 func (r *round) updateFeatures(req *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeaturesResponse {
 	resp := kmsg.NewPtrUpdateFeaturesResponse()
 	var raise []metadata.Record

@@ -31,8 +31,8 @@ func (t *term) noteHeartbeat(req *kmsg.BrokerHeartbeatRequest, now time.Time) km
 // heartbeat answers BrokerHeartbeat (key 63, KIP-631).
 //
 // A fenced broker is unfenced once it has applied its own registration and does not ask to stay
-// fenced. A broker that wants to shut down loses its leaderships and its place in ISRs first; when
-// it has none left it is fenced and may stop.
+// fenced. A broker that wants to shut down loses its leaderships and its place in ISRs first; once
+// it has none left, it is fenced and may stop.
 func (r *round) heartbeat(req *kmsg.BrokerHeartbeatRequest) *kmsg.BrokerHeartbeatResponse {
 	resp := kmsg.NewPtrBrokerHeartbeatResponse()
 	b, err := brokerAtEpoch(r.delta, req.BrokerID, req.BrokerEpoch)
@@ -49,7 +49,7 @@ func (r *round) heartbeat(req *kmsg.BrokerHeartbeatRequest) *kmsg.BrokerHeartbea
 	return resp
 }
 
-// commitState moves the broker to the state that its heartbeat leads to.
+// commitState moves the broker to the state that its heartbeat calls for.
 func (r *round) commitState(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequest, caughtUp bool) error {
 	change := metadata.BrokerChangeRecord{ID: b.ID, Epoch: b.Epoch}
 	switch {

@@ -25,8 +25,8 @@ type contact struct {
 	heard   time.Time // last heartbeat or registration; initially the start of the term
 	probed  time.Time // when the last probe began; zero if never
 	probing bool
-	hungUp  bool   // its heartbeat connection closed, and nothing was heard since
-	refused bool   // the probe was refused, and nothing was heard since
+	hungUp  bool   // its heartbeat connection closed, and it has been silent since
+	refused bool   // the probe was refused, and it has been silent since
 	applied uint64 // the metadata index from its last heartbeat
 	level   int16  // the highest feature level that it supports; 0: not reported yet
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// maxNamed bounds the partitions that a refusal names.
+// maxNamed limits how many partitions a refusal lists.
 const maxNamed = 5
 
 // forgetLostDisk removes a broker that returns with a different disk from every ISR. It is no
@@ -62,7 +62,7 @@ func withoutReplica(topic metadata.UUID, partition int32, p *metadata.Partition,
 
 func partitionName(topic string, partition int) string { return fmt.Sprintf("%s-%d", topic, partition) }
 
-// named lists some of the partitions, and says how many there are.
+// named lists up to maxNamed partitions, followed by a count of the rest.
 func named(partitions []string) string {
 	if extra := len(partitions) - maxNamed; extra > 0 {
 		return fmt.Sprintf("%s and %d more partitions", strings.Join(partitions[:maxNamed], ", "), extra)

@@ -36,7 +36,7 @@ func newPlacement(d *metadata.Delta, random *rand.Rand) *placement {
 }
 
 // rackOrder sorts brokers so that neighbours are in different racks where
-// possible: the first of each rack, then the second of each.
+// possible: the first broker of each rack, then the second, and so on.
 func rackOrder(brokers []*metadata.Broker) []*metadata.Broker {
 	slices.SortFunc(brokers, func(a, b *metadata.Broker) int { return cmp.Compare(a.ID, b.ID) })
 	turn, turns := map[int32]int{}, map[string]int{}
@@ -62,8 +62,8 @@ func (p *placement) check(factor int) error {
 }
 
 // replicas returns the replicas of a partition, the leader first. Leaders rotate over the brokers;
-// the others follow the leader at a distance that grows with each round, so that the partitions
-// that one broker leads do not all have the same followers.
+// the followers are offset from the leader by a distance that grows with each round, so that a
+// broker's partitions do not all have the same followers.
 func (p *placement) replicas(partition, factor int) []int32 {
 	n := len(p.alive)
 	leader := (p.start + partition) % n
@@ -77,8 +77,8 @@ func (p *placement) replicas(partition, factor int) []int32 {
 	return spread(append(order, p.fenced...), n, factor)
 }
 
-// spread picks factor brokers, each time the next one in a rack with the fewest replicas so far.
-// Fenced brokers, which follow the live ones in the list, are picked last.
+// spread picks factor brokers, always taking the next broker from a rack with the fewest
+// replicas so far. Fenced brokers, which follow the live ones in the list, are picked last.
 func spread(order []*metadata.Broker, alive, factor int) []int32 {
 	var out []int32
 	used, racks := map[int32]bool{}, map[string]int{}

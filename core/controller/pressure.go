@@ -59,8 +59,8 @@ func slowDown(resp kmsg.Response, held time.Duration) {
 }
 
 // throttled is the response to a request that is refused because too many are queued: each of its
-// topics gets THROTTLING_QUOTA_EXCEEDED. It is nil for requests, and versions of them, that do not
-// know the code (KIP-599): they wait.
+// topics gets THROTTLING_QUOTA_EXCEEDED. It is nil for request types and versions that do not
+// support the code (KIP-599); such requests wait instead.
 func throttled(req kmsg.Request) kmsg.Response {
 	code, message := result(protocol.Errorf(protocol.ThrottlingQuotaExceeded,
 		"the metadata log cannot keep up with changes; nothing was changed, try again after throttle_time_ms"))

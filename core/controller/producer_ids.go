@@ -7,7 +7,7 @@ import (
 )
 
 // producerIDBlock is how many producer ids a broker gets at a time. A broker that
-// restarts throws the rest of its block away.
+// restarts discards the rest of its block.
 const producerIDBlock = 1000
 
 // allocateProducerIDs answers AllocateProducerIDs (key 67, KIP-730).

@@ -28,7 +28,7 @@ var errLost = errors.New("the proposal was not committed")
 
 // flight is the outcome of a round's proposals.
 type flight struct {
-	indexes []uint64 // per committed proposal, an index at which it is visible
+	indexes []uint64 // for each committed proposal, an index at which it is visible
 	// held is how long the backend refused proposals.
 	held time.Duration
 	// err is why the next proposal is not committed: errLost, or the error that left its outcome
@@ -53,8 +53,8 @@ func (t *term) propose(ctx context.Context, sequence uint64, payloads [][]byte) 
 
 // settle makes one proposal and returns when the log has decided it. Only the log is authoritative;
 // the backend's answer is a hint. While the outcome is unknown the proposal is repeated under the
-// same (term, sequence): the gate admits it once, however often it is appended. The time for which
-// the backend was too busy to take it is added to held.
+// same (term, sequence): the gate admits it once, however often it is appended. Time spent waiting
+// for an overloaded backend is added to held.
 func (t *term) settle(ctx context.Context, sequence uint64, payload []byte, held *time.Duration) (uint64, error) {
 	envelope := consensus.Envelope{ExpectedTerm: t.number, Sequence: sequence, Payload: payload}
 	p := consensus.Proposal{Group: consensus.Metadata, Term: t.number, Sequence: sequence, Data: envelope.Append(nil)}
@@ -96,8 +96,8 @@ func (t *term) pushedBack(ctx context.Context) time.Duration {
 	return time.Since(begun)
 }
 
-// resolve watches for a proposal: until it appears if it is known to be committed, for a while
-// otherwise.
+// resolve waits for a proposal to appear in the log. The wait is bounded unless the proposal is
+// known to be committed.
 func (t *term) resolve(ctx context.Context, sequence uint64, committed bool) (index uint64, decided bool, err error) {
 	watch, cancel := ctx, context.CancelFunc(func() {})
 	if !committed {

@@ -11,8 +11,8 @@ import (
 
 // alterPartitionReassignments answers AlterPartitionReassignments (key 45, KIP-455).
 //
-// The new replicas are added to the old ones, and catch up. Once all of them are in sync the old
-// ones are removed. reconcile detects this; see reassigned.
+// The new replicas are added alongside the old ones and catch up. Once they are all in sync, the
+// old replicas are removed. reconcile detects this; see reassigned.
 func (r *round) alterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsRequest) *kmsg.AlterPartitionAssignmentsResponse {
 	resp := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	resp.AllowReplicationFactorChange = req.AllowReplicationFactorChange
@@ -32,7 +32,7 @@ func (r *round) alterPartitionReassignments(req *kmsg.AlterPartitionAssignmentsR
 	return resp
 }
 
-// reassign begins, changes or, without replicas, cancels the reassignment of a partition.
+// reassign starts or changes the reassignment of a partition, or cancels it if no replicas are given.
 func (r *round) reassign(topic string, requested kmsg.AlterPartitionAssignmentsRequestTopicPartition, mayResize bool) error {
 	t, ok := r.delta.Topic(topic)
 	if !ok || requested.Partition < 0 || int(requested.Partition) >= len(t.Partitions) {
@@ -99,7 +99,7 @@ func (r *round) shrinkTo(rec metadata.PartitionChangeRecord, p *metadata.Partiti
 	return r.commit(rec)
 }
 
-// nextLeader is the first replica that is in sync and up, or none.
+// nextLeader returns the first replica that is in sync and up, or none.
 func (r *round) nextLeader(replicas, isr []int32) int32 {
 	for _, id := range replicas {
 		if slices.Contains(isr, id) && up(r.delta, id) {
@@ -109,8 +109,8 @@ func (r *round) nextLeader(replicas, isr []int32) int32 {
 	return metadata.NoLeader
 }
 
-// finishReassignments ends every reassignment whose new replicas are all in sync, and
-// whose old ones can go.
+// finishReassignments ends every reassignment whose new replicas are all in sync and whose
+// old replicas can be removed.
 func (r *round) finishReassignments() {
 	var changes []metadata.PartitionChangeRecord
 	for topic := range r.delta.Topics() {
@@ -151,9 +151,9 @@ func without(ids, others []int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(others, id) })
 }
 
-// unregisterBroker answers UnregisterBroker (key 64, KIP-500): a broker that is permanently gone is
-// forgotten. One that is alive would only register again, and one that has replicas would take them
-// with it: both are refused.
+// unregisterBroker answers UnregisterBroker (key 64, KIP-500), which removes a broker that is
+// permanently gone. It refuses a live broker, which would only register again, and a broker that
+// still has replicas, which would be lost with it.
 func (r *round) unregisterBroker(req *kmsg.UnregisterBrokerRequest) *kmsg.UnregisterBrokerResponse {
 	resp := kmsg.NewPtrUnregisterBrokerResponse()
 	resp.ErrorCode, resp.ErrorMessage = result(r.unregister(req.BrokerID))

@@ -9,16 +9,16 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// ClusterListener is the name under which a registration lists the listener for
-// brokers. No listener for clients may have it.
+// ClusterListener is the name under which a registration lists the inter-broker
+// listener. No client listener may use this name.
 const ClusterListener = "cluster"
 
 // registerBroker answers BrokerRegistration (key 62, KIP-631).
 //
 // Every registration begins fenced, with a new epoch. In the same batch, the partitions that the
-// broker's previous process led get another leader or none. If the broker leads them again, it does
-// so in a new leader epoch, even if it is the only replica. A process that repeats its registration
-// gets the same epoch again.
+// broker's previous process led get a new leader or become leaderless. If the broker leads them
+// again, it does so in a new leader epoch, even if it is the only replica. A process that repeats
+// its registration gets the same epoch again.
 //
 // A broker that returns with a different disk has lost all its records: it leaves every ISR
 // first (see lost_disk.go). The reason for a refusal is returned in a tagged field, so that the
@@ -108,7 +108,7 @@ func (r *round) isOwnRestart(rec metadata.RegisterBrokerRecord) bool {
 
 // unheard returns another broker whose liveness is not yet known in this term. A broker that
 // registers again leaves its ISRs, and dead brokers must leave them first. Otherwise the last
-// member of an ISR may be one that never comes back.
+// member of an ISR may be a broker that never comes back.
 func (r *round) unheard(id int32) (other int32, ok bool) {
 	for b := range r.delta.Brokers() {
 		if b.ID != id && !b.Fenced && !r.t.live.heard(b.ID) && !r.t.live.expired(b.ID, r.now) {
@@ -137,7 +137,7 @@ func registrationRecord(req *kmsg.BrokerRegistrationRequest, epoch int64) metada
 	return rec
 }
 
-// securityProtocols are Kafka's security protocols, by their number.
+// securityProtocols are Kafka's security protocols, indexed by number.
 var securityProtocols = []string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
 
 func securityName(number int16) string {

@@ -37,8 +37,8 @@ type Leadership interface {
 }
 
 // Registration keeps this broker registered with the active controller: it
-// registers, sends heartbeats, and registers again when it is told that it is not
-// registered any more. A new controller hears from it immediately.
+// registers, sends heartbeats, and registers again when told that its
+// registration is gone. A new controller hears from it immediately.
 //
 // Run owns the exchange; the other methods may be called concurrently.
 type Registration struct {
@@ -72,16 +72,16 @@ func NewRegistration(cfg RegistrationConfig, client *Client, leadership Leadersh
 	return r
 }
 
-// Epoch returns the epoch of the registration, -1 if there is none.
+// Epoch returns the epoch of the registration, or -1 if there is none.
 func (r *Registration) Epoch() int64 { return r.epoch.Load() }
 
 // Fenced reports whether this broker is fenced as far as it knows: before it is first admitted, and
 // when its controller has told it so.
 func (r *Registration) Fenced() bool { return r.fenced.Load() }
 
-// Leave asks the controller to move leaderships away from this broker, and returns when that is
-// done and the broker may stop without an outage, or with ctx's error. Run must be running, and
-// continues until its own context ends.
+// Leave asks the controller to move leaderships away from this broker, and returns once the
+// broker can stop without an outage, or with ctx's error. Run must be running, and continues
+// until its own context ends.
 func (r *Registration) Leave(ctx context.Context) error {
 	r.leaveOnce.Do(func() { close(r.leave) })
 	select {
@@ -169,8 +169,8 @@ func (r *Registration) rest(ctx context.Context, changed <-chan struct{}, succee
 	}
 }
 
-// attempt bounds an exchange: it is abandoned when the controller changes, because the former one
-// may hang, and when a session would have ended.
+// attempt bounds an exchange. The exchange is abandoned when the session would have expired, or
+// when the controller changes, because the former controller may hang.
 func (r *Registration) attempt(ctx context.Context, changed <-chan struct{}, exchange func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.SessionTimeout)
 	var watcher sync.WaitGroup

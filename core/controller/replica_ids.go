@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// nextReplicaTag is the tagged field of a refused AddRaftVoter that holds the expected id, big
-// endian, eight bytes.
+// nextReplicaTag is the tagged field of a refused AddRaftVoter that holds the expected id, as
+// eight big-endian bytes.
 const nextReplicaTag = 10002
 
 // reserveReplica reserves the replica id of an AddRaftVoter request. The id must be unused and is
@@ -33,8 +33,8 @@ func (r *round) reserveReplica(req *kmsg.AddRaftVoterRequest) *kmsg.AddRaftVoter
 	return resp
 }
 
-// ReplicaOf returns the replica of the metadata log that Kafka's requests name by a node and its
-// directory. Without a directory it is the replica with the node's id.
+// ReplicaOf returns the replica of the metadata log that a Kafka request identifies by node and
+// directory. If no directory is given, the replica id is the node id.
 func ReplicaOf(node int32, directory [16]byte) uint64 {
 	if replica, ok := protocol.ReplicaOfDirectory(directory); ok {
 		return replica

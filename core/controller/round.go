@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// round holds the decisions made between two proposals. Decisions see the committed image and what
-// the round has decided before them, through delta.
+// round holds the decisions made between two proposals. Through delta, each decision sees the
+// committed image and the round's earlier decisions.
 type round struct {
 	t     *term
 	cfg   Config

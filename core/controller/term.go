@@ -12,8 +12,8 @@ import (
 const (
 	// mailboxLength bounds the queue of incoming requests. When it is full, their connections block.
 	mailboxLength = 256
-	// maxWaiting bounds the requests of the next round. When it is full, they
-	// stay in the mailbox.
+	// maxWaiting bounds the number of requests waiting for the next round. Further
+	// requests stay in the mailbox.
 	maxWaiting = 1024
 )
 
@@ -66,7 +66,7 @@ func newTerm(c *Controller, lead consensus.Leadership, img *metadata.Image) *ter
 
 // run decides until the leadership or ctx ends. It returns when the last
 // proposal is resolved, so that no other term decides on an image that may lack
-// it.
+// that proposal.
 func (t *term) run(ctx context.Context) {
 	helpers, cancel := context.WithCancel(ctx)
 	defer func() {
@@ -123,8 +123,8 @@ func (t *term) detectStall(now time.Time) {
 // tick is the interval between checks for silent brokers.
 func (c Config) tick() time.Duration { return c.HeartbeatInterval / 3 }
 
-// leading reports whether this replica still leads in the term. The channel is nil once it does
-// not: there is nothing more to learn.
+// leading reports whether this replica still leads in the term. The channel is nil once
+// leadership is lost, because no further change matters.
 func (t *term) leading() (changed <-chan struct{}, ok bool) {
 	now, changed := t.c.client.LeaderFor(consensus.Metadata)
 	if now.Role != consensus.LeaderReady || now.Term != t.number {
@@ -133,7 +133,7 @@ func (t *term) leading() (changed <-chan struct{}, ok bool) {
 	return changed, true
 }
 
-// inbox is the mailbox, unless there is no room for more.
+// inbox returns the mailbox, or nil if there is no room for more requests.
 func (t *term) inbox() <-chan *ask {
 	if t.closed || len(t.waiting) >= maxWaiting {
 		return nil
@@ -147,8 +147,8 @@ func (t *term) take(a *ask) {
 	}
 }
 
-// close stops accepting requests. Those that are not part of a proposal are told to find the new
-// controller; those in the mailbox notice by themselves.
+// close stops accepting requests. Requests that are not part of a proposal are told to find the
+// new controller; senders of requests still in the mailbox notice on their own.
 func (t *term) close() {
 	if t.closed {
 		return

@@ -12,8 +12,8 @@ type Config struct {
 	// mailbox full is answered COORDINATOR_NOT_AVAILABLE, which clients retry.
 	// Default 1024.
 	MailboxLength int
-	// MaxParked is how many turns may wait for their batch to be committed; above
-	// it the shard takes no events until the partition has caught up. Default 8192.
+	// MaxParked is how many turns may wait for their batch to be committed; beyond that,
+	// the shard accepts no events until the partition has caught up. Default 8192.
 	MaxParked int
 	// MaxBatchBytes is the size at which a batch is closed. A single turn that writes more is
 	// still sent, and the partition applies its own limit (100 MiB). Default 512 KiB.
@@ -23,7 +23,7 @@ type Config struct {
 	WriteTimeout time.Duration
 	// LoadBytes is how much of the log is read at a time while loading. Default 1 MiB.
 	LoadBytes int
-	// LoadBackoff is the pause before loading is tried again after it failed. Default 1 s.
+	// LoadBackoff is the pause before a failed load is retried. Default 1 s.
 	LoadBackoff time.Duration
 }
 
@@ -39,7 +39,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate returns every problem at once.
+// Validate reports all problems with the config.
 func (c Config) Validate() error {
 	var errs []error
 	for _, n := range []struct {

@@ -1,10 +1,10 @@
 // Package coordinator is the common base of the group and transaction coordinators: a state
 // machine on one partition of an internal topic, which runs on the partition's leader.
 //
-// A Shard is one such machine with the only goroutine that accesses it. Events arrive through
-// a bounded mailbox, read the machine's state and write records. The records of a round
-// are appended as one batch and replayed into the machine. The responses are sent when the
-// batch is committed on the in-sync replicas.
+// A Shard is one such machine, together with the only goroutine that accesses it. Events
+// arrive through a bounded mailbox, read the machine's state and write records. The records of
+// a round are appended as one batch and replayed into the machine. The responses are sent when
+// the batch is committed on the in-sync replicas.
 //
 // A broker that becomes the partition's leader replays the log into a new machine, and serves
 // once all of it is committed. A broker that loses the leadership answers all waiting requests

@@ -69,16 +69,15 @@ func isDeposed(code protocol.ErrorCode) bool {
 	return false
 }
 
-// isSlow reports whether records that are in the log are not committed yet, and
-// may be later.
+// isSlow reports whether the records are in the log and may still be committed.
 func isSlow(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) ||
 		protocol.CodeOf(err) == protocol.NotEnoughReplicasAfterAppend ||
 		protocol.CodeOf(err) == protocol.RequestTimedOut
 }
 
-// answerFor maps a refused append to the client's error: either a retriable one, or one that says
-// the write was too large.
+// answerFor maps a refused append to the client's error: either a retriable error or a report
+// that the write was too large.
 func answerFor(err error) error {
 	switch code := protocol.CodeOf(err); {
 	case code == protocol.MessageTooLarge, code == protocol.RecordListTooLarge, producerRefusals[code]:

@@ -33,8 +33,8 @@ func (s *Shard[M]) load(ctx context.Context, t *term[M]) {
 	}
 }
 
-// replayLog replays everything from start to end. Nothing appends meanwhile: the epoch is this
-// shard's, and it does not serve yet.
+// replayLog replays everything from start to end. Nothing appends meanwhile: this shard owns
+// the epoch and is not serving yet.
 func (s *Shard[M]) replayLog(ctx context.Context, t *term[M], start, end int64) (records int, err error) {
 	for at := start; at < end; {
 		if err := ctx.Err(); err != nil {
@@ -57,8 +57,8 @@ func (s *Shard[M]) replayLog(ctx context.Context, t *term[M], start, end int64) 
 	return records, nil
 }
 
-// decompressLimits bound the decompressed size of an internal topic's batches. The shards
-// write no compressed ones; other tools might.
+// decompressLimits bound the decompressed size of an internal topic's batches. Shards never
+// write compressed batches, but other tools might.
 var decompressLimits = record.DefaultDecompressLimits()
 
 // replay replays the records of b starting at offset from, and returns the offset

@@ -10,8 +10,8 @@ import (
 type Partition interface {
 	// Append appends one batch if this broker leads in epoch, and returns the offset after it. A
 	// *protocol.Error with NOT_LEADER_OR_FOLLOWER, or one that refuses the batch, means that nothing
-	// was written; after any other error the batch may be in the log. guard is for batches of a
-	// producer's transaction, else nil.
+	// was written; after any other error the batch may be in the log. guard is nil unless the batch
+	// belongs to a producer's transaction.
 	Append(epoch int32, batch []byte, guard *replica.TransactionGuard) (end int64, err error)
 	// AwaitCommitted returns nil once everything before end is committed, and NOT_LEADER_OR_FOLLOWER
 	// if this broker stops leading in epoch first.
@@ -19,7 +19,7 @@ type Partition interface {
 	// ReadLocal returns whole batches, committed or not, starting with the one that contains offset
 	// from, up to the end of the log.
 	ReadLocal(from int64, maxBytes int) ([]byte, error)
-	// Bounds returns the log's first offset and the one after its last.
+	// Bounds returns the log's start and end offsets.
 	Bounds() (start, end int64)
 }
 

@@ -8,8 +8,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// round runs an event and those that wait behind it, and appends what they
-// wrote as one batch.
+// round runs an event and any queued behind it, and appends what they wrote as one batch.
 func (s *Shard[M]) round(ev Event[M]) {
 	s.event(ev)
 	for range min(len(s.mailbox), s.cfg.MailboxLength) {
@@ -48,8 +47,8 @@ func (s *Shard[M]) fire() {
 	s.flush()
 }
 
-// settle makes sure that an event with this key sees what earlier events wrote: records are in the
-// machine only once they are in the log.
+// settle makes sure that an event with this key sees what earlier events wrote, because records
+// reach the machine only after they are in the log.
 func (s *Shard[M]) settle(key string) {
 	if !s.serves() || len(s.term.batch) == 0 {
 		return

@@ -20,8 +20,8 @@ type Shards[M Machine] struct {
 	finished  bool          // Run has ended
 }
 
-// NewShards registers with the source and starts nothing. newMachine makes the
-// empty machine of each leadership.
+// NewShards registers with the source and starts nothing. newMachine creates an empty
+// machine for each leadership.
 func NewShards[M Machine](cfg Config, source Source, newMachine func(*Timers) M, log *slog.Logger) *Shards[M] {
 	s := &Shards[M]{
 		cfg:        cfg,

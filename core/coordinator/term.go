@@ -27,15 +27,15 @@ type term[M Machine] struct {
 	builder   *record.Builder
 
 	parked   []parked // ordered by end offset
-	awaiting bool     // a helper waits for the first of them
-	// unsettled maps each key to the end offset of its last append. A key is removed once that is
-	// committed, at the latest when it is looked up.
+	awaiting bool     // a helper is waiting for the first parked turn
+	// unsettled maps each key to the end offset of its last append. A key is removed once that
+	// offset is committed, no later than its next lookup.
 	unsettled map[string]int64
 	allEnd    int64 // end offset of the last append
 	settled   int64 // everything before it is committed
 }
 
-// parked holds the answers of a turn that wait for the partition to commit up to end.
+// parked holds the answers of a turn until the partition has committed up to end.
 type parked struct {
 	key      string
 	end      int64
@@ -91,8 +91,8 @@ func (s *Shard[M]) end(err error) {
 	s.log.Info("the coordinator has stopped serving its partition", "leader_epoch", t.epoch)
 }
 
-// fail ends the term because its state in memory may differ from the log. It is loaded again soon,
-// unless another broker leads by then.
+// fail ends the term because its state in memory may differ from the log. The state is reloaded
+// soon, unless another broker leads by then.
 func (s *Shard[M]) fail(why string, err, answer error) {
 	s.log.Warn("the coordinator must reload its partition", "reason", why, "error", err, "leader_epoch", s.term.epoch)
 	s.end(answer)

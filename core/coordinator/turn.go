@@ -10,18 +10,18 @@ import (
 // Machine is the state that a shard keeps in memory: a function of the records in its partition,
 // plus any soft state that may be lost.
 //
-// A new one is made for each leadership. Except for Replay while the log is
-// loaded, which comes first, the shard's goroutine calls every method.
+// A new Machine is created for each leadership. Replay is first called while the log loads;
+// every later call comes from the shard's goroutine.
 type Machine interface {
 	// Replay applies a record. value is nil for a tombstone; neither slice may be
 	// kept. Loading and serving run the same code, in the order of the log. An error
 	// means that the record cannot follow the ones before it; the shard then does
 	// not serve.
 	Replay(key, value []byte) error
-	// Start is called once the whole log was replayed and is committed.
+	// Start is called once the whole log has been replayed and committed.
 	Start(t *Turn)
-	// Stop is called when the leadership ends: everything that waits inside the
-	// machine is answered with err.
+	// Stop is called when the leadership ends: every request waiting inside the machine
+	// is answered with err.
 	Stop(err error)
 }
 
@@ -43,7 +43,7 @@ type Event[M Machine] struct {
 	// Run handles the event. It sees all earlier events' records, may change machine state that is
 	// not in the log, and must not block.
 	Run func(m M, t *Turn)
-	// Refuse is called instead of Run, from any goroutine, if Run never will be.
+	// Refuse is called instead of Run, from any goroutine, if the event will never run.
 	Refuse func(err error)
 }
 

@@ -39,7 +39,7 @@ type Dir struct {
 // metaFile has Kafka's name and format, with keys of our own.
 const metaFile = "meta.properties"
 
-// metaVersion is the newest version of metaFile that can be read, and the one written.
+// metaVersion is the newest version of metaFile that can be read, and the version that is written.
 const metaVersion = 1
 
 // Check returns the error that Open would return, without changing anything. A directory
@@ -153,7 +153,7 @@ func WarnUnsynced(log *slog.Logger, dirs ...string) {
 // Close releases the lock.
 func (d *Dir) Close() error { return d.lock.Close() }
 
-// belongs compares the stamp with id. The error is fs.ErrNotExist if there is none.
+// belongs compares the stamp with id. The error is fs.ErrNotExist if there is no stamp.
 func (d *Dir) belongs(id Identity) error {
 	file := filepath.Join(d.Path, metaFile)
 	found, err := readProperties(file)
@@ -178,8 +178,8 @@ func (d *Dir) belongs(id Identity) error {
 	return nil
 }
 
-// whole refuses partitions without the metadata log that describes them. A broker that starts
-// with an empty log would consider every partition deleted, and remove it.
+// whole refuses a directory that has partitions but lacks the metadata log that describes them.
+// A broker that starts with an empty log would consider every partition deleted, and remove it.
 func (d *Dir) whole() error {
 	if err := d.checkRecovered(); err != nil {
 		return err

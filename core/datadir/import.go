@@ -53,7 +53,7 @@ func (d *Dir) prepareImport(export string) error {
 		return err
 	}
 	if from == d.id.Backend {
-		return nil // imported already; it still helps the other nodes to finish
+		return nil // already imported; the node still helps its peers to finish
 	}
 	log := filepath.Join(d.Path, "consensus", d.id.Backend)
 	begun, err := os.ReadFile(d.importMarker())

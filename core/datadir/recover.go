@@ -56,7 +56,7 @@ type Recovery struct {
 	*Dir
 }
 
-// OpenForRecovery claims the data directory, which must be id's. If an earlier
+// OpenForRecovery claims the data directory, which must belong to id. If an earlier
 // recovery was interrupted after the new log was complete, it is finished first, and
 // its incarnation is returned.
 func OpenForRecovery(path string, id Identity) (r *Recovery, finished string, err error) {

@@ -43,8 +43,8 @@ const (
 // ReplicaState is a replica's progress in joining the cluster.
 type ReplicaState string
 
-// The states, in their order. Up to Added the log may be missing; from then on it
-// must be there.
+// The states, in order. The log may be missing up to and including ReplicaAdded; after
+// that it must exist.
 const (
 	ReplicaNew     ReplicaState = "new"     // about to bootstrap the cluster
 	ReplicaAdded   ReplicaState = "added"   // the cluster expects it, as a learner
@@ -64,7 +64,7 @@ func (r Replica) OpenMode() consensus.OpenMode {
 	}
 }
 
-// Opened is r after its log was opened.
+// Opened returns r after its log has been opened.
 func (r Replica) Opened() Replica {
 	switch r.State {
 	case ReplicaNew:

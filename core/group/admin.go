@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// list returns the groups that pass the filters; an empty filter passes all.
+// list returns the groups that pass the filters; an empty filter matches every group.
 func (m *machine) list(states, types []string) []kmsg.ListGroupsResponseGroup {
 	var out []kmsg.ListGroupsResponseGroup
 	for _, g := range m.groups {
@@ -56,7 +56,7 @@ func (m *machine) describe(id string) kmsg.DescribeGroupsResponseGroup {
 	return dg
 }
 
-// remove deletes a group and its offsets. more reports that there was too much for one turn.
+// remove deletes a group and its offsets. more reports that the deletion did not fit into one turn.
 func (m *machine) remove(t *coordinator.Turn, id string) (code protocol.ErrorCode, more bool) {
 	g := m.groups[id]
 	switch {

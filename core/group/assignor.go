@@ -31,8 +31,8 @@ type assignor func(members []assignee) map[string]partitions
 // assignors holds the assignors that a member may request, by their Kafka names.
 var assignors = map[string]assignor{"uniform": assignUniformly, "range": assignRanges}
 
-// assignRanges cuts every topic into one range for each subscriber. Members that subscribe to the
-// same topics get the same ranges of equally sized topics, as stream joins require.
+// assignRanges splits every topic into one range for each subscriber. Members that subscribe to
+// the same topics get the same ranges of equally sized topics, as stream joins require.
 func assignRanges(members []assignee) map[string]partitions {
 	members = slices.Clone(members)
 	slices.SortFunc(members, func(a, b assignee) int {
@@ -74,7 +74,7 @@ type pool struct {
 	free []partition
 }
 
-// poolsOf groups the topics by their subscribers, those with the fewest subscribers first.
+// poolsOf groups the topics by their subscribers. Pools with the fewest subscribers come first.
 func poolsOf(members []assignee) []*pool {
 	kinds := map[*topicSizes]int{} // numbers the distinct subscriptions
 	for _, m := range members {
@@ -114,11 +114,11 @@ func poolsOf(members []assignee) []*pool {
 }
 
 // maxBalancePasses bounds how often partitions are evened out between members whose subscriptions
-// overlap without being the same. With equal subscriptions once is enough.
+// overlap but differ. With identical subscriptions, one pass is enough.
 const maxBalancePasses = 16
 
-// assignUniformly gives all members the same number of partitions, or one more, as far as their
-// subscriptions allow, and moves as few as possible.
+// assignUniformly gives all members the same number of partitions, to within one and as far as
+// their subscriptions allow. It moves as few partitions as possible.
 func assignUniformly(members []assignee) map[string]partitions {
 	members = slices.Clone(members)
 	slices.SortFunc(members, func(a, b assignee) int { return cmp.Compare(a.id, b.id) })
@@ -178,8 +178,8 @@ func (p *pool) keep(members []assignee, load []int) {
 	p.free = newPartitions(all)
 }
 
-// extremes returns the member with the fewest partitions, and the one with the most that can
-// give some of this pool away; -1 if there is none.
+// extremes returns the least loaded member, and the most loaded member that holds a partition
+// of this pool, or -1 if none does.
 func (p *pool) extremes(load []int) (least, most int) {
 	least, most = -1, -1
 	fewest, greatest := math.MaxInt, -1
@@ -194,7 +194,7 @@ func (p *pool) extremes(load []int) (least, most int) {
 	return least, most
 }
 
-// level moves partitions of the pool until no two of its members can be brought closer.
+// level moves the pool's partitions until no move would make its members' loads more even.
 func (p *pool) level(load []int) (moved bool) {
 	for {
 		to, from := p.extremes(load)

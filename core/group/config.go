@@ -31,14 +31,14 @@ type Config struct {
 	// MaxGroupBytes bounds the total metadata that a group's members send to their leader; a member
 	// that would exceed it is answered GROUP_MAX_SIZE_REACHED. Default 64 MiB.
 	MaxGroupBytes int
-	// MaxGroups is how many groups one partition of __consumer_offsets may hold;
-	// further ones are answered COORDINATOR_NOT_AVAILABLE. Default 100000.
+	// MaxGroups is how many groups one partition of __consumer_offsets may hold; further
+	// groups are answered COORDINATOR_NOT_AVAILABLE. Default 100000.
 	MaxGroups int
 	// ConsumerSessionTimeout is how long a member of the new protocol may be silent before it is
 	// removed [group.consumer.session.timeout.ms]. Default 45 s.
 	ConsumerSessionTimeout time.Duration
-	// ConsumerHeartbeatInterval is how often those members are asked to send heartbeats, by which
-	// they learn of their partitions [group.consumer.heartbeat.interval.ms]. Default 5 s.
+	// ConsumerHeartbeatInterval is how often those members are asked to send heartbeats, whose
+	// responses carry their assignments [group.consumer.heartbeat.interval.ms]. Default 5 s.
 	ConsumerHeartbeatInterval time.Duration
 	// MaxConsumers is how many of those members a group may have [group.consumer.max.size].
 	// Default 10000.
@@ -53,9 +53,9 @@ type Config struct {
 	// MaxOffsetMetadataBytes bounds the string that a commit may carry
 	// [offset.metadata.max.bytes]. Default 4096.
 	MaxOffsetMetadataBytes int
-	// OffsetsRetention is how long offsets are kept after their group became empty,
-	// or, without a group or for a topic that its group no longer subscribes to, after the
-	// commit [offsets.retention.minutes]. Default 7 days.
+	// OffsetsRetention is how long offsets are kept after their group becomes empty
+	// [offsets.retention.minutes]. For offsets without a group, or of a topic that the
+	// group no longer subscribes to, it counts from the commit. Default 7 days.
 	OffsetsRetention time.Duration
 	// OffsetsRetentionCheckInterval is the interval between checks for expired offsets
 	// [offsets.retention.check.interval.ms]. Default 10 min.
@@ -87,7 +87,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate returns every problem at once.
+// Validate reports all problems with the config.
 func (c Config) Validate() error {
 	var errs []error
 	check := func(ok bool, format string, args ...any) {

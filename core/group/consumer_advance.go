@@ -14,8 +14,8 @@ import (
 // memberStep is a consumer group member's request, in either protocol.
 type memberStep struct {
 	id string
-	// before is the member's current state; nil if it is new. It has another id if the new one takes
-	// the place of a static member.
+	// before is the member's current state, or nil for a new member. Its id differs when a new
+	// member replaces a static member.
 	before *consumerMember
 	// rejoins is set if the member starts over without partitions.
 	rejoins      bool
@@ -35,11 +35,11 @@ func (s *memberStep) position() standing {
 	}
 }
 
-// replaces reports whether the member takes the place of another one.
+// replaces reports whether the member replaces another member.
 func (s *memberStep) replaces() bool { return s.before != nil && s.before.id != s.id }
 
-// advance brings the group up to date with its members and topics, and the member one step
-// closer to its target. It returns where the member will stand once the records are in the log.
+// advance brings the group up to date with its members and topics, and moves the member one step closer
+// to its target. It returns where the member will stand once the records are in the log.
 func (m *machine) advance(t *coordinator.Turn, g *group, s memberStep) standing {
 	img := m.images.Current()
 	c := g.consumer
@@ -145,8 +145,8 @@ const (
 	assignmentInterval = time.Second
 )
 
-// postpones reports whether the next assignment is left to a later heartbeat. It never is for a
-// classic member, which would rejoin in a loop until then.
+// postpones reports whether the next assignment is deferred to a later heartbeat. It is never
+// deferred for a classic member, which would rejoin in a loop meanwhile.
 func (c *consumerGroup) postpones(now time.Time, s memberStep) bool {
 	return len(c.members) >= largeGroup && s.subscription.classic == nil && now.Sub(c.assignedAt) < assignmentInterval
 }
@@ -208,7 +208,7 @@ func (m *machine) limit(now time.Time, g *group, mem *consumerMember) {
 	mem.deadline.Set(now.Add(mem.rebalanceTimeout))
 }
 
-// expireConsumer removes a member, and retries after a pause if the log refuses.
+// expireConsumer removes a member, and retries after a pause if the write fails.
 func (m *machine) expireConsumer(t *coordinator.Turn, g *group, mem *consumerMember, why string) {
 	if g.consumer == nil || g.consumer.members[mem.id] != mem {
 		return
@@ -223,7 +223,7 @@ func (m *machine) expireConsumer(t *coordinator.Turn, g *group, mem *consumerMem
 }
 
 // removeConsumers removes members. The next heartbeat of another member reassigns their partitions.
-// If all remaining members speak the classic protocol, the group becomes a classic one.
+// If all remaining members speak the classic protocol, the group becomes a classic group.
 func (m *machine) removeConsumers(t *coordinator.Turn, g *group, gone ...*consumerMember) {
 	if m.downgrade(t, g, gone) {
 		return

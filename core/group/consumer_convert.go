@@ -162,8 +162,8 @@ func writeAssignment(img *metadata.Image, ps partitions) []byte {
 	return a.AppendTo(nil)
 }
 
-// downgrade converts a group to a classic one if all remaining members speak the classic protocol.
-// They rebalance immediately.
+// downgrade converts a group to a classic group if all remaining members speak the classic
+// protocol. They rebalance immediately.
 func (m *machine) downgrade(t *coordinator.Turn, g *group, gone []*consumerMember) bool {
 	stay := slices.DeleteFunc(g.consumer.inOrder(), func(mem *consumerMember) bool { return slices.Contains(gone, mem) })
 	speaksNew := func(mem *consumerMember) bool { return mem.classic == nil }
@@ -202,7 +202,7 @@ func (m *machine) downgrade(t *coordinator.Turn, g *group, gone []*consumerMembe
 }
 
 // joinConsumers handles a classic member's JoinGroup in a consumer group. The member does not wait
-// for the others: it gets the free partitions, and is told to rejoin when more become free.
+// for the other members: it gets the free partitions, and is told to rejoin when more become free.
 func (m *machine) joinConsumers(t *coordinator.Turn, g *group, req *kmsg.JoinGroupRequest, client ClientInfo, reply *joinReply) {
 	c := g.consumer
 	if len(c.members) == 0 {
@@ -263,8 +263,8 @@ func (m *machine) joinConsumers(t *coordinator.Turn, g *group, req *kmsg.JoinGro
 	})
 }
 
-// supportsClassic reports whether the other members of the classic protocol have one of the
-// request's protocols in common, so that the group can become a classic one again.
+// supportsClassic reports whether all other classic members support one of the request's
+// protocols, so that the group can be downgraded later.
 func (c *consumerGroup) supportsClassic(req *kmsg.JoinGroupRequest) bool {
 	return slices.ContainsFunc(req.Protocols, func(p kmsg.JoinGroupRequestProtocol) bool {
 		for _, mem := range c.members {
@@ -291,7 +291,7 @@ func (c *consumerGroup) classicMember(id string, instance *string, generation in
 }
 
 // mustRejoin reports whether a classic member's assignment is out of date. The member can only
-// get the new one by rejoining.
+// get the new assignment by rejoining.
 func (c *consumerGroup) mustRejoin(mem *consumerMember) bool {
 	switch {
 	case mem.epoch < c.epoch, mem.state == revoking:

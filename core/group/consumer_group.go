@@ -30,7 +30,7 @@ type consumerGroup struct {
 	assignedAt time.Time
 }
 
-// consumerMember is one member. Its id stays the same, and so does the pointer to it.
+// consumerMember is one member. Neither its id nor its address ever changes.
 type consumerMember struct {
 	id string
 	subscription
@@ -141,8 +141,8 @@ func (c *consumerGroup) state() string {
 	return stable.String()
 }
 
-// preferredAssignor returns the assignor that most members ask for, or else the first of those that
-// the broker offers.
+// preferredAssignor returns the assignor that most members ask for, or else the broker's
+// first assignor.
 func preferredAssignor(members []*consumerMember, offered []string) string {
 	votes := map[string]int{}
 	for _, m := range members {

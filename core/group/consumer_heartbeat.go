@@ -191,8 +191,8 @@ func (c *consumerGroup) find(id string, instance *string, joins bool) (*consumer
 	return mem, nil
 }
 
-// accepts reports whether epoch is valid for the member: its current epoch, or the previous one if
-// it missed the response with the new one.
+// accepts reports whether epoch is valid for the member: its current epoch, or its previous epoch
+// if it missed the response that advanced it.
 func (s standing) accepts(epoch int32, owned ownership) bool {
 	return epoch == s.epoch || epoch == s.previous && owned != nil && len(owned.without(s.assigned).without(s.revoked)) == 0
 }
@@ -244,8 +244,8 @@ func sortedNames(names []string) []string {
 	return slices.Compact(names)
 }
 
-// leaveConsumers removes a member. A static one may say that it will be back: then its partitions
-// are kept for it until its session expires.
+// leaveConsumers removes a member. A static member may announce that it will return, in which
+// case its partitions are reserved until its session expires.
 func (m *machine) leaveConsumers(t *coordinator.Turn, g *group, req *kmsg.ConsumerGroupHeartbeatRequest, r coordinator.Reply[*kmsg.ConsumerGroupHeartbeatResponse]) {
 	mem, err := g.consumer.find(req.MemberID, req.InstanceID, false)
 	if err != nil {

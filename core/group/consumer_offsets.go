@@ -41,7 +41,7 @@ func (m *machine) checkConsumerTxnCommit(t *coordinator.Turn, g *group, req *kms
 	return code
 }
 
-// committer returns the member that commits. A heartbeat may advance its epoch while the commit is
+// committer returns the committing member. A heartbeat may advance its epoch while the commit is
 // in flight, so an older epoch is valid for partitions that it has owned ever since (KIP-1251).
 func (c *consumerGroup) committer(req *kmsg.OffsetCommitRequest, img *metadata.Image) (*consumerMember, protocol.ErrorCode) {
 	mem, err := c.find(req.MemberID, req.InstanceID, false)
@@ -82,8 +82,8 @@ func (c *consumerGroup) inEpoch(id string, instance *string, epoch int32) (*cons
 	}
 }
 
-// checkFetch checks whether a member may fetch the offsets of its group: one with an old epoch may
-// not own the partitions any more.
+// checkFetch checks whether a member may fetch the offsets of its group. A member with a stale
+// epoch may no longer own the partitions.
 func (m *machine) checkFetch(rg *kmsg.OffsetFetchRequestGroup) protocol.ErrorCode {
 	g := m.groups[rg.Group]
 	if g == nil || g.consumer == nil {

@@ -55,8 +55,8 @@ func targetEpochValue(epoch int32) []byte { return endValue(kbin.AppendInt32(new
 
 func targetValue(ps partitions) []byte { return endValue(appendPartitions(newValue(), ps, nil)) }
 
-// assignmentEpochsTag is the tagged field that holds each partition's epoch in a topic of a
-// member's standing.
+// assignmentEpochsTag is the tagged field that holds the assignment epochs of one topic's
+// partitions in a member's standing.
 const assignmentEpochsTag = 0
 
 // appendPartitions appends ps, with their assignment epochs unless epochOf is nil.

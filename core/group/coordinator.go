@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// OffsetsTopic is the internal topic that groups and offsets are kept in. The number of its
-// partitions determines where a group lives and never changes.
+// OffsetsTopic is the internal topic that groups and offsets are kept in. Its partition count
+// determines where a group lives, and never changes.
 const OffsetsTopic = "__consumer_offsets"
 
 // Images provides the metadata.

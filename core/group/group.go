@@ -20,7 +20,7 @@ type group struct {
 	recorded     bool // there is such a record
 	protocolType string
 	generation   int32
-	protocol     string // the chosen one; "" if none
+	protocol     string // the chosen protocol; "" if none
 	leader       string // member id; "" if none
 	since        time.Time
 	members      map[string]*member
@@ -37,8 +37,8 @@ type group struct {
 	joined          uint64                        // number of members that have ever joined
 
 	rebalance *coordinator.Timer // deadline of the preparing state
-	// extend is set when a member joins during the first rebalance, which then waits
-	// once more, for at most extension altogether.
+	// extend is set when a member joins during the first rebalance, which is then prolonged,
+	// by at most extension in total.
 	extend    bool
 	extension time.Duration
 	syncing   *coordinator.Timer // deadline for SyncGroup requests
@@ -98,7 +98,7 @@ func (g *group) drop(m *member, code protocol.ErrorCode) {
 	}
 }
 
-// check verifies that a request that names a member may speak for it (KIP-345).
+// check verifies that a request may act for the member that it names (KIP-345).
 func (g *group) check(id string, instance *string) (*member, protocol.ErrorCode) {
 	if instance != nil {
 		current, ok := g.instances[*instance]
@@ -116,7 +116,7 @@ func (g *group) check(id string, instance *string) (*member, protocol.ErrorCode)
 	return m, protocol.None
 }
 
-// joining returns how many members wait for the rebalance to end.
+// joining returns how many members are waiting for the rebalance to end.
 func (g *group) joining() int {
 	n := 0
 	for _, m := range g.members {
@@ -172,8 +172,8 @@ func (g *group) allSupport(name string) bool {
 	return true
 }
 
-// choose has every member vote for the first of its protocols that all of them support, and returns
-// the one with the most votes. Ties are broken by name, to keep the choice stable.
+// choose has every member vote for its first protocol that all members support, and returns the
+// protocol with the most votes. Ties are broken by name, to keep the choice stable.
 func (g *group) choose() string {
 	votes := map[string]int{}
 	candidates := map[string]bool{}
@@ -199,7 +199,7 @@ func (g *group) choose() string {
 	return best
 }
 
-// elect makes sure that the leader takes part in the rebalance. It reports whether there is one.
+// elect makes sure that the leader takes part in the rebalance. It reports whether there is a leader.
 func (g *group) elect() bool {
 	if leader := g.members[g.leader]; leader != nil && leader.join != nil {
 		return true

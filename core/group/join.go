@@ -19,7 +19,7 @@ const (
 	commitHasNoRetention = 5
 )
 
-// join adds a member to a group, or has it rejoin.
+// join adds a member to a group, or lets it rejoin.
 func (m *machine) join(t *coordinator.Turn, req *kmsg.JoinGroupRequest, client ClientInfo, r coordinator.Reply[*kmsg.JoinGroupResponse]) {
 	reply := &joinReply{version: req.Version, to: r}
 	if g := m.groups[req.Group]; g != nil && g.consumer != nil {
@@ -114,7 +114,7 @@ func (m *machine) joinKnown(t *coordinator.Turn, g *group, req *kmsg.JoinGroupRe
 }
 
 // rejoin begins a rebalance if the member has new information for the group. Otherwise its last
-// response was lost, and it gets it again.
+// response was lost, and is sent again.
 func (m *machine) rejoin(t *coordinator.Turn, g *group, mem *member, req *kmsg.JoinGroupRequest, client ClientInfo, reply *joinReply) {
 	leads := mem.id == g.leader
 	switch {

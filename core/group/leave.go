@@ -7,7 +7,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// leave removes members of a classic group and returns one code for each. The rest rebalance.
+// leave removes members of a classic group and returns one code for each. The remaining
+// members rebalance.
 func (m *machine) leave(t *coordinator.Turn, group string, members []kmsg.LeaveGroupRequestMember) []protocol.ErrorCode {
 	codes := make([]protocol.ErrorCode, len(members))
 	g := m.groups[group]

@@ -18,7 +18,7 @@ type machine struct {
 
 	groups  map[string]*group
 	pending pendingOffsets
-	sweep   *coordinator.Timer // looks for offsets that are not needed any more
+	sweep   *coordinator.Timer // looks for offsets that are no longer needed
 }
 
 func newMachine(cfg Config, images Images, timers *coordinator.Timers, log *slog.Logger) *machine {
@@ -108,7 +108,7 @@ func (m *machine) expireSession(t *coordinator.Turn, g *group, mem *member) {
 	m.afterLeaving(t, g)
 }
 
-// afterLeaving continues without members that are gone.
+// afterLeaving moves the group on after members have left.
 func (m *machine) afterLeaving(t *coordinator.Turn, g *group) {
 	switch g.state {
 	case stable, completing:

@@ -41,7 +41,7 @@ type joinReply struct {
 	to      coordinator.Reply[*kmsg.JoinGroupResponse]
 }
 
-// syncReply is a SyncGroup that waits for the leader's.
+// syncReply is a SyncGroup that waits for the leader's assignment.
 type syncReply struct {
 	version int16
 	to      coordinator.Reply[*kmsg.SyncGroupResponse]

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// commit writes offsets and answers when they are committed: one code for every partition. Topics
+// commit writes offsets and, once they are committed, answers with one code per partition. Topics
 // are looked up in img.
 func (m *machine) commit(t *coordinator.Turn, req *kmsg.OffsetCommitRequest, img *metadata.Image, r coordinator.Reply[*kmsg.OffsetCommitResponse]) {
 	g, code := m.checkCommit(t, req)
@@ -127,7 +127,7 @@ func commitCode(err error) protocol.ErrorCode {
 	}
 }
 
-// commitResponse answers every partition of the request, in its order.
+// commitResponse answers every partition of the request, in order.
 func commitResponse(req *kmsg.OffsetCommitRequest, code func(topic, partition int) protocol.ErrorCode) *kmsg.OffsetCommitResponse {
 	resp := kmsg.NewPtrOffsetCommitResponse()
 	resp.Version = req.Version

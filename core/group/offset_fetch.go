@@ -14,9 +14,9 @@ import (
 // noOffset is the result for a partition without a committed offset.
 const noOffset = -1
 
-// fetch returns a group's offsets: those asked for, or all if topics is nil. An unknown group has
-// no offsets, which is not an error. With stable, an offset that an open transaction may change has
-// an error instead (KIP-447).
+// fetch returns a group's offsets for the given topics, or all of them if topics is nil. An unknown
+// group has no offsets, which is not an error. With stable, an offset that an open transaction may
+// change has an error instead (KIP-447).
 func (m *machine) fetch(group string, topics []kmsg.OffsetFetchRequestGroupTopic, stable bool, img *metadata.Image) []kmsg.OffsetFetchResponseGroupTopic {
 	g := m.groups[group]
 	if topics == nil {
@@ -83,8 +83,8 @@ func (g *group) sortedOffsets() []topicPartition {
 	})
 }
 
-// isOrphan reports whether an offset's topic is gone. The image is at least as new as the one that
-// the offset was committed under: a coordinator starts leading with an image newer than its
+// isOrphan reports whether an offset's topic is gone. The image is never older than it was when
+// the offset was committed, because a coordinator starts leading with a newer image than its
 // predecessor's.
 func isOrphan(o offset, topic string, img *metadata.Image) bool {
 	t, ok := img.Topic(topic)

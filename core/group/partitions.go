@@ -21,7 +21,7 @@ func (p partition) compare(q partition) int {
 // partitions is a sorted set. It is immutable, so it can be shared.
 type partitions []partition
 
-// newPartitions sorts ps, which it keeps, and drops duplicates.
+// newPartitions takes ownership of ps, sorts it and drops duplicates.
 func newPartitions(ps []partition) partitions {
 	slices.SortFunc(ps, partition.compare)
 	return slices.Compact(ps)

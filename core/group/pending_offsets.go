@@ -1,8 +1,8 @@
 package group
 
-// pendingOffsets holds the offsets that producers have sent in transactions that are still open. Of
-// two commits for the same partition the one that is later in the log counts, whichever transaction
-// ends first: compaction would keep the same one.
+// pendingOffsets holds the offsets that producers have sent in transactions that are still open. If
+// a partition has two commits, the later one in the log wins, whichever transaction ends first.
+// Compaction would keep the same commit.
 type pendingOffsets struct {
 	byProducer map[int64]map[groupPartition]pendingOffset
 	count      map[groupPartition]int // number of producers with a pending offset
@@ -44,7 +44,7 @@ func (p *pendingOffsets) end(producerID int64) map[groupPartition]pendingOffset 
 	return offsets
 }
 
-// overtake is called for an offset that takes effect immediately: it supersedes all pending ones.
+// overtake is called for an offset that takes effect immediately: it supersedes all pending offsets.
 func (p *pendingOffsets) overtake(k groupPartition) { p.overtakeBefore(k, p.written+1) }
 
 func (p *pendingOffsets) overtakeBefore(k groupPartition, order uint64) {

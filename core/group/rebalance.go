@@ -16,9 +16,9 @@ func (m *machine) rebalance(t *coordinator.Turn, g *group) {
 	m.prepare(t, g)
 }
 
-// prepare begins a rebalance: members are told to join again and have as long as
-// the slowest of them asked for. A group that was empty waits for more members
-// instead, so that it does not rebalance for each of them.
+// prepare begins a rebalance: members are told to rejoin within the longest
+// timeout that any of them requested. A group that was empty waits for more
+// members instead, so that it does not rebalance for each newcomer.
 func (m *machine) prepare(t *coordinator.Turn, g *group) {
 	if g.state == completing {
 		m.abandonSync(t.Now, g, protocol.RebalanceInProgress)
@@ -77,7 +77,7 @@ func (m *machine) completeIfJoined(t *coordinator.Turn, g *group) {
 	}
 }
 
-// complete ends the wait for members: those that did not rejoin are removed, and the others begin
+// complete ends the wait for members. Members that did not rejoin are removed, and the rest begin
 // the next generation. Static members stay even if they did not rejoin.
 func (m *machine) complete(t *coordinator.Turn, g *group) {
 	g.rebalance.Stop()
@@ -144,9 +144,9 @@ func (m *machine) syncTimeout(t *coordinator.Turn, g *group) {
 // emptyRetry is the pause before the record of an empty group is written again.
 const emptyRetry = time.Second
 
-// becomeEmpty begins a generation without members. Memory does not wait for the log here: no member
-// is left to observe a difference, and after a failover the members that the log still has time out
-// once more.
+// becomeEmpty begins a generation without members. The in-memory state does not wait for the log
+// here. No member is left to observe a difference, and after a failover any members still in the
+// log simply time out again.
 func (m *machine) becomeEmpty(t *coordinator.Turn, g *group) {
 	g.generation++
 	g.protocol, g.leader = "", ""

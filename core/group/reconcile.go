@@ -4,7 +4,7 @@ package group
 type memberState int8
 
 const (
-	// following members own their target partitions, or will be told of a newer one.
+	// following members own their target partitions, or will be told of a newer target.
 	following memberState = 0
 	// revoking members must revoke partitions before they can advance.
 	revoking memberState = 1
@@ -44,8 +44,8 @@ type ownership = *partitions
 // reconcile takes a member one step towards its target, or leaves it where it is. isFree reports
 // whether no other member owns a partition.
 //
-// A partition never moves directly from one member to another: first the former owner
-// is told to revoke it, then it reports that it did, and only then is the partition free.
+// A partition never moves directly from one member to another: first the former owner is told to
+// revoke it, then it confirms the revocation, and only then is the partition free.
 func reconcile(s standing, to target, owned ownership, isFree func(partition) bool) standing {
 	epoch := s.epoch
 	switch s.state {
@@ -86,7 +86,7 @@ func reconcile(s standing, to target, owned ownership, isFree func(partition) bo
 }
 
 // owns reports whether a member may still own some of ps. If it has not reported its partitions, it
-// is assumed to.
+// is assumed to own them.
 func owns(owned ownership, ps partitions) bool {
 	return owned == nil || len(ps.and(*owned)) > 0
 }

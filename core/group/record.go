@@ -17,10 +17,10 @@ import (
 const (
 	offsetKeyVersion    = 1 // 0 is an older version of the same key
 	groupKeyVersion     = 2
-	groupValueVersion   = 3 // the first with instance ids
-	offsetValueVersion  = 4 // the first with the topic's id
-	expiringOffsetValue = 1 // the only one with an expiry time, which few clients set
-	epochOffsetValue    = 3 // the first with a leader epoch
+	groupValueVersion   = 3 // the first version with instance ids
+	offsetValueVersion  = 4 // the first version with the topic id
+	expiringOffsetValue = 1 // the only version with an expiry time, which few clients set
+	epochOffsetValue    = 3 // the first version with a leader epoch
 )
 
 // topicPartition is what an offset is committed for.

@@ -25,7 +25,7 @@ func (r *joinReply) fail(memberID string, code protocol.ErrorCode) {
 }
 
 // current returns a member's JoinGroup response for the group's generation. Only the leader of a
-// rebalance gets the members, and then has to assign.
+// rebalance receives the member list, and must then compute the assignment.
 func (r *joinReply) current(g *group, m *member, withMembers bool) *kmsg.JoinGroupResponse {
 	resp := newJoinResponse(r.version)
 	resp.Generation = g.generation

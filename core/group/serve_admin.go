@@ -49,8 +49,8 @@ func (c *Coordinator) DescribeGroups(ctx context.Context, req *kmsg.DescribeGrou
 	return resp
 }
 
-// DeleteGroups answers DeleteGroups (key 42), v0 to v2: groups without members,
-// with their offsets.
+// DeleteGroups answers DeleteGroups (key 42), v0 to v2. It deletes empty groups and
+// their offsets.
 func (c *Coordinator) DeleteGroups(ctx context.Context, req *kmsg.DeleteGroupsRequest) *kmsg.DeleteGroupsResponse {
 	resp := kmsg.NewPtrDeleteGroupsResponse()
 	resp.Version = req.Version

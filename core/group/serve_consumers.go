@@ -37,7 +37,7 @@ func (c *Coordinator) consumerHeartbeat(ctx context.Context, req *kmsg.ConsumerG
 }
 
 // checkLevel refuses consumer groups while the cluster may have a broker that does not know their
-// records: as their coordinator it would mistake the group for an empty one.
+// records: as their coordinator it would mistake the group for an empty group.
 func checkLevel(img *metadata.Image) error {
 	if img.FeatureLevel < metadata.ConsumerGroupsLevel {
 		return protocol.Errorf(protocol.UnsupportedVersion, "the cluster is at feature level %d, and consumer groups of the new protocol need %d", img.FeatureLevel, metadata.ConsumerGroupsLevel)
@@ -64,8 +64,8 @@ func messageOf(err error) *string {
 	return nil
 }
 
-// ConsumerGroupDescribe answers ConsumerGroupDescribe (key 69), v0 to v1. Classic groups are not
-// found.
+// ConsumerGroupDescribe answers ConsumerGroupDescribe (key 69), v0 to v1. Classic groups are
+// reported as not found.
 //
 //	v1  which protocol each member speaks
 func (c *Coordinator) ConsumerGroupDescribe(ctx context.Context, req *kmsg.ConsumerGroupDescribeRequest) *kmsg.ConsumerGroupDescribeResponse {

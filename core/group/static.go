@@ -8,7 +8,7 @@ import (
 )
 
 // replaceStatic gives the place of a static member to its next incarnation, with a new member id;
-// any client that still uses the old one is fenced (KIP-345). A stable group continues unchanged if
+// any client that still uses the old id is fenced (KIP-345). A stable group continues unchanged if
 // the newcomer does not change the chosen protocol.
 func (m *machine) replaceStatic(t *coordinator.Turn, g *group, old *member, id string, req *kmsg.JoinGroupRequest, client ClientInfo, reply *joinReply) {
 	successor := &member{
@@ -28,7 +28,7 @@ func (m *machine) replaceStatic(t *coordinator.Turn, g *group, old *member, id s
 	m.rebalance(t, g)
 }
 
-// chooseWith is choose as if successor were in old's place.
+// chooseWith is like choose, but as if successor were in old's place.
 func (g *group) chooseWith(old, successor *member) string {
 	delete(g.members, old.id)
 	g.members[successor.id] = successor
@@ -38,7 +38,7 @@ func (g *group) chooseWith(old, successor *member) string {
 	return chosen
 }
 
-// succeed puts successor in old's place, as leader too.
+// succeed puts successor in old's place, including as leader.
 func (g *group) succeed(old, successor *member) {
 	led := g.leader == old.id
 	g.drop(old, protocol.FencedInstanceID)
@@ -49,8 +49,8 @@ func (g *group) succeed(old, successor *member) {
 	}
 }
 
-// replaceWithoutRebalance writes the group with successor in old's place; memory follows
-// the log.
+// replaceWithoutRebalance writes the group with successor in old's place; the in-memory state
+// follows the log.
 func (m *machine) replaceWithoutRebalance(t *coordinator.Turn, g *group, old, successor *member, reply *joinReply) {
 	oldLeader := g.leader
 	v := g.record(t.Now, g.assignments())
@@ -69,7 +69,7 @@ func (m *machine) replaceWithoutRebalance(t *coordinator.Turn, g *group, old, su
 		if err != nil {
 			return
 		}
-		g.members[successor.id] = successor // has all of the member's protocols; the record has one
+		g.members[successor.id] = successor // has all of the member's protocols; the record has only one
 		m.touch(t.Now, g, successor)
 		welcome = staticRejoinResponse(g, successor, oldLeader, reply)
 		m.log.Info("a static member has rejoined", "group", g.id, "member", successor.id)
@@ -91,9 +91,9 @@ func successorRecord(rm kmsg.GroupMetadataValueMember, g *group, successor *memb
 	return rm
 }
 
-// staticRejoinResponse answers a static member's return without a rebalance. If it is the leader
-// it must not assign again: a client that cannot be told so is told that its previous member id
-// leads.
+// staticRejoinResponse answers a static member's return without a rebalance. A returning leader
+// must not assign again. If the client is too old to be told that, the response names its
+// previous member id as the leader.
 func staticRejoinResponse(g *group, successor *member, oldLeader string, reply *joinReply) *kmsg.JoinGroupResponse {
 	leads := g.leader == successor.id
 	if reply.version < joinSkipsAssignment {

@@ -26,7 +26,7 @@ type subscription struct {
 	principal            string   // whose ACLs limit regex; "" without regex or authorization
 	rebalanceTimeout     time.Duration
 	assignor             string // preferred assignor; "" for none
-	// classic holds a classic member's join data; nil for all others.
+	// classic holds a classic member's join data; it is nil for other members.
 	classic *classicMember
 }
 
@@ -107,7 +107,7 @@ func (r *resolver) topics(s *subscription) *topicSizes {
 	return &sizes
 }
 
-// admit reports whether a member may describe a topic, and records it for the hash if not.
+// admit reports whether a member may describe a topic, and if not, records the topic for the hash.
 func (r *resolver) admit(s *subscription, key string, t *metadata.Topic) bool {
 	client := acl.Client{Principal: s.principal, Host: s.clientHost}
 	if r.policy.Decide(r.img.ACLs(), client, acl.Describe, acl.Resource{Type: acl.Topic, Name: t.Name}).Allowed {
@@ -119,8 +119,8 @@ func (r *resolver) admit(s *subscription, key string, t *metadata.Topic) bool {
 	return false
 }
 
-// hash changes when one of the topics that were found is created, deleted or expanded, or becomes
-// visible to other members.
+// hash changes when a matched topic is created, deleted or expanded, or becomes visible
+// to other members.
 func (r *resolver) hash() int64 {
 	all := topicSizes{}
 	for _, sizes := range r.found {

@@ -11,7 +11,7 @@ import (
 // wait long. The next turn deletes the rest.
 const maxTombstoneBytes = 256 << 10
 
-// tombstones writes deletions into a turn until it has enough of them.
+// tombstones writes deletions into a turn until the turn is full.
 type tombstones struct {
 	turn  *coordinator.Turn
 	bytes int
@@ -74,9 +74,8 @@ func (m *machine) sweepGroup(ts *tombstones, g *group, img *metadata.Image) {
 	}
 }
 
-// keepsSubscribed reports whether a group has members that keep the offsets of the topics they
-// subscribe to, and no others: in a rebalance, and with other types of protocol, those topics are
-// unknown (KIP-211).
+// keepsSubscribed reports whether a group retains only the offsets of the topics that its members
+// subscribe to. Those topics are unknown during a rebalance and with other protocol types (KIP-211).
 func (g *group) keepsSubscribed() bool {
 	return g.consumer != nil || g.state == stable && g.protocolType == consumerProtocol
 }

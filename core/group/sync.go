@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// sync delivers the leader's assignment, or fetches a member's own.
+// sync delivers the leader's assignment, or fetches a member's share of it.
 func (m *machine) sync(t *coordinator.Turn, req *kmsg.SyncGroupRequest, r coordinator.Reply[*kmsg.SyncGroupResponse]) {
 	reply := &syncReply{version: req.Version, to: r}
 	if g := m.groups[req.Group]; g != nil && g.consumer != nil {
@@ -58,7 +58,7 @@ func (m *machine) checkSync(req *kmsg.SyncGroupRequest) (*group, *member, protoc
 	return g, mem, protocol.None
 }
 
-// differs reports whether a client names a value other than the actual one.
+// differs reports whether a client sent a value that differs from the actual value.
 func differs(named *string, is string) bool { return named != nil && *named != is }
 
 // assign writes the leader's assignment into the log. The group is stable as soon

@@ -29,8 +29,8 @@ type Config struct {
 	// doubles with each failure. Defaults 50 ms and 1 s. During the pause, requests
 	// fail with ErrUnreachable immediately.
 	BackoffMin, BackoffMax time.Duration
-	// MaxPending bounds the requests of one connection that wait for their response;
-	// above it Request waits for room. Default 1024.
+	// MaxPending bounds the outstanding requests per connection; beyond that, Request
+	// blocks. Default 1024.
 	MaxPending int
 	// MaxResponseBytes bounds a response. Default 256 MiB.
 	MaxResponseBytes int

@@ -156,8 +156,7 @@ func (c *conn) write() error {
 	}
 }
 
-// register moves k to the calls that wait for a response, or drops it if its caller
-// has given up.
+// register moves k to the pending calls, or drops it if its caller has given up.
 func (c *conn) register(k *call) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

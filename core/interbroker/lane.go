@@ -17,8 +17,8 @@ import (
 // errNoAddress is returned for a broker whose address is unknown.
 var errNoAddress = errors.New("its address is not known")
 
-// lane is one connection to one broker: the current one, or the attempt to make it,
-// or the pause after a failed attempt.
+// lane is one connection to one broker. It is either connected, dialing, or backing off
+// after a failed attempt.
 type lane struct {
 	pool   *Pool
 	broker int32
@@ -102,7 +102,7 @@ func (l *lane) dialLocked() error {
 	}
 	l.known = slices.Clone(addresses)
 	order := slices.Clone(addresses)
-	if at := slices.Index(order, l.good); at > 0 { // the one that answered last goes first
+	if at := slices.Index(order, l.good); at > 0 { // the address that answered last goes first
 		order = slices.Insert(slices.Delete(order, at, at+1), 0, l.good)
 	}
 	done := make(chan struct{})

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// The lanes. Others may be added; each costs a connection per broker.
+// The lanes. More may be added; each costs a connection per broker.
 const (
 	LaneFetch   = "fetch"   // follower fetches, which wait at the leader
 	LaneControl = "control" // registration, heartbeats, ISR changes, which must never wait behind anything
@@ -51,8 +51,8 @@ type laneKey struct {
 }
 
 // New returns a pool that dials the host:port addresses from resolve and uses the first that
-// answers. resolve returns none for an unknown broker. New dials nothing yet. Zero fields of cfg
-// take their default.
+// answers. resolve returns no addresses for an unknown broker. New dials nothing yet. Zero
+// fields of cfg take their default.
 func New(cfg Config, resolve func(id int32) []string, log *slog.Logger) *Pool {
 	ctx, cancel := context.WithCancel(context.Background())
 	return &Pool{
@@ -67,19 +67,19 @@ func New(cfg Config, resolve func(id int32) []string, log *slog.Logger) *Pool {
 
 // Request sends req to a broker and returns its response.
 //
-// The version of req is set to the pinned one. req must not be changed until
-// Request returns. The error is ErrUnreachable if the request was certainly never
-// sent, ErrUncertain if it may have happened, even when ctx ended meanwhile; then it
-// wraps the context's error, too.
+// Request sets req to its pinned version. req must not be changed until Request
+// returns. The error is ErrUnreachable if the request was certainly never sent, and
+// ErrUncertain if it may have taken effect. This holds even if ctx ended meanwhile,
+// in which case the error also wraps the context's error.
 func (p *Pool) Request(ctx context.Context, broker int32, lane string, req kmsg.Request) (kmsg.Response, error) {
 	resp, _, err := p.request(ctx, broker, lane, req, nil)
 	return resp, err
 }
 
-// Fetch is Request for a Fetch, whose response may be large: it is read into buffer if that has the
-// capacity, else into new memory. The response's records alias the returned buffer, which may be
-// passed to the next Fetch once they are no longer needed. The call takes ownership of buffer and
-// does not give it back on failure.
+// Fetch is like Request, but for a Fetch. The response, which may be large, is read into buffer if
+// it fits, and into new memory otherwise. The response's records alias the returned buffer, which
+// may be passed to the next Fetch once they are no longer needed. The call takes ownership of
+// buffer and does not give it back on failure.
 func (p *Pool) Fetch(ctx context.Context, broker int32, lane string, req *kmsg.FetchRequest, buffer []byte) (*kmsg.FetchResponse, []byte, error) {
 	resp, frame, err := p.request(ctx, broker, lane, req, buffer)
 	if err != nil {
@@ -107,8 +107,8 @@ func (p *Pool) request(ctx context.Context, broker int32, lane string, req kmsg.
 	return resp, frame, nil
 }
 
-// lane returns the lane to a broker, creating it on demand. There are as many as brokers times lane
-// names, so they are never removed.
+// lane returns the lane to a broker, creating it on demand. Lanes are never removed, because there
+// is at most one per broker and lane name.
 func (p *Pool) lane(broker int32, name string) (*lane, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

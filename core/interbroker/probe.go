@@ -28,8 +28,8 @@ func (r ProbeResult) String() string {
 	}
 }
 
-// Probe dials a broker and hangs up. It waits until ctx ends, DialTimeout at most for each address
-// of the broker. The result is Refused only if every address refuses.
+// Probe dials a broker and hangs up. It waits until ctx ends, and at most DialTimeout for each of
+// the broker's addresses. The result is Refused only if every address refuses.
 func (p *Pool) Probe(ctx context.Context, broker int32) ProbeResult {
 	result := Unclear
 	for n, address := range p.resolve(broker) {

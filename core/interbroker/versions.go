@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// pinned is the version of each request that brokers send to each other. Raising one needs two
-// releases: the first accepts it, the second sends it.
+// pinned is the version of each request that brokers send to each other. Raising a version
+// takes two releases: the first accepts it, and the second sends it.
 var pinned = map[kmsg.Key]int16{
 	kmsg.Fetch:                      17, // topic ids, replica state with epoch (KIP-903)
 	kmsg.ListOffsets:                7,

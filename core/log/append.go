@@ -75,8 +75,8 @@ func (l *Log) AppendAsFollower(batches []byte, res *wal.Reservation) (Appended, 
 	return l.writer.appendAsFollower(batches, res)
 }
 
-// hasGap reports whether offsets from end on are missing before, between or within batches:
-// the leader's log was compacted.
+// hasGap reports whether any offset from end on is missing before, between or within batches,
+// which means that the leader's log was compacted.
 func hasGap(batches []byte, end int64) bool {
 	for b, err := range record.Split(batches) {
 		if err != nil || len(b) == 0 {

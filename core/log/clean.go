@@ -98,7 +98,7 @@ func (s *compactionSlot) shut() (leave func()) {
 	return leave
 }
 
-// occupy takes the slot. It passes each holder that it has to wait for to beforeWait.
+// occupy takes the slot. It calls beforeWait with each holder that it has to wait for.
 func (s *compactionSlot) occupy(ctx context.Context, beforeWait func(*slotHolder)) (_ context.Context, leave func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	own := &slotHolder{cancel, make(chan struct{})}

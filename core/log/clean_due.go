@@ -76,7 +76,7 @@ func (l *Log) Dirt(p CleanPolicy) (Dirt, error) {
 	return d, err
 }
 
-// compactable returns how many leading segments p allows to be compacted.
+// compactable returns the number of leading segments that may be compacted under p.
 func (p CleanPolicy) compactable(segments []*segment, now time.Time) (n int) {
 	for n < len(segments)-1 && segments[n+1].base <= p.UpTo {
 		newest := segments[n].newest()

@@ -149,7 +149,7 @@ func (d *directory) swapFiles(group []*segment, s *segment) (*segment, error) {
 }
 
 // completeSwap removes the covered segments and strips the .swap suffix from the new files. The .log
-// file is last, because it marks the swap as unfinished. completeSwap is idempotent.
+// file is renamed last, because it marks the swap as unfinished. completeSwap is idempotent.
 func (d *directory) completeSwap(base int64, covered []int64) error {
 	for _, old := range slices.Backward(covered) {
 		if err := d.removeSegment(old); err != nil {

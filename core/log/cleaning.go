@@ -74,8 +74,7 @@ func (c *cleaning) mapBytes() int {
 	return int(min(int64(c.policy.MapBytes), compaction.BytesFor(offsets)))
 }
 
-// lastOfProducer reports whether b may be the last batch below the high watermark of a
-// producer that is still known.
+// lastOfProducer reports whether b may be a known producer's last batch below the high watermark.
 func (c *cleaning) lastOfProducer(b record.Batch) bool {
 	last, ok := c.producers[b.ProducerID()]
 	if !ok || last != producer.UnknownOffset {

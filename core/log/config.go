@@ -30,9 +30,9 @@ type Config struct {
 	// SegmentBytes is the size at which the log rolls a new segment. A larger batch gets a segment of
 	// its own. Default 1 GiB. Kafka: segment.bytes.
 	SegmentBytes int64
-	// SegmentAge rolls a new segment when a batch is this much newer than the segment's first batch,
-	// so that retention can delete the old one. A segment whose first batch has no timestamp ages by
-	// the clock. Default 7 days; 0 and the maximum Duration mean no limit. Kafka: segment.ms.
+	// SegmentAge rolls a new segment when a batch is this much newer than the segment's first batch, so
+	// that retention can delete the old segment. A segment whose first batch has no timestamp ages by the
+	// clock. Default 7 days; 0 and the maximum Duration mean no limit. Kafka: segment.ms.
 	SegmentAge time.Duration
 	// SegmentJitter shortens SegmentAge by up to this much, differently for each segment, so that logs
 	// created together do not roll together. Default 0. Kafka: segment.jitter.ms.

@@ -25,7 +25,7 @@
 //     only briefly. Truncate, Reset, Reconfigure and closing hold it throughout.
 //
 // Sync is maintenance only if the log bypasses the commit log. A follower's append waits for maintenance
-// when it brings the log's first gap or resets an empty log.
+// when it introduces the log's first gap or resets an empty log.
 //
 // log.go lists which part of a Log changes which state. DESIGN.md has the invariants that span files,
 // and docs/formats/partition-log.md describes the bytes.

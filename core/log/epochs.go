@@ -25,7 +25,7 @@ func (l *Log) EpochAt(offset int64) int32 { return l.pub.epochs.at(offset) }
 
 // EndOffsetForEpoch returns the largest known epoch that does not exceed epoch, and the offset at
 // which it ends (KIP-101, KIP-279). If epoch precedes all known epochs, it is returned unchanged with
-// the start of the first one. ok is false if epoch is newer than the latest.
+// the start of the first epoch. ok is false if epoch is newer than the latest.
 func (l *Log) EndOffsetForEpoch(epoch int32) (largestEpoch int32, end int64, ok bool) {
 	return l.pub.epochs.endOf(epoch, l.pub.end.Load())
 }
@@ -94,7 +94,7 @@ func (c *epochCache) truncateEnd(end int64) {
 	}
 }
 
-// truncateStart forgets the epochs that end at start or before; the one that
+// truncateStart forgets the epochs that end at start or before; the epoch that
 // covers start is moved up to begin there.
 func (c *epochCache) truncateStart(start int64) {
 	old := c.all()
@@ -149,7 +149,7 @@ func (c *epochCache) endOf(asked int32, logEnd int64) (epoch int32, end int64, o
 
 // beginsWith reports whether b is the first batch of its leader epoch. Compaction keeps that header.
 // Otherwise a replica that copies the log would see the epoch start too late, and miss a divergence in
-// the previous one.
+// the previous epoch.
 func (c *epochCache) beginsWith(b record.Batch) bool {
 	all := c.all()
 	i := sort.Search(len(all), func(i int) bool { return all[i].Start >= b.BaseOffset() })

@@ -42,8 +42,8 @@ func (x *index) entry(t *indexTail, i int) (logfile.IndexEntry, error) {
 	return x.decode(b), nil
 }
 
-// search returns how many entries come before the first one for which after is
-// true, and the last of those, zero if there is none.
+// search finds the first entry for which after is true. It returns the number of
+// entries before that one and the last of them, or the zero entry if there are none.
 func (x *index) search(after func(logfile.IndexEntry) bool) (n int, before logfile.IndexEntry, err error) {
 	t := x.tail.Load()
 	if inTail := int(t.n.Load()); inTail > 0 && (t.flushed == 0 || !after(x.decode(t.buf))) {
@@ -85,8 +85,8 @@ func (x *index) searchBytes(b []byte, after func(logfile.IndexEntry) bool) (n in
 	return n, before
 }
 
-// last returns the last entry before the first one for which after is true; zero,
-// which is the segment's beginning, if there is none.
+// last returns the entry preceding the first one for which after is true. If there is
+// none, it returns the zero entry, which is the segment's beginning.
 func (x *index) last(after func(logfile.IndexEntry) bool) (logfile.IndexEntry, error) {
 	_, e, err := x.search(after)
 	return e, err

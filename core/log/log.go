@@ -32,7 +32,8 @@ type maintainer struct {
 	pruner *pruner // removes records: truncation, retention and installing compacted segments
 }
 
-// published is the state that any goroutine may read without a lock. The comments say who changes it.
+// published is the state that any goroutine may read without a lock. The comments say which part
+// changes each field.
 type published struct {
 	// The writer extends these three and the pruner cuts them, both under writer.mu.
 	view   atomic.Pointer[view]

@@ -12,7 +12,7 @@ import (
 
 // NextRecord skips empty batches and transaction markers in a compacted log, and returns the first
 // offset at or after from where a consumer receives a record. Many clients never move past a response
-// without one. Followers need those batches and do not use NextRecord.
+// without records. Followers need those batches and do not use NextRecord.
 //
 // If no record follows before upTo, it returns from. The errors are those of Read.
 func (l *Log) NextRecord(from, upTo int64) (next int64, err error) {
@@ -58,8 +58,8 @@ func (s *segment) nextRecord(from, upTo int64) (next int64, passed byteRange, er
 	return -1, passed, err
 }
 
-// hasRecord reports whether the batch at position at, of which b is the header, has a record
-// at offset from or later.
+// hasRecord reports whether the batch with header b at position at has a record at
+// offset from or later.
 func (s *segment) hasRecord(b record.Batch, at, from int64) (bool, error) {
 	if b.Count() == 0 || b.IsControl() {
 		return false, nil
@@ -78,7 +78,7 @@ func (s *segment) hasRecord(b record.Batch, at, from int64) (bool, error) {
 	return found, err
 }
 
-// readBatch reads the batch at position at, of which b is the header.
+// readBatch reads the batch with header b at position at.
 func (s *segment) readBatch(b record.Batch, at int64) (record.Batch, error) {
 	whole := make(record.Batch, b.Size())
 	if _, err := io.ReadFull(io.NewSectionReader(s.file, at, int64(len(whole))), whole); err != nil {

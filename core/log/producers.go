@@ -32,8 +32,8 @@ func (l *Log) ExpireProducers() { l.writer.expireProducers() }
 // LastStable returns the last stable offset for a high watermark. Every transaction before it is
 // decided, so read_committed consumers may read up to it.
 //
-// The caller must load the high watermark before the call. It must never decrease, except to an offset
-// at which the log is about to be truncated.
+// The caller must load the high watermark before the call. The high watermark must never decrease,
+// except to an offset at which the log is about to be truncated.
 func (l *Log) LastStable(highWatermark int64) int64 {
 	return l.writer.producers.LastStable(highWatermark)
 }

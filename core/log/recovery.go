@@ -30,7 +30,7 @@ type recovery struct {
 }
 
 // logParts holds a log's fixed parts in one allocation. As separate small objects they would be scattered
-// among the garbage of a start and pin its pages, which adds up with thousands of partitions.
+// among startup garbage and pin its pages, which adds up with thousands of partitions.
 type logParts struct {
 	log     Log
 	dir     directory
@@ -150,7 +150,7 @@ func (r *recovery) finish(onDurable func()) (*Log, error) {
 	return l, nil
 }
 
-// checkTopicID compares the topic id with the directory's, or writes it.
+// checkTopicID compares the topic id with the directory's id, or writes it if there is none.
 func (r *recovery) checkTopicID(want *[16]byte) error {
 	if want == nil {
 		return nil
@@ -200,7 +200,7 @@ func (r *recovery) sweep(names []string) (bases []int64, err error) {
 }
 
 // leftOver reports whether a file is temporary, marked for deletion, part of an unfinished compaction,
-// or an index without a segment. Swaps that could be completed already have been.
+// or an index without a segment. By now, every swap that could be completed has been.
 func leftOver(name string, bases []int64) bool {
 	for _, suffix := range []string{disk.TmpSuffix, logfile.DeletedSuffix, logfile.CleanedSuffix, logfile.SwapSuffix} {
 		if strings.HasSuffix(name, suffix) {

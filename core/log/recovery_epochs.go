@@ -7,11 +7,11 @@ import (
 	"github.com/quorate/quorate/core/log/logfile"
 )
 
-// maxCheckedEpochs is how many of the newest epochs an open compares with the log.
+// maxCheckedEpochs is how many of the newest epochs Open compares with the log.
 const maxCheckedEpochs = 64
 
 // checkEpochs compares the start of each leader epoch with the batches there. The epochs file has no
-// checksum, and followers truncate by it.
+// checksum, and followers rely on it to truncate.
 func (r *recovery) checkEpochs() error {
 	all := r.pub.epochs.all()
 	v, end := r.pub.view.Load(), r.pub.end.Load()

@@ -6,9 +6,10 @@ import (
 	"github.com/quorate/quorate/core/log/logfile"
 )
 
-// WithUnsafeTruncate makes Open truncate the log at the first damage instead of failing, even if
-// durable records follow. Open then verifies the whole log and rebuilds the other files where it can.
-// No CRC covers leader epochs, so any above leaderEpoch, the partition's latest, count as damage.
+// WithUnsafeTruncate makes Open truncate the log at the first damage instead of failing,
+// even if durable records follow. Open then verifies the whole log and rebuilds the other
+// files where it can. No CRC covers leader epochs, so any epoch above leaderEpoch, the
+// partition's latest, counts as damage.
 func WithUnsafeTruncate(leaderEpoch int32) Option {
 	return func(o *options) { o.salvage, o.maxEpoch = true, leaderEpoch }
 }
@@ -23,8 +24,8 @@ func (r *recovery) tolerates(err error) bool {
 	return true
 }
 
-// readCheckpoint reads log-checkpoint. When salvaging, it derives a damaged one from the segments. The
-// impossible recovery point -1 forces the file to be rewritten.
+// readCheckpoint reads log-checkpoint. When salvaging, it reconstructs a damaged checkpoint from the
+// segments. The impossible recovery point -1 forces the file to be rewritten.
 func (r *recovery) readCheckpoint(bases []int64) (logfile.Checkpoint, error) {
 	c, err := logfile.ReadCheckpoint(r.dir.fsys, r.dir.path)
 	if !r.tolerates(err) {

@@ -126,8 +126,8 @@ func (r *recovery) syncedEnd() int64 {
 }
 
 // scanAll verifies the segments from the recovery point on. Earlier segments are opened as after a
-// clean close, unless the log has no committer. Invalid data before knownEnd is corruption. After it,
-// it is a torn write that was never acknowledged as durable, and the log is cut there.
+// clean close, unless the log has no committer. Invalid data before knownEnd is corruption. Invalid
+// data after it is a torn write that was never acknowledged as durable, and the log is cut there.
 func (r *recovery) scanAll(segments []*segment) (kept []*segment, end int64, err error) {
 	began := time.Now()
 	end = segments[0].base
@@ -173,7 +173,7 @@ func (r *recovery) scanAll(segments []*segment) (kept []*segment, end int64, err
 }
 
 // dropTorn cuts segment i at the torn write, where the log now ends, and removes later segments from
-// last to first. It also removes segment i if that does not continue its predecessor.
+// last to first. It also removes segment i if it is not contiguous with its predecessor.
 func (r *recovery) dropTorn(segments []*segment, i int, end int64, torn *logfile.Damage) ([]*segment, error) {
 	s := segments[i]
 	dropped := s.size.Load() - torn.Pos

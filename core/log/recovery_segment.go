@@ -60,8 +60,8 @@ func (s *segment) loadIndexes() (usable bool, err error) {
 			return false, nil
 		}
 	}
-	// A segment with timestamps always has a time index. Rebuilding needlessly for one without them
-	// only costs a scan.
+	// A segment with timestamps always has a time index. For a segment without timestamps, the
+	// needless rebuild only costs a scan.
 	return s.times.count() > 0 || s.size.Load() == 0, nil
 }
 

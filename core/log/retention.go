@@ -190,7 +190,7 @@ func (p *pruner) removeBefore(start int64) (gone []*segment, err error) {
 		return nil, errors.Join(err, closeAll(gone))
 	}
 	for _, s := range gone {
-		// The .log file is first: recovery discards indexes that have none.
+		// The .log file goes first, because recovery discards indexes without one.
 		for _, suffix := range slices.Backward(segmentSuffixes[:]) {
 			name := p.dir.offsetFile(s.base, suffix)
 			if err := p.dir.fsys.Rename(name, name+logfile.DeletedSuffix); err != nil && !isNotExist(err) {

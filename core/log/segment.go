@@ -55,7 +55,7 @@ func (s *segment) note(b record.Batch, at int64, indexInterval int) error {
 	s.noteMaxTime(b)
 	if s.sinceIndex > int64(indexInterval) {
 		if s.offsets.full() {
-			// Flush both: recovery resumes at the last offset entry on file, and takes the largest
+			// Flush both: recovery resumes at the last offset entry in the file, and takes the largest
 			// earlier timestamp from the time index.
 			if err := errors.Join(s.offsets.flush(), s.times.flush()); err != nil {
 				return err

@@ -54,8 +54,8 @@ func (ss *snapshots) remove(match func(offset int64) bool) (err error) {
 	return err
 }
 
-// removeBeyond durably removes the snapshots after end. If a power cut restored one, it would be
-// trusted once the log had grown past it.
+// removeBeyond durably removes the snapshots after end. If a power cut restored such a snapshot,
+// it would be trusted once the log had grown past it.
 func (ss *snapshots) removeBeyond(end int64) error {
 	before := len(ss.offsets)
 	err := ss.remove(func(offset int64) bool { return offset > end })
@@ -66,7 +66,7 @@ func (ss *snapshots) removeBeyond(end int64) error {
 }
 
 // refresh takes a snapshot if the active segment has grown by snapshotBytes, and removes the previous
-// one unless a segment now starts there. The caller syncs the new file and the directory.
+// snapshot unless a segment now starts there. The caller syncs the new file and the directory.
 func (ss *snapshots) refresh(producers *producer.State, v *view, end int64) error {
 	s, old := v.active(), ss.mid
 	if old.base != s.base {

@@ -22,7 +22,8 @@ type Span struct {
 	done atomic.Bool
 }
 
-// End returns an offset after the span's last record and not after the next record.
+// End returns an offset that is greater than that of the span's last record and at most
+// that of the next record.
 func (s *Span) End() int64 {
 	if s == nil {
 		return 0

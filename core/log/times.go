@@ -148,7 +148,7 @@ func firstRecord(b record.Batch, ts, start int64) (offset, timestamp int64, foun
 	offset, timestamp, found, err = b.FirstSince(start, ts, record.DefaultDecompressLimits())
 	switch {
 	case errors.Is(err, record.ErrMalformed):
-		// The CRC is valid, so the client wrote it that way. Answer with the batch.
+		// The CRC is valid, so the client wrote it that way. Fall back to the batch header.
 		return max(b.BaseOffset(), start), b.MaxTimestamp(), true, nil
 	case err != nil || !found:
 		return -1, record.NoTimestamp, false, err

@@ -172,7 +172,7 @@ func (x *txnIndex) truncated(offset int64) (*txnIndex, error) {
 	return c, nil
 }
 
-// cut durably truncates the file. Entries restored by a power cut could be mistaken for synced ones.
+// cut durably truncates the file. Entries restored by a power cut could be mistaken for synced entries.
 func (x *txnIndex) cut() error {
 	if !x.exists {
 		return nil

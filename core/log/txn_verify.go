@@ -110,7 +110,7 @@ func (r *reader) mayBegin(b record.Batch, offset int64) bool {
 }
 
 // batchAt returns the first batch of offset's segment that ends at or after offset, or nil. Control
-// batches are complete; others are only a header.
+// batches are read in full; for other batches only the header is read.
 func (r *reader) batchAt(v *view, offset int64) (record.Batch, error) {
 	if offset < v.segments[0].base {
 		return nil, nil
@@ -156,8 +156,8 @@ func (w *writer) repairTxnIndex(s *segment) error {
 	return nil
 }
 
-// abortedIn derives the transaction index of the last of segments from its batches, starting at the
-// nearest readable producer snapshot.
+// abortedIn derives the transaction index of the last element of segments from its batches,
+// starting at the nearest readable producer snapshot.
 func (w *writer) abortedIn(segments []*segment) (found []AbortedTransaction, err error) {
 	ps := producer.NewState(w.cfg.producerLimits())
 	from := len(segments) - 1

@@ -41,9 +41,9 @@ const (
 type Node struct {
 	BrokerID  int32
 	ClusterID string
-	// Peers are the addresses of cluster listeners by node id. The node's own is ignored.
+	// Peers are the addresses of cluster listeners by node id. This node's own entry is ignored.
 	Peers map[int32]string
-	// ReplicaAddress is where its replica will be dialled by the others, host:port.
+	// ReplicaAddress is the host:port at which the other nodes dial its replica.
 	ReplicaAddress string
 	// Interbroker configures the connections to the peers.
 	Interbroker interbroker.Config

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// maxVoters limits the voting replicas; the others stay learners. Every voter takes part in
-	// every decision, and more than five gain nothing.
+	// maxVoters limits the voting replicas; the rest stay learners. Every voter takes part in every
+	// decision, and more than five gain nothing.
 	maxVoters = 5
 	// learnerPause is the time between two steps.
 	learnerPause = 500 * time.Millisecond
@@ -23,7 +23,7 @@ const (
 )
 
 // Promotion gives a replica that has just joined its final role. The replica becomes a voter
-// once it has caught up, unless there are enough voters, and the node's earlier replicas, whose
+// once it has caught up, unless there are enough voters. The node's earlier replicas, whose
 // disks are gone, are removed.
 //
 // The node requests this itself, as a joining Kafka controller does (KIP-853, KIP-1186), and
@@ -65,7 +65,7 @@ func (p *Promotion) Run(ctx context.Context) error {
 	}
 }
 
-// step fetches the members and requests the next change. It reports whether none was left.
+// step fetches the members and requests the next change. It reports whether no change was needed.
 func (p *Promotion) step(ctx context.Context) (done bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, promotionWait+requestTimeout)
 	defer cancel()

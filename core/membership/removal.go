@@ -65,7 +65,8 @@ func (w *RemovalWatch) Run(ctx context.Context) error {
 	}
 }
 
-// removed finds the leader through the peers, and reports whether it omits the replica.
+// removed finds the leader through the peers, and reports whether the replica is missing
+// from its member list.
 func (w *RemovalWatch) removed(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

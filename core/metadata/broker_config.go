@@ -31,8 +31,9 @@ type ConfigSynonym struct {
 // Omitted settings have their defaults.
 type Static map[string]string
 
-// BrokerConfig is one broker's configuration as of one image. In order of precedence: its own
-// dynamic values, the cluster-wide values, its config file, and the defaults of package settings.
+// BrokerConfig is one broker's configuration as of one image. Its sources, in order of
+// precedence, are the broker's dynamic values, the cluster-wide values, its config file, and the
+// defaults of package settings.
 type BrokerConfig struct{ layers [3]layer }
 
 // layer is one place that sets values.
@@ -65,8 +66,8 @@ func (c BrokerConfig) Value(name string) (string, ConfigSource) {
 	return def.Default, SourceDefault
 }
 
-// Dynamic returns the value that was set at run time, for this broker or for all; ok is false if
-// there is none, in which case the startup value applies.
+// Dynamic returns the value that was set at run time, for this broker or for all brokers; ok is
+// false if there is none, in which case the startup value applies.
 func (c BrokerConfig) Dynamic(name string) (value string, ok bool) {
 	value, source := c.Value(name)
 	return value, source == SourceBroker || source == SourceClusterDefault

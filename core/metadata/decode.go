@@ -10,9 +10,8 @@ import (
 	"github.com/quorate/quorate/core/metadata/metadatapb"
 )
 
-// DecodeRecords reads what EncodeRecords wrote. It refuses anything unknown, including fields: a
-// partly understood record would make this replica differ from the others. The records own their
-// memory.
+// DecodeRecords reads what EncodeRecords wrote. It refuses anything unknown, including fields: a partly
+// understood record would make this replica diverge from its peers. The records own their memory.
 func DecodeRecords(data []byte) ([]Record, error) {
 	if len(data) > MaxBatchBytes {
 		return nil, fmt.Errorf("decode metadata records: %d bytes, the limit is %d", len(data), MaxBatchBytes)
@@ -35,7 +34,7 @@ func DecodeRecords(data []byte) ([]Record, error) {
 	return records, nil
 }
 
-// refuseUnknown looks for unknown fields in m and everything below it.
+// refuseUnknown looks for unknown fields in m and its nested messages.
 func refuseUnknown(m protoreflect.Message) (err error) {
 	if len(m.GetUnknown()) > 0 {
 		return fmt.Errorf("%s has fields that this version does not know: %w", m.Descriptor().Name(), ErrNewer)

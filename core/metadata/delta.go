@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/core/quota"
 )
 
-// Delta is an image being changed. The base image is never touched: what a
-// record changes is copied first, each map once and each topic once.
+// Delta is an image being changed. The base image is never touched: each map
+// and each topic is copied before its first change.
 //
 // The loader replays committed records on it to get the next image; the
 // controller replays records that it has decided but not committed, so that the
@@ -23,7 +23,7 @@ type Delta struct {
 	owned owned
 }
 
-// owned says which parts of next are the delta's own copies.
+// owned records which parts of next have been copied.
 type owned struct {
 	brokers, topics, configs bool
 	users, acls, quotas      bool
@@ -37,7 +37,7 @@ func NewDelta(base *Image) *Delta {
 }
 
 // Image returns the resulting image at the given log position. The delta remains usable; later
-// changes copy again.
+// changes make new copies.
 func (d *Delta) Image(index, term uint64, gate consensus.Gate) *Image {
 	d.next.Index, d.next.Term, d.next.Gate = index, term, gate
 	d.owned = owned{}
@@ -97,7 +97,7 @@ func (d *Delta) ReplayAll(records []Record) error {
 	return nil
 }
 
-// mutableBrokers returns the delta's own map of brokers.
+// mutableBrokers returns the broker map, cloning it on first write.
 func (d *Delta) mutableBrokers() map[int32]*Broker {
 	if !d.owned.brokers {
 		d.next.brokers, d.owned.brokers = clone(d.next.brokers), true
@@ -105,7 +105,7 @@ func (d *Delta) mutableBrokers() map[int32]*Broker {
 	return d.next.brokers
 }
 
-// mutableTopics makes both maps of topics the delta's own.
+// mutableTopics clones both topic maps on first write.
 func (d *Delta) mutableTopics() {
 	if d.owned.topics {
 		return
@@ -114,7 +114,7 @@ func (d *Delta) mutableTopics() {
 	d.owned.topics, d.owned.topic = true, map[UUID]bool{}
 }
 
-// mutableTopic returns the delta's own copy of a topic, or nil.
+// mutableTopic returns a topic, cloning it on first write, or nil if it does not exist.
 func (d *Delta) mutableTopic(id UUID) *Topic {
 	t, ok := d.next.topics[id]
 	if !ok {
@@ -129,7 +129,7 @@ func (d *Delta) mutableTopic(id UUID) *Topic {
 	return t
 }
 
-// putTopic stores a topic that is the delta's own.
+// putTopic stores a topic that the delta owns.
 func (d *Delta) putTopic(t *Topic) {
 	d.mutableTopics()
 	d.next.topics[t.ID], d.next.names[t.Name] = t, t
@@ -143,7 +143,7 @@ func (d *Delta) mutableConfigs() {
 	}
 }
 
-// mutableConfig returns the delta's own values of a resource.
+// mutableConfig returns a resource's values, cloning them on first write.
 func (d *Delta) mutableConfig(r ConfigResource) map[string]string {
 	d.mutableConfigs()
 	if !d.owned.config[r] {

@@ -45,7 +45,8 @@ func Diff(a, b *Image) []Difference {
 	return out
 }
 
-// object identifies a part of an image. Its rank orders kinds, its number the partitions of a topic.
+// object identifies a part of an image. Its rank orders kinds, and its number orders the
+// partitions of a topic.
 type object struct {
 	rank   int
 	name   string
@@ -111,7 +112,7 @@ func (t object) compare(a, b fields) (out []Difference) {
 	return out
 }
 
-// union is the names of all fields, a's first.
+// union returns the names of all fields, starting with those of a.
 func union(a, b fields) (names []string) {
 	for _, f := range a {
 		names = append(names, f.name)

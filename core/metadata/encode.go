@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/core/metadata/metadatapb"
 )
 
-// MaxBatchBytes is the largest encoded batch that DecodeRecords takes. A writer
-// stays under half of it.
+// MaxBatchBytes is the largest encoded batch that DecodeRecords accepts. Writers stay
+// under half of this size.
 const MaxBatchBytes = 1 << 20
 
 // EncodeRecords returns a proposal's payload: records that apply atomically.
@@ -117,7 +117,7 @@ func encodeReassignment(r *Reassignment) *metadatapb.Reassignment {
 	return &metadatapb.Reassignment{Adding: r.Adding, Removing: r.Removing}
 }
 
-// encodeMoving is the reassignment of a partition, nil if there is none.
+// encodeMoving encodes a partition's reassignment. It returns nil if there is none.
 func encodeMoving(adding, removing []int32) *metadatapb.Reassignment {
 	if len(adding) == 0 && len(removing) == 0 {
 		return nil

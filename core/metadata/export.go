@@ -68,8 +68,8 @@ var ErrNotEmpty = errors.New("the metadata log is not empty")
 
 // Import writes an image returned by AheadOfLogs into a group's empty log, and returns the result
 // once this replica has applied it. Every replica imports the same image: the leader proposes it,
-// and the others watch and get the leader's epochs and producer ids. A complete earlier import is
-// left unchanged; a partial one fails with ErrNotEmpty.
+// and the other replicas follow the log and get the leader's epochs and producer ids. A complete
+// earlier import is left unchanged; a partial import fails with ErrNotEmpty.
 func Import(ctx context.Context, client consensus.Client, g consensus.GroupID, img *Image, log *slog.Logger) (*Image, error) {
 	var arrived *Image
 	err := follow(ctx, client, g, log, func(ctx context.Context, l *Loader) (err error) {

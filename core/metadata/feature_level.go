@@ -8,8 +8,8 @@ import (
 )
 
 // A feature level determines what may be written to the metadata log. A version of quorate refuses
-// kinds of records, and fields, that it does not know, so a cluster stays at the level that all its
-// nodes support until an operator raises it.
+// record kinds and fields that it does not know, so a cluster stays at the level that all its nodes
+// support until an operator raises it.
 //
 // A new kind or field gets an entry in neededLevel and, unless the newest level has not
 // been released yet, a new LatestFeatureLevel.
@@ -63,7 +63,7 @@ func NeededFeatureLevel(rec Record) (int16, error) {
 	return neededBy(r.ProtoReflect()), nil
 }
 
-// neededBy looks at every field that is set in m and below it.
+// neededBy examines every field that is set in m and its nested messages.
 func neededBy(m protoreflect.Message) int16 {
 	level := FirstFeatureLevel
 	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {

@@ -56,9 +56,8 @@ type Broker struct {
 	// Fenced brokers lead nothing and are not shown to clients.
 	Fenced               bool
 	InControlledShutdown bool
-	// Replica is the broker's replica of the metadata log, or 0 if not reported. It also identifies
-	// the disk: a broker that lost its disk comes back with another one, and with none of its
-	// partitions.
+	// Replica is the broker's replica of the metadata log, or 0 if not reported. It also identifies the
+	// disk: a broker that lost its disk comes back with a new replica id and without its partitions.
 	Replica uint64
 	// FeatureLevel is the highest level that the broker's version supports, or 0 if not reported.
 	FeatureLevel int16
@@ -86,10 +85,10 @@ type Partition struct {
 	LeaderEpoch    int32 // grows with every change of leader, even to no leader
 	PartitionEpoch int32 // grows with every change
 	// Adding and Removing are the replicas that the current reassignment adds and removes (KIP-455).
-	// Both are among Replicas, and empty if there is none.
+	// Both are among Replicas, and are empty if no reassignment is in progress.
 	Adding, Removing []int32
-	// UncleanEpoch is the leader epoch that the last unclean election began, 0 if there was none.
-	// Committed records of earlier epochs may have been lost.
+	// UncleanEpoch is the leader epoch started by the last unclean election, or 0 if there was
+	// none. Committed records of earlier epochs may have been lost.
 	UncleanEpoch int32
 }
 
@@ -178,8 +177,8 @@ func (i *Image) LeaderFor(topic string, partition int32) (leader, epoch int32, o
 	return p.Leader, p.LeaderEpoch, true
 }
 
-// Config returns the values that were set for a resource, and only those. The
-// map must not be changed.
+// Config returns only the values that were explicitly set for a resource. The map
+// must not be changed.
 func (i *Image) Config(r ConfigResource) map[string]string {
 	return i.configs[r]
 }

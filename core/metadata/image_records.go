@@ -18,9 +18,9 @@ func Empty() *Image {
 	return &Image{FeatureLevel: FirstFeatureLevel, NextBrokerEpoch: firstBrokerEpoch}
 }
 
-// Records returns records that, replayed on Empty, give this image again, all
-// epochs and counters included. Index, Term and Gate are not in them: a
-// snapshot's header holds those. Two equal images give equal records.
+// Records returns records that reproduce this image, including all epochs and
+// counters, when replayed on Empty. They omit Index, Term and Gate, which a
+// snapshot's header holds. Equal images yield equal records.
 func (i *Image) Records() []Record {
 	var records []Record
 	if i.ClusterID != "" {

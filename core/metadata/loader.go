@@ -91,8 +91,8 @@ func (l *Loader) newest() (*Image, <-chan struct{}) {
 	return l.settled, l.changed
 }
 
-// AwaitIndex returns once an image of that index or a later one is published and
-// every publisher has seen it, or with ctx's error.
+// AwaitIndex returns once an image at or after that index is published and every
+// publisher has seen it, or with ctx's error.
 func (l *Loader) AwaitIndex(ctx context.Context, index uint64) error {
 	for {
 		img, changed := l.newest()
@@ -142,8 +142,8 @@ func endOf(ctx context.Context, err error) error {
 	}
 }
 
-// apply replays a batch of entries and publishes the result. A batch is one image; the terms that
-// end within it are tracked entry by entry.
+// apply replays a batch of entries and publishes the result. Each batch yields one image; the
+// terms that end within it are tracked entry by entry.
 func (l *Loader) apply(b consensus.Batch) error {
 	if len(b.Entries) == 0 {
 		return nil
@@ -181,7 +181,7 @@ func (d *Delta) applyEntry(gate *consensus.Gate, e consensus.Entry) error {
 }
 
 // publish makes img the current image, then notifies the publishers and finally the waiters. judge
-// is called with the lock held, together with the change.
+// is called with the lock held, atomically with the change.
 func (l *Loader) publish(old, img *Image, judge func()) {
 	l.current.Store(img)
 	for _, p := range l.publishers {

@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// ErrForgotten means that a proposal's outcome can no longer be determined: this replica got the
-// entries of its term as part of a snapshot, or very many terms ago.
+// ErrForgotten means that a proposal's outcome can no longer be determined: this replica
+// received the entries of its term in a snapshot, or too many terms ago.
 var ErrForgotten = errors.New("the proposal's term ended unobserved")
 
 // maxEndedTerms bounds the history of past terms. A proposer resolves a proposal within a term or

@@ -62,8 +62,8 @@ func readSnapshotAs(meta consensus.SnapshotMeta, r io.Reader) (*Image, error) {
 	return img, nil
 }
 
-// saveSnapshots saves the newest image whenever the backend wants a snapshot that it covers: one at
-// a time, from an immutable image, while the log advances.
+// saveSnapshots saves the newest image whenever it satisfies the backend's request for a snapshot.
+// Snapshots are saved one at a time, from an immutable image, while the log advances.
 func (l *Loader) saveSnapshots(ctx context.Context) error {
 	saved := uint64(0)
 	for ctx.Err() == nil {
@@ -120,7 +120,7 @@ func (l *Loader) saveSnapshot(ctx context.Context, img *Image) error {
 	return err
 }
 
-// pause waits, and returns ctx's error if that ends first.
+// pause waits, and returns ctx's error if ctx ends first.
 func pause(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -8,8 +8,8 @@ import (
 )
 
 // Record is one change to the metadata, as it is decided, committed and replayed. This file defines
-// every record type. Slices in a record belong to the image after it was replayed and must not be
-// changed.
+// every record type. Slices in a record belong to the image once the record has been replayed, and
+// must not be changed.
 type Record interface{ isRecord() }
 
 // ClusterRecord names the cluster. It is the first record of a log.
@@ -34,7 +34,7 @@ type RegisterBrokerRecord struct {
 // BrokerChangeRecord changes a registration. Nil fields stay as they are.
 type BrokerChangeRecord struct {
 	ID                   int32
-	Epoch                int64 // the current one
+	Epoch                int64 // the broker's current epoch
 	Fenced               *bool
 	InControlledShutdown *bool
 }
@@ -42,7 +42,7 @@ type BrokerChangeRecord struct {
 // UnregisterBrokerRecord removes a registration.
 type UnregisterBrokerRecord struct {
 	ID    int32
-	Epoch int64 // the current one
+	Epoch int64 // the broker's current epoch
 }
 
 // BrokerEpochRecord sets Image.NextBrokerEpoch. It occurs in snapshots only,
@@ -75,14 +75,14 @@ type PartitionRecord struct {
 	UncleanEpoch     int32 // zero except in snapshots
 }
 
-// PartitionChangeRecord changes a partition: its partition epoch grows, and its leader epoch if the
-// leader changes. Nil and empty fields stay as they are.
+// PartitionChangeRecord changes a partition: its partition epoch grows, and so does its leader
+// epoch if the leader changes. Nil and empty fields stay as they are.
 type PartitionChangeRecord struct {
 	TopicID       UUID
 	Partition     int32
 	Leader        *int32
 	ISR, Replicas []int32
-	// Reassignment begins a reassignment, changes it, or, if it is empty, ends it.
+	// Reassignment starts or changes a reassignment. An empty value ends it.
 	Reassignment *Reassignment
 	// Unclean says that Leader may lack committed records. It needs UncleanElectionLevel.
 	Unclean bool

@@ -12,9 +12,9 @@ import (
 var leaderEpochsSince = time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // AheadOfLogs returns the image that a new metadata log must start from, with producer ids, broker
-// epochs and leader epochs that were not used yet. The image may be older than the partitions'
-// logs. A producer id that is given out again makes a new producer's records look like duplicates
-// of another one's, and a log refuses a leader whose epoch is lower than those that it has seen.
+// epochs and leader epochs that have never been used. The image may be older than the partitions'
+// logs. Reusing a producer id would make a new producer's records look like duplicates, and a log
+// refuses a leader whose epoch is lower than any it has already seen.
 //
 // The numbers come from the clock rather than the image, so that restoring the same image twice
 // does not repeat them. They are unused provided that, since the last restore, the cluster averaged

@@ -50,8 +50,8 @@ func (i *Image) WriteSnapshot(w io.Writer) error {
 	return nil
 }
 
-// chunks yields the image's records in runs of about snapshotChunkBytes. A run is
-// valid until the next one.
+// chunks yields the image's records in runs of about snapshotChunkBytes. A run is valid
+// until the next is yielded.
 func (i *Image) chunks() iter.Seq[[]Record] {
 	return func(yield func([]Record) bool) {
 		var chunk []Record

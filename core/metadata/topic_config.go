@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/core/settings"
 )
 
-// TopicConfig is a topic's configuration as of one image. In order of precedence: the topic's
-// overrides, the broker's configuration, and the defaults of package settings.
+// TopicConfig is a topic's configuration as of one image. Its sources, in order of precedence,
+// are the topic's overrides, the broker's configuration, and the defaults of package settings.
 type TopicConfig struct {
 	topic  map[string]string
 	broker BrokerConfig
@@ -20,7 +20,7 @@ func (i *Image) TopicConfig(topic string, broker BrokerConfig) TopicConfig {
 	return TopicConfig{topic: i.configs[ConfigResource{Type: TopicResource, Name: topic}], broker: broker}
 }
 
-// With returns the configuration with other values set on the topic.
+// With returns the configuration with different topic overrides.
 func (c TopicConfig) With(topic map[string]string) TopicConfig {
 	c.topic = topic
 	return c
@@ -81,8 +81,8 @@ func (c TopicConfig) places(def settings.Setting) iter.Seq[ConfigSynonym] {
 	}
 }
 
-// long returns an integer setting. Values are validated when set; one that still fails to parse
-// counts as unset.
+// long returns an integer setting. Values are validated when set; a value that still fails to
+// parse counts as unset.
 func (c TopicConfig) long(name string) int64 {
 	def, _ := settings.Topic(name)
 	for s := range c.places(def) {
@@ -172,8 +172,8 @@ func (c TopicConfig) Deletes() bool { return slices.Contains(c.list("cleanup.pol
 // LogAppendTime reports whether records get the broker's time.
 func (c TopicConfig) LogAppendTime() bool { return c.text("message.timestamp.type") == "LogAppendTime" }
 
-// UncleanLeaderElection reports whether a replica outside the ISR may lead if no other can, at the
-// risk of losing records.
+// UncleanLeaderElection reports whether a replica outside the ISR may lead if no in-sync replica
+// can, at the risk of losing records.
 func (c TopicConfig) UncleanLeaderElection() bool {
 	return c.text("unclean.leader.election.enable") == "true"
 }
@@ -186,7 +186,7 @@ func (c TopicConfig) MinCleanableDirtyRatio() float64 {
 }
 
 // CompressionType is the codec that records are stored with: uncompressed, gzip, snappy, lz4,
-// zstd, or producer for the one that they arrive with.
+// zstd, or producer to keep the codec that they arrive with.
 func (c TopicConfig) CompressionType() string { return c.text("compression.type") }
 
 // CompressionLevel is the level for gzip, lz4 or zstd. For gzip, -1 is the codec's default.

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// maxTopicName is how long a topic's name may be: with partition and suffix it
-// is the name of a directory.
+// maxTopicName is the maximum length of a topic name, which must fit into a directory
+// name along with the partition and a suffix.
 const maxTopicName = 249
 
 // IsTopicName reports whether name is valid. It allocates nothing, because one request may hold a

@@ -43,8 +43,8 @@ func (l *Limiter) Charge(now time.Time, limit Limit, conn uint64, amount float64
 
 // ChargeInSteps is like Charge, but pauses a connection for at most step and carries the rest of
 // its debt over to its next request. Short pauses cannot enforce the rate if a connection that is
-// already in debt adds more than one step pays off, so such a connection pauses for up to ceiling.
-// The debt that is carried over is also capped at ceiling.
+// already in debt adds more debt than one step can pay off, so such a connection pauses for up to
+// ceiling. The debt that is carried over is also capped at ceiling.
 func (l *Limiter) ChargeInSteps(now time.Time, limit Limit, conn uint64, amount float64, step, ceiling time.Duration) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -88,8 +88,8 @@ func (l *Limiter) bucket(now time.Time, limit Limit) *bucket {
 	return b
 }
 
-// sweep drops full buckets, which are the same as new ones. It does not advance the others,
-// because their rates may have been raised since they were last used.
+// sweep drops full buckets, which are equivalent to new buckets. It does not advance the
+// remaining buckets, because their rates may have been raised since they were last used.
 func (l *Limiter) sweep(now time.Time) {
 	if now.Sub(l.swept) < sweepInterval {
 		return

@@ -76,8 +76,9 @@ type Limit struct {
 	Shared Entity
 }
 
-// Limit returns the most specific quota of a kind for a client. The user takes precedence over the
-// client id; for each, an exact name is tried first, then the default, then its absence.
+// Limit returns the most specific quota of a kind for a client. The user takes
+// precedence over the client id; for each, an exact name is tried first, then the
+// default, then an entity without that part.
 func (t Table) Limit(k Kind, user, clientID string) (Limit, bool) {
 	if len(t) == 0 {
 		return Limit{}, false

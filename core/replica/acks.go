@@ -58,9 +58,8 @@ func (p *Partition) Settled(a Appended, acks int16) bool {
 
 // acked reports whether the wait is over, and its outcome.
 //
-// It loads the offset before the leadership. An offset seen while the append's epoch was in force can
-// only have been reached by its records; in the opposite order, a new leader's records could pass for
-// them.
+// It loads the offset before the leadership. An offset seen during the append's epoch must then cover
+// the append's own records. In the opposite order, a new leader's records could be mistaken for them.
 func (p *Partition) acked(a Appended, acks int16) (done bool, err error) {
 	reached := p.log.Safe()
 	if acks == AcksAll {
@@ -80,8 +79,9 @@ func (p *Partition) acked(a Appended, acks int16) (done bool, err error) {
 	return false, nil
 }
 
-// appended handles a leader's append that is already safe; for others, the commit log calls committed.
-// It asks the log rather than l, because the sync mode may have changed while the append waited.
+// appended handles a leader's append that is already safe. Appends that are not yet safe are handled
+// by committed. appended asks the log rather than l, because the sync mode may have changed while the
+// append waited.
 func (p *Partition) appended(l *leadership, end int64) {
 	if p.log.Safe() < end {
 		return

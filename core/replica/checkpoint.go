@@ -26,7 +26,7 @@ import (
 // entries, a line "topic partition offset topic-id" per entry, and "crc" with the CRC-32C of the rest.
 // Version 1 lacks the checksum. Version 0, which is Kafka's, also lacks the IDs.
 //
-// A value that is too low is harmless. One that is too high would make a leader serve uncommitted
+// A value that is too low is harmless. A value that is too high would make a leader serve uncommitted
 // records and a follower refuse to truncate them, so a file with a bad checksum is rejected.
 const checkpointFile = "replication-offset-checkpoint"
 
@@ -42,7 +42,7 @@ type checkpointKey struct {
 	id        metadata.UUID
 }
 
-// markOf returns the checkpointed high watermark of a partition, 0 if there is none.
+// markOf returns the checkpointed high watermark of a partition, or 0 if there is none.
 func markOf(marks map[checkpointKey]int64, p *Partition) int64 {
 	if mark, ok := marks[checkpointKey{p.topic, p.key.partition, p.key.topic}]; ok {
 		return mark

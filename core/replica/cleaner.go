@@ -106,7 +106,7 @@ func (m *Manager) cleanRound(ctx context.Context) (progress bool) {
 	m.metrics.cleaner.dirtiest.Set(largest)
 	for _, d := range due {
 		if ctx.Err() != nil || !d.p.cleaning.CompareAndSwap(false, true) {
-			continue // another thread has it
+			continue // another thread has claimed it
 		}
 		progress = d.p.clean(ctx) || progress
 		d.p.cleaning.Store(false)
@@ -150,7 +150,7 @@ func (p *throttle) limit(perSecond float64) {
 	p.perSecond, p.next = perSecond, time.Time{}
 }
 
-// wait counts bytes and waits until they are due, or ctx ends.
+// wait counts bytes and waits until the rate allows them or ctx ends.
 func (p *throttle) wait(ctx context.Context, bytes int) error {
 	now := time.Now()
 	p.mu.Lock()

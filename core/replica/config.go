@@ -27,8 +27,7 @@ type Config struct {
 	// a faulty producer store a batch that no consumer can read. Default false.
 	SkipRecordCheck bool
 
-	// Commit configures the commit log that makes appends durable. Its Dir is "wal" in DataDir
-	// if it is empty.
+	// Commit configures the commit log that makes appends durable. Its Dir defaults to "wal" under DataDir.
 	Commit wal.CommitConfig
 
 	// FS replaces the operating system's file system in tests. It may be nil.

@@ -44,8 +44,9 @@ func (p *Partition) DeleteRecords(offset int64) (before int64, err error) {
 }
 
 // AwaitLowWatermark waits until the start of every replica on a live broker has reached
-// offset, and returns the smallest. The error is NOT_LEADER_OR_FOLLOWER if leadership is
-// lost meanwhile, REQUEST_TIMED_OUT when ctx ends, along with the current low watermark.
+// offset, and returns the smallest start. The error is NOT_LEADER_OR_FOLLOWER if
+// leadership is lost meanwhile. When ctx ends, it returns REQUEST_TIMED_OUT with the
+// current low watermark.
 func (p *Partition) AwaitLowWatermark(ctx context.Context, offset int64) (low int64, err error) {
 	c := make(chan struct{}, 1)
 	p.waiters.start.add(c, offset)

@@ -56,7 +56,7 @@ func (m *Manager) partitionDir(topic string, partition int32) string {
 
 // removeStrays removes the partitions on disk that are not assigned to this broker. A directory with
 // the right name but another topic ID is kept under a new name, because a recreated topic cannot be
-// told from a damaged partition.metadata.
+// distinguished from a damaged partition.metadata.
 func (m *Manager) removeStrays(assigned map[partitionKey]assignment) error {
 	names := make(map[string]bool, len(assigned))
 	for key, a := range assigned {

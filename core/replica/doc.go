@@ -24,7 +24,7 @@
 //
 // All methods are safe for concurrent use, except OnImage and OnLeadership.
 //
-// Files below Config.DataDir:
+// Files under Config.DataDir:
 //
 //   - "<topic>-<partition>", a directory for each partition. core/log writes its files;
 //     partition.metadata ties it to a topic id.

@@ -109,7 +109,7 @@ func (f *longPoll) watchMarks() *Waiter {
 type longPoll struct {
 	m         *Manager
 	plan      FetchPlan
-	parts     []*Partition // nil where there is an error already
+	parts     []*Partition // nil for parts that have already failed
 	results   []FetchResult
 	seen      []readState // the state in which each result was read
 	starts    []int64     // the log starts when a follower's fetch arrived
@@ -193,8 +193,8 @@ func (f *longPoll) cutShort(i int) bool {
 	return end < f.seen[i].readable
 }
 
-// compareMark notes whether the high watermark is above the one that the follower knows. If the
-// follower sent none, it is assumed to know the value at the start of the fetch.
+// compareMark notes whether the high watermark is above the value that the follower knows. If
+// the follower sent none, it is assumed to know the value at the start of the fetch.
 func (f *longPoll) compareMark(i int, first bool) {
 	known := &f.plan.Parts[i].KnownMark
 	if mark := f.results[i].HighWatermark; first && *known < 0 {

@@ -72,8 +72,8 @@ func (l *link) answered(err error, most int) {
 	}
 }
 
-// lanes names the connections to the leader. Responses on a connection are ordered, so an abandoned
-// fetch would block the next one without a second lane.
+// lanes names the connections to the leader. Responses on a connection are ordered, so without a
+// second lane an abandoned fetch would block the next.
 var lanes = [...]string{"fetch", "fetch-2"}
 
 // pause is the backoff of a partition after an error.
@@ -173,7 +173,8 @@ func (f *fetcher) rest(ctx context.Context, d time.Duration) {
 	}
 }
 
-// nextTry returns the time until the first paused partition may be fetched again, capped at most.
+// nextTry returns the time until the first paused partition may be fetched again. The
+// result never exceeds most.
 func (f *fetcher) nextTry(now time.Time, most time.Duration) time.Duration {
 	next := most
 	for _, p := range f.pauses {

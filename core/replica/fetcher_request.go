@@ -19,7 +19,7 @@ const fetchVersion = 17
 // starves when responses fill up. Within a session the leader rotates.
 func (f *fetcher) request(positions map[*followerRole]position, now time.Time) *kmsg.FetchRequest {
 	req := f.newRequest()
-	// A paused partition must not wait for the others' long poll.
+	// A paused partition must not wait for the long poll of the other partitions.
 	req.MaxWaitMillis = int32(f.nextTry(now, f.m.cfg.FetchMaxWait).Milliseconds())
 	req.MinBytes, req.MaxBytes = int32(f.m.cfg.FetchMinBytes), int32(f.link.limit(f.m.cfg.FetchMaxBytes))
 	f.turns++
@@ -77,8 +77,8 @@ func sorted(positions map[*followerRole]position, turn int) []*followerRole {
 	return append(parts[by:len(parts):len(parts)], parts[:by]...)
 }
 
-// apply hands every partition its part of the response. Parts that were not asked
-// for are ignored; partitions without a response are asked for again.
+// apply hands every partition its part of the response. Unrequested parts are ignored,
+// and partitions missing from the response are requested again.
 func (f *fetcher) apply(positions map[*followerRole]position, resp *kmsg.FetchResponse) {
 	var lag int64
 	f.eachAnswer(positions, resp, func(p *followerRole, part *kmsg.FetchResponseTopicPartition) {

@@ -17,8 +17,8 @@ type session struct {
 	told  map[*followerRole]position
 }
 
-// fill adds the positions that the leader does not know to req. turn rotates the order of a full
-// request.
+// fill adds to req the positions that the leader does not know. turn rotates the order
+// of a full request.
 func (s *session) fill(req *kmsg.FetchRequest, positions map[*followerRole]position, turn int, maxBytes int32) {
 	req.SessionID, req.SessionEpoch = s.id, s.epoch
 	if s.epoch == 0 {
@@ -40,7 +40,7 @@ func (s *session) fill(req *kmsg.FetchRequest, positions map[*followerRole]posit
 	}
 }
 
-// moved reports whether now has to be sent to the leader.
+// moved reports whether the new position, now, has to be sent to the leader.
 func (pos position) moved(now position) bool {
 	pos.known = now.known // the leader knows what it has sent
 	return pos != now
@@ -73,7 +73,7 @@ func (s *session) forget(req *kmsg.FetchRequest, positions map[*followerRole]pos
 	}
 }
 
-// answered advances the session. If the leader grants none, every request is a full one.
+// answered advances the session. If the leader grants no session, every request is a full request.
 func (s *session) answered(resp *kmsg.FetchResponse) {
 	switch {
 	case resp.SessionID == 0:
@@ -85,8 +85,8 @@ func (s *session) answered(resp *kmsg.FetchResponse) {
 	}
 }
 
-// lost forces a full request after one with an unknown outcome. The old ID stays, so that the leader
-// closes that session.
+// lost forces a full request after a request with an unknown outcome. The old ID stays, so that the
+// leader closes that session.
 func (s *session) lost() { s.epoch, s.told = 0, nil }
 
 // sessionOver reports whether a leader refused a request because of its session, which it may

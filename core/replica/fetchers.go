@@ -34,10 +34,10 @@ type runningFetcher struct {
 	stop context.CancelFunc
 }
 
-// runFetchers keeps one fetcher per leader, and waits for all when ctx ends.
+// runFetchers keeps one fetcher per leader, and waits for all of them when ctx ends.
 //
-// A fetcher that was stopped may still be handling its last response while another
-// one for the same leader starts: the positions keep the two apart.
+// A fetcher that was stopped may still be handling its last response when a new fetcher for the same
+// leader starts. The position check keeps them from conflicting.
 func (m *Manager) runFetchers(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()

@@ -19,7 +19,7 @@ type followerRole struct {
 	*localReplica
 	flusher *flusher
 
-	fetcher atomic.Pointer[fetcher] // the current or most recent one
+	fetcher atomic.Pointer[fetcher] // the current or most recent fetcher
 
 	// Guarded by mu.
 	reported   reported // the last position sent to the leader
@@ -42,8 +42,8 @@ type position struct {
 	start         int64 // the log's start offset
 	known         int64 // the last high watermark received, or -1
 
-	// partitionEpoch is the latest one applied. It distinguishes a replica that was removed and added
-	// again from its predecessor.
+	// partitionEpoch is the latest partition epoch applied. It distinguishes a replica that was
+	// removed and added again from its predecessor.
 	partitionEpoch int32
 }
 
@@ -65,8 +65,8 @@ func (r *followerRole) position(leader int32) (pos position, ok bool) {
 	return pos, true
 }
 
-// lastEpoch returns the epoch of the last record, or -1. The log's own latest
-// epoch may be a later one that has no records.
+// lastEpoch returns the epoch of the last record, or -1. The log's own latest epoch
+// may be newer and have no records.
 func (r *followerRole) lastEpoch() int32 {
 	end := r.log.End()
 	if end == r.log.Start() {
@@ -170,7 +170,7 @@ func (r *followerRole) copyBatches(pos position, batches []byte, room *wal.Reser
 	return nil
 }
 
-// upToEpoch returns the batches before the first one of a later leader epoch.
+// upToEpoch returns the batches that precede the first batch of a later leader epoch.
 func upToEpoch(batches []byte, epoch int32) []byte {
 	for at := 0; at < len(batches); {
 		b := record.Batch(batches[at:])

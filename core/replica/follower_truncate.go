@@ -40,7 +40,7 @@ func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 	if err := r.log.Truncate(to); err != nil {
 		return err
 	}
-	r.highWatermark.Store(min(r.highWatermark.Load(), r.log.End())) // the end is below to if that was inside a batch
+	r.highWatermark.Store(min(r.highWatermark.Load(), r.log.End())) // End < to after a cut inside a batch
 	return nil
 }
 

@@ -71,7 +71,7 @@ type askedISR struct {
 	partitionEpoch int32
 }
 
-// alterPartitionRequest builds a request from the changes that are due. The others stay queued.
+// alterPartitionRequest builds a request from the changes that are due. The rest stay queued.
 func (m *Manager) alterPartitionRequest(now time.Time) (*kmsg.AlterPartitionRequest, map[partitionKey]askedISR) {
 	req := kmsg.NewPtrAlterPartitionRequest()
 	req.BrokerID, req.BrokerEpoch = m.cfg.BrokerID, m.brokerEpoch()
@@ -128,8 +128,8 @@ func answerISRs(resp *kmsg.AlterPartitionResponse, asked map[partitionKey]askedI
 	}
 }
 
-// releaseMarks moves the high watermarks that wait for followers outside of their ISR,
-// if those have gone silent or are fenced.
+// releaseMarks advances the high watermarks held back by followers outside the ISR, if those
+// followers have gone silent or are fenced.
 func (m *Manager) releaseMarks(now time.Time) {
 	for _, p := range *m.partitions.Load() {
 		if p.leader.held.Load() {

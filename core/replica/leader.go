@@ -32,7 +32,7 @@ func (lr *leaderRole) view(l *leadership, now time.Time) isr.View {
 }
 
 // track adjusts the followers to a leadership that is about to be published. prev is nil for the first
-// one, and next is nil when the partition is retired. The caller holds mu.
+// leadership, and next is nil when the partition is retired. The caller holds mu.
 func (lr *leaderRole) track(prev, next *leadership, now time.Time) {
 	if next == nil || !next.mine {
 		lr.followers = isr.Tracker{}

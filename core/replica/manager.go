@@ -56,9 +56,9 @@ type Manager struct {
 // NewManager returns a manager without partitions; it starts nothing and touches
 // no file. cfg must be valid.
 //
-// brokerEpoch is the epoch of this broker's registration, negative while there is
-// none; images are ignored until one holds it. If it is nil, every image is treated as current.
-// The metrics are registered with reg unless it is nil.
+// brokerEpoch is the epoch of this broker's registration, negative while there is none; images
+// are ignored until one contains that registration. If brokerEpoch is nil, every image is
+// treated as current. The metrics are registered with reg unless it is nil.
 func NewManager(cfg Config, images Images, peers Peers, isr ISRChanger, brokerEpoch func() int64, log *slog.Logger, reg prometheus.Registerer) *Manager {
 	m := &Manager{
 		cfg:         cfg,

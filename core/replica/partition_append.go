@@ -47,7 +47,7 @@ func (p *Partition) Append(batches []byte, acks int16, opts AppendOptions) (Appe
 }
 
 // CheckSize returns the error that Append would return for a batch of this size, so that an oversized
-// one need not be read.
+// batch need not be read.
 func (p *Partition) CheckSize(bytes int) error {
 	l, err := p.leading(-1)
 	if err != nil {

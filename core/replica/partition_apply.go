@@ -67,7 +67,7 @@ func (p *Partition) count(prev, next *leadership, newEpoch bool) {
 	switch {
 	case newEpoch && next.mine:
 		p.logger.Info("became leader", "leader_epoch", next.epoch, "isr", next.isr, "epoch_start", next.epochStart, "high_watermark", p.highWatermark.Load())
-	case prev == nil && next.leader < 0: // at every start; the election that follows is logged
+	case prev == nil && next.leader < 0: // at every startup; the election that follows is logged
 	case newEpoch:
 		p.logger.Info("following", "leader", next.leader, "leader_epoch", next.epoch, "end", p.log.End(), "high_watermark", p.highWatermark.Load())
 	case next.mine && len(next.isr) < len(prev.isr):
@@ -79,8 +79,8 @@ func (p *Partition) count(prev, next *leadership, newEpoch bool) {
 	}
 }
 
-// reconfigure passes a changed topic config to the log. It logs and ignores an invalid one, and
-// returns only disk errors.
+// reconfigure passes a changed topic config to the log. It logs and ignores an invalid config,
+// and returns only disk errors.
 func (p *Partition) reconfigure(prev, next *leadership) error {
 	if prev == nil || prev.settings.log == next.settings.log {
 		return nil

@@ -63,9 +63,9 @@ func (p *Partition) atTimestamp(timestamp, end int64) (offset, foundTimestamp in
 	return offset, foundTimestamp, epoch, nil
 }
 
-// EpochEnd answers OffsetForLeaderEpoch: the largest epoch that is not above the
-// one asked for, and the offset after its last record; -1 and -1 if there is none.
-// The errors are those of Read.
+// EpochEnd answers OffsetForLeaderEpoch. It returns the largest epoch that does
+// not exceed the requested epoch and the offset after its last record, or -1 for
+// both if there is none. The errors are those of Read.
 func (p *Partition) EpochEnd(currentEpoch, epoch int32) (largest int32, end int64, err error) {
 	l, err := p.leading(currentEpoch)
 	if err != nil {

@@ -45,8 +45,8 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 		err = p.checkRange(r.Offset)
 	}
 	if diverging != nil || err != nil {
-		// The reader discards records or its position on this response, so only a broker that still
-		// leads may give it: any other's log may be behind, or truncated for the next leader.
+		// This response makes the reader discard records or its position, so only a broker that still
+		// leads may send it. Any other broker's log may be behind, or truncated for the next leader.
 		if _, err := p.leading(r.CurrentLeaderEpoch); err != nil {
 			return ReadResult{}, err
 		}

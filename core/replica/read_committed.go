@@ -15,7 +15,7 @@ const maxAborted = 4096
 func (p *Partition) readCommitted(r ReadRequest, records *log.Span) (ReadResult, error) {
 	aborted, err := p.abortedIn(r, records)
 	if err == nil && len(aborted) > maxAborted {
-		// Leave later transactions to the next fetch, unless they started before this one's offset.
+		// Leave later transactions to the next fetch, unless they started before this fetch's offset.
 		slices.SortFunc(aborted, func(a, b log.AbortedTransaction) int { return cmp.Compare(a.First, b.First) })
 		if end := aborted[maxAborted].First; end > r.Offset {
 			records.Release()

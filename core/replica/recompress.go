@@ -41,7 +41,7 @@ type recompression struct{ free *semaphore.Weighted }
 
 func newRecompression() recompression { return recompression{semaphore.NewWeighted(recompressMemory)} }
 
-// reserve waits for n bytes. A request above the limit waits until it is alone.
+// reserve waits for n bytes. A request above the limit waits until no other memory is reserved.
 func (r recompression) reserve(n int) (release func()) {
 	weight := min(int64(n), recompressMemory)
 	_ = r.free.Acquire(context.Background(), weight) // cannot fail: the context never ends

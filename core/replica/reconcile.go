@@ -66,8 +66,8 @@ func (m *Manager) reconcile(img *metadata.Image) {
 	m.tell(events)
 }
 
-// current reports whether the images have reached this process's registration. Earlier ones are
-// replayed history, with outdated leaders and without newer topics.
+// current reports whether the images have reached this process's registration. Earlier images
+// are replayed history, with outdated leaders and without newer topics.
 func (m *Manager) current(img *metadata.Image) bool {
 	if m.adopted {
 		return true
@@ -82,7 +82,7 @@ func (m *Manager) current(img *metadata.Image) bool {
 func (m *Manager) assigned(img *metadata.Image) map[partitionKey]assignment {
 	m.throttled.next()
 	assigned := map[partitionKey]assignment{}
-	inherited := m.settingsOf(img, "") // most topics set nothing themselves
+	inherited := m.settingsOf(img, "") // most topics have no overrides
 	for t := range img.Topics() {
 		s := inherited
 		if len(img.Config(metadata.ConfigResource{Type: metadata.TopicResource, Name: t.Name})) > 0 {
@@ -97,7 +97,7 @@ func (m *Manager) assigned(img *metadata.Image) map[partitionKey]assignment {
 	return assigned
 }
 
-// remove deletes the partitions that are not assigned any more.
+// remove deletes the partitions that are no longer assigned.
 func (m *Manager) remove(parts map[partitionKey]*Partition, assigned map[partitionKey]assignment) (events []leadershipEvent) {
 	before := len(parts)
 	for key, p := range parts {

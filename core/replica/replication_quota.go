@@ -80,7 +80,7 @@ type throttledLists struct {
 	last, now map[string]*throttledPartitions
 }
 
-// next starts a new image and drops the values that the previous one did not use.
+// next starts a new image and drops the values that the previous image did not use.
 func (t *throttledLists) next() { t.last, t.now = t.now, map[string]*throttledPartitions{} }
 
 // of returns the partitions that a value names for a broker: "*", or "partition:broker,...".

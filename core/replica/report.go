@@ -12,8 +12,8 @@ import (
 )
 
 // A report sends a follower's safe end to its leader while a fetch is waiting there. On the wire it is
-// a Fetch for zero bytes, on its own connection. One report is in flight at a time, and the next
-// covers all progress since. If no fetch is waiting, the next fetch carries the safe end instead.
+// a Fetch for zero bytes, on its own connection. One report is in flight at a time, and the next covers
+// all progress made meanwhile. If no fetch is waiting, the next fetch carries the safe end instead.
 
 // laneReports is the connection to the leader used for reports.
 const laneReports = "fetch-durable"
@@ -145,7 +145,7 @@ func (f *fetcher) report(ctx context.Context, positions map[*followerRole]positi
 	return nil
 }
 
-// eachAnswer calls do for the partitions of a response that were asked for.
+// eachAnswer calls do for each requested partition in a response.
 func (f *fetcher) eachAnswer(positions map[*followerRole]position, resp *kmsg.FetchResponse, do func(*followerRole, *kmsg.FetchResponseTopicPartition)) {
 	for i := range resp.Topics {
 		t := &resp.Topics[i]

@@ -38,8 +38,8 @@ func (m *Manager) Run(ctx context.Context) error {
 	return errors.Join(err, m.close())
 }
 
-// Ready is closed once the partitions of the first image of this registration are
-// open: from then on this broker can lead.
+// Ready is closed once the partitions in this registration's first image are open. From
+// then on, this broker can lead.
 func (m *Manager) Ready() <-chan struct{} { return m.ready }
 
 // runAdoption applies the current image once it is known to contain this broker's registration.

@@ -30,8 +30,8 @@ type Stray struct {
 func (s Stray) String() string { return fmt.Sprintf("%s-%d", s.Topic, s.Partition) }
 
 // Strays returns, sorted by name, the partitions in a data directory that img does not assign to
-// broker. It changes nothing, and skips symbolic links, deleted directories and those without a
-// topic ID. A missing data directory has no strays.
+// broker. It changes nothing, and skips symbolic links, deleted directories and directories
+// without a topic ID. A missing data directory has no strays.
 func Strays(dataDir string, broker int32, img *metadata.Image) ([]Stray, error) {
 	given := func(id metadata.UUID, topic string, partition int32) bool {
 		return whyStray(img, broker, id, topic, partition) == ""
@@ -73,8 +73,8 @@ func whyStray(img *metadata.Image, broker int32, id metadata.UUID, topic string,
 }
 
 // findStrays returns the partitions in a data directory that are not assigned to the broker. A
-// recreated topic has another id, so the directory of the old one is a stray too. Symbolic links
-// and directories without a topic id belong to the operator.
+// recreated topic has a new id, so the old topic's directory is a stray too. Symbolic links and
+// directories without a topic id belong to the operator.
 func findStrays(fsys disk.FS, dataDir string, given func(id metadata.UUID, topic string, partition int32) bool) (out []Stray, err error) {
 	names, err := fsys.ReadDir(dataDir)
 	if err != nil {

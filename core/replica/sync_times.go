@@ -32,8 +32,8 @@ func (s *syncTimes) note(end int64, now time.Time) {
 	s.next = (s.next + 1) % len(s.last)
 }
 
-// at returns when end became durable, as far as is remembered: zero if it is not, or
-// was long ago.
+// at returns when end became durable. It returns zero if end is not durable yet, or became
+// durable too long ago.
 func (s *syncTimes) at(end int64) (at time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

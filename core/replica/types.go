@@ -44,8 +44,8 @@ type (
 
 // AppendOptions holds the optional parameters of an append.
 type AppendOptions struct {
-	// Internal appends come from this broker's own coordinators. They may hold
-	// control batches and transactional ones.
+	// Internal appends come from this broker's own coordinators. They may hold control
+	// and transactional batches.
 	Internal bool
 	// LeaderEpoch, if not nil, makes the append fail with NOT_LEADER_OR_FOLLOWER in any other epoch.
 	LeaderEpoch *int32
@@ -90,11 +90,11 @@ type ReadRequest struct {
 	Replica *Follower
 	// DurableEnd is the follower's safe end under its own sync mode. -1 means the same as Offset.
 	DurableEnd int64
-	// KnownMark is the last high watermark that the follower received, or -1. A higher one is sent
-	// even without records.
+	// KnownMark is the last high watermark that the follower received, or -1. A higher value is
+	// sent even without records.
 	KnownMark int64
-	// PartitionEpoch is the latest one that the follower had applied at Offset, or -1. It
-	// distinguishes a recreated replica from its predecessor.
+	// PartitionEpoch is the latest partition epoch that the follower had applied at Offset, or
+	// -1. It distinguishes a recreated replica from its predecessor.
 	PartitionEpoch int32
 	// LogStart is the first offset of a follower's log.
 	LogStart  int64

@@ -35,7 +35,7 @@ type Setting struct {
 	Unset string
 	Doc   string // one or two sentences
 	// Dynamic settings can be changed at run time. All topic settings are dynamic; dynamic broker settings can be
-	// changed for one broker or for all. The others are read at startup.
+	// changed for one broker or for all. Other settings are read at startup.
 	Dynamic bool
 	// Kafka is Kafka's default if it differs, and Why is the reason for Quorate's.
 	Kafka, Why string

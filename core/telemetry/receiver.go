@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// Receiver tells clients what to push and takes their pushes.
+// Receiver tells clients what to push and receives their pushes.
 type Receiver struct {
 	rules  atomic.Pointer[rules]
 	intake intake

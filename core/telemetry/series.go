@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// namespace keeps a client from posing as one of the broker's own metrics.
+	// namespace keeps a client from spoofing the broker's metrics.
 	namespace = "kafka_client_"
 	// Every series has the same help and no type: two clients that disagreed about either
 	// would make the whole page invalid.

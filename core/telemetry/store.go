@@ -36,7 +36,7 @@ func (r report) expired(now time.Time) bool {
 	return age > minLifetime && (r.terminating || age > 3*r.interval)
 }
 
-// keepSums carries over the sums that a push leaves out: franz-go sends only those that changed.
+// keepSums carries over the sums that a push leaves out: franz-go sends only the sums that changed.
 func (r *report) keepSums(last report) {
 	if r.subscription != last.subscription {
 		return
@@ -77,7 +77,7 @@ func (s *store) admit(instance [16]byte, next report) error {
 	return nil
 }
 
-// put replaces a client's report. When the store is full the clients in it keep their place.
+// put replaces a client's report. When the store is full, existing clients keep their place.
 func (s *store) put(instance [16]byte, next report) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

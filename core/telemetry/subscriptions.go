@@ -24,8 +24,8 @@ type Client struct {
 	Principal                 string
 }
 
-// sender is the unit that limits apply to. Instance ids and client ids would not do, because a
-// client can invent any number of them.
+// sender is the unit that limits apply to. Instance ids and client ids are unsuitable, because
+// a client can invent any number of them.
 func (c Client) sender() string { return c.Principal + "@" + c.Host }
 
 // instance returns the instance id as Kafka's clients print it.

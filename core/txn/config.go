@@ -19,14 +19,13 @@ type Config struct {
 	IDExpiration time.Duration
 	// IDExpirationInterval is the time between two checks for expired ids. Default 1 h.
 	IDExpirationInterval time.Duration
-	// MaxIDs is how many transactional ids a partition of __transaction_state may hold;
-	// producers with further ones are answered COORDINATOR_NOT_AVAILABLE. Default 100000.
+	// MaxIDs is how many transactional ids a partition of __transaction_state may hold; producers
+	// with further ids are answered COORDINATOR_NOT_AVAILABLE. Default 100000.
 	MaxIDs int
-	// RetryBackoff is the pause before markers that a partition rejected are sent again.
-	// Default 100 ms.
+	// RetryBackoff is the pause before rejected markers are resent. Default 100 ms.
 	RetryBackoff time.Duration
-	// EndWait is how long a request waits for the end of the producer's last transaction
-	// before it is answered CONCURRENT_TRANSACTIONS. Default 500 ms.
+	// EndWait is how long a request waits for the producer's previous transaction to end before
+	// it is answered CONCURRENT_TRANSACTIONS. Default 500 ms.
 	EndWait time.Duration
 	// RequestTimeout bounds a request to another broker. Default 10 s.
 	RequestTimeout time.Duration
@@ -48,7 +47,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate returns every problem at once.
+// Validate reports all problems with the config.
 func (c Config) Validate() error {
 	var errs []error
 	for _, n := range []struct {

@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// StateTopic is the internal topic that transactions are kept in. The number of its partitions
-// decides where a transactional id lives and never changes.
+// StateTopic is the internal topic that transactions are kept in. Its partition count
+// determines where a transactional id lives, and never changes.
 const StateTopic = "__transaction_state"
 
 // Images provides the metadata.
@@ -49,8 +49,8 @@ type Coordinator struct {
 	finishing sync.WaitGroup
 }
 
-// New returns a coordinator on this broker's partitions of __transaction_state. It starts
-// nothing; call it before the first metadata image is published. cfg must be valid, reg may be nil.
+// New returns a coordinator on this broker's partitions of __transaction_state. It starts nothing;
+// call it before the first metadata image is published. cfg must be valid; reg may be nil.
 func New(cfg Config, images Images, m *replica.Manager, peers Peers, markers MarkerWriter, controller Controller, log *slog.Logger, reg prometheus.Registerer) *Coordinator {
 	ids := newProducerIDs(allocator(cfg.BrokerID, images, controller))
 	return newCoordinator(cfg, images, coordinator.Replicas(images, m, StateTopic), peers, markers, ids.take, log, newMetrics(reg))

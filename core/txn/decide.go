@@ -12,7 +12,7 @@ type answer struct {
 	code       protocol.ErrorCode
 	producerID int64
 	epoch      int16
-	// needsID asks for the same request with a fresh producer id.
+	// needsID asks the caller to repeat the request with a fresh producer id.
 	needsID bool
 	// wait is closed when the producer's last transaction has ended; code is
 	// CONCURRENT_TRANSACTIONS.
@@ -31,8 +31,8 @@ func (p *producer) concurrent(r reply) {
 	r.Send(answer{code: protocol.ConcurrentTransactions, wait: p.free})
 }
 
-// claim is an InitProducerId request. An id and epoch of none mean a new producer; any others
-// mean a producer that recovers from an error (KIP-360).
+// claim is an InitProducerId request. An id and epoch of none mean a new producer; any other
+// values mean a producer recovering from an error (KIP-360).
 type claim struct {
 	id         string
 	timeout    time.Duration
@@ -50,7 +50,7 @@ func (m *machine) init(t *coordinator.Turn, c claim, fresh int64, r reply) {
 	}
 	begins := c.producerID == none
 	current := c.producerID == p.producerID && c.epoch == p.epoch || p.isNext(c.producerID, c.epoch)
-	// The producer missed the response with its current epoch.
+	// The producer missed the response that carried its current epoch.
 	repeats := p.formerEpoch != none && c.epoch == p.formerEpoch &&
 		(c.producerID == p.producerID || c.producerID == p.formerID && p.epoch == 0)
 	if !begins && !current && !repeats {
@@ -191,7 +191,7 @@ func (m *machine) verify(t *coordinator.Turn, w writer, partitions []topicPartit
 }
 
 // end decides a transaction. bumps is set for clients whose epoch grows with each transaction
-// (KIP-890): the epoch distinguishes a late request from one for the next transaction.
+// (KIP-890): the epoch distinguishes a late request from a request for the next transaction.
 func (m *machine) end(t *coordinator.Turn, w writer, commit, bumps bool, fresh int64, r reply) {
 	p := m.ids[w.id]
 	if p != nil && bumps && p.endedBy(w) {
@@ -200,7 +200,7 @@ func (m *machine) end(t *coordinator.Turn, w writer, commit, bumps bool, fresh i
 			m.renew(t, w.id, p, fresh, r)
 		case p.commits() == commit:
 			r.SendCommitted(t, p.identity())
-		case commit: // the coordinator has aborted it: it took too long
+		case commit: // the coordinator aborted the transaction after a timeout
 			refuse(r, protocol.TransactionAbortable)
 		default:
 			refuse(r, protocol.InvalidTxnState)
@@ -252,7 +252,8 @@ func (m *machine) renew(t *coordinator.Turn, id string, p *producer, fresh int64
 	}
 }
 
-// endedBy reports whether w has ended the latest transaction: it carries the previous epoch.
+// endedBy reports whether w has ended the latest transaction, in which case it carries
+// the previous epoch.
 func (x *transaction) endedBy(w writer) bool {
 	if !x.decided() && !x.ended() || x.formerEpoch != w.epoch {
 		return false

@@ -34,8 +34,8 @@ type producer struct {
 	// due fires when the coordinator must act on its own: abort a transaction that takes
 	// too long, or write the markers of a decision.
 	due *coordinator.Timer
-	// free is closed when the transaction that is being ended is complete, or the leadership is
-	// over; nil if no request waits.
+	// free is closed when the ending transaction completes or leadership is lost. It is nil if no
+	// request is waiting.
 	free chan struct{}
 }
 
@@ -104,7 +104,7 @@ func (m *machine) Replay(key, value []byte) error {
 	return nil
 }
 
-// release wakes the requests that wait for the transaction's end.
+// release wakes the requests waiting for the transaction to end.
 func (p *producer) release() {
 	if p.free != nil {
 		close(p.free)
@@ -132,8 +132,8 @@ func (m *machine) proceed(t *coordinator.Turn, id string) {
 	}
 }
 
-// writeMarkers has the markers written once the decision is committed: until then a failover
-// could undo it.
+// writeMarkers starts writing the markers once the decision is committed. Until then, a
+// failover could undo the decision.
 func (m *machine) writeMarkers(t *coordinator.Turn, id string, p *producer) {
 	d := decision{
 		id: id, producerID: p.producerID, epoch: p.epoch, bumped: p.bumped,

@@ -41,8 +41,8 @@ func NewMarkers(images Images, replicas *replica.Manager, offsets map[string]Off
 	return &Markers{images: images, replicas: replicas, offsets: offsets}
 }
 
-// Write answers WriteTxnMarkers (key 27), v1 and v2, once the markers are committed. All are
-// appended before it waits for the first.
+// Write answers WriteTxnMarkers (key 27), v1 and v2, once the markers are committed. It
+// appends all markers before waiting for any.
 //
 //	v2  markers that begin an epoch are distinguished from late copies (KIP-1228)
 func (w *Markers) Write(ctx context.Context, req *kmsg.WriteTxnMarkersRequest) *kmsg.WriteTxnMarkersResponse {

@@ -112,8 +112,8 @@ func (c *Coordinator) AddPartitionsToTxn(ctx context.Context, req *kmsg.AddParti
 	return resp
 }
 
-// missing returns nil if all partitions exist. Otherwise none is added, and it returns a code for
-// each.
+// missing returns nil if all partitions exist. Otherwise no partition is added, and it returns a
+// code for each.
 func (c *Coordinator) missing(partitions []topicPartition) map[topicPartition]protocol.ErrorCode {
 	img, all := c.images.Current(), true
 	codes := make(map[topicPartition]protocol.ErrorCode, len(partitions))
@@ -129,8 +129,8 @@ func (c *Coordinator) missing(partitions []topicPartition) map[topicPartition]pr
 	return codes
 }
 
-// addForBroker adds or verifies the partitions of one transaction. It does not wait for the last
-// one to end: the broker's other requests would wait, too.
+// addForBroker adds or verifies the partitions of one transaction. It does not wait for the
+// previous transaction to end, because that would delay the broker's other requests.
 func (c *Coordinator) addForBroker(ctx context.Context, rx *kmsg.AddPartitionsToTxnRequestTransaction) kmsg.AddPartitionsToTxnResponseTransaction {
 	var partitions []topicPartition
 	for _, t := range rx.Topics {
@@ -167,8 +167,8 @@ func (c *Coordinator) addForBroker(ctx context.Context, rx *kmsg.AddPartitionsTo
 	return x
 }
 
-// AddOffsetsToTxn answers AddOffsetsToTxn (key 25), v0 to v4: it adds the partition of topic that
-// holds the group's offsets to the transaction.
+// AddOffsetsToTxn answers AddOffsetsToTxn (key 25), v0 to v4: it adds to the transaction the
+// partition of topic that holds the group's offsets.
 func (c *Coordinator) AddOffsetsToTxn(ctx context.Context, req *kmsg.AddOffsetsToTxnRequest, topic string, partition int32) *kmsg.AddOffsetsToTxnResponse {
 	resp := kmsg.NewPtrAddOffsetsToTxnResponse()
 	w := writer{req.TransactionalID, req.ProducerID, req.ProducerEpoch}

@@ -40,8 +40,8 @@ type topicPartition struct {
 type transaction struct {
 	producerID int64
 	epoch      int16
-	// formerEpoch is the epoch that the same producer had before; none if another producer had
-	// it. A producer that missed its new epoch retries with the former one.
+	// formerEpoch is the epoch that the same producer had before, or none if another producer had
+	// it. A producer that missed its new epoch retries with formerEpoch.
 	formerEpoch int16
 	formerID    int64 // the producer id before the epochs were exhausted, or none
 	nextID      int64 // takes producerID's place when the transaction is complete, or none
@@ -66,7 +66,7 @@ func (x transaction) initialized(now time.Time, timeout time.Duration) transacti
 	return x
 }
 
-// with returns x with more partitions. The first ones begin a transaction.
+// with returns x with more partitions. Adding the first partitions begins a transaction.
 func (x transaction) with(now time.Time, partitions []topicPartition) transaction {
 	if x.state != ongoing {
 		x.started, x.partitions = now, nil
@@ -141,7 +141,7 @@ const (
 	// bumpingVersion is the transaction version of clients whose epoch grows with each
 	// transaction.
 	bumpingVersion = 2
-	// formerEpochTag is a tagged field of our own, big endian, two bytes. Kafka forgets the
+	// formerEpochTag is a Quorate-specific tagged field of two big-endian bytes. Kafka forgets the
 	// former epoch when the coordinator moves, and fences a producer that repeats its request.
 	formerEpochTag = 10003
 )

@@ -58,7 +58,7 @@ func (b *burstCache) nextEviction() (Extent, bool) {
 // readerLag tracks whether a log has readers that need more than the burst cache's window.
 type readerLag struct {
 	windowStart atomic.Int64 // the records before this offset have left the window
-	lastLagged  atomic.Int64 // when one of them was last read, in Unix nanoseconds
+	lastLagged  atomic.Int64 // when one of those records was last read, in Unix nanoseconds
 }
 
 func (r *readerLag) lagging() bool { return time.Since(time.Unix(0, r.lastLagged.Load())) < lagGrace }

@@ -93,7 +93,7 @@ func (c *Committer) urgent() bool {
 }
 
 // full reports whether appends must wait for a checkpoint. They never wait if no file can be freed: a
-// single round may exceed SizeBytes, and its file can only be freed once the next one is in use.
+// single round may exceed SizeBytes, and its file can only be freed once the next file is in use.
 func (c *Committer) full() bool {
 	full, _ := c.ring.Full()
 	return full != 0 && c.ring.Used() >= c.cfg.SizeBytes

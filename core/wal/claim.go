@@ -40,7 +40,8 @@ type reference struct {
 }
 
 // acquire locks the commit log's directory and checks that it holds the commit log that the data
-// directory needs. Until then it writes only the lock, because the right disk may not be mounted.
+// directory needs. Until that check passes, it writes only the lock, because the right disk may
+// not be mounted.
 func (c *claim) acquire() error {
 	m, err := c.recall()
 	if err != nil {

@@ -41,7 +41,7 @@ func (c *Committer) recover(layout Logs) error {
 			}
 		case f.Type == ring.Barrier:
 			barriers[f.Owner] = frames
-			delete(floors, f.Owner) // a segment that was compacted may be the active one again
+			delete(floors, f.Owner) // a segment that was compacted may be the active segment again
 			delete(points, ownerOf(f.Owner))
 		}
 		return nil

@@ -87,7 +87,7 @@ func (c *Committer) runCheckpoints(ctx context.Context) {
 	}
 }
 
-// runNotifier calls the logs' callbacks, each once for all rounds since the last call.
+// runNotifier calls the logs' callbacks. One call covers all rounds since the previous call.
 func (c *Committer) runNotifier(ctx context.Context) {
 	var logs []*Participant
 	for {

@@ -171,9 +171,9 @@ func (b Batch) sign() {
 // CheckCRC reports whether the stored CRC matches the bytes.
 func (b Batch) CheckCRC() bool { return crc32.Checksum(b[attributesAt:], castagnoli) == b.CRC() }
 
-// Next cuts the first batch off b. It reads the length only: ErrShort if b ends
-// before the batch does, another error if the length is less than a header.
-// An empty b yields a nil batch and no error.
+// Next cuts the first batch off b. It reads only the length. It returns
+// ErrShort if b ends before the batch does, and another error if the length is
+// less than a header. An empty b yields a nil batch and no error.
 func Next(b []byte) (batch Batch, rest []byte, err error) {
 	if len(b) == 0 {
 		return nil, nil, nil

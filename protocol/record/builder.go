@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// Builder builds one uncompressed batch of the broker's own records, for example for internal topics. The zero value is
+// Builder builds one uncompressed batch of broker-generated records, for example for internal topics. The zero value is
 // not ready; use [NewBuilder]. Not for concurrent use.
 type Builder struct {
 	b        []byte
@@ -65,8 +65,8 @@ func (b *Builder) Count() int { return int(b.count) }
 // Len is the size of the batch so far, in bytes, header included.
 func (b *Builder) Len() int { return len(b.b) }
 
-// Bytes returns the batch, with base offset 0 and no leader epoch. It is the
-// Builder's own memory: valid until the next Add or Reset. Without records it is nil.
+// Bytes returns the batch, with base offset 0 and no leader epoch. The result aliases the Builder's
+// memory and is valid until the next Add or Reset. It is nil if there are no records.
 func (b *Builder) Bytes() []byte {
 	if b.count == 0 || len(b.b) > math.MaxInt32 {
 		return nil

@@ -12,8 +12,8 @@ import (
 type Rules struct {
 	// Keyed requires a key in every record: cleanup.policy has compact.
 	Keyed bool
-	// Earliest and Latest bound the records' timestamps, in milliseconds. A record
-	// without one is within every bound.
+	// Earliest and Latest bound the records' timestamps, in milliseconds. A record without
+	// a timestamp always passes.
 	Earliest, Latest int64
 	// Limits bounds the decompressed size of a batch.
 	Limits DecompressLimits
@@ -58,16 +58,15 @@ func (e *RejectedError) add(index int32, code protocol.ErrorCode, format string,
 	}
 }
 
-// CheckRecords reads every record of a batch that has passed Validate, as a
-// consumer will, and returns the largest timestamp in it, NoTimestamp if there is
-// none. It decompresses as a stream and keeps nothing, so its memory does not grow
-// with the batch, except for raw snappy, which is one block.
+// CheckRecords reads every record of a batch that has passed Validate, as a consumer will, and returns the largest
+// timestamp in it, or NoTimestamp if there is none. It decompresses as a stream and keeps nothing, so its memory does
+// not grow with the batch, except for raw snappy, which is one block.
 //
 // It requires as many records as the header counts, each of its declared length, with offset deltas
 // that count up from zero, and no trailing bytes.
 //
-// Errors are *protocol.Error: INVALID_RECORD for a batch that consumers could not read, MESSAGE_TOO_LARGE for one that
-// decompresses to more than the limits allow (Java's producer then splits it); or a *RejectedError for a rule
+// Errors are *protocol.Error: INVALID_RECORD for a batch that consumers could not read, MESSAGE_TOO_LARGE for a batch
+// that decompresses to more than the limits allow (Java's producer then splits it); or a *RejectedError for a rule
 // violation, with INVALID_TIMESTAMP or INVALID_RECORD.
 func (b Batch) CheckRecords(rules Rules) (maxTimestamp int64, err error) {
 	if b.IsLogAppendTime() {

@@ -101,8 +101,8 @@ const (
 
 var errLZ4Frame = errors.New("not a single LZ4 frame of independent blocks, which the Java consumer requires")
 
-// checkLZ4 checks that src is exactly one frame, of the kind that every client reads. It looks at
-// the sizes of the blocks, not into them.
+// checkLZ4 checks that src is exactly one frame, of the kind that every client reads. It checks
+// the sizes of the blocks but not their contents.
 func checkLZ4(src []byte) error {
 	if len(src) < 7 || binary.LittleEndian.Uint32(src) != lz4Magic {
 		return errLZ4Frame

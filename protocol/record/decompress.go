@@ -27,8 +27,8 @@ var ErrTooLarge = fmt.Errorf("%w: decompressed size is above the limit", ErrMalf
 // DefaultDecompressLimits is 128 MiB.
 func DefaultDecompressLimits() DecompressLimits { return DecompressLimits{MaxBytes: 128 << 20} }
 
-// Decompress decompresses src with codec. The result of None is src itself. It allocates as the
-// result grows, never by a length that src claims; errors wrap ErrMalformed.
+// Decompress decompresses src with codec. With None it returns src itself. It allocates as the
+// result grows and never trusts a length declared in src; errors wrap ErrMalformed.
 func Decompress(codec Codec, src []byte, limits DecompressLimits) ([]byte, error) {
 	if codec == None {
 		return src, nil

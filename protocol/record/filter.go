@@ -14,8 +14,8 @@ type Filter struct {
 	// DeleteHorizon, in milliseconds since 1970, is assigned to a batch that has no horizon and keeps a tombstone (a
 	// record without a value): the time after which tombstones may be removed (KIP-534).
 	DeleteHorizon int64
-	// KeepEmpty keeps the header of a batch with no remaining records: the last one of a producer,
-	// whose sequence number would be forgotten.
+	// KeepEmpty keeps the header of a batch with no remaining records. It is meant for a producer's
+	// last batch, whose sequence number would otherwise be lost.
 	KeepEmpty bool
 }
 
@@ -26,10 +26,9 @@ func (b Batch) DeleteHorizon() (millis int64, ok bool) {
 }
 
 // Filter appends to dst the retained part of the batch and returns its record count. It appends the
-// original bytes if all records are kept, and nothing if none is. Offsets and timestamps of records
-// do not change, nor does the range of offsets that the header covers, the producer or the codec.
-// It decompresses within limits. On an error, which wraps ErrMalformed if the records cannot be
-// read, dst is unchanged.
+// original bytes if all records are kept, and nothing if none is. It preserves the records' offsets
+// and timestamps, the header's offset range, the producer and the codec. It decompresses within
+// limits. On an error, which wraps ErrMalformed if the records cannot be read, dst is unchanged.
 func (b Batch) Filter(dst []byte, f Filter, limits DecompressLimits) (out []byte, kept int32, err error) {
 	r := rewrite{base: b.FirstTimestamp(), attributes: b.Attributes(), max: NoTimestamp}
 	var tombstones bool

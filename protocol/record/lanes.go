@@ -16,7 +16,7 @@ var (
 	quickLane = make(chan struct{}, 2*runtime.GOMAXPROCS(0))
 	bombLane  = make(chan struct{}, protocol.SlowLaneWidth())
 
-	// wideLane admits one batch at a time, process-wide, that needs a zstd window above zstdWindow.
+	// wideLane admits batches that need a zstd window above zstdWindow, one at a time across the process.
 	wideLane = make(chan struct{}, 1)
 )
 
@@ -25,9 +25,9 @@ const (
 	quickBytes = 1 << 20
 )
 
-// read calls f with a window onto the records of b, once they may be decompressed. It calls it
-// again, from their beginning, if they turn out unusually large or need a larger window. The error
-// comes from f, or wraps ErrMalformed.
+// read calls f with a window onto the records of b, once they may be decompressed. It calls f
+// again from the beginning if the records turn out to be unusually large or need a larger window.
+// The error comes from f, or wraps ErrMalformed.
 func (b Batch) read(limits DecompressLimits, f func(*window) error) error {
 	if b.Codec() == None {
 		return b.readWith(decoderLimits{limits, false}, runtime.Gosched, f)

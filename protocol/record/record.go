@@ -18,7 +18,7 @@ var ErrMalformed = errors.New("malformed records")
 // or the buffer it was decompressed into; nil is Kafka's null.
 type Record struct {
 	Offset    int64
-	Timestamp int64 // milliseconds; the batch's, if that has LogAppendTime
+	Timestamp int64 // milliseconds; with LogAppendTime, the batch's timestamp
 	Key       []byte
 	Value     []byte
 	Headers   []Header
@@ -30,10 +30,10 @@ type Header struct {
 	Value []byte // nil is null
 }
 
-// Records yields the records of the batch in order of their offsets. It
-// decompresses within limits, reads no more records than the header counts, and
-// allocates per record only if that has headers. At the first record that is
-// malformed it yields an error that wraps ErrMalformed and ends.
+// Records yields the records of the batch in offset order. It decompresses
+// within limits, reads no more records than the header counts, and allocates
+// only for records that have headers. At the first malformed record it yields
+// an error that wraps ErrMalformed and stops.
 func (b Batch) Records(limits DecompressLimits) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		payload, err := Decompress(b.Codec(), b.Payload(), limits)

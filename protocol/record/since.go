@@ -2,9 +2,9 @@ package record
 
 import "fmt"
 
-// FirstSince returns the offset and the timestamp of the first record of b, in its order, whose
-// offset and timestamp are at least the given ones; ok is false if there is none. Unlike Records,
-// its memory use does not grow with the decompressed size.
+// FirstSince returns the offset and the timestamp of the first record in b whose offset and
+// timestamp are at least the given values; ok is false if there is none. Unlike Records, its
+// memory use does not grow with the decompressed size.
 //
 // The error wraps ErrMalformed. Records after the match are not examined.
 func (b Batch) FirstSince(offset, timestamp int64, limits DecompressLimits) (foundOffset, foundTimestamp int64, ok bool, err error) {

@@ -14,8 +14,8 @@ const windowSize = 32 << 10
 // timeSlice is how much is decompressed at a stretch, in bytes.
 const timeSlice = 256 << 10
 
-// window reads the records of a batch from front to back. Uncompressed bytes are read in place; others come through a
-// decoder, a window at a time. After the first error it reads zeros.
+// window reads the records of a batch from front to back. Uncompressed bytes are read in place; compressed bytes come
+// through a decoder, a window at a time. After the first error it reads zeros.
 type window struct {
 	buf    []byte // buffered, unread bytes
 	before int64  // bytes before buf, read or skipped

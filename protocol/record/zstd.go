@@ -83,8 +83,8 @@ func (d *zstdDecoder) close() {
 	zstdDecoders.Put(d)
 }
 
-// maxZstdBlock is the largest block of a frame, in bytes. One that cannot be decoded may have
-// had a match within it.
+// maxZstdBlock is the largest block of a frame, in bytes. When decoding fails, the offending
+// match may lie up to this far past the output so far.
 const maxZstdBlock = 128 << 10
 
 // frames is a payload in pieces, as an io.Reader.
@@ -105,8 +105,8 @@ func (f *frames) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// narrow returns src with each declared window capped at most bytes, a power of two; narrowed reports whether any was
-// larger. Unparsable input is left for the decoder to reject.
+// narrow returns src with each declared window limited to most, a power of two in bytes; narrowed reports whether any
+// was larger. Unparsable input is left for the decoder to reject.
 func narrow(src []byte, most uint64) (f frames, narrowed bool, err error) {
 	var h zstd.Header
 	begin := 0
@@ -131,8 +131,8 @@ func narrow(src []byte, most uint64) (f frames, narrowed bool, err error) {
 	return append(f, src[min(begin, len(src)):]), narrowed, nil
 }
 
-// narrowHeader returns a frame's header with another window. A single-segment frame uses its content size as the
-// window, so it becomes an ordinary frame of the same content size.
+// narrowHeader returns a frame's header with a different window. A single-segment frame uses its content size as
+// the window, so it becomes an ordinary frame of the same content size.
 func narrowHeader(header []byte, window uint64) []byte {
 	const descriptor, singleSegment = 4, 1 << 5
 	out := make([]byte, 0, len(header)+1)

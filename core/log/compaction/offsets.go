@@ -54,8 +54,8 @@ func (o *Offsets) Latest(key []byte) (offset int64, ok bool) {
 // Len returns the number of keys.
 func (o *Offsets) Len() int { return o.used }
 
-// find returns the slot of key, or the empty one where it belongs. One always exists,
-// because limit is less than the number of slots.
+// find returns the slot of key, or the empty slot where it belongs. An empty slot always
+// exists, because limit is less than the number of slots.
 func (o *Offsets) find(key []byte) (s *slot, high, low uint64) {
 	sum := sha256.Sum256(key)
 	high, low = binary.BigEndian.Uint64(sum[:]), binary.BigEndian.Uint64(sum[8:])

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// When only files with unsynced writes can be evicted, syncBatch of them are closed together and
-// syncParallel are synced at a time.
+// When only files with unsynced writes can be evicted, they are closed in batches of syncBatch,
+// with up to syncParallel concurrent syncs.
 const (
 	syncBatch    = 64
 	syncParallel = 8
@@ -52,7 +52,8 @@ func (c *Cache) Stats() Stats {
 	return Stats{len(c.open), c.limit, c.opens.Load(), c.evictions.Load(), c.syncs.Load()}
 }
 
-// WriteThrough sets whether Append writes immediately. Files that have a buffer use it until Flush.
+// WriteThrough sets whether Append writes immediately. Files that already have a buffer keep using
+// it until Flush.
 func (c *Cache) WriteThrough(on bool) { c.tails.withheld.Store(on) }
 
 // Flush writes the buffered appends of all files, and frees their buffers.

@@ -28,7 +28,7 @@ func (h *Handle) hold() bool {
 	}
 }
 
-// Release drops a hold. The last one closes the descriptor.
+// Release drops a hold. Dropping the last hold closes the descriptor.
 func (h *Handle) Release() error {
 	if h.holders.Add(-1) > 0 {
 		return nil

@@ -111,7 +111,7 @@ func (d *dumper) line(kind, prefix string, pairs ...any) {
 	d.text("\n")
 }
 
-// say is like line, but text output formats the values into sentence.
+// say is like line, but for text output it uses sentence as the format for the values.
 func (d *dumper) say(kind, sentence string, pairs ...any) {
 	if d.opts.JSON {
 		d.object(kind, pairs)

@@ -141,7 +141,7 @@ func (p *entry) add(b record.Batch, m Marker, base int64, now time.Time) {
 const UnknownOffset = -2
 
 // lastBefore returns the last offset of the last batch below the high watermark. Later batches may be
-// truncated, which would leave this one as the producer's last trace.
+// truncated, which would leave that batch as the producer's last trace.
 func (p *entry) lastBefore(committed int64) int64 {
 	for _, b := range slices.Backward(p.batches[:p.n]) {
 		if b.LastOffset < committed {

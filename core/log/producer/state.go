@@ -153,8 +153,8 @@ func (ps *State) Expire(now time.Time) {
 	maps.DeleteFunc(ps.known, func(_ int64, p *entry) bool { return ps.expired(p, now) })
 }
 
-// evict frees space by forgetting expired producers or, failing that, the sixteenth of them that have
-// been idle longest. Producers with an open transaction always stay, because the last stable offset
+// evict frees space by forgetting expired producers or, failing that, the longest-idle sixteenth of
+// all producers. Producers with an open transaction always stay, because the last stable offset
 // depends on them.
 func (ps *State) evict(now time.Time) {
 	ps.Expire(now)

@@ -28,8 +28,8 @@ type change struct {
 // admits reports whether the controller may have committed c with id as a member. c may be nil.
 func (c *change) admits(id int32) bool { return c != nil && !c.refused && slices.Contains(c.ISR, id) }
 
-// Propose starts the ISR change in d, if there is one and no other is in progress. It reports whether a
-// proposal awaits the controller.
+// Propose starts the ISR change in d, if there is one and no other change is in progress. It reports
+// whether a proposal awaits the controller.
 func (t *Tracker) Propose(d Decision, v *View) (pending bool) {
 	if t.change != nil && t.change.refused && v.Now.After(t.change.sendAfter) {
 		t.change = nil

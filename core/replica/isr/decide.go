@@ -47,9 +47,9 @@ type Decision struct {
 // only if the ISR should change.
 //
 // The high watermark waits for the largest ISR that may be in force. A follower whose admission is
-// pending counts, because the controller may elect it before this leader hears of the change. One whose
-// removal is pending counts until it has left. A follower that keeps up counts too, or it could chase the
-// high watermark of a busy leader indefinitely.
+// pending counts, because the controller may elect it before this leader hears of the change. A follower
+// whose removal is pending counts until it has left. A follower that keeps up counts too, or it could
+// chase the high watermark of a busy leader indefinitely.
 //
 // To join, a follower must keep up and hold every record that is committed or predates this leader.
 // Reaching the high watermark is not enough: it stands still below MinISR, so a follower that was just

@@ -11,7 +11,7 @@ type pace struct {
 	n    int
 }
 
-// note adds a sample, unless there is a recent one or no room.
+// note adds a sample, unless there is a recent sample or no room is left.
 func (p *pace) note(end int64, now time.Time, lagMax time.Duration) {
 	if p.n == len(p.ends) || p.n > 0 && now.Sub(p.at[p.n-1]) < lagMax/time.Duration(len(p.ends)) {
 		return

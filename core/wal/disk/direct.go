@@ -23,7 +23,7 @@ const directAlign = 4 << 10
 type directFile struct {
 	osFile
 	direct  osFile
-	refused atomic.Bool // the device needs another alignment
+	refused atomic.Bool // the device needs a different alignment
 }
 
 // withDirect adds direct writes to f, if its file system supports them.

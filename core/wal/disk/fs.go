@@ -22,8 +22,8 @@ type FS interface {
 	Evict(name string, off, n int64) error
 	// Free returns the bytes available on the file system that holds dir.
 	Free(dir string) (int64, error)
-	// Lock takes an advisory lock on dir until it is closed or the process exits. It returns
-	// datadir.ErrLocked immediately if another process holds the lock.
+	// Lock takes an advisory lock on dir until the returned Closer is closed or the process exits.
+	// It returns datadir.ErrLocked immediately if another process holds the lock.
 	Lock(dir string) (io.Closer, error)
 }
 

@@ -29,7 +29,7 @@ func (OS) OpenFile(name string, flag int) (File, error) {
 }
 
 // open is os.OpenFile without its attempt to register the file with the network poller, which takes
-// five system calls and always fails on a disk. A start opens eight files per partition.
+// five system calls and always fails on a disk. Startup opens eight files per partition.
 func open(name string, flag int) (*os.File, error) {
 	for {
 		fd, err := unix.Open(name, flag|unix.O_CLOEXEC, 0o644)
@@ -68,7 +68,8 @@ func (OS) ReadDir(dir string) ([]string, error) {
 // SyncDir implements FS.
 func (OS) SyncDir(dir string) error { return datadir.Sync(dir) }
 
-// Evict implements FS. The kernel reports a failed write once per open file, so Evict opens its own.
+// Evict implements FS. The kernel reports a failed write once per open file, so Evict
+// opens the file separately.
 func (OS) Evict(name string, off, n int64) error {
 	opened, err := open(name, os.O_RDONLY)
 	if err != nil {

@@ -50,8 +50,8 @@ func ReadFile(fsys FS, name string) (b []byte, err error) {
 	return b, nil
 }
 
-// WriteFile replaces the content of a file in place; sync makes it durable, but
-// not its name.
+// WriteFile replaces the content of a file in place. If sync is set, the content is
+// made durable, but the name is not.
 func WriteFile(fsys FS, name string, b []byte, sync bool) (err error) {
 	f, err := fsys.OpenFile(name, os.O_RDWR|os.O_CREATE)
 	if err != nil {

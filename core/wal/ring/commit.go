@@ -58,7 +58,7 @@ func fillPadding(b []byte, p place) {
 	seal(b[:HeaderSize], p)
 }
 
-// fileFor returns a file with room for size bytes: the current one, or one that no replay needs.
+// fileFor returns a file with room for size bytes: the current file, or a file that no replay needs.
 func (r *Ring) fileFor(size int64) (*file, error) {
 	if r.current != nil && r.pos+size <= r.current.size {
 		return r.current, nil
@@ -140,7 +140,7 @@ func (r *Ring) wanted() int64 {
 	return size
 }
 
-// make durably creates a zero-filled file and adds it to the free ones.
+// make durably creates a zero-filled file and adds it to the free files.
 func (r *Ring) make(size int64) (*file, error) {
 	r.mu.Lock()
 	name := fileName(r.dir, r.numbers)

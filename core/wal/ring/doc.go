@@ -1,19 +1,19 @@
-// Package ring is a commit log: frames of many owners, written one after the other to a few files that
-// are reused. It knows frames, not partitions.
+// Package ring is a commit log. It writes frames from many owners, in order, to a few reusable files,
+// and knows nothing about partitions.
 //
 // A [Round] collects frames. Commit writes all of them with one write and makes them durable with one
-// fdatasync. A round starts at a multiple of 4096 bytes and is padded to one. Committed bytes are
-// therefore never written again, and a sector that a power cut tears contains none of them.
+// fdatasync. A round starts at a multiple of 4096 bytes and is padded to the next multiple. Committed
+// bytes are therefore never written again, and a sector that a power cut tears contains none of them.
 //
-// The files are filled with zeros before they are used. An append then changes no file system
-// metadata, which halves the cost of a sync on ext4 (fallocate does not help there). Files are created
-// on demand, each twice as large as the one before, up to Config.SegmentBytes each and Config.SizeBytes
-// together.
+// The files are filled with zeros before they are used. An append then changes no file system metadata,
+// which halves the cost of a sync on ext4 (fallocate does not help there). Files are created on demand,
+// each twice as large as the last, up to Config.SegmentBytes each and Config.SizeBytes together.
 //
-// Order of use: [Open], Replay (any number of times), Begin, then Commit. Replay yields what was
-// committed since the last Checkpoint. Only one goroutine may call Commit; Prepare, Checkpoint and the
-// methods marked so may run at the same time. After Commit has failed, nothing may be committed again:
-// the data that the kernel could not write is lost, although a second fdatasync would succeed.
+// Order of use: [Open], Replay (any number of times), Begin, then Commit. Replay yields what
+// was committed since the last Checkpoint. Only one goroutine may call Commit; Prepare,
+// Checkpoint and the methods documented as such may run concurrently with it. After Commit
+// has failed, nothing may be committed again: the data that the kernel could not write is
+// lost, although a second fdatasync would succeed.
 //
 // Guarantees, on a disk that keeps what was synced: Replay yields every frame of every Commit that
 // returned nil, in order and once. A prefix of the frames of one interrupted Commit may follow. If a

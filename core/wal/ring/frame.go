@@ -13,7 +13,7 @@ type Type uint8
 
 // The types of frames.
 const (
-	// Batches has whole record batches as payload, which their own CRCs cover.
+	// Batches carries whole record batches, which are covered by their own CRCs.
 	Batches Type = 1
 	// Barrier has no payload. The caller defines its meaning.
 	Barrier Type = 2
@@ -27,7 +27,7 @@ const (
 	// blockSize is the alignment of rounds in bytes: the largest sector or page that a torn write may
 	// damage.
 	blockSize = 4096
-	// MaxPayload is the maximum payload in bytes. Recovery treats a larger one as damage.
+	// MaxPayload is the maximum payload in bytes. Recovery treats a larger payload as damage.
 	MaxPayload = 128 << 20
 )
 

@@ -41,8 +41,8 @@ type Inspection struct {
 }
 
 // Inspect reads the ring in dir without changing it. It calls begin with a summary, then visit for the
-// frames of each file, up to the first that is out of sequence. Files being written may look damaged.
-// Errors come from the disk or from visit.
+// frames of each file, up to the first frame that is out of sequence. Files being written may look
+// damaged. Errors come from the disk or from visit.
 func Inspect(fsys disk.FS, dir string, begin func(Inspection), visit func(Inspected) error) (Inspection, error) {
 	var in Inspection
 	r := &Ring{fsys: fsys, dir: dir, cfg: DefaultConfig(), log: slog.New(slog.DiscardHandler)}

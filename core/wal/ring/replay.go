@@ -14,8 +14,8 @@ import (
 //
 // The blocks of an interrupted Commit may reach the disk in any order. The first invalid frame
 // therefore ends the log, even if valid ones follow. However, each frame records how much was durable
-// when it was written. If a later frame proves that the invalid one had been committed, Replay returns
-// a *DamageError or, with unsafe, logs it and ends there.
+// when it was written. If a later frame proves that the invalid frame had been committed, Replay
+// returns a *DamageError or, with unsafe, logs it and ends there.
 func (r *Ring) Replay(unsafe bool, visit func(Frame) error) error {
 	end, limit := r.replay.lsn, uint64(math.MaxUint64)
 	if r.replayed {
@@ -149,7 +149,7 @@ func (f *file) proof(from int64, first, files, end uint64) (at int64, lsn uint64
 }
 
 // headerAt reads the header at a position; ok is false if it is not valid. The
-// payload's own CRCs are not looked at.
+// payload's own CRCs are not checked.
 func (f *file) headerAt(at int64) (d header, ok bool, err error) {
 	return f.headerIf(at, func(header) bool { return true })
 }
@@ -199,7 +199,7 @@ type reader struct {
 	mem   []byte
 }
 
-// all visits the frames up to the first that is not valid.
+// all visits the frames up to the first invalid frame.
 func (r *reader) all(visit func(Frame) error) error {
 	for {
 		f, ok, err := r.next()

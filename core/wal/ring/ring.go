@@ -115,8 +115,8 @@ func (r *Ring) openFilesAs(flag int) error {
 	return nil
 }
 
-// openCheckpoint reads the checkpoint. It is written before the first file, so a ring without one is
-// either new or damaged.
+// openCheckpoint reads the checkpoint. It is written before the first file, so a ring without a
+// checkpoint is either new or damaged.
 func (r *Ring) openCheckpoint(unsafe bool) error {
 	c, ok, err := readCheckpoint(r.fsys, r.dir)
 	if !ok && err == nil && len(r.files) > 0 {
@@ -184,9 +184,10 @@ func (r *Ring) Begin(state []byte) error {
 	return r.Prepare()
 }
 
-// firstAfter returns the first file number of a run after the given one. It is unpredictable because
-// reused files contain old payloads, in which a client may have forged frames. The run advances only a
-// little, to avoid overflow, and the count leaves room for all files that a run can write.
+// firstAfter returns the first file number of a run later than the given run. The number is
+// unpredictable because reused files contain old payloads, in which a client may have forged frames.
+// The run advances only a little, to avoid overflow, and the count leaves room for all files that a
+// run can write.
 func firstAfter(run uint64) uint64 {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // never fails (crypto/rand)
@@ -224,8 +225,8 @@ func (r *Ring) Used() int64 {
 // Wants reports whether Prepare would make a file.
 func (r *Ring) Wants() bool { return r.wanted() > 0 }
 
-// Full returns the number of the last completed file, or 0 if a checkpoint could free none, and the
-// total size of the completed files.
+// Full returns the number of the last completed file, or 0 if a checkpoint could free no file, and
+// the total size of the completed files.
 func (r *Ring) Full() (sequence uint64, size int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -27,10 +27,10 @@ var ErrDisk = errors.New("the disk has failed for a moment")
 // any subset of the sectors that were written since a file's last Sync is lost,
 // and any suffix of the directory changes since the last SyncDir.
 //
-// A Sync that fails behaves as on Linux with ext4: the sectors that it could not write
-// count as clean. Readers get their new content, later syncs succeed without writing
-// them, and a crash loses them, unless they are written again. Those that extended the
-// file have to be forgotten before that, or the crash loses them anyway.
+// A Sync that fails behaves as on Linux with ext4: the sectors that it could not write count as clean.
+// Readers get their new content, later syncs succeed without writing them, and a crash loses them,
+// unless they are written again. Sectors that extended the file must be forgotten before they are
+// rewritten, or the crash loses them anyway.
 type FS struct {
 	mu      sync.Mutex
 	names   map[string]*inode // as a process sees them
@@ -48,15 +48,15 @@ type FS struct {
 	// FailAfter is the number of mutating calls left until a single one fails with ErrDisk; negative
 	// means never. Set it only while the file system is idle.
 	FailAfter int
-	// Failed reports whether that has happened since the last Crash or Kill.
+	// Failed reports whether FailAfter has triggered since the last Crash or Kill.
 	Failed bool
 	// Syncs counts fdatasyncs.
 	Syncs int
 	// Fail, if set, runs for every mutating call: "create", "write", "truncate", "sync", "rename",
 	// "remove", "syncdir". The call returns its error.
 	Fail func(op, name string) error
-	// Trace, if set, gets a line for each of these calls that was made and for each file that a crash
-	// left, with checksums: runs with equal traces behaved identically.
+	// Trace, if set, gets a line for each mutating call and for each file that survives a crash, with
+	// checksums. Runs with equal traces behaved identically.
 	Trace io.Writer
 }
 
@@ -73,8 +73,8 @@ type inode struct {
 	stale         map[int64]bool // sectors that no Sync writes until they are forgotten
 }
 
-// sector is the disk's atomic write size, in bytes. Real ones have 512 or 4096; a small one tears
-// more.
+// sector is the disk's atomic write size, in bytes. Real disks use 512 or 4096; a smaller size
+// produces more torn writes.
 const sector = 64
 
 // New returns an empty file system.
@@ -163,7 +163,7 @@ func (m *FS) Kill() {
 	m.Budget, m.FailAfter, m.Failed = -1, -1, false
 }
 
-// applyJournal makes the first n directory changes of a disk durable, and forgets the others.
+// applyJournal makes the first n directory changes of a disk durable, and forgets the rest.
 func (m *FS) applyJournal(disk, n int) {
 	journal := m.journal[disk]
 	m.journal[disk] = nil
