@@ -22,11 +22,11 @@ import (
 	"github.com/quorate/quorate/core/txn"
 )
 
-// Listener is a socket for clients.
+// Listener configures a client listener.
 type Listener struct {
 	Name string
 	Bind string // host:port
-	// Host and Port are what clients are told to dial. A Port of 0 means the bound one.
+	// Host and Port are advertised to clients. A Port of 0 means the bound port.
 	Host string
 	Port int32
 	TLS  *tls.Config // nil: plaintext
@@ -49,12 +49,12 @@ type Config struct {
 
 	// ClusterBind is the address to listen on for other brokers; empty for a single node.
 	ClusterBind string
-	// ClusterAdvertise is what the other brokers are told to dial, host:port.
+	// ClusterAdvertise is the host:port advertised to other brokers.
 	ClusterAdvertise string
 	// Peers are the brokers' cluster addresses by broker id, as known at startup. Other brokers are
 	// reached at their registered addresses.
 	Peers map[int32]string
-	// ReplicaAddress is where peers dial this node's replica of the metadata log, host:port.
+	// ReplicaAddress is the host:port at which peers reach this node's metadata log replica.
 	ReplicaAddress string
 	// ClusterServerTLS and ClusterClientTLS secure the traffic between brokers; nil: plaintext.
 	ClusterServerTLS, ClusterClientTLS *tls.Config
@@ -64,10 +64,10 @@ type Config struct {
 	// Admin serves /metrics and /readyz, and may be nil. The caller runs it, because it outlives
 	// the broker.
 	Admin *admin.Server
-	// LeaveTimeout bounds how long a stop waits for leaderships to move away. Default 5 s.
+	// LeaveTimeout bounds how long shutdown waits for leadership transfers. Default 5 s.
 	LeaveTimeout time.Duration
 
-	Server      server.Config // its limits; the listeners are filled in
+	Server      server.Config // limits only; the broker fills in the listeners
 	Interbroker interbroker.Config
 	Replica     replica.Config
 	Controller  controller.Config
@@ -75,7 +75,7 @@ type Config struct {
 	Txn         txn.Config
 	API         api.Config
 
-	connectionCap int // client connections that the process may have open; set by New
+	connectionCap int // maximum number of open client connections; set by New
 }
 
 // Member describes the node to package membership.

@@ -15,11 +15,11 @@ import (
 const (
 	// pluginMetricsWait bounds the request to the plugin within one scrape.
 	pluginMetricsWait = time.Second
-	// maxPluginSeries bounds what one plugin can add to a scrape.
+	// maxPluginSeries limits the series that one plugin can add to a scrape.
 	maxPluginSeries = 2000
 )
 
-// consensusMetrics exports metrics of the consensus plugin's process, and the backend's own, as
+// consensusMetrics exports the consensus plugin's process metrics and the backend's metrics as
 // quorate_consensus_… with the backend as a label.
 type consensusMetrics struct{ client consensus.Client }
 
@@ -56,7 +56,7 @@ func (c consensusMetrics) Collect(out chan<- prometheus.Metric) {
 	defer cancel()
 	own, err := c.client.Metrics(ctx)
 	if err != nil {
-		return // it has no metrics, or is down, which plugin_up shows
+		return // the plugin has no metrics, or is down (see plugin_up)
 	}
 	summaries, others := summarize(own[:min(len(own), maxPluginSeries)])
 	for _, id := range slices.Sorted(maps.Keys(summaries)) {
@@ -67,8 +67,8 @@ func (c consensusMetrics) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// series sends metrics, leaving out those that would fail the whole scrape: invalid names,
-// duplicate series, one name with different labels.
+// series emits metrics, skipping any that would fail the whole scrape: invalid names, duplicate
+// series, and names reused with different labels.
 type series struct {
 	out     chan<- prometheus.Metric
 	backend string
@@ -107,7 +107,7 @@ func (s *series) send(name, kind string, labels map[string]string, build func(*p
 		names, prometheus.Labels{"backend": s.backend})
 	metric, err := build(desc, values)
 	if err != nil {
-		return // not a name or a label that Prometheus accepts
+		return // Prometheus rejects the name or a label
 	}
 	s.out <- metric
 }

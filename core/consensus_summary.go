@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// quantileLabel belongs to summaries: Prometheus' tools complain about it on a gauge.
+// quantileLabel is reserved for summaries: Prometheus tools complain about it on a gauge.
 const quantileLabel = "quantile"
 
 // summary is a plugin's metric with quantiles.
@@ -53,5 +53,5 @@ func summarize(all []consensus.Metric) (summaries map[string]*summary, others []
 	return summaries, rest
 }
 
-// key tells series apart; maps are printed in key order.
+// key uniquely identifies a series. Maps are printed in key order.
 func key(name string, labels map[string]string) string { return fmt.Sprintf("%q%q", name, labels) }

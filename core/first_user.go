@@ -19,7 +19,7 @@ import (
 type FirstUser struct{ Name, PasswordFile string }
 
 const (
-	firstUserWait  = 5 * time.Second // for one attempt
+	firstUserWait  = 5 * time.Second // per attempt
 	firstUserPause = time.Second     // between attempts
 )
 
@@ -30,7 +30,7 @@ type userFounder struct {
 	images    *metadata.Loader
 	decisions *controller.Client
 	log       *slog.Logger
-	problem   string // the last one logged
+	problem   string // the last error logged
 }
 
 // try makes one attempt and reports whether nothing is left to do. The image must have caught up.
@@ -87,9 +87,10 @@ func (f *userFounder) create(ctx context.Context) error {
 	return nil
 }
 
-// raiseLevel lets an empty cluster have users. The controller leaves the level to the operator
-// if a founder restarts before the last one arrives, but without a user no operator can log in.
-// A cluster with topics is left alone, because raising the level rules out a downgrade.
+// raiseLevel raises the feature level of an empty cluster so that it can have users. If a founding
+// node restarts before the last founder arrives, the controller leaves the level to the operator,
+// who cannot log in without a user. A cluster with topics is left alone, because raising the level
+// rules out a downgrade.
 func (f *userFounder) raiseLevel(ctx context.Context) error {
 	img := f.images.Current()
 	if img.FeatureLevel >= metadata.SecurityLevel {

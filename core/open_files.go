@@ -9,15 +9,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A process that runs out of file descriptors cannot create a segment or sync a directory.
-// That counts as a disk failure and stops the node, so the descriptors that clients can use up
-// are limited.
+// A process that runs out of file descriptors cannot create a segment or sync a directory. That
+// counts as a disk failure and stops the node, so the number of descriptors that clients can
+// consume is limited.
 
 // fileReserve is the maximum number of descriptors kept for connections between brokers, the
 // commit log and short-lived files.
 const fileReserve = 1024
 
-// fileLimit is how many files and connections the process may have open (ulimit -n).
+// fileLimit returns how many files and connections the process may have open (ulimit -n).
 func fileLimit() (int, error) {
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil {
@@ -26,8 +26,8 @@ func fileLimit() (int, error) {
 	return int(min(limit.Cur, math.MaxInt32)), nil
 }
 
-// within returns c with open partition files and client connections capped, so that a reserve
-// of limit remains. It warns about settings that ask for more.
+// within returns c with open partition files and client connections capped, so that part of limit
+// stays in reserve. It warns about settings that exceed the caps.
 func (c Config) within(limit int, log *slog.Logger) Config {
 	log = log.With("component", "broker", "ulimit", limit)
 	room := limit - min(limit/8, fileReserve)

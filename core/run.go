@@ -14,7 +14,7 @@ import (
 // clients and closes the logs. After an error the data is safe, but the broker must be
 // restarted.
 //
-// Call Listen first. ready, which may be nil, is called once clients are served.
+// Call Listen first. ready, which may be nil, is called once the broker is serving clients.
 func (b *Broker) Run(ctx context.Context, ready func()) error {
 	// The components outlive ctx, because the handover needs them.
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))

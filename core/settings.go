@@ -12,13 +12,14 @@ import (
 	"github.com/quorate/quorate/core/server"
 )
 
-// configure applies dynamic settings to the client server. Package replica looks up its own.
+// configure applies dynamic settings to the client-facing server. Package replica looks up its
+// settings itself.
 func (b *Broker) configure(_, img *metadata.Image) {
 	b.clients.SetLimits(b.connectionLimits(img.BrokerConfig(b.cfg.BrokerID, b.cfg.Static)))
 }
 
-// connectionLimits returns the limits from startup, overridden by those set at run time. max.connections cannot exceed
-// what the process may open.
+// connectionLimits returns the startup limits, overridden by any set at run time. max.connections
+// is capped by the process's open file limit.
 func (b *Broker) connectionLimits(k metadata.BrokerConfig) server.Limits {
 	l := b.cfg.Server.Limits
 	for name, limit := range map[string]*int{
@@ -40,7 +41,7 @@ func (c Config) described() metadata.Static {
 	maps.Copy(static, c.Static)
 	dir, err := filepath.Abs(c.DataDir)
 	if err != nil {
-		dir = c.DataDir // the working directory is gone; the node knows it by this name
+		dir = c.DataDir // the working directory is gone; report the path as configured
 	}
 	var bound, advertised []string
 	for _, l := range c.Listeners {

@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	// statusWait bounds the calls to the plugin for one status.
+	// statusWait bounds the plugin calls for one status request.
 	statusWait = 2 * time.Second
 	// changeWait bounds a change of membership or leadership.
 	changeWait = 30 * time.Second
-	// maxChangeBytes bounds the body of a change.
+	// maxChangeBytes bounds the body of a change request.
 	maxChangeBytes = 64 << 10
 )
 
@@ -26,7 +26,7 @@ const (
 type consensusAPI struct {
 	node    int32
 	client  consensus.Client
-	applied func() uint64 // the index of the metadata log that this node has applied
+	applied func() uint64 // this node's applied index in the metadata log
 	reserve func(context.Context, consensus.Member) error
 	log     *slog.Logger
 }
@@ -42,19 +42,19 @@ type MembersRequest struct {
 	Changes     []MemberChange `json:"changes"`
 }
 
-// MemberChange is one change of the membership.
+// MemberChange is a single membership change.
 type MemberChange struct {
 	Op string `json:"op"` // add, promote, demote, remove or set-address
 	Member
 }
 
-// ConsensusError is the body of every answer that is not 200.
+// ConsensusError is the body of every non-200 response.
 type ConsensusError struct {
 	Message string `json:"error"`
 	// Code is one of not-leader, stale-config, pending, unsupported, invalid,
 	// unavailable, uncertain, unauthenticated, forbidden or failed.
 	Code   string `json:"code"`
-	Leader uint64 `json:"leader,omitempty"` // with not-leader, if it is known
+	Leader uint64 `json:"leader,omitempty"` // set with not-leader, if known
 }
 
 func (c *consensusAPI) register(mux *http.ServeMux) {
@@ -127,8 +127,8 @@ func (c *consensusAPI) changeMembers(ctx context.Context, req MembersRequest) (a
 	return configuration(members), nil
 }
 
-// reserveNew reserves the ids of replicas that are added. A change that the backend will refuse
-// uses no id, and is left to the backend, whose error is clearer.
+// reserveNew reserves the ids of the replicas being added. If the backend is going to refuse the
+// change, no id is consumed and the backend reports the error, because its message is clearer.
 func (c *consensusAPI) reserveNew(ctx context.Context, configIndex uint64, changes []consensus.Change) error {
 	members, err := c.client.Members(ctx, consensus.Metadata)
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// ConsensusStatus is the response to GET /consensus: the metadata log as one node
-// sees it, and the plugin that keeps it there.
+// ConsensusStatus is the response to GET /consensus: one node's view of the metadata log, and the
+// state of its consensus plugin.
 type ConsensusStatus struct {
 	Node    int32  `json:"node"`
 	Backend string `json:"backend"`
@@ -18,7 +18,7 @@ type ConsensusStatus struct {
 	Replica ReplicaStatus  `json:"replica"`
 	Config  Configuration  `json:"configuration"`
 	Peers   []PeerProgress `json:"peers,omitempty"` // as the leader sees them
-	// Error says why Replica, Config and Peers are not known; empty if they are.
+	// Error explains why Replica, Config and Peers are unknown. It is empty otherwise.
 	Error string `json:"error,omitempty"`
 }
 
@@ -35,7 +35,7 @@ type PluginStatus struct {
 	CommitP50     float64   `json:"commit_p50_ms,omitempty"`
 	CommitP99     float64   `json:"commit_p99_ms,omitempty"`
 	FsyncP99      float64   `json:"fsync_p99_ms,omitempty"` // 0: not reported
-	HopP50        float64   `json:"hop_p50_ms,omitempty"`   // to the plugin and back, without consensus
+	HopP50        float64   `json:"hop_p50_ms,omitempty"`   // round trip to the plugin, excluding consensus
 	HopP99        float64   `json:"hop_p99_ms,omitempty"`
 	LoopAge       float64   `json:"loop_age_ms"` // time since its slowest loop last ran
 	SyncAge       float64   `json:"sync_age_ms"` // age of the sync in progress; 0 if there is none
@@ -131,7 +131,7 @@ func (c *consensusAPI) plugin(ctx context.Context, d consensus.Description) Plug
 	// Backends built with the SDK report their sync times here; others report them in their status.
 	metrics, err := c.client.Metrics(ctx)
 	if err != nil {
-		return p // a backend may have none, or may be down
+		return p // the backend may have no metrics, or be down
 	}
 	for _, m := range metrics {
 		if m.Name == "log_sync_seconds" && m.Labels["quantile"] == "0.99" {

@@ -4,12 +4,13 @@
 //	/livez        200 while the process can answer
 //	/readyz       200 if every check passes, else 503; one line for each check
 //	/consensus    the state of this node's metadata log and its plugin, as JSON; POST requests
-//	              below it move the leadership and change the members
+//	              below it transfer leadership and change the membership
 //	/debug/pprof  profiles
 //
 // It answers as soon as the node starts. Until the broker exists, /livez returns 200, and /readyz
 // returns 503 with the reason for the wait.
 //
 // With Config.Authenticate, everything but /livez and /readyz requires a user of the cluster.
-// Without that or TLS client certificates, the listener belongs on loopback or a private network.
+// Without authentication or TLS client certificates, the listener should be bound to loopback or a
+// private network.
 package admin

@@ -9,14 +9,13 @@ import (
 	"time"
 )
 
-// readiness answers /readyz. All checks run concurrently; one that does not return in time has
-// failed.
+// readiness answers /readyz. All checks run concurrently; a check that does not return in time fails.
 type readiness struct {
 	checks  []Check
 	timeout time.Duration
 }
 
-// ServeHTTP writes "[+] name ok" or "[-] name: why" for each check, in their order.
+// ServeHTTP writes "[+] name ok" or "[-] name: why" for each check, in order.
 func (r readiness) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	ctx, cancel := context.WithTimeout(req.Context(), r.timeout)
 	defer cancel()

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// consumer is the replica id of a fetch that does not come from a replica.
+// consumer is the replica id in a consumer's fetch request.
 const consumer = -1
 
 // maxFetchWait bounds a long poll, whatever the client asks for.
@@ -25,10 +25,9 @@ const maxFetchWait = 5 * time.Minute
 // isolation_level 1 it ends at the last stable offset, and lists the aborted transactions among the
 // records.
 //
-// Replicas fetch on the cluster listener only; a client that claims to be one
-// is refused.
+// Replicas fetch on the cluster listener only; a client that claims to be a replica is refused.
 //
-//	v7   sessions (KIP-227); id 0 in the answer is "none", as in Kafka
+//	v7   sessions (KIP-227); id 0 in the response means "none", as in Kafka
 //	v10  topics with compression.type zstd (KIP-110)
 //	v11  consumers read from a replica in their rack (KIP-392)
 //	v12  DivergingEpoch for replicas (KIP-595)
@@ -100,7 +99,7 @@ func (a *API) fetch(ctx context.Context, s *Session, req *protocol.FetchRequest,
 	return f.resp
 }
 
-// fetchRefused returns why the whole request is refused.
+// fetchRefused returns the error that rejects the whole request, or nil.
 func fetchRefused(kind Kind, req *protocol.FetchRequest) error {
 	isReplica := req.ReplicaID != consumer
 	if isReplica && kind != Cluster {
@@ -147,8 +146,7 @@ type fetching struct {
 
 type place struct{ topic, partition int }
 
-// plan resolves every topic and partition that is asked for. Those that cannot be resolved get their
-// error immediately.
+// plan resolves every requested topic and partition. Any that cannot be resolved fail immediately.
 func (f *fetching) plan() {
 	f.resp.Topics = make([]protocol.FetchedTopic, len(f.topics))
 	for ti := range f.topics {
@@ -186,10 +184,10 @@ func (f *fetching) topic(in *protocol.FetchTopic) (*metadata.Topic, error) {
 	return nil, protocol.Errorf(protocol.UnknownTopicOrPartition, "no topic %q", in.Name)
 }
 
-// firstZstdFetch is the first version whose clients know zstd (KIP-110).
+// firstZstdFetch is the first version whose clients support zstd (KIP-110).
 const firstZstdFetch = 10
 
-// readable refuses a topic that is stored in a codec which the client does not support.
+// readable refuses a topic compressed with a codec that the client does not support.
 func (f *fetching) readable(t *metadata.Topic) error {
 	if f.req.Version >= firstZstdFetch || f.reader != nil {
 		return nil
@@ -217,8 +215,9 @@ func (f *fetching) read(p *protocol.FetchPartition) replica.ReadRequest {
 	}
 }
 
-// minBytes is 0 if a partition has already failed, because errors are returned immediately, and if
-// a consumer asks for no partitions, as it does to close its session.
+// minBytes returns the number of bytes to wait for. It is 0 if a partition has already failed,
+// because errors are returned immediately. It is also 0 if a consumer requests no partitions, as it
+// does when closing its session.
 func (f *fetching) minBytes() int {
 	if f.failed || len(f.parts) == 0 && f.reader == nil {
 		return 0
@@ -236,13 +235,13 @@ func (f *fetching) answer(results []replica.FetchResult) {
 	f.resp.Brokers = f.hints.endpoints
 }
 
-// reauthorize withholds the results that the client lost access to during a long poll.
+// reauthorize withholds the results for topics that the client lost access to during a long poll.
 func (f *fetching) reauthorize(results []replica.FetchResult) {
 	if f.access.img = f.api.images.Current(); f.access.img == f.img || !f.access.policy.Enabled {
 		return
 	}
 	for i := range results {
-		t, _ := f.img.TopicByID(f.parts[i].TopicID) // plan found it there
+		t, _ := f.img.TopicByID(f.parts[i].TopicID) // plan found the topic in this image
 		if err := f.access.require(acl.Read, topicNamed(t.Name)); err != nil {
 			if results[i].Records != nil {
 				results[i].Records.Release()

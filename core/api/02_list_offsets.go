@@ -12,7 +12,7 @@ import (
 
 // listOffsets answers ListOffsets (key 2), v1 to v11.
 //
-//	timestamp -1  the end that the isolation level may read to
+//	timestamp -1  the latest offset visible at the isolation level
 //	          -2  the earliest offset
 //	          -3  the offset of the largest timestamp (v7, KIP-734)
 //	          -4  the earliest local offset (v8, KIP-405): the same as -2 here
@@ -20,8 +20,8 @@ import (
 //	          -6  the first offset to be copied there (v11, KIP-1023): there is none
 //	    0 and up  the first offset with a timestamp at or after it
 //
-// To find a timestamp a batch may have to be decompressed. A partition that is named twice is
-// refused, as Kafka does; otherwise a one-megabyte request could cause minutes of decompression.
+// Finding a timestamp may require decompressing a batch. As in Kafka, a partition that is listed
+// twice is refused; otherwise a one-megabyte request could cause minutes of decompression.
 func (a *API) listOffsets(ctx context.Context, _ *Session, req *kmsg.ListOffsetsRequest) (*kmsg.ListOffsetsResponse, error) {
 	img := a.images.Current()
 	resp := kmsg.NewPtrListOffsetsResponse()
@@ -60,7 +60,7 @@ func listOffsetsCode(code, version int16) int16 {
 	return code
 }
 
-// sinceVersion is the first version of ListOffsets that supports a given negative timestamp.
+// sinceVersion maps each negative timestamp to the first ListOffsets version that supports it.
 var sinceVersion = map[int64]int16{
 	replica.LatestTimestamp:                1,
 	replica.EarliestTimestamp:              1,
@@ -70,7 +70,7 @@ var sinceVersion = map[int64]int16{
 	replica.EarliestPendingUploadTimestamp: 11,
 }
 
-// partitionName is how a request names a partition.
+// partitionName identifies a partition in a request.
 type partitionName struct {
 	topic     string
 	partition int32

@@ -12,10 +12,10 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// groupCoordinator is the kind of key that names a consumer group.
+// groupCoordinator is the key type for consumer groups.
 const groupCoordinator = 0
 
-// transactionCoordinator is the kind of key that names a transactional producer.
+// transactionCoordinator is the key type for transactional producers.
 const transactionCoordinator = 1
 
 // findCoordinator answers FindCoordinator (key 10), v0 to v5.

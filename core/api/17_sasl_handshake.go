@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// saslHandshake answers SaslHandshake (key 17) on a listener without SASL, as Kafka does. On
-// the other listeners, package server answers it.
+// saslHandshake answers SaslHandshake (key 17) on a listener without SASL, as Kafka does. On SASL
+// listeners, package server answers it.
 func (a *API) saslHandshake(context.Context, *Session, *kmsg.SASLHandshakeRequest) (*kmsg.SASLHandshakeResponse, error) {
 	resp := kmsg.NewPtrSASLHandshakeResponse()
 	resp.ErrorCode = int16(protocol.IllegalSASLState)

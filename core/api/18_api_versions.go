@@ -11,10 +11,10 @@ import (
 
 // beginAPIVersions answers ApiVersions (key 18), v0 to v4, from the table.
 //
-// A version that is not known gets a v0 body with UNSUPPORTED_VERSION and the range of this API
-// alone, so that the client asks again (KIP-511). Given every range, franz-go would continue
-// without the feature levels and without naming its software. From v3 on the response includes the
-// feature levels that this broker supports and the cluster's current level (KIP-584).
+// An unknown version gets a v0 body with UNSUPPORTED_VERSION and the version range of this API
+// only, so that the client retries (KIP-511). If it received all ranges, franz-go would continue
+// without the feature levels and without reporting its software name. From v3 on the response
+// includes the feature levels that this broker supports and the cluster's current level (KIP-584).
 func beginAPIVersions(_ context.Context, a *API, s *Session, r *Request) Answer {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	resp.Version = r.Version
@@ -35,15 +35,16 @@ func beginAPIVersions(_ context.Context, a *API, s *Session, r *Request) Answer 
 	return func(context.Context) (protocol.Response, error) { return resp, nil }
 }
 
-// Kafka's feature level for transactions follows ours: see API.transactional.
+// Kafka's feature level for transactions is derived from Quorate's feature level: see
+// API.transactional.
 const (
 	transactionFeature       = "transaction.version"
 	latestTransactions int16 = 2
 )
 
-// addFeatures says which feature levels this broker supports, and which one the cluster has. There
-// is no metadata.version here: those levels describe Kafka's own records. Clients use
-// transaction.version to decide whether their epoch grows with each transaction (KIP-890).
+// addFeatures adds the feature levels that this broker supports and the cluster's current level. It
+// omits metadata.version, whose levels describe Kafka's internal records. Clients use
+// transaction.version to decide whether their epoch is bumped with each transaction (KIP-890).
 func (a *API) addFeatures(resp *kmsg.ApiVersionsResponse) {
 	supported := kmsg.NewApiVersionsResponseSupportedFeature()
 	supported.Name = metadata.FeatureName

@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// deletion is a deletion of records that the partition's followers may not have applied yet.
+// deletion is a record deletion that the partition's followers may not have applied yet.
 type deletion struct {
 	out    *kmsg.DeleteRecordsResponseTopicPartition
 	p      *replica.Partition

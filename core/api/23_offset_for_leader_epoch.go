@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// offsetForLeaderEpoch answers OffsetForLeaderEpoch (key 23, KIP-320), v2 to v4:
-// the end offset of the largest epoch that is not above the one asked for.
+// offsetForLeaderEpoch answers OffsetForLeaderEpoch (key 23, KIP-320), v2 to v4: the end offset of
+// the largest epoch at or below the requested epoch.
 func (a *API) offsetForLeaderEpoch(_ context.Context, _ *Session, req *kmsg.OffsetForLeaderEpochRequest) (*kmsg.OffsetForLeaderEpochResponse, error) {
 	img := a.images.Current()
 	resp := kmsg.NewPtrOffsetForLeaderEpochResponse()

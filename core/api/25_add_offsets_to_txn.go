@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// addOffsetsToTxn answers AddOffsetsToTxn (key 25), v0 to v4. The group may not have been looked up
-// yet.
+// addOffsetsToTxn answers AddOffsetsToTxn (key 25), v0 to v4. It creates the offsets topic if
+// necessary, because the group's coordinator may not have been looked up yet.
 func (a *API) addOffsetsToTxn(ctx context.Context, _ *Session, req *kmsg.AddOffsetsToTxnRequest) (*kmsg.AddOffsetsToTxnResponse, error) {
 	a.ensureInternal(ctx, group.OffsetsTopic)
 	partition := a.groups.PartitionFor(req.Group)

@@ -12,7 +12,7 @@ import (
 
 // txnOffsetCommit answers TxnOffsetCommit (key 28), v0 to v5.
 //
-//	v5  makes the offsets part of the transaction (KIP-890)
+//	v5  implicitly adds the offsets to the transaction (KIP-890)
 func (a *API) txnOffsetCommit(ctx context.Context, _ *Session, req *kmsg.TxnOffsetCommitRequest) (*kmsg.TxnOffsetCommitResponse, error) {
 	partition := a.groups.PartitionFor(req.Group)
 	if partition < 0 {
@@ -22,7 +22,7 @@ func (a *API) txnOffsetCommit(ctx context.Context, _ *Session, req *kmsg.TxnOffs
 		TransactionalID: req.TransactionalID, ProducerID: req.ProducerID, ProducerEpoch: req.ProducerEpoch,
 		Topic: group.OffsetsTopic, Partition: partition, Add: req.Version >= offsetsAdd,
 	})
-	// The group's coordinator is the right one, so avoid a code that makes the client look it up again.
+	// The client has the right group coordinator, so avoid a code that triggers another lookup.
 	if err := unverified(err, protocol.CoordinatorLoadInProgress, req.Version >= offsetsKnowsAborts); err != nil {
 		return group.RefuseTxnOffsetCommit(req, protocol.CodeOf(err)), nil
 	}

@@ -9,8 +9,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// errNoAuthorizer has Kafka's code and begins with its words, which tools such as MirrorMaker
-// recognize.
+// errNoAuthorizer has Kafka's error code and message prefix, which tools such as MirrorMaker recognize.
 var errNoAuthorizer = protocol.Errorf(protocol.SecurityDisabled, "No Authorizer is configured on the broker: set authorizer.enable on every node")
 
 // describeACLs answers DescribeAcls (key 29), v1 to v3.

@@ -32,7 +32,7 @@ func (a *API) describeConfigs(_ context.Context, _ *Session, req *kmsg.DescribeC
 	return resp, nil
 }
 
-// asked leaves out what the request did not ask for.
+// asked omits the details that the request did not ask for.
 func asked(c kmsg.DescribeConfigsResponseResourceConfig, req *kmsg.DescribeConfigsRequest) kmsg.DescribeConfigsResponseResourceConfig {
 	if !req.IncludeSynonyms {
 		c.ConfigSynonyms = nil
@@ -90,7 +90,7 @@ func topicConfigs(config metadata.TopicConfig) (all []kmsg.DescribeConfigsRespon
 	return all
 }
 
-// brokerConfigs lists every setting of this broker with the value in force.
+// brokerConfigs lists every setting of this broker with its effective value.
 func brokerConfigs(config metadata.BrokerConfig) (all []kmsg.DescribeConfigsResponseResourceConfig) {
 	for _, def := range settings.Brokers {
 		value, source := config.Value(def.Name)
@@ -99,7 +99,7 @@ func brokerConfigs(config metadata.BrokerConfig) (all []kmsg.DescribeConfigsResp
 	return all
 }
 
-// clusterConfigs lists what was set for all brokers at run time.
+// clusterConfigs lists the cluster-wide broker settings made at run time.
 func clusterConfigs(config metadata.BrokerConfig) (all []kmsg.DescribeConfigsResponseResourceConfig) {
 	for _, def := range settings.Brokers {
 		for _, s := range config.Synonyms(def.Name) {
@@ -111,7 +111,7 @@ func clusterConfigs(config metadata.BrokerConfig) (all []kmsg.DescribeConfigsRes
 	return all
 }
 
-// subscriptionConfigs lists every setting of a subscription to client metrics.
+// subscriptionConfigs lists every setting of a client metrics subscription.
 func subscriptionConfigs(set map[string]string) (all []kmsg.DescribeConfigsResponseResourceConfig) {
 	const sourceSubscription metadata.ConfigSource = 7 // DYNAMIC_CLIENT_METRICS_CONFIG
 	for _, def := range settings.ClientMetrics {

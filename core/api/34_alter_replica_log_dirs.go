@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// alterReplicaLogDirs answers AlterReplicaLogDirs (key 34), v1 and v2. This broker has
-// one directory: a replica is in it already, or not on this broker.
+// alterReplicaLogDirs answers AlterReplicaLogDirs (key 34), v1 and v2. This broker has a single log
+// directory, so a replica is either already in it or not on this broker.
 func (a *API) alterReplicaLogDirs(_ context.Context, _ *Session, req *kmsg.AlterReplicaLogDirsRequest) (*kmsg.AlterReplicaLogDirsResponse, error) {
 	img := a.images.Current()
 	return answerLogDirs(req, func(dir, topic string, partition int32) int16 {
@@ -38,7 +38,7 @@ func answerLogDirs(req *kmsg.AlterReplicaLogDirsRequest, codeOf func(dir, topic 
 	return resp
 }
 
-// moveTo returns why a replica cannot be in a directory; nil if it is there.
+// moveTo returns nil if the replica is already in dir, and otherwise why it cannot move there.
 func (a *API) moveTo(img *metadata.Image, dir, topic string, partition int32) error {
 	if only := a.replicas.LogDirPath(); filepath.Clean(dir) != only {
 		return protocol.Errorf(protocol.LogDirNotFound, "this broker has no log directory %s, only %s", dir, only)

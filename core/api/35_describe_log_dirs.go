@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// describeLogDirs answers DescribeLogDirs (key 35), v1 to v5: this broker's one directory, with the
-// named replicas in it, or all of them.
+// describeLogDirs answers DescribeLogDirs (key 35), v1 to v5: this broker's only log directory,
+// with either the requested replicas or all replicas.
 //
 //	v3  an error for the whole request
 //	v4  the size of the file system and its free space (KIP-827)

@@ -10,7 +10,8 @@ import (
 )
 
 // listPartitionReassignments answers ListPartitionReassignments (key 46), v0 (KIP-455), from this
-// broker's image. It lists the ongoing reassignments of the requested partitions, or of all.
+// broker's image. It lists the ongoing reassignments of the requested partitions, or of all
+// partitions.
 func (a *API) listPartitionReassignments(_ context.Context, _ *Session, req *kmsg.ListPartitionReassignmentsRequest) (*kmsg.ListPartitionReassignmentsResponse, error) {
 	img := a.images.Current()
 	resp := kmsg.NewPtrListPartitionReassignmentsResponse()
@@ -28,8 +29,8 @@ func (a *API) listPartitionReassignments(_ context.Context, _ *Session, req *kms
 	return resp, nil
 }
 
-// appendReassignments adds a topic if any of its partitions are being reassigned. A nil list asks
-// for all.
+// appendReassignments adds a topic if any of its partitions are being reassigned. A nil list
+// selects all partitions.
 func appendReassignments(to []kmsg.ListPartitionReassignmentsResponseTopic, t *metadata.Topic, asked []int32) []kmsg.ListPartitionReassignmentsResponseTopic {
 	out := kmsg.NewListPartitionReassignmentsResponseTopic()
 	out.Topic = t.Name

@@ -9,7 +9,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// ipEntity is Kafka's entity type for connection rates. None can be set here, so it matches nothing.
+// ipEntity is Kafka's entity type for connection rates. Such quotas cannot be set here, so it
+// matches nothing.
 const ipEntity = "ip"
 
 // describeClientQuotas answers DescribeClientQuotas (key 48, KIP-546), v0 and v1.

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// describeUserScramCredentials answers DescribeUserScramCredentials (key 50, KIP-554), v0, with
-// the mechanisms and iterations of the named users, or of all if none is named.
+// describeUserScramCredentials answers DescribeUserScramCredentials (key 50, KIP-554), v0, with the
+// mechanisms and iterations of the named users, or of all users if none is named.
 func (a *API) describeUserScramCredentials(_ context.Context, _ *Session, req *kmsg.DescribeUserSCRAMCredentialsRequest) (*kmsg.DescribeUserSCRAMCredentialsResponse, error) {
 	img := a.images.Current()
 	var users []string

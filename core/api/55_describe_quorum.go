@@ -17,13 +17,13 @@ import (
 // metadataTopic is what Kafka calls the metadata log; it has one partition.
 const metadataTopic = "__cluster_metadata"
 
-// describeQuorum answers DescribeQuorum (key 55), v0 to v2, as the leader of the
-// metadata log sees it. A term is a leader epoch; an offset is an index, so that
-// the end of a log is its last index plus one. A node and its directory name a
-// replica; a node that has lost its disk has two while it is being replaced.
+// describeQuorum answers DescribeQuorum (key 55), v0 to v2, as the leader of the metadata log sees
+// it. Terms are reported as leader epochs and indexes as offsets, so a log's end offset is its last
+// index plus one. A replica is identified by its node and directory; a node that has lost its disk
+// has two replicas during the replacement.
 //
 //	v1  when replicas were last heard from (KIP-836)
-//	v2  messages; where replicas listen (KIP-853): the plugins' peer addresses
+//	v2  error messages; replica endpoints (KIP-853), which are the plugins' peer addresses
 func (a *API) describeQuorum(ctx context.Context, s *Session, req *kmsg.DescribeQuorumRequest) (*kmsg.DescribeQuorumResponse, error) {
 	resp, err := byLeader(ctx, a, s, req, func(ctx context.Context) (*kmsg.DescribeQuorumResponse, error) {
 		return a.quorumHere(ctx, req)
@@ -82,7 +82,7 @@ func quorumPartition(s consensus.Status, members consensus.Membership, now time.
 	return out
 }
 
-// replicaState is a replica as the leader sees it. The leader's own state is always known.
+// replicaState returns the leader's view of a replica. The leader's own state is always known.
 func replicaState(m consensus.Member, s consensus.Status, now time.Time) kmsg.DescribeQuorumResponseTopicPartitionReplicaState {
 	out := kmsg.NewDescribeQuorumResponseTopicPartitionReplicaState()
 	out.ReplicaID, out.ReplicaDirectoryID, out.LogEndOffset = m.BrokerID, protocol.DirectoryID(m.ReplicaID), -1
@@ -107,10 +107,10 @@ func replicaState(m consensus.Member, s consensus.Status, now time.Time) kmsg.De
 	return out
 }
 
-// quorumListener is the name that the plugins' own listeners get in responses.
+// quorumListener is the name under which responses report the plugins' listeners.
 const quorumListener = "CONSENSUS"
 
-// quorumNodes returns the nodes and where the newest replica of each listens.
+// quorumNodes returns the nodes, each with the address of its newest replica.
 func quorumNodes(members consensus.Membership) []kmsg.DescribeQuorumResponseNode {
 	newest := map[int32]consensus.Member{}
 	for _, m := range members.Members {

@@ -10,7 +10,7 @@ import (
 )
 
 // describeProducers answers DescribeProducers (key 61), v0 (KIP-664): the producers of the
-// partitions that this broker leads, and which transactions are open there.
+// partitions that this broker leads, and their open transactions.
 func (a *API) describeProducers(_ context.Context, _ *Session, req *kmsg.DescribeProducersRequest) (*kmsg.DescribeProducersResponse, error) {
 	resp := kmsg.NewPtrDescribeProducersResponse()
 	for _, rt := range req.Topics {

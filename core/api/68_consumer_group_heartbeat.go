@@ -9,14 +9,14 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// Kafka's feature level for groups: from groupVersion on the coordinator can assign partitions.
+// Kafka's feature level for groups: starting with groupVersion, the coordinator can assign partitions.
 const (
 	groupFeature       = "group.version"
 	groupVersion int16 = 1
 )
 
-// addGroupVersion tells clients and tools whether the cluster serves consumer groups of KIP-848. That
-// follows our own feature level, so it cannot be set by itself.
+// addGroupVersion tells clients and tools whether the cluster serves KIP-848 consumer groups. The
+// version is derived from Quorate's feature level and cannot be set separately.
 func addGroupVersion(resp *kmsg.ApiVersionsResponse, img *metadata.Image) {
 	supported := kmsg.NewApiVersionsResponseSupportedFeature()
 	supported.Name, supported.MaxVersion = groupFeature, groupVersion

@@ -19,7 +19,7 @@ func (a *API) pushTelemetry(_ context.Context, s *Session, req *kmsg.PushTelemet
 		Codec:        record.Codec(req.CompressionType),
 		Payload:      req.Metrics,
 	}, a.maxTelemetryBytes())
-	if err != nil { // the response has no room for the reason
+	if err != nil { // the response has no field for the reason
 		a.log.Debug("client metrics refused", "client_id", s.ClientID, "error", err)
 	}
 	return &kmsg.PushTelemetryResponse{ErrorCode: int16(protocol.CodeOf(err))}, nil

@@ -17,7 +17,7 @@ var configResourceTypes = []kmsg.ConfigResourceType{
 }
 
 // listConfigResources answers ListConfigResources (key 74), v0 and v1: the resources that have a
-// configuration. Groups and loggers have none here, and v0 is about client metrics alone.
+// configuration. Groups and loggers have none here, and v0 covers only client metrics.
 func (a *API) listConfigResources(_ context.Context, _ *Session, req *kmsg.ListConfigResourcesRequest) (*kmsg.ListConfigResourcesResponse, error) {
 	resp := kmsg.NewPtrListConfigResourcesResponse()
 	if req.Version == 0 {

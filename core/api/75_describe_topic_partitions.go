@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// describeTopicPartitions answers DescribeTopicPartitions (key 75, KIP-966), v0: topics in the order
-// of their names, one page of partitions at a time. An empty list of topics means all.
+// describeTopicPartitions answers DescribeTopicPartitions (key 75, KIP-966), v0: topics sorted by
+// name, one page of partitions at a time. An empty list of topics means all topics.
 func (a *API) describeTopicPartitions(_ context.Context, s *Session, req *kmsg.DescribeTopicPartitionsRequest) (*kmsg.DescribeTopicPartitionsResponse, error) {
 	img := a.images.Current()
 	resp := kmsg.NewPtrDescribeTopicPartitionsResponse()
@@ -54,7 +54,8 @@ func (a *API) describeTopicPartitions(_ context.Context, s *Session, req *kmsg.D
 	return resp, nil
 }
 
-// pageSize is the number of partitions in one response. It is at least 1, so that paging ends.
+// pageSize returns the number of partitions in one response. It is at least 1, so that paging
+// terminates.
 func (a *API) pageSize(img *metadata.Image, req *kmsg.DescribeTopicPartitionsRequest) int {
 	limit := img.BrokerConfig(a.cfg.BrokerID, a.cfg.Static).Int64("max.request.partition.size.limit")
 	return max(1, min(int(req.ResponsePartitionLimit), int(limit)))
@@ -86,7 +87,7 @@ func describePartitions(img *metadata.Image, t *metadata.Topic, from, to int, li
 		part := kmsg.DescribeTopicPartitionsResponseTopicPartition{
 			Partition: int32(from + i), LeaderID: p.Leader, LeaderEpoch: p.LeaderEpoch,
 			Replicas: p.Replicas, ISR: p.ISR, OfflineReplicas: offline(img, p.Replicas),
-			EligibleLeaderReplicas: []int32{}, LastKnownELR: []int32{}, // Java's client fails on null
+			EligibleLeaderReplicas: []int32{}, LastKnownELR: []int32{}, // the Java client fails on null
 		}
 		if _, ok := endpointOf(img, p.Leader, listener); !ok {
 			part.LeaderID = metadata.NoLeader

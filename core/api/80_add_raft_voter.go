@@ -20,11 +20,12 @@ const catchUpPoll = 50 * time.Millisecond
 
 // addRaftVoter answers AddRaftVoter (key 80), v0 and v1 (KIP-853): the node's previous replicas are
 // removed, and the new one is added as a learner. It is promoted once it has every entry that was
-// committed when it joined. A node and its directory name the replica (see protocol.DirectoryID);
-// without a directory it has the node's id. A new replica's id must never have been used.
+// committed when it joined. The replica is identified by its node and directory (see
+// protocol.DirectoryID); without a directory, its id is the node's id. A new replica's id must
+// never have been used.
 //
-//	v1  with ack_when_committed=false the answer comes when it is a learner, and it
-//	    is not promoted: a replica that has not started yet uses this
+//	v1  with ack_when_committed=false the response is sent once the replica is a learner,
+//	    and it is not promoted; this is for replicas that have not started yet
 //
 // If repeated after a timeout, it resumes where it stopped.
 func (a *API) addRaftVoter(ctx context.Context, s *Session, req *kmsg.AddRaftVoterRequest) (*kmsg.AddRaftVoterResponse, error) {
@@ -40,7 +41,7 @@ func (a *API) addRaftVoter(ctx context.Context, s *Session, req *kmsg.AddRaftVot
 	return resp, nil
 }
 
-// wait is a client's timeout, or the broker's if it has none.
+// wait returns the client's timeout, or the broker's default if the client set none.
 func wait(millis int32, otherwise time.Duration) time.Duration {
 	if millis <= 0 {
 		return otherwise
@@ -91,8 +92,8 @@ func (a *API) addVoter(ctx context.Context, req *kmsg.AddRaftVoterRequest) (*kms
 	return done, err
 }
 
-// mayJoin refuses a second replica of a node that is alive, and reserves the new replica's id. A
-// refusal is passed on unchanged.
+// mayJoin refuses a second replica of a live node, and reserves the new replica's id. A refusal is
+// passed on unchanged.
 func (a *API) mayJoin(ctx context.Context, req *kmsg.AddRaftVoterRequest, m consensus.Member) (refused *kmsg.AddRaftVoterResponse, err error) {
 	if b, ok := a.images.Current().Broker(m.BrokerID); ok && !b.Fenced && b.Replica != m.ReplicaID {
 		return nil, protocol.Errorf(protocol.DuplicateBrokerRegistration, "node %d is alive with replica %d: stop it before it is replaced, or give the new node an id of its own", b.ID, b.Replica)
@@ -111,9 +112,9 @@ func (a *API) mayJoin(ctx context.Context, req *kmsg.AddRaftVoterRequest, m cons
 	return nil, nil
 }
 
-// removeFormer removes the replicas that a node had before, on disks that are gone, as joining
-// Kafka controllers do (KIP-1186). They count towards the quorum but do not answer, so the cluster
-// is no worse off without them; and a backend may refuse two members at one address.
+// removeFormer removes a node's previous replicas, whose disks are gone, as joining Kafka
+// controllers do (KIP-1186). They count towards the quorum but do not respond, so the cluster is no
+// worse off without them. A backend may also refuse two members at one address.
 func (a *API) removeFormer(ctx context.Context, members consensus.Membership, node int32) (consensus.Membership, error) {
 	for _, m := range members.Members {
 		if m.BrokerID != node {

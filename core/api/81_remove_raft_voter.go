@@ -9,9 +9,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// removeRaftVoter answers RemoveRaftVoter (key 81), v0 (KIP-853). The id of a
-// replica that was removed is never used again. A learner is removed if it is named
-// by its directory.
+// removeRaftVoter answers RemoveRaftVoter (key 81), v0 (KIP-853). A removed replica's id is never
+// reused. A learner can be removed only by specifying its directory.
 func (a *API) removeRaftVoter(ctx context.Context, s *Session, req *kmsg.RemoveRaftVoterRequest) (*kmsg.RemoveRaftVoterResponse, error) {
 	resp, err := byLeader(ctx, a, s, req, func(ctx context.Context) (*kmsg.RemoveRaftVoterResponse, error) {
 		return kmsg.NewPtrRemoveRaftVoterResponse(), a.removeVoter(ctx, req)
@@ -40,8 +39,9 @@ func (a *API) removeVoter(ctx context.Context, req *kmsg.RemoveRaftVoterRequest)
 	return err
 }
 
-// voterToRemove finds the member that a request names: a replica by its directory, learner or
-// not; or else the voter with the node's id, or the node's only one.
+// voterToRemove finds the member that a request refers to. A directory identifies a replica,
+// whether voter or learner. Without a directory, it selects the voter whose replica id is the
+// node's id, or else the node's only voter.
 func voterToRemove(members consensus.Membership, req *kmsg.RemoveRaftVoterRequest) (consensus.Member, bool) {
 	if replica, ok := protocol.ReplicaOfDirectory(req.VoterDirectoryID); ok {
 		m, found := memberOf(members, replica)

@@ -18,7 +18,7 @@ const notComputed = math.MinInt32
 // unrestricted is the policy for brokers, which the cluster listener has authenticated.
 var unrestricted acl.Policy
 
-// access decides what one client may do according to one image.
+// access decides what one client may do, based on one metadata image.
 type access struct {
 	api    *API
 	img    *metadata.Image
@@ -77,7 +77,8 @@ func (c access) findTopic(name string) (*metadata.Topic, protocol.ErrorCode) {
 	return nil, protocol.UnknownTopicOrPartition
 }
 
-// deniesCreating is like denies, but for a new topic, which Create on the cluster also allows.
+// deniesCreating is like denies, but for a new topic, which the Create permission on the cluster
+// also allows.
 func (c access) deniesCreating(topic string) bool {
 	return !c.may(acl.Create, acl.TheCluster) && c.denies(acl.Create, topicNamed(topic))
 }
@@ -112,7 +113,8 @@ var denialCodes = map[acl.ResourceType]protocol.ErrorCode{
 	acl.TransactionalID: protocol.TransactionalIDAuthorizationFailed,
 }
 
-// denial never names the resource, because the client may know only its id.
+// denial returns an authorization error. It never names the resource, because the client may know
+// only the resource's id.
 func denial(o acl.Operation, t acl.ResourceType) error {
 	return protocol.Errorf(denialCodes[t], "not authorized: this needs the %s permission on the %s", o, t)
 }

@@ -14,8 +14,8 @@ const (
 	settingAnswer   = 300
 )
 
-// answerBytes estimates the memory of a response that may be far larger than its request; 0 for
-// all others.
+// answerBytes estimates the memory of a response that may be far larger than its request. It
+// returns 0 for all other responses.
 func (a *API) answerBytes(req kmsg.Request) (bytes int) {
 	img := a.images.Current()
 	count := func(t *metadata.Topic) { bytes += topicAnswer + partitionAnswer*len(t.Partitions) }

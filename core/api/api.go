@@ -20,7 +20,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// Config is what the APIs need to know about their broker.
+// Config holds the broker settings that the APIs need.
 type Config struct {
 	BrokerID int32
 	// Static holds the values from the broker's config file.
@@ -67,15 +67,15 @@ type Images interface {
 type Controller interface {
 	// Do returns once the decision is committed and visible in this broker's image.
 	Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
-	// HandleForwarded answers what another broker forwards to this one (KIP-590).
+	// HandleForwarded answers a request forwarded by another broker (KIP-590).
 	HandleForwarded(ctx context.Context, req *kmsg.EnvelopeRequest) *kmsg.EnvelopeResponse
-	// HandleDirect answers the requests that brokers send to the controller as they are.
+	// HandleDirect answers the requests that brokers send to the controller without an envelope.
 	HandleDirect(ctx context.Context, req kmsg.Request) kmsg.Response
 	// Leader returns the active controller's broker id.
 	Leader() (id int32, ok bool)
 }
 
-// API answers every request of the table. It is safe for concurrent use.
+// API answers every request in the API table. It is safe for concurrent use.
 type API struct {
 	cfg        Config
 	images     Images
@@ -93,8 +93,8 @@ type API struct {
 	sessions *fetchSessions
 	limiter  *quota.Limiter
 	denials  denialLog
-	// creating holds the topics whose automatic creation is under way, so that a
-	// herd of Metadata requests makes one proposal.
+	// creating holds the topics whose automatic creation is under way, so that a herd of Metadata
+	// requests results in a single proposal.
 	creating sync.Map
 }
 
@@ -148,8 +148,7 @@ func (a *API) Versions(kind Kind, key int16) (minVersion, maxVersion int16, ok b
 	return e.minVersion, e.maxVersion, true
 }
 
-// Begin starts a request. Requests of one connection are begun one after the
-// other, in order.
+// Begin starts a request. Requests on a connection are started one at a time, in order.
 func (a *API) Begin(ctx context.Context, s *Session, r *Request) Answer {
 	e := a.byKey[r.Key]
 	if e == nil || !e.on(s.Kind) {

@@ -82,7 +82,8 @@ const configsNote = "on group for a group's settings, on cluster for all others"
 
 var public = check{needs: "nothing", guard: unguarded}
 
-// inHandler is for APIs that stream, page or create as they go, so that the handler has to check.
+// inHandler marks APIs whose handler must authorize the request itself, because it streams, pages
+// or creates resources as it goes.
 func inHandler(needs, note string) check { return check{needs, note, unguarded} }
 
 func onCluster(o acl.Operation) check {

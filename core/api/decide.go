@@ -10,9 +10,9 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// decide has the active controller answer req, here or elsewhere, within the
-// client's timeout. The response is visible in this broker's image when it
-// returns, so that a Metadata request right after it agrees with it.
+// decide passes req to the active controller, local or remote, and waits up to the client's
+// timeout. When decide returns, the change is visible in this broker's image, so a subsequent
+// Metadata request reflects it.
 func decide[Resp kmsg.Response](ctx context.Context, a *API, timeoutMillis int32, req kmsg.Request) (resp Resp, err error) {
 	timeout := time.Duration(timeoutMillis) * time.Millisecond
 	if timeoutMillis <= 0 {
@@ -31,8 +31,8 @@ func decide[Resp kmsg.Response](ctx context.Context, a *API, timeoutMillis int32
 	return resp, nil
 }
 
-// undecided tells a client what it may conclude from a decision that was not
-// reached: time ran out, and the change may or may not happen yet.
+// undecided rewords a timeout to tell the client that the outcome is unknown: the change may still
+// be applied.
 func undecided(err error) error {
 	if protocol.CodeOf(err) == protocol.RequestTimedOut {
 		return protocol.Errorf(protocol.RequestTimedOut, "not decided in time; the change may still be applied: %v", err)

@@ -32,14 +32,14 @@ func (a *API) guarded(s *Session, req kmsg.Request, handler func() (kmsg.Respons
 
 func unguarded(_ access, _ kmsg.Request, next func() kmsg.Response) kmsg.Response { return next() }
 
-// around builds a guard from a function for one type of request.
+// around builds a guard from a function for one request type.
 func around[Req kmsg.Request, Resp kmsg.Response](f func(access, Req, func() Resp) Resp) guard {
 	return func(c access, req kmsg.Request, next func() kmsg.Response) kmsg.Response {
 		return f(c, req.(Req), func() Resp { return next().(Resp) }) //nolint:errcheck // the key determines both types
 	}
 }
 
-// whole makes a guard that refuses the entire request if require fails.
+// whole returns a guard that refuses the entire request if require fails.
 func whole[Req kmsg.Request](require func(access, Req) error) guard {
 	return around(func(c access, req Req, next func() kmsg.Response) kmsg.Response {
 		if err := require(c, req); err != nil {
@@ -68,7 +68,7 @@ func refuse(req kmsg.Request, code int16, message *string) kmsg.Response {
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
 		return refuseAlterScram(req, code, message)
 	}
-	// The others have a top-level error, for which kmsg offers no interface.
+	// All other responses have a top-level error, for which kmsg offers no interface.
 	resp := req.ResponseKind()
 	fields := reflect.ValueOf(resp).Elem()
 	fields.FieldByName("ErrorCode").SetInt(int64(code))
@@ -78,8 +78,8 @@ func refuse(req kmsg.Request, code int16, message *string) kmsg.Response {
 	return resp
 }
 
-// without removes the refused items from a request's list and has next answer the rest, if any
-// are left. The caller adds the refused items to the response.
+// without removes the refused items from a request's list and calls next for the remaining items,
+// if any. The caller adds the refused items to the response.
 func without[T, Resp any](items *[]T, next func() *Resp, isRefused func(T) bool) (resp *Resp, refused []T) {
 	kept := (*items)[:0]
 	for _, item := range *items {

@@ -32,8 +32,8 @@ func (c access) listGroups(req *kmsg.ListGroupsRequest, next func() *kmsg.ListGr
 	return resp
 }
 
-// consumerGroupHeartbeat checks the topics that are named. The coordinator checks those that a
-// regular expression matches.
+// consumerGroupHeartbeat checks the topics subscribed to by name. The coordinator checks topics
+// matched by a regular expression.
 func (c access) consumerGroupHeartbeat(req *kmsg.ConsumerGroupHeartbeatRequest) error {
 	if err := c.require(acl.Read, groupNamed(req.Group)); err != nil {
 		return err

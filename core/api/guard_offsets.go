@@ -50,13 +50,14 @@ func (c access) offsetDelete(req *kmsg.OffsetDeleteRequest, next func() *kmsg.Of
 // firstBatchedOffsetFetch is the first version of OffsetFetch with a list of groups.
 const firstBatchedOffsetFetch = 8
 
-// offsetFetch refuses the hidden topics that a request names, and omits them if it asks for all.
+// offsetFetch refuses hidden topics that are requested by name, and omits them from a request for
+// all topics.
 func (c access) offsetFetch(req *kmsg.OffsetFetchRequest, next func() *kmsg.OffsetFetchResponse) *kmsg.OffsetFetchResponse {
 	if req.Version < firstBatchedOffsetFetch {
 		return c.singleGroupOffsetFetch(req, next)
 	}
 	resp, denied := without(&req.Groups, next, func(g kmsg.OffsetFetchRequestGroup) bool { return c.denies(acl.Describe, groupNamed(g.Group)) })
-	for i := range resp.Groups { // in the order of the request
+	for i := range resp.Groups { // in request order
 		g := &resp.Groups[i]
 		g.Topics = slices.DeleteFunc(g.Topics, func(t kmsg.OffsetFetchResponseGroupTopic) bool { return c.hides(t.Topic) })
 		for _, t := range req.Groups[i].Topics {

@@ -14,11 +14,11 @@ import (
 type InternalTopic struct {
 	Partitions        int32
 	ReplicationFactor int16
-	MinISR            int // 0: the same as for other topics
+	MinISR            int // 0: the default for ordinary topics
 	SegmentBytes      int
 }
 
-// isInternal reports whether a topic is the broker's own.
+// isInternal reports whether topic is an internal topic.
 func isInternal(topic string) bool { return topic == group.OffsetsTopic || topic == txn.StateTopic }
 
 // newTopic describes an automatically created topic: the broker's defaults, or the required

@@ -8,17 +8,17 @@ import (
 )
 
 // leaderHints collects partition leaders for responses that send a client to another broker
-// (KIP-951). Every leader that is named gets its endpoint; a leader whose endpoint is not known is
-// not named.
+// (KIP-951). A hint always includes the leader's endpoint; a leader whose endpoint is unknown is
+// omitted.
 type leaderHints struct {
-	img      *metadata.Image // may be replaced by a later one
+	img      *metadata.Image // may be replaced by a newer image
 	listener string          // selects endpoints that the client can reach
-	// endpoints belong to the named leaders. Each is saved when its leader is named, because a later
-	// image may lack it.
+	// endpoints holds the hinted leaders' endpoints. Each is saved when the hint is made, because a
+	// newer image may lack it.
 	endpoints []protocol.Endpoint
 }
 
-// leader returns the leader and epoch to name for a partition, or -1 and -1.
+// leader returns the leader and epoch to report for a partition, or -1 and -1.
 func (h *leaderHints) leader(topic string, partition int32) (id, epoch int32) {
 	id, epoch, ok := h.img.LeaderFor(topic, partition)
 	if !ok || id < 0 {
@@ -34,8 +34,8 @@ func (h *leaderHints) leader(topic string, partition int32) (id, epoch int32) {
 	return id, epoch
 }
 
-// endpointOf returns how a client that connected to listener reaches a broker: through the broker's
-// listener of the same name. Brokers that are fenced have no endpoint.
+// endpointOf returns the address of the broker listener with the same name as the client's listener.
+// Fenced brokers have no endpoint.
 func endpointOf(img *metadata.Image, id int32, listener string) (protocol.Endpoint, bool) {
 	b, ok := img.Broker(id)
 	if !ok || b.Fenced {
@@ -60,8 +60,8 @@ func rackOf(b *metadata.Broker) *string {
 	return &b.Rack
 }
 
-// notHere turns "this broker has no such partition" into what the client has to
-// know: that it is led elsewhere, or that there is none.
+// notHere turns "this broker has no such partition" into the error that the client needs: either
+// another broker leads the partition, or it does not exist.
 func (a *API) notHere(t *metadata.Topic, partition int32, err error) error {
 	if partition < 0 || int(partition) >= len(t.Partitions) {
 		return protocol.Errorf(protocol.UnknownTopicOrPartition, "topic %q has %d partitions, no partition %d", t.Name, len(t.Partitions), partition)

@@ -7,8 +7,8 @@ import (
 
 // nearby returns the brokers in a consumer's rack that it may read from (KIP-392).
 //
-// A follower serves its own rack whatever replica.selector.class says: the leader's setting may
-// differ, and the two would send the consumer back and forth.
+// A follower serves its own rack regardless of replica.selector.class: the leader's setting may
+// differ, and the two brokers would redirect the consumer back and forth.
 func (a *API) nearby(img *metadata.Image, rack, listener string) (ids []int32) {
 	if rack == "" || img.FeatureLevel < metadata.FollowerReadsLevel {
 		return nil

@@ -11,14 +11,15 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// maxFaultText bounds the bytes of error messages in one response; further errors have only their
-// codes. It is below the maximum length of a string on the wire.
+// maxFaultText bounds the bytes of error messages in one response; further errors carry only a
+// code. It is below the maximum length of a string on the wire.
 const maxFaultText = 16 << 10
 
 // produceResults builds the response to a produce request while the request arrives.
 //
-// A partition takes far more memory here than it needs on the wire, so the memory is reserved from
-// the server's budget first, and before the append: an appended partition always has a result.
+// A partition takes far more memory here than it needs on the wire, so that memory is reserved from
+// the server's budget. Reserving it before the append ensures that every appended partition has a
+// result.
 type produceResults struct {
 	req   *protocol.ProduceRequest
 	log   *slog.Logger
@@ -26,7 +27,7 @@ type produceResults struct {
 	resp  protocol.ProduceResponse
 	waits protocol.Pieces[produceWait]
 
-	to   produceTopic            // the topic that is being read
+	to   produceTopic            // the topic being read
 	out  *protocol.ProducedTopic // its part of resp
 	text int                     // bytes of messages in resp
 
@@ -34,7 +35,7 @@ type produceResults struct {
 	firstFailure error // only with acks=0, which has no response
 }
 
-// produceWait is a partition that was appended to and is not acknowledged yet.
+// produceWait is a partition whose append is awaiting acknowledgement.
 type produceWait struct {
 	p     *replica.Partition
 	topic *protocol.ProducedTopic
@@ -80,7 +81,7 @@ func (r *produceResults) collect(find func(name string) produceTopic, appendTo a
 	}
 }
 
-// reserve makes room for a partition's result, and waits for the memory if it has to.
+// reserve makes room for a partition's result, waiting for memory if necessary.
 func (r *produceResults) reserve(in *protocol.ProducePartition) error {
 	if r.req.Acks == 0 {
 		return nil
@@ -150,7 +151,7 @@ func (r *produceResults) addFailure(partition int32, cause error) error {
 	return nil
 }
 
-// failure returns a partition's result for an error, with its leader if the client needs that.
+// failure returns a partition's result for an error, with its leader if the client needs a hint.
 func (r *produceResults) failure(topic string, partition int32, err error) protocol.ProducedPartition {
 	out, code := protocol.NewProducedPartition(partition), protocol.CodeOf(err)
 	out.ErrorCode, out.Fault = int16(code), r.fault(err)

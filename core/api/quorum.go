@@ -10,19 +10,19 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// Quorum represents the replicas of the metadata log, whatever backend keeps it.
+// Quorum represents the replicas of the metadata log, independent of the backend.
 type Quorum interface {
-	// Leads reports whether this broker's replica leads.
+	// Leads reports whether this broker's replica is the leader.
 	Leads() bool
-	// AskLeader sends req to the broker whose replica leads.
+	// AskLeader sends req to the broker whose replica is the leader.
 	AskLeader(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 	Status(ctx context.Context) (consensus.Status, error)
 	Members(ctx context.Context) (consensus.Membership, error)
 	ChangeMembers(ctx context.Context, expectConfigIndex uint64, changes []consensus.Change) (consensus.Membership, error)
 }
 
-// byLeader has the broker that leads the metadata log answer req: locally with f, or remotely. A
-// request from another broker is not passed on again.
+// byLeader answers req on the leader of the metadata log, either locally with f or by forwarding
+// it. A request from another broker is never forwarded again.
 func byLeader[Resp kmsg.Response](ctx context.Context, a *API, s *Session, req kmsg.Request, f func(context.Context) (Resp, error)) (resp Resp, err error) {
 	ctx, cancel := context.WithTimeout(ctx, a.cfg.RequestTimeout)
 	defer cancel()
@@ -43,7 +43,7 @@ func byLeader[Resp kmsg.Response](ctx context.Context, a *API, s *Session, req k
 	return resp, nil
 }
 
-// quorumErrors maps the contract's errors to Kafka's.
+// quorumErrors maps the consensus contract's errors to Kafka's.
 var quorumErrors = []struct {
 	err  error
 	code protocol.ErrorCode
@@ -59,7 +59,7 @@ var quorumErrors = []struct {
 	{consensus.ErrInvalidArgument, protocol.InvalidRequest},
 }
 
-// quorumError returns err as clients may see it.
+// quorumError converts err to an error for clients.
 func quorumError(err error) error {
 	for _, e := range quorumErrors {
 		if errors.Is(err, e.err) {

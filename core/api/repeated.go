@@ -6,9 +6,9 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// dropRepeated removes duplicate names from a request. A name of a few bytes may have a response of
-// a megabyte: a request that repeats it often enough would take all memory. Kafka drops repeated
-// topics of Metadata, too.
+// dropRepeated removes duplicate names from a request. A name of a few bytes can produce a megabyte
+// of response, so a request that repeats it often enough would exhaust memory. Kafka also drops
+// duplicate topics from Metadata requests.
 //
 // Duplicates are harmless if the response for a name is about as large as the name.
 func dropRepeated(req kmsg.Request) {
@@ -57,7 +57,7 @@ func dropRepeated(req kmsg.Request) {
 	}
 }
 
-// distinct keeps the first element of each key, in place.
+// distinct keeps the first element for each key, in place.
 func distinct[T any, K comparable](list []T, key func(*T) K) []T {
 	if len(list) < 2 {
 		return list

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// errNoTransactions refuses transactional producers. Its code is the one that every client treats
-// as permanent: librdkafka repeats the request after any other.
+// errNoTransactions refuses transactional producers. It uses the only code that every client treats
+// as permanent: librdkafka retries after any other.
 var errNoTransactions = &protocol.Error{
 	Code:    protocol.TransactionalIDAuthorizationFailed,
 	Message: "transactions need a higher feature level: upgrade every node, then run 'quorate cluster upgrade'",
@@ -25,8 +25,8 @@ func (a *API) transactional() *protocol.Error {
 	return nil
 }
 
-// The first versions in which a request makes its partition part of the transaction (KIP-890), and
-// knows TRANSACTION_ABORTABLE.
+// The first versions in which a request implicitly adds its partition to the transaction (KIP-890),
+// and the first that support TRANSACTION_ABORTABLE.
 const (
 	produceAdds        = 12
 	produceKnowsAborts = 11
@@ -53,8 +53,8 @@ func (pr *production) guard(ctx context.Context, p *replica.Partition, topic str
 	return &g, err
 }
 
-// verify asks the coordinator of the request's transaction about a partition. If it does not answer
-// for one, it is not asked for the others: each would wait as long.
+// verify asks the transaction coordinator about a partition. If the coordinator does not respond,
+// the request's remaining partitions fail without asking, because each would wait just as long.
 func (pr *production) verify(ctx context.Context, m txn.Member) (replica.TransactionGuard, error) {
 	if pr.unverified != nil {
 		return replica.TransactionGuard{}, pr.unverified
@@ -71,7 +71,7 @@ func (pr *production) verify(ctx context.Context, m txn.Member) (replica.Transac
 }
 
 // unverified returns the error for a client whose transaction could not be verified. retry is the
-// code that makes that client repeat the request.
+// code that makes the client retry the request.
 func unverified(err error, retry protocol.ErrorCode, knowsAborts bool) error {
 	code := protocol.CodeOf(err)
 	switch code {

@@ -16,14 +16,14 @@ const (
 // Delays for connections from an address that violated the protocol.
 const (
 	penaltyFirst = 50 * time.Millisecond
-	penaltyNew   = 2 * time.Second  // maximum for a new connection, which may be another client's
+	penaltyNew   = 2 * time.Second  // maximum for a new connection, which may come from another client
 	penaltyMax   = 30 * time.Second // maximum for the connection that sent the malformed request
 )
 
 // addresses tracks recent connections and protocol violations for each client address.
 type addresses struct {
 	mu    sync.Mutex
-	rate  float64 // connections a second that one address may make; 0: no limit
+	rate  float64 // connections per second allowed from one address; 0: no limit
 	known map[netip.Addr]*address
 }
 
@@ -38,14 +38,14 @@ func newAddresses(rate int) *addresses {
 	return &addresses{rate: float64(rate), known: make(map[netip.Addr]*address)}
 }
 
-// setRate changes how many connections a second one address may make.
+// setRate sets the number of connections per second allowed from one address.
 func (a *addresses) setRate(rate int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.rate = float64(rate)
 }
 
-// connect counts a connection; ok is false if the address makes too many.
+// connect counts a connection; ok is false if the address exceeds its rate.
 func (a *addresses) connect(ip netip.Addr, now time.Time) (ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -77,7 +77,7 @@ func (a *addresses) penalty(ip netip.Addr, now time.Time, most time.Duration) ti
 	return half + rand.N(half)
 }
 
-// violated counts a request, or other input, that a correct client never sends.
+// violated records a protocol violation by an address.
 func (a *addresses) violated(ip netip.Addr, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -119,7 +119,7 @@ func (a *addresses) of(ip netip.Addr, now time.Time) *address {
 // bucket is a token bucket whose burst is one second's worth of events.
 type bucket struct {
 	left float64
-	at   time.Time // when left was counted; zero: never
+	at   time.Time // when left was last updated; zero: never
 }
 
 // until returns the time until a token is available.

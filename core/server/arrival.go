@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// slowestRate is how fast a peer must send or receive a large message, in bytes per second, beyond
-// the base timeout.
+// slowestRate is the minimum rate, in bytes per second, at which a peer must send or receive a
+// large message. The time that it allows is added to the base timeout.
 const slowestRate = 256 << 10
 
-// recordsStep and stepTime are how fast records must arrive once memory is held for them:
-// recordsStep bytes within each stepTime.
+// recordsStep and stepTime set the minimum rate at which records must arrive once memory is
+// reserved for them: recordsStep bytes within each stepTime.
 const (
 	recordsStep = 64 << 10
 	stepTime    = 2 * time.Second
@@ -33,9 +33,9 @@ func allowance(base time.Duration, size int) time.Duration {
 	return base + time.Duration(size)*time.Second/slowestRate
 }
 
-// reserveArriving reserves memory for a large request of which about size bytes are still to come.
-// It may reserve the whole request budget, so it must have started arriving first, and must then
-// arrive without pausing.
+// reserveArriving reserves memory for a large request with about size bytes still unread. The
+// request may take the whole request budget, so it must start arriving before the reservation and
+// must not stall afterwards.
 func (c *conn) reserveArriving(ctx context.Context, x *exchange, weight int64, size int) error {
 	if _, err := c.in.Peek(min(size, c.in.Size())); err != nil {
 		return err
@@ -46,8 +46,8 @@ func (c *conn) reserveArriving(ctx context.Context, x *exchange, weight int64, s
 	return c.setReadDeadline(ctx, time.Now().Add(allowance(min(stepTime, c.server.cfg.ReadTimeout), size)))
 }
 
-// steady returns the reader for the rest of a request of size bytes. A huge one has taken memory
-// that other huge ones wait for, so it must arrive without pausing, like records.
+// steady returns the reader for the rest of a request of size bytes. A huge request holds memory
+// that other huge requests are waiting for, so, like records, it must arrive without stalling.
 func (c *conn) steady(ctx context.Context, size int) io.Reader {
 	if size <= hugeRequest {
 		return c.in
@@ -55,7 +55,7 @@ func (c *conn) steady(ctx context.Context, size int) io.Reader {
 	return &steadyReader{ctx, c, time.Now().Add(allowance(stepTime, size))}
 }
 
-// steadyReader requires recordsStep bytes within each stepTime, and everything by a deadline.
+// steadyReader requires recordsStep bytes within each stepTime, and the whole request by a deadline.
 type steadyReader struct {
 	ctx  context.Context // scoped to the call that reads the request
 	conn *conn
@@ -74,7 +74,7 @@ func (r *steadyReader) Read(p []byte) (int, error) {
 	return io.ReadFull(r.conn.in, p[:min(len(p), recordsStep)])
 }
 
-// arriving is the memory of a Produce request of size bytes that is being read.
+// arriving manages the memory of a Produce request of size bytes while it is being read.
 type arriving struct {
 	ctx      context.Context // scoped to the call that reads the request
 	conn     *conn
@@ -84,8 +84,9 @@ type arriving struct {
 
 // Records reads the records of one partition.
 //
-// It takes memory once as much has arrived as the connection's own buffer holds: a peer must send
-// something to hold something, and continue sending to keep it.
+// It reserves memory only once enough data has arrived to fill the connection's input buffer (or
+// all n bytes, if fewer). A peer must therefore send data to obtain memory, and keep sending to
+// retain it.
 func (a *arriving) Records(n int) ([]byte, error) {
 	c := a.conn
 	a.reserved.releaseRecords() // the previous partition is done
@@ -107,15 +108,16 @@ func (a *arriving) Records(n int) ([]byte, error) {
 	return p, c.allow(a.ctx, a.size)
 }
 
-// Expect says how much Keep will be asked for.
+// Expect announces how many bytes later calls to Keep will request.
 func (a *arriving) Expect(n int) error {
 	return a.reserved.expectKept(int64(n))
 }
 
-// Resume restarts the deadline for the rest of the request, because the disk used part of its time.
+// Resume restarts the deadline for the rest of the request, because part of its time was spent
+// waiting for the disk.
 func (a *arriving) Resume() error { return a.conn.allow(a.ctx, a.size) }
 
-// Keep takes memory until the request is answered.
+// Keep reserves memory until the request is answered.
 func (a *arriving) Keep(n int) error {
 	if waited, err := a.reserved.keep(a.ctx, int64(n)); !waited || err != nil {
 		return err

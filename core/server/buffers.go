@@ -6,11 +6,11 @@ import (
 	"sync"
 )
 
-// Buffers come in classes of powers of two, so that a returned buffer fits the next request
-// of a similar size.
+// Buffers come in power-of-two size classes, so that a returned buffer fits the next request of a
+// similar size.
 const (
 	minBufferBits = 12 // 4 KiB
-	maxBufferBits = 24 // 16 MiB; larger ones are not kept
+	maxBufferBits = 24 // 16 MiB; larger buffers are not pooled
 )
 
 // buffer is pooled memory.
@@ -18,7 +18,7 @@ type buffer struct{ b []byte }
 
 var buffers [maxBufferBits - minBufferBits + 1]sync.Pool
 
-// bufferClass is the class whose buffers have room for n bytes.
+// bufferClass returns the class whose buffers have room for n bytes.
 func bufferClass(n int) int {
 	return max(bits.Len(uint(max(n, 1)-1))-minBufferBits, 0)
 }
@@ -55,5 +55,5 @@ func putBuffer(b *buffer) {
 // used in place.
 const readerSize = 16 << 10
 
-// readers are the input buffers of connections that are not idle.
+// readers pools the input buffers, which only active connections hold.
 var readers = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, readerSize) }}

@@ -11,27 +11,27 @@ import (
 	"github.com/quorate/quorate/core/auth"
 )
 
-// ListenerConfig is one socket that the server listens on.
+// ListenerConfig configures one listening socket.
 type ListenerConfig struct {
 	Name string // unique
 	Kind Kind
 	Bind string      // host:port; port 0 picks a free port
 	TLS  *tls.Config // nil: plaintext
-	// SASL lists the mechanisms, one of which every client must use. If it is empty, a
+	// SASL lists the accepted mechanisms; every client must use one of them. If it is empty, a
 	// client is identified by its certificate, or is anonymous.
 	SASL []string
 }
 
-// Authentication is how client listeners identify their clients.
+// Authentication configures how client listeners identify their clients.
 type Authentication struct {
 	// Authenticator is required by listeners with SASL.
 	Authenticator *auth.Authenticator
 	// Certificates maps client certificates to users. Kafka: ssl.principal.mapping.rules.
 	Certificates auth.Rules
-	// MaxSession is the time after which a SASL client must re-authenticate. Zero, the
-	// default: only when its token expires. Kafka: connections.max.reauth.ms.
+	// MaxSession is the time after which a SASL client must re-authenticate. If it is zero, the
+	// default, the client must do so only when its token expires. Kafka: connections.max.reauth.ms.
 	MaxSession time.Duration
-	// FailureDelay is how long a failure is held back. Default 100 ms.
+	// FailureDelay is how long the response to a failed authentication is delayed. Default 100 ms.
 	// Kafka: connection.failed.authentication.delay.ms.
 	FailureDelay time.Duration
 }
@@ -46,13 +46,13 @@ type Limits struct {
 	// Kafka: max.connections.per.ip.
 	MaxConnectionsPerIP int
 
-	// MaxConnectionRate bounds the client connections that are accepted in a second; those
-	// beyond it wait in the listener's backlog. Zero, the default: no limit.
-	// Kafka: max.connection.creation.rate (KIP-612).
+	// MaxConnectionRate bounds the client connections accepted per second; excess connections wait
+	// in the listener's backlog. Zero, the default: no limit. Kafka: max.connection.creation.rate
+	// (KIP-612).
 	MaxConnectionRate int
-	// MaxConnectionRatePerIP bounds the new connections per second from one address; excess connections
-	// are closed immediately. Zero, the default: no limit. Kafka: the quota
-	// connection_creation_rate of an ip (KIP-612).
+	// MaxConnectionRatePerIP bounds the new connections per second from one address; excess
+	// connections are closed immediately. Zero, the default: no limit. Kafka: the per-IP
+	// connection_creation_rate quota (KIP-612).
 	MaxConnectionRatePerIP int
 }
 
@@ -68,35 +68,35 @@ type Config struct {
 	// MaxRequestBytes bounds a request on the wire. Default 100 MiB.
 	// Kafka: socket.request.max.bytes.
 	MaxRequestBytes int
-	// MaxInflight is how many requests of one connection may be begun and not yet
-	// answered; the next one stays in the socket. Default 16.
+	// MaxInflight is the maximum number of in-flight requests per connection; further requests stay
+	// unread in the socket. Default 16.
 	MaxInflight int
 	// RequestMemory bounds the total memory of requests in progress and fetch responses, in bytes;
 	// half of it is for producers: their records, and the state kept for each partition until it is
-	// acknowledged. When it is used up the sockets are not read: TCP slows the clients down. Requests
-	// above 1 MiB, which are common only when administering large clusters, have a separate budget
-	// of half this size, and so do responses that are much larger than their requests. A listener for
-	// brokers has its own. Default 64 MiB. Kafka: queued.max.request.bytes.
+	// acknowledged. When it is exhausted, the server stops reading and TCP backpressure slows the
+	// clients down. Requests above 1 MiB, which are common only when administering large clusters,
+	// have a separate budget of half this size, and so do responses that are much larger than their
+	// requests. The cluster listener has its own budgets. Default 64 MiB. Kafka:
+	// queued.max.request.bytes.
 	RequestMemory int64
 
 	// Limits are the initial connection limits; SetLimits changes them.
 	Limits
 
-	// IdleTimeout closes a client connection without requests. Default 10 min.
+	// IdleTimeout is the time after which an idle client connection is closed. Default 10 min.
 	// Kafka: connections.max.idle.ms.
 	IdleTimeout time.Duration
-	// ParkAfter is how long a plaintext connection keeps its input buffer of 16 KiB while it is idle.
-	// Default 1 s.
+	// ParkAfter is how long an idle plaintext connection keeps its 16 KiB input buffer. Default 1 s.
 	ParkAfter time.Duration
-	// ReadTimeout is how long a request that has begun may take to arrive whole; a
-	// client that sends a byte now and then is cut off. Default 30 s.
+	// ReadTimeout is how long a request may take to arrive in full after its first byte; a client
+	// that trickles bytes is disconnected. Default 30 s.
 	ReadTimeout time.Duration
 	// WriteTimeout is how long a client may take to accept one response. Default 30 s.
 	WriteTimeout time.Duration
 	// HandshakeTimeout bounds the TLS handshake and SASL together. Default 10 s.
 	HandshakeTimeout time.Duration
-	// DrainTimeout is how long responses that were begun may take when the server
-	// stops, before their context ends. Default 1 s.
+	// DrainTimeout is how long pending responses may take to complete when the server stops, before
+	// their context is canceled. Default 1 s.
 	DrainTimeout time.Duration
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// takeProduce hands a request to the handler while it arrives. No more than the
-// records of one partition are in memory.
+// takeProduce hands a request to the handler while it is still arriving. At most one partition's
+// records are in memory at a time.
 func (c *conn) takeProduce(ctx context.Context, x *exchange, version int16, size int) error {
 	header, left, err := protocol.StreamHeader(c.in, protocol.KeyProduce, version, size)
 	if err != nil {
@@ -123,7 +123,7 @@ func (c *conn) decodeHuge(ctx context.Context, x *exchange, req *Request, body [
 }
 
 // decode decodes a fully read request. Large client requests, which can be slow to decode, leave
-// one CPU free for others.
+// one CPU free for other work.
 func (c *conn) decode(header protocol.RequestHeader, body []byte) (kmsg.Request, int, error) {
 	if len(body) > reserveFirst && c.kind == Client {
 		defer protocol.EnterSlowLane()()

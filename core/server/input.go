@@ -12,7 +12,7 @@ import (
 type input struct {
 	socket          net.Conn
 	deadline, armed time.Time   // owned by the reader
-	interrupted     atomic.Bool // every read fails from now on
+	interrupted     atomic.Bool // if set, all further reads fail
 }
 
 // Read implements io.Reader.
@@ -31,7 +31,7 @@ func (in *input) arm() error {
 		}
 		in.armed = in.deadline
 	}
-	if in.interrupted.Load() { // checked last, because the new deadline may have replaced interrupt's
+	if in.interrupted.Load() { // checked last, because the new deadline may have overwritten the one set by interrupt
 		return os.ErrDeadlineExceeded
 	}
 	return nil

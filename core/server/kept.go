@@ -7,11 +7,11 @@ import (
 	"sync"
 )
 
-// keptFree is what a produce request may keep without being counted, in bytes: enough for a few
-// partitions, so that small requests never wait.
+// keptFree is the number of bytes that a produce request may keep without being charged. It is
+// enough for a few partitions, so that small requests never wait.
 const keptFree = 1 << 10
 
-// minKeptLimit is what any produce request may keep, in bytes, however small the budget is.
+// minKeptLimit is the number of bytes that any produce request may keep, however small the budget.
 const minKeptLimit = 1 << 20
 
 // errTooWide is returned when a request exceeds the per-request limit.
@@ -34,7 +34,7 @@ type kept struct {
 // share is one request's part of the budget. The reader acquires it and the writer releases it,
 // never concurrently.
 type share struct {
-	asked int64 // bytes, keptFree included
+	asked int64 // bytes, including keptFree
 	held  int64 // bytes charged to the budget
 }
 
@@ -56,7 +56,7 @@ func (k *kept) expect(s *share, n int64) error {
 	return nil
 }
 
-// try takes n bytes if it can do so without waiting. The error is errTooWide.
+// try takes n bytes if it can do so without waiting. The only possible error is errTooWide.
 func (k *kept) try(s *share, n int64) (ok bool, err error) {
 	if err := k.expect(s, n); err != nil {
 		return false, err
@@ -69,7 +69,7 @@ func (k *kept) try(s *share, n int64) (ok bool, err error) {
 	return (len(k.waiting) == 0 || k.beyond == s) && k.grant(s, n), nil
 }
 
-// grant gives n bytes to a request if it may have them. k.mu is held.
+// grant gives a request n bytes if they are free or it may overdraw the budget. k.mu is held.
 func (k *kept) grant(s *share, n int64) bool {
 	if k.free < n && k.beyond == nil {
 		k.beyond = s
@@ -82,7 +82,7 @@ func (k *kept) grant(s *share, n int64) bool {
 	return true
 }
 
-// wait takes n bytes that try did not get.
+// wait blocks until it has acquired the n bytes that try could not.
 func (k *kept) wait(ctx context.Context, s *share, n int64) error {
 	w := &keptWait{s, n, make(chan struct{})}
 	k.mu.Lock()
@@ -105,7 +105,7 @@ func (k *kept) wait(ctx context.Context, s *share, n int64) error {
 	defer k.mu.Unlock()
 	if at := slices.Index(k.waiting, w); at >= 0 {
 		k.waiting = slices.Delete(k.waiting, at, at+1)
-		k.serve() // the next one may want less
+		k.serve() // the next waiter may need less
 	}
 	return ctx.Err()
 }

@@ -19,10 +19,10 @@ const (
 	maxLoginRequests = 10
 )
 
-// errLogin is wrapped in every error that ends a connection for lack of authentication.
+// errLogin is wrapped in every error that closes a connection because it is not authenticated.
 var errLogin = errors.New("authentication failed")
 
-// login is the SASL state of a connection. It decides; sasl.go does the I/O. Only the
+// login is the SASL state of a connection. It makes the decisions; sasl.go does the I/O. Only the
 // connection's reader uses it.
 type login struct {
 	cfg     *Authentication
@@ -30,8 +30,8 @@ type login struct {
 
 	requests  int // since the last success
 	mechanism string
-	exchange  auth.Exchange // nil unless one is in progress
-	bare      bool          // its messages are not wrapped in requests (SaslHandshake v0)
+	exchange  auth.Exchange // nil unless an exchange is in progress
+	bare      bool          // SASL messages are not wrapped in requests (SaslHandshake v0)
 
 	principal string    // empty until the first success
 	expires   time.Time // zero: never
@@ -42,7 +42,7 @@ func isSASL(key int16) bool {
 	return key == kmsg.SASLHandshake.Int16() || key == kmsg.SASLAuthenticate.Int16()
 }
 
-// admit accepts or rejects a request by its first bytes.
+// admit accepts or rejects a request based on its first bytes.
 func (l *login) admit(key int16, size int, now time.Time) error {
 	if l.principal != "" && !isSASL(key) {
 		if !l.expires.IsZero() && now.After(l.expires) {
@@ -62,7 +62,7 @@ func (l *login) admit(key int16, size int, now time.Time) error {
 	return nil
 }
 
-// handshake selects the mechanism. A client that names one that is not offered may try another.
+// handshake selects the mechanism. A client that requests an unsupported mechanism may try another.
 func (l *login) handshake(req *kmsg.SASLHandshakeRequest) *kmsg.SASLHandshakeResponse {
 	resp := kmsg.NewPtrSASLHandshakeResponse()
 	resp.SupportedMechanisms = l.offered
@@ -99,7 +99,7 @@ func (l *login) step(ctx context.Context, message []byte) (resp *kmsg.SASLAuthen
 	if err != nil {
 		l.failure = fmt.Errorf("%s: %w", l.mechanism, err)
 		resp.ErrorCode = int16(protocol.SASLAuthenticationFailed)
-		resp.ErrorMessage = new("Authentication failed: invalid credentials for " + l.mechanism) // the same for every reason
+		resp.ErrorMessage = new("Authentication failed: invalid credentials for " + l.mechanism) // the same message, whatever the cause
 		return resp, false
 	}
 	resp.SASLAuthBytes = reply
@@ -109,11 +109,11 @@ func (l *login) step(ctx context.Context, message []byte) (resp *kmsg.SASLAuthen
 	return resp, id != nil
 }
 
-// longestSession keeps the lifetime of a token that is valid for years within what clients'
-// timers can hold.
+// longestSession caps the session lifetime, so that a token that is valid for years does not
+// overflow clients' timers.
 const longestSession = 24 * 24 * time.Hour
 
-// accept starts a session and returns its lifetime in milliseconds, or 0 if it has no end (KIP-368).
+// accept starts a session and returns its lifetime in milliseconds, or 0 if it never expires (KIP-368).
 func (l *login) accept(id auth.Identity, now time.Time) int64 {
 	l.principal, l.expires = id.Principal(), time.Time{}
 	l.exchange, l.bare, l.requests = nil, false, 0

@@ -6,12 +6,12 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// memory holds the budgets for the requests and responses of one kind of listener: together
+// memory holds the budgets for the requests and responses of one kind of listener. They add up to
 // Config.RequestMemory. On top of that, huge requests and huge responses each get half that amount,
 // decoded huge requests a quarter, and huge requests that wait for the members of a group the full
-// amount. The budgets are separate so that heartbeats and the like wait neither for records nor for
-// large requests, records do not wait for acknowledgements, and producers do not wait for consumers
-// that are not reading.
+// amount. The budgets are separate so that small requests such as heartbeats do not wait for
+// records or large requests, records do not wait for acknowledgements, and producers do not wait
+// for consumers that are not reading.
 type memory struct {
 	requests               budget // requests, excluding their records, until they are answered
 	decoding               budget // large requests, until they are decoded: see budgetFor
@@ -35,7 +35,7 @@ func newBudget(bytes int64) budget { return budget{semaphore.NewWeighted(bytes),
 // newMemory divides the memory. Producers get half; a quarter of their share is for per-partition
 // state, of which one request may take half. Responses get a quarter. Of the last quarter, three
 // quarters go to requests and the rest to large requests being decoded. Huge requests and responses
-// have additional budgets: they are rare, and one may need more than a whole part.
+// have additional budgets: they are rare, and a single one may need more than any of these shares.
 func newMemory(bytes int64) *memory {
 	quarter, sixteenth := bytes/4, bytes/16
 	records := bytes - 2*quarter - 2*sixteenth
@@ -50,10 +50,10 @@ func newMemory(bytes int64) *memory {
 }
 
 // budgetFor returns the budget that a request of size bytes uses until it is decoded. A large
-// request may need a whole budget and block later requests. It must not block one that others are
-// waiting for while they hold memory, such as the last JoinGroup of a rebalance. Once decoded, a
-// large request takes its actual weight from the common budget. Huge requests stay separate
-// throughout, because one may outweigh all others together.
+// request may need a whole budget and block later requests. It must not block a request, such as
+// the last JoinGroup of a rebalance, that other requests are waiting for while they hold memory.
+// Once decoded, a large request takes its actual weight from the common budget. Huge requests stay
+// separate throughout, because a single one may outweigh all other requests combined.
 func (m *memory) budgetFor(size int) *budget {
 	switch {
 	case size > hugeRequest:

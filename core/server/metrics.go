@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// metrics is what the server counts. Its labels are bounded: names of listeners, of
-// requests that the handler takes, and of error codes.
+// metrics holds the server's metrics. Label values are bounded: listener names, names of supported
+// requests, and error codes.
 type metrics struct {
 	connections     *prometheus.GaugeVec
 	accepted        *prometheus.CounterVec
@@ -34,13 +34,13 @@ type metrics struct {
 // stage is a part of a request's time in the server.
 type stage int
 
-// The stages of a request, in their order.
+// The stages of a request, in order.
 const (
 	stageRequestQueue  stage = iota // from its first byte until it is begun: decoding, and waiting for memory
 	stageBegin                      // work that must happen in request order: a Produce is read, validated and appended
-	stageResponseQueue              // until its response is next on the connection
-	stageWait                       // for acknowledgements, or for something to read
-	stageSend                       // until the client has received the response
+	stageResponseQueue              // until its response is next in line on the connection
+	stageWait                       // waiting for acknowledgements, or for records to fetch
+	stageSend                       // until the response has been written
 	stageCount
 )
 
@@ -97,7 +97,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	return m, errors.Join(errs...)
 }
 
-// spent counts the time of a stage.
+// spent records the time spent in a stage.
 func (m *metrics) spent(x *exchange, s stage, d time.Duration) {
 	if o := m.stageOf[x.header.Key]; o != nil {
 		o[s].Observe(d.Seconds())
@@ -110,14 +110,14 @@ func (m *metrics) done(x *exchange, result string) {
 	m.duration.WithLabelValues(x.api).Observe(time.Since(x.arrived).Seconds())
 }
 
-// codeFields holds the index of the field ErrorCode in the struct of each type of
-// response that was seen, -1 if it has none.
+// codeFields caches the index of the ErrorCode field for each response type seen so far, or -1 if
+// the type has no such field.
 var codeFields = struct {
 	sync.RWMutex
 	index map[reflect.Type]int
 }{index: make(map[reflect.Type]int)}
 
-// topCode returns the error code of a whole response, zero if it has none.
+// topCode returns a response's top-level error code, or zero if it has none.
 func topCode(resp protocol.Response) int16 {
 	v := reflect.ValueOf(resp).Elem()
 	if i := codeField(v.Type()); i >= 0 {

@@ -17,7 +17,7 @@ const (
 	liftInterval = 100 * time.Millisecond
 )
 
-// mute says when a connection may be read again. It is safe for concurrent use.
+// mute tracks when a connection may be read again. It is safe for concurrent use.
 type mute struct {
 	throttle, penalty deadline
 	// lifted ends the throttle early, but never the penalty.

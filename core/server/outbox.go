@@ -5,8 +5,8 @@ import "github.com/quorate/quorate/protocol"
 // outboxBytes is the size at which collected responses are sent even if more are ready.
 const outboxBytes = minResponse / 2
 
-// outbox collects consecutive Produce responses, so that all acknowledgements of one sync share one
-// send. The writer owns it, and empties it before it waits for anything.
+// outbox collects consecutive Produce responses, so that the acknowledgements from one sync go out
+// in a single write. The writer owns it, and empties it before it waits for anything.
 type outbox struct{ pending *buffer }
 
 // add encodes a response. It returns its size, and whether the outbox must be sent now.

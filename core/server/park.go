@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// awaitByte waits until the next byte is in the input buffer; a zero deadline never expires. When
-// nothing arrives for Config.ParkAfter it does so without a buffer, so that thousands of idle
-// connections hold none.
+// awaitByte waits until the next byte is in the input buffer; a zero deadline never expires. If
+// nothing arrives for Config.ParkAfter, it releases the buffer and continues waiting, so that
+// thousands of idle connections hold no buffers.
 func (c *conn) awaitByte(ctx context.Context, deadline time.Time) error {
 	raw := c.parkable()
 	if c.in == nil {
@@ -43,8 +43,8 @@ func (c *conn) awaitByte(ctx context.Context, deadline time.Time) error {
 	return err
 }
 
-// parkable returns the socket if it can be waited for without reading from it, else
-// nil: TLS may have read ahead.
+// parkable returns the socket if it can be polled without reading from it. It returns nil for TLS,
+// which may have read ahead.
 func (c *conn) parkable() *net.TCPConn {
 	tcp, _ := c.socket.(*net.TCPConn)
 	return tcp

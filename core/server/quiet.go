@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// quiet logs what peers do wrong without letting them fill the disk: one line per subject every
-// quietPeriod, with the number of suppressed lines.
+// quiet rate-limits logging about misbehaving peers, so that they cannot fill the disk. It allows
+// one line per subject every quietPeriod, and adds the number of suppressed lines.
 type quiet struct {
 	log *slog.Logger
 
@@ -23,7 +23,7 @@ type silence struct {
 
 const (
 	quietPeriod = 10 * time.Second
-	// quietSubjects bounds the memory; above it the subjects share one line.
+	// quietSubjects bounds memory use; any further subjects share one rate limit.
 	quietSubjects = 1024
 )
 
@@ -31,8 +31,8 @@ func newQuiet(log *slog.Logger) *quiet {
 	return &quiet{log: log, subjects: make(map[string]*silence)}
 }
 
-// allow returns the logger for a line about subject, or false if there was one within
-// quietPeriod.
+// allow returns the logger for a line about subject, or false if such a line was logged within the
+// last quietPeriod.
 func (q *quiet) allow(subject string) (*slog.Logger, bool) {
 	dropped, ok := q.pass(subject, time.Now())
 	if dropped > 0 {
@@ -66,7 +66,7 @@ func (q *quiet) pass(subject string, now time.Time) (dropped int, ok bool) {
 	return dropped, true
 }
 
-// sweep forgets the subjects whose silence is over.
+// sweep forgets the subjects whose quiet period has expired.
 func (q *quiet) sweep(now time.Time) {
 	for subject, s := range q.subjects {
 		if !now.Before(s.until) {

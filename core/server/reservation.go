@@ -2,12 +2,12 @@ package server
 
 import "context"
 
-// reserveFirst is the size at which a request takes its share of the memory budget before it is
-// read. A smaller one is read first, so that a peer cannot hold memory that others wait for by
-// announcing a request and sending it slowly.
+// reserveFirst is the size above which a request takes its share of the memory budget before it is
+// read. A smaller request is read first, so that a peer cannot tie up shared memory by announcing a
+// request and then sending it slowly.
 const reserveFirst = 64 << 10
 
-// hugeRequest is the size above which requests have a memory budget of their own, in bytes.
+// hugeRequest is the size in bytes above which requests use a separate memory budget.
 const hugeRequest = 1 << 20
 
 // reservation is the memory that one request holds, in bytes. It passes with its exchange from the
@@ -97,7 +97,7 @@ func (r *reservation) takeRecords(ctx context.Context, n int) ([]byte, error) {
 
 func (r *reservation) releaseRecords() { r.records.give() }
 
-// expectKept announces how much keep will be asked for.
+// expectKept announces how many bytes later calls to keep will request.
 func (r *reservation) expectKept(n int64) error { return r.memory.kept.expect(&r.kept, n) }
 
 // keep reserves n more bytes of per-partition state.
@@ -105,11 +105,11 @@ func (r *reservation) keep(ctx context.Context, n int64) (waited bool, err error
 	if ok, err := r.memory.kept.try(&r.kept, n); ok || err != nil {
 		return false, err
 	}
-	r.releaseRecords() // requests that must finish before this one continues may need them
+	r.releaseRecords() // the requests that this one waits for may need that memory
 	return true, r.memory.kept.wait(ctx, &r.kept, n)
 }
 
-// release returns everything. It may be called more than once.
+// release frees all reserved memory. It may be called more than once.
 func (r *reservation) release() {
 	if r.memory == nil {
 		return

@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// sendChunk is how much of a fetch response is put together in memory at a time, and
-// fallbackChunk how much if the memory for responses is used up.
+// sendChunk is how much of a fetch response is assembled in memory at a time. fallbackChunk applies
+// instead when the response budget is exhausted.
 const (
 	sendChunk     = 64 << 10
 	fallbackChunk = 4 << 10
@@ -43,7 +43,7 @@ func (c *conn) sendFetch(x *exchange, resp *protocol.FetchResponse) (int, error)
 	return s.sent, s.flush()
 }
 
-// sender puts a response together in a buffer and sends that whenever it is full.
+// sender assembles a response in a buffer, which it flushes whenever it is full.
 type sender struct {
 	conn *conn
 	held held
@@ -51,7 +51,7 @@ type sender struct {
 	sent int
 }
 
-// room makes sure that there is room in out and returns the free space.
+// room returns the free space in out, flushing first if out is full.
 func (s *sender) room() ([]byte, error) {
 	if s.out == nil {
 		if m := s.conn.server.memory[s.conn.kind]; m.tryChunk(&s.held) {
@@ -82,7 +82,7 @@ func (s *sender) bytes(p []byte) error {
 }
 
 // records lets the kernel send records, or reads them into the buffer. A read error ends the
-// connection, because the length is already announced.
+// connection, because the response length is already fixed.
 func (s *sender) records(r protocol.Records) error {
 	if socket, file, at, ok := s.conn.sendable(r); ok {
 		if err := s.flush(); err != nil {
@@ -109,7 +109,7 @@ func (s *sender) records(r protocol.Records) error {
 	return nil
 }
 
-// flush sends what is in the buffer.
+// flush sends the buffered data.
 func (s *sender) flush() error {
 	if len(s.out) == 0 {
 		return nil

@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// minSendfileBytes is the minimum size, in bytes, of records that the kernel sends directly from their
-// file. Below it, copying them into the buffer is cheaper than a system call of their own.
+// minSendfileBytes is the minimum size, in bytes, of records that the kernel sends directly from
+// their file. Below it, copying them into the buffer is cheaper than a separate system call.
 const minSendfileBytes = 32 << 10
 
 // sendfileChunk bounds the bytes sent under one deadline.
@@ -20,8 +20,8 @@ const sendfileChunk = 1 << 20
 
 // inFile is implemented by records that are stored in a file.
 type inFile interface {
-	// File returns the file and where in it they begin; ok is false if the kernel cannot
-	// read from it. The file's own position is neither used nor moved.
+	// File returns the file and the position at which the records begin; ok is false if the kernel
+	// cannot read from it. The file's own position is neither used nor moved.
 	File() (file syscall.Conn, at int64, ok bool)
 }
 
@@ -42,8 +42,8 @@ func (c *conn) sendable(r protocol.Records) (socket *net.TCPConn, file syscall.C
 	return socket, file, at, ok
 }
 
-// sendFile sends size bytes of a file starting at position at. It returns the number of bytes sent:
-// less than size is an error and ends the connection.
+// sendFile sends size bytes of a file starting at position at. It returns the number of bytes sent.
+// A short write is an error and ends the connection.
 func (c *conn) sendFile(socket *net.TCPConn, file syscall.Conn, at int64, size int) (sent int, err error) {
 	out, err := socket.SyscallConn()
 	if err != nil {
@@ -67,8 +67,8 @@ func (c *conn) sendFile(socket *net.TCPConn, file syscall.Conn, at int64, size i
 	return sent, nil
 }
 
-// sendChunkOf makes one call of sendfile that sends something, and waits for room in the socket if
-// it must. The file cannot be closed meanwhile, because Close waits for Control.
+// sendChunkOf calls sendfile until it has sent some data, waiting for room in the socket if
+// necessary. The file cannot be closed during a sendfile call, because Close waits for Control.
 func sendChunkOf(out, in syscall.RawConn, at int64, size int) (n int, err error) {
 	waitErr := out.Write(func(socket uintptr) bool {
 		for {

@@ -12,9 +12,9 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// writeAnswers answers what the reader has begun, in order, until the ring is closed. After the
-// first failure it returns, and every answer that is left is called with a context that has ended,
-// so that it releases what it holds.
+// writeAnswers sends the responses to the reader's requests, in order, until the ring is closed.
+// After the first failure, it calls each remaining Answer with a canceled context, so that it
+// releases its resources, and then returns.
 func (c *conn) writeAnswers(ctx context.Context) {
 	for x := range c.ring {
 		err := c.answer(ctx, x)
@@ -79,7 +79,7 @@ func (c *conn) answer(ctx context.Context, x *exchange) error {
 	if resp.SetVersion(x.header.Version); x.unsupported {
 		resp.SetVersion(0)
 	}
-	c.throttle(x.api, throttleOf(resp)) // before the send: the client may be quick
+	c.throttle(x.api, throttleOf(resp)) // before sending, or the next request could arrive first
 	reportPenalty(resp, x.penalty)
 	result := resultOf(resp)
 	n, err := c.send(x, resp)
@@ -136,8 +136,8 @@ func (c *conn) send(x *exchange, resp protocol.Response) (int, error) {
 }
 
 // sendWhole sends a response that is in memory. A large one needs a share of the response budget.
-// If other clients have exhausted it by not reading, this client must read immediately, as a
-// healthy one does.
+// If other clients have exhausted it by not reading, this client must read without delay, as any
+// healthy client does.
 func (c *conn) sendWhole(p []byte) error {
 	if len(p) <= sendChunk {
 		return c.write(p)
@@ -150,7 +150,7 @@ func (c *conn) sendWhole(p []byte) error {
 	return c.sendSteadily(p, sendChunk)
 }
 
-// sendSteadily sends a response to a client that must read a step of bytes within each stepTime.
+// sendSteadily sends a response to a client that must read step bytes within each stepTime.
 func (c *conn) sendSteadily(p []byte, step int) error {
 	for len(p) > 0 {
 		n := min(len(p), step)
@@ -162,12 +162,12 @@ func (c *conn) sendSteadily(p []byte, step int) error {
 	return nil
 }
 
-// hugeAnswer is the estimated size in bytes at which a response must reserve from a separate budget
-// before it is built. hugeStep is how much of such a response a client must read within each
-// stepTime, since others wait for that memory.
+// hugeAnswer is the estimated size in bytes above which a response must reserve from a separate
+// budget before it is built. hugeStep is how much of such a response a client must read within each
+// stepTime, because other responses are waiting for that memory.
 const (
 	hugeAnswer = 1 << 20
-	// encodedShare is about how many times smaller a huge response is once it is encoded.
+	// encodedShare is the approximate factor by which encoding shrinks a huge response.
 	encodedShare = 8
 	// firstHuge bounds the initial buffer of a huge response, in bytes.
 	firstHuge = 8 << 20
@@ -177,7 +177,7 @@ const (
 // minResponse is the initial buffer size of a response, in bytes.
 const minResponse = 4 << 10
 
-// write sends bytes of a response; a peer that does not read is cut off.
+// write sends part of a response; a peer that does not read it is disconnected.
 func (c *conn) write(p []byte) error {
 	return c.writeWithin(p, allowance(c.server.cfg.WriteTimeout, len(p)))
 }
@@ -217,12 +217,12 @@ func releaseResponse(resp protocol.Response) {
 
 // Request results other than top-level error codes.
 const (
-	resultFailed = "FAILED" // no response could be given or sent: the connection was closed
+	resultFailed = "FAILED" // no response could be built or sent: the connection was closed
 	resultSilent = "SILENT" // no response was wanted: acks=0
 )
 
-// resultOf returns the name of the error code of a whole response. Codes of topics and partitions
-// inside are ignored.
+// resultOf returns the name of a response's top-level error code. Topic and partition error codes
+// are ignored.
 func resultOf(resp protocol.Response) string {
 	return protocol.ErrorCode(topCode(resp)).String()
 }

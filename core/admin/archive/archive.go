@@ -1,7 +1,6 @@
-// Package archive defines the file format for metadata log snapshots that leave a
-// cluster. An archive identifies its origin and carries checksums. The content is
-// the state machine's own, and opaque here. docs/formats/metadata-archive.md describes the
-// bytes.
+// Package archive defines the file format for metadata log snapshots that leave a cluster. An
+// archive identifies its origin and carries checksums. The content belongs to the state machine and
+// is opaque to this package. docs/formats/metadata-archive.md describes the layout.
 //
 // Chunk checksums detect damage, and a missing trailer reveals truncation: a
 // reader never returns io.EOF for a partial archive.
@@ -20,10 +19,10 @@ import (
 )
 
 const (
-	// Magic is how every archive begins; its last byte is the version.
+	// Magic is the prefix of every archive; its last byte is the version.
 	Magic = "QUOARCH\x01"
 
-	// chunkBytes is how much a writer puts into a chunk; maxChunkBytes bounds what a reader accepts.
+	// chunkBytes is the chunk size for writing; maxChunkBytes is the largest that a reader accepts.
 	chunkBytes    = 256 << 10
 	maxChunkBytes = 1 << 20
 	// maxHeaderBytes bounds the header.
@@ -81,7 +80,7 @@ func Write(w io.Writer, h Header, content func(io.Writer) error) error {
 	return err
 }
 
-// chunkWriter gathers what is written into chunks.
+// chunkWriter buffers writes into chunks.
 type chunkWriter struct {
 	w   io.Writer
 	buf []byte
@@ -131,7 +130,7 @@ type Reader struct {
 	raw    io.Reader
 	whole  hash.Hash
 	chunk  []byte // unread part of the current chunk
-	number int    // its number, starting at 1
+	number int    // current chunk number, starting at 1
 	size   int64
 	err    error
 }
