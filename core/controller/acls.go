@@ -44,7 +44,7 @@ func (r *round) createACLs(req *kmsg.CreateACLsRequest) *kmsg.CreateACLsResponse
 	}
 	err := errTooMany("ACLs")
 	if r.delta.ACLs().Len()+len(records) <= maxSecurityEntries {
-		err = r.commit(records...)
+		err = r.stage(records...)
 	}
 	for _, out := range pending {
 		out.ErrorCode, out.ErrorMessage = result(err)
@@ -84,7 +84,7 @@ func (r *round) deleteMatching(f acl.Filter) (deleted []kmsg.DeleteACLsResponseR
 			Principal: b.Principal, Host: b.Host, Operation: kmsg.ACLOperation(b.Operation), PermissionType: kmsg.ACLPermissionType(b.Permission),
 		})
 	}
-	if err := r.commit(records...); err != nil {
+	if err := r.stage(records...); err != nil {
 		return nil, err
 	}
 	return deleted, nil

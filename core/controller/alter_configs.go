@@ -81,7 +81,7 @@ func (r *round) alterConfig(resource metadata.ConfigResource, changes []change, 
 	if err != nil || validateOnly {
 		return err
 	}
-	return r.commit(records...)
+	return r.stage(records...)
 }
 
 // configurable returns an error if a resource has no alterable configuration.

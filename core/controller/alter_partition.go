@@ -40,7 +40,7 @@ func (r *round) alterOne(leader int32, topic metadata.UUID, requested kmsg.Alter
 		for n, m := range members {
 			isr[n] = m.BrokerID
 		}
-		err = r.commit(metadata.PartitionChangeRecord{TopicID: topic, Partition: requested.Partition, ISR: isr})
+		err = r.stage(metadata.PartitionChangeRecord{TopicID: topic, Partition: requested.Partition, ISR: isr})
 	}
 	out.ErrorCode, _ = result(err)
 	if p := r.delta.Partition(topic, requested.Partition); p != nil {

@@ -46,7 +46,7 @@ func (r *round) alterQuotas(entry kmsg.AlterClientQuotasRequestEntry, validateOn
 	case validateOnly:
 		return r.allowed(records)
 	}
-	return r.commit(records...)
+	return r.stage(records...)
 }
 
 func quotaEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (e quota.Entity, err error) {

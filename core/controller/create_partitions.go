@@ -42,7 +42,7 @@ func (r *round) addPartitions(requested kmsg.CreatePartitionsRequestTopic, valid
 	if err != nil || validateOnly {
 		return err
 	}
-	return r.commit(records...)
+	return r.stage(records...)
 }
 
 func (r *round) addedPartitions(topic *metadata.Topic, requested kmsg.CreatePartitionsRequestTopic) ([]metadata.Record, error) {

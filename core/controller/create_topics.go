@@ -64,7 +64,7 @@ func (r *round) createTopic(topic kmsg.CreateTopicsRequestTopic, validateOnly bo
 	first, _ := partitions[0].(metadata.PartitionRecord)
 	out.NumPartitions, out.ReplicationFactor = int32(len(partitions)), int16(len(first.Replicas))
 	if !validateOnly {
-		if err := r.commit(records...); err != nil {
+		if err := r.stage(records...); err != nil {
 			return err
 		}
 		out.TopicID = id

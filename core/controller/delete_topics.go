@@ -23,7 +23,7 @@ func (r *round) deleteTopics(req *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsRe
 		topic, err := findTopic(r.delta, t.Topic, t.TopicID)
 		if err == nil {
 			out.Topic, out.TopicID = &topic.Name, topic.ID
-			err = r.commit(metadata.RemoveTopicRecord{ID: topic.ID})
+			err = r.stage(metadata.RemoveTopicRecord{ID: topic.ID})
 		}
 		out.ErrorCode, out.ErrorMessage = result(err)
 		resp.Topics = append(resp.Topics, out)

@@ -25,7 +25,7 @@ func (r *round) reconcile() {
 
 // must commits a record that cannot be refused; if it is, the round is broken.
 func (r *round) must(rec metadata.Record) {
-	if err := r.commit(rec); err != nil {
+	if err := r.stage(rec); err != nil {
 		r.t.c.log.Error("reconciliation failed", "error", err)
 	}
 }

@@ -95,7 +95,7 @@ func (r *round) electOne(topic string, partition int32, election int8, alive map
 	default:
 		return protocol.Errorf(protocol.InvalidRequest, "Unknown election type %d", election)
 	}
-	return r.commit(rec)
+	return r.stage(rec)
 }
 
 func errNoElection() error {

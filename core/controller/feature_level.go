@@ -101,7 +101,7 @@ func (r *round) updateFeatures(req *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeat
 	}
 	if !req.ValidateOnly && len(raise) > 0 {
 		before := r.delta.FeatureLevel()
-		if err := r.commit(raise...); err != nil {
+		if err := r.stage(raise...); err != nil {
 			resp.ErrorCode, resp.ErrorMessage = result(err)
 			return resp
 		}

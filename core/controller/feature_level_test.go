@@ -81,7 +81,7 @@ func TestRecordsNeedTheirLevel(t *testing.T) {
 				records = append(records, metadata.FeatureLevelRecord{Level: level})
 			}
 			r := testRound(image(t, records...))
-			err := r.commit(rec)
+			err := r.stage(rec)
 			if allowed := needed <= level; allowed != (err == nil) || allowed != (len(r.steps) == 1) {
 				t.Errorf("%s at level %d: got %v, but the record needs level %d", name, level, err, needed)
 			}

@@ -62,7 +62,7 @@ func (r *round) commitState(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequest
 		r.t.c.log.Info("broker unfenced", "broker", b.ID, "epoch", b.Epoch)
 	}
 	if change.Fenced != nil || change.InControlledShutdown != nil {
-		if err := r.commit(change); err != nil {
+		if err := r.stage(change); err != nil {
 			return err
 		}
 	}
@@ -71,7 +71,7 @@ func (r *round) commitState(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequest
 	}
 	r.repairAll()
 	r.t.c.log.Info("broker shutting down", "broker", b.ID, "epoch", b.Epoch)
-	return r.commit(metadata.BrokerChangeRecord{ID: b.ID, Epoch: b.Epoch, Fenced: new(true)})
+	return r.stage(metadata.BrokerChangeRecord{ID: b.ID, Epoch: b.Epoch, Fenced: new(true)})
 }
 
 // caughtUpAt is the index that a broker must have applied to be unfenced: the index of its

@@ -41,7 +41,7 @@ func (r *round) forgetLostDisk(rec metadata.RegisterBrokerRecord) error {
 		return protocol.Errorf(protocol.IneligibleReplica, "broker %d has returned without its data, and no other replica is known to have every record of %s: find its data directory, or accept the loss by setting unclean.leader.election.enable=true on the topic, so that an out-of-sync replica can lead, or by deleting the topic", rec.ID, named(last))
 	}
 	for _, change := range changes {
-		if err := r.commit(change); err != nil {
+		if err := r.stage(change); err != nil {
 			return err
 		}
 	}

@@ -101,7 +101,7 @@ func TestReserveReplica(t *testing.T) {
 		}
 	}
 	// An unregistered broker's id stays used.
-	if err := r.commit(metadata.UnregisterBrokerRecord{ID: 3, Epoch: 3}); err != nil {
+	if err := r.stage(metadata.UnregisterBrokerRecord{ID: 3, Epoch: 3}); err != nil {
 		t.Fatal(err)
 	}
 	if got := r.delta.NextReplicaID(); got != 8 {

@@ -17,7 +17,7 @@ func TestPayloadsSplitBetweenSteps(t *testing.T) {
 	config := metadata.ConfigResource{Type: metadata.BrokerResource}
 	for range 6 { // 1.2 MB in steps of 200 kB
 		from := len(r.steps)
-		if err := r.commit(metadata.ConfigRecord{Resource: config, Name: "a", Value: &value}); err != nil {
+		if err := r.stage(metadata.ConfigRecord{Resource: config, Name: "a", Value: &value}); err != nil {
 			t.Fatal(err)
 		}
 		r.replies = append(r.replies, reply{from: from, to: len(r.steps)}, reply{from: len(r.steps), to: len(r.steps)})
@@ -39,7 +39,7 @@ func TestPayloadsSplitBetweenSteps(t *testing.T) {
 			t.Errorf("got a proposal of %d bytes, want at most %d", len(p), maxProposalBytes)
 		}
 	}
-	if err := r.commit(metadata.ConfigRecord{Resource: config, Name: "a", Value: new(string(make([]byte, maxStepBytes)))}); protocol.CodeOf(err) != protocol.PolicyViolation {
+	if err := r.stage(metadata.ConfigRecord{Resource: config, Name: "a", Value: new(string(make([]byte, maxStepBytes)))}); protocol.CodeOf(err) != protocol.PolicyViolation {
 		t.Errorf("oversized step: got %v, want POLICY_VIOLATION", err)
 	}
 }
@@ -153,7 +153,7 @@ func recordOfSize(size int) metadata.Record {
 func TestFullRoundDefersRequests(t *testing.T) {
 	r := testRound(metadata.Empty())
 	for range 2 {
-		wantCode(t, "half a proposal", protocol.CodeOf(r.commit(recordOfSize(maxProposalBytes/2))), protocol.None)
+		wantCode(t, "half a proposal", protocol.CodeOf(r.stage(recordOfSize(maxProposalBytes/2))), protocol.None)
 	}
 	rest := r.decideAll([]*ask{{req: createRequest("a")}})
 	if payloads, err := r.payloads(); err != nil || len(payloads) != 1 || len(rest) != 1 {
@@ -163,8 +163,8 @@ func TestFullRoundDefersRequests(t *testing.T) {
 
 func TestStepLimit(t *testing.T) {
 	r := testRound(metadata.Empty())
-	wantCode(t, "at the limit", protocol.CodeOf(r.commit(recordOfSize(maxStepBytes))), protocol.None)
-	wantCode(t, "above it", protocol.CodeOf(r.commit(recordOfSize(maxStepBytes+1))), protocol.PolicyViolation)
+	wantCode(t, "at the limit", protocol.CodeOf(r.stage(recordOfSize(maxStepBytes))), protocol.None)
+	wantCode(t, "above it", protocol.CodeOf(r.stage(recordOfSize(maxStepBytes+1))), protocol.PolicyViolation)
 }
 
 func TestEveryProposalOfARoundIsApplied(t *testing.T) {

@@ -16,7 +16,7 @@ func (r *round) allocateProducerIDs(req *kmsg.AllocateProducerIDsRequest) *kmsg.
 	start := r.delta.NextProducerID()
 	_, err := brokerAtEpoch(r.delta, req.BrokerID, req.BrokerEpoch)
 	if err == nil {
-		err = r.commit(metadata.ProducerIDsRecord{BrokerID: req.BrokerID, BrokerEpoch: req.BrokerEpoch, NextProducerID: start + producerIDBlock})
+		err = r.stage(metadata.ProducerIDsRecord{BrokerID: req.BrokerID, BrokerEpoch: req.BrokerEpoch, NextProducerID: start + producerIDBlock})
 	}
 	if err != nil {
 		resp.ErrorCode, _ = result(err)

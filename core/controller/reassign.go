@@ -96,7 +96,7 @@ func (r *round) shrinkTo(rec metadata.PartitionChangeRecord, p *metadata.Partiti
 	if p.Leader != metadata.NoLeader && !slices.Contains(isr, p.Leader) {
 		rec.Leader = new(r.nextLeader(rec.Replicas, isr))
 	}
-	return r.commit(rec)
+	return r.stage(rec)
 }
 
 // nextLeader returns the first replica that is in sync and up, or none.
@@ -181,5 +181,5 @@ func (r *round) unregister(id int32) error {
 		return protocol.Errorf(protocol.InvalidRequest, "Broker %d has replicas of %s: reassign them first.", id, named(held))
 	}
 	r.t.c.log.Info("broker unregistered", "broker", id, "epoch", b.Epoch)
-	return r.commit(metadata.UnregisterBrokerRecord{ID: id, Epoch: b.Epoch})
+	return r.stage(metadata.UnregisterBrokerRecord{ID: id, Epoch: b.Epoch})
 }

@@ -43,7 +43,7 @@ func (r *round) registerBroker(req *kmsg.BrokerRegistrationRequest) decision {
 		resp.BrokerEpoch = rec.Epoch
 		return decision{resp: resp}
 	}
-	if err := r.commit(rec); err != nil {
+	if err := r.stage(rec); err != nil {
 		resp.ErrorCode, _ = result(err)
 		return decision{resp: resp}
 	}

@@ -28,7 +28,7 @@ func (r *round) reserveReplica(req *kmsg.AddRaftVoterRequest) *kmsg.AddRaftVoter
 		resp.ErrorCode, resp.ErrorMessage = result(protocol.Errorf(protocol.InvalidRequest, "replica id %d is too large; the next one is %d", id, next))
 		return resp
 	}
-	err := r.commit(metadata.ReplicaIDRecord{Next: id + 1})
+	err := r.stage(metadata.ReplicaIDRecord{Next: id + 1})
 	resp.ErrorCode, resp.ErrorMessage = result(err)
 	return resp
 }

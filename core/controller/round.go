@@ -69,9 +69,9 @@ func (r *round) decideAll(asks []*ask) (rest []*ask) {
 	return nil
 }
 
-// commit adds records that belong together, so that later decisions see them. The error, a
+// stage adds records that belong together, so that later decisions see them. The error, a
 // *protocol.Error, means that the records cannot be written; nothing has changed in that case.
-func (r *round) commit(records ...metadata.Record) error {
+func (r *round) stage(records ...metadata.Record) error {
 	size := 0
 	for _, rec := range records {
 		size += metadata.EncodedSize(rec)

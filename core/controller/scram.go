@@ -72,7 +72,7 @@ func (r *round) changeUser(user string, c *userChange) error {
 	case !exists && r.delta.ScramUserCount() >= maxSecurityEntries:
 		return errTooMany("users")
 	}
-	return r.commit(c.records...)
+	return r.stage(c.records...)
 }
 
 func (r *round) credentialRemoval(d kmsg.AlterUserSCRAMCredentialsRequestDeletion) (metadata.ScramCredentialRecord, error) {

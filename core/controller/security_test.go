@@ -57,7 +57,7 @@ func TestRefusedSecurityChangesWriteNothing(t *testing.T) {
 	subscription := metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.ClientMetricsResource, Name: "a"}, Name: "metrics", Value: new("*")}
 	for want, cases := range map[protocol.ErrorCode][]protocol.ErrorCode{
 		protocol.UnsupportedVersion: {
-			upsert(old, password("a", 4096)), allowRead(old, "a"), protocol.CodeOf(old.commit(subscription)),
+			upsert(old, password("a", 4096)), allowRead(old, "a"), protocol.CodeOf(old.stage(subscription)),
 			alterQuota(old, false, defaultUser, kilobyte), alterQuota(old, true, defaultUser, kilobyte),
 		},
 		protocol.UnacceptableCredential: {
