@@ -36,10 +36,10 @@ var features = []feature{
 
 // remarks belong to APIs that are served.
 var remarks = map[int16]string{
-	0:  "0 to 2 are advertised for librdkafka, which would not compress otherwise, and refused",
+	0:  "versions 0 to 2 are refused; they are advertised because librdkafka would not compress otherwise",
 	29: "SECURITY_DISABLED unless [authorization](operations/acls.md) is on",
-	30: "the same",
-	31: "the same",
+	30: "SECURITY_DISABLED unless authorization is on",
+	31: "SECURITY_DISABLED unless authorization is on",
 	49: "users and client ids, but not IP addresses",
 }
 
