@@ -8,20 +8,23 @@ import (
 	"github.com/quorate/quorate/core/server"
 )
 
-// buildAuthentication connects the client listeners and the admin listener to the users in the
-// metadata image.
+// buildAuthentication connects the client listeners to the users in the metadata image.
 func (b *Broker) buildAuthentication() server.Authentication {
 	a := b.cfg.Server.Authentication
 	a.Authenticator = auth.New(func(user string, m metadata.ScramMechanism) (metadata.ScramCredential, bool) {
 		return b.images.Current().ScramCredential(user, m)
 	}, b.cfg.Tokens)
+	return a
+}
+
+// shareUsers gives the admin listener, if there is one, the users and limits of the client listeners.
+func (b *Broker) shareUsers(a server.Authentication) {
 	if b.cfg.Admin != nil {
 		b.cfg.Admin.SetUsers(admin.Users{
 			Authenticator: a.Authenticator, Certificates: a.Certificates, FailureDelay: a.FailureDelay,
-			CaughtUp: b.caughtUp.Load, Allowed: b.mayAdminister,
+			CaughtUp: b.caughtUp.Load, Allowed: b.mayAdminister, Logins: b.clients,
 		})
 	}
-	return a
 }
 
 // mayAdminister implements admin.Users.Allowed.

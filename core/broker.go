@@ -124,6 +124,7 @@ func (b *Broker) buildServers() (err error) {
 	if b.clients, err = server.New(own, apis, b.log, prometheus.WrapRegistererWith(prometheus.Labels{"kind": "client"}, b.registry)); err != nil {
 		return err
 	}
+	b.shareUsers(own.Authentication)
 	if b.cfg.ClusterBind != "" {
 		own.BrokerHungUp = b.controller.Suspect
 		own.MaxRequestBytes = max(own.MaxRequestBytes, maxClusterRequestBytes) + envelopeBytes
@@ -135,8 +136,8 @@ func (b *Broker) buildServers() (err error) {
 	return err
 }
 
-// Listen binds every socket, so that a port in use is known before anything
-// else happens.
+// Listen binds every socket, so that a port conflict is detected before anything
+// else starts.
 func (b *Broker) Listen() error {
 	if b.cluster != nil {
 		if err := b.cluster.Listen(); err != nil {
@@ -201,8 +202,8 @@ func securityOf(tls bool) string {
 	return "PLAINTEXT"
 }
 
-// peerAddresses returns a broker's configured and registered addresses. Only the first is
-// known before the metadata is loaded; the second finds brokers that joined later or moved.
+// peerAddresses returns a broker's configured and registered addresses. Only the configured address is
+// known before the metadata is loaded; the registered one covers brokers that joined later or moved.
 func (b *Broker) peerAddresses(id int32) []string {
 	var addresses []string
 	if a := b.cfg.Peers[id]; a != "" {

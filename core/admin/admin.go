@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/lobby"
 )
 
 // Check is one condition of readiness. Func returns why it does not hold, or nil; it
@@ -101,7 +102,7 @@ func New(cfg Config, reg *prometheus.Registry, log *slog.Logger) (*Server, error
 		ReadTimeout:       10 * time.Second,
 		WriteTimeout:      2 * time.Minute, // a CPU profile can take a long time
 		IdleTimeout:       time.Minute,
-		ConnState:         noteHandshake,
+		ConnContext:       withConn,
 		MaxHeaderBytes:    16 << 10,
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 	}
@@ -109,9 +110,15 @@ func New(cfg Config, reg *prometheus.Registry, log *slog.Logger) (*Server, error
 }
 
 func (s *Server) route(w http.ResponseWriter, r *http.Request) {
-	if !s.cfg.Authenticate || s.guard.admit(w, r) {
-		s.routes.Load().ServeHTTP(w, r)
+	c := connOf(r)
+	c.handshaking.Store(false)
+	if probe := r.URL.Path == "/livez" || r.URL.Path == "/readyz"; !probe {
+		if s.cfg.Authenticate && !s.guard.admit(w, r, c.trusted.Load()) {
+			return
+		}
+		c.trust()
 	}
+	s.routes.Load().ServeHTTP(w, r)
 }
 
 // Metrics returns the registry that /metrics shows.
@@ -160,8 +167,9 @@ func (s *Server) Listen() error {
 	if err != nil {
 		return fmt.Errorf("admin/bind: %w", err)
 	}
-	if s.socket = socket; s.cfg.TLS != nil {
-		s.socket = tls.NewListener(lingeringListener{socket}, s.cfg.TLS)
+	s.socket = listener{Listener: socket, lobby: lobby.New(maxStrangers), secure: s.cfg.TLS != nil}
+	if s.cfg.TLS != nil {
+		s.socket = tls.NewListener(s.socket, s.cfg.TLS)
 	}
 	return nil
 }

@@ -97,13 +97,13 @@ func TestStart(t *testing.T) {
 		"/consensus/snapshot":    "503 {\n  \"error\": \"this node is starting: waiting for the cluster\",\n  \"code\": \"unavailable\"\n}\n",
 		"/debug/pprof/goroutine": "200 ",
 	} {
-		status, body := ask(t, s.http.Handler, http.MethodGet, path, "", "")
+		status, body := ask(t, s.routes.Load(), http.MethodGet, path, "", "")
 		if got := fmt.Sprintf("%d %s", status, body); !strings.HasPrefix(got, want) {
 			t.Errorf("%s: got %q, want %q", path, got, want)
 		}
 	}
 	s.Attach(nil)
-	if status, body := ask(t, s.http.Handler, http.MethodGet, "/readyz", "", ""); status != 200 {
+	if status, body := ask(t, s.routes.Load(), http.MethodGet, "/readyz", "", ""); status != 200 {
 		t.Errorf("with a broker: got %d %s", status, body)
 	}
 }

@@ -24,6 +24,15 @@ type Users struct {
 	Allowed func(principal, host string, alter bool) bool
 	// FailureDelay is how long the response to wrong credentials is held back.
 	FailureDelay time.Duration
+	Logins       Logins
+}
+
+// Logins subjects the admin listener to the limits and metrics of the Kafka listeners.
+type Logins interface {
+	// AllowLogin counts a new connection's login, and reports whether the address is within its rate.
+	AllowLogin(netip.Addr) bool
+	// CountFailedLogin records wrong credentials.
+	CountFailedLogin(listener string)
 }
 
 // SetUsers supplies the users for Config.Authenticate. Until then such a listener serves
@@ -43,14 +52,19 @@ type guard struct {
 	complained atomic.Int64 // Unix nanoseconds
 }
 
-// admit reports whether a request may proceed. If not, it has sent the response.
-func (g *guard) admit(w http.ResponseWriter, r *http.Request) bool {
-	if r.URL.Path == "/livez" || r.URL.Path == "/readyz" {
-		return true
-	}
+// admit reports whether a request may proceed. If not, it has sent the response. trusted means that
+// an earlier request on the same connection was admitted.
+func (g *guard) admit(w http.ResponseWriter, r *http.Request, trusted bool) bool {
 	users := g.users.Load()
 	if users == nil {
 		deny(w, http.StatusServiceUnavailable, "unavailable", "the node is starting and does not know its users yet; see /readyz")
+		return false
+	}
+	remote, _ := netip.ParseAddrPort(r.RemoteAddr) // the listener is TCP, so this cannot fail
+	host := remote.Addr().Unmap()
+	_, _, byPassword := r.BasicAuth()
+	if byPassword && !trusted && !users.Logins.AllowLogin(host) {
+		deny(w, http.StatusTooManyRequests, "unavailable", "this address exceeds max.connection.creation.rate.per.ip; try again")
 		return false
 	}
 	caughtUp := users.CaughtUp()
@@ -61,10 +75,8 @@ func (g *guard) admit(w http.ResponseWriter, r *http.Request) bool {
 	}
 	// Snapshots contain credentials, and profiles slow the node down.
 	alter := r.URL.Path != "/metrics" && r.URL.Path != "/consensus"
-	remote, err := netip.ParseAddrPort(r.RemoteAddr)
-	_, _, byPassword := r.BasicAuth()
 	stale := alter && byPassword && !caughtUp // the node's snapshot may predate a password change
-	if err == nil && !stale && users.Allowed(id.Principal(), remote.Addr().Unmap().String(), alter) {
+	if !stale && users.Allowed(id.Principal(), host.String(), alter) {
 		return true
 	}
 	if !caughtUp {
@@ -81,6 +93,8 @@ func (g *guard) admit(w http.ResponseWriter, r *http.Request) bool {
 
 func (g *guard) reject(w http.ResponseWriter, r *http.Request, err error, users *Users) {
 	if !errors.Is(err, errNoCredentials) {
+		users.Logins.CountFailedLogin("admin")
+		w.Header().Set("Connection", "close") // force a new connection for every guess
 		now, last := time.Now().UnixNano(), g.complained.Load()
 		if time.Duration(now-last) >= complaintPause && g.complained.CompareAndSwap(last, now) {
 			g.log.Warn("authentication failed", "remote", r.RemoteAddr, "error", err)

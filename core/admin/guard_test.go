@@ -1,10 +1,16 @@
 package admin
 
 import (
+	"bufio"
+	"errors"
+	"io"
 	"log/slog"
+	"net"
 	"net/http"
-	"net/http/httptest"
+	"net/netip"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -12,36 +18,47 @@ import (
 	"github.com/quorate/quorate/core/metadata"
 )
 
-func TestGuard(t *testing.T) {
-	t.Parallel()
+// guarded is a running server that requires users. Every user's password is "pw".
+type guarded struct {
+	*Server
+	t                 *testing.T
+	caughtUp, tooFast atomic.Bool
+	failures          atomic.Int64
+}
+
+func (g *guarded) AllowLogin(netip.Addr) bool { return !g.tooFast.Load() }
+func (g *guarded) CountFailedLogin(string)    { g.failures.Add(1) }
+
+func serveGuarded(t *testing.T) *guarded {
+	t.Helper()
 	cfg := DefaultConfig()
-	cfg.Authenticate = true
+	cfg.Bind, cfg.Authenticate = "127.0.0.1:0", true
 	s, err := New(cfg, prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
+	s.http.ReadHeaderTimeout, s.http.ReadTimeout, s.http.IdleTimeout = time.Hour, time.Hour, time.Hour
 	s.Attach(nil)
-	check := func(user, password, path string, want int) {
-		t.Helper()
-		r, w := httptest.NewRequest(http.MethodGet, path, nil), httptest.NewRecorder()
-		r.RemoteAddr = "127.0.0.1:1234"
-		if user != "" {
-			r.SetBasicAuth(user, password)
-		}
-		if s.http.Handler.ServeHTTP(w, r); w.Code != want {
-			t.Errorf("%s as %q: got %d %q, want %d", path, user, w.Code, w.Body, want)
-		}
-	}
-	check("", "", "/livez", http.StatusOK)
-	check("admin", "pw", "/metrics", http.StatusServiceUnavailable)
-
-	req, err := auth.PasswordRequest("", "pw")
-	if err != nil {
+	if err := s.Listen(); err != nil {
 		t.Fatal(err)
 	}
-	caughtUp := false
-	s.SetUsers(Users{
-		CaughtUp: func() bool { return caughtUp },
+	done := make(chan error, 1)
+	go func() { done <- s.Run(t.Context()) }()
+	t.Cleanup(func() {
+		if err := <-done; err != nil {
+			t.Errorf("Run: %v", err)
+		}
+	})
+	return &guarded{Server: s, t: t}
+}
+
+func (g *guarded) setUsers() {
+	req, err := auth.PasswordRequest("", "pw")
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	g.SetUsers(Users{
+		CaughtUp: g.caughtUp.Load, Logins: g,
 		Authenticator: auth.New(func(_ string, m metadata.ScramMechanism) (metadata.ScramCredential, bool) {
 			u := req.Upsertions[m-1]
 			return metadata.NewScramCredential(m, u.Salt, u.SaltedPassword, u.Iterations), true
@@ -50,17 +67,112 @@ func TestGuard(t *testing.T) {
 			return host == "127.0.0.1" && (principal == "User:admin" || principal == "User:monitor" && !alter)
 		},
 	})
-	check("admin", "newer", "/metrics", http.StatusServiceUnavailable)
-	check("admin", "pw", "/debug/pprof/", http.StatusServiceUnavailable)
-	check("monitor", "pw", "/metrics", http.StatusOK)
-	caughtUp = true
-	check("", "", "/readyz", http.StatusOK)
-	check("", "", "/metrics", http.StatusUnauthorized)
-	check("", "", "/livez/../metrics", http.StatusUnauthorized)
-	check("admin", "wrong", "/metrics", http.StatusUnauthorized)
-	check("alice", "pw", "/metrics", http.StatusForbidden)
-	check("monitor", "pw", "/metrics", http.StatusOK)
-	check("monitor", "pw", "/consensus/snapshot", http.StatusForbidden)
-	check("monitor", "pw", "/debug/pprof/", http.StatusForbidden)
-	check("admin", "pw", "/debug/pprof/", http.StatusOK)
+}
+
+// caller is a single connection. Unlike http.Client, it never reconnects.
+type caller struct {
+	t      *testing.T
+	socket net.Conn
+	in     *bufio.Reader
+}
+
+func (g *guarded) dial() caller {
+	g.t.Helper()
+	socket, err := net.Dial("tcp", g.Addr().String())
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	g.t.Cleanup(func() { _ = socket.Close() })
+	if err := socket.SetDeadline(time.Now().Add(time.Minute)); err != nil {
+		g.t.Fatal(err)
+	}
+	return caller{g.t, socket, bufio.NewReader(socket)}
+}
+
+func (c caller) check(user, password, path string, want int) {
+	c.t.Helper()
+	req, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, "http://node"+path, http.NoBody)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	if user != "" {
+		req.SetBasicAuth(user, password)
+	}
+	if err := req.Write(c.socket); err != nil {
+		c.t.Fatal(err)
+	}
+	resp, err := http.ReadResponse(c.in, req)
+	if err != nil {
+		c.t.Fatalf("%s as %q: %v", path, user, err)
+	}
+	defer resp.Body.Close()
+	if body, err := io.ReadAll(resp.Body); err != nil || resp.StatusCode != want {
+		c.t.Errorf("%s as %q: got %d %q, %v; want %d", path, user, resp.StatusCode, body, err, want)
+	}
+}
+
+func (c caller) wantClosed() {
+	c.t.Helper()
+	if _, err := c.in.ReadByte(); !errors.Is(err, io.EOF) {
+		c.t.Errorf("got %v, want a closed connection", err)
+	}
+}
+
+func TestGuard(t *testing.T) {
+	t.Parallel()
+	g := serveGuarded(t)
+	g.dial().check("", "", "/livez", http.StatusOK)
+	g.dial().check("admin", "pw", "/metrics", http.StatusServiceUnavailable)
+
+	g.setUsers()
+	g.dial().check("admin", "newer", "/metrics", http.StatusServiceUnavailable)
+	g.dial().check("admin", "pw", "/debug/pprof/", http.StatusServiceUnavailable)
+	g.dial().check("monitor", "pw", "/metrics", http.StatusOK)
+
+	g.caughtUp.Store(true)
+	g.dial().check("", "", "/readyz", http.StatusOK)
+	g.dial().check("", "", "/metrics", http.StatusUnauthorized)
+	g.dial().check("", "", "/livez/../metrics", http.StatusUnauthorized)
+	g.dial().check("admin", "wrong", "/metrics", http.StatusUnauthorized)
+	g.dial().check("alice", "pw", "/metrics", http.StatusForbidden)
+	monitor := g.dial()
+	monitor.check("monitor", "pw", "/metrics", http.StatusOK)
+	monitor.check("monitor", "pw", "/consensus/snapshot", http.StatusForbidden)
+	monitor.check("monitor", "pw", "/debug/pprof/", http.StatusForbidden)
+	monitor.check("", "", "/metrics", http.StatusUnauthorized)
+	g.dial().check("admin", "pw", "/debug/pprof/", http.StatusOK)
+}
+
+func TestEveryWrongPasswordCostsAConnection(t *testing.T) {
+	t.Parallel()
+	g := serveGuarded(t)
+	g.setUsers()
+	g.caughtUp.Store(true)
+	monitor := g.dial()
+	monitor.check("monitor", "pw", "/metrics", http.StatusOK)
+
+	g.tooFast.Store(true)
+	g.dial().check("admin", "pw", "/metrics", http.StatusTooManyRequests)
+	g.dial().check("", "", "/livez", http.StatusOK)
+	monitor.check("monitor", "pw", "/metrics", http.StatusOK)
+	monitor.check("admin", "guess", "/metrics", http.StatusUnauthorized)
+	monitor.wantClosed()
+	if n := g.failures.Load(); n != 1 {
+		t.Errorf("counted %d failed logins, want 1", n)
+	}
+}
+
+func TestUnauthenticatedConnectionsAreLimited(t *testing.T) {
+	t.Parallel()
+	g := serveGuarded(t)
+	g.setUsers()
+	monitor, prober := g.dial(), g.dial()
+	monitor.check("monitor", "pw", "/metrics", http.StatusOK)
+	prober.check("", "", "/livez", http.StatusOK)
+	for range maxStrangers {
+		g.dial()
+	}
+	prober.wantClosed()
+	monitor.check("monitor", "pw", "/metrics", http.StatusOK)
+	g.dial().check("", "", "/livez", http.StatusOK)
 }

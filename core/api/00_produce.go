@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// maxMissing is how many nonexistent partitions a working client may name in one request: those
-// of a topic that was just deleted.
+// maxMissing is how many nonexistent partitions a request may name before it counts as malformed.
+// It allows for a recently deleted topic.
 const maxMissing = 1000
 
 // production is one produce request between its append and its response.
@@ -28,7 +28,7 @@ type production struct {
 
 	refused    error // why no partition of the request may be appended to
 	unverified error // why the transaction's coordinator cannot be asked
-	malformed  bool  // no working client sends such a request
+	malformed  bool  // the request violates the protocol
 
 	timed       bool          // the client has a request quota
 	work        time.Duration // time spent appending, if timed
@@ -75,7 +75,7 @@ func beginProduce(ctx context.Context, a *API, s *Session, r *Request) Answer {
 	pr.results.collect(pr.checkTopic, func(to *produceTopic, in *protocol.ProducePartition) (replica.Appended, *replica.Partition, error) {
 		return pr.append(ctx, req, to, in)
 	})
-	r.Broken = pr.malformed || pr.results.missing > maxMissing
+	r.Malformed = pr.malformed || pr.results.missing > maxMissing
 
 	// Muting cannot wait for the response: more requests would be appended in the meantime.
 	if pause := max(a.meter(s, quota.Produce).chargeProduced(r.Size), requestTime.chargeTime(pr.work+waitingCost)); pause > 0 {
@@ -112,7 +112,7 @@ func (pr *production) checkTopic(name string) produceTopic {
 		to.refused = pr.refused
 	case pr.access.denies(acl.Write, topicNamed(name)):
 		to.refused = denial(acl.Write, acl.Topic)
-	case isInternal(name): // a record that its coordinator cannot read would keep it from loading
+	case isInternal(name): // an unreadable record would keep the coordinator from loading
 		to.refused = protocol.Errorf(protocol.InvalidTopicException, "%s is an internal topic; clients cannot produce to it", name)
 	case !known:
 		to.refused = protocol.Errorf(protocol.UnknownTopicOrPartition, "no topic %q", name)

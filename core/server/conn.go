@@ -35,10 +35,10 @@ type conn struct {
 	loginTimer *time.Timer
 
 	// slots bounds the requests between being read and being answered; ring carries
-	// them from the reader to the writer and has room for as many.
+	// them from the reader to the writer and has the same capacity.
 	slots chan struct{}
 	ring  chan *exchange
-	// open counts the exchanges in the ring, the one that is being answered included.
+	// open counts the exchanges in the ring, including the one being answered.
 	open atomic.Int32
 	// lastDone is when an exchange last left the ring, in Unix nanoseconds.
 	lastDone atomic.Int64
@@ -140,7 +140,7 @@ func (c *conn) drain(wg *sync.WaitGroup, gone bool, cancel func()) {
 	wg.Wait()
 }
 
-// report logs why a connection ends, if it is worth a line.
+// report logs why a connection ended, unless the cause is routine.
 func (c *conn) report(ctx context.Context, err error) {
 	if errors.Is(err, errPeerGone) || errors.Is(err, errIdle) || ctx.Err() != nil {
 		return
@@ -173,6 +173,7 @@ func (c *conn) handshake(ctx context.Context) error {
 	if cfg == nil {
 		return nil
 	}
+	defer c.listener.lobby.Leave(c.socket)
 	ctx, cancel := context.WithTimeout(ctx, c.server.cfg.HandshakeTimeout)
 	defer cancel()
 	secure := tls.Server(c.socket, cfg)

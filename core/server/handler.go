@@ -64,9 +64,9 @@ type Request struct {
 	// Unsupported marks an ApiVersions request of an unknown version. Its body was not
 	// decoded, and the response is sent as version 0 (KIP-511).
 	Unsupported bool
-	// Broken is set by Begin if the request decoded but violates the protocol. The
+	// Malformed is set by Begin if the request decoded but violates the protocol. The
 	// connection stays open and is throttled.
-	Broken bool
+	Malformed bool
 	// AnswerBytes is set by Begin to the estimated memory of a response that may be much
 	// larger than its request. Large responses wait for their turn.
 	AnswerBytes int
@@ -74,7 +74,7 @@ type Request struct {
 	// one before it.
 	Readiness Readiness
 
-	conn *conn // nil unless the server made the request
+	conn *conn // nil unless the server created the Request
 }
 
 // Readiness reports whether a request's Answer would return without waiting.
@@ -82,7 +82,7 @@ type Readiness interface{ Ready() bool }
 
 // Mute stops reading from the request's connection for d, at most 30 s (KIP-219). Any
 // goroutine may call it. A response that implements kmsg.ThrottleResponse mutes the connection
-// by itself; Mute is for the others, and for requests without a response.
+// automatically; Mute is for other responses, and for requests without a response.
 // Connections between brokers are never muted.
 func (r *Request) Mute(d time.Duration) {
 	if r.conn != nil {

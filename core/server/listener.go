@@ -8,6 +8,8 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/consensus/sdk/lobby"
 )
 
 // listener is one bound socket.
@@ -15,9 +17,14 @@ type listener struct {
 	server *Server
 	cfg    ListenerConfig
 	socket net.Listener
+	lobby  *lobby.Lobby // TLS handshakes in progress on a cluster listener
 }
 
-// acceptPauseMax bounds the pause after an accept that failed, as it does when the
+// maxClusterHandshakes limits unauthenticated connections to a cluster listener. Limits does not apply
+// there, and their descriptors come out of the node's reserve.
+const maxClusterHandshakes = 64
+
+// acceptPauseMax bounds the pause after a failed accept, such as when the
 // process is out of file descriptors.
 const acceptPauseMax = time.Second
 
@@ -52,7 +59,7 @@ func (l *listener) serve(ctx context.Context) error {
 	}
 }
 
-// awaitRate is how long a listener waits before it accepts the next connection.
+// awaitRate returns how long a listener waits before it accepts the next connection.
 func (s *Server) awaitRate(kind Kind) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -89,6 +96,9 @@ func (l *listener) admit(ctx context.Context, socket net.Conn, wg *sync.WaitGrou
 		closeSocket(socket)
 		return
 	}
+	if l.cfg.Kind == Cluster && l.cfg.TLS != nil && l.lobby.Enter(socket) {
+		s.metrics.refused.WithLabelValues(l.cfg.Name, "unfinished_handshakes").Inc()
+	}
 	s.metrics.accepted.WithLabelValues(l.cfg.Name).Inc()
 	s.metrics.connections.WithLabelValues(l.cfg.Name).Inc()
 	c := newConn(l, socket, remote)
@@ -99,7 +109,7 @@ func (l *listener) admit(ctx context.Context, socket net.Conn, wg *sync.WaitGrou
 	})
 }
 
-// closeSocket closes a socket whose peer is not owed an error.
+// closeSocket closes a socket and ignores the error.
 func closeSocket(socket net.Conn) {
 	_ = socket.Close() // the error is not actionable
 }
@@ -112,7 +122,7 @@ func remoteAddr(socket net.Conn) netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-// counts is how many client connections are open.
+// counts tracks the number of open client connections.
 type counts struct {
 	all   int
 	perIP map[netip.Addr]int

@@ -55,16 +55,16 @@ func (c *client) told(id int32) time.Duration {
 }
 
 // A malformed request mutes its connection, and the response says for how long.
-func TestBrokenRequestMutes(t *testing.T) {
+func TestMalformedRequestMutes(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
 	c := h.dial(t, "clients")
 	begun, waits := time.Now(), time.Duration(0)
 	for id := range int32(4) {
-		h.handler.setBroken(id)
+		h.handler.setMalformed(id)
 		told, want := c.told(id), penaltyFirst<<id
 		if told < want/2-time.Millisecond || told > want {
-			t.Errorf("told to wait %v after %d broken requests, want between half of %v and all of it", told, id+1, want)
+			t.Errorf("told to wait %v after %d malformed requests, want between half of %v and all of it", told, id+1, want)
 		}
 		waits += told
 	}
@@ -85,7 +85,7 @@ func TestPenaltySparesOtherConnections(t *testing.T) {
 	t.Parallel()
 	h := start(t, nil)
 	ip := netip.MustParseAddr("127.0.0.1")
-	h.handler.setBroken(1)
+	h.handler.setMalformed(1)
 	open, cluster, bad := h.dial(t, "clients"), h.dial(t, "cluster"), h.dial(t, "clients")
 	open.told(10)
 	if told := cluster.told(1); told != 0 || h.addresses.penalty(ip, time.Now(), penaltyMax) != 0 {

@@ -99,8 +99,8 @@ func (c *conn) giveUp(ctx context.Context, x *exchange) {
 	releaseResponse(resp)
 }
 
-// awaitRequest waits for the first byte of a request. A connection that waits for
-// answers is not idle, and neither is one that was just answered.
+// awaitRequest waits for the first byte of a request. A connection with pending responses
+// is not idle, and sending a response restarts the idle timeout.
 func (c *conn) awaitRequest(ctx context.Context) error {
 	begun := time.Now()
 	for {
@@ -176,7 +176,7 @@ func (c *conn) begin(ctx context.Context, x *exchange, req *Request, size int) {
 	} else {
 		x.answer = c.server.handler.Begin(ctx, c.session, req)
 	}
-	if req.Broken {
+	if req.Malformed {
 		c.violated(x)
 	}
 	if req.AnswerBytes > hugeAnswer {
@@ -186,7 +186,7 @@ func (c *conn) begin(ctx context.Context, x *exchange, req *Request, size int) {
 	c.server.metrics.spent(x, stageBegin, x.begun.Sub(x.arrived))
 }
 
-// introduce replaces the session if the client says something new about itself.
+// introduce replaces the session if the client id or software has changed.
 func (c *conn) introduce(req *Request) {
 	s := *c.session
 	s.ClientID = req.ClientID

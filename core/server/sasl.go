@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"net/netip"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,9 +24,18 @@ func (c *conn) limitLogin() *time.Timer {
 
 // rejected counts and logs a failed authentication.
 func (c *conn) rejected(clientID *string, err error) {
-	c.server.metrics.authentications.WithLabelValues(c.listener.cfg.Name, "failed").Inc()
+	c.server.CountFailedLogin(c.listener.cfg.Name)
 	c.complain(clientID, err)
 }
+
+// CountFailedLogin records a failed authentication. The listener may belong to another server.
+func (s *Server) CountFailedLogin(listener string) {
+	s.metrics.authentications.WithLabelValues(listener, "failed").Inc()
+}
+
+// AllowLogin counts a login on another server's listener against MaxConnectionRatePerIP, and reports
+// whether the address is within that rate.
+func (s *Server) AllowLogin(ip netip.Addr) bool { return s.addresses.connect(ip, time.Now()) }
 
 // authenticated attributes later requests to a principal.
 func (c *conn) authenticated(principal string) {
@@ -77,7 +87,8 @@ func (c *conn) takeBare(ctx context.Context, x *exchange) error {
 	return nil
 }
 
-// sendBare answers such a message. The format has no errors: the connection just closes.
+// sendBare answers a bare SASL message. The format cannot carry errors, so on failure the connection
+// just closes.
 func (c *conn) sendBare(resp *kmsg.SASLAuthenticateResponse) (int, error) {
 	if resp.ErrorCode != 0 {
 		return 0, nil

@@ -12,6 +12,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate/consensus/sdk/lobby"
 )
 
 // Server accepts connections and serves them with a Handler.
@@ -81,7 +83,7 @@ func (s *Server) Listen() error {
 			s.closeListenersLocked()
 			return bindError(cfg, err)
 		}
-		s.listeners = append(s.listeners, &listener{server: s, cfg: cfg, socket: socket})
+		s.listeners = append(s.listeners, &listener{server: s, cfg: cfg, socket: socket, lobby: lobby.New(maxClusterHandshakes)})
 	}
 	return nil
 }
@@ -141,8 +143,8 @@ func (s *Server) Run(ctx context.Context) error {
 	return group.Wait()
 }
 
-// Close releases the listening sockets. Run does it as well; connections that are
-// open end with Run's context.
+// Close releases the listening sockets. Run also calls it. Open connections close
+// when Run's context is canceled.
 func (s *Server) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

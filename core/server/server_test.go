@@ -34,7 +34,7 @@ type fakeHandler struct {
 	fail        map[int32]error         // answers that fail
 	quiet       map[int32]bool          // answers that are not sent
 	throttle    map[int32]int32         // throttle_time_ms of responses to Metadata
-	broken      map[int32]bool          // requests to mark as malformed
+	malformed   map[int32]bool          // requests to mark as malformed
 	answerBytes map[int32]int           // estimated sizes of huge responses
 	called      []int32                 // answers
 	seen        chan Session            // each request's session, dropped if the channel is full
@@ -48,7 +48,7 @@ type fakeHandler struct {
 func newFakeHandler() *fakeHandler {
 	return &fakeHandler{
 		hold: map[int32]chan struct{}{}, fail: map[int32]error{}, quiet: map[int32]bool{},
-		throttle: map[int32]int32{}, broken: map[int32]bool{}, answerBytes: map[int32]int{},
+		throttle: map[int32]int32{}, malformed: map[int32]bool{}, answerBytes: map[int32]int{},
 		seen: make(chan Session, 16), ended: make(chan error, 64),
 		skip: map[int32]bool{}, produced: map[int32][]byte{}, records: map[int32]func() protocol.Records{},
 	}
@@ -83,7 +83,7 @@ func (h *fakeHandler) Begin(_ context.Context, s *Session, r *Request) Answer {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	id := r.CorrelationID
-	r.Broken, r.AnswerBytes = h.broken[id], h.answerBytes[id]
+	r.Malformed, r.AnswerBytes = h.malformed[id], h.answerBytes[id]
 	h.begun = append(h.begun, id)
 	hold, fail, quiet, throttle := h.hold[id], h.fail[id], h.quiet[id], h.throttle[id]
 	select {
@@ -172,10 +172,10 @@ func (h *fakeHandler) order() []int32 {
 	return slices.Clone(h.begun)
 }
 
-func (h *fakeHandler) setBroken(id int32) {
+func (h *fakeHandler) setMalformed(id int32) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.broken[id] = true
+	h.malformed[id] = true
 }
 
 // lockedBuffer is a log that a test can read.

@@ -122,3 +122,32 @@ func TestSilentHandshake(t *testing.T) {
 	})
 	h.dial(t, "clients").readAll()
 }
+
+// Silent connections to the cluster listener are limited, and displace neither a connected broker nor a new one.
+func TestUnfinishedClusterHandshakesAreLimited(t *testing.T) {
+	t.Parallel()
+	certificate, pool := testCertificate(t)
+	h := start(t, func(c *Config) {
+		c.HandshakeTimeout = time.Hour
+		c.Listeners[0].Kind = Cluster
+		c.Listeners[0].TLS = &tls.Config{Certificates: []tls.Certificate{certificate}}
+	})
+	connect := func() *client {
+		return &client{tls.Client(h.dial(t, "clients"), &tls.Config{RootCAs: pool, ServerName: "127.0.0.1"}), t}
+	}
+	wantServed := func(c *client) {
+		c.send(request(1, &kmsg.ApiVersionsRequest{}, 0))
+		if id, _ := c.answer(); id != 1 {
+			t.Errorf("got answer %d, want 1", id)
+		}
+	}
+	broker := connect()
+	wantServed(broker)
+	oldest := h.dial(t, "clients")
+	for range maxClusterHandshakes {
+		h.dial(t, "clients")
+	}
+	oldest.wantClosed()
+	wantServed(broker)
+	wantServed(connect())
+}

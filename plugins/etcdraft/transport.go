@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/peertls"
+	"github.com/quorate/quorate/consensus/sdk/lobby"
 	"github.com/quorate/quorate/consensus/sdk/tlsalert"
 )
 
@@ -20,6 +21,7 @@ const (
 	dialTimeout  = 2 * time.Second // connection, TLS and hello
 	helloTimeout = 5 * time.Second
 	maxInbound   = 128 // connections
+	maxStrangers = 64  // of those, connections that have not completed their hello
 )
 
 // transport connects this replica to the others: each dials the connections on
@@ -34,6 +36,7 @@ type transport struct {
 	refused atomic.Int64 // unix nanoseconds of the last refusal logged
 
 	listener net.Listener
+	lobby    *lobby.Lobby
 	ctx      context.Context // cancelled by stop
 	cancel   context.CancelFunc
 	workers  sync.WaitGroup
@@ -61,7 +64,7 @@ type messageHost interface {
 func newTransport(cfg consensus.StartConfig, queue int, host messageHost, log *slog.Logger) (*transport, error) {
 	t := &transport{
 		self: cfg.ReplicaID, cluster: cfg.ClusterID, queue: queue, host: host, log: log,
-		book: newAddressBook(), inbound: make(map[net.Conn]uint64),
+		book: newAddressBook(), inbound: make(map[net.Conn]uint64), lobby: lobby.New(maxStrangers),
 	}
 	t.peers.Store(new(map[uint64]*peer))
 	if len(cfg.ClusterID) > maxHelloText {
@@ -111,6 +114,7 @@ func (t *transport) accept() {
 			_ = conn.Close()
 			continue
 		}
+		t.lobby.Enter(conn)
 		t.workers.Go(func() { t.serve(conn) })
 	}
 }
@@ -134,6 +138,7 @@ func (t *transport) serve(conn net.Conn) {
 		_ = conn.Close()
 	}()
 	h, secured, err := t.receiveHello(conn)
+	t.lobby.Leave(conn)
 	if err != nil {
 		t.logRefusal(conn, err)
 		return

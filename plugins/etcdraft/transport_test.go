@@ -7,10 +7,13 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 	"golang.org/x/sync/semaphore"
@@ -238,5 +241,42 @@ func TestFirstMessageAfterAPeerRestartArrives(t *testing.T) {
 		})
 		there.stop()
 		eventually(t, "the sender to notice the closed connection", s.hungUp.Load)
+	}
+}
+
+func TestPeerDisplacesAStranger(t *testing.T) {
+	t.Parallel()
+	tr, _ := newTestTransport(t, 1, 64)
+	peer := uint64(1)
+	connect := func() {
+		conn, err := net.Dial("tcp", tr.listener.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = conn.Close() })
+		peer++
+		if err := errors.Join(writeHello(conn, hello{messageConn, peer, 1, "test", ""}), readAnswer(conn, 1)); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "the peer to be registered", func() bool {
+			tr.mu.Lock()
+			defer tr.mu.Unlock()
+			return slices.Contains(slices.Collect(maps.Values(tr.inbound)), peer)
+		})
+	}
+	connect()
+	var oldest net.Conn
+	for i := range maxStrangers { // pipes stand in for sockets, which could time out during the test
+		ours, theirs := net.Pipe()
+		if tr.lobby.Enter(ours) {
+			t.Fatal("a connected peer still counts as a stranger")
+		}
+		if i == 0 {
+			oldest = theirs
+		}
+	}
+	connect()
+	if err := oldest.SetDeadline(time.Now()); !errors.Is(err, io.ErrClosedPipe) {
+		t.Errorf("the oldest stranger was not disconnected: got %v, want ErrClosedPipe", err)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/lobby"
 	"github.com/quorate/quorate/consensus/sdk/tlsalert"
 )
 
@@ -24,6 +25,7 @@ const peerProtocol = 3
 
 const (
 	maxPeerConns     = 256
+	maxStrangers     = 64 // of those, connections that have not completed their handshake
 	handshakeTimeout = 5 * time.Second
 )
 
@@ -52,6 +54,7 @@ type streams struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 	slots   chan struct{}
+	lobby   *lobby.Lobby
 
 	mu      sync.Mutex
 	conns   map[net.Conn]bool
@@ -67,7 +70,7 @@ func (a addr) String() string { return string(a) }
 
 func listen(cfg consensus.StartConfig) (*streams, error) {
 	s := &streams{
-		cluster: consensus.ClusterName(cfg.ClusterID), self: cfg.ReplicaID, slots: make(chan struct{}, maxPeerConns),
+		cluster: consensus.ClusterName(cfg.ClusterID), self: cfg.ReplicaID, slots: make(chan struct{}, maxPeerConns), lobby: lobby.New(maxStrangers),
 		conns: map[net.Conn]bool{}, inbound: map[uint64]int{}, traffic: map[uint64]*traffic{}, stall: rpcTimeout(cfg.Timing),
 	}
 	sum := sha256.Sum256([]byte(cfg.ClusterID))
@@ -110,6 +113,7 @@ func (s *streams) accept() {
 		}
 		select {
 		case s.slots <- struct{}{}:
+			s.lobby.Enter(conn)
 			s.running.Go(func() { s.welcome(conn) })
 		default:
 			slog.Warn("too many connections from peers", "limit", maxPeerConns, "remote", conn.RemoteAddr().String())
@@ -121,7 +125,9 @@ func (s *streams) accept() {
 // welcome performs the handshake and hands the connection over.
 func (s *streams) welcome(raw net.Conn) {
 	conn := s.track(raw)
-	if err := s.greet(conn); err != nil {
+	err := s.greet(conn)
+	s.lobby.Leave(raw)
+	if err != nil {
 		s.refused.Add(1)
 		slog.Warn("a peer was refused", "remote", raw.RemoteAddr().String(), "error", err)
 		_ = conn.Close() // the refusal has been logged

@@ -18,13 +18,16 @@ type Rule struct {
 	Tests bool
 }
 
+// sharedWithCore lists the parts of the SDK that the core may import.
+var sharedWithCore = []string{"consensus/sdk/datadir", "consensus/sdk/lobby", "consensus/sdk/tlsalert"}
+
 // layers lists the layers, lowest first. A package imports packages of lower layers only; one that is not listed takes
 // the layer of its closest listed parent.
 var layers = []struct {
 	layer    float64
 	packages []string
 }{
-	{0, []string{"protocol", "protocol/record", "consensus", "consensus/sdk/datadir", "consensus/sdk/tlsalert"}},
+	{0, []string{"protocol", "protocol/record", "consensus", "consensus/sdk/datadir", "consensus/sdk/lobby", "consensus/sdk/tlsalert"}},
 	{0.3, []string{"core/settings", "core/acl", "core/quota"}},
 	{0.35, []string{"core/wal/disk", "core/log/producer", "core/log/compaction"}},
 	{0.4, []string{"core/wal", "core/log/logfile", "core/log/filecache"}},
@@ -76,9 +79,9 @@ var Rules = []Rule{{
 	Tests:   true,
 }, {
 	Name:    "core sees the contract only",
-	Because: "the core runs in tests without files or processes, and knows no backend; it shares only what every data directory and TLS listener needs (consensus/sdk/datadir and tlsalert)",
+	Because: "the core runs in tests without files or processes, and knows no backend; it shares only what every data directory and listener needs (consensus/sdk/datadir, lobby and tlsalert)",
 	Forbids: func(from, to string) bool {
-		return under(from, "core") && (strings.HasPrefix(to, "consensus/") && to != "consensus/sdk/datadir" && to != "consensus/sdk/tlsalert" || under(to, "configs") || under(to, "plugins"))
+		return under(from, "core") && (strings.HasPrefix(to, "consensus/") && !slices.Contains(sharedWithCore, to) || under(to, "configs") || under(to, "plugins"))
 	},
 	Example: [2]string{"core/controller", "consensus/host"},
 }, {
