@@ -13,6 +13,7 @@ type fetchSession struct {
 	epoch     int32 // expected in the next request
 	owner     fetchReader
 	byTopicID bool
+	longName  bool // it has named a topic that cannot exist
 	used      time.Time
 	byKey     map[fetchKey]*sessionPartition
 	order     []*sessionPartition // read order; partitions that returned records move to the end
@@ -49,9 +50,18 @@ func newFetchSession(owner fetchReader, req *protocol.FetchRequest) *fetchSessio
 	return s
 }
 
+// maxSessionName is the length of the longest valid topic name. A request may contain much longer ones.
+const maxSessionName = 249
+
+// storable reports whether the session is worth keeping and could fit into the cache.
+func (s *fetchSession) storable() bool {
+	return len(s.byKey) > 0 && len(s.byKey) <= maxSessionPartitions && !s.longName
+}
+
 // update applies a request's added, changed and forgotten partitions.
 func (s *fetchSession) update(req *protocol.FetchRequest) {
 	for _, t := range req.Topics {
+		s.longName = s.longName || len(t.Name) > maxSessionName
 		for _, p := range t.Partitions {
 			key := fetchKey{t.Name, t.ID, p.Partition}
 			known := s.byKey[key]
@@ -78,7 +88,7 @@ func (s *fetchSession) update(req *protocol.FetchRequest) {
 	}
 }
 
-// reorder moves partitions to the end, and drops those that are gone.
+// reorder moves the partitions selected by last to the end, and drops removed partitions.
 func (s *fetchSession) reorder(last func(*sessionPartition) bool) {
 	front := make([]*sessionPartition, 0, len(s.byKey))
 	var back []*sessionPartition

@@ -73,7 +73,7 @@ func (s *fetchSessions) resume(reader fetchReader, req *protocol.FetchRequest) (
 	s.partitions -= len(session.byKey)
 	session.update(req)
 	s.partitions += len(session.byKey)
-	if len(session.byKey) == 0 || s.partitions > maxSessionPartitions {
+	if !session.storable() || s.partitions > maxSessionPartitions {
 		topics := session.topics()
 		s.remove(session)
 		return nil, topics, nil // as if it had been a full request without a session
@@ -99,12 +99,12 @@ func (s *fetchSessions) end(session *fetchSession, resp *protocol.FetchResponse)
 	session.answered(resp, whole)
 }
 
-// add gives a session a slot and an id. s.mu is held.
+// add gives a session a slot and an id, evicting other sessions if necessary. s.mu is held.
 func (s *fetchSessions) add(session *fetchSession) bool {
-	if len(session.byKey) == 0 || s.partitions+len(session.byKey) > maxSessionPartitions {
+	if !session.storable() {
 		return false
 	}
-	if len(s.byID) >= s.slots {
+	for len(s.byID) >= s.slots || s.partitions+len(session.byKey) > maxSessionPartitions {
 		oldest := s.evictable(session.owner.kind)
 		if oldest == nil {
 			return false

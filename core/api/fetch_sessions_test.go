@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -206,7 +207,43 @@ func TestFetchSessionSlots(t *testing.T) {
 	}
 }
 
-// TestFetchSessionPartitions: the partitions of all sessions are bounded.
+// An abandoned session that holds all the partitions is evicted like one that holds the last slot.
+func TestFetchSessionEvictedForItsPartitions(t *testing.T) {
+	now := time.Now()
+	s := newFetchSessions(10)
+	s.now = func() time.Time { return now }
+	many := map[int32]int64{}
+	for i := range int32(maxSessionPartitions - 1) {
+		many[i] = 0
+	}
+	exchange(t, s, ask(0, initialSessionEpoch, map[int32]int64{0: 1}), 1)
+	now = now.Add(time.Second)
+	exchange(t, s, ask(0, initialSessionEpoch, many), 1)
+	now = now.Add(sessionIdle + time.Second)
+	open(t, s)
+	if len(s.byID) != 1 || s.partitions != 2 {
+		t.Errorf("got %d sessions with %d partitions, want only the new one with 2", len(s.byID), s.partitions)
+	}
+}
+
+func TestFetchSessionKeepsNoLongNames(t *testing.T) {
+	s := newFetchSessions(10)
+	named := func(id, epoch int32, length int) int32 {
+		req := ask(id, epoch, map[int32]int64{0: 1})
+		req.Topics[0].Name = strings.Repeat("x", length)
+		resp, _ := exchange(t, s, req, 1)
+		return resp.SessionID
+	}
+	id := named(0, initialSessionEpoch, maxSessionName)
+	if id == 0 {
+		t.Fatal("a valid name got no session")
+	}
+	if named(0, initialSessionEpoch, maxSessionName+1) != 0 || named(id, 1, maxSessionName+1) != 0 || s.partitions != 0 {
+		t.Errorf("a name that is too long was kept; %d partitions are cached", s.partitions)
+	}
+}
+
+// The total number of partitions across sessions is bounded.
 func TestFetchSessionPartitions(t *testing.T) {
 	s := newFetchSessions(10)
 	many := map[int32]int64{}
