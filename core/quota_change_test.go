@@ -3,6 +3,7 @@ package core_test
 import (
 	"context"
 	"net"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -54,6 +55,7 @@ func (l *pipeListener) dial() (net.Conn, error) {
 
 // bubbleBroker is a broker with an in-memory listener, so that it can run on synctest's fake clock.
 type bubbleBroker struct {
+	*testBroker
 	listener *pipeListener
 	admin    sendFunc
 }
@@ -66,7 +68,7 @@ func runInBubble(t *testing.T, name string, test func(*testing.T, *bubbleBroker)
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			b := &bubbleBroker{listener: newPipeListener()}
-			startBroker(t, func(cfg *core.Config) {
+			b.testBroker = startBroker(t, func(cfg *core.Config) {
 				cfg.Server.Listen = func(string) (net.Listener, error) { return b.listener, nil }
 			})
 			b.admin = b.rawClient(t)
@@ -206,4 +208,42 @@ func TestChangedQuotaEndsALongPause(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The controller may apply a change after the client's timeout, so the change is not free.
+func TestTimedOutTopicChangeIsCharged(t *testing.T) {
+	create := createTopic("new")
+	create.TimeoutMillis = 1
+	for name, req := range map[string]kmsg.Request{
+		"create":           create,
+		"delete":           &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 1, TopicNames: []string{"old"}},
+		"add partitions":   &kmsg.CreatePartitionsRequest{Version: 3, TimeoutMillis: 1, Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "old", Count: 9}}},
+		"create on demand": createOnDemand("new"),
+	} {
+		runInBubble(t, name, func(t *testing.T, b *bubbleBroker) {
+			b.admin.expect(t, createTopic("old"), `"ErrorCode":0`)
+			b.setQuota(t, "controller_mutation_rate", 0.0001)
+			b.log.SetPaused(true)
+			b.admin.expect(t, req, `"ErrorCode":[37],`)
+			b.log.SetPaused(false)
+			b.admin.expect(t, createTopic("next"), `"ErrorCode":89`)
+		})
+	}
+}
+
+func createOnDemand(topic string) *kmsg.MetadataRequest {
+	return &kmsg.MetadataRequest{Version: 12, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
+}
+
+func TestWaitForANewTopicIsNotRequestTime(t *testing.T) {
+	runInBubble(t, "metadata", func(t *testing.T, b *bubbleBroker) {
+		b.setQuota(t, "request_percentage", 1)
+		b.log.SetPaused(true)
+		defer b.log.SetPaused(false)
+		var clients sync.WaitGroup
+		for _, topic := range []string{"a", "b"} { // one wait alone would fit into the burst
+			clients.Go(func() { b.rawClient(t).expect(t, createOnDemand(topic), notThrottled+`.*"ErrorCode":3,`) })
+		}
+		clients.Wait()
+	})
 }

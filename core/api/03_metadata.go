@@ -182,13 +182,19 @@ func (a *API) autoCreate(ctx context.Context, s *Session, req *kmsg.MetadataRequ
 	if len(missing) == 0 {
 		return 0
 	}
-	held := a.createMissing(ctx, slices.DeleteFunc(missing, m.refusesNew))
-	m.settle() // without a pause, which would also stop the connection's records
+	begun := time.Now()
+	held, err := a.createMissing(ctx, slices.DeleteFunc(missing, m.refusesNew))
+	noteWait(ctx, time.Since(begun))
+	if err != nil {
+		a.log.Warn("cannot auto-create topics", "topics", len(missing), "error", err)
+		m.failed(err)
+	}
+	m.settle() // no pause, which would also block produce and fetch requests on this connection
 	return time.Duration(held) * time.Millisecond
 }
 
 // createMissing creates topics once, however many requests want them.
-func (a *API) createMissing(ctx context.Context, topics []kmsg.CreateTopicsRequestTopic) (throttleMillis int32) {
+func (a *API) createMissing(ctx context.Context, topics []kmsg.CreateTopicsRequestTopic) (throttleMillis int32, err error) {
 	create := kmsg.NewPtrCreateTopicsRequest()
 	create.Version = 7
 	create.TimeoutMillis = int32(autoCreateTimeout.Milliseconds())
@@ -200,24 +206,17 @@ func (a *API) createMissing(ctx context.Context, topics []kmsg.CreateTopicsReque
 		create.Topics = append(create.Topics, t)
 	}
 	if len(create.Topics) == 0 {
-		return 0
+		return 0, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, autoCreateTimeout)
-	defer cancel()
-	resp, err := a.controller.Do(ctx, create)
+	created, err := decide[*kmsg.CreateTopicsResponse](ctx, a, create.TimeoutMillis, create)
 	if err != nil {
-		a.log.Warn("topics not created", "topics", len(create.Topics), "error", err)
-		return 0
-	}
-	created, ok := resp.(*kmsg.CreateTopicsResponse)
-	if !ok {
-		return 0
+		return 0, err
 	}
 	for _, t := range created.Topics {
 		code := protocol.ErrorCode(t.ErrorCode)
 		if code != protocol.None && code != protocol.TopicAlreadyExists {
-			a.log.Warn("topic not created", "topic", t.Topic, "error", code.String(), "message", t.ErrorMessage)
+			a.log.Warn("cannot auto-create topic", "topic", t.Topic, "error", code.String(), "message", t.ErrorMessage)
 		}
 	}
-	return created.ThrottleMillis
+	return created.ThrottleMillis, nil
 }

@@ -16,15 +16,18 @@ import (
 //	v5  the configuration in the response (KIP-525)
 //	v7  topic ids in the response (KIP-516)
 func (a *API) createTopics(ctx context.Context, s *Session, req *kmsg.CreateTopicsRequest) (*kmsg.CreateTopicsResponse, error) {
+	m := a.mutations(s, req.Version >= createTopicsKnowsQuota && !req.ValidateOnly)
 	forward := func() *kmsg.CreateTopicsResponse {
 		resp, err := decide[*kmsg.CreateTopicsResponse](ctx, a, req.TimeoutMillis, req)
 		if err != nil {
+			if !req.ValidateOnly {
+				m.failed(err)
+			}
 			resp = kmsg.NewPtrCreateTopicsResponse()
 			a.failCreations(resp, req.Topics, err)
 		}
 		return resp
 	}
-	m := a.mutations(s, req.Version >= createTopicsKnowsQuota && !req.ValidateOnly)
 	resp, refused := without(&req.Topics, forward, m.refusesNew)
 	a.failCreations(resp, refused, errMutationQuota)
 	throttle(resp, m.settle())

@@ -11,14 +11,15 @@ import (
 //
 //	v6  by name or by topic id (KIP-516)
 func (a *API) deleteTopics(ctx context.Context, s *Session, req *kmsg.DeleteTopicsRequest) (*kmsg.DeleteTopicsResponse, error) {
+	m := a.mutations(s, req.Version >= deleteTopicsKnowsQuota)
 	forward := func() *kmsg.DeleteTopicsResponse {
 		resp, err := decide[*kmsg.DeleteTopicsResponse](ctx, a, req.TimeoutMillis, req)
 		if err != nil {
+			m.failed(err)
 			return a.deleteUnless(new(*req), kmsg.NewPtrDeleteTopicsResponse, func(kmsg.DeleteTopicsRequestTopic) error { return err })
 		}
 		return resp
 	}
-	m := a.mutations(s, req.Version >= deleteTopicsKnowsQuota)
 	resp := a.deleteUnless(req, forward, func(t kmsg.DeleteTopicsRequestTopic) error {
 		if known, ok := m.before.TopicByID(t.TopicID); ok {
 			t.Topic = &known.Name

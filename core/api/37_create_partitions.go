@@ -8,15 +8,18 @@ import (
 
 // createPartitions answers CreatePartitions (key 37), v0 to v3.
 func (a *API) createPartitions(ctx context.Context, s *Session, req *kmsg.CreatePartitionsRequest) (*kmsg.CreatePartitionsResponse, error) {
+	m := a.mutations(s, req.Version >= createPartitionsKnowsQuota && !req.ValidateOnly)
 	forward := func() *kmsg.CreatePartitionsResponse {
 		resp, err := decide[*kmsg.CreatePartitionsResponse](ctx, a, req.TimeoutMillis, req)
 		if err != nil {
+			if !req.ValidateOnly {
+				m.failed(err)
+			}
 			resp = kmsg.NewPtrCreatePartitionsResponse()
 			a.failNewPartitions(resp, req.Topics, err)
 		}
 		return resp
 	}
-	m := a.mutations(s, req.Version >= createPartitionsKnowsQuota && !req.ValidateOnly)
 	resp, refused := without(&req.Topics, forward, func(t kmsg.CreatePartitionsRequestTopic) bool { return m.refuses(t.Topic, int(t.Count)) })
 	a.failNewPartitions(resp, refused, errMutationQuota)
 	throttle(resp, m.settle())

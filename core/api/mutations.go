@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// The first versions that know THROTTLING_QUOTA_EXCEEDED. Older ones are served and then paused.
+// The first versions that support THROTTLING_QUOTA_EXCEEDED. Older clients are served and then throttled.
 const (
 	createTopicsKnowsQuota     = 6
 	deleteTopicsKnowsQuota     = 5
@@ -24,7 +24,8 @@ const maxMutationPause = 20 * time.Second
 var errMutationQuota = protocol.Errorf(protocol.ThrottlingQuotaExceeded, "controller_mutation_rate is exceeded: retry after throttle_time_ms")
 
 // mutations applies controller_mutation_rate to one request (KIP-599). Topics are admitted until
-// the quota is overdrawn, and only partitions that were really created or deleted are charged.
+// the quota is overdrawn. Only partitions that were really created or deleted are charged, unless the
+// outcome is unknown.
 type mutations struct {
 	meter    meter
 	images   Images
@@ -32,12 +33,14 @@ type mutations struct {
 	strict   bool
 	balance  float64
 	admitted map[string]bool
+	asked    float64 // partitions that the admitted topics would create or delete
+	timedOut bool
 }
 
 // mutations begins a request. Topics are refused only if strict is set.
 func (a *API) mutations(s *Session, strict bool) *mutations {
 	m := &mutations{meter: a.meter(s, quota.Mutation), images: a.images, before: a.images.Current(), strict: strict}
-	m.meter.conn = 0 // one debt for all connections, because each is refused until all of it is paid
+	m.meter.conn = 0 // all connections share one debt, because all are refused until it is paid off
 	if m.meter.limited() {
 		m.balance, m.admitted = m.meter.balance(), map[string]bool{}
 	}
@@ -49,10 +52,10 @@ func (m *mutations) refuses(topic string, partitions int) bool {
 	if !m.meter.limited() {
 		return false
 	}
-	if m.strict && m.balance < 0 {
+	if m.strict && m.balance < m.asked {
 		return true
 	}
-	m.balance -= m.cost(topic, partitions)
+	m.asked += m.cost(topic, partitions)
 	m.admitted[topic] = true
 	return false
 }
@@ -67,11 +70,20 @@ func (m *mutations) cost(topic string, partitions int) float64 {
 	return math.Abs(float64(partitions - partitionCount(m.before, topic)))
 }
 
+// failed notes that the controller's answer did not arrive. After a timeout the change may still be
+// applied, so it is charged in full. Otherwise a short timeout would bypass the quota.
+func (m *mutations) failed(err error) {
+	m.timedOut = protocol.CodeOf(err) == protocol.RequestTimedOut
+}
+
 // settle charges what the request has changed, and returns the client's pause.
 func (m *mutations) settle() time.Duration {
 	after, changed := m.images.Current(), 0.0
 	for topic := range m.admitted {
 		changed += m.cost(topic, partitionCount(after, topic))
+	}
+	if m.timedOut {
+		changed = max(changed, m.asked)
 	}
 	pause := m.meter.charge(changed)
 	if m.strict || changed == 0 { // refusals enforce the quota, or there was nothing to limit

@@ -34,7 +34,7 @@ func (e *entry) on(kind Kind) bool {
 	return e.listeners&clients != 0
 }
 
-// table is the only list of what is served. A version is in it once it works.
+// table is the only list of served APIs. A version is added once it works.
 //
 // Produce is advertised from 0 although 0 to 2 are refused: librdkafka switches
 // compression off otherwise (KAFKA-18659).
@@ -121,12 +121,14 @@ func handle[Req kmsg.Request, Resp kmsg.Response](f func(*API, context.Context, 
 				return nil, fmt.Errorf("request with API key %d was decoded as %T", r.Key, r.Body)
 			}
 			begun, img := time.Now(), a.images.Current()
+			var waited time.Duration
+			ctx = context.WithValue(ctx, waitedKey{}, &waited)
 			resp, err := a.guarded(s, req, func() (kmsg.Response, error) { return f(a, ctx, s, req) })
 			if err != nil {
 				return nil, err
 			}
 			resp.SetVersion(r.Version)
-			throttle(resp, a.meter(s, quota.Request).chargeTime(workOf(kmsg.Key(r.Key), time.Since(begun))))
+			throttle(resp, a.meter(s, quota.Request).chargeTime(workOf(kmsg.Key(r.Key), time.Since(begun)-waited)))
 			a.makeLiftable(s, r, img, resp)
 			return resp, nil
 		}

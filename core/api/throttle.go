@@ -53,7 +53,7 @@ func (m meter) charge(amount float64) time.Duration {
 // and a broker stall must not cost a consumer its session.
 const maxRequestPause = time.Second
 
-// chargeTime is charge for the request quota.
+// chargeTime is like charge, but for the request quota.
 func (m meter) chargeTime(d time.Duration) time.Duration {
 	if !m.limited() {
 		return 0
@@ -99,6 +99,16 @@ func (a *API) makeLiftable(s *Session, r *Request, since *metadata.Image, resp p
 // members, replicas or the controller. Go does not measure the CPU time of a goroutine.
 const waitingCost = 100 * time.Microsecond
 
+// waitedKey is the context key of a request's total waiting time, a *time.Duration.
+type waitedKey struct{}
+
+// noteWait exempts a wait from the request quota, for a handler that is otherwise charged in full.
+func noteWait(ctx context.Context, d time.Duration) {
+	if waited, ok := ctx.Value(waitedKey{}).(*time.Duration); ok {
+		*waited += d
+	}
+}
+
 // workOf returns how much of a handler's elapsed time counts against the request quota.
 func workOf(key kmsg.Key, elapsed time.Duration) time.Duration {
 	switch key {
@@ -119,11 +129,11 @@ const (
 	maxUnreported = 5 * time.Second
 	// maxProducerPause bounds the pause of a producer whose requests are too large for maxUnreported.
 	maxProducerPause = 30 * time.Second
-	// maxHold bounds the wait of a new producer. One that timed out would reconnect and never get in.
+	// maxHold bounds the wait of a new producer. If it timed out, it would reconnect and never be admitted.
 	maxHold = 10 * time.Second
 )
 
-// chargeProduced is charge for the produce quota. It prefers pauses that the broker can end.
+// chargeProduced is like charge, but for the produce quota. It prefers pauses that the broker can end.
 func (m meter) chargeProduced(bytes int) time.Duration {
 	if !m.limited() {
 		return 0
