@@ -92,7 +92,7 @@ func (l *loader) checkJoin(c *Config) {
 
 func (l *loader) checkListeners(c *Config) {
 	if len(c.Listeners) == 0 && !l.tainted("listeners") {
-		l.wrong("listeners", "is empty; clients need at least one")
+		l.wrong("listeners", "is empty; clients need at least one listener")
 	}
 	names, binds := map[string]bool{}, map[string]bool{}
 	for i, x := range c.Listeners {

@@ -251,7 +251,7 @@ func (b *Broker) opened(context.Context) error {
 	default:
 	}
 	if b.brokerEpoch() < 0 {
-		return errors.New("they are opened once this broker has registered")
+		return errors.New("the partition logs are not opened until this broker has registered")
 	}
 	return errors.New("this broker is opening its partition logs, and scanning them if it did not shut down cleanly")
 }

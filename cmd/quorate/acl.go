@@ -58,7 +58,7 @@ Without --host the rules apply to all addresses.`,
 		},
 	}
 	f.registerWithPrefix(cmd)
-	cmd.Flags().BoolVar(&deny, "deny", false, "deny the operations, whatever other rules allow")
+	cmd.Flags().BoolVar(&deny, "deny", false, "deny the operations, even if other rules allow them")
 	return cmd
 }
 

@@ -191,17 +191,17 @@ func refusal(address, status string, content []byte) error {
 	switch e.Code {
 	case "not-leader":
 		if e.Leader != 0 {
-			return fmt.Errorf("the node at %s does not lead the metadata log, replica %d does: ask that one", address, e.Leader)
+			return fmt.Errorf("the node at %s does not lead the metadata log: ask the leader, replica %d", address, e.Leader)
 		}
 		return fmt.Errorf("the node at %s does not lead the metadata log and does not know the leader; try again", address)
 	case "unsupported":
-		return fmt.Errorf("the consensus backend cannot do this: %s", e.Message)
+		return fmt.Errorf("the consensus backend does not support this operation: %s", e.Message)
 	case "stale-config":
 		return fmt.Errorf("the membership has changed in the meantime: check quorate consensus status and try again (%s)", e.Message)
 	case "pending":
 		return fmt.Errorf("another change is under way: wait for it and try again (%s)", e.Message)
 	case "uncertain":
-		return fmt.Errorf("no answer in time: the change may or may not have been made, see quorate consensus status (%s)", e.Message)
+		return fmt.Errorf("timed out: the change may or may not have been made; see quorate consensus status (%s)", e.Message)
 	default:
 		return errors.New(e.Message)
 	}

@@ -51,7 +51,7 @@ same broker after it has lost its disk.`,
 		Args:    arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if _, _, err := net.SplitHostPort(address); err != nil {
-				return usagef("--address must be the host:port at which the other replicas reach it")
+				return usagef("--address must be the host:port at which the other replicas reach the new replica")
 			}
 			id, err := replicaID(args[0])
 			if err != nil {
@@ -65,8 +65,8 @@ same broker after it has lost its disk.`,
 			})
 		},
 	}
-	cmd.Flags().StringVar(&address, "address", "", "`host:port` at which the other replicas reach it: consensus/peer/advertise in its config")
-	cmd.Flags().Int32Var(&broker, "broker", 0, "the broker that it belongs to (default: the broker with the replica's id)")
+	cmd.Flags().StringVar(&address, "address", "", "`host:port` at which the other replicas reach the new replica: consensus/peer/advertise in its config")
+	cmd.Flags().Int32Var(&broker, "broker", 0, "the broker that owns the replica (default: the broker with the replica's id)")
 	return cmd
 }
 

@@ -99,7 +99,7 @@ func (r recoveryReport) others() string {
 }
 
 func (r recoveryReport) print(w io.Writer) error {
-	fmt.Fprintf(w, "Recovery of cluster %s from node %d, backend %s. What is left of the metadata log:\n\n", r.Cluster, r.Node, r.Backend)
+	fmt.Fprintf(w, "Recovery of cluster %s from node %d, backend %s. Surviving copies of the metadata log:\n\n", r.Cluster, r.Node, r.Backend)
 	var rows [][]any
 	for _, s := range r.Survivors {
 		committed := fmt.Sprint(s.Committed)
@@ -123,20 +123,20 @@ func (r recoveryReport) print(w io.Writer) error {
 func (r recoveryReport) losses() []string {
 	i := slices.IndexFunc(r.Survivors, func(s survivorReport) bool { return s.Node == r.From })
 	from := r.Survivors[i]
-	out := []string{fmt.Sprintf("Every change to topics, settings and leaders after entry %d of term %d: only the lost nodes had them, not node %d. Its log was last written at %s.",
+	out := []string{fmt.Sprintf("Every change to topics, settings and leaders after entry %d of term %d: only the lost nodes had these changes. Node %d's log was last written at %s.",
 		from.LastIndex, from.LastTerm, from.Node, from.Written.Format(time.DateTime))}
 	if r.Undecided[0] > 0 {
-		out = append(out, fmt.Sprintf("None of entries %d to %d: they may not have been committed, but are kept. They may include changes that were reported as failed.", r.Undecided[0], r.Undecided[1]))
+		out = append(out, fmt.Sprintf("Entries %d to %d are kept, although they may not have been committed. They may include changes that were reported as failed.", r.Undecided[0], r.Undecided[1]))
 	}
 	if n := len(r.Unknown); n > 0 {
 		out = append(out, fmt.Sprintf("All records of %s on node %d's disk: the metadata does not assign them to the node, which removes such partitions when it starts. Copy its data directory first: %s.", plural(n, "partition"), r.Node, some(r.Unknown)))
 	}
-	out = append(out, "Records that were acknowledged with acks=1, or by leaders that this log does not know.")
+	out = append(out, "Records that were acknowledged with acks=1, or by leaders that are not recorded in this log.")
 	if n := len(r.Absent); n > 0 {
 		out = append(out, fmt.Sprintf("All records of %s without a replica on a remaining node. They are unavailable until their topics are deleted or their replicas restored: %s.", plural(n, "partition"), some(r.Absent)))
 	}
 	if n := len(r.OutOfSync); n > 0 {
-		out = append(out, fmt.Sprintf("The newest records of %s whose replicas here were not in sync. They stay without a leader: %s.", plural(n, "partition"), some(r.OutOfSync)))
+		out = append(out, fmt.Sprintf("The newest records of %s whose surviving replicas were not in sync. These partitions stay without a leader: %s.", plural(n, "partition"), some(r.OutOfSync)))
 	}
 	return out
 }

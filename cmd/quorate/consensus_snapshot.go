@@ -32,10 +32,10 @@ func newSnapshotSave(nodes *adminNodes) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "save FILE",
 		Short: "Write the cluster's metadata to a file, while the cluster is running",
-		Long: `Write the cluster's metadata to a file, while the cluster runs: topics with their ids
-and settings, partitions, brokers and counters, but no records and no committed offsets of
-groups. It includes every change that was acknowledged before. "quorate consensus import"
-and "quorate consensus recover --archive" read the file.`,
+		Long: `Write the cluster's metadata to a file, while the cluster is running: topics with their
+ids and settings, partitions, brokers and counters, but not records or committed offsets.
+The file includes every change acknowledged before the command started. It can be read by
+"quorate consensus import" and "quorate consensus recover --archive".`,
 		Example: `  quorate consensus snapshot save metadata.qa
   quorate consensus snapshot save metadata.qa --local --admin node3:9644`,
 		Args: arguments(1, 1),
@@ -47,7 +47,7 @@ and "quorate consensus recover --archive" read the file.`,
 		if !local {
 			leader, err := nodes.leader(cmd.Context())
 			if err != nil {
-				return fmt.Errorf("%w; with --local, a node sends its local copy", err)
+				return fmt.Errorf("%w; use --local to save a node's local copy", err)
 			}
 			address, path = leader.address, "/consensus/snapshot"
 		}
@@ -128,7 +128,7 @@ func readArchive(file string) (*archive.Reader, *metadata.Image, error) {
 		return nil, nil, fmt.Errorf("%s: %w", file, err)
 	}
 	if r.Header.Format != metadata.SnapshotFormat {
-		return nil, nil, fmt.Errorf("%s: its content has the format %q, which this version does not know", file, r.Header.Format)
+		return nil, nil, fmt.Errorf("%s: this version does not support snapshot format %q", file, r.Header.Format)
 	}
 	img, err := metadata.ReadSnapshot(r)
 	if err == nil {
@@ -170,7 +170,7 @@ func newSnapshotInspect() *cobra.Command {
 	out := &output{}
 	cmd := &cobra.Command{
 		Use:     "inspect FILE",
-		Short:   "Check a file that snapshot save wrote, and show what is in it",
+		Short:   "Verify a file written by snapshot save, and show its contents",
 		Example: `  quorate consensus snapshot inspect metadata.qa`,
 		Args:    arguments(1, 1),
 	}

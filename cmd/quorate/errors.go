@@ -63,7 +63,7 @@ func reason(err error) string {
 		return "no address for " + dns.Name
 	}
 	if op, ok := errors.AsType[net.Error](err); ok && op.Timeout() || errors.Is(err, context.DeadlineExceeded) {
-		return "no answer in time"
+		return "timed out"
 	}
 	if _, ok := errors.AsType[*kgo.ErrFirstReadEOF](err); ok {
 		return "the connection was closed immediately: is it a Kafka listener, and does it require TLS (--tls)?"

@@ -77,7 +77,7 @@ func TestExplain(t *testing.T) {
 		{"Kafka's description", kerr.InvalidPartitions, "", "Number of partitions is below 1 (INVALID_PARTITIONS)"},
 		{"no connection", fmt.Errorf("unable to dial: %w", refused), "", "connection refused"},
 		{"no address", &net.DNSError{Name: "nowhere", IsNotFound: true}, "", "no address for nowhere"},
-		{"no answer", fmt.Errorf("read: %w", context.DeadlineExceeded), "", "no answer in time"},
+		{"no answer", fmt.Errorf("read: %w", context.DeadlineExceeded), "", "timed out"},
 		{"other error", errors.New("odd"), "", "odd"},
 	}
 	for _, tt := range tests {

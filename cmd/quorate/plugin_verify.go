@@ -150,7 +150,7 @@ func (v *verification) front(args []string, folder *scratch.Folder) (kit.Binary,
 		front.Plugin, path = host.Spec{Name: path, Env: ours}, self
 	} else {
 		if !strings.ContainsRune(path, filepath.Separator) {
-			return front, "", usagef("there is no built-in backend %q; there are %s, and an executable is named by its path, ./%s",
+			return front, "", usagef("there is no built-in backend %q; choose from %s, or give the path of an executable, such as ./%s",
 				path, strings.Join(backendNames(), ", "), path)
 		}
 		abs, err := filepath.Abs(path)

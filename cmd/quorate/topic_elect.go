@@ -16,7 +16,7 @@ func newTopicElect(conn *connection) *cobra.Command {
 	var unclean bool
 	cmd := &cobra.Command{
 		Use:   "elect [NAME...]",
-		Short: "Elect leaders now: each partition's preferred one, or any remaining replica",
+		Short: "Elect leaders now: each partition's preferred leader, or any remaining replica",
 		Long: `Return the leadership of partitions to their preferred leader, the first of their replicas.
 This applies to the named topics, or to all. The cluster does the same automatically every
 leader.imbalance.check.interval.seconds.
@@ -42,7 +42,7 @@ becomes leader, and the records that it lacks are lost.`,
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&unclean, "unclean", false, "elect another replica where no in-sync one is left; the records that it lacks are lost")
+	cmd.Flags().BoolVar(&unclean, "unclean", false, "elect another replica if no in-sync replica is left; the records that it lacks are lost")
 	return cmd
 }
 

@@ -112,7 +112,7 @@ func trimErrorMessage(err error) string {
 	case errors.Is(err, kerr.InvalidTopicException):
 		return "it is an internal topic"
 	case errors.Is(err, kerr.RequestTimedOut):
-		return "not every replica has deleted its records yet; the rest will follow"
+		return "some replicas have not deleted their records yet; they will catch up"
 	}
 	return ""
 }

@@ -171,7 +171,7 @@ re-authenticate. To lock a user out immediately, remove its ACLs too.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := userName(args[0])
 			if name == conn.login.user {
-				return usagef("you are logged in as %s; log in as another administrator to delete this one", name)
+				return usagef("you are logged in as %s; log in as another administrator to delete this user", name)
 			}
 			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				broker, credentials, err := credentialsOf(ctx, client, name)

@@ -72,7 +72,7 @@ func (f *Fake) refuseLocked(p consensus.Proposal) error {
 	case c.leader != f.id:
 		return consensus.ErrNotLeader
 	case c.term != p.Term:
-		return fmt.Errorf("%w: it is %d, not %d", consensus.ErrTermMismatch, c.term, p.Term)
+		return fmt.Errorf("%w: the term is %d, not %d", consensus.ErrTermMismatch, c.term, p.Term)
 	case p.Sequence != c.sequence+1:
 		return fmt.Errorf("%w: want %d, got %d", consensus.ErrOutOfSequence, c.sequence+1, p.Sequence)
 	case len(p.Data) > 1<<20:

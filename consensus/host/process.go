@@ -108,7 +108,7 @@ func (p *process) startFailure(spec Spec, err error) error {
 	}
 	var major int
 	if n, _ := fmt.Sscanf(err.Error(), "incompatible API version with plugin. Plugin version: %d", &major); n == 1 {
-		return finalError(consensus.ExitConfig, "the consensus plugin %s speaks version %d of the contract, this broker version %d: install one that was built for this broker", p.cmd.Path, major, sdk.ProtocolVersion)
+		return finalError(consensus.ExitConfig, "the consensus plugin %s speaks version %d of the contract, this broker version %d: install a plugin built for this broker", p.cmd.Path, major, sdk.ProtocolVersion)
 	}
 	if p.cmd.ProcessState == nil {
 		return fmt.Errorf("start the consensus plugin %s: %w", p.cmd.Path, err)

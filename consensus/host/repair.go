@@ -85,7 +85,7 @@ func (r *repair) repair(ctx context.Context, id consensus.GroupID, cause error) 
 		return nil // not one of ours
 	}
 	if r.repaired[id] {
-		return fmt.Errorf("it gave up on group %d again: %w", id, cause)
+		return fmt.Errorf("group %d failed again: %w", id, cause)
 	}
 	r.repaired[id] = true
 	r.log.Warn("a backend group failed: reopening it", "group", id, "error", cause)

@@ -65,7 +65,7 @@ func (sub *subscription) deliver(ctx context.Context, s *session) error {
 			return sub.streamError(err)
 		}
 		if m := resp.GetSnapshot(); m != nil {
-			return fmt.Errorf("subscribe to group %d from %d: %w (it is at %d)", sub.group, sub.next, consensus.ErrCompacted, m.GetIndex())
+			return fmt.Errorf("subscribe to group %d from %d: %w (the snapshot is at index %d)", sub.group, sub.next, consensus.ErrCompacted, m.GetIndex())
 		}
 		batch := wire.BatchFromProto(resp.GetBatch())
 		if err := sub.check(batch.Entries); err != nil {

@@ -194,7 +194,7 @@ func TestGroupFailed(t *testing.T) {
 	}
 	order(t, h, second, 2, orderFail)
 	third := leader(t, h, second).Term
-	if health := h.Health(); health.Restarts != 1 || !strings.Contains(health.LastExit, "gave up on group 1 again: as ordered") {
+	if health := h.Health(); health.Restarts != 1 || !strings.Contains(health.LastExit, "group 1 failed again: as ordered") {
 		t.Errorf("after the second failure: got %+v", health)
 	}
 	r := propose(t, h, third, 1, "y")

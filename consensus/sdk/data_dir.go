@@ -123,7 +123,7 @@ func checkMeta(path string, want meta) error {
 		return fmt.Errorf("%w: %s in %s cannot be read: %w", consensus.ErrDataIncompatible, metaName, path, err)
 	}
 	if got != want {
-		return fmt.Errorf("%w: %s holds data of %s, this is %s", consensus.ErrDataIncompatible, path, got, want)
+		return fmt.Errorf("%w: %s holds data of %s, but this process is %s", consensus.ErrDataIncompatible, path, got, want)
 	}
 	return nil
 }

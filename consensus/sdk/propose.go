@@ -134,7 +134,7 @@ func (g *group) propose(p consensus.Proposal, done func(consensus.Result)) {
 func (g *group) mayPropose(p consensus.Proposal) error {
 	switch l, _ := g.log.Leadership(); {
 	case l.Role != consensus.Leader && l.Role != consensus.LeaderReady:
-		return fmt.Errorf("%w: it is a %s in term %d", consensus.ErrNotLeader, l.Role, l.Term)
+		return fmt.Errorf("%w: the replica is a %s in term %d", consensus.ErrNotLeader, l.Role, l.Term)
 	case l.Term != p.Term:
 		return fmt.Errorf("%w: term %d, the proposal expects %d", consensus.ErrTermMismatch, l.Term, p.Term)
 	case l.Role == consensus.Leader:

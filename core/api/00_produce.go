@@ -93,7 +93,7 @@ func beginProduce(ctx context.Context, a *API, s *Session, r *Request) Answer {
 func (pr *production) checkRequest() error {
 	switch {
 	case pr.version < 3:
-		return protocol.Errorf(protocol.UnsupportedVersion, "produce v%d is not served; use v3 or later", pr.version)
+		return protocol.Errorf(protocol.UnsupportedVersion, "produce v%d is not supported; use v3 or later", pr.version)
 	case pr.acks < -1 || pr.acks > 1:
 		return protocol.Errorf(protocol.InvalidRequiredAcks, "acks is %d; use -1 (all), 0 or 1", pr.acks)
 	case pr.transactionalID == nil:

@@ -77,10 +77,10 @@ func (a *API) coordinatorOf(s *Session, kind int8, key string) (protocol.Endpoin
 	case kind == transactionCoordinator:
 		leader, _, ok = img.LeaderFor(txn.StateTopic, a.txns.PartitionFor(key))
 	default:
-		return nowhere, protocol.Errorf(protocol.InvalidRequest, "coordinator type %d is not served by this version; groups (0) and transactions (1) are", kind)
+		return nowhere, protocol.Errorf(protocol.InvalidRequest, "coordinator type %d is not supported; use group (0) or transaction (1)", kind)
 	}
 	if !ok || leader < 0 {
-		return nowhere, protocol.Errorf(protocol.CoordinatorNotAvailable, "the internal topic has no leader for %q yet", key)
+		return nowhere, protocol.Errorf(protocol.CoordinatorNotAvailable, "the coordinator partition for %q has no leader yet", key)
 	}
 	e, ok := endpointOf(img, leader, s.Listener)
 	if !ok {

@@ -75,7 +75,7 @@ func (a *API) configsOf(img *metadata.Image, r *kmsg.DescribeConfigsRequestResou
 		}
 		return nil, nil // groups have no settings here
 	default:
-		return nil, protocol.Errorf(protocol.InvalidRequest, "resource type %d has no configuration here; use topics (2) or brokers (4)", r.ResourceType)
+		return nil, protocol.Errorf(protocol.InvalidRequest, "resource type %d has no configuration; use topics (2), brokers (4) or client metrics (16)", r.ResourceType)
 	}
 }
 

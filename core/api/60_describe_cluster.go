@@ -31,7 +31,7 @@ func (a *API) describeCluster(_ context.Context, s *Session, req *kmsg.DescribeC
 	if controllers {
 		resp.EndpointType = controllerEndpoints
 	} else if req.Version >= 1 && req.EndpointType != brokerEndpoints {
-		err := protocol.Errorf(protocol.UnsupportedEndpointType, "endpoint type %d is not served; ask for brokers (1)", req.EndpointType)
+		err := protocol.Errorf(protocol.UnsupportedEndpointType, "endpoint type %d is not supported; use brokers (1)", req.EndpointType)
 		resp.ErrorCode, resp.ErrorMessage = int16(err.Code), &err.Message
 		return resp, nil
 	}

@@ -96,7 +96,7 @@ func (a *API) addVoter(ctx context.Context, req *kmsg.AddRaftVoterRequest) (*kms
 // passed on unchanged.
 func (a *API) mayJoin(ctx context.Context, req *kmsg.AddRaftVoterRequest, m consensus.Member) (refused *kmsg.AddRaftVoterResponse, err error) {
 	if b, ok := a.images.Current().Broker(m.BrokerID); ok && !b.Fenced && b.Replica != m.ReplicaID {
-		return nil, protocol.Errorf(protocol.DuplicateBrokerRegistration, "node %d is alive with replica %d: stop it before it is replaced, or give the new node an id of its own", b.ID, b.Replica)
+		return nil, protocol.Errorf(protocol.DuplicateBrokerRegistration, "node %d is still running with replica %d: stop the node before replacing it, or give the new node an id of its own", b.ID, b.Replica)
 	}
 	answer, err := a.controller.Do(ctx, req)
 	if err != nil {

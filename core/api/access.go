@@ -116,7 +116,7 @@ var denialCodes = map[acl.ResourceType]protocol.ErrorCode{
 // denial returns an authorization error. It never names the resource, because the client may know
 // only the resource's id.
 func denial(o acl.Operation, t acl.ResourceType) error {
-	return protocol.Errorf(denialCodes[t], "not authorized: this needs the %s permission on the %s", o, t)
+	return protocol.Errorf(denialCodes[t], "not authorized: the request requires the %s permission on the %s", o, t)
 }
 
 // denialLog logs at most one denial a second, so that a client cannot fill the disk.

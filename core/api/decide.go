@@ -35,7 +35,7 @@ func decide[Resp kmsg.Response](ctx context.Context, a *API, timeoutMillis int32
 // be applied.
 func undecided(err error) error {
 	if protocol.CodeOf(err) == protocol.RequestTimedOut {
-		return protocol.Errorf(protocol.RequestTimedOut, "not decided in time; the change may still be applied: %v", err)
+		return protocol.Errorf(protocol.RequestTimedOut, "timed out waiting for the controller; the change may still be applied: %v", err)
 	}
 	return err
 }

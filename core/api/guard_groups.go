@@ -52,7 +52,7 @@ func (c access) consumerGroupDescribe(req *kmsg.ConsumerGroupDescribeRequest, ne
 		if slices.ContainsFunc(g.Members, c.hidesTopicOf) {
 			resp.Groups[i] = kmsg.ConsumerGroupDescribeResponseGroup{
 				Group: g.Group, ErrorCode: topicDenied, AuthorizedOperations: notComputed,
-				ErrorMessage: new("not authorized: this needs the describe permission on every topic of the group"),
+				ErrorMessage: new("not authorized: the request requires the describe permission on every topic of the group"),
 			}
 		}
 	}

@@ -146,7 +146,7 @@ func (r *produceResults) addFailure(partition int32, cause error) error {
 		return r.req.Keep(r.text - before)
 	}
 	if r.firstFailure == nil {
-		r.firstFailure = fmt.Errorf("produce without acknowledgement to %s-%d: %s", r.to.name, partition, protocol.CodeOf(cause))
+		r.firstFailure = fmt.Errorf("produce to %s-%d with acks=0 failed: %s", r.to.name, partition, protocol.CodeOf(cause))
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ func (c *Client) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error
 		resp, index, err := c.try(ctx, req)
 		if err == nil {
 			if err := c.images.AwaitIndex(ctx, index); err != nil {
-				return nil, fmt.Errorf("decided, but not visible here yet: %w", err)
+				return nil, fmt.Errorf("the controller processed the request, but the result is not yet visible on this broker: %w", err)
 			}
 			return resp, nil
 		}

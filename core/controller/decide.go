@@ -55,7 +55,7 @@ func (r *round) decide(req kmsg.Request) (d decision) {
 	case *kmsg.AllocateProducerIDsRequest:
 		d.resp = r.allocateProducerIDs(req)
 	default:
-		d.err = protocol.Errorf(protocol.InvalidRequest, "the controller does not decide %s", kmsg.NameForKey(req.Key()))
+		d.err = protocol.Errorf(protocol.InvalidRequest, "the controller does not handle %s requests", kmsg.NameForKey(req.Key()))
 	}
 	if d.resp != nil {
 		d.resp.SetVersion(req.GetVersion())

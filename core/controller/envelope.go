@@ -102,7 +102,7 @@ func unseal(data []byte) (protocol.RequestHeader, kmsg.Request, error) {
 		*kmsg.AlterClientQuotasRequest, *kmsg.AlterUserSCRAMCredentialsRequest:
 		return header, req, nil
 	}
-	return header, nil, fmt.Errorf("%s is not forwarded", kmsg.NameForKey(header.Key))
+	return header, nil, fmt.Errorf("%s requests cannot be forwarded", kmsg.NameForKey(header.Key))
 }
 
 // HandleDirect answers an internal request (AlterPartition, BrokerRegistration, BrokerHeartbeat,

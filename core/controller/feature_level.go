@@ -30,7 +30,7 @@ func (r *round) allowed(records []metadata.Record) error {
 			return err
 		}
 		if needed > level {
-			return protocol.Errorf(protocol.UnsupportedVersion, "this needs feature level %d, and the cluster is at %d: upgrade every node, then run 'quorate cluster upgrade'", needed, level)
+			return protocol.Errorf(protocol.UnsupportedVersion, "the request requires feature level %d, but the cluster is at %d: upgrade every node, then run 'quorate cluster upgrade'", needed, level)
 		}
 	}
 	return nil

@@ -77,7 +77,7 @@ func (r *round) stage(records ...metadata.Record) error {
 		size += metadata.EncodedSize(rec)
 	}
 	if size > maxStepBytes {
-		return protocol.Errorf(protocol.PolicyViolation, "this needs %d bytes of metadata at once, but the limit is %d: split the request", size, maxStepBytes)
+		return protocol.Errorf(protocol.PolicyViolation, "the request needs %d bytes of metadata at once, but the limit is %d: split the request", size, maxStepBytes)
 	}
 	if len(records) == 0 {
 		return nil

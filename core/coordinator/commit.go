@@ -84,7 +84,7 @@ func (s *Shard[M]) release(a awaited[M]) {
 	case isDeposed(protocol.CodeOf(a.err)):
 		s.fail("the partition has another leader", a.err, ErrNotCoordinator)
 	default:
-		s.fail("it is not known whether the log is committed", a.err, ErrUncertain)
+		s.fail("the outcome of a commit is unknown", a.err, ErrUncertain)
 	}
 	s.await()
 }

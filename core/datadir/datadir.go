@@ -116,7 +116,7 @@ func claim(path string, id Identity, flags int) (*Dir, error) {
 		return &Dir{Path: path, id: id, lock: lock}, nil
 	}
 	if errors.Is(err, sdkdir.ErrLocked) {
-		err = fmt.Errorf("data directory %s is in use by another quorate process: stop that one, or set node/data_dir to another directory", path)
+		err = fmt.Errorf("data directory %s is in use by another quorate process: stop that process, or set node/data_dir to another directory", path)
 	} else {
 		err = fmt.Errorf("data directory %s cannot be locked: %w; an NFS server needs its lock service, or set node/data_dir to a directory on a local disk", path, bare(err))
 	}
@@ -164,9 +164,9 @@ func (d *Dir) belongs(id Identity) error {
 		return &wal.VersionError{File: file, Version: version, Newest: metaVersion}
 	}
 	for _, p := range []struct{ key, owner, want, setting, fix string }{
-		{"cluster.id", "cluster", id.ClusterID, "cluster/id", "set it back, or start with an empty data directory"},
-		{"node.id", "node", strconv.Itoa(int(id.NodeID)), "node/id", "set it back, or give this node a data directory of its own"},
-		{"quorate.backend", "backend", id.Backend, "consensus/backend", "set it back, or start with an empty data directory"},
+		{"cluster.id", "cluster", id.ClusterID, "cluster/id", "restore the previous value, or start with an empty data directory"},
+		{"node.id", "node", strconv.Itoa(int(id.NodeID)), "node/id", "restore the previous value, or give this node a data directory of its own"},
+		{"quorate.backend", "backend", id.Backend, "consensus/backend", "restore the previous value, or start with an empty data directory"},
 	} {
 		if found[p.key] != p.want {
 			return fmt.Errorf("data directory %s belongs to %s %q according to %s, but %s is %q: %s", d.Path, p.owner, found[p.key], metaFile, p.setting, p.want, p.fix)

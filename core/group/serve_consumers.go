@@ -40,7 +40,7 @@ func (c *Coordinator) consumerHeartbeat(ctx context.Context, req *kmsg.ConsumerG
 // records: as their coordinator it would mistake the group for an empty group.
 func checkLevel(img *metadata.Image) error {
 	if img.FeatureLevel < metadata.ConsumerGroupsLevel {
-		return protocol.Errorf(protocol.UnsupportedVersion, "the cluster is at feature level %d, and consumer groups of the new protocol need %d", img.FeatureLevel, metadata.ConsumerGroupsLevel)
+		return protocol.Errorf(protocol.UnsupportedVersion, "the cluster is at feature level %d, but groups with group.protocol=consumer require level %d", img.FeatureLevel, metadata.ConsumerGroupsLevel)
 	}
 	return nil
 }
@@ -75,7 +75,7 @@ func (c *Coordinator) ConsumerGroupDescribe(ctx context.Context, req *kmsg.Consu
 		g, err := on(ctx, c, id, func(m *machine, t *coordinator.Turn, r coordinator.Reply[kmsg.ConsumerGroupDescribeResponseGroup]) {
 			g := m.groups[id]
 			if g == nil || g.consumer == nil {
-				r.Fail(protocol.Errorf(protocol.GroupIDNotFound, "there is no consumer group %s of the new protocol", id))
+				r.Fail(protocol.Errorf(protocol.GroupIDNotFound, "there is no group %s with group.protocol=consumer", id))
 				return
 			}
 			r.SendCommitted(t, g.consumer.describe(id, m.images.Current(), m.cfg.Assignors))

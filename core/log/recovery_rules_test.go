@@ -197,10 +197,10 @@ func TestRecoveryLocatesDamage(t *testing.T) {
 		{s.edited(withBatchField(39, batchOffsetField, 29+1<<31)), last, int64(len(s.files[last])), "instead of 40"},
 		{s.edited(notClosed, withBatchField(12, batchEpochField, 1)), segmentName(10), s.position[12], "says 0"},
 		{s.edited(killedAfterPoint(38, 2, 2), withBatchField(36, batchMagicField, 0)), last, s.position[36], "magic"},
-		{s.edited(epochs(13, 28)), logfile.EpochsFile, 0, "offset 13 belongs to leader epoch 1"},
-		{s.edited(epochs(15, 28)), logfile.EpochsFile, 0, "offset 14 belongs to leader epoch 0"},
-		{s.edited(epochs(14, 27)), logfile.EpochsFile, 0, "offset 27 belongs to leader epoch 2"},
-		{s.edited(epochs(14, 29)), logfile.EpochsFile, 0, "offset 28 belongs to leader epoch 1"},
+		{s.edited(epochs(13, 28)), logfile.EpochsFile, 0, "assigns offset 13 to leader epoch 1"},
+		{s.edited(epochs(15, 28)), logfile.EpochsFile, 0, "assigns offset 14 to leader epoch 0"},
+		{s.edited(epochs(14, 27)), logfile.EpochsFile, 0, "assigns offset 27 to leader epoch 2"},
+		{s.edited(epochs(14, 29)), logfile.EpochsFile, 0, "assigns offset 28 to leader epoch 1"},
 		{s.edited(withBatchField(12, batchOffsetField, 11), interruptedSwap), swap, s.position[12], "offset 11, before 12"},
 	} {
 		_, err := tt.log.recoverFrom(tt.log.mount(t))

@@ -184,7 +184,7 @@ func (r *recovery) dropTorn(segments []*segment, i int, end int64, torn *logfile
 	if r.salvage {
 		log.Error("truncating the log at the first damage")
 	} else {
-		log.Warn("torn write at the end of the log: dropping what was never acknowledged as durable")
+		log.Warn("torn write at the end of the log: discarding data that was never acknowledged as durable")
 	}
 	keep := i + 1
 	if s.base != end && torn.Pos == 0 {

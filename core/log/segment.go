@@ -158,7 +158,7 @@ func (s *segment) find(offset int64, sc *logfile.Scanner) (batch record.Batch, a
 			return batch, at, err
 		}
 		if there := s.trusted.Load(); at < there && at+int64(batch.Size()) > there {
-			return nil, 0, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has %d bytes and ends within one that was written later", batch.Size())}
+			return nil, 0, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch has %d bytes and overlaps a batch that was written later", batch.Size())}
 		}
 		if batch.BaseOffset() <= last {
 			return nil, 0, &logfile.Damage{Pos: at, Reason: fmt.Sprintf("the batch begins at offset %d, but the previous one ends with %d", batch.BaseOffset(), last)}

@@ -128,7 +128,7 @@ func (j *joiner) checkFounder(cluster *kmsg.DescribeClusterResponse) error {
 	if !slices.ContainsFunc(cluster.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return b.NodeID == j.BrokerID }) {
 		return nil
 	}
-	return fmt.Errorf("node %d has no data here, but it is known in cluster %q: its replica of the metadata log may have voted, and must not start over without its log. If the data is lost, set cluster/join: true to bring the node back with a new replica; if not, set node/data_dir to where it is", j.BrokerID, j.ClusterID)
+	return fmt.Errorf("node %d has no data here, but it is known in cluster %q: its replica of the metadata log may have voted, and must not start over without its log. If the data is lost, set cluster/join: true to bring the node back with a new replica; otherwise set node/data_dir to its location", j.BrokerID, j.ClusterID)
 }
 
 // joiner holds the state of one Join.
@@ -172,7 +172,7 @@ func (j *joiner) attempt(ctx context.Context) error {
 	}
 	added, err := j.fetchMembers(ctx, leader)
 	if err == nil && !added {
-		err = errors.New("the leader does not know of the replica that it has added")
+		err = errors.New("the leader does not list the newly added replica")
 	}
 	return err
 }

@@ -76,7 +76,7 @@ func (p *Promotion) step(ctx context.Context) (done bool, err error) {
 	role, voters, former := p.place(members)
 	switch {
 	case role == 0:
-		return false, errors.New("it is not a member of the metadata log")
+		return false, errors.New("this node's replica is not a member of the metadata log")
 	case role != consensus.Voter && voters < maxVoters:
 		return false, p.promote(ctx)
 	case len(former) > 0:

@@ -10,7 +10,7 @@ import (
 
 // ErrForgotten means that a proposal's outcome can no longer be determined: this replica
 // received the entries of its term in a snapshot, or too many terms ago.
-var ErrForgotten = errors.New("the proposal's term ended unobserved")
+var ErrForgotten = errors.New("the outcome of the proposal can no longer be determined")
 
 // maxEndedTerms bounds the history of past terms. A proposer resolves a proposal within a term or
 // two.

@@ -24,7 +24,7 @@ func (l *Loader) install(ctx context.Context) error {
 		case err == nil:
 			// Nothing newer: the backend compacted past us and has yet to expose the corresponding
 			// snapshot.
-			l.log.Warn("metadata log is compacted but its snapshot is old", "index", img.Index)
+			l.log.Warn("metadata log was compacted, but the new snapshot is not available yet", "index", img.Index)
 			return pause(ctx, l.cfg.RetryPause)
 		case errors.Is(err, consensus.ErrUnavailable), errors.Is(err, consensus.ErrTimeout):
 			if err := pause(ctx, l.cfg.RetryPause); err != nil {

@@ -27,7 +27,7 @@ func (p *Partition) DeleteRecords(offset int64) (before int64, err error) {
 		return -1, err
 	}
 	if l.settings.compacts && !l.settings.deletes {
-		return -1, protocol.Errorf(protocol.PolicyViolation, "records of %s cannot be deleted: cleanup.policy is compact; add delete to it first", p)
+		return -1, protocol.Errorf(protocol.PolicyViolation, "records of %s cannot be deleted: cleanup.policy is compact; add delete to the policy first", p)
 	}
 	mark := p.highWatermark.Load()
 	if offset == HighWatermarkOffset {
@@ -62,7 +62,7 @@ func (p *Partition) AwaitLowWatermark(ctx context.Context, offset int64) (low in
 		case <-c:
 		case <-tick.C:
 		case <-ctx.Done():
-			return low, protocol.Errorf(protocol.RequestTimedOut, "not every replica of %s has deleted its records before %d yet; the slowest still starts at %d and will follow", p, offset, low)
+			return low, protocol.Errorf(protocol.RequestTimedOut, "some replicas of %s have not yet deleted the records before offset %d; the slowest replica still starts at offset %d and will catch up", p, offset, low)
 		}
 	}
 }

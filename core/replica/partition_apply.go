@@ -90,7 +90,7 @@ func (p *Partition) reconfigure(prev, next *leadership) error {
 		return fmt.Errorf("reconfigure %s: %w", p, err)
 	}
 	if err != nil {
-		p.logger.Error("log keeps its previous configuration", "error", err)
+		p.logger.Error("cannot reconfigure the log; keeping its previous configuration", "error", err)
 	}
 	return nil
 }

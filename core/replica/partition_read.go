@@ -40,7 +40,7 @@ func (p *Partition) read(r ReadRequest, record bool) (ReadResult, error) {
 	switch {
 	case diverging != nil:
 	case r.Replica != nil && p.leader.lacksAll(r):
-		err = protocol.Errorf(protocol.OffsetOutOfRange, "broker %d has no records of %s, and must begin at its start", r.Replica.ID, p)
+		err = protocol.Errorf(protocol.OffsetOutOfRange, "broker %d has no records of %s, and must fetch from the log start offset", r.Replica.ID, p)
 	default:
 		err = p.checkRange(r.Offset)
 	}

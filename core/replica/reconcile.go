@@ -174,7 +174,7 @@ func (m *Manager) openLogs(parts []*Partition, assigned map[partitionKey]assignm
 
 func (m *Manager) openLog(p *Partition, a assignment) error {
 	if p.topic != filepath.Base(p.topic) || strings.HasPrefix(p.topic, ".") && strings.Trim(p.topic, ".") == "" {
-		return fmt.Errorf("open %s: the topic's name cannot be a directory", p)
+		return fmt.Errorf("open %s: the topic name is not a valid directory name", p)
 	}
 	opts := []log.Option{
 		log.WithTopicID(p.key.topic), log.WithFS(m.cfg.fs()), log.WithFiles(m.files),

@@ -15,7 +15,7 @@ const keptFree = 1 << 10
 const minKeptLimit = 1 << 20
 
 // errTooWide is returned when a request exceeds the per-request limit.
-var errTooWide = errors.New("it names more partitions than a request may have")
+var errTooWide = errors.New("the request names too many partitions")
 
 // kept is the budget for the per-partition state that produce requests hold until they are
 // answered. A request acquires it incrementally as it arrives and releases it all at the end. A

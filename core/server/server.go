@@ -154,7 +154,7 @@ func (s *Server) Close() {
 func (s *Server) closeListenersLocked() {
 	for _, l := range s.listeners {
 		if err := l.socket.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
-			s.log.Warn("listener did not close", "listener", l.cfg.Name, "error", err)
+			s.log.Warn("cannot close listener", "listener", l.cfg.Name, "error", err)
 		}
 	}
 	s.listeners = nil

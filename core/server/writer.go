@@ -132,7 +132,7 @@ func (c *conn) send(x *exchange, resp protocol.Response) (int, error) {
 		}
 		return len(b.b), c.sendWhole(b.b)
 	}
-	return 0, fmt.Errorf("%s was answered with a %T", x.api, resp)
+	return 0, fmt.Errorf("the %s handler returned unexpected response type %T", x.api, resp)
 }
 
 // sendWhole sends a response that is in memory. A large one needs a share of the response budget.

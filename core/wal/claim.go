@@ -57,7 +57,7 @@ func (c *claim) acquire() error {
 		return c.lost(m)
 	}
 	if errors.Is(err, datadir.ErrLocked) {
-		return fmt.Errorf("commit log directory %s is in use by another quorate process: stop that one, or set kafka/wal.dir to another directory", c.cfg.Dir)
+		return fmt.Errorf("commit log directory %s is in use by another quorate process: stop that process, or set kafka/wal.dir to another directory", c.cfg.Dir)
 	}
 	if err != nil {
 		return fmt.Errorf("commit log directory %s cannot be locked: %w", c.cfg.Dir, err)
@@ -78,16 +78,16 @@ func (c *claim) acquire() error {
 
 func (c *claim) lost(m reference) error {
 	if m.dir == c.cfg.Dir && c.id != "" {
-		return fmt.Errorf("data directory %s was not stopped cleanly and needs its commit log, but %s has another one: if a disk has been mounted there since the node last ran, it hides the right one: unmount the disk, start and stop the node cleanly once, mount the disk again",
+		return fmt.Errorf("data directory %s was not stopped cleanly and needs its commit log, but %s holds a different commit log: if a disk has been mounted there since the node last ran, it hides the original; unmount the disk, start and stop the node cleanly once, then mount the disk again",
 			c.cfg.DataDir, c.cfg.Dir)
 	}
-	return fmt.Errorf("data directory %s was not stopped cleanly and needs its commit log, which was in %s, but %s has none or another one: mount the disk that it is on, or set kafka/wal.dir back; if it is lost and other replicas of this node's partitions are alive, start with an empty data directory to have them copied from those; otherwise start once with --unsafe-truncate to continue without it",
+	return fmt.Errorf("data directory %s was not stopped cleanly and needs its commit log, which was in %s, but %s does not hold that commit log: mount its disk, or restore the previous kafka/wal.dir; if the commit log is lost and other replicas of this node's partitions are alive, start with an empty data directory to copy the partitions from those replicas; otherwise start once with --unsafe-truncate to continue without it",
 		c.cfg.DataDir, m.dir, c.cfg.Dir)
 }
 
 // foreign returns the error for a commit log with frames of another data directory.
 func (c *claim) foreign() error {
-	return fmt.Errorf("commit log directory %s has records of a data directory other than %s: set kafka/wal.dir to an empty directory, or node/data_dir to that one; if that one was emptied on purpose, empty %s too",
+	return fmt.Errorf("commit log directory %s has records of a data directory other than %s: set kafka/wal.dir to an empty directory, or node/data_dir to the data directory that owns the records; if that data directory was emptied on purpose, empty %s too",
 		c.cfg.Dir, c.cfg.DataDir, c.cfg.Dir)
 }
 

@@ -58,9 +58,9 @@ func (f *filter) impossible(m *raftpb.Message, status raft.BasicStatus) string {
 	case m.GetTerm() < status.GetTerm(): // raft ignores it
 	case m.GetType() == raftpb.MsgAppResp && !m.GetReject() && m.GetIndex() > f.lastIndex &&
 		status.RaftState == raft.StateLeader:
-		return fmt.Sprintf("entry %d is acknowledged, the log ends at %d", m.GetIndex(), f.lastIndex)
+		return fmt.Sprintf("entry %d is acknowledged, but the log ends at %d", m.GetIndex(), f.lastIndex)
 	case m.GetType() == raftpb.MsgHeartbeat && m.GetCommit() > f.lastIndex:
-		return fmt.Sprintf("entry %d is committed, the log ends at %d", m.GetCommit(), f.lastIndex)
+		return fmt.Sprintf("entry %d is committed, but the log ends at %d", m.GetCommit(), f.lastIndex)
 	}
 	return ""
 }

@@ -151,7 +151,7 @@ func (g *group) rebase(r *record) error {
 		return nil
 	}
 	if g.last() != r.index || g.mark.CompactedIndex != m.CompactedIndex || g.state != state {
-		return fmt.Errorf("base record says %d to %d, %+v; the records before it %d to %d, %+v",
+		return fmt.Errorf("base record says %d to %d, %+v, but the preceding records say %d to %d, %+v",
 			m.CompactedIndex, r.index, state, g.mark.CompactedIndex, g.last(), g.state)
 	}
 	return nil

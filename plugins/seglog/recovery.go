@@ -147,7 +147,7 @@ func (l *Log) cutTail(s *segment, b []byte, durable, offset int64, why error) er
 	}
 	filled := int64(len(b))
 	if leftovers || (errors.Is(why, errBadRecord) && offset < int64(len(b))) {
-		l.log.Warn("cut a torn tail off the log", "segment", s.name, "offset", offset)
+		l.log.Warn("truncated a torn write at the end of the log", "segment", s.name, "offset", offset)
 		if err := s.file.Truncate(offset); err != nil {
 			return fmt.Errorf("truncate %s: %w", s.name, err)
 		}

@@ -240,7 +240,7 @@ func (p *producer) feed(ctx context.Context) {
 	p.plan.run(ctx, func(from, to int64) {
 		if dropped := p.backlog.push(from, to, p.partitionOf()); dropped > 0 {
 			p.lost.Add(dropped)
-			p.failed.add(fmt.Errorf("more than %d records wait to be sent", int64(maxBacklog)), dropped)
+			p.failed.add(fmt.Errorf("more than %d records are waiting to be sent", int64(maxBacklog)), dropped)
 		}
 	})
 }

@@ -181,7 +181,7 @@ func (w *worker) send(ctx context.Context, leader int32, parcels []parcel) (agai
 	}
 	produced, ok := resp.(*kmsg.ProduceResponse)
 	if !ok {
-		return w.refused(parcels, fmt.Errorf("a %T in answer to a produce request", resp))
+		return w.refused(parcels, fmt.Errorf("unexpected response %T to a produce request", resp))
 	}
 	if w.p.Acks == 0 {
 		w.acknowledged(parcels, now)

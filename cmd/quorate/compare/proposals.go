@@ -95,7 +95,7 @@ func (g *group) hop(ctx context.Context) (float64, error) {
 		sent := time.Now()
 		r := g.leader.Propose(ctx, consensus.Proposal{Group: consensus.Metadata, Term: g.term + 1_000_000, Sequence: n + 1, Data: make([]byte, small)})
 		if r.Outcome != consensus.Rejected {
-			return 0, fmt.Errorf("a proposal of a future term is %v: %w", r.Outcome, r.Err)
+			return 0, fmt.Errorf("a proposal for a future term had the outcome %v: %w", r.Outcome, r.Err)
 		}
 		times = append(times, milliseconds(time.Since(sent)))
 	}

@@ -108,7 +108,7 @@ func (w *witness) judge(ctx context.Context) (string, error) {
 		select {
 		case <-moved:
 		case <-time.After(stepTimeout):
-			return fmt.Sprintf("replica %d does not deliver what was committed", behind+1), nil
+			return fmt.Sprintf("replica %d did not deliver all committed changes", behind+1), nil
 		case <-ctx.Done():
 			return "", ctx.Err()
 		}

@@ -147,7 +147,7 @@ func (e *examination) checksum(context.Context) (Finding, error) {
 	}
 	sum := hex.EncodeToString(h.Sum(nil))
 	if want := e.plugin.SHA256; want != "" && !strings.EqualFold(want, sum) {
-		return bad(checkChecksum, "install the right file, or set consensus/external/sha256 to "+sum, "it is %s, and should be %s", sum, want), nil
+		return bad(checkChecksum, "install the right file, or set consensus/external/sha256 to "+sum, "the SHA-256 is %s, but should be %s", sum, want), nil
 	}
 	return good(checkChecksum, "%s", sum), nil
 }

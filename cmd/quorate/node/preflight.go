@@ -82,7 +82,7 @@ func (s socket) explain(err error, at configs.Origin) error {
 	setting := fmt.Sprintf("%s (%s)", s.key, at)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("%s is in use by another process: stop that one, or set %s to another address", s.bind, setting)
+		return fmt.Errorf("%s is in use by another process: stop that process, or set %s to another address", s.bind, setting)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return fmt.Errorf("%s is not an address of this machine: correct %s", s.bind, setting)
 	case errors.Is(err, syscall.EACCES):

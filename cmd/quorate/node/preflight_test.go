@@ -16,7 +16,7 @@ func TestSocketExplain(t *testing.T) {
 		err  error
 		want string
 	}{
-		{syscall.EADDRINUSE, "127.0.0.1:80 is in use by another process: stop that one, or set admin/bind (node.yaml:3) to another address"},
+		{syscall.EADDRINUSE, "127.0.0.1:80 is in use by another process: stop that process, or set admin/bind (node.yaml:3) to another address"},
 		{syscall.EADDRNOTAVAIL, "127.0.0.1:80 is not an address of this machine: correct admin/bind (node.yaml:3)"},
 		{syscall.EACCES, "this user may not bind 127.0.0.1:80: use a port from 1024 in admin/bind (node.yaml:3), or grant CAP_NET_BIND_SERVICE"},
 		{&net.DNSError{Name: "nowhere"}, "127.0.0.1:80 cannot be bound: no address for nowhere; correct admin/bind (node.yaml:3)"},

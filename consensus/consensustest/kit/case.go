@@ -138,7 +138,7 @@ func skip(front Front, o Options, c Case, d consensus.Description) string {
 	case c.Faults && !injectable:
 		return "storage faults can only be injected into processes"
 	case c.Gate && !injectable: // an in-process backend is asked to block its own syncs
-		return "the syncs of a backend in this process cannot be held back, unless it looks for faults"
+		return "the syncs of a backend in this process cannot be held back unless the backend supports fault injection"
 	case c.Upgrade && o.Previous == nil:
 		return "no earlier version was given (--previous PATH)"
 	case c.Gate && processes:

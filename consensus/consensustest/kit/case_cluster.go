@@ -63,7 +63,7 @@ func checkReadIndex(l *lab) {
 		if index < highest {
 			l.checks.breaks("R1", "replica %d returned read index %d in term %d, but index %d was already committed", leader.id, index, term, highest)
 		} else if term == at.Term && index < at.ReadyIndex {
-			l.checks.breaks("R1", "replica %d gives read index %d in term %d, in which it was ready at %d", leader.id, index, term, at.ReadyIndex)
+			l.checks.breaks("R1", "replica %d returned read index %d in term %d, in which it was ready at %d", leader.id, index, term, at.ReadyIndex)
 		}
 		return true
 	})
@@ -178,7 +178,7 @@ func frozenLeader(l *lab) {
 		awake = true
 		for range staleReads {
 			if index := <-indexes; index < highest {
-				l.checks.breaks("R1", "a leader that was frozen gives read index %d, and %d was committed meanwhile", index, highest)
+				l.checks.breaks("R1", "a leader that was frozen returned read index %d, but index %d was committed in the meantime", index, highest)
 			}
 		}
 		// Entries sent before the process froze may have been committed before the next term.

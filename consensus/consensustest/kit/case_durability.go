@@ -119,7 +119,7 @@ func damagedFiles(l *lab) {
 func afterDamage(l *lab, n *node, file string) {
 	err := n.tryStart(consensus.OpenRecover)
 	if code := exitCodeOf(err); err != nil && code != consensus.ExitStorage {
-		l.checks.breaks("S3", "after damage to %s it ends with %d, want %d: %v", file, code, consensus.ExitStorage, err)
+		l.checks.breaks("S3", "after damage to %s the plugin exits with %d, want %d: %v", file, code, consensus.ExitStorage, err)
 	}
 	if err != nil {
 		return

@@ -99,7 +99,7 @@ func handshake(l *lab) {
 		r.Kill()
 		l.checks.breaks("L8", "a start with an unknown option succeeds")
 	} else if code := exitCodeOf(err); code != consensus.ExitConfig {
-		l.checks.breaks("L8", "a start with an unknown option ends with %d, want %d: %v", code, consensus.ExitConfig, err)
+		l.checks.breaks("L8", "starting with an unknown option exits with %d, want %d: %v", code, consensus.ExitConfig, err)
 	}
 }
 
@@ -172,9 +172,9 @@ func checkHandshake(l *lab) {
 func stderrSuffix(stderr *bytes.Buffer) string {
 	text := strings.TrimSpace(stderr.String())
 	if text == "" {
-		return "; it said nothing on stderr"
+		return "; it wrote nothing to stderr"
 	}
-	return "; it said on stderr: " + text[strings.LastIndexByte(text, '\n')+1:]
+	return "; it wrote to stderr: " + text[strings.LastIndexByte(text, '\n')+1:]
 }
 
 func hostDies(l *lab) {
@@ -294,7 +294,7 @@ func healthy(l *lab, n *node) bool {
 	}
 	if p := n.process(); p != nil {
 		if loop, _, err := p.Ask(ctx); err != nil || loop > answerWithin {
-			l.checks.breaks("L3", "health under load: the loop is %s old: %v", loop, err)
+			l.checks.breaks("L3", "health check under load: the backend's loop last ran %s ago: %v", loop, err)
 			return false
 		}
 	}

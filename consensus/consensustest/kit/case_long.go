@@ -55,7 +55,7 @@ func measureReplay(l *lab) {
 	target := n.applied()
 	n.kill()
 	n.start(consensus.OpenRecover)
-	l.cluster.eventually("D1", "a replica that comes back delivers", func() bool { return n.applied() > 0 })
+	l.cluster.eventually("D1", "a restarted replica delivers entries", func() bool { return n.applied() > 0 })
 	began, first := time.Now(), n.applied()
 	if !l.whileProgress(n.applied, func() bool { return n.applied() >= target }) {
 		l.giveUp("D1", "replica %d is stuck at %d of %d%s", n.id, n.applied(), target, l.cluster.status())

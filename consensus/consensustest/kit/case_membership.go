@@ -177,7 +177,7 @@ func compareAndSet(l *lab) {
 // staleIsRefused expects STALE_CONFIG for a change to an outdated configuration. It retries if the leader reports that
 // it has stepped down.
 func staleIsRefused(l *lab, offset int64, change consensus.Change) {
-	l.cluster.eventually("M1", "a change of a configuration that is not the newest is answered STALE_CONFIG", func() bool {
+	l.cluster.eventually("M1", "a change to an outdated configuration is rejected with STALE_CONFIG", func() bool {
 		leader, _ := l.cluster.ready()
 		if leader == nil {
 			return false
@@ -225,7 +225,7 @@ func oneAtATime(l *lab, changes ...consensus.Change) {
 		if err != nil && isTransient(err) {
 			return false // it may be stepping down
 		}
-		l.checks.breaks("JOINT_CONSENSUS", "the capability is not claimed, and two changes at once give %+v, %v", m, err)
+		l.checks.breaks("JOINT_CONSENSUS", "the capability is not claimed, and two changes at once returned %+v, %v", m, err)
 		return true
 	})
 }
@@ -248,7 +248,7 @@ func raceChanges(l *lab, change func(i int) consensus.Change) {
 		case err == nil:
 			won++
 		case !isTransient(err):
-			l.checks.breaks("M1", "one of %d changes at the same time gives %v", racers, err)
+			l.checks.breaks("M1", "one of %d concurrent changes returned %v", racers, err)
 		}
 	}
 	var made []uint64

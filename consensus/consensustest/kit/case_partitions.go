@@ -37,7 +37,7 @@ func cutOff(l *lab) {
 			l.checks.breaks("P3", "committed at %d by a leader that was cut off", r.Index)
 		}
 		if index, _, err := leader.readIndex(500 * time.Millisecond); err == nil {
-			l.checks.breaks("R1", "a replica that is cut off gives read index %d", index)
+			l.checks.breaks("R1", "a replica that is cut off returned read index %d", index)
 		}
 		l.cluster.eventually("T4", "the others elect a leader", func() bool {
 			n, _ := readyAmong(l.cluster.others(leader))
@@ -80,7 +80,7 @@ func replacedUnawares(l *lab) {
 		l.load.pipeline(next, at, 1, 1)
 		highest := l.checks.highestCommitted()
 		if index, _, err := old.readIndex(4 * timing.Heartbeat); err == nil && index < highest {
-			l.checks.breaks("R1", "a replaced leader gives read index %d after its successor has committed %d", index, highest)
+			l.checks.breaks("R1", "a replaced leader returned read index %d after its successor had committed %d", index, highest)
 		}
 		l.cluster.links.heal()
 	}

@@ -101,7 +101,7 @@ func brokenStreams(l *lab) {
 			l.load.await(w)
 		}
 		if len(positions) != 1 || positions[0].GetTerm() != at.Term {
-			l.giveUp("P5", "after a broken stream the leader of term %d gives the positions %v", at.Term, positions)
+			l.giveUp("P5", "after a broken stream the leader of term %d reports the positions %v", at.Term, positions)
 		}
 		resume(l, n, at.Term, positions[0].GetLastSequence())
 	}

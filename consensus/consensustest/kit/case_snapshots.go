@@ -60,7 +60,7 @@ func wholeSnapshots(l *lab) {
 	for _, index := range []uint64{meta.Index, meta.Index - 1} {
 		stale := consensus.SnapshotMeta{Index: index, Term: meta.Term, Format: meta.Format}
 		if err := n.saveBytes(stale, []byte("{}")); !errors.Is(err, consensus.ErrSnapshotStale) {
-			l.checks.breaks("S4", "the newest snapshot is at %d, and another one at %d gives %v", meta.Index, index, err)
+			l.checks.breaks("S4", "the newest snapshot is at %d, and saving another snapshot at %d returned %v", meta.Index, index, err)
 		}
 	}
 	n.kill()
@@ -125,13 +125,13 @@ func snapshotWanted(l *lab) {
 	}
 	l.load.commit(10, 4)
 	if w := wanted(); w != 0 {
-		l.checks.breaks("S6", "a snapshot at %d is wanted after 10 of 50 entries", w)
+		l.checks.breaks("S6", "a snapshot at %d is requested after 10 of 50 entries", w)
 	}
 	l.load.commit(60, 16)
 	l.load.converge()
-	l.cluster.eventually("S6", "a snapshot is wanted after 70 of 50 entries", func() bool { return wanted() != 0 })
+	l.cluster.eventually("S6", "a snapshot is requested after 70 of 50 entries", func() bool { return wanted() != 0 })
 	if w := wanted(); w > n.applied() {
-		l.checks.breaks("S6", "a snapshot at %d is wanted, %d are committed", w, n.applied())
+		l.checks.breaks("S6", "a snapshot at %d is requested, but only %d entries are committed", w, n.applied())
 	}
 	mustSave(l, n, 0)
 	l.cluster.eventually("S6", "the snapshot request is withdrawn once it is satisfied", func() bool { return wanted() == 0 })

@@ -46,7 +46,7 @@ func (n *node) fault(operation, what string) {
 // nothing.
 func requireArmed(l *lab, n *node) {
 	if _, err := os.Stat(filepath.Join(n.faults, faults.Armed)); err != nil {
-		l.notRun("the plugin does not look for faults in %s", faults.DirKey)
+		l.notRun("the plugin does not read injected faults from %s", faults.DirKey)
 	}
 }
 
@@ -73,7 +73,7 @@ func overrun(l *lab) {
 		default:
 			overrun++
 			if last.Outcome != consensus.Rejected || !errors.Is(last.Err, consensus.ErrOverloaded) {
-				l.checks.breaks("P6", "the limit is %d, no proposal is decided, and number %d is %s: %v", limit, len(results), last.Outcome, last.Err)
+				l.checks.breaks("P6", "the limit is %d and no proposal has been decided, but proposal %d is %s: %v", limit, len(results), last.Outcome, last.Err)
 			}
 		}
 		results[len(results)-1] = answered(last)
@@ -222,7 +222,7 @@ func failingReads(l *lab) {
 		}
 		n.kill()
 	} else if code := exitCodeOf(err); code != consensus.ExitStorage {
-		l.checks.breaks("L8", "every read of the log fails, and the start ends with %d, want %d: %v", code, consensus.ExitStorage, err)
+		l.checks.breaks("L8", "every read of the log fails, and the plugin exits at startup with %d, want %d: %v", code, consensus.ExitStorage, err)
 	}
 	n.fault(faults.Read, "")
 	n.start(consensus.OpenRecover)

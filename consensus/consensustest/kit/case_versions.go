@@ -205,7 +205,7 @@ func checkPeerProtocol(l *lab) (said bool) {
 	}
 	theirs, ours := earlier.PeerProtocol, l.described.PeerProtocol
 	if theirs != 0 && ours != 0 && theirs != ours {
-		l.notRun("the earlier version speaks peer protocol %d and this one %d, which refuse each other: all replicas have to be stopped for the upgrade", theirs, ours)
+		l.notRun("the earlier version speaks peer protocol %d and this version speaks %d, which are incompatible: all replicas have to be stopped for the upgrade", theirs, ours)
 	}
 	return theirs == ours
 }
@@ -216,7 +216,7 @@ func followsLoad(l *lab, n *node, said bool) {
 	switch {
 	case l.within(l.opts.Patience, func() bool { return n.applied() >= target }):
 	case !said:
-		l.notRun("the earlier version does not say which peer protocol it speaks, and it gives an upgraded replica nothing: it may refuse it on purpose")
+		l.notRun("the earlier version does not report its peer protocol and replicates nothing to an upgraded replica: the refusal may be intentional")
 	default:
 		l.giveUp("V2", "timed out after %s waiting for upgraded replica %d to reach index %d%s", l.opts.Patience, n.id, target, l.cluster.status())
 	}

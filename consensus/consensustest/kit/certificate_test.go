@@ -85,7 +85,7 @@ func TestDurabilityNotJudged(t *testing.T) {
 	}{
 		{"seen", []Result{killed, seen}, "ok, 2 cases"},
 		{"the machine does not allow it", []Result{killed, unseen}, "not judged: " + why},
-		{"not asked for", []Result{killed}, "not judged: whether data is on disk is seen by the cases numbered 29 only, and none of them was asked for"},
+		{"not asked for", []Result{killed}, "not judged: only the cases numbered 29 check whether data is on disk, and none of them was selected"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			r := sampleReport()

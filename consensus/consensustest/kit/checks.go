@@ -164,7 +164,7 @@ func (c *checks) entry(who life, e consensus.Entry, chain [32]byte) {
 	}
 	env, err := consensus.ParseEnvelope(e.Data)
 	if err != nil {
-		c.breaksLocked("D3", "entry %d is not what was proposed: %v", e.Index, err)
+		c.breaksLocked("D3", "entry %d differs from the proposal: %v", e.Index, err)
 		return
 	}
 	c.commandLocked(e, env)
@@ -178,18 +178,18 @@ func (c *checks) differsLocked(index uint64, before, this link) {
 		stale, valid = this, before
 	}
 	if stale.term == valid.term || max(c.reached[stale.term], c.ready[stale.term]) >= index {
-		c.breaksLocked("D3", "index %d on replica %d (term %d) is not what it was elsewhere or before (term %d)", index, this.by.replica, this.term, before.term)
+		c.breaksLocked("D3", "entry %d on replica %d (term %d) differs from the entry previously delivered at that index (term %d)", index, this.by.replica, this.term, before.term)
 		return
 	}
 	c.diverged[stale.by] = true
-	c.breaksLocked("D1", "replica %d delivered an entry of term %d at index %d that was not committed, or not on its disk: the log has one of term %d there",
+	c.breaksLocked("D1", "replica %d delivered an entry of term %d at index %d that was not committed or not on its disk: the log has an entry of term %d at that index",
 		stale.by.replica, stale.term, index, valid.term)
 }
 
 func (c *checks) commandLocked(e consensus.Entry, env consensus.Envelope) {
 	name := nameOf(string(env.Payload))
 	if at, ok := c.delivered[name]; ok && at != e.Index {
-		c.breaksLocked("P4", "%q is at index %d and at %d", name, at, e.Index)
+		c.breaksLocked("P4", "%q was delivered twice, at indexes %d and %d", name, at, e.Index)
 	}
 	c.delivered[name] = e.Index
 	if e.Index <= c.orderedTo {
@@ -325,9 +325,9 @@ func (c *checks) finish() {
 	defer c.mu.Unlock()
 	for name, index := range c.committed {
 		if at, ok := c.delivered[name]; ok && at != index {
-			c.breaksLocked("P3", "%q was committed at %d, but is at %d", name, index, at)
+			c.breaksLocked("P3", "%q was committed at index %d, but delivered at index %d", name, index, at)
 		} else if _, seen := c.chains[index]; !ok && seen {
-			c.breaksLocked("P3", "%q was committed at %d, but something else is there", name, index)
+			c.breaksLocked("P3", "%q was committed at index %d, but a different entry was delivered there", name, index)
 		}
 	}
 	for name, r := range c.rejected {

@@ -113,7 +113,7 @@ func readMachine(meta consensus.SnapshotMeta, r io.ReadCloser) (*machine, error)
 		return nil, err
 	}
 	if meta.Index != m.Index || meta.Term != m.Term || meta.Format != snapshotFormat || meta.Size != uint64(len(data)) {
-		return nil, fmt.Errorf("its meta is %+v, its content of %d bytes was made at %d in term %d", meta, len(data), m.Index, m.Term)
+		return nil, fmt.Errorf("the snapshot's metadata is %+v, but its content of %d bytes was taken at index %d in term %d", meta, len(data), m.Index, m.Term)
 	}
 	return m, nil
 }

@@ -98,7 +98,7 @@ func TestVersionsThatRefuseEachOther(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const want = "peer protocol 1 and this one 2"
+	const want = "peer protocol 1 and this version speaks 2"
 	if len(report.Results) != 1 || report.Results[0].Failed() || !strings.Contains(report.Results[0].Skipped, want) {
 		t.Errorf("got %+v, want one case that was not run because of %q", report.Results, want)
 	}

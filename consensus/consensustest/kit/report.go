@@ -106,7 +106,7 @@ func (r *Report) Rules() []RuleResult {
 		for _, rule := range one.Case.Rules {
 			why := one.Skipped
 			if one.unfinished && !slices.Contains(one.BrokenRules(), rule) {
-				why = "the case " + one.Case.String() + " was given up"
+				why = "the case " + one.Case.String() + " was aborted"
 			}
 			switch r := get(rule); {
 			case why == "":
@@ -137,13 +137,13 @@ func (r *Report) diskNotSeen(rule string) (why string) {
 			continue
 		}
 		if why == "" {
-			why = fmt.Sprintf("whether data is on disk is seen by the cases numbered %d only, and none of them was asked for", c.Number)
+			why = fmt.Sprintf("only the cases numbered %d check whether data is on disk, and none of them was selected", c.Number)
 		}
 		for _, one := range r.Results {
 			switch {
 			case one.Case.String() != c.String():
 			case one.unfinished:
-				why = "the case " + c.String() + " was given up"
+				why = "the case " + c.String() + " was aborted"
 			case one.Skipped == "":
 				return ""
 			default:

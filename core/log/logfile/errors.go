@@ -21,7 +21,7 @@ func (e *CorruptError) Error() string {
 	if filepath.Base(e.File) == MetadataFile {
 		last = ""
 	}
-	return fmt.Sprintf("%s is damaged at byte %d: %s; if other replicas of the partition are alive, move its directory away and start again to have it copied from them; otherwise restore the file from a backup%s", e.File, e.Offset, e.Reason, last)
+	return fmt.Sprintf("%s is damaged at byte %d: %s; if other replicas of the partition are alive, move its directory away and start again to copy the partition from those replicas; otherwise restore the file from a backup%s", e.File, e.Offset, e.Reason, last)
 }
 
 // Unwrap returns disk.ErrDamaged.

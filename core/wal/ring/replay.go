@@ -87,7 +87,7 @@ func (r *Ring) judge(end uint64, last *reader) error {
 			if begins := at - int64(lsn-end); begins >= 0 {
 				damage.File, damage.Offset = f.name, begins // it is in the same file
 			}
-			damage.Reason = fmt.Sprintf("the frame there cannot be read, but one at byte %d of %s says that it was durable", at, f.name)
+			damage.Reason = fmt.Sprintf("the frame there cannot be read, but a later frame at byte %d of %s records it as durable", at, f.name)
 			return damage
 		}
 	}
