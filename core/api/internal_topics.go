@@ -54,7 +54,10 @@ func (a *API) newTopic(name string) kmsg.CreateTopicsRequestTopic {
 
 // ensureInternal creates an internal topic if it is missing, on the first request that needs it.
 func (a *API) ensureInternal(ctx context.Context, name string) {
-	if _, ok := a.images.Current().Topic(name); !ok {
-		a.createMissing(ctx, []kmsg.CreateTopicsRequestTopic{a.newTopic(name)})
+	if _, ok := a.images.Current().Topic(name); ok {
+		return
+	}
+	if _, err := a.createMissing(ctx, []kmsg.CreateTopicsRequestTopic{a.newTopic(name)}); err != nil {
+		a.log.Warn("cannot create internal topic", "topic", name, "error", err)
 	}
 }
