@@ -130,7 +130,7 @@ func metadataLeader(f Facts) []string {
 // metadataVoters requires every voter of the metadata log to keep up.
 func metadataVoters(f Facts) (problems []string) {
 	if f.Quorum == nil {
-		return []string{"not known without a leader"}
+		return []string{"unknown while there is no leader"}
 	}
 	var now int64 // by the leader's clock
 	for _, v := range f.Quorum.CurrentVoters {

@@ -46,7 +46,7 @@ func TestJudge(t *testing.T) {
 	}{
 		{"all is well", func(*Facts) {}, true, nil},
 		{"the metadata log has no leader", func(f *Facts) { f.Quorum, f.QuorumError = nil, errors.New("timeout") }, false, []string{
-			"metadata-leader failed: the leader of the metadata log is not known: timeout", "metadata-voters failed: not known without a leader",
+			"metadata-leader failed: the leader of the metadata log is not known: timeout", "metadata-voters failed: unknown while there is no leader",
 		}},
 		{"a voter is silent", func(f *Facts) { f.Quorum.CurrentVoters[2].LastFetchTimestamp -= 6000 }, false, []string{
 			"metadata-voters failed: the leader has not heard from the voter on node 3",
