@@ -114,7 +114,7 @@ $(KAFKA_JARS): test/compat/java/pom.xml
 	mvn -q -B -f $< dependency:copy-dependencies -DoutputDirectory="$(CURDIR)/$@"
 	touch "$@"
 
-## bench: every performance target, beside Apache Kafka; BENCH='-full' for longer, BENCH='-only PATTERN' for other rows
+## bench: every performance target, compared with Apache Kafka; BENCH='-full' for longer, BENCH='-only PATTERN' for other rows
 bench: build $(KAFKA_JARS)
 	$(GO) run ./test/bench -binary bin/quorate -json bin/bench.json -kafka '$(CURDIR)/$(KAFKA_JARS)/*' -only '^targets/' $(BENCH)
 

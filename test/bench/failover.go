@@ -58,7 +58,7 @@ func failover(ctx context.Context, r *runner) ([]figure, error) {
 	var out []figure
 	for _, b := range backends {
 		s, controller := t[b]["s"], t[b]["controller s"]
-		seen := fmt.Sprintf("p50 %.2f s, max %.2f s; %d kills hit the controller", s.median(), s.max(), len(controller))
+		seen := fmt.Sprintf("p50 %.2f s, max %.2f s; %s hit the controller", s.median(), s.max(), count(len(controller), "kill"))
 		if len(controller) > 0 {
 			seen += fmt.Sprintf(" (p50 %.2f s)", controller.median())
 		}

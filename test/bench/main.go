@@ -1,5 +1,5 @@
 // Command bench measures the broker and its consensus backends on this machine, and prints the results
-// beside their targets. It never fails because of a figure. Run it with "make bench";
+// next to their targets. It never fails because of a figure. Run it with "make bench";
 // docs/performance.md explains the options and the method.
 package main
 
@@ -38,7 +38,7 @@ func run(ctx context.Context) error {
 	flag.StringVar(&only, "only", "", "run only the rows whose group/name matches this pattern")
 	flag.StringVar(&into, "json", "", "also save the results in this file, keeping other rows from earlier runs")
 	flag.BoolVar(&r.noBallast, "no-ballast", false, "do not fill the page cache before each run; use this on a physical machine")
-	flag.StringVar(&r.profiles, "profiles", "", "a directory for CPU profiles of the broker, one for each load")
+	flag.StringVar(&r.profiles, "profiles", "", "a directory for CPU profiles of the broker, one for each load; profiling raises the slowest latencies")
 	flag.StringVar(&from, "from", "", "measure nothing; print the figures of this file")
 	flag.TextVar(r.loads, "loads", r.loads, "compare with Kafka only under the loads that match this pattern")
 	flag.StringVar(&minimalDir, "serve-minimal", "", "internal: run the minimal broker in this directory")
@@ -81,7 +81,7 @@ func run(ctx context.Context) error {
 			return err
 		}
 		if others > tooBusy {
-			fmt.Fprintf(r.log, "the machine is %.0f %% busy with other things\n", 100*others)
+			fmt.Fprintf(r.log, "other processes are using %.0f %% of the CPU\n", 100*others)
 		}
 		r.row = fileName(row.name)
 		figures, err := row.run(ctx, r)

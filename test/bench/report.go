@@ -108,7 +108,7 @@ func place(g group) int {
 
 // print writes the table as aligned Markdown.
 func (rep *report) print(w io.Writer) error {
-	lines := [][]string{{"figure", "reach", "seen", ""}, {"---", "---", "---", "---"}}
+	lines := [][]string{{"measurement", "target", "result", ""}, {"---", "---", "---", "---"}}
 	var disturbed []string
 	for _, g := range rep.Rows {
 		mark := ""
@@ -140,7 +140,7 @@ func (rep *report) print(w io.Writer) error {
 		}
 	}
 	if len(disturbed) > 0 {
-		fmt.Fprintf(w, "\n\\* The machine was busy with other things before: %s. Such a figure says little.\n", strings.Join(disturbed, ", "))
+		fmt.Fprintf(w, "\n\\* Other processes were using the CPU before these rows: %s. These results are unreliable.\n", strings.Join(disturbed, ", "))
 	}
 	return nil
 }

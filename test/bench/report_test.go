@@ -17,6 +17,7 @@ func TestSamples(t *testing.T) {
 		{samples{3}, 3, 0, 3, "3.0 s"},
 		{samples{4, 2}, 3, 1.0 / 3, 4, "3.0 s ±33 %"},
 		{samples{9, 10, 20}, 10, 0.55, 20, "10.0 s ±55 %"},
+		{samples{1, 2, 21}, 2, 5, 21, "2.0 s (max 21.0 s)"},
 	}
 	for _, tt := range tests {
 		if got := tt.s.median(); got != tt.median {
@@ -58,12 +59,12 @@ func TestReport(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := `
-| figure | reach | seen   |               |
-| ------ | ----- | ------ | ------------- |
-| early  | >= 1  | 3 ±1 % | reached       |
-| late   | <= 1  | 2      | NOT REACHED * |
+| measurement | target | result |               |
+| ----------- | ------ | ------ | ------------- |
+| early       | >= 1   | 3 ±1 % | reached       |
+| late        | <= 1   | 2      | NOT REACHED * |
 
-\* The machine was busy with other things before: ` + late.name + ` 50 %. Such a figure says little.
+\* Other processes were using the CPU before these rows: ` + late.name + ` 50 %. These results are unreliable.
 `
 	if got := b.String(); !strings.HasSuffix(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", got, want)

@@ -34,12 +34,16 @@ func (s samples) max() float64 {
 	return slices.Max(s)
 }
 
-// seen is the median with its noise: "530 MB/s ±4 %".
+// seen formats the median with its noise, as in "530 MB/s ±4 %". If an outlier puts the noise above
+// 100 %, it shows that outlier instead.
 func (s samples) seen(format string) string {
 	if len(s) == 0 {
 		return "-"
 	}
 	out := fmt.Sprintf(format, s.median())
+	if s.noise() > 1 {
+		return out + " (max " + fmt.Sprintf(format, s.max()) + ")"
+	}
 	if len(s) > 1 {
 		out += fmt.Sprintf(" ±%.0f %%", 100*s.noise())
 	}

@@ -152,13 +152,17 @@ func oneNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
 
 func threeNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
 	const nodes = "three nodes"
-	seen, err := r.contest(ctx, 3, contestRounds, []heat{producing(largeRecords, 1000, 0), producing(steady, 1000, 5000)})
+	seen, err := r.contest(ctx, 3, contestRounds, []heat{
+		producing(largeRecords, 1000, 0),
+		producing(steady, 1000, 5000),
+		{burst, []string{kafkaOS, "always", "interval", "os"}, burstThenSteady},
+	})
 	if err != nil {
 		return nil, err
 	}
 	out := judgeTargets(nodes, seen, []target{{largeRecords, "always", "CPU-s/GB", 0.15}, {steady, "always", "ms p99", 0.1}})
 	proposals, err := r.throughBackends(ctx, seen[largeRecords]["always"])
-	return slices.Concat(out, slowest(nodes, seen, "always"), proposals), err
+	return slices.Concat(out, slowest(nodes, seen, "always"), slowest(nodes, seen, "interval"), slowest(nodes, seen, "os"), proposals), err
 }
 
 // throughBackends compares proposals of 16 KB with a replicated topic, whose batches have that size.
