@@ -19,11 +19,11 @@ GENERATED = '*.pb.go' docs/plugins/rpc tools/proto/baseline.yaml
 
 .PHONY: run build test test-all unit race integration compat soak chaos crash crash-memory supervise verify verify-full lint breaking generate generate-check fuzz mutate bench bench-consensus bench-go install-tools package clean
 
-## run: build, start one node with an embedded backend on 127.0.0.1:9092
+## run: build, then start one node with an embedded backend on 127.0.0.1:9092
 run: build
 	./bin/quorate serve --dev
 
-## build: the one binary, bin/quorate
+## build: build the single binary, bin/quorate
 build:
 	$(GO) build $(TRIMPATH) -o bin/quorate ./cmd/quorate
 
@@ -41,15 +41,15 @@ unit:
 race:
 	$(GO) test -race $(PKG)
 
-## integration: clusters of real processes, and the command line
+## integration: test clusters of real processes and the command line
 integration: build
 	$(GO) test -count=1 -tags=integration -timeout 30m ./test/cluster/... ./test/cli/...
 
-## compat: kcat, franz-go and the Java client against a cluster
+## compat: run kcat, franz-go and the Java client against a cluster
 compat: build
 	$(GO) test -count=1 -tags=integration -timeout 20m ./test/compat/...
 
-## soak: three nodes under load on each backend; SOAK=6m
+## soak: run three nodes under load on each backend; SOAK=6m
 soak: build
 	$(GO) test -count=1 -tags=integration -timeout 60m -run TestSoak ./test/cluster/... -soak $(SOAK) -v
 
@@ -61,15 +61,15 @@ supervise: build
 chaos: build
 	$(GO) test -count=1 -tags=integration -timeout 120m -run TestChaos ./test/cluster/... -chaos $(CHAOS) -seed $(SEED) -v
 
-## crash: cut a real node's power, on a mount that loses unsynced writes; POINTS=200, BACKEND=solo|etcd-raft|hashicorp-raft, SEED
+## crash: simulate power failures on a real node, using a mount that loses unsynced writes; POINTS=200, BACKEND=solo|etcd-raft|hashicorp-raft, SEED
 crash: build
 	QUORATE_BINARY=$(CURDIR)/bin/quorate $(GO) test -count=1 -tags=integration -timeout 120m -v ./test/crash/... -crash.points $(POINTS) -crash.backend $(BACKEND) -crash.seed $(if $(filter 0,$(SEED)),1,$(SEED))
 
-## crash-memory: power cuts in memory: the ring, logs on a ring, standalone logs; CUTS=10000, SEED
+## crash-memory: simulate power failures in memory for the ring, logs on a ring and standalone logs; CUTS=10000, SEED
 crash-memory:
 	$(GO) test -count=1 -timeout 60m -run Crash ./core/log ./core/wal/ring -crash.points $(CUTS) -crash.seed $(SEED)
 
-## fuzz: every fuzzer; FUZZ=60 seconds for each kind of input that may be damaged
+## fuzz: run every fuzzer; FUZZ=60 sets the seconds for each kind of input that can be corrupted
 fuzz:
 	FUZZ=$(FUZZ) ./test/fuzz.sh
 
@@ -83,7 +83,7 @@ verify: build
 	./bin/quorate plugin verify etcd-raft --level 3 --quick --parallel 2 --seed $(SEED)
 	./bin/quorate plugin verify hashicorp-raft --level 3 --quick --parallel 2 --seed $(SEED)
 
-## verify-full: every built-in backend at level 4, each for about an hour; VERIFY_SOAK=30m, PREVIOUS=path of an earlier quorate
+## verify-full: verify every built-in backend at level 4, each for about an hour; VERIFY_SOAK=30m, PREVIOUS=path of an earlier quorate
 verify-full: build
 	./bin/quorate plugin verify solo --level 4 --soak $(VERIFY_SOAK) --seed $(SEED) --certificate bin $(if $(PREVIOUS),--previous $(PREVIOUS))
 	./bin/quorate plugin verify etcd-raft --level 4 --soak $(VERIFY_SOAK) --seed $(SEED) --certificate bin $(if $(PREVIOUS),--previous $(PREVIOUS))
@@ -97,7 +97,7 @@ lint:
 breaking:
 	$(TOOL) buf breaking --against tools/proto/baseline.yaml
 
-## generate: code and docs from the .proto files; new declarations become part of the baseline
+## generate: generate code and docs from the .proto files; new declarations become part of the baseline
 generate: breaking
 	$(GO) generate ./...
 	$(TOOL) buf build --exclude-source-info -o tools/proto/baseline.yaml
@@ -114,15 +114,15 @@ $(KAFKA_JARS): test/compat/java/pom.xml
 	mvn -q -B -f $< dependency:copy-dependencies -DoutputDirectory="$(CURDIR)/$@"
 	touch "$@"
 
-## bench: every performance target, compared with Apache Kafka; BENCH='-full' for longer, BENCH='-only PATTERN' for other rows
+## bench: measure every performance target against Apache Kafka; BENCH='-full' for a longer run, BENCH='-only PATTERN' for other rows
 bench: build $(KAFKA_JARS)
 	$(GO) run ./test/bench -binary bin/quorate -json bin/bench.json -kafka '$(CURDIR)/$(KAFKA_JARS)/*' -only '^targets/' $(BENCH)
 
-## bench-consensus: hop, commit and failover times, alternating between both backends
+## bench-consensus: measure hop, commit and failover times, alternating between the two backends
 bench-consensus: build
 	$(GO) run ./test/bench -binary bin/quorate -json bin/bench.json -only '^consensus/|failover' $(BENCH)
 
-## bench-go: the Go benchmarks of individual packages
+## bench-go: run the Go benchmarks of individual packages
 bench-go:
 	$(GO) test -run '^$$' -bench . -benchmem ./core/... ./plugins/... ./consensus/...
 
@@ -132,7 +132,7 @@ ARCH    ?= $(shell $(GO) env GOARCH)
 TREE     = bin/package/tree
 TARBALL  = quorate-$(VERSION)-linux-$(ARCH)
 
-## package: a .deb and a tarball for Linux in bin/package; VERSION=v1.2.3, ARCH=arm64
+## package: build a .deb and a tarball for Linux in bin/package; VERSION=v1.2.3, ARCH=arm64
 package:
 	rm -rf bin/package
 	CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) $(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o $(TREE)/usr/bin/quorate ./cmd/quorate

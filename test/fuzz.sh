@@ -21,10 +21,10 @@ main=(
   "./protocol/record FuzzBatch"         # record batches
   "./core/log FuzzIndex"                # offset and time index
   "./core/log FuzzRecovery"             # a partition's log after a crash: arbitrary files
-  "./core/log FuzzDamage"               # and after a clean close: some bytes changed
-  "./core/wal/ring FuzzRing"            # the same for the commit log, with its checkpoint
+  "./core/log FuzzDamage"               # a partition's log after a clean close: some bytes changed
+  "./core/wal/ring FuzzRing"            # both cases for the commit log and its checkpoint
   "./core/wal/ring FuzzDamage"
-  "./core/replica FuzzDecodeCheckpoint" # the checkpoint of high watermarks
+  "./core/replica FuzzDecodeCheckpoint" # the high watermark checkpoint
 )
 all=$logs/all jobs=$logs/jobs
 grep -ro --include='*_test.go' '^func Fuzz[A-Za-z0-9]*' . | sed -E 's|/[^/]*:func | |' >"$all"
@@ -44,8 +44,8 @@ done <"$all" >"$jobs"
 # one PACKAGE FUZZER SECONDS: runs a fuzzer, with its output in a separate file.
 one() {
   local log=$logs/${1//\//_}.$2
-  # The timeout catches a hung fuzzer, since go test has none while fuzzing. By default an input that reaches new code
-  # is minimized for up to 60 s, which would use up a short run without trying other inputs.
+  # The timeout catches a hung fuzzer, since go test has no timeout while fuzzing. By default an input that reaches
+  # new code is minimized for up to 60 s, which would use up a short run without trying other inputs.
   if timeout $(($3 + 300)) "$GO" test -run '^$' -fuzz "^$2\$" -fuzztime "$3s" -fuzzminimizetime 100x -parallel 1 "$1" >"$log" 2>&1; then
     printf 'ok    %s %s: %s\n' "$1" "$2" "$(grep -o 'execs: [0-9]*' "$log" | tail -1)"
     return
@@ -72,5 +72,5 @@ one() {
 export -f one
 export GO logs
 
-# The longest first, or one of them would be left to run alone.
+# Start the longest fuzzers first, so that none is left running alone at the end.
 sort -rnk3 "$jobs" | xargs -P 2 -L 1 bash -c 'one "$@"' fuzz

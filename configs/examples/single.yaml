@@ -1,4 +1,4 @@
-# A single node, for trying things out. Everything not named here has its default; see
+# A single node, for trying things out. Settings not listed here keep their defaults; see
 # quorate.yaml.
 node:
   id: 1

@@ -1,4 +1,4 @@
-# `make package` builds the .deb with this. The tarball has the same files.
+# `make package` builds the .deb from this file. The tarball contains the same files.
 name: quorate
 arch: ${ARCH}
 platform: linux

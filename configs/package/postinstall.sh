@@ -1,6 +1,6 @@
 #!/bin/sh
 # Creates the user and the data directory. The node is not started, because its data directory is tied to the settings
-# of the first start.
+# used on the first start.
 set -e
 getent group quorate >/dev/null || groupadd --system quorate
 getent passwd quorate >/dev/null || useradd --system --gid quorate --home-dir /var/lib/quorate --no-create-home --shell /usr/sbin/nologin quorate

@@ -1,6 +1,6 @@
 # A single node that clients on this machine can reach. Set node/id and cluster before the
-# first start: the data directory belongs to them from then on.
-# /usr/share/doc/quorate/quorate.yaml has every key with its default.
+# first start: the data directory is tied to them from then on.
+# /usr/share/doc/quorate/quorate.yaml lists every key with its default.
 node:
   id: 1
   data_dir: /var/lib/quorate

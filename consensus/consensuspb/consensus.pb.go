@@ -9,8 +9,8 @@
 // broker opens.
 //
 // The rules that both sides follow (T1, P2, D5, ...) are in the documentation of the Go package
-// github.com/quorate/quorate/consensus. Within this major version there are only additions; a
-// receiver ignores fields that it does not know and treats an unknown enum value as UNSPECIFIED.
+// github.com/quorate/quorate/consensus. Changes within this major version are additive only; a
+// receiver ignores unknown fields and treats an unknown enum value as UNSPECIFIED.
 
 package consensuspb
 
@@ -29,12 +29,12 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// ErrorCode identifies a failure. The codes marked R come only with OUTCOME_REJECTED (nothing was
-// appended), those marked U only with OUTCOME_UNKNOWN.
+// ErrorCode identifies a failure. Codes marked R occur only with OUTCOME_REJECTED (nothing was
+// appended), and codes marked U only with OUTCOME_UNKNOWN.
 type ErrorCode int32
 
 const (
-	// No code, or one that the receiver does not know.
+	// No code, or a code unknown to the receiver.
 	ErrorCode_ERROR_CODE_UNSPECIFIED ErrorCode = 0
 	// R: this replica does not lead the group.
 	ErrorCode_ERROR_CODE_NOT_LEADER ErrorCode = 1
@@ -42,11 +42,11 @@ const (
 	ErrorCode_ERROR_CODE_TERM_MISMATCH ErrorCode = 2
 	// R: the leader has not committed an entry of its term yet.
 	ErrorCode_ERROR_CODE_LEADER_NOT_READY ErrorCode = 3
-	// R: the sequence is not the last accepted one plus one.
+	// R: the sequence does not immediately follow the last accepted sequence.
 	ErrorCode_ERROR_CODE_OUT_OF_SEQUENCE ErrorCode = 4
 	// R: the window is full; retry_after_ms is set.
 	ErrorCode_ERROR_CODE_OVERLOADED ErrorCode = 5
-	// R: larger than Limits.max_proposal_bytes.
+	// R: the proposal is larger than Limits.max_proposal_bytes.
 	ErrorCode_ERROR_CODE_TOO_LARGE ErrorCode = 6
 	// R: a leadership transfer is in progress.
 	ErrorCode_ERROR_CODE_TRANSFER_PENDING ErrorCode = 7
@@ -76,9 +76,9 @@ const (
 	ErrorCode_ERROR_CODE_UNSUPPORTED ErrorCode = 19
 	// The log or vote could not be written. The process exits with 74 right after sending this.
 	ErrorCode_ERROR_CODE_STORAGE_FAILED ErrorCode = 20
-	// Another process holds the data directory; exits 75.
+	// Another process holds the data directory. The plugin exits with 75.
 	ErrorCode_ERROR_CODE_DATA_DIR_LOCKED ErrorCode = 21
-	// The data belongs to another backend, cluster, replica or format; exits 78.
+	// The data belongs to another backend, cluster, replica or format. The plugin exits with 78.
 	ErrorCode_ERROR_CODE_DATA_INCOMPATIBLE ErrorCode = 22
 	// A request field is invalid.
 	ErrorCode_ERROR_CODE_INVALID_ARGUMENT ErrorCode = 23
@@ -191,7 +191,7 @@ func (ErrorCode) EnumDescriptor() ([]byte, []int) {
 type Capability int32
 
 const (
-	// None, or one that the receiver does not know.
+	// No capability, or a capability unknown to the receiver.
 	Capability_CAPABILITY_UNSPECIFIED Capability = 0
 	// More than one group.
 	Capability_CAPABILITY_MULTI_GROUP Capability = 1
@@ -203,9 +203,9 @@ const (
 	Capability_CAPABILITY_LEADER_TRANSFER Capability = 4
 	// ReadIndex on followers.
 	Capability_CAPABILITY_FOLLOWER_READ_INDEX Capability = 5
-	// A replica that was cut off does not raise the term when it comes back.
+	// A partitioned replica does not raise the term when it reconnects.
 	Capability_CAPABILITY_PRE_VOTE Capability = 6
-	// A leader without its quorum steps down.
+	// A leader steps down when it loses its quorum.
 	Capability_CAPABILITY_CHECK_QUORUM Capability = 7
 	// ProposeResponse.appended_index is sent.
 	Capability_CAPABILITY_APPEND_NOTIFY Capability = 8
@@ -213,7 +213,7 @@ const (
 	Capability_CAPABILITY_TLS_RELOAD Capability = 9
 	// Members that vote but keep no data.
 	Capability_CAPABILITY_WITNESS Capability = 10
-	// Idle groups cost no traffic.
+	// Idle groups generate no traffic.
 	Capability_CAPABILITY_GROUP_QUIESCE Capability = 11
 )
 
@@ -276,7 +276,7 @@ func (Capability) EnumDescriptor() ([]byte, []int) {
 	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{1}
 }
 
-// MemberRole is a member's part in the group.
+// MemberRole is a member's role in the group.
 type MemberRole int32
 
 const (
@@ -339,9 +339,9 @@ type OpenMode int32
 const (
 	// Not set.
 	OpenMode_OPEN_MODE_UNSPECIFIED OpenMode = 0
-	// New, or recovered if data exists; every initial member passes the same list.
+	// Create the group, or recover it if data exists. Every initial member passes the same list.
 	OpenMode_OPEN_MODE_BOOTSTRAP OpenMode = 1
-	// Empty; waits to be added by a leader.
+	// Start empty and wait to be added by a leader.
 	OpenMode_OPEN_MODE_JOIN OpenMode = 2
 	// Data must exist.
 	OpenMode_OPEN_MODE_RECOVER OpenMode = 3
@@ -396,11 +396,11 @@ type Role int32
 const (
 	// Not set.
 	Role_ROLE_UNSPECIFIED Role = 0
-	// Follows, or waits for a leader.
+	// Following a leader, or waiting for one.
 	Role_ROLE_FOLLOWER Role = 1
-	// Campaigns.
+	// Campaigning for leadership.
 	Role_ROLE_CANDIDATE Role = 2
-	// Elected, must not act yet.
+	// Elected, but must not act as leader yet.
 	Role_ROLE_LEADER Role = 3
 	// An entry of this term is committed.
 	Role_ROLE_LEADER_READY Role = 4
@@ -459,7 +459,7 @@ func (Role) EnumDescriptor() ([]byte, []int) {
 	return file_consensus_consensuspb_consensus_proto_rawDescGZIP(), []int{4}
 }
 
-// Outcome is the fate of a proposal.
+// Outcome is the result of a proposal.
 type Outcome int32
 
 const (
@@ -467,7 +467,7 @@ const (
 	Outcome_OUTCOME_UNSPECIFIED Outcome = 0
 	// Durable on a quorum; the index is final.
 	Outcome_OUTCOME_COMMITTED Outcome = 1
-	// In no replica's log, and never will be.
+	// Not in any replica's log, and never will be.
 	Outcome_OUTCOME_REJECTED Outcome = 2
 	// May or may not be in the log.
 	Outcome_OUTCOME_UNKNOWN Outcome = 3
@@ -524,7 +524,7 @@ const (
 	EntryKind_ENTRY_KIND_UNSPECIFIED EntryKind = 0
 	// A proposal.
 	EntryKind_ENTRY_KIND_DATA EntryKind = 1
-	// The backend itself: no-op, barrier, configuration. data is empty.
+	// Written by the backend itself: a no-op, barrier or configuration. data is empty.
 	EntryKind_ENTRY_KIND_INTERNAL EntryKind = 2
 )
 
@@ -636,15 +636,15 @@ type MemberChange_Op int32
 const (
 	// Not set.
 	MemberChange_OP_UNSPECIFIED MemberChange_Op = 0
-	// Add it as a learner.
+	// Add the member as a learner.
 	MemberChange_OP_ADD_LEARNER MemberChange_Op = 1
-	// Make a learner a voter.
+	// Promote a learner to voter.
 	MemberChange_OP_PROMOTE MemberChange_Op = 2
-	// Make a voter a learner.
+	// Demote a voter to learner.
 	MemberChange_OP_DEMOTE MemberChange_Op = 3
-	// Remove it.
+	// Remove the member.
 	MemberChange_OP_REMOVE MemberChange_Op = 4
-	// Change its address.
+	// Change the member's address.
 	MemberChange_OP_SET_ADDRESS MemberChange_Op = 5
 )
 
@@ -708,7 +708,7 @@ type Error struct {
 	LeaderReplicaId uint64 `protobuf:"varint,4,opt,name=leader_replica_id,json=leaderReplicaId,proto3" json:"leader_replica_id,omitempty"`
 	// The term in which the error arose; 0 = not set.
 	Term uint64 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
-	// When to try again, with OVERLOADED.
+	// How long to wait before retrying; set with OVERLOADED.
 	RetryAfterMs  uint32 `protobuf:"varint,6,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -844,15 +844,15 @@ func (x *DescribeRequest) GetHostContractMinor() uint32 {
 // DescribeResponse describes a backend.
 type DescribeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Its name, such as "etcd-raft"; stamped into data_dir/META.json.
+	// The backend's name, such as "etcd-raft"; stamped into data_dir/META.json.
 	Backend string `protobuf:"bytes,1,opt,name=backend,proto3" json:"backend,omitempty"`
-	// Its human-readable version.
+	// The backend's human-readable version.
 	Version string `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
 	// The newest minor version of this contract that the plugin knows.
 	ContractMinor uint32 `protobuf:"varint,3,opt,name=contract_minor,json=contractMinor,proto3" json:"contract_minor,omitempty"`
-	// Its optional features.
+	// The optional features that the backend supports.
 	Capabilities []Capability `protobuf:"varint,4,rep,packed,name=capabilities,proto3,enum=consensus.v1.Capability" json:"capabilities,omitempty"`
-	// Its bounds.
+	// The backend's limits.
 	Limits *Limits `protobuf:"bytes,5,opt,name=limits,proto3" json:"limits,omitempty"`
 	// The JSON Schema of StartRequest.backend_config.
 	ConfigJsonSchema []byte `protobuf:"bytes,6,opt,name=config_json_schema,json=configJsonSchema,proto3" json:"config_json_schema,omitempty"`
@@ -942,7 +942,7 @@ func (x *DescribeResponse) GetPeerProtocol() uint32 {
 	return 0
 }
 
-// Limits are a backend's bounds. Requests beyond them are rejected, never queued.
+// Limits are a backend's bounds. Requests that exceed them are rejected, never queued.
 type Limits struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// How many groups can be open at once.
@@ -1119,7 +1119,7 @@ func (x *ValidateConfigResponse) GetDiagnostics() []*Diagnostic {
 // Diagnostic is one problem in a configuration.
 type Diagnostic struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Whether it prevents a start; otherwise it is a warning.
+	// True if the problem prevents startup; false for a warning.
 	Error bool `protobuf:"varint,1,opt,name=error,proto3" json:"error,omitempty"`
 	// The slash-separated path within the options.
 	Path string `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
@@ -1185,21 +1185,22 @@ type StartRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The cluster that the data belongs to.
 	ClusterId string `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// Non-zero, never reused, not even after the loss of a disk.
+	// Non-zero and never reused, even after the loss of a disk.
 	ReplicaId uint64 `protobuf:"varint,2,opt,name=replica_id,json=replicaId,proto3" json:"replica_id,omitempty"`
 	// The broker's id, for logs and memberships.
 	BrokerId int32 `protobuf:"varint,3,opt,name=broker_id,json=brokerId,proto3" json:"broker_id,omitempty"`
-	// Exists with mode 0700, for the plugin's use only.
+	// An existing directory with mode 0700, reserved for the plugin.
 	DataDir string `protobuf:"bytes,4,opt,name=data_dir,json=dataDir,proto3" json:"data_dir,omitempty"`
 	// How peers reach this replica.
 	Peer *PeerEndpoint `protobuf:"bytes,5,opt,name=peer,proto3" json:"peer,omitempty"`
 	// Backend-specific settings: a JSON object, or empty.
 	BackendConfig []byte `protobuf:"bytes,6,opt,name=backend_config,json=backendConfig,proto3" json:"backend_config,omitempty"`
-	// The timers that the host asks for.
+	// The timing that the host requests.
 	Timing *Timing `protobuf:"bytes,7,opt,name=timing,proto3" json:"timing,omitempty"`
-	// Names this run of the host in logs.
+	// Identifies this run of the host in logs.
 	HostSessionId string `protobuf:"bytes,8,opt,name=host_session_id,json=hostSessionId,proto3" json:"host_session_id,omitempty"`
-	// If the host makes no call for this long, stop leading and exit with 0. 0 = no lease.
+	// If the host makes no call for this long, the plugin stops leading and exits with 0.
+	// 0 = no lease.
 	HostLeaseMs uint32 `protobuf:"varint,9,opt,name=host_lease_ms,json=hostLeaseMs,proto3" json:"host_lease_ms,omitempty"`
 	// Capabilities that the host requires; Start fails with UNSUPPORTED if one is missing.
 	Required      []Capability `protobuf:"varint,10,rep,packed,name=required,proto3,enum=consensus.v1.Capability" json:"required,omitempty"`
@@ -1378,7 +1379,7 @@ type PeerTLS struct {
 	CaPem []byte `protobuf:"bytes,1,opt,name=ca_pem,json=caPem,proto3" json:"ca_pem,omitempty"`
 	// This replica's certificate chain, PEM.
 	CertPem []byte `protobuf:"bytes,2,opt,name=cert_pem,json=certPem,proto3" json:"cert_pem,omitempty"`
-	// Its private key, PEM.
+	// This replica's private key, PEM.
 	KeyPem []byte `protobuf:"bytes,3,opt,name=key_pem,json=keyPem,proto3" json:"key_pem,omitempty"`
 	// The name expected in a peer's certificate when dialling.
 	ServerName string `protobuf:"bytes,4,opt,name=server_name,json=serverName,proto3" json:"server_name,omitempty"`
@@ -1529,7 +1530,7 @@ func (x *Timing) GetLeaderLeaseMs() uint32 {
 // StartResponse reports what was recovered.
 type StartResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The groups with data in data_dir, as far as known before they are opened.
+	// The groups with data in data_dir, to the extent known before they are opened.
 	Groups []*GroupPosition `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
 	// The address that peers can dial, for a listen address with port 0.
 	BoundPeerAddress string `protobuf:"bytes,2,opt,name=bound_peer_address,json=boundPeerAddress,proto3" json:"bound_peer_address,omitempty"`
@@ -1663,7 +1664,7 @@ func (x *GroupPosition) GetTerm() uint64 {
 	return 0
 }
 
-// HealthRequest asks how the backend is doing.
+// HealthRequest asks for the backend's health.
 type HealthRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1776,9 +1777,9 @@ func (x *HealthResponse) GetDetail() string {
 // StopRequest asks for a graceful shutdown.
 type StopRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How long it may take.
+	// The time allowed for the shutdown.
 	GraceMs uint32 `protobuf:"varint,1,opt,name=grace_ms,json=graceMs,proto3" json:"grace_ms,omitempty"`
-	// Whether to hand leaderships over first.
+	// Whether to transfer the leadership of each group first.
 	TransferLeadership bool `protobuf:"varint,2,opt,name=transfer_leadership,json=transferLeadership,proto3" json:"transfer_leadership,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
@@ -1911,7 +1912,7 @@ func (x *ReloadPeerTLSRequest) GetTls() *PeerTLS {
 	return nil
 }
 
-// ReloadPeerTLSResponse means that new connections use them.
+// ReloadPeerTLSResponse means that new connections use the new certificates.
 type ReloadPeerTLSResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1953,11 +1954,11 @@ type Member struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Never reused.
 	ReplicaId uint64 `protobuf:"varint,1,opt,name=replica_id,json=replicaId,proto3" json:"replica_id,omitempty"`
-	// The broker it belongs to.
+	// The broker that the replica belongs to.
 	BrokerId int32 `protobuf:"varint,2,opt,name=broker_id,json=brokerId,proto3" json:"broker_id,omitempty"`
-	// Where its peers dial it.
+	// The address that peers dial.
 	Address string `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`
-	// Its role.
+	// The member's role.
 	Role          MemberRole `protobuf:"varint,4,opt,name=role,proto3,enum=consensus.v1.MemberRole" json:"role,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2028,7 +2029,7 @@ type Membership struct {
 	Members []*Member `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
 	// The old voters, only inside a joint configuration.
 	OutgoingVoters []*Member `protobuf:"bytes,2,rep,name=outgoing_voters,json=outgoingVoters,proto3" json:"outgoing_voters,omitempty"`
-	// The index of the entry that made it current.
+	// The index of the entry that established this configuration.
 	ConfigIndex uint64 `protobuf:"varint,3,opt,name=config_index,json=configIndex,proto3" json:"config_index,omitempty"`
 	// Whether a change is under way.
 	Pending       bool `protobuf:"varint,4,opt,name=pending,proto3" json:"pending,omitempty"`
@@ -2179,13 +2180,13 @@ func (x *OpenGroupRequest) GetTuning() *GroupTuning {
 // GroupTuning bounds a group's log. Zero = the backend's default.
 type GroupTuning struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Entries kept below the newest snapshot for slow followers.
+	// The number of entries before the newest snapshot that are kept for slow followers.
 	RetainEntries uint64 `protobuf:"varint,1,opt,name=retain_entries,json=retainEntries,proto3" json:"retain_entries,omitempty"`
-	// The same in bytes.
+	// Like retain_entries, but in bytes.
 	RetainBytes uint64 `protobuf:"varint,2,opt,name=retain_bytes,json=retainBytes,proto3" json:"retain_bytes,omitempty"`
 	// The host is asked for a snapshot after this many entries.
 	SnapshotRequestEntries uint64 `protobuf:"varint,3,opt,name=snapshot_request_entries,json=snapshotRequestEntries,proto3" json:"snapshot_request_entries,omitempty"`
-	// The same in bytes.
+	// Like snapshot_request_entries, but in bytes.
 	SnapshotRequestBytes uint64 `protobuf:"varint,4,opt,name=snapshot_request_bytes,json=snapshotRequestBytes,proto3" json:"snapshot_request_bytes,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
@@ -2254,7 +2255,7 @@ type OpenGroupResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The range of the log.
 	Position *GroupPosition `protobuf:"bytes,1,opt,name=position,proto3" json:"position,omitempty"`
-	// The configuration as this replica knows it.
+	// The configuration as seen by this replica.
 	Membership    *Membership `protobuf:"bytes,2,opt,name=membership,proto3" json:"membership,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2602,7 +2603,7 @@ func (x *GetMembershipRequest) GetGroupId() uint64 {
 // GetMembershipResponse is a group's configuration.
 type GetMembershipResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As this replica knows it.
+	// As seen by this replica.
 	Membership    *Membership `protobuf:"bytes,1,opt,name=membership,proto3" json:"membership,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2652,9 +2653,9 @@ type ChangeMembershipRequest struct {
 	GroupId uint64 `protobuf:"varint,1,opt,name=group_id,json=groupId,proto3" json:"group_id,omitempty"`
 	// Compare-and-set: the config_index that the changes are based on.
 	ExpectedConfigIndex uint64 `protobuf:"varint,2,opt,name=expected_config_index,json=expectedConfigIndex,proto3" json:"expected_config_index,omitempty"`
-	// More than one needs JOINT_CONSENSUS.
+	// More than one change requires JOINT_CONSENSUS.
 	Changes []*MemberChange `protobuf:"bytes,3,rep,name=changes,proto3" json:"changes,omitempty"`
-	// How long the plugin may try.
+	// The time allowed for the change.
 	TimeoutMs     uint32 `protobuf:"varint,4,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2776,7 +2777,7 @@ func (x *MemberChange) GetMember() *Member {
 // ChangeMembershipResponse is the configuration after the change.
 type ChangeMembershipResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Committed, and out of any joint state.
+	// The committed configuration, which is never joint.
 	Membership    *Membership `protobuf:"bytes,1,opt,name=membership,proto3" json:"membership,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2819,7 +2820,7 @@ func (x *ChangeMembershipResponse) GetMembership() *Membership {
 	return nil
 }
 
-// Leadership is what a replica knows of a group's leader.
+// Leadership is a replica's view of a group's leadership.
 type Leadership struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The group.
@@ -2834,7 +2835,7 @@ type Leadership struct {
 	LeaderAddress string `protobuf:"bytes,5,opt,name=leader_address,json=leaderAddress,proto3" json:"leader_address,omitempty"`
 	// This replica's role.
 	Role Role `protobuf:"varint,6,opt,name=role,proto3,enum=consensus.v1.Role" json:"role,omitempty"`
-	// With LEADER_READY: act once the host has applied it.
+	// Set with LEADER_READY. The host may act as leader once it has applied this index.
 	ReadyIndex    uint64 `protobuf:"varint,7,opt,name=ready_index,json=readyIndex,proto3" json:"ready_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2968,7 +2969,7 @@ func (x *LeaderForRequest) GetGroupId() uint64 {
 // LeaderForResponse is the current leadership.
 type LeaderForResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// As this replica knows it.
+	// As seen by this replica.
 	Leadership    *Leadership `protobuf:"bytes,1,opt,name=leadership,proto3" json:"leadership,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3011,7 +3012,7 @@ func (x *LeaderForResponse) GetLeadership() *Leadership {
 	return nil
 }
 
-// WatchEventsRequest opens the stream of events.
+// WatchEventsRequest opens the event stream.
 type WatchEventsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Empty = all groups, including those opened later.
@@ -3242,14 +3243,14 @@ func (x *SnapshotRequested) GetReason() string {
 	return ""
 }
 
-// TransferLeadershipRequest hands a group over.
+// TransferLeadershipRequest transfers the leadership of a group.
 type TransferLeadershipRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The group.
 	GroupId uint64 `protobuf:"varint,1,opt,name=group_id,json=groupId,proto3" json:"group_id,omitempty"`
 	// The target; 0 = the most up-to-date follower.
 	TargetReplicaId uint64 `protobuf:"varint,2,opt,name=target_replica_id,json=targetReplicaId,proto3" json:"target_replica_id,omitempty"`
-	// How long to try.
+	// The time allowed for the call.
 	TimeoutMs     uint32 `protobuf:"varint,3,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3306,10 +3307,10 @@ func (x *TransferLeadershipRequest) GetTimeoutMs() uint32 {
 	return 0
 }
 
-// TransferLeadershipResponse means that another replica leads.
+// TransferLeadershipResponse means that another replica is now the leader.
 type TransferLeadershipResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Its term.
+	// The new leader's term.
 	NewTerm       uint64 `protobuf:"varint,1,opt,name=new_term,json=newTerm,proto3" json:"new_term,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3430,9 +3431,9 @@ type ProposeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The proposal's group.
 	GroupId uint64 `protobuf:"varint,1,opt,name=group_id,json=groupId,proto3" json:"group_id,omitempty"`
-	// Its expected_term.
+	// The proposal's expected_term.
 	Term uint64 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
-	// Its sequence.
+	// The proposal's sequence.
 	Sequence uint64 `protobuf:"varint,3,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	// The content of the response.
 	//
@@ -3561,9 +3562,9 @@ type Result struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The proposal's outcome.
 	Outcome Outcome `protobuf:"varint,1,opt,name=outcome,proto3,enum=consensus.v1.Outcome" json:"outcome,omitempty"`
-	// With COMMITTED.
+	// Set with COMMITTED.
 	Index uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
-	// With REJECTED and UNKNOWN.
+	// Set with REJECTED and UNKNOWN.
 	Error         *Error `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3684,7 +3685,7 @@ func (x *Window) GetPositions() []*SequencePosition {
 	return nil
 }
 
-// SequencePosition is the last sequence accepted in a term; later ones were never appended.
+// SequencePosition is the last sequence accepted in a term; later sequences were never appended.
 type SequencePosition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The group.
@@ -3748,14 +3749,15 @@ func (x *SequencePosition) GetLastSequence() uint64 {
 	return 0
 }
 
-// SubscribeRequest opens the delivery of one group's entries.
+// SubscribeRequest starts the delivery of one group's entries.
 type SubscribeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The group.
 	GroupId uint64 `protobuf:"varint,1,opt,name=group_id,json=groupId,proto3" json:"group_id,omitempty"`
 	// The first index to deliver.
 	FromIndex uint64 `protobuf:"varint,2,opt,name=from_index,json=fromIndex,proto3" json:"from_index,omitempty"`
-	// The maximum bytes of entries per message, though one entry is always sent; 0 = 1 MiB.
+	// The maximum bytes of entries per message, though at least one entry is always sent;
+	// 0 = 1 MiB.
 	MaxBatchBytes uint32 `protobuf:"varint,3,opt,name=max_batch_bytes,json=maxBatchBytes,proto3" json:"max_batch_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3812,10 +3814,10 @@ func (x *SubscribeRequest) GetMaxBatchBytes() uint32 {
 	return 0
 }
 
-// SubscribeResponse is one step of the delivery.
+// SubscribeResponse is one message of a subscription.
 type SubscribeResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The step.
+	// The content of the message.
 	//
 	// Types that are valid to be assigned to Item:
 	//
@@ -3891,7 +3893,8 @@ type SubscribeResponse_Batch struct {
 }
 
 type SubscribeResponse_Snapshot struct {
-	// The position was compacted away: fetch this and subscribe again. The last message.
+	// The position was compacted away: fetch this snapshot and subscribe again. This is the last
+	// message of the stream.
 	Snapshot *SnapshotMeta `protobuf:"bytes,2,opt,name=snapshot,proto3,oneof"`
 }
 
@@ -3899,14 +3902,14 @@ func (*SubscribeResponse_Batch) isSubscribeResponse_Item() {}
 
 func (*SubscribeResponse_Snapshot) isSubscribeResponse_Item() {}
 
-// Entry is one position of a group's log.
+// Entry is one entry of a group's log.
 type Entry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Its index.
+	// The entry's index.
 	Index uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
-	// The term it was appended in.
+	// The term in which the entry was appended.
 	Term uint64 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
-	// Its origin.
+	// The entry's origin.
 	Kind EntryKind `protobuf:"varint,3,opt,name=kind,proto3,enum=consensus.v1.EntryKind" json:"kind,omitempty"`
 	// The proposed data.
 	Data          []byte `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
@@ -3975,7 +3978,7 @@ func (x *Entry) GetData() []byte {
 // EntryBatch is a run of committed entries.
 type EntryBatch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Dense and ascending; empty = progress only.
+	// Contiguous and ascending; empty = progress only.
 	Entries []*Entry `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
 	// The highest index known to be committed here; may be lower after a restart.
 	CommitIndex   uint64 `protobuf:"varint,2,opt,name=commit_index,json=commitIndex,proto3" json:"commit_index,omitempty"`
@@ -4032,7 +4035,7 @@ type ReadIndexRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The group.
 	GroupId uint64 `protobuf:"varint,1,opt,name=group_id,json=groupId,proto3" json:"group_id,omitempty"`
-	// How long to try.
+	// The time allowed for the call.
 	TimeoutMs     uint32 `protobuf:"varint,2,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4085,7 +4088,7 @@ func (x *ReadIndexRequest) GetTimeoutMs() uint32 {
 // ReadIndexResponse is a linearizable position.
 type ReadIndexResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Apply it, then read.
+	// The host must apply this index before it reads.
 	Index uint64 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
 	// The term in which the quorum answered.
 	Term          uint64 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`
@@ -4142,15 +4145,15 @@ type SnapshotMeta struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The group.
 	GroupId uint64 `protobuf:"varint,1,opt,name=group_id,json=groupId,proto3" json:"group_id,omitempty"`
-	// The state after applying exactly this index.
+	// The snapshot holds the state after applying exactly this index.
 	Index uint64 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
 	// The term of the entry at index.
 	Term uint64 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
-	// In bytes; in a header 0 = not known yet.
+	// The size in bytes. In a header, 0 = not known yet.
 	Size uint64 `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`
 	// The checksum of the content; only in a trailer.
 	Sha256 []byte `protobuf:"bytes,5,opt,name=sha256,proto3" json:"sha256,omitempty"`
-	// The host's name for the content.
+	// The host's name for the format of the content.
 	Format        string `protobuf:"bytes,6,opt,name=format,proto3" json:"format,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4335,7 +4338,7 @@ func (*SnapshotPart_Trailer) isSnapshotPart_Part() {}
 // SaveSnapshotResponse means that the snapshot is durable.
 type SaveSnapshotResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Its index.
+	// The snapshot's index.
 	StoredIndex uint64 `protobuf:"varint,1,opt,name=stored_index,json=storedIndex,proto3" json:"stored_index,omitempty"`
 	// The first index still in the log.
 	FirstIndex    uint64 `protobuf:"varint,2,opt,name=first_index,json=firstIndex,proto3" json:"first_index,omitempty"`
@@ -4543,7 +4546,7 @@ func (x *GetStatusResponse) GetGroups() []*GroupStatus {
 	return nil
 }
 
-// GroupStatus is a group as its replica sees it. Totals count since the process started.
+// GroupStatus is a replica's view of a group. Totals are counted from process start.
 type GroupStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Leadership and term.
@@ -4730,7 +4733,7 @@ type PeerStatus struct {
 	SendQueueLength uint64 `protobuf:"varint,5,opt,name=send_queue_length,json=sendQueueLength,proto3" json:"send_queue_length,omitempty"`
 	// Messages dropped because the queue was full.
 	SendQueueDroppedTotal uint64 `protobuf:"varint,6,opt,name=send_queue_dropped_total,json=sendQueueDroppedTotal,proto3" json:"send_queue_dropped_total,omitempty"`
-	// The time since its last response.
+	// The time since the peer's last response.
 	LastContactMs uint64 `protobuf:"varint,7,opt,name=last_contact_ms,json=lastContactMs,proto3" json:"last_contact_ms,omitempty"`
 	// The replication state, in the backend's own terms.
 	State         string `protobuf:"bytes,8,opt,name=state,proto3" json:"state,omitempty"`
@@ -4827,7 +4830,7 @@ func (x *PeerStatus) GetState() string {
 // Latency covers the last 60 s.
 type Latency struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Samples.
+	// The number of samples.
 	Count uint64 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
 	// Median, in microseconds.
 	P50Us uint64 `protobuf:"varint,2,opt,name=p50_us,json=p50Us,proto3" json:"p50_us,omitempty"`
@@ -4980,7 +4983,7 @@ func (x *GetMetricsResponse) GetMetrics() []*Metric {
 	return nil
 }
 
-// Metric is one series' value.
+// Metric is the value of one series.
 type Metric struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Chosen by the backend, without the "quorate_consensus_" prefix that the host adds. The host
@@ -4988,9 +4991,9 @@ type Metric struct {
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// True for a counter, false for a gauge.
 	Counter bool `protobuf:"varint,2,opt,name=counter,proto3" json:"counter,omitempty"`
-	// Its value.
+	// The value of the series.
 	Value float64 `protobuf:"fixed64,3,opt,name=value,proto3" json:"value,omitempty"`
-	// Its labels.
+	// The labels of the series.
 	Labels        map[string]string `protobuf:"bytes,4,rep,name=labels,proto3" json:"labels,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

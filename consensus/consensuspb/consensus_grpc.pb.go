@@ -9,8 +9,8 @@
 // broker opens.
 //
 // The rules that both sides follow (T1, P2, D5, ...) are in the documentation of the Go package
-// github.com/quorate/quorate/consensus. Within this major version there are only additions; a
-// receiver ignores fields that it does not know and treats an unknown enum value as UNSPECIFIED.
+// github.com/quorate/quorate/consensus. Changes within this major version are additive only; a
+// receiver ignores unknown fields and treats an unknown enum value as UNSPECIFIED.
 
 package consensuspb
 
@@ -65,7 +65,7 @@ type ConsensusClient interface {
 	//
 	// Rules: L1 L7 V1 V2 V4
 	// Errors: none
-	// Example: a backend that offers learners and hands leadership over
+	// Example: a backend that supports learners and leadership transfer
 	//
 	//	> {"host_version": "0.9.0"}
 	//	< {"backend": "my-raft", "version": "1.2.0", "capabilities": ["CAPABILITY_LEARNERS", "CAPABILITY_LEADER_TRANSFER", "CAPABILITY_PRE_VOTE", "CAPABILITY_CHECK_QUORUM"], "limits": {"max_groups": 1, "max_members": 9, "max_proposal_bytes": "1048576", "max_inflight_proposals": 1024, "max_inflight_bytes": "67108864"}, "config_json_schema": "e30="}
@@ -79,11 +79,12 @@ type ConsensusClient interface {
 	//	> {"backend_config": "eyJsb2dfc2VnbW50X2J5dGVzIjogMX0="}
 	//	< {"diagnostics": [{"error": true, "path": "log_segmnt_bytes", "message": "no such option; log_segment_bytes was perhaps meant"}]}
 	ValidateConfig(ctx context.Context, in *ValidateConfigRequest, opts ...grpc.CallOption) (*ValidateConfigResponse, error)
-	// Start is called once per process: it locks, binds and recovers.
+	// Start is called once per process: it locks the data directory, binds the peer address and
+	// recovers the stored state.
 	//
 	// Rules: L2 L4 L7 L8 T1 T3 S3 M1 V5 PEER_TLS
 	// Errors: INVALID_ARGUMENT UNSUPPORTED DATA_DIR_LOCKED DATA_INCOMPATIBLE STORAGE_FAILED
-	// Example: a directory with data, and a port that the system chooses
+	// Example: a directory with data, and a system-assigned port
 	//
 	//	> {"cluster_id": "vPeOCWypqUOSepEvx0cbog", "replica_id": "3", "broker_id": 2, "data_dir": "/var/lib/quorate/consensus", "peer": {"listen_address": "0.0.0.0:0", "advertise_address": ""}, "timing": {"heartbeat_ms": 50, "election_timeout_ms": 500}, "host_session_id": "4f1c", "host_lease_ms": 5000, "required": ["CAPABILITY_PRE_VOTE", "CAPABILITY_CHECK_QUORUM"]}
 	//	< {"groups": [{"group_id": "1", "first_index": "9001", "last_index": "12044", "snapshot_index": "10000", "term": "7"}], "bound_peer_address": "10.0.0.3:40211"}
@@ -92,7 +93,7 @@ type ConsensusClient interface {
 	//
 	// Rules: L3 L4
 	// Errors: none
-	// Example: a disk that has not answered for two seconds
+	// Example: a disk that has not responded for two seconds
 	//
 	//	> {}
 	//	< {"state": "STATE_RUNNING", "max_loop_age_ms": "2041", "current_sync_ms": "2040", "detail": "group 1 waits for its log"}
@@ -128,7 +129,7 @@ type ConsensusClient interface {
 	//
 	// Rules: S1 L9
 	// Errors: GROUP_NOT_FOUND STORAGE_FAILED
-	// Example: the streams of the group end with SHUTTING_DOWN
+	// Example: the group's streams end with SHUTTING_DOWN
 	//
 	//	> {"group_id": "7"}
 	//	< {}
@@ -151,7 +152,7 @@ type ConsensusClient interface {
 	//	> {}
 	//	< {"groups": [{"group_id": "1", "first_index": "9001", "last_index": "12044", "snapshot_index": "10000", "term": "7"}]}
 	ListGroups(ctx context.Context, in *ListGroupsRequest, opts ...grpc.CallOption) (*ListGroupsResponse, error)
-	// LeaderFor returns what this replica knows of a group's leader.
+	// LeaderFor returns this replica's view of a group's leadership.
 	//
 	// Rules: T1 T2 T4 T5 M3
 	// Errors: GROUP_NOT_FOUND
@@ -161,7 +162,7 @@ type ConsensusClient interface {
 	//	< {"leadership": {"group_id": "1", "term": "7", "leader_replica_id": "1", "leader_broker_id": 0, "leader_address": "10.0.0.1:9093", "role": "ROLE_FOLLOWER"}}
 	LeaderFor(ctx context.Context, in *LeaderForRequest, opts ...grpc.CallOption) (*LeaderForResponse, error)
 	// WatchEvents sends the state of every group, then its changes. Events are level-triggered:
-	// intermediate states may be skipped, but never the latest.
+	// intermediate states may be skipped, but the latest state is always sent.
 	//
 	// Rules: T1 T2 T4 T5 T6 M3 S6
 	// Errors: SHUTTING_DOWN
@@ -172,7 +173,7 @@ type ConsensusClient interface {
 	//	< {"group_id": "1", "leadership": {"group_id": "1", "term": "8", "leader_replica_id": "3", "leader_broker_id": 2, "role": "ROLE_LEADER"}}
 	//	< {"group_id": "1", "leadership": {"group_id": "1", "term": "8", "leader_replica_id": "3", "leader_broker_id": 2, "role": "ROLE_LEADER_READY", "ready_index": "12045"}}
 	WatchEvents(ctx context.Context, in *WatchEventsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[Event], error)
-	// TransferLeadership hands a group over to another replica.
+	// TransferLeadership transfers the leadership of a group to another replica.
 	//
 	// Rules: T2 P2
 	// Errors: UNSUPPORTED GROUP_NOT_FOUND NOT_LEADER LEADER_NOT_READY TRANSFER_PENDING INVALID_ARGUMENT NO_QUORUM TIMEOUT LEADERSHIP_LOST SHUTTING_DOWN
@@ -181,12 +182,12 @@ type ConsensusClient interface {
 	//	> {"group_id": "1", "timeout_ms": 5000}
 	//	< {"new_term": "9"}
 	TransferLeadership(ctx context.Context, in *TransferLeadershipRequest, opts ...grpc.CallOption) (*TransferLeadershipResponse, error)
-	// Propose carries the proposals of all groups; results come in-band. The first
+	// Propose carries the proposals of all groups; results are returned in-band. The first
 	// message from the plugin is a Window.
 	//
 	// Rules: P1 P2 P3 P4 P5 P6 P7 S1 S2 T7
 	// Errors: NOT_LEADER TERM_MISMATCH LEADER_NOT_READY OUT_OF_SEQUENCE OVERLOADED TOO_LARGE TRANSFER_PENDING LEADERSHIP_LOST TIMEOUT GROUP_NOT_FOUND STORAGE_FAILED SHUTTING_DOWN UNAVAILABLE
-	// Example: the second proposal is sent twice; the duplicate is in no log
+	// Example: the second proposal is sent twice; the duplicate is not appended to any log
 	//
 	//	< {"window": {"max_inflight_proposals": 1024, "max_inflight_bytes": "67108864", "positions": [{"group_id": "1", "term": "8", "last_sequence": "0"}]}}
 	//	> {"group_id": "1", "expected_term": "8", "sequence": "1", "data": "AQ=="}
@@ -211,8 +212,8 @@ type ConsensusClient interface {
 	//	> {"group_id": "1", "from_index": "1"}
 	//	< {"snapshot": {"group_id": "1", "index": "10000", "term": "7", "size": "51200", "format": "quorate.metadata.v1"}}
 	Subscribe(ctx context.Context, in *SubscribeRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[SubscribeResponse], error)
-	// ReadIndex returns an index such that a host which has applied it sees every
-	// write that finished before the call.
+	// ReadIndex returns an index for a linearizable read. Once the host has applied that index,
+	// it sees every write that completed before the call.
 	//
 	// Rules: R1 T5
 	// Errors: GROUP_NOT_FOUND NOT_LEADER LEADER_NOT_READY NO_QUORUM TIMEOUT OVERLOADED SHUTTING_DOWN
@@ -221,8 +222,8 @@ type ConsensusClient interface {
 	//	> {"group_id": "1", "timeout_ms": 1000}
 	//	! {"code": "ERROR_CODE_TIMEOUT", "message": "read index of group 1: timed out: no quorum confirmed it within 1s"}
 	ReadIndex(ctx context.Context, in *ReadIndexRequest, opts ...grpc.CallOption) (*ReadIndexResponse, error)
-	// SaveSnapshot stores a snapshot of the host's state: header, chunks of at most
-	// 1 MiB, trailer with size and checksum.
+	// SaveSnapshot stores a snapshot of the host's state, sent as a header, chunks of at most
+	// 1 MiB, and a trailer with the size and checksum.
 	//
 	// Rules: S2 S4 S5 S6
 	// Errors: GROUP_NOT_FOUND INVALID_ARGUMENT SNAPSHOT_INVALID SNAPSHOT_STALE STORAGE_FAILED SHUTTING_DOWN
@@ -233,7 +234,7 @@ type ConsensusClient interface {
 	//	> {"trailer": {"group_id": "1", "index": "10000", "term": "7", "size": "5", "sha256": "LPJNul+wow4m6DsqxbninhsWHlwfp0JecwQzYpOLmCQ="}}
 	//	< {"stored_index": "10000", "first_index": "9001"}
 	SaveSnapshot(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[SnapshotPart, SaveSnapshotResponse], error)
-	// FetchSnapshot reads the newest snapshot in the same form.
+	// FetchSnapshot returns the newest snapshot in the form that SaveSnapshot accepts.
 	//
 	// Rules: S4 D5
 	// Errors: GROUP_NOT_FOUND NO_SNAPSHOT SNAPSHOT_INVALID STORAGE_FAILED SHUTTING_DOWN
@@ -244,7 +245,7 @@ type ConsensusClient interface {
 	//	< {"chunk": "aGVsbG8="}
 	//	< {"trailer": {"group_id": "1", "index": "10000", "term": "7", "size": "5", "sha256": "LPJNul+wow4m6DsqxbninhsWHlwfp0JecwQzYpOLmCQ=", "format": "quorate.metadata.v1"}}
 	FetchSnapshot(ctx context.Context, in *FetchSnapshotRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[SnapshotPart], error)
-	// GetMembership returns a group's configuration as this replica knows it.
+	// GetMembership returns a group's configuration as seen by this replica.
 	//
 	// Rules: M1 M3
 	// Errors: GROUP_NOT_FOUND
@@ -253,7 +254,7 @@ type ConsensusClient interface {
 	//	> {"group_id": "1"}
 	//	< {"membership": {"members": [{"replica_id": "1", "address": "10.0.0.1:9093", "role": "MEMBER_ROLE_VOTER"}, {"replica_id": "4", "broker_id": 3, "address": "10.0.0.4:9093", "role": "MEMBER_ROLE_LEARNER"}], "config_index": "12050"}}
 	GetMembership(ctx context.Context, in *GetMembershipRequest, opts ...grpc.CallOption) (*GetMembershipResponse, error)
-	// ChangeMembership returns once the change is committed and out of any joint state.
+	// ChangeMembership returns once the change is committed and the group has left any joint state.
 	//
 	// Rules: M1 M2 M3 LEARNERS JOINT_CONSENSUS
 	// Errors: UNSUPPORTED GROUP_NOT_FOUND NOT_LEADER LEADER_NOT_READY CONFIG_CHANGE_PENDING STALE_CONFIG TRANSFER_PENDING INVALID_ARGUMENT NO_QUORUM TIMEOUT LEADERSHIP_LOST OVERLOADED SHUTTING_DOWN
@@ -262,7 +263,7 @@ type ConsensusClient interface {
 	//	> {"group_id": "1", "expected_config_index": "12050", "changes": [{"op": "OP_PROMOTE", "member": {"replica_id": "4"}}], "timeout_ms": 10000}
 	//	! {"code": "ERROR_CODE_STALE_CONFIG", "message": "the membership has changed since it was read: it is at 12077, not 12050"}
 	ChangeMembership(ctx context.Context, in *ChangeMembershipRequest, opts ...grpc.CallOption) (*ChangeMembershipResponse, error)
-	// GetStatus returns groups as this replica sees them.
+	// GetStatus returns the status of groups as seen by this replica.
 	//
 	// Rules: L3 T1
 	// Errors: GROUP_NOT_FOUND
@@ -557,7 +558,7 @@ type ConsensusServer interface {
 	//
 	// Rules: L1 L7 V1 V2 V4
 	// Errors: none
-	// Example: a backend that offers learners and hands leadership over
+	// Example: a backend that supports learners and leadership transfer
 	//
 	//	> {"host_version": "0.9.0"}
 	//	< {"backend": "my-raft", "version": "1.2.0", "capabilities": ["CAPABILITY_LEARNERS", "CAPABILITY_LEADER_TRANSFER", "CAPABILITY_PRE_VOTE", "CAPABILITY_CHECK_QUORUM"], "limits": {"max_groups": 1, "max_members": 9, "max_proposal_bytes": "1048576", "max_inflight_proposals": 1024, "max_inflight_bytes": "67108864"}, "config_json_schema": "e30="}
@@ -571,11 +572,12 @@ type ConsensusServer interface {
 	//	> {"backend_config": "eyJsb2dfc2VnbW50X2J5dGVzIjogMX0="}
 	//	< {"diagnostics": [{"error": true, "path": "log_segmnt_bytes", "message": "no such option; log_segment_bytes was perhaps meant"}]}
 	ValidateConfig(context.Context, *ValidateConfigRequest) (*ValidateConfigResponse, error)
-	// Start is called once per process: it locks, binds and recovers.
+	// Start is called once per process: it locks the data directory, binds the peer address and
+	// recovers the stored state.
 	//
 	// Rules: L2 L4 L7 L8 T1 T3 S3 M1 V5 PEER_TLS
 	// Errors: INVALID_ARGUMENT UNSUPPORTED DATA_DIR_LOCKED DATA_INCOMPATIBLE STORAGE_FAILED
-	// Example: a directory with data, and a port that the system chooses
+	// Example: a directory with data, and a system-assigned port
 	//
 	//	> {"cluster_id": "vPeOCWypqUOSepEvx0cbog", "replica_id": "3", "broker_id": 2, "data_dir": "/var/lib/quorate/consensus", "peer": {"listen_address": "0.0.0.0:0", "advertise_address": ""}, "timing": {"heartbeat_ms": 50, "election_timeout_ms": 500}, "host_session_id": "4f1c", "host_lease_ms": 5000, "required": ["CAPABILITY_PRE_VOTE", "CAPABILITY_CHECK_QUORUM"]}
 	//	< {"groups": [{"group_id": "1", "first_index": "9001", "last_index": "12044", "snapshot_index": "10000", "term": "7"}], "bound_peer_address": "10.0.0.3:40211"}
@@ -584,7 +586,7 @@ type ConsensusServer interface {
 	//
 	// Rules: L3 L4
 	// Errors: none
-	// Example: a disk that has not answered for two seconds
+	// Example: a disk that has not responded for two seconds
 	//
 	//	> {}
 	//	< {"state": "STATE_RUNNING", "max_loop_age_ms": "2041", "current_sync_ms": "2040", "detail": "group 1 waits for its log"}
@@ -620,7 +622,7 @@ type ConsensusServer interface {
 	//
 	// Rules: S1 L9
 	// Errors: GROUP_NOT_FOUND STORAGE_FAILED
-	// Example: the streams of the group end with SHUTTING_DOWN
+	// Example: the group's streams end with SHUTTING_DOWN
 	//
 	//	> {"group_id": "7"}
 	//	< {}
@@ -643,7 +645,7 @@ type ConsensusServer interface {
 	//	> {}
 	//	< {"groups": [{"group_id": "1", "first_index": "9001", "last_index": "12044", "snapshot_index": "10000", "term": "7"}]}
 	ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error)
-	// LeaderFor returns what this replica knows of a group's leader.
+	// LeaderFor returns this replica's view of a group's leadership.
 	//
 	// Rules: T1 T2 T4 T5 M3
 	// Errors: GROUP_NOT_FOUND
@@ -653,7 +655,7 @@ type ConsensusServer interface {
 	//	< {"leadership": {"group_id": "1", "term": "7", "leader_replica_id": "1", "leader_broker_id": 0, "leader_address": "10.0.0.1:9093", "role": "ROLE_FOLLOWER"}}
 	LeaderFor(context.Context, *LeaderForRequest) (*LeaderForResponse, error)
 	// WatchEvents sends the state of every group, then its changes. Events are level-triggered:
-	// intermediate states may be skipped, but never the latest.
+	// intermediate states may be skipped, but the latest state is always sent.
 	//
 	// Rules: T1 T2 T4 T5 T6 M3 S6
 	// Errors: SHUTTING_DOWN
@@ -664,7 +666,7 @@ type ConsensusServer interface {
 	//	< {"group_id": "1", "leadership": {"group_id": "1", "term": "8", "leader_replica_id": "3", "leader_broker_id": 2, "role": "ROLE_LEADER"}}
 	//	< {"group_id": "1", "leadership": {"group_id": "1", "term": "8", "leader_replica_id": "3", "leader_broker_id": 2, "role": "ROLE_LEADER_READY", "ready_index": "12045"}}
 	WatchEvents(*WatchEventsRequest, grpc.ServerStreamingServer[Event]) error
-	// TransferLeadership hands a group over to another replica.
+	// TransferLeadership transfers the leadership of a group to another replica.
 	//
 	// Rules: T2 P2
 	// Errors: UNSUPPORTED GROUP_NOT_FOUND NOT_LEADER LEADER_NOT_READY TRANSFER_PENDING INVALID_ARGUMENT NO_QUORUM TIMEOUT LEADERSHIP_LOST SHUTTING_DOWN
@@ -673,12 +675,12 @@ type ConsensusServer interface {
 	//	> {"group_id": "1", "timeout_ms": 5000}
 	//	< {"new_term": "9"}
 	TransferLeadership(context.Context, *TransferLeadershipRequest) (*TransferLeadershipResponse, error)
-	// Propose carries the proposals of all groups; results come in-band. The first
+	// Propose carries the proposals of all groups; results are returned in-band. The first
 	// message from the plugin is a Window.
 	//
 	// Rules: P1 P2 P3 P4 P5 P6 P7 S1 S2 T7
 	// Errors: NOT_LEADER TERM_MISMATCH LEADER_NOT_READY OUT_OF_SEQUENCE OVERLOADED TOO_LARGE TRANSFER_PENDING LEADERSHIP_LOST TIMEOUT GROUP_NOT_FOUND STORAGE_FAILED SHUTTING_DOWN UNAVAILABLE
-	// Example: the second proposal is sent twice; the duplicate is in no log
+	// Example: the second proposal is sent twice; the duplicate is not appended to any log
 	//
 	//	< {"window": {"max_inflight_proposals": 1024, "max_inflight_bytes": "67108864", "positions": [{"group_id": "1", "term": "8", "last_sequence": "0"}]}}
 	//	> {"group_id": "1", "expected_term": "8", "sequence": "1", "data": "AQ=="}
@@ -703,8 +705,8 @@ type ConsensusServer interface {
 	//	> {"group_id": "1", "from_index": "1"}
 	//	< {"snapshot": {"group_id": "1", "index": "10000", "term": "7", "size": "51200", "format": "quorate.metadata.v1"}}
 	Subscribe(*SubscribeRequest, grpc.ServerStreamingServer[SubscribeResponse]) error
-	// ReadIndex returns an index such that a host which has applied it sees every
-	// write that finished before the call.
+	// ReadIndex returns an index for a linearizable read. Once the host has applied that index,
+	// it sees every write that completed before the call.
 	//
 	// Rules: R1 T5
 	// Errors: GROUP_NOT_FOUND NOT_LEADER LEADER_NOT_READY NO_QUORUM TIMEOUT OVERLOADED SHUTTING_DOWN
@@ -713,8 +715,8 @@ type ConsensusServer interface {
 	//	> {"group_id": "1", "timeout_ms": 1000}
 	//	! {"code": "ERROR_CODE_TIMEOUT", "message": "read index of group 1: timed out: no quorum confirmed it within 1s"}
 	ReadIndex(context.Context, *ReadIndexRequest) (*ReadIndexResponse, error)
-	// SaveSnapshot stores a snapshot of the host's state: header, chunks of at most
-	// 1 MiB, trailer with size and checksum.
+	// SaveSnapshot stores a snapshot of the host's state, sent as a header, chunks of at most
+	// 1 MiB, and a trailer with the size and checksum.
 	//
 	// Rules: S2 S4 S5 S6
 	// Errors: GROUP_NOT_FOUND INVALID_ARGUMENT SNAPSHOT_INVALID SNAPSHOT_STALE STORAGE_FAILED SHUTTING_DOWN
@@ -725,7 +727,7 @@ type ConsensusServer interface {
 	//	> {"trailer": {"group_id": "1", "index": "10000", "term": "7", "size": "5", "sha256": "LPJNul+wow4m6DsqxbninhsWHlwfp0JecwQzYpOLmCQ="}}
 	//	< {"stored_index": "10000", "first_index": "9001"}
 	SaveSnapshot(grpc.ClientStreamingServer[SnapshotPart, SaveSnapshotResponse]) error
-	// FetchSnapshot reads the newest snapshot in the same form.
+	// FetchSnapshot returns the newest snapshot in the form that SaveSnapshot accepts.
 	//
 	// Rules: S4 D5
 	// Errors: GROUP_NOT_FOUND NO_SNAPSHOT SNAPSHOT_INVALID STORAGE_FAILED SHUTTING_DOWN
@@ -736,7 +738,7 @@ type ConsensusServer interface {
 	//	< {"chunk": "aGVsbG8="}
 	//	< {"trailer": {"group_id": "1", "index": "10000", "term": "7", "size": "5", "sha256": "LPJNul+wow4m6DsqxbninhsWHlwfp0JecwQzYpOLmCQ=", "format": "quorate.metadata.v1"}}
 	FetchSnapshot(*FetchSnapshotRequest, grpc.ServerStreamingServer[SnapshotPart]) error
-	// GetMembership returns a group's configuration as this replica knows it.
+	// GetMembership returns a group's configuration as seen by this replica.
 	//
 	// Rules: M1 M3
 	// Errors: GROUP_NOT_FOUND
@@ -745,7 +747,7 @@ type ConsensusServer interface {
 	//	> {"group_id": "1"}
 	//	< {"membership": {"members": [{"replica_id": "1", "address": "10.0.0.1:9093", "role": "MEMBER_ROLE_VOTER"}, {"replica_id": "4", "broker_id": 3, "address": "10.0.0.4:9093", "role": "MEMBER_ROLE_LEARNER"}], "config_index": "12050"}}
 	GetMembership(context.Context, *GetMembershipRequest) (*GetMembershipResponse, error)
-	// ChangeMembership returns once the change is committed and out of any joint state.
+	// ChangeMembership returns once the change is committed and the group has left any joint state.
 	//
 	// Rules: M1 M2 M3 LEARNERS JOINT_CONSENSUS
 	// Errors: UNSUPPORTED GROUP_NOT_FOUND NOT_LEADER LEADER_NOT_READY CONFIG_CHANGE_PENDING STALE_CONFIG TRANSFER_PENDING INVALID_ARGUMENT NO_QUORUM TIMEOUT LEADERSHIP_LOST OVERLOADED SHUTTING_DOWN
@@ -754,7 +756,7 @@ type ConsensusServer interface {
 	//	> {"group_id": "1", "expected_config_index": "12050", "changes": [{"op": "OP_PROMOTE", "member": {"replica_id": "4"}}], "timeout_ms": 10000}
 	//	! {"code": "ERROR_CODE_STALE_CONFIG", "message": "the membership has changed since it was read: it is at 12077, not 12050"}
 	ChangeMembership(context.Context, *ChangeMembershipRequest) (*ChangeMembershipResponse, error)
-	// GetStatus returns groups as this replica sees them.
+	// GetStatus returns the status of groups as seen by this replica.
 	//
 	// Rules: L3 T1
 	// Errors: GROUP_NOT_FOUND

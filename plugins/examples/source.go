@@ -1,11 +1,11 @@
-// Package examples holds the sources of the plugins in Python and Rust, which
-// `quorate plugin new` copies.
+// Package examples holds the sources of the Python and Rust plugins, which `quorate plugin new`
+// copies.
 package examples
 
 import "embed"
 
-// Source has the folders python and rust, without consensus.proto. The files are
-// listed so that build output in those folders is never embedded.
+// Source contains the python and rust directories, without consensus.proto. The files are listed
+// explicitly so that build output is never embedded.
 //
 //go:embed python/.gitignore python/requirements.txt python/run.sh python/pysolo/*.py
 //go:embed rust/.gitignore rust/*.toml rust/Cargo.lock rust/DESIGN.md rust/src

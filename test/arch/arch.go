@@ -1,5 +1,5 @@
 // Package arch enforces the layering rules: which packages may import which, and that every package has a package
-// comment. It parses the tree itself; a test that asked the go command would be cached and miss violations.
+// comment. It parses the tree itself, because a test that ran the go command would be cached and miss violations.
 package arch
 
 import (
@@ -13,10 +13,10 @@ import (
 	"strings"
 )
 
-// Module is the module's path; packages below it are "ours".
+// Module is the module path. Packages under it are "ours".
 const Module = "github.com/quorate/quorate"
 
-// Import is one import of one package by another. Both are paths below Module for our own packages, and full import
+// Import is an import of one package by another. Paths are relative to Module for our own packages, and are full import
 // paths for others.
 type Import struct {
 	From, To string
@@ -24,19 +24,19 @@ type Import struct {
 	Test     bool   // in a _test.go file
 }
 
-// Package is a folder with Go files.
+// Package is a directory of Go files.
 type Package struct {
 	Path     string
 	Comments []string // the files that carry a package comment
 }
 
-// Tree is every package below a root, and what each imports.
+// Tree holds every package under a root directory, and their imports.
 type Tree struct {
 	Packages []Package
 	Imports  []Import
 }
 
-// Read parses the imports and package comments of every Go file below root.
+// Read parses the imports and package comments of every Go file under root.
 func Read(root string) (Tree, error) {
 	var tree Tree
 	packages := map[string]*Package{}
@@ -75,7 +75,7 @@ func Read(root string) (Tree, error) {
 	return tree, err
 }
 
-// skipDir leaves out folders outside this module: dot folders, testdata and folders with their own go.mod.
+// skipDir skips directories outside this module: dot directories, testdata and directories with their own go.mod.
 func skipDir(root, path, name string) error {
 	if path == root {
 		return nil

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Rule forbids imports, and says why.
+// Rule forbids certain imports and gives the reason.
 type Rule struct {
 	Name    string
 	Because string
@@ -21,7 +21,7 @@ type Rule struct {
 // sharedWithCore lists the parts of the SDK that the core may import.
 var sharedWithCore = []string{"consensus/sdk/datadir", "consensus/sdk/lobby", "consensus/sdk/tlsalert"}
 
-// layers lists the layers, lowest first. A package imports packages of lower layers only; one that is not listed takes
+// layers lists the layers, lowest first. A package may import only from lower layers. An unlisted package belongs to
 // the layer of its closest listed parent.
 var layers = []struct {
 	layer    float64
@@ -51,7 +51,7 @@ var sameLayer = [][2]string{
 	{"consensus/host", "consensus/sdk"},
 	{"consensus/consensustest", "consensus/host"}, // the kit drives backends through the client that the broker uses
 	{"plugins", "plugins/seglog"},
-	{"cmd/quorate/workbench", "cmd/quorate/scratch"}, // the folder that the workbench works in
+	{"cmd/quorate/workbench", "cmd/quorate/scratch"}, // the workbench's working directory
 	{"cmd/quorate/node", "cmd/quorate/certificates"},
 	{"cmd/quorate/demo", "cmd/quorate/scratch"},
 	{"cmd/quorate/demo", "cmd/quorate/load"},
@@ -156,7 +156,7 @@ func breaksLayering(from, to string) bool {
 			return false
 		}
 	}
-	// A folder's own parts: core/x/internal and the like.
+	// A package may import its own subpackages, such as core/x/internal.
 	return !under(to, from) || t > f
 }
 
@@ -172,7 +172,7 @@ func layerOf(path string) (float64, bool) {
 	return layer, best >= 0
 }
 
-// under reports whether path is folder or lies below it.
+// under reports whether path is folder or one of its descendants.
 func under(path, folder string) bool {
 	return path == folder || strings.HasPrefix(path, folder+"/")
 }

@@ -1,8 +1,9 @@
 // Package cluster holds the tests that a cluster has to pass on every consensus backend, with real processes: three
 // nodes, kill -9 of brokers and plugins, restarts, and the guarantee that no acknowledged record is lost or duplicated.
 //
-// TestChaos injects faults on a schedule drawn from a seed: processes killed, stopped and paused, links between nodes
-// frozen, refused and reset. Its name and its seed reproduce the faults, though not their timing to the microsecond.
+// TestChaos injects faults on a schedule derived from a seed. It kills, stops and pauses processes, and freezes,
+// refuses and resets connections between nodes. The test name and seed reproduce the faults, but not their exact
+// timing.
 //
-// The tests need the build tag integration. Run `make integration`, or `make soak` and `make chaos` for longer runs.
+// The tests need the integration build tag. Run `make integration`, or `make soak` and `make chaos` for longer runs.
 package cluster

@@ -1,4 +1,4 @@
-// Package compare tests `quorate compare` from a user's point of view: backends with a planted
-// fault are found, one that is compared with itself is not, and the report is opened in a
-// browser. The tests have the build tag integration.
+// Package compare tests `quorate compare` from a user's point of view: it detects backends with a
+// planted fault, it flags nothing when a backend is compared with itself, and its report opens in a
+// browser. The tests need the integration build tag.
 package compare

@@ -3,6 +3,6 @@
 // client, Python and Node.js clients, Kafka's command line tools, Streams, Connect and
 // MirrorMaker 2.
 //
-// The tests need the build tag integration; run `make compat`. A missing client is skipped with a prominent message.
+// The tests need the integration build tag; run `make compat`. A missing client is skipped with a prominent message.
 // test/run.sh installs clients where permitted.
 package compat

@@ -1,3 +1,3 @@
-// Package crash cuts the power under a real node: its data is on a file system that loses unsynced writes. The tests
-// need the build tag integration, FUSE and permission to mount.
+// Package crash simulates power failures on a real node, whose data is on a file system that loses unsynced writes. The
+// tests need the integration build tag, FUSE and permission to mount.
 package crash

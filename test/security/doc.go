@@ -1,5 +1,5 @@
 // Package security tests authentication with real clients against real nodes, and runs the
-// steps of docs/security.md as they are written. The tests need the build tag integration:
+// steps in docs/security.md verbatim. The tests need the integration build tag:
 //
 //	test/run.sh security
 package security

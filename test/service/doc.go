@@ -1,3 +1,3 @@
-// Package service tests what an operating system, a service manager and an operator do
-// to a node that runs as a service. Its tests have the build tag integration.
+// Package service tests how a node running as a service responds to the operating system, the
+// service manager and the operator. The tests need the integration build tag.
 package service

@@ -1,10 +1,10 @@
-// Package upgrade tests released versions against the current one: the data
-// directories that they wrote open intact, and a cluster of their nodes is
-// upgraded under load, and downgraded again before its feature level is raised.
+// Package upgrade tests released versions against the current version. Their data directories must
+// open intact, and a cluster of their nodes is upgraded under load, then downgraded before its
+// feature level is raised.
 //
-// testdata/VERSION holds the data that the version wrote. Its binary is built from
-// its commit, which needs the repository's history.
+// testdata/VERSION holds the data written by that version. The version's binary is built from its
+// commit, which requires the repository's history.
 //
-// The tests have the build tag integration. With -record they record what the released version finds in its own data,
-// instead.
+// The tests need the integration build tag. With -record, they instead record what the released version reads from its
+// own data.
 package upgrade

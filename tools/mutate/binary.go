@@ -18,13 +18,13 @@ type binary struct {
 	memoryMiB int
 }
 
-// cost is the time that a run took, or may take.
+// cost is the time that a run took, or is allowed to take.
 type cost struct{ wall, cpu time.Duration }
 
 type outcome struct {
 	cost
 	passed   bool
-	timedOut bool // by the wall clock
+	timedOut bool // the wall-clock limit was exceeded
 	output   []byte
 }
 

@@ -22,7 +22,7 @@ import (
 //go:embed switches/switches.go
 var switches string
 
-// listing is what "go list" reports about a package.
+// listing is the output of "go list" for a package.
 type listing struct {
 	Dir, ImportPath, Name, Export string
 	GoFiles                       []string
@@ -74,7 +74,7 @@ func load(ctx context.Context, dir string) (*goPackage, error) {
 }
 
 // build compiles the package's tests with sources in place of its files, and returns the
-// path of the binary. It writes only to the directory work.
+// path of the binary. It writes only to the work directory.
 func build(ctx context.Context, pkg *goPackage, sources map[string]string, mutants int, work string) (string, error) {
 	sources = maps.Clone(sources)
 	sources["mutate_switches.go"] = strings.NewReplacer(

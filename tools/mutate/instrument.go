@@ -27,7 +27,7 @@ var operators = map[token.Token]struct {
 	token.REM: {"mutateRem", []token.Token{token.MUL}},
 }
 
-// instrument returns the package's mutants and, by file name, sources that contain them all.
+// instrument returns the package's mutants and the instrumented sources, keyed by file name.
 func instrument(pkg *goPackage) ([]mutant, map[string]string) {
 	r := rewriter{pkg: pkg, repetitions: map[string]int{}}
 	sources := map[string]string{}

@@ -16,11 +16,11 @@ type mutant struct {
 	function string
 	checksum string // hash of the function's source
 	// key names the mutant without a line number: "Log.trim: n [< to <=] limit".
-	// Repetitions within a function end in " #2", " #3" and so on.
+	// The keys of duplicates within a function end in " #2", " #3" and so on.
 	key string
 }
 
-// inFiles returns the mutants in a comma-separated list of files, or all if it is empty.
+// inFiles returns the mutants in a comma-separated list of files, or all mutants if the list is empty.
 func inFiles(mutants []mutant, pkg *goPackage, list string) ([]mutant, error) {
 	if list == "" {
 		return mutants, nil

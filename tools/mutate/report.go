@@ -11,10 +11,10 @@ import (
 	"strings"
 )
 
-// harmlessFile lists the survivors of a package that need no test.
+// harmlessFile lists a package's surviving mutants that need no test.
 const harmlessFile = "testdata/harmless-mutants.txt"
 
-// report prints survivors as they are found, and keeps the score.
+// report prints surviving mutants as they are found, and tracks the score.
 type report struct {
 	out                      io.Writer
 	harmless                 []string // keys

@@ -23,7 +23,7 @@ var (
 type test struct {
 	name  string
 	usual cost // the cost of a run without a mutant
-	// The test's record in this run, by mutated function.
+	// The test's statistics for this run, keyed by mutated function.
 	tries, kills map[string]int
 }
 
@@ -99,8 +99,8 @@ func (s *suite) has(name string) bool {
 	return slices.ContainsFunc(s.tests, func(t *test) bool { return t.name == name })
 }
 
-// findKiller returns the name of a test that catches m, or "" if m survives. It tries the
-// test named first before the others.
+// findKiller returns the name of a test that catches m, or "" if m survives. It starts with the
+// test that the parameter first names.
 func (s *suite) findKiller(ctx context.Context, m mutant, first string) (string, error) {
 	rank := func(t *test) float64 {
 		if t.name == first {
@@ -129,10 +129,10 @@ func (s *suite) findKiller(ctx context.Context, m mutant, first string) (string,
 	return "", nil
 }
 
-// judge reports whether a test catches a mutant. A busy machine or a flaky test must not
-// look like a catch, so the test has to fail twice. If the first failure was slow, the
-// test also has to pass without the mutant in between, and that run, under the current
-// load, extends the time limit.
+// judge reports whether a test catches a mutant. A busy machine or a flaky test must not look like
+// a catch, so the test has to fail twice. If the first failure was slow, the test must also pass
+// without the mutant between the two failures. That run reflects the current load and is used to
+// extend the time limit.
 func judge(usual cost, patience time.Duration, run func(mutated bool, limit cost) (outcome, error)) (bool, error) {
 	const slowdown = 5
 	limit := cost{wall: slowdown*usual.wall + patience, cpu: slowdown*usual.cpu + 2*time.Second}

@@ -10,7 +10,7 @@ cluster:
   id: example
   join: true
   bind: 127.0.0.1:7004
-  peers: # one or more running nodes; the others are learned from them
+  peers: # one or more running nodes; the rest are discovered through them
     1: 127.0.0.1:7001
     2: 127.0.0.1:7002
 consensus:

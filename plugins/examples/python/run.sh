@@ -1,7 +1,7 @@
 #!/bin/sh
-# Builds the plugin below $BUILD (default: build/, beside this file): a virtual
-# environment, the stubs of consensus.proto, and the executable quorate-python-solo,
-# whose path it prints. A second run does only what is missing.
+# Builds the plugin in $BUILD (default: build/, next to this file): a virtual environment, the stubs
+# for consensus.proto, and the executable quorate-python-solo, whose path it prints. Later runs
+# build only what is missing.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 proto=${PROTO:-$here/../../../consensus/consensuspb}

@@ -1,5 +1,5 @@
-// Command planted is a consensus plugin with a fault: etcd-raft that answers late, or that
-// loses a change. `quorate compare` has to find both. The fault is chosen when it is built:
+// Command planted is a deliberately faulty consensus plugin: an etcd-raft that either responds late
+// or loses a change. `quorate compare` must detect both faults. The fault is chosen at build time:
 //
 //	go build -ldflags '-X main.fault=slow' ./test/compare/planted
 package main
@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/plugins/etcdraft"
 )
 
-// fault is slow or lossy.
+// fault is "slow" or "lossy".
 var fault string
 
 const (
@@ -33,7 +33,7 @@ func (b backend) OpenGroup(ctx context.Context, spec consensus.GroupSpec) (conse
 
 type group struct{ consensus.Group }
 
-// Propose answers late if the fault is slow.
+// Propose delays its result if fault is "slow".
 func (g group) Propose(term uint64, data []byte, done func(consensus.Result)) {
 	if fault == "slow" {
 		answer := done
@@ -42,7 +42,7 @@ func (g group) Propose(term uint64, data []byte, done func(consensus.Result)) {
 	g.Group.Propose(term, data, done)
 }
 
-// Read replaces one entry with an empty one if the fault is lossy.
+// Read replaces one entry with an empty entry if fault is "lossy".
 func (g group) Read(from uint64, maxBytes int) ([]consensus.Entry, uint64, <-chan struct{}, error) {
 	entries, commit, next, err := g.Group.Read(from, maxBytes)
 	if fault == "lossy" {

@@ -2,7 +2,7 @@
 // This file is copied into that package, so all its names carry a prefix.
 //
 // Each function takes the id of a mutant and behaves like the original operator unless
-// that mutant is active. An ordering has two mutants: id negates it, and id+1 moves its
+// that mutant is active. An ordering comparison has two mutants: id negates it, and id+1 moves its
 // boundary.
 //
 //nolint:unused // The callers are generated.
@@ -32,8 +32,8 @@ type mutateNumber interface {
 	mutateInteger | ~float32 | ~float64 | ~complex64 | ~complex128
 }
 
-// mutateOn reports whether the mutant is active. It is called only where the mutant
-// changes a value, which is what the trace records.
+// mutateOn reports whether the mutant is active. It is called only when the mutant would change a
+// value, and the trace records these calls.
 func mutateOn(id int) bool {
 	if mutateTrace != "" {
 		mutateRecord(id)

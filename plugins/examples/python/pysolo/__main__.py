@@ -1,4 +1,4 @@
-"""The plugin's main."""
+"""The plugin's entry point."""
 
 import concurrent.futures
 import os
@@ -16,7 +16,7 @@ from .errors import EXIT_BUG, EXIT_CONFIG, EXIT_OK
 from .service import MAX_GROUPS, NAME, Service
 
 _MAX_MESSAGE = 16 << 20
-_HOST_GONE_GRACE = 0.7  # seconds; rule L4 allows one for the whole exit
+_HOST_GONE_GRACE = 0.7  # seconds; rule L4 allows one second for the whole exit
 # Every open stream holds a thread: proposals, events, one subscription per group,
 # go-plugin's health check. The remaining threads serve unary calls.
 _THREADS = MAX_GROUPS + 24
@@ -65,7 +65,7 @@ def _serve(service, ends):
 
 
 def _controller(service, ends):
-    """go-plugin's own shutdown call; its messages are empty."""
+    """Returns the handler for go-plugin's shutdown call, whose messages are empty."""
 
     def shutdown(request, context):
         service.stop()
@@ -87,7 +87,7 @@ def _host_gone(service, ends, why):
 if __name__ == "__main__":
     try:
         exit_code = main()
-    except Exception as e:  # the last line of defence: a bug has an exit code of its own
+    except Exception as e:  # the last line of defence: bugs have a dedicated exit code
         logs.log("error", "the plugin has a bug", error=repr(e))
         exit_code = EXIT_BUG
     logs.flush(0.1)

@@ -46,7 +46,7 @@ def _lock(name):
                 raise Failure(pb.ERROR_CODE_DATA_DIR_LOCKED, "%s is locked by process %s" % (name, holder)) from None
             time.sleep(0.02)
     os.ftruncate(fd, 0)
-    os.pwrite(fd, b"%d\n" % os.getpid(), 0)  # for people; the lock is what counts
+    os.pwrite(fd, b"%d\n" % os.getpid(), 0)  # informational; only the lock excludes other processes
     return fd
 
 

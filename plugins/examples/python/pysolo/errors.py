@@ -13,8 +13,8 @@ EXIT_STORAGE = 74
 EXIT_LOCKED = 75
 EXIT_CONFIG = 78
 
-# After Start or OpenGroup has failed with one of these, another attempt in this
-# process would fail as well, so it exits.
+# If Start or OpenGroup fails with one of these codes, a retry in this process would also fail, so
+# the process exits.
 FATAL = {
     pb.ERROR_CODE_STORAGE_FAILED: EXIT_STORAGE,
     pb.ERROR_CODE_DATA_DIR_LOCKED: EXIT_LOCKED,
@@ -23,7 +23,7 @@ FATAL = {
     pb.ERROR_CODE_UNSUPPORTED: EXIT_CONFIG,
 }
 
-# The gRPC status is for people with generic tools; the broker reads the detail.
+# The gRPC status code is for users of generic tools; the broker reads the status detail.
 _STATUS = {
     pb.ERROR_CODE_GROUP_NOT_FOUND: grpc.StatusCode.NOT_FOUND,
     pb.ERROR_CODE_NO_SNAPSHOT: grpc.StatusCode.NOT_FOUND,
@@ -53,7 +53,7 @@ class Failure(Exception):
         return pb.Error(code=self.code, message=self.message, group_id=self.group)
 
     def abort(self, context):
-        """Ends a call with this error as a detail of its status."""
+        """Aborts a call, attaching this error as a status detail."""
         detail = any_pb2.Any()
         detail.Pack(self.to_proto())
         code = _STATUS.get(self.code, grpc.StatusCode.FAILED_PRECONDITION)

@@ -6,12 +6,12 @@ from .errors import Failure, pb
 
 
 def storage_failed(what, error):
-    """The error after which the process must end (rule S2)."""
+    """Returns a storage error, after which the process must exit (rule S2)."""
     return Failure(pb.ERROR_CODE_STORAGE_FAILED, "%s: %s" % (what, error))
 
 
 def sync_dir(path):
-    """Makes the names in a directory durable."""
+    """Makes a directory's entries durable."""
     fd = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
     try:
         os.fsync(fd)
@@ -20,7 +20,7 @@ def sync_dir(path):
 
 
 def publish(draft, path):
-    """Syncs a draft, renames it to path and syncs the directory."""
+    """Syncs a temporary file, renames it to path and syncs the directory."""
     fd = os.open(draft, os.O_RDONLY)
     try:
         os.fsync(fd)

@@ -1,4 +1,4 @@
-"""A single-node log. The node always leads, in a new term after each start."""
+"""A single-node log. The node is always the leader, and begins a new term on each start."""
 
 import os
 import shutil
@@ -38,7 +38,7 @@ class Group:
         self._pending = []
         self._inflight, self._inflight_bytes = 0, 0  # accepted but not answered: pending, or being written
         self._compact_to = 0
-        self._bytes_since = 0  # proposal bytes since the newest snapshot; after a start, of the whole log
+        self._bytes_since = 0  # proposal bytes since the newest snapshot; initially, those in the whole log
         self._saving = threading.Lock()
         self.delivered = self.committed = self.rejected = 0
         self._sync_since, self._last_turn = 0.0, time.monotonic()
@@ -72,7 +72,7 @@ class Group:
                                  % (self.journal.first, self.journal.last, after - 1))
 
     def _begin_term(self):
-        """A term is used once (T3): its first entry is durable before the term is reported."""
+        """A term is never reused (T3): its first entry is durable before the term is reported."""
         before = max(self.journal.term_of(self.journal.last), self.snapshot.term if self.snapshot else 0)
         self.term, self.last_sequence = before + 1, 0
         self.ready_index = self.journal.last + 1
@@ -127,8 +127,8 @@ class Group:
                 if compact_to:
                     self._compact(compact_to)
             except OSError as e:
-                # The kernel may have dropped what it could not write, and the next
-                # sync may still succeed, so never write or answer again.
+                # The kernel may have dropped the pages it failed to write, and the next sync may
+                # still succeed, so never write or respond again.
                 self._sync_since = 0.0
                 return self._fail(EXIT_STORAGE, storage_failed("write the log of group %d" % self.id, e))
             if closed and not batch:
@@ -143,7 +143,7 @@ class Group:
         size = sum(len(data) for data, _ in batch)
         with self.changed:
             self.committed += len(batch)
-            self._inflight -= len(batch)  # before the answers, which make the broker send more
+            self._inflight -= len(batch)  # before responding, since responses make the broker send more
             self._inflight_bytes -= size
             self._bytes_since += size
             self._want()
@@ -154,15 +154,15 @@ class Group:
     # Delivery.
 
     def await_entries(self, start, told, timeout):
-        """Waits until there is an entry at start, or a commit index other than told."""
+        """Waits until there is an entry at start, or the commit index differs from told."""
         with self.changed:
             if start == self.journal.last + 1 and self.journal.last == told and not self.closed:
                 self.changed.wait(timeout)
 
     def read(self, start, max_bytes):
-        """Committed entries from start on, none if start is the next one, and the commit index.
+        """Returns the committed entries from start on (none at the log's end) and the commit index.
 
-        They are read from the disk, without the lock: a proposal never waits for that.
+        Entries are read from disk without holding the lock, so a read never delays a proposal.
         """
         with self.changed:
             j, last = self.journal, self.journal.last
@@ -186,7 +186,7 @@ class Group:
     # Snapshots.
 
     def save_snapshot(self, header, parts):
-        """Stores a snapshot durably, so the log can be compacted up to it, minus the retention."""
+        """Stores a snapshot durably, so the entries it covers can be compacted, except those retained."""
         with self._saving:
             with self.changed:
                 stored, last = self.snapshot.index if self.snapshot else 0, self.journal.last
@@ -208,7 +208,7 @@ class Group:
             return pb.SaveSnapshotResponse(stored_index=snapshot.index, first_index=self.journal.first)
 
     def _want(self):
-        """Requests a snapshot once the log is long enough, until one is saved."""
+        """Requests a snapshot once the log is long enough. The request stands until one is saved."""
         stored = self.snapshot.index if self.snapshot else 0
         if self.wanted and stored >= self.wanted:
             self.wanted = 0
@@ -253,8 +253,8 @@ class Group:
             rejected_total=self.rejected, leader_changes_total=1)
 
     def ages(self):
-        """Seconds since the last loop iteration and since the current sync began; takes no lock
-        (L3)."""
+        """Returns the seconds since the last loop iteration and since the current sync began. Takes
+        no lock (L3)."""
         now, since = time.monotonic(), self._sync_since
         return now - self._last_turn, now - since if since else 0.0
 

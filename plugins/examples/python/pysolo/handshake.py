@@ -19,24 +19,24 @@ MAJOR = 1  # the contract's version, the second field
 
 
 def check_cookie():
-    """Whether a broker started this process, rather than a user."""
+    """Reports whether a broker, rather than a user, started this process."""
     return os.environ.get(COOKIE_KEY) == COOKIE_VALUE
 
 
 def major_offered():
-    """Whether the broker supports this plugin's major version."""
+    """Reports whether the broker supports this plugin's major version."""
     offered = os.environ.get("PLUGIN_PROTOCOL_VERSIONS", str(MAJOR)).split(",")
     return str(MAJOR) in offered
 
 
 def socket_path():
-    """A new path in the broker's socket directory."""
+    """Returns a new path in the broker's socket directory."""
     directory = os.environ.get("PLUGIN_UNIX_SOCKET_DIR") or tempfile.mkdtemp(prefix="quorate-")
     return os.path.join(directory, "plugin%d" % os.getpid())
 
 
 class Credentials:
-    """Both halves of AutoMTLS: what the server needs, and what the broker must be told."""
+    """The AutoMTLS credentials: the server's TLS context and the certificate for the broker."""
 
     def __init__(self, client_pem):
         key = ec.generate_private_key(ec.SECP521R1())
@@ -57,7 +57,7 @@ class Credentials:
         )
         pem, der = serialization.Encoding.PEM, serialization.Encoding.DER
         private = key.private_bytes(pem, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
-        # Base64 without padding: what Go calls RawStdEncoding.
+        # Base64 without padding (Go's RawStdEncoding).
         self.field = base64.b64encode(certificate.public_bytes(der)).decode().rstrip("=")
         self.context = tls_front.context(certificate.public_bytes(pem), private, client_pem)
 

@@ -1,12 +1,12 @@
-"""The log file of a group, all numbers little endian:
+"""A group's log file. All numbers are little-endian:
 
     header   magic (8), salt (8), base (8): the file's length when it was first written
     records  crc32 (4) over the salt and the rest, length of data (4), durable (8),
              index (8), term (8), internal (1), data
 
 durable is the length of the file that was on stable storage when the record was written. It
-distinguishes a torn tail from damage (rule S3): a bad record is torn, and cut, only if neither base
-nor any later intact record shows that it was once durable.
+distinguishes a torn tail from corruption (rule S3): a bad record is treated as torn, and truncated,
+only if neither base nor any later intact record shows that it was once durable.
 """
 
 import array
@@ -30,9 +30,9 @@ Entry = collections.namedtuple("Entry", "index term internal data")
 class Journal:
     """The entries first, first+1, ... in a file. Only their positions are kept in memory.
 
-    One thread appends; any may read up to an index that it has seen in last. The file is closed
-    when the last reference to the journal is dropped, so a reader can keep using a replaced
-    journal.
+    One thread appends. Any thread may read up to the value of last that it has observed. The file
+    is closed when the last reference to the journal is dropped, so a reader can keep using a
+    replaced journal.
     """
 
     def __init__(self, path, first, salt, file, end, begins):
@@ -44,7 +44,7 @@ class Journal:
         return self.first + len(self._begins) - 1
 
     def read(self, index):
-        """The entry at an index that is in the log. Damage is found here too."""
+        """Returns the entry at index, which must be in the log. Reads also detect corruption."""
         at = self._begins[index - self.first]
         head = os.pread(self._file.fileno(), _RECORD.size, at)
         _, length, *_ = _RECORD.unpack(head)
@@ -55,11 +55,11 @@ class Journal:
         return parsed[0]
 
     def term_of(self, index):
-        """The term of an entry in the log, or 0."""
+        """Returns the term of the entry at index, or 0 if it is not in the log."""
         return self.read(index).term if self.first <= index <= self.last else 0
 
     def append(self, entries):
-        """Appends and returns once that is durable. An OSError is final."""
+        """Appends entries and returns once they are durable. An OSError is fatal."""
         records = [_encode(self._salt, self.end, e) for e in entries]
         end = _write(self._file, b"".join(records), self.end)
         os.fdatasync(self._file.fileno())
@@ -71,7 +71,7 @@ class Journal:
 
 
 def _write(file, data, at):
-    """Writes data at a position and returns the position after it."""
+    """Writes data at an offset and returns the end offset."""
     view = memoryview(data)
     while view:
         n = os.pwrite(file.fileno(), view, at)
@@ -85,7 +85,7 @@ def _encode(salt, durable, e):
 
 
 def create(path, first, entries):
-    """Writes a journal of entries beside path and renames it once it is durable."""
+    """Writes entries to a temporary journal and renames it to path once it is durable."""
     salt, begins, end = os.urandom(8), array.array("Q"), _HEADER.size
     with open(path + ".tmp", "wb") as f:
         f.write(bytes(_HEADER.size))
@@ -99,7 +99,7 @@ def create(path, first, entries):
 
 
 def recover(path, first):
-    """Opens the journal in path; first is its first index if it has no entry."""
+    """Opens the journal at path. If it is empty, first is used as its first index."""
     file = open(path, "r+b", buffering=0)
     if os.fstat(file.fileno()).st_size < _HEADER.size:
         raise storage_failed("recover %s" % path, "the header is missing")
@@ -132,7 +132,7 @@ def recover(path, first):
 
 
 def _parse(data, at, salt):
-    """The record at a byte position, its durable field and its size; or None."""
+    """Returns the record at a byte offset, its durable field and its size, or None."""
     if at + _RECORD.size > len(data):
         return None
     crc, length, durable, index, term, internal = _RECORD.unpack_from(data, at)
@@ -143,7 +143,7 @@ def _parse(data, at, salt):
 
 
 def _was_durable(data, bad, salt, base):
-    """Whether a later record proves that the bad record at a position was once intact."""
+    """Reports whether a later record proves that the record at offset bad was once intact."""
     if bad < base:
         return True
     for at in range(bad + 1, len(data) - _RECORD.size + 1):

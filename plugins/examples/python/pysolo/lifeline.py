@@ -15,9 +15,9 @@ def ignore_signals():
 
 
 class Lifeline:
-    """Calls gone(why) once the broker counts as dead.
+    """Calls gone(why) once the broker is considered dead.
 
-    That is EOF on the pipe, another parent, or no call for longer than the lease.
+    The signs are EOF on the pipe, a change of parent process, or no call within the lease.
     """
 
     def __init__(self, gone):
@@ -61,7 +61,7 @@ class Lifeline:
             if os.getppid() != parent:
                 return self._dead("the parent process changed")
             if now - last > 5 * _POLL:
-                self.called()  # this process was suspended: the broker's calls are waiting
+                self.called()  # this process was suspended, so the broker's calls are still queued
             last = now
             if self._lease and now - self._last_call > self._lease:
                 return self._dead("no call came for longer than the lease")

@@ -1,4 +1,4 @@
-"""Logs: one line of JSON each on stderr, with hclog's keys (rule L7).
+"""Logging: one JSON line per message on stderr, with hclog's keys (rule L7).
 
 The broker forwards them to its own log. A separate thread writes them from a bounded queue, so a
 stalled or dead broker never blocks the process; lines are dropped instead.
@@ -46,7 +46,7 @@ def flush(seconds):
 
 
 def log(level, message, **fields):
-    """Logs a constant sentence with data in fields."""
+    """Logs a constant message, with variable data in fields."""
     if _LEVELS.index(level) < _lowest:
         return
     now = datetime.datetime.now().astimezone().isoformat(timespec="microseconds")

@@ -14,12 +14,12 @@ from .group import MAX_INFLIGHT, MAX_INFLIGHT_BYTES, MAX_PROPOSAL, Group
 from .logs import log
 
 NAME, VERSION = "python-solo", "1"
-MAX_GROUPS = 8  # each holds a thread of the server while it is subscribed to
+MAX_GROUPS = 8  # each group's subscription occupies a server thread
 _SCHEMA = {"type": "object", "properties": {}, "additionalProperties": False}
-_MAX_UNREAD = 4 * MAX_INFLIGHT  # answers; a broker that keeps to the window never gets there
+_MAX_UNREAD = 4 * MAX_INFLIGHT  # unread responses; never reached if the broker respects the window
 _PROGRESS = 0.5  # seconds between checks that a stream still has a reader
 _CAPABILITIES = (
-    # A single node cannot be partitioned, so it trivially has the last two.
+    # A single node cannot be partitioned, so it trivially provides the last two capabilities.
     pb.CAPABILITY_MULTI_GROUP, pb.CAPABILITY_PRE_VOTE, pb.CAPABILITY_CHECK_QUORUM)
 
 
@@ -39,7 +39,7 @@ def unary(handle):
 
 
 def stream(handle):
-    """The same for calls that answer with a stream."""
+    """Like unary, but for calls with a streaming response."""
 
     @functools.wraps(handle)
     def call(self, request, context):
@@ -68,7 +68,7 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
             self.lifeline.called()
 
     def failed(self, failure):
-        """Ends the process after a storage failure in any call."""
+        """Exits the process after a storage failure in any call."""
         if failure.code == pb.ERROR_CODE_STORAGE_FAILED:
             self.fail(FATAL[failure.code], failure)
 
@@ -215,7 +215,7 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
 
     @stream
     def WatchEvents(self, request, context):
-        """Sends a group's current state whenever it differs from the last one sent (T6)."""
+        """Sends a group's current state whenever it differs from the state last sent (T6)."""
         sent = {}
         while context.is_active() and self._state == pb.HealthResponse.STATE_RUNNING:
             events = []
@@ -239,7 +239,7 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
     # The log.
 
     def Propose(self, requests, context):
-        """Sends from here; another thread receives, so that neither waits for the other."""
+        """Sends responses. A separate thread receives requests, so neither blocks the other."""
         if self._state != pb.HealthResponse.STATE_RUNNING:
             Failure(pb.ERROR_CODE_UNAVAILABLE, "the backend is not running").abort(context)
         # The previous stream's proposals are handled first, because the positions
@@ -257,8 +257,8 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
             yield answer
 
     def _receive(self, requests, answers, context):
-        """Keeps receiving even if the broker does not read (P6). Unread answers are still bounded:
-        beyond the limit the stream is closed."""
+        """Keeps receiving even if the broker does not read (P6). Unread responses are still
+        bounded: the stream is closed when they exceed the limit."""
         try:
             for r in requests:
                 self.called()
@@ -267,7 +267,7 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
                     context.cancel()
                     break
                 self._propose(r, answers)
-        except Exception as e:  # gRPC raises the same type however a stream ends
+        except Exception as e:  # gRPC raises the same exception type regardless of how a stream ends
             log("debug", "the stream of proposals ended", error=e)
         finally:
             self._proposing.release()
@@ -286,7 +286,7 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
 
     @stream
     def Subscribe(self, request, context):
-        """Reads the log when the stream has room; nothing waits in memory for a slow broker."""
+        """Reads the log only when the stream has room, so nothing is buffered for a slow broker."""
         g, at, told = self._group(request.group_id), request.from_index, 0
         if at == 0:
             raise Failure(pb.ERROR_CODE_INVALID_ARGUMENT, "indexes begin at 1", g.id)
@@ -308,7 +308,7 @@ class Service(consensus_pb2_grpc.ConsensusServicer):
 
     @unary
     def ReadIndex(self, request, context):
-        """The only node's log has every finished write."""
+        """Needs no quorum: the only node's log contains every completed write."""
         g = self._group(request.group_id)
         return pb.ReadIndexResponse(index=g.journal.last, term=g.term)
 

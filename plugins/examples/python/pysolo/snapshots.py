@@ -1,4 +1,4 @@
-"""Snapshots: a file snapshot-<index> with its description in JSON on the first line."""
+"""Snapshots. Each is a file named snapshot-<index>, with JSON metadata on its first line."""
 
 import hashlib
 import json
@@ -14,7 +14,7 @@ _NAME = re.compile(r"snapshot-(\d+)$")
 
 
 class Snapshot:
-    """A stored snapshot: its description, and where its content begins."""
+    """A stored snapshot: its metadata and the offset of its content."""
 
     def __init__(self, path):
         self.path = path
@@ -28,7 +28,7 @@ class Snapshot:
         return pb.SnapshotMeta(group_id=group, index=self.index, term=self.term, size=self.size, format=self.format)
 
     def parts(self, group):
-        """The snapshot as messages: header, chunks, trailer."""
+        """Yields the snapshot as messages: header, chunks, trailer."""
         yield pb.SnapshotPart(header=self.to_proto(group))
         digest = hashlib.sha256()
         with open(self.path, "rb") as f:
@@ -44,7 +44,7 @@ class Snapshot:
 
 
 def newest(directory):
-    """The newest snapshot, or None. Drafts and older ones are removed."""
+    """Returns the newest snapshot, or None. Removes temporary files and older snapshots."""
     found = []
     for name in os.listdir(directory):
         match = _NAME.match(name)
@@ -64,7 +64,7 @@ def newest(directory):
 
 
 def receive(directory, header, parts):
-    """Stores what arrives after the header; nothing is visible until it is verified."""
+    """Stores the parts after the header. The snapshot becomes visible only once it is verified."""
     draft = os.path.join(directory, "snapshot-%d.tmp" % header.index)
     body = draft + ".body"
     digest, size, trailer = hashlib.sha256(), 0, None
@@ -100,7 +100,7 @@ def receive(directory, header, parts):
 
 
 def remove(snapshot):
-    """Removes a snapshot that a newer one has replaced."""
+    """Removes a superseded snapshot."""
     if snapshot:
         os.remove(snapshot.path)
         sync_dir(os.path.dirname(snapshot.path))

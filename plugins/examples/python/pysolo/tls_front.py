@@ -1,7 +1,7 @@
-"""TLS in front of gRPC's own socket.
+"""A TLS proxy in front of gRPC's socket.
 
 The broker's certificate uses P-521, and the BoringSSL inside PyPI's grpcio does not offer
-ecdsa_secp521r1_sha512 when it asks a client for one (as of 1.85; there is no setting for it).
+ecdsa_secp521r1_sha512 when it requests a client certificate (as of 1.85; not configurable).
 Python's own ssl module, on OpenSSL, does. So TLS is terminated here, and the bytes are forwarded to
 a socket in the same directory, which only this user can access.
 """
@@ -16,12 +16,12 @@ _BUFFER = 256 << 10
 
 
 def context(certificate_pem, key_pem, client_pem):
-    """TLS 1.3 and 1.2 for HTTP/2; the client's certificate is its only authority."""
+    """Returns a TLS 1.2 and 1.3 context for HTTP/2 that trusts only the client's certificate."""
     ctx = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     ctx.verify_mode = ssl.CERT_REQUIRED
     ctx.load_verify_locations(cadata=client_pem)
     ctx.set_alpn_protocols(["h2"])
-    with tempfile.NamedTemporaryFile() as f:  # the module takes keys from files only
+    with tempfile.NamedTemporaryFile() as f:  # the ssl module loads keys only from files
         f.write(key_pem + certificate_pem)
         f.flush()
         ctx.load_cert_chain(f.name)

@@ -1,5 +1,5 @@
-//! The first configuration. The library would keep it outside the log, where a replica that joins later never finds
-//! it. So all initial members write the same committed entries, one for each member (M4).
+//! The initial configuration. The library would keep it outside the log, where a replica that joins later would never
+//! find it. Instead, all initial members write identical committed entries, one per member (M4).
 
 use quorate_plugin::pb::{Member, MemberRole};
 use quorate_plugin::storage::{Entry, HardState, Storage};
@@ -16,7 +16,7 @@ pub fn if_new(storage: &Storage, members: &[Member]) -> Result<()> {
     if members.is_empty() || state.commit > 0 || state.term > TERM {
         return Ok(());
     }
-    // Voters come first, because no configuration may be without one.
+    // Voters come first, because every configuration needs at least one voter.
     let mut members = members.to_vec();
     members.sort_by_key(|member| (member.role() != MemberRole::Voter, member.replica_id));
     if members[0].role() != MemberRole::Voter || members.len() > MAX_MEMBERS {

@@ -62,13 +62,13 @@ fn step(current: &Configuration, op: Op, member: &pb::Member) -> Result<ConfChan
     }
 }
 
-/// Returns the step that leaves a member's role as it is.
+/// Returns the step that leaves a member's role unchanged.
 fn keep(role: pb::MemberRole) -> ConfChangeType {
     if role == Voter { AddNode } else { AddLearnerNode }
 }
 
-/// Builds a change. With several steps, Raft enters a joint configuration and leaves it by itself. It knows only ids,
-/// so new addresses travel in the context.
+/// Builds a change. With several steps, Raft enters a joint configuration and leaves it automatically. Raft knows only
+/// ids, so new addresses are carried in the context.
 pub fn conf_change(steps: BTreeMap<u64, ConfChangeType>, addresses: Vec<pb::Member>) -> ConfChangeV2 {
     let single = |(node_id, change_type)| ConfChangeSingle { node_id, change_type, ..Default::default() };
     ConfChangeV2 {

@@ -11,7 +11,7 @@ use raft::eraftpb::ConfState;
 pub struct Configuration {
     #[prost(message, required, tag = "1")]
     pub membership: pb::Membership,
-    /// Former members, whose ids are never used again (M1).
+    /// Former members, whose ids are never reused (M1).
     #[prost(uint64, repeated, tag = "2")]
     pub removed: Vec<u64>,
 }
@@ -75,7 +75,7 @@ impl Configuration {
     }
 }
 
-/// Configurations in log order. The broker snapshots what it has applied, which may be older than the current one.
+/// Configurations in log order. The broker snapshots its applied state, which may predate the current configuration.
 pub struct History(Vec<Configuration>);
 
 impl History {
@@ -91,7 +91,7 @@ impl History {
         &self.0[self.position(index)]
     }
 
-    /// Adds a configuration, and forgets those that were replaced before the newest snapshot.
+    /// Adds a configuration, and discards those superseded before the newest snapshot.
     pub fn push(&mut self, next: Configuration, snapshot_index: u64) {
         self.0.drain(..self.position(snapshot_index));
         self.0.push(next);

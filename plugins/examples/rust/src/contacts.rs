@@ -1,5 +1,5 @@
-//! When a leader last heard from its followers. The library's own quorum check can take two election timeouts and a
-//! tick, which is longer than T5 allows.
+//! Tracks when a leader last heard from each follower. The library's own quorum check can take two election timeouts
+//! plus a tick, which is longer than T5 allows.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};

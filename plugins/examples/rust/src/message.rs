@@ -1,9 +1,9 @@
-//! What replicas of this backend say to each other: Raft's messages, and one of its own.
+//! The messages that replicas exchange: Raft's messages, plus one specific to this backend.
 
 use quorate_plugin::Bytes;
 
-/// Tells a replica that it was removed. Raft just stops talking to it, so one that was away would never know (M3).
-/// No protobuf message starts with a zero byte.
+/// Tells a replica that it was removed. Raft simply stops contacting a removed replica, so a replica that was offline
+/// would never find out (M3). No protobuf message starts with a zero byte.
 pub const REMOVED: Bytes = Bytes::from_static(b"\0removed");
 
 pub fn encode(message: &impl protobuf::Message) -> Bytes {

@@ -1,7 +1,7 @@
 //! One replica of one group.
 //!
-//! Raft's `RawNode` is a state machine without I/O. Ticks, messages and proposals go in. What it wants done comes out
-//! as a `Ready`, which [`RaftReplica::handle_ready`] carries out.
+//! Raft's `RawNode` is a state machine without I/O. It takes ticks, messages and proposals as input, and returns the
+//! resulting work as a `Ready`, which [`RaftReplica::handle_ready`] carries out.
 
 use prost::Message as _;
 use protobuf::Message as _;
@@ -39,7 +39,7 @@ impl RaftReplica {
             id: replica_id,
             heartbeat_tick: 1,
             election_tick: (timing.election_timeout.as_millis() / timing.heartbeat.as_millis()).max(2) as usize,
-            // Raft hands out the entries after the snapshot again, which rebuilds the configuration.
+            // Raft redelivers the entries after the snapshot, which rebuilds the configuration.
             applied: storage.snapshot_index(),
             pre_vote: true,
             check_quorum: true,
@@ -72,12 +72,12 @@ impl RaftReplica {
         let mut ready = self.node.ready();
         let committed = ready.take_committed_entries();
 
-        // 1. Start the write. A commit index needs no sync, unless it decides who the members are after a restart.
+        // 1. Start the write. A commit index needs no sync, unless it determines the membership after a restart.
         let entries = ready.take_entries().into_iter().map(store::stored_entry).collect();
         let sync = ready.must_sync() || committed.iter().any(store::is_conf_change);
         let ticket = self.storage.append(entries, ready.hs().map(store::stored_state), sync);
 
-        // 2. Hold back the messages that promise something about the disk (S1). A leader replicates while it writes,
+        // 2. Hold back the messages that require the write to be durable (S1). A leader replicates while it writes,
         //    and a follower answers heartbeats at once, so that a slow disk causes no election (T7).
         let (mut now, mut later) = (ready.take_messages(), ready.take_persisted_messages());
         now.extend(later.extract_if(.., |message| message.msg_type == MessageType::MsgHeartbeatResponse));
@@ -106,7 +106,7 @@ impl RaftReplica {
         Ok(())
     }
 
-    /// Tells Raft which writes have finished, and sends the messages that waited for them.
+    /// Tells Raft which writes have finished, and sends the messages that were waiting for them.
     fn finish_writes(&mut self) -> Result<()> {
         let finished = self.storage.finished()?;
         while let Some(write) = self.writes.pop(finished) {
@@ -165,7 +165,7 @@ impl RaftReplica {
             return self.step_down();
         }
         if self.history.current().removed.contains(&from) {
-            let _ = self.peers.send(from, message::REMOVED); // if this is lost, its next message gets the same answer
+            let _ = self.peers.send(from, message::REMOVED); // if lost, it is resent on the peer's next message
             return;
         }
         match Message::parse_from_carllerche_bytes(bytes) {
@@ -222,7 +222,7 @@ impl RaftReplica {
 impl Replica for RaftReplica {
     fn tick(&mut self) {
         let raft = &self.node.raft;
-        // A single voter wins the moment it campaigns, and the library requires a new leader's log to be on disk.
+        // A sole voter wins as soon as it campaigns, and the library requires a new leader's log to be on disk.
         let too_early =
             !self.leads() && raft.prs().is_singleton() && raft.raft_log.persisted < raft.raft_log.last_index();
         if self.leads() && !self.contacts.has_quorum(raft) {
@@ -237,7 +237,7 @@ impl Replica for RaftReplica {
         match event {
             PeerEvent::Message { from, message } => self.step(from, &message, false),
             PeerEvent::Snapshot { from, message, snapshot } => {
-                self.advance()?; // the snapshot gets a Ready of its own
+                self.advance()?; // the snapshot gets its own Ready
                 self.step(from, &message, true);
                 if self.node.snap().is_some() {
                     self.install(*snapshot)?;

@@ -21,7 +21,7 @@ pub struct Requests {
 }
 
 impl Requests {
-    /// Registers a read and returns the token that Raft will confirm it with, or refuses it.
+    /// Registers a read and returns the token with which Raft will confirm it, or rejects the read.
     pub fn start_read(&mut self, reply: Reply<pb::ReadIndexResponse>) -> Option<Vec<u8>> {
         if self.reads.len() >= MAX_READS {
             reply.send(Err(ErrorCode::Overloaded.because("too many reads are waiting for a quorum")));
@@ -39,14 +39,14 @@ impl Requests {
         }
     }
 
-    /// Answers the pending change. An entry of another term would be another leader's change.
+    /// Answers the pending change. An entry from a different term belongs to another leader's change.
     pub fn change_applied(&mut self, term: u64, configuration: &Configuration) {
         if let Some(reply) = self.change.take_if(|_| term == self.term && !configuration.is_joint()) {
             reply.send(Ok(configuration.membership.clone()));
         }
     }
 
-    /// Answers the calls that the state of the leadership has decided.
+    /// Answers the calls whose outcome follows from the current leadership state.
     pub fn settle(&mut self, raft: &mut Raft) {
         let leads = raft.state == StateRole::Leader;
         if !leads || raft.term != self.term {

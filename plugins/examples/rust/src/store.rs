@@ -1,4 +1,4 @@
-//! The SDK's storage as Raft reads it, and the conversions between their types.
+//! Adapts the SDK's storage to Raft, and converts between their types.
 
 use quorate_plugin::storage::{self, Storage};
 use quorate_plugin::{Bytes, ErrorCode, abort};
@@ -9,14 +9,14 @@ use crate::configuration::Configuration;
 
 pub type Raft = raft::Raft<Store>;
 
-// The kinds of entry besides proposals.
+// The entry kinds other than proposals.
 const NO_OP: u32 = 1;
 pub const CONF_CHANGE: u32 = 2;
 
 /// The context of a proposal. It distinguishes an empty proposal from a new leader's empty entry.
 pub const PROPOSED: &[u8] = b"p";
 
-/// The library panics on errors that it does not expect. This adapter aborts instead, with the right exit code (L8).
+/// The library panics on unexpected errors. This adapter aborts instead, with the correct exit code (L8).
 pub struct Store(pub Storage);
 
 impl Store {
@@ -67,7 +67,7 @@ impl raft::Storage for Store {
         let id = id.ok_or(StorageError::SnapshotTemporarilyUnavailable)?;
         let configuration = self.configuration();
         let mut state = configuration.conf_state();
-        // Raft drops a snapshot that does not list its receiver (S6). A later entry adds it, as a learner.
+        // Raft drops a snapshot that does not list its recipient (S6). A later entry adds the recipient as a learner.
         if configuration.member(to).is_none() {
             state.learners.push(to);
         }

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use quorate_plugin::storage::Ticket;
 use raft::eraftpb::Message;
 
-/// Bounds the messages behind one write while the disk hangs. Raft tolerates the loss of the rest.
+/// Limits the messages queued behind one write while the disk hangs. Raft tolerates the loss of the rest.
 const MAX_MESSAGES: usize = 4096;
 
 pub struct Write {
@@ -26,14 +26,15 @@ impl Writes {
         Self { pending: VecDeque::new(), durable_term }
     }
 
-    /// Returns the newest term on disk. Raft enters a term before that, but the broker must not see it yet (T1, T3).
+    /// Returns the newest term on disk. Raft enters a term before it is durable, but the broker must not see it until
+    /// then (T1, T3).
     pub fn durable_term(&self) -> u64 {
         self.durable_term
     }
 
     pub fn push(&mut self, write: Write) {
         match self.pending.back_mut() {
-            // A Ready with nothing to store waits for the write before it.
+            // A Ready with nothing to store waits for the preceding write.
             Some(last) if last.ticket == write.ticket => {
                 last.ready = write.ready;
                 last.messages.extend(write.messages);

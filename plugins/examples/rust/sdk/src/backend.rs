@@ -1,4 +1,4 @@
-//! What an algorithm implements, and what it is given.
+//! The traits that an algorithm implements, and the types that the SDK passes to it.
 
 use std::time::Duration;
 
@@ -32,10 +32,10 @@ pub trait Backend: Send + Sync + 'static {
 }
 
 /// One replica of one group. The group's thread passes in a batch of events, calls [`Replica::advance`], and then
-/// publishes the replica's state. An error from `receive` or `advance` ends the process.
+/// publishes the replica's state. An error from `receive` or `advance` terminates the process.
 ///
 /// `propose`, `read_index`, `transfer_leadership` and `change_membership` are called only while
-/// [`Replica::leadership`] reports a leader that is ready.
+/// [`Replica::leadership`] reports a ready leader.
 pub trait Replica: Send {
     /// Marks the passing of one heartbeat interval.
     fn tick(&mut self);
@@ -44,7 +44,7 @@ pub trait Replica: Send {
     fn receive(&mut self, event: PeerEvent) -> Result<()>;
 
     /// Appends `data` and returns its index. The SDK has checked term and sequence, and reports the outcome.
-    /// An error promises that the data is in no log and never will be (P3).
+    /// An error guarantees that the data is not in any log and never will be (P3).
     fn propose(&mut self, data: Bytes) -> Result<u64>;
 
     /// Replies with a linearizable read position (R1).
@@ -56,13 +56,13 @@ pub trait Replica: Send {
     /// Changes the members, and replies once the change is committed and complete.
     fn change_membership(&mut self, request: pb::ChangeMembershipRequest, reply: Reply<pb::Membership>);
 
-    /// Does the work that the events have caused. It is also called whenever a write finishes.
+    /// Performs the work resulting from the events. It is also called whenever a write finishes.
     fn advance(&mut self) -> Result<()>;
 
     /// Returns the replica's role. The term must be on disk (T1, T3).
     fn leadership(&self) -> Leadership;
 
-    /// Returns how much of the log is decided.
+    /// Returns how much of the log is committed.
     fn progress(&self) -> Progress;
 
     /// Returns the current members. The transport takes its addresses from them.
@@ -77,17 +77,17 @@ pub trait Replica: Send {
 
 /// A backend's identity and limits.
 pub struct Description {
-    /// Stamped into the data directory, which no backend of another name will open.
+    /// Stamped into the data directory, which a backend with a different name then refuses to open.
     pub name: &'static str,
     pub version: &'static str,
     /// The SDK adds TLS_RELOAD and MULTI_GROUP, which it implements itself.
     pub capabilities: Vec<pb::Capability>,
     pub max_members: u32,
-    /// Replicas with different numbers refuse each other's connections (V5).
+    /// Replicas with different versions refuse each other's connections (V5).
     pub peer_protocol: u32,
 }
 
-/// Everything that a replica works with.
+/// The settings and resources available to a replica.
 pub struct Context {
     pub group_id: u64,
     pub replica_id: u64,
@@ -99,14 +99,14 @@ pub struct Context {
     pub peers: Peers,
 }
 
-/// The timers that the broker asks for.
+/// The timing that the broker requests.
 #[derive(Clone, Copy)]
 pub struct Timing {
     pub heartbeat: Duration,
     pub election_timeout: Duration,
 }
 
-/// What a replica knows about the group's leader.
+/// A replica's view of the group's leadership.
 #[derive(Clone, Copy, Default, PartialEq)]
 pub struct Leadership {
     pub term: u64,
@@ -116,7 +116,7 @@ pub struct Leadership {
     pub ready_index: u64,
 }
 
-/// How much of the log is decided.
+/// How much of the log is committed.
 #[derive(Clone, Copy, Default, PartialEq)]
 pub struct Progress {
     /// Entries up to this index are durable on a quorum.
@@ -125,7 +125,7 @@ pub struct Progress {
     pub deliverable: u64,
 }
 
-/// The answer to a call that is waiting. The SDK enforces the call's timeout.
+/// A handle for answering a pending call. The SDK enforces the call's timeout.
 pub struct Reply<T>(pub(crate) oneshot::Sender<Result<T>>);
 
 impl<T> Reply<T> {

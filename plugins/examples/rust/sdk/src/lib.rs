@@ -37,12 +37,12 @@ fn lock<T>(mutex: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     mutex.lock().expect("a panic ends the process")
 }
 
-/// Runs disk I/O away from the thread that serves the sockets. It finishes even if the caller is cancelled.
+/// Runs disk I/O off the thread that serves the sockets. The work finishes even if the caller is cancelled.
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     tokio::task::spawn_blocking(work).await.expect("a panic ends the process")
 }
 
-/// Returns `value`, or `default` for zero, which is how the contract says "not set".
+/// Returns `value`, or `default` if it is zero, which means "not set" in the contract.
 fn or_default(value: impl Into<u64>, default: u64) -> u64 {
     match value.into() {
         0 => default,

@@ -15,7 +15,7 @@ use crate::peers::{Hello, Peers, Transport};
 use crate::storage::{Storage, data_dir::DataDir};
 use crate::{Backend, Context, ErrorCode, Options, Result, Timing, or_default};
 
-/// Each group has two threads and a log of its own.
+/// Each group has two threads and its own log.
 pub const MAX_GROUPS: u32 = 128;
 
 pub struct Node {
@@ -108,7 +108,7 @@ impl Node {
         self.data_dir.unlock()
     }
 
-    /// Tries to transfer every leadership. Where that fails, the group holds an election later.
+    /// Tries to transfer the leadership of every group. If a transfer fails, that group holds an election later.
     pub async fn hand_over(&self, timeout: Duration) {
         let timeout = timeout.min(2 * self.timing.election_timeout);
         let transfer = |group: Arc<Group>| async move {

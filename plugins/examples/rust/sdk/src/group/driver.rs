@@ -1,4 +1,4 @@
-//! The loop around a replica: pass in events, let it advance, publish its state.
+//! The loop that drives a replica: it delivers events, advances the replica and publishes its state.
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
@@ -136,7 +136,7 @@ impl Driver {
         self.view_changed.send_replace(());
     }
 
-    /// Keeps a request for a snapshot until it is met, and makes a new one when the log has grown enough (S6).
+    /// Keeps a snapshot request until it is satisfied, and issues a new request once the log has grown enough (S6).
     fn wanted_snapshot(&self, wanted: u64, deliverable: u64) -> u64 {
         let covered = self.group.storage.snapshot_index();
         if wanted > covered {
@@ -158,7 +158,7 @@ impl Driver {
         self.replica.membership().clone()
     }
 
-    /// Returns the last accepted sequence if the replica leads (P5).
+    /// Returns the last accepted sequence if the replica is the leader (P5).
     pub fn sequence_position(&self) -> Option<pb::SequencePosition> {
         let crate::Leadership { term, role, .. } = self.replica.leadership();
         let position =
@@ -177,7 +177,7 @@ impl Driver {
         Ok(self.replica.snapshot_context(index))
     }
 
-    /// Compacts the log behind a saved snapshot, unless a newer one arrived while it was being written.
+    /// Compacts the log up to a saved snapshot, unless a newer snapshot arrived while it was being written.
     pub fn finish_snapshot(&self, snapshot: Snapshot) -> Result<()> {
         self.require_newer(snapshot.header.meta.index)?;
         let entries = or_default(self.tuning.retain_entries, RETAIN_ENTRIES);

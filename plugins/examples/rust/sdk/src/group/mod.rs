@@ -72,7 +72,7 @@ impl Group {
         lock(&self.view).clone()
     }
 
-    /// Returns the time since the driver's loop last turned (L3).
+    /// Returns the time since the last iteration of the driver's loop (L3).
     pub fn loop_age(&self) -> Duration {
         lock(&self.last_turn).elapsed()
     }

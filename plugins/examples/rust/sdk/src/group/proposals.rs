@@ -1,4 +1,4 @@
-//! Proposals on their way to exactly one outcome (P1 to P5).
+//! Tracks proposals until each has exactly one outcome (P1 to P5).
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use crate::pb::{self, Outcome, Role, propose_response};
 use crate::storage::Storage;
 use crate::{Bytes, Error, ErrorCode, Leadership, Replica, Result};
 
-/// The answering side of a Propose stream.
+/// The response side of a Propose stream.
 pub struct Outcomes {
     pub queue: mpsc::Sender<pb::ProposeResponse>,
     /// Set when a newer stream takes over (P5), or the broker lets the queue overflow (P3).
@@ -40,7 +40,7 @@ impl Receipt {
 
     fn answer(self, outcome: Outcome, index: u64, error: Option<Error>) {
         let Self { group_id, term, sequence, outcomes, share } = self;
-        drop(share); // the broker may use it again as soon as it has the answer
+        drop(share); // the broker may reuse the share as soon as it has the response
         let result = Some(propose_response::Result::Outcome(pb::Result { outcome: outcome.into(), index, error }));
         if outcomes.queue.try_send(pb::ProposeResponse { group_id, term, sequence, result }).is_err() {
             outcomes.ended.send_replace(true);
@@ -57,7 +57,7 @@ struct Pending {
 /// One group's proposals.
 #[derive(Default)]
 pub struct Proposals {
-    /// The term and sequence of the last proposal that was appended.
+    /// The term and sequence of the last appended proposal.
     last: (u64, u64),
     pending: VecDeque<Pending>,
     latencies: Latencies,
@@ -99,9 +99,9 @@ impl Proposals {
         }
     }
 
-    /// Answers the proposals that are committed, and all others if their leader has lost its term.
+    /// Answers the committed proposals. Also answers the rest if this replica no longer leads in their term.
     pub fn settle(&mut self, committed: u64, leadership: Leadership, storage: &Storage) {
-        // Another leader may have committed an entry of its own at the same index.
+        // Another leader may have committed a different entry at the same index.
         let is_committed = |p: &&Pending| p.index <= committed && storage.term(p.index) == Some(p.receipt.term);
         let count = self.pending.iter().take_while(is_committed).count();
         for pending in self.pending.drain(..count) {
@@ -126,7 +126,7 @@ impl Proposals {
         }
     }
 
-    /// Returns a status in which only the fields about proposals are set.
+    /// Returns a status with only the proposal-related fields set.
     pub fn status(&self) -> pb::GroupStatus {
         pb::GroupStatus {
             proposals_inflight: self.pending.len() as u64,

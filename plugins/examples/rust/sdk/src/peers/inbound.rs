@@ -53,7 +53,7 @@ pub async fn listen(transport: Arc<Transport>, listener: TcpListener) {
     }
 }
 
-/// Returns the level for a failure that may repeat many times a second.
+/// Returns the log level for a failure that may repeat many times a second.
 fn throttled() -> log::Level {
     static WARNED: Mutex<Option<Instant>> = Mutex::new(None);
     let mut warned = lock(&WARNED);

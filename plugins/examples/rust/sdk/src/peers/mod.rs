@@ -1,7 +1,7 @@
 //! Messages and snapshots between replicas.
 //!
 //! Sending never blocks, and messages may be lost or reordered. All groups share one connection to each peer. Every
-//! snapshot gets a connection of its own, so that it does not delay heartbeats.
+//! snapshot gets its own connection, so that it does not delay heartbeats.
 
 mod inbound;
 mod outbound;
@@ -21,7 +21,7 @@ pub(crate) use wire::Hello;
 
 const MAX_ANNOUNCED_ADDRESSES: usize = 1024;
 
-/// What the transport reports to a replica.
+/// An event that the transport reports to a replica.
 pub enum PeerEvent {
     Message {
         from: u64,
@@ -44,7 +44,7 @@ pub enum PeerEvent {
     },
 }
 
-/// One group's access to its other replicas.
+/// A group's handle for reaching its other replicas.
 pub struct Peers {
     pub(crate) group_id: u64,
     pub(crate) transport: Arc<Transport>,
@@ -78,7 +78,7 @@ pub(crate) struct Transport {
     identity: Hello,
     groups: Arc<Groups>,
     tls: Mutex<Option<Arc<PeerTls>>>,
-    /// The addresses that peers gave in their greetings.
+    /// The addresses that peers announced in their greetings.
     announced: Mutex<BTreeMap<u64, String>>,
     links: Mutex<BTreeMap<u64, Link>>,
 }
@@ -129,7 +129,7 @@ impl Transport {
         announced.insert(hello.from, hello.address.clone());
     }
 
-    /// Returns the addresses to try. The announced one helps a replica whose membership is out of date.
+    /// Returns the addresses to try. The announced address helps a replica whose membership is out of date.
     fn addresses_of(&self, peer: u64) -> Vec<String> {
         let configured = self.groups.all().iter().find_map(|group| Some(group.view().member(peer)?.address.clone()));
         let mut addresses: Vec<_> = configured.into_iter().chain(lock(&self.announced).get(&peer).cloned()).collect();

@@ -18,7 +18,7 @@ const MAX_QUEUED_FRAMES: usize = 4096;
 const MAX_QUEUED_BYTES: usize = 64 << 20;
 const REDIAL_DELAY: Duration = Duration::from_millis(50);
 
-/// A frame and its share of the queue's bytes.
+/// A frame and its share of the queue's byte budget.
 type Queued = (Frame, OwnedSemaphorePermit);
 
 /// The queue for one peer. It closes when idle, so that removed peers leave nothing behind.
@@ -103,7 +103,7 @@ pub async fn send_snapshot(transport: &Transport, to: u64, frame: Frame, snapsho
     tokio::try_join!(send, watch_pulse(reader)).map(drop)
 }
 
-/// Returns when the peer confirms a snapshot, and fails when it falls silent.
+/// Returns when the peer confirms a snapshot, or fails if the peer stops responding.
 async fn watch_pulse(mut reader: impl AsyncRead + Unpin) -> io::Result<()> {
     while timeout(wire::PULSE_TIMEOUT, reader.read_u8()).await?? != wire::RECEIVED {}
     Ok(())

@@ -43,7 +43,7 @@ impl PeerTls {
             .with_protocol_versions(&[&TLS13])?
             .with_root_certificates(roots)
             .with_client_auth_cert(chain, key)?;
-        // A resumed session would skip the check of the certificate's dates.
+        // A resumed session would skip checking the certificate's validity period.
         server.send_tls13_tickets = 0;
         client.resumption = Resumption::disabled();
         let parse_name = |name: &String| {

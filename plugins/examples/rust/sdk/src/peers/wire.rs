@@ -1,4 +1,4 @@
-//! What replicas send each other: protobuf messages, each preceded by its length in four big-endian bytes.
+//! The wire format between replicas: protobuf messages, each preceded by a four-byte big-endian length.
 //!
 //! The dialler sends a [`Hello`] and then [`Frame`]s. A frame with a snapshot header is followed by chunks of content.
 //! The listener sends only single bytes: [`PULSE`] at intervals, and [`RECEIVED`] after a snapshot.
@@ -13,14 +13,14 @@ use tokio::time::timeout;
 use crate::Bytes;
 use crate::storage::SnapshotHeader;
 
-/// Shows that the connection works. TCP alone takes minutes to notice that it does not.
+/// Shows that the connection is alive. TCP alone takes minutes to detect a dead connection.
 pub const PULSE: u8 = 0;
 pub const RECEIVED: u8 = 1;
 
 pub const PULSE_INTERVAL: Duration = Duration::from_millis(500);
 pub const PULSE_TIMEOUT: Duration = Duration::from_secs(3);
 pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
-/// The dialler closes a connection that it has not used for this long. The listener waits twice as long.
+/// The dialler closes a connection that has been idle for this long. The listener waits twice as long.
 pub const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub const MAX_HELLO_BYTES: u32 = 4096;

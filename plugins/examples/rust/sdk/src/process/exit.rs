@@ -1,4 +1,4 @@
-//! Exit codes (L8). Everything that was acknowledged is on disk, so the process may exit at any moment.
+//! Exit codes (L8). All acknowledged data is on disk, so the process may exit at any moment.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ const STORAGE: i32 = 74;
 const LOCKED: i32 = 75;
 pub const CONFIG: i32 = 78;
 
-/// How long the last answer has to reach the broker. gRPC does not tell a server when it has arrived.
+/// The time allowed for the last response to reach the broker. gRPC does not confirm delivery to a server.
 const LINGER: Duration = Duration::from_millis(100);
 
 pub fn now(code: i32) -> ! {
@@ -27,7 +27,7 @@ pub fn after_answer(code: i32) {
     });
 }
 
-/// Exits after the current call has been answered, if the contract says that `error` ends the process.
+/// Exits after the current call has been answered, if the contract defines `error` as fatal.
 pub fn if_fatal(error: &Error) {
     if code_for(error) != BUG {
         after_error(error);

@@ -1,4 +1,4 @@
-//! The environment that a broker passes, and the line that the plugin answers with.
+//! The environment that the broker passes, and the plugin's handshake line.
 
 use std::env;
 use std::fs::{self, File, Permissions};
@@ -16,7 +16,7 @@ const COOKIE: &str = "5f6e2b5c-8a1d-4a55-9c3e-quorate-consensus";
 const CONTRACT_MAJOR: &str = "1";
 
 pub struct Environment {
-    /// In PEM.
+    /// PEM-encoded.
     pub broker_certificate: String,
     pub socket_dir: PathBuf,
     /// Reaches EOF when the broker dies.
@@ -25,7 +25,7 @@ pub struct Environment {
 }
 
 impl Environment {
-    /// Reads the environment, and removes what would make a child process mistake itself for a plugin.
+    /// Reads the environment, and removes the variables that would make a child process mistake itself for a plugin.
     pub fn take() -> Result<Self, Failure> {
         if take_variable("QUORATE_CONSENSUS_PLUGIN") != COOKIE {
             return Err("This program is a consensus plugin, which a Quorate broker starts. \

@@ -15,10 +15,10 @@ use crate::node::Node;
 
 const POLL: Duration = Duration::from_millis(100);
 
-/// Leadership is handed over after this fraction of the lease: a broker that hangs decides nothing.
+/// Leadership is handed over after this fraction of the lease, because a hung broker cannot make decisions.
 const HAND_OVER_DIVISOR: u32 = 6;
 
-/// Ends the process when the broker closes `pipe` or stops being its parent.
+/// Exits when the broker closes `pipe` or is no longer the parent process.
 pub fn exit_with_host(pipe: Option<File>) {
     if let Some(mut pipe) = pipe {
         std::thread::spawn(move || {
@@ -35,7 +35,7 @@ pub fn exit_with_host(pipe: Option<File>) {
     });
 }
 
-/// Measures the broker's silence in polls, so that time in which the plugin itself was frozen does not count.
+/// Measures the broker's silence by counting polls, which excludes any time the plugin itself was frozen.
 #[derive(Clone, Default)]
 pub struct Lease(Arc<AtomicU32>);
 
@@ -55,7 +55,7 @@ impl Lease {
         }
     }
 
-    /// Ends the process once the lease has not been renewed for `duration`.
+    /// Exits once the lease has not been renewed for `duration`.
     pub async fn enforce(self, duration: Duration, node: Arc<Node>) {
         let mut handing_over: Option<JoinHandle<()>> = None;
         loop {

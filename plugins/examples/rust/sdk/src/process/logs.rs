@@ -13,7 +13,7 @@ const FLUSH_TIMEOUT: Duration = Duration::from_millis(200);
 
 enum Item {
     Line(String),
-    /// The writer drops the sender when it gets here.
+    /// The writer drops the sender when it reaches this item.
     Flush(SyncSender<()>),
 }
 

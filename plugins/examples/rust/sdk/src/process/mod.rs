@@ -1,4 +1,4 @@
-//! The plugin as a process: handshake, logs, the broker's death and exit codes.
+//! Process-level concerns: the handshake, logging, detection of a dead broker, and exit codes.
 
 pub mod exit;
 mod handshake;

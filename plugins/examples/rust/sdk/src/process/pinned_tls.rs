@@ -31,7 +31,7 @@ pub fn acceptor(broker_pem: &str) -> Result<(CertificateDer<'static>, TlsAccepto
     Ok((certificate, Arc::new(config).into()))
 }
 
-/// Compares certificates byte for byte. The standard verifier refuses the broker's because it is a CA.
+/// Compares certificates byte for byte. The standard verifier rejects the broker's certificate because it is a CA.
 #[derive(Debug)]
 struct Pinned {
     broker: CertificateDer<'static>,

@@ -25,7 +25,7 @@ mod health {
 
 const MAX_MESSAGE_BYTES: usize = 16 << 20;
 const MAX_STREAMS: u32 = 16_384;
-/// Far above a stream's window, so that a snapshot which waits for the disk does not block other calls.
+/// Much larger than a stream's window, so that a snapshot waiting for the disk does not block other calls.
 const CONNECTION_WINDOW_BYTES: u32 = 64 << 20;
 
 impl Service {

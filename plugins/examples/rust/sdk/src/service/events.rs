@@ -1,4 +1,4 @@
-//! WatchEvents. It compares states instead of queueing changes, so a slow broker skips to the newest one (T6).
+//! WatchEvents. It compares states instead of queueing changes, so a slow broker skips to the newest state (T6).
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use crate::Result;
 use crate::group::{Groups, View};
 use crate::pb::{self, event::Event};
 
-/// Reports the groups in `ids`, or all groups if it is empty.
+/// Reports the groups in `ids`, or all groups if `ids` is empty.
 pub async fn watch(groups: Arc<Groups>, ids: Vec<u64>, sink: Sink<pb::Event>) -> Result<()> {
     let mut changes = groups.changed.subscribe();
     changes.mark_changed();

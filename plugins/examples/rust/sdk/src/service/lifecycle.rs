@@ -1,4 +1,4 @@
-//! The plugin's life from Describe to Stop.
+//! The plugin's lifecycle, from Describe to Stop.
 
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::{Arc, Mutex, OnceLock};
@@ -18,7 +18,7 @@ pub struct Lifecycle {
     groups: Arc<Groups>,
     node: OnceLock<Arc<Node>>,
     stopping: AtomicBool,
-    /// Orders starting, stopping, and opening and closing groups. No other call waits for it.
+    /// Serializes Start, Stop, and the opening and closing of groups. No other call waits for this lock.
     turn: Mutex<()>,
 }
 
@@ -47,7 +47,7 @@ impl Lifecycle {
         }
     }
 
-    /// Parses the backend's options, and returns them with their problems.
+    /// Parses the backend's options, and returns them along with any diagnostics.
     pub fn parse_options(&self, json: &[u8]) -> (Options, Vec<pb::Diagnostic>) {
         let parsed = if json.trim_ascii().is_empty() { Ok(None) } else { serde_json::from_slice(json) };
         match parsed.map(Option::unwrap_or_default) {
@@ -92,7 +92,7 @@ impl Lifecycle {
         Ok(self.node.get_or_init(|| Arc::new(node)).clone())
     }
 
-    /// Returns the node between Start and Stop.
+    /// Returns the node, which is available only between Start and Stop.
     pub fn node(&self) -> Result<&Arc<Node>> {
         if self.stopping.load(SeqCst) {
             return Err(ErrorCode::ShuttingDown.because("the plugin is stopping"));
@@ -119,7 +119,7 @@ impl Lifecycle {
         }
     }
 
-    /// Stops the node within the grace period, and then ends the process (L6).
+    /// Stops the node within the grace period, and then exits (L6).
     pub async fn stop(self: &Arc<Self>, request: pb::StopRequest) -> Result<()> {
         let grace = Duration::from_millis(or_default(request.grace_ms, DEFAULT_GRACE_MS));
         self.stopping.store(true, SeqCst);

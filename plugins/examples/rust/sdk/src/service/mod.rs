@@ -1,4 +1,4 @@
-//! The calls of `consensus.proto`, in its order.
+//! The RPCs of `consensus.proto`, in declaration order.
 
 mod connection;
 mod events;
@@ -155,7 +155,7 @@ impl pb::consensus_server::Consensus for Service {
     }
 
     async fn get_membership(&self, request: Request<pb::GetMembershipRequest>) -> Answer<pb::GetMembershipResponse> {
-        // The published view could still lack a change that has just been answered.
+        // The published view may not yet include a change that was just acknowledged.
         let membership = self.groups.get(request.get_ref().group_id)?.call(|driver| Ok(driver.membership())).await?;
         Ok(pb::GetMembershipResponse { membership: Some(membership) }.into())
     }

@@ -11,7 +11,7 @@ use crate::storage::{Snapshot, SnapshotHeader};
 use crate::{Bytes, ErrorCode, Result, blocking};
 
 pub async fn save(groups: &Groups, parts: Streaming<pb::SnapshotPart>) -> Result<pb::SaveSnapshotResponse> {
-    // STORAGE_FAILED would announce an exit, but the log is intact and the broker can try again.
+    // STORAGE_FAILED would imply that the process is exiting, but the log is intact and the broker can retry.
     store(groups, parts).await.map_err(|error| match error.code() {
         ErrorCode::StorageFailed => ErrorCode::Internal.because(error),
         _ => error,

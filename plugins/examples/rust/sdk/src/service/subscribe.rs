@@ -1,4 +1,4 @@
-//! Subscribe. Entries are read from disk as the broker takes them, so a slow broker costs no memory.
+//! Subscribe. Entries are read from disk as the broker consumes them, so a slow broker costs no memory.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -14,7 +14,7 @@ use crate::{Bytes, ErrorCode, Progress, Result, blocking, or_default};
 
 const DEFAULT_BATCH_BYTES: u64 = 1 << 20;
 const MAX_BATCH_BYTES: u64 = 4 << 20;
-/// The shortest time before a batch that carries only a commit index (D6).
+/// The minimum delay before sending a batch that carries only a commit index (D6).
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
 pub async fn deliver(

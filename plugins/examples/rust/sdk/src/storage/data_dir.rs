@@ -17,7 +17,7 @@ const META: &str = "META.json";
 const META_DRAFT: &str = "META.json.tmp";
 const TRASH: &str = "destroyed";
 
-/// How long a dying predecessor may keep the lock. flock has no timeout, so it is polled.
+/// How long to wait for an exiting predecessor to release the lock. flock has no timeout, so the lock is polled.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
 const LOCK_POLL: Duration = Duration::from_millis(20);
 
@@ -39,7 +39,7 @@ impl DataDir {
         self.path.join(format!("group-{id}"))
     }
 
-    /// Deletes a group's data. It is renamed first, so that a crash leaves all of it or nothing.
+    /// Deletes a group's data. The directory is renamed first, so that a crash cannot leave it partly deleted.
     pub fn destroy_group(&self, id: u64) -> Result<()> {
         let group = self.group(id);
         fs::rename(&group, self.path.join(TRASH)).during("rename", &group)?;

@@ -1,6 +1,6 @@
 //! Storage faults that `quorate plugin verify` injects. A broker never enables them.
 //!
-//! [`Storage`](super::Storage) already checks for them. A backend with files of its own calls [`before`] itself.
+//! [`Storage`](super::Storage) already checks for them. A backend that manages its own files calls [`before`] itself.
 
 use std::path::PathBuf;
 use std::sync::LazyLock;
@@ -20,7 +20,7 @@ static DIR: LazyLock<Option<PathBuf>> = LazyLock::new(|| {
     fs::write(dir.join("armed"), "").is_ok().then_some(dir)
 });
 
-/// Applies the fault that is set for `operation`, if any. Treat an error as the operation's own.
+/// Applies the fault configured for `operation`, if any. Treat an error as a failure of the operation itself.
 pub fn before(operation: Operation) -> io::Result<()> {
     let Some(dir) = &*DIR else { return Ok(()) };
     let name = match operation {

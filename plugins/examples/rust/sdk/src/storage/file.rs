@@ -15,7 +15,7 @@ pub struct File {
 }
 
 impl File {
-    /// Opens a file for reading and writing, and creates it if it is missing.
+    /// Opens a file for reading and writing, creating it if necessary.
     pub fn open(path: PathBuf) -> Result<Self> {
         let file = fs::File::options().read(true).write(true).create(true).truncate(false).open(&path);
         Ok(Self { file: file.during("open", &path)?, path })
@@ -39,8 +39,8 @@ impl File {
             .during("write", &self.path)
     }
 
-    /// Makes `bytes`, which were read at `offset`, the durable end of the file. A sync alone would not: after a failed
-    /// sync, Linux keeps the unwritten pages readable but marks them clean (S2).
+    /// Rewrites `bytes`, which were read at `offset`, as the durable end of the file. A sync alone is not enough: after
+    /// a failed sync, Linux keeps the unwritten pages readable but marks them clean (S2).
     pub fn rewrite_tail(&self, offset: u64, bytes: &[u8]) -> Result<()> {
         self.file.set_len(offset + bytes.len() as u64).during("truncate", &self.path)?;
         #[cfg(target_os = "linux")]
@@ -86,7 +86,7 @@ pub fn names(dir: &Path) -> Result<Vec<String>> {
     entries.map(|entry| Ok(entry.during("list", dir)?.file_name().to_string_lossy().into_owned())).collect()
 }
 
-/// A family of files that are named by a number and an extension.
+/// A family of files whose names consist of a number and an extension.
 pub struct Numbered(pub &'static str);
 
 impl Numbered {

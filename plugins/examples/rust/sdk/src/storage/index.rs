@@ -17,14 +17,14 @@ pub enum Place {
 
 struct Slot {
     term: u64,
-    /// The total size of the entries up to this one, so that the size of a range is one subtraction.
+    /// The cumulative size of the entries up to this one, so that a range's size takes a single subtraction.
     end: u64,
     place: Place,
 }
 
 #[derive(Default)]
 pub struct Index {
-    /// The entry before the first one.
+    /// The entry that precedes the first entry in the log.
     pub base: EntryId,
     base_end: u64,
     slots: VecDeque<Slot>,
@@ -55,7 +55,7 @@ impl Index {
             .collect()
     }
 
-    /// Makes `entry` the last one.
+    /// Stores `entry` as the last entry of the log.
     pub fn put(&mut self, entry: &Entry, place: Place) {
         assert!(
             self.base.index < entry.index && entry.index <= self.last() + 1,
@@ -67,7 +67,7 @@ impl Index {
         self.slots.push_back(Slot { term: entry.term, end, place });
     }
 
-    /// Releases the memory of an entry that has been written, unless another has replaced it in the meantime.
+    /// Frees the memory of a written entry, unless the entry has since been replaced.
     pub fn written(&mut self, entry: &Entry, location: Location) {
         if self.slot(entry.index).is_some_and(|slot| slot.term == entry.term) {
             self.slots[(entry.index - self.base.index - 1) as usize].place = Place::Disk(location);
@@ -82,7 +82,7 @@ impl Index {
         }
     }
 
-    /// Discards all entries, and continues after `base`.
+    /// Discards all entries. The log continues after `base`.
     pub fn reset(&mut self, base: EntryId) {
         self.slots.clear();
         self.base = base;

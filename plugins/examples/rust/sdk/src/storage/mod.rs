@@ -3,7 +3,7 @@
 //! [`Storage::append`] makes entries readable at once and queues them for the disk. It returns a [`Ticket`]. Hold back
 //! every vote and acknowledgement until [`Storage::finished`] has reached its ticket (S1).
 //!
-//! Only the group's thread may change a storage. Any thread may read it, and no lock is held during I/O.
+//! Only the group's thread may modify a `Storage`. Any thread may read it, and no lock is held during I/O.
 
 pub(crate) mod data_dir;
 pub mod faults;
@@ -34,7 +34,7 @@ pub(crate) use snapshot::Draft;
 pub use snapshot::{Snapshot, SnapshotHeader, StagedSnapshot};
 use writer::{Job, WriterStatus};
 
-/// A position in the queue of writes, which finish in order.
+/// A position in the write queue. Writes finish in order.
 #[derive(Clone, Copy, Default, PartialEq, PartialOrd)]
 pub struct Ticket(u64);
 
@@ -77,7 +77,7 @@ impl Storage {
         self.index().last()
     }
 
-    /// Returns the term of an entry in the log, or of the one just before the first.
+    /// Returns the term of an entry in the log, or of the entry just before the log's start.
     pub fn term(&self, index: u64) -> Option<u64> {
         self.index().term(index)
     }
@@ -110,8 +110,8 @@ impl Storage {
         places.into_iter().map(read).collect()
     }
 
-    /// Appends `entries`, replacing any at or above their indexes, and then `state`. With `sync`, they and all earlier
-    /// writes are durable when the ticket has finished. It blocks only while the queue of writes is full.
+    /// Appends `entries`, replacing existing entries at or above their indexes, and then `state`. With `sync`, these
+    /// and all earlier writes are durable once the ticket has finished. Blocks only while the write queue is full.
     pub fn append(&self, entries: Vec<Entry>, state: Option<HardState>, sync: bool) -> Ticket {
         let mut index = self.index();
         for entry in &entries {
@@ -132,7 +132,7 @@ impl Storage {
         status.failure.clone().map_or(Ok(status.finished), Err)
     }
 
-    /// Blocks until everything that was appended is durable.
+    /// Blocks until all appended data is durable.
     pub fn flush(&self) -> Result<()> {
         let ticket = self.append(Vec::new(), None, true);
         let waiting = |status: &mut WriterStatus| status.finished < ticket && status.failure.is_none();
@@ -153,7 +153,7 @@ impl Storage {
         Ok(())
     }
 
-    /// Adopts a newer snapshot of this log and discards the entries it covers, except some for slow followers (S5).
+    /// Adopts a newer snapshot and discards the entries it covers, retaining some for slow followers (S5).
     pub(crate) fn compact(&self, snapshot: Snapshot, retain_entries: u64, retain_bytes: u64) {
         let covered = snapshot.header.meta.index;
         let mut index = self.index();

@@ -3,7 +3,7 @@
 //! | bytes | field |
 //! |---|---|
 //! | 4 | CRC-32 of the rest of the record |
-//! | 8 | the record's own offset, so that a copy inside an entry's data is not taken for a record |
+//! | 8 | the record's own offset, so that a copy inside an entry's data is not mistaken for a record |
 //! | 8 | how many bytes of the file were synced when the record was written |
 //! | 4 | length of the body |
 //! | n | body: a [`Record`] in protobuf |
@@ -16,7 +16,7 @@ use crate::Bytes;
 const CHECKSUM_BYTES: usize = 4;
 const HEADER_BYTES: usize = 24;
 
-/// One position of the log.
+/// A log entry.
 #[derive(Clone, PartialEq, Message)]
 pub struct Entry {
     #[prost(uint64, tag = "1")]
@@ -44,12 +44,12 @@ pub struct EntryId {
     pub term: u64,
 }
 
-/// What a replica must remember besides its entries.
+/// The state that a replica must persist besides its entries.
 #[derive(Clone, Copy, PartialEq, Message)]
 pub struct HardState {
     #[prost(uint64, tag = "1")]
     pub term: u64,
-    /// The replica that got this replica's vote in `term`, or zero.
+    /// The replica that this replica voted for in `term`, or zero.
     #[prost(uint64, tag = "2")]
     pub vote: u64,
     #[prost(uint64, tag = "3")]
@@ -63,7 +63,7 @@ pub enum Record {
     Entry(Entry),
     #[prost(message, tag = "2")]
     State(HardState),
-    /// Discards all entries. The log continues after this one, which a snapshot covers.
+    /// Discards all entries. The log continues after the given entry, which a snapshot covers.
     #[prost(message, tag = "3")]
     Reset(EntryId),
 }
@@ -77,11 +77,11 @@ struct Body {
 pub struct Decoded {
     pub record: Record,
     pub synced: u64,
-    /// Including the header.
+    /// The record's length, including the header.
     pub length: usize,
 }
 
-/// Appends the record that belongs at `offset` to `out`, and returns its length.
+/// Encodes `record` for file position `offset`, appends it to `out` and returns its length.
 pub fn encode(record: &Record, offset: u64, synced: u64, out: &mut Vec<u8>) -> usize {
     let start = out.len();
     out.put_u32(0);

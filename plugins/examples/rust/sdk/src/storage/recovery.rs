@@ -34,7 +34,7 @@ pub fn recover(dir: &Path) -> Result<(Index, Segments)> {
         index.compact(index.base.index + 1);
     }
 
-    // A state is written after the entries or the snapshot that it came with, so a crash can lose it alone.
+    // The state is written after its accompanying entries or snapshot, so a crash can lose just the state.
     let last_term = index.term(index.last()).expect("the last entry is in the log");
     if last_term > index.state.term {
         index.state = HardState { term: last_term, vote: 0, ..index.state };

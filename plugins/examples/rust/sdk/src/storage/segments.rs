@@ -11,7 +11,7 @@ use crate::Result;
 pub const SEGMENTS: Numbered = Numbered(".log");
 pub const SEGMENT_BYTES: u64 = 8 << 20;
 
-/// Where a record is. It stays readable after its segment has been deleted.
+/// The location of a record. The record stays readable after its segment has been deleted.
 #[derive(Clone)]
 pub struct Location {
     file: Arc<File>,
@@ -52,7 +52,7 @@ impl Segment {
         location
     }
 
-    /// Visits every record, cuts off a torn tail and refuses any other damage (S3).
+    /// Visits every record, truncates a torn tail and fails on any other corruption (S3).
     fn replay(&mut self, is_last: bool, visit: &mut impl FnMut(Record, Location) -> Result<()>) -> Result<()> {
         let bytes = self.file.read(0, self.file.size()? as usize)?;
         let record_at = |offset: u64| record::decode(&bytes[offset as usize..], offset);
@@ -63,7 +63,7 @@ impl Segment {
         }
         let rest = self.size..bytes.len() as u64;
         if !rest.is_empty() {
-            // A later record may prove that the bad one had been synced, and so perhaps acknowledged.
+            // A later record may prove that the bad record was synced, and therefore possibly acknowledged.
             if !is_last || rest.filter_map(record_at).any(|later| later.synced > self.size) {
                 return Err(damaged(&self.file.path, format!("bad record at offset {}", self.size)));
             }
@@ -82,7 +82,7 @@ pub struct Segments {
     dir: PathBuf,
     sealed: VecDeque<Segment>,
     active: Segment,
-    /// The newest state appended. Every segment repeats it, so that older segments can be deleted.
+    /// The most recently appended state. Every segment repeats it, so that older segments can be deleted.
     state: HardState,
 }
 

@@ -1,7 +1,7 @@
-//! Snapshot files, which appear complete or not at all (S4).
+//! Snapshot files, which are published atomically (S4).
 //!
 //! A file holds the broker's content, a [`SnapshotHeader`] in protobuf, and the header's length and CRC-32, each in
-//! four big-endian bytes. The header follows the content because it contains its checksum.
+//! four big-endian bytes. The header follows the content because it contains the content's checksum.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ const CHUNK_BYTES: u64 = 256 << 10;
 pub struct SnapshotHeader {
     #[prost(message, required, tag = "1")]
     pub meta: pb::SnapshotMeta,
-    /// What [`Replica::snapshot_context`](crate::Replica::snapshot_context) returned.
+    /// The value returned by [`Replica::snapshot_context`](crate::Replica::snapshot_context).
     #[prost(bytes = "bytes", tag = "2")]
     pub context: Bytes,
 }
@@ -63,7 +63,7 @@ impl Snapshot {
         Ok(snapshot)
     }
 
-    /// Passes the content to `take` until that returns false. The last chunk is withheld if the checksum is wrong.
+    /// Passes the content to `take` until `take` returns false. The last chunk is withheld if the checksum is wrong.
     fn read(&self, mut take: impl FnMut(Bytes) -> bool) -> Result<()> {
         let pb::SnapshotMeta { size, sha256, .. } = &self.header.meta;
         let mut digest = digest::Context::new(&digest::SHA256);
@@ -149,14 +149,14 @@ pub struct StagedSnapshot {
 }
 
 impl StagedSnapshot {
-    /// Gives the file the name under which recovery finds it.
+    /// Renames the file to its final name, which recovery looks for.
     pub(crate) fn publish(self) -> Result<Snapshot> {
         let file = self.draft.file.rename(&SNAPSHOTS.name(self.header.meta.index))?;
         Ok(Snapshot { header: self.header, file })
     }
 }
 
-/// Deletes unfinished snapshots, and verifies and returns the newest one.
+/// Deletes unfinished snapshots, then verifies and returns the newest complete snapshot.
 pub fn recover(dir: &Path) -> Result<Option<Snapshot>> {
     delete_below(&DRAFTS, dir, u64::MAX)?;
     SNAPSHOTS.list(dir)?.pop().map(|index| Snapshot::open(File::open(dir.join(SNAPSHOTS.name(index)))?)).transpose()

@@ -1,4 +1,4 @@
-//! The thread that writes a group's log. Jobs that arrive during one sync share the next.
+//! The thread that writes a group's log. Jobs that arrive during a sync are batched into the next sync.
 
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
@@ -18,7 +18,7 @@ pub enum Job {
         records: Vec<Record>,
         sync: bool,
     },
-    /// Deletes the entries up to `base` and the snapshots below `snapshot`.
+    /// Deletes the entries up to `base` and the snapshots older than `snapshot`.
     Delete {
         base: u64,
         snapshot: u64,
