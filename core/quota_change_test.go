@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"context"
+	"math"
 	"net"
 	"sync"
 	"testing"
@@ -229,6 +230,32 @@ func TestTimedOutTopicChangeIsCharged(t *testing.T) {
 			b.admin.expect(t, createTopic("next"), `"ErrorCode":89`)
 		})
 	}
+}
+
+func TestTopicChangeWithoutAControllerIsFree(t *testing.T) {
+	runInBubble(t, "create", func(t *testing.T, b *bubbleBroker) {
+		b.setQuota(t, "controller_mutation_rate", 0.0001)
+		b.log.Depose()
+		synctest.Wait()
+		b.admin.expect(t, createTopic("first"), `"ErrorCode":7,"ErrorMessage":"timed out; nothing was changed`)
+		b.log.Elect(2)
+		b.admin.expect(t, createTopic("second"), `"ErrorCode":0`)
+	})
+}
+
+func TestChargeForAnUnknownOutcomeIsBounded(t *testing.T) {
+	runInBubble(t, "create", func(t *testing.T, b *bubbleBroker) {
+		b.setQuota(t, "controller_mutation_rate", 500)
+		req := createTopic("first")
+		req.Topics = append(req.Topics, kmsg.CreateTopicsRequestTopic{Topic: "absurd", NumPartitions: math.MaxInt32, ReplicationFactor: 1})
+		req.TimeoutMillis = 1
+		b.log.SetPaused(true)
+		b.admin.expect(t, req, `"ErrorCode":7,`)
+		b.log.SetPaused(false)
+		b.admin.expect(t, createTopic("second"), `"ErrorCode":89`)
+		time.Sleep(20 * time.Second) // on the fake clock; pays for 10 000 partitions
+		b.admin.expect(t, createTopic("second"), `"ErrorCode":0`)
+	})
 }
 
 func createOnDemand(topic string) *kmsg.MetadataRequest {

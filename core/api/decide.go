@@ -2,11 +2,13 @@ package api
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/controller"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -34,6 +36,9 @@ func decide[Resp kmsg.Response](ctx context.Context, a *API, timeoutMillis int32
 // undecided rewords a timeout to tell the client that the outcome is unknown: the change may still
 // be applied.
 func undecided(err error) error {
+	if errors.Is(err, controller.ErrNoController) {
+		return fmt.Errorf("%w: %w", controller.ErrNoController, protocol.Errorf(protocol.RequestTimedOut, "timed out; nothing was changed: %v", err))
+	}
 	if protocol.CodeOf(err) == protocol.RequestTimedOut {
 		return protocol.Errorf(protocol.RequestTimedOut, "timed out waiting for the controller; the change may still be applied: %v", err)
 	}

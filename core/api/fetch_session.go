@@ -53,9 +53,9 @@ func newFetchSession(owner fetchReader, req *protocol.FetchRequest) *fetchSessio
 // maxSessionName is the length of the longest valid topic name. A request may contain much longer ones.
 const maxSessionName = 249
 
-// storable reports whether the session is worth keeping and could fit into the cache.
+// storable reports whether the session is worth keeping.
 func (s *fetchSession) storable() bool {
-	return len(s.byKey) > 0 && len(s.byKey) <= maxSessionPartitions && !s.longName
+	return len(s.byKey) > 0 && !s.longName
 }
 
 // update applies a request's added, changed and forgotten partitions.

@@ -3,6 +3,7 @@ package api
 import (
 	"math"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -99,17 +100,10 @@ func (s *fetchSessions) end(session *fetchSession, resp *protocol.FetchResponse)
 	session.answered(resp, whole)
 }
 
-// add gives a session a slot and an id, evicting other sessions if necessary. s.mu is held.
+// add gives a session a slot and an id, if there is room or room can be made. s.mu is held.
 func (s *fetchSessions) add(session *fetchSession) bool {
-	if !session.storable() {
+	if !session.storable() || !s.makeRoom(session) {
 		return false
-	}
-	for len(s.byID) >= s.slots || s.partitions+len(session.byKey) > maxSessionPartitions {
-		oldest := s.evictable(session.owner.kind)
-		if oldest == nil {
-			return false
-		}
-		s.remove(oldest)
 	}
 	for session.id == 0 || s.byID[session.id] != nil {
 		session.id = rand.Int32N(math.MaxInt32) + 1
@@ -120,17 +114,37 @@ func (s *fetchSessions) add(session *fetchSession) bool {
 	return true
 }
 
-// evictable returns the least recently used session if it may be evicted: it is idle, or it belongs
-// to a consumer and a follower needs the slot.
-func (s *fetchSessions) evictable(kind Kind) *fetchSession {
-	var oldest *fetchSession
-	for _, other := range s.byID {
-		idle := s.now().Sub(other.used) > sessionIdle
-		if (idle || kind == Cluster && other.owner.kind == Client) && (oldest == nil || other.used.Before(oldest.used)) {
-			oldest = other
+// makeRoom evicts the least recently used sessions until the new one fits. If that is impossible, it
+// evicts nothing and returns false.
+func (s *fetchSessions) makeRoom(session *fetchSession) bool {
+	slots, partitions := len(s.byID)+1, s.partitions+len(session.byKey)
+	fits := func() bool { return slots <= s.slots && partitions <= maxSessionPartitions }
+	if fits() {
+		return true
+	}
+	victims := s.evictable(session.owner.kind)
+	for i, victim := range victims {
+		if slots, partitions = slots-1, partitions-len(victim.byKey); fits() {
+			for _, victim := range victims[:i+1] {
+				s.remove(victim)
+			}
+			return true
 		}
 	}
-	return oldest
+	return false
+}
+
+// evictable returns the sessions that a reader of this kind may evict, least recently used first: idle
+// sessions and, for a follower, those of consumers.
+func (s *fetchSessions) evictable(kind Kind) (all []*fetchSession) {
+	now := s.now()
+	for _, other := range s.byID {
+		if now.Sub(other.used) > sessionIdle || kind == Cluster && other.owner.kind == Client {
+			all = append(all, other)
+		}
+	}
+	slices.SortFunc(all, func(a, b *fetchSession) int { return a.used.Compare(b.used) })
+	return all
 }
 
 // remove forgets a session, which may be nil. s.mu is held.

@@ -226,6 +226,24 @@ func TestFetchSessionEvictedForItsPartitions(t *testing.T) {
 	}
 }
 
+func TestFetchSessionThatCannotFitEvictsNothing(t *testing.T) {
+	s := newFetchSessions(10)
+	consumer := open(t, s)
+	many := map[int32]int64{}
+	for i := range int32(maxSessionPartitions/2 + 1) {
+		many[i] = 0
+	}
+	for _, wantStored := range []bool{true, false} {
+		follower, _, err := s.begin(fetchReader{kind: Cluster}, ask(0, initialSessionEpoch, many))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if s.end(follower, answerAll(nil, nil)); (follower.id != 0) != wantStored || s.byID[consumer] == nil {
+			t.Errorf("got session id %d and %d sessions; want stored = %v, and the consumer's session kept", follower.id, len(s.byID), wantStored)
+		}
+	}
+}
+
 func TestFetchSessionKeepsNoLongNames(t *testing.T) {
 	s := newFetchSessions(10)
 	named := func(id, epoch int32, length int) int32 {

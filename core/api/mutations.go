@@ -1,11 +1,13 @@
 package api
 
 import (
+	"errors"
 	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/controller"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/quota"
 	"github.com/quorate/quorate/protocol"
@@ -20,6 +22,10 @@ const (
 
 // maxMutationPause keeps an older client's next request within the usual request timeout of 30 s.
 const maxMutationPause = 20 * time.Second
+
+// maxUnknownCharge bounds the charge for a request whose outcome is unknown, in partitions. Its counts
+// have not been validated, and an absurd one would exhaust the quota for years.
+const maxUnknownCharge = 10_000
 
 var errMutationQuota = protocol.Errorf(protocol.ThrottlingQuotaExceeded, "controller_mutation_rate is exceeded: retry after throttle_time_ms")
 
@@ -71,9 +77,9 @@ func (m *mutations) cost(topic string, partitions int) float64 {
 }
 
 // failed notes that the controller's answer did not arrive. After a timeout the change may still be
-// applied, so it is charged in full. Otherwise a short timeout would bypass the quota.
+// applied, so it is charged anyway. Otherwise a short timeout would bypass the quota.
 func (m *mutations) failed(err error) {
-	m.timedOut = protocol.CodeOf(err) == protocol.RequestTimedOut
+	m.timedOut = protocol.CodeOf(err) == protocol.RequestTimedOut && !errors.Is(err, controller.ErrNoController)
 }
 
 // settle charges what the request has changed, and returns the client's pause.
@@ -83,7 +89,7 @@ func (m *mutations) settle() time.Duration {
 		changed += m.cost(topic, partitionCount(after, topic))
 	}
 	if m.timedOut {
-		changed = max(changed, m.asked)
+		changed = max(changed, min(m.asked, maxUnknownCharge))
 	}
 	pause := m.meter.charge(changed)
 	if m.strict || changed == 0 { // refusals enforce the quota, or there was nothing to limit

@@ -61,10 +61,14 @@ func (c *Client) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error
 		}
 		wait(ctx, nil, retryPause)
 		if ctx.Err() != nil {
-			return nil, fmt.Errorf("no answer from a controller (%s): %w", err.Error(), ctx.Err())
+			return nil, fmt.Errorf("%w (%s): %w", ErrNoController, err.Error(), ctx.Err())
 		}
 	}
 }
+
+// ErrNoController is returned when the context ends while Do is still looking for a controller. A client's
+// request has certainly not been decided in that case.
+var ErrNoController = errors.New("no answer from a controller")
 
 var errNoLeader = errors.New("this broker does not know of a leader for the metadata log")
 
