@@ -16,9 +16,9 @@ func sendHeartbeat(t *testing.T, from, to *node, term uint64) raft.AppendEntries
 		Term:      term,
 	}
 	var resp raft.AppendEntriesResponse
-	if err := from.group.transport.NetworkTransport.AppendEntries(to.group.self, raft.ServerAddress(to.member.Address), &req, &resp); err != nil {
-		t.Fatal(err)
-	}
+	from.c.eventually("a heartbeat is answered", func() bool { // storing a new term can outlast the RPC timeout
+		return from.group.transport.NetworkTransport.AppendEntries(to.group.self, raft.ServerAddress(to.member.Address), &req, &resp) == nil
+	})
 	return resp
 }
 
