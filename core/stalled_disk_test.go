@@ -224,7 +224,7 @@ func allStored(resp *kmsg.ProduceResponse, partitions int) error {
 		}
 	}
 	if n != partitions {
-		return fmt.Errorf("%d partitions are in the answer, want %d", n, partitions)
+		return fmt.Errorf("the response has %d partitions, want %d", n, partitions)
 	}
 	return nil
 }

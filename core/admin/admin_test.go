@@ -82,7 +82,7 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// Before there is a broker, a node is alive, not ready, and says why.
+// Until the broker has started, a node is live but not ready, and reports why.
 func TestStart(t *testing.T) {
 	t.Parallel()
 	s, err := New(DefaultConfig(), prometheus.NewRegistry(), slog.New(slog.DiscardHandler))

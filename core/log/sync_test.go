@@ -101,7 +101,7 @@ func TestSyncCancelled(t *testing.T) {
 		close(gate)
 		wg.Wait()
 		if err := l.Sync(t.Context(), 3); err != nil || l.Durable() != 3 {
-			t.Errorf("after all gave up: %v, durable %d", err, l.Durable())
+			t.Errorf("after all waiters gave up: %v, durable %d", err, l.Durable())
 		}
 	})
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // serving returns the leadership if this broker may answer a read. Besides the leader, a follower
-// answers the consumers of its rack (KIP-392).
+// serves consumers in its own rack (KIP-392).
 func (p *Partition) serving(r *ReadRequest) (*leadership, error) {
 	l, err := p.inEpoch(r.CurrentLeaderEpoch)
 	if err != nil {
@@ -36,7 +36,7 @@ func (p *Partition) redirect(l *leadership, r *ReadRequest) *int32 {
 }
 
 // nearbyFollower returns the first in-sync follower in the consumer's rack that has the offset.
-// It is nil if there is none, or if the leader is in that rack too.
+// It returns nil if there is none, or if the leader is in that rack too.
 func (lr *leaderRole) nearbyFollower(l *leadership, r *ReadRequest) *int32 {
 	if slices.Contains(r.Nearby, l.leader) {
 		return nil

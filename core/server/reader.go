@@ -134,7 +134,7 @@ func (c *conn) idleSince(begun time.Time) time.Time {
 	return begun
 }
 
-// admit accepts or rejects a request by its first bytes, before anything is allocated for it.
+// admit accepts or rejects a request based on its first bytes, before anything is allocated for it.
 func (c *conn) admit(x *exchange, key, version int16, size int) error {
 	x.header.Key = key
 	if c.login != nil {

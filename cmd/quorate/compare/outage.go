@@ -111,7 +111,7 @@ func (o outage) trigger(ctx context.Context, c *lab.Cluster, l *load.Load) (time
 }
 
 // killController kills the backend's process on the active controller, and measures how long
-// no topic can be created and no record is acknowledged.
+// topic creation and record acknowledgements are stalled.
 func (r *run) killController(ctx context.Context, v visit, c *lab.Cluster, l *load.Load) error {
 	controller, err := c.AwaitController(ctx)
 	if err != nil {
