@@ -17,7 +17,7 @@ import (
 const (
 	attempts    = 10
 	between     = 10 * time.Millisecond // a dying process closes its descriptors one at a time
-	dialTimeout = 100 * time.Millisecond
+	dialTimeout = time.Second           // includes any time that this process waits for a CPU
 )
 
 // Gone reports whether all addresses refuse connections. Call it when a replica's last
@@ -25,22 +25,24 @@ const (
 // and immediately on an inconclusive error, such as a timeout, or if there are no
 // addresses.
 func Gone(ctx context.Context, addresses ...string) bool {
+	d := net.Dialer{Timeout: dialTimeout}
 	for _, address := range addresses {
-		if !refused(ctx, address) {
+		if !refused(ctx, func() (net.Conn, error) { return d.DialContext(ctx, "tcp", address) }) {
 			return false
 		}
 	}
 	return len(addresses) > 0
 }
 
-func refused(ctx context.Context, address string) bool {
-	d := net.Dialer{Timeout: dialTimeout}
+func refused(ctx context.Context, dial func() (net.Conn, error)) bool {
 	for n := 0; ; n++ {
-		conn, err := d.DialContext(ctx, "tcp", address)
-		if err != nil {
+		switch conn, err := dial(); {
+		case err == nil:
+			_ = conn.Close() // no data was sent
+		case errors.Is(err, syscall.ECONNRESET): // the listener closed with this connection in its backlog
+		default:
 			return errors.Is(err, syscall.ECONNREFUSED)
 		}
-		_ = conn.Close() // no data was sent
 		if n == attempts {
 			return false
 		}

@@ -3,6 +3,7 @@ package detector
 import (
 	"context"
 	"net"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -52,6 +53,20 @@ func TestGone(t *testing.T) {
 				t.Errorf("got %t, want %t", got, tt.want)
 			}
 		})
+	}
+}
+
+func TestResetIsRetried(t *testing.T) {
+	for next, want := range map[syscall.Errno]bool{syscall.ECONNREFUSED: true, syscall.ECONNRESET: false, syscall.EHOSTUNREACH: false} {
+		outcome := syscall.ECONNRESET
+		got := refused(t.Context(), func() (net.Conn, error) {
+			err := &net.OpError{Op: "dial", Err: outcome}
+			outcome = next
+			return nil, err
+		})
+		if got != want {
+			t.Errorf("a reset, then %q: got %t, want %t", next, got, want)
+		}
 	}
 }
 
