@@ -69,6 +69,7 @@ type candidacy struct {
 	at       time.Time
 	attempts int // campaigns so far
 	gone     uint64
+	term     uint64 // the newest term that the schedule allows for
 }
 
 // forgetLeader reports whether gone was this replica's leader. If so, it lets raft grant
@@ -83,7 +84,7 @@ func (c *candidacy) forgetLeader(n *node, gone uint64) bool {
 		n.log.Warn("forget the leader", "error", err)
 		return false
 	}
-	*c = candidacy{gone: gone}
+	*c = candidacy{gone: gone, term: status.GetTerm()}
 	c.at = c.nextCampaign(n)
 	return true
 }
@@ -100,20 +101,28 @@ func (c *candidacy) nextCampaign(n *node) time.Time {
 
 // campaignIfDue campaigns if it is this replica's turn and there is still no leader. Two busy
 // replicas may split the vote, so it schedules a retry after the other voters' turns.
+//
+// A replica skips its turn while another's election is under way. It could otherwise depose the
+// winner, whose followers would then refuse to vote until their election timeout.
 func (c *candidacy) campaignIfDue(n *node, now time.Time) {
 	if c.at.IsZero() || now.Before(c.at) {
 		return
 	}
-	if n.BasicStatus().Lead != raft.None || c.attempts == maxCampaigns {
+	status := n.BasicStatus()
+	if status.Lead != raft.None || c.attempts == maxCampaigns {
 		*c = candidacy{}
 		return
 	}
-	c.attempts++
 	if c.at = c.nextCampaign(n); c.at.IsZero() {
 		return
 	}
 	round := time.Duration(len(n.history.current().Voters)) * n.timing.heartbeat
 	c.at = c.at.Add(round + rand.N(round))
+	yield := status.GetTerm() > c.term && status.RaftState == raft.StateFollower
+	if c.term = status.GetTerm(); yield {
+		return
+	}
+	c.attempts++
 	if err := n.Campaign(); err != nil {
 		n.log.Warn("campaign", "error", err)
 	}

@@ -4,15 +4,18 @@ import (
 	"testing"
 	"time"
 
+	"go.etcd.io/raft/v3"
+	"go.etcd.io/raft/v3/raftpb"
+
 	"github.com/quorate/quorate/consensus"
 )
 
 // patientCluster holds its first election on request. Its election timeout is longer than any test, so it never
-// triggers another.
+// triggers another. The heartbeat interval is also the length of each voter's turn to campaign.
 func patientCluster(t *testing.T, n int) *cluster {
 	t.Helper()
 	c := newBoundCluster(t, n, nil, func(c *cluster) {
-		c.timing = consensus.Timing{Heartbeat: 15 * time.Millisecond, ElectionTimeout: 30 * time.Minute}
+		c.timing = consensus.Timing{Heartbeat: 200 * time.Millisecond, ElectionTimeout: 30 * time.Minute}
 	})
 	c.openAll()
 	first := c.groups[0].(*group)
@@ -46,6 +49,29 @@ func TestLeaderGone(t *testing.T) {
 			t.Errorf("%d replicas: got index %d, want more than %d", n, r.Index, before.Index)
 		}
 	}
+}
+
+func TestReplicaYieldsToAnElectionInProgress(t *testing.T) {
+	t.Parallel()
+	c := patientCluster(t, 3)
+	g := c.groups[2].(*group)
+	eventually(t, "replica 3 to follow", func() bool { l, _ := g.Leadership(); return l.Leader == 1 })
+	done := make(chan struct{})
+	g.inbox.call(func(l *loop) {
+		defer close(done)
+		l.candidacy.forgetLeader(l.node, 1)
+		term := l.node.BasicStatus().GetTerm()
+		l.node.stepLocal(&raftpb.Message{
+			Type: raftpb.MsgVote.Enum(), From: new(uint64(2)), To: new(uint64(3)), Term: new(term + 1), LogTerm: new(term), Index: new(uint64(100)),
+		})
+		for turn, want := range []raft.StateType{raft.StateFollower, raft.StatePreCandidate} {
+			l.candidacy.campaignIfDue(l.node, l.candidacy.at)
+			if got := l.node.BasicStatus().RaftState; got != want {
+				t.Errorf("turn %d after voting: got %v, want %v", turn+1, got, want)
+			}
+		}
+	})
+	<-done
 }
 
 // A leader that has only lost its connections stays the leader.
