@@ -227,6 +227,9 @@ func TestRegexSubscriptionsFollowACLs(t *testing.T) {
 		}
 		beat.MemberEpoch = resp.MemberEpoch
 	}
+	// franz-go does not retry a raw heartbeat while the coordinator is loading.
+	awaitAnswer(t, &b.open, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: "g"}, func(r *kmsg.FindCoordinatorResponse) int16 { return r.ErrorCode })
+	awaitAnswer(t, &b.open, &kmsg.OffsetFetchRequest{Version: 7, Group: "g"}, func(r *kmsg.OffsetFetchResponse) int16 { return r.ErrorCode })
 	assigned(1)
 	b.addACLs(t, rule(acl.Allow, acl.Read, acl.Topic, "us"))
 	assigned(2)
