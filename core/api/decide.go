@@ -33,8 +33,7 @@ func decide[Resp kmsg.Response](ctx context.Context, a *API, timeoutMillis int32
 	return resp, nil
 }
 
-// undecided rewords a timeout to tell the client that the outcome is unknown: the change may still
-// be applied.
+// undecided rewords a timeout to tell the client whether the change may still be applied.
 func undecided(err error) error {
 	if errors.Is(err, controller.ErrNoController) {
 		return fmt.Errorf("%w: %w", controller.ErrNoController, protocol.Errorf(protocol.RequestTimedOut, "timed out; nothing was changed: %v", err))

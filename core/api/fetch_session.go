@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -13,7 +14,7 @@ type fetchSession struct {
 	epoch     int32 // expected in the next request
 	owner     fetchReader
 	byTopicID bool
-	longName  bool // it has named a topic that cannot exist
+	badName   bool // a request contained an invalid topic name
 	used      time.Time
 	byKey     map[fetchKey]*sessionPartition
 	order     []*sessionPartition // read order; partitions that returned records move to the end
@@ -50,18 +51,16 @@ func newFetchSession(owner fetchReader, req *protocol.FetchRequest) *fetchSessio
 	return s
 }
 
-// maxSessionName is the length of the longest valid topic name. A request may contain much longer ones.
-const maxSessionName = 249
-
-// storable reports whether the session is worth keeping.
+// storable reports whether the session may be cached. An invalid topic name can be 4 KiB long, which the
+// limit on partitions does not account for.
 func (s *fetchSession) storable() bool {
-	return len(s.byKey) > 0 && !s.longName
+	return len(s.byKey) > 0 && !s.badName
 }
 
 // update applies a request's added, changed and forgotten partitions.
 func (s *fetchSession) update(req *protocol.FetchRequest) {
 	for _, t := range req.Topics {
-		s.longName = s.longName || len(t.Name) > maxSessionName
+		s.badName = s.badName || !s.byTopicID && !metadata.IsTopicName(t.Name)
 		for _, p := range t.Partitions {
 			key := fetchKey{t.Name, t.ID, p.Partition}
 			known := s.byKey[key]

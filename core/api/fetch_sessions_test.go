@@ -252,11 +252,11 @@ func TestFetchSessionKeepsNoLongNames(t *testing.T) {
 		resp, _ := exchange(t, s, req, 1)
 		return resp.SessionID
 	}
-	id := named(0, initialSessionEpoch, maxSessionName)
+	id := named(0, initialSessionEpoch, 249)
 	if id == 0 {
 		t.Fatal("a valid name got no session")
 	}
-	if named(0, initialSessionEpoch, maxSessionName+1) != 0 || named(id, 1, maxSessionName+1) != 0 || s.partitions != 0 {
+	if named(0, initialSessionEpoch, 250) != 0 || named(id, 1, 250) != 0 || s.partitions != 0 {
 		t.Errorf("a name that is too long was kept; %d partitions are cached", s.partitions)
 	}
 }
