@@ -46,7 +46,7 @@ more  soak      steady load on each backend; SOAK=60s
 
 # Tests of test/cluster by stage; those that are not named run in the stage chaos.
 in_cluster='^Test(KillLeader|Serve)$'
-in_faults='^Test(KillPlugin|KillAll|PauseLeader|PauseController|RollingRestart|LeadersReturnAfterARollingRestart|ClusterTLS|FailoverTime)$'
+in_faults='^Test(KillPlugin|KillAll|PauseLeader|PauseController|RollingRestart|ClusterTLS)$'
 
 list() { sed 1d <<<"${stages%$'\n'}"; }
 

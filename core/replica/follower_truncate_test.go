@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -174,6 +175,18 @@ func TestFollowerTruncatesToItsStart(t *testing.T) {
 			p.wantOffsets(0, 0, 0)
 		}, "durability.sync", "os")
 	}
+}
+
+func TestTruncationIsLogged(t *testing.T) {
+	asFollower(t, func(t *testing.T, p fixture) {
+		var out strings.Builder
+		p.logger = slog.New(slog.NewTextHandler(&out, nil))
+		p.must(p.receive(p.response(2, 0)))
+		p.must(p.receive(p.divergence(0)))
+		if want := `msg="truncating to the leader's log" to=0 end=2`; !strings.Contains(out.String(), want) {
+			t.Errorf("logged %q, want %q", out.String(), want)
+		}
+	})
 }
 
 func TestTruncationInsideABatchLowersTheHighWatermark(t *testing.T) {

@@ -1,6 +1,9 @@
 // Package cluster holds the tests that a cluster has to pass on every consensus backend, with real processes: three
 // nodes, kill -9 of brokers and plugins, restarts, and the guarantee that no acknowledged record is lost or duplicated.
 //
+// These tests take seconds each, so they cover only what test/sim cannot: the real backends, signals, TLS, damaged files
+// and large numbers of clients or partitions. Replication scenarios that need none of these belong in the simulation.
+//
 // TestChaos injects faults on a schedule derived from a seed. It kills, stops and pauses processes, and freezes,
 // refuses and resets connections between nodes. The test name and seed reproduce the faults, but not their exact
 // timing.

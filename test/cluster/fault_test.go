@@ -136,21 +136,6 @@ func TestPauseController(t *testing.T) {
 	})
 }
 
-func TestRollingRestart(t *testing.T) {
-	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
-		underLoad(t, c, func(t *testing.T, w *lab.Workload) {
-			for _, n := range c.Nodes() {
-				ctx := within(t, time.Minute)
-				must(t, n.Stop(ctx))
-				must(t, w.AwaitProgress(ctx, 100))
-				must(t, n.Start())
-				must(t, n.AwaitReady(ctx))
-				must(t, n.AwaitTopic(ctx, faultTopic, 3))
-			}
-		})
-	})
-}
-
 // Brokers and plugins talk over mutual TLS when configured to.
 func TestClusterTLS(t *testing.T) {
 	for _, backend := range backends {
