@@ -297,10 +297,15 @@ func noise(n int) []byte {
 // Many connections read the same file at once, in sizes around the sendfile threshold.
 func TestFilesAreSent(t *testing.T) {
 	t.Parallel()
+	t.Run("client", func(t *testing.T) { filesAreSent(t, "clients", sendSizes[Client].minSendfile) })
+	t.Run("cluster", func(t *testing.T) { filesAreSent(t, "cluster", sendSizes[Cluster].minSendfile) })
+}
+
+func filesAreSent(t *testing.T, listener string, minSendfile int) {
 	content := noise(9 << 20)
 	file := tempFile(t, content)
 	var released atomic.Int32
-	sizes := []int{1, minSendfileBytes - 1, minSendfileBytes, 100 << 10, 8 << 20, 0, 77}
+	sizes := []int{1, minSendfile - 1, minSendfile - 1, minSendfile - 1, minSendfile, 100 << 10, 8 << 20, 0, 77}
 	h := start(t, nil)
 	for i, size := range sizes {
 		h.handler.records[int32(i)] = func() protocol.Records {
@@ -310,7 +315,7 @@ func TestFilesAreSent(t *testing.T) {
 	const readers = 4
 	var wg sync.WaitGroup
 	for range readers {
-		c := h.dial(t, "clients")
+		c := h.dial(t, listener)
 		wg.Go(func() {
 			if _, err := c.Write(request(5, fetchOf(len(sizes)), 12)); err != nil {
 				t.Error(err)
@@ -337,6 +342,38 @@ func TestFilesAreSent(t *testing.T) {
 	}
 	wg.Wait()
 	eventually(t, "all released", func() bool { return int(released.Load()) == readers*len(sizes) })
+}
+
+// watchedFile counts the requests for its file, each of which would flush a log's write buffer.
+type watchedFile struct {
+	inTemp
+	requests *atomic.Int32
+}
+
+func (r watchedFile) File() (syscall.Conn, int64, bool) {
+	r.requests.Add(1)
+	return r.inTemp.File()
+}
+
+func TestOnlyLargeRangesAreSentFromTheirFile(t *testing.T) {
+	t.Parallel()
+	file := tempFile(t, noise(256<<10))
+	for _, tt := range []struct {
+		listener string
+		size     int
+		want     int32
+	}{{"clients", 32<<10 - 1, 0}, {"clients", 32 << 10, 1}, {"cluster", 256<<10 - 1, 0}, {"cluster", 256 << 10, 1}} {
+		h := start(t, nil)
+		var released, requests atomic.Int32
+		h.handler.records[0] = func() protocol.Records {
+			return watchedFile{inTemp{counted: counted{released: &released}, file: file, size: tt.size}, &requests}
+		}
+		c := h.dial(t, tt.listener)
+		c.send(request(5, fetchOf(1), 12))
+		if _, err := protocol.ReadResponseFrame(c, 1<<20); err != nil || requests.Load() != tt.want {
+			t.Errorf("%d bytes on listener %s: %d requests for the file, want %d; error %v", tt.size, tt.listener, requests.Load(), tt.want, err)
+		}
+	}
 }
 
 // A file that is shorter than announced, or already closed, ends the connection.

@@ -97,13 +97,13 @@ func (m *memory) tryAnswer(n int) (taken int64, ok bool) {
 	return taken, m.answers.TryAcquire(taken)
 }
 
-// tryChunk takes memory for a chunk of a response if it is available.
-func (m *memory) tryChunk(h *held) bool {
-	weight := int64(bufferSize(sendChunk))
+// tryChunk takes memory for a chunk of n bytes of a response if it is available.
+func (m *memory) tryChunk(h *held, n int) bool {
+	weight := int64(bufferSize(n))
 	if !m.answers.TryAcquire(weight) {
 		return false
 	}
-	*h = held{getBuffer(sendChunk), m.answers, weight}
+	*h = held{getBuffer(n), m.answers, weight}
 	return true
 }
 

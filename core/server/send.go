@@ -7,12 +7,21 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// sendChunk is how much of a fetch response is assembled in memory at a time. fallbackChunk applies
-// instead when the response budget is exhausted.
-const (
-	sendChunk     = 64 << 10
-	fallbackChunk = 4 << 10
-)
+// sendChunk is how much of a response may be sent without a share of the response budget.
+const sendChunk = 64 << 10
+
+// sendSizes determines how each kind of listener sends fetch responses. Followers get larger sizes: they
+// are few, and they read the newest records, which sendfile would force out of the log's write buffer.
+var sendSizes = [...]struct {
+	minSendfile int // fewer bytes of records are cheaper to copy than to send from their file
+	chunk       int // bytes of a response that are assembled in memory at a time
+}{
+	Client:  {minSendfile: 32 << 10, chunk: sendChunk},
+	Cluster: {minSendfile: 256 << 10, chunk: 512 << 10},
+}
+
+// fallbackChunk replaces the usual chunk size when the response budget is exhausted.
+const fallbackChunk = 4 << 10
 
 // sendFetch sends a fetch response and returns its size. The records are read a chunk at a time, so
 // that a response of any size needs little memory.
@@ -25,7 +34,7 @@ func (c *conn) sendFetch(x *exchange, resp *protocol.FetchResponse) (int, error)
 	if err != nil {
 		return 0, err
 	}
-	s := sender{conn: c}
+	s := sender{conn: c, chunk: min(sendSizes[c.kind].chunk, len(head.b)+resp.RecordsSize())}
 	defer s.close()
 	from := 0
 	for _, insert := range inserts {
@@ -45,16 +54,17 @@ func (c *conn) sendFetch(x *exchange, resp *protocol.FetchResponse) (int, error)
 
 // sender assembles a response in a buffer, which it flushes whenever it is full.
 type sender struct {
-	conn *conn
-	held held
-	out  []byte // with room for a chunk; nil before the first byte
-	sent int
+	conn  *conn
+	chunk int // bytes
+	held  held
+	out   []byte // with room for a chunk; nil before the first byte
+	sent  int
 }
 
 // room returns the free space in out, flushing first if out is full.
 func (s *sender) room() ([]byte, error) {
 	if s.out == nil {
-		if m := s.conn.server.memory[s.conn.kind]; m.tryChunk(&s.held) {
+		if m := s.conn.server.memory[s.conn.kind]; m.tryChunk(&s.held, s.chunk) {
 			s.out = s.held.buffer.b[:0]
 		} else {
 			s.out = make([]byte, 0, fallbackChunk)

@@ -11,10 +11,6 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// minSendfileBytes is the minimum size, in bytes, of records that the kernel sends directly from
-// their file. Below it, copying them into the buffer is cheaper than a separate system call.
-const minSendfileBytes = 32 << 10
-
 // sendfileChunk bounds the bytes sent under one deadline.
 const sendfileChunk = 1 << 20
 
@@ -28,7 +24,7 @@ type inFile interface {
 // sendable returns the records' location if the kernel can send them directly, which excludes TLS
 // connections and small ranges.
 func (c *conn) sendable(r protocol.Records) (socket *net.TCPConn, file syscall.Conn, at int64, ok bool) {
-	if r.Size() < minSendfileBytes {
+	if r.Size() < sendSizes[c.kind].minSendfile {
 		return nil, nil, 0, false
 	}
 	if socket, ok = c.socket.(*net.TCPConn); !ok {
