@@ -148,7 +148,7 @@ func (f *fetcher) run(ctx context.Context) {
 		case err == nil:
 			failures, f.lastErr = 0, ""
 			f.session.answered(resp)
-			f.apply(positions, resp)
+			f.apply(positions, resp).awaitDurable(ctx)
 		}
 	}
 }

@@ -79,14 +79,16 @@ func sorted(positions map[*followerRole]position, turn int) []*followerRole {
 
 // apply hands every partition its part of the response. Unrequested parts are ignored,
 // and partitions missing from the response are requested again.
-func (f *fetcher) apply(positions map[*followerRole]position, resp *kmsg.FetchResponse) {
+func (f *fetcher) apply(positions map[*followerRole]position, resp *kmsg.FetchResponse) (c copied) {
 	var lag int64
 	f.eachAnswer(positions, resp, func(p *followerRole, part *kmsg.FetchResponseTopicPartition) {
 		p.countCopied(len(part.RecordBatches))
 		f.settle(p, positions[p], p.follow(positions[p], part))
+		c.add(p.log, len(part.RecordBatches))
 		lag = max(lag, part.HighWatermark-p.log.End())
 	})
 	f.m.metrics.setFetchLag(f.leader, lag)
+	return c
 }
 
 // settle resumes a partition, or pauses it after an error. Errors that new metadata will resolve are
