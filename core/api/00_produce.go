@@ -169,7 +169,7 @@ func (pr *production) append(ctx context.Context, req *protocol.ProduceRequest, 
 // Ready implements server.Readiness.
 func (pr *production) Ready() bool {
 	for w := range pr.results.waits.All {
-		if !w.p.Settled(w.appended(), pr.acks) {
+		if done, _ := w.p.Acked(w.appended(), pr.acks); !done { // answer reports the error
 			return false
 		}
 	}
@@ -181,10 +181,9 @@ func (pr *production) answer(ctx context.Context) (protocol.Response, error) {
 	if pr.acks == 0 {
 		return nil, pr.results.firstFailure
 	}
-	ctx, cancel := context.WithTimeout(ctx, pr.timeout)
-	defer cancel()
+	deadline := time.Now().Add(pr.timeout)
 	for w := range pr.results.waits.All {
-		if err := w.p.AwaitAcks(ctx, w.appended(), pr.acks); err != nil {
+		if err := w.await(ctx, pr.acks, deadline); err != nil {
 			pr.results.hints.img = pr.api.images.Current() // the leader may have changed during the wait
 			*w.out = pr.results.failure(w.topic.Name, w.out.Partition, err)
 		}

@@ -1,9 +1,11 @@
 package api
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 	"unsafe"
 
 	"github.com/quorate/quorate/core/replica"
@@ -46,6 +48,16 @@ type produceWait struct {
 
 func (w *produceWait) appended() replica.Appended {
 	return replica.Appended{Last: w.end - 1, End: w.end, LeaderEpoch: w.epoch}
+}
+
+// await waits for the acknowledgement. One sync usually covers many appends, so most calls need no timer.
+func (w *produceWait) await(ctx context.Context, acks int16, deadline time.Time) error {
+	if done, err := w.p.Acked(w.appended(), acks); done {
+		return err
+	}
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	return w.p.AwaitAcks(ctx, w.appended(), acks)
 }
 
 // appendFunc appends the records of one partition.

@@ -30,7 +30,7 @@ func (p *Partition) AwaitAcks(ctx context.Context, a Appended, acks int16) error
 	default:
 		return nil
 	}
-	if done, err := p.acked(a, acks); done {
+	if done, err := p.Acked(a, acks); done {
 		return err
 	}
 	began := time.Now()
@@ -38,7 +38,7 @@ func (p *Partition) AwaitAcks(ctx context.Context, a Appended, acks int16) error
 	on.add(c, a.End)
 	defer on.remove(c)
 	for {
-		if done, err := p.acked(a, acks); done {
+		if done, err := p.Acked(a, acks); done {
 			p.waited(a, began)
 			return err
 		}
@@ -50,17 +50,11 @@ func (p *Partition) AwaitAcks(ctx context.Context, a Appended, acks int16) error
 	}
 }
 
-// Settled reports whether AwaitAcks would return without waiting, for acks other than 0.
-func (p *Partition) Settled(a Appended, acks int16) bool {
-	done, _ := p.acked(a, acks) // AwaitAcks reports the outcome
-	return done
-}
-
-// acked reports whether the wait is over, and its outcome.
+// Acked reports whether AwaitAcks would return without waiting, and with which error. acks must not be 0.
 //
 // It loads the offset before the leadership. An offset seen during the append's epoch must then cover
 // the append's own records. In the opposite order, a new leader's records could be mistaken for them.
-func (p *Partition) acked(a Appended, acks int16) (done bool, err error) {
+func (p *Partition) Acked(a Appended, acks int16) (done bool, err error) {
 	reached := p.log.Safe()
 	if acks == AcksAll {
 		reached = p.highWatermark.Load()

@@ -34,7 +34,7 @@ func TestFlushOfThePageCache(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if done, err := p.acked(a, AcksAll); !done || err != nil {
+				if done, err := p.Acked(a, AcksAll); !done || err != nil {
 					t.Errorf("not acknowledged from the page cache: %v", err)
 				}
 			}
@@ -74,7 +74,7 @@ func TestFlushMessages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if done, _ := p.acked(a, AcksLeader); done {
+		if done, _ := p.Acked(a, AcksLeader); done {
 			t.Errorf("%v: acknowledged before it was synced", configs)
 		}
 		release()

@@ -115,7 +115,7 @@ func TestPowerCutBetweenPageCacheAndDisk(t *testing.T) {
 	c.await("the followers have it in their page caches", func() bool {
 		return c.on(2, topic).log.End() == b.End && c.on(3, topic).log.Durable() == b.End
 	})
-	if done, err := c.on(1, topic).acked(b, AcksAll); done {
+	if done, err := c.on(1, topic).Acked(b, AcksAll); done {
 		t.Fatalf("acknowledged (%v) before a member of the ISR has it on its disk", err)
 	}
 	c.crash(2)

@@ -68,14 +68,14 @@ func TestHighWatermarkIsDurable(t *testing.T) {
 	}
 	p.leader.advanceHighWatermark(time.Now())
 	for _, acks := range []int16{AcksLeader, AcksAll} {
-		if done, err := p.acked(a, acks); done {
+		if done, err := p.Acked(a, acks); done {
 			t.Errorf("acks=%d before the log was synced: %v", acks, err)
 		}
 	}
 	release()
 	p.flusher.syncLog(t.Context())
 	for _, acks := range []int16{AcksLeader, AcksAll} {
-		if done, err := p.acked(a, acks); !done || err != nil {
+		if done, err := p.Acked(a, acks); !done || err != nil {
 			t.Errorf("acks=%d after the log was synced: %v, %v", acks, done, err)
 		}
 	}
@@ -167,7 +167,7 @@ func TestMinISRWhileReassigned(t *testing.T) {
 				return
 			}
 			p.flusher.syncLog(t.Context())
-			if done, err := p.acked(a, AcksAll); !done || err != nil {
+			if done, err := p.Acked(a, AcksAll); !done || err != nil {
 				t.Errorf("acks=all while the others copy: %v, %v", done, err)
 			}
 		})

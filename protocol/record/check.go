@@ -86,7 +86,7 @@ func (b Batch) check(w *window, rules Rules) (maxTimestamp int64, err error) {
 		return NoTimestamp, err
 	}
 	if c.errors.Total > 0 {
-		return NoTimestamp, &c.errors
+		return NoTimestamp, new(c.errors) // a copy, so that c stays on the stack
 	}
 	return c.maxTimestamp, nil
 }
