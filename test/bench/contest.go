@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -131,7 +130,7 @@ func (c *contest) take(ctx context.Context, h heat, variant string, warmup bool)
 		return err
 	}
 	if variant == minimal {
-		return os.Truncate(filepath.Join(s.dir, minimalFile), 0)
+		return nil
 	}
 	return deleteTopic(ctx, s, topic)
 }
@@ -164,7 +163,9 @@ func (t turn) duration() time.Duration { return t.r.seconds() + 2*time.Second }
 func (t turn) produce(ctx context.Context, load string, recordBytes, rate int, settings ...any) (outcome, error) {
 	s := t.servers[t.variant]
 	defer t.r.profile(ctx, s, "produce", time.Second)()
+	stall := t.r.watchDisk()
 	o, err := t.java.run(ctx, s, "produce", append([]any{t.topic, recordBytes, rate, t.duration().Milliseconds()}, settings...)...)
+	o.stall = stall()
 	return o, t.record(load, o, err)
 }
 
@@ -172,11 +173,14 @@ func (t turn) produce(ctx context.Context, load string, recordBytes, rate int, s
 func (t turn) produceNatively(ctx context.Context, load string, args ...string) error {
 	var got bench.ProduceResult
 	args = append(args, "--record-size", "1000", "--connections", connections, "--warmup", "500ms")
-	if err := t.r.load(ctx, t.servers[t.variant], &got, "produce", t.topic, args...); err != nil {
+	watching := t.r.watchDisk()
+	err := t.r.load(ctx, t.servers[t.variant], &got, "produce", t.topic, args...)
+	stall := watching()
+	if err != nil {
 		return err
 	}
 	l := got.LatencyMillis
-	return t.record(load, outcome{Bytes: got.Bytes, Seconds: got.Seconds, P50: l.P50, P99: l.P99, Max: l.Max, cpu: got.Server.CPUSeconds}, nil)
+	return t.record(load, outcome{Bytes: got.Bytes, Seconds: got.Seconds, P50: l.P50, P99: l.P99, Max: l.Max, cpu: got.Server.CPUSeconds, stall: stall}, nil)
 }
 
 // record keeps the outcome of a load unless it failed, and returns err.
@@ -188,7 +192,10 @@ func (t turn) record(load string, o outcome, err error) error {
 		t.seen[load] = table{}
 	}
 	gb := float64(o.Bytes) / 1e9
-	values := map[string]float64{"MB/s": 1e3 * gb / o.Seconds, "CPU-s/GB": o.cpu / gb, "ms p50": o.P50, "ms p99": o.P99, "ms max": o.Max, "ms request": o.Request}
+	values := map[string]float64{
+		"MB/s": 1e3 * gb / o.Seconds, "CPU-s/GB": o.cpu / gb, "ms p50": o.P50, "ms p99": o.P99, "ms max": o.Max,
+		"ms request": o.Request, "ms stall": float64(o.stall.Milliseconds()),
+	}
 	fmt.Fprintf(t.r.log, "%-36s %-9s", load, t.variant)
 	for _, unit := range slices.Sorted(maps.Keys(values)) {
 		t.seen[load].add(t.variant, unit, values[unit])

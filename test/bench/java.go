@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/bench"
 )
@@ -34,7 +35,8 @@ type outcome struct {
 	Max     float64 `json:"max"`
 	Request float64 `json:"request"` // like Max, but without the time in the producer's buffer
 
-	cpu float64 // seconds that the brokers and their plugins used
+	cpu   float64       // seconds that the brokers and their plugins used
+	stall time.Duration // the disk's longest; see watchDisk
 }
 
 func (r *runner) startJava(ctx context.Context) (*javaClient, error) {

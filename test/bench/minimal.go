@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -9,19 +8,18 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/quorate/bench"
+	"github.com/quorate/quorate/core/wal/disk"
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// minimal is the variant that does only what no broker can avoid: it reads requests, checks CRCs, copies
-// the batches into one file and responds. It has no partitions, indexes or replicas, and never syncs, so
-// its figures are the limit for the client and the machine.
+// minimal is the variant that does only what no durable broker can avoid: it reads requests, checks CRCs,
+// writes the batches once, syncs them and responds. It has no partitions, indexes, page cache or replicas,
+// so its figures are the limit for the client and the machine.
 const minimal = "minimal"
-
-// minimalFile is the minimal broker's only file.
-const minimalFile = "batches"
 
 // startMinimal runs the minimal broker in its own process, so that its CPU time can be measured.
 func (r *runner) startMinimal(ctx context.Context) (*server, error) {
@@ -33,53 +31,40 @@ func (r *runner) startMinimal(ctx context.Context) (*server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := r.startSink(exec.CommandContext(context.WithoutCancel(ctx), self, "-serve-minimal", dir))
-	if err != nil {
-		return nil, err
-	}
-	s.dir = dir
-	return s, nil
+	return r.startSink(exec.CommandContext(context.WithoutCancel(ctx), self, "-serve-minimal", dir))
 }
 
 // serveMinimal prints its address and serves until ctx ends.
 func serveMinimal(ctx context.Context, dir string, stdout io.Writer) error {
-	f, err := os.OpenFile(filepath.Join(dir, minimalFile), os.O_WRONLY|os.O_CREATE, 0o644)
+	f, err := disk.OS{}.OpenFile(filepath.Join(dir, "batches"), os.O_RDWR|os.O_CREATE|disk.Direct)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
+	commits, err := newGroupCommit(f, wrapBytes)
+	if err != nil {
+		return err
+	}
 	sink, err := bench.NewSink("127.0.0.1:0")
 	if err != nil {
 		return err
 	}
-	var mu sync.Mutex
-	out := bufio.NewWriterSize(&wrappingFile{file: f}, floorPiece)
+	sink.Send = commits.respond
 	sink.Store = func(batches []byte) error {
 		for b, err := range record.Split(batches) {
 			if err != nil || !b.CheckCRC() {
 				return errors.New("corrupt record batch")
 			}
 		}
-		mu.Lock()
-		defer mu.Unlock()
-		_, err := out.Write(batches)
-		return err
+		commits.store(batches)
+		return nil
 	}
 	fmt.Fprintln(stdout, sink.Addr())
-	return sink.Run(ctx)
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return commits.run(ctx) })
+	g.Go(func() error { return sink.Run(ctx) })
+	return g.Wait()
 }
 
-// wrapBytes gives the minimal broker as much page cache as Quorate uses for a burst.
+// wrapBytes is the size of the minimal broker's file, which it overwrites again and again.
 const wrapBytes = 256 << 20
-
-// wrappingFile overwrites its file from the start after every wrapBytes.
-type wrappingFile struct {
-	file    *os.File
-	written int64
-}
-
-func (w *wrappingFile) Write(p []byte) (int, error) {
-	n, err := w.file.WriteAt(p, w.written%wrapBytes)
-	w.written += int64(n)
-	return n, err
-}

@@ -103,19 +103,24 @@ func ratio(name, unit string, ours, theirs samples, bound float64, peer string) 
 
 // slowest compares the slowest acknowledgement of a mode with Kafka's, over the loads that both ran.
 // At full speed a record spends most of its time in the producer's buffer, so that figure is given with
-// and without this time.
+// and without this time. Each figure names the disk's longest stall during Quorate's worst turn.
 func slowest(nodes string, seen map[string]table, mode string) []figure {
 	over := func(kind, unit string, loads ...string) []figure {
-		var ours, theirs samples
+		var ours, theirs, stalls samples
 		for _, load := range loads {
 			if t := seen[load]; t[mode] != nil {
 				ours, theirs = append(ours, t[mode][unit]...), append(theirs, t[kafkaOS][unit]...)
+				stalls = append(stalls, t[mode]["ms stall"]...)
 			}
 		}
-		if len(ours) == 0 {
+		if len(ours) == 0 || len(theirs) == 0 {
 			return nil
 		}
-		return ratio(fmt.Sprintf("%s, slowest %s, %s", nodes, kind, mode), "ms", samples{ours.max()}, samples{theirs.max()}, 1, "Kafka")
+		out := ratio(fmt.Sprintf("%s, slowest %s, %s", nodes, kind, mode), "ms", samples{ours.max()}, samples{theirs.max()}, 1, "Kafka")
+		if worst := slices.Index(ours, ours.max()); worst < len(stalls) && stalls[worst] > 0 {
+			out[0].Seen += fmt.Sprintf("; disk stall %.0f", stalls[worst])
+		}
+		return out
 	}
 	return slices.Concat(
 		over("acknowledgement at fixed rates", "ms max", singleRecords, afterBurst, steady),
@@ -128,7 +133,7 @@ func oneNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
 	seen, err := r.contest(ctx, 1, contestRounds, []heat{
 		producing(smallRecords, 200, 0),
 		{largeRecords, defaults, produceAndConsume},
-		{singleRecords, []string{kafkaOS, "always"}, produceSingly},
+		{singleRecords, defaults, produceSingly},
 		{burst, allModes, burstThenSteady},
 	})
 	if err != nil {

@@ -38,6 +38,9 @@ const maxSinkRequestBytes = 100 << 20
 type Sink struct {
 	// Store, if set before Run, receives the batches of each partition before they are acknowledged.
 	Store func(batches []byte) error
+	// Send, if set before Run, takes over writing the responses. It must keep their order, and copy any
+	// response that it retains.
+	Send func(conn net.Conn, response []byte)
 
 	listener net.Listener
 	host     string
@@ -153,7 +156,9 @@ func (s *Sink) serve(conn net.Conn) error {
 			continue // acks=0
 		}
 		out = protocol.AppendResponse(out[:0], h, resp)
-		if _, err := conn.Write(out); err != nil {
+		if s.Send != nil {
+			s.Send(conn, out)
+		} else if _, err := conn.Write(out); err != nil {
 			return err
 		}
 	}
