@@ -25,6 +25,7 @@ type contest struct {
 	servers map[string]*server // by variant
 	seen    map[string]table   // by load
 	topics  int
+	filled  time.Time // when a Quorate cluster last received its warm-up load
 }
 
 // A turn is one server's time under a load, with a topic of its own.
@@ -56,10 +57,13 @@ func (r *runner) contest(ctx context.Context, nodes, rounds int, heats []heat) (
 		if !r.loads.MatchString(h.name) {
 			continue
 		}
-		for _, variant := range h.variants {
+		for _, variant := range slices.Backward(h.variants) { // Kafka last: its long warm-up shortens the wait
 			if err := c.warm(ctx, h, variant, nodes); err != nil {
 				return nil, fmt.Errorf("warm up %s: %w", variant, err)
 			}
+		}
+		if err := awaitHostWriteBack(ctx, c.filled); err != nil {
+			return nil, err
 		}
 		if err := alternate(ctx, max(rounds, r.rounds()), h.variants, func(variant string) error { return c.take(ctx, h, variant, false) }); err != nil {
 			return nil, err
@@ -95,8 +99,11 @@ func (c *contest) warm(ctx context.Context, h heat, variant string, nodes int) e
 			return err
 		}
 		c.servers[variant] = s
-		if err := c.r.fill(ctx, s); err != nil {
-			return err
+		if s.cluster != nil {
+			if err := errors.Join(c.r.fill(ctx, s), deleteTopic(ctx, s, fillTopic)); err != nil {
+				return err
+			}
+			c.filled = time.Now()
 		}
 		turns += warmupsPerNode * nodes
 	}

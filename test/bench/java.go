@@ -36,7 +36,7 @@ type outcome struct {
 	Request float64 `json:"request"` // like Max, but without the time in the producer's buffer
 
 	cpu   float64       // seconds that the brokers and their plugins used
-	stall time.Duration // the disk's longest; see watchDisk
+	stall time.Duration // the disk's slowest writes; see watchDisk
 }
 
 func (r *runner) startJava(ctx context.Context) (*javaClient, error) {

@@ -3,12 +3,13 @@ package main
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/test/lab"
 )
@@ -53,19 +54,25 @@ func (r *runner) startKafka(ctx context.Context, variant string, nodes int) (*se
 		s.pids, s.bootstrap = append(s.pids, pid), append(s.bootstrap, n.Client)
 	}
 	for _, addr := range s.bootstrap {
-		err := lab.Await(ctx, "Kafka at "+addr, func(ctx context.Context) (bool, string) {
-			conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
-			if err != nil {
-				return false, err.Error()
-			}
-			return true, fmt.Sprint(conn.Close())
-		})
-		if err != nil {
+		if err := awaitKafka(ctx, addr, nodes); err != nil {
 			k.stop()
 			return nil, err
 		}
 	}
 	return s, nil
+}
+
+// awaitKafka waits until a broker knows the whole cluster. Its port opens before it can serve requests.
+func awaitKafka(ctx context.Context, addr string, nodes int) error {
+	return lab.Await(ctx, "Kafka at "+addr, func(ctx context.Context) (bool, string) {
+		client, err := lab.Client(addr)
+		if err != nil {
+			return false, err.Error()
+		}
+		defer client.Close()
+		brokers, err := kadm.NewClient(client).ListBrokers(ctx)
+		return err == nil && len(brokers) == nodes, fmt.Sprintf("%d of %d brokers, error %v", len(brokers), nodes, err)
+	})
 }
 
 func (r *runner) startKafkaNode(ctx context.Context, k *kafkaCluster, n *lab.Node, variant, voters string, nodes int) (pid int, err error) {

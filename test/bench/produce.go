@@ -63,8 +63,10 @@ func (r *runner) throughput(ctx context.Context, variants []string, nodes, parti
 	return t, err
 }
 
-// fillRecords of 1000 bytes are more than the commit log holds.
-const fillRecords = "1200000"
+const (
+	fillTopic   = "warmup-fill"
+	fillRecords = "1200000" // of 1000 bytes: more than the commit log holds
+)
 
 // fill warms up a new broker, which zeroes its commit log's files under its first load.
 func (r *runner) fill(ctx context.Context, s *server) error {
@@ -72,7 +74,7 @@ func (r *runner) fill(ctx context.Context, s *server) error {
 		return nil
 	}
 	var got bench.ProduceResult
-	return r.load(ctx, s, &got, "produce", "fill", "-p", "12", "-r", strconv.Itoa(len(s.pids)), "-n", fillRecords, "--record-size", "1000", "--batch-size", "64KiB", "--connections", connections)
+	return r.load(ctx, s, &got, "produce", fillTopic, "-p", "12", "-r", strconv.Itoa(len(s.pids)), "-n", fillRecords, "--record-size", "1000", "--batch-size", "64KiB", "--connections", connections)
 }
 
 // spread creates the load's topic, with a record in each partition.

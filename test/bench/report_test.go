@@ -95,7 +95,7 @@ func TestTargets(t *testing.T) {
 
 func TestSlowestNamesTheStallOfItsOwnTurn(t *testing.T) {
 	seen := map[string]table{steady: {"always": {"ms max": {100, 400, 300}, "ms stall": {0, 60, 280}}, kafkaOS: {"ms max": {200}}}}
-	if got, want := slowest("", seen, "always")[0].Seen, "2.00 x: 400 and 200; disk stall 60"; got != want {
+	if got, want := slowest("", seen, "always")[0].Seen, "2.00 x: 400 and 200; slowest disk write 60"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -8,12 +8,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// stallProbeInterval is the resolution of a measured stall.
+// stallProbeInterval is how often the disk's counters are read.
 const stallProbeInterval = 20 * time.Millisecond
 
 // watchDisk observes the disk under the scratch directory without using it. The returned function stops
-// it and returns the longest time in which the disk had requests but completed none. That time is 0 if the
-// file system has no block device of its own.
+// it and returns how long the slowest writes took, or 0 if the file system has no block device of its own.
 func (r *runner) watchDisk() (stop func() time.Duration) {
 	var info unix.Stat_t
 	if unix.Stat(r.scratch, &info) != nil {
@@ -33,32 +32,28 @@ func (r *runner) watchDisk() (stop func() time.Duration) {
 			case <-every.C:
 			}
 			if line, err := os.ReadFile(counters); err == nil {
-				s.observe(string(line), time.Now())
+				s.observe(string(line))
 			}
 		}
 	}()
 	return func() time.Duration { close(done); return <-result }
 }
 
-// stalls finds the longest stall in a series of a block device's counters.
+// stalls finds the slowest writes in a series of a block device's counters.
 type stalls struct {
-	completed int64
-	since     time.Time // when the current stall was first seen; zero if the disk is idle
-	longest   time.Duration
+	writes, millis int64 // the last counters
+	longest        time.Duration
 }
 
-// observe takes a line in the format of the kernel's Documentation/block/stat.rst.
-func (s *stalls) observe(line string, now time.Time) {
-	var reads, writes, inFlight, discards, flushes, skip int64
-	_, err := fmt.Sscan(line, &reads, &skip, &skip, &skip, &writes, &skip, &skip, &skip, &inFlight, &skip, &skip, &discards, &skip, &skip, &skip, &flushes)
-	completed := reads + writes + discards + flushes
-	switch {
-	case err != nil || inFlight == 0:
-		s.since = time.Time{}
-	case s.since.IsZero() || completed != s.completed:
-		s.since = now
-	default:
-		s.longest = max(s.longest, now.Sub(s.since))
+// observe takes a line in the format of the kernel's Documentation/block/stat.rst. The counters only give
+// the mean time of the writes that completed since the last line, so the result is a lower bound.
+func (s *stalls) observe(line string) {
+	var writes, millis, skip int64
+	if _, err := fmt.Sscan(line, &skip, &skip, &skip, &skip, &writes, &skip, &skip, &millis); err != nil {
+		return
 	}
-	s.completed = completed
+	if s.writes > 0 && writes > s.writes {
+		s.longest = max(s.longest, time.Duration(millis-s.millis)*time.Millisecond/time.Duration(writes-s.writes))
+	}
+	s.writes, s.millis = writes, millis
 }

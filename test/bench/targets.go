@@ -103,7 +103,7 @@ func ratio(name, unit string, ours, theirs samples, bound float64, peer string) 
 
 // slowest compares the slowest acknowledgement of a mode with Kafka's, over the loads that both ran.
 // At full speed a record spends most of its time in the producer's buffer, so that figure is given with
-// and without this time. Each figure names the disk's longest stall during Quorate's worst turn.
+// and without this time. Each figure names the disk's slowest write during Quorate's worst turn.
 func slowest(nodes string, seen map[string]table, mode string) []figure {
 	over := func(kind, unit string, loads ...string) []figure {
 		var ours, theirs, stalls samples
@@ -118,7 +118,7 @@ func slowest(nodes string, seen map[string]table, mode string) []figure {
 		}
 		out := ratio(fmt.Sprintf("%s, slowest %s, %s", nodes, kind, mode), "ms", samples{ours.max()}, samples{theirs.max()}, 1, "Kafka")
 		if worst := slices.Index(ours, ours.max()); worst < len(stalls) && stalls[worst] > 0 {
-			out[0].Seen += fmt.Sprintf("; disk stall %.0f", stalls[worst])
+			out[0].Seen += fmt.Sprintf("; slowest disk write %.0f", stalls[worst])
 		}
 		return out
 	}
