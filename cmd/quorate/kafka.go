@@ -82,7 +82,7 @@ func (c *connection) client(opts ...kgo.Opt) (*kgo.Client, error) {
 		kgo.SeedBrokers(c.bootstrap...),
 		kgo.SASL(mechanisms...),
 		kgo.ClientID("quorate-cli"),
-		kgo.SoftwareNameAndVersion("quorate", strings.Trim(versionString(), "()")),
+		kgo.SoftwareNameAndVersion("quorate", softwareVersion(versionString())),
 		kgo.DialTimeout(min(c.timeout, 10*time.Second)),
 		kgo.RequestTimeoutOverhead(min(max(c.timeout, time.Second), 10*time.Second)),
 		kgo.RetryTimeout(c.timeout),

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"runtime/debug"
+	"strings"
 
 	"github.com/spf13/cobra"
 )
@@ -29,4 +31,16 @@ func versionString() string {
 		return info.Main.Version
 	}
 	return "(devel)"
+}
+
+// softwareVersion returns a version in the form that Apache Kafka requires in ApiVersions (KIP-511): ASCII letters
+// and digits, with dots and hyphens only between them.
+func softwareVersion(v string) string {
+	allowed := strings.Map(func(r rune) rune {
+		if r == '.' || '0' <= r && r <= '9' || 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' {
+			return r
+		}
+		return '-'
+	}, v)
+	return cmp.Or(strings.Trim(allowed, ".-"), "unknown")
 }
