@@ -62,7 +62,7 @@ func (c *groupCommit) respond(conn net.Conn, response []byte) {
 }
 
 func (c *groupCommit) run(ctx context.Context) error {
-	g := newRound()
+	current := newRound()
 	for {
 		select {
 		case <-ctx.Done():
@@ -70,16 +70,16 @@ func (c *groupCommit) run(ctx context.Context) error {
 		case <-c.wanted:
 		}
 		c.mu.Lock()
-		g, c.next = c.next, g
+		current, c.next = c.next, current
 		c.mu.Unlock()
-		if err := c.write(g.batches); err != nil {
+		if err := c.write(current.batches); err != nil {
 			return err
 		}
-		for conn, responses := range g.responses {
+		for conn, responses := range current.responses {
 			_, _ = conn.Write(responses) // the connection's reader sees the same failure
 		}
-		g.batches = g.batches[:0]
-		clear(g.responses)
+		current.batches = current.batches[:0]
+		clear(current.responses)
 	}
 }
 
@@ -87,11 +87,12 @@ func (c *groupCommit) write(batches []byte) error {
 	if len(batches) == 0 {
 		return nil
 	}
-	padded := append(batches, make([]byte, -len(batches)&(blockBytes-1))...) //nolint:gocritic // the padding is not kept
-	if c.at+int64(len(padded)) > c.size {
+	padding := -len(batches) & (blockBytes - 1)
+	batches = append(batches, make([]byte, padding)...)
+	if c.at+int64(len(batches)) > c.size {
 		c.at = 0
 	}
-	n, err := c.file.WritevAt([][]byte{padded}, c.at)
+	n, err := c.file.WritevAt([][]byte{batches}, c.at)
 	c.at += n
 	return errors.Join(err, c.file.Sync())
 }
