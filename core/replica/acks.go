@@ -66,6 +66,11 @@ func (p *Partition) Acked(a Appended, acks int16) (done bool, err error) {
 	case l.epoch != a.LeaderEpoch:
 		return true, p.notLeader()
 	case reached >= a.End:
+		// Without followers, a client expects to read what was acknowledged, as it can in Kafka. The
+		// records may have become safe before committed is called.
+		if len(l.isr) == 1 && p.highWatermark.Load() < a.End {
+			p.leader.advanceHighWatermark(time.Now())
+		}
 		return true, nil
 	case acks == AcksAll && l.underMinISR():
 		return true, protocol.Errorf(protocol.NotEnoughReplicasAfterAppend, "%s has %d in-sync replicas left, min.insync.replicas is %d", p, len(l.isr), l.minISR())
