@@ -1,5 +1,6 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.lang.management.ManagementFactory;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Locale;
@@ -23,10 +24,14 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  * </pre>
  */
 public class Load {
+    static long pausedBeforeLoad;
+
     public static void main(String[] args) throws Exception {
         var in = new BufferedReader(new InputStreamReader(System.in));
         for (String line; (line = in.readLine()) != null; ) {
             String[] words = line.split(" ");
+            System.gc(); // so that no load pays for the garbage of the previous one
+            pausedBeforeLoad = pausedMillis();
             var settings = new Properties();
             settings.put("bootstrap.servers", words[1]);
             if (words[0].equals("consume")) {
@@ -93,8 +98,13 @@ public class Load {
     }
 
     static void report(long bytes, long began, Acknowledgements acks) {
-        System.out.printf(Locale.ROOT, "{\"bytes\":%d,\"seconds\":%f,\"p50\":%f,\"p99\":%f,\"max\":%f,\"request\":%f}%n",
-                bytes, (System.nanoTime() - began) / 1e9, acks.millis(0.5), acks.millis(0.99), acks.slowest / 1e6, acks.slowestRequestMillis);
+        System.out.printf(Locale.ROOT, "{\"bytes\":%d,\"seconds\":%f,\"p50\":%f,\"p99\":%f,\"max\":%f,\"request\":%f,\"paused\":%d}%n",
+                bytes, (System.nanoTime() - began) / 1e9, acks.millis(0.5), acks.millis(0.99), acks.slowest / 1e6, acks.slowestRequestMillis,
+                pausedMillis() - pausedBeforeLoad);
+    }
+
+    static long pausedMillis() {
+        return ManagementFactory.getGarbageCollectorMXBeans().stream().mapToLong(collector -> collector.getCollectionTime()).sum();
     }
 
     /** Counts latencies in steps of 50 microseconds. Only the producer's network thread adds to it. */

@@ -201,7 +201,7 @@ func (t turn) record(load string, o outcome, err error) error {
 	gb := float64(o.Bytes) / 1e9
 	values := map[string]float64{
 		"MB/s": 1e3 * gb / o.Seconds, "CPU-s/GB": o.cpu / gb, "ms p50": o.P50, "ms p99": o.P99, "ms max": o.Max,
-		"ms request": o.Request, "ms stall": float64(o.stall.Milliseconds()),
+		"ms request": o.Request, "ms paused": o.Paused, "ms stall": float64(o.stall.Milliseconds()),
 	}
 	fmt.Fprintf(t.r.log, "%-36s %-9s", load, t.variant)
 	for _, unit := range slices.Sorted(maps.Keys(values)) {

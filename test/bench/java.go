@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/quorate/quorate/cmd/quorate/bench"
 )
 
@@ -34,9 +36,27 @@ type outcome struct {
 	P99     float64 `json:"p99"`
 	Max     float64 `json:"max"`
 	Request float64 `json:"request"` // like Max, but without the time in the producer's buffer
+	Paused  float64 `json:"paused"`  // the time that the client spent collecting garbage
 
 	cpu   float64       // seconds that the brokers and their plugins used
 	stall time.Duration // the disk's slowest writes; see watchDisk
+}
+
+// The client's garbage collector stops it for longer than a broker takes to respond, and the pause would
+// count as the broker's latency. The young generation therefore holds all that a load allocates, which is
+// up to a gigabyte per second.
+const (
+	maxYoungGeneration = 6 << 30
+	oldGeneration      = 512 << 20
+)
+
+// youngGeneration returns the size in bytes that this machine can spare.
+func youngGeneration() (uint64, error) {
+	var info unix.Sysinfo_t
+	if err := unix.Sysinfo(&info); err != nil {
+		return 0, fmt.Errorf("read the size of memory: %w", err)
+	}
+	return min(maxYoungGeneration, info.Totalram*uint64(info.Unit)/4) &^ (1<<20 - 1), nil
 }
 
 func (r *runner) startJava(ctx context.Context) (*javaClient, error) {
@@ -44,7 +64,13 @@ func (r *runner) startJava(ctx context.Context) (*javaClient, error) {
 	if err := os.WriteFile(source, javaSource, 0o644); err != nil {
 		return nil, err
 	}
-	cmd := exec.CommandContext(ctx, "java", "-Xms512m", "-Xmx512m", "-XX:+UseParallelGC", "-XX:+AlwaysPreTouch",
+	young, err := youngGeneration()
+	if err != nil {
+		return nil, err
+	}
+	heap := young + oldGeneration
+	cmd := exec.CommandContext(ctx, "java", fmt.Sprint("-Xms", heap), fmt.Sprint("-Xmx", heap), fmt.Sprint("-Xmn", young),
+		"-XX:SurvivorRatio=30", "-XX:+UseParallelGC", "-XX:-UseAdaptiveSizePolicy", "-XX:+AlwaysPreTouch",
 		"-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", r.kafka, source)
 	cmd.Stderr, cmd.SysProcAttr = r.log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	in, err := cmd.StdinPipe()

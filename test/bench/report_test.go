@@ -99,3 +99,13 @@ func TestSlowestNamesTheStallOfItsOwnTurn(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestSlowestNamesAPauseOfTheClient(t *testing.T) {
+	for _, paused := range []string{"always", kafkaOS} {
+		turns := table{"always": {"ms max": {100}}, kafkaOS: {"ms max": {200}}}
+		turns.add(paused, "ms paused", 90)
+		if got, want := slowest("", map[string]table{steady: turns}, "always")[0].Seen, "0.50 x: 100 and 200; client paused 90"; got != want {
+			t.Errorf("%s: got %q, want %q", paused, got, want)
+		}
+	}
+}

@@ -103,14 +103,16 @@ func ratio(name, unit string, ours, theirs samples, bound float64, peer string) 
 
 // slowest compares the slowest acknowledgement of a mode with Kafka's, over the loads that both ran.
 // At full speed a record spends most of its time in the producer's buffer, so that figure is given with
-// and without this time. Each figure names the disk's slowest write during Quorate's worst turn.
+// and without this time. Each figure names the disk's slowest write during Quorate's worst turn,
+// and the most time that the client spent collecting garbage in a turn of either broker.
 func slowest(nodes string, seen map[string]table, mode string) []figure {
 	over := func(kind, unit string, loads ...string) []figure {
-		var ours, theirs, stalls samples
+		var ours, theirs, stalls, pauses samples
 		for _, load := range loads {
 			if t := seen[load]; t[mode] != nil {
 				ours, theirs = append(ours, t[mode][unit]...), append(theirs, t[kafkaOS][unit]...)
 				stalls = append(stalls, t[mode]["ms stall"]...)
+				pauses = slices.Concat(pauses, t[mode]["ms paused"], t[kafkaOS]["ms paused"])
 			}
 		}
 		if len(ours) == 0 || len(theirs) == 0 {
@@ -119,6 +121,9 @@ func slowest(nodes string, seen map[string]table, mode string) []figure {
 		out := ratio(fmt.Sprintf("%s, slowest %s, %s", nodes, kind, mode), "ms", samples{ours.max()}, samples{theirs.max()}, 1, "Kafka")
 		if worst := slices.Index(ours, ours.max()); worst < len(stalls) && stalls[worst] > 0 {
 			out[0].Seen += fmt.Sprintf("; slowest disk write %.0f", stalls[worst])
+		}
+		if pauses.max() > 0 {
+			out[0].Seen += fmt.Sprintf("; client paused %.0f", pauses.max())
 		}
 		return out
 	}
