@@ -3,6 +3,7 @@ package log
 import (
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -77,6 +78,23 @@ func TestBurstKeepsTheNewestBytesOfAllLogs(t *testing.T) {
 		b.growTo(0, 4, 0, 1)
 		b.growTo(1, 3, 0)
 		b.growTo(0, 4, 2, 3)
+	})
+}
+
+func TestBurstKeepsLessOfAFollower(t *testing.T) {
+	onBurst(t, 32, func(t *testing.T, b *burst) { // two units for followers
+		l, value := b.logs[0], strings.Repeat("v", 100<<10)
+		for l.Size() < 3*writeBackBytes {
+			copied := batchOf(1, value, 1)
+			copied.SetBaseOffset(l.End())
+			copied.SetLeaderEpoch(0)
+			if _, err := copyInto(l, copied); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+		}
+		b.growTo(0, 3, 0)
+		b.growTo(0, 8, 1, 2) // now as the leader
 	})
 }
 

@@ -10,21 +10,54 @@ type Extent struct {
 	File            string
 	Position, Bytes int64
 	End             int64 // an offset after its last record
+	Follower        bool  // the log was copying a leader's records
 }
 
 const (
 	// burstTime defines a burst: BurstCacheBytes are written in less than this time.
 	burstTime = 5 * time.Second
+	// followerShare is how many times smaller the window for followers' records is. They are rarely read.
+	followerShare = 16
 	// lagGrace is how long a log stays exempt from eviction after a lagging read.
 	lagGrace = time.Minute
 )
 
 // burstCache chooses the extents to evict from the page cache during a burst (ADR 0012). Only the
 // write-back goroutine uses it.
-type burstCache struct {
-	limit  int64          // CommitConfig.BurstCacheBytes
-	window []cachedExtent // the newest extents of all logs, oldest first
-	bytes  int64          // in window
+type burstCache struct{ leaders, followers burstWindow }
+
+// newBurstCache takes CommitConfig.BurstCacheBytes.
+func newBurstCache(limit int64) burstCache {
+	return burstCache{
+		leaders:   burstWindow{limit: limit, time: burstTime},
+		followers: burstWindow{limit: limit / followerShare, time: burstTime / followerShare, follower: true},
+	}
+}
+
+// add records that a log has written e.
+func (b *burstCache) add(e Extent, readers *readerLag) {
+	cached := cachedExtent{e, readers, time.Now()}
+	b.leaders.add(cached)
+	b.followers.add(cached)
+}
+
+// nextEviction returns an extent to evict, if there is one.
+func (b *burstCache) nextEviction() (Extent, bool) {
+	if e, ok := b.followers.nextEviction(); ok {
+		return e, true
+	}
+	return b.leaders.nextEviction()
+}
+
+// A burstWindow holds the newest extents of all logs, because all of them count towards a burst. It evicts
+// only those of one role.
+type burstWindow struct {
+	limit    int64         // in bytes; 0 disables the window
+	time     time.Duration // an extent that passes through the window in less time is part of a burst
+	follower bool          // the role
+
+	extents []cachedExtent // oldest first
+	bytes   int64          // in extents
 }
 
 type cachedExtent struct {
@@ -33,22 +66,24 @@ type cachedExtent struct {
 	written time.Time
 }
 
-// add records that a log has written e.
-func (b *burstCache) add(e Extent, readers *readerLag) {
-	if b.limit > 0 && e.Bytes > 0 {
-		b.window = append(b.window, cachedExtent{e, readers, time.Now()})
-		b.bytes += e.Bytes
+func (w *burstWindow) add(e cachedExtent) {
+	if w.limit > 0 && e.Bytes > 0 {
+		w.extents = append(w.extents, e)
+		w.bytes += e.Bytes
 	}
 }
 
 // nextEviction shrinks the window towards its limit, and stops at the first extent to evict.
-func (b *burstCache) nextEviction() (Extent, bool) {
-	for len(b.window) > 0 && b.bytes-b.window[0].Bytes >= b.limit {
-		e := b.window[0]
-		b.window[0], b.window = cachedExtent{}, b.window[1:]
-		b.bytes -= e.Bytes
+func (w *burstWindow) nextEviction() (Extent, bool) {
+	for len(w.extents) > 0 && w.bytes-w.extents[0].Bytes >= w.limit {
+		e := w.extents[0]
+		w.extents[0], w.extents = cachedExtent{}, w.extents[1:]
+		w.bytes -= e.Bytes
+		if e.Follower != w.follower {
+			continue
+		}
 		e.readers.windowStart.Store(e.End)
-		if time.Since(e.written) < burstTime && !e.readers.lagging() {
+		if time.Since(e.written) < w.time && !e.readers.lagging() {
 			return e.Extent, true
 		}
 	}

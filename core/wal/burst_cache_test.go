@@ -31,7 +31,7 @@ func TestBurstCache(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				cache, log := burstCache{limit: tt.limit}, &Participant{}
+				cache, log := newBurstCache(tt.limit), &Participant{}
 				var evicted []int64
 				for end := int64(10); end <= 60; end += 10 {
 					cache.add(Extent{}, &log.readers) // write-back found nothing new
@@ -42,6 +42,40 @@ func TestBurstCache(t *testing.T) {
 					if end == 30 && tt.read != noRead {
 						log.NoteRead(tt.read)
 						time.Sleep(tt.pause)
+					}
+					time.Sleep(tt.gap)
+				}
+				if !slices.Equal(evicted, tt.wantEvicted) {
+					t.Errorf("evicted %v, want %v", evicted, tt.wantEvicted)
+				}
+			})
+		})
+	}
+}
+
+func TestFollowersHaveASmallerWindow(t *testing.T) {
+	const limit, window = 200 * followerShare, burstTime / followerShare
+	for _, tt := range []struct {
+		name        string
+		gap         time.Duration // between extents
+		read        bool          // a consumer reads the follower's first record after the third extent
+		wantEvicted []int64       // by end offset; the odd ones are the follower's
+	}{
+		{"a burst", window/2 - 1, false, []int64{1, 3, 5}},
+		{"too slow for a burst", window / 2, false, nil},
+		{"a consumer reads from the follower", 0, true, []int64{1}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cache, logs := newBurstCache(limit), [2]Participant{}
+				var evicted []int64
+				for end := int64(1); end <= 8; end++ {
+					cache.add(Extent{Bytes: 100, End: end, Follower: end%2 == 1}, &logs[end%2].readers)
+					for e, ok := cache.nextEviction(); ok; e, ok = cache.nextEviction() {
+						evicted = append(evicted, e.End)
+					}
+					if end == 3 && tt.read {
+						logs[1].NoteRead(0)
 					}
 					time.Sleep(tt.gap)
 				}
@@ -78,7 +112,7 @@ func TestEvictionStopsAtAFailure(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				fsys, cache := &evictingFS{err: tt.evictErr}, burstCache{limit: 100}
+				fsys, cache := &evictingFS{err: tt.evictErr}, newBurstCache(100)
 				for range 3 {
 					cache.add(Extent{Bytes: 100}, &readerLag{})
 				}

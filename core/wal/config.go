@@ -30,7 +30,7 @@ type CommitConfig struct {
 	// QueueBytes limits the bytes waiting for the disk; further appends block. Default 32 MiB.
 	QueueBytes int64
 	// BurstCacheBytes is how much of a burst of appends stays in the page cache; 0 disables eviction.
-	// Default 256 MiB.
+	// Followers keep less. Default 256 MiB.
 	BurstCacheBytes int64
 	// CheckpointInterval is the shortest time between two checkpoints, unless half of
 	// SizeBytes is used. Default 5 s. Kafka: log.flush.offset.checkpoint.interval.ms.

@@ -46,7 +46,7 @@ func (q *writeBackQueue) take(spare []*Participant) (logs []*Participant) {
 func (c *Committer) runWriteBack(ctx context.Context) {
 	var logs []*Participant
 	var undrained int64
-	cache := burstCache{limit: c.cfg.BurstCacheBytes}
+	cache := newBurstCache(c.cfg.BurstCacheBytes)
 	for supported := true; ; {
 		select {
 		case <-ctx.Done():
