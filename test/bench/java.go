@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -56,7 +57,13 @@ func youngGeneration() (uint64, error) {
 	if err := unix.Sysinfo(&info); err != nil {
 		return 0, fmt.Errorf("read the size of memory: %w", err)
 	}
-	return min(maxYoungGeneration, info.Totalram*uint64(info.Unit)/4) &^ (1<<20 - 1), nil
+	memory := info.Totalram * uint64(info.Unit)
+	if text, err := os.ReadFile("/sys/fs/cgroup/memory.max"); err == nil { // a container's limit, or "max"
+		if limit, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64); err == nil {
+			memory = min(memory, limit)
+		}
+	}
+	return min(maxYoungGeneration, memory/4) &^ (1<<20 - 1), nil
 }
 
 func (r *runner) startJava(ctx context.Context) (*javaClient, error) {
