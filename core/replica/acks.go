@@ -51,6 +51,7 @@ func (p *Partition) AwaitAcks(ctx context.Context, a Appended, acks int16) error
 }
 
 // Acked reports whether AwaitAcks would return without waiting, and with which error. acks must not be 0.
+// The caller must not hold mu.
 //
 // It loads the offset before the leadership. An offset seen during the append's epoch must then cover
 // the append's own records. In the opposite order, a new leader's records could be mistaken for them.
@@ -66,8 +67,8 @@ func (p *Partition) Acked(a Appended, acks int16) (done bool, err error) {
 	case l.epoch != a.LeaderEpoch:
 		return true, p.notLeader()
 	case reached >= a.End:
-		// Without followers, a client expects to read what was acknowledged, as it can in Kafka. The
-		// records may have become safe before committed is called.
+		// If only the leader is in sync, a client expects to read what was acknowledged, as it can in
+		// Kafka. The commit log may not have called p.committed yet.
 		if len(l.isr) == 1 && p.highWatermark.Load() < a.End {
 			p.leader.advanceHighWatermark(time.Now())
 		}
