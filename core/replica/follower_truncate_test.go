@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -129,22 +130,25 @@ func TestEmptyFollowerBeginsAtTheStart(t *testing.T) {
 
 // The leader restarts with fewer records than its follower, and leads again.
 func TestPowerCutOfALeaderThatTrustsThePageCache(t *testing.T) {
-	c := testCluster(t, 2, func(cfg *Config) { cfg.ReplicaLagTimeMax = time.Hour })
-	topic := c.topic("orders", 1, []int32{1, 2}, "durability.sync", "os")
-	c.mustProduce(c.on(1, topic), AcksAll, "a")
-	c.on(1, topic).flusher.syncLog(t.Context())
-	c.awaitMark(2, topic, c.mustProduce(c.on(1, topic), AcksAll, "lost", "lost too").End)
-	c.crash(1)
-	c.start(1)
-	c.elect(topic, metadata.NoLeader)
-	c.elect(topic, 1)
-	last := c.mustProduce(c.on(1, topic), AcksAll, "b")
-	for id := range c.nodes {
-		c.awaitMark(id, topic, last.End)
-		if got, want := valuesOf(t, c.on(id, topic), last.End), []string{"a", "b"}; !slices.Equal(got, want) {
-			t.Errorf("broker %d has %q, want %q", id, got, want)
+	synctest.Test(t, func(t *testing.T) {
+		c := testCluster(t, 2, func(cfg *Config) { cfg.ReplicaLagTimeMax = time.Hour })
+		topic := c.topic("orders", 1, []int32{1, 2}, "durability.sync", "os")
+		synctest.Wait() // a new leader syncs in the background, which would otherwise save the lost records
+		c.mustProduce(c.on(1, topic), AcksAll, "a")
+		c.on(1, topic).flusher.syncLog(t.Context())
+		c.awaitMark(2, topic, c.mustProduce(c.on(1, topic), AcksAll, "lost", "lost too").End)
+		c.crash(1)
+		c.start(1)
+		c.elect(topic, metadata.NoLeader)
+		c.elect(topic, 1)
+		last := c.mustProduce(c.on(1, topic), AcksAll, "b")
+		for id := range c.nodes {
+			c.awaitMark(id, topic, last.End)
+			if got, want := valuesOf(t, c.on(id, topic), last.End), []string{"a", "b"}; !slices.Equal(got, want) {
+				t.Errorf("broker %d has %q, want %q", id, got, want)
+			}
 		}
-	}
+	})
 }
 
 // After an operator forces an unclean election, the former leader discards the lost records, even
