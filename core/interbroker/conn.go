@@ -137,14 +137,13 @@ func (c *conn) write() error {
 		case <-c.dead:
 			return c.cause
 		case k := <-c.queue:
-			if !c.register(k) {
-				continue
-			}
 			if err := c.socket.SetWriteDeadline(time.Now().Add(c.lane.pool.cfg.WriteTimeout)); err != nil {
 				return err
 			}
-			if _, err := out.Write(k.frame); err != nil {
-				return err
+			if c.register(k) {
+				if _, err := out.Write(k.frame); err != nil {
+					return err
+				}
 			}
 			if len(c.queue) > 0 {
 				continue
@@ -209,7 +208,7 @@ func (c *conn) close(cause error) {
 		c.pending = nil
 		c.mu.Unlock()
 		c.cause = cause
+		c.lane.lost(c, cause) // first, so that a caller who retries gets a new connection
 		close(c.dead)
-		c.lane.lost(c, cause)
 	})
 }
