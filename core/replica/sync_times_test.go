@@ -1,8 +1,8 @@
 package replica
 
 import (
-	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	dto "github.com/prometheus/client_model/go"
@@ -37,43 +37,33 @@ func TestSyncTimes(t *testing.T) {
 // The metrics separate the wait for the local disk from the wait for followers.
 func TestStagesOfAnAcknowledgement(t *testing.T) {
 	for _, tt := range []struct {
-		name string
-		slow int32
-		fast int32
-	}{{"the leader's disk", 1, 2}, {"a follower's disk", 2, 1}} {
+		name               string
+		slow               int32
+		local, replication float64
+	}{{"the leader's disk", 1, 1, 0}, {"a follower's disk", 2, 0, 1}} {
 		t.Run(tt.name, func(t *testing.T) {
-			disks := map[int32]*faultFS{}
-			c := testCluster(t, 2, heldDisks(disks))
-			topic := c.topic("orders", 1, []int32{1, 2})
-			p, ms := c.on(1, topic), c.nodes[1].m.metrics
-			release := disks[tt.slow].hold()
-			defer release()
-			begun := time.Now()
-			a, err := produce(p, AcksAll, "a")
-			if err != nil {
-				t.Fatal(err)
-			}
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			defer cancel()
-			// The slow disk takes longer than the other did, however busy the machine is.
-			fast := c.on(tt.fast, topic)
-			go func() {
-				for fast.log.Durable() < a.End && ctx.Err() == nil {
-					time.Sleep(time.Millisecond)
+			synctest.Test(t, func(t *testing.T) {
+				disks := map[int32]*faultFS{}
+				c := testCluster(t, 2, heldDisks(disks))
+				topic := c.topic("orders", 1, []int32{1, 2})
+				ms := c.nodes[1].m.metrics
+				pass(time.Second) // the follower is fetching
+				time.AfterFunc(time.Second, disks[tt.slow].hold())
+				c.mustProduce(c.on(1, topic), AcksAll, "a")
+				local, replication := sumOf(t, ms.localSync), sumOf(t, ms.replication)
+				if local != tt.local || replication != tt.replication {
+					t.Errorf("local sync took %fs, replication %fs; want %fs and %fs", local, replication, tt.local, tt.replication)
 				}
-				time.AfterFunc(2*time.Since(begun)+10*time.Millisecond, release)
-			}()
-			if err := p.AwaitAcks(ctx, a, AcksAll); err != nil {
-				t.Fatal(err)
-			}
-			local, replication := sumOf(t, ms.localSync), sumOf(t, ms.replication)
-			if (tt.slow == 1) != (local > replication) {
-				t.Errorf("local sync took %fs, replication %fs", local, replication)
-			}
-			if sumOf(t, ms.validate) <= 0 || sumOf(t, ms.append) <= 0 {
-				t.Error("validation and append took no time")
-			}
+			})
 		})
+	}
+}
+
+func TestStagesOfAnAppend(t *testing.T) {
+	c := testCluster(t, 1, nil)
+	c.mustProduce(c.on(1, c.topic("orders", 1, []int32{1})), AcksAll, "a")
+	if ms := c.nodes[1].m.metrics; sumOf(t, ms.validate) <= 0 || sumOf(t, ms.append) <= 0 {
+		t.Error("validation and append took no time")
 	}
 }
 

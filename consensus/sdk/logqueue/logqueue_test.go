@@ -14,12 +14,17 @@ import (
 
 // pipe is a reader that can stop reading and go away.
 type pipe struct {
-	mu   sync.Mutex // held while it does not read
+	stall chan struct{} // unless it is nil, writes wait until it is closed
+
+	mu   sync.Mutex
 	gone bool
 	got  bytes.Buffer
 }
 
 func (p *pipe) Write(b []byte) (int, error) {
+	if p.stall != nil {
+		<-p.stall
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.gone {
@@ -38,30 +43,31 @@ func missing(n uint64) []byte { return fmt.Appendf(nil, "%d lines missing\n", n)
 
 // With a stalled reader, Write still returns, memory stays bounded, and the gap is reported where it occurred.
 func TestBlockedReader(t *testing.T) {
-	p := &pipe{}
-	w := New(p, missing)
-	p.mu.Lock()
-	line := strings.Repeat("x", 1<<10-1) + "\n"
-	const written = 3 * MaxBytes >> 10
-	for range written {
-		if n, err := w.Write([]byte(line)); n != len(line) || err != nil {
-			t.Fatal(n, err)
+	synctest.Test(t, func(t *testing.T) {
+		p := &pipe{stall: make(chan struct{})}
+		w := New(p, missing)
+		defer close(w.wake)
+		fmt.Fprint(w, "before\n")
+		synctest.Wait() // the Writer is stuck with this line
+		line := strings.Repeat("x", 1<<10-1) + "\n"
+		const kept, lost = MaxBytes >> 10, 1000
+		for range kept + lost {
+			if n, err := w.Write([]byte(line)); n != len(line) || err != nil {
+				t.Fatal(n, err)
+			}
 		}
-	}
-	lost := w.Lost()
-	if lost < written/3 || lost > written*2/3 {
-		t.Errorf("%d of %d lines were dropped, want those beyond %d bytes", lost, written, MaxBytes)
-	}
-	p.mu.Unlock()
-	w.Flush(time.Minute)
-	if _, err := w.Write([]byte("after\n")); err != nil {
-		t.Fatal(err)
-	}
-	w.Flush(time.Minute)
-	want := strings.Repeat(line, int(written-lost)) + string(missing(lost)) + "after\n"
-	if got := p.text(); got != want {
-		t.Errorf("got %d bytes that end with %q, want %d", len(got), got[max(0, len(got)-60):], len(want))
-	}
+		if got := w.Lost(); got != lost {
+			t.Errorf("%d lines were dropped, want the %d beyond %d bytes", got, lost, MaxBytes)
+		}
+		close(p.stall)
+		w.Flush(time.Minute)
+		fmt.Fprint(w, "after\n")
+		w.Flush(time.Minute)
+		want := "before\n" + strings.Repeat(line, kept) + string(missing(lost)) + "after\n"
+		if got := p.text(); got != want {
+			t.Errorf("got %d bytes that end with %q, want %d", len(got), got[max(0, len(got)-60):], len(want))
+		}
+	})
 }
 
 // Only the lines written while the reader is gone are lost.
