@@ -223,7 +223,8 @@ func TestMetadataWithoutLeader(t *testing.T) {
 	must(t, client.ProduceSync(ctx, kgo.StringRecord("meanwhile")).FirstErr())
 	short, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	if _, err := adm.CreateTopic(short, 1, 1, nil, "undecided"); err == nil {
+	// A canceled request closes its connection, which would make the client repeat its next request.
+	if _, err := kadm.NewClient(b.client(t)).CreateTopic(short, 1, 1, nil, "undecided"); err == nil {
 		t.Error("created a topic without a metadata leader")
 	} else if !errors.Is(err, context.DeadlineExceeded) {
 		t.Logf("create without a leader: %v", err)
