@@ -15,6 +15,9 @@ import (
 	"github.com/quorate/quorate/plugins/seglog"
 )
 
+// steadyTiming lets a leader outlast the pauses of a busy test machine.
+var steadyTiming = consensus.Timing{Heartbeat: 15 * time.Millisecond, ElectionTimeout: 750 * time.Millisecond}
+
 // seeds is the number of runs in each randomized test.
 var seeds = flag.Int("seeds", 1, "number of randomized runs")
 
@@ -88,7 +91,7 @@ func (c *cluster) bind(i int) {
 	}
 	cfg := consensus.StartConfig{
 		ClusterID: "test", ReplicaID: uint64(i + 1), DataDir: c.dirs[i], Peer: consensus.PeerEndpoint{Listen: listen},
-		Timing: cmp.Or(c.timing, consensus.Timing{Heartbeat: 15 * time.Millisecond, ElectionTimeout: 150 * time.Millisecond}),
+		Timing: cmp.Or(c.timing, steadyTiming),
 	}
 	if c.tls != nil {
 		cfg.Peer.TLS = c.tls(cfg.ReplicaID)

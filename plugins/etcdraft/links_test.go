@@ -2,6 +2,7 @@ package etcdraft
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -22,17 +23,13 @@ func deaf(t *testing.T, id uint64) (address string) {
 		t.Fatal(err)
 	}
 	var wg sync.WaitGroup
-	var mu sync.Mutex
-	var conns []net.Conn
 	wg.Go(func() {
 		for {
 			conn, err := l.Accept()
 			if err != nil {
 				return
 			}
-			mu.Lock()
-			conns = append(conns, conn)
-			mu.Unlock()
+			context.AfterFunc(t.Context(), func() { _ = conn.Close() })
 			if _, err := readHello(conn); err == nil {
 				_ = writeAnswer(conn, id, nil)
 			}
@@ -40,11 +37,6 @@ func deaf(t *testing.T, id uint64) (address string) {
 	})
 	t.Cleanup(func() {
 		_ = l.Close()
-		mu.Lock()
-		defer mu.Unlock()
-		for _, c := range conns {
-			_ = c.Close()
-		}
 		wg.Wait()
 	})
 	return l.Addr().String()

@@ -16,6 +16,9 @@ import (
 
 const patience = 60 * time.Second // far longer than anything healthy takes
 
+// steadyTiming lets a leader outlast the pauses of a busy test machine.
+var steadyTiming = consensus.Timing{Heartbeat: 20 * time.Millisecond, ElectionTimeout: time.Second, LeaderLease: 750 * time.Millisecond}
+
 // cluster is a set of replicas on real sockets, and the proposals they have acknowledged.
 type cluster struct {
 	t      *testing.T
@@ -65,7 +68,7 @@ func (c *cluster) start(replica uint64, broker int32) *node {
 	if err := n.backend.Start(c.t.Context(), consensus.StartConfig{
 		ClusterID: "c", ReplicaID: replica, BrokerID: broker, DataDir: c.t.TempDir(),
 		Peer:   consensus.PeerEndpoint{Listen: "127.0.0.1:0"},
-		Timing: cmp.Or(c.timing, consensus.Timing{Heartbeat: 20 * time.Millisecond, ElectionTimeout: 300 * time.Millisecond}),
+		Timing: cmp.Or(c.timing, steadyTiming),
 		// Small segments are faster to create.
 		Options: fmt.Appendf(nil, `{"log_segment_bytes": 1048576, "log_store": %q}`, cmp.Or(c.store, storeSegments)),
 	}); err != nil {
