@@ -13,11 +13,14 @@ VERIFY_SOAK ?= 30m
 MUTATE  ?= core/metadata core/controller core/txn core/group core/coordinator core/replica/isr core/replica core/log core/log/logfile core/log/filecache core/log/producer core/log/compaction core/wal core/wal/disk core/wal/ring
 # Tests that take seconds each, which is too slow to repeat for every mutant.
 MUTATE_SKIP ?= TestCrash|TestCleanCrash|CommitCrash|DuringConcurrentChanges|TestReadsDuringCompaction|TestCleanModel|TestUnsafeTruncate|TestTransactionIndexIsVerified|TestChurn|TestNoAcknowledgedRecordIsLost|TestLargeRebalanceOnDisk
+FLAKES  ?= ./core/... ./consensus/... ./plugins/... ./cmd/...
+# Tests that explore schedules or faults themselves, and take minutes.
+FLAKES_SKIP ?= ^Test(Conformance|Mutants|CrashAtEveryCall|CrashSeedsRepeat|CleanCrash|CommitCrash|HostileClients|ReferencePasses)$$
 PKG     ?= ./...
 TRIMPATH ?= -trimpath
 GENERATED = '*.pb.go' docs/plugins/rpc tools/proto/baseline.yaml
 
-.PHONY: run build test test-all unit race integration compat soak chaos crash crash-memory supervise verify verify-full lint breaking generate generate-check fuzz mutate bench bench-consensus bench-go install-tools package clean
+.PHONY: run build test test-all unit race integration compat soak chaos crash crash-memory supervise verify verify-full lint breaking generate generate-check fuzz mutate flakes bench bench-consensus bench-go install-tools package clean
 
 ## run: build, then start one node with an embedded backend on 127.0.0.1:9092
 run: build
@@ -77,6 +80,11 @@ fuzz:
 mutate:
 	$(GO) -C tools build -o ../bin/mutate/mutate ./mutate
 	bin/mutate/mutate -score $(or $(SCORE),90) -skip '$(MUTATE_SKIP)' $(MUTATE_FLAGS) $(MUTATE)
+
+## flakes: repeat tests while random goroutines are delayed; FLAKES=./core/replica, FLAKES_FLAGS='-run Power -count 500'
+flakes:
+	$(GO) -C tools build -o ../bin/flakes ./flakes
+	bin/flakes -skip '$(FLAKES_SKIP)' $(FLAKES_FLAGS) $(FLAKES)
 
 ## verify: run the conformance kit's quick level 3 on both Raft backends; SEED=1 repeats its choices
 verify: build
