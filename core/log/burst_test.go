@@ -63,7 +63,7 @@ func (b *burst) open(units int64) {
 func (b *burst) growTo(log int, size int64, want ...int64) {
 	b.t.Helper()
 	grow(b.t, b.logs[log], size*writeBackBytes)
-	name := b.logs[log].pub.view.Load().active().name
+	name := b.logs[log].pub.view.Load().active().name()
 	b.fsys.mu.Lock()
 	defer b.fsys.mu.Unlock()
 	if got := b.fsys.units[name]; !slices.Equal(got, want) {

@@ -82,7 +82,7 @@ func TestCompactionLocatesDamage(t *testing.T) {
 	}
 	r, m := sparseLog(t)
 	r.rot(m, 1, 4, func(b record.Batch) { b.SetBaseOffset(24) })
-	if c, ok := errors.AsType[*CorruptError](r.compact()); !ok || c.File != r.segment(1).name {
+	if c, ok := errors.AsType[*CorruptError](r.compact()); !ok || c.File != r.segment(1).name() {
 		t.Errorf("overlapping segments: got %v, want damage in the second segment", c)
 	}
 }

@@ -55,7 +55,7 @@ func (c *cleaning) rewrite(ctx context.Context, group []*segment, end int64) (s 
 	if err := c.dir.removeCleaned(group[0].base); err != nil {
 		return nil, false, err
 	}
-	s = c.dir.newSegmentAs(group[0].base, logfile.CleanedSuffix)
+	s = segmentAt(location{dir: c.dir, base: group[0].base, cleaned: true})
 	if err := s.file.Create(); err != nil {
 		return s, false, err
 	}
@@ -87,7 +87,7 @@ func (c *cleaning) rewrite(ctx context.Context, group []*segment, end int64) (s 
 		}
 	}
 	if last != end {
-		return s, false, &CorruptError{File: group[len(group)-1].name, Reason: fmt.Sprintf("the file ends with offset %d instead of %d", last, end)}
+		return s, false, &CorruptError{File: group[len(group)-1].name(), Reason: fmt.Sprintf("the file ends with offset %d instead of %d", last, end)}
 	}
 	if !changed {
 		return s, false, nil
@@ -153,7 +153,7 @@ func (w *cleanWriter) flush() error {
 	}
 	at := w.s.size.Load()
 	if _, err := w.s.file.WriteAt(w.buf, at); err != nil {
-		return fmt.Errorf("write %s: %w", w.s.name, err)
+		return fmt.Errorf("write %s: %w", w.s.name(), err)
 	}
 	w.s.size.Store(at + int64(len(w.buf)))
 	w.buf = w.buf[:0]

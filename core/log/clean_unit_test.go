@@ -431,7 +431,7 @@ func TestDamagedBaseOffsetIsRefused(t *testing.T) {
 	for range 3 {
 		mustAppend(t, l, 0, batchOf(1, "r", 1))
 	}
-	name := l.pub.view.Load().active().name
+	name := l.pub.view.Load().active().name()
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}

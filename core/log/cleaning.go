@@ -140,7 +140,7 @@ func (c *cleaning) batches(ctx context.Context, s *segment, f func(record.Batch)
 			return s.corrupt(&logfile.Damage{Pos: at, Reason: d.Reason})
 		}
 		if err != nil {
-			return fmt.Errorf("%s at byte %d: %w", s.name, at, err)
+			return fmt.Errorf("%s at byte %d: %w", s.name(), at, err)
 		}
 		if !more {
 			return nil

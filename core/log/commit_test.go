@@ -344,7 +344,7 @@ func TestDamageInAcknowledgedSegmentIsRefused(t *testing.T) {
 	fsys := disktest.New()
 	w := openCommitted(t, fsys, 1, nil)
 	l := w.logs[0]
-	name := l.pub.view.Load().active().name
+	name := l.pub.view.Load().active().name()
 	for range 3 {
 		mustAppend(t, l, 0, batchOf(2, "r", 1))
 		mustSync(t, l)

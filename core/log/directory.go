@@ -42,26 +42,42 @@ func (d *directory) sync() error { return d.fsys.SyncDir(d.path) }
 // have no .txnindex.
 var segmentSuffixes = [...]string{logfile.IndexSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix, logfile.LogSuffix}
 
-// newSegment returns a segment with empty indexes. Its files are opened on first use.
-func (d *directory) newSegment(base int64) *segment {
-	return d.newSegmentAs(base, "")
+// location names the files of a segment. It never changes.
+type location struct {
+	dir     *directory
+	base    int64 // the segment's first offset
+	cleaned bool  // the files have the temporary names under which compaction writes them
 }
 
-// newSegmentAs is like newSegment, but appends suffix to the file names.
-func (d *directory) newSegmentAs(base int64, suffix string) *segment {
+// FS implements [filecache.Location].
+func (l *location) FS() disk.FS { return l.dir.fsys }
+
+// Path implements [filecache.Location].
+func (l *location) Path(extension string) string {
+	if l.cleaned {
+		extension += logfile.CleanedSuffix
+	}
+	return l.dir.offsetFile(l.base, extension)
+}
+
+// newSegment returns a segment with empty indexes. Its files are opened on first use.
+func (d *directory) newSegment(base int64) *segment {
+	return segmentAt(location{dir: d, base: base})
+}
+
+func segmentAt(where location) *segment {
 	var p struct { // one allocation; see logParts
 		segment        segment
 		files          [3]filecache.File
 		offsets, times index
 		txns           txnIndex
 	}
-	stem := d.offsetFile(base, "")
-	name := stem + logfile.LogSuffix + suffix
-	p.offsets.init(p.files[0].Init(d.files, d.fsys, stem+logfile.IndexSuffix+suffix, os.O_RDWR|os.O_CREATE), logfile.OffsetEntrySize, 0)
-	p.times.init(p.files[1].Init(d.files, d.fsys, stem+logfile.TimeIndexSuffix+suffix, os.O_RDWR|os.O_CREATE), logfile.TimeEntrySize, 0)
-	p.txns = txnIndex{fsys: d.fsys, files: d.files, segment: name}
+	at, cache := &p.segment.location, where.dir.files
+	p.offsets.init(p.files[0].Init(cache, at, logfile.IndexSuffix, true), logfile.OffsetEntrySize, 0)
+	p.times.init(p.files[1].Init(cache, at, logfile.TimeIndexSuffix, true), logfile.TimeEntrySize, 0)
+	p.txns = txnIndex{location: at}
 	p.segment = segment{
-		dir: d, base: base, name: name, file: p.files[2].Init(d.files, d.fsys, name, os.O_RDWR),
+		location: where, file: p.files[2].Init(cache, at, logfile.LogSuffix, false),
 		offsets: &p.offsets, times: &p.times, txns: &p.txns,
 	}
 	s := &p.segment

@@ -151,10 +151,10 @@ func FuzzTxnIndex(f *testing.F) {
 	f.Add(append(e[:], e[:]...), int64(0))
 	f.Fuzz(func(t *testing.T, b []byte, from int64) {
 		fsys := disktest.New()
-		if err := disk.WriteFile(fsys, "/x"+logfile.TxnIndexSuffix, b, false); err != nil {
+		if err := disk.WriteFile(fsys, logfile.Name("/", 0, logfile.TxnIndexSuffix), b, false); err != nil {
 			t.Fatal(err)
 		}
-		x := &txnIndex{fsys: fsys, segment: "/x" + logfile.LogSuffix}
+		x := &txnIndex{location: &location{dir: &directory{fsys: fsys, path: "/"}}}
 		usable, err := x.load(0, 1000)
 		if err != nil {
 			t.Fatal(err)

@@ -88,7 +88,7 @@ func TestTornTailIsCut(t *testing.T) {
 	for range 10 {
 		mustAppend(t, l, 0, batchOf(2, "r", 1))
 	}
-	name, size := l.pub.view.Load().active().name, l.pub.view.Load().active().size.Load()
+	name, size := l.pub.view.Load().active().name(), l.pub.view.Load().active().size.Load()
 	if err := os.Truncate(name, size-3); err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func TestDamageInSyncedSegmentIsRefused(t *testing.T) {
 		mustAppend(t, l, 0, batchOf(2, "r", 1))
 	}
 	mustSync(t, l)
-	first := l.pub.view.Load().segments[0].name
+	first := l.pub.view.Load().segments[0].name()
 	b, err := os.ReadFile(first)
 	if err != nil {
 		t.Fatal(err)

@@ -82,7 +82,7 @@ func (s *segment) hasRecord(b record.Batch, at, from int64) (bool, error) {
 func (s *segment) readBatch(b record.Batch, at int64) (record.Batch, error) {
 	whole := make(record.Batch, b.Size())
 	if _, err := io.ReadFull(io.NewSectionReader(s.file, at, int64(len(whole))), whole); err != nil {
-		return nil, fmt.Errorf("read %s: %w", s.name, err)
+		return nil, fmt.Errorf("read %s: %w", s.name(), err)
 	}
 	if !whole.CheckCRC() {
 		return nil, &logfile.Damage{Pos: at, Reason: "CRC does not match"}

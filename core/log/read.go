@@ -122,7 +122,7 @@ func (s *segment) read(dst []byte, at int64, n int, upTo int64) ([]byte, error) 
 		if err == nil || errors.Is(err, io.EOF) {
 			err = io.ErrUnexpectedEOF
 		}
-		return dst[:old], fmt.Errorf("read %s: %w", s.name, err)
+		return dst[:old], fmt.Errorf("read %s: %w", s.name(), err)
 	}
 	whole := old
 	for whole < len(dst) {
@@ -131,7 +131,7 @@ func (s *segment) read(dst []byte, at int64, n int, upTo int64) ([]byte, error) 
 			break
 		}
 		if err != nil {
-			return dst[:old], &CorruptError{File: s.name, Offset: at + int64(whole-old), Reason: err.Error()}
+			return dst[:old], &CorruptError{File: s.name(), Offset: at + int64(whole-old), Reason: err.Error()}
 		}
 		whole += len(b)
 	}
@@ -141,7 +141,7 @@ func (s *segment) read(dst []byte, at int64, n int, upTo int64) ([]byte, error) 
 // corrupt converts a *logfile.Damage in s to a *CorruptError and returns other errors unchanged.
 func (s *segment) corrupt(err error) error {
 	if d, ok := errors.AsType[*logfile.Damage](err); ok {
-		return &CorruptError{File: s.name, Offset: d.Pos, Reason: d.Reason}
+		return &CorruptError{File: s.name(), Offset: d.Pos, Reason: d.Reason}
 	}
 	return err
 }

@@ -108,7 +108,7 @@ func (r *rig) wantIntactIndexes() {
 	r.t.Helper()
 	for _, s := range r.pub.view.Load().segments {
 		if s.indexDamaged.Load() {
-			r.t.Fatalf("the intact index of %s counts as damaged", s.name)
+			r.t.Fatalf("the intact index of %s counts as damaged", s.name())
 		}
 	}
 }
@@ -259,7 +259,7 @@ func TestRepeatedSpansReadNothing(t *testing.T) {
 func (r *rig) rot(m logModel, segment, i int, change func(record.Batch)) int64 {
 	at, b := int64(len(slices.Concat(m[segment][:i]...))), slices.Clone(m[segment][i])
 	change(b)
-	f, err := r.fs.OpenFile(r.segment(segment).name, os.O_RDWR)
+	f, err := r.fs.OpenFile(r.segment(segment).name(), os.O_RDWR)
 	must(r.t, err)
 	must(r.t, joinClose(errorOf(f.WriteAt(b, at)), f))
 	return at

@@ -41,6 +41,7 @@ type logParts struct {
 	writer  writer
 	syncer  syncer
 	pruner  pruner
+	hooks   hooks
 }
 
 func newRecovery(path string, cfg Config, log *slog.Logger, o options) *recovery {
@@ -136,15 +137,8 @@ func (r *recovery) finish(onDurable func()) (*Log, error) {
 	}
 	active := r.pub.view.Load().active()
 	active.writtenBack = active.wholeUnits()
-	hooks := wal.Hooks{
-		Committed:  l.pub.raiseDurable,
-		OnDurable:  onDurable,
-		Fail:       l.health.failWith,
-		Checkpoint: l.checkpoint,
-		WriteBack:  l.pub.startWriteBack,
-		Bypassed:   func(offset int64) bool { return !l.journal.active() && offset < l.End() },
-	}
-	if err := l.journal.participant.Attach(hooks, l.pub.point()); err != nil {
+	r.hooks = hooks{l, onDurable}
+	if err := l.journal.participant.Attach(&r.hooks, l.pub.point()); err != nil {
 		return nil, errors.Join(err, closeAll(l.pub.view.Load().segments))
 	}
 	return l, nil

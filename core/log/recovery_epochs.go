@@ -48,5 +48,5 @@ func (r *recovery) checkEpoch(v *view, e logfile.EpochStart, at, next int64) err
 	if err != nil || b == nil || b.BaseOffset() >= next || b.LeaderEpoch() == e.Epoch {
 		return err
 	}
-	return &CorruptError{File: r.dir.file(logfile.EpochsFile), Reason: fmt.Sprintf("it assigns offset %d to leader epoch %d, but the batch at byte %d of %s has epoch %d", at, e.Epoch, pos, s.name, b.LeaderEpoch())}
+	return &CorruptError{File: r.dir.file(logfile.EpochsFile), Reason: fmt.Sprintf("it assigns offset %d to leader epoch %d, but the batch at byte %d of %s has epoch %d", at, e.Epoch, pos, s.name(), b.LeaderEpoch())}
 }

@@ -60,7 +60,7 @@ func (r *recovery) openSegments(bases []int64, proven wal.Place) (err error) {
 	}
 	if known := r.knownEnd(); end < known {
 		return &CorruptError{
-			File: segments[len(segments)-1].name, Offset: segments[len(segments)-1].size.Load(),
+			File: segments[len(segments)-1].name(), Offset: segments[len(segments)-1].size.Load(),
 			Reason: fmt.Sprintf("the log ends at offset %d, but had been on stable storage up to at least %d", end, known),
 		}
 	}
@@ -180,7 +180,7 @@ func (r *recovery) dropTorn(segments []*segment, i int, end int64, torn *logfile
 	for _, later := range segments[i+1:] {
 		dropped += later.size.Load()
 	}
-	log := r.dir.log.With("file", s.name, "position", torn.Pos, "reason", torn.Reason, "end_offset", end, "dropped_bytes", dropped)
+	log := r.dir.log.With("file", s.name(), "position", torn.Pos, "reason", torn.Reason, "end_offset", end, "dropped_bytes", dropped)
 	if r.salvage {
 		log.Error("truncating the log at the first damage")
 	} else {

@@ -35,7 +35,7 @@ func (r *recovery) resume(s *segment, wantEnd int64) error {
 		return s.corrupt(err)
 	}
 	if end != wantEnd {
-		return &CorruptError{File: s.name, Offset: s.size.Load(), Reason: fmt.Sprintf("the file ends with offset %d instead of %d, where the log continues", end, wantEnd)}
+		return &CorruptError{File: s.name(), Offset: s.size.Load(), Reason: fmt.Sprintf("the file ends with offset %d instead of %d, where the log continues", end, wantEnd)}
 	}
 	return nil
 }

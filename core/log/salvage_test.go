@@ -102,7 +102,7 @@ func TestUnsafeTruncateForgetsFrames(t *testing.T) {
 	fsys := disktest.New()
 	w := openCommitted(t, fsys, 1, nil)
 	l := w.logs[0]
-	name := l.pub.view.Load().active().name
+	name := l.pub.view.Load().active().name()
 	size := int64(len(batchOf(2, "r", 1)))
 	for i := range 4 {
 		mustAppend(t, l, 0, batchOf(2, "r", 1))
@@ -168,7 +168,7 @@ func TestUnsafeTruncateDropsADamagedSwap(t *testing.T) {
 	l := open(t, "/t", smallConfig(), WithFS(fsys))
 	mustAppend(t, l, 0, batchOf(2, "r", 1))
 	mustSync(t, l)
-	b, err := disk.ReadFile(fsys, l.pub.view.Load().active().name)
+	b, err := disk.ReadFile(fsys, l.pub.view.Load().active().name())
 	must(t, err)
 	b[16] ^= 1 // the magic
 	putFile(t, fsys, logfile.Name("/t", 0, logfile.LogSuffix)+logfile.SwapSuffix, b)

@@ -15,9 +15,7 @@ import (
 // segment is one .log file and its indexes. The last segment of a log is active and grows; the others
 // are sealed. Any goroutine may read the atomic fields.
 type segment struct {
-	dir     *directory
-	base    int64 // first offset
-	name    string
+	location
 	file    *filecache.File
 	offsets *index
 	times   *index
@@ -29,8 +27,6 @@ type segment struct {
 	maxTime atomic.Int64 // largest timestamp of a record, or record.NoTimestamp
 	arrival atomic.Int64 // like maxTime, but counts empty batches, and the arrival of batches without a timestamp
 
-	indexDamaged atomic.Bool // an entry was wrong, so lookups bypass the indexes
-
 	// Guarded by writer.mu.
 	maxTimeOffset int64     // last offset of the batch that has maxTime
 	sinceIndex    int64     // bytes since the last entry of the offset index
@@ -39,10 +35,15 @@ type segment struct {
 
 	writtenBack int64 // write-back has been started up to this position; see startWriteBack
 
+	indexDamaged atomic.Bool // an entry was wrong, so lookups bypass the indexes
+
 	// Owned by the maintainer.
 	sealedSynced   bool // sealed, and file and indexes are on stable storage
 	snapshotSynced bool // the producer snapshot at base is on stable storage
 }
+
+// name returns the path of the .log file.
+func (s *segment) name() string { return s.Path(logfile.LogSuffix) }
 
 // headers returns a pooled scanner over the batch headers between two positions. The caller releases it.
 func (s *segment) headers(pos, limit int64) *logfile.Scanner {
@@ -186,7 +187,7 @@ func (s *segment) truncated(size, end int64) (*segment, error) {
 		return nil, err
 	}
 	c := &segment{
-		dir: s.dir, base: s.base, name: s.name, file: s.file, snapshotSynced: s.snapshotSynced, firstSeen: s.firstSeen, firstTime: s.firstTime,
+		location: s.location, file: s.file, snapshotSynced: s.snapshotSynced, firstSeen: s.firstSeen, firstTime: s.firstTime,
 		offsets: s.offsets.truncated(offsets), times: s.times.truncated(times), txns: txns,
 	}
 	c.size.Store(size)

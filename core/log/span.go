@@ -213,8 +213,11 @@ func (r *reader) wholeBatches(s *segment, at int64, maxBytes int, size int64, mi
 	}
 }
 
-// positionCache holds the batch boundaries at which readers recently stopped.
-type positionCache [8]atomic.Pointer[cachedPosition]
+// positionCache holds the batch boundaries at which readers recently stopped. A log without readers has
+// no slots.
+type positionCache struct {
+	slots atomic.Pointer[[8]atomic.Pointer[cachedPosition]]
+}
 
 // cachedPosition is the position of a segment's first batch at or after offset. It never becomes
 // stale, because truncation creates a new segment value.
@@ -225,7 +228,10 @@ type cachedPosition struct {
 }
 
 func (m *positionCache) slot(offset int64) *atomic.Pointer[cachedPosition] {
-	return &m[uint64(offset)*0x9e3779b97f4a7c15>>61]
+	if m.slots.Load() == nil {
+		m.slots.CompareAndSwap(nil, new([8]atomic.Pointer[cachedPosition]))
+	}
+	return &m.slots.Load()[uint64(offset)*0x9e3779b97f4a7c15>>61]
 }
 
 func (m *positionCache) find(s *segment, offset int64) (at int64, ok bool) {

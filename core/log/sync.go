@@ -104,7 +104,7 @@ func (p *published) startWriteBack() (wal.Extent, error) {
 		return wal.Extent{}, nil
 	}
 	s.writtenBack = to
-	e := wal.Extent{File: s.name, Position: from, Bytes: to - from, End: p.end.Load(), Follower: p.following.Load()}
+	e := wal.Extent{File: s.name(), Position: from, Bytes: to - from, End: p.end.Load(), Follower: p.following.Load()}
 	return e, s.file.StartWrite(e.Position, e.Bytes)
 }
 

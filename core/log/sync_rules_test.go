@@ -22,7 +22,7 @@ func TestModeChangesWriteWhatTheNewModePromises(t *testing.T) {
 				}
 				r := prepare()
 				setSyncMode(t, r.Log, to)
-				file, err := disk.ReadFile(r.fs, r.segment(0).name)
+				file, err := disk.ReadFile(r.fs, r.segment(0).name())
 				must(t, err)
 				waits := from == SyncAlways && to == SyncAlways
 				wantSame(t, "mode", r.journal.syncMode(), to)

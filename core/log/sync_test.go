@@ -67,7 +67,7 @@ func (g gatedFS) OpenFile(name string, flag int) (disk.File, error) {
 // gateSyncs blocks syncs of the active segment.
 func gateSyncs(l *Log, gate chan struct{}) {
 	s := l.pub.view.Load().active()
-	s.file = l.dir.files.Lazy(gatedFS{l.dir.fsys, gate}, s.name)
+	s.file = l.dir.files.Lazy(gatedFS{l.dir.fsys, gate}, s.name())
 }
 
 func TestSyncCancelled(t *testing.T) {

@@ -103,7 +103,7 @@ func (p *pruner) cutAt(s *segment, to int64) (cut *segment, begins, end int64, e
 		return nil, 0, 0, s.corrupt(err)
 	}
 	if b == nil {
-		return nil, 0, 0, fmt.Errorf("no batch at offset %d in %s", to, s.name)
+		return nil, 0, 0, fmt.Errorf("no batch at offset %d in %s", to, s.name())
 	}
 	begins = b.BaseOffset()
 	cut, err = s.truncated(at, min(begins, to))
@@ -112,7 +112,7 @@ func (p *pruner) cutAt(s *segment, to int64) (cut *segment, begins, end int64, e
 	}
 	end, err = cut.resume(p.dir.now())
 	if err == nil && end != begins && (end > begins || !p.syncer.checkpoint.Gaps) {
-		err = fmt.Errorf("batches before offset %d in %s end at %d", begins, s.name, end)
+		err = fmt.Errorf("batches before offset %d in %s end at %d", begins, s.name(), end)
 	}
 	return cut, begins, end, err
 }

@@ -7,7 +7,6 @@ import (
 	"io"
 	"math"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"github.com/quorate/quorate/core/log/filecache"
@@ -19,9 +18,7 @@ import (
 // txnIndex lists the aborted transactions whose markers are in a segment, in marker order. Most
 // segments have no entries and no file. It is written under writer.mu and read without a lock.
 type txnIndex struct {
-	fsys    disk.FS
-	files   *filecache.Cache
-	segment string // name of the .log file
+	location *location
 
 	file   *filecache.File // nil until first used; readers check n first
 	exists bool            // the file may exist; guarded by writer.mu
@@ -32,16 +29,13 @@ type txnIndex struct {
 	checked rangeSet     // loaded entries that have been verified
 }
 
-// name returns the file's path. It keeps any suffix of the segment's name, such as .cleaned.
-func (x *txnIndex) name() string {
-	i := strings.LastIndex(x.segment, logfile.LogSuffix)
-	return x.segment[:i] + logfile.TxnIndexSuffix + x.segment[i+len(logfile.LogSuffix):]
-}
+// name returns the file's path.
+func (x *txnIndex) name() string { return x.location.Path(logfile.TxnIndexSuffix) }
 
 // ensureFile sets x.file without creating anything on disk.
 func (x *txnIndex) ensureFile() {
 	if x.file == nil {
-		x.file = x.files.LazyCreate(x.fsys, x.name())
+		x.file = x.location.dir.files.LazyCreate(x.location.FS(), x.name())
 	}
 }
 
@@ -165,7 +159,7 @@ func (x *txnIndex) truncated(offset int64) (*txnIndex, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &txnIndex{fsys: x.fsys, files: x.files, segment: x.segment, file: x.file, exists: x.exists}
+	c := &txnIndex{location: x.location, file: x.file, exists: x.exists}
 	c.n.Store(n)
 	c.synced.Store(min(n, x.synced.Load()))
 	c.loaded.Store(min(n, x.loaded.Load()))
@@ -221,9 +215,9 @@ func (x *txnIndex) replace(entries []AbortedTransaction) error {
 	x.exists = len(entries) > 0
 	var err error
 	if len(entries) == 0 {
-		err = disk.RemoveIfThere(x.fsys, x.name())
+		err = disk.RemoveIfThere(x.location.FS(), x.name())
 	} else {
-		err = disk.ReplaceFile(x.fsys, x.name(), producer.EncodeAborted(entries))
+		err = disk.ReplaceFile(x.location.FS(), x.name(), producer.EncodeAborted(entries))
 	}
 	x.n.Store(int64(len(entries)))
 	x.synced.Store(int64(len(entries)))

@@ -125,7 +125,7 @@ func TestRepairFindsATransactionInTheSnapshot(t *testing.T) {
 
 func TestTransactionIndexOfSeveralPages(t *testing.T) {
 	fsys := &probedFS{FS: disktest.New()}
-	x := &txnIndex{fsys: fsys, segment: "/1.log"}
+	x := &txnIndex{location: &location{dir: &directory{fsys: fsys, path: "/"}, base: 1}}
 	var want []AbortedTransaction
 	for i := range int64(70) {
 		want = append(want, AbortedTransaction{First: i, Last: i + 1})

@@ -166,7 +166,7 @@ func (s *segment) agrees(e logfile.IndexEntry, b record.Batch, err error) bool {
 // them.
 func (s *segment) distrustIndex() {
 	if s.indexDamaged.CompareAndSwap(false, true) {
-		s.dir.log.Warn("index is damaged; ignoring it until it is rebuilt at the next start", "file", s.name)
+		s.dir.log.Warn("index is damaged; ignoring it until it is rebuilt at the next start", "file", s.name())
 	}
 }
 

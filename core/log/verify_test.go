@@ -84,13 +84,13 @@ func TestDataIsVerifiedOnlyOnce(t *testing.T) {
 	if !first.checked.covers(0, first.size.Load()) || len(first.checked.ranges) != 1 {
 		t.Errorf("checked %v of %d bytes", first.checked.ranges, first.size.Load())
 	}
-	flipByte(t, fsys, first.name, 70)
+	flipByte(t, fsys, first.name(), 70)
 	if _, err := l.Read(0, l.End(), 200, true); err != nil {
 		t.Errorf("read again: %v", err)
 	}
 	end := mustAppend(t, l, 9, batchOf(2, "new", 1)).First
 	active := l.pub.view.Load().active()
-	flipByte(t, fsys, active.name, active.size.Load()-1)
+	flipByte(t, fsys, active.name(), active.size.Load()-1)
 	if _, err := l.Read(end, l.End(), 200, true); err != nil {
 		t.Errorf("data written by this process was verified: %v", err)
 	}

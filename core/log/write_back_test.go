@@ -67,7 +67,7 @@ func testWriteBack(t *testing.T, mode SyncMode) {
 		mustAppend(t, w.logs[1], 0, batchOf(1, "r", 1))
 		grow(t, w.logs[0], 4*writeBackBytes)
 		big, small := w.logs[0].pub.view.Load().active(), w.logs[1].pub.view.Load().active()
-		got, at := fsys.of(big.name), int64(0)
+		got, at := fsys.of(big.name()), int64(0)
 		for _, r := range got {
 			if r[0] != at || r[1]-r[0] < writeBackBytes || r[1]%filecache.MaxTail != 0 || r[1] > big.size.Load() {
 				t.Fatalf("unexpected write-back range %v after byte %d of %d", r, at, big.size.Load())
@@ -77,7 +77,7 @@ func testWriteBack(t *testing.T, mode SyncMode) {
 		if left := big.size.Load() - at; len(got) < 3 || left > writeBackBytes {
 			t.Errorf("%d of %d bytes are left to a checkpoint, after %d ranges", left, big.size.Load(), len(got))
 		}
-		if got := fsys.of(small.name); got != nil {
+		if got := fsys.of(small.name()); got != nil {
 			t.Errorf("got write-back ranges %v for a log with one record, want none", got)
 		}
 		if err := w.close(); err != nil {
@@ -92,7 +92,7 @@ func TestWriteBackIsOptional(t *testing.T) {
 		fsys := &rangesFS{FS: disktest.New(), ranges: map[string][][2]int64{}, err: errors.ErrUnsupported}
 		w := openCommitted(t, fsys, 1, func(c *wal.CommitConfig) { c.SegmentBytes, c.SizeBytes = 4<<20, 64<<20 })
 		grow(t, w.logs[0], 4*writeBackBytes)
-		if got := fsys.of(w.logs[0].pub.view.Load().active().name); len(got) != 1 {
+		if got := fsys.of(w.logs[0].pub.view.Load().active().name()); len(got) != 1 {
 			t.Errorf("write-back was requested %d times, want once", len(got))
 		}
 		if err := w.close(); err != nil {

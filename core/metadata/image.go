@@ -84,12 +84,12 @@ type Partition struct {
 	Leader         int32 // NoLeader if there is none
 	LeaderEpoch    int32 // grows with every change of leader, even to no leader
 	PartitionEpoch int32 // grows with every change
-	// Adding and Removing are the replicas that the current reassignment adds and removes (KIP-455).
-	// Both are among Replicas, and are empty if no reassignment is in progress.
-	Adding, Removing []int32
 	// UncleanEpoch is the leader epoch started by the last unclean election, or 0 if there was
 	// none. Committed records of earlier epochs may have been lost.
 	UncleanEpoch int32
+	// Adding and Removing are the replicas that the current reassignment adds and removes (KIP-455).
+	// Both are among Replicas, and are empty if no reassignment is in progress.
+	Adding, Removing []int32
 }
 
 // ConfigResource identifies the owner of a configuration.

@@ -20,9 +20,9 @@ type Partition struct {
 	flusher   flusher      // syncs the log when the commit log is not enough
 	compactor compactor    // compacts the log for the cleaner
 
-	applied      *assignment // the last assignment applied; guarded by Manager.turn
-	checkpointed int64       // the high watermark on disk; guarded by Manager.checkpointing
-	synced       syncTimes   // for metrics
+	applied      applied   // guarded by Manager.turn
+	checkpointed int64     // the high watermark on disk; guarded by Manager.checkpointing
+	synced       syncTimes // for metrics
 }
 
 func (m *Manager) newPartition(key partitionKey, a assignment) *Partition {

@@ -31,6 +31,12 @@ type assignment struct {
 	settings *settings
 }
 
+// applied is what a partition has last taken from an image.
+type applied struct {
+	part     *metadata.Partition
+	settings *settings
+}
+
 // reconcile implements OnImage. The caller holds turn.
 func (m *Manager) reconcile(img *metadata.Image) {
 	if m.closed || m.storage.Load() || !m.current(img) {
@@ -49,8 +55,8 @@ func (m *Manager) reconcile(img *metadata.Image) {
 	by := map[int32]map[*followerRole]int32{}
 	for key, p := range next {
 		a := assigned[key]
-		if p.applied == nil || p.applied.part != a.part || *p.applied.settings != *a.settings {
-			p.applied = &a
+		if p.applied.part != a.part || *p.applied.settings != *a.settings {
+			p.applied = applied{a.part, a.settings}
 			if p.apply(leadershipOf(m.cfg.BrokerID, a.part, a.settings), now) {
 				events = append(events, leadershipEvent{a.topic.Name, key.partition, a.part.Leader == m.cfg.BrokerID, a.part.LeaderEpoch})
 			}

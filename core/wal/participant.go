@@ -17,22 +17,22 @@ func (o Owner) ring() ring.Owner { return ring.Owner{ID: o.TopicID, Part: o.Part
 
 func ownerOf(o ring.Owner) Owner { return Owner{TopicID: o.ID, Partition: o.Part} }
 
-// Hooks is everything the committer needs from an open log. Only OnDurable may be nil.
-type Hooks struct {
+// Hooks is everything the committer needs from an open log.
+type Hooks interface {
 	// Committed reports that the records before end are durable. It runs inside the round and must not
 	// block.
-	Committed func(end int64)
+	Committed(end int64)
 	// OnDurable runs on the notifier goroutine after Committed or Fail. It may block.
-	OnDurable func()
+	OnDurable()
 	// Fail reports the committer's permanent failure. It must not block.
-	Fail func(error)
+	Fail(error)
 	// Checkpoint syncs the log's own files and calls SetPoint. Any error but ErrClosed is permanent.
-	Checkpoint func() error
+	Checkpoint() error
 	// WriteBack starts writing recently appended bytes to disk, without waiting for them.
-	WriteBack func() (Extent, error)
+	WriteBack() (Extent, error)
 	// Bypassed reports whether the log bypasses the commit log and has records at or after offset. It
 	// runs under the committer's mutex and must not block.
-	Bypassed func(offset int64) bool
+	Bypassed(offset int64) bool
 }
 
 // A Participant is one partition log's membership in the commit log.
@@ -46,9 +46,9 @@ type Participant struct {
 
 	// Guarded by c.mu.
 	hooks      Hooks  // set once, by Attach
-	attached   bool   // checkpoints skip a log that is still being opened
 	framesIn   uint64 // the last ring file with a frame of this log
 	dirtySince uint64 // the first ring file with a frame that no checkpoint covers; 0 if none
+	attached   bool   // checkpoints skip a log that is still being opened
 	notifying  bool   // queued for the notifier
 }
 

@@ -22,8 +22,9 @@ const block = 4096
 // member is a participant that counts the calls of its hooks. It never writes segments itself.
 type member struct {
 	*Participant
-	t    *testing.T
-	fsys *disktest.FS
+	syncErr error // returned by Checkpoint
+	t       *testing.T
+	fsys    *disktest.FS
 
 	durable, notified, synced, writtenBack atomic.Int64
 	bypassed                               atomic.Bool
@@ -58,6 +59,21 @@ func batchAt(offset int64) record.Batch {
 	return batch
 }
 
+func (m *member) Committed(end int64) { m.durable.Store(end) }
+func (m *member) OnDurable()          { m.notified.Add(1) }
+func (m *member) Fail(error)          {}
+func (m *member) Bypassed(int64) bool { return m.bypassed.Load() }
+
+func (m *member) Checkpoint() error {
+	m.synced.Add(1)
+	return m.syncErr
+}
+
+func (m *member) WriteBack() (Extent, error) {
+	m.writtenBack.Add(1)
+	return Extent{Bytes: drainBytes / 2}, nil
+}
+
 var batchSize = int64(len(batchAt(0)))
 
 // withMember runs f in a synctest bubble. Each round fills one of the ring's four files.
@@ -71,14 +87,7 @@ func withMember(t *testing.T, f func(*testing.T, *member), opts ...CommitOption)
 		check(t, err)
 		defer c.Close()
 		m.Participant = c.Join(Owner{}, "/data")
-		check(t, m.Attach(Hooks{
-			Committed:  m.durable.Store,
-			OnDurable:  func() { m.notified.Add(1) },
-			Fail:       func(error) {},
-			Checkpoint: func() error { m.synced.Add(1); return nil },
-			WriteBack:  func() (Extent, error) { m.writtenBack.Add(1); return Extent{Bytes: drainBytes / 2}, nil },
-			Bypassed:   func(int64) bool { return m.bypassed.Load() },
-		}, NoPoint))
+		check(t, m.Attach(m, NoPoint))
 		f(t, m)
 	})
 }
@@ -221,7 +230,7 @@ func TestWriteBackDrainsTheDevice(t *testing.T) {
 func TestDiskErrorsArePermanent(t *testing.T) {
 	for name, breakDisk := range map[string]func(*member){
 		"the ring": (*member).failDisk,
-		"a log":    func(m *member) { m.hooks.Checkpoint = func() error { return syscall.EIO } },
+		"a log":    func(m *member) { m.syncErr = syscall.EIO },
 	} {
 		withMember(t, func(t *testing.T, m *member) {
 			m.queue(0)

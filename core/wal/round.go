@@ -107,7 +107,7 @@ func (c *Committer) note(l *Participant, file uint64) {
 // notify queues the logs for the notifier. The caller holds mu.
 func (c *Committer) notify(logs ...*Participant) {
 	for _, l := range logs {
-		if l.hooks.OnDurable != nil && !l.notifying {
+		if l.attached && !l.notifying {
 			l.notifying = true
 			c.pending = append(c.pending, l)
 		}

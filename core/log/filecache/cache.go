@@ -90,7 +90,7 @@ func (c *Cache) add(f *File) {
 	}
 	c.opens.Add(1)
 	c.mu.Lock()
-	f.slot = len(c.open)
+	f.slot = int32(len(c.open))
 	c.open = append(c.open, f)
 	over := len(c.open) - c.limit
 	c.mu.Unlock()

@@ -13,10 +13,9 @@ import (
 // File is a [disk.File] that is opened on demand. Its name must refer to the same file for as long as
 // the File is used.
 type File struct {
-	cache *Cache
-	fsys  disk.FS
-	name  string
-	flag  int // open flags for writers
+	cache    *Cache
+	location Location
+	name     string // within location
 
 	handle atomic.Pointer[Handle] // nil while it is closed
 	used   atomic.Bool            // accessed since the clock hand last passed
@@ -25,28 +24,43 @@ type File struct {
 
 	mu     sync.Mutex // serializes opening and closing
 	closed bool
-	slot   int // index in Cache.open; guarded by Cache.mu
+	create bool  // writers create a missing file
+	slot   int32 // index in Cache.open; guarded by Cache.mu
 }
+
+// A Location says where a group of files is. It builds their paths on demand, because a broker has
+// many more files than it uses.
+type Location interface {
+	FS() disk.FS
+	Path(name string) string
+}
+
+// anywhere is the Location of files whose names are paths.
+type anywhere struct{ fsys disk.FS }
+
+func (a anywhere) FS() disk.FS           { return a.fsys }
+func (anywhere) Path(name string) string { return name }
 
 // Lazy returns a file that is opened at its first use, for reading and writing.
 func (c *Cache) Lazy(fsys disk.FS, name string) *File {
-	return new(File).Init(c, fsys, name, os.O_RDWR)
+	return new(File).Init(c, anywhere{fsys}, name, false)
 }
 
 // LazyCreate is like Lazy, but writing, truncating or syncing creates a missing file. Reading does
 // not.
 func (c *Cache) LazyCreate(fsys disk.FS, name string) *File {
-	return new(File).Init(c, fsys, name, os.O_RDWR|os.O_CREATE)
+	return new(File).Init(c, anywhere{fsys}, name, true)
 }
 
-// Init sets up a zero File that is part of a larger value, and returns it. Writers open it with flag.
-func (f *File) Init(c *Cache, fsys disk.FS, name string, flag int) *File {
-	f.cache, f.fsys, f.name, f.flag = c, fsys, name, flag
+// Init sets up a zero File that is part of a larger value, and returns it. If create is set, it
+// behaves as with LazyCreate.
+func (f *File) Init(c *Cache, location Location, name string, create bool) *File {
+	f.cache, f.location, f.name, f.create = c, location, name, create
 	return f
 }
 
 // Name returns the file's path.
-func (f *File) Name() string { return f.name }
+func (f *File) Name() string { return f.location.Path(f.name) }
 
 // Dirty reports whether the file was changed since the last sync that succeeded.
 func (f *File) Dirty() bool { return f.dirty.Load() }
@@ -79,12 +93,12 @@ func (f *File) open(flag int) (*Handle, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {
-		return nil, &fs.PathError{Op: "open", Path: f.name, Err: fs.ErrClosed}
+		return nil, &fs.PathError{Op: "open", Path: f.Name(), Err: fs.ErrClosed}
 	}
 	if h := f.handle.Load(); h != nil && h.hold() {
 		return h, nil
 	}
-	file, err := f.cache.openFile(f.fsys, f.name, flag)
+	file, err := f.cache.openFile(f.location.FS(), f.Name(), flag)
 	if err != nil {
 		return nil, err
 	}
@@ -167,7 +181,10 @@ func (f *File) holdForWrite() (*Handle, error) {
 	if failed := f.failed.Load(); failed != nil {
 		return nil, *failed
 	}
-	return f.hold(f.flag)
+	if f.create {
+		return f.hold(os.O_RDWR | os.O_CREATE)
+	}
+	return f.Hold()
 }
 
 // holdFlushed is holdForWrite for operations that need all appends in the file.

@@ -46,7 +46,7 @@ func NewTracker(v *View) Tracker {
 // Update applies a change of the assignment or the ISR within a leader epoch. A new partition epoch ends
 // the pending change, whatever its outcome.
 func (t *Tracker) Update(previousISR []int32, v *View) {
-	assigned := make(map[int32]*follower, len(v.Replicas))
+	var assigned map[int32]*follower // stays nil for a sole replica
 	for _, id := range v.Replicas {
 		if id == v.Leader {
 			continue
@@ -58,6 +58,9 @@ func (t *Tracker) Update(previousISR []int32, v *View) {
 		if slices.Contains(previousISR, id) && !slices.Contains(v.ISR, id) {
 			// Otherwise it would delay the high watermark while it copies what it missed.
 			f.lastCaughtUp, f.behind = time.Time{}, pace{}
+		}
+		if assigned == nil {
+			assigned = map[int32]*follower{}
 		}
 		assigned[id] = f
 	}

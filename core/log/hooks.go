@@ -1,0 +1,22 @@
+package log
+
+import "github.com/quorate/quorate/core/wal"
+
+// hooks implements [wal.Hooks], which keeps these methods out of Log's own interface.
+type hooks struct {
+	log       *Log
+	onDurable func() // may be nil
+}
+
+func (h *hooks) Committed(end int64)            { h.log.pub.raiseDurable(end) }
+func (h *hooks) Fail(err error)                 { h.log.health.failWith(err) }
+func (h *hooks) Checkpoint() error              { return h.log.checkpoint() }
+func (h *hooks) WriteBack() (wal.Extent, error) { return h.log.pub.startWriteBack() }
+
+func (h *hooks) OnDurable() {
+	if h.onDurable != nil {
+		h.onDurable()
+	}
+}
+
+func (h *hooks) Bypassed(offset int64) bool { return !h.log.journal.active() && offset < h.log.End() }
