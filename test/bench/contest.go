@@ -136,7 +136,7 @@ func (c *contest) take(ctx context.Context, h heat, variant string, warmup bool)
 	if err := h.run(ctx, turn{c, variant, topic, warmup}); err != nil {
 		return err
 	}
-	if variant == minimal {
+	if isMinimal(variant) {
 		return nil
 	}
 	return deleteTopic(ctx, s, topic)

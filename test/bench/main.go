@@ -28,7 +28,7 @@ func main() {
 
 func run(ctx context.Context) error {
 	r := &runner{log: os.Stderr, loads: regexp.MustCompile("")}
-	var only, into, from, minimalDir string
+	var only, into, from, serve string
 	flag.StringVar(&r.binary, "binary", "bin/quorate", "the program to measure")
 	flag.StringVar(&r.baseline, "baseline", "", "an earlier quorate binary to compare with")
 	flag.StringVar(&r.backend, "backend", "etcd-raft", "the consensus backend for rows that do not compare backends")
@@ -41,10 +41,10 @@ func run(ctx context.Context) error {
 	flag.StringVar(&r.profiles, "profiles", "", "a directory for CPU profiles of the broker, one for each load; profiling raises the slowest latencies")
 	flag.StringVar(&from, "from", "", "measure nothing; print the figures of this file")
 	flag.TextVar(r.loads, "loads", r.loads, "compare with Kafka only under the loads that match this pattern")
-	flag.StringVar(&minimalDir, "serve-minimal", "", "internal: run the minimal broker in this directory")
+	flag.StringVar(&serve, "serve-minimal", "", "internal: run this variant of the minimal broker in -dir")
 	flag.Parse()
-	if minimalDir != "" {
-		return serveMinimal(ctx, minimalDir, os.Stdout)
+	if serve != "" {
+		return serveMinimal(ctx, serve, r.scratch, os.Stdout)
 	}
 	if from != "" {
 		rep, err := readReport(from)

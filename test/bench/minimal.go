@@ -21,8 +21,13 @@ import (
 // so its figures are the limit for the client and the machine.
 const minimal = "minimal"
 
+// twice is the minimal broker that also copies the batches into a segment, as Quorate's formats require.
+const twice = "twice"
+
+func isMinimal(variant string) bool { return variant == minimal || variant == twice }
+
 // startMinimal runs the minimal broker in its own process, so that its CPU time can be measured.
-func (r *runner) startMinimal(ctx context.Context) (*server, error) {
+func (r *runner) startMinimal(ctx context.Context, variant string) (*server, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -31,11 +36,11 @@ func (r *runner) startMinimal(ctx context.Context) (*server, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.startSink(exec.CommandContext(context.WithoutCancel(ctx), self, "-serve-minimal", dir))
+	return r.startSink(exec.CommandContext(context.WithoutCancel(ctx), self, "-serve-minimal", variant, "-dir", dir))
 }
 
 // serveMinimal prints its address and serves until ctx ends.
-func serveMinimal(ctx context.Context, dir string, stdout io.Writer) error {
+func serveMinimal(ctx context.Context, variant, dir string, stdout io.Writer) error {
 	f, err := disk.OS{}.OpenFile(filepath.Join(dir, "batches"), os.O_RDWR|os.O_CREATE|disk.Direct)
 	if err != nil {
 		return err
@@ -45,6 +50,11 @@ func serveMinimal(ctx context.Context, dir string, stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
+	segment, err := newSegment(filepath.Join(dir, "segment"), segmentBytes)
+	if err != nil {
+		return err
+	}
+	defer segment.file.Close()
 	sink, err := bench.NewSink("127.0.0.1:0")
 	if err != nil {
 		return err
@@ -57,6 +67,9 @@ func serveMinimal(ctx context.Context, dir string, stdout io.Writer) error {
 			}
 		}
 		commits.store(batches)
+		if variant == twice {
+			return segment.append(batches)
+		}
 		return nil
 	}
 	fmt.Fprintln(stdout, sink.Addr())
@@ -68,3 +81,6 @@ func serveMinimal(ctx context.Context, dir string, stdout io.Writer) error {
 
 // wrapBytes is the size of the minimal broker's file, which it overwrites again and again.
 const wrapBytes = 256 << 20
+
+// segmentBytes is small, so that the pages of the segment are reused before the kernel writes them back.
+const segmentBytes = 64 << 20

@@ -42,8 +42,10 @@ func start(ctx context.Context, r *runner) ([]figure, error) {
 	}
 	out := []figure{
 		shown("start to ready, empty", empty["s"].seen("%.2f s"), t),
-		judged("idle memory, broker and plugin: PSS", "<= 40 MB", again["PSS MB"].seen("%.0f MB"), again["PSS MB"].median() <= 40, nil),
-		judged("memory per idle partition: PSS", "<= 4 KB", each.seen("%.1f KB"), failed == nil && each.median() <= 4, nil),
+		judged("idle memory, broker and plugin: PSS", "<= 40 MB", again["PSS MB"].seen("%.0f MB")+
+			fmt.Sprintf(": mapped files %.1f, the broker's own %.1f, the plugin's own %.1f", again["files MB"].median(), again["broker MB"].median(), again["plugin MB"].median()),
+			again["PSS MB"].median() <= 40, nil),
+		judged("memory per idle partition: PSS", "<= 4 KB", each.seen("%.2f KB"), failed == nil && each.median() <= 4, nil),
 	}
 	return append(out, ratio("start to ready, 10 000 partitions", "s", many["s"], many["open s"], 2, "opening the files")...), failed
 }
@@ -125,44 +127,33 @@ func (r *runner) timeStart(ctx context.Context, n *lab.Node, t table, variant st
 	if err != nil {
 		return err
 	}
-	var pss, rss int64
-	for _, pid := range []int{n.PID(), plugin} {
-		p, s, err := memoryOf(pid)
+	var pss, files float64
+	for process, pid := range map[string]int{"broker": n.PID(), "plugin": plugin} {
+		mb, err := memoryOf(pid)
 		if err != nil {
 			return err
 		}
-		pss, rss = pss+p, rss+s
+		t.add(variant, process+" MB", mb["Pss_Anon"])
+		pss, files = pss+mb["Pss"], files+mb["Pss_File"]
 	}
-	t.add(variant, "PSS MB", float64(pss)/1e6)
-	t.add(variant, "RSS MB", float64(rss)/1e6)
-	fmt.Fprintf(r.log, "start    %s: %.2f s; %.1f MB (RSS %.1f)\n", variant, time.Since(begun).Seconds()-2, float64(pss)/1e6, float64(rss)/1e6)
+	t.add(variant, "PSS MB", pss)
+	t.add(variant, "files MB", files)
+	fmt.Fprintf(r.log, "start    %s: %.2f s; %.1f MB, of which %.1f are mapped files\n", variant, time.Since(begun).Seconds()-2, pss, files)
 	return nil
 }
 
-// memoryOf returns a process's proportional and resident set sizes. PSS counts the executable that
-// broker and plugin share only once.
-func memoryOf(pid int) (pss, rss int64, err error) {
+// memoryOf returns the kernel's figures for a process, in MB. Pss counts the executable that broker and
+// plugin share only once.
+func memoryOf(pid int) (map[string]float64, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
-	if err != nil {
-		return 0, 0, err
-	}
+	mb := map[string]float64{}
 	for line := range strings.Lines(string(b)) {
-		fields := strings.Fields(line)
-		if len(fields) < 2 {
-			continue
-		}
-		n, err := strconv.ParseInt(fields[1], 10, 64)
-		if err != nil {
-			continue // the first line: addresses
-		}
-		switch fields[0] {
-		case "Pss:":
-			pss = n << 10
-		case "Rss:":
-			rss = n << 10
+		name, value, _ := strings.Cut(strings.TrimSuffix(line, " kB\n"), ":")
+		if kib, err := strconv.ParseFloat(strings.TrimSpace(value), 64); err == nil { // the first line has addresses
+			mb[name] = kib * 1024 / 1e6
 		}
 	}
-	return pss, rss, nil
+	return mb, err
 }
 
 // recovery kills a node under load and measures how long it takes to be ready again.

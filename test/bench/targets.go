@@ -2,12 +2,8 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"os/exec"
 	"slices"
-
-	"github.com/quorate/quorate/cmd/quorate/compare"
 )
 
 // The loads under which Quorate is compared with Apache Kafka.
@@ -23,13 +19,14 @@ const (
 
 // The variants of a heat: Quorate runs with its default durability, or in every mode of wal.sync.
 var (
-	defaults = []string{kafkaOS, "always", minimal}
-	allModes = []string{kafkaOS, "always", "interval", "os", minimal}
+	fixedRate = []string{kafkaOS, "always", minimal}
+	fullSpeed = []string{kafkaOS, "always", minimal, twice}
+	allModes  = []string{kafkaOS, "always", "interval", "os", minimal, twice}
 )
 
 // producing is a heat of the Java producer with its default settings.
-func producing(load string, recordBytes, rate int) heat {
-	return heat{load, defaults, func(ctx context.Context, t turn) error {
+func producing(load string, variants []string, recordBytes, rate int) heat {
+	return heat{load, variants, func(ctx context.Context, t turn) error {
 		_, err := t.produce(ctx, load, recordBytes, rate)
 		return err
 	}}
@@ -37,7 +34,7 @@ func producing(load string, recordBytes, rate int) heat {
 
 func produceAndConsume(ctx context.Context, t turn) error {
 	sent, err := t.produce(ctx, largeRecords, 1000, 0)
-	if err != nil || t.variant == minimal {
+	if err != nil || isMinimal(t.variant) {
 		return err
 	}
 	read, err := t.java.run(ctx, t.servers[t.variant], "consume", t.topic, sent.Bytes/1000)
@@ -45,7 +42,7 @@ func produceAndConsume(ctx context.Context, t turn) error {
 }
 
 func burstThenSteady(ctx context.Context, t turn) error {
-	if _, err := t.produce(ctx, burst, 1000, 0, "batch.size=65536"); err != nil || t.variant == minimal {
+	if _, err := t.produce(ctx, burst, 1000, 0, "batch.size=65536"); err != nil || isMinimal(t.variant) {
 		return err
 	}
 	_, err := t.produce(ctx, afterBurst, 1000, rate)
@@ -75,6 +72,10 @@ func judgeTargets(nodes string, seen map[string]table, targets []target) (out []
 			if t[minimal] != nil {
 				f.Seen += fmt.Sprintf("; one minimal broker %.2f x", t.ratio(minimal, kafkaOS, g.unit))
 				f.Samples[minimal] = map[string]samples{g.unit: t[minimal][g.unit]}
+			}
+			if t[twice] != nil {
+				f.Seen += fmt.Sprintf(", writing twice %.2f x", t.ratio(twice, kafkaOS, g.unit))
+				f.Samples[twice] = map[string]samples{g.unit: t[twice][g.unit]}
 			}
 			out = append(out, f)
 		}
@@ -136,9 +137,9 @@ func slowest(nodes string, seen map[string]table, mode string) []figure {
 func oneNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
 	const nodes = "one node"
 	seen, err := r.contest(ctx, 1, contestRounds, []heat{
-		producing(smallRecords, 200, 0),
-		{largeRecords, defaults, produceAndConsume},
-		{singleRecords, defaults, produceSingly},
+		producing(smallRecords, fullSpeed, 200, 0),
+		{largeRecords, fullSpeed, produceAndConsume},
+		{singleRecords, fixedRate, produceSingly},
 		{burst, allModes, burstThenSteady},
 	})
 	if err != nil {
@@ -163,38 +164,14 @@ func oneNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
 func threeNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
 	const nodes = "three nodes"
 	seen, err := r.contest(ctx, 3, contestRounds, []heat{
-		producing(largeRecords, 1000, 0),
-		producing(steady, 1000, 5000),
+		producing(largeRecords, fullSpeed, 1000, 0),
+		producing(steady, fixedRate, 1000, 5000),
 		{burst, []string{kafkaOS, "always", "interval", "os"}, burstThenSteady},
+		{proposals, []string{"always"}, produceThenPropose},
 	})
 	if err != nil {
 		return nil, err
 	}
 	out := judgeTargets(nodes, seen, []target{{largeRecords, "always", "CPU-s/GB", 0.15}, {steady, "always", "ms p99", 0.1}})
-	proposals, err := r.throughBackends(ctx, seen[largeRecords]["always"])
-	return slices.Concat(out, slowest(nodes, seen, "always"), slowest(nodes, seen, "interval"), slowest(nodes, seen, "os"), proposals), err
-}
-
-// throughBackends compares proposals of 16 KB with a replicated topic, whose batches have that size.
-func (r *runner) throughBackends(ctx context.Context, topic map[string]samples) (out []figure, err error) {
-	cmd := exec.CommandContext(ctx, r.binary, append([]string{"compare", "--only", "bytes", "--rounds", fmt.Sprint(r.rounds()), "-o", "json"}, backends...)...)
-	cmd.Env, cmd.Stderr = append(cmd.Environ(), "TMPDIR="+r.scratch), r.log
-	printed, err := cmd.Output()
-	if err != nil {
-		return nil, fmt.Errorf("quorate compare: %w", err)
-	}
-	var result compare.Result
-	if err := json.Unmarshal(printed, &result); err != nil {
-		return nil, fmt.Errorf("quorate compare: %w", err)
-	}
-	t := table{}
-	for _, s := range result.Samples {
-		t.add(backends[s.Contender], s.Measure, s.Value)
-	}
-	for _, b := range backends {
-		name := "16 KB proposals, " + b
-		out = slices.Concat(out, ratio(name, "MB/s", t[b]["mb_16k"], topic["MB/s"], 0.5, "a topic"),
-			ratio(name, "CPU-s/GB", t[b]["cpu_gb_16k"], topic["CPU-s/GB"], 2, "a topic"))
-	}
-	return out, nil
+	return slices.Concat(out, slowest(nodes, seen, "always"), slowest(nodes, seen, "interval"), slowest(nodes, seen, "os"), judgeProposals(seen[proposals])), nil
 }

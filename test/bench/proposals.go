@@ -1,0 +1,57 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os/exec"
+	"slices"
+
+	"github.com/quorate/quorate/cmd/quorate/compare"
+)
+
+// proposals is the load that compares the backends with a replicated topic, whose batches have the same size.
+const proposals = "16 KB proposals"
+
+// produceThenPropose gives the topic a turn, and then each backend. The backends swap places every time.
+func produceThenPropose(ctx context.Context, t turn) error {
+	if _, err := t.produce(ctx, proposals, 1000, 0); err != nil {
+		return err
+	}
+	if err := t.r.settle(ctx); err != nil {
+		return err
+	}
+	seen, order := t.seen[proposals], slices.Clone(backends)
+	if len(seen[t.variant]["MB/s"])%2 == 0 {
+		slices.Reverse(order)
+	}
+	result, err := t.r.compareBytes(ctx, order)
+	if err != nil {
+		return fmt.Errorf("quorate compare: %w", err)
+	}
+	for _, s := range result.Samples {
+		seen.add(order[s.Contender], s.Measure, s.Value)
+	}
+	return nil
+}
+
+func (r *runner) compareBytes(ctx context.Context, backends []string) (result compare.Result, err error) {
+	cmd := exec.CommandContext(ctx, r.binary, append([]string{"compare", "--only", "bytes", "--rounds", "1", "-o", "json"}, backends...)...)
+	cmd.Env, cmd.Stderr = append(cmd.Environ(), "TMPDIR="+r.scratch), r.log
+	printed, err := cmd.Output()
+	if err != nil {
+		return result, err
+	}
+	err = json.Unmarshal(printed, &result)
+	return result, err
+}
+
+func judgeProposals(seen table) (out []figure) {
+	topic := seen["always"]
+	for _, b := range backends {
+		name := proposals + ", " + b
+		out = slices.Concat(out, ratio(name, "MB/s", seen[b]["mb_16k"], topic["MB/s"], 0.5, "a topic"),
+			ratio(name, "CPU-s/GB", seen[b]["cpu_gb_16k"], topic["CPU-s/GB"], 2, "a topic"))
+	}
+	return out
+}
