@@ -32,16 +32,17 @@ type recovery struct {
 // logParts holds a log's fixed parts in one allocation. As separate small objects they would be scattered
 // among startup garbage and pin its pages, which adds up with thousands of partitions.
 type logParts struct {
-	log     Log
-	dir     directory
-	health  health
-	journal journal
-	pub     published
-	reader  reader
-	writer  writer
-	syncer  syncer
-	pruner  pruner
-	hooks   hooks
+	log       Log
+	dir       directory
+	health    health
+	journal   journal
+	pub       published
+	reader    reader
+	writer    writer
+	syncer    syncer
+	pruner    pruner
+	hooks     hooks
+	producers producer.State
 }
 
 func newRecovery(path string, cfg Config, log *slog.Logger, o options) *recovery {
@@ -54,7 +55,7 @@ func newRecovery(path string, cfg Config, log *slog.Logger, o options) *recovery
 	p.reader = reader{dir: dir, health: h, pub: pub, writer: w}
 	p.writer = writer{
 		dir: dir, health: h, journal: j, pub: pub, seed: seed.Sum64(),
-		producers: producer.NewState(cfg.producerLimits()), snapshots: snapshots{dir: dir},
+		producers: p.producers.Init(cfg.producerLimits()), snapshots: snapshots{dir: dir},
 	}
 	w.configure(cfg)
 	p.syncer = syncer{dir: dir, health: h, pub: pub}

@@ -24,8 +24,11 @@ type State struct {
 }
 
 // NewState returns a State without producers.
-func NewState(limits Limits) *State {
-	ps := &State{limits: limits}
+func NewState(limits Limits) *State { return new(State).Init(limits) }
+
+// Init is NewState for a zero State that is part of a larger value.
+func (ps *State) Init(limits Limits) *State {
+	ps.limits = limits
 	ps.txns.reset(nil)
 	return ps
 }
