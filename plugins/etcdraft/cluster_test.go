@@ -208,3 +208,9 @@ func dump(g consensus.Group, from uint64) (lines []string, err error) {
 		from += uint64(len(entries))
 	}
 }
+
+// awaitContact waits until replica i has received a message from replica from.
+func (c *cluster) awaitContact(i, from int) {
+	c.t.Helper()
+	eventually(c.t, "a message from the peer", func() bool { return c.backends[i].transport.peer(uint64(from+1)).sinceContact() >= 0 })
+}

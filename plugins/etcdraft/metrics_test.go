@@ -20,7 +20,7 @@ func TestMetrics(t *testing.T) {
 	leader, _ := c.leader(c.groups)
 	c.saveSnapshot(leader, "state")
 	down := (leader + 1) % 3
-	eventually(t, "an answer from the follower", func() bool { return c.backends[leader].transport.peer(uint64(down+1)).sinceContact() >= 0 })
+	c.awaitContact(leader, down)
 	c.stop(down)
 	find := func(name string, labels map[string]string) (consensus.Metric, bool) {
 		for _, m := range c.backends[leader].Metrics() {

@@ -142,6 +142,7 @@ func TestNoticesOnTheWire(t *testing.T) {
 	c.openAll()
 	leader, _ := c.leader(c.groups)
 	gone := (leader + 1) % 3
+	c.awaitContact(leader, gone) // a connection that is served late would replace the one below
 	c.stop(gone)
 	removal := c.remove(gone)
 	eventually(t, "the removal to be applied", func() bool {

@@ -224,6 +224,12 @@ func (n *node) install(ctx context.Context) error {
 
 func (n *node) save() {
 	n.c.t.Helper()
+	commit := n.group.Status().CommitIndex
+	n.c.eventually("the host has caught up", func() bool {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		return n.state.Index >= commit
+	})
 	n.mu.Lock()
 	m := consensus.SnapshotMeta{Index: n.state.Index, Term: n.state.Term, Format: "test"}
 	data, err := json.Marshal(n.state)
