@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -16,7 +15,7 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// minimal is the variant that does only what no durable broker can avoid: it reads requests, checks CRCs,
+// minimal is the variant that does only what no durable broker can avoid: it reads requests, validates them,
 // writes the batches once, syncs them and responds. It has no partitions, indexes, page cache or replicas,
 // so its figures are the limit for the client and the machine.
 const minimal = "minimal"
@@ -50,21 +49,20 @@ func serveMinimal(ctx context.Context, variant, dir string, stdout io.Writer) er
 	if err != nil {
 		return err
 	}
-	segment, err := newSegment(filepath.Join(dir, "segment"), segmentBytes)
+	second, err := disk.OS{}.OpenFile(filepath.Join(dir, "segment"), os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return err
 	}
-	defer segment.file.Close()
+	defer second.Close()
+	segment := newSegment(second, wrapBytes)
 	sink, err := bench.NewSink("127.0.0.1:0")
 	if err != nil {
 		return err
 	}
 	sink.Send = commits.respond
 	sink.Store = func(batches []byte) error {
-		for b, err := range record.Split(batches) {
-			if err != nil || !b.CheckCRC() {
-				return errors.New("corrupt record batch")
-			}
+		if err := validate(batches); err != nil {
+			return err
 		}
 		commits.store(batches)
 		if variant == twice {
@@ -79,8 +77,14 @@ func serveMinimal(ctx context.Context, variant, dir string, stdout io.Writer) er
 	return g.Wait()
 }
 
-// wrapBytes is the size of the minimal broker's file, which it overwrites again and again.
-const wrapBytes = 256 << 20
+// validate makes the checks that Kafka's protocol demands of a broker.
+func validate(batch []byte) error {
+	if err := record.Validate(batch, record.Limits{SingleBatch: true}); err != nil {
+		return err
+	}
+	_, err := record.Batch(batch).CheckRecords(record.DefaultRules())
+	return err
+}
 
-// segmentBytes is small, so that the pages of the segment are reused before the kernel writes them back.
-const segmentBytes = 64 << 20
+// wrapBytes is the size of the minimal broker's files, which it overwrites again and again.
+const wrapBytes = 256 << 20

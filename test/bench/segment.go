@@ -3,38 +3,49 @@ package main
 import (
 	"bufio"
 	"errors"
-	"os"
 	"sync"
 
 	"github.com/quorate/quorate/core/log/filecache"
+	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// segment is the cheapest stand-in for the files of all partitions: one file that is appended to in large
-// pieces, is never synced, and is emptied when it is full.
+// segment is the cheapest stand-in for the files of all partitions: one file without indexes, which is
+// appended to in large pieces and never synced.
 type segment struct {
-	file  *os.File
-	limit int
-
 	mu     sync.Mutex
 	buffer *bufio.Writer
-	size   int
 }
 
-func newSegment(path string, limit int) (*segment, error) {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
-	if err != nil {
-		return nil, err
-	}
-	return &segment{file: f, limit: limit, buffer: bufio.NewWriterSize(f, filecache.MaxTail)}, nil
+func newSegment(f disk.File, limit int64) *segment {
+	return &segment{buffer: bufio.NewWriterSize(&segmentFile{file: f, limit: limit}, filecache.MaxTail)}
 }
 
 func (s *segment) append(batches []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n, err := s.buffer.Write(batches)
-	if s.size += n; s.size < s.limit {
-		return err
+	_, err := s.buffer.Write(batches)
+	return err
+}
+
+// writeBackBytes is how much a segmentFile passes to the disk at a time.
+const writeBackBytes = 4 * filecache.MaxTail
+
+// segmentFile starts the write-back of what it has written, and empties the file when it reaches limit.
+type segmentFile struct {
+	file                     disk.File
+	size, writtenBack, limit int64
+}
+
+func (f *segmentFile) Write(p []byte) (int, error) {
+	n, err := f.file.WriteAt(p, f.size)
+	f.size += int64(n)
+	switch dirty := f.size - f.writtenBack; {
+	case f.size >= f.limit:
+		err = errors.Join(err, f.file.Truncate(0))
+		f.size, f.writtenBack = 0, 0
+	case dirty >= writeBackBytes:
+		err = errors.Join(err, f.file.StartWrite(f.writtenBack, dirty))
+		f.writtenBack = f.size
 	}
-	s.size = 0
-	return errors.Join(err, s.file.Truncate(0))
+	return n, err
 }
