@@ -223,13 +223,13 @@ func TestMetadataWithoutLeader(t *testing.T) {
 	must(t, client.ProduceSync(ctx, kgo.StringRecord("meanwhile")).FirstErr())
 	short, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	// A canceled request closes its connection, which would make the client repeat its next request.
-	if _, err := kadm.NewClient(b.client(t)).CreateTopic(short, 1, 1, nil, "undecided"); err == nil {
+	if _, err := adm.CreateTopic(short, 1, 1, nil, "undecided"); err == nil {
 		t.Error("created a topic without a metadata leader")
 	} else if !errors.Is(err, context.DeadlineExceeded) {
 		t.Logf("create without a leader: %v", err)
 	}
 	b.log.Elect(2)
-	_, err = adm.CreateTopic(ctx, 1, 1, nil, "decided")
+	// Use a new client: the old one may send the request on the connection that it is closing, and then repeat it.
+	_, err = kadm.NewClient(b.client(t)).CreateTopic(ctx, 1, 1, nil, "decided")
 	must(t, err)
 }

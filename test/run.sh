@@ -40,7 +40,7 @@ more  chaos     random faults, damaged files, lost disks, nodes replaced, backen
 more  guards    the simulation detects the removal of safety conditions from the broker
 more  compare   the report of quorate compare in a browser, planted faults; quorate demo in a terminal
 more  plugins   the example plugins and a new one, built outside the repository
-more  flakes    every package'\''s tests, repeated while random goroutines are delayed
+more  flakes    the unit tests of concurrent code, repeated while random goroutines are delayed
 more  fuzz      every fuzzer; FUZZ=60 seconds for each kind of file or frame
 more  soak      steady load on each backend; SOAK=60s
 '

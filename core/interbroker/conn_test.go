@@ -2,6 +2,8 @@ package interbroker
 
 import (
 	"context"
+	"io"
+	"log/slog"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -10,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// overPipe returns the connection of a lane to a peer that answers everything. It is not started yet.
+// overPipe returns a connection that has not been started. Its peer answers every request.
 func overPipe(t *testing.T) *conn {
 	t.Helper()
 	ours, theirs := net.Pipe()
@@ -44,4 +46,28 @@ func TestRequestBeforeAnAbandonedOneIsSent(t *testing.T) {
 			t.Errorf("the first request: %v", err)
 		}
 	})
+}
+
+type writerFunc func()
+
+func (f writerFunc) Write(p []byte) (int, error) {
+	f()
+	return len(p), nil
+}
+
+// A request is retried only once, so its lane must have dropped the broken connection by then.
+func TestLaneLearnsOfALossBeforeTheCallers(t *testing.T) {
+	c := overPipe(t)
+	logged := false
+	c.lane.log = slog.New(slog.NewTextHandler(writerFunc(func() {
+		logged = true
+		select {
+		case <-c.dead:
+			t.Error("the callers were told first")
+		default:
+		}
+	}), &slog.HandlerOptions{Level: slog.LevelDebug}))
+	if c.close(io.EOF); !logged || c.lane.conn != nil {
+		t.Error("the lane has kept its connection")
+	}
 }

@@ -2,7 +2,7 @@ package log
 
 import "github.com/quorate/quorate/core/wal"
 
-// hooks implements [wal.Hooks], which keeps these methods out of Log's own interface.
+// hooks implements [wal.Hooks]. It is a separate type so that Log does not export these methods.
 type hooks struct {
 	log       *Log
 	onDurable func() // may be nil

@@ -58,14 +58,18 @@ func TestFailedCommitIsNeverAcknowledged(t *testing.T) {
 	disk := errors.New("input/output error")
 	fsys.breakDisk(disk)
 	release()
-	wantCode(t, p.AwaitAcks(t.Context(), a, AcksAll), protocol.KafkaStorageError)
-	wantCode(t, p.AwaitAcks(t.Context(), a, AcksLeader), protocol.KafkaStorageError)
+	wantRefusal := func(err error) {
+		t.Helper()
+		if protocol.CodeOf(err) != protocol.NotLeaderOrFollower { // the failure stops the manager, which retires every partition
+			wantCode(t, err, protocol.KafkaStorageError)
+		}
+	}
+	wantRefusal(p.AwaitAcks(t.Context(), a, AcksAll))
+	wantRefusal(p.AwaitAcks(t.Context(), a, AcksLeader))
 	// The failure is permanent, even if the disk recovers.
 	fsys.breakDisk(nil)
 	_, err = produce(q, AcksLeader, "b")
-	if protocol.CodeOf(err) != protocol.NotLeaderOrFollower { // the failure stops the manager, which retires every partition
-		wantCode(t, err, protocol.KafkaStorageError)
-	}
+	wantRefusal(err)
 	n := c.nodes[1]
 	n.dead.Store(true)
 	if err := <-n.done; !errors.Is(err, disk) || !errors.Is(err, log.ErrFailed) {

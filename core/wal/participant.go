@@ -48,7 +48,7 @@ type Participant struct {
 	hooks      Hooks  // set once, by Attach
 	framesIn   uint64 // the last ring file with a frame of this log
 	dirtySince uint64 // the first ring file with a frame that no checkpoint covers; 0 if none
-	attached   bool   // checkpoints skip a log that is still being opened
+	attached   bool   // checkpoints and the notifier skip a log that is still being opened
 	notifying  bool   // queued for the notifier
 }
 

@@ -142,7 +142,7 @@ func TestNoticesOnTheWire(t *testing.T) {
 	c.openAll()
 	leader, _ := c.leader(c.groups)
 	gone := (leader + 1) % 3
-	c.awaitContact(leader, gone) // a connection that is served late would replace the one below
+	c.awaitContact(leader, gone) // otherwise the leader might serve the replica's old connection late, and close ours
 	c.stop(gone)
 	removal := c.remove(gone)
 	eventually(t, "the removal to be applied", func() bool {

@@ -42,7 +42,7 @@ type heat struct {
 	run      func(context.Context, turn) error
 }
 
-// contest returns the samples of the heats, by load.
+// contest returns the samples of the heats, by load. If a turn fails, it returns the earlier samples too.
 func (r *runner) contest(ctx context.Context, nodes, rounds int, heats []heat) (map[string]table, error) {
 	if r.kafka == "" {
 		return nil, errors.New("no -kafka CLASSPATH; make bench fetches Kafka and passes it")
@@ -66,7 +66,7 @@ func (r *runner) contest(ctx context.Context, nodes, rounds int, heats []heat) (
 			return nil, err
 		}
 		if err := alternate(ctx, max(rounds, r.rounds()), h.variants, func(variant string) error { return c.take(ctx, h, variant, false) }); err != nil {
-			return nil, err
+			return c.seen, err
 		}
 	}
 	return c.seen, nil

@@ -20,10 +20,10 @@ import (
 // so its figures are the limit for the client and the machine.
 const minimal = "minimal"
 
-// twice is the minimal broker that also copies the batches into a segment, as Quorate's formats require.
-const twice = "twice"
+// writeTwice is the minimal broker that also copies the batches into a segment, as Quorate's formats require.
+const writeTwice = "twice"
 
-func isMinimal(variant string) bool { return variant == minimal || variant == twice }
+func isMinimal(variant string) bool { return variant == minimal || variant == writeTwice }
 
 // startMinimal runs the minimal broker in its own process, so that its CPU time can be measured.
 func (r *runner) startMinimal(ctx context.Context, variant string) (*server, error) {
@@ -65,7 +65,7 @@ func serveMinimal(ctx context.Context, variant, dir string, stdout io.Writer) er
 			return err
 		}
 		commits.store(batches)
-		if variant == twice {
+		if variant == writeTwice {
 			return segment.append(batches)
 		}
 		return nil
@@ -86,5 +86,5 @@ func validate(batch []byte) error {
 	return err
 }
 
-// wrapBytes is the size of the minimal broker's files, which it overwrites again and again.
+// wrapBytes is the size of the minimal broker's files, which it fills again and again.
 const wrapBytes = 256 << 20

@@ -146,7 +146,7 @@ func (r *runner) start(ctx context.Context, variant string, nodes int) (*server,
 	switch variant {
 	case nullSink:
 		return r.startSink(exec.CommandContext(ctx, r.binary, "bench", "sink", "--listen", "127.0.0.1:0"))
-	case minimal, twice:
+	case minimal, writeTwice:
 		return r.startMinimal(ctx, variant)
 	case baseline:
 		return r.startQuorate(ctx, r.baseline, "always", nodes)

@@ -27,10 +27,11 @@ func (s *segment) append(batches []byte) error {
 	return err
 }
 
-// writeBackBytes is how much a segmentFile passes to the disk at a time.
+// writeBackBytes is how much a segmentFile passes to the disk at a time. Quorate's smaller unit costs more.
 const writeBackBytes = 4 * filecache.MaxTail
 
 // segmentFile starts the write-back of what it has written, and empties the file when it reaches limit.
+// That lets it reuse its pages, as Quorate does in a burst (ADR 0012).
 type segmentFile struct {
 	file                     disk.File
 	size, writtenBack, limit int64

@@ -20,8 +20,8 @@ const (
 // The variants of a heat: Quorate runs with its default durability, or in every mode of wal.sync.
 var (
 	fixedRate = []string{kafkaOS, "always", minimal}
-	fullSpeed = []string{kafkaOS, "always", minimal, twice}
-	allModes  = []string{kafkaOS, "always", "interval", "os", minimal, twice}
+	fullSpeed = []string{kafkaOS, "always", minimal, writeTwice}
+	allModes  = []string{kafkaOS, "always", "interval", "os", minimal, writeTwice}
 )
 
 // producing is a heat of the Java producer with its default settings.
@@ -73,9 +73,9 @@ func judgeTargets(nodes string, seen map[string]table, targets []target) (out []
 				f.Seen += fmt.Sprintf("; one minimal broker %.2f x", t.ratio(minimal, kafkaOS, g.unit))
 				f.Samples[minimal] = map[string]samples{g.unit: t[minimal][g.unit]}
 			}
-			if t[twice] != nil {
-				f.Seen += fmt.Sprintf(", writing twice %.2f x", t.ratio(twice, kafkaOS, g.unit))
-				f.Samples[twice] = map[string]samples{g.unit: t[twice][g.unit]}
+			if t[writeTwice] != nil {
+				f.Seen += fmt.Sprintf(", writing twice %.2f x", t.ratio(writeTwice, kafkaOS, g.unit))
+				f.Samples[writeTwice] = map[string]samples{g.unit: t[writeTwice][g.unit]}
 			}
 			out = append(out, f)
 		}
@@ -169,9 +169,6 @@ func threeNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
 		{burst, []string{kafkaOS, "always", "interval", "os"}, burstThenSteady},
 		{proposals, []string{"always"}, produceThenPropose},
 	})
-	if err != nil {
-		return nil, err
-	}
 	out := judgeTargets(nodes, seen, []target{{largeRecords, "always", "CPU-s/GB", 0.15}, {steady, "always", "ms p99", 0.1}})
-	return slices.Concat(out, slowest(nodes, seen, "always"), slowest(nodes, seen, "interval"), slowest(nodes, seen, "os"), judgeProposals(seen[proposals])), nil
+	return slices.Concat(out, slowest(nodes, seen, "always"), slowest(nodes, seen, "interval"), slowest(nodes, seen, "os"), judgeProposals(seen[proposals])), err
 }

@@ -18,8 +18,8 @@ type binary struct {
 	tests     []string
 }
 
-// printed runs a program in dir and returns the lines of its output.
-func printed(ctx context.Context, dir, program string, args ...string) ([]string, error) {
+// outputLines runs a program in dir and returns the lines of its output.
+func outputLines(ctx context.Context, dir, program string, args ...string) ([]string, error) {
 	var stderr strings.Builder
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir, cmd.Stderr = dir, &stderr
@@ -31,7 +31,7 @@ func printed(ctx context.Context, dir, program string, args ...string) ([]string
 }
 
 func testedDirectories(ctx context.Context, patterns []string) ([]string, error) {
-	return printed(ctx, "", "go", append([]string{"list", "-f", "{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}}{{end}}"}, patterns...)...)
+	return outputLines(ctx, "", "go", append([]string{"list", "-f", "{{if or .TestGoFiles .XTestGoFiles}}{{.Dir}}{{end}}"}, patterns...)...)
 }
 
 func build(ctx context.Context, dir, overlay, work string) (binary, error) {
@@ -40,10 +40,10 @@ func build(ctx context.Context, dir, overlay, work string) (binary, error) {
 		return binary{}, err
 	}
 	b := binary{path: filepath.Join(own, "test"), dir: dir}
-	if _, err := printed(ctx, dir, "go", "test", "-c", "-vet=off", "-ldflags=-w", "-overlay", overlay, "-o", b.path); err != nil {
+	if _, err := outputLines(ctx, dir, "go", "test", "-c", "-vet=off", "-ldflags=-w", "-overlay", overlay, "-o", b.path); err != nil {
 		return binary{}, err
 	}
-	b.tests, err = printed(ctx, dir, b.path, "-test.list", "^Test")
+	b.tests, err = outputLines(ctx, dir, b.path, "-test.list", "^Test")
 	return b, err
 }
 
@@ -51,8 +51,8 @@ func build(ctx context.Context, dir, overlay, work string) (binary, error) {
 type cost struct{ wall, cpu time.Duration }
 
 // repeat runs a test until it fails, at most n times. The error includes the test's output.
-func (b binary) repeat(ctx context.Context, test string, n int) (cost, error) {
-	cmd := exec.CommandContext(ctx, b.path, "-test.run=^"+test+"$", "-test.count="+strconv.Itoa(n), "-test.failfast", "-test.timeout=10m")
+func (b binary) repeat(ctx context.Context, test string, n int, timeout time.Duration) (cost, error) {
+	cmd := exec.CommandContext(ctx, b.path, "-test.run=^"+test+"$", "-test.count="+strconv.Itoa(n), "-test.failfast", "-test.timeout="+timeout.String())
 	// A delayed goroutine holds its processor, so the others need spare ones.
 	cmd.Dir, cmd.Env = b.dir, append(cmd.Environ(), "GOMAXPROCS=16", "RAPID_NOFAILFILE=true")
 	cmd.WaitDelay = 5 * time.Second

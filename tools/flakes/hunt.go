@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// patience is how long one run may take before it counts as hung.
+const patience = 10 * time.Minute
+
 // hunt repeats tests side by side and reports those that fail.
 type hunt struct {
 	options
@@ -37,7 +40,7 @@ func (h *hunt) start(ctx context.Context, b binary) {
 
 // try runs a test once to learn its cost, and then as often as the budgets allow.
 func (h *hunt) try(ctx context.Context, b binary, test string) (runs int, err error) {
-	once, err := b.repeat(ctx, test, 1)
+	once, err := b.repeat(ctx, test, 1, patience)
 	if err != nil {
 		return 1, err
 	}
@@ -45,7 +48,7 @@ func (h *hunt) try(ctx context.Context, b binary, test string) (runs int, err er
 	if more <= 0 {
 		return 1, nil
 	}
-	_, err = b.repeat(ctx, test, more)
+	_, err = b.repeat(ctx, test, more, patience+10*h.wall)
 	return 1 + more, err
 }
 

@@ -24,7 +24,7 @@ var hooks = []struct{ function, before, call string }{
 
 // writeOverlay returns a file for go build -overlay that adds the delays to the runtime.
 func writeOverlay(ctx context.Context, work string) (string, error) {
-	root, err := printed(ctx, "", "go", "env", "GOROOT")
+	root, err := outputLines(ctx, "", "go", "env", "GOROOT")
 	if err != nil {
 		return "", err
 	}

@@ -14,7 +14,7 @@ import (
 
 // pipe is a reader that can stop reading and go away.
 type pipe struct {
-	stall chan struct{} // unless it is nil, writes wait until it is closed
+	stall chan struct{} // if not nil, writes block until it is closed
 
 	mu   sync.Mutex
 	gone bool

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// File is a [disk.File] that is opened on demand. Its name must refer to the same file for as long as
+// File is a [disk.File] that is opened on demand. Its path must refer to the same file for as long as
 // the File is used.
 type File struct {
 	cache    *Cache
@@ -28,8 +28,7 @@ type File struct {
 	slot   int32 // index in Cache.open; guarded by Cache.mu
 }
 
-// A Location says where a group of files is. It builds their paths on demand, because a broker has
-// many more files than it uses.
+// A Location builds the paths of a group of files on demand, which saves memory because most files are idle.
 type Location interface {
 	FS() disk.FS
 	Path(name string) string
