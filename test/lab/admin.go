@@ -135,15 +135,19 @@ func (c *Cluster) Leaders(ctx context.Context, via *Node, topic string) (map[int
 	return out, nil
 }
 
-// Controller returns the id of the active controller, as the given node knows it.
+// Controller returns the id of the active controller, as the given node knows it. It waits out an election.
 func (c *Cluster) Controller(ctx context.Context, via *Node) (int, error) {
 	client, err := Client(via.Client)
 	if err != nil {
 		return 0, err
 	}
 	defer client.Close()
-	meta, err := kadm.NewClient(client).BrokerMetadata(ctx)
-	return int(meta.Controller), err
+	var meta kadm.Metadata
+	waited := Await(ctx, "a controller", func(ctx context.Context) (bool, string) {
+		meta, err = kadm.NewClient(client).BrokerMetadata(ctx)
+		return err != nil || meta.Controller >= 0, fmt.Sprintf("node %d knows none", via.ID)
+	})
+	return int(meta.Controller), errors.Join(err, waited)
 }
 
 // CreateTopicOn creates a topic whose partitions all have the given replicas, with the first as leader.
