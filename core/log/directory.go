@@ -65,6 +65,8 @@ func (d *directory) newSegment(base int64) *segment {
 	return segmentAt(location{dir: d, base: base})
 }
 
+// segmentAt is like newSegment, but for any location. Its allocation just fits a size class of Go's
+// heap, so any new field raises the memory per partition by 64 bytes.
 func segmentAt(where location) *segment {
 	var p struct { // one allocation; see logParts
 		segment        segment

@@ -11,6 +11,7 @@ func started() <-chan struct{} {
 	return done
 }
 
+// TestSleeps is flaky on purpose: it sleeps instead of waiting for the goroutine.
 func TestSleeps(t *testing.T) {
 	done := started()
 	time.Sleep(10 * time.Millisecond)
