@@ -45,7 +45,7 @@ func TestOneOf(t *testing.T) {
 
 // Every command documents its purpose, its arguments and all its flags.
 func TestHelp(t *testing.T) {
-	for _, cmd := range allBelow(newRoot()) {
+	for _, cmd := range allBelow(rootFor(nil)) {
 		if cmd.Short == "" && cmd.Name() != "help" {
 			t.Errorf("%s does not say what it does", cmd.CommandPath())
 		}

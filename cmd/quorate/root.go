@@ -4,7 +4,17 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func newRoot() *cobra.Command {
+// rootFor returns the commands that args can reach. A node does not need the tools, whose flags and help texts would
+// stay in its memory for as long as it runs.
+func rootFor(args []string) *cobra.Command {
+	if len(args) > 0 && args[0] == "serve" {
+		return newRoot(newServe())
+	}
+	return newRoot(newServe(), newInit(), newCertificate(), newUser(), newPlugin(), newConfig(), newTopic(), newProduce(), newConsume(), newGroup(),
+		newTxn(), newACL(), newQuota(), newBroker(), newCluster(), newConsensus(), newLog(), newBench(), newDemo(), newCompare(), newVersion())
+}
+
+func newRoot(commands ...*cobra.Command) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "quorate",
 		Short: "A Kafka-compatible broker whose consensus is a plugin",
@@ -23,7 +33,7 @@ follows the contract can take their place.
 	cobra.AddTemplateFunc("flags", flagUsages)
 	root.SetUsageTemplate(usageTemplate)
 	root.SetHelpTemplate("{{with or .Long .Short}}{{.}}\n\n{{end}}{{.UsageString}}")
-	parent(root, newServe(), newInit(), newCertificate(), newUser(), newPlugin(), newConfig(), newTopic(), newProduce(), newConsume(), newGroup(), newTxn(), newACL(), newQuota(), newBroker(), newCluster(), newConsensus(), newLog(), newBench(), newDemo(), newCompare(), newVersion())
+	parent(root, commands...)
 	root.InitDefaultHelpCmd()
 	for _, cmd := range allBelow(root) {
 		cmd.InitDefaultHelpFlag()

@@ -16,9 +16,11 @@ import (
 //go:embed report.html
 var reportPage string
 
-var reportTemplate = template.Must(template.New("report").Funcs(template.FuncMap{"percent": func(share float64) template.CSS {
-	return template.CSS(fmt.Sprintf("%.3f%%", 100*share)) //nolint:gosec // a number
-}}).Parse(reportPage))
+func reportTemplate() *template.Template {
+	return template.Must(template.New("report").Funcs(template.FuncMap{"percent": func(share float64) template.CSS {
+		return template.CSS(fmt.Sprintf("%.3f%%", 100*share)) //nolint:gosec // a number
+	}}).Parse(reportPage))
+}
 
 // report is what the page shows. All positions are fractions of the chart's width or height, so
 // that it fits every screen.
@@ -124,7 +126,7 @@ func (r *Result) PrintHTML(w io.Writer) error {
 		last := &page.Topics[len(page.Topics)-1]
 		last.Rows = append(last.Rows, f.bars(r))
 	}
-	return reportTemplate.Execute(w, page)
+	return reportTemplate().Execute(w, page)
 }
 
 func (f Finding) bars(r *Result) barRow {

@@ -181,18 +181,19 @@ func (r Result) junit(backend string) junitCase {
 	return c
 }
 
-// page is the template for a self-contained HTML report.
-var page = template.Must(template.New("report").Funcs(template.FuncMap{
-	"names": func(m map[string]float64) []string { return slices.Sorted(maps.Keys(m)) },
-	"round": func(d time.Duration) time.Duration { return d.Round(10 * time.Millisecond) },
-	"loads": func(r *Report) []Load { return Loads(r.Limits, r.Carried()) },
-	"verdict": func(r *Report) string {
-		if r.Passed() {
-			return "passed"
-		}
-		return "failed"
-	},
-}).Parse(`<!doctype html>
+// page returns the template for a self-contained HTML report.
+func page() *template.Template {
+	return template.Must(template.New("report").Funcs(template.FuncMap{
+		"names": func(m map[string]float64) []string { return slices.Sorted(maps.Keys(m)) },
+		"round": func(d time.Duration) time.Duration { return d.Round(10 * time.Millisecond) },
+		"loads": func(r *Report) []Load { return Loads(r.Limits, r.Carried()) },
+		"verdict": func(r *Report) string {
+			if r.Passed() {
+				return "passed"
+			}
+			return "failed"
+		},
+	}).Parse(`<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
 <title>{{.Backend}} {{.Version}}: {{verdict .}}</title>
@@ -223,6 +224,7 @@ SHA-256 <code>{{.SHA256}}</code></p>
 {{end}}</table>
 </html>
 `))
+}
 
 // WriteHTML writes the report as an HTML page.
-func (r *Report) WriteHTML(w io.Writer) error { return page.Execute(w, r) }
+func (r *Report) WriteHTML(w io.Writer) error { return page().Execute(w, r) }
