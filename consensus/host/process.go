@@ -69,7 +69,7 @@ func (p *process) clientConfig(spec Spec) *plugin.ClientConfig {
 		SecureConfig:     spec.secureConfig(),
 		AllowedProtocols: []plugin.Protocol{plugin.ProtocolGRPC},
 		AutoMTLS:         true,
-		GRPCDialOptions:  append([]grpc.DialOption{grpc.WithInitialWindowSize(wire.StreamWindow), grpc.WithInitialConnWindowSize(wire.ConnWindow)}, p.dial...),
+		GRPCDialOptions:  append(wire.DialOptions(), p.dial...),
 		SkipHostEnv:      true,
 		StartTimeout:     spec.Supervision.StartTimeout,
 		Stderr:           p.stderr, // the adapter to slog; go-plugin's own log adds nothing

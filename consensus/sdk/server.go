@@ -98,12 +98,7 @@ func completeLimits(l consensus.Limits) consensus.Limits {
 
 // Options returns the gRPC server options that s requires.
 func (s *Server) Options() []grpc.ServerOption {
-	return []grpc.ServerOption{
-		grpc.MaxRecvMsgSize(maxMessageBytes),
-		grpc.InitialWindowSize(wire.StreamWindow),
-		grpc.InitialConnWindowSize(wire.ConnWindow),
-		grpc.ChainUnaryInterceptor(s.intercept),
-	}
+	return append(wire.ServerOptions(), grpc.MaxRecvMsgSize(maxMessageBytes), grpc.ChainUnaryInterceptor(s.intercept))
 }
 
 // Register adds s to g.
