@@ -233,17 +233,13 @@ func encodeLogs(logs []*raft.Log) []seglog.Entry {
 }
 
 func decodeLog(e seglog.Entry, l *raft.Log) error {
-	malformed := fmt.Errorf("%w: entry %d was not written by this backend", consensus.ErrStorageFailed, e.Index)
-	if len(e.Data) < 9 {
-		return malformed
+	extensions, data, ok := cutField(e.Data[min(8, len(e.Data)):])
+	if !ok {
+		return fmt.Errorf("%w: entry %d was not written by this backend", consensus.ErrStorageFailed, e.Index)
 	}
 	*l = raft.Log{Index: e.Index, Term: e.Term, Type: raft.LogType(e.Type)}
 	if appended := binary.BigEndian.Uint64(e.Data); appended != 0 {
 		l.AppendedAt = time.Unix(0, int64(appended))
-	}
-	extensions, data, ok := cutField(e.Data[8:])
-	if !ok {
-		return malformed
 	}
 	if len(extensions) > 0 {
 		l.Extensions = extensions

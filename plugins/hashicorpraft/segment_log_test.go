@@ -235,3 +235,17 @@ func normal(stable map[string][]byte) map[string]string {
 	}
 	return out
 }
+
+func TestDecodeLog(t *testing.T) {
+	var l raft.Log
+	e := encodeLogs([]*raft.Log{{Index: 1, Extensions: []byte("x")}})[0]
+	if n := testing.AllocsPerRun(100, func() { _ = decodeLog(e, &l) }); n != 0 || string(l.Extensions) != "x" {
+		t.Errorf("decoded %+v with %v allocations, want none", l, n)
+	}
+	for len(e.Data) > 0 {
+		e.Data = e.Data[:len(e.Data)-1]
+		if err := decodeLog(e, &l); !errors.Is(err, consensus.ErrStorageFailed) {
+			t.Errorf("an entry cut to %d bytes: got %v, want ErrStorageFailed", len(e.Data), err)
+		}
+	}
+}
