@@ -11,7 +11,7 @@ type Options struct {
 	// LogSegmentBytes is the size of a log segment. The log uses two to three segments
 	// more than its retention requires. Default 64 MiB.
 	LogSegmentBytes int64
-	// LogCacheBytes is the size of the in-memory cache of recent entries. Default 16 MiB.
+	// LogCacheBytes is the size of the in-memory cache of recent entries. Default 4 MiB.
 	LogCacheBytes int64
 	// MaxMessageBytes bounds the entries in one message to a peer; a single entry
 	// may be larger. Default 1 MiB.
@@ -39,7 +39,7 @@ func DefaultOptions() Options {
 func (o *Options) declare() *options.Set {
 	s := &options.Set{}
 	s.Int(&o.LogSegmentBytes, "log_segment_bytes", 64<<20, 1<<20, 1<<30, "size of a log segment")
-	s.Int(&o.LogCacheBytes, "log_cache_bytes", 16<<20, 0, 4<<30, "newest entries kept in memory")
+	s.Int(&o.LogCacheBytes, "log_cache_bytes", 4<<20, 0, 4<<30, "newest entries kept in memory")
 	s.Int(&o.MaxMessageBytes, "max_message_bytes", 1<<20, 4<<10, 4<<20, "entries in one message to a peer")
 	s.Int(&o.MaxInflightMsgs, "max_inflight_msgs", 256, 1, 65536, "appends in flight to one peer")
 	s.Int(&o.MaxInflightBytes, "max_inflight_bytes", 64<<20, 4<<20, 1<<30, "bytes of entries in flight to one peer")

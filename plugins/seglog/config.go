@@ -11,14 +11,14 @@ type Config struct {
 	// SegmentBytes is the size at which a segment is closed and the next one is started; an oversized batch makes its
 	// segment larger. Default 64 MiB.
 	SegmentBytes int64
-	// CacheBytes is the size of the cache of recent entry data, shared by all groups. Default 16 MiB.
+	// CacheBytes is the size of the cache of recent entry data, shared by all groups. Default 4 MiB.
 	CacheBytes int64
 	// MaxRecordBytes bounds one record, when it is written and when it is read
 	// back. Default 32 MiB.
 	MaxRecordBytes int
 	// Spares is how many segment files are kept ready: recycled segments, or new files
-	// filled with zeros in the background. Overwriting is twice as fast as
-	// extending. 0 prepares none. Default 1.
+	// filled with zeros in the background. A small write overwrites twice as fast as it
+	// extends. 0 prepares none. Default 1.
 	Spares int
 	// FillStep and FillPause pace the filling of a new spare, which would otherwise slow down the log's syncs. Default
 	// 1 MiB, 10 ms.
@@ -30,7 +30,7 @@ type Config struct {
 func DefaultConfig() Config {
 	return Config{
 		SegmentBytes:   64 << 20,
-		CacheBytes:     16 << 20,
+		CacheBytes:     4 << 20,
 		MaxRecordBytes: 32 << 20,
 		Spares:         1,
 		FillStep:       1 << 20,

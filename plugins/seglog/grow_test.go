@@ -39,8 +39,8 @@ func TestGrowsInSteps(t *testing.T) {
 		return sizeOf(t, l)
 	}
 	open()
-	for step, bytes := range []int{100, growStep - 1000, 2000, growStep} {
-		want := []int64{1, 1, 2, 3}[step] * growStep
+	for step, bytes := range []int{100, growStep - 1000, 2000, growStep - 2000, 2000} {
+		want := []int64{1, 1, 2, 2, 3}[step] * growStep
 		if got := add(bytes); got != want {
 			t.Fatalf("step %d: %d bytes, want %d", step, got, want)
 		}
@@ -64,5 +64,34 @@ func TestGrowsInSteps(t *testing.T) {
 	}
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// Only small writes get zeros ahead of them, in their segment or as the next spare.
+func TestLargeWritesAreNotPrecededByZeros(t *testing.T) {
+	cfg := DefaultConfig()
+	cfg.SegmentBytes, cfg.Spares = 2*growStep, 0 // nothing in the background takes the requests for a spare
+	l, err := Open(t.TempDir(), cfg, OS(), quiet)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	index := uint64(0)
+	for step, size := range []int{2 * largeWrite, largeWrite / 8, 2 * largeWrite, largeWrite / 8} {
+		small := size < largeWrite
+		for segment := l.active; l.active == segment; {
+			index++
+			before := sizeOf(t, l)
+			mustAppend(t, l, Write{Group: 1, Entries: []Entry{{Index: index, Term: 1, Data: make([]byte, size)}}})
+			if got, want := sizeOf(t, l), max(before, l.end+int64(len(terminator))); !small && l.active == segment && got != want {
+				t.Fatalf("step %d: %d bytes after a large write, want %d", step, got, want)
+			}
+		}
+		if wanted := len(l.spares.wanted) == 1; wanted != small {
+			t.Errorf("step %d, writes of %d bytes: a spare is wanted: %v", step, size, wanted)
+		}
+		if small {
+			l.spares.await(t.Context())
+		}
 	}
 }

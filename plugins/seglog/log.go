@@ -46,6 +46,7 @@ type Log struct {
 	end     int64 // offset in active of the next record
 	synced  int64 // offset in active up to which data is on stable storage
 	filled  int64 // size of active
+	begun   int64 // value of syncs when active was begun
 	buf     []byte
 	spares  spares
 
@@ -143,12 +144,16 @@ func (l *Log) write(records []record) error {
 // first.
 const growStep = 256 << 10
 
-// fillAhead pads the buffer with zeros if the write extends the file, so that the next
+// largeWrite is the size from which writing zeros first costs more than extending the file.
+const largeWrite = growStep / 4
+
+// fillAhead pads the buffer with zeros if a small write extends the file, so that the next
 // writes do not. Syncing an extended file has to wait for the file system's shared
 // journal.
 func (l *Log) fillAhead() {
 	end := l.end + int64(len(l.buf))
-	if end <= l.filled {
+	if end <= l.filled || len(l.buf) >= largeWrite {
+		l.filled = max(l.filled, end)
 		return
 	}
 	l.filled = max(end, min((end/growStep+1)*growStep, l.cfg.SegmentBytes))

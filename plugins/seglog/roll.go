@@ -11,7 +11,8 @@ func (l *Log) full(size int64) bool {
 	return l.end+size+recordHeader > l.cfg.SegmentBytes && l.end > l.head
 }
 
-// roll ends the active segment and begins the next one.
+// roll ends the active segment and begins the next one. It asks for a new spare unless the segment was written in large
+// pieces: the zeros would then halve the bandwidth of the disk, and gain nothing.
 func (l *Log) roll() error {
 	if err := l.write([]record{{kind: kindEnd}}); err != nil {
 		return err
@@ -19,7 +20,14 @@ func (l *Log) roll() error {
 	if err := l.sync(); err != nil {
 		return err
 	}
-	return l.begin(l.active.sequence + 1)
+	small := l.end/(l.syncs.Load()-l.begun) < largeWrite
+	if err := l.begin(l.active.sequence + 1); err != nil {
+		return err
+	}
+	if l.begun = l.syncs.Load(); small {
+		l.spares.want()
+	}
+	return nil
 }
 
 // begin creates a new active segment. Its header and base records are durable before its name is, and its name before

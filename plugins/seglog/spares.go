@@ -72,11 +72,9 @@ func (s *spares) take(l *Log) (spare, error) {
 		sp := s.ready[n-1]
 		s.ready = s.ready[:n-1]
 		s.mu.Unlock()
-		s.want()
 		return sp, nil
 	}
 	s.mu.Unlock()
-	s.want()
 	name := s.newName()
 	f, err := l.fs.OpenFile(l.path(name), createFlags(), 0o600)
 	if err != nil {
