@@ -111,9 +111,9 @@ func TestPauseLeader(t *testing.T) {
 func TestPauseController(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, c *lab.Cluster) {
 		ctx := within(t, time.Minute)
-		id, err := c.Controller(ctx, c.Node(1))
+		hanging, err := c.AwaitController(ctx)
 		must(t, err)
-		hanging, other := c.Node(id), c.Node(id%3+1)
+		other := hanging.Others()[0]
 		must(t, hanging.Pause())
 		defer func() { must(t, hanging.Resume()) }()
 		begun := time.Now()

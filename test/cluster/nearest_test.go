@@ -33,10 +33,10 @@ func TestNearestReplica(t *testing.T) {
 			}})
 			ctx := within(t, time.Minute)
 			// The controller is the third node, so that the follower still learns that it has left the ISR.
-			controller, err := c.Controller(ctx, c.Node(1))
+			controller, err := c.AwaitController(ctx)
 			must(t, err)
-			leader, follower := c.Node(controller).Others()[0], c.Node(controller).Others()[1]
-			must(t, c.CreateTopicOn(ctx, "orders", 1, leader, follower, c.Node(controller)))
+			leader, follower := controller.Others()[0], controller.Others()[1]
+			must(t, c.CreateTopicOn(ctx, "orders", 1, leader, follower, controller))
 			for _, n := range c.Nodes() {
 				must(t, n.AwaitTopic(ctx, "orders", 3))
 			}

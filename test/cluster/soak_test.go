@@ -84,7 +84,7 @@ func leaders(ctx context.Context, t *testing.T, c *lab.Cluster, topic string, pa
 	if len(out) != int(partitions) {
 		t.Fatalf("%d partitions, want %d", len(out), partitions)
 	}
-	controller, err := c.Controller(ctx, c.Node(1))
+	controller, err := c.AwaitController(ctx)
 	must(t, err)
-	return fmt.Sprintf("controller %d, %v", controller, out)
+	return fmt.Sprintf("controller %d, %v", controller.ID, out)
 }

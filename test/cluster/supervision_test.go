@@ -126,9 +126,9 @@ func TestConsensusCommands(t *testing.T) {
 			t.Errorf("status: %v %s\n%s", err, errs, out)
 		}
 		t.Log("\n" + out)
-		leader, err := c.Controller(ctx, c.Node(1))
+		leader, err := c.AwaitController(ctx)
 		must(t, err)
-		to := leader%3 + 1
+		to := leader.ID%3 + 1
 		must(t, lab.Await(ctx, "a transfer of the leadership", func(ctx context.Context) (bool, string) {
 			_, errs, err := c.Run(ctx, "consensus", "transfer-leader", "--to", fmt.Sprint(to))
 			return err == nil, errs
@@ -140,7 +140,7 @@ func TestConsensusCommands(t *testing.T) {
 		// Send Kafka's own request to a broker that is not the leader. Both followers may learn of the new term a
 		// moment later.
 		must(t, lab.Await(ctx, "DescribeQuorum to show three voters that follow", func(ctx context.Context) (bool, string) {
-			quorum, err := describeQuorum(ctx, c.Node(leader))
+			quorum, err := describeQuorum(ctx, leader)
 			behind := func(v kmsg.DescribeQuorumResponseTopicPartitionReplicaState) bool {
 				return v.LogEndOffset < quorum.HighWatermark-10 || v.LastFetchTimestamp <= 0
 			}
@@ -148,7 +148,7 @@ func TestConsensusCommands(t *testing.T) {
 			return ok, fmt.Sprintf("%+v %v", quorum, err)
 		}))
 		// Given only a follower's address, the command names the leader.
-		_, errs, err = c.Run(ctx, "consensus", "remove", "3", "--admin", c.Node(leader).Admin)
+		_, errs, err = c.Run(ctx, "consensus", "remove", "3", "--admin", leader.Admin)
 		if err == nil || !strings.Contains(errs, fmt.Sprintf("replica %d leads the metadata log", to)) {
 			t.Errorf("remove through a follower: %v %s", err, errs)
 		}

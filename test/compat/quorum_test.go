@@ -40,8 +40,9 @@ func TestMetadataQuorumTool(t *testing.T) {
 				t.Helper()
 				return tools.run("MetadataQuorumCommand", args...)
 			}
-			leader, err := c.Controller(ctx, c.Node(1))
+			controller, err := c.AwaitController(ctx)
 			must(t, err)
+			leader := controller.ID
 			const other = 3
 			if leader == other {
 				_, errs, err := c.Run(ctx, "consensus", "transfer-leader", "--to", "1")

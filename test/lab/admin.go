@@ -135,19 +135,19 @@ func (c *Cluster) Leaders(ctx context.Context, via *Node, topic string) (map[int
 	return out, nil
 }
 
-// Controller returns the id of the active controller, as the given node knows it. It waits out an election.
+// Controller returns the id of the active controller, as the given node knows it. It fails during an election, which
+// AwaitController waits out.
 func (c *Cluster) Controller(ctx context.Context, via *Node) (int, error) {
 	client, err := Client(via.Client)
 	if err != nil {
 		return 0, err
 	}
 	defer client.Close()
-	var meta kadm.Metadata
-	waited := Await(ctx, "a controller", func(ctx context.Context) (bool, string) {
-		meta, err = kadm.NewClient(client).BrokerMetadata(ctx)
-		return err != nil || meta.Controller >= 0, fmt.Sprintf("node %d knows none", via.ID)
-	})
-	return int(meta.Controller), errors.Join(err, waited)
+	meta, err := kadm.NewClient(client).BrokerMetadata(ctx)
+	if err == nil && meta.Controller < 0 {
+		err = fmt.Errorf("node %d knows no controller", via.ID)
+	}
+	return int(meta.Controller), err
 }
 
 // CreateTopicOn creates a topic whose partitions all have the given replicas, with the first as leader.
