@@ -117,6 +117,7 @@ func (s *Server) route(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		c.trust()
+		defer c.rest()
 	}
 	s.routes.Load().ServeHTTP(w, r)
 }
@@ -167,7 +168,7 @@ func (s *Server) Listen() error {
 	if err != nil {
 		return fmt.Errorf("admin/bind: %w", err)
 	}
-	s.socket = listener{Listener: socket, lobby: lobby.New(maxStrangers), secure: s.cfg.TLS != nil}
+	s.socket = listener{Listener: socket, lobbies: lobbies{lobby.New(maxStrangers), lobby.New(maxIdle)}, secure: s.cfg.TLS != nil}
 	if s.cfg.TLS != nil {
 		s.socket = tls.NewListener(s.socket, s.cfg.TLS)
 	}

@@ -11,15 +11,20 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/tlsalert"
 )
 
-// maxStrangers limits the connections that have not yet been authorized for anything but the probes.
-// Their descriptors come out of the node's reserve.
-const maxStrangers = 32
+// Limits on connections, whose descriptors come out of the node's reserve.
+const (
+	maxStrangers = 32 // connections that have not been authorized for anything but the probes
+	maxIdle      = 64 // authorized connections between requests, which a monitor may leak
+)
 
-// listener puts every connection into its lobby.
+// lobbies enforce the limits. A connection that is serving an authorized request is in neither.
+type lobbies struct{ strangers, idle *lobby.Lobby }
+
+// listener counts every new connection as a stranger.
 type listener struct {
 	net.Listener
-	lobby  *lobby.Lobby
-	secure bool
+	lobbies lobbies
+	secure  bool
 }
 
 func (l listener) Accept() (net.Conn, error) {
@@ -27,8 +32,8 @@ func (l listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.lobby.Enter(socket)
-	c := &conn{Conn: socket, lobby: l.lobby}
+	l.lobbies.strangers.Enter(socket)
+	c := &conn{Conn: socket, lobbies: l.lobbies}
 	c.handshaking.Store(l.secure)
 	return c, nil
 }
@@ -36,15 +41,23 @@ func (l listener) Accept() (net.Conn, error) {
 // conn is an accepted socket.
 type conn struct {
 	net.Conn
-	lobby       *lobby.Lobby
+	lobbies     lobbies
 	handshaking atomic.Bool // the TLS handshake has not succeeded yet
 	trusted     atomic.Bool // a request other than a probe has been admitted
 }
 
-// trust exempts the connection from the limits on strangers.
+// trust exempts the connection from both limits until rest is called.
 func (c *conn) trust() {
 	c.trusted.Store(true)
-	c.lobby.Leave(c.Conn)
+	c.leave()
+}
+
+// rest counts a trusted connection as idle.
+func (c *conn) rest() { c.lobbies.idle.Enter(c.Conn) }
+
+func (c *conn) leave() {
+	c.lobbies.strangers.Leave(c.Conn)
+	c.lobbies.idle.Leave(c.Conn)
 }
 
 // Close lets a rejected client read its TLS alert. net/http runs the handshake itself, so the wait has
@@ -61,7 +74,7 @@ func (c *conn) Close() error {
 }
 
 func (c *conn) release() error {
-	defer c.lobby.Leave(c.Conn)
+	defer c.leave()
 	return c.Conn.Close()
 }
 

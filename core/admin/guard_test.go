@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -175,4 +176,30 @@ func TestUnauthenticatedConnectionsAreLimited(t *testing.T) {
 	prober.wantClosed()
 	monitor.check("monitor", "pw", "/metrics", http.StatusOK)
 	g.dial().check("", "", "/livez", http.StatusOK)
+}
+
+func TestLeakedConnectionsAreLimited(t *testing.T) {
+	t.Parallel()
+	g := serveGuarded(t)
+	g.setUsers()
+	g.caughtUp.Store(true)
+	begun, leaking := make(chan struct{}), make(chan struct{})
+	g.Attach(nil, func(mux *http.ServeMux, _ *slog.Logger) {
+		mux.HandleFunc("/slow", func(http.ResponseWriter, *http.Request) { close(begun); <-leaking })
+	})
+	operator, monitor := g.dial(), g.dial()
+	operator.check("admin", "pw", "/metrics", http.StatusOK)
+	var slow sync.WaitGroup
+	defer slow.Wait()
+	defer close(leaking)
+	slow.Go(func() { operator.check("admin", "pw", "/slow", http.StatusOK) })
+	<-begun
+	leaked := g.dial()
+	leaked.check("monitor", "pw", "/metrics", http.StatusOK)
+	for range maxIdle - 1 {
+		monitor.check("monitor", "pw", "/metrics", http.StatusOK)
+		g.dial().check("monitor", "pw", "/metrics", http.StatusOK)
+	}
+	leaked.wantClosed()
+	monitor.check("monitor", "pw", "/metrics", http.StatusOK)
 }
