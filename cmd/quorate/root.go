@@ -4,8 +4,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// rootFor returns the commands that args can reach. A node does not need the tools, whose flags and help texts would
-// stay in its memory for as long as it runs.
+// rootFor returns a root command with the subcommands that args can reach. A node does not need the tools, whose
+// flags would stay in its memory for as long as it runs.
 func rootFor(args []string) *cobra.Command {
 	if len(args) > 0 && args[0] == "serve" {
 		return newRoot(newServe())

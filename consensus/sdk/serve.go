@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/internal/wire"
 )
 
 const (
@@ -88,7 +89,7 @@ func servePlugin(s *Server, logs io.Writer) (initialized bool) {
 			for _, key := range []string{CookieKey, HostFDKey, "PLUGIN_CLIENT_CERT"} {
 				_ = os.Unsetenv(key)
 			}
-			return grpc.NewServer(append(opts, s.Options()...)...)
+			return grpc.NewServer(append(append(opts, wire.ServerCodec()), s.Options()...)...)
 		},
 	})
 	return initialized

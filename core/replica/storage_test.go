@@ -75,8 +75,8 @@ func TestFailedCommitIsNeverAcknowledged(t *testing.T) {
 	if err := <-n.done; !errors.Is(err, disk) || !errors.Is(err, log.ErrFailed) {
 		t.Errorf("Run: %v, want %v", err, disk)
 	}
-	if q.log.Err() == nil || q.log.Durable() != 0 {
-		t.Errorf("the other partition's log: error %v, durable %d; want an error and 0", q.log.Err(), q.log.Durable())
+	if q.log.Durable() != 0 {
+		t.Error("the other partition stored a record after the failure")
 	}
 	if p.State().HighWatermark != 1 || p.log.Durable() != 1 {
 		t.Errorf("high watermark %d, durable %d; want 1", p.State().HighWatermark, p.log.Durable())

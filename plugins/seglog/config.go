@@ -17,8 +17,8 @@ type Config struct {
 	// back. Default 32 MiB.
 	MaxRecordBytes int
 	// Spares is how many segment files are kept ready: recycled segments, or new files
-	// filled with zeros in the background. A small write overwrites twice as fast as it
-	// extends. 0 prepares none. Default 1.
+	// filled with zeros in the background. Small writes are twice as fast in such a
+	// file. 0 prepares none. Default 1.
 	Spares int
 	// FillStep and FillPause pace the filling of a new spare, which would otherwise slow down the log's syncs. Default
 	// 1 MiB, 10 ms.

@@ -174,6 +174,9 @@ func crashRun(t *testing.T, seed uint64) {
 		if err != nil {
 			t.Fatalf("round %d: open: %v", round, err)
 		}
+		if seed%2 == 1 {
+			l.step = 1 << 10 // many batches count as large writes, and extend the file themselves
+		}
 		got := dumpLog(t, l)
 		i := slices.IndexFunc(possible, func(m model) bool { return m.dump() == got })
 		if i < 0 {

@@ -76,7 +76,7 @@ func TestLargeWritesAreNotPrecededByZeros(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = l.Close() })
-	index := uint64(0)
+	index, largeWrite := uint64(0), int(l.largeWrite())
 	for step, size := range []int{2 * largeWrite, largeWrite / 8, 2 * largeWrite, largeWrite / 8} {
 		small := size < largeWrite
 		for segment := l.active; l.active == segment; {
@@ -88,7 +88,7 @@ func TestLargeWritesAreNotPrecededByZeros(t *testing.T) {
 			}
 		}
 		if wanted := len(l.spares.wanted) == 1; wanted != small {
-			t.Errorf("step %d, writes of %d bytes: a spare is wanted: %v", step, size, wanted)
+			t.Fatalf("step %d, writes of %d bytes: a spare is wanted: %v", step, size, wanted)
 		}
 		if small {
 			l.spares.await(t.Context())

@@ -46,9 +46,10 @@ type Log struct {
 	end     int64 // offset in active of the next record
 	synced  int64 // offset in active up to which data is on stable storage
 	filled  int64 // size of active
-	begun   int64 // value of syncs when active was begun
+	step    int64 // growStep, except in tests
 	buf     []byte
 	spares  spares
+	atRoll  struct{ bytes, syncs int64 } // the Counters when the last segment ended
 
 	mu       sync.RWMutex
 	segments []*segment // ascending, the last one is active
@@ -144,19 +145,19 @@ func (l *Log) write(records []record) error {
 // first.
 const growStep = 256 << 10
 
-// largeWrite is the size from which writing zeros first costs more than extending the file.
-const largeWrite = growStep / 4
+// largeWrite returns the size in bytes at or above which writing zeros first costs more than extending the file.
+func (l *Log) largeWrite() int64 { return l.step / 4 }
 
 // fillAhead pads the buffer with zeros if a small write extends the file, so that the next
 // writes do not. Syncing an extended file has to wait for the file system's shared
 // journal.
 func (l *Log) fillAhead() {
 	end := l.end + int64(len(l.buf))
-	if end <= l.filled || len(l.buf) >= largeWrite {
+	if end <= l.filled || int64(len(l.buf)) >= l.largeWrite() {
 		l.filled = max(l.filled, end)
 		return
 	}
-	l.filled = max(end, min((end/growStep+1)*growStep, l.cfg.SegmentBytes))
+	l.filled = max(end, min((end/l.step+1)*l.step, l.cfg.SegmentBytes))
 	l.buf = append(l.buf, make([]byte, l.filled-end)...)
 }
 

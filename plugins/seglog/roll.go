@@ -11,8 +11,7 @@ func (l *Log) full(size int64) bool {
 	return l.end+size+recordHeader > l.cfg.SegmentBytes && l.end > l.head
 }
 
-// roll ends the active segment and begins the next one. It asks for a new spare unless the segment was written in large
-// pieces: the zeros would then halve the bandwidth of the disk, and gain nothing.
+// roll ends the active segment and begins the next one.
 func (l *Log) roll() error {
 	if err := l.write([]record{{kind: kindEnd}}); err != nil {
 		return err
@@ -20,13 +19,15 @@ func (l *Log) roll() error {
 	if err := l.sync(); err != nil {
 		return err
 	}
-	small := l.end/(l.syncs.Load()-l.begun) < largeWrite
 	if err := l.begin(l.active.sequence + 1); err != nil {
 		return err
 	}
-	if l.begun = l.syncs.Load(); small {
+	// Under large writes, filling a spare would only take half of the disk's bandwidth.
+	bytes, syncs := l.Counters()
+	if bytes-l.atRoll.bytes < (syncs-l.atRoll.syncs)*l.largeWrite() {
 		l.spares.want()
 	}
+	l.atRoll.bytes, l.atRoll.syncs = bytes, syncs
 	return nil
 }
 

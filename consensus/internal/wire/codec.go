@@ -6,7 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// codec is gRPC's protobuf codec on another buffer pool. The standard codec can use only the pool of the whole process.
+// codec is gRPC's protobuf codec on another buffer pool. The standard codec can use only the global pool.
 type codec struct {
 	standard encoding.CodecV2
 	pool     mem.BufferPool

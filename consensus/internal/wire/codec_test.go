@@ -43,13 +43,13 @@ func echo(t *testing.T, server []grpc.ServerOption, dial []grpc.DialOption) *grp
 	return conn
 }
 
-// The other end may be any gRPC implementation. Sizes repeat in falling order, so that buffers come back with an earlier
-// message in them, and the answers are compared at the end, so that one that shares a buffer shows.
+// The other end may be any gRPC implementation. Sizes repeat, so that buffers are reused with an earlier message in them.
+// The answers are compared at the end, to detect aliased buffers.
 func TestTunedEndsSpeakPlainGRPC(t *testing.T) {
 	for name, conn := range map[string]*grpc.ClientConn{
-		"both":        echo(t, ServerOptions(), DialOptions()),
+		"both":        echo(t, append(ServerOptions(), ServerCodec()), DialOptions()),
 		"host only":   echo(t, nil, DialOptions()),
-		"plugin only": echo(t, ServerOptions(), nil),
+		"plugin only": echo(t, append(ServerOptions(), ServerCodec()), nil),
 	} {
 		var sent, received []*wrapperspb.BytesValue
 		for i, size := range slices.Repeat([]int{3 << 20, 1 << 20, 1<<16 - 4, 40_000, 1 << 14, 1022, 1021, 1, 0}, 3) {

@@ -33,8 +33,10 @@ func ServerOptions() []grpc.ServerOption {
 		grpc.InitialWindowSize(streamWindow),
 		grpc.InitialConnWindowSize(connWindow),
 		experimental.BufferPool(pool),
-		grpc.ForceServerCodecV2(newCodec()),
 	}
 }
+
+// ServerCodec is separate from ServerOptions because it replaces the codecs of all the server's services.
+func ServerCodec() grpc.ServerOption { return grpc.ForceServerCodecV2(newCodec()) }
 
 func newCodec() codec { return codec{standard: encoding.GetCodecV2(proto.Name), pool: pool} }
