@@ -20,15 +20,22 @@ PKG     ?= ./...
 TRIMPATH ?= -trimpath
 GENERATED = '*.pb.go' docs/plugins/rpc tools/proto/baseline.yaml
 
-.PHONY: run build test test-all unit race integration compat soak chaos crash crash-memory supervise verify verify-full lint breaking generate generate-check fuzz mutate flakes bench bench-consensus bench-go install-tools package clean
+.PHONY: run build server test test-all unit race integration compat soak chaos crash crash-memory supervise verify verify-full lint breaking generate generate-check fuzz mutate flakes bench bench-consensus bench-go install-tools package clean
 
 ## run: build, then start one node with an embedded backend on 127.0.0.1:9092
 run: build
 	./bin/quorate serve --dev
 
-## build: build the single binary, bin/quorate
+## build: build bin/quorate, which is the broker, the backends and all tools
 build:
 	$(GO) build $(TRIMPATH) -o bin/quorate ./cmd/quorate
+
+# Packages hold static, stripped executables. The tag drops gRPC's tracing, which is never turned on.
+RELEASE = CGO_ENABLED=0 $(GO) build -trimpath -tags grpcnotrace -ldflags '-s -w -X $(shell $(GO) list -m)/cmd/quorate/cli.version=$(VERSION)'
+
+## server: build bin/server/quorate, which only runs a node, as the packaged service does
+server:
+	$(RELEASE) -o bin/server/quorate ./cmd/server
 
 ## test: check every guarantee once, in a few minutes: unit tests, a cluster on each backend, the command line, kcat, franz-go
 test:
@@ -123,7 +130,7 @@ $(KAFKA_JARS): test/compat/java/pom.xml
 	touch "$@"
 
 ## bench: measure every performance target against Apache Kafka; BENCH='-full' for a longer run, BENCH='-only PATTERN' for other rows
-bench: build $(KAFKA_JARS)
+bench: build server $(KAFKA_JARS)
 	$(GO) run ./test/bench -binary bin/quorate -json bin/bench.json -kafka '$(CURDIR)/$(KAFKA_JARS)/*' -only '^targets/' $(BENCH)
 
 ## bench-consensus: measure hop, commit and failover times, alternating between the two backends
@@ -143,7 +150,8 @@ TARBALL  = quorate-$(VERSION)-linux-$(ARCH)
 ## package: build a .deb and a tarball for Linux in bin/package; VERSION=v1.2.3, ARCH=arm64
 package:
 	rm -rf bin/package
-	CGO_ENABLED=0 GOOS=linux GOARCH=$(ARCH) $(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o $(TREE)/usr/bin/quorate ./cmd/quorate
+	GOOS=linux GOARCH=$(ARCH) $(RELEASE) -o $(TREE)/usr/bin/quorate ./cmd/quorate
+	GOOS=linux GOARCH=$(ARCH) $(RELEASE) -o $(TREE)/usr/libexec/quorate/quorate ./cmd/server
 	install -D -m 0644 configs/package/quorate.service $(TREE)/usr/lib/systemd/system/quorate.service
 	install -D -m 0644 LICENSE $(TREE)/usr/share/doc/quorate/copyright
 	install -m 0644 configs/quorate.yaml docs/operations/*.* $(TREE)/usr/share/doc/quorate

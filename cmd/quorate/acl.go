@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/core/acl"
 )
 
@@ -24,7 +25,7 @@ func newACL() *cobra.Command {
 a rule allows and no rule denies. Super users may do everything.`,
 	}
 	conn.register(cmd)
-	return parent(cmd, newACLAdd(conn), newACLList(conn), newACLRemove(conn), newACLExplain(conn))
+	return cli.Parent(cmd, newACLAdd(conn), newACLList(conn), newACLRemove(conn), newACLExplain(conn))
 }
 
 func newACLAdd(conn *connection) *cobra.Command {
@@ -106,11 +107,11 @@ func newACLRemove(conn *connection) *cobra.Command {
   quorate acl remove --user alice --dry-run`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			f.permission = strings.ToLower(f.permission)
-			if err := cmp.Or(f.parse(cmd), oneOf("permission", f.permission, "allow", "deny", "any")); err != nil {
+			if err := cmp.Or(f.parse(cmd), cli.OneOf("permission", f.permission, "allow", "deny", "any")); err != nil {
 				return err
 			}
 			if f.user == "" && len(f.resources) == 0 {
-				return usagef("acl remove needs --user or one of %s", resourceFlags)
+				return cli.Usagef("acl remove needs --user or one of %s", resourceFlags)
 			}
 			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error { return f.run(ctx, cmd.OutOrStdout(), client) })
 		},

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/core/acl"
 )
 
@@ -36,10 +37,10 @@ exit code is 0 for either outcome; scripts read "allowed" from -o json.`,
 				return err
 			}
 			if f.user == "" || len(f.operations) != 1 || f.operations[0] == acl.All || len(f.resources) != 1 {
-				return usagef("acl explain needs --user, a single --operation and exactly one of %s", resourceFlags)
+				return cli.Usagef("acl explain needs --user, a single --operation and exactly one of %s", resourceFlags)
 			}
 			if err := checkApplies(f.operations[0], f.resources[0].Type); err != nil {
-				return usagef("%w", err)
+				return cli.Usagef("%w", err)
 			}
 			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				policy, err := readPolicy(ctx, kadm.NewClient(client))

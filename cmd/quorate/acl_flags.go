@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/core/acl"
 )
 
@@ -37,7 +38,7 @@ func (f *aclFlags) register(cmd *cobra.Command) {
 	flags.StringArrayVar(&f.transactionalIDs, "transactional-id", nil, "a transactional `id`")
 	flags.BoolVar(&f.cluster, "cluster", false, "the cluster itself")
 	f.out.register(cmd)
-	cmd.Args = arguments(0, 0)
+	cmd.Args = cli.Arguments(0, 0)
 }
 
 func (f *aclFlags) registerWithPrefix(cmd *cobra.Command) {
@@ -49,7 +50,7 @@ func (f *aclFlags) registerWithPrefix(cmd *cobra.Command) {
 func refuseEmptyFlags(cmd *cobra.Command) (err error) {
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		if v := f.Value.String(); f.Changed && (v == "" || v == "[]") {
-			err = usagef("--%s is empty", f.Name)
+			err = cli.Usagef("--%s is empty", f.Name)
 		}
 	})
 	return err
@@ -60,12 +61,12 @@ func (f *aclFlags) parse(cmd *cobra.Command) error {
 		return err
 	}
 	if err := acl.CheckHost(cmp.Or(f.host, acl.Wildcard)); err != nil {
-		return usagef("%w", err)
+		return cli.Usagef("%w", err)
 	}
 	for _, name := range f.operationNames {
 		o, err := acl.ParseOperation(name)
 		if err != nil {
-			return usagef("%w", err)
+			return cli.Usagef("%w", err)
 		}
 		f.operations = append(f.operations, o)
 	}
@@ -79,7 +80,7 @@ func (f *aclFlags) parse(cmd *cobra.Command) error {
 		f.resources = append(f.resources, acl.Resource{Type: acl.TransactionalID, Name: id})
 	}
 	if f.prefix && len(f.resources) == 0 {
-		return usagef("--prefix needs --topic, --group or --transactional-id")
+		return cli.Usagef("--prefix needs --topic, --group or --transactional-id")
 	}
 	if f.cluster {
 		f.resources = append(f.resources, acl.TheCluster)
@@ -102,17 +103,17 @@ func (f *aclFlags) pattern(r acl.Resource) acl.Pattern {
 // bindings returns one rule for each resource and operation.
 func (f *aclFlags) bindings(p acl.Permission) ([]acl.Binding, error) {
 	if f.user == "" || len(f.operations) == 0 || len(f.resources) == 0 {
-		return nil, usagef("acl add needs --user, --operation and one of %s", resourceFlags)
+		return nil, cli.Usagef("acl add needs --user, --operation and one of %s", resourceFlags)
 	}
 	var all []acl.Binding
 	for _, r := range f.resources {
 		if strings.HasSuffix(r.Name, acl.Wildcard) && (r.Name != acl.Wildcard || f.prefix) {
-			return nil, usagef("%s: * is a wildcard only on its own; for a prefix, leave it out and use --prefix", r)
+			return nil, cli.Usagef("%s: * is a wildcard only on its own; for a prefix, leave it out and use --prefix", r)
 		}
 		for _, o := range f.operations {
 			b := acl.Binding{Pattern: f.pattern(r), Principal: f.principal(), Host: acl.CanonicalHost(cmp.Or(f.host, acl.Wildcard)), Operation: o, Permission: p}
 			if err := cmp.Or(checkApplies(o, r.Type), b.Check()); err != nil {
-				return nil, usagef("%w", err)
+				return nil, cli.Usagef("%w", err)
 			}
 			all = append(all, b)
 		}

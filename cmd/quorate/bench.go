@@ -14,10 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/quorate/bench"
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 func newBench() *cobra.Command {
-	return parent(&cobra.Command{
+	return cli.Parent(&cobra.Command{
 		Use:   "bench",
 		Short: "Benchmark a cluster under load",
 		Long: `Benchmark a cluster under load. Any cluster that speaks Kafka's protocol will do.
@@ -54,13 +55,13 @@ func (f *benchFlags) register(cmd *cobra.Command) {
 func (f *benchFlags) check() error {
 	switch {
 	case f.connections < 1:
-		return usagef("--connections is %d; at least 1 is needed", f.connections)
+		return cli.Usagef("--connections is %d; at least 1 is needed", f.connections)
 	case f.records < 0:
-		return usagef("--records is %d; it must not be negative", f.records)
+		return cli.Usagef("--records is %d; it must not be negative", f.records)
 	case f.duration < 0 || f.warmup < 0 || f.progress < 0:
-		return usagef("durations must not be negative")
+		return cli.Usagef("durations must not be negative")
 	case f.duration > 0 && f.warmup >= f.duration:
-		return usagef("--warmup %v must be shorter than --duration %v", f.warmup, f.duration)
+		return cli.Usagef("--warmup %v must be shorter than --duration %v", f.warmup, f.duration)
 	}
 	return nil
 }
@@ -92,7 +93,7 @@ func (f *benchFlags) print(cmd *cobra.Command, r benchResult, lost int64) error 
 		err = fmt.Errorf("%s lost; the errors above say why", was(lost, "record"))
 	}
 	if err == nil && cmd.Context().Err() != nil {
-		return &exitError{exitInterrupted, nil}
+		return cli.Exit(cli.ExitInterrupted, nil)
 	}
 	return err
 }
@@ -108,7 +109,7 @@ func was(n int64, noun string) string {
 // failed explains a workload's error.
 func (f *benchFlags) failed(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
-		return quietly(ctx, err)
+		return cli.Quietly(ctx, err)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return &explainedError{"the cluster at " + strings.Join(f.conn.bootstrap, ", ") + " did not answer in time", err}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/quorate/quorate/cmd/quorate/bench"
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 func newBenchConsume() *cobra.Command {
@@ -21,22 +22,22 @@ Without --records and --duration it reads the records that exist when it starts.
 no consumer group: the partitions are distributed over the connections.`,
 		Example: `  quorate bench consume load
   quorate bench consume load --from end -d 30s --warmup 5s --connections 3`,
-		Args: arguments(1, 1),
+		Args: cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.check(); err != nil {
 				return err
 			}
-			if err := oneOf("from", offset, "start", "end"); err != nil {
+			if err := cli.OneOf("from", offset, "start", "end"); err != nil {
 				return err
 			}
 			if offset == "end" && f.duration == 0 && f.records == 0 {
-				return usagef("specify when to stop: --duration 30s, or --records 1000000")
+				return cli.Usagef("specify when to stop: --duration 30s, or --records 1000000")
 			}
 			if err := f.conn.admin(cmd, func(ctx context.Context, adm *kadm.Client) error {
 				_, err := partitionsOf(ctx, adm, args[0])
 				return err
 			}); err != nil {
-				return quietly(cmd.Context(), err)
+				return cli.Quietly(cmd.Context(), err)
 			}
 			r, err := bench.Consume(cmd.Context(), bench.ConsumeConfig{
 				Topic: args[0], FromEnd: offset == "end", Records: f.records, Duration: f.duration, Warmup: f.warmup,

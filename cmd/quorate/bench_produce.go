@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/quorate/bench"
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 // benchProduceFlags are the flags of workloads that produce.
@@ -47,26 +48,26 @@ func (f *benchProduceFlags) check() error {
 	if err := f.benchFlags.check(); err != nil {
 		return err
 	}
-	if err := oneOf("acks", f.acks, "all", "-1", "1", "0"); err != nil {
+	if err := cli.OneOf("acks", f.acks, "all", "-1", "1", "0"); err != nil {
 		return err
 	}
-	if err := oneOf("compression", f.compression, "none", "gzip", "snappy", "lz4", "zstd"); err != nil {
+	if err := cli.OneOf("compression", f.compression, "none", "gzip", "snappy", "lz4", "zstd"); err != nil {
 		return err
 	}
-	if err := oneOf("key-distribution", f.distribution, bench.Uniform, bench.Zipf, bench.Sequential); err != nil {
+	if err := cli.OneOf("key-distribution", f.distribution, bench.Uniform, bench.Zipf, bench.Sequential); err != nil {
 		return err
 	}
 	switch {
 	case f.duration == 0 && f.records == 0:
-		return usagef("specify when to stop: --duration 30s, or --records 1000000")
+		return cli.Usagef("specify when to stop: --duration 30s, or --records 1000000")
 	case f.rate < 0 || f.rate > 100e6:
-		return usagef("--rate is %g, which is not between 0 and 100 million records per second", f.rate)
+		return cli.Usagef("--rate is %g, which is not between 0 and 100 million records per second", f.rate)
 	case f.inFlight < 1 || f.inFlight > 1000:
-		return usagef("--in-flight is %d, which is not between 1 and 1000", f.inFlight)
+		return cli.Usagef("--in-flight is %d, which is not between 1 and 1000", f.inFlight)
 	case f.keys < 0:
-		return usagef("--keys is %d; it must not be negative", f.keys)
+		return cli.Usagef("--keys is %d; it must not be negative", f.keys)
 	case f.partitions == 0 || f.partitions < -1:
-		return usagef("--partitions is %d; a topic has at least 1", f.partitions)
+		return cli.Usagef("--partitions is %d; a topic has at least 1", f.partitions)
 	}
 	return nil
 }
@@ -77,7 +78,7 @@ func (f *benchProduceFlags) config(cmd *cobra.Command, topic string) (bench.Prod
 	for _, setting := range f.topicConfigs {
 		name, value, ok := strings.Cut(setting, "=")
 		if !ok {
-			return bench.ProduceConfig{}, usagef("--config %s is not NAME=VALUE", setting)
+			return bench.ProduceConfig{}, cli.Usagef("--config %s is not NAME=VALUE", setting)
 		}
 		configs[name] = &value
 	}
@@ -105,7 +106,7 @@ all partitions in turn, so that the client uses little of the machine. The produ
 not idempotent: if a response is lost, the batch is sent again and may be stored twice.`,
 		Example: `  quorate bench produce load -p 12 -d 30s --warmup 5s
   quorate bench produce load -p 12 -d 60s --rate 20000 --server-pid $(pgrep -d, -f 'quorate serve')`,
-		Args: arguments(1, 1),
+		Args: cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.check(); err != nil {
 				return err
@@ -115,7 +116,7 @@ not idempotent: if a response is lost, the batch is sent again and may be stored
 				return err
 			}
 			if err := f.ping(cmd.Context()); err != nil {
-				return quietly(cmd.Context(), err)
+				return cli.Quietly(cmd.Context(), err)
 			}
 			r, err := bench.Produce(cmd.Context(), c)
 			if err != nil {
@@ -136,25 +137,25 @@ func newBenchEndToEnd() *cobra.Command {
 		Long: `Produce at a fixed rate and consume the same records. The end-to-end latency of a record
 is the time from when it should have been sent until a consumer has it.`,
 		Example: `  quorate bench e2e load -p 12 -d 30s --warmup 5s --rate 20000`,
-		Args:    arguments(1, 1),
+		Args:    cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.check(); err != nil {
 				return err
 			}
 			switch {
 			case f.rate == 0:
-				return usagef("e2e needs a --rate: without one, records queue in the client and the queue would be measured")
+				return cli.Usagef("e2e needs a --rate: without one, records queue in the client and the queue would be measured")
 			case f.acks == "0":
-				return usagef("e2e needs acknowledgements: --acks all or 1")
+				return cli.Usagef("e2e needs acknowledgements: --acks all or 1")
 			case f.record < bench.MinEndToEndBytes:
-				return usagef("--record-size is %d; e2e marks each record with %d bytes", f.record, bench.MinEndToEndBytes)
+				return cli.Usagef("--record-size is %d; e2e marks each record with %d bytes", f.record, bench.MinEndToEndBytes)
 			}
 			c, err := f.config(cmd, args[0])
 			if err != nil {
 				return err
 			}
 			if err := f.ping(cmd.Context()); err != nil {
-				return quietly(cmd.Context(), err)
+				return cli.Quietly(cmd.Context(), err)
 			}
 			r, err := bench.EndToEnd(cmd.Context(), c)
 			if err != nil {
@@ -174,7 +175,7 @@ func newBenchSink() *cobra.Command {
 		Short: "Run a server that acknowledges records and discards them, to measure client and network",
 		Example: `  quorate bench sink --listen 127.0.0.1:9093
   quorate bench produce load -b 127.0.0.1:9093 -p 12 -d 30s`,
-		Args: arguments(0, 0),
+		Args: cli.Arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			sink, err := bench.NewSink(listen)
 			if err != nil {

@@ -10,11 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 func newBroker() *cobra.Command {
 	conn := &connection{}
-	cmd := parent(&cobra.Command{Use: "broker", Short: "List brokers, and unregister those that are permanently gone"},
+	cmd := cli.Parent(&cobra.Command{Use: "broker", Short: "List brokers, and unregister those that are permanently gone"},
 		newBrokerList(conn), newBrokerUnregister(conn))
 	conn.register(cmd)
 	return cmd
@@ -35,7 +37,7 @@ func newBrokerList(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List all registered brokers, including those that are down",
-		Args:  arguments(0, 0),
+		Args:  cli.Arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				list, err := brokers(ctx, client)
@@ -98,11 +100,11 @@ func newBrokerUnregister(conn *connection) *cobra.Command {
 		Long: `Unregister a broker that is permanently gone and has no replicas. Its replica of the
 metadata log is removed separately: see quorate consensus remove.`,
 		Example: `  quorate broker unregister 1`,
-		Args:    arguments(1, 1),
+		Args:    cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 32)
 			if err != nil || id < 0 {
-				return usagef("%q is not a broker id", args[0])
+				return cli.Usagef("%q is not a broker id", args[0])
 			}
 			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				req := kmsg.NewPtrUnregisterBrokerRequest()

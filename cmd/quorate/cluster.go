@@ -1,7 +1,11 @@
 package main
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
+)
 
 func newCluster() *cobra.Command {
-	return parent(&cobra.Command{Use: "cluster", Short: "Check and upgrade a cluster"}, newClusterHealth(), newClusterUpgrade())
+	return cli.Parent(&cobra.Command{Use: "cluster", Short: "Check and upgrade a cluster"}, newClusterHealth(), newClusterUpgrade())
 }

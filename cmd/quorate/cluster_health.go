@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/health"
 )
 
@@ -42,7 +43,7 @@ Exit codes: 0 healthy, with or without warnings; 1 not healthy, or not within --
 2 wrong usage.`,
 		Example: `  quorate cluster health
   quorate cluster health --wait --timeout 10m      between two nodes of a rolling restart`,
-		Args: arguments(0, 0),
+		Args: cli.Arguments(0, 0),
 	}
 	conn.register(cmd)
 	out.register(cmd)
@@ -56,7 +57,7 @@ Exit codes: 0 healthy, with or without warnings; 1 not healthy, or not within --
 			return err
 		}
 		if !report.Healthy {
-			return &exitError{exitFailure, nil}
+			return cli.Exit(cli.ExitFailure, nil)
 		}
 		return nil
 	}
@@ -84,7 +85,7 @@ func (c *connection) health(ctx context.Context, wait bool) (health.Report, erro
 			report = next // otherwise the timeout cut it short, and the previous report is more useful
 		}
 	}
-	return report, quietly(interrupted, interrupted.Err())
+	return report, cli.Quietly(interrupted, interrupted.Err())
 }
 
 // look polls the cluster once.

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/core/metadata"
 )
 
@@ -32,10 +33,10 @@ nodes can go back to it. The feature level controls this. Raise it when you are 
 the new version: afterwards no node can run the older one, and the level cannot be lowered.`,
 		Example: `  quorate cluster upgrade --dry-run
   quorate cluster upgrade`,
-		Args: arguments(0, 0),
+		Args: cli.Arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("to") && to < metadata.FirstFeatureLevel {
-				return usagef("--to is %d, but feature levels start at %d", to, metadata.FirstFeatureLevel)
+				return cli.Usagef("--to is %d, but feature levels start at %d", to, metadata.FirstFeatureLevel)
 			}
 			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				return raiseLevel(ctx, cmd.OutOrStdout(), client, to, dryRun)

@@ -16,7 +16,9 @@ import (
 	"github.com/charmbracelet/x/term"
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/compare"
+	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/consensus/host"
 )
 
@@ -39,7 +41,7 @@ The quick run takes at most six minutes for two backends. Ctrl-C keeps the finis
   quorate compare etcd-raft ./my-plugin --full
   quorate compare etcd-raft etcd-raft:inprocess
   quorate compare hashicorp-raft 'hashicorp-raft?log_store=raft-wal' -o markdown`,
-		Args: arguments(2, 5),
+		Args: cli.Arguments(2, 5),
 	}
 	f := cmd.Flags()
 	f.BoolVar(&cfg.Full, "full", false, "measure more and for longer: 20 rounds with every kind of fault, and 10 000 partitions")
@@ -49,20 +51,20 @@ The quick run takes at most six minutes for two backends. Ctrl-C keeps the finis
 	f.StringVar(&page, "html", "", "write a report to this `file` that opens in any browser, offline")
 	f.StringVarP(&form, "output", "o", "table", "table, json, markdown or bench (for benchstat)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := oneOf("output", form, "table", "json", "markdown", "bench"); err != nil {
+		if err := cli.OneOf("output", form, "table", "json", "markdown", "bench"); err != nil {
 			return err
 		}
 		if cfg.Rounds < 0 {
-			return usagef("--rounds is %d; it must not be negative", cfg.Rounds)
+			return cli.Usagef("--rounds is %d; it must not be negative", cfg.Rounds)
 		}
 		for i := range cfg.Only {
 			cfg.Only[i] = strings.ToLower(strings.TrimSpace(cfg.Only[i]))
-			if err := oneOf("only", cfg.Only[i], slices.Sorted(maps.Keys(compare.Questions))...); err != nil {
+			if err := cli.OneOf("only", cfg.Only[i], slices.Sorted(maps.Keys(compare.Questions))...); err != nil {
 				return err
 			}
 		}
 		if _, err := os.Stat(filepath.Dir(page)); err != nil { // fail now rather than after minutes of measuring
-			return usagef("--html: %v; create the directory first", err)
+			return cli.Usagef("--html: %v; create the directory first", err)
 		}
 		self, err := os.Executable()
 		if err != nil {
@@ -71,8 +73,8 @@ The quick run takes at most six minutes for two backends. Ctrl-C keeps the finis
 		if cfg.Seed == 0 {
 			cfg.Seed = uint64(rand.Uint32())
 		}
-		cfg.Arguments, cfg.Quorate, cfg.Version = args, self, versionString()
-		cfg.Source = compare.Source{BuiltIn: backends, Describe: func(path string) (name, version string, err error) {
+		cfg.Arguments, cfg.Quorate, cfg.Version = args, self, cli.Version()
+		cfg.Source = compare.Source{BuiltIn: server.Backends, Describe: func(path string) (name, version string, err error) {
 			d, err := describePlugin(cmd.Context(), path, host.Spec{})
 			return d.Name, d.Version, err
 		}}
@@ -134,7 +136,7 @@ func newCompareDiff() *cobra.Command {
 		Use:     "diff OLD NEW",
 		Short:   "Show the differences between two results of compare -o json",
 		Example: "  quorate compare diff before.json after.json",
-		Args:    arguments(2, 2),
+		Args:    cli.Arguments(2, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			before, err := compare.Read(args[0])
 			if err != nil {
@@ -155,12 +157,12 @@ func newCompareReport() *cobra.Command {
 		Use:     "show RESULT",
 		Short:   "Show a result of compare -o json in another format",
 		Example: "  quorate compare show result.json --html report.html",
-		Args:    arguments(1, 1),
+		Args:    cli.Arguments(1, 1),
 	}
 	cmd.Flags().StringVar(&page, "html", "", "write a report to this `file` that opens in any browser, offline")
 	cmd.Flags().StringVarP(&form, "output", "o", "table", "table, json, markdown or bench (for benchstat)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := oneOf("output", form, "table", "json", "markdown", "bench"); err != nil {
+		if err := cli.OneOf("output", form, "table", "json", "markdown", "bench"); err != nil {
 			return err
 		}
 		r, err := compare.Read(args[0])

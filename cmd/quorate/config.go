@@ -5,23 +5,25 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus/host"
 )
 
 func newConfig() *cobra.Command {
-	return parent(&cobra.Command{Use: "config", Short: "Check and explain config files"}, newConfigValidate(), newConfigExplain())
+	return cli.Parent(&cobra.Command{Use: "config", Short: "Check and explain config files"}, newConfigValidate(), newConfigExplain())
 }
 
 func newConfigValidate() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "validate FILE",
 		Short: "Report every problem in a config file; exit code 2 if there is one",
-		Args:  arguments(1, 1),
+		Args:  cli.Arguments(1, 1),
 	}
 	configs.AddFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		cfg, err := loadConfig(configs.Source{Path: args[0], Env: settingsEnvironment(), Flags: cmd.Flags()}, cmd.ErrOrStderr())
+		cfg, err := server.LoadConfig(configs.Source{Path: args[0], Env: cli.SettingsEnvironment(), Flags: cmd.Flags()}, cmd.ErrOrStderr())
 		if err != nil {
 			return err
 		}
@@ -36,14 +38,14 @@ func newConfigValidate() *cobra.Command {
 
 // validateOptions has the backend itself check its options.
 func validateOptions(cmd *cobra.Command, cfg configs.Config, file string) error {
-	diagnostics, err := diagnoseBuiltIn(cfg)
+	diagnostics, err := server.DiagnoseBuiltIn(cfg)
 	if err == nil && cfg.Consensus.Backend == host.External {
-		diagnostics, err = diagnoseExternal(cmd.Context(), cfg)
+		diagnostics, err = server.DiagnoseExternal(cmd.Context(), cfg)
 	}
 	if err != nil {
 		return err
 	}
-	return reportOptions(cfg, file, diagnostics, cmd.ErrOrStderr())
+	return server.ReportOptions(cfg, file, diagnostics, cmd.ErrOrStderr())
 }
 
 func newConfigExplain() *cobra.Command {
@@ -52,14 +54,14 @@ func newConfigExplain() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "explain",
 		Short: "Show every setting with its value, origin and meaning",
-		Args:  arguments(0, 0),
+		Args:  cli.Arguments(0, 0),
 	}
 	out.register(cmd)
 	cmd.Flags().StringVarP(&path, "config", "c", "", "the config file (default: none, built-in values only)")
 	configs.AddFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		src := configs.Source{Path: path, Env: settingsEnvironment(), Flags: cmd.Flags()}
-		if _, err := loadConfig(src, cmd.ErrOrStderr()); err != nil {
+		src := configs.Source{Path: path, Env: cli.SettingsEnvironment(), Flags: cmd.Flags()}
+		if _, err := server.LoadConfig(src, cmd.ErrOrStderr()); err != nil {
 			return err
 		}
 		entries, err := configs.Explain(src)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/core/admin"
 )
 
@@ -28,16 +29,13 @@ They talk to the admin listeners of nodes. The leader makes changes: give its ad
 the addresses of all nodes, and the command finds the leader.`,
 	}
 	nodes.register(cmd)
-	return parent(cmd, newConsensusStatus(nodes), newConsensusTransfer(nodes), newConsensusAdd(nodes),
+	return cli.Parent(cmd, newConsensusStatus(nodes), newConsensusTransfer(nodes), newConsensusAdd(nodes),
 		newConsensusPromote(nodes), newConsensusRemove(nodes), newConsensusDemote(nodes), newConsensusSetAddress(nodes), newConsensusSnapshot(nodes),
 		newConsensusExport(), newConsensusImport(), newConsensusDiff(), newConsensusRecover())
 }
 
 // defaultAdmin is the default address of a node's admin listener.
 const defaultAdmin = "127.0.0.1:9644"
-
-// adminVariable is the environment variable for --admin.
-const adminVariable = "QUORATE_ADMIN"
 
 // adminNodes are the nodes whose admin listeners a command talks to.
 type adminNodes struct {
@@ -51,8 +49,8 @@ type adminNodes struct {
 }
 
 func (n *adminNodes) register(cmd *cobra.Command) {
-	addresses := strings.Split(envOr(adminVariable, defaultAdmin), ",")
-	cmd.PersistentFlags().StringSliceVar(&n.addresses, "admin", addresses, "`addresses` of the admin listeners of one or more nodes (environment: "+adminVariable+")")
+	addresses := strings.Split(envOr(cli.AdminVariable, defaultAdmin), ",")
+	cmd.PersistentFlags().StringSliceVar(&n.addresses, "admin", addresses, "`addresses` of the admin listeners of one or more nodes (environment: "+cli.AdminVariable+")")
 	cmd.PersistentFlags().DurationVar(&n.timeout, "timeout", 35*time.Second, "how long to wait for the nodes")
 	n.tls.register(cmd)
 	n.login.register(cmd)
@@ -162,7 +160,7 @@ func (n *adminNodes) request(ctx context.Context, method, address, path string, 
 	}
 	req, err := http.NewRequestWithContext(ctx, method, scheme+"://"+address+path, bytes.NewReader(body))
 	if err != nil {
-		return nil, usagef("--admin %s: %w", address, err)
+		return nil, cli.Usagef("--admin %s: %w", address, err)
 	}
 	req.Header.Set("Content-Type", "application/json")
 	if err := n.login.authorize(req); err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/core/admin"
 )
 
@@ -16,7 +17,7 @@ func newConsensusTransfer(nodes *adminNodes) *cobra.Command {
 		Use:     "transfer-leader",
 		Short:   "Move the leadership of the metadata log to another replica",
 		Example: `  quorate consensus transfer-leader --to 2`,
-		Args:    arguments(0, 0),
+		Args:    cli.Arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			leader, err := nodes.leader(cmd.Context())
 			if err != nil {
@@ -48,10 +49,10 @@ func newConsensusAdd(nodes *adminNodes) *cobra.Command {
 towards the quorum until it is promoted. Replica ids are never reused, not even for the
 same broker after it has lost its disk.`,
 		Example: `  quorate consensus add 4 --address node4:9193`,
-		Args:    arguments(1, 1),
+		Args:    cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if _, _, err := net.SplitHostPort(address); err != nil {
-				return usagef("--address must be the host:port at which the other replicas reach the new replica")
+				return cli.Usagef("--address must be the host:port at which the other replicas reach the new replica")
 			}
 			id, err := replicaID(args[0])
 			if err != nil {
@@ -75,7 +76,7 @@ func newConsensusPromote(nodes *adminNodes) *cobra.Command {
 		Use:     "promote REPLICA",
 		Short:   "Promote a learner that has caught up to a voter",
 		Example: `  quorate consensus promote 4`,
-		Args:    arguments(1, 1),
+		Args:    cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return changeByID(cmd, nodes, args[0], "promote", "is a voter now")
 		},
@@ -87,7 +88,7 @@ func newConsensusRemove(nodes *adminNodes) *cobra.Command {
 		Use:     "remove REPLICA",
 		Short:   "Permanently remove a replica of the metadata log",
 		Example: `  quorate consensus remove 3`,
-		Args:    arguments(1, 1),
+		Args:    cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return changeByID(cmd, nodes, args[0], "remove", "removed")
 		},
@@ -105,7 +106,7 @@ func changeByID(cmd *cobra.Command, nodes *adminNodes, arg, op, done string) err
 func replicaID(arg string) (uint64, error) {
 	id, err := strconv.ParseUint(arg, 10, 31) // the range of broker ids
 	if err != nil || id == 0 {
-		return 0, usagef("%q is not a replica id; ids are numbers from 1", arg)
+		return 0, cli.Usagef("%q is not a replica id; ids are numbers from 1", arg)
 	}
 	return id, nil
 }

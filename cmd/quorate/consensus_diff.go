@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/core/admin/archive"
 	"github.com/quorate/quorate/core/metadata"
 )
@@ -42,17 +43,17 @@ The exit code is 0 if the metadata is equal, 1 if it differs, and 2 if a file ca
 read.`,
 		Example: `  quorate consensus diff before.qa after.qa
   quorate consensus diff before.qa after.qa -o json`,
-		Args: arguments(2, 2),
+		Args: cli.Arguments(2, 2),
 	}
 	out.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		a, err := readMetadata(args[0])
 		if err != nil {
-			return &exitError{exitUsage, err}
+			return cli.Exit(cli.ExitUsage, err)
 		}
 		b, err := readMetadata(args[1])
 		if err != nil {
-			return &exitError{exitUsage, err}
+			return cli.Exit(cli.ExitUsage, err)
 		}
 		found := metadata.Diff(a, b)
 		if found == nil {
@@ -62,7 +63,7 @@ read.`,
 		if err := c.print(cmd.OutOrStdout(), out, inventory(a)); err != nil || c.Same {
 			return err
 		}
-		return &exitError{exitFailure, nil}
+		return cli.Exit(cli.ExitFailure, nil)
 	}
 	return cmd
 }

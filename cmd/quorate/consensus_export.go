@@ -14,7 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/node"
+	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
@@ -35,14 +37,7 @@ func (o *offline) register(cmd *cobra.Command) {
 	cmd.Flags().DurationVar(&o.timeout, "timeout", 2*time.Minute, "how long to wait for a majority of the nodes")
 	cmd.Flags().DurationVar(&o.linger, "linger", 5*time.Second, "how long to keep running afterwards, so that the other nodes can finish")
 	configs.AddFlags(cmd.Flags())
-	must(cmd.MarkFlagRequired("config"))
-}
-
-// must panics on errors that indicate a bug in a command's definition.
-func must(err error) {
-	if err != nil {
-		panic(err)
-	}
+	cli.Must(cmd.MarkFlagRequired("config"))
 }
 
 // run launches only the node's backend, calls f with it, and lingers so that the other nodes can
@@ -50,7 +45,7 @@ func must(err error) {
 func (o *offline) run(ctx context.Context, cfg configs.Config, log *slog.Logger, f func(context.Context, consensus.Client) error) error {
 	spec, err := node.HostSpec(cfg)
 	if err != nil {
-		return &exitError{consensus.ExitConfig, err}
+		return cli.Exit(consensus.ExitConfig, err)
 	}
 	return o.runSpec(ctx, spec, log, f)
 }
@@ -58,7 +53,7 @@ func (o *offline) run(ctx context.Context, cfg configs.Config, log *slog.Logger,
 func (o *offline) runSpec(ctx context.Context, spec host.Spec, log *slog.Logger, f func(context.Context, consensus.Client) error) error {
 	backend, err := host.Launch(ctx, spec, log)
 	if err != nil {
-		return withExitCode(err)
+		return server.WithExitCode(err)
 	}
 	supervised, stop := context.WithCancel(context.WithoutCancel(ctx))
 	ended := make(chan error, 1)
@@ -70,7 +65,7 @@ func (o *offline) runSpec(ctx context.Context, spec host.Spec, log *slog.Logger,
 		o.stay(ctx)
 	}
 	stop()
-	return errors.Join(err, withExitCode(<-ended))
+	return errors.Join(err, server.WithExitCode(<-ended))
 }
 
 func (o *offline) stay(ctx context.Context) {
@@ -97,19 +92,19 @@ writes that to the file. Every node writes the same file.`,
 	}
 	o.register(cmd)
 	cmd.Flags().StringVarP(&file, "file", "f", "", "where to write the export")
-	must(cmd.MarkFlagRequired("file"))
+	cli.Must(cmd.MarkFlagRequired("file"))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		cfg, err := loadConfig(configs.Source{Path: o.config, Env: settingsEnvironment(), Flags: cmd.Flags()}, cmd.ErrOrStderr())
+		cfg, err := server.LoadConfig(configs.Source{Path: o.config, Env: cli.SettingsEnvironment(), Flags: cmd.Flags()}, cmd.ErrOrStderr())
 		if err != nil {
 			return err
 		}
-		log, err := newLogger(cfg.Log, cmd.ErrOrStderr(), isTerminal(cmd.ErrOrStderr()))
+		log, err := server.NewLogger(cfg.Log, cmd.ErrOrStderr(), server.IsTerminal(cmd.ErrOrStderr()))
 		if err != nil {
 			return err
 		}
 		dir, err := datadir.OpenExisting(cfg.Node.DataDir, node.Identity(cfg))
 		if err != nil {
-			return &exitError{consensus.ExitConfig, err}
+			return cli.Exit(consensus.ExitConfig, err)
 		}
 		defer dir.Close()
 		return o.run(cmd.Context(), cfg, log, func(ctx context.Context, client consensus.Client) error {

@@ -11,7 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/node"
+	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/datadir"
@@ -42,21 +44,21 @@ example one that is older than the topic.`,
 	o.register(cmd)
 	cmd.Flags().StringVarP(&file, "file", "f", "", "the export")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what would be imported")
-	must(cmd.MarkFlagRequired("file"))
+	cli.Must(cmd.MarkFlagRequired("file"))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		cfg, err := loadConfig(configs.Source{Path: o.config, Env: settingsEnvironment(), Flags: cmd.Flags()}, cmd.ErrOrStderr())
+		cfg, err := server.LoadConfig(configs.Source{Path: o.config, Env: cli.SettingsEnvironment(), Flags: cmd.Flags()}, cmd.ErrOrStderr())
 		if err != nil {
 			return err
 		}
 		img, content, err := readExport(file)
 		if err != nil {
-			return &exitError{consensus.ExitConfig, err}
+			return cli.Exit(consensus.ExitConfig, err)
 		}
 		if img.ClusterID != cfg.Cluster.ID {
-			return &exitError{consensus.ExitConfig, fmt.Errorf("%s belongs to cluster %q, but cluster/id is %q", file, img.ClusterID, cfg.Cluster.ID)}
+			return cli.Exit(consensus.ExitConfig, fmt.Errorf("%s belongs to cluster %q, but cluster/id is %q", file, img.ClusterID, cfg.Cluster.ID))
 		}
 		if err := refuseStrays(cfg, file, img); err != nil {
-			return &exitError{consensus.ExitConfig, err}
+			return cli.Exit(consensus.ExitConfig, err)
 		}
 		if dryRun {
 			return wouldImport(cmd.OutOrStdout(), cfg, img)
@@ -67,26 +69,26 @@ example one that is older than the topic.`,
 }
 
 func (o *offline) importInto(ctx context.Context, cfg configs.Config, img *metadata.Image, content []byte, stdout, stderr io.Writer) error {
-	log, err := newLogger(cfg.Log, stderr, isTerminal(stderr))
+	log, err := server.NewLogger(cfg.Log, stderr, server.IsTerminal(stderr))
 	if err != nil {
 		return err
 	}
 	if img, err = img.AheadOfLogs(time.Now()); err != nil {
-		return &exitError{consensus.ExitConfig, err}
+		return cli.Exit(consensus.ExitConfig, err)
 	}
 	sum := sha256.Sum256(content)
 	had, err := datadir.CheckImport(cfg.Node.DataDir, node.Identity(cfg))
 	if err != nil {
-		return &exitError{consensus.ExitConfig, err}
+		return cli.Exit(consensus.ExitConfig, err)
 	}
 	dir, err := datadir.OpenForImport(cfg.Node.DataDir, node.Identity(cfg), hex.EncodeToString(sum[:]))
 	if err != nil {
-		return &exitError{consensus.ExitConfig, err}
+		return cli.Exit(consensus.ExitConfig, err)
 	}
 	defer dir.Close()
 	spec, err := node.HostSpec(cfg)
 	if err != nil {
-		return &exitError{consensus.ExitConfig, err}
+		return cli.Exit(consensus.ExitConfig, err)
 	}
 	for i := range spec.Groups[0].Members { // nodes keep their replicas' ids
 		m := &spec.Groups[0].Members[i]
@@ -97,7 +99,7 @@ func (o *offline) importInto(ctx context.Context, cfg configs.Config, img *metad
 	return o.runSpec(ctx, spec, log, func(ctx context.Context, client consensus.Client) error {
 		arrived, err := metadata.Import(ctx, client, consensus.Metadata, img, log)
 		if errors.Is(err, metadata.ErrNotEmpty) {
-			return &exitError{consensus.ExitConfig, fmt.Errorf("an earlier import of this export was interrupted: remove consensus/%s and consensus/%s.import in the data directory of every node, and import again", cfg.Consensus.Backend, cfg.Consensus.Backend)}
+			return cli.Exit(consensus.ExitConfig, fmt.Errorf("an earlier import of this export was interrupted: remove consensus/%s and consensus/%s.import in the data directory of every node, and import again", cfg.Consensus.Backend, cfg.Consensus.Backend))
 		}
 		if err != nil {
 			return fmt.Errorf("import: %w", err)

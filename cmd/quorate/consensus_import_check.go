@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/node"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
@@ -51,7 +52,7 @@ func strayLines(strays []replica.Stray, file string) []string {
 func wouldImport(w io.Writer, cfg configs.Config, img *metadata.Image) error {
 	has, err := datadir.CheckImport(cfg.Node.DataDir, node.Identity(cfg))
 	if err != nil {
-		return &exitError{consensus.ExitConfig, err}
+		return cli.Exit(consensus.ExitConfig, err)
 	}
 	if has == cfg.Consensus.Backend {
 		_, err = fmt.Fprintf(w, "node %d already uses %s, so nothing would be imported; to move it, set consensus/backend to another backend\n", cfg.Node.ID, has)

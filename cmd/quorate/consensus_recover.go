@@ -14,7 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/node"
+	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/datadir"
@@ -66,15 +68,15 @@ data are refused; start them with empty data directories.`,
 	cmd.Flags().BoolVar(&r.sure, confirmFlag, false, "required by --yes")
 	cmd.Flags().DurationVar(&r.timeout, "timeout", 2*time.Minute, "how long creating the new log may take")
 	configs.AddFlags(cmd.Flags())
-	must(cmd.MarkFlagRequired("config"))
+	cli.Must(cmd.MarkFlagRequired("config"))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := mutuallyExclusive(cmd, "archive", "survivor"); err != nil {
+		if err := cli.MutuallyExclusive(cmd, "archive", "survivor"); err != nil {
 			return err
 		}
 		if r.yes != r.sure {
-			return usagef("--yes and --%s must be used together", confirmFlag)
+			return cli.Usagef("--yes and --%s must be used together", confirmFlag)
 		}
-		cfg, err := loadConfig(configs.Source{Path: r.config, Env: settingsEnvironment(), Flags: cmd.Flags()}, cmd.ErrOrStderr())
+		cfg, err := server.LoadConfig(configs.Source{Path: r.config, Env: cli.SettingsEnvironment(), Flags: cmd.Flags()}, cmd.ErrOrStderr())
 		if err != nil {
 			return err
 		}
@@ -87,17 +89,17 @@ func (r *recovery) run(cmd *cobra.Command, cfg configs.Config) error {
 	if cfg.Log.Level == "info" {
 		cfg.Log.Level = "warn" // keep the log from burying the report
 	}
-	log, err := newLogger(cfg.Log, cmd.ErrOrStderr(), isTerminal(cmd.ErrOrStderr()))
+	log, err := server.NewLogger(cfg.Log, cmd.ErrOrStderr(), server.IsTerminal(cmd.ErrOrStderr()))
 	if err != nil {
 		return err
 	}
 	salvager, err := salvagerOf(cfg)
 	if err != nil {
-		return &exitError{consensus.ExitConfig, err}
+		return cli.Exit(consensus.ExitConfig, err)
 	}
 	dir, finished, err := datadir.OpenForRecovery(cfg.Node.DataDir, node.Identity(cfg))
 	if err != nil {
-		return &exitError{consensus.ExitConfig, err}
+		return cli.Exit(consensus.ExitConfig, err)
 	}
 	defer dir.Close()
 	if finished != "" {
@@ -106,14 +108,14 @@ func (r *recovery) run(cmd *cobra.Command, cfg configs.Config) error {
 	}
 	found, err := r.find(salvager, cfg, dir.LogDir())
 	if err != nil {
-		return &exitError{consensus.ExitConfig, err}
+		return cli.Exit(consensus.ExitConfig, err)
 	}
 	best := furthest(found)
 	report := newRecoveryReport(cfg, found, best)
 	report.Archive = r.archive
 	strays, err := replica.Strays(cfg.Node.DataDir, cfg.Node.ID, best.image)
 	if err != nil {
-		return &exitError{consensus.ExitConfig, err}
+		return cli.Exit(consensus.ExitConfig, err)
 	}
 	report.Unknown = strayNames(strays)
 	if err := r.tell(cmd, report); err != nil || r.dryRun {
@@ -147,7 +149,7 @@ func (r *recovery) tell(cmd *cobra.Command, report recoveryReport) error {
 func (r *recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir.Recovery, img *metadata.Image, log *slog.Logger, stdout io.Writer) error {
 	img, err := img.AheadOfLogs(time.Now())
 	if err != nil {
-		return &exitError{consensus.ExitConfig, err}
+		return cli.Exit(consensus.ExitConfig, err)
 	}
 	incarnation, err := newIncarnation()
 	if err != nil {
@@ -155,7 +157,7 @@ func (r *recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir
 	}
 	spec, err := node.HostSpec(cfg)
 	if err != nil {
-		return &exitError{consensus.ExitConfig, err}
+		return cli.Exit(consensus.ExitConfig, err)
 	}
 	if spec.Start.DataDir, err = dir.NewLogDir(); err != nil {
 		return err
@@ -210,7 +212,7 @@ func (r recoveryReport) ask(in io.Reader, out io.Writer) error {
 		fmt.Fprint(out, q.question)
 		if !lines.Scan() {
 			fmt.Fprintln(out)
-			return errors.Join(usagef("nothing was changed: this command asks for confirmation on a terminal; in scripts, pass --yes --%s", confirmFlag), lines.Err())
+			return errors.Join(cli.Usagef("nothing was changed: this command asks for confirmation on a terminal; in scripts, pass --yes --%s", confirmFlag), lines.Err())
 		}
 		if got := strings.TrimSpace(lines.Text()); got != q.want {
 			return fmt.Errorf("nothing was changed: the answer was %q, not %q", got, q.want)

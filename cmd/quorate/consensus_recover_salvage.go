@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/datadir"
@@ -27,7 +28,7 @@ type survivor struct {
 
 // salvagerOf returns the backend that can read a stopped node's log.
 func salvagerOf(cfg configs.Config) (consensus.Salvager, error) {
-	if newBackend, ok := backends[cfg.Consensus.Backend]; ok {
+	if newBackend, ok := server.Backends[cfg.Consensus.Backend]; ok {
 		if s, ok := newBackend().(consensus.Salvager); ok {
 			return s, nil
 		}

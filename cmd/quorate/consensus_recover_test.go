@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/consensus"
 )
 
@@ -17,8 +18,8 @@ func TestSalvageOfEveryBackend(t *testing.T) {
 	for _, name := range []string{"etcd-raft", "hashicorp-raft"} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			had, snapshot := runOnce(t, backends[name](), dir)
-			salvager, ok := backends[name]().(consensus.Salvager)
+			had, snapshot := runOnce(t, server.Backends[name](), dir)
+			salvager, ok := server.Backends[name]().(consensus.Salvager)
 			if !ok {
 				t.Fatal("the backend does not implement Salvager")
 			}

@@ -17,12 +17,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/core/admin/archive"
 	"github.com/quorate/quorate/core/metadata"
 )
 
 func newConsensusSnapshot(nodes *adminNodes) *cobra.Command {
-	return parent(&cobra.Command{Use: "snapshot", Short: "Save the cluster's metadata to a file, and inspect such files"},
+	return cli.Parent(&cobra.Command{Use: "snapshot", Short: "Save the cluster's metadata to a file, and inspect such files"},
 		newSnapshotSave(nodes), newSnapshotInspect())
 }
 
@@ -38,7 +39,7 @@ The file includes every change acknowledged before the command started. It can b
 "quorate consensus import" and "quorate consensus recover --archive".`,
 		Example: `  quorate consensus snapshot save metadata.qa
   quorate consensus snapshot save metadata.qa --local --admin node3:9644`,
-		Args: arguments(1, 1),
+		Args: cli.Arguments(1, 1),
 	}
 	out.register(cmd)
 	cmd.Flags().BoolVar(&local, "local", false, "save the node's local copy, even if the metadata log has no leader")
@@ -172,7 +173,7 @@ func newSnapshotInspect() *cobra.Command {
 		Use:     "inspect FILE",
 		Short:   "Verify a file written by snapshot save, and show its contents",
 		Example: `  quorate consensus snapshot inspect metadata.qa`,
-		Args:    arguments(1, 1),
+		Args:    cli.Arguments(1, 1),
 	}
 	out.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/core/admin"
 )
 
@@ -16,7 +17,7 @@ func newConsensusStatus(nodes *adminNodes) *cobra.Command {
 		Short: "Show the replicas of the metadata log and their plugins",
 		Example: `  quorate consensus status
   quorate consensus status --admin node1:9644,node2:9644,node3:9644 -o json`,
-		Args: arguments(0, 0),
+		Args: cli.Arguments(0, 0),
 	}
 	out.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 type consumeFlags struct {
@@ -38,7 +40,7 @@ The format understands %t topic, %p partition, %o offset, %e leader epoch, %k ke
 
 If a partition does not have an offset, the nearest one is used. A group continues where
 it stopped; -o applies if it has no committed offsets.`,
-		Args: arguments(1, -1),
+		Args: cli.Arguments(1, -1),
 		RunE: func(cmd *cobra.Command, topics []string) error { return f.run(cmd, topics) },
 	}
 	f.conn.register(cmd)
@@ -63,7 +65,7 @@ func (f *consumeFlags) run(cmd *cobra.Command, topics []string) error {
 		return err
 	})
 	if err != nil {
-		return quietly(cmd.Context(), err)
+		return cli.Quietly(cmd.Context(), err)
 	}
 	client, err := f.conn.client(opts...)
 	if err != nil {
@@ -75,11 +77,11 @@ func (f *consumeFlags) run(cmd *cobra.Command, topics []string) error {
 
 // check validates and parses the flags.
 func (f *consumeFlags) check(cmd *cobra.Command) (position, *kgo.RecordFormatter, error) {
-	if err := errors.Join(mutuallyExclusive(cmd, "group", "partitions"), mutuallyExclusive(cmd, "group", "exit")); err != nil {
+	if err := errors.Join(cli.MutuallyExclusive(cmd, "group", "partitions"), cli.MutuallyExclusive(cmd, "group", "exit")); err != nil {
 		return position{}, nil, err
 	}
 	if f.count < 0 {
-		return position{}, nil, usagef("--num is %d; it must not be negative", f.count)
+		return position{}, nil, cli.Usagef("--num is %d; it must not be negative", f.count)
 	}
 	at, err := parseOffset(f.offset)
 	if err != nil {
@@ -87,7 +89,7 @@ func (f *consumeFlags) check(cmd *cobra.Command) (position, *kgo.RecordFormatter
 	}
 	formatter, err := kgo.NewRecordFormatter(f.format)
 	if err != nil {
-		return position{}, nil, usagef("--format %q: %w", f.format, err)
+		return position{}, nil, cli.Usagef("--format %q: %w", f.format, err)
 	}
 	return at, formatter, nil
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 // position is where to begin in each partition.
@@ -24,7 +26,7 @@ func parseOffset(s string) (position, error) {
 	}
 	n, err := strconv.ParseInt(s, 10, 64)
 	if err != nil {
-		return position{}, usagef("--offset is %q, which is not start, end, an offset or -N", s)
+		return position{}, cli.Usagef("--offset is %q, which is not start, end, an offset or -N", s)
 	}
 	if n < 0 {
 		return position{fromEnd: true, n: -n}, nil

@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 func TestParseOffset(t *testing.T) {
@@ -44,7 +46,7 @@ func TestParseOffset(t *testing.T) {
 		})
 	}
 	for _, bad := range []string{"", "yesterday", "1.5", "--1", "99999999999999999999"} {
-		if got, err := parseOffset(bad); exitCode(err, discard{}) != exitUsage {
+		if got, err := parseOffset(bad); cli.ExitCode(err, discard{}) != cli.ExitUsage {
 			t.Errorf("%q: got %+v, %v, want a usage error", bad, got, err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/charmbracelet/x/term"
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/demo"
 )
 
@@ -29,11 +30,11 @@ line.`,
 		Example: `  quorate demo
   quorate demo --backend hashicorp-raft
   printf 'kill 2\nrestart 2\n' | quorate demo`,
-		Args: arguments(0, 0),
+		Args: cli.Arguments(0, 0),
 	}
 	cmd.Flags().StringVar(&cfg.Backend, "backend", demo.Backends[0], "the consensus backend at the start: "+strings.Join(demo.Backends, " or "))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := oneOf("backend", cfg.Backend, demo.Backends...); err != nil {
+		if err := cli.OneOf("backend", cfg.Backend, demo.Backends...); err != nil {
 			return err
 		}
 		self, err := os.Executable()

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/consensus"
 )
 
@@ -26,18 +27,18 @@ func TestExitCodesAreDocumented(t *testing.T) {
 		}
 		got = append(got, code)
 	}
-	want := []int{consensus.ExitOK, exitFailure, exitUsage, consensus.ExitBug, consensus.ExitStorage, consensus.ExitLocked, consensus.ExitConfig}
+	want := []int{consensus.ExitOK, cli.ExitFailure, cli.ExitUsage, consensus.ExitBug, consensus.ExitStorage, consensus.ExitLocked, consensus.ExitConfig}
 	if !slices.Equal(got, want) {
 		t.Errorf("the page lists exit codes %v, want %v", got, want)
 	}
-	if !strings.Contains(string(page), "or "+strconv.Itoa(exitInterrupted)+" if they were\ninterrupted") {
-		t.Errorf("the page does not list exit code %d for interrupted commands", exitInterrupted)
+	if !strings.Contains(string(page), "or "+strconv.Itoa(cli.ExitInterrupted)+" if they were\ninterrupted") {
+		t.Errorf("the page does not list exit code %d for interrupted commands", cli.ExitInterrupted)
 	}
 	unit, err := os.ReadFile("../../configs/package/quorate.service")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if line := "\nRestartPreventExitStatus=" + strconv.Itoa(exitUsage) + " " + strconv.Itoa(consensus.ExitConfig) + "\n"; !strings.Contains(string(unit), line) {
+	if line := "\nRestartPreventExitStatus=" + strconv.Itoa(cli.ExitUsage) + " " + strconv.Itoa(consensus.ExitConfig) + "\n"; !strings.Contains(string(unit), line) {
 		t.Errorf("the unit has no line %q", line)
 	}
 }

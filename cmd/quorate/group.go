@@ -8,11 +8,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 func newGroup() *cobra.Command {
 	conn := &connection{}
-	cmd := parent(&cobra.Command{Use: "group", Short: "List, describe and delete consumer groups"},
+	cmd := cli.Parent(&cobra.Command{Use: "group", Short: "List, describe and delete consumer groups"},
 		newGroupList(conn), newGroupDescribe(conn), newGroupDelete(conn))
 	conn.register(cmd)
 	return cmd
@@ -30,7 +32,7 @@ func newGroupList(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List consumer groups",
-		Args:  arguments(0, 0),
+		Args:  cli.Arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.admin(cmd, func(ctx context.Context, adm *kadm.Client) error {
 				groups, err := adm.ListGroups(ctx)
@@ -75,7 +77,7 @@ func newGroupDescribe(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "describe NAME",
 		Short: "Show a group's members, offsets and lag",
-		Args:  arguments(1, 1),
+		Args:  cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.admin(cmd, func(ctx context.Context, adm *kadm.Client) error {
 				d, err := describeGroup(ctx, adm, args[0])
@@ -133,7 +135,7 @@ func newGroupDelete(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use:   "delete NAME...",
 		Short: "Delete consumer groups without members, and their offsets",
-		Args:  arguments(1, -1),
+		Args:  cli.Arguments(1, -1),
 		RunE: func(cmd *cobra.Command, names []string) error {
 			return conn.admin(cmd, func(ctx context.Context, adm *kadm.Client) error {
 				deleted, err := adm.DeleteGroups(ctx, names...)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/setup"
 )
 
@@ -25,9 +26,9 @@ Each HOST is the name or IP address of a node (default: one on 127.0.0.1). Nodes
 a host get consecutive ports. DIR must be new or empty.`,
 		Example: `  quorate init secure 127.0.0.1 127.0.0.1 127.0.0.1
   quorate init secure kafka1 kafka2 kafka3 --config-dir /etc/quorate --data-dir /var/lib/quorate`,
-		Args: arguments(1, -1),
+		Args: cli.Arguments(1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := oneOf("backend", plan.Backend, "etcd-raft", "hashicorp-raft"); err != nil {
+			if err := cli.OneOf("backend", plan.Backend, "etcd-raft", "hashicorp-raft"); err != nil {
 				return err
 			}
 			plan.Dir, plan.Hosts = args[0], splitHosts(args[1:])
@@ -35,7 +36,7 @@ a host get consecutive ports. DIR must be new or empty.`,
 				plan.Hosts = []string{"127.0.0.1"}
 			}
 			if err := plan.Validate(); err != nil {
-				return usagef("%w", err)
+				return cli.Usagef("%w", err)
 			}
 			if err := plan.Write(); err != nil {
 				return err
@@ -78,11 +79,11 @@ func newCertificate() *cobra.Command {
 		return func(cmd *cobra.Command, args []string) error {
 			ca, err := setup.ReadAuthority(authority)
 			if err != nil {
-				return usagef("--authority must be the directory \"authority\" that quorate init wrote: %w", err)
+				return cli.Usagef("--authority must be the directory \"authority\" that quorate init wrote: %w", err)
 			}
 			issued, err := files(ca, args[1:])
 			if err != nil {
-				return usagef("%w", err)
+				return cli.Usagef("%w", err)
 			}
 			if err := issued.Write(args[0]); err != nil {
 				return err
@@ -91,17 +92,17 @@ func newCertificate() *cobra.Command {
 			return err
 		}
 	}
-	cmd := parent(&cobra.Command{Use: "certificate", Short: "Issue certificates from the authority that quorate init created"}, &cobra.Command{
+	cmd := cli.Parent(&cobra.Command{Use: "certificate", Short: "Issue certificates from the authority that quorate init created"}, &cobra.Command{
 		Use:     "node DIR HOST...",
 		Short:   "Write a node's certificate, for all of its names, to a new directory",
 		Example: "  quorate certificate node renewed kafka1 --authority secure/authority",
-		Args:    arguments(2, -1),
+		Args:    cli.Arguments(2, -1),
 		RunE:    issue(func(ca *setup.Authority, args []string) (setup.Files, error) { return ca.Node(splitHosts(args)...) }),
 	}, &cobra.Command{
 		Use:     "client DIR NAME",
 		Short:   "Write a certificate for the principal User:CN=NAME to a new directory",
 		Example: "  quorate certificate client billing-tls billing --authority secure/authority",
-		Args:    arguments(2, 2),
+		Args:    cli.Arguments(2, 2),
 		RunE:    issue(func(ca *setup.Authority, args []string) (setup.Files, error) { return ca.Client(args[0]) }),
 	})
 	cmd.PersistentFlags().StringVar(&authority, "authority", "authority", "`directory` with the signing keys")

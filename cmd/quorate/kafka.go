@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,11 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/quorate/quorate/consensus/sdk/faults"
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
-
-// defaultBootstrap is where `quorate serve --dev` listens.
-const defaultBootstrap = "127.0.0.1:9092"
 
 // connection holds the flags of every command that talks to a cluster.
 type connection struct {
@@ -31,24 +27,9 @@ type connection struct {
 	login     loginFlags
 }
 
-// bootstrapVariable is the environment variable for --bootstrap.
-const bootstrapVariable = "QUORATE_BOOTSTRAP"
-
-// settingsEnvironment returns the environment without the variables that are not node settings, so that a shell that
-// sets them can still start a node.
-func settingsEnvironment() []string {
-	return slices.DeleteFunc(os.Environ(), func(v string) bool {
-		name, _, _ := strings.Cut(v, "=")
-		return slices.Contains([]string{
-			bootstrapVariable, adminVariable, tlsVariable, tlsCAVariable, tlsCertVariable, tlsKeyVariable, tlsServerNameVariable,
-			faults.DirKey, // read by the plugin
-		}, name)
-	})
-}
-
 func (c *connection) register(cmd *cobra.Command) {
-	servers := strings.Split(envOr(bootstrapVariable, defaultBootstrap), ",")
-	cmd.PersistentFlags().StringSliceVarP(&c.bootstrap, "bootstrap", "b", servers, "`addresses` of one or more brokers (environment: "+bootstrapVariable+")")
+	servers := strings.Split(envOr(cli.BootstrapVariable, cli.DefaultBootstrap), ",")
+	cmd.PersistentFlags().StringSliceVarP(&c.bootstrap, "bootstrap", "b", servers, "`addresses` of one or more brokers (environment: "+cli.BootstrapVariable+")")
 	cmd.PersistentFlags().DurationVar(&c.timeout, "timeout", 30*time.Second, "how long to wait for the cluster")
 	c.tls.register(cmd)
 	c.login.register(cmd)
@@ -82,14 +63,14 @@ func (c *connection) client(opts ...kgo.Opt) (*kgo.Client, error) {
 		kgo.SeedBrokers(c.bootstrap...),
 		kgo.SASL(mechanisms...),
 		kgo.ClientID("quorate-cli"),
-		kgo.SoftwareNameAndVersion("quorate", softwareVersion(versionString())),
+		kgo.SoftwareNameAndVersion("quorate", softwareVersion(cli.Version())),
 		kgo.DialTimeout(min(c.timeout, 10*time.Second)),
 		kgo.RequestTimeoutOverhead(min(max(c.timeout, time.Second), 10*time.Second)),
 		kgo.RetryTimeout(c.timeout),
 		kgo.MetadataMinAge(100 * time.Millisecond),
 	}, opts...)...)
 	if err != nil {
-		return nil, usagef("--bootstrap %s: %w", strings.Join(c.bootstrap, ","), err)
+		return nil, cli.Usagef("--bootstrap %s: %w", strings.Join(c.bootstrap, ","), err)
 	}
 	return client, nil
 }
@@ -97,7 +78,7 @@ func (c *connection) client(opts ...kgo.Opt) (*kgo.Client, error) {
 // check reports invalid flags. An address may omit the port.
 func (c *connection) check() error {
 	if c.timeout <= 0 {
-		return usagef("--timeout is %v; it must be positive", c.timeout)
+		return cli.Usagef("--timeout is %v; it must be positive", c.timeout)
 	}
 	for _, addr := range c.bootstrap {
 		_, port, err := net.SplitHostPort(addr)
@@ -105,7 +86,7 @@ func (c *connection) check() error {
 			continue // no port; leave validation to the client library
 		}
 		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-			return usagef("--bootstrap %s has no port between 1 and 65535 (example: %s)", addr, defaultBootstrap)
+			return cli.Usagef("--bootstrap %s has no port between 1 and 65535 (example: %s)", addr, cli.DefaultBootstrap)
 		}
 	}
 	return nil

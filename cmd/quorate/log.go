@@ -11,13 +11,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/core/log/inspect"
 	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
 func newLog() *cobra.Command {
-	return parent(&cobra.Command{Use: "log", Short: "Read a node's files, offline"}, newLogDump())
+	return cli.Parent(&cobra.Command{Use: "log", Short: "Read a node's files, offline"}, newLogDump())
 }
 
 func newLogDump() *cobra.Command {
@@ -35,8 +36,8 @@ node is writing may look damaged.
 chain of frames in the commit log. It reads everything, names each problem with its file
 and byte, and then exits with an error if it found any.`,
 		Example: "  quorate log dump --records data/orders-0\n  quorate log dump data/wal\n  quorate log dump --verify -o json data",
-		Args:    arguments(1, -1),
-		PreRunE: func(*cobra.Command, []string) error { return oneOf("output", format, "text", "json") },
+		Args:    cli.Arguments(1, -1),
+		PreRunE: func(*cobra.Command, []string) error { return cli.OneOf("output", format, "text", "json") },
 		RunE: func(cmd *cobra.Command, named []string) error {
 			opts.JSON = format == "json"
 			dumps, err := dumpsOf(named)

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/core/auth"
 )
 
@@ -45,7 +46,7 @@ func (f *loginFlags) register(cmd *cobra.Command) {
 			return readPassword(running, "--password-file", f.passwordFile, "Password for "+f.user)
 		})
 		if err := applyProfile(*profile, flags, f.user, f.tokenFile != ""); err != nil {
-			return usagef("--profile: %w", err)
+			return cli.Usagef("--profile: %w", err)
 		}
 		return f.check()
 	}
@@ -54,17 +55,17 @@ func (f *loginFlags) register(cmd *cobra.Command) {
 func (f *loginFlags) check() (err error) {
 	if f.mechanism != "" {
 		if f.mechanism, err = auth.ParseMechanism(f.mechanism); err != nil {
-			return usagef("--sasl-mechanism: %w", err)
+			return cli.Usagef("--sasl-mechanism: %w", err)
 		}
 	}
 	forPassword := f.passwordFile != "" || f.mechanism != "" && f.mechanism != auth.OAuthBearer
 	switch {
 	case f.tokenFile != "" && (f.user != "" || forPassword):
-		return usagef("log in with either --token-file or a user and password, not both")
+		return cli.Usagef("log in with either --token-file or a user and password, not both")
 	case f.tokenFile == "" && f.mechanism == auth.OAuthBearer:
-		return usagef("--sasl-mechanism OAUTHBEARER needs --token-file")
+		return cli.Usagef("--sasl-mechanism OAUTHBEARER needs --token-file")
 	case f.user == "" && forPassword:
-		return usagef("no user to log in as: add --user, or --login where --user names another user")
+		return cli.Usagef("no user to log in as: add --user, or --login where --user names another user")
 	}
 	return nil
 }
@@ -73,7 +74,7 @@ func (f *loginFlags) check() (err error) {
 func (f *loginFlags) token() (string, error) {
 	token, err := auth.ReadSecretFile(f.tokenFile)
 	if err != nil {
-		return "", usagef("--token-file: %w", err)
+		return "", cli.Usagef("--token-file: %w", err)
 	}
 	return token, nil
 }
@@ -109,7 +110,7 @@ func (f *loginFlags) mechanisms(encrypted bool) ([]sasl.Mechanism, error) {
 	return all, nil
 }
 
-var errUnencryptedSecret = usagef("the password or token would not be encrypted: add --tls or --tls-ca")
+var errUnencryptedSecret = cli.Usagef("the password or token would not be encrypted: add --tls or --tls-ca")
 
 // authorize adds the credentials to a request for an admin listener.
 func (f *loginFlags) authorize(req *http.Request) error {
@@ -162,13 +163,13 @@ func readPassword(cmd *cobra.Command, flag, file, prompt string) (string, error)
 	if file != "" {
 		password, err := auth.ReadSecretFile(file)
 		if err != nil {
-			return "", usagef("%s: %w", flag, err)
+			return "", cli.Usagef("%s: %w", flag, err)
 		}
 		return password, nil
 	}
 	state, err := term.GetState(os.Stdin.Fd())
 	if err != nil {
-		return "", usagef("cannot ask for a password, because the input is not a terminal: use %s", flag)
+		return "", cli.Usagef("cannot ask for a password, because the input is not a terminal: use %s", flag)
 	}
 	fmt.Fprint(cmd.ErrOrStderr(), prompt+": ")
 	defer fmt.Fprintln(cmd.ErrOrStderr())
@@ -181,10 +182,10 @@ func readPassword(cmd *cobra.Command, flag, file, prompt string) (string, error)
 	}()
 	select {
 	case <-cmd.Context().Done(): // Ctrl-C must not leave the echo off
-		return "", quietly(cmd.Context(), errors.Join(cmd.Context().Err(), term.Restore(os.Stdin.Fd(), state)))
+		return "", cli.Quietly(cmd.Context(), errors.Join(cmd.Context().Err(), term.Restore(os.Stdin.Fd(), state)))
 	case err := <-typed:
 		if len(password) == 0 && (err == nil || errors.Is(err, io.EOF)) {
-			return "", usagef("the password is empty")
+			return "", cli.Usagef("the password is empty")
 		}
 		return string(password), err
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 // output is the -o flag of the commands that show something.
@@ -16,7 +18,7 @@ type output struct{ format string }
 
 func (o *output) register(cmd *cobra.Command) {
 	cmd.Flags().StringVarP(&o.format, "output", "o", "table", "`format`: table, json or yaml")
-	cmd.PreRunE = func(*cobra.Command, []string) error { return oneOf("output", o.format, "table", "json", "yaml") }
+	cmd.PreRunE = func(*cobra.Command, []string) error { return cli.OneOf("output", o.format, "table", "json", "yaml") }
 }
 
 // print writes value as JSON or YAML, or rows as a table with a header.

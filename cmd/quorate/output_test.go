@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 func TestPrint(t *testing.T) {
@@ -34,10 +36,10 @@ func TestPrint(t *testing.T) {
 }
 
 func TestOneOf(t *testing.T) {
-	if err := oneOf("output", "json", "table", "json", "yaml"); err != nil {
+	if err := cli.OneOf("output", "json", "table", "json", "yaml"); err != nil {
 		t.Error(err)
 	}
-	err := oneOf("output", "xml", "table", "json", "yaml")
+	err := cli.OneOf("output", "xml", "table", "json", "yaml")
 	if want := `--output is "xml", which is not table, json or yaml`; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %q", err, want)
 	}
@@ -45,7 +47,7 @@ func TestOneOf(t *testing.T) {
 
 // Every command documents its purpose, its arguments and all its flags.
 func TestHelp(t *testing.T) {
-	for _, cmd := range allBelow(rootFor(nil)) {
+	for _, cmd := range cli.AllBelow(rootFor(nil)) {
 		if cmd.Short == "" && cmd.Name() != "help" {
 			t.Errorf("%s does not say what it does", cmd.CommandPath())
 		}

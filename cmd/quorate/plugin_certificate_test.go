@@ -1,40 +1,26 @@
 package main
 
 import (
-	"bytes"
-	"log/slog"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus/consensustest/kit"
 )
 
-func TestWarnUncertified(t *testing.T) {
-	plugin := filepath.Join(t.TempDir(), "my-raft-1.2")
-	if err := os.WriteFile(plugin, []byte("a plugin"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	sum, err := sumOf(plugin)
-	if err != nil {
-		t.Fatal(err)
-	}
-	good := kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 3, Durability: "judged"}
+func TestListShowsTheCertifiedLevel(t *testing.T) {
+	plugin, sum := filepath.Join(t.TempDir(), "my-raft-1.2"), strings.Repeat("ab", 32)
 	tests := []struct {
 		name        string
 		certificate *kit.Certificate
-		backend     string
-		want        string
-		grade       string
+		level       string
+		explained   bool
 	}{
-		{"no certificate", nil, "external", "level=WARN msg=\"the consensus plugin is not certified\"", "-"},
-		{"for another executable", &kit.Certificate{Backend: "my-raft", SHA256: strings.Repeat("00", 32), Level: 3}, "external", "another executable", "-"},
-		{"a low level", &kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 1}, "external", "certified only to a low level", "1"},
-		{"from a kit without durability checks", &kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 3}, "external", "does not cover durability", "3"},
-		{"valid", &good, "external", "level=INFO msg=\"the consensus plugin is certified\"", "3"},
-		{"a built-in backend", nil, "etcd-raft", "", ""},
+		{"no certificate", nil, "-", false},
+		{"for another executable", &kit.Certificate{Backend: "my-raft", SHA256: strings.Repeat("00", 32), Level: 3}, "-", true},
+		{"a low level", &kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 1}, "1", false},
+		{"from a kit without durability checks", &kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 3}, "3", false},
+		{"valid", &kit.Certificate{Backend: "my-raft", SHA256: sum, Level: 3, Durability: "judged"}, "3", false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -43,16 +29,8 @@ func TestWarnUncertified(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			var logged bytes.Buffer
-			warnUncertified(configs.Consensus{Backend: tt.backend, External: configs.External{Path: plugin}}, "my-raft", slog.New(slog.NewTextHandler(&logged, nil)))
-			if !strings.Contains(logged.String(), tt.want) || (tt.want == "") != (logged.Len() == 0) {
-				t.Errorf("got %q, want %q", logged.String(), tt.want)
-			}
-			if tt.grade == "" {
-				return
-			}
-			if l := listed(describedPlugin{Name: "my-raft", SHA256: sum}, plugin, false); l.Level != tt.grade || (l.NoLevel != "") != strings.Contains(tt.name, "another") {
-				t.Errorf("listed with level %q, %q; want %q", l.Level, l.NoLevel, tt.grade)
+			if l := listed(describedPlugin{Name: "my-raft", SHA256: sum}, plugin, false); l.Level != tt.level || (l.NoLevel != "") != tt.explained {
+				t.Errorf("listed with level %q, %q; want %q", l.Level, l.NoLevel, tt.level)
 			}
 		})
 	}

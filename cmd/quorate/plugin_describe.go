@@ -15,6 +15,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
 )
@@ -49,7 +51,7 @@ type pluginLimits struct {
 // describePlugin returns a plugin's description. A built-in plugin is found by name and queried in process. An external
 // one is started from its path, with args and env as under a broker, and its checksum is verified if configured.
 func describePlugin(ctx context.Context, nameOrPath string, external host.Spec) (describedPlugin, error) {
-	if newBackend, ok := backends[nameOrPath]; ok {
+	if newBackend, ok := server.Backends[nameOrPath]; ok {
 		return describeBuiltIn(newBackend())
 	}
 	path, err := pluginPath(nameOrPath)
@@ -66,7 +68,7 @@ func describePlugin(ctx context.Context, nameOrPath string, external host.Spec) 
 	defer cancel()
 	d, _, err := host.Describe(ctx, external, slog.New(slog.DiscardHandler))
 	if err != nil {
-		return describedPlugin{}, &exitError{describeExitCode(err), fmt.Errorf("%w; \"quorate plugin doctor %s\" finds out why", err, nameOrPath)}
+		return describedPlugin{}, cli.Exit(describeExitCode(err), fmt.Errorf("%w; \"quorate plugin doctor %s\" finds out why", err, nameOrPath))
 	}
 	return newDescribedPlugin(d, path, path)
 }
@@ -75,7 +77,7 @@ func describeExitCode(err error) int {
 	if e, ok := errors.AsType[*host.ExitError](err); ok {
 		return e.Code
 	}
-	return exitFailure
+	return cli.ExitFailure
 }
 
 func describeBuiltIn(b consensus.Backend) (describedPlugin, error) {
@@ -94,10 +96,10 @@ func pluginPath(nameOrPath string) (string, error) {
 	}
 	info, err := os.Stat(path)
 	if err == nil && info.IsDir() {
-		return "", usagef("%s is a directory, but a plugin is an executable; \"quorate plugin run %s\" builds one from its source", nameOrPath, nameOrPath)
+		return "", cli.Usagef("%s is a directory, but a plugin is an executable; \"quorate plugin run %s\" builds one from its source", nameOrPath, nameOrPath)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", usagef("there is neither a built-in plugin (%s) nor a file %s", strings.Join(backendNames(), ", "), nameOrPath)
+		return "", cli.Usagef("there is neither a built-in plugin (%s) nor a file %s", strings.Join(server.BackendNames(), ", "), nameOrPath)
 	}
 	return path, nil
 }

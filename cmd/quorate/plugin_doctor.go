@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/doctor"
 	"github.com/quorate/quorate/consensus/host"
 )
@@ -19,7 +20,7 @@ func newPluginDoctor() *cobra.Command {
 		Short: "Find out step by step why a plugin does not start; exit code 1 if anything is wrong",
 		Example: `  quorate plugin doctor ./my-raft
   quorate plugin doctor ./my-raft --sha256 ab12… --args --verbose`,
-		Args: arguments(1, 1),
+		Args: cli.Arguments(1, 1),
 	}
 	out.register(cmd)
 	cmd.Flags().StringVar(&p.SHA256, "sha256", "", "the `checksum` that the plugin must have")
@@ -44,7 +45,7 @@ func newPluginDoctor() *cobra.Command {
 			printFindings(cmd.OutOrStdout(), findings)
 		}
 		if err == nil && !doctor.Healthy(findings) {
-			return &exitError{exitFailure, nil}
+			return cli.Exit(cli.ExitFailure, nil)
 		}
 		return err
 	}

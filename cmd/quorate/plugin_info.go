@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/consensus/sdk"
 )
@@ -21,7 +22,7 @@ func newPluginInfo() *cobra.Command {
 		Short: "Describe a plugin, and print the section for the config file",
 		Example: `  quorate plugin info etcd-raft
   quorate plugin info /opt/backend/bin/my-raft`,
-		Args: arguments(1, 1),
+		Args: cli.Arguments(1, 1),
 	}
 	out.register(cmd)
 	cmd.Flags().StringSliceVar(&pluginArgs, "args", nil, "`arguments` that the plugin is started with")

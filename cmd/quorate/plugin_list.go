@@ -7,6 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest/kit"
@@ -33,7 +35,7 @@ func newPluginList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the built-in plugins and the one that a config file names",
-		Args:  arguments(0, 0),
+		Args:  cli.Arguments(0, 0),
 	}
 	out.register(cmd)
 	cmd.Flags().StringVarP(&path, "config", "c", "", "the config `file` of a node")
@@ -41,7 +43,7 @@ func newPluginList() *cobra.Command {
 		var cfg configs.Config
 		if path != "" {
 			var err error
-			if cfg, err = loadConfig(configs.Source{Path: path, Env: settingsEnvironment()}, cmd.ErrOrStderr()); err != nil {
+			if cfg, err = server.LoadConfig(configs.Source{Path: path, Env: cli.SettingsEnvironment()}, cmd.ErrOrStderr()); err != nil {
 				return err
 			}
 		}
@@ -65,7 +67,7 @@ func listPlugins(cmd *cobra.Command, cfg configs.Consensus) ([]listedPlugin, err
 		return nil, err
 	}
 	var list []listedPlugin
-	for _, name := range backendNames() {
+	for _, name := range server.BackendNames() {
 		p, err := describePlugin(cmd.Context(), name, host.Spec{})
 		if err != nil {
 			return nil, err

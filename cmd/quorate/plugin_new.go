@@ -14,6 +14,9 @@ import (
 	"text/template"
 
 	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/server"
 )
 
 // newProject is a plugin that is about to be written. Templates use the exported fields.
@@ -53,7 +56,7 @@ func newPluginNew() *cobra.Command {
 		Example: `  quorate plugin new my-raft
   quorate plugin new my-raft --language rust
   quorate plugin new my-raft --module example.com/team/my-raft --dir ~/src/my-raft`,
-		Args: arguments(1, 1),
+		Args: cli.Arguments(1, 1),
 	}
 	f := cmd.Flags()
 	f.StringVar(&p.language, "language", "go", "go, rust or python")
@@ -85,20 +88,20 @@ func newPluginNew() *cobra.Command {
 var pluginName = regexp.MustCompile(`^[a-z][a-z0-9]*(-[a-z0-9]+)*$`)
 
 func (p *newProject) validate() error {
-	if err := oneOf("language", p.language, slices.Sorted(maps.Keys(projectLanguages))...); err != nil {
+	if err := cli.OneOf("language", p.language, slices.Sorted(maps.Keys(projectLanguages))...); err != nil {
 		return err
 	}
 	if p.language != "go" && (p.Module != "" || p.Source != "") {
-		return usagef("--module and --source apply only to Go; a %s project is self-contained", p.language)
+		return cli.Usagef("--module and --source apply only to Go; a %s project is self-contained", p.language)
 	}
 	if !pluginName.MatchString(p.Name) || len(p.Name) > 40 {
-		return usagef("%q is not a valid plugin name: use lower-case letters, digits and hyphens, starting with a letter", p.Name)
+		return cli.Usagef("%q is not a valid plugin name: use lower-case letters, digits and hyphens, starting with a letter", p.Name)
 	}
-	if _, taken := backends[p.Name]; taken || p.Name == "external" {
-		return usagef("the name %s is taken", p.Name)
+	if _, taken := server.Backends[p.Name]; taken || p.Name == "external" {
+		return cli.Usagef("the name %s is taken", p.Name)
 	}
 	if entries, err := os.ReadDir(p.dir); err == nil && len(entries) > 0 {
-		return usagef("%s exists and is not empty", p.dir)
+		return cli.Usagef("%s exists and is not empty", p.dir)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/consensus/consensuspb"
 	"github.com/quorate/quorate/plugins/examples"
 	"github.com/quorate/quorate/plugins/solo"
@@ -27,7 +28,7 @@ func (p *newProject) planRust() error {
 	example, named := `name = "raft-rs"`, "name = "+strconv.Quote(p.Name)
 	isDependency := named != example && bytes.Contains(lock, []byte(named))
 	if isDependency || slices.Contains([]string{"build", "deps", "examples", "incremental"}, p.Name) {
-		return usagef("the name %s is taken by Cargo or by a dependency; try my-%[1]s", p.Name)
+		return cli.Usagef("the name %s is taken by Cargo or by a dependency; try my-%[1]s", p.Name)
 	}
 	p.next = []string{"cargo build --release", "quorate plugin verify target/release/" + p.Name + " --level 3"}
 	p.files["sdk/proto/consensus.proto"] = consensuspb.Source
@@ -58,7 +59,7 @@ var (
 func (p *newProject) planGo() error {
 	p.Package = strings.ReplaceAll(p.Name, "-", "")
 	if token.IsKeyword(p.Package) || slices.Contains([]string{"main", "init", "sdk"}, p.Package) {
-		return usagef("the name %s is taken by Go or by a dependency; try my-%[1]s", p.Name)
+		return cli.Usagef("the name %s is taken by Go or by a dependency; try my-%[1]s", p.Name)
 	}
 	p.Module = cmp.Or(p.Module, "example.org/"+p.Name)
 	if err := p.findQuorate(); err != nil {
@@ -80,8 +81,8 @@ func (p *newProject) planGo() error {
 // build.
 func (p *newProject) findQuorate() error {
 	p.Version = "v0.0.0"
-	if p.Source == "" && released.MatchString(versionString()) {
-		p.Version = versionString()
+	if p.Source == "" && released.MatchString(cli.Version()) {
+		p.Version = cli.Version()
 		return nil
 	}
 	if p.Source == "" {
@@ -91,14 +92,14 @@ func (p *newProject) findQuorate() error {
 		}
 		for ; !isQuorate(dir); dir = filepath.Dir(dir) {
 			if dir == filepath.Dir(dir) {
-				return usagef("this binary is not a release, so the module needs Quorate's repository: name its directory with --source")
+				return cli.Usagef("this binary is not a release, so the module needs Quorate's repository: name its directory with --source")
 			}
 		}
 		p.Source = dir
 	}
 	var err error
 	if p.Source, err = filepath.Abs(p.Source); err == nil && !isQuorate(p.Source) {
-		return usagef("%s is not the directory of Quorate's repository", p.Source)
+		return cli.Usagef("%s is not the directory of Quorate's repository", p.Source)
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/workbench"
 	"github.com/quorate/quorate/consensus/host"
 )
@@ -27,7 +28,7 @@ keep running. Ctrl-C stops everything and removes the directory.`,
 		Example: `  quorate plugin new my-raft && cd my-raft && go mod tidy
   quorate plugin run .
   quorate plugin run ./my-raft --options '{"profile": "small"}' --log-level debug`,
-		Args: arguments(1, 1),
+		Args: cli.Arguments(1, 1),
 	}
 	f := cmd.Flags()
 	f.IntVar(&cfg.Nodes, "nodes", 0, "number of nodes; 0: three, or one for a backend with a single replica")
@@ -35,16 +36,16 @@ keep running. Ctrl-C stops everything and removes the directory.`,
 	f.StringVar(&cfg.LogLevel, "log-level", "info", "log level of nodes and plugins: debug, info, warn, error")
 	f.BoolVar(&cfg.Fresh, "fresh", false, "start every build without data")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := oneOf("log-level", cfg.LogLevel, "debug", "info", "warn", "error"); err != nil {
+		if err := cli.OneOf("log-level", cfg.LogLevel, "debug", "info", "warn", "error"); err != nil {
 			return err
 		}
 		if cfg.Nodes < 0 || cfg.Nodes > 9 {
-			return usagef("--nodes is %d, but must be 0 to 9", cfg.Nodes)
+			return cli.Usagef("--nodes is %d, but must be 0 to 9", cfg.Nodes)
 		}
 		var object map[string]any
 		if settings != "" {
 			if err := json.Unmarshal([]byte(settings), &object); err != nil {
-				return usagef("--options is not a JSON object: %w", err)
+				return cli.Usagef("--options is not a JSON object: %w", err)
 			}
 			cfg.Options = json.RawMessage(settings)
 		}

@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -16,7 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/scratch"
+	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/consensus/consensustest/kit"
 	"github.com/quorate/quorate/consensus/host"
 )
@@ -51,7 +51,7 @@ Levels: 1 a single replica; 2 three replicas and crashes; 3 partitions, frozen p
 and linearizability; 4 all faults together for a long time.`,
 		Example: "  quorate plugin verify etcd-raft --level 3 --quick\n" +
 			"  quorate plugin verify ./my-raft --level 2 --sha256 ab12... --certificate .",
-		Args: arguments(1, -1),
+		Args: cli.Arguments(1, -1),
 		RunE: v.run,
 	}
 	f := cmd.Flags()
@@ -75,11 +75,11 @@ and linearizability; 4 all faults together for a long time.`,
 var errNotConformant = errors.New("the backend breaks rules of the contract")
 
 func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
-	if err := oneOf("output", v.output, "table", "json", "junit", "html"); err != nil {
+	if err := cli.OneOf("output", v.output, "table", "json", "junit", "html"); err != nil {
 		return err
 	}
 	if v.options.Level < 1 || v.options.Level > 4 {
-		return usagef("--level is %d, but must be 1 to 4", v.options.Level)
+		return cli.Usagef("--level is %d, but must be 1 to 4", v.options.Level)
 	}
 	for v.options.Seed == 0 {
 		v.options.Seed = uint64(rand.Uint32())
@@ -96,7 +96,7 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	sum, err := sumOf(path)
+	sum, err := server.SumOf(path)
 	if err == nil && v.sha256 != "" && !strings.EqualFold(sum, v.sha256) {
 		err = fmt.Errorf("the SHA-256 of %s is %s, not %s", path, sum, v.sha256)
 	}
@@ -122,7 +122,7 @@ func (v *verification) earlier(front kit.Binary) (kit.Front, error) {
 		return nil, err
 	}
 	if _, err := os.Stat(path); err != nil {
-		return nil, usagef("--previous: %v", err)
+		return nil, cli.Usagef("--previous: %v", err)
 	}
 	if front.Plugin.Name == host.External {
 		front.Plugin.Path, front.Plugin.SHA256 = path, ""
@@ -146,12 +146,12 @@ func (v *verification) front(args []string, folder *scratch.Folder) (kit.Binary,
 	}
 	front := kit.Binary{ScratchDir: filepath.Join(folder.Dir, "run"), Log: log, Gatekeeper: self}
 	path := args[0]
-	if _, builtIn := backends[path]; builtIn {
+	if _, builtIn := server.Backends[path]; builtIn {
 		front.Plugin, path = host.Spec{Name: path, Env: ours}, self
 	} else {
 		if !strings.ContainsRune(path, filepath.Separator) {
-			return front, "", usagef("there is no built-in backend %q; choose from %s, or give the path of an executable, such as ./%s",
-				path, strings.Join(backendNames(), ", "), path)
+			return front, "", cli.Usagef("there is no built-in backend %q; choose from %s, or give the path of an executable, such as ./%s",
+				path, strings.Join(server.BackendNames(), ", "), path)
 		}
 		abs, err := filepath.Abs(path)
 		if err != nil {
@@ -161,19 +161,6 @@ func (v *verification) front(args []string, folder *scratch.Folder) (kit.Binary,
 		front.Plugin = host.Spec{Name: host.External, Path: path, SHA256: v.sha256, Args: args[1:], Env: ours}
 	}
 	return front, path, nil
-}
-
-func sumOf(path string) (string, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = f.Close() }() // opened read-only
-	h := sha256.New()
-	if _, err := io.Copy(h, f); err != nil {
-		return "", err
-	}
-	return hex.EncodeToString(h.Sum(nil)), nil
 }
 
 // judge runs the kit, prints the report and issues the certificate.

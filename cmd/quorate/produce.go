@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 type produceFlags struct {
@@ -27,7 +29,7 @@ func newProduce() *cobra.Command {
 		Short: "Produce records: the arguments, or the lines of standard input",
 		Example: `  quorate produce orders hello
   printf 'k1:v1\nk2:v2\n' | quorate produce orders -K :`,
-		Args: arguments(1, -1),
+		Args: cli.Arguments(1, -1),
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args[0], args[1:]) },
 	}
 	f.conn.register(cmd)
@@ -41,7 +43,7 @@ func newProduce() *cobra.Command {
 }
 
 func (f *produceFlags) run(cmd *cobra.Command, topic string, values []string) error {
-	if err := mutuallyExclusive(cmd, "key", "key-delimiter"); err != nil {
+	if err := cli.MutuallyExclusive(cmd, "key", "key-delimiter"); err != nil {
 		return err
 	}
 	opts, err := f.options(topic)
@@ -51,7 +53,7 @@ func (f *produceFlags) run(cmd *cobra.Command, topic string, values []string) er
 	if err := f.conn.ask(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error {
 		return f.checkPartition(ctx, adm, topic)
 	}); err != nil {
-		return quietly(cmd.Context(), err)
+		return cli.Quietly(cmd.Context(), err)
 	}
 	client, err := f.conn.client(opts...)
 	if err != nil {
@@ -64,19 +66,19 @@ func (f *produceFlags) run(cmd *cobra.Command, topic string, values []string) er
 	}
 	count, err := f.produce(cmd.Context(), client, input)
 	if err != nil {
-		return quietly(cmd.Context(), fmt.Errorf("produce to %s: %w; %s acknowledged before that", topic, explain(err, ""), plural(count, "record")))
+		return cli.Quietly(cmd.Context(), fmt.Errorf("produce to %s: %w; %s acknowledged before that", topic, explain(err, ""), plural(count, "record")))
 	}
 	if !f.quiet {
 		fmt.Fprintf(cmd.ErrOrStderr(), "%s produced to %s\n", plural(count, "record"), topic)
 	}
-	return quietly(cmd.Context(), cmd.Context().Err())
+	return cli.Quietly(cmd.Context(), cmd.Context().Err())
 }
 
 func (f *produceFlags) options(topic string) ([]kgo.Opt, error) {
-	if err := oneOf("acks", f.acks, "all", "-1", "1", "0"); err != nil {
+	if err := cli.OneOf("acks", f.acks, "all", "-1", "1", "0"); err != nil {
 		return nil, err
 	}
-	if err := oneOf("compression", f.compression, "none", "gzip", "snappy", "lz4", "zstd"); err != nil {
+	if err := cli.OneOf("compression", f.compression, "none", "gzip", "snappy", "lz4", "zstd"); err != nil {
 		return nil, err
 	}
 	codec := map[string]kgo.CompressionCodec{

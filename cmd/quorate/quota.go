@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/core/quota"
 )
 
@@ -26,7 +27,7 @@ func newQuota() *cobra.Command {
   controller_mutation_rate   partitions created or deleted per second`,
 	}
 	conn.register(cmd)
-	return parent(cmd, newQuotaSet(conn), newQuotaList(conn), newQuotaRemove(conn))
+	return cli.Parent(cmd, newQuotaSet(conn), newQuotaList(conn), newQuotaRemove(conn))
 }
 
 type quotaOp = kmsg.AlterClientQuotasRequestEntryOp
@@ -39,7 +40,7 @@ func newQuotaSet(conn *connection) *cobra.Command {
 Byte rates may have a unit, such as 500KB or 10MiB. Other quotas of the entity are kept.`,
 		Example: `  quorate quota set --user alice producer_byte_rate=1MB consumer_byte_rate=2MB
   quorate quota set --default-client-id request_percentage=50`,
-		Args: arguments(1, -1),
+		Args: cli.Arguments(1, -1),
 	})
 }
 
@@ -49,7 +50,7 @@ func newQuotaRemove(conn *connection) *cobra.Command {
 		Short: "Remove the named quotas of a user or client id, or all of them",
 		Example: `  quorate quota remove --user alice producer_byte_rate
   quorate quota remove --default-client-id`,
-		Args: arguments(0, -1),
+		Args: cli.Arguments(0, -1),
 	})
 }
 
@@ -63,11 +64,11 @@ func quotaCommand(conn *connection, done string, parse func([]string) ([]quotaOp
 			return err
 		}
 		if entity == (quota.Entity{}) {
-			return usagef("quota %s needs --user, --default-user, --client-id or --default-client-id", cmd.Name())
+			return cli.Usagef("quota %s needs --user, --default-user, --client-id or --default-client-id", cmd.Name())
 		}
 		ops, err := parse(args)
 		if err != nil {
-			return usagef("%w", err)
+			return cli.Usagef("%w", err)
 		}
 		return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 			if err := alterQuotas(ctx, client, entity, ops); err != nil {
@@ -110,7 +111,7 @@ func newQuotaList(conn *connection) *cobra.Command {
 		Short: "List quotas",
 		Example: `  quorate quota list
   quorate quota list --user alice -o json`,
-		Args: arguments(0, 0),
+		Args: cli.Arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			entity, err := f.entity(cmd)
 			if err != nil {

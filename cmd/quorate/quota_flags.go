@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/core/acl"
 	"github.com/quorate/quorate/core/quota"
 )
@@ -37,7 +38,7 @@ func (f *entityFlags) entity(cmd *cobra.Command) (quota.Entity, error) {
 		return quota.Name{}
 	}
 	e := quota.Entity{User: part(strings.TrimPrefix(f.user, acl.UserPrefix), f.defaultUser), ClientID: part(f.clientID, f.defaultClientID)}
-	return e, cmp.Or(refuseEmptyFlags(cmd), mutuallyExclusive(cmd, "user", "default-user"), mutuallyExclusive(cmd, "client-id", "default-client-id"))
+	return e, cmp.Or(refuseEmptyFlags(cmd), cli.MutuallyExclusive(cmd, "user", "default-user"), cli.MutuallyExclusive(cmd, "client-id", "default-client-id"))
 }
 
 func quotaKind(name string) (quota.Kind, error) {

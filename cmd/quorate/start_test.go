@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/quorate/quorate/cmd/quorate/node"
+	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core"
@@ -81,7 +82,7 @@ type option struct{ name, value string }
 // optionsOf returns a backend's own settings with the ends of their ranges.
 func optionsOf(t *testing.T, backend string) (all []option) {
 	t.Helper()
-	settings, err := settingsOf(backends[backend]().Describe().ConfigSchema)
+	settings, err := settingsOf(server.Backends[backend]().Describe().ConfigSchema)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +109,7 @@ func startsIfValid(t *testing.T, backend, key, value string) (valid bool) {
 	if err != nil {
 		return false
 	}
-	diagnostics, err := diagnoseBuiltIn(cfg)
+	diagnostics, err := server.DiagnoseBuiltIn(cfg)
 	if err != nil || len(diagnostics) > 0 {
 		return false
 	}
@@ -149,7 +150,7 @@ func start(ctx context.Context, cfg configs.Config, key string) error {
 	if err := errors.Join(spec.Supervision.Validate(), os.MkdirAll(spec.Start.DataDir, 0o700)); err != nil {
 		return err
 	}
-	_, stop, err := host.InProcess(ctx, backends[cfg.Consensus.Backend](), spec.Start, spec.Groups)
+	_, stop, err := host.InProcess(ctx, server.Backends[cfg.Consensus.Backend](), spec.Start, spec.Groups)
 	if err == nil {
 		stop()
 	}
@@ -201,10 +202,10 @@ func TestStartupProblemsAreReported(t *testing.T) {
 		must(os.WriteFile("x.yaml", []byte(tt.file), 0o600))
 		cfg, err := configs.Load(configs.Source{Path: "x.yaml"})
 		must(err)
-		diagnostics, err := diagnoseBuiltIn(cfg)
+		diagnostics, err := server.DiagnoseBuiltIn(cfg)
 		must(err)
 		var got strings.Builder
-		if err := reportOptions(cfg, "x.yaml", diagnostics, &got); err == nil || !strings.Contains(got.String(), tt.want) {
+		if err := server.ReportOptions(cfg, "x.yaml", diagnostics, &got); err == nil || !strings.Contains(got.String(), tt.want) {
 			t.Errorf("%s: got %v and\n%s\nwant %s", tt.name, err, got.String(), tt.want)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/quorate/certificates"
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 // tlsFlags are the flags of every command that dials: which authorities to trust, and which
@@ -21,23 +22,14 @@ type tlsFlags struct {
 	ca, cert, key, serverName string
 }
 
-// The environment variables that correspond to the flags.
-const (
-	tlsVariable           = "QUORATE_TLS"
-	tlsCAVariable         = "QUORATE_TLS_CA"
-	tlsCertVariable       = "QUORATE_TLS_CERT"
-	tlsKeyVariable        = "QUORATE_TLS_KEY"
-	tlsServerNameVariable = "QUORATE_TLS_SERVER_NAME"
-)
-
 func (f *tlsFlags) register(cmd *cobra.Command) {
-	on := os.Getenv(tlsVariable)
+	on := os.Getenv(cli.TLSVariable)
 	flags := cmd.PersistentFlags()
-	flags.BoolVar(&f.on, "tls", on != "" && on != "false" && on != "0", "use TLS; implied by every other --tls flag (environment: "+tlsVariable+", and so on)")
-	flags.StringVar(&f.ca, "tls-ca", os.Getenv(tlsCAVariable), "PEM `file` of the authorities to trust (default: the system's)")
-	flags.StringVar(&f.cert, "tls-cert", os.Getenv(tlsCertVariable), "PEM `file` of the client certificate")
-	flags.StringVar(&f.key, "tls-key", os.Getenv(tlsKeyVariable), "PEM `file` of its key")
-	flags.StringVar(&f.serverName, "tls-server-name", os.Getenv(tlsServerNameVariable), "the `name` that the server's certificate must have (default: the host of the address)")
+	flags.BoolVar(&f.on, "tls", on != "" && on != "false" && on != "0", "use TLS; implied by every other --tls flag (environment: "+cli.TLSVariable+", and so on)")
+	flags.StringVar(&f.ca, "tls-ca", os.Getenv(cli.TLSCAVariable), "PEM `file` of the authorities to trust (default: the system's)")
+	flags.StringVar(&f.cert, "tls-cert", os.Getenv(cli.TLSCertVariable), "PEM `file` of the client certificate")
+	flags.StringVar(&f.key, "tls-key", os.Getenv(cli.TLSKeyVariable), "PEM `file` of its key")
+	flags.StringVar(&f.serverName, "tls-server-name", os.Getenv(cli.TLSServerNameVariable), "the `name` that the server's certificate must have (default: the host of the address)")
 	flags.BoolVar(&f.insecure, "tls-insecure-skip-verify", false, "trust any certificate: for tests only")
 }
 
@@ -50,18 +42,18 @@ func (f *tlsFlags) config() (*tls.Config, error) {
 	if f.ca != "" {
 		pem, err := os.ReadFile(f.ca)
 		if err != nil {
-			return nil, usagef("--tls-ca: %w", err)
+			return nil, cli.Usagef("--tls-ca: %w", err)
 		}
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM(certificates.Text(pem)) {
-			return nil, usagef("--tls-ca: %s holds no PEM certificate", f.ca)
+			return nil, cli.Usagef("--tls-ca: %s holds no PEM certificate", f.ca)
 		}
 	}
 	if f.cert == "" && f.key == "" {
 		return c, nil
 	}
 	if f.cert == "" || f.key == "" {
-		return nil, usagef("--tls-cert and --tls-key must be used together")
+		return nil, cli.Usagef("--tls-cert and --tls-key must be used together")
 	}
 	m, err := certificates.Files{Cert: f.cert, Key: f.key}.Read()
 	var pair tls.Certificate
@@ -69,7 +61,7 @@ func (f *tlsFlags) config() (*tls.Config, error) {
 		pair, err = tls.X509KeyPair(m.Cert, m.Key)
 	}
 	if err != nil {
-		return nil, usagef("--tls-cert %s and --tls-key %s: %w", f.cert, f.key, err)
+		return nil, cli.Usagef("--tls-cert %s and --tls-key %s: %w", f.cert, f.key, err)
 	}
 	c.Certificates = []tls.Certificate{pair}
 	return c, nil

@@ -11,11 +11,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 func newTopic() *cobra.Command {
 	conn := &connection{}
-	cmd := parent(&cobra.Command{Use: "topic", Short: "Create, list, describe, trim, move and delete topics, and elect their leaders"},
+	cmd := cli.Parent(&cobra.Command{Use: "topic", Short: "Create, list, describe, trim, move and delete topics, and elect their leaders"},
 		newTopicCreate(conn), newTopicList(conn), newTopicDescribe(conn), newTopicDelete(conn), newTopicTrim(conn), newTopicElect(conn), newTopicReassign(conn))
 	conn.register(cmd)
 	return cmd
@@ -29,7 +31,7 @@ func newTopicCreate(conn *connection) *cobra.Command {
 		Use:     "create NAME...",
 		Short:   "Create topics",
 		Example: "  quorate topic create orders --partitions 6 --replicas 3 --config retention.ms=86400000",
-		Args:    arguments(1, -1),
+		Args:    cli.Arguments(1, -1),
 		RunE: func(cmd *cobra.Command, names []string) error {
 			configs, err := parseSettings(settings)
 			if err != nil {
@@ -80,7 +82,7 @@ func parseSettings(settings []string) (map[string]*string, error) {
 	for _, s := range settings {
 		key, value, ok := strings.Cut(s, "=")
 		if !ok {
-			return nil, usagef("--config %q is not key=value", s)
+			return nil, cli.Usagef("--config %q is not key=value", s)
 		}
 		out[key] = &value
 	}
@@ -102,7 +104,7 @@ func newTopicList(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List topics",
-		Args:  arguments(0, 0),
+		Args:  cli.Arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.admin(cmd, func(ctx context.Context, adm *kadm.Client) error {
 				topics, err := adm.ListTopicsWithInternal(ctx)
@@ -150,7 +152,7 @@ func newTopicDescribe(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "describe NAME",
 		Short: "Show a topic's partitions, leaders, replicas and settings",
-		Args:  arguments(1, 1),
+		Args:  cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.admin(cmd, func(ctx context.Context, adm *kadm.Client) error {
 				d, err := describeTopic(ctx, adm, args[0])
@@ -225,7 +227,7 @@ func newTopicDelete(conn *connection) *cobra.Command {
 	return &cobra.Command{
 		Use:   "delete NAME...",
 		Short: "Delete topics and their records",
-		Args:  arguments(1, -1),
+		Args:  cli.Arguments(1, -1),
 		RunE: func(cmd *cobra.Command, names []string) error {
 			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				deleted, err := kadm.NewClient(client).DeleteTopics(ctx, names...)

@@ -10,6 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 func newTopicElect(conn *connection) *cobra.Command {
@@ -25,10 +27,10 @@ leader.imbalance.check.interval.seconds.
 becomes leader, and the records that it lacks are lost.`,
 		Example: `  quorate topic elect
   quorate topic elect orders --unclean`,
-		Args: arguments(0, -1),
+		Args: cli.Arguments(0, -1),
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if unclean && len(names) == 0 {
-				return usagef("--unclean can lose records: name the topics")
+				return cli.Usagef("--unclean can lose records: name the topics")
 			}
 			return conn.admin(cmd, func(ctx context.Context, adm *kadm.Client) error {
 				elected, failed, err := elect(ctx, adm, names, unclean)

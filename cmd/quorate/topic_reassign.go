@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 // reassignPoll is the interval between checks for finished reassignments.
@@ -36,7 +38,7 @@ in sync, the old one is removed. With --wait the command returns when all are mo
 		Example: `  quorate topic reassign --from 1 --to 4 --wait
   quorate topic reassign --list
   quorate topic reassign --cancel orders`,
-		Args: arguments(0, -1),
+		Args: cli.Arguments(0, -1),
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if err := r.check(cmd); err != nil {
 				return err
@@ -57,11 +59,11 @@ func (r *reassignment) check(cmd *cobra.Command) error {
 	moves := cmd.Flags().Changed("from") && cmd.Flags().Changed("to")
 	switch {
 	case r.list && r.cancel, (r.list || r.cancel) && (cmd.Flags().Changed("from") || cmd.Flags().Changed("to")):
-		return usagef("give --from and --to, or --list, or --cancel")
+		return cli.Usagef("give --from and --to, or --list, or --cancel")
 	case !r.list && !r.cancel && !moves:
-		return usagef("reassign needs --from BROKER and --to BROKER, or --list, or --cancel")
+		return cli.Usagef("reassign needs --from BROKER and --to BROKER, or --list, or --cancel")
 	case moves && r.from == r.to:
-		return usagef("--from and --to are the same broker")
+		return cli.Usagef("--from and --to are the same broker")
 	}
 	return nil
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 // trimFlags holds the flags of `topic trim`.
@@ -37,7 +39,7 @@ name none.
 Records of topics that are only compacted cannot be deleted this way.`,
 		Example: `  quorate topic trim orders --partition 0 --before-offset 1200
   quorate topic trim orders --before-offset end`,
-		Args: arguments(1, 1),
+		Args: cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			before, err := t.offset()
 			if err != nil {
@@ -60,11 +62,11 @@ func (t *trimFlags) offset() (int64, error) {
 	before, err := strconv.ParseInt(t.before, 10, 64)
 	switch {
 	case t.before == "":
-		return 0, usagef("trim needs --before-offset OFFSET, or --before-offset end")
+		return 0, cli.Usagef("trim needs --before-offset OFFSET, or --before-offset end")
 	case err != nil || before < 0:
-		return 0, usagef("--before-offset %q is neither an offset nor end", t.before)
+		return 0, cli.Usagef("--before-offset %q is neither an offset nor end", t.before)
 	case len(t.partitions) == 0:
-		return 0, usagef("trim needs --partition, because each partition has its own offsets")
+		return 0, cli.Usagef("trim needs --partition, because each partition has its own offsets")
 	}
 	return before, nil
 }

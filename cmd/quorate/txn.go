@@ -12,11 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 func newTxn() *cobra.Command {
 	conn := &connection{}
-	cmd := parent(&cobra.Command{Use: "txn", Short: "List, describe and abort transactions"},
+	cmd := cli.Parent(&cobra.Command{Use: "txn", Short: "List, describe and abort transactions"},
 		newTxnList(conn), newTxnDescribe(conn), newTxnAbort(conn))
 	conn.register(cmd)
 	return cmd
@@ -38,7 +40,7 @@ func newTxnList(conn *connection) *cobra.Command {
 		Short: "List transactional ids and the state of their latest transaction",
 		Long: "List transactional ids and the state of their latest transaction.\n\n" +
 			"With --hanging, list transactions that are open in a partition and unknown to every coordinator. They hold up consumers with read_committed.",
-		Args: arguments(0, 0),
+		Args: cli.Arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.admin(cmd, func(ctx context.Context, adm *kadm.Client) error {
 				if hanging.on {
@@ -81,7 +83,7 @@ func newTxnDescribe(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "describe TRANSACTIONAL-ID",
 		Short: "Show a producer's latest transaction and its partitions",
-		Args:  arguments(1, 1),
+		Args:  cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.admin(cmd, func(ctx context.Context, adm *kadm.Client) error {
 				x, err := describeTxn(ctx, adm, args[0])
@@ -133,7 +135,7 @@ func newTxnAbort(conn *connection) *cobra.Command {
 		Short: "Abort open transactions, and fence their producers",
 		Long: "Abort the open transactions of producers, and fence the producers: they must " +
 			"reinitialize.\n\nWith --hanging, abort what quorate txn list --hanging shows.",
-		Args: arguments(0, -1),
+		Args: cli.Arguments(0, -1),
 		RunE: func(cmd *cobra.Command, ids []string) error {
 			if hanging.on == (len(ids) > 0) {
 				return errors.New("name transactional ids, or use --hanging")

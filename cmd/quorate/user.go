@@ -15,12 +15,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/core/auth"
 )
 
 func newUser() *cobra.Command {
 	conn := &connection{}
-	cmd := parent(&cobra.Command{Use: "user", Short: "Create, list and delete users, and change their passwords"},
+	cmd := cli.Parent(&cobra.Command{Use: "user", Short: "Create, list and delete users, and change their passwords"},
 		newUserPassword(conn, true), newUserPassword(conn, false), newUserList(conn), newUserDelete(conn))
 	conn.register(cmd)
 	return cmd
@@ -38,14 +39,14 @@ func newUserPassword(conn *connection, create bool) *cobra.Command {
 		Long:  short + ".\n\nThe password works with both SCRAM mechanisms, with PLAIN and on the admin listener.",
 		Example: "  quorate user " + verb + " alice\n" +
 			"  quorate user " + verb + " alice --generate > alice.password",
-		Args: arguments(1, 1),
+		Args: cli.Arguments(1, 1),
 	}
 	file := cmd.Flags().String("new-password-file", "", "`file` with the new password (default: ask)")
 	generate := cmd.Flags().Bool("generate", false, "generate the password and print it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		name := userName(args[0])
 		if name == "" || strings.TrimSpace(name) != name || strings.ContainsFunc(name, unicode.IsControl) {
-			return usagef("the user name %q is empty, or has surrounding spaces or control characters", name)
+			return cli.Usagef("the user name %q is empty, or has surrounding spaces or control characters", name)
 		}
 		password, err := newPassword(cmd, name, *file, *generate)
 		if err != nil {
@@ -72,7 +73,7 @@ func userName(arg string) string { return strings.TrimPrefix(arg, "User:") }
 
 func newPassword(cmd *cobra.Command, name, file string, generate bool) (string, error) {
 	if generate {
-		return rand.Text(), mutuallyExclusive(cmd, "generate", "new-password-file")
+		return rand.Text(), cli.MutuallyExclusive(cmd, "generate", "new-password-file")
 	}
 	password, err := readPassword(cmd, "--new-password-file", file, "New password for "+name)
 	if err != nil || file != "" {
@@ -80,7 +81,7 @@ func newPassword(cmd *cobra.Command, name, file string, generate bool) (string, 
 	}
 	again, err := readPassword(cmd, "--new-password-file", "", "Repeat it")
 	if err == nil && again != password {
-		err = usagef("the passwords differ")
+		err = cli.Usagef("the passwords differ")
 	}
 	return password, err
 }
@@ -167,11 +168,11 @@ func newUserDelete(conn *connection) *cobra.Command {
 		Long: `Delete a user. Its ACLs and quotas stay, and its open connections last until they have to
 re-authenticate. To lock a user out immediately, remove its ACLs too.`,
 		Example: "  quorate user delete alice",
-		Args:    arguments(1, 1),
+		Args:    cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := userName(args[0])
 			if name == conn.login.user {
-				return usagef("you are logged in as %s; log in as another administrator to delete this user", name)
+				return cli.Usagef("you are logged in as %s; log in as another administrator to delete this user", name)
 			}
 			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				broker, credentials, err := credentialsOf(ctx, client, name)
@@ -206,7 +207,7 @@ func newUserList(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the users that have a password",
-		Args:  arguments(0, 0),
+		Args:  cli.Arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.admin(cmd, func(ctx context.Context, adm *kadm.Client) error {
 				users, err := adm.DescribeUserSCRAMs(ctx)

@@ -53,6 +53,10 @@ var sameLayer = [][2]string{
 	{"plugins", "plugins/seglog"},
 	{"cmd/quorate/workbench", "cmd/quorate/scratch"}, // the workbench's working directory
 	{"cmd/quorate/node", "cmd/quorate/certificates"},
+	{"cmd/quorate/server", "cmd/quorate/cli"},
+	{"cmd/quorate/server", "cmd/quorate/node"},
+	{"cmd/server", "cmd/quorate/cli"},
+	{"cmd/server", "cmd/quorate/server"},
 	{"cmd/quorate/demo", "cmd/quorate/scratch"},
 	{"cmd/quorate/demo", "cmd/quorate/load"},
 	{"cmd/quorate/compare", "cmd/quorate/scratch"},

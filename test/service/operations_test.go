@@ -23,7 +23,7 @@ func TestUnit(t *testing.T) {
 	unit, err := os.ReadFile("../../configs/package/quorate.service")
 	must(t, err)
 	path := filepath.Join(t.TempDir(), "quorate.service")
-	must(t, os.WriteFile(path, bytes.ReplaceAll(unit, []byte("/usr/bin/quorate"), []byte(binary)), 0o644))
+	must(t, os.WriteFile(path, bytes.ReplaceAll(unit, []byte("/usr/libexec/quorate/quorate"), []byte(binary)), 0o644))
 	if out := run(t, "systemd-analyze", "verify", "--man=no", path); strings.Contains(out, path) {
 		t.Errorf("systemd-analyze: %s", out)
 	}

@@ -38,6 +38,7 @@ func TestPackage(t *testing.T) {
 				t.Fatalf("%v\n%s", err, out)
 			}
 			stripped(t, filepath.Join(root, "usr/bin/quorate"))
+			stripped(t, filepath.Join(root, "usr/libexec/quorate/quorate"))
 		})
 	}
 }

@@ -44,6 +44,9 @@ chroot --userspec=quorate:quorate "$root" $command >"$root/tmp/log" 2>&1 &
 node=$!
 quorate() { chroot "$root" /usr/bin/quorate "$@"; }
 quorate cluster health --wait --timeout 5m || { cat "$root/tmp/log"; fail "the node is not healthy"; }
+version=$(quorate version)
+case $version in *devel* | *+dirty*) fail "the build did not set the version: $version" ;; esac
+grep -qF "version=${version#quorate } " "$root/tmp/log" || fail "the node is not $version: $(cat "$root/tmp/log")"
 quorate produce orders first
 [ "$(quorate consume orders -o start -e)" = first ] || fail "the record is not there"
 step "upgrade under the running node"
@@ -61,5 +64,6 @@ for how in remove purge; do
   step "$how"
   apt --$how quorate
   [ ! -e "$root/usr/bin/quorate" ] || fail "the program is still there"
+  [ ! -e "$root/usr/libexec/quorate" ] || fail "the server is still there"
   [ -d "$root/var/lib/quorate/orders-0" ] || fail "the data is gone"
 done

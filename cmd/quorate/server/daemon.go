@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"bytes"
@@ -15,6 +15,7 @@ import (
 	"github.com/mattn/go-isatty"
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus/sdk/logqueue"
 )
@@ -46,18 +47,18 @@ func asDaemon(cmd *cobra.Command, run func(*daemon) error) error {
 	debug.SetTraceback("crash") // SIGABRT: the usual exit code 2 would look like a bad config file
 	cmd.SetOut(d.stdout)
 	cmd.SetErr(d.stderr)
-	code := exitCode(run(d), d.stderr)
+	code := cli.ExitCode(run(d), d.stderr)
 	d.stdout.Flush(flushWait)
 	d.stderr.Flush(flushWait)
 	if code == 0 {
 		return nil
 	}
-	return &exitError{code, nil}
+	return cli.Exit(code, nil)
 }
 
 // logger returns the node's logger, which never blocks.
 func (d *daemon) logger(cfg configs.Log) (*slog.Logger, error) {
-	log, err := newLogger(cfg, d.stderr, d.terminal)
+	log, err := NewLogger(cfg, d.stderr, d.terminal)
 	if err == nil {
 		d.log.Store(&cfg)
 		slog.SetDefault(log) // for libraries that use the default logger
@@ -71,7 +72,7 @@ func (d *daemon) missing(lines uint64) []byte {
 	if cfg := d.log.Load(); cfg != nil {
 		always := *cfg
 		always.Level = "error"
-		if log, err := newLogger(always, &line, d.terminal); err == nil {
+		if log, err := NewLogger(always, &line, d.terminal); err == nil {
 			log.Error("log lines dropped: stderr was blocked or closed", "lines", lines)
 			return line.Bytes()
 		}
@@ -80,8 +81,8 @@ func (d *daemon) missing(lines uint64) []byte {
 	return line.Bytes()
 }
 
-// isTerminal reports whether w is a terminal.
-func isTerminal(w io.Writer) bool {
+// IsTerminal reports whether w is a terminal.
+func IsTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	return ok && isatty.IsTerminal(f.Fd())
 }

@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"fmt"
@@ -9,14 +9,14 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// usagef returns a usage error.
-func usagef(format string, args ...any) error {
-	return &exitError{exitUsage, fmt.Errorf(format, args...)}
+// Usagef returns a usage error.
+func Usagef(format string, args ...any) error {
+	return Exit(ExitUsage, fmt.Errorf(format, args...))
 }
 
-// arguments checks how many arguments a command gets; most is -1 if there is no
+// Arguments checks how many arguments a command gets; most is -1 if there is no
 // limit. The error shows what the command takes.
-func arguments(least, most int) cobra.PositionalArgs {
+func Arguments(least, most int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) >= least && (most < 0 || len(args) <= most) {
 			return nil
@@ -26,18 +26,18 @@ func arguments(least, most int) cobra.PositionalArgs {
 		name := strings.TrimPrefix(path, "quorate ")
 		switch {
 		case most == 0:
-			return usagef("%s takes no arguments, but got %q; see %s --help", name, args[0], path)
+			return Usagef("%s takes no arguments, but got %q; see %s --help", name, args[0], path)
 		case len(args) < least:
-			return usagef("%s needs %s; see %s --help", name, takes, path)
+			return Usagef("%s needs %s; see %s --help", name, takes, path)
 		default:
-			return usagef("%s takes only %s, but also got %q; see %s --help", name, takes, args[most], path)
+			return Usagef("%s takes only %s, but also got %q; see %s --help", name, takes, args[most], path)
 		}
 	}
 }
 
-// parent makes a command that only has subcommands: run on its own, it lists them, and it rejects
+// Parent makes a command that only has subcommands: run on its own, it lists them, and it rejects
 // an unknown subcommand.
-func parent(cmd *cobra.Command, children ...*cobra.Command) *cobra.Command {
+func Parent(cmd *cobra.Command, children ...*cobra.Command) *cobra.Command {
 	cmd.AddCommand(children...)
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -49,26 +49,26 @@ func parent(cmd *cobra.Command, children ...*cobra.Command) *cobra.Command {
 		if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
 			guess = fmt.Sprintf(", did you mean %q", below+near[0])
 		}
-		return usagef("there is no command %q%s; see %s --help", below+args[0], guess, cmd.CommandPath())
+		return Usagef("there is no command %q%s; see %s --help", below+args[0], guess, cmd.CommandPath())
 	}
 	return cmd
 }
 
-// mutuallyExclusive refuses two flags that contradict each other.
-func mutuallyExclusive(cmd *cobra.Command, one, other string) error {
+// MutuallyExclusive refuses two flags that contradict each other.
+func MutuallyExclusive(cmd *cobra.Command, one, other string) error {
 	if cmd.Flags().Changed(one) && cmd.Flags().Changed(other) {
-		return usagef("--%s and --%s cannot be used together", one, other)
+		return Usagef("--%s and --%s cannot be used together", one, other)
 	}
 	return nil
 }
 
-// oneOf checks a flag that has a fixed set of values.
-func oneOf(flag, value string, values ...string) error {
+// OneOf checks a flag that has a fixed set of values.
+func OneOf(flag, value string, values ...string) error {
 	if slices.Contains(values, value) {
 		return nil
 	}
 	last := len(values) - 1
-	return usagef("--%s is %q, which is not %s or %s", flag, value, strings.Join(values[:last], ", "), values[last])
+	return Usagef("--%s is %q, which is not %s or %s", flag, value, strings.Join(values[:last], ", "), values[last])
 }
 
 // usageTemplate is a shorter version of cobra's template that shows flags as users type them.
@@ -123,5 +123,12 @@ func flagDefault(f *pflag.Flag) string {
 		return ""
 	default:
 		return " (default " + v + ")"
+	}
+}
+
+// Must panics on errors that indicate a bug in a command's definition.
+func Must(err error) {
+	if err != nil {
+		panic(err)
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"fmt"
@@ -11,9 +11,9 @@ import (
 	"github.com/quorate/quorate/configs"
 )
 
-// newLogger returns the logger that the config asks for; "auto" has colours on a
+// NewLogger returns the logger that the config asks for; "auto" has colours on a
 // terminal.
-func newLogger(cfg configs.Log, w io.Writer, terminal bool) (*slog.Logger, error) {
+func NewLogger(cfg configs.Log, w io.Writer, terminal bool) (*slog.Logger, error) {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(cfg.Level)); err != nil {
 		return nil, fmt.Errorf("log/level: %w", err)

@@ -1,7 +1,8 @@
-package main
+package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/node"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
@@ -17,9 +19,25 @@ import (
 	"github.com/quorate/quorate/core/datadir"
 )
 
-// reportOptions reports diagnostics for the settings in the same format as every other problem in a
+// LoadConfig loads a configuration and prints its warnings and problems.
+func LoadConfig(src configs.Source, stderr io.Writer) (configs.Config, error) {
+	cfg, err := configs.Load(src)
+	for _, warning := range cfg.Warnings {
+		fmt.Fprintf(stderr, "%s: warning: %s\n", filepath.Clean(src.Path), warning)
+	}
+	if err == nil {
+		return cfg, nil
+	}
+	if problems, ok := errors.AsType[*configs.Problems](err); ok {
+		fmt.Fprintln(stderr, problems.Error())
+		return cfg, cli.Exit(cli.ExitUsage, nil)
+	}
+	return cfg, err
+}
+
+// ReportOptions reports diagnostics for the settings in the same format as every other problem in a
 // config file. Warnings are printed; errors end the command.
-func reportOptions(cfg configs.Config, file string, diagnostics []consensus.Diagnostic, stderr io.Writer) error {
+func ReportOptions(cfg configs.Config, file string, diagnostics []consensus.Diagnostic, stderr io.Writer) error {
 	problems := configs.Problems{File: file}
 	for _, d := range diagnostics {
 		p := cfg.Problem(d.Path, d.Message)
@@ -33,7 +51,7 @@ func reportOptions(cfg configs.Config, file string, diagnostics []consensus.Diag
 		return nil
 	}
 	fmt.Fprintln(stderr, problems.Error())
-	return &exitError{exitUsage, nil}
+	return cli.Exit(cli.ExitUsage, nil)
 }
 
 // startChecker is a backend that can validate its start configuration, beyond its options, without starting. Paths are
@@ -42,9 +60,9 @@ type startChecker interface {
 	CheckStart(timing consensus.Timing, first []consensus.Member) []consensus.Diagnostic
 }
 
-// diagnoseBuiltIn finds problems that would keep a node from starting. It checks the certificates and queries a
+// DiagnoseBuiltIn finds problems that would keep a node from starting. It checks the certificates and queries a
 // built-in backend in process. The paths are full keys.
-func diagnoseBuiltIn(cfg configs.Config) ([]consensus.Diagnostic, error) {
+func DiagnoseBuiltIn(cfg configs.Config) ([]consensus.Diagnostic, error) {
 	if problems := node.Diagnose(cfg); len(problems) > 0 {
 		return problems, nil
 	}
@@ -52,7 +70,7 @@ func diagnoseBuiltIn(cfg configs.Config) ([]consensus.Diagnostic, error) {
 	if err != nil {
 		return nil, nodeError(err)
 	}
-	newBackend, ok := backends[spec.Name]
+	newBackend, ok := Backends[spec.Name]
 	if !ok {
 		return nil, nil
 	}
@@ -85,8 +103,8 @@ func below(section string, diagnostics []consensus.Diagnostic) []consensus.Diagn
 	return diagnostics
 }
 
-// diagnoseExternal queries an external backend in a temporary process, and leaves nothing behind.
-func diagnoseExternal(ctx context.Context, cfg configs.Config) ([]consensus.Diagnostic, error) {
+// DiagnoseExternal queries an external backend in a temporary process, and leaves nothing behind.
+func DiagnoseExternal(ctx context.Context, cfg configs.Config) ([]consensus.Diagnostic, error) {
 	dir, err := os.MkdirTemp("", "quorate-validate-")
 	if err != nil {
 		return nil, err
@@ -101,7 +119,7 @@ func diagnoseExternal(ctx context.Context, cfg configs.Config) ([]consensus.Diag
 	defer cancel()
 	_, diagnostics, err := host.Describe(ctx, spec, slog.New(slog.DiscardHandler))
 	if err != nil {
-		return nil, &exitError{exitUsage, err}
+		return nil, cli.Exit(cli.ExitUsage, err)
 	}
 	return below("consensus/options", diagnostics), nil
 }

@@ -1,9 +1,10 @@
-package main
+package server
 
 import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/configs"
 )
 
@@ -13,14 +14,14 @@ func TestGreeting(t *testing.T) {
 		dev             bool
 		want            []string // lines to paste
 	}{
-		{"the usual address", defaultBootstrap, true, []string{"produce quickstart\n", "consume quickstart -o start -e\n"}},
+		{"the usual address", cli.DefaultBootstrap, true, []string{"| bin/quorate produce quickstart\n", "consume quickstart -o start -e\n"}},
 		{"another address", "127.0.0.1:1", true, []string{"produce quickstart -b 127.0.0.1:1\n", "consume quickstart -o start -e -b 127.0.0.1:1\n"}},
-		{"not --dev", defaultBootstrap, false, nil},
+		{"not --dev", cli.DefaultBootstrap, false, nil},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			var out strings.Builder
-			greeting(tt.dev, configs.Config{Listeners: []configs.Listener{{Advertise: tt.advertise}}}, &out)()
+			greeting(tt.dev, "bin/quorate", configs.Config{Listeners: []configs.Listener{{Advertise: tt.advertise}}}, &out)()
 			for _, line := range tt.want {
 				if !strings.Contains(out.String(), line) {
 					t.Errorf("got greeting %q, want it to contain %q", out.String(), line)

@@ -1,0 +1,44 @@
+package server
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk"
+	"github.com/quorate/quorate/plugins/etcdraft"
+	"github.com/quorate/quorate/plugins/hashicorpraft"
+	"github.com/quorate/quorate/plugins/solo"
+)
+
+// Backends are the consensus backends in this binary. The broker runs them as
+// separate processes, by re-executing itself as `quorate plugin serve NAME`.
+var Backends = map[string]func() consensus.Backend{
+	"solo":           solo.New,
+	"etcd-raft":      etcdraft.New,
+	"hashicorp-raft": hashicorpraft.New,
+}
+
+// ServeIfPlugin calls ServePlugin if args are `plugin serve NAME`. Call it before anything else in the process, so that
+// a plugin starts fast and prints nothing.
+func ServeIfPlugin(args []string) {
+	if len(args) == 3 && args[0] == "plugin" && args[1] == "serve" {
+		ServePlugin(args[2])
+	}
+}
+
+// ServePlugin runs a built-in backend as a plugin, and exits the process.
+func ServePlugin(name string) {
+	newBackend, ok := Backends[name]
+	if !ok {
+		fmt.Fprintf(os.Stderr, "quorate: no built-in consensus backend %q; available backends: %s\n", name, strings.Join(BackendNames(), ", "))
+		os.Exit(consensus.ExitConfig)
+	}
+	sdk.Serve(newBackend())
+}
+
+// BackendNames returns the names of the built-in backends, sorted.
+func BackendNames() []string { return slices.Sorted(maps.Keys(Backends)) }

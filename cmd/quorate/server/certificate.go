@@ -1,0 +1,60 @@
+package server
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/consensus/consensustest/kit"
+	"github.com/quorate/quorate/consensus/host"
+)
+
+// certifiedLevel is the lowest level at which an external plugin counts as verified: the kit has
+// killed, isolated and frozen one of three replicas.
+const certifiedLevel = 3
+
+// warnUncertified logs a warning if the metadata log is about to be entrusted to an external backend
+// that has not been shown to honour the contract. It never blocks the start, because running
+// a custom plugin is a deliberate choice.
+func warnUncertified(cfg configs.Consensus, backend string, log *slog.Logger) {
+	if cfg.Backend != host.External {
+		return
+	}
+	sum, err := SumOf(cfg.External.Path)
+	if err != nil {
+		log.Warn("cannot look for the consensus plugin's certificate", "path", cfg.External.Path, "error", err)
+		return
+	}
+	advice := fmt.Sprintf("quorate plugin verify %s --level %d --certificate %s", cfg.External.Path, certifiedLevel, filepath.Dir(cfg.External.Path))
+	path := kit.CertificatePath(cfg.External.Path, backend)
+	switch c, err := kit.ReadCertificate(path, backend, sum); {
+	case err != nil:
+		log.Warn("the consensus plugin is not certified", "plugin", backend, "certificate", path, "reason", err.Error(), "advice", advice)
+	case c.Level < certifiedLevel:
+		log.Warn("the consensus plugin is certified only to a low level", "plugin", backend, "certificate", path, "level", c.Level, "wanted", certifiedLevel, "advice", advice)
+	case !c.Durable():
+		log.Warn("the consensus plugin's certificate does not cover durability", "plugin", backend, "certificate", path, "reason", cmp.Or(c.Durability, "it predates the durability checks"), "advice", advice)
+	default:
+		log.Info("the consensus plugin is certified", "plugin", backend, "level", c.Level, "quick", c.Quick, "date", c.Date)
+	}
+}
+
+// SumOf returns the SHA-256 of a file, as a plugin's certificate records it.
+func SumOf(path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = f.Close() }() // opened read-only
+	h := sha256.New()
+	if _, err := io.Copy(h, f); err != nil {
+		return "", err
+	}
+	return hex.EncodeToString(h.Sum(nil)), nil
+}

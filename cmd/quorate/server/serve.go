@@ -1,0 +1,98 @@
+// Package server is the serve command and the built-in backends: all that a node's two processes run. It imports none
+// of the tools, so that cmd/server can be built without them.
+package server
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/node"
+	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/consensus"
+)
+
+// NewServe returns the serve command. tools is the command that runs the full quorate, for the greeting of --dev.
+func NewServe(tools string) *cobra.Command {
+	var path string
+	var dev, unsafeTruncate, inProcess bool
+	cmd := &cobra.Command{
+		Use:   "serve",
+		Short: "Run a node",
+		Example: `  quorate serve --dev
+  quorate serve --config configs/examples/cluster/1.yaml`,
+		Args: cli.Arguments(0, 0),
+	}
+	cmd.Flags().StringVarP(&path, "config", "c", "", "the config file")
+	cmd.Flags().BoolVar(&dev, "dev", false, "a single node on 127.0.0.1:9092 with its data under ./data; no config file needed")
+	cmd.Flags().BoolVar(&unsafeTruncate, "unsafe-truncate", false, "truncate a damaged commit log or partition at the damage instead of refusing to start; acknowledged records are lost")
+	cmd.Flags().BoolVar(&inProcess, "backend-in-process", false, "run a built-in consensus backend inside the broker, without supervision; for measurements")
+	cli.Must(cmd.Flags().MarkHidden("backend-in-process"))
+	configs.AddFlags(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := cli.MutuallyExclusive(cmd, "config", "dev"); err != nil {
+			return err
+		}
+		if !dev && path == "" {
+			return cli.Usagef("serve needs --config FILE, or --dev for a single node without one")
+		}
+		src := configs.Source{Path: path, Env: cli.SettingsEnvironment(), Flags: cmd.Flags(), Dev: dev}
+		return asDaemon(cmd, func(d *daemon) error {
+			cfg, err := LoadConfig(src, d.stderr)
+			if err != nil {
+				return err
+			}
+			opts := node.Options{UnsafeTruncate: unsafeTruncate, Ready: greeting(dev, tools, cfg, d.stdout)}
+			if inProcess {
+				newBackend, ok := Backends[cfg.Consensus.Backend]
+				if !ok {
+					return cli.Usagef("--backend-in-process needs a built-in backend, not %s", cfg.Consensus.Backend)
+				}
+				opts.InProcess = newBackend()
+			}
+			return serve(cmd.Context(), cfg, path, d, opts)
+		})
+	}
+	return cmd
+}
+
+// serve runs a node until it fails or ctx ends.
+func serve(ctx context.Context, cfg configs.Config, file string, d *daemon, opts node.Options) error {
+	log, err := d.logger(cfg.Log)
+	if err != nil {
+		return err
+	}
+	diagnostics, err := DiagnoseBuiltIn(cfg)
+	if err != nil {
+		return err
+	}
+	if err := ReportOptions(cfg, file, diagnostics, d.stderr); err != nil {
+		return err
+	}
+	opts.Version, opts.Hangups, opts.DroppedLogLines = cli.Version(), d.hangups, d.stderr.Lost
+	opts.Launched = func(plugin consensus.Description) { warnUncertified(cfg.Consensus, plugin.Backend, log) }
+	n, err := node.New(cfg, opts, log)
+	if err != nil {
+		return nodeError(err)
+	}
+	return nodeError(n.Run(ctx))
+}
+
+// greeting returns a function that prints the first steps once a --dev node is serving.
+func greeting(dev bool, program string, cfg configs.Config, w io.Writer) func() {
+	if !dev {
+		return func() {}
+	}
+	return func() {
+		addr, at := cfg.Listeners[0].Advertise, ""
+		if addr != cli.DefaultBootstrap {
+			at = " -b " + addr
+		}
+		fmt.Fprintf(w, "\nquorate serves on %s. In another terminal:\n\n  echo hello | %s produce quickstart%s\n  %s consume quickstart -o start -e%s\n\n",
+			addr, program, at, program, at)
+		fmt.Fprintf(w, "or, with kcat:\n\n\techo hello | kcat -P -b %s -t quickstart\n\tkcat -C -b %s -t quickstart -o beginning -e\n\n", addr, addr)
+	}
+}

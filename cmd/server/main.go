@@ -1,0 +1,28 @@
+// Command server is quorate without the tools. The packaged service runs it, because every linked package costs a node
+// memory, even if the node never calls it (docs/adr/0013-a-server-without-the-tools.md).
+package main
+
+import (
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/server"
+)
+
+const limits = "this executable only runs a node; all other commands are in the full quorate, which packages install in /usr/bin"
+
+func main() {
+	server.ServeIfPlugin(os.Args[1:])
+	root := cli.NewRoot(server.NewServe("quorate"), cli.NewVersion())
+	root.Long += "\n\nNote: " + limits + "."
+	root.FParseErrWhitelist.UnknownFlags = true // they may belong to a tool, and the missing command is the better error
+	root.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return cmd.Help()
+		}
+		return cli.Usagef("there is no command %q: %s", args[0], limits)
+	}
+	cli.Run(root)
+}
