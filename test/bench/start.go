@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -35,16 +36,17 @@ func start(ctx context.Context, r *runner) ([]figure, error) {
 	if len(t["empty, again"]) == 0 {
 		return nil, failed
 	}
-	empty, again, many := t["empty"], t["empty, again"], t["10 000 partitions"]
+	empty, service, again, many := t["empty"], t["service"], t["empty, again"], t["10 000 partitions"]
 	each := samples{}
 	for i := range many["PSS MB"] {
 		each = append(each, (many["PSS MB"][i]-again["PSS MB"][i])*1e6/manyPartitions/1e3)
 	}
 	out := []figure{
 		shown("start to ready, empty", empty["s"].seen("%.2f s"), t),
-		judged("idle memory, broker and plugin: PSS", "<= 40 MB", again["PSS MB"].seen("%.0f MB")+
-			fmt.Sprintf(": mapped files %.1f, the broker's own %.1f, the plugin's own %.1f", again["files MB"].median(), again["broker MB"].median(), again["plugin MB"].median()),
-			again["PSS MB"].median() <= 40, nil),
+		judged("idle memory, broker and plugin: PSS", "<= 40 MB", service["PSS MB"].seen("%.0f MB")+
+			fmt.Sprintf(" as a service: mapped files %.1f, the broker's own %.1f, the plugin's own %.1f; %.0f MB with the tools linked in",
+				service["files MB"].median(), service["broker MB"].median(), service["plugin MB"].median(), again["PSS MB"].median()),
+			service["PSS MB"].median() <= 40, nil),
 		judged("memory per idle partition: PSS", "<= 4 KB", each.seen("%.2f KB"), failed == nil && each.median() <= 4, nil),
 	}
 	return append(out, ratio("start to ready, 10 000 partitions", "s", many["s"], many["open s"], 2, "opening the files")...), failed
@@ -59,14 +61,22 @@ func (r *runner) startOnce(ctx context.Context, t table) error {
 	}
 	defer r.discard(c)
 	n := c.Node(1)
-	if err := r.timeStart(ctx, n, t, "empty"); err != nil {
-		return err
+	n.Binary = filepath.Join(n.Dir, "quorate")
+	restartAs := func(variant, executable string) error {
+		if n.Running() {
+			if err := n.Stop(ctx); err != nil {
+				return err
+			}
+		}
+		if err := install(ctx, executable, n.Binary); err != nil {
+			return err
+		}
+		return r.timeStart(ctx, n, t, variant)
 	}
-	if err := n.Stop(ctx); err != nil {
-		return err
-	}
-	if err := r.timeStart(ctx, n, t, "empty, again"); err != nil {
-		return err
+	for _, s := range [][2]string{{"empty", r.binary}, {"service", r.server}, {"empty, again", r.binary}} {
+		if err := restartAs(s[0], s[1]); err != nil {
+			return err
+		}
 	}
 	begun := time.Now()
 	var got bench.ProduceResult // the load creates the topic and writes a record to each partition
@@ -84,6 +94,15 @@ func (r *runner) startOnce(ctx context.Context, t table) error {
 	}
 	t.add("10 000 partitions", "open s", time.Since(begun).Seconds())
 	return r.timeStart(ctx, n, t, "10 000 partitions")
+}
+
+// install copies an executable as a package would. The linker's own output lies in larger pages, so Linux would map up
+// to 3 MB more of it.
+func install(ctx context.Context, executable, as string) error {
+	if out, err := exec.CommandContext(ctx, "install", executable, as).CombinedOutput(); err != nil {
+		return fmt.Errorf("copy an executable (build them with: make build server): %w: %s", err, out)
+	}
+	return nil
 }
 
 // openAndRead reads a file's first block, which is the least that a start has to do with it.
