@@ -13,6 +13,10 @@ import (
 // proposals is the load that compares the backends with a replicated topic, whose batches have the same size.
 const proposals = "16 KB proposals"
 
+// proposalRounds is the number of rounds of quorate compare in a turn. A burst lasts only 0.6 s, so one pause of the
+// machine can halve its result.
+const proposalRounds = "3"
+
 // produceThenPropose gives the topic a turn, and then each backend. The backends swap places every time.
 func produceThenPropose(ctx context.Context, t turn) error {
 	if _, err := t.produce(ctx, proposals, 1000, 0); err != nil {
@@ -31,12 +35,15 @@ func produceThenPropose(ctx context.Context, t turn) error {
 	}
 	for _, s := range result.Samples {
 		seen.add(order[s.Contender], s.Measure, s.Value)
+		if s.Measure == "mb_16k" {
+			fmt.Fprintf(t.r.log, "%-36s %-14s %7.2f MB/s\n", proposals, order[s.Contender], s.Value)
+		}
 	}
 	return nil
 }
 
 func (r *runner) compareBytes(ctx context.Context, backends []string) (result compare.Result, err error) {
-	cmd := exec.CommandContext(ctx, r.binary, append([]string{"compare", "--only", "bytes", "--rounds", "1", "-o", "json"}, backends...)...)
+	cmd := exec.CommandContext(ctx, r.binary, append([]string{"compare", "--only", "bytes", "--rounds", proposalRounds, "-o", "json"}, backends...)...)
 	cmd.Env, cmd.Stderr = append(cmd.Environ(), "TMPDIR="+r.scratch), r.log
 	printed, err := cmd.Output()
 	if err != nil {
