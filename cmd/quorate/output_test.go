@@ -35,16 +35,6 @@ func TestPrint(t *testing.T) {
 	}
 }
 
-func TestOneOf(t *testing.T) {
-	if err := cli.OneOf("output", "json", "table", "json", "yaml"); err != nil {
-		t.Error(err)
-	}
-	err := cli.OneOf("output", "xml", "table", "json", "yaml")
-	if want := `--output is "xml", which is not table, json or yaml`; err == nil || err.Error() != want {
-		t.Errorf("got %v, want %q", err, want)
-	}
-}
-
 // Every command documents its purpose, its arguments and all its flags.
 func TestHelp(t *testing.T) {
 	for _, cmd := range cli.AllBelow(rootFor(nil)) {

@@ -17,12 +17,16 @@ func main() {
 	server.ServeIfPlugin(os.Args[1:])
 	root := cli.NewRoot(server.NewServe("quorate"), cli.NewVersion())
 	root.Long += "\n\nNote: " + limits + "."
-	root.FParseErrWhitelist.UnknownFlags = true // they may belong to a tool, and the missing command is the better error
+	root.FParseErrWhitelist.UnknownFlags = true // a tool's flags must not hide the error about its command
 	root.RunE = func(cmd *cobra.Command, args []string) error {
-		if len(args) == 0 {
+		switch {
+		case len(args) > 0:
+			return cli.Usagef("there is no command %q: %s", args[0], limits)
+		case len(os.Args) > 1:
+			return cli.Usagef("unknown flag %s: a command must come first; see quorate --help", os.Args[1])
+		default:
 			return cmd.Help()
 		}
-		return cli.Usagef("there is no command %q: %s", args[0], limits)
 	}
 	cli.Run(root)
 }

@@ -79,7 +79,7 @@ spec:
           command:
             - /bin/sh
             - -c
-            - QUORATE_NODE__ID=$((${POD_NAME##*-} + 1)) exec quorate serve --config /etc/quorate/quorate.yaml
+            - QUORATE_NODE__ID=$((${POD_NAME##*-} + 1)) exec /usr/libexec/quorate/quorate serve --config /etc/quorate/quorate.yaml
           env:
             - name: POD_NAME
               valueFrom:

@@ -120,7 +120,7 @@ func (c *contest) warm(ctx context.Context, h heat, variant string, nodes int) e
 
 // take runs one turn.
 func (c *contest) take(ctx context.Context, h heat, variant string, warmup bool) error {
-	ctx, cancel := context.WithTimeout(ctx, 3*patience) // a turn with proposals takes a minute
+	ctx, cancel := context.WithTimeout(ctx, 3*patience) // a turn with proposals runs several clusters in a row
 	defer cancel()
 	c.topics++
 	s, topic := c.servers[variant], fmt.Sprintf("turn%04d", c.topics)

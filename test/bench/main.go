@@ -30,7 +30,6 @@ func run(ctx context.Context) error {
 	r := &runner{log: os.Stderr, loads: regexp.MustCompile("")}
 	var only, into, from, serve string
 	flag.StringVar(&r.binary, "binary", "bin/quorate", "the program to measure")
-	flag.StringVar(&r.server, "server", "bin/server/quorate", "the same program without the tools, for the idle memory of a service")
 	flag.StringVar(&r.baseline, "baseline", "", "an earlier quorate binary to compare with")
 	flag.StringVar(&r.backend, "backend", "etcd-raft", "the consensus backend for rows that do not compare backends")
 	flag.StringVar(&r.scratch, "dir", "", "directory for data (default: a temporary directory)")

@@ -25,7 +25,6 @@ import (
 // runner runs loads against servers that live for one run each.
 type runner struct {
 	binary, backend, scratch string
-	server                   string // the same build without the tools
 	baseline                 string // an earlier binary to compare with, or empty
 	temporary                bool   // scratch is removed at the end
 	full                     bool

@@ -21,7 +21,7 @@ import (
 // manyPartitions is the partition count of a large node.
 const manyPartitions = 10_000
 
-// patience bounds every wait.
+// patience bounds a single wait.
 const patience = 2 * time.Minute
 
 // start measures the time until a node is ready, and its memory at idle.
@@ -44,7 +44,7 @@ func start(ctx context.Context, r *runner) ([]figure, error) {
 	out := []figure{
 		shown("start to ready, empty", empty["s"].seen("%.2f s"), t),
 		judged("idle memory, broker and plugin: PSS", "<= 40 MB", service["PSS MB"].seen("%.0f MB")+
-			fmt.Sprintf(" as a service: mapped files %.1f, the broker's own %.1f, the plugin's own %.1f; %.0f MB with the tools linked in",
+			fmt.Sprintf(" as a service: mapped files %.1f, the broker's own %.1f, the plugin's own %.1f; the full executable needs %.0f MB",
 				service["files MB"].median(), service["broker MB"].median(), service["plugin MB"].median(), again["PSS MB"].median()),
 			service["PSS MB"].median() <= 40, nil),
 		judged("memory per idle partition: PSS", "<= 4 KB", each.seen("%.2f KB"), failed == nil && each.median() <= 4, nil),
@@ -73,7 +73,8 @@ func (r *runner) startOnce(ctx context.Context, t table) error {
 		}
 		return r.timeStart(ctx, n, t, variant)
 	}
-	for _, s := range [][2]string{{"empty", r.binary}, {"service", r.server}, {"empty, again", r.binary}} {
+	service := filepath.Join(filepath.Dir(r.binary), "server", "quorate") // where make server puts it
+	for _, s := range [][2]string{{"empty", r.binary}, {"service", service}, {"empty, again", r.binary}} {
 		if err := restartAs(s[0], s[1]); err != nil {
 			return err
 		}
@@ -96,8 +97,8 @@ func (r *runner) startOnce(ctx context.Context, t table) error {
 	return r.timeStart(ctx, n, t, "10 000 partitions")
 }
 
-// install copies an executable as a package would. The linker's own output lies in larger pages, so Linux would map up
-// to 3 MB more of it.
+// install copies an executable as a package would. The page cache holds a freshly linked file in larger pages, so
+// Linux would map up to 3 MB more of it.
 func install(ctx context.Context, executable, as string) error {
 	if out, err := exec.CommandContext(ctx, "install", executable, as).CombinedOutput(); err != nil {
 		return fmt.Errorf("copy an executable (build them with: make build server): %w: %s", err, out)

@@ -101,7 +101,7 @@ func TestKubernetes(t *testing.T) {
 		t.Fatalf("%d containers in %v", len(containers), objects)
 	}
 	pod := containers[0]
-	start := strings.NewReplacer("exec quorate serve --config", "exec "+binary+" config validate", "/etc/quorate/quorate.yaml", settings).Replace(pod.Command[2])
+	start := strings.NewReplacer("exec /usr/libexec/quorate/quorate serve --config", "exec "+binary+" config validate", "/etc/quorate/quorate.yaml", settings).Replace(pod.Command[2])
 	for _, name := range []string{"quorate-0", "quorate-1", "quorate-2"} {
 		cmd := exec.CommandContext(t.Context(), pod.Command[0], pod.Command[1], start)
 		cmd.Env = []string{"POD_NAME=" + name}

@@ -21,7 +21,7 @@ func TestPackage(t *testing.T) {
 			t.Skipf("SKIPPED, and so not tested: the packages (missing %s)", program)
 		}
 	}
-	run(t, "make", "-C", "../..", "package")
+	run(t, "make", "-C", "../..", "package", "VERSION=v9.8.7") // install.sh expects this version
 	for _, kind := range []string{"*.deb", "*.tar.gz"} {
 		t.Run(kind, func(t *testing.T) {
 			found, err := filepath.Glob("../../bin/package/" + kind)

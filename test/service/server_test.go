@@ -22,9 +22,15 @@ func TestServerWithoutTheTools(t *testing.T) {
 		if got, want := run(t, server, "serve", "--help"), run(t, binary, "serve", "--help"); got != want {
 			t.Errorf("got help\n%s\nwant\n%s", got, want)
 		}
-		out, err := exec.CommandContext(t.Context(), server, "topic", "list").CombinedOutput()
-		if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 2 || !strings.Contains(string(out), "only runs a node") {
-			t.Errorf("a tool's command: got %v and %q, want exit code 2 and the reason", err, out)
+		for line, want := range map[string]string{
+			"topic list -b a:1": "only runs a node",
+			"--config x.yaml":   "a command must come first",
+			"serve --nonsense":  "unknown flag: --nonsense",
+		} {
+			out, err := exec.CommandContext(t.Context(), server, strings.Fields(line)...).CombinedOutput()
+			if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 2 || !strings.Contains(string(out), want) {
+				t.Errorf("%s: got %v and %q, want exit code 2 and %q", line, err, out, want)
+			}
 		}
 	})
 

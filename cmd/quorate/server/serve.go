@@ -1,5 +1,5 @@
-// Package server is the serve command and the built-in backends: all that a node's two processes run. It imports none
-// of the tools, so that cmd/server can be built without them.
+// Package server is the serve command and the built-in backends: all that a node's two processes run. It must not
+// import the tools, because cmd/server is built without them. It uses the conformance kit only to read certificates.
 package server
 
 import (

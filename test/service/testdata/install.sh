@@ -44,9 +44,8 @@ chroot --userspec=quorate:quorate "$root" $command >"$root/tmp/log" 2>&1 &
 node=$!
 quorate() { chroot "$root" /usr/bin/quorate "$@"; }
 quorate cluster health --wait --timeout 5m || { cat "$root/tmp/log"; fail "the node is not healthy"; }
-version=$(quorate version)
-case $version in *devel* | *+dirty*) fail "the build did not set the version: $version" ;; esac
-grep -qF "version=${version#quorate } " "$root/tmp/log" || fail "the node is not $version: $(cat "$root/tmp/log")"
+[ "$(quorate version)" = "quorate v9.8.7" ] || fail "the tools are $(quorate version)"
+grep -qF "version=v9.8.7 " "$root/tmp/log" || fail "the node has another version: $(cat "$root/tmp/log")"
 quorate produce orders first
 [ "$(quorate consume orders -o start -e)" = first ] || fail "the record is not there"
 step "upgrade under the running node"
