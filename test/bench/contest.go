@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// contest runs loads on Quorate and Apache Kafka in turns. All servers stay up, because Kafka needs a
-// long warm-up before its code is compiled.
+// contest runs loads on Quorate and Apache Kafka in turns. Servers stay up between turns, because Kafka
+// needs a long warm-up before its code is compiled.
 type contest struct {
 	r       *runner
 	java    *javaClient
@@ -53,10 +53,11 @@ func (r *runner) contest(ctx context.Context, nodes, rounds int, heats []heat) (
 	}
 	c := &contest{r: r, java: java, servers: map[string]*server{}, seen: map[string]table{}}
 	defer c.close()
-	for _, h := range heats {
+	for i, h := range heats {
 		if !r.loads.MatchString(h.name) {
 			continue
 		}
+		c.retireExcept(heats[i:])
 		for _, variant := range slices.Backward(h.variants) { // Kafka last: its long warm-up shortens the wait
 			if err := c.warm(ctx, h, variant, nodes); err != nil {
 				return nil, fmt.Errorf("warm up %s: %w", variant, err)
@@ -74,8 +75,16 @@ func (r *runner) contest(ctx context.Context, nodes, rounds int, heats []heat) (
 
 func (c *contest) close() {
 	c.java.stop()
-	for _, s := range c.servers {
-		s.stop()
+	c.retireExcept(nil)
+}
+
+// retireExcept stops the servers that none of the heats needs, because even idle clusters take CPU from a turn.
+func (c *contest) retireExcept(heats []heat) {
+	for variant, s := range c.servers {
+		if !slices.ContainsFunc(heats, func(h heat) bool { return slices.Contains(h.variants, variant) }) {
+			s.stop()
+			delete(c.servers, variant)
+		}
 	}
 }
 
