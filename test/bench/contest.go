@@ -63,6 +63,11 @@ func (r *runner) contest(ctx context.Context, nodes, rounds int, heats []heat) (
 				return nil, fmt.Errorf("warm up %s: %w", variant, err)
 			}
 		}
+		for c.topics < warmupsPerNode*nodes { // without Kafka's warm-up, the Java client is not compiled yet
+			if err := c.take(ctx, h, h.variants[0], true); err != nil {
+				return nil, fmt.Errorf("warm up the Java client: %w", err)
+			}
+		}
 		if err := awaitHostWriteBack(ctx, c.filled); err != nil {
 			return nil, err
 		}
