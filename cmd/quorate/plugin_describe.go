@@ -2,11 +2,8 @@ package main
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -15,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/cmd/quorate/checksum"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/consensus"
@@ -105,7 +103,7 @@ func pluginPath(nameOrPath string) (string, error) {
 }
 
 func newDescribedPlugin(d consensus.Description, source, file string) (describedPlugin, error) {
-	sum, err := fileChecksum(file)
+	sum, err := checksum.File(file)
 	if err != nil {
 		return describedPlugin{}, err
 	}
@@ -155,17 +153,4 @@ func capabilityName(c consensus.Capability) string {
 		return name
 	}
 	return fmt.Sprintf("capability-%d", c)
-}
-
-func fileChecksum(path string) (string, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	h := sha256.New()
-	if _, err := io.Copy(h, f); err != nil {
-		return "", fmt.Errorf("read %s: %w", path, err)
-	}
-	return hex.EncodeToString(h.Sum(nil)), nil
 }

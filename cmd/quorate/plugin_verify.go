@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/quorate/quorate/cmd/quorate/checksum"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/scratch"
 	"github.com/quorate/quorate/cmd/quorate/server"
@@ -96,7 +97,7 @@ func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	sum, err := server.SumOf(path)
+	sum, err := checksum.File(path)
 	if err == nil && v.sha256 != "" && !strings.EqualFold(sum, v.sha256) {
 		err = fmt.Errorf("the SHA-256 of %s is %s, not %s", path, sum, v.sha256)
 	}

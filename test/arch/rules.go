@@ -38,7 +38,7 @@ var layers = []struct {
 	{3.5, []string{"core/server"}},
 	{4, []string{"core/api", "core/admin"}},
 	{5, []string{"core", "plugins"}},
-	{6, []string{"configs", "test/lab"}},
+	{6, []string{"configs", "test/lab", "cmd/quorate/checksum"}},
 	{7, []string{"cmd"}},
 	{8, []string{"test"}},
 }

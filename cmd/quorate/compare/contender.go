@@ -1,13 +1,13 @@
 package compare
 
 import (
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 
+	"github.com/quorate/quorate/cmd/quorate/checksum"
 	"github.com/quorate/quorate/consensus"
 )
 
@@ -67,7 +67,7 @@ func (s Source) contenders(arguments []string) ([]Contender, error) {
 			}
 			c.Label = filepath.Base(name) + strings.TrimPrefix(argument, name)
 		}
-		if c.SHA256, err = checksum(program); err != nil {
+		if c.SHA256, err = checksum.File(program); err != nil {
 			return nil, err
 		}
 		for n := 2; taken(out, c.Label); n++ {
@@ -105,12 +105,4 @@ func taken(all []Contender, label string) bool {
 		}
 	}
 	return false
-}
-
-func checksum(path string) (string, error) {
-	content, err := os.ReadFile(path)
-	if err != nil {
-		return "", err
-	}
-	return fmt.Sprintf("%x", sha256.Sum256(content)), nil
 }

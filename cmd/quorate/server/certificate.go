@@ -2,14 +2,11 @@ package server
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
-	"io"
 	"log/slog"
-	"os"
 	"path/filepath"
 
+	"github.com/quorate/quorate/cmd/quorate/checksum"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus/consensustest/kit"
 	"github.com/quorate/quorate/consensus/host"
@@ -26,7 +23,7 @@ func warnUncertified(cfg configs.Consensus, backend string, log *slog.Logger) {
 	if cfg.Backend != host.External {
 		return
 	}
-	sum, err := SumOf(cfg.External.Path)
+	sum, err := checksum.File(cfg.External.Path)
 	if err != nil {
 		log.Warn("cannot look for the consensus plugin's certificate", "path", cfg.External.Path, "error", err)
 		return
@@ -43,18 +40,4 @@ func warnUncertified(cfg configs.Consensus, backend string, log *slog.Logger) {
 	default:
 		log.Info("the consensus plugin is certified", "plugin", backend, "level", c.Level, "quick", c.Quick, "date", c.Date)
 	}
-}
-
-// SumOf returns the SHA-256 of a file, as a plugin's certificate records it.
-func SumOf(path string) (string, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = f.Close() }() // opened read-only
-	h := sha256.New()
-	if _, err := io.Copy(h, f); err != nil {
-		return "", err
-	}
-	return hex.EncodeToString(h.Sum(nil)), nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/cmd/quorate/checksum"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus/consensustest/kit"
 )
@@ -17,7 +18,7 @@ func TestWarnUncertified(t *testing.T) {
 	if err := os.WriteFile(plugin, []byte("a plugin"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	sum, err := SumOf(plugin)
+	sum, err := checksum.File(plugin)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,15 +3,14 @@ package workbench
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/cmd/quorate/checksum"
 )
 
 // module is a directory with the main package of a plugin.
@@ -42,7 +41,7 @@ func (m module) build(ctx context.Context, dir string) (executable, error) {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return executable{}, fmt.Errorf("%s: %w\n%s", strings.Join(cmd.Args, " "), err, bytes.TrimSpace(out))
 	}
-	sum, err := checksum(path)
+	sum, err := checksum.File(path)
 	if err != nil {
 		return executable{}, err
 	}
@@ -71,17 +70,4 @@ func (m module) goCommand(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = m.dir
 	return cmd
-}
-
-func checksum(path string) (string, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = f.Close() }() // opened read-only
-	h := sha256.New()
-	if _, err := io.Copy(h, f); err != nil {
-		return "", err
-	}
-	return hex.EncodeToString(h.Sum(nil)), nil
 }
