@@ -42,7 +42,7 @@ func produceAndConsume(ctx context.Context, t turn) error {
 }
 
 func burstThenSteady(ctx context.Context, t turn) error {
-	if _, err := t.produce(ctx, burst, 1000, 0, "batch.size=65536"); err != nil || t.variant == writeTwice {
+	if _, err := t.produce(ctx, burst, 1000, 0, "batch.size=65536"); err != nil || isMinimal(t.variant) {
 		return err
 	}
 	_, err := t.produce(ctx, afterBurst, 1000, rate)
@@ -69,7 +69,7 @@ func judgeTargets(nodes string, seen map[string]table, targets []target) (out []
 			name += ", " + syncLabel(g.mode)
 		}
 		for _, f := range ratio(name, g.unit, t[g.mode][g.unit], t[kafkaOS][g.unit], g.bound, "Kafka") {
-			if t[minimal] != nil && g.mode == "always" { // it syncs, so it is no limit for the other modes
+			if t[minimal] != nil {
 				f.Seen += fmt.Sprintf("; one minimal broker %.2f x", t.ratio(minimal, kafkaOS, g.unit))
 				f.Samples[minimal] = map[string]samples{g.unit: t[minimal][g.unit]}
 			}
