@@ -21,7 +21,8 @@ func TestPackage(t *testing.T) {
 			t.Skipf("SKIPPED, and so not tested: the packages (missing %s)", program)
 		}
 	}
-	run(t, "make", "-C", "../..", "package", "VERSION=v9.8.7") // install.sh expects this version
+	run(t, "make", "-C", "../..", "package", "VERSION=v9.8.7")       // install.sh expects this version
+	t.Cleanup(func() { must(t, os.RemoveAll("../../bin/package")) }) // these packages must not be mistaken for a release
 	for _, kind := range []string{"*.deb", "*.tar.gz"} {
 		t.Run(kind, func(t *testing.T) {
 			found, err := filepath.Glob("../../bin/package/" + kind)
