@@ -78,8 +78,9 @@ func (p *process) clientConfig(spec Spec) *plugin.ClientConfig {
 }
 
 // connect uses go-plugin to start the process, perform the handshake and connect.
-func (p *process) connect(spec Spec) error {
-	if _, err := p.plugin.Start(); err != nil {
+func (p *process) connect(spec Spec) (err error) {
+	withTimerSlack(func() { _, err = p.plugin.Start() })
+	if err != nil {
 		return err
 	}
 	// From here on, go-plugin has no timeout of its own.

@@ -1,0 +1,26 @@
+package host
+
+import (
+	"runtime"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// timerSlack is how long the kernel may delay a plugin's timers in order to combine wake-ups. While a Go process is busy,
+// its runtime's monitor thread sleeps for 20 µs at a time. With the default slack of 50 µs, those timer interrupts cost a
+// backend on a virtual machine about a sixth of its throughput.
+const timerSlack = time.Millisecond
+
+// withTimerSlack calls start, and a process that start creates inherits timerSlack. A plugin cannot do this for itself:
+// the setting is per thread, and the monitor thread exists before main runs. Where the kernel refuses, the plugin is only
+// slower.
+func withTimerSlack(start func()) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	own, err := unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0)
+	if err == nil && unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(timerSlack), 0, 0, 0) == nil {
+		defer func() { _ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(own), 0, 0, 0) }() // the same call just succeeded
+	}
+	start()
+}
