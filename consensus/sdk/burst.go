@@ -18,8 +18,9 @@ const (
 // of every partition. An otherwise idle runtime would keep that memory for minutes. It is
 // not safe for concurrent use.
 type burst struct {
-	bytes int
-	last  time.Time
+	bytes    int
+	last     time.Time
+	headroom headroom
 }
 
 // sent counts delivered entries. A pause resets a count that is below burstBytes.
@@ -27,10 +28,12 @@ func (b *burst) sent(entries []consensus.Entry) {
 	if b.bytes < burstBytes && time.Since(b.last) >= burstOver {
 		b.bytes = 0
 	}
+	size := 0
 	for _, e := range entries {
-		b.bytes += len(e.Data)
+		size += len(e.Data)
 	}
-	b.last = time.Now()
+	b.bytes, b.last = b.bytes+size, time.Now()
+	b.headroom.sent(size, b.last)
 }
 
 // wait returns how long until the burst is over, or 0 if there is none.
@@ -41,11 +44,11 @@ func (b *burst) wait() time.Duration {
 	return max(burstOver-time.Since(b.last), time.Millisecond)
 }
 
-// over reports whether a burst has ended, once per burst.
+// over reports whether a burst has ended, once per burst. It drops the headroom, so that the caller can free it.
 func (b *burst) over() bool {
 	if b.bytes < burstBytes || time.Since(b.last) < burstOver {
 		return false
 	}
-	b.bytes = 0
+	b.bytes, b.headroom = 0, headroom{}
 	return true
 }
