@@ -8,13 +8,13 @@ import (
 )
 
 // timerSlack is how long the kernel may delay a plugin's timers in order to combine wake-ups. While a Go process is busy,
-// its runtime's monitor thread sleeps for 20 µs at a time. With the default slack of 50 µs, those timer interrupts cost a
-// backend on a virtual machine about a sixth of its throughput.
+// its runtime's monitor thread sleeps for 20 µs at a time, and on a virtual machine those timer interrupts are expensive.
+// In return, the monitor may take this much longer to reassign the processor of a thread that is blocked in a sync.
 const timerSlack = time.Millisecond
 
 // withTimerSlack calls start, and a process that start creates inherits timerSlack. A plugin cannot do this for itself:
-// the setting is per thread, and the monitor thread exists before main runs. Where the kernel refuses, the plugin is only
-// slower.
+// the setting is per thread, and the monitor thread exists before main runs. If prctl fails, the plugin starts with
+// the host's slack.
 func withTimerSlack(start func()) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

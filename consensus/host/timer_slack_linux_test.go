@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The plugin is a script that reports its timer slack and exits, because reading another process's needs privileges.
+// The plugin is a script that reports its timer slack and exits. Reading another process's slack requires privileges.
 func TestPluginInheritsTimerSlack(t *testing.T) {
 	if _, err := os.Stat("/proc/self/timerslack_ns"); err != nil {
 		t.Skipf("this kernel has no timer slack: %v", err)

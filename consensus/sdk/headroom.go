@@ -9,7 +9,7 @@ const (
 	// heavyBytes is how much must be delivered within heavyPeriod for the load to count as heavy.
 	heavyBytes  = 4 << 20
 	heavyPeriod = time.Second
-	// ballastBytes raises the heap's target by twice as much, with the default GOGC.
+	// ballastBytes is the ballast's size. With the default GOGC, it raises the heap target by 32 MiB.
 	ballastBytes = 16 << 20
 	// tightLimit is the GOMEMLIMIT below which ballast would cause collections instead of saving them.
 	tightLimit = 8 * ballastBytes
@@ -17,7 +17,7 @@ const (
 
 // headroom spaces out garbage collections under heavy load. A plugin's live heap is a few megabytes, so it would
 // otherwise collect, release pages and fault them in again many times a second. It holds ballast instead of changing
-// GOGC, which belongs to the plugin's author. It is not safe for concurrent use.
+// GOGC, which belongs to the plugin's author. Each subscription has its own, and it is not safe for concurrent use.
 type headroom struct {
 	since   time.Time // start of the current period
 	bytes   int       // delivered in the current period

@@ -19,7 +19,7 @@ const (
 	progressEvery = 500 * time.Millisecond
 )
 
-// Subscribe implements the service. It reads the log when the stream has room and holds nothing in memory; it blocks if
+// Subscribe implements the service. It reads the log when the stream has room and queues nothing; it blocks if
 // the host stops reading.
 func (s *Server) Subscribe(req *consensuspb.SubscribeRequest, stream consensuspb.Consensus_SubscribeServer) error {
 	g, err := s.group(req.GetGroupId())
