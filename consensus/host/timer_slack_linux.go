@@ -12,9 +12,9 @@ import (
 // In return, the monitor may take this much longer to reassign the processor of a thread that is blocked in a sync.
 const timerSlack = time.Millisecond
 
-// withTimerSlack calls start, and a process that start creates inherits timerSlack. A plugin cannot do this for itself:
-// the setting is per thread, and the monitor thread exists before main runs. If prctl fails, the plugin starts with
-// the host's slack.
+// withTimerSlack calls start, and a process that start creates inherits timerSlack. A plugin built with cgo cannot
+// do this for itself: the setting is per thread, and the monitor thread exists before main runs. If prctl fails, the
+// plugin starts with the host's slack.
 func withTimerSlack(start func()) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
