@@ -18,6 +18,8 @@ FLAKES  ?= ./core/... ./consensus/... ./plugins/... ./cmd/...
 FLAKES_SKIP ?= ^Test(Conformance|Mutants|CrashAtEveryCall|CrashSeedsRepeat|CleanCrash|CommitCrash|HostileClients|ReferencePasses)$$
 PKG     ?= ./...
 TRIMPATH ?= -trimpath
+# With cgo, a node needs more CPU (docs/adr/0014-late-timers.md).
+CGO_ENABLED ?= 0
 GENERATED = '*.pb.go' docs/plugins/rpc tools/proto/baseline.yaml
 
 .PHONY: run build server test test-all unit race integration compat soak chaos crash crash-memory supervise verify verify-full lint breaking generate generate-check fuzz mutate flakes bench bench-consensus bench-go install-tools package clean
@@ -28,7 +30,7 @@ run: build
 
 ## build: build bin/quorate, which is the broker, the backends and all tools
 build:
-	$(GO) build $(TRIMPATH) -o bin/quorate ./cmd/quorate
+	CGO_ENABLED=$(CGO_ENABLED) $(GO) build $(TRIMPATH) -o bin/quorate ./cmd/quorate
 
 # Packages hold static, stripped executables. The tag drops gRPC's tracing, which is never turned on.
 RELEASE = CGO_ENABLED=0 $(GO) build -trimpath -tags grpcnotrace -ldflags '-s -w -X $(shell $(GO) list -m)/cmd/quorate/cli.version=$(VERSION)'

@@ -32,7 +32,9 @@ func withBinary(m *testing.M) int {
 	}
 	defer os.RemoveAll(dir)
 	binary = filepath.Join(dir, "quorate")
-	if out, err := exec.Command("go", "build", "-o", binary, "../../cmd/quorate").CombinedOutput(); err != nil {
+	build := exec.Command("go", "build", "-o", binary, "../../cmd/quorate")
+	build.Env = append(build.Environ(), "CGO_ENABLED=0") // as in make build
+	if out, err := build.CombinedOutput(); err != nil {
 		fmt.Fprintf(os.Stderr, "build quorate: %v\n%s", err, out)
 		return 1
 	}

@@ -72,6 +72,9 @@ func serve(ctx context.Context, cfg configs.Config, file string, d *daemon, opts
 	if err := ReportOptions(cfg, file, diagnostics, d.stderr); err != nil {
 		return err
 	}
+	if err := RelaxTimers(); err != nil {
+		log.Info("cannot raise the timer slack, so the node will use more CPU under load", "error", err)
+	}
 	opts.Version, opts.Hangups, opts.DroppedLogLines = cli.Version(), d.hangups, d.stderr.Lost
 	opts.Launched = func(plugin consensus.Description) { warnUncertified(cfg.Consensus, plugin.Backend, log) }
 	n, err := node.New(cfg, opts, log)
