@@ -26,26 +26,26 @@ type Committer struct {
 	metrics *commitMetrics
 	claim   *claim
 
-	turn   sync.Mutex // held for a whole round
+	turn   sync.Mutex // held for a whole Commit
 	saving sync.Mutex // held while the ring's checkpoint is written
 
 	checkpointing chan struct{} // a semaphore of size 1, held for a whole checkpoint
 
-	mu      sync.Mutex
-	queue   *commitQueue // the round being collected; never nil
-	spare   *commitQueue // reused for the next round; nil while a round runs
-	queued  int64        // payload bytes reserved and not yet committed
-	blocked bool         // the ring is full
-	room    *sync.Cond   // signaled when queued or blocked changes
-	waiting chan struct{}
-	logs    map[*Participant]struct{}
-	dirty   []*Participant     // logs with frames that no checkpoint covers
-	owners  map[Owner]uint64   // the last ring file with a frame of each log
-	points  map[Owner]Point    // where recovery of each log begins
-	redone  map[Owner]Place    // the end of the last replayed frame of each log, until it is opened
-	deleted map[Owner]struct{} // deleted logs that may still have a point or frames on disk
-	pending []*Participant     // waiting for the notifier
-	failure error
+	mu        sync.Mutex
+	queue     roundQueue
+	lazyLimit roundLimit
+	queued    int64      // payload bytes reserved and not yet committed
+	blocked   bool       // the ring is full
+	room      *sync.Cond // signaled when queued or blocked changes
+	waiting   chan struct{}
+	logs      map[*Participant]struct{}
+	dirty     []*Participant     // logs with frames that no checkpoint covers
+	owners    map[Owner]uint64   // the last ring file with a frame of each log
+	points    map[Owner]Point    // where recovery of each log begins
+	redone    map[Owner]Place    // the end of the last replayed frame of each log, until it is opened
+	deleted   map[Owner]struct{} // deleted logs that may still have a point or frames on disk
+	pending   []*Participant     // waiting for the notifier
+	failure   error
 
 	stop    context.CancelFunc // nil with WithManualSteps
 	running sync.WaitGroup
@@ -64,7 +64,6 @@ type Committer struct {
 func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *commitMetrics) *Committer {
 	c := &Committer{
 		cfg: cfg, fsys: fsys, log: log, metrics: metrics,
-		queue: &commitQueue{}, spare: &commitQueue{},
 		logs: map[*Participant]struct{}{}, owners: map[Owner]uint64{}, points: map[Owner]Point{}, deleted: map[Owner]struct{}{},
 		atOnce: make(chan struct{}, 1), soon: make(chan struct{}, 1), moved: make(chan struct{}, 1),
 		wantFiles: make(chan struct{}, 1), wantCheckpoint: make(chan struct{}, 1),
@@ -87,6 +86,7 @@ func OpenCommitter(cfg CommitConfig, logs Logs, log *slog.Logger, opts ...Commit
 		opt(&o)
 	}
 	c := newCommitter(cfg, o.fsys, log, o.metrics)
+	c.lazyLimit = newRoundLimit(cfg, o.manual)
 	c.claim = &claim{cfg: cfg, fsys: o.fsys, log: log}
 	err := c.claim.acquire()
 	if err != nil {

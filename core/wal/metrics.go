@@ -77,10 +77,10 @@ func (m *commitMetrics) watch(c *Committer) {
 }
 
 // committed counts a round.
-func (m *commitMetrics) committed(q *commitQueue, took time.Duration) {
-	m.frames.Add(float64(len(q.ends)))
-	m.bytes.Add(float64(q.bytes))
-	m.roundFrames.Observe(float64(len(q.ends)))
-	m.roundBytes.Observe(float64(q.bytes))
+func (m *commitMetrics) committed(r *round, took time.Duration) {
+	m.frames.Add(float64(len(r.ends)))
+	m.bytes.Add(float64(r.bytes))
+	m.roundFrames.Observe(float64(len(r.ends)))
+	m.roundBytes.Observe(float64(r.bytes))
 	m.latency.Observe(took.Seconds())
 }

@@ -107,13 +107,13 @@ func (p *Participant) Append(r *Reservation, at Place, batches []byte, end int64
 // Await requests rounds until done returns true or an error, or ctx ends.
 func (p *Participant) Await(ctx context.Context, done func() (bool, error)) error {
 	for {
-		round := p.c.nextRound() // before done, so that no round is missed
+		ended := p.c.nextRound() // before done, so that no round is missed
 		if ok, err := done(); ok || err != nil {
 			return err
 		}
 		kick(p.c.atOnce)
 		select {
-		case <-round:
+		case <-ended:
 		case <-ctx.Done():
 			return ctx.Err()
 		}

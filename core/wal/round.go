@@ -1,32 +1,22 @@
 package wal
 
 import (
+	"math"
 	"time"
 
 	"github.com/quorate/quorate/core/wal/ring"
 )
-
-// commitQueue is what the next round commits.
-type commitQueue struct {
-	round ring.Round
-	ends  []commitEnd // one for each frame
-	bytes int64       // total payload size
-}
-
-// commitEnd is what a frame makes durable.
-type commitEnd struct {
-	log *Participant
-	end int64 // -1 for a barrier
-}
 
 // add queues a frame that makes l durable up to end. unreserved is the part of its payload that no
 // reservation covers.
 func (c *Committer) add(l *Participant, f ring.Frame, end int64, unreserved int, lazy bool) {
 	c.mu.Lock()
 	c.queued += int64(unreserved)
-	slot := c.queue.round.Reserve(f)
-	c.queue.ends = append(c.queue.ends, commitEnd{l, end})
-	c.queue.bytes += int64(len(f.Payload))
+	limit := int64(math.MaxInt64)
+	if lazy {
+		limit = c.lazyLimit.bytes
+	}
+	slot := c.queue.add(f, commitEnd{l, end}, limit)
 	lazy = lazy && c.queue.bytes < c.cfg.SyncIntervalBytes
 	c.mu.Unlock()
 	slot.Fill()
@@ -37,51 +27,55 @@ func (c *Committer) add(l *Participant, f ring.Frame, end int64, unreserved int,
 	kick(c.atOnce)
 }
 
-// Commit runs one round, which makes everything in the queue durable. An error is permanent.
+// Commit makes everything in the queue durable. An error is permanent.
 func (c *Committer) Commit() error {
 	c.turn.Lock()
 	defer c.turn.Unlock()
 	c.mu.Lock()
-	if err := c.err(); err != nil {
-		c.mu.Unlock()
+	rounds, err := len(c.queue.rounds), c.err()
+	c.mu.Unlock()
+	for ; rounds > 0 && err == nil; rounds-- {
+		err = c.commitOldest()
+	}
+	return err
+}
+
+// commitOldest runs one round. The caller holds turn.
+func (c *Committer) commitOldest() error {
+	c.mu.Lock()
+	r, err := c.queue.take(), c.err()
+	c.mu.Unlock()
+	if err != nil {
 		return err
 	}
-	q := c.queue
-	if len(q.ends) == 0 {
-		c.mu.Unlock()
-		return nil
-	}
-	c.queue, c.spare = c.spare, nil
-	c.mu.Unlock()
 	began := time.Now()
-	if err := c.ring.Commit(&q.round); err != nil {
+	if err := c.ring.Commit(&r.frames); err != nil {
 		return c.fail("commit", err)
 	}
-	c.metrics.committed(q, time.Since(began))
-	c.publish(q)
+	c.metrics.committed(r, time.Since(began))
+	c.publish(r)
 	return nil
 }
 
-// publish announces the result of a round and recycles its queue.
-func (c *Committer) publish(q *commitQueue) {
+// publish announces the result of a round and recycles it.
+func (c *Committer) publish(r *round) {
 	file := c.ring.Current()
-	for _, e := range q.ends {
+	for _, e := range r.ends {
 		if e.end >= 0 {
 			e.log.hooks.Committed(e.end)
 		}
 	}
 	c.mu.Lock()
-	for _, e := range q.ends {
+	for _, e := range r.ends {
 		c.note(e.log, file)
 		c.notify(e.log)
 	}
-	c.queued -= q.bytes
+	c.queued -= r.bytes
+	writing, syncing := r.frames.Took()
+	c.lazyLimit.observe(r.bytes, writing, syncing)
 	c.blocked = c.full()
 	c.wakeAll()
-	q.round.Release()
-	clear(q.ends)
-	q.ends, q.bytes = q.ends[:0], 0
-	c.spare = q
+	c.queue.recycle(r)
 	c.mu.Unlock()
 	if c.ring.Wants() {
 		kick(c.wantFiles)

@@ -35,7 +35,9 @@ func (r *Ring) Commit(round *Round) error {
 		fillPadding(round.room(padding), p)
 	}
 	r.pieces = round.blocks(r.pieces[:0])
+	began := time.Now()
 	_, err = f.WritevAt(r.pieces, r.pos)
+	round.writing = time.Since(began)
 	clear(r.pieces)
 	if err != nil {
 		return fmt.Errorf("write %s: %w", f.name, err)
@@ -43,6 +45,7 @@ func (r *Ring) Commit(round *Round) error {
 	if err := f.Sync(); err != nil {
 		return fmt.Errorf("sync %s: %w", f.name, err)
 	}
+	round.syncing = time.Since(began) - round.writing
 	r.pos += size
 	r.mu.Lock()
 	defer r.mu.Unlock()

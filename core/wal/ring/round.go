@@ -3,6 +3,7 @@ package ring
 import (
 	"math/bits"
 	"sync"
+	"time"
 )
 
 // chunkSize is the unit that a round's memory grows by, in bytes. Larger frames get
@@ -15,6 +16,8 @@ type Round struct {
 	headers [][]byte // frame headers; they point into chunks
 	size    int64    // bytes
 	filling sync.WaitGroup
+
+	writing, syncing time.Duration
 }
 
 // Slot is a frame's place in a round.
@@ -48,6 +51,9 @@ func (r *Round) Size() int64 { return r.size }
 
 // Frames returns the number of frames.
 func (r *Round) Frames() int { return len(r.headers) }
+
+// Took returns how long the write and the sync of a committed round took.
+func (r *Round) Took() (writing, syncing time.Duration) { return r.writing, r.syncing }
 
 // room returns n bytes at the end.
 func (r *Round) room(n int) []byte {
