@@ -18,7 +18,7 @@ FLAKES  ?= ./core/... ./consensus/... ./plugins/... ./cmd/...
 FLAKES_SKIP ?= ^Test(Conformance|Mutants|CrashAtEveryCall|CrashSeedsRepeat|CleanCrash|CommitCrash|HostileClients|ReferencePasses)$$
 PKG     ?= ./...
 TRIMPATH ?= -trimpath
-# With cgo, a node needs more CPU (docs/adr/0014-late-timers.md).
+# cgo prevents raising the timer slack, which costs CPU (docs/adr/0014-late-timers.md).
 CGO_ENABLED ?= 0
 GENERATED = '*.pb.go' docs/plugins/rpc tools/proto/baseline.yaml
 

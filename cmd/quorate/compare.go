@@ -82,7 +82,9 @@ The quick run takes at most six minutes for two backends. Ctrl-C keeps the finis
 			cfg.Progress = cmd.ErrOrStderr()
 		}
 		slog.SetDefault(slog.New(slog.DiscardHandler)) // backends in this process would log into the progress bar
-		_ = server.RelaxTimers()                       // like the brokers that this process stands in for; only speed suffers
+		if err := server.RelaxTimers(); err != nil {   // this process stands in for brokers
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning: measuring without the usual timer slack:", err)
+		}
 		result, err := compare.Run(cmd.Context(), cfg)
 		if cfg.Progress != nil {
 			fmt.Fprintln(cfg.Progress)

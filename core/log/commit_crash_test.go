@@ -137,7 +137,7 @@ func (w *crashWorld) open() bool {
 	cfg := wal.DefaultCommitConfig()
 	cfg.DataDir = "/data"
 	cfg.Dir, cfg.SegmentBytes, cfg.SizeBytes = "/data/wal", 3*4096, 12*4096
-	cfg.LazyRoundBytes = 200 // so that the power also fails between the rounds of one Commit
+	cfg.PartBytes = 150 // so that the power also fails between the parts and rounds of one Commit
 	opts := []wal.CommitOption{wal.WithCommitFS(w.fs)}
 	if w.busy {
 		cfg.FlushInterval = time.Millisecond

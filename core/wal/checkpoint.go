@@ -45,7 +45,7 @@ func (c *Committer) checkpoint(through uint64) error {
 		}
 	}
 	c.blocked = c.full()
-	c.room.Broadcast()
+	c.admitApplicants()
 	return nil
 }
 

@@ -26,26 +26,28 @@ type Committer struct {
 	metrics *commitMetrics
 	claim   *claim
 
-	turn   sync.Mutex // held for a whole Commit
+	turn  sync.Mutex // held for a whole Commit; guards round and limit
+	round round
+	limit roundLimit
+
 	saving sync.Mutex // held while the ring's checkpoint is written
 
 	checkpointing chan struct{} // a semaphore of size 1, held for a whole checkpoint
 
-	mu        sync.Mutex
-	queue     roundQueue
-	lazyLimit roundLimit
-	queued    int64      // payload bytes reserved and not yet committed
-	blocked   bool       // the ring is full
-	room      *sync.Cond // signaled when queued or blocked changes
-	waiting   chan struct{}
-	logs      map[*Participant]struct{}
-	dirty     []*Participant     // logs with frames that no checkpoint covers
-	owners    map[Owner]uint64   // the last ring file with a frame of each log
-	points    map[Owner]Point    // where recovery of each log begins
-	redone    map[Owner]Place    // the end of the last replayed frame of each log, until it is opened
-	deleted   map[Owner]struct{} // deleted logs that may still have a point or frames on disk
-	pending   []*Participant     // waiting for the notifier
-	failure   error
+	mu         sync.Mutex
+	queue      partQueue
+	queued     int64       // payload bytes reserved and not yet committed
+	blocked    bool        // the ring is full
+	applicants []applicant // waiting for queue space, oldest first
+	waiting    chan struct{}
+	logs       map[*Participant]struct{}
+	dirty      []*Participant     // logs with frames that no checkpoint covers
+	owners     map[Owner]uint64   // the last ring file with a frame of each log
+	points     map[Owner]Point    // where recovery of each log begins
+	redone     map[Owner]Place    // the end of the last replayed frame of each log, until it is opened
+	deleted    map[Owner]struct{} // deleted logs that may still have a point or frames on disk
+	pending    []*Participant     // waiting for the notifier
+	failure    error
 
 	stop    context.CancelFunc // nil with WithManualSteps
 	running sync.WaitGroup
@@ -62,15 +64,13 @@ type Committer struct {
 }
 
 func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *commitMetrics) *Committer {
-	c := &Committer{
+	return &Committer{
 		cfg: cfg, fsys: fsys, log: log, metrics: metrics,
 		logs: map[*Participant]struct{}{}, owners: map[Owner]uint64{}, points: map[Owner]Point{}, deleted: map[Owner]struct{}{},
 		atOnce: make(chan struct{}, 1), soon: make(chan struct{}, 1), moved: make(chan struct{}, 1),
 		wantFiles: make(chan struct{}, 1), wantCheckpoint: make(chan struct{}, 1),
 		checkpointing: make(chan struct{}, 1), writeBack: writeBackQueue{wanted: make(chan struct{}, 1)},
 	}
-	c.room = sync.NewCond(&c.mu)
-	return c
 }
 
 // OpenCommitter opens the commit log and replays it into the files of the partition logs.
@@ -86,7 +86,7 @@ func OpenCommitter(cfg CommitConfig, logs Logs, log *slog.Logger, opts ...Commit
 		opt(&o)
 	}
 	c := newCommitter(cfg, o.fsys, log, o.metrics)
-	c.lazyLimit = newRoundLimit(cfg, o.manual)
+	c.limit = newRoundLimit(cfg.PartBytes, o.manual)
 	c.claim = &claim{cfg: cfg, fsys: o.fsys, log: log}
 	err := c.claim.acquire()
 	if err != nil {
@@ -173,7 +173,7 @@ func (c *Committer) fail(doing string, err error) error {
 
 // wakeAll wakes the goroutines waiting for space or for a round. The caller holds mu.
 func (c *Committer) wakeAll() {
-	c.room.Broadcast()
+	c.admitApplicants()
 	if c.waiting != nil {
 		close(c.waiting)
 		c.waiting = nil

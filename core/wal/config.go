@@ -29,9 +29,8 @@ type CommitConfig struct {
 	SyncIntervalBytes int64
 	// QueueBytes limits the bytes waiting for the disk; further appends block. Default 32 MiB.
 	QueueBytes int64
-	// LazyRoundBytes is the size at which a lazy append starts another round. The size grows if the disk's
-	// syncs are slow. Default 1 MiB.
-	LazyRoundBytes int64
+	// PartBytes is the unit in which a backlog of lazy appends is committed. Default 1 MiB.
+	PartBytes int64
 	// BurstCacheBytes is how much of a burst of appends stays in the page cache; 0 disables eviction.
 	// Followers keep less. Default 256 MiB.
 	BurstCacheBytes int64
@@ -61,7 +60,7 @@ func DefaultCommitConfig() CommitConfig {
 		SyncInterval:       100 * time.Millisecond,
 		SyncIntervalBytes:  16 << 20,
 		QueueBytes:         32 << 20,
-		LazyRoundBytes:     1 << 20,
+		PartBytes:          1 << 20,
 		BurstCacheBytes:    256 << 20,
 		CheckpointInterval: 5 * time.Second,
 		FlushInterval:      15 * time.Second,
@@ -86,7 +85,7 @@ func (c CommitConfig) Validate() error {
 	check(c.SyncInterval > 0, "sync interval must be above 0, not %v", c.SyncInterval)
 	check(c.SyncIntervalBytes > 0, "sync interval must be at least one byte, not %d", c.SyncIntervalBytes)
 	check(c.QueueBytes > 0, "the commit log queue must hold at least one byte, not %d", c.QueueBytes)
-	check(c.LazyRoundBytes > 0, "a round must hold at least one byte, not %d", c.LazyRoundBytes)
+	check(c.PartBytes > 0, "a part of the commit log queue must hold at least one byte, not %d", c.PartBytes)
 	check(c.CheckpointInterval > 0, "checkpoint interval must be above 0, not %v", c.CheckpointInterval)
 	check(c.FlushInterval > 0, "flush interval must be above 0, not %v", c.FlushInterval)
 	check(c.SyncParallel > 0, "at least one log must be synced at a time, not %d", c.SyncParallel)

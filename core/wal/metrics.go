@@ -78,9 +78,9 @@ func (m *commitMetrics) watch(c *Committer) {
 
 // committed counts a round.
 func (m *commitMetrics) committed(r *round, took time.Duration) {
-	m.frames.Add(float64(len(r.ends)))
+	m.frames.Add(float64(r.count))
 	m.bytes.Add(float64(r.bytes))
-	m.roundFrames.Observe(float64(len(r.ends)))
+	m.roundFrames.Observe(float64(r.count))
 	m.roundBytes.Observe(float64(r.bytes))
 	m.latency.Observe(took.Seconds())
 }

@@ -88,7 +88,8 @@ func (p *Participant) Attach(hooks Hooks, point Point) error {
 }
 
 // Reserve waits for n bytes of queue space. If it has to wait, it first calls waits, which may be nil.
-// The caller must not hold a lock that Hooks.Checkpoint needs, because checkpoints free the space.
+// The caller must not hold another reservation, or a lock that Hooks.Checkpoint needs, because
+// checkpoints free the space.
 func (p *Participant) Reserve(n int, waits func()) (Reservation, error) {
 	if err := p.c.admit(n, waits); err != nil {
 		return Reservation{}, err

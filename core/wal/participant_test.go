@@ -157,6 +157,39 @@ func TestReserveWaitsOnlyBeyondQueueBytes(t *testing.T) {
 	})
 }
 
+func TestSmallReservationsCannotOvertakeALargeOne(t *testing.T) {
+	withMember(t, func(t *testing.T, m *member) {
+		first, err := m.Reserve(60, nil)
+		check(t, err)
+		for _, n := range []int{50, 1} {
+			go func() {
+				_, err := m.Reserve(n, nil)
+				equal(t, "error", err, nil)
+			}()
+			synctest.Wait()
+			equal(t, "queued while the large one waits", m.c.Stats().QueuedBytes, 60)
+		}
+		first.Release()
+		equal(t, "queued after a release", m.c.Stats().QueuedBytes, 51)
+	})
+}
+
+func TestLazyAppendIsCommittedAtOnceIfOthersWaitForItsSpace(t *testing.T) {
+	withMember(t, func(t *testing.T, m *member) {
+		first, err := m.Reserve(int(batchSize), nil)
+		check(t, err)
+		go func() {
+			_, err := m.Reserve(100, nil)
+			equal(t, "error", err, nil)
+		}()
+		synctest.Wait()
+		m.Append(&first, Place{}, batchAt(0), 1, true)
+		synctest.Wait()
+		equal(t, "durable end", m.durable.Load(), 1)
+		equal(t, "queued", m.c.Stats().QueuedBytes, 100)
+	})
+}
+
 func TestFullRingBlocksUntilACheckpoint(t *testing.T) {
 	withMember(t, func(t *testing.T, m *member) {
 		m.commit(0, 1, 2)

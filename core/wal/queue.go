@@ -7,9 +7,9 @@ import (
 	"github.com/quorate/quorate/core/wal/ring"
 )
 
-// A round is what one write and one sync make durable.
-type round struct {
-	frames ring.Round
+// A part holds consecutive frames, which are always committed in the same round.
+type part struct {
+	frames ring.Part
 	ends   []commitEnd // one for each frame
 	bytes  int64       // total payload size
 }
@@ -20,41 +20,60 @@ type commitEnd struct {
 	end int64 // -1 for a barrier
 }
 
-// roundQueue holds the rounds that wait for the disk. The newest one collects frames.
-type roundQueue struct {
-	rounds []*round  // oldest first; none is empty
-	bytes  int64     // their total payload size
-	spare  sync.Pool // of empty *round
+// partQueue holds the parts that wait for a round. The newest one collects frames.
+type partQueue struct {
+	parts []*part   // oldest first; none is empty
+	bytes int64     // their total payload size
+	spare sync.Pool // of empty *part
 }
 
-// add gives a frame its place. It starts another round if the newest has at least limit bytes.
-func (q *roundQueue) add(f ring.Frame, end commitEnd, limit int64) ring.Slot {
-	if len(q.rounds) == 0 || q.rounds[len(q.rounds)-1].bytes >= limit {
-		r, ok := q.spare.Get().(*round)
+// add reserves a slot for f. It starts another part if the newest has at least limit bytes.
+func (q *partQueue) add(f ring.Frame, end commitEnd, limit int64) ring.Slot {
+	if len(q.parts) == 0 || q.parts[len(q.parts)-1].bytes >= limit {
+		p, ok := q.spare.Get().(*part)
 		if !ok {
-			r = &round{}
+			p = &part{}
 		}
-		q.rounds = append(q.rounds, r)
+		q.parts = append(q.parts, p)
 	}
-	r := q.rounds[len(q.rounds)-1]
-	r.ends = append(r.ends, end)
-	r.bytes += int64(len(f.Payload))
+	p := q.parts[len(q.parts)-1]
+	p.ends = append(p.ends, end)
+	p.bytes += int64(len(f.Payload))
 	q.bytes += int64(len(f.Payload))
-	return r.frames.Reserve(f)
+	return p.frames.Reserve(f)
 }
 
-// take removes the oldest round, which must exist.
-func (q *roundQueue) take() *round {
-	r := q.rounds[0]
-	q.rounds = slices.Delete(q.rounds, 0, 1)
+// A round is what one write and one sync make durable.
+type round struct {
+	parts  []*part
+	frames []*ring.Part // of each part
+	count  int          // of frames
+	bytes  int64        // total payload size
+}
+
+// take moves the oldest parts into the empty round r, as far as they fit in limit bytes, and at least one.
+func (q *partQueue) take(r *round, limit int64) {
+	for _, p := range q.parts {
+		if len(r.parts) > 0 && r.bytes+p.bytes > limit {
+			break
+		}
+		r.parts, r.frames = append(r.parts, p), append(r.frames, &p.frames)
+		r.count += len(p.ends)
+		r.bytes += p.bytes
+	}
+	q.parts = slices.Delete(q.parts, 0, len(r.parts))
 	q.bytes -= r.bytes
-	return r
 }
 
-// recycle releases the memory of a committed round.
-func (q *roundQueue) recycle(r *round) {
-	r.frames.Release()
-	clear(r.ends)
-	r.ends, r.bytes = r.ends[:0], 0
-	q.spare.Put(r)
+// recycle empties a committed round and releases its memory.
+func (q *partQueue) recycle(r *round) {
+	for _, p := range r.parts {
+		p.frames.Release()
+		clear(p.ends)
+		p.ends, p.bytes = p.ends[:0], 0
+		q.spare.Put(p)
+	}
+	clear(r.parts)
+	clear(r.frames)
+	*r = round{parts: r.parts[:0], frames: r.frames[:0]}
 }

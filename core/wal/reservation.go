@@ -23,21 +23,49 @@ func (r *Reservation) consume(n int) (missing int) {
 	return n - used
 }
 
+// An applicant waits for queue space.
+type applicant struct {
+	bytes  int
+	answer chan error // capacity 1; nil means that the bytes are reserved
+}
+
 // admit implements Participant.Reserve. It keeps the queue from exhausting memory and the ring from
-// overflowing.
+// overflowing. Callers are admitted in order, or small appends would starve a large one.
 func (c *Committer) admit(n int, waits func()) error {
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	if waits != nil && c.err() == nil && !c.roomFor(n) {
+	if waits != nil && c.mustWait(n) {
 		c.mu.Unlock()
 		waits()
 		c.mu.Lock()
 	}
-	for c.err() == nil && !c.roomFor(n) {
-		c.metrics.stalls.Inc()
-		kick(c.atOnce)
-		c.room.Wait()
+	if !c.mustWait(n) {
+		defer c.mu.Unlock()
+		return c.reserve(n)
 	}
+	a := applicant{n, make(chan error, 1)}
+	c.applicants = append(c.applicants, a)
+	c.mu.Unlock()
+	c.metrics.stalls.Inc()
+	kick(c.atOnce)
+	return <-a.answer
+}
+
+// mustWait reports whether a new request for n bytes has to wait. c.mu is held.
+func (c *Committer) mustWait(n int) bool {
+	return c.err() == nil && (len(c.applicants) > 0 || !c.roomFor(n))
+}
+
+// admitApplicants answers the oldest applicants that fit, or all once the committer has stopped. c.mu is held.
+func (c *Committer) admitApplicants() {
+	for len(c.applicants) > 0 && (c.err() != nil || c.roomFor(c.applicants[0].bytes)) {
+		a := c.applicants[0]
+		c.applicants = c.applicants[1:]
+		a.answer <- c.reserve(a.bytes)
+	}
+}
+
+// reserve takes n bytes of the queue, unless the committer has stopped. c.mu is held.
+func (c *Committer) reserve(n int) error {
 	if err := c.err(); err != nil {
 		return err
 	}
@@ -55,5 +83,5 @@ func (c *Committer) unreserve(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.queued -= int64(n)
-	c.room.Broadcast()
+	c.admitApplicants()
 }

@@ -2,22 +2,24 @@ package wal
 
 import (
 	"math"
+	"runtime"
 	"time"
 
 	"github.com/quorate/quorate/core/wal/ring"
 )
 
 // add queues a frame that makes l durable up to end. unreserved is the part of its payload that no
-// reservation covers.
+// reservation covers. Only lazy appends are split into parts: producers wait for the others, which keeps
+// those rounds small.
 func (c *Committer) add(l *Participant, f ring.Frame, end int64, unreserved int, lazy bool) {
-	c.mu.Lock()
-	c.queued += int64(unreserved)
 	limit := int64(math.MaxInt64)
 	if lazy {
-		limit = c.lazyLimit.bytes
+		limit = c.cfg.PartBytes
 	}
+	c.mu.Lock()
+	c.queued += int64(unreserved)
 	slot := c.queue.add(f, commitEnd{l, end}, limit)
-	lazy = lazy && c.queue.bytes < c.cfg.SyncIntervalBytes
+	lazy = lazy && c.queue.bytes < c.cfg.SyncIntervalBytes && len(c.applicants) == 0
 	c.mu.Unlock()
 	slot.Fill()
 	if lazy {
@@ -32,47 +34,59 @@ func (c *Committer) Commit() error {
 	c.turn.Lock()
 	defer c.turn.Unlock()
 	c.mu.Lock()
-	rounds, err := len(c.queue.rounds), c.err()
+	left, err := len(c.queue.parts), c.err()
 	c.mu.Unlock()
-	for ; rounds > 0 && err == nil; rounds-- {
-		err = c.commitOldest()
+	for left > 0 && err == nil {
+		var parts int
+		parts, err = c.runRound()
+		if left -= parts; left > 0 {
+			runtime.Gosched() // as in runRounds
+		}
 	}
 	return err
 }
 
-// commitOldest runs one round. The caller holds turn.
-func (c *Committer) commitOldest() error {
+// runRound commits the oldest parts and returns their number. The caller holds turn.
+func (c *Committer) runRound() (parts int, err error) {
+	r := &c.round
 	c.mu.Lock()
-	r, err := c.queue.take(), c.err()
+	if err = c.err(); err == nil {
+		c.queue.take(r, c.limit.bytes)
+	}
 	c.mu.Unlock()
 	if err != nil {
-		return err
+		return 0, err
 	}
 	began := time.Now()
-	if err := c.ring.Commit(&r.frames); err != nil {
-		return c.fail("commit", err)
+	if err := c.ring.Commit(r.frames...); err != nil {
+		return 0, c.fail("commit", err)
 	}
 	c.metrics.committed(r, time.Since(began))
+	writing, syncing := c.ring.Took()
+	c.limit.observe(r.bytes, writing, syncing)
+	parts = len(r.parts)
 	c.publish(r)
-	return nil
+	return parts, nil
 }
 
 // publish announces the result of a round and recycles it.
 func (c *Committer) publish(r *round) {
 	file := c.ring.Current()
-	for _, e := range r.ends {
-		if e.end >= 0 {
-			e.log.hooks.Committed(e.end)
+	for _, p := range r.parts {
+		for _, e := range p.ends {
+			if e.end >= 0 {
+				e.log.hooks.Committed(e.end)
+			}
 		}
 	}
 	c.mu.Lock()
-	for _, e := range r.ends {
-		c.note(e.log, file)
-		c.notify(e.log)
+	for _, p := range r.parts {
+		for _, e := range p.ends {
+			c.note(e.log, file)
+			c.notify(e.log)
+		}
 	}
 	c.queued -= r.bytes
-	writing, syncing := r.frames.Took()
-	c.lazyLimit.observe(r.bytes, writing, syncing)
 	c.blocked = c.full()
 	c.wakeAll()
 	c.queue.recycle(r)

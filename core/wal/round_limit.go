@@ -2,31 +2,29 @@ package wal
 
 import "time"
 
-// writePerSync is how many times longer than its sync a full round's write should take.
+// writePerSync is the target ratio of a round's write time to its sync time.
 const writePerSync = 2
 
-// roundLimit is the size at which a lazy append starts another round. Lazy appends fill the queue whenever
-// the disk is behind, and then wait for a whole round, so rounds should be small. Each costs a sync, though,
-// so they grow on a disk whose syncs are slow.
+// roundLimit bounds the size of a round that has several parts. When the queue is full, an append waits for
+// one round, so rounds should be small. Each round costs a sync, so the limit grows when syncs are slow.
 type roundLimit struct {
-	bytes       int64
-	least, most int64
+	bytes     int64
+	partBytes int64
+	fixed     bool
 }
 
-// newRoundLimit starts at the largest size, which is safe on any disk. With manual steps the limit is
-// fixed, because the clock would make them unrepeatable.
-func newRoundLimit(cfg CommitConfig, manual bool) roundLimit {
-	most := max(cfg.LazyRoundBytes, cfg.QueueBytes)
+// newRoundLimit fixes the limit for manual steps, because timing would make crash tests unrepeatable. The
+// fixed limit allows rounds of several parts, so that those tests cover them.
+func newRoundLimit(partBytes int64, manual bool) roundLimit {
 	if manual {
-		most = cfg.LazyRoundBytes
+		return roundLimit{bytes: 3 * partBytes, fixed: true}
 	}
-	return roundLimit{bytes: most, least: cfg.LazyRoundBytes, most: most}
+	return roundLimit{partBytes: partBytes}
 }
 
 // observe adapts the limit to a committed round. A small round says nothing about the disk's bandwidth.
 func (l *roundLimit) observe(bytes int64, writing, syncing time.Duration) {
-	if bytes >= l.least {
-		ideal := bytes * writePerSync * syncing.Microseconds() / max(1, writing.Microseconds())
-		l.bytes = min(max(ideal, l.least), l.most)
+	if !l.fixed && bytes >= l.partBytes {
+		l.bytes = bytes * writePerSync * syncing.Microseconds() / max(1, writing.Microseconds())
 	}
 }

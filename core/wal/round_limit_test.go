@@ -2,6 +2,7 @@ package wal
 
 import (
 	"log/slog"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,26 +16,28 @@ import (
 
 const (
 	slowQueueBytes = 1 << 20
-	slowByteTime   = 100 * time.Nanosecond // writing a full queue takes 105 ms
+	slowByteTime   = 100 * time.Nanosecond
+	slowQueueTime  = slowQueueBytes * slowByteTime // to write a full queue
+	fastSync       = 100 * time.Microsecond
 )
 
 // slowRing is a disk on which the commit log's writes and syncs take time.
 type slowRing struct {
 	disk.FS
-	syncTime time.Duration
+	syncTime atomic.Int64 // a time.Duration
 }
 
-func (d slowRing) OpenFile(name string, flag int) (disk.File, error) {
+func (d *slowRing) OpenFile(name string, flag int) (disk.File, error) {
 	f, err := d.FS.OpenFile(name, flag)
 	if err != nil || flag&disk.Direct == 0 {
 		return f, err
 	}
-	return slowFile{f, d.syncTime}, nil
+	return slowFile{f, d}, nil
 }
 
 type slowFile struct {
 	disk.File
-	syncTime time.Duration
+	ring *slowRing
 }
 
 func (f slowFile) WritevAt(pieces [][]byte, off int64) (int64, error) {
@@ -44,82 +47,94 @@ func (f slowFile) WritevAt(pieces [][]byte, off int64) (int64, error) {
 }
 
 func (f slowFile) Sync() error {
-	time.Sleep(f.syncTime)
+	time.Sleep(time.Duration(f.ring.syncTime.Load()))
 	return f.File.Sync()
 }
 
-// burstResult describes lazy appends at full speed.
-type burstResult struct {
-	longestWait time.Duration
-	bandwidth   float64 // the share of the time in which the disk wrote the appends
-}
-
-// secondBurst measures a burst that follows another burst and a single append.
-func secondBurst(t *testing.T, syncTime time.Duration) (result burstResult) {
+// withSlowRing runs f with a committer whose queue holds 32 parts, as by default.
+func withSlowRing(t *testing.T, syncTime time.Duration, f func(*testing.T, *member, *slowRing)) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := DefaultCommitConfig()
 		cfg.DataDir, cfg.Dir = "/data", "/data/wal"
-		cfg.QueueBytes, cfg.SyncIntervalBytes, cfg.LazyRoundBytes = slowQueueBytes, slowQueueBytes/2, slowQueueBytes/32
-		c, err := OpenCommitter(cfg, flatLogs{}, slog.New(slog.DiscardHandler), WithCommitFS(slowRing{disktest.New(), syncTime}))
+		cfg.QueueBytes, cfg.SyncIntervalBytes, cfg.PartBytes = slowQueueBytes, slowQueueBytes/2, slowQueueBytes/32
+		d := &slowRing{FS: disktest.New()}
+		d.syncTime.Store(int64(syncTime))
+		c, err := OpenCommitter(cfg, flatLogs{}, slog.New(slog.DiscardHandler), WithCommitFS(d))
 		check(t, err)
-		defer c.Close()
 		m := &member{t: t, Participant: c.Join(Owner{}, "/data")}
 		check(t, m.Attach(m, NoPoint))
-
-		m.burst(2 * slowQueueBytes)
-		m.burst(1)
-		result = m.burst(2 * slowQueueBytes)
+		f(t, m, d)
+		time.Sleep(time.Minute) // Close would wait for a round on a mutex, which stops the simulated clock
+		check(t, c.Close())
 	})
-	return result
 }
 
-// burst lazily appends at least n bytes, and waits until they are durable.
-func (m *member) burst(n int) (result burstResult) {
+// burst lazily appends at least n bytes, and waits until they are durable. It calls appended, if set, in between.
+func (m *member) burst(n int, appended func()) (longestWait time.Duration) {
 	b := record.NewBuilder()
 	b.Add(0, nil, make([]byte, 1000))
-	batch, end, began := b.Bytes(), m.durable.Load(), time.Now()
+	batch, end := b.Bytes(), m.durable.Load()
+	var atRisk int64
 	for sent := 0; sent < n; sent += len(batch) {
 		asked := time.Now()
 		r, err := m.Reserve(len(batch), nil)
 		check(m.t, err)
-		result.longestWait = max(result.longestWait, time.Since(asked))
+		longestWait = max(longestWait, time.Since(asked))
 		end++
 		m.Append(&r, Place{}, batch, end, true)
-		if lost := (end - m.durable.Load()) * int64(len(batch)); lost > slowQueueBytes {
-			m.t.Fatalf("a power cut would lose %d bytes, want at most %d", lost, slowQueueBytes)
-		}
+		atRisk = max(atRisk, (end-m.durable.Load())*int64(len(batch)))
+	}
+	if atRisk > slowQueueBytes {
+		m.t.Errorf("a power cut could have lost %d bytes, want at most %d", atRisk, slowQueueBytes)
+	}
+	if appended != nil {
+		appended()
 	}
 	check(m.t, m.Await(m.t.Context(), func() (bool, error) { return m.durable.Load() == end, nil }))
-	result.bandwidth = float64(time.Duration(n)*slowByteTime) / float64(time.Since(began))
-	return result
+	return longestWait
 }
 
 func TestLazyAppendsWaitForASmallPartOfAFullQueue(t *testing.T) {
-	if got, want := secondBurst(t, 100*time.Microsecond).longestWait, slowQueueBytes*slowByteTime/16; got == 0 || got > want {
-		t.Errorf("the longest wait was %v, want one of at most %v", got, want)
-	}
+	withSlowRing(t, fastSync, func(t *testing.T, m *member, _ *slowRing) {
+		if got, want := m.burst(2*slowQueueBytes, nil), slowQueueTime/16; got == 0 || got > want {
+			t.Errorf("the longest wait was %v, want one of at most %v", got, want)
+		}
+	})
 }
 
-func TestLazyRoundsGrowIfSyncsAreSlow(t *testing.T) {
-	if got := secondBurst(t, 10*time.Millisecond).bandwidth; got < 0.55 {
-		t.Errorf("appends got %.0f %% of the disk's bandwidth, want at least 55 %%", 100*got)
-	}
+func TestRoundsGrowIfSyncsAreSlow(t *testing.T) {
+	withSlowRing(t, 10*time.Millisecond, func(t *testing.T, m *member, _ *slowRing) {
+		began := time.Now()
+		m.burst(2*slowQueueBytes, nil)
+		if share := float64(2*slowQueueTime) / float64(time.Since(began)); share < 0.5 {
+			t.Errorf("appends got %.0f %% of the disk's bandwidth, want at least 50 %%", 100*share)
+		}
+	})
+}
+
+func TestBacklogTakesFewSyncsOnceTheyBecomeSlow(t *testing.T) {
+	withSlowRing(t, fastSync, func(t *testing.T, m *member, d *slowRing) {
+		var slowSince time.Time
+		m.burst(2*slowQueueBytes, func() {
+			d.syncTime.Store(int64(time.Second))
+			slowSince = time.Now()
+		})
+		if syncs := time.Since(slowSince) / time.Second; syncs > 3 {
+			t.Errorf("a full queue took %d slow syncs, want at most 3", syncs)
+		}
+	})
 }
 
 func TestRoundLimit(t *testing.T) {
-	cfg := CommitConfig{LazyRoundBytes: 100, QueueBytes: 1000}
-	l := newRoundLimit(cfg, false)
-	equal(t, "at first", l.bytes, 1000)
+	l := newRoundLimit(100, false)
 	l.observe(100, 2*time.Millisecond, 3*time.Millisecond)
 	equal(t, "after a slow sync", l.bytes, 300)
 	l.observe(99, time.Millisecond, 0)
 	equal(t, "after a small round", l.bytes, 300)
-	l.observe(100, time.Millisecond, 0)
-	equal(t, "after a fast sync", l.bytes, 100)
-	l.observe(100, 0, time.Hour)
-	equal(t, "after a stall", l.bytes, 1000)
+	l.observe(100, 0, 0)
+	equal(t, "after a round that took no time", l.bytes, 0)
 
-	l = newRoundLimit(cfg, true)
+	l = newRoundLimit(100, true)
 	l.observe(100, 0, time.Hour)
-	equal(t, "with manual steps", l.bytes, 100)
+	equal(t, "with manual steps", l.bytes, 300)
 }

@@ -23,6 +23,9 @@ func TestEveryThreadHasTheTimerSlack(t *testing.T) {
 	if _, err := os.Stat("/proc/self/timerslack_ns"); err != nil {
 		t.Skipf("SKIPPED: this kernel has no timer slack: %v", err)
 	}
+	if os.Getenv("CGO_ENABLED") == "1" {
+		t.Skip("SKIPPED: the timer slack needs a build without cgo")
+	}
 	for _, tt := range []struct{ name, inherited, want string }{
 		{"the kernel's default", "50000", "1000000"},
 		{"the operator's choice", "10000", "10000"},

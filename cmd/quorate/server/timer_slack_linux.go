@@ -15,7 +15,7 @@ const (
 )
 
 // RelaxTimers lets the kernel delay this process's timers by timerSlack, which saves the runtime's monitor thread
-// thousands of interrupts per second (ADR 0014). It keeps a slack that the operator has chosen. It fails in an
+// thousands of interrupts per second (ADR 0014). It only replaces the default slack. It fails in an
 // executable built with cgo, because the setting is per thread and Go then cannot reach all of them.
 func RelaxTimers() error {
 	own, err := unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0)

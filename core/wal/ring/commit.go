@@ -9,35 +9,30 @@ import (
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// Commit writes the frames of a round and makes them durable. An error is permanent. Calls must not
+// Commit writes the parts as one round and makes them durable. An error is permanent. Calls must not
 // overlap.
-func (r *Ring) Commit(round *Round) error {
-	round.filling.Wait()
-	if len(round.headers) == 0 {
+func (r *Ring) Commit(parts ...*Part) error {
+	var size int64
+	for _, p := range parts {
+		p.filling.Wait()
+		size += p.size + int64(p.padding())
+	}
+	if size == 0 {
 		return nil
 	}
-	size := round.size
-	padding := int(-size & (blockSize - 1))
-	if padding > 0 && padding < HeaderSize {
-		padding += blockSize
-	}
-	size += int64(padding)
 	f, err := r.fileFor(size)
 	if err != nil {
 		return err
 	}
-	p := place{sequence: f.sequence, lsn: r.lsn, durable: r.lsn}
-	for _, h := range round.headers {
-		seal(h, p)
-		p.lsn += uint64(HeaderSize + lengthOf(h))
+	at := place{sequence: f.sequence, lsn: r.lsn, durable: r.lsn}
+	r.pieces = r.pieces[:0]
+	for _, p := range parts {
+		at = p.seal(at)
+		r.pieces = p.blocks(r.pieces)
 	}
-	if padding > 0 {
-		fillPadding(round.room(padding), p)
-	}
-	r.pieces = round.blocks(r.pieces[:0])
 	began := time.Now()
 	_, err = f.WritevAt(r.pieces, r.pos)
-	round.writing = time.Since(began)
+	r.writing = time.Since(began)
 	clear(r.pieces)
 	if err != nil {
 		return fmt.Errorf("write %s: %w", f.name, err)
@@ -45,7 +40,7 @@ func (r *Ring) Commit(round *Round) error {
 	if err := f.Sync(); err != nil {
 		return fmt.Errorf("sync %s: %w", f.name, err)
 	}
-	round.syncing = time.Since(began) - round.writing
+	r.syncing = time.Since(began) - r.writing
 	r.pos += size
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -53,6 +48,9 @@ func (r *Ring) Commit(round *Round) error {
 	f.size = max(f.size, r.pos)
 	return nil
 }
+
+// Took returns the write time and the sync time of the last round. It must not overlap with Commit.
+func (r *Ring) Took() (writing, syncing time.Duration) { return r.writing, r.syncing }
 
 // fillPadding turns b into a padding frame.
 func fillPadding(b []byte, p place) {

@@ -1,8 +1,8 @@
 // Package ring is a commit log. It writes frames from many owners, in order, to a few reusable files,
 // and knows nothing about partitions.
 //
-// A [Round] collects frames. Commit writes all of them with one write and makes them durable with one
-// fdatasync. A round starts at a multiple of 4096 bytes and is padded to the next multiple. Committed
+// A [Part] collects frames. Commit writes one or more parts as a round, with one write and one
+// fdatasync. A part starts at a multiple of 4096 bytes and is padded to the next multiple. Committed
 // bytes are therefore never written again, and a sector that a power cut tears contains none of them.
 //
 // The files are filled with zeros before they are used. An append then changes no file system metadata,

@@ -61,12 +61,12 @@ func frameOf(n, bytes int) Frame {
 
 // commit commits frames in one round.
 func commit(r *Ring, frames ...Frame) error {
-	var round Round
+	var part Part
 	for _, f := range frames {
-		round.Reserve(f).Fill()
+		part.Reserve(f).Fill()
 	}
-	defer round.Release()
-	return r.Commit(&round)
+	defer part.Release()
+	return r.Commit(&part)
 }
 
 func must(t *testing.T, err error) {

@@ -31,8 +31,9 @@ type Ring struct {
 	began    bool
 
 	// Owned by Commit.
-	pos    int64 // write position in current
-	pieces [][]byte
+	pos              int64 // write position in current
+	pieces           [][]byte
+	writing, syncing time.Duration // of the last round
 
 	mu      sync.Mutex
 	files   []*file

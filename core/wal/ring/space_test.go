@@ -99,18 +99,18 @@ func TestRunsLeaveRoomForLaterNumbers(t *testing.T) {
 	}
 }
 
-func TestRoundFillsItsChunksAndReleasesExcessMemory(t *testing.T) {
-	var round Round
+func TestPartFillsItsChunksAndReleasesExcessMemory(t *testing.T) {
+	var part Part
 	for _, chunks := range []int{1, 2, 5} {
 		frames := chunks * chunkSize / HeaderSize
 		for range frames {
-			round.Reserve(Frame{Type: Barrier}).Fill()
+			part.Reserve(Frame{Type: Barrier}).Fill()
 		}
-		if len(round.chunks) != chunks {
-			t.Errorf("%d frames take %d chunks, want %d", frames, len(round.chunks), chunks)
+		if len(part.chunks) != chunks {
+			t.Errorf("%d frames take %d chunks, want %d", frames, len(part.chunks), chunks)
 		}
-		round.Release()
-		if kept := cap(round.headers); kept > maxKeptHeaders {
+		part.Release()
+		if kept := cap(part.headers); kept > maxKeptHeaders {
 			t.Errorf("room for %d headers is kept", kept)
 		}
 	}
