@@ -24,7 +24,7 @@ const (
 // slowRing is a disk on which the commit log's writes and syncs take time.
 type slowRing struct {
 	disk.FS
-	syncTime atomic.Int64 // a time.Duration
+	syncTime, writeLatency atomic.Int64 // each a time.Duration
 }
 
 func (d *slowRing) OpenFile(name string, flag int) (disk.File, error) {
@@ -42,7 +42,7 @@ type slowFile struct {
 
 func (f slowFile) WritevAt(pieces [][]byte, off int64) (int64, error) {
 	n, err := f.File.WritevAt(pieces, off)
-	time.Sleep(time.Duration(n) * slowByteTime)
+	time.Sleep(time.Duration(f.ring.writeLatency.Load()) + time.Duration(n)*slowByteTime)
 	return n, err
 }
 
@@ -52,13 +52,14 @@ func (f slowFile) Sync() error {
 }
 
 // withSlowRing runs f with a committer whose queue holds 32 parts, as by default.
-func withSlowRing(t *testing.T, syncTime time.Duration, f func(*testing.T, *member, *slowRing)) {
+func withSlowRing(t *testing.T, syncTime, writeLatency time.Duration, f func(*testing.T, *member, *slowRing)) {
 	synctest.Test(t, func(t *testing.T) {
 		cfg := DefaultCommitConfig()
 		cfg.DataDir, cfg.Dir = "/data", "/data/wal"
 		cfg.QueueBytes, cfg.SyncIntervalBytes, cfg.PartBytes = slowQueueBytes, slowQueueBytes/2, slowQueueBytes/32
 		d := &slowRing{FS: disktest.New()}
 		d.syncTime.Store(int64(syncTime))
+		d.writeLatency.Store(int64(writeLatency))
 		c, err := OpenCommitter(cfg, flatLogs{}, slog.New(slog.DiscardHandler), WithCommitFS(d))
 		check(t, err)
 		m := &member{t: t, Participant: c.Join(Owner{}, "/data")}
@@ -95,25 +96,31 @@ func (m *member) burst(n int, appended func()) (longestWait time.Duration) {
 }
 
 func TestLazyAppendsWaitForASmallPartOfAFullQueue(t *testing.T) {
-	withSlowRing(t, fastSync, func(t *testing.T, m *member, _ *slowRing) {
+	withSlowRing(t, fastSync, 0, func(t *testing.T, m *member, _ *slowRing) {
+		m.burst(1, nil) // a small round reveals the disk's latency
 		if got, want := m.burst(2*slowQueueBytes, nil), slowQueueTime/16; got == 0 || got > want {
 			t.Errorf("the longest wait was %v, want one of at most %v", got, want)
 		}
 	})
 }
 
-func TestRoundsGrowIfSyncsAreSlow(t *testing.T) {
-	withSlowRing(t, 10*time.Millisecond, func(t *testing.T, m *member, _ *slowRing) {
-		began := time.Now()
-		m.burst(2*slowQueueBytes, nil)
-		if share := float64(2*slowQueueTime) / float64(time.Since(began)); share < 0.5 {
-			t.Errorf("appends got %.0f %% of the disk's bandwidth, want at least 50 %%", 100*share)
-		}
-	})
+func TestRoundsGrowWithTheirFixedCost(t *testing.T) {
+	for name, cost := range map[string]struct{ sync, write time.Duration }{
+		"slow syncs":      {sync: 10 * time.Millisecond},
+		"network storage": {write: 10 * time.Millisecond},
+	} {
+		withSlowRing(t, cost.sync, cost.write, func(t *testing.T, m *member, _ *slowRing) {
+			began := time.Now()
+			m.burst(2*slowQueueBytes, nil)
+			if share := float64(2*slowQueueTime) / float64(time.Since(began)); share < 0.5 {
+				t.Errorf("%s: appends got %.0f %% of the disk's bandwidth, want at least 50 %%", name, 100*share)
+			}
+		})
+	}
 }
 
 func TestBacklogTakesFewSyncsOnceTheyBecomeSlow(t *testing.T) {
-	withSlowRing(t, fastSync, func(t *testing.T, m *member, d *slowRing) {
+	withSlowRing(t, fastSync, 0, func(t *testing.T, m *member, d *slowRing) {
 		var slowSince time.Time
 		m.burst(2*slowQueueBytes, func() {
 			d.syncTime.Store(int64(time.Second))
@@ -127,10 +134,10 @@ func TestBacklogTakesFewSyncsOnceTheyBecomeSlow(t *testing.T) {
 
 func TestRoundLimit(t *testing.T) {
 	l := newRoundLimit(100, false)
-	l.observe(100, 2*time.Millisecond, 3*time.Millisecond)
-	equal(t, "after a slow sync", l.bytes, 300)
-	l.observe(99, time.Millisecond, 0)
-	equal(t, "after a small round", l.bytes, 300)
+	l.observe(99, time.Millisecond, time.Hour)
+	equal(t, "after a small round", l.bytes, 0)
+	l.observe(100, 3*time.Millisecond, 2*time.Millisecond)
+	equal(t, "after 2 ms of transfer and 3 ms of overhead", l.bytes, 300)
 	l.observe(100, 0, 0)
 	equal(t, "after a round that took no time", l.bytes, 0)
 

@@ -150,7 +150,7 @@ func (m *crashModel) commit() error {
 	}
 	before := len(m.frames)
 	m.frames = append(m.frames, frames...)
-	if err := commit(m.ring, frames...); err != nil {
+	if err := commitInParts(m.ring, 1+m.rnd.IntN(len(frames)), frames); err != nil {
 		return err
 	}
 	m.acked = len(m.frames)

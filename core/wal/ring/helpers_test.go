@@ -3,6 +3,7 @@ package ring
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 	"testing"
 
 	"github.com/quorate/quorate/core/wal/disk/disktest"
@@ -60,13 +61,20 @@ func frameOf(n, bytes int) Frame {
 }
 
 // commit commits frames in one round.
-func commit(r *Ring, frames ...Frame) error {
-	var part Part
-	for _, f := range frames {
-		part.Reserve(f).Fill()
+func commit(r *Ring, frames ...Frame) error { return commitInParts(r, max(1, len(frames)), frames) }
+
+// commitInParts commits frames in one round, with up to perPart of them in each part.
+func commitInParts(r *Ring, perPart int, frames []Frame) error {
+	var parts []*Part
+	for chunk := range slices.Chunk(frames, perPart) {
+		part := &Part{}
+		defer part.Release()
+		for _, f := range chunk {
+			part.Reserve(f).Fill()
+		}
+		parts = append(parts, part)
 	}
-	defer part.Release()
-	return r.Commit(&part)
+	return r.Commit(parts...)
 }
 
 func must(t *testing.T, err error) {
