@@ -15,7 +15,8 @@ type roundLimit struct {
 	partBytes int64
 	fixed     bool
 
-	latency time.Duration // of the fastest write so far; on network storage it outweighs the sync
+	estimate int64         // the limit that the last round alone suggested
+	latency  time.Duration // of the fastest write so far; on network storage it outweighs the sync
 }
 
 // newRoundLimit fixes the limit for manual steps, because timing would make crash tests unrepeatable. The
@@ -32,6 +33,7 @@ func (l *roundLimit) observe(bytes int64, writing, syncing time.Duration) {
 	l.latency = min(l.latency, writing)
 	if !l.fixed && bytes >= l.partBytes {
 		overhead, transfer := l.latency+syncing, writing-l.latency
-		l.bytes = bytes * transferPerOverhead * overhead.Microseconds() / max(1, transfer.Microseconds())
+		estimate := bytes * transferPerOverhead * overhead.Microseconds() / max(1, transfer.Microseconds())
+		l.bytes, l.estimate = min(estimate, l.estimate), estimate // one slow sync must not cause a large round
 	}
 }

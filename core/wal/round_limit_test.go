@@ -136,6 +136,8 @@ func TestRoundLimit(t *testing.T) {
 	l := newRoundLimit(100, false)
 	l.observe(99, time.Millisecond, time.Hour)
 	equal(t, "after a small round", l.bytes, 0)
+	l.observe(100, 3*time.Millisecond, time.Second)
+	equal(t, "after one slow sync", l.bytes, 0)
 	l.observe(100, 3*time.Millisecond, 2*time.Millisecond)
 	equal(t, "after 2 ms of transfer and 3 ms of overhead", l.bytes, 300)
 	l.observe(100, 0, 0)
