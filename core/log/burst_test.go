@@ -74,6 +74,7 @@ func (b *burst) growTo(log int, size int64, want ...int64) {
 
 func TestBurstKeepsTheNewestBytesOfAllLogs(t *testing.T) {
 	onBurst(t, 2, func(_ *testing.T, b *burst) {
+		b.logs[0].journal.noteRead(0) // a log without readers is written back in larger units
 		b.growTo(0, 2)
 		b.growTo(0, 4, 0, 1)
 		b.growTo(1, 3, 0)

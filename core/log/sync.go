@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/quorate/quorate/core/log/filecache"
 	"github.com/quorate/quorate/core/wal"
 )
 
@@ -90,23 +89,3 @@ func (w *writer) captureTail() (tail, error) {
 	p.OffsetEntries, p.TimeEntries = s.offsets.tail.Load().flushed, s.times.tail.Load().flushed
 	return tail{view: v, point: p, snapshot: w.snapshots.mid.offset == p.Offset}, nil
 }
-
-// writeBackBytes is the unit in which a segment is written ahead of a checkpoint. A whole unit is in the
-// file rather than in its buffer, and no append dirties it again.
-const writeBackBytes = 2 * filecache.MaxTail
-
-// startWriteBack asks the kernel to start writing the active segment's new bytes, if there are enough.
-// Only the committer's write-back goroutine calls it.
-func (p *published) startWriteBack() (wal.Extent, error) {
-	s := p.view.Load().active()
-	from, to := s.writtenBack, s.wholeUnits()
-	if to == from {
-		return wal.Extent{}, nil
-	}
-	s.writtenBack = to
-	e := wal.Extent{File: s.name(), Position: from, Bytes: to - from, End: p.end.Load(), Follower: p.following.Load()}
-	return e, s.file.StartWrite(e.Position, e.Bytes)
-}
-
-// wholeUnits returns the segment's size, rounded down to a multiple of writeBackBytes.
-func (s *segment) wholeUnits() int64 { return s.size.Load() &^ (writeBackBytes - 1) }

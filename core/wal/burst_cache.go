@@ -1,9 +1,6 @@
 package wal
 
-import (
-	"sync/atomic"
-	"time"
-)
+import "time"
 
 // An Extent is a part of a log's file whose write-back has started.
 type Extent struct {
@@ -11,6 +8,7 @@ type Extent struct {
 	Position, Bytes int64
 	End             int64 // an offset after its last record
 	Follower        bool  // the log was copying a leader's records
+	Uncached        bool  // it bypassed the page cache; File is not set
 }
 
 const (
@@ -18,8 +16,6 @@ const (
 	burstTime = 5 * time.Second
 	// followerShare is how many times smaller the window for followers' records is. They are rarely read.
 	followerShare = 16
-	// lagGrace is how long a log stays exempt from eviction after a lagging read.
-	lagGrace = time.Minute
 )
 
 // burstCache chooses the extents to evict from the page cache during a burst (ADR 0012). Only the
@@ -35,8 +31,8 @@ func newBurstCache(limit int64) burstCache {
 }
 
 // add records that a log has written e.
-func (b *burstCache) add(e Extent, readers *readerLag) {
-	cached := cachedExtent{e, readers, time.Now()}
+func (b *burstCache) add(e Extent, r *readers) {
+	cached := cachedExtent{e, r, time.Now()}
 	b.leaders.add(cached)
 	b.followers.add(cached)
 }
@@ -62,7 +58,7 @@ type burstWindow struct {
 
 type cachedExtent struct {
 	Extent
-	readers *readerLag
+	readers *readers
 	written time.Time
 }
 
@@ -83,24 +79,14 @@ func (w *burstWindow) nextEviction() (Extent, bool) {
 			continue
 		}
 		e.readers.windowStart.Store(e.End)
-		if time.Since(e.written) < w.time && !e.readers.lagging() {
+		now := time.Now()
+		if now.Sub(e.written) >= w.time || e.readers.lagging() {
+			continue
+		}
+		e.readers.lastEvicted = now.UnixNano()
+		if !e.Uncached {
 			return e.Extent, true
 		}
 	}
 	return Extent{}, false
-}
-
-// readerLag tracks whether a log has readers that need more than the burst cache's window.
-type readerLag struct {
-	windowStart atomic.Int64 // the records before this offset have left the window
-	lastLagged  atomic.Int64 // when one of those records was last read, in Unix nanoseconds
-}
-
-func (r *readerLag) lagging() bool { return time.Since(time.Unix(0, r.lastLagged.Load())) < lagGrace }
-
-// NoteRead records a read at offset, so that a lagging reader's records stay cached. It does not block.
-func (p *Participant) NoteRead(offset int64) {
-	if offset < p.readers.windowStart.Load() {
-		p.readers.lastLagged.Store(time.Now().UnixNano())
-	}
 }

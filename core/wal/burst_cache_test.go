@@ -26,8 +26,8 @@ func TestBurstCache(t *testing.T) {
 		{"too slow for a burst", 200, noRead, 0, burstTime / 2, nil},
 		{"a reader within the window", 200, 10, 0, 0, []int64{10, 20, 30, 40}},
 		{"a lagging reader", 200, 9, 0, 0, []int64{10}},
-		{"a reader that lagged recently", 200, 9, lagGrace - 1, 0, []int64{10}},
-		{"a reader that lagged long ago", 200, 9, lagGrace, 0, []int64{10, 40}},
+		{"a reader that lagged recently", 200, 9, readGrace - 1, 0, []int64{10}},
+		{"a reader that lagged long ago", 200, 9, readGrace, 0, []int64{10, 40}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -87,6 +87,44 @@ func TestFollowersHaveASmallerWindow(t *testing.T) {
 	}
 }
 
+func TestOnlyABurstWithoutReadersIsUnread(t *testing.T) {
+	for _, tt := range []struct {
+		name       string
+		read       bool          // a reader at the end of the log precedes the burst
+		before     time.Duration // between that read and the burst
+		gap, after time.Duration // between extents; after the last one
+		want       bool
+	}{
+		{"a burst", false, 0, 0, evictionGrace - 1, true},
+		{"a burst that has ended", false, 0, 0, evictionGrace, false},
+		{"too slow for a burst", false, 0, burstTime, 0, false},
+		{"a recent reader", true, readGrace - 1, 0, 0, false},
+		{"a reader long ago", true, readGrace, 0, 0, true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cache, log := newBurstCache(100), &Participant{}
+				if tt.read {
+					log.NoteRead(0)
+				}
+				equal(t, "unread before the burst", log.readers.unread(time.Now()), false)
+				time.Sleep(tt.before)
+				for range 2 {
+					time.Sleep(tt.gap)
+					cache.add(Extent{Bytes: 100, Uncached: true}, &log.readers)
+					if e, ok := cache.nextEviction(); ok {
+						t.Errorf("evicted %+v, which is not cached", e)
+					}
+				}
+				time.Sleep(tt.after)
+				equal(t, "unread", log.readers.unread(time.Now()), tt.want)
+				log.NoteRead(0)
+				equal(t, "unread after a read", log.readers.unread(time.Now()), false)
+			})
+		})
+	}
+}
+
 // evictingFS counts evictions, and fails each with err.
 type evictingFS struct {
 	disk.FS
@@ -114,7 +152,7 @@ func TestEvictionStopsAtAFailure(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				fsys, cache := &evictingFS{err: tt.evictErr}, newBurstCache(100)
 				for range 3 {
-					cache.add(Extent{Bytes: 100}, &readerLag{})
+					cache.add(Extent{Bytes: 100}, &readers{})
 				}
 				c := &Committer{fsys: fsys, failure: tt.failure}
 				if err := c.evict(&cache); !errors.Is(err, tt.evictErr) || fsys.calls != tt.wantCalls {

@@ -28,8 +28,9 @@ type Hooks interface {
 	Fail(error)
 	// Checkpoint syncs the log's own files and calls SetPoint. Any error but ErrClosed is permanent.
 	Checkpoint() error
-	// WriteBack starts writing recently appended bytes to disk, without waiting for them.
-	WriteBack() (Extent, error)
+	// WriteBack passes recently appended bytes to the disk, without syncing them. If unread is set, the
+	// next ones would be evicted without being read, so they may bypass the page cache.
+	WriteBack(unread bool) (Extent, error)
 	// Bypassed reports whether the log bypasses the commit log and has records at or after offset. It
 	// runs under the committer's mutex and must not block.
 	Bypassed(offset int64) bool
@@ -42,7 +43,7 @@ type Participant struct {
 	dir   string
 
 	writingBack atomic.Bool // in the write-back queue
-	readers     readerLag
+	readers     readers
 
 	// Guarded by c.mu.
 	hooks      Hooks  // set once, by Attach

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -56,7 +57,7 @@ func (c *Committer) runWriteBack(ctx context.Context) {
 		logs = c.writeBack.take(logs)
 		for i := 0; supported && i < len(logs); i++ {
 			logs[i].writingBack.Store(false)
-			written, err := logs[i].hooks.WriteBack()
+			written, err := logs[i].hooks.WriteBack(logs[i].readers.unread(time.Now()))
 			if undrained += written.Bytes; err == nil && undrained >= drainBytes {
 				undrained, err = 0, c.drainDevice()
 			}

@@ -1,7 +1,6 @@
 package filecache
 
 import (
-	"math/bits"
 	"sync"
 	"sync/atomic"
 
@@ -14,8 +13,6 @@ const (
 	minTail = 4 << 10
 	// MaxTail is a multiple of every buffer's size, so no tail straddles a multiple of it.
 	MaxTail = 256 << 10
-	// tailBudget bounds all buffers of a cache. Beyond it, appends are written immediately.
-	tailBudget = 16 << 20
 )
 
 // tail holds the bytes that were appended to a file and not yet written to it.
@@ -26,14 +23,56 @@ type tail struct {
 	// earlier bytes skip mu.
 	limit atomic.Int64
 
-	mu     sync.Mutex
-	buffer *[]byte
-	failed error // permanent; the buffer then stays, for readers
+	// writing keeps the writes to the file in order. It is taken before mu.
+	writing sync.Mutex
+
+	mu      sync.Mutex
+	backlog backlog // precedes buffer
+	buffer  *[]byte
+	failed  error // permanent; the buffers then stay, for readers
 }
 
-// append stores p, which belongs at the end of the file. It writes up to the last multiple of the
-// buffer's size, and keeps the rest.
+// append stores p, which belongs at the end of the file.
 func (t *tail) append(f disk.File, p []byte, at int64) error {
+	kept := t.keep(p, at)
+	if kept == len(p) {
+		return nil
+	}
+	return t.write(f, p[kept:], at+int64(kept))
+}
+
+// keep buffers as much of p as it can without a write, and returns that length. It does not wait for
+// writeBacklog.
+func (t *tail) keep(p []byte, at int64) (kept int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.failed != nil || t.buffer == nil {
+		return 0
+	}
+	for {
+		size := cap(*t.buffer)
+		room := size - int((at+int64(kept))%int64(size))
+		if len(p)-kept < room {
+			*t.buffer = append(*t.buffer, p[kept:]...)
+			return len(p)
+		}
+		if !t.backlog.open || len(*t.buffer)+room != MaxTail {
+			return kept
+		}
+		next := t.memory.replaceFull()
+		if next == nil {
+			return kept
+		}
+		*t.buffer = append(*t.buffer, p[kept:kept+room]...)
+		t.backlog.buffers, t.buffer = append(t.backlog.buffers, t.buffer), next
+		kept += room
+	}
+}
+
+// write writes the tail and p up to the last multiple of the buffer's size, and keeps the rest.
+func (t *tail) write(f disk.File, p []byte, at int64) error {
+	t.writing.Lock()
+	defer t.writing.Unlock()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.failed != nil {
@@ -48,9 +87,10 @@ func (t *tail) append(f disk.File, p []byte, at int64) error {
 	}
 	size := cap(*t.buffer)
 	if cut := (at + int64(len(p))) &^ int64(size-1); cut > at {
-		if _, t.failed = f.WritevAt([][]byte{*t.buffer, p[:cut-at]}, t.limit.Load()-1); t.failed != nil {
+		if _, t.failed = f.WritevAt(t.backlog.pieces(*t.buffer, p[:cut-at]), t.limit.Load()-1); t.failed != nil {
 			return t.failed
 		}
+		t.backlog.drop(t.backlog.size(), t.memory)
 		p, *t.buffer = p[cut-at:], (*t.buffer)[:0]
 		t.limit.Store(cut + 1)
 		// Growing stops at half of the budget, which leaves small buffers for other files.
@@ -61,6 +101,30 @@ func (t *tail) append(f disk.File, p []byte, at int64) error {
 	}
 	*t.buffer = append(*t.buffer, p...)
 	return nil
+}
+
+// writeBacklog implements File.WriteBacklog. It releases mu during the write, which waits for the disk.
+func (t *tail) writeBacklog(f disk.File, again bool) (Range, error) {
+	t.writing.Lock()
+	defer t.writing.Unlock()
+	t.mu.Lock()
+	t.backlog.open = again
+	written, pieces, err := Range{t.limit.Load() - 1, t.backlog.size()}, t.backlog.pieces(), t.failed
+	t.mu.Unlock()
+	if err != nil || written.Bytes == 0 {
+		return Range{}, err
+	}
+	bypassed, err := disk.WriteDirect(f, pieces, written.Position)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.failed = err; err == nil {
+		t.backlog.drop(written.Bytes, t.memory)
+		t.limit.Add(written.Bytes)
+	}
+	if !bypassed {
+		return Range{}, err
+	}
+	return written, nil
 }
 
 // startsBefore reports whether bytes before position end may be buffered.
@@ -80,20 +144,25 @@ func (t *tail) read(p []byte, at int64) (inFile, copied int) {
 	if !t.startsBefore(end) {
 		return len(p), 0
 	}
-	from, buffered := t.limit.Load()-1, *t.buffer
+	from := t.limit.Load() - 1
 	inFile = int(max(0, from-at))
-	return inFile, copy(p[inFile:], buffered[min(max(0, at-from), int64(len(buffered))):])
+	skip := max(0, at-from)
+	copied = t.backlog.read(p[inFile:], skip)
+	skip = min(max(0, skip-t.backlog.size()), int64(len(*t.buffer)))
+	return inFile, copied + copy(p[inFile+copied:], (*t.buffer)[skip:])
 }
 
-// flush writes the buffered bytes and releases the buffer.
+// flush writes the buffered bytes and releases the buffers.
 func (t *tail) flush(f disk.File) error {
 	if t.limit.Load() == 0 {
 		return nil
 	}
+	t.writing.Lock()
+	defer t.writing.Unlock()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.failed == nil && t.buffer != nil && len(*t.buffer) > 0 {
-		_, t.failed = f.WriteAt(*t.buffer, t.limit.Load()-1)
+	if t.failed == nil && t.buffer != nil && t.backlog.size()+int64(len(*t.buffer)) > 0 {
+		_, t.failed = f.WritevAt(t.backlog.pieces(*t.buffer), t.limit.Load()-1)
 	}
 	if t.failed == nil {
 		t.release()
@@ -101,41 +170,12 @@ func (t *tail) flush(f disk.File) error {
 	return t.failed
 }
 
-// release discards the buffer. The caller holds mu, or is the tail's last user.
+// release discards the buffers. The caller holds mu, or is the tail's last user.
 func (t *tail) release() {
 	if t.buffer != nil {
+		t.backlog.drop(t.backlog.size(), t.memory)
 		t.memory.give(t.buffer)
 		t.buffer = nil
 		t.limit.Store(0)
 	}
-}
-
-// tailMemory counts the bytes of a cache's buffers. A nil *tailMemory has none to give.
-type tailMemory struct {
-	used     atomic.Int64
-	withheld atomic.Bool // see Cache.WriteThrough
-}
-
-// tailPools holds free buffers, by the bit length of their size.
-var tailPools = make([]sync.Pool, bits.Len(MaxTail)+1)
-
-// take returns an empty buffer, or nil if it would exceed MaxTail or bring the total above budget.
-func (m *tailMemory) take(size int, budget int64) *[]byte {
-	if m == nil || size > MaxTail || m.withheld.Load() {
-		return nil
-	}
-	if m.used.Add(int64(size)) > budget {
-		m.used.Add(-int64(size))
-		return nil
-	}
-	if b, ok := tailPools[bits.Len(uint(size))].Get().(*[]byte); ok {
-		return b
-	}
-	return new(make([]byte, 0, size))
-}
-
-func (m *tailMemory) give(b *[]byte) {
-	m.used.Add(-int64(cap(*b)))
-	*b = (*b)[:0]
-	tailPools[bits.Len(uint(cap(*b)))].Put(b)
 }

@@ -25,7 +25,7 @@ func check(t *testing.T, err error) {
 }
 
 func TestReadersSeeEveryAppend(t *testing.T) {
-	content := make([]byte, 4<<20)
+	content := make([]byte, 16<<20)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(content) // never fails
 	c := New(1)
 	f := c.LazyCreate(disk.OS{}, filepath.Join(t.TempDir(), "f"))
@@ -33,7 +33,7 @@ func TestReadersSeeEveryAppend(t *testing.T) {
 	var size atomic.Int64
 	readEnd := func() {
 		end := size.Load()
-		from := max(0, end-1-rand.Int64N(1<<rand.N(19)))
+		from := max(0, end-1-rand.Int64N(1<<rand.N(21)))
 		got := make([]byte, 1+rand.Int64N(end-from))
 		if _, err := f.ReadAt(got, from); err != nil || !bytes.HasPrefix(content[from:], got) {
 			t.Errorf("%d bytes at %d of %d are wrong: %v", len(got), from, end, err)
@@ -47,14 +47,20 @@ func TestReadersSeeEveryAppend(t *testing.T) {
 		size.Store(int64(at))
 		readEnd()
 		others.Go(readEnd)
-		if rand.N(100) == 0 {
-			others.Go(func() { _ = c.Flush() }) // Sync would repeat an error
+		switch n := rand.N(400); { // Sync would repeat an error
+		case n == 0:
+			others.Go(func() { _ = c.Flush() })
+		case n < 8:
+			others.Go(func() { _, _ = f.WriteBacklog(n > 1) })
 		}
 	}
 	others.Wait()
 	check(t, f.Sync())
 	if got, err := os.ReadFile(f.name); err != nil || !bytes.Equal(got, content) {
 		t.Errorf("the file differs: %v", err)
+	}
+	if used, full := c.tails.used.Load(), c.tails.backlog.Load(); used != 0 || full != 0 {
+		t.Errorf("buffers of %d bytes and a backlog of %d remain", used, full)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"unsafe"
 
@@ -39,7 +40,7 @@ func withDirect(f osFile) (File, error) {
 }
 
 func (f *directFile) WritevAt(pieces [][]byte, off int64) (int64, error) {
-	if off%directAlign == 0 && !slices.ContainsFunc(pieces, unaligned) && !f.refused.Load() {
+	if aligned(pieces, off) && !f.refused.Load() {
 		if n, err := f.direct.WritevAt(pieces, off); !errors.Is(err, unix.EINVAL) {
 			return n, err
 		}
@@ -48,8 +49,40 @@ func (f *directFile) WritevAt(pieces [][]byte, off int64) (int64, error) {
 	return f.osFile.WritevAt(pieces, off)
 }
 
+func aligned(pieces [][]byte, off int64) bool {
+	return off%directAlign == 0 && !slices.ContainsFunc(pieces, unaligned)
+}
+
 func unaligned(p []byte) bool {
 	return (uintptr(unsafe.Pointer(unsafe.SliceData(p)))|uintptr(len(p)))%directAlign != 0
 }
 
 func (f *directFile) Close() error { return errors.Join(f.direct.Close(), f.osFile.Close()) }
+
+// WriteDirect is f.WritevAt for a file that was not opened with Direct. It bypasses the page cache where
+// it can, and reports whether it did. The write still needs Sync.
+func WriteDirect(f File, pieces [][]byte, off int64) (bypassed bool, err error) {
+	if opened, ok := f.(osFile); ok && aligned(pieces, off) {
+		if direct, ok := opened.reopenDirect(); ok {
+			_, err := direct.WritevAt(pieces, off)
+			if err = errors.Join(err, direct.Close()); !errors.Is(err, unix.EINVAL) {
+				return err == nil, err
+			}
+		}
+	}
+	_, err = f.WritevAt(pieces, off)
+	return false, err
+}
+
+// reopenDirect opens f again for direct writes. It avoids the name, which may belong to another file by
+// now. It fails without /proc, a free descriptor, or support in the file system.
+func (f osFile) reopenDirect() (direct osFile, ok bool) {
+	err := f.control("open", func(fd int) error {
+		reopened, err := unix.Open("/proc/self/fd/"+strconv.Itoa(fd), unix.O_WRONLY|unix.O_DIRECT|unix.O_CLOEXEC, 0)
+		if err == nil {
+			direct = osFile{os.NewFile(uintptr(reopened), f.Name())}
+		}
+		return err
+	})
+	return direct, err == nil
+}

@@ -2,11 +2,14 @@ package disk_test
 
 import (
 	"bytes"
+	"errors"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/core/wal/disk"
 )
@@ -29,5 +32,37 @@ func TestDirectAndCachedAccessAgree(t *testing.T) {
 		if _, err := f.ReadAt(got, 0); err != nil || !bytes.Equal(got, want) {
 			t.Fatalf("%+v: the file differs: %v", w, err)
 		}
+	}
+}
+
+func TestWriteDirectReachesTheOpenFile(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "f")
+	f, err := disk.OS{}.OpenFile(name, os.O_RDWR|os.O_CREATE)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if err := errors.Join(os.Rename(name, name+".deleted"), os.WriteFile(name, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	fd, err := unix.Open(name, unix.O_WRONLY|unix.O_DIRECT, 0)
+	supported := err == nil && unix.Close(fd) == nil
+	const size = 256 << 10
+	want := make([]byte, 3*size)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(want) // never fails
+	for _, w := range []struct {
+		from, to int64
+		aligned  bool
+	}{{0, 100, false}, {100, size, false}, {size, 2 * size, true}, {2 * size, 3 * size, true}} {
+		if bypassed, err := disk.WriteDirect(f, [][]byte{want[w.from:w.to]}, w.from); err != nil || bypassed != (w.aligned && supported) {
+			t.Errorf("%+v: bypassed the page cache: %v, %v", w, bypassed, err)
+		}
+		got := make([]byte, w.to)
+		if _, err := f.ReadAt(got, 0); err != nil || !bytes.Equal(got, want[:w.to]) {
+			t.Fatalf("%+v: the file differs: %v", w, err)
+		}
+	}
+	if other, err := os.ReadFile(name); err != nil || len(other) > 0 {
+		t.Errorf("the file that took the name has %d bytes, %v", len(other), err)
 	}
 }
