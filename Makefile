@@ -133,7 +133,7 @@ $(KAFKA_JARS): test/compat/java/pom.xml
 
 ## bench: measure every performance target against Apache Kafka; BENCH='-full' for a longer run, BENCH='-only PATTERN' for other rows
 bench: build server $(KAFKA_JARS)
-	$(GO) run ./test/bench -binary bin/quorate -json bin/bench.json -kafka '$(CURDIR)/$(KAFKA_JARS)/*' -only '^targets/' $(BENCH)
+	CGO_ENABLED=$(CGO_ENABLED) $(GO) run ./test/bench -binary bin/quorate -json bin/bench.json -kafka '$(CURDIR)/$(KAFKA_JARS)/*' -only '^targets/' $(BENCH)
 
 ## bench-consensus: measure hop, commit and failover times, alternating between the two backends
 bench-consensus: build

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/quorate/bench"
+	node "github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/core/wal/disk"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -40,6 +41,9 @@ func (r *runner) startMinimal(ctx context.Context, variant string) (*server, err
 
 // serveMinimal prints its address and serves until ctx ends.
 func serveMinimal(ctx context.Context, variant, dir string, stdout io.Writer) error {
+	if err := node.RelaxTimers(); err != nil {
+		fmt.Fprintln(os.Stderr, "the minimal broker needs more CPU without the timer slack:", err)
+	}
 	f, err := disk.OS{}.OpenFile(filepath.Join(dir, "batches"), os.O_RDWR|os.O_CREATE|disk.Direct)
 	if err != nil {
 		return err
@@ -49,7 +53,7 @@ func serveMinimal(ctx context.Context, variant, dir string, stdout io.Writer) er
 	if err != nil {
 		return err
 	}
-	second, err := disk.OS{}.OpenFile(filepath.Join(dir, "segment"), os.O_RDWR|os.O_CREATE)
+	second, err := disk.OS{}.OpenFile(filepath.Join(dir, "segment"), os.O_RDWR|os.O_CREATE|disk.Direct)
 	if err != nil {
 		return err
 	}
@@ -59,6 +63,7 @@ func serveMinimal(ctx context.Context, variant, dir string, stdout io.Writer) er
 	if err != nil {
 		return err
 	}
+	g, ctx := errgroup.WithContext(ctx)
 	sink.Send = commits.respond
 	sink.Store = func(batches []byte) error {
 		if err := validate(batches); err != nil {
@@ -66,13 +71,13 @@ func serveMinimal(ctx context.Context, variant, dir string, stdout io.Writer) er
 		}
 		commits.store(batches)
 		if variant == writeTwice {
-			return segment.append(batches)
+			return segment.append(ctx, batches)
 		}
 		return nil
 	}
 	fmt.Fprintln(stdout, sink.Addr())
-	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return commits.run(ctx) })
+	g.Go(func() error { return segment.run(ctx) })
 	g.Go(func() error { return sink.Run(ctx) })
 	return g.Wait()
 }

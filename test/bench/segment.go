@@ -1,52 +1,66 @@
 package main
 
 import (
-	"bufio"
-	"errors"
+	"context"
 	"sync"
 
-	"github.com/quorate/quorate/core/log/filecache"
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
+const (
+	segmentPiece  = 1 << 20 // bytes per write, as in Quorate's bursts (ADR 0012)
+	segmentPieces = 16
+)
+
 // segment is the cheapest stand-in for the files of all partitions: one file without indexes, which is
-// appended to in large pieces and never synced.
+// overwritten in large pieces in the background, bypasses the page cache and is never synced.
 type segment struct {
-	mu     sync.Mutex
-	buffer *bufio.Writer
+	file        disk.File
+	size        int64
+	full, empty chan []byte
+
+	mu      sync.Mutex
+	filling []byte
 }
 
-func newSegment(f disk.File, limit int64) *segment {
-	return &segment{buffer: bufio.NewWriterSize(&segmentFile{file: f, limit: limit}, filecache.MaxTail)}
+// newSegment takes a file that was opened with disk.Direct.
+func newSegment(f disk.File, size int64) *segment {
+	s := &segment{file: f, size: size, full: make(chan []byte, segmentPieces), empty: make(chan []byte, segmentPieces)}
+	for range segmentPieces {
+		s.empty <- make([]byte, 0, segmentPiece) // large allocations are aligned to blocks
+	}
+	s.filling = <-s.empty
+	return s
 }
 
-func (s *segment) append(batches []byte) error {
+// append waits only if all pieces are full.
+func (s *segment) append(ctx context.Context, batches []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	_, err := s.buffer.Write(batches)
-	return err
-}
-
-// writeBackBytes is how much a segmentFile passes to the disk at a time. Quorate's smaller unit costs more.
-const writeBackBytes = 4 * filecache.MaxTail
-
-// segmentFile starts the write-back of what it has written, and empties the file when it reaches limit.
-// That lets it reuse its pages, as Quorate does in a burst (ADR 0012).
-type segmentFile struct {
-	file                     disk.File
-	size, writtenBack, limit int64
-}
-
-func (f *segmentFile) Write(p []byte) (int, error) {
-	n, err := f.file.WriteAt(p, f.size)
-	f.size += int64(n)
-	switch dirty := f.size - f.writtenBack; {
-	case f.size >= f.limit:
-		err = errors.Join(err, f.file.Truncate(0))
-		f.size, f.writtenBack = 0, 0
-	case dirty >= writeBackBytes:
-		err = errors.Join(err, f.file.StartWrite(f.writtenBack, dirty))
-		f.writtenBack = f.size
+	for len(s.filling)+len(batches) >= segmentPiece {
+		select {
+		case next := <-s.empty:
+			n := segmentPiece - len(s.filling)
+			s.full <- append(s.filling, batches[:n]...)
+			s.filling, batches = next, batches[n:]
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
-	return n, err
+	s.filling = append(s.filling, batches...)
+	return nil
+}
+
+func (s *segment) run(ctx context.Context) error {
+	for at := int64(0); ; at = (at + segmentPiece) % s.size {
+		select {
+		case <-ctx.Done():
+			return nil
+		case piece := <-s.full:
+			if _, err := s.file.WritevAt([][]byte{piece}, at); err != nil {
+				return err
+			}
+			s.empty <- piece[:0]
+		}
+	}
 }

@@ -1,42 +1,37 @@
 package main
 
 import (
+	"bytes"
+	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"github.com/quorate/quorate/core/wal/disk"
+	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-// writeBacks records the positions at which write-back starts.
-type writeBacks struct {
-	disk.File
-	starts []int64
-}
-
-func (w *writeBacks) StartWrite(off, _ int64) error {
-	w.starts = append(w.starts, off)
-	return nil
-}
-
-func TestSegmentIsWrittenBackAndEmptied(t *testing.T) {
-	f, err := disk.OS{}.OpenFile(filepath.Join(t.TempDir(), "segment"), os.O_RDWR|os.O_CREATE)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	file := &writeBacks{File: f}
-	s := newSegment(file, 3*writeBackBytes)
-	for range 4*writeBackBytes/1024 + 1 {
-		if err := s.append(make([]byte, 1024)); err != nil {
+func TestSegmentIsOverwrittenInWholePieces(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fsys := disktest.New()
+		f, err := fsys.OpenFile("/segment", os.O_RDWR|os.O_CREATE)
+		if err != nil {
 			t.Fatal(err)
 		}
-	}
-	if size, err := f.Size(); err != nil || size != writeBackBytes {
-		t.Errorf("the file has %d bytes, %v; want %d", size, err, writeBackBytes)
-	}
-	if want := []int64{0, writeBackBytes, 0}; !slices.Equal(file.starts, want) {
-		t.Errorf("write-back started at %v, want %v", file.starts, want)
-	}
+		s := newSegment(f, 2*segmentPiece)
+		go func() { _ = s.run(t.Context()) }() // a failed write leaves the wrong content
+		content := make([]byte, 3*segmentPiece+1)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(content) // never fails
+		for batches := range slices.Chunk(content, 100_000) {
+			if err := s.append(t.Context(), batches); err != nil {
+				t.Fatal(err)
+			}
+		}
+		synctest.Wait()
+		want := slices.Concat(content[2*segmentPiece:3*segmentPiece], content[segmentPiece:2*segmentPiece])
+		if got, err := disk.ReadFile(fsys, "/segment"); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("the file has %d bytes, %v; want the third piece and the second", len(got), err)
+		}
+	})
 }
