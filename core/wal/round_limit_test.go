@@ -121,6 +121,7 @@ func TestRoundsGrowWithTheirFixedCost(t *testing.T) {
 
 func TestBacklogTakesFewSyncsOnceTheyBecomeSlow(t *testing.T) {
 	withSlowRing(t, fastSync, 0, func(t *testing.T, m *member, d *slowRing) {
+		m.burst(1, nil) // or one round would empty the queue, and the next could be too small to count
 		var slowSince time.Time
 		m.burst(2*slowQueueBytes, func() {
 			d.syncTime.Store(int64(time.Second))
