@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -35,29 +35,20 @@ func burstBatch(offset int64) []byte {
 	return b
 }
 
-// appendBurst appends n batches one at a time. It returns the acknowledged end, and the most bytes that the
-// segment's file lacked after an acknowledgement.
-func appendBurst(t *testing.T, fsys disk.FS, l *Log, n int) (acked, buffered int64, err error) {
+// appendBurst appends n batches, and returns how many bytes the segment's file lacked once each was durable.
+func appendBurst(t *testing.T, fsys disk.FS, l *Log, n int) (buffered []int64) {
+	t.Helper()
 	for range n {
-		if _, err := l.AppendAsLeader(0, burstBatch(l.End())); err != nil {
-			return acked, buffered, err
-		}
-		if err := l.Sync(t.Context(), l.End()); err != nil {
-			return acked, buffered, err
-		}
-		acked = l.End()
+		mustAppend(t, l, 0, burstBatch(l.End()))
+		mustSync(t, l)
 		synctest.Wait()
-		f, err := fsys.OpenFile(l.pub.view.Load().active().name(), os.O_RDWR)
+		stored, err := disk.ReadFile(fsys, l.pub.view.Load().active().name())
 		if err != nil {
-			return acked, buffered, err
+			t.Fatal(err)
 		}
-		size, err := f.Size()
-		if err := errors.Join(err, f.Close()); err != nil {
-			return acked, buffered, err
-		}
-		buffered = max(buffered, l.Size()-size)
+		buffered = append(buffered, l.Size()-int64(len(stored)))
 	}
-	return acked, buffered, nil
+	return buffered
 }
 
 func expectBurst(t *testing.T, l *Log, end int64) {
@@ -77,13 +68,13 @@ func TestBurstKeepsABacklogUntilItIsRead(t *testing.T) {
 			t.Fatal(err)
 		}
 		l := w.logs[0]
-		if _, buffered, err := appendBurst(t, fsys, l, 40); err != nil || buffered <= writeBackBytes || buffered > 2*unreadBytes {
-			t.Errorf("without readers, up to %d bytes were buffered: %v", buffered, err)
+		if buffered := slices.Max(appendBurst(t, fsys, l, 40)); buffered <= writeBackBytes || buffered > 2*unreadBytes {
+			t.Errorf("without readers, up to %d bytes were buffered", buffered)
 		}
 		expectBurst(t, l, l.End())
 		grow(t, l, l.Size()+writeBackBytes) // the next write-back notices the reader
-		if _, buffered, err := appendBurst(t, fsys, l, 20); err != nil || buffered >= filecache.MaxTail {
-			t.Errorf("with a reader, up to %d bytes were buffered: %v", buffered, err)
+		if buffered := slices.Max(appendBurst(t, fsys, l, 20)); buffered >= filecache.MaxTail {
+			t.Errorf("with a reader, up to %d bytes were buffered", buffered)
 		}
 		if err := w.close(); err != nil {
 			t.Error(err)
@@ -91,35 +82,47 @@ func TestBurstKeepsABacklogUntilItIsRead(t *testing.T) {
 	})
 }
 
-// TestCrashDuringAnUnreadBurst ends the process at calls throughout a burst: by a kill, a power cut or a
-// failed write.
 func TestCrashDuringAnUnreadBurst(t *testing.T) {
-	for call, ended := 0, true; ended; call += 7 {
-		synctest.Test(t, func(t *testing.T) {
-			fsys := disktest.New()
-			w, err := openBursting(fsys)
-			if err != nil {
-				t.Fatal(err)
-			}
-			synctest.Wait()
-			if call%3 == 0 {
-				fsys.FailAfter = call
-			} else {
-				fsys.Budget = call
-			}
-			acked, _, err := appendBurst(t, fsys, w.logs[0], 50)
-			ended = err != nil || fsys.Failed
+	for name, end := range map[string]func(*testing.T, *disktest.FS, *committed){
+		"a kill": func(_ *testing.T, fsys *disktest.FS, w *committed) { w.die(fsys) },
+		"a power cut": func(_ *testing.T, fsys *disktest.FS, w *committed) {
 			w.die(fsys)
-			fsys.FailAfter = -1
-			if call%3 == 1 {
-				fsys.Crash(rand.New(rand.NewPCG(uint64(call), 0)))
+			fsys.Crash(rand.New(rand.NewPCG(uint64(w.logs[0].End()), 0)))
+		},
+		"a failed write": func(t *testing.T, fsys *disktest.FS, w *committed) {
+			fsys.FailAfter = 0
+			if _, err := w.logs[0].pub.view.Load().active().file.WriteBacklog(true); !errors.Is(err, disktest.ErrDisk) {
+				t.Errorf("got %v from the backlog's write, want it to fail", err)
 			}
-			if w, err = openBursting(fsys); err != nil {
-				t.Fatalf("call %d: %v", call, err)
+			if err := w.close(); !errors.Is(err, disktest.ErrDisk) {
+				t.Errorf("close: got %v, want the failed write", err)
 			}
-			defer w.die(fsys)
-			expectBurst(t, w.logs[0], max(acked, w.logs[0].End()))
-		})
+			fsys.Kill()
+		},
+	} {
+		for _, batches := range []int{20, 45} { // before and after a checkpoint
+			synctest.Test(t, func(t *testing.T) {
+				fsys := disktest.New()
+				w, err := openBursting(fsys)
+				if err != nil {
+					t.Fatal(err)
+				}
+				l := w.logs[0]
+				appendBurst(t, fsys, l, batches)
+				for appendBurst(t, fsys, l, 1)[0] < filecache.MaxTail {
+					if l.End() > 100 {
+						t.Fatal("the burst leaves no backlog")
+					}
+				}
+				acked := l.End()
+				end(t, fsys, w)
+				if w, err = openBursting(fsys); err != nil {
+					t.Fatalf("%s after %d batches: %v", name, acked, err)
+				}
+				defer w.die(fsys)
+				expectBurst(t, w.logs[0], acked)
+			})
+		}
 	}
 }
 

@@ -83,7 +83,7 @@ func (w *burstWindow) nextEviction() (Extent, bool) {
 		if now.Sub(e.written) >= w.time || e.readers.lagging() {
 			continue
 		}
-		e.readers.lastEvicted = now.UnixNano()
+		e.readers.lastInBurst = now.UnixNano()
 		if !e.Uncached {
 			return e.Extent, true
 		}

@@ -2,6 +2,8 @@ package wal
 
 import (
 	"errors"
+	"log/slog"
+	"os"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -95,8 +97,8 @@ func TestOnlyABurstWithoutReadersIsUnread(t *testing.T) {
 		gap, after time.Duration // between extents; after the last one
 		want       bool
 	}{
-		{"a burst", false, 0, 0, evictionGrace - 1, true},
-		{"a burst that has ended", false, 0, 0, evictionGrace, false},
+		{"a burst", false, 0, 0, burstGrace - 1, true},
+		{"a burst that has ended", false, 0, 0, burstGrace, false},
 		{"too slow for a burst", false, 0, burstTime, 0, false},
 		{"a recent reader", true, readGrace - 1, 0, 0, false},
 		{"a reader long ago", true, readGrace, 0, 0, true},
@@ -107,8 +109,8 @@ func TestOnlyABurstWithoutReadersIsUnread(t *testing.T) {
 				if tt.read {
 					log.NoteRead(0)
 				}
-				equal(t, "unread before the burst", log.readers.unread(time.Now()), false)
 				time.Sleep(tt.before)
+				equal(t, "unread before the burst", log.readers.unread(), false)
 				for range 2 {
 					time.Sleep(tt.gap)
 					cache.add(Extent{Bytes: 100, Uncached: true}, &log.readers)
@@ -117,10 +119,46 @@ func TestOnlyABurstWithoutReadersIsUnread(t *testing.T) {
 					}
 				}
 				time.Sleep(tt.after)
-				equal(t, "unread", log.readers.unread(time.Now()), tt.want)
+				equal(t, "unread", log.readers.unread(), tt.want)
 				log.NoteRead(0)
-				equal(t, "unread after a read", log.readers.unread(time.Now()), false)
+				equal(t, "unread after a read", log.readers.unread(), false)
 			})
+		})
+	}
+}
+
+// bursting is a log whose every write-back belongs to a burst.
+type bursting struct {
+	member
+	unread chan bool
+}
+
+func (b *bursting) WriteBack(unread bool) (Extent, error) {
+	b.unread <- unread
+	return Extent{Bytes: 1, Uncached: true}, nil
+}
+
+func TestASeparateDataDiskKeepsThePageCache(t *testing.T) {
+	apart, err := os.MkdirTemp("/dev/shm", "quorate-") //nolint:usetesting // t.TempDir cannot choose the file system
+	if err != nil {
+		t.Skipf("SKIPPED a separate wal.dir: %v", err)
+	}
+	defer os.RemoveAll(apart)
+	for _, dir := range []string{t.TempDir(), apart} {
+		cfg := DefaultCommitConfig()
+		cfg.DataDir, cfg.Dir, cfg.BurstCacheBytes = t.TempDir(), dir, 1
+		synctest.Test(t, func(t *testing.T) {
+			c, err := OpenCommitter(cfg, flatLogs{}, slog.New(slog.DiscardHandler))
+			check(t, err)
+			log := &bursting{member: member{t: t, Participant: c.Join(Owner{}, cfg.DataDir)}, unread: make(chan bool)}
+			check(t, log.Attach(log, NoPoint))
+			var unread bool
+			for range 3 {
+				log.WantWriteBack()
+				unread = <-log.unread
+			}
+			equal(t, "unread, with the commit log in "+dir, unread, !disk.Separate(disk.OS{}, cfg.DataDir, dir))
+			check(t, c.Close())
 		})
 	}
 }

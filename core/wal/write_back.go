@@ -6,9 +6,10 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/quorate/quorate/core/wal/disk"
 )
 
 // writeBackQueue lists the logs that have asked for write-back, each at most once.
@@ -48,6 +49,9 @@ func (c *Committer) runWriteBack(ctx context.Context) {
 	var logs []*Participant
 	var undrained int64
 	cache := newBurstCache(c.cfg.BurstCacheBytes)
+	// An append can have to wait for a direct write. On a separate data disk, that would expose producers to
+	// stalls that the page cache hides.
+	oneDisk := !disk.Separate(c.fsys, c.cfg.Dir, c.cfg.DataDir)
 	for supported := true; ; {
 		select {
 		case <-ctx.Done():
@@ -57,7 +61,7 @@ func (c *Committer) runWriteBack(ctx context.Context) {
 		logs = c.writeBack.take(logs)
 		for i := 0; supported && i < len(logs); i++ {
 			logs[i].writingBack.Store(false)
-			written, err := logs[i].hooks.WriteBack(logs[i].readers.unread(time.Now()))
+			written, err := logs[i].hooks.WriteBack(oneDisk && logs[i].readers.unread())
 			if undrained += written.Bytes; err == nil && undrained >= drainBytes {
 				undrained, err = 0, c.drainDevice()
 			}

@@ -13,7 +13,8 @@ const (
 )
 
 // segment is the cheapest stand-in for the files of all partitions: one file without indexes, which is
-// overwritten in large pieces in the background, bypasses the page cache and is never synced.
+// overwritten in large pieces in the background, bypasses the page cache and is never synced. Real segments
+// also have to grow, so it is a lower bound.
 type segment struct {
 	file        disk.File
 	size        int64

@@ -4,7 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"math/rand/v2"
-	"sync"
+	"runtime"
+	"slices"
+	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -55,10 +58,12 @@ func TestBacklogIsCollectedOnlyOnRequest(t *testing.T) {
 	b := newBacklogged(t)
 	b.add(2*MaxTail + 1)
 	b.expect(2*MaxTail + 1)
-	if direct, err := b.WriteBacklog(false); err != nil || direct.Bytes != 0 {
-		t.Errorf("%+v bypassed the page cache of a file system without direct writes: %v", direct, err)
+	for _, collect := range []bool{true, false} {
+		if direct, err := b.WriteBacklog(collect); err != nil || direct.Bytes != 0 {
+			t.Errorf("%+v bypassed the page cache of a file system without direct writes: %v", direct, err)
+		}
+		b.expect(1)
 	}
-	b.expect(1)
 	b.add(MaxTail)
 	b.expect(1)
 }
@@ -81,37 +86,65 @@ func TestAppendWritesABacklogThatCannotGrow(t *testing.T) {
 	}
 }
 
-// slowFile holds its first write until resume is closed.
-type slowFile struct {
+// interruptedFile calls during in the middle of its first write.
+type interruptedFile struct {
 	disk.File
-	first           sync.Once
-	writing, resume chan struct{}
+	written atomic.Bool
+	during  func()
 }
 
-func (f *slowFile) WritevAt(pieces [][]byte, at int64) (int64, error) {
-	f.first.Do(func() { close(f.writing); <-f.resume })
+func (f *interruptedFile) WritevAt(pieces [][]byte, at int64) (int64, error) {
+	if !f.written.Swap(true) {
+		f.during()
+	}
 	return f.File.WritevAt(pieces, at)
 }
 
 func TestAppendsAndReadsContinueWhileTheBacklogIsWritten(t *testing.T) {
 	b := newBacklogged(t)
 	b.add(MaxTail + 1)
-	slow := &slowFile{File: b.stored, writing: make(chan struct{}), resume: make(chan struct{})}
-	b.handle.Load().file = slow
-	done := make(chan error)
-	go func() { _, err := b.WriteBacklog(true); done <- err }()
-	<-slow.writing
-	b.add(MaxTail)
-	b.expect(2*MaxTail + 1)
-	if writing := &b.handle.Load().tail.writing; writing.TryLock() {
-		writing.Unlock()
-		t.Error("a flush could overtake the write")
-	}
-	close(slow.resume)
-	check(t, <-done)
+	b.handle.Load().file = &interruptedFile{File: b.stored, during: func() {
+		b.add(MaxTail)
+		b.expect(2*MaxTail + 1)
+	}}
+	_, err := b.WriteBacklog(true)
+	check(t, err)
 	b.expect(MaxTail + 1)
-	check(t, b.Sync())
-	b.expect(0)
+}
+
+func TestOtherWritesWaitForTheBacklog(t *testing.T) {
+	for name, write := range map[string]func(*backlogged) error{
+		"sync": (*backlogged).Sync,
+		"append": func(b *backlogged) error {
+			b.cache.WriteThrough(true)
+			b.content = append(b.content, make([]byte, MaxTail)...)
+			return b.Append(make([]byte, MaxTail), int64(len(b.content)-MaxTail))
+		},
+	} {
+		b := newBacklogged(t)
+		b.add(MaxTail)
+		done := make(chan error, 1)
+		b.handle.Load().file = &interruptedFile{File: b.stored, during: func() {
+			go func() { done <- write(b) }()
+			for len(done) == 0 && !waitsForAMutex("TestOtherWritesWaitForTheBacklog") {
+				runtime.Gosched()
+			}
+			if len(done) > 0 {
+				t.Fatalf("%s overtook the backlog", name)
+			}
+		}}
+		_, err := b.WriteBacklog(true)
+		check(t, errors.Join(err, <-done))
+		b.expect(0)
+	}
+}
+
+// waitsForAMutex reports whether a goroutine within function is blocked on a mutex.
+func waitsForAMutex(function string) bool {
+	stacks := make([]byte, 1<<20)
+	return slices.ContainsFunc(strings.Split(string(stacks[:runtime.Stack(stacks, true)]), "\n\n"), func(stack string) bool {
+		return strings.Contains(stack, "[sync.Mutex.Lock") && strings.Contains(stack, function)
+	})
 }
 
 func TestFailedBacklogIsPermanentAndStaysReadable(t *testing.T) {

@@ -57,15 +57,15 @@ func (f *File) Flush() error {
 // A Range is a part of a file.
 type Range struct{ Position, Bytes int64 }
 
-// WriteBacklog writes the full buffers that Append has set aside, and returns the range that bypassed the
-// page cache. Appends and reads continue meanwhile. Append sets buffers aside only after a call with again
-// set. A failure is permanent.
-func (f *File) WriteBacklog(again bool) (Range, error) {
+// WriteBacklog writes the full buffers that Append has set aside. If collect is set, it bypasses the page
+// cache where it can and returns that range, and later appends set their full buffers aside too. Reads
+// continue meanwhile, and so do appends that need no write. A failure is permanent.
+func (f *File) WriteBacklog(collect bool) (Range, error) {
 	h := f.handle.Load()
 	if h == nil || !h.hold() {
 		return Range{}, nil // an eviction writes the whole tail
 	}
-	written, err := h.tail.writeBacklog(h.file, again)
+	written, err := h.tail.writeBacklog(h.file, collect)
 	return written, errors.Join(err, h.Release())
 }
 

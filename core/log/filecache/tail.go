@@ -11,7 +11,7 @@ import (
 // stores large aligned writes at a fraction of the cost of small ones.
 const (
 	minTail = 4 << 10
-	// MaxTail is a multiple of every buffer's size, so no tail straddles a multiple of it.
+	// MaxTail is a multiple of every buffer's size, so no buffer straddles a multiple of it.
 	MaxTail = 256 << 10
 )
 
@@ -104,17 +104,22 @@ func (t *tail) write(f disk.File, p []byte, at int64) error {
 }
 
 // writeBacklog implements File.WriteBacklog. It releases mu during the write, which waits for the disk.
-func (t *tail) writeBacklog(f disk.File, again bool) (Range, error) {
+func (t *tail) writeBacklog(f disk.File, collect bool) (Range, error) {
 	t.writing.Lock()
 	defer t.writing.Unlock()
 	t.mu.Lock()
-	t.backlog.open = again
+	t.backlog.open = collect
 	written, pieces, err := Range{t.limit.Load() - 1, t.backlog.size()}, t.backlog.pieces(), t.failed
 	t.mu.Unlock()
 	if err != nil || written.Bytes == 0 {
 		return Range{}, err
 	}
-	bypassed, err := disk.WriteDirect(f, pieces, written.Position)
+	bypassed := false
+	if collect {
+		bypassed, err = disk.WriteDirect(f, pieces, written.Position)
+	} else {
+		_, err = f.WritevAt(pieces, written.Position) // a reader has appeared, or the burst is over
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.failed = err; err == nil {

@@ -65,7 +65,7 @@ func WriteDirect(f File, pieces [][]byte, off int64) (bypassed bool, err error) 
 	if opened, ok := f.(osFile); ok && aligned(pieces, off) {
 		if direct, ok := opened.reopenDirect(); ok {
 			_, err := direct.WritevAt(pieces, off)
-			if err = errors.Join(err, direct.Close()); !errors.Is(err, unix.EINVAL) {
+			if err = errors.Join(err, direct.Close()); !errors.Is(err, unix.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
 				return err == nil, err
 			}
 		}

@@ -57,6 +57,9 @@ func TestWriteDirectReachesTheOpenFile(t *testing.T) {
 		if bypassed, err := disk.WriteDirect(f, [][]byte{want[w.from:w.to]}, w.from); err != nil || bypassed != (w.aligned && supported) {
 			t.Errorf("%+v: bypassed the page cache: %v, %v", w, bypassed, err)
 		}
+		if w.aligned && supported && isCached(t, name+".deleted", w.from) {
+			t.Errorf("%+v is in the page cache", w)
+		}
 		got := make([]byte, w.to)
 		if _, err := f.ReadAt(got, 0); err != nil || !bytes.Equal(got, want[:w.to]) {
 			t.Fatalf("%+v: the file differs: %v", w, err)
@@ -64,5 +67,28 @@ func TestWriteDirectReachesTheOpenFile(t *testing.T) {
 	}
 	if other, err := os.ReadFile(name); err != nil || len(other) > 0 {
 		t.Errorf("the file that took the name has %d bytes, %v", len(other), err)
+	}
+}
+
+// isCached reports whether the page at off is known to be cached. Other file systems than ext4 and XFS may
+// cache direct writes too.
+func isCached(t *testing.T, name string, off int64) bool {
+	var info unix.Statfs_t
+	f, err := os.Open(name)
+	if err = errors.Join(err, unix.Statfs(name, &info)); err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	var pages unix.Cachestat_t
+	err = unix.Cachestat(uint(f.Fd()), &unix.CachestatRange{Off: uint64(off), Len: 1}, &pages, 0) // needs Linux 6.5
+	return err == nil && pages.Cache > 0 && (info.Type == unix.EXT4_SUPER_MAGIC || info.Type == unix.XFS_SUPER_MAGIC)
+}
+
+func TestSeparate(t *testing.T) {
+	dir := t.TempDir()
+	for other, want := range map[string]bool{t.TempDir(): false, "/proc": true, filepath.Join(dir, "missing"): false} {
+		if got := disk.Separate(disk.OS{}, dir, other); got != want {
+			t.Errorf("%s: got %v, want %v", other, got, want)
+		}
 	}
 }

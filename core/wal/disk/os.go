@@ -90,6 +90,12 @@ func (OS) Free(dir string) (int64, error) {
 	return int64(s.Bavail) * s.Bsize, err
 }
 
+// Separate reports whether two directories are known to be on different file systems.
+func Separate(fsys FS, a, b string) bool {
+	var first, second unix.Stat_t
+	return fsys == OS{} && unix.Stat(a, &first) == nil && unix.Stat(b, &second) == nil && first.Dev != second.Dev
+}
+
 // lockFile is the file in a locked directory that carries the lock.
 const lockFile = "lock"
 
