@@ -2,8 +2,8 @@ package log
 
 import (
 	"errors"
+	"math"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -59,22 +59,28 @@ func (b *burst) open(units int64) {
 	b.logs, b.close = w.logs, w.close
 }
 
-// growTo grows a log to size units, and checks which of its units were evicted since the last check.
+// growTo grows a log that has a reader at its end to size units, and checks its evictions.
 func (b *burst) growTo(log int, size int64, want ...int64) {
 	b.t.Helper()
+	b.logs[log].journal.noteRead(math.MaxInt64)
 	grow(b.t, b.logs[log], size*writeBackBytes)
+	b.expectEvicted(log, want...)
+}
+
+// expectEvicted checks which units of a log were evicted since the last check.
+func (b *burst) expectEvicted(log int, want ...int64) {
+	b.t.Helper()
 	name := b.logs[log].pub.view.Load().active().name()
 	b.fsys.mu.Lock()
 	defer b.fsys.mu.Unlock()
 	if got := b.fsys.units[name]; !slices.Equal(got, want) {
-		b.t.Errorf("log %d with %d units: evicted %v, want %v", log, size, got, want)
+		b.t.Errorf("log %d with %d units: evicted %v, want %v", log, b.logs[log].Size()/writeBackBytes, got, want)
 	}
 	delete(b.fsys.units, name)
 }
 
 func TestBurstKeepsTheNewestBytesOfAllLogs(t *testing.T) {
 	onBurst(t, 2, func(_ *testing.T, b *burst) {
-		b.logs[0].journal.noteRead(0) // a log without readers is written back in larger units
 		b.growTo(0, 2)
 		b.growTo(0, 4, 0, 1)
 		b.growTo(1, 3, 0)
@@ -82,20 +88,11 @@ func TestBurstKeepsTheNewestBytesOfAllLogs(t *testing.T) {
 	})
 }
 
-func TestBurstKeepsLessOfAFollower(t *testing.T) {
-	onBurst(t, 32, func(t *testing.T, b *burst) { // two units for followers
-		l, value := b.logs[0], strings.Repeat("v", 100<<10)
-		for l.Size() < 3*writeBackBytes {
-			copied := batchOf(1, value, 1)
-			copied.SetBaseOffset(l.End())
-			copied.SetLeaderEpoch(0)
-			if _, err := copyInto(l, copied); err != nil {
-				t.Fatal(err)
-			}
-			synctest.Wait()
-		}
-		b.growTo(0, 3, 0)
-		b.growTo(0, 8, 1, 2) // now as the leader
+func TestBurstKeepsLessOfALogWithoutReaders(t *testing.T) {
+	onBurst(t, 32, func(t *testing.T, b *burst) { // two units without readers
+		grow(t, b.logs[0], 3*writeBackBytes)
+		b.expectEvicted(0, 0)
+		b.growTo(0, 8)
 	})
 }
 

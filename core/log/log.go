@@ -43,8 +43,6 @@ type published struct {
 	start atomic.Int64 // written by the pruner, under writer.mu
 	gaps  atomic.Bool  // written by the syncer or the pruner; mirrors the checkpoint
 
-	following atomic.Bool // the last append was a follower's; written by the writer
-
 	// The committer or the syncer raises durable. The pruner lowers it under writer.mu, after it has
 	// committed all queued appends.
 	durable atomic.Int64

@@ -27,7 +27,7 @@ func (p *published) writeBack(unread bool) (wal.Extent, error) {
 		return wal.Extent{}, err
 	}
 	s.writtenBack = to
-	e := wal.Extent{Position: from, Bytes: to - from, End: p.end.Load(), Follower: p.following.Load()}
+	e := wal.Extent{Position: from, Bytes: to - from, End: p.end.Load()}
 	if direct == (filecache.Range{Position: e.Position, Bytes: e.Bytes}) {
 		e.Uncached = true
 		return e, nil

@@ -59,7 +59,6 @@ func (w *writer) appendAsLeader(epoch int32, batches []byte, guard *TransactionG
 		return a, err
 	}
 	w.fence = epoch
-	w.pub.following.Store(false)
 	if err := w.write(batches, res); err != nil {
 		return Appended{}, err
 	}
@@ -163,7 +162,6 @@ func (w *writer) appendAsFollower(batches []byte, res *wal.Reservation) (Appende
 		a.First = record.Batch(batches).BaseOffset()
 	}
 	a.Last = a.End - 1
-	w.pub.following.Store(true)
 	if err := w.write(batches, res); err != nil {
 		return Appended{}, err
 	}

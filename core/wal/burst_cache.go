@@ -7,50 +7,49 @@ type Extent struct {
 	File            string
 	Position, Bytes int64
 	End             int64 // an offset after its last record
-	Follower        bool  // the log was copying a leader's records
 	Uncached        bool  // it bypassed the page cache; File is not set
 }
 
 const (
 	// burstTime defines a burst: BurstCacheBytes are written in less than this time.
 	burstTime = 5 * time.Second
-	// followerShare is how many times smaller the window for followers' records is. They are rarely read.
-	followerShare = 16
+	// unreadShare is how many times smaller the window is for logs without readers, such as most followers.
+	unreadShare = 16
 )
 
 // burstCache chooses the extents to evict from the page cache during a burst (ADR 0012). Only the
 // write-back goroutine uses it.
-type burstCache struct{ leaders, followers burstWindow }
+type burstCache struct{ read, unread burstWindow }
 
 // newBurstCache takes CommitConfig.BurstCacheBytes.
 func newBurstCache(limit int64) burstCache {
 	return burstCache{
-		leaders:   burstWindow{limit: limit, time: burstTime},
-		followers: burstWindow{limit: limit / followerShare, time: burstTime / followerShare, follower: true},
+		read:   burstWindow{limit: limit, time: burstTime},
+		unread: burstWindow{limit: max(limit/unreadShare, min(limit, 1)), time: burstTime / unreadShare, unread: true},
 	}
 }
 
 // add records that a log has written e.
 func (b *burstCache) add(e Extent, r *readers) {
 	cached := cachedExtent{e, r, time.Now()}
-	b.leaders.add(cached)
-	b.followers.add(cached)
+	b.read.add(cached)
+	b.unread.add(cached)
 }
 
 // nextEviction returns an extent to evict, if there is one.
 func (b *burstCache) nextEviction() (Extent, bool) {
-	if e, ok := b.followers.nextEviction(); ok {
+	if e, ok := b.unread.nextEviction(); ok {
 		return e, true
 	}
-	return b.leaders.nextEviction()
+	return b.read.nextEviction()
 }
 
 // A burstWindow holds the newest extents of all logs, because all of them count towards a burst. It evicts
-// only those of one role.
+// only those of logs with readers, or only those of logs without.
 type burstWindow struct {
-	limit    int64         // in bytes; 0 disables the window
-	time     time.Duration // an extent that passes through the window in less time is part of a burst
-	follower bool          // the role
+	limit  int64         // in bytes; 0 disables the window
+	time   time.Duration // an extent that passes through the window in less time is part of a burst
+	unread bool          // it evicts from logs without readers
 
 	extents []cachedExtent // oldest first
 	bytes   int64          // in extents
@@ -75,7 +74,7 @@ func (w *burstWindow) nextEviction() (Extent, bool) {
 		e := w.extents[0]
 		w.extents[0], w.extents = cachedExtent{}, w.extents[1:]
 		w.bytes -= e.Bytes
-		if e.Follower != w.follower {
+		if e.readers.absent() != w.unread {
 			continue
 		}
 		e.readers.windowStart.Store(e.End)

@@ -36,6 +36,7 @@ func TestBurstCache(t *testing.T) {
 				cache, log := newBurstCache(tt.limit), &Participant{}
 				var evicted []int64
 				for end := int64(10); end <= 60; end += 10 {
+					log.NoteRead(end)                 // a reader at the end of the log
 					cache.add(Extent{}, &log.readers) // write-back found nothing new
 					cache.add(Extent{Bytes: 100, End: end}, &log.readers)
 					for e, ok := cache.nextEviction(); ok; e, ok = cache.nextEviction() {
@@ -55,24 +56,25 @@ func TestBurstCache(t *testing.T) {
 	}
 }
 
-func TestFollowersHaveASmallerWindow(t *testing.T) {
-	const limit, window = 200 * followerShare, burstTime / followerShare
+func TestLogsWithoutReadersHaveASmallerWindow(t *testing.T) {
+	const limit, window = 200 * unreadShare, burstTime / unreadShare
 	for _, tt := range []struct {
 		name        string
 		gap         time.Duration // between extents
-		read        bool          // a consumer reads the follower's first record after the third extent
-		wantEvicted []int64       // by end offset; the odd ones are the follower's
+		read        bool          // a consumer reads the other log's first record after the third extent
+		wantEvicted []int64       // by end offset; the even ones belong to a log with a reader
 	}{
 		{"a burst", window/2 - 1, false, []int64{1, 3, 5}},
 		{"too slow for a burst", window / 2, false, nil},
-		{"a consumer reads from the follower", 0, true, []int64{1}},
+		{"a consumer appears", 0, true, []int64{1}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				cache, logs := newBurstCache(limit), [2]Participant{}
+				logs[0].NoteRead(0)
 				var evicted []int64
 				for end := int64(1); end <= 8; end++ {
-					cache.add(Extent{Bytes: 100, End: end, Follower: end%2 == 1}, &logs[end%2].readers)
+					cache.add(Extent{Bytes: 100, End: end}, &logs[end%2].readers)
 					for e, ok := cache.nextEviction(); ok; e, ok = cache.nextEviction() {
 						evicted = append(evicted, e.End)
 					}

@@ -32,7 +32,7 @@ type CommitConfig struct {
 	// PartBytes is the unit in which a backlog of lazy appends is committed. Default 1 MiB.
 	PartBytes int64
 	// BurstCacheBytes is how much of a burst of appends stays in the page cache; 0 disables eviction.
-	// Followers keep less. Default 256 MiB.
+	// Logs without readers keep less. Default 256 MiB.
 	BurstCacheBytes int64
 	// CheckpointInterval is the shortest time between two checkpoints, unless half of
 	// SizeBytes is used. Default 5 s. Kafka: log.flush.offset.checkpoint.interval.ms.

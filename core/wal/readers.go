@@ -25,10 +25,10 @@ func since(unixNano int64) time.Duration { return time.Since(time.Unix(0, unixNa
 // lagging reports whether a reader needs more than the window.
 func (r *readers) lagging() bool { return since(r.lastLagged.Load()) < readGrace }
 
+func (r *readers) absent() bool { return since(r.lastRead.Load()) >= readGrace }
+
 // unread reports whether the log is part of a burst and has no readers.
-func (r *readers) unread() bool {
-	return since(r.lastInBurst) < burstGrace && since(r.lastRead.Load()) >= readGrace
-}
+func (r *readers) unread() bool { return since(r.lastInBurst) < burstGrace && r.absent() }
 
 // NoteRead records a read at offset, so that the records that readers need stay cached. It does not block.
 func (p *Participant) NoteRead(offset int64) {
