@@ -24,13 +24,13 @@ const directAlign = 4 << 10
 type directFile struct {
 	osFile
 	direct  osFile
-	refused atomic.Bool // the device needs a different alignment
+	refused atomic.Bool // a direct write was refused
 }
 
 // withDirect adds direct writes to f, if its file system supports them.
 func withDirect(f osFile) (File, error) {
 	direct, err := os.OpenFile(f.Name(), os.O_WRONLY|unix.O_DIRECT, 0)
-	if errors.Is(err, unix.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
+	if refusesDirect(err) {
 		return f, nil
 	}
 	if err != nil {
@@ -41,12 +41,17 @@ func withDirect(f osFile) (File, error) {
 
 func (f *directFile) WritevAt(pieces [][]byte, off int64) (int64, error) {
 	if aligned(pieces, off) && !f.refused.Load() {
-		if n, err := f.direct.WritevAt(pieces, off); !errors.Is(err, unix.EINVAL) {
+		if n, err := f.direct.WritevAt(pieces, off); !refusesDirect(err) {
 			return n, err
 		}
 		f.refused.Store(true)
 	}
 	return f.osFile.WritevAt(pieces, off)
+}
+
+// refusesDirect reports whether err rejects direct I/O or its alignment, rather than the write itself.
+func refusesDirect(err error) bool {
+	return errors.Is(err, unix.EINVAL) || errors.Is(err, errors.ErrUnsupported)
 }
 
 func aligned(pieces [][]byte, off int64) bool {
@@ -65,7 +70,7 @@ func WriteDirect(f File, pieces [][]byte, off int64) (bypassed bool, err error) 
 	if opened, ok := f.(osFile); ok && aligned(pieces, off) {
 		if direct, ok := opened.reopenDirect(); ok {
 			_, err := direct.WritevAt(pieces, off)
-			if err = errors.Join(err, direct.Close()); !errors.Is(err, unix.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
+			if err = errors.Join(err, direct.Close()); !refusesDirect(err) {
 				return err == nil, err
 			}
 		}
