@@ -82,6 +82,25 @@ func TestBurstKeepsABacklogUntilItIsRead(t *testing.T) {
 	})
 }
 
+// Only SyncAlways has a backlog, so the other modes gain nothing from waiting for a larger unit.
+func TestOnlySyncAlwaysDelaysTheWriteBackOfAnUnreadBurst(t *testing.T) {
+	for mode, want := range map[SyncMode]int64{SyncAlways: 0, SyncInterval: writeBackBytes, SyncOS: writeBackBytes} {
+		cfg := DefaultConfig()
+		cfg.Sync = mode
+		l, err := Open("/t-0", cfg, slog.New(slog.DiscardHandler), WithFS(disktest.New()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for l.Size() < writeBackBytes {
+			mustAppend(t, l, 0, burstBatch(l.End()))
+		}
+		e, err := (&hooks{log: l}).WriteBack(true)
+		if err := errors.Join(err, l.Close()); err != nil || e.Bytes != want {
+			t.Errorf("%v: wrote back %d bytes, %v; want %d", mode, e.Bytes, err, want)
+		}
+	}
+}
+
 func TestCrashDuringAnUnreadBurst(t *testing.T) {
 	for name, end := range map[string]func(*testing.T, *disktest.FS, *committed){
 		"a kill": func(_ *testing.T, fsys *disktest.FS, w *committed) { w.die(fsys) },

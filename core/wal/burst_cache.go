@@ -23,9 +23,10 @@ type burstCache struct{ read, unread burstWindow }
 
 // newBurstCache takes CommitConfig.BurstCacheBytes.
 func newBurstCache(limit int64) burstCache {
+	unreadLimit := max(limit/unreadShare, min(limit, 1)) // only a limit of 0 disables the window
 	return burstCache{
 		read:   burstWindow{limit: limit, time: burstTime},
-		unread: burstWindow{limit: max(limit/unreadShare, min(limit, 1)), time: burstTime / unreadShare, unread: true},
+		unread: burstWindow{limit: unreadLimit, time: burstTime / unreadShare, unread: true},
 	}
 }
 

@@ -146,6 +146,9 @@ func TestASeparateDataDiskKeepsThePageCache(t *testing.T) {
 		t.Skipf("SKIPPED a separate wal.dir: %v", err)
 	}
 	defer os.RemoveAll(apart)
+	if !disk.Separate(disk.OS{}, t.TempDir(), apart) {
+		t.Skip("SKIPPED a separate wal.dir: /dev/shm also holds the temporary directory")
+	}
 	for _, dir := range []string{t.TempDir(), apart} {
 		cfg := DefaultCommitConfig()
 		cfg.DataDir, cfg.Dir, cfg.BurstCacheBytes = t.TempDir(), dir, 1
@@ -159,7 +162,7 @@ func TestASeparateDataDiskKeepsThePageCache(t *testing.T) {
 				log.WantWriteBack()
 				unread = <-log.unread
 			}
-			equal(t, "unread, with the commit log in "+dir, unread, !disk.Separate(disk.OS{}, cfg.DataDir, dir))
+			equal(t, "unread, with the commit log in "+dir, unread, dir != apart)
 			check(t, c.Close())
 		})
 	}
