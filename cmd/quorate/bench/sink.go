@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"strconv"
+	"net/netip"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -33,8 +33,8 @@ var sinkVersions = map[int16][2]int16{
 const maxSinkRequestBytes = 100 << 20
 
 // Sink is a broker that acknowledges and discards records, to measure the limits of the client, the
-// protocol and the network. It reads every request in full but inspects only its structure. It
-// is the only node, with id 1, and leads every partition of every topic.
+// protocol and the network. It reads every request in full but inspects only its structure. Unless
+// Cluster is set, it is the only node, with id 1, and leads every partition of every topic.
 type Sink struct {
 	// Store, if set before Run, receives the batches of each partition before they are acknowledged.
 	Store func(batches []byte) error
@@ -42,18 +42,17 @@ type Sink struct {
 	// response that it retains.
 	Send func(conn net.Conn, response []byte)
 
+	// Cluster lists the sinks that take turns leading partitions. It may be replaced before Run.
+	Cluster []netip.AddrPort
+	// Partitions, if set before Run, is the size of every topic that was not created on this sink. The sinks
+	// of a cluster do not share their topics.
+	Partitions int32
+
 	listener net.Listener
-	host     string
-	port     int32
 
 	mu     sync.Mutex
-	topics map[string]sinkTopic
+	topics map[string]int32      // partition counts
 	conns  map[net.Conn]struct{} // nil once the sink is closed
-}
-
-type sinkTopic struct {
-	id         [16]byte
-	partitions int32
 }
 
 // NewSink listens on an address.
@@ -62,15 +61,11 @@ func NewSink(addr string) (*Sink, error) {
 	if err != nil {
 		return nil, err
 	}
-	host, port, err := net.SplitHostPort(l.Addr().String())
+	self, err := netip.ParseAddrPort(l.Addr().String())
 	if err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
-	number, err := strconv.ParseUint(port, 10, 16)
-	if err != nil {
-		return nil, errors.Join(err, l.Close())
-	}
-	return &Sink{listener: l, host: host, port: int32(number), topics: map[string]sinkTopic{}, conns: map[net.Conn]struct{}{}}, nil
+	return &Sink{Cluster: []netip.AddrPort{self}, listener: l, topics: map[string]int32{}, conns: map[net.Conn]struct{}{}}, nil
 }
 
 // Addr returns the address that the sink listens on.
@@ -240,102 +235,6 @@ func (s *Sink) produce(req *kmsg.ProduceRequest) kmsg.Response {
 				out.ErrorCode = kerr.UnknownServerError.Code
 			}
 		}
-	}
-	return resp
-}
-
-func (s *Sink) metadata(req *kmsg.MetadataRequest) kmsg.Response {
-	resp := kmsg.NewPtrMetadataResponse()
-	b := kmsg.NewMetadataResponseBroker()
-	b.NodeID, b.Host, b.Port = 1, s.host, s.port
-	resp.Brokers, resp.ControllerID = append(resp.Brokers, b), 1
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	names := make([]string, 0, len(req.Topics))
-	for _, t := range req.Topics {
-		if t.Topic != nil {
-			names = append(names, *t.Topic)
-		}
-	}
-	if req.Topics == nil {
-		for name := range s.topics {
-			names = append(names, name)
-		}
-	}
-	for _, name := range names {
-		resp.Topics = append(resp.Topics, s.topics[name].metadata(name))
-	}
-	return resp
-}
-
-func (t sinkTopic) metadata(name string) kmsg.MetadataResponseTopic {
-	out := kmsg.NewMetadataResponseTopic()
-	out.Topic, out.TopicID = &name, t.id
-	if t.partitions == 0 {
-		out.ErrorCode = kerr.UnknownTopicOrPartition.Code
-	}
-	for i := range t.partitions {
-		p := kmsg.NewMetadataResponseTopicPartition()
-		p.Partition, p.Leader, p.LeaderEpoch, p.Replicas, p.ISR = i, 1, 0, []int32{1}, []int32{1}
-		out.Partitions = append(out.Partitions, p)
-	}
-	return out
-}
-
-func (s *Sink) createTopics(req *kmsg.CreateTopicsRequest) kmsg.Response {
-	resp := kmsg.NewPtrCreateTopicsResponse()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, t := range req.Topics {
-		out := kmsg.NewCreateTopicsResponseTopic()
-		out.Topic = t.Topic
-		if _, exists := s.topics[t.Topic]; exists {
-			out.ErrorCode = kerr.TopicAlreadyExists.Code
-		} else {
-			topic := sinkTopic{partitions: max(1, t.NumPartitions)}
-			binary.BigEndian.PutUint64(topic.id[8:], uint64(len(s.topics)+1))
-			s.topics[t.Topic] = topic
-			out.TopicID, out.NumPartitions, out.ReplicationFactor = topic.id, topic.partitions, 1
-		}
-		resp.Topics = append(resp.Topics, out)
-	}
-	return resp
-}
-
-func (s *Sink) createPartitions(req *kmsg.CreatePartitionsRequest) kmsg.Response {
-	resp := kmsg.NewPtrCreatePartitionsResponse()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, t := range req.Topics {
-		out := kmsg.NewCreatePartitionsResponseTopic()
-		out.Topic = t.Topic
-		topic, ok := s.topics[t.Topic]
-		switch {
-		case !ok:
-			out.ErrorCode = kerr.UnknownTopicOrPartition.Code
-		case t.Count <= topic.partitions:
-			out.ErrorCode = kerr.InvalidPartitions.Code
-		default:
-			topic.partitions = t.Count
-			s.topics[t.Topic] = topic
-		}
-		resp.Topics = append(resp.Topics, out)
-	}
-	return resp
-}
-
-// listOffsets reports every partition as empty.
-func listOffsets(req *kmsg.ListOffsetsRequest) kmsg.Response {
-	resp := kmsg.NewPtrListOffsetsResponse()
-	for _, t := range req.Topics {
-		topic := kmsg.NewListOffsetsResponseTopic()
-		topic.Topic = t.Topic
-		for _, p := range t.Partitions {
-			out := kmsg.NewListOffsetsResponseTopicPartition()
-			out.Partition, out.Offset, out.LeaderEpoch = p.Partition, 0, 0
-			topic.Partitions = append(topic.Partitions, out)
-		}
-		resp.Topics = append(resp.Topics, topic)
 	}
 	return resp
 }
