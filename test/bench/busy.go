@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"strconv"
-	"strings"
 	"time"
 )
 
@@ -14,7 +12,7 @@ const tooBusy = 0.2
 
 // busy returns the share of the CPUs that other programs are using, from 0 to 1.
 func busy(ctx context.Context) (float64, error) {
-	idle, all, err := cpuTimes()
+	before, err := readCPUTimes()
 	if err != nil {
 		return 0, err
 	}
@@ -25,33 +23,30 @@ func busy(ctx context.Context) (float64, error) {
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
-	idleThen, allThen, err := cpuTimes()
-	if err != nil || allThen == all {
+	after, err := readCPUTimes()
+	if err != nil || after.all == before.all {
 		return 0, err
 	}
-	return 1 - float64(idleThen-idle)/float64(allThen-all), nil
+	return 1 - float64(after.idle-before.idle)/float64(after.all-before.all), nil
 }
 
-// cpuTimes parses the first line of /proc/stat (proc_stat(5)).
-func cpuTimes() (idle, all int64, err error) {
+// cpuTimes are the clock ticks of all CPUs since the machine started.
+type cpuTimes struct{ idle, stolen, all int64 }
+
+// stolenSince returns the share of the time that the host of a virtual machine took, from 0 to 1.
+func (t cpuTimes) stolenSince(before cpuTimes) float64 {
+	return float64(t.stolen-before.stolen) / float64(max(1, t.all-before.all))
+}
+
+// readCPUTimes parses the first line of /proc/stat (proc_stat(5)).
+func readCPUTimes() (cpuTimes, error) {
 	b, err := os.ReadFile("/proc/stat")
 	if err != nil {
-		return 0, 0, err
+		return cpuTimes{}, err
 	}
-	line, _, _ := strings.Cut(string(b), "\n")
-	fields := strings.Fields(line)
-	if len(fields) < 9 || fields[0] != "cpu" {
-		return 0, 0, fmt.Errorf("/proc/stat begins with %q", line)
+	var user, nice, system, idle, iowait, irq, softirq, steal int64 // guest time is included in user
+	if _, err := fmt.Sscanf(string(b), "cpu %d %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &iowait, &irq, &softirq, &steal); err != nil {
+		return cpuTimes{}, fmt.Errorf("parse /proc/stat: %w", err)
 	}
-	for i, f := range fields[1:9] { // user to steal; guest time is included in user
-		n, err := strconv.ParseInt(f, 10, 64)
-		if err != nil {
-			return 0, 0, fmt.Errorf("/proc/stat: %w", err)
-		}
-		all += n
-		if i == 3 || i == 4 { // idle, iowait
-			idle += n
-		}
-	}
-	return idle, all, nil
+	return cpuTimes{idle + iowait, steal, user + nice + system + idle + iowait + irq + softirq + steal}, nil
 }

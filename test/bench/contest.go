@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -26,13 +25,6 @@ type contest struct {
 	seen    map[string]table   // by load
 	topics  int
 	filled  time.Time // when a Quorate cluster last received its warm-up load
-}
-
-// A turn is one server's time under a load, with a topic of its own.
-type turn struct {
-	*contest
-	variant, topic string
-	warmup         bool // nothing is recorded
 }
 
 // A heat is a load, or several that depend on each other.
@@ -64,15 +56,20 @@ func (r *runner) contest(ctx context.Context, nodes, rounds int, heats []heat) (
 			}
 		}
 		for c.topics < warmupsPerNode*nodes { // without Kafka's warm-up, the Java client is not compiled yet
-			if err := c.take(ctx, h, h.variants[0], true); err != nil {
+			if err := c.take(ctx, h, h.variants[0], warmup); err != nil {
 				return nil, fmt.Errorf("warm up the Java client: %w", err)
 			}
 		}
 		if err := awaitHostWriteBack(ctx, c.filled); err != nil {
 			return nil, err
 		}
-		if err := alternate(ctx, max(rounds, r.rounds()), h.variants, func(variant string) error { return c.take(ctx, h, variant, false) }); err != nil {
+		if err := alternate(ctx, max(rounds, r.rounds()), h.variants, func(variant string) error { return c.take(ctx, h, variant, measured) }); err != nil {
 			return c.seen, err
+		}
+		if slices.Contains(h.variants, kafkaOS) {
+			if err := c.take(ctx, h, "always", profiled); err != nil {
+				return c.seen, fmt.Errorf("profile: %w", err)
+			}
 		}
 	}
 	return c.seen, nil
@@ -125,7 +122,7 @@ func (c *contest) warm(ctx context.Context, h heat, variant string, nodes int) e
 		return nil
 	}
 	for range turns {
-		if err := c.take(ctx, h, variant, true); err != nil {
+		if err := c.take(ctx, h, variant, warmup); err != nil {
 			return err
 		}
 	}
@@ -133,21 +130,20 @@ func (c *contest) warm(ctx context.Context, h heat, variant string, nodes int) e
 }
 
 // take runs one turn.
-func (c *contest) take(ctx context.Context, h heat, variant string, warmup bool) error {
+func (c *contest) take(ctx context.Context, h heat, variant string, kind turnKind) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*patience) // a turn with proposals runs several clusters in a row
 	defer cancel()
 	c.topics++
 	s, topic := c.servers[variant], fmt.Sprintf("turn%04d", c.topics)
-	if err := c.r.load(ctx, s, &bench.ProduceResult{}, "produce", topic, "-p", "12", "-r", fmt.Sprint(len(s.pids)), "-n", "12"); err != nil {
+	if err := c.r.runLoad(ctx, s, &bench.ProduceResult{}, "produce", topic, "-p", fmt.Sprint(turnPartitions), "-r", fmt.Sprint(len(s.pids)), "-n", "12"); err != nil {
 		return err
 	}
-	if !warmup {
+	if kind != warmup {
 		if err := errors.Join(c.r.fillMemory(), c.r.settle(ctx)); err != nil {
 			return err
 		}
 	}
-	c.r.row = fileName(fmt.Sprint(count(len(s.pids), "node"), " ", h.name, " ", variant))
-	if err := h.run(ctx, turn{c, variant, topic, warmup}); err != nil {
+	if err := h.run(ctx, turn{c, variant, topic, kind}); err != nil {
 		return err
 	}
 	if isMinimal(variant) {
@@ -175,53 +171,4 @@ func deleteTopic(ctx context.Context, s *server, topic string) error {
 		})
 		return err == nil, fmt.Sprint(err)
 	})
-}
-
-// duration is the length of a load. It covers a checkpoint interval.
-func (t turn) duration() time.Duration { return t.r.seconds() + 2*time.Second }
-
-// produce runs the Java producer, at full speed if rate is 0.
-func (t turn) produce(ctx context.Context, load string, recordBytes, rate int, settings ...any) (outcome, error) {
-	s := t.servers[t.variant]
-	defer t.r.profile(ctx, s, "produce", time.Second)()
-	stall := t.r.watchDisk()
-	o, err := t.java.run(ctx, s, "produce", append([]any{t.topic, recordBytes, rate, t.duration().Milliseconds()}, settings...)...)
-	o.stall = stall()
-	return o, t.record(load, o, err)
-}
-
-// produceNatively runs quorate bench with records of 1 KB.
-func (t turn) produceNatively(ctx context.Context, load string, args ...string) error {
-	var got bench.ProduceResult
-	args = append(args, "--record-size", "1000", "--connections", connections, "--warmup", "500ms")
-	watching := t.r.watchDisk()
-	err := t.r.load(ctx, t.servers[t.variant], &got, "produce", t.topic, args...)
-	stall := watching()
-	if err != nil {
-		return err
-	}
-	l := got.LatencyMillis
-	return t.record(load, outcome{Bytes: got.Bytes, Seconds: got.Seconds, P50: l.P50, P99: l.P99, Max: l.Max, cpu: got.Server.CPUSeconds, stall: stall}, nil)
-}
-
-// record keeps the outcome of a load unless it failed, and returns err.
-func (t turn) record(load string, o outcome, err error) error {
-	if err != nil || t.warmup {
-		return err
-	}
-	if t.seen[load] == nil {
-		t.seen[load] = table{}
-	}
-	gb := float64(o.Bytes) / 1e9
-	values := map[string]float64{
-		"MB/s": 1e3 * gb / o.Seconds, "CPU-s/GB": o.cpu / gb, "ms p50": o.P50, "ms p99": o.P99, "ms max": o.Max,
-		"ms request": o.Request, "ms paused": o.Paused, "ms stall": float64(o.stall.Milliseconds()),
-	}
-	fmt.Fprintf(t.r.log, "%-36s %-9s", load, t.variant)
-	for _, unit := range slices.Sorted(maps.Keys(values)) {
-		t.seen[load].add(t.variant, unit, values[unit])
-		fmt.Fprintf(t.r.log, " %7.2f %s", values[unit], unit)
-	}
-	fmt.Fprintln(t.r.log)
-	return nil
 }

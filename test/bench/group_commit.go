@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"sync"
 
 	"github.com/quorate/quorate/core/wal/disk"
@@ -19,18 +20,32 @@ type groupCommit struct {
 	size, at int64 // owned by run
 	wanted   chan struct{}
 
+	followers *followers // nil on a single node; set before run
+
 	mu   sync.Mutex
 	next round
 }
 
 // round is what one sync covers. The clients' limits on requests in flight bound its size.
 type round struct {
-	batches   []byte
-	responses map[net.Conn][]byte
+	batches, copies []byte // from producers, and from other brokers
+
+	responses     replies // to producers; these also wait for the followers
+	confirmations replies // to other brokers
 }
 
 func newRound() round {
-	return round{make([]byte, 0, floorPiece), map[net.Conn][]byte{}} // large allocations are aligned to blocks
+	// Large allocations are aligned to blocks.
+	return round{make([]byte, 0, floorPiece), make([]byte, 0, floorPiece), replies{}, replies{}}
+}
+
+// replies holds the bytes that are due on each connection.
+type replies map[net.Conn][]byte
+
+func (r replies) send() {
+	for conn, b := range r {
+		_, _ = conn.Write(b) // the connection's reader sees the same failure
+	}
 }
 
 // newGroupCommit writes the whole file once, so that later syncs need not allocate blocks.
@@ -55,6 +70,19 @@ func (c *groupCommit) respond(conn net.Conn, response []byte) {
 	c.mu.Lock()
 	c.next.responses[conn] = append(c.next.responses[conn], response...)
 	c.mu.Unlock()
+	c.wantRound()
+}
+
+// storeCopy stores another broker's batches, and confirms them with one byte once they are durable.
+func (c *groupCommit) storeCopy(leader net.Conn, batches []byte) {
+	c.mu.Lock()
+	c.next.copies = append(c.next.copies, batches...)
+	c.next.confirmations[leader] = append(c.next.confirmations[leader], 0)
+	c.mu.Unlock()
+	c.wantRound()
+}
+
+func (c *groupCommit) wantRound() {
 	select {
 	case c.wanted <- struct{}{}:
 	default:
@@ -72,27 +100,47 @@ func (c *groupCommit) run(ctx context.Context) error {
 		c.mu.Lock()
 		current, c.next = c.next, current
 		c.mu.Unlock()
-		if err := c.write(current.batches); err != nil {
+		if err := c.commit(ctx, current); err != nil {
 			return err
 		}
-		for conn, responses := range current.responses {
-			_, _ = conn.Write(responses) // the connection's reader sees the same failure
-		}
-		current.batches = current.batches[:0]
-		clear(current.responses)
+		current = round{current.batches[:0], current.copies[:0], replies{}, replies{}}
 	}
 }
 
-func (c *groupCommit) write(batches []byte) error {
-	if len(batches) == 0 {
+func (c *groupCommit) commit(ctx context.Context, r round) error {
+	replicating := c.followers != nil && len(r.batches) > 0
+	if replicating { // first, so that all disks sync at the same time
+		if err := c.followers.push(r.batches); err != nil {
+			return err
+		}
+	}
+	if err := c.write(r.batches, r.copies); err != nil {
+		return err
+	}
+	r.confirmations.send()
+	switch {
+	case c.followers == nil:
+		r.responses.send()
+	case replicating || len(r.responses) > 0:
+		return c.followers.hold(ctx, heldRound{r.responses, replicating})
+	}
+	return nil
+}
+
+func (c *groupCommit) write(pieces ...[]byte) error {
+	pieces = slices.DeleteFunc(pieces, func(p []byte) bool { return len(p) == 0 })
+	if len(pieces) == 0 {
 		return nil
 	}
-	padding := -len(batches) & (blockBytes - 1)
-	batches = append(batches, make([]byte, padding)...)
-	if c.at+int64(len(batches)) > c.size {
+	var total int64
+	for i, p := range pieces {
+		pieces[i] = append(p, make([]byte, -len(p)&(blockBytes-1))...)
+		total += int64(len(pieces[i]))
+	}
+	if c.at+total > c.size {
 		c.at = 0
 	}
-	n, err := c.file.WritevAt([][]byte{batches}, c.at)
+	n, err := c.file.WritevAt(pieces, c.at)
 	c.at += n
 	return errors.Join(err, c.file.Sync())
 }

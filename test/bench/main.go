@@ -14,6 +14,8 @@ import (
 	"regexp"
 	"strings"
 	"syscall"
+
+	node "github.com/quorate/quorate/cmd/quorate/server"
 )
 
 func main() {
@@ -38,13 +40,16 @@ func run(ctx context.Context) error {
 	flag.StringVar(&only, "only", "", "run only the rows whose group/name matches this pattern")
 	flag.StringVar(&into, "json", "", "also save the results in this file, keeping other rows from earlier runs")
 	flag.BoolVar(&r.noBallast, "no-ballast", false, "do not fill the page cache before each run; use this on a physical machine")
-	flag.StringVar(&r.profiles, "profiles", "", "a directory for CPU profiles of the broker, one for each load; profiling raises the slowest latencies")
+	flag.StringVar(&r.profiles, "profiles", "", "save a CPU profile of the broker for each load in this directory")
 	flag.StringVar(&from, "from", "", "measure nothing; print the figures of this file")
 	flag.TextVar(r.loads, "loads", r.loads, "compare with Kafka only under the loads that match this pattern")
 	flag.StringVar(&serve, "serve-minimal", "", "internal: run this variant of the minimal broker in -dir")
 	flag.Parse()
 	if serve != "" {
-		return serveMinimal(ctx, serve, r.scratch, os.Stdout)
+		if err := node.RelaxTimers(); err != nil {
+			fmt.Fprintln(os.Stderr, "the minimal broker needs more CPU without the timer slack:", err)
+		}
+		return serveMinimal(ctx, serve, r.scratch, wrapBytes, os.Stdin, os.Stdout)
 	}
 	if from != "" {
 		rep, err := readReport(from)

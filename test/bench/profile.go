@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/google/pprof/profile"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate/test/lab"
 )
 
 // profile starts a CPU profile of the first node, to be saved in the -profiles directory. The returned
@@ -18,7 +22,7 @@ func (r *runner) profile(ctx context.Context, s *server, workload string, warmup
 		return func() {}
 	}
 	r.profiled++
-	name := filepath.Join(r.profiles, fmt.Sprintf("%s-%d-%s.pprof", r.row, r.profiled, workload))
+	name := fmt.Sprintf("%s-%d-%s", r.row, r.profiled, workload)
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
 	go func() {
@@ -30,32 +34,58 @@ func (r *runner) profile(ctx context.Context, s *server, workload string, warmup
 			return
 		case <-begin.C:
 		}
-		url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", s.cluster.Node(1).Admin, int(r.seconds().Seconds()))
-		if err := download(ctx, url, name); err != nil && ctx.Err() == nil {
+		p, err := profileNode(ctx, s.cluster.Node(1), r.seconds())
+		if err == nil {
+			err = r.saveProfile(name, p)
+		}
+		if err != nil && ctx.Err() == nil {
 			fmt.Fprintln(r.log, "profile:", err)
 		}
 	}()
 	return func() { cancel(); <-done }
 }
 
-func download(ctx context.Context, url, name string) (err error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+// saveProfile does nothing unless -profiles is given.
+func (r *runner) saveProfile(name string, p *profile.Profile) error {
+	if r.profiles == "" {
+		return nil
+	}
+	f, err := os.Create(filepath.Join(r.profiles, fileName(name)+".pprof"))
 	if err != nil {
 		return err
+	}
+	return errors.Join(p.Write(f), f.Close())
+}
+
+// profileCluster merges the CPU profiles of all brokers. It does not cover their plugins.
+func profileCluster(ctx context.Context, c *lab.Cluster, d time.Duration) (*profile.Profile, error) {
+	profiles := make([]*profile.Profile, len(c.Nodes()))
+	var g errgroup.Group
+	for i, n := range c.Nodes() {
+		g.Go(func() (err error) {
+			profiles[i], err = profileNode(ctx, n, d)
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return nil, err
+	}
+	return profile.Merge(profiles)
+}
+
+func profileNode(ctx context.Context, n *lab.Node, d time.Duration) (*profile.Profile, error) {
+	url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", n.Admin, int(d.Seconds()))
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return nil, err
 	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s answers %s", url, resp.Status)
+		return nil, fmt.Errorf("%s answers %s", url, resp.Status)
 	}
-	f, err := os.Create(name)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	_, err = io.Copy(f, resp.Body)
-	return err
+	return profile.Parse(resp.Body)
 }

@@ -19,7 +19,7 @@ const proposalRounds = "3"
 
 // produceThenPropose gives the topic a turn, and then each backend. The backends swap places every time.
 func produceThenPropose(ctx context.Context, t turn) error {
-	if _, err := t.produce(ctx, proposals, 1000, 0); err != nil || t.warmup {
+	if _, err := t.produce(ctx, proposals, 1000, 0); err != nil || t.kind != measured {
 		return err
 	}
 	if err := t.r.settle(ctx); err != nil {

@@ -100,6 +100,13 @@ func TestSlowestNamesTheStallOfItsOwnTurn(t *testing.T) {
 	}
 }
 
+func TestSlowestNamesWhatTheHostTookFromEachWorstTurn(t *testing.T) {
+	turns := table{"always": {"ms max": {100, 400}, "% stolen": {50, 30}}, kafkaOS: {"ms max": {200, 100}, "% stolen": {2, 9}}}
+	if got, want := slowest("", map[string]table{steady: turns}, "always")[0].Seen, "2.00 x: 400 and 200; the host took 30 % and 2 %"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestSlowestNamesAPauseOfTheClient(t *testing.T) {
 	for _, paused := range []string{"always", kafkaOS} {
 		turns := table{"always": {"ms max": {100}}, kafkaOS: {"ms max": {200}}}

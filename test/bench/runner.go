@@ -147,7 +147,7 @@ func (r *runner) start(ctx context.Context, variant string, nodes int) (*server,
 	case nullSink:
 		return r.startSink(exec.CommandContext(ctx, r.binary, "bench", "sink", "--listen", "127.0.0.1:0"))
 	case minimal, writeTwice:
-		return r.startMinimal(ctx, variant)
+		return r.startMinimal(variant, nodes)
 	case baseline:
 		return r.startQuorate(ctx, r.baseline, "always", nodes)
 	case kafkaOS, kafkaAlways:
@@ -207,15 +207,20 @@ func (r *runner) startSink(cmd *exec.Cmd) (*server, error) {
 	return &server{bootstrap: fields[len(fields)-1:], pids: []int{cmd.Process.Pid}, stop: stop}, nil
 }
 
-// load runs a workload of "quorate bench" and decodes what it measured.
+// load is like runLoad, but also saves a profile if -profiles is given.
 func (r *runner) load(ctx context.Context, s *server, result any, workload, topic string, args ...string) error {
+	defer r.profile(ctx, s, workload, warmupOf(args))()
+	return r.runLoad(ctx, s, result, workload, topic, args...)
+}
+
+// runLoad runs a workload of "quorate bench" and decodes what it measured.
+func (r *runner) runLoad(ctx context.Context, s *server, result any, workload, topic string, args ...string) error {
 	all := append([]string{"bench", workload, topic, "-b", strings.Join(s.bootstrap, ","), "-o", "json", "--progress", "0s", "--timeout", "2m"}, args...)
 	for _, pid := range s.pids {
 		all = append(all, "--server-pid", strconv.Itoa(pid))
 	}
 	cmd := exec.CommandContext(ctx, r.binary, all...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "QUORATE_") })
-	defer r.profile(ctx, s, workload, warmupOf(args))()
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	if err := cmd.Run(); err != nil {

@@ -34,6 +34,14 @@ func (s samples) max() float64 {
 	return slices.Max(s)
 }
 
+// atMaxOf returns the sample from the turn in which other was highest, or 0 if there is none.
+func (s samples) atMaxOf(other samples) float64 {
+	if i := slices.Index(other, other.max()); i >= 0 && i < len(s) {
+		return s[i]
+	}
+	return 0
+}
+
 // seen formats the median with its noise, as in "530 MB/s ±4 %". If an outlier puts the noise above
 // 100 %, it shows that outlier instead.
 func (s samples) seen(format string) string {

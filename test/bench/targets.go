@@ -42,7 +42,7 @@ func produceAndConsume(ctx context.Context, t turn) error {
 }
 
 func burstThenSteady(ctx context.Context, t turn) error {
-	if _, err := t.produce(ctx, burst, 1000, 0, "batch.size=65536"); err != nil || isMinimal(t.variant) {
+	if _, err := t.produce(ctx, burst, 1000, 0, "batch.size=65536"); err != nil {
 		return err
 	}
 	_, err := t.produce(ctx, afterBurst, 1000, rate)
@@ -70,17 +70,26 @@ func judgeTargets(nodes string, seen map[string]table, targets []target) (out []
 		}
 		for _, f := range ratio(name, g.unit, t[g.mode][g.unit], t[kafkaOS][g.unit], g.bound, "Kafka") {
 			if t[minimal] != nil {
-				f.Seen += fmt.Sprintf("; one minimal broker %.2f x", t.ratio(minimal, kafkaOS, g.unit))
+				f.Seen += fmt.Sprintf("; minimal broker %.2f x", t.ratio(minimal, kafkaOS, g.unit))
 				f.Samples[minimal] = map[string]samples{g.unit: t[minimal][g.unit]}
 			}
 			if t[writeTwice] != nil {
 				f.Seen += fmt.Sprintf(", writing twice %.2f x", t.ratio(writeTwice, kafkaOS, g.unit))
 				f.Samples[writeTwice] = map[string]samples{g.unit: t[writeTwice][g.unit]}
 			}
+			f.Seen += hostTook(t[g.mode]["% stolen"].median(), t[kafkaOS]["% stolen"].median())
 			out = append(out, f)
 		}
 	}
 	return out
+}
+
+// hostTook describes the percentages of the CPUs that a virtual machine lost during two brokers' turns.
+func hostTook(ours, theirs float64) string {
+	if max(ours, theirs) < 1 {
+		return ""
+	}
+	return fmt.Sprintf("; the host took %.0f %% and %.0f %%", ours, theirs)
 }
 
 // ratio judges ours relative to theirs: bound is a minimum for throughput and a maximum for everything
@@ -105,14 +114,15 @@ func ratio(name, unit string, ours, theirs samples, bound float64, peer string) 
 // slowest compares the slowest acknowledgement of a mode with Kafka's, over the loads that both ran.
 // At full speed a record spends most of its time in the producer's buffer, so that figure is given with
 // and without this time. Each figure names the disk's slowest write during Quorate's worst turn,
-// and the most time that the client spent collecting garbage in a turn of either broker.
+// the host's share of each broker's worst turn, and the most time that the client spent collecting garbage in a turn of either broker.
 func slowest(nodes string, seen map[string]table, mode string) []figure {
 	over := func(kind, unit string, loads ...string) []figure {
-		var ours, theirs, stalls, pauses samples
+		var ours, theirs, stalls, pauses, ourStolen, theirStolen samples
 		for _, load := range loads {
 			if t := seen[load]; t[mode] != nil {
 				ours, theirs = append(ours, t[mode][unit]...), append(theirs, t[kafkaOS][unit]...)
 				stalls = append(stalls, t[mode]["ms stall"]...)
+				ourStolen, theirStolen = append(ourStolen, t[mode]["% stolen"]...), append(theirStolen, t[kafkaOS]["% stolen"]...)
 				pauses = slices.Concat(pauses, t[mode]["ms paused"], t[kafkaOS]["ms paused"])
 			}
 		}
@@ -120,9 +130,10 @@ func slowest(nodes string, seen map[string]table, mode string) []figure {
 			return nil
 		}
 		out := ratio(fmt.Sprintf("%s, slowest %s, %s", nodes, kind, mode), "ms", samples{ours.max()}, samples{theirs.max()}, 1, "Kafka")
-		if worst := slices.Index(ours, ours.max()); worst < len(stalls) && stalls[worst] > 0 {
-			out[0].Seen += fmt.Sprintf("; slowest disk write %.0f", stalls[worst])
+		if stall := stalls.atMaxOf(ours); stall > 0 {
+			out[0].Seen += fmt.Sprintf("; slowest disk write %.0f", stall)
 		}
+		out[0].Seen += hostTook(ourStolen.atMaxOf(ours), theirStolen.atMaxOf(theirs))
 		if pauses.max() > 0 {
 			out[0].Seen += fmt.Sprintf("; client paused %.0f", pauses.max())
 		}
@@ -158,6 +169,7 @@ func oneNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
 		}),
 		ratio(nodes+", "+consuming, "CPU-s/GB", seen[consuming]["always"]["CPU-s/GB"], seen[largeRecords]["always"]["CPU-s/GB"], 0.4, "producing"),
 		slowest(nodes, seen, "always"), slowest(nodes, seen, "interval"), slowest(nodes, seen, "os"),
+		profiles(nodes, seen, smallRecords, largeRecords, singleRecords, burst, afterBurst),
 	), nil
 }
 
@@ -170,5 +182,8 @@ func threeNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
 		{proposals, []string{"always"}, produceThenPropose},
 	})
 	out := judgeTargets(nodes, seen, []target{{largeRecords, "always", "CPU-s/GB", 0.15}, {steady, "always", "ms p99", 0.1}})
-	return slices.Concat(out, slowest(nodes, seen, "always"), slowest(nodes, seen, "interval"), slowest(nodes, seen, "os"), judgeProposals(seen[proposals])), err
+	return slices.Concat(out,
+		slowest(nodes, seen, "always"), slowest(nodes, seen, "interval"), slowest(nodes, seen, "os"),
+		profiles(nodes, seen, largeRecords, steady, burst), judgeProposals(seen[proposals]),
+	), err
 }

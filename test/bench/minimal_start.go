@@ -1,0 +1,62 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"syscall"
+)
+
+// startMinimal runs each minimal broker in its own process, like those that it is compared with.
+func (r *runner) startMinimal(variant string, nodes int) (_ *server, err error) {
+	var cmds []*exec.Cmd
+	s := &server{stop: func() {
+		for _, cmd := range cmds {
+			_ = cmd.Process.Kill() // it may have ended
+		}
+		for _, cmd := range cmds {
+			_ = cmd.Wait() // killed
+		}
+	}}
+	defer func() {
+		if err != nil {
+			s.stop()
+		}
+	}()
+	cluster := make([]minimalAddrs, nodes)
+	var inputs []io.Writer
+	for i := range cluster {
+		cmd, stdin, stdout, err := r.execMinimal(variant)
+		if err != nil {
+			return nil, err
+		}
+		cmds, inputs = append(cmds, cmd), append(inputs, stdin)
+		if err := json.NewDecoder(stdout).Decode(&cluster[i]); err != nil {
+			return nil, fmt.Errorf("start a minimal broker: %w", err)
+		}
+		s.pids, s.bootstrap = append(s.pids, cmd.Process.Pid), append(s.bootstrap, cluster[i].Client.String())
+	}
+	return s, json.NewEncoder(io.MultiWriter(inputs...)).Encode(cluster)
+}
+
+func (r *runner) execMinimal(variant string) (cmd *exec.Cmd, stdin io.Writer, stdout io.Reader, err error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	dir, err := r.directory()
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	cmd = exec.Command(self, "-serve-minimal", variant, "-dir", dir)
+	cmd.Stderr, cmd.SysProcAttr = r.log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if stdin, err = cmd.StdinPipe(); err != nil {
+		return nil, nil, nil, err
+	}
+	if stdout, err = cmd.StdoutPipe(); err != nil {
+		return nil, nil, nil, err
+	}
+	return cmd, stdin, stdout, cmd.Start()
+}

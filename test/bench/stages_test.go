@@ -1,0 +1,53 @@
+package main
+
+import (
+	"os"
+	"path"
+	"strings"
+	"testing"
+
+	"github.com/google/pprof/profile"
+)
+
+func TestProfileChargesTheInnermostStage(t *testing.T) {
+	var p profile.Profile
+	add := func(seconds int64, stack ...string) {
+		s := &profile.Sample{Value: []int64{1, seconds * 1e9}}
+		for _, name := range stack {
+			s.Location = append(s.Location, &profile.Location{Line: []profile.Line{{Function: &profile.Function{Name: module + name}}}})
+		}
+		p.Sample = append(p.Sample, s)
+	}
+	add(4, "core/wal/disk.osFile.Sync", "core/wal/ring.(*Ring).Commit")
+	add(1, "core/wal.(*Committer).add", "core/log.(*writer).write", "core/server.(*conn).read")
+	add(2, "core/wal/disk.osFile.Sync", "core/wal.(*Committer).drainDevice", "core/wal.(*Committer).start.func1")
+	add(3)
+	got := profiles("one node", map[string]table{burst: {profileVariant: timeByStage(&p)}}, steady, burst)
+	want := "validation 0 %, network 0 %, segments 20 %, commit log 50 %, requests 0 %, runtime and other 30 % of 10.0 CPU-s"
+	if len(got) != 1 || got[0].Seen != want {
+		t.Errorf("got %+v, want %q", got, want)
+	}
+}
+
+// After a rename, a stage's time would silently go to another one.
+func TestStagesNameExistingCode(t *testing.T) {
+	for _, s := range stages {
+		for _, prefix := range s.prefixes {
+			dir, function, _ := strings.Cut(prefix, ".")
+			files, err := os.ReadDir(path.Join("../..", dir))
+			if err != nil {
+				t.Fatal(err)
+			}
+			declaration := strings.NewReplacer("(", "", ").", ") ").Replace(function) + "("
+			found := false
+			for _, f := range files {
+				if code, err := os.ReadFile(path.Join("../..", dir, f.Name())); err == nil && strings.Contains(string(code), declaration) {
+					found = true
+				}
+			}
+			if !found {
+				t.Errorf("%s: %s does not exist", s.name, prefix)
+			}
+		}
+	}
+}
