@@ -31,11 +31,11 @@ func busy(ctx context.Context) (float64, error) {
 }
 
 // cpuTimes are the clock ticks of all CPUs since the machine started.
-type cpuTimes struct{ idle, stolen, all int64 }
+type cpuTimes struct{ idle, steal, all int64 }
 
-// stolenSince returns the share of the time that the host of a virtual machine took, from 0 to 1.
-func (t cpuTimes) stolenSince(before cpuTimes) float64 {
-	return float64(t.stolen-before.stolen) / float64(max(1, t.all-before.all))
+// stealSince returns the share of steal time, from 0 to 1.
+func (t cpuTimes) stealSince(before cpuTimes) float64 {
+	return float64(t.steal-before.steal) / float64(max(1, t.all-before.all))
 }
 
 // readCPUTimes parses the first line of /proc/stat (proc_stat(5)).

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -103,7 +104,9 @@ func (c *groupCommit) run(ctx context.Context) error {
 		if err := c.commit(ctx, current); err != nil {
 			return err
 		}
-		current = round{current.batches[:0], current.copies[:0], replies{}, replies{}}
+		current.batches, current.copies = current.batches[:0], current.copies[:0]
+		clear(current.responses)
+		clear(current.confirmations)
 	}
 }
 
@@ -122,7 +125,7 @@ func (c *groupCommit) commit(ctx context.Context, r round) error {
 	case c.followers == nil:
 		r.responses.send()
 	case replicating || len(r.responses) > 0:
-		return c.followers.hold(ctx, heldRound{r.responses, replicating})
+		return c.followers.hold(ctx, heldRound{maps.Clone(r.responses), replicating})
 	}
 	return nil
 }

@@ -39,9 +39,9 @@ type outcome struct {
 	Request float64 `json:"request"` // like Max, but without the time in the producer's buffer
 	Paused  float64 `json:"paused"`  // the time that the client spent collecting garbage
 
-	cpu    float64       // seconds that the brokers and their plugins used
-	stall  time.Duration // the disk's slowest writes; see watchDisk
-	stolen float64       // the share of the CPUs that the host of a virtual machine took, from 0 to 1
+	cpu   float64       // seconds that the brokers and their plugins used
+	stall time.Duration // the disk's slowest writes; see watchDisk
+	steal float64       // the share of the CPUs that the host of a virtual machine took, from 0 to 1
 }
 
 // The client's garbage collector stops it for longer than a broker takes to respond, and the pause would

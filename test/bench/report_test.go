@@ -100,9 +100,9 @@ func TestSlowestNamesTheStallOfItsOwnTurn(t *testing.T) {
 	}
 }
 
-func TestSlowestNamesWhatTheHostTookFromEachWorstTurn(t *testing.T) {
-	turns := table{"always": {"ms max": {100, 400}, "% stolen": {50, 30}}, kafkaOS: {"ms max": {200, 100}, "% stolen": {2, 9}}}
-	if got, want := slowest("", map[string]table{steady: turns}, "always")[0].Seen, "2.00 x: 400 and 200; the host took 30 % and 2 %"; got != want {
+func TestSlowestNamesTheStealTimeOfEachWorstTurn(t *testing.T) {
+	turns := table{"always": {"ms max": {100, 400}, "% steal": {50, 30}}, kafkaOS: {"ms max": {200, 100}, "% steal": {2, 9}}}
+	if got, want := slowest("", map[string]table{steady: turns}, "always")[0].Seen, "2.00 x: 400 and 200; steal time 30 % and 2 %"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

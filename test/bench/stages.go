@@ -12,7 +12,7 @@ const profileVariant = "profile"
 
 const module = "github.com/quorate/quorate/"
 
-// A stage is a part of a record's way through the broker, with the system calls that it makes.
+// A stage is a part of the produce path, with the system calls that it makes.
 type stage struct {
 	name     string
 	prefixes []string // of its functions' names, without the module

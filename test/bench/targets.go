@@ -69,27 +69,27 @@ func judgeTargets(nodes string, seen map[string]table, targets []target) (out []
 			name += ", " + syncLabel(g.mode)
 		}
 		for _, f := range ratio(name, g.unit, t[g.mode][g.unit], t[kafkaOS][g.unit], g.bound, "Kafka") {
-			if t[minimal] != nil {
+			if t[minimal] != nil && g.mode == "always" { // it syncs, so it is no limit for the other modes
 				f.Seen += fmt.Sprintf("; minimal broker %.2f x", t.ratio(minimal, kafkaOS, g.unit))
 				f.Samples[minimal] = map[string]samples{g.unit: t[minimal][g.unit]}
 			}
-			if t[writeTwice] != nil {
+			if t[writeTwice] != nil && g.mode == "always" {
 				f.Seen += fmt.Sprintf(", writing twice %.2f x", t.ratio(writeTwice, kafkaOS, g.unit))
 				f.Samples[writeTwice] = map[string]samples{g.unit: t[writeTwice][g.unit]}
 			}
-			f.Seen += hostTook(t[g.mode]["% stolen"].median(), t[kafkaOS]["% stolen"].median())
+			f.Seen += stealTime(t[g.mode]["% steal"].median(), t[kafkaOS]["% steal"].median())
 			out = append(out, f)
 		}
 	}
 	return out
 }
 
-// hostTook describes the percentages of the CPUs that a virtual machine lost during two brokers' turns.
-func hostTook(ours, theirs float64) string {
+// stealTime formats the steal time of two brokers' turns, unless both are below 1 %.
+func stealTime(ours, theirs float64) string {
 	if max(ours, theirs) < 1 {
 		return ""
 	}
-	return fmt.Sprintf("; the host took %.0f %% and %.0f %%", ours, theirs)
+	return fmt.Sprintf("; steal time %.0f %% and %.0f %%", ours, theirs)
 }
 
 // ratio judges ours relative to theirs: bound is a minimum for throughput and a maximum for everything
@@ -114,15 +114,16 @@ func ratio(name, unit string, ours, theirs samples, bound float64, peer string) 
 // slowest compares the slowest acknowledgement of a mode with Kafka's, over the loads that both ran.
 // At full speed a record spends most of its time in the producer's buffer, so that figure is given with
 // and without this time. Each figure names the disk's slowest write during Quorate's worst turn,
-// the host's share of each broker's worst turn, and the most time that the client spent collecting garbage in a turn of either broker.
+// the steal time of each broker's worst turn, and the most time that the client spent collecting garbage
+// in a turn of either broker.
 func slowest(nodes string, seen map[string]table, mode string) []figure {
 	over := func(kind, unit string, loads ...string) []figure {
-		var ours, theirs, stalls, pauses, ourStolen, theirStolen samples
+		var ours, theirs, stalls, pauses, ourSteal, theirSteal samples
 		for _, load := range loads {
 			if t := seen[load]; t[mode] != nil {
 				ours, theirs = append(ours, t[mode][unit]...), append(theirs, t[kafkaOS][unit]...)
 				stalls = append(stalls, t[mode]["ms stall"]...)
-				ourStolen, theirStolen = append(ourStolen, t[mode]["% stolen"]...), append(theirStolen, t[kafkaOS]["% stolen"]...)
+				ourSteal, theirSteal = append(ourSteal, t[mode]["% steal"]...), append(theirSteal, t[kafkaOS]["% steal"]...)
 				pauses = slices.Concat(pauses, t[mode]["ms paused"], t[kafkaOS]["ms paused"])
 			}
 		}
@@ -133,7 +134,7 @@ func slowest(nodes string, seen map[string]table, mode string) []figure {
 		if stall := stalls.atMaxOf(ours); stall > 0 {
 			out[0].Seen += fmt.Sprintf("; slowest disk write %.0f", stall)
 		}
-		out[0].Seen += hostTook(ourStolen.atMaxOf(ours), theirStolen.atMaxOf(theirs))
+		out[0].Seen += stealTime(ourSteal.atMaxOf(ours), theirSteal.atMaxOf(theirs))
 		if pauses.max() > 0 {
 			out[0].Seen += fmt.Sprintf("; client paused %.0f", pauses.max())
 		}

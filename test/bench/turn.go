@@ -59,7 +59,10 @@ func (t turn) observe(ctx context.Context, load string, run func() (outcome, err
 		done := make(chan error)
 		go func() { done <- t.profile(ctx, load) }()
 		o, err := run()
-		return o, errors.Join(err, <-done)
+		if failure := <-done; failure != nil { // not worth the measured turns
+			fmt.Fprintf(t.r.log, "cannot profile %s: %v\n", load, failure)
+		}
+		return o, err
 	}
 	before, err := readCPUTimes()
 	if err != nil {
@@ -69,7 +72,7 @@ func (t turn) observe(ctx context.Context, load string, run func() (outcome, err
 	o, err := run()
 	o.stall = stall()
 	after, readErr := readCPUTimes()
-	o.stolen = after.stolenSince(before)
+	o.steal = after.stealSince(before)
 	return o, t.record(load, o, errors.Join(err, readErr))
 }
 
@@ -95,7 +98,7 @@ func (t turn) record(load string, o outcome, err error) error {
 	gb := float64(o.Bytes) / 1e9
 	values := map[string]float64{
 		"MB/s": 1e3 * gb / o.Seconds, "CPU-s/GB": o.cpu / gb, "ms p50": o.P50, "ms p99": o.P99, "ms max": o.Max,
-		"ms request": o.Request, "ms paused": o.Paused, "ms stall": float64(o.stall.Milliseconds()), "% stolen": 100 * o.stolen,
+		"ms request": o.Request, "ms paused": o.Paused, "ms stall": float64(o.stall.Milliseconds()), "% steal": 100 * o.steal,
 	}
 	fmt.Fprintf(t.r.log, "%-36s %-9s", load, t.variant)
 	for _, unit := range slices.Sorted(maps.Keys(values)) {

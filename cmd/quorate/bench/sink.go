@@ -42,10 +42,11 @@ type Sink struct {
 	// response that it retains.
 	Send func(conn net.Conn, response []byte)
 
-	// Cluster lists the sinks that take turns leading partitions. It may be replaced before Run.
+	// Cluster lists the sinks that clients are told about, and may be replaced before Run. Partition i is
+	// led by Cluster[i % len(Cluster)].
 	Cluster []netip.AddrPort
-	// Partitions, if set before Run, is the size of every topic that was not created on this sink. The sinks
-	// of a cluster do not share their topics.
+	// Partitions, if set before Run, is the partition count of every topic that was not created on this sink.
+	// The sinks of a cluster do not share their topics.
 	Partitions int32
 
 	listener net.Listener
