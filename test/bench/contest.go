@@ -147,7 +147,7 @@ func (c *contest) take(ctx context.Context, h heat, variant string, kind turnKin
 		return err
 	}
 	if isMinimal(variant) {
-		return nil
+		return discardSegments(s)
 	}
 	return deleteTopic(ctx, s, topic)
 }

@@ -37,7 +37,7 @@ func serveMinimal(ctx context.Context, variant, dir string, fileBytes int64, std
 		return err
 	}
 	defer f.Close()
-	second, err := disk.OS{}.OpenFile(filepath.Join(dir, "segment"), os.O_RDWR|os.O_CREATE|disk.Direct)
+	second, err := disk.OS{}.OpenFile(filepath.Join(dir, segmentFile), os.O_RDWR|os.O_CREATE|disk.Direct)
 	if err != nil {
 		return err
 	}
@@ -151,5 +151,8 @@ func validate(batch []byte) error {
 	return err
 }
 
-// wrapBytes is the size of the minimal broker's files, which it fills again and again.
+// segmentFile is the name of the file that the second write goes to.
+const segmentFile = "segment"
+
+// wrapBytes is the size of the minimal broker's commit log, which it fills again and again.
 const wrapBytes = 256 << 20

@@ -2,10 +2,13 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"strconv"
 	"syscall"
 )
 
@@ -25,10 +28,13 @@ func (r *runner) startMinimal(variant string, nodes int) (_ *server, err error) 
 			s.stop()
 		}
 	}()
+	if s.dir, err = r.directory(); err != nil {
+		return nil, err
+	}
 	cluster := make([]minimalAddrs, nodes)
 	var inputs []io.Writer
 	for i := range cluster {
-		cmd, stdin, stdout, err := r.execMinimal(variant)
+		cmd, stdin, stdout, err := r.execMinimal(variant, nodeDir(s, i))
 		if err != nil {
 			return nil, err
 		}
@@ -41,13 +47,22 @@ func (r *runner) startMinimal(variant string, nodes int) (_ *server, err error) 
 	return s, json.NewEncoder(io.MultiWriter(inputs...)).Encode(cluster)
 }
 
-func (r *runner) execMinimal(variant string) (cmd *exec.Cmd, stdin io.Writer, stdout io.Reader, err error) {
+func nodeDir(s *server, i int) string { return filepath.Join(s.dir, strconv.Itoa(i+1)) }
+
+// discardSegments frees the disk space of a turn, as deleting its topic does. The brokers continue after a hole.
+func discardSegments(s *server) (err error) {
+	for i := range s.pids {
+		err = errors.Join(err, os.Truncate(filepath.Join(nodeDir(s, i), segmentFile), 0))
+	}
+	return err
+}
+
+func (r *runner) execMinimal(variant, dir string) (cmd *exec.Cmd, stdin io.Writer, stdout io.Reader, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	dir, err := r.directory()
-	if err != nil {
+	if err := os.Mkdir(dir, 0o755); err != nil {
 		return nil, nil, nil, err
 	}
 	cmd = exec.Command(self, "-serve-minimal", variant, "-dir", dir)

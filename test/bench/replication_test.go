@@ -89,7 +89,7 @@ func serveMinimalCluster(t *testing.T) (cluster []minimalAddrs, dirs []string) {
 		stdin, input := io.Pipe()
 		output, stdout := io.Pipe()
 		running.Go(func() {
-			err := serveMinimal(t.Context(), writeTwice, dir, floorPiece, stdin, stdout)
+			err := serveMinimal(t.Context(), writeTwice, dir, segmentPiece, stdin, stdout)
 			stdout.CloseWithError(err)
 			if t.Context().Err() == nil {
 				t.Errorf("a minimal broker ended: %v", err)

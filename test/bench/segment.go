@@ -12,12 +12,12 @@ const (
 	segmentPieces = 16
 )
 
-// segment is the cheapest stand-in for the files of all partitions: one file without indexes, which is
-// overwritten in large pieces in the background, bypasses the page cache and is never synced. Real segments
-// also have to grow, so it is a lower bound.
+// segment is the cheapest stand-in for the files of all partitions: one file without indexes. It grows in
+// large pieces in the background and bypasses the page cache. It is synced only as often as the commit log
+// is overwritten.
 type segment struct {
 	file        disk.File
-	size        int64
+	syncBytes   int64
 	full, empty chan []byte
 
 	mu      sync.Mutex
@@ -25,8 +25,8 @@ type segment struct {
 }
 
 // newSegment takes a file that was opened with disk.Direct.
-func newSegment(f disk.File, size int64) *segment {
-	s := &segment{file: f, size: size, full: make(chan []byte, segmentPieces), empty: make(chan []byte, segmentPieces)}
+func newSegment(f disk.File, syncBytes int64) *segment {
+	s := &segment{file: f, syncBytes: syncBytes, full: make(chan []byte, segmentPieces), empty: make(chan []byte, segmentPieces)}
 	for range segmentPieces {
 		s.empty <- make([]byte, 0, segmentPiece) // large allocations are aligned to blocks
 	}
@@ -53,7 +53,7 @@ func (s *segment) append(ctx context.Context, batches []byte) error {
 }
 
 func (s *segment) run(ctx context.Context) error {
-	for at := int64(0); ; at = (at + segmentPiece) % s.size {
+	for at := int64(0); ; at += segmentPiece {
 		select {
 		case <-ctx.Done():
 			return nil
@@ -62,6 +62,11 @@ func (s *segment) run(ctx context.Context) error {
 				return err
 			}
 			s.empty <- piece[:0]
+		}
+		if (at+segmentPiece)%s.syncBytes == 0 {
+			if err := s.file.Sync(); err != nil {
+				return err
+			}
 		}
 	}
 }

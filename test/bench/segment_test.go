@@ -4,22 +4,25 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"testing/synctest"
 
 	"github.com/quorate/quorate/core/wal/disk"
-	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-func TestSegmentIsOverwrittenInWholePieces(t *testing.T) {
+func TestSegmentGrowsInWholePiecesAndIsSynced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fsys := disktest.New()
-		f, err := fsys.OpenFile("/segment", os.O_RDWR|os.O_CREATE)
+		name := filepath.Join(t.TempDir(), segmentFile)
+		f, err := disk.OS{}.OpenFile(name, os.O_RDWR|os.O_CREATE)
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := newSegment(f, 2*segmentPiece)
+		defer f.Close()
+		file := &syncWatcher{File: f, name: name}
+		file.durable.Store(new(""))
+		s := newSegment(file, 2*segmentPiece)
 		go func() { _ = s.run(t.Context()) }() // a failed write leaves the wrong content
 		content := make([]byte, 3*segmentPiece+1)
 		_, _ = rand.NewChaCha8([32]byte{}).Read(content) // never fails
@@ -29,9 +32,11 @@ func TestSegmentIsOverwrittenInWholePieces(t *testing.T) {
 			}
 		}
 		synctest.Wait()
-		want := slices.Concat(content[2*segmentPiece:3*segmentPiece], content[segmentPiece:2*segmentPiece])
-		if got, err := disk.ReadFile(fsys, "/segment"); err != nil || !bytes.Equal(got, want) {
-			t.Errorf("the file has %d bytes, %v; want the third piece and the second", len(got), err)
+		if got, err := os.ReadFile(name); err != nil || !bytes.Equal(got, content[:3*segmentPiece]) {
+			t.Errorf("the file has %d bytes, %v; want the first three pieces", len(got), err)
+		}
+		if got := len(*file.durable.Load()); got != 2*segmentPiece {
+			t.Errorf("%d bytes were synced, want two pieces", got)
 		}
 	})
 }
