@@ -25,7 +25,11 @@ func (c *conn) setReadDeadline(ctx context.Context, t time.Time) error {
 
 // allow sets the read deadline for the rest of a request of size bytes.
 func (c *conn) allow(ctx context.Context, size int) error {
-	return c.setReadDeadline(ctx, time.Now().Add(allowance(c.server.cfg.ReadTimeout, size)))
+	by := time.Now().Add(allowance(c.server.cfg.ReadTimeout, size))
+	if later := by.Sub(c.input.deadline); later > 0 && later < time.Millisecond {
+		by = c.input.deadline // moving the socket's timer for every batch would cost 1 % of the CPU
+	}
+	return c.setReadDeadline(ctx, by)
 }
 
 // allowance returns the time allowed for a message of size bytes.
@@ -84,14 +88,18 @@ type arriving struct {
 
 // Records reads the records of one partition.
 //
-// It reserves memory only once enough data has arrived to fill the connection's input buffer (or
-// all n bytes, if fewer). A peer must therefore send data to obtain memory, and keep sending to
-// retain it.
+// Records that fit in the connection's input buffer stay there. For others it reserves memory, once they
+// have filled that buffer. A peer must therefore send data to obtain memory, and keep sending to retain it.
 func (a *arriving) Records(n int) ([]byte, error) {
 	c := a.conn
 	a.reserved.releaseRecords() // the previous partition is done
-	if _, err := c.in.Peek(min(n, c.in.Size())); err != nil {
+	buffered, err := c.in.Peek(min(n, c.in.Size()))
+	if err != nil {
 		return nil, err
+	}
+	if len(buffered) == n {
+		_, _ = c.in.Discard(n) // cannot fail for buffered bytes
+		return buffered[:n:n], a.Resume()
 	}
 	p, err := a.reserved.takeRecords(a.ctx, n)
 	if err != nil {

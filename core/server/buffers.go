@@ -51,8 +51,8 @@ func putBuffer(b *buffer) {
 	}
 }
 
-// readerSize is how much of a connection's input is buffered, in bytes. Fully buffered records are
-// used in place.
+// readerSize is how much of a connection's input is buffered, in bytes. Records that fit, such as a
+// batch of the Java producer's default size, are used in place.
 const readerSize = 16 << 10
 
 // readers pools the input buffers, which only active connections hold.

@@ -57,6 +57,26 @@ func TestProduceIsReadByPartition(t *testing.T) {
 	}
 }
 
+// Records that fit in the input buffer are read even while others hold all the memory for records.
+func TestRecordsThatFitTheInputBufferNeedNoMemory(t *testing.T) {
+	t.Parallel()
+	h := start(t, func(c *Config) { c.RequestMemory = 2 * (256 << 10) })
+	var all held
+	if err := h.memory[Client].takeRecords(t.Context(), &all, 256<<10); err != nil {
+		t.Fatal(err)
+	}
+	defer all.give()
+	sizes := []int{readerSize, readerSize - 100, 1, readerSize / 2, readerSize - 1}
+	c := h.dial(t, "clients")
+	c.send(request(1, produceOf(sizes...), 9))
+	c.answer()
+	for i, size := range sizes {
+		if got := h.produced(int32(i)); !bytes.Equal(got, bytes.Repeat([]byte{byte('a' + i)}, size)) {
+			t.Errorf("partition %d has %d bytes, or the wrong ones; want %d", i, len(got), size)
+		}
+	}
+}
+
 // Producers that announce records without sending them hold no memory.
 func TestUnsentRecordsHoldNoMemory(t *testing.T) {
 	t.Parallel()
