@@ -3,6 +3,8 @@ package ring
 import (
 	"math/bits"
 	"sync"
+
+	"github.com/quorate/quorate/core/wal/disk"
 )
 
 // chunkSize is the unit that a part's memory grows by, in bytes. Larger frames get
@@ -39,7 +41,7 @@ func (p *Part) Reserve(f Frame) Slot {
 func (s Slot) Fill() {
 	crc, _ := payloadCRC(s.frame.Type, s.frame.Payload)
 	encodeFrame(s.bytes, &s.frame, crc)
-	copy(s.bytes[HeaderSize:], s.frame.Payload)
+	disk.CopyOut(s.bytes[HeaderSize:], s.frame.Payload)
 	s.part.filling.Done()
 }
 
