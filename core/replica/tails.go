@@ -27,11 +27,9 @@ func (m *Manager) runTails(ctx context.Context) error {
 		free, err := m.cfg.fs().Free(m.cfg.DataDir)
 		tight := err != nil || free < tailHeadroom // unknown space counts as none
 		m.files.WriteThrough(tight)
-		if tight || ticks%int(tailInterval/headroomInterval) == 0 {
-			if err := m.files.Flush(); err != nil {
-				m.fail(fmt.Errorf("%w: append: %w", log.ErrFailed, err))
-				return nil
-			}
+		if err := m.flushTails(tight, ticks); err != nil {
+			m.fail(fmt.Errorf("%w: append: %w", log.ErrFailed, err))
+			return nil
 		}
 		select {
 		case <-ctx.Done():
@@ -39,4 +37,14 @@ func (m *Manager) runTails(ctx context.Context) error {
 		case <-tick.C:
 		}
 	}
+}
+
+func (m *Manager) flushTails(tight bool, ticks int) error {
+	switch {
+	case tight:
+		return m.files.Flush()
+	case ticks%int(tailInterval/2/headroomInterval) == 0: // a record stays for at most two calls
+		return m.files.FlushSlow()
+	}
+	return nil
 }

@@ -57,7 +57,13 @@ func (c *Cache) Stats() Stats {
 func (c *Cache) WriteThrough(on bool) { c.tails.withheld.Store(on) }
 
 // Flush writes the buffered appends of all files, and frees their buffers.
-func (c *Cache) Flush() error {
+func (c *Cache) Flush() error { return c.flush(func(*tail) bool { return true }) }
+
+// FlushSlow is Flush for the files that are idle, or have not written what they had buffered at the previous
+// call. Busy files keep their buffers, which would have to grow again through small writes.
+func (c *Cache) FlushSlow() error { return c.flush((*tail).slow) }
+
+func (c *Cache) flush(due func(*tail) bool) error {
 	if c.tails.used.Load() == 0 {
 		return nil
 	}
@@ -65,6 +71,9 @@ func (c *Cache) Flush() error {
 	open := slices.Clone(c.open)
 	c.mu.Unlock()
 	for _, f := range open {
+		if h := f.handle.Load(); h == nil || !due(&h.tail) {
+			continue
+		}
 		if err := f.Flush(); err != nil {
 			return err
 		}

@@ -30,6 +30,7 @@ type tail struct {
 	backlog backlog // precedes buffer
 	buffer  *[]byte
 	failed  error // permanent; the buffers then stay, for readers
+	seenEnd int64 // the file's size at the last call of slow
 }
 
 // append stores p, which belongs at the end of the file.
@@ -53,7 +54,7 @@ func (t *tail) keep(p []byte, at int64) (kept int) {
 		size := cap(*t.buffer)
 		room := size - int((at+int64(kept))%int64(size))
 		if len(p)-kept < room {
-			*t.buffer = append(*t.buffer, p[kept:]...)
+			t.fill(p[kept:])
 			return len(p)
 		}
 		if !t.backlog.open || len(*t.buffer)+room != MaxTail {
@@ -63,10 +64,21 @@ func (t *tail) keep(p []byte, at int64) (kept int) {
 		if next == nil {
 			return kept
 		}
-		*t.buffer = append(*t.buffer, p[kept:kept+room]...)
+		t.fill(p[kept : kept+room])
 		t.backlog.buffers, t.buffer = append(t.backlog.buffers, t.buffer), next
 		kept += room
 	}
+}
+
+// fill adds p to the buffer, which has room for it. The caller holds mu.
+func (t *tail) fill(p []byte) {
+	used := len(*t.buffer)
+	*t.buffer = (*t.buffer)[:used+len(p)]
+	if t.backlog.open {
+		disk.CopyOut((*t.buffer)[used:], p)
+		return
+	}
+	copy((*t.buffer)[used:], p) // a reader or the kernel will soon copy it again
 }
 
 // write writes the tail and p up to the last multiple of the buffer's size, and keeps the rest.
@@ -155,6 +167,19 @@ func (t *tail) read(p []byte, at int64) (inFile, copied int) {
 	copied = t.backlog.read(p[inFile:], skip)
 	skip = min(max(0, skip-t.backlog.size()), int64(len(*t.buffer)))
 	return inFile, copied + copy(p[inFile+copied:], (*t.buffer)[skip:])
+}
+
+// slow reports whether the tail still holds bytes that it held at the previous call, or has received
+// none since.
+func (t *tail) slow() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.buffer == nil {
+		return false
+	}
+	start, seen := t.limit.Load()-1, t.seenEnd
+	t.seenEnd = start + t.backlog.size() + int64(len(*t.buffer))
+	return start < seen || t.seenEnd == seen || t.failed != nil
 }
 
 // flush writes the buffered bytes and releases the buffers.

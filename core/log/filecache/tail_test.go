@@ -50,8 +50,10 @@ func TestReadersSeeEveryAppend(t *testing.T) {
 		switch n := rand.N(400); { // Sync would repeat an error
 		case n == 0:
 			others.Go(func() { _ = c.Flush() })
-		case n < 8:
-			others.Go(func() { _, _ = f.WriteBacklog(n > 1) })
+		case n == 1:
+			others.Go(func() { _ = c.FlushSlow() })
+		case n < 9:
+			others.Go(func() { _, _ = f.WriteBacklog(n > 2) })
 		}
 	}
 	others.Wait()
@@ -89,6 +91,33 @@ func TestOperationsThatFlushTheTail(t *testing.T) {
 	}
 }
 
+func TestFlushSlowSparesOnlyBusyFiles(t *testing.T) {
+	for name, tt := range map[string]struct {
+		before, between int // bytes appended before the first call, and between the two
+		kept            bool
+	}{
+		"idle":                      {before: 1},
+		"idle with an empty buffer": {before: minTail},
+		"slow":                      {before: 1, between: 1},
+		"busy":                      {before: 1, between: minTail, kept: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, fsys := New(1), disktest.New()
+			f := c.LazyCreate(fsys, "/f")
+			defer f.Close()
+			check(t, f.Append(make([]byte, tt.before), 0))
+			check(t, c.FlushSlow())
+			check(t, f.Append(make([]byte, tt.between), int64(tt.before)))
+			check(t, c.FlushSlow())
+			stored, err := disk.ReadFile(fsys, "/f")
+			check(t, err)
+			if kept := c.tails.used.Load() > 0; kept != tt.kept || len(stored) < tt.before {
+				t.Errorf("buffer kept: %v, want %v; the file has %d of the first %d bytes", kept, tt.kept, len(stored), tt.before)
+			}
+		})
+	}
+}
+
 // fullFile refuses writes.
 type fullFile struct{ disk.File }
 
@@ -106,7 +135,7 @@ func TestFailedTailIsPermanentAndStaysReadable(t *testing.T) {
 		h.file = fullFile{healthy}
 		first := write(f)
 		h.file = healthy
-		for i, err := range []error{first, f.Append([]byte("d"), 3), f.cache.Flush(), f.Sync()} {
+		for i, err := range []error{first, f.Append([]byte("d"), 3), f.cache.FlushSlow(), f.cache.Flush(), f.Sync()} {
 			if !errors.Is(err, syscall.ENOSPC) {
 				t.Errorf("call %d: %v, want ENOSPC", i, err)
 			}
