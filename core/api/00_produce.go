@@ -159,7 +159,7 @@ func (pr *production) append(ctx context.Context, req *protocol.ProduceRequest, 
 	if pr.timed {
 		defer func(begun time.Time) { pr.work += time.Since(begun) }(time.Now())
 	}
-	appended, err := p.Append(records, pr.acks, replica.AppendOptions{Transaction: transaction})
+	appended, err := p.Append(records, pr.acks, replica.AppendOptions{Transaction: transaction, More: in.ToCome > 0})
 	if err != nil && record.Unreadable(err) {
 		pr.malformed = true
 	}

@@ -26,17 +26,26 @@ type Appended struct {
 // OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE or, for markers,
 // INVALID_RECORD and TRANSACTION_COORDINATOR_FENCED. A disk error is ErrFailed.
 func (l *Log) AppendAsLeader(epoch int32, batches []byte) (Appended, error) {
-	return l.AppendGuarded(epoch, batches, nil)
+	return l.AppendWith(epoch, batches, AppendOptions{})
 }
 
-// AppendGuarded is like AppendAsLeader, but also checks transactional batches and markers against guard.
-func (l *Log) AppendGuarded(epoch int32, batches []byte, guard *TransactionGuard) (Appended, error) {
+// AppendOptions are the options of AppendWith.
+type AppendOptions struct {
+	Guard *TransactionGuard // if not nil, transactional batches and markers are checked against it
+	More  bool              // see wal.Reservation.ExpectMore
+}
+
+// AppendWith is AppendAsLeader with options.
+func (l *Log) AppendWith(epoch int32, batches []byte, opts AppendOptions) (Appended, error) {
 	res, err := l.Reserve(len(batches), nil)
 	if err != nil {
 		return Appended{}, err
 	}
 	defer res.Release()
-	return l.writer.appendAsLeader(epoch, batches, guard, &res)
+	if opts.More {
+		res.ExpectMore()
+	}
+	return l.writer.appendAsLeader(epoch, batches, opts.Guard, &res)
 }
 
 // Reserve waits until the commit log has space for n bytes, which may take until the disk has caught up.

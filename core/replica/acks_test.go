@@ -1,6 +1,9 @@
 package replica
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 // The commit log notifies its partitions one after another, so records can be durable well before their
 // partition hears of it.
@@ -9,7 +12,7 @@ func TestSoleReplicaServesWhatItAcknowledged(t *testing.T) {
 		slow, epoch := p.sibling(), p.State().LeaderEpoch
 		slow.mu.Lock() // its notification waits for this lock, and delays all later ones
 		defer slow.mu.Unlock()
-		earlier, err := slow.log.AppendGuarded(epoch, batchOf("a"), nil)
+		earlier, err := slow.log.AppendAsLeader(epoch, batchOf("a"))
 		p.must(err)
 		p.must(slow.log.Sync(t.Context(), earlier.End))
 
@@ -18,5 +21,24 @@ func TestSoleReplicaServesWhatItAcknowledged(t *testing.T) {
 		p.must(p.log.Sync(t.Context(), a.End))
 		p.must(p.AwaitAcks(t.Context(), a, AcksLeader))
 		p.wantOffsets(0, 1, 1)
+	}, "min.insync.replicas", "1")
+}
+
+func TestAppendsOfOneRequestAreSyncedTogether(t *testing.T) {
+	asLeader(t, []int32{1}, func(t *testing.T, first fixture) {
+		last := first.sibling()
+		wantDurable := func(after time.Duration, inFirst, inLast int64) {
+			t.Helper()
+			pass(after)
+			if a, b := first.log.Durable(), last.log.Durable(); a != inFirst || b != inLast {
+				t.Errorf("durable ends are %d and %d, want %d and %d", a, b, inFirst, inLast)
+			}
+		}
+		_, err := first.Append(batchOf("a"), AcksLeader, AppendOptions{More: true})
+		first.must(err)
+		wantDurable(0, 0, 0)
+		_, err = last.Append(batchOf("a"), AcksLeader, AppendOptions{})
+		last.must(err)
+		wantDurable(0, 1, 1)
 	}, "min.insync.replicas", "1")
 }

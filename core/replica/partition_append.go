@@ -36,7 +36,7 @@ func (p *Partition) Append(batches []byte, acks int16, opts AppendOptions) (Appe
 		return Appended{}, err
 	}
 	valid := time.Now()
-	a, err := p.log.AppendGuarded(l.epoch, stored, opts.Transaction)
+	a, err := p.log.AppendWith(l.epoch, stored, log.AppendOptions{Guard: opts.Transaction, More: opts.More})
 	if err != nil {
 		return Appended{}, p.logError("append to", err)
 	}

@@ -52,6 +52,9 @@ type AppendOptions struct {
 	// Transaction is set for markers, and if the client writes as a transactional producer.
 	// Without it a client's transactional batches are refused.
 	Transaction *log.TransactionGuard
+	// More means that the caller appends to another partition of the topic before it waits for either, so
+	// that one sync can cover both.
+	More bool
 }
 
 // Appended is where a produce request landed. It is not acknowledged yet: see

@@ -60,17 +60,20 @@ type Committer struct {
 	wantFiles      chan struct{} // prepare a ring file
 	wantCheckpoint chan struct{} // files could be freed
 
+	hold      *holdTimer
 	writeBack writeBackQueue
 }
 
 func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *commitMetrics) *Committer {
-	return &Committer{
+	c := &Committer{
 		cfg: cfg, fsys: fsys, log: log, metrics: metrics,
 		logs: map[*Participant]struct{}{}, owners: map[Owner]uint64{}, points: map[Owner]Point{}, deleted: map[Owner]struct{}{},
 		atOnce: make(chan struct{}, 1), soon: make(chan struct{}, 1), moved: make(chan struct{}, 1),
 		wantFiles: make(chan struct{}, 1), wantCheckpoint: make(chan struct{}, 1),
 		checkpointing: make(chan struct{}, 1), writeBack: writeBackQueue{wanted: make(chan struct{}, 1)},
 	}
+	c.hold = newHoldTimer(c.atOnce)
+	return c
 }
 
 // OpenCommitter opens the commit log and replays it into the files of the partition logs.

@@ -95,7 +95,7 @@ func (p *Participant) Reserve(n int, waits func()) (Reservation, error) {
 	if err := p.c.admit(n, waits); err != nil {
 		return Reservation{}, err
 	}
-	return Reservation{p.c, n}, nil
+	return Reservation{committer: p.c, bytes: n}, nil
 }
 
 // Append queues a copy of batches, which the log has written at the given place and which end before
@@ -103,7 +103,13 @@ func (p *Participant) Reserve(n int, waits func()) (Reservation, error) {
 // Calls must be in offset order, so that a torn round leaves no hole.
 func (p *Participant) Append(r *Reservation, at Place, batches []byte, end int64, lazy bool) {
 	f := ring.Frame{Type: ring.Batches, Owner: p.owner.ring(), Base: at.Segment, Position: uint32(at.Position), Payload: batches}
-	p.c.add(p, f, end, r.consume(len(batches)), lazy)
+	urgency := immediate
+	if lazy {
+		urgency = whenDue
+	} else if r.more {
+		urgency = withNext
+	}
+	p.c.add(p, f, end, r.consume(len(batches)), urgency)
 }
 
 // Await requests rounds until done returns true or an error, or ctx ends.
@@ -162,7 +168,7 @@ func (p *Participant) Floor(base int64) error {
 }
 
 func (p *Participant) commitBarrier(base int64) error {
-	p.c.add(p, ring.Frame{Type: ring.Barrier, Owner: p.owner.ring(), Base: base}, -1, 0, false)
+	p.c.add(p, ring.Frame{Type: ring.Barrier, Owner: p.owner.ring(), Base: base}, -1, 0, immediate)
 	return p.c.Commit()
 }
 

@@ -5,7 +5,12 @@ package wal
 type Reservation struct {
 	committer *Committer
 	bytes     int
+	more      bool
 }
+
+// ExpectMore announces that another append follows this one immediately, and that nobody waits for this one
+// alone. The append then leaves it to the next one to start a round, for up to maxHold.
+func (r *Reservation) ExpectMore() { r.more = true }
 
 // Release returns the unused space. Further calls do nothing.
 func (r *Reservation) Release() {

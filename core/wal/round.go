@@ -8,25 +8,39 @@ import (
 	"github.com/quorate/quorate/core/wal/ring"
 )
 
+// An urgency says when a frame needs its round.
+type urgency int
+
+const (
+	immediate urgency = iota
+	withNext          // see Reservation.ExpectMore
+	whenDue           // a lazy append: within SyncInterval
+)
+
 // add queues a frame that makes l durable up to end. unreserved is the part of its payload that no
 // reservation covers. Only lazy appends are split into parts: producers wait for the others, which keeps
 // those rounds small.
-func (c *Committer) add(l *Participant, f ring.Frame, end int64, unreserved int, lazy bool) {
+func (c *Committer) add(l *Participant, f ring.Frame, end int64, unreserved int, u urgency) {
 	limit := int64(math.MaxInt64)
-	if lazy {
+	if u == whenDue {
 		limit = c.cfg.PartBytes
 	}
 	c.mu.Lock()
 	c.queued += int64(unreserved)
 	slot := c.queue.add(f, commitEnd{l, end}, limit)
-	lazy = lazy && c.queue.bytes < c.cfg.SyncIntervalBytes && len(c.applicants) == 0
+	if c.queue.bytes >= c.cfg.SyncIntervalBytes || len(c.applicants) > 0 {
+		u = immediate
+	}
 	c.mu.Unlock()
 	slot.Fill()
-	if lazy {
+	switch u {
+	case immediate:
+		kick(c.atOnce)
+	case withNext:
+		c.hold.start()
+	case whenDue:
 		kick(c.soon)
-		return
 	}
-	kick(c.atOnce)
 }
 
 // Commit makes everything in the queue durable. An error is permanent.
