@@ -60,7 +60,8 @@ func (c *Cache) WriteThrough(on bool) { c.tails.withheld.Store(on) }
 func (c *Cache) Flush() error { return c.flush(func(*tail) bool { return true }) }
 
 // FlushSlow is Flush for the files that are idle, or have not written what they had buffered at the previous
-// call. Busy files keep their buffers, which would have to grow again through small writes.
+// call. Busy files keep their buffers, which would have to grow again through small writes. Syncs still
+// free them, so that other files get a share of the budget.
 func (c *Cache) FlushSlow() error { return c.flush((*tail).slow) }
 
 func (c *Cache) flush(due func(*tail) bool) error {

@@ -33,7 +33,7 @@ func (h *Handle) Release() error {
 	if h.holders.Add(-1) > 0 {
 		return nil
 	}
-	h.tail.release()
+	h.tail.discard()
 	return h.file.Close()
 }
 

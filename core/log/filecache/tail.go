@@ -200,7 +200,14 @@ func (t *tail) flush(f disk.File) error {
 	return t.failed
 }
 
-// release discards the buffers. The caller holds mu, or is the tail's last user.
+// discard frees the buffers of a file that is being closed. Only slow can still be called.
+func (t *tail) discard() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.release()
+}
+
+// release frees the buffers. The caller holds mu.
 func (t *tail) release() {
 	if t.buffer != nil {
 		t.backlog.drop(t.backlog.size(), t.memory)

@@ -118,6 +118,26 @@ func TestFlushSlowSparesOnlyBusyFiles(t *testing.T) {
 	}
 }
 
+func TestFlushSlowWhileFilesAreClosed(t *testing.T) {
+	c, fsys := New(1), disktest.New()
+	var done atomic.Bool
+	var flusher sync.WaitGroup
+	defer flusher.Wait()
+	defer done.Store(true)
+	flusher.Go(func() {
+		for !done.Load() {
+			if err := c.FlushSlow(); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	for range 20_000 {
+		f := c.LazyCreate(fsys, "/f")
+		check(t, f.Append([]byte("a"), 0))
+		check(t, f.Close())
+	}
+}
+
 // fullFile refuses writes.
 type fullFile struct{ disk.File }
 
