@@ -1,3 +1,5 @@
+//go:build !race
+
 package disk
 
 import "unsafe"
@@ -8,7 +10,7 @@ const cacheLine = 64
 func copyUncached(dst, src []byte) {
 	head := int(-uintptr(unsafe.Pointer(&dst[0])) % cacheLine)
 	tail := head + (len(src)-head)&^(cacheLine-1)
-	copy(dst[:head], src) // the race detector sees only these two copies
+	copy(dst[:head], src)
 	copy(dst[tail:], src[tail:])
 	streamLines(&dst[head], &src[head], tail-head)
 }
