@@ -25,6 +25,7 @@ type production struct {
 	timeout         time.Duration
 	transactionalID *string
 	results         produceResults
+	held            *replica.Partition // one that was told to expect more appends, or nil
 
 	refused    error // why no partition of the request may be appended to
 	unverified error // why the transaction's coordinator cannot be asked
@@ -75,6 +76,9 @@ func beginProduce(ctx context.Context, a *API, s *Session, r *Request) Answer {
 	pr.results.collect(pr.checkTopic, func(to *produceTopic, in *protocol.ProducePartition) (replica.Appended, *replica.Partition, error) {
 		return pr.append(ctx, req, to, in)
 	})
+	if pr.held != nil { // the last partition may have been refused, or a duplicate
+		pr.held.ExpectNoMore()
+	}
 	r.Malformed = pr.malformed || pr.results.missing > maxMissing
 
 	// Muting cannot wait for the response: more requests would be appended in the meantime.
@@ -159,7 +163,11 @@ func (pr *production) append(ctx context.Context, req *protocol.ProduceRequest, 
 	if pr.timed {
 		defer func(begun time.Time) { pr.work += time.Since(begun) }(time.Now())
 	}
-	appended, err := p.Append(records, pr.acks, replica.AppendOptions{Transaction: transaction, More: in.ToCome > 0})
+	more := in.ToCome > 0
+	if more {
+		pr.held = p
+	}
+	appended, err := p.Append(records, pr.acks, replica.AppendOptions{Transaction: transaction, More: more})
 	if err != nil && record.Unreadable(err) {
 		pr.malformed = true
 	}

@@ -40,5 +40,9 @@ func TestAppendsOfOneRequestAreSyncedTogether(t *testing.T) {
 		_, err = last.Append(batchOf("a"), AcksLeader, AppendOptions{})
 		last.must(err)
 		wantDurable(0, 1, 1)
+		_, err = first.Append(batchOf("a"), AcksLeader, AppendOptions{More: true})
+		first.must(err)
+		first.ExpectNoMore()
+		wantDurable(0, 2, 1)
 	}, "min.insync.replicas", "1")
 }

@@ -53,7 +53,7 @@ type AppendOptions struct {
 	// Without it a client's transactional batches are refused.
 	Transaction *log.TransactionGuard
 	// More means that the caller appends to another partition of the topic before it waits for either, so
-	// that one sync can cover both.
+	// that one sync can cover both. See also Partition.ExpectNoMore.
 	More bool
 }
 

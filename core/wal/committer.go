@@ -15,7 +15,7 @@ import (
 )
 
 // Committer makes the appends of all logs in a data directory durable together. A round starts as soon
-// as there is something to commit, and the next round collects frames meanwhile.
+// as an append needs one (see urgency), and the next round collects frames meanwhile.
 //
 // The lock order is: checkpointing, a log's locks, turn, mu. mu is never held during I/O.
 type Committer struct {
@@ -60,7 +60,7 @@ type Committer struct {
 	wantFiles      chan struct{} // prepare a ring file
 	wantCheckpoint chan struct{} // files could be freed
 
-	hold      *holdTimer
+	hold      *hold
 	writeBack writeBackQueue
 }
 
@@ -72,7 +72,7 @@ func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *com
 		wantFiles: make(chan struct{}, 1), wantCheckpoint: make(chan struct{}, 1),
 		checkpointing: make(chan struct{}, 1), writeBack: writeBackQueue{wanted: make(chan struct{}, 1)},
 	}
-	c.hold = newHoldTimer(c.atOnce)
+	c.hold = newHold(c.atOnce)
 	return c
 }
 

@@ -8,26 +8,44 @@ import (
 // maxHold is the longest that a frame waits for the append that was announced with Reservation.ExpectMore.
 const maxHold = 5 * time.Millisecond
 
-// holdTimer requests a round for held frames, in case the announced append fails or its sender stalls.
-// It is never stopped, because a spare request costs less than a timer for each round.
-type holdTimer struct {
+// hold tracks whether the queue has frames that wait for an announced append. Its timer covers a sender that
+// stalls. The timer is never stopped, which would cost a restart in every round.
+type hold struct {
+	atOnce  chan struct{} // Committer.atOnce
+	frames  atomic.Bool   // no round has been requested since a frame was held
 	running atomic.Bool
 	timer   *time.Timer
 }
 
-func newHoldTimer(atOnce chan struct{}) *holdTimer {
-	h := &holdTimer{}
+func newHold(atOnce chan struct{}) *hold {
+	h := &hold{atOnce: atOnce}
 	h.timer = time.AfterFunc(time.Hour, func() {
 		h.running.Store(false) // first, so that the round covers every frame that found the timer running
-		kick(atOnce)
+		h.release()
 	})
 	h.timer.Stop()
 	return h
 }
 
-// start makes sure that a round is requested within maxHold.
-func (h *holdTimer) start() {
-	if !h.running.Load() && !h.running.Swap(true) {
+// add makes sure that a round is requested within maxHold. The frame must already be in the queue.
+func (h *hold) add() {
+	h.frames.Store(true)
+	if !h.running.Swap(true) {
 		h.timer.Reset(maxHold)
 	}
 }
+
+// release requests a round if frames are held.
+func (h *hold) release() {
+	if h.frames.Load() {
+		h.requestRound()
+	}
+}
+
+func (h *hold) requestRound() {
+	h.frames.Store(false)
+	kick(h.atOnce)
+}
+
+// ExpectNoMore withdraws the announcements of Reservation.ExpectMore, for all logs. It does not block.
+func (p *Participant) ExpectNoMore() { p.c.hold.release() }

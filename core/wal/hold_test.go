@@ -23,11 +23,24 @@ func TestHeldAppendIsCommittedIfNoOtherFollows(t *testing.T) {
 
 func TestLaterHeldAppendsDoNotExtendTheHold(t *testing.T) {
 	withMember(t, func(t *testing.T, m *member) {
-		m.c.hold.start()
+		m.c.hold.add()
 		time.Sleep(maxHold / 2)
 		m.Append(&Reservation{more: true}, Place{}, batchAt(0), 1, false)
 		time.Sleep(maxHold / 2)
 		synctest.Wait()
 		equal(t, "durable end", m.durable.Load(), 1)
+	})
+}
+
+func TestExpectNoMoreCommitsOnlyForHeldAppends(t *testing.T) {
+	withMember(t, func(t *testing.T, m *member) {
+		m.Append(&Reservation{more: true}, Place{}, batchAt(0), 1, false)
+		m.ExpectNoMore()
+		synctest.Wait()
+		equal(t, "durable end after a held append", m.durable.Load(), 1)
+		m.queue(1)
+		m.ExpectNoMore()
+		time.Sleep(2 * maxHold)
+		equal(t, "durable end after a lazy append", m.durable.Load(), 1)
 	})
 }

@@ -28,16 +28,16 @@ func (c *Committer) add(l *Participant, f ring.Frame, end int64, unreserved int,
 	c.mu.Lock()
 	c.queued += int64(unreserved)
 	slot := c.queue.add(f, commitEnd{l, end}, limit)
-	if c.queue.bytes >= c.cfg.SyncIntervalBytes || len(c.applicants) > 0 {
+	if u == whenDue && c.queue.bytes >= c.cfg.SyncIntervalBytes || len(c.applicants) > 0 {
 		u = immediate
 	}
 	c.mu.Unlock()
 	slot.Fill()
 	switch u {
 	case immediate:
-		kick(c.atOnce)
+		c.hold.requestRound()
 	case withNext:
-		c.hold.start()
+		c.hold.add()
 	case whenDue:
 		kick(c.soon)
 	}

@@ -15,7 +15,7 @@ func (c *Committer) start() {
 	}
 }
 
-// runRounds commits the queue immediately, or after SyncInterval if it holds only lazy appends.
+// runRounds commits the queue on request, or after SyncInterval if it holds only lazy appends.
 func (c *Committer) runRounds(ctx context.Context) {
 	timer := time.NewTimer(c.cfg.SyncInterval)
 	timer.Stop()
