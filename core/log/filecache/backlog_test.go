@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -25,7 +27,12 @@ type backlogged struct {
 }
 
 func newBacklogged(t *testing.T) *backlogged {
-	b := &backlogged{File: New(1).LazyCreate(disktest.New(), "/f"), t: t, random: rand.NewChaCha8([32]byte{})}
+	return collect(t, New(1).LazyCreate(disktest.New(), "/f"))
+}
+
+func collect(t *testing.T, f *File) *backlogged {
+	t.Cleanup(func() { check(t, f.Close()) })
+	b := &backlogged{File: f, t: t, random: rand.NewChaCha8([32]byte{})}
 	for size := minTail; size <= MaxTail; size *= 2 { // each write doubles the buffer
 		b.add(MaxTail)
 	}
@@ -84,6 +91,43 @@ func TestAppendWritesABacklogThatCannotGrow(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestDirectDescriptorIsKeptOnlyWithTheBuffer(t *testing.T) {
+	for limit, keeps := range map[int]bool{8 * maxBacklogs: true, 8*maxBacklogs - 1: false} {
+		for _, free := range []func(*File) error{(*File).Flush, (*File).Close} {
+			name := filepath.Join(t.TempDir(), "f")
+			b := collect(t, New(limit).LazyCreate(disk.OS{}, name))
+			want := 1
+			for range 2 {
+				b.add(MaxTail)
+				direct, err := b.WriteBacklog(true)
+				if check(t, err); keeps && direct.Bytes > 0 {
+					want = 2
+				}
+			}
+			if got := descriptorsOf(t, name); got != want {
+				t.Errorf("limit %d: %d descriptors during a burst, want %d", limit, got, want)
+			}
+			check(t, free(b.File))
+			if got := descriptorsOf(t, name); got > 1 || b.closed && got > 0 {
+				t.Errorf("limit %d: %d descriptors remain", limit, got)
+			}
+		}
+	}
+}
+
+func descriptorsOf(t *testing.T, name string) (n int) {
+	file, err := os.Stat(name)
+	check(t, err)
+	all, err := filepath.Glob("/proc/self/fd/*")
+	check(t, err)
+	for _, fd := range all {
+		if open, err := os.Stat(fd); err == nil && os.SameFile(file, open) {
+			n++
+		}
+	}
+	return n
 }
 
 // interruptedFile calls during in the middle of its first write.

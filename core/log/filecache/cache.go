@@ -33,8 +33,11 @@ type Cache struct {
 }
 
 // New returns a cache that keeps up to limit files open, and at least one. Held files are never
-// closed, so the limit may be exceeded temporarily.
-func New(limit int) *Cache { return &Cache{limit: max(1, limit)} }
+// closed, so the limit may be exceeded temporarily. Descriptors that are kept for direct writes add
+// at most an eighth.
+func New(limit int) *Cache {
+	return &Cache{limit: max(1, limit), tails: tailMemory{fewDescriptors: limit < 8*maxBacklogs}}
+}
 
 // Stats holds a cache's counters.
 type Stats struct {

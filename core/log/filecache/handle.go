@@ -1,6 +1,7 @@
 package filecache
 
 import (
+	"errors"
 	"io"
 	"sync/atomic"
 	"syscall"
@@ -33,8 +34,7 @@ func (h *Handle) Release() error {
 	if h.holders.Add(-1) > 0 {
 		return nil
 	}
-	h.tail.discard()
-	return h.file.Close()
+	return errors.Join(h.tail.discard(), h.file.Close())
 }
 
 // ReadAt reads the file, including appends that are still buffered.

@@ -1,6 +1,7 @@
 package filecache
 
 import (
+	"errors"
 	"sync"
 	"sync/atomic"
 
@@ -25,6 +26,7 @@ type tail struct {
 
 	// writing keeps the writes to the file in order. It is taken before mu.
 	writing sync.Mutex
+	direct  disk.DirectWriter // guarded by writing; closed with the buffer
 
 	mu      sync.Mutex
 	backlog backlog // precedes buffer
@@ -128,7 +130,7 @@ func (t *tail) writeBacklog(f disk.File, collect bool) (Range, error) {
 	}
 	bypassed := false
 	if collect {
-		bypassed, err = disk.WriteDirect(f, pieces, written.Position)
+		bypassed, err = t.writeDirect(f, pieces, written.Position)
 	} else {
 		_, err = f.WritevAt(pieces, written.Position) // a reader has appeared, or the burst is over
 	}
@@ -142,6 +144,15 @@ func (t *tail) writeBacklog(f disk.File, collect bool) (Range, error) {
 		return Range{}, err
 	}
 	return written, nil
+}
+
+// writeDirect writes past the page cache. The caller holds writing.
+func (t *tail) writeDirect(f disk.File, pieces [][]byte, at int64) (bypassed bool, err error) {
+	bypassed, err = t.direct.WritevAt(f, pieces, at)
+	if t.memory.fewDescriptors {
+		err = errors.Join(err, t.direct.Close())
+	}
+	return bypassed, err
 }
 
 // startsBefore reports whether bytes before position end may be buffered.
@@ -195,24 +206,25 @@ func (t *tail) flush(f disk.File) error {
 		_, t.failed = f.WritevAt(t.backlog.pieces(*t.buffer), t.limit.Load()-1)
 	}
 	if t.failed == nil {
-		t.release()
+		t.failed = t.release()
 	}
 	return t.failed
 }
 
 // discard frees the buffers of a file that is being closed. Only slow can still be called.
-func (t *tail) discard() {
+func (t *tail) discard() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.release()
+	return t.release()
 }
 
-// release frees the buffers. The caller holds mu.
-func (t *tail) release() {
+// release frees the buffers and the direct descriptor. The caller holds mu, and no write is in progress.
+func (t *tail) release() error {
 	if t.buffer != nil {
 		t.backlog.drop(t.backlog.size(), t.memory)
 		t.memory.give(t.buffer)
 		t.buffer = nil
 		t.limit.Store(0)
 	}
+	return t.direct.Close()
 }

@@ -11,6 +11,8 @@ const (
 	tailBudget = 16 << 20
 	// backlogBudget bounds their backlogs. Beyond it, an append writes its file's backlog through the page cache.
 	backlogBudget = 16 << 20
+	// maxBacklogs is how many tails can have grown to MaxTail, and so keep a descriptor for direct writes.
+	maxBacklogs = tailBudget / 2 / MaxTail
 )
 
 // tailMemory counts the bytes of a cache's buffers. A nil *tailMemory has none to give.
@@ -18,6 +20,8 @@ type tailMemory struct {
 	used     atomic.Int64
 	backlog  atomic.Int64 // not part of used
 	withheld atomic.Bool  // see Cache.WriteThrough
+
+	fewDescriptors bool // tails cannot afford to keep a second one
 }
 
 // tailPools holds free buffers, by the bit length of their size.

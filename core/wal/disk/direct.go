@@ -64,19 +64,39 @@ func unaligned(p []byte) bool {
 
 func (f *directFile) Close() error { return errors.Join(f.direct.Close(), f.osFile.Close()) }
 
-// WriteDirect is f.WritevAt for a file that was not opened with Direct. It bypasses the page cache where
-// it can, and reports whether it did. The write still needs Sync.
-func WriteDirect(f File, pieces [][]byte, off int64) (bypassed bool, err error) {
-	if opened, ok := f.(osFile); ok && aligned(pieces, off) {
-		if direct, ok := opened.reopenDirect(); ok {
-			_, err := direct.WritevAt(pieces, off)
-			if err = errors.Join(err, direct.Close()); !refusesDirect(err) {
-				return err == nil, err
-			}
+// A DirectWriter adds direct writes to one file that was not opened with Direct. It keeps a second
+// descriptor from its first write until Close. The zero value is ready for use; calls must not overlap.
+type DirectWriter struct{ direct osFile }
+
+// WritevAt is f.WritevAt, but bypasses the page cache where it can, and reports whether it did. The write
+// still needs Sync.
+func (w *DirectWriter) WritevAt(f File, pieces [][]byte, off int64) (bypassed bool, err error) {
+	if aligned(pieces, off) && w.open(f) {
+		if _, err := w.direct.WritevAt(pieces, off); !refusesDirect(err) {
+			return err == nil, err
 		}
 	}
 	_, err = f.WritevAt(pieces, off)
 	return false, err
+}
+
+func (w *DirectWriter) open(f File) (ok bool) {
+	if w.direct.File != nil {
+		return true
+	}
+	if opened, isOS := f.(osFile); isOS {
+		w.direct, ok = opened.reopenDirect()
+	}
+	return ok
+}
+
+// Close closes the descriptor, if there is one. A later write opens another.
+func (w *DirectWriter) Close() error {
+	direct := w.direct
+	if w.direct = (osFile{}); direct.File == nil {
+		return nil
+	}
+	return direct.Close()
 }
 
 // reopenDirect opens f again for direct writes. It avoids the name, which may belong to another file by

@@ -35,7 +35,7 @@ func TestDirectAndCachedAccessAgree(t *testing.T) {
 	}
 }
 
-func TestWriteDirectReachesTheOpenFile(t *testing.T) {
+func TestDirectWriterReachesTheOpenFile(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "f")
 	f, err := disk.OS{}.OpenFile(name, os.O_RDWR|os.O_CREATE)
 	if err != nil {
@@ -47,6 +47,8 @@ func TestWriteDirectReachesTheOpenFile(t *testing.T) {
 	}
 	fd, err := unix.Open(name, unix.O_WRONLY|unix.O_DIRECT, 0)
 	supported := err == nil && unix.Close(fd) == nil
+	var direct disk.DirectWriter
+	defer direct.Close()
 	const size = 256 << 10
 	want := make([]byte, 3*size)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(want) // never fails
@@ -54,7 +56,7 @@ func TestWriteDirectReachesTheOpenFile(t *testing.T) {
 		from, to int64
 		aligned  bool
 	}{{0, 100, false}, {100, size, false}, {size, 2 * size, true}, {2 * size, 3 * size, true}} {
-		if bypassed, err := disk.WriteDirect(f, [][]byte{want[w.from:w.to]}, w.from); err != nil || bypassed != (w.aligned && supported) {
+		if bypassed, err := direct.WritevAt(f, [][]byte{want[w.from:w.to]}, w.from); err != nil || bypassed != (w.aligned && supported) {
 			t.Errorf("%+v: bypassed the page cache: %v, %v", w, bypassed, err)
 		}
 		if w.aligned && supported && isCached(t, name+".deleted", w.from) {
