@@ -12,7 +12,7 @@ const maxHold = 5 * time.Millisecond
 // stalls. The timer is never stopped, which would cost a restart in every round.
 type hold struct {
 	atOnce  chan struct{} // Committer.atOnce
-	frames  atomic.Bool   // no round has been requested since a frame was held
+	frames  atomic.Bool   // a frame was held since the last requestRound
 	running atomic.Bool
 	timer   *time.Timer
 }

@@ -94,7 +94,7 @@ func TestAppendWritesABacklogThatCannotGrow(t *testing.T) {
 }
 
 func TestDirectDescriptorIsKeptOnlyWithTheBuffer(t *testing.T) {
-	for limit, keeps := range map[int]bool{8 * maxBacklogs: true, 8*maxBacklogs - 1: false} {
+	for limit, keeps := range map[int]bool{16 * maxBacklogs: true, 16*maxBacklogs - 1: false} {
 		for _, free := range []func(*File) error{(*File).Flush, (*File).Close} {
 			name := filepath.Join(t.TempDir(), "f")
 			b := collect(t, New(limit).LazyCreate(disk.OS{}, name))

@@ -1,7 +1,6 @@
 package filecache
 
 import (
-	"errors"
 	"io"
 	"sync/atomic"
 	"syscall"
@@ -34,7 +33,8 @@ func (h *Handle) Release() error {
 	if h.holders.Add(-1) > 0 {
 		return nil
 	}
-	return errors.Join(h.tail.discard(), h.file.Close())
+	h.tail.discard()
+	return h.file.Close()
 }
 
 // ReadAt reads the file, including appends that are still buffered.

@@ -1,7 +1,6 @@
 package filecache
 
 import (
-	"errors"
 	"sync"
 	"sync/atomic"
 
@@ -26,7 +25,7 @@ type tail struct {
 
 	// writing keeps the writes to the file in order. It is taken before mu.
 	writing sync.Mutex
-	direct  disk.DirectWriter // guarded by writing; closed with the buffer
+	direct  disk.DirectWriter // used under writing, and closed by release
 
 	mu      sync.Mutex
 	backlog backlog // precedes buffer
@@ -150,7 +149,7 @@ func (t *tail) writeBacklog(f disk.File, collect bool) (Range, error) {
 func (t *tail) writeDirect(f disk.File, pieces [][]byte, at int64) (bypassed bool, err error) {
 	bypassed, err = t.direct.WritevAt(f, pieces, at)
 	if t.memory.fewDescriptors {
-		err = errors.Join(err, t.direct.Close())
+		t.direct.Close()
 	}
 	return bypassed, err
 }
@@ -206,25 +205,25 @@ func (t *tail) flush(f disk.File) error {
 		_, t.failed = f.WritevAt(t.backlog.pieces(*t.buffer), t.limit.Load()-1)
 	}
 	if t.failed == nil {
-		t.failed = t.release()
+		t.release()
 	}
 	return t.failed
 }
 
 // discard frees the buffers of a file that is being closed. Only slow can still be called.
-func (t *tail) discard() error {
+func (t *tail) discard() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.release()
+	t.release()
 }
 
 // release frees the buffers and the direct descriptor. The caller holds mu, and no write is in progress.
-func (t *tail) release() error {
+func (t *tail) release() {
 	if t.buffer != nil {
 		t.backlog.drop(t.backlog.size(), t.memory)
 		t.memory.give(t.buffer)
 		t.buffer = nil
 		t.limit.Store(0)
 	}
-	return t.direct.Close()
+	t.direct.Close()
 }

@@ -75,6 +75,7 @@ func (w *DirectWriter) WritevAt(f File, pieces [][]byte, off int64) (bypassed bo
 		if _, err := w.direct.WritevAt(pieces, off); !refusesDirect(err) {
 			return err == nil, err
 		}
+		w.Close()
 	}
 	_, err = f.WritevAt(pieces, off)
 	return false, err
@@ -91,12 +92,11 @@ func (w *DirectWriter) open(f File) (ok bool) {
 }
 
 // Close closes the descriptor, if there is one. A later write opens another.
-func (w *DirectWriter) Close() error {
-	direct := w.direct
-	if w.direct = (osFile{}); direct.File == nil {
-		return nil
+func (w *DirectWriter) Close() {
+	if w.direct.File != nil {
+		_ = w.direct.Close() // its writes have finished, and the file's own descriptor has to sync them
+		w.direct = osFile{}
 	}
-	return direct.Close()
 }
 
 // reopenDirect opens f again for direct writes. It avoids the name, which may belong to another file by
