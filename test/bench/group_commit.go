@@ -63,7 +63,19 @@ func newGroupCommit(f disk.File, size int64) (*groupCommit, error) {
 func (c *groupCommit) store(batches []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.next.batches = append(c.next.batches, batches...)
+	if c.followers == nil {
+		c.next.batches = appendOut(c.next.batches, batches)
+		return
+	}
+	c.next.batches = append(c.next.batches, batches...) // the CPU reads them again, to push them
+}
+
+// appendOut is append with the copy that Quorate uses for direct writes.
+func appendOut(to, p []byte) []byte {
+	used := len(to)
+	to = slices.Grow(to, len(p))[:used+len(p)]
+	disk.CopyOut(to[used:], p)
+	return to
 }
 
 // respond sends a response once everything stored before it is durable.
@@ -77,7 +89,7 @@ func (c *groupCommit) respond(conn net.Conn, response []byte) {
 // storeCopy stores another broker's batches, and confirms them with one byte once they are durable.
 func (c *groupCommit) storeCopy(leader net.Conn, batches []byte) {
 	c.mu.Lock()
-	c.next.copies = append(c.next.copies, batches...)
+	c.next.copies = appendOut(c.next.copies, batches)
 	c.next.confirmations[leader] = append(c.next.confirmations[leader], 0)
 	c.mu.Unlock()
 	c.wantRound()

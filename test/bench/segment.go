@@ -42,13 +42,13 @@ func (s *segment) append(ctx context.Context, batches []byte) error {
 		select {
 		case next := <-s.empty:
 			n := segmentPiece - len(s.filling)
-			s.full <- append(s.filling, batches[:n]...)
+			s.full <- appendOut(s.filling, batches[:n])
 			s.filling, batches = next, batches[n:]
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
-	s.filling = append(s.filling, batches...)
+	s.filling = appendOut(s.filling, batches)
 	return nil
 }
 
