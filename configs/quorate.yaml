@@ -136,7 +136,7 @@ kafka:
   compression.gzip.level: -1 # Level for compression.type gzip; -1 is the codec's default.
   compression.lz4.level: 9 # Level for compression.type lz4.
   compression.zstd.level: 3 # Level for compression.type zstd.
-  log.max.open.files: 0 # Maximum number of open partition files; 0: half of the open file limit (ulimit -n).
+  log.max.open.files: 0 # Maximum number of open partition files; 0: half of the open file limit (ulimit -n). In a burst, up to 32 of them have a second descriptor.
   producer.id.expiration.ms: 86400000 # How long an idle producer's sequence numbers are kept, so that its retries are not stored twice.
   produce.check.records: true # Whether every record is validated before it is stored, including compressed ones. Otherwise a broken producer can store records that consumers cannot read.
   replica.lag.time.max.ms: 10000 # A follower that is behind for this long leaves the ISR.

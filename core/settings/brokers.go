@@ -111,7 +111,7 @@ var Brokers = []Setting{
 	inherited("remote.copy.lag.bytes"),
 	{
 		Name: "log.max.open.files", Type: Int, Default: "0", valid: within{0, 10_000_000},
-		Doc: "Maximum number of open partition files; 0: half of the open file limit (ulimit -n).",
+		Doc: "Maximum number of open partition files; 0: half of the open file limit (ulimit -n). In a burst, up to 32 of them have a second descriptor.",
 	},
 	{
 		Name: "producer.id.expiration.ms", Type: Int, Default: "86400000", valid: atLeast(1), Dynamic: true,

@@ -9,7 +9,7 @@ import (
 const maxHold = 5 * time.Millisecond
 
 // hold tracks whether the queue has frames that wait for an announced append. Its timer covers a sender that
-// stalls. The timer is never stopped, which would cost a restart in every round.
+// stalls. It is left running when a round starts, because restarting it for every round costs more.
 type hold struct {
 	atOnce  chan struct{} // Committer.atOnce
 	frames  atomic.Bool   // a frame was held since the last requestRound
