@@ -135,7 +135,10 @@ type checker struct {
 
 func (c *checker) records() error {
 	count := c.batch.Count()
-	for i := range count {
+	for i := int32(0); i < count; i++ {
+		if i = c.scan(i, count); i == count {
+			break
+		}
 		if err := c.record(i); err != nil {
 			return fmt.Errorf("record %d of %d: %w", i+1, count, err)
 		}
@@ -146,16 +149,9 @@ func (c *checker) records() error {
 	return c.window.err
 }
 
-// record reads the record at an index: in one step if it lies entirely within the window, as most do, and otherwise
-// field by field.
+// record reads the record at an index field by field, and decides about it.
 func (c *checker) record(index int32) error {
 	w := c.window
-	if n, timestamp, keyed := scanRecord(w.buf, int64(index)); n > 0 {
-		w.buf = w.buf[n:]
-		w.before += int64(n)
-		c.judge(index, c.batch.FirstTimestamp()+timestamp, keyed)
-		return nil
-	}
 	length := w.varint()
 	end := w.position() + length
 	w.skip(1) // attributes: none defined

@@ -1,81 +1,108 @@
 package record
 
-import (
-	"encoding/binary"
-	"math"
-)
+import "encoding/binary"
 
-// scanRecord reads the first record of b if it is complete, valid and shorter than 8 KiB, and returns
-// its size, its timestamp delta and whether it has a key. Otherwise the size is 0, and the slow path
-// has to decide. For a longer record, that path costs little next to the CRC.
-func scanRecord(b []byte, delta int64) (size int, timestamp int64, keyed bool) {
-	length, at := shortVarintAt(b, 0)
-	if length < minRecordSize-1 || length > int64(len(b)-at) {
-		return 0, 0, false
-	}
-	b = b[:at+int(length)]
-	timestamp, next := shortVarintAt(b, at+1)
-	if next == beyond { // event times in one batch can be far apart
-		timestamp, next = varintAt(b, at+1)
-	}
-	got, at := shortVarintAt(b, next)
-	if at == beyond {
-		got, at = varintAt(b, next)
-	}
-	key, at := shortVarintAt(b, at)
-	if got != delta || key < -1 || key > int64(len(b)-at) {
-		return 0, 0, false
-	}
-	value, at := shortVarintAt(b, at+max(int(key), 0))
-	if value < -1 || value > int64(len(b)-at) {
-		return 0, 0, false
-	}
-	headers, at := shortVarintAt(b, at+max(int(value), 0))
-	for ; headers > 0 && at < len(b); headers-- {
-		var n int64
-		if n, at = shortVarintAt(b, at); n < 0 || n > int64(len(b)-at) {
-			return 0, 0, false
+// recordHead has room for the fields before a record's key, so reading them needs no bounds checks.
+type recordHead [32]byte
+
+// shortLimit is the first encoded value that needs more than two bytes. Lengths reach it at 8 KiB.
+const shortLimit = 1 << 14
+
+// null is the encoded length of a missing key or value.
+const null = 1
+
+// scan reads records from index on, and returns the index of the first one that it leaves to c.record: one that is
+// invalid, breaks a rule, is near the end of the window, or has at least 64 headers or 8 KiB. For such a long record,
+// reading field by field costs little next to the CRC.
+//
+// Varints stay zigzag-encoded where possible: the lowest bit is the sign, and the others are a length.
+func (c *checker) scan(index, count int32) int32 {
+	b, first, latest := c.window.buf, c.batch.FirstTimestamp(), c.maxTimestamp
+	for ; index < count && len(b) >= len(recordHead{}); index++ {
+		head := (*recordHead)(b)
+		length, at := head.short(0)
+		size := at + length>>1
+		if length&1 != 0 || length >= shortLimit || size > uint64(len(b)) {
+			break
 		}
-		if n, at = shortVarintAt(b, at+int(n)); n < -1 || n > int64(len(b)-at) {
-			return 0, 0, false
+		delta, next := head.short(at + 1) // after the attributes
+		if delta >= shortLimit {          // event times in one batch can be far apart
+			delta, next = head.long(at + 1)
 		}
-		at += max(int(n), 0)
+		offset, at := head.short(next)
+		if offset >= shortLimit {
+			offset, at = head.long(next)
+		}
+		timestamp := first + (int64(delta>>1) ^ -int64(delta&1))
+		if offset != uint64(index)<<1 || timestamp < c.rules.Earliest || timestamp > c.rules.Latest {
+			break
+		}
+		record := b[:size]
+		key, at := skipField(record, at)
+		_, at = skipField(record, at)
+		withoutHeaders := at+1 == size && record[at] == 0
+		if !withoutHeaders && !endsWithHeaders(record, at) || key == null && c.rules.Keyed {
+			break
+		}
+		b, latest = b[size:], max(latest, timestamp)
 	}
-	if headers != 0 || at != len(b) {
-		return 0, 0, false
-	}
-	return at, timestamp, key >= 0
+	c.window.before += int64(len(c.window.buf) - len(b))
+	c.window.buf, c.maxTimestamp = b, latest
+	return index
 }
 
-// beyond is the position after a missing varint. It is out of range, and is always checked before
-// anything is added to it.
-const beyond = math.MaxInt
+// invalid is the position after a field that cannot be read. It is beyond every record that scan accepts, and adding
+// to it cannot overflow.
+const invalid = 1 << 32
 
-// shortVarintAt is varintAt for values below 8192 in magnitude; it treats longer ones as invalid. Unlike varintAt,
-// the compiler inlines it.
-func shortVarintAt(b []byte, at int) (v int64, next int) {
-	if uint(at) >= uint(len(b)) {
-		return 0, beyond
+// short reads an encoded varint of up to two bytes. For a longer one, it returns shortLimit or more.
+func (h *recordHead) short(at uint64) (v, next uint64) {
+	const mask = uint64(len(h) - 1)
+	if v = uint64(h[at&mask]); v < 0x80 {
+		return v, at + 1
 	}
-	v = int64(b[at])
-	if at++; v >= 0x80 {
-		if at == len(b) || b[at] >= 0x80 {
-			return 0, beyond
+	return v - 0x80 + uint64(h[(at+1)&mask])<<7, at + 2
+}
+
+// long reads an encoded varint of any length.
+func (h *recordHead) long(at uint64) (v, next uint64) {
+	if at < uint64(len(h)) {
+		if v, n := binary.Uvarint(h[at:]); n > 0 {
+			return v, at + uint64(n)
 		}
-		v += int64(b[at])<<7 - 0x80
+	}
+	return 0, invalid
+}
+
+// skipField returns the encoded length of the key or value at a position, and the position after it. That is beyond
+// the record if the length is too large, as is every length of more than two bytes.
+func skipField(record []byte, at uint64) (length, next uint64) {
+	if at >= uint64(len(record)) {
+		return 0, invalid
+	}
+	if length = uint64(record[at]); length >= 0x80 && at+1 < uint64(len(record)) {
 		at++
+		length += uint64(record[at])<<7 - 0x80
 	}
-	return v>>1 ^ -(v & 1), at
+	if length&1 != 0 && length != null {
+		return 0, invalid
+	}
+	return length, at + 1 + length>>1
 }
 
-// varintAt reads a zigzag varint at a position and returns the next position.
-func varintAt(b []byte, at int) (v int64, next int) {
-	if at >= len(b) {
-		return 0, beyond
+// endsWithHeaders reports whether the record's headers start at a position and fill the rest of it.
+func endsWithHeaders(record []byte, at uint64) bool {
+	size := uint64(len(record))
+	if at >= size || record[at] >= 0x80 || record[at]&1 != 0 {
+		return false
 	}
-	v, n := binary.Varint(b[at:])
-	if n <= 0 {
-		return 0, beyond
+	headers := record[at] >> 1
+	for at++; headers > 0; headers-- {
+		var key uint64
+		if key, at = skipField(record, at); key == null {
+			return false
+		}
+		_, at = skipField(record, at)
 	}
-	return v, at + n
+	return at == size
 }
