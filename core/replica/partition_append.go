@@ -27,7 +27,7 @@ func (p *Partition) Append(batches []byte, acks int16, opts AppendOptions) (Appe
 		return Appended{}, protocol.Errorf(protocol.NotEnoughReplicas, "%s has %d in-sync replicas, min.insync.replicas is %d", p, len(l.isr), l.minISR())
 	}
 	arrived := time.Now()
-	if err := p.validate(batches, l.settings, opts); err != nil {
+	if err := p.validate(batches, l.settings, opts, arrived); err != nil {
 		return Appended{}, err
 	}
 	stored, release, err := p.m.encoding.stored(batches, l.settings, opts)
@@ -35,12 +35,12 @@ func (p *Partition) Append(batches []byte, acks int16, opts AppendOptions) (Appe
 	if err != nil {
 		return Appended{}, err
 	}
-	valid := time.Now()
+	validating := time.Since(arrived) // reads one clock; time.Now reads two
 	a, err := p.log.AppendWith(l.epoch, stored, log.AppendOptions{Guard: opts.Transaction, More: opts.More})
 	if err != nil {
 		return Appended{}, p.logError("append to", err)
 	}
-	p.m.metrics.appended(len(batches), valid.Sub(arrived), time.Since(valid))
+	p.m.metrics.appended(len(batches), validating, time.Since(arrived)-validating)
 	p.waiters.end.reached(a.End)
 	p.appended(l, a.End)
 	return appended(a, l.epoch), nil
@@ -75,7 +75,7 @@ func appended(a log.Appended, epoch int32) Appended {
 //
 // It holds no lock, so slow decompression delays only its own producer. Followers and consumers rely
 // on this check.
-func (p *Partition) validate(batches []byte, s *settings, opts AppendOptions) error {
+func (p *Partition) validate(batches []byte, s *settings, opts AppendOptions, now time.Time) error {
 	limit := s.maxMessageBytes
 	if opts.Internal {
 		limit = 0 // a coordinator cannot split an atomic change; the log's own limit applies
@@ -95,7 +95,7 @@ func (p *Partition) validate(batches []byte, s *settings, opts AppendOptions) er
 	if p.m.cfg.SkipRecordCheck {
 		return nil
 	}
-	latest, err := batch.CheckRecords(s.recordRules(time.Now()))
+	latest, err := batch.CheckRecords(s.recordRules(now))
 	if err == nil && latest != batch.MaxTimestamp() {
 		batch.SetMaxTimestamp(latest) // the time index relies on it
 	}
