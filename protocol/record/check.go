@@ -24,6 +24,10 @@ func DefaultRules() Rules {
 	return Rules{Earliest: math.MinInt64, Latest: math.MaxInt64, Limits: DefaultDecompressLimits()}
 }
 
+func (r *Rules) allowTime(timestamp int64) bool {
+	return r.Earliest <= timestamp && timestamp <= r.Latest || timestamp == NoTimestamp
+}
+
 // maxRejections bounds how many records a RejectedError names.
 const maxRejections = 100
 
@@ -177,7 +181,7 @@ func (c *checker) judge(index int32, timestamp int64, keyed bool) {
 	switch {
 	case c.rules.Keyed && !keyed:
 		c.errors.add(index, protocol.InvalidRecord, "a compacted topic does not accept a record without a key")
-	case timestamp != NoTimestamp && (timestamp < c.rules.Earliest || timestamp > c.rules.Latest):
+	case !c.rules.allowTime(timestamp):
 		c.errors.add(index, protocol.InvalidTimestamp, "timestamp %d is not between %d and %d", timestamp, c.rules.Earliest, c.rules.Latest)
 	}
 	c.maxTimestamp = max(c.maxTimestamp, timestamp)

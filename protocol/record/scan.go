@@ -12,8 +12,8 @@ const shortLimit = 1 << 14
 const null = 1
 
 // scan reads records from index on, and returns the index of the first one that it leaves to c.record: one that is
-// invalid, breaks a rule, is near the end of the window, or has at least 64 headers or 8 KiB. For such a long record,
-// reading field by field costs little next to the CRC.
+// invalid, breaks a rule, is near the end of the window, or has 8 KiB or more. For such a long record, reading field
+// by field costs little next to the CRC.
 //
 // Varints stay zigzag-encoded where possible: the lowest bit is the sign, and the others are a length.
 func (c *checker) scan(index, count int32) int32 {
@@ -34,7 +34,7 @@ func (c *checker) scan(index, count int32) int32 {
 			offset, at = head.long(next)
 		}
 		timestamp := first + (int64(delta>>1) ^ -int64(delta&1))
-		if offset != uint64(index)<<1 || timestamp < c.rules.Earliest || timestamp > c.rules.Latest {
+		if offset != uint64(index)<<1 || !c.rules.allowTime(timestamp) {
 			break
 		}
 		record := b[:size]
@@ -92,12 +92,13 @@ func skipField(record []byte, at uint64) (length, next uint64) {
 
 // endsWithHeaders reports whether the record's headers start at a position and fill the rest of it.
 func endsWithHeaders(record []byte, at uint64) bool {
+	count, end := skipField(record, at) // encoded like a length, and no header is shorter than a byte
 	size := uint64(len(record))
-	if at >= size || record[at] >= 0x80 || record[at]&1 != 0 {
+	if count == null || end > size {
 		return false
 	}
-	headers := record[at] >> 1
-	for at++; headers > 0; headers-- {
+	at = end - count>>1
+	for range count >> 1 {
 		var key uint64
 		if key, at = skipField(record, at); key == null {
 			return false

@@ -72,7 +72,18 @@ func TestScanReadsDeltasOfEveryWidth(t *testing.T) {
 	}
 }
 
-// Every pair of bytes in a record's fields takes the values at which a varint changes its sign or width.
+func TestScanTakesUnusualButValidRecords(t *testing.T) {
+	for name, b := range map[string][]byte{
+		"no timestamp": rawRecord{timestamp: NoTimestamp}.bytes(),
+		"64 headers":   rawRecord{timestamp: 1, headers: 64, tail: strings.Repeat("\x00\x01", 64)}.bytes(),
+	} {
+		if size, _ := scanned(t, b, 0, Rules{Earliest: 1, Latest: 1}); size != len(b) {
+			t.Errorf("%s: scanned %d of %d bytes", name, size, len(b))
+		}
+	}
+}
+
+// Every bit is flipped, and every pair of bytes takes the values at which a varint changes its sign or width.
 func TestScanAcceptsOnlyWhatReadingEachFieldAccepts(t *testing.T) {
 	strict := Rules{Keyed: true, Earliest: 1, Latest: 63}
 	values := []byte{0, 1, 2, 3, 4, 5, 0x7e, 0x7f, 0x80, 0x81, 0x82, 0xff}
@@ -84,6 +95,11 @@ func TestScanAcceptsOnlyWhatReadingEachFieldAccepts(t *testing.T) {
 		{timestamp: 1, keyLength: 1, key: "k", value: strings.Repeat("\x00", 64)},
 	} {
 		original := r.bytes()
+		for bit := range 8 * len(original) {
+			b := bytes.Clone(original)
+			b[bit/8] ^= 1 << (bit % 8)
+			wantScanToAgree(t, b, DefaultRules())
+		}
 		fields := min(len(original), 18)
 		for n := range fields * fields * len(values) * len(values) {
 			b, places := bytes.Clone(original), n/len(values)/len(values)
