@@ -12,7 +12,7 @@ const profileVariant = "profile"
 
 const module = "github.com/quorate/quorate/"
 
-// A stage is a part of the produce path, with the system calls that it makes.
+// A stage is a part of the path of records, with the system calls that it makes.
 type stage struct {
 	name     string
 	prefixes []string // of its functions' names, without the module
@@ -21,6 +21,7 @@ type stage struct {
 // stages lists the most specific prefixes first.
 var stages = []stage{
 	{"validation", []string{"protocol/record."}},
+	{"sendfile", []string{"core/server.sendChunkOf"}}, // includes reading what is not cached
 	{"network", []string{"core/server.", "core/interbroker."}},
 	{"segments", []string{"core/log", "core/wal.(*Committer).runWriteBack", "core/wal.(*Committer).evict", "core/wal.(*Committer).drainDevice"}},
 	{"commit log", []string{"core/wal.", "core/wal/ring."}},
@@ -71,7 +72,9 @@ func profiles(nodes string, seen map[string]table, loads ...string) (out []figur
 		}
 		var shares []string
 		for _, s := range stages {
-			shares = append(shares, fmt.Sprintf("%s %.0f %%", s.name, 100*seconds[s.name][0]/total))
+			if spent := seconds[s.name][0]; spent > 0 {
+				shares = append(shares, fmt.Sprintf("%s %.0f %%", s.name, 100*spent/total))
+			}
 		}
 		out = append(out, shown(nodes+", "+load+": profile", fmt.Sprintf("%s of %.1f CPU-s", strings.Join(shares, ", "), total), table{profileVariant: seconds}))
 	}

@@ -21,9 +21,10 @@ func TestProfileChargesTheInnermostStage(t *testing.T) {
 	add(4, "core/wal/disk.osFile.Sync", "core/wal/ring.(*Ring).Commit")
 	add(1, "core/wal.(*Committer).add", "core/log.(*writer).write", "core/server.(*conn).read")
 	add(2, "core/wal/disk.osFile.Sync", "core/wal.(*Committer).drainDevice", "core/wal.(*Committer).start.func1")
-	add(3)
+	add(1, "core/server.sendChunkOf.func1", "core/server.(*conn).sendFile")
+	add(2)
 	got := profiles("one node", map[string]table{burst: {profileVariant: timeByStage(&p)}}, steady, burst)
-	want := "validation 0 %, network 0 %, segments 20 %, commit log 50 %, requests 0 %, runtime and other 30 % of 10.0 CPU-s"
+	want := "sendfile 10 %, segments 20 %, commit log 50 %, runtime and other 20 % of 10.0 CPU-s"
 	if len(got) != 1 || got[0].Seen != want {
 		t.Errorf("got %+v, want %q", got, want)
 	}

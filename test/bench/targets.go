@@ -11,6 +11,7 @@ const (
 	smallRecords  = "Java producer, 200 B"
 	largeRecords  = "Java producer, 1 KB"
 	consuming     = "Java consumer, 1 KB"
+	rereading     = "Java consumer, 1 KB, second read"
 	burst         = "64 KiB batches at full speed"
 	afterBurst    = "20 000 records/s after that burst"
 	singleRecords = "20 000 one-record requests/s"
@@ -37,8 +38,11 @@ func produceAndConsume(ctx context.Context, t turn) error {
 	if err != nil || isMinimal(t.variant) {
 		return err
 	}
-	read, err := t.java.run(ctx, t.servers[t.variant], "consume", t.topic, sent.Bytes/1000)
-	return t.record(consuming, read, err)
+	records := sent.Bytes / 1000
+	if err := t.consume(ctx, consuming, records); err != nil || t.variant == kafkaOS {
+		return err
+	}
+	return t.consume(ctx, rereading, records) // the first read has filled the page cache
 }
 
 func burstThenSteady(ctx context.Context, t turn) error {
@@ -84,7 +88,20 @@ func judgeTargets(nodes string, seen map[string]table, targets []target) (out []
 	return out
 }
 
-// stealTime formats the steal time of two brokers' turns, unless both are below 1 %.
+// judgeConsumer compares the CPU time of consuming with that of producing. Only the first read is judged.
+func judgeConsumer(nodes string, seen map[string]table) []figure {
+	const unit = "CPU-s/GB"
+	producing, first, second := seen[largeRecords]["always"], seen[consuming]["always"], seen[rereading]["always"]
+	out := ratio(nodes+", "+consuming, unit, first[unit], producing[unit], 0.4, "producing")
+	for i := range out {
+		out[i].Seen += stealTime(first["% steal"].median(), producing["% steal"].median())
+		out[i].Seen += fmt.Sprintf("; second read %.2f x", second[unit].median()/producing[unit].median())
+		out[i].Samples["second read"] = map[string]samples{unit: second[unit]}
+	}
+	return out
+}
+
+// stealTime formats the steal time of the turns on both sides of a ratio, unless both are below 1 %.
 func stealTime(ours, theirs float64) string {
 	if max(ours, theirs) < 1 {
 		return ""
@@ -168,9 +185,9 @@ func oneNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
 			{afterBurst, "always", "ms p99", 1},
 			{afterBurst, "os", "ms p99", 1},
 		}),
-		ratio(nodes+", "+consuming, "CPU-s/GB", seen[consuming]["always"]["CPU-s/GB"], seen[largeRecords]["always"]["CPU-s/GB"], 0.4, "producing"),
+		judgeConsumer(nodes, seen),
 		slowest(nodes, seen, "always"), slowest(nodes, seen, "interval"), slowest(nodes, seen, "os"),
-		profiles(nodes, seen, smallRecords, largeRecords, singleRecords, burst, afterBurst),
+		profiles(nodes, seen, smallRecords, largeRecords, consuming, rereading, singleRecords, burst, afterBurst),
 	), nil
 }
 

@@ -39,6 +39,14 @@ func (t turn) produce(ctx context.Context, load string, recordBytes, rate int, s
 	})
 }
 
+// consume runs the Java consumer until it has read this many records of the topic.
+func (t turn) consume(ctx context.Context, load string, records int64) error {
+	_, err := t.observe(ctx, load, func() (outcome, error) {
+		return t.java.run(ctx, t.servers[t.variant], "consume", t.topic, records)
+	})
+	return err
+}
+
 // produceNatively runs quorate bench with records of 1 KB.
 func (t turn) produceNatively(ctx context.Context, load string, args ...string) error {
 	args = append(args, "--record-size", "1000", "--connections", connections, "--warmup", "500ms")
