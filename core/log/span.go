@@ -23,7 +23,7 @@ type Span struct {
 }
 
 // End returns an offset that is greater than that of the span's last record and at most
-// that of the next record.
+// the last offset of the next batch.
 func (s *Span) End() int64 {
 	if s == nil {
 		return 0
@@ -70,7 +70,7 @@ func (s *Span) Release() {
 }
 
 // Span is like Read, but returns the location of the batches instead of a copy, or nil if there are
-// none. The caller must release it.
+// none. The caller must release it. A span that maxBytes cuts short may omit an index interval of batches that would fit.
 func (l *Log) Span(from, upTo int64, maxBytes int, minOne bool) (*Span, error) {
 	l.journal.noteRead(from)
 	var found *Span
@@ -180,14 +180,21 @@ func (r *reader) position(s *segment, offset, size int64, within bool) (int64, e
 	return at, nil
 }
 
-// wholeBatches returns the end of the last batch that fits into maxBytes from at. If none fits, it
-// returns at, or the end of the first batch if minOne is set. next is the following offset, or upTo at
-// the end of the segment.
+// farBytes is the size from which a span ends at an index entry. Looking for the last batch that fits would
+// read a header beyond the kernel's read-ahead. In an uncached file that is a seek, and it restarts the read-ahead.
+const farBytes = 256 << 10
+
+// wholeBatches returns the end of the last batch that fits into maxBytes from at, or of one shortly before it;
+// see farBytes. If none fits, it returns at, or the end of the first batch if minOne is set. next is the value for Span.End.
 func (r *reader) wholeBatches(s *segment, at int64, maxBytes int, size int64, minOne bool, upTo int64) (end, next int64, err error) {
 	limit := at + int64(maxBytes)
 	e, err := s.lookup(size, func(e logfile.IndexEntry) bool { return int64(e.Position) > limit })
 	if err != nil {
 		return 0, 0, err
+	}
+	ownIndex := s.trusted.Load() == 0 // any other has to be checked against a header
+	if ownIndex && int64(e.Position)-at >= farBytes {
+		return int64(e.Position), min(s.base+int64(e.Relative), upTo), nil
 	}
 	sc := s.headers(max(at, int64(e.Position)), size)
 	defer sc.Release()

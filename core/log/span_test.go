@@ -6,11 +6,14 @@ import (
 	"io"
 	"io/fs"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 
 	"github.com/quorate/quorate/core/log/filecache"
+	"github.com/quorate/quorate/core/log/logfile"
+	"github.com/quorate/quorate/core/wal/disk"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -201,4 +204,71 @@ func BenchmarkSpan(b *testing.B) {
 			}
 		})
 	}
+}
+
+// largeLog returns a log of 3 MB in batches of two records, with values of about the given size.
+func largeLog(t *testing.T, valueBytes int) *rig {
+	r := newRig(t, DefaultConfig())
+	for r.Size() < 3<<20 {
+		mustAppend(t, r.Log, 0, batchOf(2, strings.Repeat("x", valueBytes), 1))
+	}
+	return r
+}
+
+// readInSpans reads the whole log, and checks that the spans are whole, consecutive and nearly full.
+func (r *rig) readInSpans(maxBytes, minBytes int) {
+	r.t.Helper()
+	for next := int64(0); next < r.End(); {
+		s, err := r.Span(next, r.End(), maxBytes, true)
+		must(r.t, err)
+		for batch, err := range record.Split(content(r.t, s)) {
+			must(r.t, err)
+			wantSame(r.t, "base offset", batch.BaseOffset(), next)
+			next = batch.LastOffset() + 1
+		}
+		last := next == r.End()
+		if s.Size() > maxBytes || !last && s.Size() < minBytes || s.End() < next || s.End() > next+1 || last != (s.End() == r.End()) {
+			r.t.Fatalf("span before offset %d of %d, within %d bytes: %d bytes, End is %d", next, r.End(), maxBytes, s.Size(), s.End())
+		}
+		s.Release()
+	}
+}
+
+func TestLargeSpansAreWholeAndNearlyFull(t *testing.T) {
+	for _, valueBytes := range []int{100, 8000, 100_000} {
+		r := largeLog(t, valueBytes)
+		for _, maxBytes := range []int{farBytes, 1 << 20} {
+			r.readInSpans(maxBytes, maxBytes-r.cfg.IndexIntervalBytes-2*valueBytes-400)
+		}
+	}
+}
+
+func TestLargeSpanReadsNoHeaderAtItsEnd(t *testing.T) {
+	r := largeLog(t, 8000)
+	mustSync(t, r.Log)
+	reads := func(maxBytes int) int {
+		before := r.fs.reads
+		s, err := r.Span(0, r.End(), maxBytes, true)
+		must(t, err)
+		s.Release()
+		return r.fs.reads - before
+	}
+	reads(1) // caches the positions of both offsets
+	if small, large := reads(farBytes/2), reads(1<<20); large >= small {
+		t.Errorf("got %d reads for a large span, want fewer than the %d for a small one", large, small)
+	}
+}
+
+func TestLargeSpansCheckAnIndexFromAnEarlierProcess(t *testing.T) {
+	r := largeLog(t, 8000)
+	name := r.segment(0).offsets.file.Name()
+	must(t, r.Close())
+	index, err := disk.ReadFile(r.fs, name)
+	must(t, err)
+	for end := 2 * logfile.OffsetEntrySize; end < len(index)/2; end += logfile.OffsetEntrySize {
+		index[end-1] ^= 1 // the position of an entry that Open does not check
+	}
+	putFile(t, r.fs, name, index)
+	r.open()
+	r.readInSpans(1<<20, 1<<20-20_000)
 }
