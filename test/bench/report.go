@@ -37,7 +37,8 @@ type group struct {
 	Row     string    `json:"row"`
 	Form    string    `json:"form"`
 	Time    time.Time `json:"time"`
-	Busy    float64   `json:"busy"` // CPU share of other programs before the row ran, from 0 to 1
+	Earlier bool      `json:"earlier,omitempty"` // kept from a run before the last, perhaps of another build or backend
+	Busy    float64   `json:"busy"`              // CPU share of other programs before the row ran, from 0 to 1
 	Figures []figure  `json:"figures"`
 }
 
@@ -58,6 +59,9 @@ func newReport(path string, full bool) (*report, error) {
 		} else if err != nil {
 			return nil, err
 		}
+	}
+	for i := range rep.Rows {
+		rep.Rows[i].Earlier = true
 	}
 	rep.path, rep.Machine, rep.form = path, machine(), "quick"
 	if full {
@@ -116,8 +120,11 @@ func (rep *report) print(w io.Writer) error {
 			mark = " *"
 			disturbed = append(disturbed, fmt.Sprintf("%s %.0f %%", g.Row, 100*g.Busy))
 		}
+		if g.Earlier {
+			mark += " (earlier run)"
+		}
 		for _, f := range g.Figures {
-			lines = append(lines, []string{f.Name, f.Reach, f.Seen, f.verdict() + mark})
+			lines = append(lines, []string{f.Name, f.Reach, f.Seen, strings.TrimSpace(f.verdict() + mark)})
 		}
 	}
 	width := make([]int, 4)

@@ -35,7 +35,7 @@ func TestSamples(t *testing.T) {
 	}
 }
 
-// A report keeps earlier results in row order, and replaces those that are measured again.
+// A report keeps and marks earlier results in row order, and replaces those that are measured again.
 func TestReport(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "bench.json")
 	early, late := rows[0], rows[len(rows)-1]
@@ -52,17 +52,19 @@ func TestReport(t *testing.T) {
 	}
 	add(late, 0.5, judged("late", "<= 1", "2", false, nil))
 	add(early, 0, shown("early", "old", nil))
-	add(early, 0, judged("early", ">= 1", "3 ±1 %", true, table{"a": {"s": {1, 2}}}))
-	rep := add(rows[1], 0) // an empty result leaves the report unchanged
+	rep := add(early, 0, judged("early", ">= 1", "3 ±1 %", true, table{"a": {"s": {1, 2}}}))
+	if err := rep.add(rows[1], 0, nil); err != nil { // an empty result leaves the report unchanged
+		t.Fatal(err)
+	}
 	var b strings.Builder
 	if err := rep.print(&b); err != nil {
 		t.Fatal(err)
 	}
 	want := `
-| measurement | target | result |               |
-| ----------- | ------ | ------ | ------------- |
-| early       | >= 1   | 3 ±1 % | reached       |
-| late        | <= 1   | 2      | NOT REACHED * |
+| measurement | target | result |                             |
+| ----------- | ------ | ------ | --------------------------- |
+| early       | >= 1   | 3 ±1 % | reached                     |
+| late        | <= 1   | 2      | NOT REACHED * (earlier run) |
 
 \* Other processes were using the CPU before these rows: ` + late.name + ` 50 %. These results are unreliable.
 `
