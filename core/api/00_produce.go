@@ -25,7 +25,7 @@ type production struct {
 	timeout         time.Duration
 	transactionalID *string
 	results         produceResults
-	held            *replica.Partition // one that was told to expect more appends, or nil
+	followed        bool // see server.Request.Followed
 
 	refused    error // why no partition of the request may be appended to
 	unverified error // why the transaction's coordinator cannot be asked
@@ -69,15 +69,15 @@ func beginProduce(ctx context.Context, a *API, s *Session, r *Request) Answer {
 	img, requestTime := a.images.Current(), a.meter(s, quota.Request)
 	pr := &production{
 		api: a, access: a.access(s, img), version: r.Version, acks: req.Acks, transactionalID: req.TransactionID,
-		timeout: wait(req.TimeoutMillis, a.cfg.RequestTimeout), timed: requestTime.limited(),
+		timeout: wait(req.TimeoutMillis, a.cfg.RequestTimeout), timed: requestTime.limited(), followed: r.Followed,
 		results: newProduceResults(req, leaderHints{img: img, listener: s.Listener}, a.log),
 	}
 	pr.refused = pr.checkRequest()
 	pr.results.collect(pr.checkTopic, func(to *produceTopic, in *protocol.ProducePartition) (replica.Appended, *replica.Partition, error) {
 		return pr.append(ctx, req, to, in)
 	})
-	if pr.held != nil { // the last partition may have been refused, or a duplicate
-		pr.held.ExpectNoMore()
+	if !pr.followed { // the last append may have been refused, a duplicate, or in need of no sync
+		a.replicas.ExpectNoMore()
 	}
 	r.Malformed = pr.malformed || pr.results.missing > maxMissing
 
@@ -163,10 +163,7 @@ func (pr *production) append(ctx context.Context, req *protocol.ProduceRequest, 
 	if pr.timed {
 		defer func(begun time.Time) { pr.work += time.Since(begun) }(time.Now())
 	}
-	more := in.ToCome > 0
-	if more {
-		pr.held = p
-	}
+	more := in.ToCome > 0 || pr.followed
 	appended, err := p.Append(records, pr.acks, replica.AppendOptions{Transaction: transaction, More: more})
 	if err != nil && record.Unreadable(err) {
 		pr.malformed = true

@@ -48,9 +48,6 @@ func (l *Log) AppendWith(epoch int32, batches []byte, opts AppendOptions) (Appen
 	return l.writer.appendAsLeader(epoch, batches, opts.Guard, &res)
 }
 
-// ExpectNoMore starts the sync that appends with AppendOptions.More have put off, unless a later append did.
-func (l *Log) ExpectNoMore() { l.journal.expectNoMore() }
-
 // Reserve waits until the commit log has space for n bytes, which may take until the disk has caught up.
 // If it has to wait, it first calls waits, which may be nil.
 func (l *Log) Reserve(n int, waits func()) (wal.Reservation, error) {

@@ -29,12 +29,6 @@ func (j *journal) append(r *wal.Reservation, at wal.Place, batches []byte, end i
 	}
 }
 
-func (j *journal) expectNoMore() {
-	if j.participant != nil {
-		j.participant.ExpectNoMore()
-	}
-}
-
 func (j *journal) wantWriteBack() {
 	if j.participant != nil {
 		j.participant.WantWriteBack()

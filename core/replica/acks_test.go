@@ -42,7 +42,7 @@ func TestAppendsOfOneRequestAreSyncedTogether(t *testing.T) {
 		wantDurable(0, 1, 1)
 		_, err = first.Append(batchOf("a"), AcksLeader, AppendOptions{More: true})
 		first.must(err)
-		first.ExpectNoMore()
+		first.m.ExpectNoMore()
 		wantDurable(0, 2, 1)
 	}, "min.insync.replicas", "1")
 }

@@ -36,7 +36,7 @@ func (m *Manager) prepareDirectory(assigned map[partitionKey]assignment) error {
 }
 
 // openCommitter opens the commit log, which brings the logs on disk up to date.
-func (m *Manager) openCommitter(assigned map[partitionKey]assignment) (err error) {
+func (m *Manager) openCommitter(assigned map[partitionKey]assignment) error {
 	dirs := make(map[wal.Owner]string, len(assigned))
 	for key, a := range assigned {
 		dirs[wal.Owner{TopicID: key.topic, Partition: key.partition}] = m.partitionDir(a.topic.Name, key.partition)
@@ -45,7 +45,8 @@ func (m *Manager) openCommitter(assigned map[partitionKey]assignment) (err error
 		dir, ok = dirs[o]
 		return dir, ok
 	}
-	m.committer, err = wal.OpenCommitter(m.cfg.commit(), log.Directories(resolve), m.log, wal.WithCommitFS(m.cfg.fs()), wal.WithCommitMetrics(m.registerer))
+	committer, err := wal.OpenCommitter(m.cfg.commit(), log.Directories(resolve), m.log, wal.WithCommitFS(m.cfg.fs()), wal.WithCommitMetrics(m.registerer))
+	m.committer.Store(committer)
 	return err
 }
 

@@ -37,10 +37,10 @@ type Manager struct {
 	checkpointing sync.Mutex                   // taken after a partition's mutex
 	checkpointed  *map[partitionKey]*Partition // the partitions in the last checkpoint; guarded by checkpointing
 	marks         map[checkpointKey]int64      // from the last run, until the logs are open; guarded by turn
-	committer     *wal.Committer               // nil until the first image; guarded by turn
 	throttled     throttledLists               // guarded by turn
 
 	partitions atomic.Pointer[map[partitionKey]*Partition] // replaced, never changed
+	committer  atomic.Pointer[wal.Committer]               // nil until the first image
 	following  *following
 	syncs      *syncer
 	cleaner    *cleaner
@@ -116,6 +116,13 @@ func (m *Manager) Partition(topicID metadata.UUID, partition int32) (*Partition,
 		return nil, protocol.Errorf(protocol.KafkaStorageError, "the disk of this broker has failed")
 	}
 	return nil, protocol.Errorf(protocol.NotLeaderOrFollower, "%s-%d has no replica on this broker", topic.Name, partition)
+}
+
+// ExpectNoMore starts the sync that appends with AppendOptions.More have put off, unless a later append did.
+func (m *Manager) ExpectNoMore() {
+	if c := m.committer.Load(); c != nil {
+		c.ExpectNoMore()
+	}
 }
 
 // fail makes Run return err. Only the first error is kept.

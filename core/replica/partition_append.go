@@ -46,10 +46,6 @@ func (p *Partition) Append(batches []byte, acks int16, opts AppendOptions) (Appe
 	return appended(a, l.epoch), nil
 }
 
-// ExpectNoMore ends a series of appends with AppendOptions.More, to any partitions, whose last append may
-// have written nothing.
-func (p *Partition) ExpectNoMore() { p.log.ExpectNoMore() }
-
 // CheckSize returns the error that Append would return for a batch of this size, so that an oversized
 // batch need not be read.
 func (p *Partition) CheckSize(bytes int) error {

@@ -145,7 +145,7 @@ func (m *Manager) open(parts map[partitionKey]*Partition, assigned map[partition
 		return errors.Join(err, closeAll(fresh))
 	}
 	if len(fresh) > 0 {
-		if err := m.committer.SavePoints(); err != nil {
+		if err := m.committer.Load().SavePoints(); err != nil {
 			return errors.Join(err, closeAll(fresh))
 		}
 	}
@@ -184,7 +184,7 @@ func (m *Manager) openLog(p *Partition, a assignment) error {
 	}
 	opts := []log.Option{
 		log.WithTopicID(p.key.topic), log.WithFS(m.cfg.fs()), log.WithFiles(m.files),
-		log.WithCommitter(m.committer, p.key.partition), log.WithOnDurable(p.committed),
+		log.WithCommitter(m.committer.Load(), p.key.partition), log.WithOnDurable(p.committed),
 	}
 	if m.cfg.Commit.UnsafeTruncate {
 		opts = append(opts, log.WithUnsafeTruncate(a.part.LeaderEpoch))

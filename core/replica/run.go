@@ -139,10 +139,11 @@ func (m *Manager) close() error {
 		})
 	}
 	err = errors.Join(err, g.Wait())
-	if m.committer == nil {
+	committer := m.committer.Load()
+	if committer == nil {
 		return err
 	}
-	if cerr := m.committer.Close(); !m.storage.Load() {
+	if cerr := committer.Close(); !m.storage.Load() {
 		err = errors.Join(err, cerr) // after a disk failure it would only repeat that error
 	}
 	return err

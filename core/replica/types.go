@@ -52,8 +52,8 @@ type AppendOptions struct {
 	// Transaction is set for markers, and if the client writes as a transactional producer.
 	// Without it a client's transactional batches are refused.
 	Transaction *log.TransactionGuard
-	// More means that the caller appends to another partition of the topic before it waits for either, so
-	// that one sync can cover both. See also Partition.ExpectNoMore.
+	// More means that the caller expects to append again at once, to any partition, so that one sync can
+	// cover both. See also Manager.ExpectNoMore.
 	More bool
 }
 

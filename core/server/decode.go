@@ -24,8 +24,10 @@ func (c *conn) takeProduce(ctx context.Context, x *exchange, version int16, size
 		return err
 	}
 	x.header = header
-	c.begin(ctx, x, &Request{Produce: req, FirstProduce: !c.produced}, size)
+	followed := c.pipeline.predict(size, int(c.open.Load()))
+	c.begin(ctx, x, &Request{Produce: req, FirstProduce: !c.produced, Followed: followed}, size)
 	c.produced = true
+	c.pipeline.observe(size, followed, x.begun)
 	err = req.Finish()
 	x.reserved.releaseRecords()
 	return err

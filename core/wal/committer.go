@@ -72,7 +72,7 @@ func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *com
 		wantFiles: make(chan struct{}, 1), wantCheckpoint: make(chan struct{}, 1),
 		checkpointing: make(chan struct{}, 1), writeBack: writeBackQueue{wanted: make(chan struct{}, 1)},
 	}
-	c.hold = newHold(c.atOnce)
+	c.hold = newHold(c.atOnce, metrics.expiredHolds)
 	return c
 }
 

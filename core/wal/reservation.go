@@ -8,8 +8,8 @@ type Reservation struct {
 	more      bool
 }
 
-// ExpectMore announces that another append follows this one immediately, and that both are acknowledged
-// together. The append then leaves it to a later one to start a round, for up to maxHold.
+// ExpectMore announces that another append is about to follow this one, and that one round should cover
+// both. The append then leaves it to a later one to start a round, for up to maxHold.
 func (r *Reservation) ExpectMore() { r.more = true }
 
 // Release returns the unused space. Further calls do nothing.
