@@ -34,17 +34,23 @@ func (h ackHandler) Begin(_ context.Context, _ *Session, r *Request) Answer {
 	}
 }
 
-func TestAcknowledgementsDoNotWaitForLaterRequests(t *testing.T) {
-	h := make(ackHandler)
+// clientOf connects to a new server with this handler.
+func clientOf(t *testing.T, h Handler) *client {
+	t.Helper()
 	socket, err := net.Dial("tcp", runServer(t, h, 16<<20).Addr("clients").String())
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer closeSocket(socket)
+	t.Cleanup(func() { closeSocket(socket) })
 	if err := socket.SetDeadline(time.Now().Add(patience)); err != nil {
 		t.Fatal(err)
 	}
-	c := &client{socket, t}
+	return &client{socket, t}
+}
+
+func TestAcknowledgementsDoNotWaitForLaterRequests(t *testing.T) {
+	h := make(ackHandler)
+	c := clientOf(t, h)
 	var acks []ack
 	for id := range int32(5) {
 		c.send(request(id, produceOf(100), 9))

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"net"
 	"testing"
 	"time"
 
@@ -134,15 +133,7 @@ func TestOnlyClientsThatPipelineAreFollowed(t *testing.T) {
 	const size = 256 << 10
 	for _, inFlight := range []int{1, pipelineDepth - 1, pipelineDepth + 1} {
 		h := followedHandler{followed: make(chan bool, 1), gate: make(chan struct{})}
-		socket, err := net.Dial("tcp", runServer(t, h, 16<<20).Addr("clients").String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer closeSocket(socket)
-		if err := socket.SetDeadline(time.Now().Add(patience)); err != nil {
-			t.Fatal(err)
-		}
-		c, frame, followed := &client{socket, t}, request(0, produceOf(size), 9), false
+		c, frame, followed := clientOf(t, h), request(0, produceOf(size), 9), false
 		for range inFlight {
 			c.send(frame)
 			followed = <-h.followed || followed
