@@ -76,7 +76,7 @@ func beginProduce(ctx context.Context, a *API, s *Session, r *Request) Answer {
 	pr.results.collect(pr.checkTopic, func(to *produceTopic, in *protocol.ProducePartition) (replica.Appended, *replica.Partition, error) {
 		return pr.append(ctx, req, to, in)
 	})
-	if !pr.followed { // the last append may have been refused, a duplicate, or in need of no sync
+	if !pr.followed { // the last append starts no sync if it was refused, a duplicate, or lazy
 		a.replicas.ExpectNoMore()
 	}
 	r.Malformed = pr.malformed || pr.results.missing > maxMissing
