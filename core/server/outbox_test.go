@@ -3,9 +3,7 @@ package server
 import (
 	"context"
 	"errors"
-	"net"
 	"testing"
-	"time"
 
 	"github.com/quorate/quorate/protocol"
 )
@@ -37,15 +35,7 @@ func (h ackHandler) Begin(_ context.Context, _ *Session, r *Request) Answer {
 // clientOf connects to a new server with this handler.
 func clientOf(t *testing.T, h Handler) *client {
 	t.Helper()
-	socket, err := net.Dial("tcp", runServer(t, h, 16<<20).Addr("clients").String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { closeSocket(socket) })
-	if err := socket.SetDeadline(time.Now().Add(patience)); err != nil {
-		t.Fatal(err)
-	}
-	return &client{socket, t}
+	return dialAddr(t, runServer(t, h, 16<<20).Addr("clients").String())
 }
 
 func TestAcknowledgementsDoNotWaitForLaterRequests(t *testing.T) {

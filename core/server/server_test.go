@@ -246,7 +246,12 @@ type client struct {
 
 func (h *harness) dial(t *testing.T, listener string) *client {
 	t.Helper()
-	socket, err := net.Dial("tcp", h.Addr(listener).String())
+	return dialAddr(t, h.Addr(listener).String())
+}
+
+func dialAddr(t *testing.T, addr string) *client {
+	t.Helper()
+	socket, err := net.Dial("tcp", addr)
 	if err != nil {
 		t.Fatal(err)
 	}
