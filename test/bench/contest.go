@@ -66,10 +66,8 @@ func (r *runner) contest(ctx context.Context, nodes, rounds int, heats []heat) (
 		if err := alternate(ctx, max(rounds, r.rounds()), h.variants, func(variant string) error { return c.take(ctx, h, variant, measured) }); err != nil {
 			return c.seen, err
 		}
-		if slices.Contains(h.variants, kafkaOS) {
-			if err := c.take(ctx, h, "always", profiled); err != nil {
-				return c.seen, fmt.Errorf("profile: %w", err)
-			}
+		if err := c.take(ctx, h, "always", profiled); err != nil {
+			return c.seen, fmt.Errorf("profile: %w", err)
 		}
 	}
 	return c.seen, nil

@@ -19,6 +19,7 @@ import (
 )
 
 func main() {
+	serveIfPlugin(os.Args[1:])
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err := run(ctx); err != nil {

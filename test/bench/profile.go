@@ -59,11 +59,16 @@ func (r *runner) saveProfile(name string, p *profile.Profile) error {
 
 // profileCluster merges the CPU profiles of all brokers. It does not cover their plugins.
 func profileCluster(ctx context.Context, c *lab.Cluster, d time.Duration) (*profile.Profile, error) {
-	profiles := make([]*profile.Profile, len(c.Nodes()))
+	return profileAll(c.Nodes(), func(n *lab.Node) (*profile.Profile, error) { return profileNode(ctx, n, d) })
+}
+
+// profileAll profiles the processes at the same time, and merges the results.
+func profileAll[P any](processes []P, profileOne func(P) (*profile.Profile, error)) (*profile.Profile, error) {
+	profiles := make([]*profile.Profile, len(processes))
 	var g errgroup.Group
-	for i, n := range c.Nodes() {
+	for i, p := range processes {
 		g.Go(func() (err error) {
-			profiles[i], err = profileNode(ctx, n, d)
+			profiles[i], err = profileOne(p)
 			return err
 		})
 	}
@@ -74,12 +79,16 @@ func profileCluster(ctx context.Context, c *lab.Cluster, d time.Duration) (*prof
 }
 
 func profileNode(ctx context.Context, n *lab.Node, d time.Duration) (*profile.Profile, error) {
-	url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", n.Admin, int(d.Seconds()))
+	return fetchProfile(ctx, http.DefaultClient, n.Admin, d)
+}
+
+func fetchProfile(ctx context.Context, client *http.Client, host string, d time.Duration) (*profile.Profile, error) {
+	url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", host, int(d.Seconds()))
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return nil, err
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := client.Do(req)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os/exec"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/compare"
 )
@@ -17,8 +18,14 @@ const proposals = "16 KB proposals"
 // machine can halve its result.
 const proposalRounds = "3"
 
+// proposalProfile is how long a backend is profiled. Its log is never compacted meanwhile.
+const proposalProfile = 3 * time.Second
+
 // produceThenPropose gives the topic a turn, and then each backend. The backends swap places every time.
 func produceThenPropose(ctx context.Context, t turn) error {
+	if t.kind == profiled {
+		return t.profileBackends(ctx)
+	}
 	if _, err := t.produce(ctx, proposals, 1000, 0); err != nil || t.kind != measured {
 		return err
 	}
@@ -42,6 +49,21 @@ func produceThenPropose(ctx context.Context, t turn) error {
 	return nil
 }
 
+// profileBackends records the CPU time of each stage, for each backend.
+func (t turn) profileBackends(ctx context.Context) error {
+	for _, b := range backends {
+		p, err := profileProposals(ctx, b, t.r.scratch, proposalProfile)
+		if err != nil {
+			return fmt.Errorf("%s: %w", b, err)
+		}
+		t.seen[proposals][profileVariant+" "+b] = proposalPath.timeByStage(p)
+		if err := t.r.saveProfile(proposals+" "+b, p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (r *runner) compareBytes(ctx context.Context, backends []string) (result compare.Result, err error) {
 	cmd := exec.CommandContext(ctx, r.binary, append([]string{"compare", "--only", "bytes", "--rounds", proposalRounds, "-o", "json"}, backends...)...)
 	cmd.Env, cmd.Stderr = append(cmd.Environ(), "TMPDIR="+r.scratch), r.log
@@ -58,7 +80,8 @@ func judgeProposals(seen table) (out []figure) {
 	for _, b := range backends {
 		name := proposals + ", " + b
 		out = slices.Concat(out, ratio(name, "MB/s", seen[b]["mb_16k"], topic["MB/s"], 0.5, "a topic"),
-			ratio(name, "CPU-s/GB", seen[b]["cpu_gb_16k"], topic["CPU-s/GB"], 2, "a topic"))
+			ratio(name, "CPU-s/GB", seen[b]["cpu_gb_16k"], topic["CPU-s/GB"], 2, "a topic"),
+			proposalPath.shares(name, seen[profileVariant+" "+b]))
 	}
 	return out
 }

@@ -91,7 +91,7 @@ func (t turn) profile(ctx context.Context, load string) error {
 	if err != nil {
 		return err
 	}
-	t.seen[load][profileVariant] = timeByStage(p)
+	t.seen[load][profileVariant] = recordPath.timeByStage(p)
 	return t.r.saveProfile(fmt.Sprint(count(len(s.pids), "node"), " ", load), p)
 }
 

@@ -29,7 +29,7 @@ func (r *run) measureGroup(ctx context.Context, v visit) (err error) {
 	defer func() { err = errors.Join(err, g.stop()) }()
 	err = r.measureCommits(ctx, v, g)
 	if err == nil && (r.cfg.asks(bytes) || r.cfg.asks(cost)) {
-		err = errors.Join(r.measureBytes(ctx, v, g, 1, 256), r.measureBytes(ctx, v, g, 16, 64))
+		err = errors.Join(r.measureBytes(ctx, v, g, 1, 256), r.measureBytes(ctx, v, g, largeKilobytes, largeInFlight))
 	}
 	var wrong string
 	if err == nil {

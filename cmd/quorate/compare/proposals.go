@@ -15,6 +15,8 @@ const (
 	window = 600 * time.Millisecond
 	// small is the size of an ordinary metadata change.
 	small = 256
+	// largeKilobytes and largeInFlight describe the load whose proposals are as large as a producer's batches.
+	largeKilobytes, largeInFlight = 16, 64
 	// minCommits is the minimum number of commits in a burst; a slow backend gets extra time.
 	minCommits = 20
 )
