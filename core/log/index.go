@@ -3,6 +3,7 @@ package log
 import (
 	"encoding/binary"
 	"fmt"
+	"hash/crc32"
 	"math"
 	"sync/atomic"
 
@@ -30,6 +31,9 @@ type indexTail struct {
 	flushed int // entries in the file, before those of the tail
 	buf     []byte
 	n       atomic.Int32
+	// sums has the checksums of the file's first pages, of tailEntries entries each. It ends at the first page
+	// that this index did not write whole.
+	sums []uint32
 }
 
 // smallTails are shared by the indexes of small idle segments. A tail without a buffer never changes.
@@ -83,7 +87,7 @@ func (x *index) append(entry []byte) error {
 // grow publishes a tail with room for more than its n entries.
 func (x *index) grow(n int) *indexTail {
 	old := x.tail.Load()
-	t := &indexTail{flushed: old.flushed, buf: make([]byte, min(max(8, 2*n), tailEntries)*x.width)}
+	t := &indexTail{flushed: old.flushed, sums: old.sums, buf: make([]byte, min(max(8, 2*n), tailEntries)*x.width)}
 	copy(t.buf, old.buf[:n*x.width])
 	t.n.Store(int32(n))
 	x.tail.Store(t)
@@ -100,7 +104,11 @@ func (x *index) flush() error {
 	if _, err := x.file.WriteAt(t.buf[:n*x.width], int64(t.flushed*x.width)); err != nil {
 		return fmt.Errorf("write index: %w", err)
 	}
-	x.tail.Store(&indexTail{flushed: t.flushed + n})
+	sums := t.sums
+	if n == tailEntries && t.flushed == len(sums)*tailEntries {
+		sums = append(sums, crc32.ChecksumIEEE(t.buf[:n*x.width]))
+	}
+	x.tail.Store(&indexTail{flushed: t.flushed + n, sums: sums})
 	return nil
 }
 

@@ -3,6 +3,7 @@ package log
 import (
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"sort"
 	"sync"
@@ -12,7 +13,7 @@ import (
 
 // pageEntries is the size of the range at which a search stops bisecting the file and reads the rest
 // at once.
-const pageEntries = 512
+const pageEntries = tailEntries
 
 var pages = sync.Pool{New: func() any { return new([pageEntries * logfile.TimeEntrySize]byte) }}
 
@@ -40,6 +41,26 @@ func (x *index) entry(t *indexTail, i int) (logfile.IndexEntry, error) {
 		return logfile.IndexEntry{}, err
 	}
 	return x.decode(b), nil
+}
+
+// confirms reports whether entry i is known to have been appended as e: it is still in memory, or its page has the
+// checksum that it was written with.
+func (x *index) confirms(i int, e logfile.IndexEntry) (bool, error) {
+	t := x.tail.Load()
+	if inTail := i - t.flushed; inTail >= 0 {
+		return inTail < int(t.n.Load()) && x.decode(t.buf[inTail*x.width:]) == e, nil
+	}
+	number := i / pageEntries
+	if number >= len(t.sums) {
+		return false, nil
+	}
+	page := pages.Get().(*[pageEntries * logfile.TimeEntrySize]byte) //nolint:errcheck // the pool holds nothing else
+	defer pages.Put(page)
+	b, err := x.read(page[:], number*pageEntries, pageEntries)
+	if err != nil {
+		return false, err
+	}
+	return crc32.ChecksumIEEE(b) == t.sums[number] && x.decode(b[i%pageEntries*x.width:]) == e, nil
 }
 
 // search finds the first entry for which after is true. It returns the number of

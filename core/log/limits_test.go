@@ -195,7 +195,7 @@ func TestTimeLookupIgnoresAnUnpublishedAppend(t *testing.T) {
 	wantSame(t, "time 11", fmt.Sprint(r.OffsetForTime(11)), noRecordForTime)
 	last, _, err := r.segment(0).offsets.lastEntry()
 	must(t, err)
-	e, err := r.segment(0).lookup(int64(last.Position), func(logfile.IndexEntry) bool { return false })
+	_, e, err := r.segment(0).lookup(int64(last.Position), func(logfile.IndexEntry) bool { return false })
 	if err != nil || e.Position >= last.Position {
 		t.Errorf("with %d bytes published: entry %+v, %v", last.Position, e, err)
 	}

@@ -141,7 +141,7 @@ func (s *segment) close() error {
 // find returns the header and position of the first batch that ends at or after offset, or nil if
 // there is none. The header is valid until the scanner moves.
 func (s *segment) find(offset int64, sc *logfile.Scanner) (batch record.Batch, at int64, err error) {
-	e, err := s.lookup(sc.Limit, func(e logfile.IndexEntry) bool { return s.base+int64(e.Relative) > offset })
+	_, e, err := s.lookup(sc.Limit, func(e logfile.IndexEntry) bool { return s.base+int64(e.Relative) > offset })
 	if err != nil {
 		return nil, 0, err
 	}

@@ -188,13 +188,18 @@ const farBytes = 256 << 10
 // see farBytes. If none fits, it returns at, or the end of the first batch if minOne is set. next is the value for Span.End.
 func (r *reader) wholeBatches(s *segment, at int64, maxBytes int, size int64, minOne bool, upTo int64) (end, next int64, err error) {
 	limit := at + int64(maxBytes)
-	e, err := s.lookup(size, func(e logfile.IndexEntry) bool { return int64(e.Position) > limit })
+	n, e, err := s.lookup(size, func(e logfile.IndexEntry) bool { return int64(e.Position) > limit })
 	if err != nil {
 		return 0, 0, err
 	}
-	ownIndex := s.trusted.Load() == 0 // any other has to be checked against a header
-	if ownIndex && int64(e.Position)-at >= farBytes {
-		return int64(e.Position), min(s.base+int64(e.Relative), upTo), nil
+	if int64(e.Position)-at >= farBytes {
+		intact, err := s.offsets.confirms(n-1, e)
+		if err != nil {
+			return 0, 0, err
+		}
+		if intact { // any other entry has to be checked against a header
+			return int64(e.Position), min(s.base+int64(e.Relative), upTo), nil
+		}
 	}
 	sc := s.headers(max(at, int64(e.Position)), size)
 	defer sc.Release()

@@ -3,9 +3,11 @@ package log
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -206,10 +208,10 @@ func BenchmarkSpan(b *testing.B) {
 	}
 }
 
-// largeLog returns a log of 3 MB in batches of two records, with values of about the given size.
+// largeLog returns a log of 6 MB in batches of two records, with values of about the given size.
 func largeLog(t *testing.T, valueBytes int) *rig {
 	r := newRig(t, DefaultConfig())
-	for r.Size() < 3<<20 {
+	for r.Size() < 6<<20 {
 		mustAppend(t, r.Log, 0, batchOf(2, strings.Repeat("x", valueBytes), 1))
 	}
 	return r
@@ -243,19 +245,41 @@ func TestLargeSpansAreWholeAndNearlyFull(t *testing.T) {
 	}
 }
 
+// A span that ends at an index entry knows only the last offset of the next batch, which has two records.
 func TestLargeSpanReadsNoHeaderAtItsEnd(t *testing.T) {
-	r := largeLog(t, 8000)
-	mustSync(t, r.Log)
-	reads := func(maxBytes int) int {
-		before := r.fs.reads
+	r := largeLog(t, pagedValueBytes)
+	wantSame(t, "entries in the index file", r.segment(0).offsets.tail.Load().flushed, 2*tailEntries)
+	for where, maxBytes := range map[string]int{"first page": 1 << 20, "second page": 3 << 20, "memory": 5800 << 10} {
 		s, err := r.Span(0, r.End(), maxBytes, true)
 		must(t, err)
+		wantSame(t, where+": End modulo 2", s.End()%2, 1)
 		s.Release()
-		return r.fs.reads - before
 	}
-	reads(1) // caches the positions of both offsets
-	if small, large := reads(farBytes/2), reads(1<<20); large >= small {
-		t.Errorf("got %d reads for a large span, want fewer than the %d for a small one", large, small)
+}
+
+// pagedValueBytes gives every batch of a largeLog an index entry, and its index two pages in the file.
+const pagedValueBytes = 2500
+
+func TestLargeSpansSurviveDamageToTheRunningIndex(t *testing.T) {
+	for field, damage := range map[string]func(entry []byte){
+		"position": func(entry []byte) { entry[7] ^= 1 },
+		"offset":   func(entry []byte) { entry[3] &^= 6 }, // a low End would hide aborted transactions
+	} {
+		for _, page := range []int{0, 1} {
+			t.Run(fmt.Sprint(field, " in page ", page), func(t *testing.T) {
+				r := largeLog(t, pagedValueBytes)
+				file := r.segment(0).offsets.file
+				entries, at := make([]byte, tailEntries*logfile.OffsetEntrySize), int64(page*tailEntries*logfile.OffsetEntrySize)
+				_, err := file.ReadAt(entries, at)
+				must(t, err)
+				for entry := range slices.Chunk(entries, logfile.OffsetEntrySize) {
+					damage(entry)
+				}
+				_, err = file.WriteAt(entries, at)
+				must(t, err)
+				r.readInSpans(1<<20, 1<<20-20_000)
+			})
+		}
 	}
 }
 

@@ -74,7 +74,7 @@ func (r *reader) verify(s *segment, offset, at, end, bound int64) error {
 	if err != nil || !gap && (at >= end || s.checked.covers(at, end)) {
 		return err
 	}
-	e, err := s.lookup(end, func(e logfile.IndexEntry) bool {
+	_, e, err := s.lookup(end, func(e logfile.IndexEntry) bool {
 		return int64(e.Position) > at || gap && s.base+int64(e.Relative) >= offset
 	})
 	if err != nil {
@@ -146,14 +146,14 @@ func (s *segment) verifyNext(last, at, bound int64) error {
 	return err
 }
 
-// lookup returns the last offset index entry for which after is false, or the segment's start if the
+// lookup searches the offset index like index.search, but returns the segment's start if the
 // index is damaged. limit is the size that the reader has seen: an append adds index entries before it
 // publishes its bytes.
-func (s *segment) lookup(limit int64, after func(logfile.IndexEntry) bool) (logfile.IndexEntry, error) {
+func (s *segment) lookup(limit int64, after func(logfile.IndexEntry) bool) (n int, e logfile.IndexEntry, err error) {
 	if s.indexDamaged.Load() {
-		return logfile.IndexEntry{}, nil
+		return 0, e, nil
 	}
-	return s.offsets.last(func(e logfile.IndexEntry) bool { return int64(e.Position) >= limit || after(e) })
+	return s.offsets.search(func(e logfile.IndexEntry) bool { return int64(e.Position) >= limit || after(e) })
 }
 
 // agrees reports whether b is the batch that the offset index entry e refers to.
