@@ -3,7 +3,6 @@ package log
 import (
 	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"math"
 	"sync/atomic"
 
@@ -31,9 +30,7 @@ type indexTail struct {
 	flushed int // entries in the file, before those of the tail
 	buf     []byte
 	n       atomic.Int32
-	// sums has the checksums of the file's first pages, of tailEntries entries each. It ends at the first page
-	// that this index did not write whole.
-	sums []uint32
+	sums    indexSums
 }
 
 // smallTails are shared by the indexes of small idle segments. A tail without a buffer never changes.
@@ -104,11 +101,7 @@ func (x *index) flush() error {
 	if _, err := x.file.WriteAt(t.buf[:n*x.width], int64(t.flushed*x.width)); err != nil {
 		return fmt.Errorf("write index: %w", err)
 	}
-	sums := t.sums
-	if n == tailEntries && t.flushed == len(sums)*tailEntries {
-		sums = append(sums, crc32.ChecksumIEEE(t.buf[:n*x.width]))
-	}
-	x.tail.Store(&indexTail{flushed: t.flushed + n, sums: sums})
+	x.tail.Store(&indexTail{flushed: t.flushed + n, sums: t.sums.with(t.flushed, t.buf[:n*x.width], x.width)})
 	return nil
 }
 
@@ -157,7 +150,7 @@ func (x *index) syncFlushed() error {
 
 // rewrite discards all entries and empties the file.
 func (x *index) rewrite() error {
-	x.tail.Store(&indexTail{})
+	x.tail.Store(emptyTail(0))
 	x.synced.Store(0)
 	return x.file.Truncate(0)
 }
@@ -168,12 +161,13 @@ func (x *index) truncated(n int) *index {
 	t := x.tail.Load()
 	c := newIndex(x.file, x.width, min(n, t.flushed))
 	c.synced.Store(min(int64(n), x.synced.Load()))
+	tail := &indexTail{flushed: min(n, t.flushed), sums: t.sums.prefix(n)}
 	if rest := n - t.flushed; rest > 0 {
-		tail := &indexTail{flushed: t.flushed, buf: make([]byte, max(8, rest)*x.width)}
+		tail.buf = make([]byte, max(8, rest)*x.width)
 		copy(tail.buf, t.buf[:rest*x.width])
 		tail.n.Store(int32(rest))
-		c.tail.Store(tail)
 	}
+	c.tail.Store(tail)
 	return c
 }
 

@@ -13,7 +13,7 @@ import (
 
 // pageEntries is the size of the range at which a search stops bisecting the file and reads the rest
 // at once.
-const pageEntries = tailEntries
+const pageEntries = 512
 
 var pages = sync.Pool{New: func() any { return new([pageEntries * logfile.TimeEntrySize]byte) }}
 
@@ -50,17 +50,17 @@ func (x *index) confirms(i int, e logfile.IndexEntry) (bool, error) {
 	if inTail := i - t.flushed; inTail >= 0 {
 		return inTail < int(t.n.Load()) && x.decode(t.buf[inTail*x.width:]) == e, nil
 	}
-	number := i / pageEntries
-	if number >= len(t.sums) {
+	if i >= t.sums.entries {
 		return false, nil
 	}
+	first, n, sum := t.sums.pageOf(i)
 	page := pages.Get().(*[pageEntries * logfile.TimeEntrySize]byte) //nolint:errcheck // the pool holds nothing else
 	defer pages.Put(page)
-	b, err := x.read(page[:], number*pageEntries, pageEntries)
+	b, err := x.read(page[:], first, n)
 	if err != nil {
 		return false, err
 	}
-	return crc32.ChecksumIEEE(b) == t.sums[number] && x.decode(b[i%pageEntries*x.width:]) == e, nil
+	return crc32.ChecksumIEEE(b) == sum && x.decode(b[(i-first)*x.width:]) == e, nil
 }
 
 // search finds the first entry for which after is true. It returns the number of

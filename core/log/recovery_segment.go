@@ -169,7 +169,7 @@ func (x *index) loadPrefix(n int, position int64) (usable bool, err error) {
 	if err := x.file.Truncate(int64(n * x.width)); err != nil {
 		return false, err
 	}
-	x.tail.Store(&indexTail{flushed: n})
+	x.tail.Store(emptyTail(n))
 	x.synced.Store(int64(n))
 	e, ok, err := x.lastEntry()
 	return err == nil && (!ok || int64(e.Position) < position && e.Timestamp >= 0), err

@@ -197,10 +197,11 @@ func (r *reader) wholeBatches(s *segment, at int64, maxBytes int, size int64, mi
 		if err != nil {
 			return 0, 0, err
 		}
-		if intact { // any other entry has to be checked against a header
+		if intact {
 			return int64(e.Position), min(s.base+int64(e.Relative), upTo), nil
 		}
 	}
+	// Any other entry has to be checked against a header.
 	sc := s.headers(max(at, int64(e.Position)), size)
 	defer sc.Release()
 	for indexed := int64(e.Position) > at; ; indexed = false {

@@ -245,16 +245,36 @@ func TestLargeSpansAreWholeAndNearlyFull(t *testing.T) {
 	}
 }
 
-// A span that ends at an index entry knows only the last offset of the next batch, which has two records.
+// endsAtIndexEntry reports whether the first span of a largeLog was cut without reading a header. It then knows only
+// the last offset of the next batch, which is odd.
+func (r *rig) endsAtIndexEntry(maxBytes int) bool {
+	r.t.Helper()
+	s, err := r.Span(0, r.End(), maxBytes, true)
+	must(r.t, err)
+	defer s.Release()
+	return s.End()%2 == 1
+}
+
 func TestLargeSpanReadsNoHeaderAtItsEnd(t *testing.T) {
+	const firstPage, secondPage, rest = 1 << 20, 3 << 20, 5800 << 10
 	r := largeLog(t, pagedValueBytes)
-	wantSame(t, "entries in the index file", r.segment(0).offsets.tail.Load().flushed, 2*tailEntries)
-	for where, maxBytes := range map[string]int{"first page": 1 << 20, "second page": 3 << 20, "memory": 5800 << 10} {
-		s, err := r.Span(0, r.End(), maxBytes, true)
-		must(t, err)
-		wantSame(t, where+": End modulo 2", s.End()%2, 1)
-		s.Release()
+	wantSame(t, "entries in the index file", r.segment(0).offsets.tail.Load().flushed, 2*pageEntries)
+	check := func(when string, sizes ...int) {
+		t.Helper()
+		for _, maxBytes := range sizes {
+			wantSame(t, fmt.Sprint(when, ", ", maxBytes, " bytes"), r.endsAtIndexEntry(maxBytes), true)
+		}
 	}
+	check("appended", firstPage, secondPage, rest)
+	must(t, r.segment(0).flushIndexes())
+	check("flushed, as by a roll", firstPage, secondPage, rest)
+	for range 2 * pageEntries {
+		mustAppend(t, r.Log, 0, batchOf(2, strings.Repeat("x", pagedValueBytes), 1))
+	}
+	check("flushed across pages", rest, 7<<20, 8<<20, 11000<<10)
+	must(t, r.Truncate(2*(pageEntries+200)))
+	check("truncated", firstPage)
+	r.readInSpans(secondPage, secondPage-20_000)
 }
 
 // pagedValueBytes gives every batch of a largeLog an index entry, and its index two pages in the file.
