@@ -34,6 +34,9 @@ type heat struct {
 	run      func(context.Context, turn) error
 }
 
+// hasTargets reports whether the heat can miss a target, which then needs a profile.
+func (h heat) hasTargets() bool { return h.name == proposals || slices.Contains(h.variants, kafkaOS) }
+
 // contest returns the samples of the heats, by load. If a turn fails, it returns the earlier samples too.
 func (r *runner) contest(ctx context.Context, nodes, rounds int, heats []heat) (map[string]table, error) {
 	if r.kafka == "" {
@@ -66,8 +69,10 @@ func (r *runner) contest(ctx context.Context, nodes, rounds int, heats []heat) (
 		if err := alternate(ctx, max(rounds, r.rounds()), h.variants, func(variant string) error { return c.take(ctx, h, variant, measured) }); err != nil {
 			return c.seen, err
 		}
-		if err := c.take(ctx, h, "always", profiled); err != nil {
-			return c.seen, fmt.Errorf("profile: %w", err)
+		if h.hasTargets() {
+			if err := c.take(ctx, h, "always", profiled); err != nil {
+				return c.seen, fmt.Errorf("profile: %w", err)
+			}
 		}
 	}
 	return c.seen, nil

@@ -54,13 +54,13 @@ func profileProposals(ctx context.Context, backend, scratch string, d time.Durat
 	return merged, err
 }
 
-// withOwnProfile profiles this process while others runs, and merges the two profiles.
-func withOwnProfile(others func() (*profile.Profile, error)) (*profile.Profile, error) {
+// withOwnProfile profiles this process while profileOthers runs, and merges the two profiles.
+func withOwnProfile(profileOthers func() (*profile.Profile, error)) (*profile.Profile, error) {
 	var encoded bytes.Buffer
 	if err := pprof.StartCPUProfile(&encoded); err != nil {
 		return nil, err
 	}
-	theirs, err := others()
+	theirs, err := profileOthers()
 	pprof.StopCPUProfile()
 	if err != nil {
 		return nil, err
