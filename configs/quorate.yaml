@@ -159,7 +159,7 @@ kafka:
   wal.dir: "" # Directory of the commit log, on a disk of its own if the data disk is slow; empty: wal in node/data_dir.
   wal.segment.bytes: 268435456 # Size of the commit log's largest files.
   wal.size.bytes: 1073741824 # Size that the commit log grows to under load. It bounds what is replayed after a crash, and holds at least two files.
-  log.burst.cache.bytes: 268435456 # While the node writes more than this in five seconds, older records leave the page cache, except in partitions where such records were read in the last minute. For partitions without any read in that minute, such as most follower replicas, both the size and the time are divided by 16, and further records may bypass the cache. 0 disables this.
+  log.burst.cache.bytes: 268435456 # While the node writes more than this in five seconds, older records leave the page cache, except in partitions where such records were read in the last minute. For partitions without any read in that minute, such as most follower replicas, the size is divided by 16 and the time by 4, and further records may bypass the cache. 0 disables this.
   offsets.topic.num.partitions: 50 # Partitions of __consumer_offsets; fixed once the topic exists.
   offsets.topic.replication.factor: 0 # Replicas of __consumer_offsets; 0: the number of nodes, at most 3.
   offsets.retention.minutes: 10080 # How long the offsets of an empty group are kept.

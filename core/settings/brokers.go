@@ -203,7 +203,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "log.burst.cache.bytes", Type: Long, Default: "268435456", valid: atLeast(0),
-		Doc: "While the node writes more than this in five seconds, older records leave the page cache, except in partitions where such records were read in the last minute. For partitions without any read in that minute, such as most follower replicas, both the size and the time are divided by 16, and further records may bypass the cache. 0 disables this.",
+		Doc: "While the node writes more than this in five seconds, older records leave the page cache, except in partitions where such records were read in the last minute. For partitions without any read in that minute, such as most follower replicas, the size is divided by 16 and the time by 4, and further records may bypass the cache. 0 disables this.",
 	},
 
 	{

@@ -15,6 +15,9 @@ const (
 	burstTime = 5 * time.Second
 	// unreadShare is how many times smaller the window is for logs without readers, such as most followers.
 	unreadShare = 16
+	// unreadTime is burstTime for that window. It admits a lower rate: allocating pages can slow a node
+	// down so much that it never reaches the rate at which it would reuse them.
+	unreadTime = burstTime / 4
 )
 
 // burstCache chooses the extents to evict from the page cache during a burst (ADR 0012). Only the
@@ -26,7 +29,7 @@ func newBurstCache(limit int64) burstCache {
 	unreadLimit := max(limit/unreadShare, min(limit, 1)) // only a limit of 0 disables the window
 	return burstCache{
 		read:   burstWindow{limit: limit, time: burstTime},
-		unread: burstWindow{limit: unreadLimit, time: burstTime / unreadShare, unread: true},
+		unread: burstWindow{limit: unreadLimit, time: unreadTime, unread: true},
 	}
 }
 

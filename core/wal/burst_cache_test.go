@@ -57,7 +57,7 @@ func TestBurstCache(t *testing.T) {
 }
 
 func TestLogsWithoutReadersHaveASmallerWindow(t *testing.T) {
-	const limit, window = 200 * unreadShare, burstTime / unreadShare
+	const limit, window = 200 * unreadShare, 1250 * time.Millisecond
 	for _, tt := range []struct {
 		name        string
 		gap         time.Duration // between extents
