@@ -56,15 +56,20 @@ func newLoop(g *group) (*loop, error) {
 	return l, nil
 }
 
-// run takes a turn at every tick and whenever the inbox has work, until ctx ends.
+// run takes a turn at a steady pace and whenever the inbox has work, until ctx ends.
 func (l *loop) run(ctx context.Context) {
 	l.node.campaignAlone()
-	ticker := time.NewTicker(l.node.timing.tick)
+	pace := l.node.timing.tick
+	ticker := time.NewTicker(pace)
 	defer ticker.Stop()
 	l.nextTick = time.Now().Add(l.node.timing.tick)
 	l.removal.probeAt = time.Now().Add(2 * l.node.timing.election)
 	for {
 		l.turn(time.Now())
+		if next := l.pace(); next != pace {
+			pace = next
+			ticker.Reset(pace)
+		}
 		select {
 		case <-l.inbox.wake:
 		case <-ticker.C:
@@ -72,6 +77,15 @@ func (l *loop) run(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// pace returns the time between the turns of an idle loop. A leader without peers has no timeouts
+// to observe, and waking up is most of the work of an idle process.
+func (l *loop) pace() time.Duration {
+	if c := l.node.history.current(); len(c.Voters)+len(c.Learners) == 1 && !c.joint() && l.node.BasicStatus().RaftState == raft.StateLeader {
+		return l.node.timing.heartbeat
+	}
+	return l.node.timing.tick
 }
 
 // turn handles the inbox before it ticks, so that a stalled loop sees its leader's

@@ -39,7 +39,7 @@ func (g *group) LoopAge() (loop, sync time.Duration) {
 	return max(time.Since(time.Unix(0, at)), 0), g.store.log.SyncAge()
 }
 
-// Status implements consensus.Group. The peer status is at most one heartbeat interval
+// Status implements consensus.Group. The peer status is at most two heartbeat intervals
 // old.
 func (g *group) Status() consensus.Status {
 	info := g.store.info()
