@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/core/wal/disk"
 	"github.com/quorate/quorate/core/wal/disk/disktest"
+	"github.com/quorate/quorate/core/wal/hugepage"
 )
 
 // backlogged is a file that collects a backlog, and everything that was appended to it.
@@ -207,5 +208,18 @@ func TestFailedBacklogIsPermanentAndStaysReadable(t *testing.T) {
 	check(t, b.Close())
 	if n := b.cache.tails.backlog.Load(); n != 0 {
 		t.Errorf("a closed file keeps %d bytes", n)
+	}
+}
+
+func TestBacklogReturnsItsHugePages(t *testing.T) {
+	for _, free := range []func(*File) error{(*File).Sync, (*File).Close} {
+		before := hugepage.Buffers.Lent()
+		b := newBacklogged(t)
+		b.add(3 * MaxTail)
+		during := hugepage.Buffers.Lent()
+		check(t, free(b.File))
+		if after := hugepage.Buffers.Lent(); during != before+3 || after != before {
+			t.Errorf("borrowed %d buffers and kept %d, want 3 and 0", during-before, after-before)
+		}
 	}
 }

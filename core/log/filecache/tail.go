@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/core/wal/disk"
+	"github.com/quorate/quorate/core/wal/hugepage"
 )
 
 // A tail's buffer starts at minTail bytes and doubles each time it fills, up to MaxTail. The kernel
@@ -12,7 +13,7 @@ import (
 const (
 	minTail = 4 << 10
 	// MaxTail is a multiple of every buffer's size, so no buffer straddles a multiple of it.
-	MaxTail = 256 << 10
+	MaxTail = hugepage.BufferSize
 )
 
 // tail holds the bytes that were appended to a file and not yet written to it.

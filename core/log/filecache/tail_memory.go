@@ -4,6 +4,8 @@ import (
 	"math/bits"
 	"sync"
 	"sync/atomic"
+
+	"github.com/quorate/quorate/core/wal/hugepage"
 )
 
 const (
@@ -49,6 +51,9 @@ func (m *tailMemory) replaceFull() *[]byte {
 		m.backlog.Add(-MaxTail)
 		return nil
 	}
+	if b := hugepage.Buffers.Get(); b != nil {
+		return &b
+	}
 	return newBuffer(MaxTail)
 }
 
@@ -71,6 +76,9 @@ func (m *tailMemory) giveFull(b *[]byte) {
 }
 
 func recycle(b *[]byte) {
+	if hugepage.Buffers.Put(*b) {
+		return
+	}
 	*b = (*b)[:0]
 	tailPools[bits.Len(uint(cap(*b)))].Put(b)
 }

@@ -5,11 +5,12 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/core/wal/disk"
+	"github.com/quorate/quorate/core/wal/hugepage"
 )
 
 // chunkSize is the unit that a part's memory grows by, in bytes. Larger frames get
 // a chunk of their own.
-const chunkSize = 256 << 10
+const chunkSize = hugepage.BufferSize
 
 // Part collects consecutive frames of a round. It owns copies of their payloads.
 type Part struct {
@@ -54,7 +55,7 @@ func (p *Part) room(n int) []byte {
 		}
 	}
 	gap := int(p.size % blockSize) // see blocks
-	c := borrowChunk(gap + n)[:gap+n]
+	c := p.borrowChunk(gap + n)[:gap+n]
 	p.chunks = append(p.chunks, c)
 	return c[gap : gap+n : gap+n]
 }
@@ -115,7 +116,12 @@ var chunkPools [32]sync.Pool
 
 func sizeClass(n int) int { return bits.Len(uint(max(n, chunkSize) - 1)) }
 
-func borrowChunk(n int) []byte {
+func (p *Part) borrowChunk(n int) []byte {
+	if p.size+int64(n) > blockSize && n <= chunkSize { // a trickle of small frames is not worth a huge page
+		if c := hugepage.Buffers.Get(); c != nil {
+			return c
+		}
+	}
 	class := sizeClass(n)
 	if c, ok := chunkPools[class].Get().(*[]byte); ok {
 		return *c
@@ -124,6 +130,7 @@ func borrowChunk(n int) []byte {
 }
 
 func returnChunk(c []byte) {
-	c = c[:0]
-	chunkPools[sizeClass(cap(c))].Put(&c)
+	if !hugepage.Buffers.Put(c) {
+		chunkPools[sizeClass(cap(c))].Put(new(c[:0]))
+	}
 }

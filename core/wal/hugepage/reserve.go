@@ -1,0 +1,15 @@
+//go:build !race
+
+package hugepage
+
+import "golang.org/x/sys/unix"
+
+// reserve returns untouched memory, or nil. It is outside the heap, where it would delay garbage
+// collections by its full size.
+func reserve(size int) []byte {
+	memory, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)
+	if err != nil {
+		return nil // callers of Get then use the heap
+	}
+	return memory
+}
