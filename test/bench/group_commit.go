@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/core/wal/disk"
+	"github.com/quorate/quorate/core/wal/hugepage"
 )
 
 // blockBytes is the unit of a direct write.
@@ -36,8 +37,15 @@ type round struct {
 }
 
 func newRound() round {
-	// Large allocations are aligned to blocks.
-	return round{make([]byte, 0, floorPiece), make([]byte, 0, floorPiece), replies{}, replies{}}
+	return round{directBuffer(maxMessageBytes)[:0], directBuffer(maxMessageBytes)[:0], replies{}, replies{}}
+}
+
+// directBuffer returns the kind of memory that Quorate uses for direct writes.
+func directBuffer(size int) []byte {
+	if b := hugepage.Allocate(size); b != nil {
+		return b
+	}
+	return make([]byte, size) // large allocations are aligned to blocks
 }
 
 // replies holds the bytes that are due on each connection.

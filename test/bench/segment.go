@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/quorate/quorate/core/wal/disk"
@@ -27,8 +28,8 @@ type segment struct {
 // newSegment takes a file that was opened with disk.Direct.
 func newSegment(f disk.File, syncBytes int64) *segment {
 	s := &segment{file: f, syncBytes: syncBytes, full: make(chan []byte, segmentPieces), empty: make(chan []byte, segmentPieces)}
-	for range segmentPieces {
-		s.empty <- make([]byte, 0, segmentPiece) // large allocations are aligned to blocks
+	for piece := range slices.Chunk(directBuffer(segmentPieces*segmentPiece), segmentPiece) {
+		s.empty <- piece[:0]
 	}
 	s.filling = <-s.empty
 	return s

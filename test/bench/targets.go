@@ -148,6 +148,9 @@ func slowest(nodes string, seen map[string]table, mode string) []figure {
 			return nil
 		}
 		out := ratio(fmt.Sprintf("%s, slowest %s, %s", nodes, kind, mode), "ms", samples{ours.max()}, samples{theirs.max()}, 1, "Kafka")
+		if mode == "always" {
+			out[0].Seen += slowestOfMinimal(seen, loads, unit, theirs.max())
+		}
 		if stall := stalls.atMaxOf(ours); stall > 0 {
 			out[0].Seen += fmt.Sprintf("; slowest disk write %.0f", stall)
 		}
@@ -161,6 +164,22 @@ func slowest(nodes string, seen map[string]table, mode string) []figure {
 		over("acknowledgement at fixed rates", "ms max", singleRecords, afterBurst, steady),
 		over("acknowledgement at full speed", "ms max", smallRecords, largeRecords, burst),
 		over("request at full speed", "ms request", smallRecords, largeRecords, burst))
+}
+
+// slowestOfMinimal formats the maximum of each minimal broker relative to Kafka's. It omits one that skipped
+// a load, because its maximum would be too low.
+func slowestOfMinimal(seen map[string]table, loads []string, unit string, kafka float64) (text string) {
+	for _, m := range []struct{ variant, label string }{{minimal, "; minimal broker"}, {writeTwice, ", writing twice"}} {
+		var all samples
+		for _, load := range loads {
+			if seen[load] != nil && seen[load][m.variant] == nil {
+				return text
+			}
+			all = append(all, seen[load][m.variant][unit]...)
+		}
+		text += fmt.Sprintf("%s %.2f x", m.label, all.max()/kafka)
+	}
+	return text
 }
 
 func oneNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
@@ -196,7 +215,7 @@ func threeNodeTargets(ctx context.Context, r *runner) ([]figure, error) {
 	seen, err := r.contest(ctx, 3, contestRounds, []heat{
 		producing(largeRecords, fullSpeed, 1000, 0),
 		producing(steady, fixedRate, 1000, 5000),
-		{burst, []string{kafkaOS, "always", "interval", "os"}, burstThenSteady},
+		{burst, allModes, burstThenSteady},
 		{proposals, []string{"always"}, produceThenPropose},
 	})
 	out := judgeTargets(nodes, seen, []target{{largeRecords, "always", "CPU-s/GB", 0.15}, {steady, "always", "ms p99", 0.1}})

@@ -13,3 +13,21 @@ func TestConsumerIsJudgedByItsFirstRead(t *testing.T) {
 		t.Errorf("got %+v for a load that did not run", got)
 	}
 }
+
+func TestSlowestAcknowledgementNamesItsLimit(t *testing.T) {
+	ms := func(values ...float64) map[string]samples { return map[string]samples{"ms max": values} }
+	seen := map[string]table{
+		smallRecords: {kafkaOS: ms(100), "always": ms(200), "os": ms(50), minimal: ms(70, 90), writeTwice: ms(120)},
+		burst:        {kafkaOS: ms(80), "always": ms(90), minimal: ms(60), writeTwice: ms(150)},
+	}
+	expect := func(mode, want string) {
+		t.Helper()
+		if got := slowest("one node", seen, mode); len(got) != 1 || got[0].Seen != want {
+			t.Errorf("got %+v, want %q", got, want)
+		}
+	}
+	expect("always", "2.00 x: 200 and 100; minimal broker 0.90 x, writing twice 1.50 x")
+	expect("os", "0.50 x: 50 and 100")
+	delete(seen[burst], writeTwice)
+	expect("always", "2.00 x: 200 and 100; minimal broker 0.90 x")
+}
