@@ -32,6 +32,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/wal/hugepage"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -232,14 +233,15 @@ func attacks(t *testing.T) []attack {
 	return all
 }
 
-// heap returns the allocated and uncollected memory, in MiB.
+// heap returns the allocated and uncollected memory in MiB, including the write buffers outside the heap.
 func heap() int {
 	// runtime.ReadMemStats would stop the world, fifty times a second.
 	in := []metrics.Sample{
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/unused:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"},
 	}
 	metrics.Read(in)
-	return int((in[0].Value.Uint64() + in[1].Value.Uint64() + in[2].Value.Uint64()) >> 20)
+	lent := hugepage.Buffers.Lent() * hugepage.BufferSize
+	return (int(in[0].Value.Uint64()+in[1].Value.Uint64()+in[2].Value.Uint64()) + lent) >> 20
 }
 
 // idleConnections opens connections that identify themselves and then stay silent.
