@@ -223,3 +223,14 @@ func TestBacklogReturnsItsHugePages(t *testing.T) {
 		}
 	}
 }
+
+func TestBacklogUsesTheHeapOnceHugePagesRunOut(t *testing.T) {
+	for b := hugepage.Buffers.Get(); b != nil; b = hugepage.Buffers.Get() {
+		t.Cleanup(func() { hugepage.Buffers.Put(b) })
+	}
+	b := newBacklogged(t)
+	b.add(3 * MaxTail)
+	b.expect(3 * MaxTail)
+	check(t, b.Sync())
+	b.expect(0)
+}

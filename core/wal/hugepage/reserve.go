@@ -4,8 +4,8 @@ package hugepage
 
 import "golang.org/x/sys/unix"
 
-// reserve returns untouched memory, or nil. It is outside the heap, where it would delay garbage
-// collections by its full size.
+// reserve returns untouched memory, or nil. It avoids the heap, because the garbage collector would
+// count all of it as live.
 func reserve(size int) []byte {
 	memory, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS)
 	if err != nil {

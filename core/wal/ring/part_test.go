@@ -1,6 +1,7 @@
 package ring
 
 import (
+	"bytes"
 	"testing"
 
 	"github.com/quorate/quorate/core/wal/hugepage"
@@ -26,5 +27,18 @@ func TestPartBorrowsHugePagesUntilItIsReleased(t *testing.T) {
 		if kept := hugepage.Buffers.Lent() - before; borrowed != tt.want || kept != 0 {
 			t.Errorf("%s: borrowed %d buffers and kept %d, want %d and 0", tt.name, borrowed, kept, tt.want)
 		}
+	}
+}
+
+func TestPartUsesTheHeapOnceHugePagesRunOut(t *testing.T) {
+	for b := hugepage.Buffers.Get(); b != nil; b = hugepage.Buffers.Get() {
+		t.Cleanup(func() { hugepage.Buffers.Put(b) })
+	}
+	var p Part
+	defer p.Release()
+	payload := bytes.Repeat([]byte{1}, 4*blockSize-HeaderSize)
+	p.Reserve(Frame{Type: Batches, Payload: payload}).Fill()
+	if got := bytes.Join(p.blocks(nil), nil); !bytes.HasSuffix(got, payload) {
+		t.Errorf("the part's %d bytes do not end with the payload", len(got))
 	}
 }
