@@ -1,8 +1,8 @@
 package disk
 
 // CopyOut is copy for a destination that only the disk will read, in a direct write. Where it can, it
-// bypasses the CPU's caches, so the old contents of dst need not be loaded first. The slices must have the
-// same length and must not overlap.
+// avoids waiting for the old contents of dst: it bypasses the CPU's caches, or prefetches dst on processors
+// that bypass them slowly. The slices must have the same length and must not overlap.
 func CopyOut(dst, src []byte) {
 	if len(dst) != len(src) {
 		panic("disk: CopyOut needs slices of the same length")

@@ -7,7 +7,10 @@ import (
 	"testing"
 )
 
-func TestCopyOutAtEveryAlignment(t *testing.T) {
+func TestCopyOutAtEveryAlignment(t *testing.T) { checkEveryAlignment(t, CopyOut) }
+
+func checkEveryAlignment(t *testing.T, copyOut func(dst, src []byte)) {
+	t.Helper()
 	const line = 64
 	src := make([]byte, minCopyOut+3*line)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(src) // never fails
@@ -17,7 +20,7 @@ func TestCopyOutAtEveryAlignment(t *testing.T) {
 			clear(got)
 			clear(want)
 			from := src[n%line:][:n]
-			CopyOut(got[at:at+n], from)
+			copyOut(got[at:at+n], from)
 			if copy(want[at:], from); !bytes.Equal(got, want) {
 				t.Fatalf("%d bytes at %d, or their neighbors, are wrong", n, at)
 			}
