@@ -11,7 +11,7 @@ func CopyOut(dst, src []byte) {
 		copy(dst, src)
 		return
 	}
-	copyUncached(dst, src)
+	copyLarge(dst, src)
 }
 
 // minCopyOut is the least that is worth the wait for memory at the end of an uncached copy.

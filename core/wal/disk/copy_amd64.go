@@ -15,7 +15,7 @@ func isSkylakeServer(signature uint32) bool {
 	return signature&familyAndModel == 0x00050650
 }
 
-func copyUncached(dst, src []byte) { copyByLine(dst, src, slowStreaming) }
+func copyLarge(dst, src []byte) { copyByLine(dst, src, slowStreaming) }
 
 // copyByLine needs at least two cache lines.
 func copyByLine(dst, src []byte, prefetch bool) {

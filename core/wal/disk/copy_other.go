@@ -2,5 +2,5 @@
 
 package disk
 
-// copyUncached is a plain copy, which the race detector can see.
-func copyUncached(dst, src []byte) { copy(dst, src) }
+// copyLarge is a plain copy, which the race detector can see.
+func copyLarge(dst, src []byte) { copy(dst, src) }
