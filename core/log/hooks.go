@@ -13,7 +13,7 @@ func (h *hooks) Fail(err error)      { h.log.health.failWith(err) }
 func (h *hooks) Checkpoint() error   { return h.log.checkpoint() }
 
 func (h *hooks) WriteBack(unread bool) (wal.Extent, error) {
-	return h.log.pub.writeBack(unread && h.log.journal.syncMode() == SyncAlways) // see writer.store
+	return h.log.pub.writeBack(unread)
 }
 
 func (h *hooks) OnDurable() {

@@ -29,9 +29,9 @@ func (j *journal) append(r *wal.Reservation, at wal.Place, batches []byte, end i
 	}
 }
 
-func (j *journal) wantWriteBack() {
+func (j *journal) grew(from, to int64) {
 	if j.participant != nil {
-		j.participant.WantWriteBack()
+		j.participant.Grew(from, to, j.syncMode() == SyncAlways)
 	}
 }
 

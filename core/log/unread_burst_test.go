@@ -41,7 +41,7 @@ func appendBurst(t *testing.T, fsys disk.FS, l *Log, n int) (buffered []int64) {
 	for range n {
 		mustAppend(t, l, 0, burstBatch(l.End()))
 		mustSync(t, l)
-		synctest.Wait()
+		awaitWriteBack()
 		stored, err := disk.ReadFile(fsys, l.pub.view.Load().active().name())
 		if err != nil {
 			t.Fatal(err)
@@ -68,11 +68,11 @@ func TestBurstKeepsABacklogUntilItIsRead(t *testing.T) {
 			t.Fatal(err)
 		}
 		l := w.logs[0]
-		if buffered := slices.Max(appendBurst(t, fsys, l, 40)); buffered <= writeBackBytes || buffered > 2*unreadBytes {
+		if buffered := slices.Max(appendBurst(t, fsys, l, 40)); buffered < filecache.MaxTail || buffered > 2*writeBackBytes {
 			t.Errorf("without readers, up to %d bytes were buffered", buffered)
 		}
 		expectBurst(t, l, l.End())
-		grow(t, l, l.Size()+writeBackBytes) // the next write-back notices the reader
+		grow(t, l, l.Size()+2*writeBackBytes) // the next write-back notices the reader
 		if buffered := slices.Max(appendBurst(t, fsys, l, 20)); buffered >= filecache.MaxTail {
 			t.Errorf("with a reader, up to %d bytes were buffered", buffered)
 		}
@@ -80,25 +80,6 @@ func TestBurstKeepsABacklogUntilItIsRead(t *testing.T) {
 			t.Error(err)
 		}
 	})
-}
-
-// Only SyncAlways has a backlog, so the other modes gain nothing from waiting for a larger unit.
-func TestOnlySyncAlwaysDelaysTheWriteBackOfAnUnreadBurst(t *testing.T) {
-	for mode, want := range map[SyncMode]int64{SyncAlways: 0, SyncInterval: writeBackBytes, SyncOS: writeBackBytes} {
-		cfg := DefaultConfig()
-		cfg.Sync = mode
-		l, err := Open("/t-0", cfg, slog.New(slog.DiscardHandler), WithFS(disktest.New()))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for l.Size() < writeBackBytes {
-			mustAppend(t, l, 0, burstBatch(l.End()))
-		}
-		e, err := (&hooks{log: l}).WriteBack(true)
-		if err := errors.Join(err, l.Close()); err != nil || e.Bytes != want {
-			t.Errorf("%v: wrote back %d bytes, %v; want %d", mode, e.Bytes, err, want)
-		}
-	}
 }
 
 func TestCrashDuringAnUnreadBurst(t *testing.T) {
@@ -166,14 +147,14 @@ func TestUnreadBurstBypassesThePageCache(t *testing.T) {
 		}
 		s.size.Add(100 << 10)
 		e, err := l.pub.writeBack(true)
-		if err != nil || e.Bytes > 0 && (e.Position != next || e.Bytes < unreadBytes || e.Uncached != (e.File == "")) {
+		if err != nil || e.Bytes > 0 && (e.Position != next || e.Uncached != (e.File == "")) {
 			t.Fatalf("after byte %d: got %+v, %v", next, e, err)
 		}
 		if next += e.Bytes; e.Uncached {
 			uncached += e.Bytes
 		}
 	}
-	if uncached != next-unreadBytes || next < s.size.Load()-2*unreadBytes {
-		t.Errorf("of %d bytes, %d were written back and %d bypassed the cache; want all but the first extent", s.size.Load(), next, uncached)
+	if uncached != next-2*filecache.MaxTail || next != s.wholeUnits() {
+		t.Errorf("of %d bytes, %d were written back and %d bypassed the cache; want all but the first two buffers", s.size.Load(), next, uncached)
 	}
 }

@@ -221,9 +221,7 @@ func (w *writer) writeRun(s *segment, batches []byte, res *wal.Reservation) (n i
 	s.size.Store(at + int64(n))
 	w.pub.end.Store(end)
 	w.journal.append(res, wal.Place{Segment: s.base, Position: at}, batches[:n], end)
-	if at/writeBackBytes != (at+int64(n))/writeBackBytes {
-		w.journal.wantWriteBack()
-	}
+	w.journal.grew(at, at+int64(n))
 	return n, nil
 }
 

@@ -159,10 +159,13 @@ func TestASeparateDataDiskKeepsThePageCache(t *testing.T) {
 			check(t, log.Attach(log, NoPoint))
 			var unread bool
 			for range 3 {
-				log.WantWriteBack()
+				log.Grew(0, uncachedBytes, true)
 				unread = <-log.unread
 			}
 			equal(t, "unread, with the commit log in "+dir, unread, dir != apart)
+			synctest.Wait()
+			log.Grew(0, WriteBackBytes, true)
+			equal(t, "bytes due after half a direct write", log.writeBack.due.Load(), 0)
 			check(t, c.Close())
 		})
 	}

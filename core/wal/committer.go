@@ -62,6 +62,7 @@ type Committer struct {
 
 	hold      *hold
 	writeBack writeBackQueue
+	pacer     *pacer
 }
 
 func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *commitMetrics) *Committer {
@@ -70,7 +71,7 @@ func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *com
 		logs: map[*Participant]struct{}{}, owners: map[Owner]uint64{}, points: map[Owner]Point{}, deleted: map[Owner]struct{}{},
 		atOnce: make(chan struct{}, 1), soon: make(chan struct{}, 1), moved: make(chan struct{}, 1),
 		wantFiles: make(chan struct{}, 1), wantCheckpoint: make(chan struct{}, 1),
-		checkpointing: make(chan struct{}, 1), writeBack: writeBackQueue{wanted: make(chan struct{}, 1)},
+		checkpointing: make(chan struct{}, 1), writeBack: writeBackQueue{wanted: make(chan struct{}, 1)}, pacer: newPacer(),
 	}
 	c.hold = newHold(c.atOnce, metrics.expiredHolds)
 	return c

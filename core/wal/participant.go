@@ -2,7 +2,6 @@ package wal
 
 import (
 	"context"
-	"sync/atomic"
 
 	"github.com/quorate/quorate/core/wal/ring"
 )
@@ -42,8 +41,8 @@ type Participant struct {
 	owner Owner
 	dir   string
 
-	writingBack atomic.Bool // in the write-back queue
-	readers     readers
+	writeBack writeBackState
+	readers   readers
 
 	// Guarded by c.mu.
 	hooks      Hooks  // set once, by Attach

@@ -39,6 +39,9 @@ func (c *Committer) runRounds(ctx context.Context) {
 		// there while it blocks on the disk.
 		runtime.Gosched()
 		_ = c.Commit() // every log is notified of an error
+		if len(c.atOnce) == 0 {
+			c.pacer.beginLull()
+		}
 	}
 }
 
