@@ -10,6 +10,20 @@ import (
 // tooBusy is the share of the CPUs that other programs may use before a row is marked as disturbed.
 const tooBusy = 0.2
 
+// quietSamples bounds the wait for the CPUs to become quiet.
+const quietSamples = 15
+
+// awaitQuiet samples the CPUs until they are not too busy, and returns the last sample. The kernel
+// cleans up after a row for a few seconds, which must not count as another program.
+func awaitQuiet(ctx context.Context, sample func(context.Context) (float64, error)) (share float64, err error) {
+	for range quietSamples {
+		if share, err = sample(ctx); err != nil || share <= tooBusy {
+			break
+		}
+	}
+	return share, err
+}
+
 // busy returns the share of the CPUs that other programs are using, from 0 to 1.
 func busy(ctx context.Context) (float64, error) {
 	before, err := readCPUTimes()

@@ -82,7 +82,7 @@ func run(ctx context.Context) error {
 			continue
 		}
 		fmt.Fprintf(r.log, "== %s/%s\n", row.group, row.name)
-		others, err := busy(ctx)
+		others, err := awaitQuiet(ctx, busy)
 		if err != nil {
 			return err
 		}
