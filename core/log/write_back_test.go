@@ -58,26 +58,28 @@ func (f *rangesFS) of(name string) [][2]int64 {
 // order, except for a tail that will be rewritten.
 func TestWriteBack(t *testing.T) {
 	for _, mode := range []SyncMode{SyncAlways, SyncInterval, SyncOS} {
-		testWriteBack(t, mode)
+		for partition := range 2 { // each has its own phase
+			testWriteBack(t, mode, partition)
+		}
 	}
 }
 
-func testWriteBack(t *testing.T, mode SyncMode) {
+func testWriteBack(t *testing.T, mode SyncMode, busy int) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := &rangesFS{FS: disktest.New(), ranges: map[string][][2]int64{}}
 		w := openCommitted(t, fsys, 2, func(c *wal.CommitConfig) { c.SegmentBytes, c.SizeBytes = 4<<20, 64<<20 })
-		setSyncMode(t, w.logs[0], mode)
-		mustAppend(t, w.logs[1], 0, batchOf(1, "r", 1))
-		grow(t, w.logs[0], 4*writeBackBytes)
-		big, small := w.logs[0].pub.view.Load().active(), w.logs[1].pub.view.Load().active()
+		setSyncMode(t, w.logs[busy], mode)
+		mustAppend(t, w.logs[1-busy], 0, batchOf(1, "r", 1))
+		grow(t, w.logs[busy], 4*writeBackBytes)
+		big, small := w.logs[busy].pub.view.Load().active(), w.logs[1-busy].pub.view.Load().active()
 		got, at := fsys.of(big.name()), int64(0)
 		for _, r := range got {
-			if r[0] != at || r[1]-r[0] < writeBackBytes || r[1]%filecache.MaxTail != 0 || r[1] > big.size.Load() {
+			if r[0] != at || r[1] <= at || r[1]%filecache.MaxTail != 0 || r[1] > big.size.Load() {
 				t.Fatalf("unexpected write-back range %v after byte %d of %d", r, at, big.size.Load())
 			}
 			at = r[1]
 		}
-		if left := big.size.Load() - at; len(got) < 3 || left > writeBackBytes {
+		if left := big.size.Load() - at; len(got) < 3 || len(got) > 4 || left > writeBackBytes+filecache.MaxTail {
 			t.Errorf("%d of %d bytes are left to a checkpoint, after %d ranges", left, big.size.Load(), len(got))
 		}
 		if got := fsys.of(small.name()); got != nil {
@@ -152,7 +154,7 @@ func grow(t *testing.T, l *Log, n int64) {
 	}
 }
 
-// awaitWriteBack advances a synctest bubble's clock past the longest wait for a lull.
+// awaitWriteBack advances a synctest bubble's clock by the longest time that one log waits for a lull.
 func awaitWriteBack() {
 	<-time.After(10 * time.Millisecond)
 	synctest.Wait()

@@ -8,8 +8,8 @@ import (
 const (
 	// maxLullWait is the longest that one write-back waits for a lull.
 	maxLullWait = 10 * time.Millisecond
-	// drainSpacing is the least time between two early drains, in syncs. On a disk whose syncs take
-	// equally long whatever they cover, it bounds the share of the time that these drains waste.
+	// drainSpacing is the least time between the starts of two early drains, in syncs. On a disk whose
+	// syncs take equally long whatever they cover, it bounds the share of the time that these drains waste.
 	drainSpacing = 5
 	// drainBytes is the most that is written back between two drains.
 	drainBytes = 32 << 20
@@ -66,7 +66,8 @@ func (p *pacer) observeSync(took time.Duration) {
 }
 
 // wrote records a write-back, and reports whether the device must be drained now. If producers wait for
-// this disk, it is drained early, so that their next sync need not cover these bytes.
+// this disk, it is drained early, so that their next sync has less to cover. Durability does not depend on
+// a drain, which may overtake a write from the page cache.
 func (p *pacer) wrote(bytes int64, awaited bool) (drain bool) {
 	fastest := time.Duration(p.fastestSync.Load())
 	early := awaited && fastest > 0 && time.Since(p.drained) >= drainSpacing*fastest

@@ -1,9 +1,13 @@
 package wal
 
 import (
+	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/quorate/quorate/core/wal/disk"
+	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
 // grow reports an append, and returns the number of write-backs so far.
@@ -84,4 +88,42 @@ func TestEarlyDrainsAreSpacedByTheFastestSync(t *testing.T) {
 			equal(t, step.name, p.wrote(1, step.awaited), step.drain)
 		}
 	})
+}
+
+// timedFS makes each sync of a file take a millisecond.
+type timedFS struct{ disk.FS }
+
+type timedFile struct{ disk.File }
+
+func (s timedFS) OpenFile(name string, flag int) (disk.File, error) {
+	f, err := s.FS.OpenFile(name, flag)
+	return timedFile{f}, err
+}
+
+func (f timedFile) Sync() error {
+	<-time.After(time.Millisecond)
+	return f.File.Sync()
+}
+
+func TestOnlyAnAwaitedWriteBackOnOneDiskIsDirectAndDrained(t *testing.T) {
+	for _, tt := range []struct{ awaited, oneDisk, want bool }{{true, true, true}, {false, true, false}, {true, false, false}} {
+		synctest.Test(t, func(t *testing.T) {
+			cfg, fsys := DefaultCommitConfig(), disktest.New()
+			cfg.DataDir, cfg.Dir, cfg.SegmentBytes, cfg.SizeBytes = "/data", "/data/wal", block, 4*block
+			c, err := OpenCommitter(cfg, flatLogs{}, slog.New(slog.DiscardHandler), WithCommitFS(timedFS{fsys}), WithManualSteps())
+			check(t, err)
+			defer c.Close()
+			log := &bursting{member: member{t: t, Participant: c.Join(Owner{}, "/data")}, unread: make(chan bool, 1)}
+			check(t, log.Attach(log, NoPoint))
+			log.commit(0)
+			<-time.After(time.Second)
+			log.readers.lastInBurst = time.Now().UnixNano()
+			log.Grew(0, WriteBackBytes, tt.awaited)
+			before := fsys.Syncs
+			check(t, c.writeBackLog(log.Participant, &burstCache{}, tt.oneDisk))
+			if direct, drained := <-log.unread, fsys.Syncs > before; direct != tt.want || drained != tt.want {
+				t.Errorf("%+v: got direct = %v, drained = %v", tt, direct, drained)
+			}
+		})
+	}
 }

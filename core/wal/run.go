@@ -38,8 +38,8 @@ func (c *Committer) runRounds(ctx context.Context) {
 		// The goroutines that the last round woke are queued on this thread's processor, and would wait
 		// there while it blocks on the disk.
 		runtime.Gosched()
-		_ = c.Commit() // every log is notified of an error
-		if len(c.atOnce) == 0 {
+		_ = c.Commit()          // every log is notified of an error
+		if len(c.atOnce) == 0 { // held frames do not count: they wait for their producer too
 			c.pacer.beginLull()
 		}
 	}

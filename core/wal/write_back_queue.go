@@ -9,7 +9,7 @@ import (
 const (
 	// WriteBackBytes is how much a log grows between two calls of Hooks.WriteBack.
 	WriteBackBytes = 512 << 10
-	// uncachedBytes replaces it while the log bypasses the page cache. Smaller direct writes cost more CPU.
+	// uncachedBytes replaces WriteBackBytes while a log bypasses the page cache. Smaller direct writes cost more CPU.
 	uncachedBytes = 2 * WriteBackBytes
 	// maxDeferredBytes is how much write-back may wait for a lull. It leaves most of the buffers for direct
 	// writes (ADR 0012) to the logs that are not due yet.
@@ -34,8 +34,8 @@ type writeBackState struct {
 	uncached atomic.Bool  // its last extent bypassed the page cache
 }
 
-// Grew reports that an append has extended the log's active segment from one size to another, and
-// whether its acknowledgement waits for a sync. It schedules Hooks.WriteBack when that is due, and does not block.
+// Grew records that an append has extended the log's active segment, and schedules Hooks.WriteBack if that
+// is due. awaited is set if the append's acknowledgement waits for a sync. Grew does not block.
 func (p *Participant) Grew(from, to int64, awaited bool) {
 	step, phase := int64(WriteBackBytes), p.owner.phase()
 	if p.writeBack.uncached.Load() {

@@ -35,7 +35,10 @@ var recordPath = stages{
 	{name: "validation", prefixes: []string{"protocol/record."}},
 	{name: "sendfile", prefixes: []string{"core/server.sendChunkOf"}}, // includes reading what is not cached
 	{name: "network", prefixes: []string{"core/server.", "core/interbroker."}},
-	{name: "segments", prefixes: []string{"core/log", "core/wal.(*Committer).runWriteBack", "core/wal.(*Committer).evict", "core/wal.(*Committer).drainDevice"}},
+	{name: "segments", prefixes: []string{
+		"core/log", "core/wal.(*Committer).runWriteBack", "core/wal.(*Committer).writeBackLog", "core/wal.(*Committer).evict",
+		"core/wal.(*Committer).drainDevice", "core/wal.(*Participant).Grew", "core/wal.(*writeBackQueue)", "core/wal.(*pacer)",
+	}},
 	{name: "commit log", prefixes: []string{"core/wal.", "core/wal/ring."}},
 	{name: "requests", prefixes: []string{"core/api.", "core/replica"}},
 	{name: otherStage},
