@@ -6,7 +6,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/quorate/quorate/core/wal/disk"
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
@@ -90,27 +89,14 @@ func TestEarlyDrainsAreSpacedByTheFastestSync(t *testing.T) {
 	})
 }
 
-// timedFS makes each sync of a file take a millisecond.
-type timedFS struct{ disk.FS }
-
-type timedFile struct{ disk.File }
-
-func (s timedFS) OpenFile(name string, flag int) (disk.File, error) {
-	f, err := s.FS.OpenFile(name, flag)
-	return timedFile{f}, err
-}
-
-func (f timedFile) Sync() error {
-	<-time.After(time.Millisecond)
-	return f.File.Sync()
-}
-
 func TestOnlyAnAwaitedWriteBackOnOneDiskIsDirectAndDrained(t *testing.T) {
 	for _, tt := range []struct{ awaited, oneDisk, want bool }{{true, true, true}, {false, true, false}, {true, false, false}} {
 		synctest.Test(t, func(t *testing.T) {
 			cfg, fsys := DefaultCommitConfig(), disktest.New()
 			cfg.DataDir, cfg.Dir, cfg.SegmentBytes, cfg.SizeBytes = "/data", "/data/wal", block, 4*block
-			c, err := OpenCommitter(cfg, flatLogs{}, slog.New(slog.DiscardHandler), WithCommitFS(timedFS{fsys}), WithManualSteps())
+			slow := &slowRing{FS: fsys}
+			slow.syncTime.Store(int64(fastSync))
+			c, err := OpenCommitter(cfg, flatLogs{}, slog.New(slog.DiscardHandler), WithCommitFS(slow), WithManualSteps())
 			check(t, err)
 			defer c.Close()
 			log := &bursting{member: member{t: t, Participant: c.Join(Owner{}, "/data")}, unread: make(chan bool, 1)}
