@@ -37,7 +37,7 @@ var recordPath = stages{
 	{name: "network", prefixes: []string{"core/server.", "core/interbroker."}},
 	{name: "segments", prefixes: []string{
 		"core/log", "core/wal.(*Committer).runWriteBack", "core/wal.(*Committer).writeBackLog", "core/wal.(*Committer).evict",
-		"core/wal.(*Committer).drainDevice", "core/wal.(*Participant).Grew", "core/wal.(*writeBackQueue)", "core/wal.(*pacer)",
+		"core/wal.(*Committer).drainDevice", "core/wal.(*Participant).Grew", "core/wal.(*writeBackQueue).add", "core/wal.(*pacer).awaitLull",
 	}},
 	{name: "commit log", prefixes: []string{"core/wal.", "core/wal/ring."}},
 	{name: "requests", prefixes: []string{"core/api.", "core/replica"}},
