@@ -63,16 +63,17 @@ func newCrashWorld(t *testing.T, seed uint64) *crashWorld {
 	if w.rnd.IntN(2) == 0 {
 		w.fs.Apart = "/data/wal"
 	}
+	lazy := w.rnd.IntN(3) == 0 // logs are synced in place only while no append waits for the commit log
 	for i := range 3 {
 		m := &crashModel{
 			t: t, seed: seed, rnd: w.rnd, fs: w.fs, cfg: smallConfig(),
 			now: time.UnixMilli(1_000_000), next: map[int64]int32{},
 			dir: fmt.Sprintf("/data/t-%d", i), sync: w.flush,
 		}
-		switch w.rnd.IntN(5) {
-		case 0:
+		switch n := w.rnd.IntN(5); {
+		case n == 0 || lazy:
 			m.cfg.Sync = SyncInterval // waiting callers make no difference
-		case 1:
+		case n == 1:
 			m.cfg.Sync = SyncOS
 		}
 		w.logs = append(w.logs, m)
@@ -138,6 +139,7 @@ func (w *crashWorld) open() bool {
 	cfg.DataDir = "/data"
 	cfg.Dir, cfg.SegmentBytes, cfg.SizeBytes = "/data/wal", 3*4096, 12*4096
 	cfg.PartBytes = 150 // so that the power also fails between the parts and rounds of one Commit
+	cfg.InPlaceBytes = 50
 	opts := []wal.CommitOption{wal.WithCommitFS(w.fs)}
 	if w.busy {
 		cfg.FlushInterval = time.Millisecond

@@ -25,10 +25,13 @@ type Committer struct {
 	ring    *ring.Ring
 	metrics *commitMetrics
 	claim   *claim
+	oneDisk bool // the logs share the commit log's disk
 
-	turn  sync.Mutex // held for a whole Commit; guards round and limit
-	round round
-	limit roundLimit
+	turn    sync.Mutex // held for a whole Commit; guards the rest of this group
+	round   round
+	limit   roundLimit
+	backlog backlog
+	inPlace inPlacePolicy
 
 	saving sync.Mutex // held while the ring's checkpoint is written
 
@@ -49,6 +52,8 @@ type Committer struct {
 	pending    []*Participant     // waiting for the notifier
 	failure    error
 
+	syncedInPlace int64 // bytes since the last FlushLogs; guarded by mu
+
 	stop    context.CancelFunc // nil with WithManualSteps
 	running sync.WaitGroup
 	closed  atomic.Bool
@@ -59,6 +64,7 @@ type Committer struct {
 	moved          chan struct{} // pending is not empty
 	wantFiles      chan struct{} // prepare a ring file
 	wantCheckpoint chan struct{} // files could be freed
+	wantFlush      chan struct{} // run FlushLogs early
 
 	hold      *hold
 	writeBack writeBackQueue
@@ -67,10 +73,10 @@ type Committer struct {
 
 func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *commitMetrics) *Committer {
 	c := &Committer{
-		cfg: cfg, fsys: fsys, log: log, metrics: metrics,
+		cfg: cfg, fsys: fsys, log: log, metrics: metrics, backlog: backlog{index: map[*Participant]int{}},
 		logs: map[*Participant]struct{}{}, owners: map[Owner]uint64{}, points: map[Owner]Point{}, deleted: map[Owner]struct{}{},
 		atOnce: make(chan struct{}, 1), soon: make(chan struct{}, 1), moved: make(chan struct{}, 1),
-		wantFiles: make(chan struct{}, 1), wantCheckpoint: make(chan struct{}, 1),
+		wantFiles: make(chan struct{}, 1), wantCheckpoint: make(chan struct{}, 1), wantFlush: make(chan struct{}, 1),
 		checkpointing: make(chan struct{}, 1), writeBack: writeBackQueue{wanted: make(chan struct{}, 1)}, pacer: newPacer(),
 	}
 	c.hold = newHold(c.atOnce, metrics.expiredHolds)
@@ -102,6 +108,8 @@ func OpenCommitter(cfg CommitConfig, logs Logs, log *slog.Logger, opts ...Commit
 	if err := c.recover(logs); err != nil {
 		return nil, errors.Join(err, c.ring.Close(), c.claim.lock.Close())
 	}
+	c.oneDisk = !disk.Separate(o.fsys, cfg.Dir, cfg.DataDir)
+	c.inPlace = newInPlacePolicy(cfg.InPlaceBytes, c.oneDisk, o.manual)
 	c.metrics.watch(c)
 	if !o.manual {
 		c.start()

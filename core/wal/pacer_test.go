@@ -106,7 +106,8 @@ func TestOnlyAnAwaitedWriteBackOnOneDiskIsDirectAndDrained(t *testing.T) {
 			log.readers.lastInBurst = time.Now().UnixNano()
 			log.Grew(0, WriteBackBytes, tt.awaited)
 			before := fsys.Syncs
-			check(t, c.writeBackLog(log.Participant, &burstCache{}, tt.oneDisk))
+			c.oneDisk = tt.oneDisk
+			check(t, c.writeBackLog(log.Participant, &burstCache{}))
 			if direct, drained := <-log.unread, fsys.Syncs > before; direct != tt.want || drained != tt.want {
 				t.Errorf("%+v: got direct = %v, drained = %v", tt, direct, drained)
 			}

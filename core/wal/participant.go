@@ -27,6 +27,9 @@ type Hooks interface {
 	Fail(error)
 	// Checkpoint syncs the log's own files and calls SetPoint. Any error but ErrClosed is permanent.
 	Checkpoint() error
+	// TrySync makes all records durable in the log's own files, and reports whether it did. It runs inside
+	// Commit, so it must not wait for a lock that is held during Barrier or Floor. An error is permanent.
+	TrySync() (bool, error)
 	// WriteBack passes recently appended bytes to the disk, without syncing them. If unread is set, the
 	// next ones would be evicted without being read, so they may bypass the page cache.
 	WriteBack(unread bool) (Extent, error)
@@ -45,11 +48,12 @@ type Participant struct {
 	readers   readers
 
 	// Guarded by c.mu.
-	hooks      Hooks  // set once, by Attach
-	framesIn   uint64 // the last ring file with a frame of this log
-	dirtySince uint64 // the first ring file with a frame that no checkpoint covers; 0 if none
-	attached   bool   // checkpoints and the notifier skip a log that is still being opened
-	notifying  bool   // queued for the notifier
+	hooks         Hooks  // set once, by Attach
+	framesIn      uint64 // the last ring file with a frame of this log
+	dirtySince    uint64 // the first ring file with a frame that no checkpoint covers; 0 if none
+	attached      bool   // checkpoints and the notifier skip a log that is still being opened
+	notifying     bool   // queued for the notifier
+	syncedInPlace bool   // since the last FlushLogs
 }
 
 // Join returns the participant for the log in dir, which is about to be opened. Only Recovered and
@@ -60,7 +64,7 @@ func (c *Committer) Join(owner Owner, dir string) *Participant {
 
 // Recovered returns the log's recovery point, or NoPoint, and the end of the last frame that was
 // replayed into it, or the zero Place. All records before that place are durable: any that bypassed the
-// commit log were synced before the sync mode changed.
+// commit log were synced before a later frame was committed.
 func (p *Participant) Recovered() (point Point, replayed Place) {
 	p.c.mu.Lock()
 	defer p.c.mu.Unlock()

@@ -12,35 +12,63 @@ type part struct {
 	frames ring.Part
 	ends   []commitEnd // one for each frame
 	bytes  int64       // total payload size
+	urgent bool        // it has a frame other than a lazy append
+}
+
+var spareParts = sync.Pool{New: func() any { return &part{} }}
+
+// release recycles the part and its memory.
+func (p *part) release() {
+	p.frames.Release()
+	clear(p.ends)
+	p.ends, p.bytes, p.urgent = p.ends[:0], 0, false
+	spareParts.Put(p)
 }
 
 // commitEnd is what a frame makes durable.
 type commitEnd struct {
-	log *Participant
-	end int64 // -1 for a barrier
+	log   *Participant
+	end   int64 // -1 for a barrier
+	bytes int64 // payload size
 }
 
 // partQueue holds the parts that wait for a round. The newest one collects frames.
 type partQueue struct {
-	parts []*part   // oldest first; none is empty
-	bytes int64     // their total payload size
-	spare sync.Pool // of empty *part
+	parts []*part // oldest first; none is empty
+	bytes int64   // their total payload size
 }
 
-// add reserves a slot for f. It starts another part if the newest has at least limit bytes.
-func (q *partQueue) add(f ring.Frame, end commitEnd, limit int64) ring.Slot {
-	if len(q.parts) == 0 || q.parts[len(q.parts)-1].bytes >= limit {
-		p, ok := q.spare.Get().(*part)
-		if !ok {
-			p = &part{}
-		}
-		q.parts = append(q.parts, p)
+// add reserves a slot for f. A lazy append starts another part if the newest has at least limit bytes.
+// Producers wait for the other frames, which keeps those rounds small anyway.
+func (q *partQueue) add(f ring.Frame, end commitEnd, u urgency, limit int64) ring.Slot {
+	if len(q.parts) == 0 || u == whenDue && q.parts[len(q.parts)-1].bytes >= limit {
+		q.parts = append(q.parts, spareParts.Get().(*part))
 	}
 	p := q.parts[len(q.parts)-1]
 	p.ends = append(p.ends, end)
-	p.bytes += int64(len(f.Payload))
-	q.bytes += int64(len(f.Payload))
+	p.urgent = p.urgent || u != whenDue
+	p.bytes += end.bytes
+	q.bytes += end.bytes
 	return p.frames.Reserve(f)
+}
+
+// lazy reports whether the queue holds only lazy appends.
+func (q *partQueue) lazy() bool {
+	return !slices.ContainsFunc(q.parts, func(p *part) bool { return p.urgent })
+}
+
+// takeAll empties the queue.
+func (q *partQueue) takeAll() (parts []*part) {
+	parts, *q = q.parts, partQueue{}
+	return parts
+}
+
+// putBack returns parts to the front of the queue.
+func (q *partQueue) putBack(parts []*part) {
+	q.parts = append(parts, q.parts...)
+	for _, p := range parts {
+		q.bytes += p.bytes
+	}
 }
 
 // A round is what one write and one sync make durable.
@@ -51,9 +79,10 @@ type round struct {
 	bytes  int64        // total payload size
 }
 
-// take moves the oldest parts into the empty round r, as far as they fit in limit bytes, and at least one.
-func (q *partQueue) take(r *round, limit int64) {
-	for _, p := range q.parts {
+// take moves up to maxParts of the oldest parts into the empty round r, as far as they fit in limit bytes,
+// and at least one.
+func (q *partQueue) take(r *round, maxParts int, limit int64) {
+	for _, p := range q.parts[:min(maxParts, len(q.parts))] {
 		if len(r.parts) > 0 && r.bytes+p.bytes > limit {
 			break
 		}
@@ -66,12 +95,9 @@ func (q *partQueue) take(r *round, limit int64) {
 }
 
 // recycle empties a committed round and releases its memory.
-func (q *partQueue) recycle(r *round) {
+func (r *round) recycle() {
 	for _, p := range r.parts {
-		p.frames.Release()
-		clear(p.ends)
-		p.ends, p.bytes = p.ends[:0], 0
-		q.spare.Put(p)
+		p.release()
 	}
 	clear(r.parts)
 	clear(r.frames)

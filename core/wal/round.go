@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"math"
 	"runtime"
 	"time"
@@ -18,16 +19,11 @@ const (
 )
 
 // add queues a frame that makes l durable up to end. unreserved is the part of its payload that no
-// reservation covers. Only lazy appends are split into parts: producers wait for the others, which keeps
-// those rounds small.
+// reservation covers.
 func (c *Committer) add(l *Participant, f ring.Frame, end int64, unreserved int, u urgency) {
-	limit := int64(math.MaxInt64)
-	if u == whenDue {
-		limit = c.cfg.PartBytes
-	}
 	c.mu.Lock()
 	c.queued += int64(unreserved)
-	slot := c.queue.add(f, commitEnd{l, end}, limit)
+	slot := c.queue.add(f, commitEnd{l, end, int64(len(f.Payload))}, u, c.cfg.PartBytes)
 	if u == whenDue && c.queue.bytes >= c.cfg.SyncIntervalBytes || len(c.applicants) > 0 {
 		u = immediate
 	}
@@ -47,12 +43,19 @@ func (c *Committer) add(l *Participant, f ring.Frame, end int64, unreserved int,
 func (c *Committer) Commit() error {
 	c.turn.Lock()
 	defer c.turn.Unlock()
+	thinned, err := c.thinQueue()
+	if err != nil {
+		return err
+	}
 	c.mu.Lock()
-	left, err := len(c.queue.parts), c.err()
+	left, err := cmp.Or(thinned, len(c.queue.parts)), c.err()
 	c.mu.Unlock()
 	for left > 0 && err == nil {
-		var parts int
-		parts, err = c.runRound()
+		parts := math.MaxInt
+		if thinned > 0 {
+			parts = left // later parts belong to the next backlog
+		}
+		parts, err = c.runRound(parts)
 		if left -= parts; left > 0 {
 			runtime.Gosched() // as in runRounds
 		}
@@ -61,11 +64,11 @@ func (c *Committer) Commit() error {
 }
 
 // runRound commits the oldest parts and returns their number. The caller holds turn.
-func (c *Committer) runRound() (parts int, err error) {
+func (c *Committer) runRound(maxParts int) (parts int, err error) {
 	r := &c.round
 	c.mu.Lock()
 	if err = c.err(); err == nil {
-		c.queue.take(r, c.limit.bytes)
+		c.queue.take(r, maxParts, c.limit.bytes)
 	}
 	c.mu.Unlock()
 	if err != nil {
@@ -78,6 +81,7 @@ func (c *Committer) runRound() (parts int, err error) {
 	c.metrics.committed(r, time.Since(began))
 	writing, syncing := c.ring.Took()
 	c.limit.observe(r.bytes, writing, syncing)
+	c.inPlace.observe(r.bytes, writing+syncing)
 	c.pacer.observeSync(syncing)
 	parts = len(r.parts)
 	c.publish(r)
@@ -104,7 +108,7 @@ func (c *Committer) publish(r *round) {
 	c.queued -= r.bytes
 	c.blocked = c.full()
 	c.wakeAll()
-	c.queue.recycle(r)
+	r.recycle()
 	c.mu.Unlock()
 	if c.ring.Wants() {
 		kick(c.wantFiles)

@@ -7,8 +7,6 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/quorate/quorate/core/wal/disk"
 )
 
 // runWriteBack serves the queue. If the system lacks the call, it only empties the queue. Any other
@@ -16,7 +14,6 @@ import (
 func (c *Committer) runWriteBack(ctx context.Context) {
 	var logs []*Participant
 	cache := newBurstCache(c.cfg.BurstCacheBytes)
-	oneDisk := !disk.Separate(c.fsys, c.cfg.Dir, c.cfg.DataDir)
 	for supported := true; ; {
 		select {
 		case <-ctx.Done():
@@ -25,7 +22,7 @@ func (c *Committer) runWriteBack(ctx context.Context) {
 		}
 		logs = c.writeBack.take(logs)
 		for i := 0; supported && i < len(logs); i++ {
-			switch err := c.writeBackLog(logs[i], &cache, oneDisk); {
+			switch err := c.writeBackLog(logs[i], &cache); {
 			case errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EINVAL):
 				c.log.Warn("write-back is not supported; expect latency spikes during checkpoints", "dir", logs[i].dir, "error", err)
 				supported = false
@@ -37,9 +34,9 @@ func (c *Committer) runWriteBack(ctx context.Context) {
 	}
 }
 
-// writeBackLog serves one entry of the queue. oneDisk reports whether the log shares the commit log's disk.
-func (c *Committer) writeBackLog(l *Participant, cache *burstCache, oneDisk bool) error {
-	awaited := oneDisk && l.writeBack.awaited.Load()
+// writeBackLog serves one entry of the queue.
+func (c *Committer) writeBackLog(l *Participant, cache *burstCache) error {
+	awaited := c.oneDisk && l.writeBack.awaited.Load()
 	if awaited {
 		c.pacer.awaitLull(c.writeBack.overdue)
 	}

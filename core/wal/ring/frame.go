@@ -121,6 +121,16 @@ func encodeFrame(h []byte, f *Frame, crc uint32) {
 	binary.BigEndian.PutUint32(h[crcAt:], crc)
 }
 
+// decodeFrame is the inverse of encodeFrame. It leaves the payload empty.
+func decodeFrame(h []byte) Frame {
+	return Frame{
+		Type:     Type(h[typeAt]),
+		Owner:    Owner{ID: [16]byte(h[ownerAt : ownerAt+16]), Part: int32(binary.BigEndian.Uint32(h[partAt:]))},
+		Base:     int64(binary.BigEndian.Uint64(h[baseAt:])),
+		Position: binary.BigEndian.Uint32(h[positionAt:]),
+	}
+}
+
 // place is a frame's location in the ring.
 type place struct {
 	sequence uint64 // file sequence number: the run in the upper half, a count in the lower
@@ -161,12 +171,7 @@ func decodeHeader(h []byte) (d header, ok bool) {
 	d.sequence = binary.BigEndian.Uint64(h[sequenceAt:])
 	d.lsn = binary.BigEndian.Uint64(h[lsnAt:])
 	d.durable = d.lsn - uint64(binary.BigEndian.Uint32(h[behindAt:]))
-	d.frame = Frame{
-		Type:     Type(h[typeAt]),
-		Owner:    Owner{ID: [16]byte(h[ownerAt : ownerAt+16]), Part: int32(binary.BigEndian.Uint32(h[partAt:]))},
-		Base:     int64(binary.BigEndian.Uint64(h[baseAt:])),
-		Position: binary.BigEndian.Uint32(h[positionAt:]),
-	}
+	d.frame = decodeFrame(h)
 	d.crc = binary.BigEndian.Uint32(h[crcAt:])
 	return d, d.durable <= d.lsn && possible(d.sequence, d.lsn)
 }
