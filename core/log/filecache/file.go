@@ -180,10 +180,16 @@ func (f *File) holdForWrite() (*Handle, error) {
 	if failed := f.failed.Load(); failed != nil {
 		return nil, *failed
 	}
+	flag := os.O_RDWR
 	if f.create {
-		return f.hold(os.O_RDWR | os.O_CREATE)
+		flag |= os.O_CREATE
 	}
-	return f.Hold()
+	h, err := f.hold(flag)
+	// hold may have waited for an eviction whose sync failed. The kernel reports that error only once.
+	if failed := f.failed.Load(); failed != nil && err == nil {
+		return nil, errors.Join(*failed, h.Release())
+	}
+	return h, err
 }
 
 // holdFlushed is holdForWrite for operations that need all appends in the file.
