@@ -34,10 +34,9 @@ func withBacklog(t *testing.T, f func(*testing.T, *committed, *disktest.FS)) {
 
 func TestBacklogSyncedInPlaceSurvivesAPowerCut(t *testing.T) {
 	withBacklog(t, func(t *testing.T, w *committed, fsys *disktest.FS) {
-		before := w.c.Stats().UsedBytes
 		must(t, w.c.Commit())
-		if grew := w.c.Stats().UsedBytes - before; grew != 4096 {
-			t.Errorf("the commit log grew by %d bytes, want one block", grew)
+		if w.logs[0].pub.view.Load().active().file.Dirty() {
+			t.Error("the segment was not synced")
 		}
 		w.die(fsys)
 		fsys.Crash(nothing{})
@@ -82,6 +81,29 @@ func TestTruncationWithABacklog(t *testing.T) {
 		w = openCommitted(t, fsys, 1, nil)
 		if end := w.logs[0].End(); end != backlogBatches+1 {
 			t.Errorf("the log ends at %d, want %d", end, backlogBatches+1)
+		}
+		must(t, w.close())
+	})
+}
+
+// A truncation leaves the log without a recovery point until the ring file with its barrier is freed.
+func TestSyncsInPlaceKeepRecoveryShort(t *testing.T) {
+	withBacklog(t, func(t *testing.T, w *committed, fsys *disktest.FS) {
+		l := w.logs[0]
+		must(t, w.c.Commit())
+		must(t, l.Truncate(backlogBatches+1))
+		for l.Size() < 2*w.cfg.SizeBytes {
+			for range 4 * backlogBatches {
+				mustAppend(t, l, 0, batchOf(1, "v", 1000))
+			}
+			must(t, w.c.Commit())
+			synctest.Wait()
+		}
+		w.die(fsys)
+		fsys.Crash(nothing{})
+		w = openCommitted(t, fsys, 1, nil)
+		if scanned := l.Size() - w.points[0].Position; scanned > w.cfg.SizeBytes || w.logs[0].End() != l.End() {
+			t.Errorf("recovery scanned %d bytes up to offset %d, want at most %d up to %d", scanned, w.logs[0].End(), w.cfg.SizeBytes, l.End())
 		}
 		must(t, w.close())
 	})

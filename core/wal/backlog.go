@@ -63,7 +63,7 @@ func (b *backlog) thin(partBytes int64) {
 	b.parts = kept.parts
 }
 
-// reset empties the backlog once its parts are back in the queue.
+// reset empties the backlog without releasing its parts.
 func (b *backlog) reset() {
 	clear(b.index)
 	clear(b.shares)

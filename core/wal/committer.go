@@ -17,7 +17,8 @@ import (
 // Committer makes the appends of all logs in a data directory durable together. A round starts as soon
 // as an append needs one (see urgency), and the next round collects frames meanwhile.
 //
-// The lock order is: checkpointing, a log's locks, turn, mu. mu is never held during I/O.
+// The lock order is: checkpointing, a log's locks, turn, mu. Hooks.TrySync runs under turn, so it only tries
+// those locks. mu is never held during I/O.
 type Committer struct {
 	cfg     CommitConfig
 	fsys    disk.FS
@@ -52,8 +53,6 @@ type Committer struct {
 	pending    []*Participant     // waiting for the notifier
 	failure    error
 
-	syncedInPlace int64 // bytes since the last FlushLogs; guarded by mu
-
 	stop    context.CancelFunc // nil with WithManualSteps
 	running sync.WaitGroup
 	closed  atomic.Bool
@@ -64,7 +63,6 @@ type Committer struct {
 	moved          chan struct{} // pending is not empty
 	wantFiles      chan struct{} // prepare a ring file
 	wantCheckpoint chan struct{} // files could be freed
-	wantFlush      chan struct{} // run FlushLogs early
 
 	hold      *hold
 	writeBack writeBackQueue
@@ -76,7 +74,7 @@ func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *com
 		cfg: cfg, fsys: fsys, log: log, metrics: metrics, backlog: backlog{index: map[*Participant]int{}},
 		logs: map[*Participant]struct{}{}, owners: map[Owner]uint64{}, points: map[Owner]Point{}, deleted: map[Owner]struct{}{},
 		atOnce: make(chan struct{}, 1), soon: make(chan struct{}, 1), moved: make(chan struct{}, 1),
-		wantFiles: make(chan struct{}, 1), wantCheckpoint: make(chan struct{}, 1), wantFlush: make(chan struct{}, 1),
+		wantFiles: make(chan struct{}, 1), wantCheckpoint: make(chan struct{}, 1),
 		checkpointing: make(chan struct{}, 1), writeBack: writeBackQueue{wanted: make(chan struct{}, 1)}, pacer: newPacer(),
 	}
 	c.hold = newHold(c.atOnce, metrics.expiredHolds)
@@ -109,7 +107,7 @@ func OpenCommitter(cfg CommitConfig, logs Logs, log *slog.Logger, opts ...Commit
 		return nil, errors.Join(err, c.ring.Close(), c.claim.lock.Close())
 	}
 	c.oneDisk = !disk.Separate(o.fsys, cfg.Dir, cfg.DataDir)
-	c.inPlace = newInPlacePolicy(cfg.InPlaceBytes, c.oneDisk, o.manual)
+	c.inPlace = newInPlacePolicy(cfg, c.oneDisk, o.manual)
 	c.metrics.watch(c)
 	if !o.manual {
 		c.start()

@@ -10,7 +10,7 @@ import (
 // Logs that bypass the commit log are still synced periodically. This detects failed writes early and
 // bounds what recovery has to rewrite.
 
-// runFlushes calls FlushLogs every FlushInterval, and on request.
+// runFlushes calls FlushLogs every FlushInterval.
 func (c *Committer) runFlushes(ctx context.Context) {
 	tick := time.NewTicker(c.cfg.FlushInterval)
 	defer tick.Stop()
@@ -19,7 +19,6 @@ func (c *Committer) runFlushes(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-		case <-c.wantFlush:
 		}
 		_ = c.FlushLogs() // every log is notified of an error
 	}
@@ -31,7 +30,7 @@ func (c *Committer) FlushLogs() error {
 	if err := c.failed(); err != nil {
 		return err
 	}
-	logs := c.takeUnflushed()
+	logs := c.unflushed()
 	if len(logs) == 0 {
 		return nil
 	}
@@ -44,19 +43,17 @@ func (c *Committer) FlushLogs() error {
 	return nil
 }
 
-// takeUnflushed returns the logs that have bypassed the commit log since their recovery point, were synced
-// in place since the last call, or lost their point in a truncation. They are sorted to keep tests repeatable.
-func (c *Committer) takeUnflushed() (logs []*Participant) {
+// unflushed returns the logs that have bypassed the commit log since their recovery point, or lost
+// their point in a truncation. They are sorted to keep tests repeatable.
+func (c *Committer) unflushed() (logs []*Participant) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for l := range c.logs {
 		p, hasPoint := c.points[l.owner]
-		if !hasPoint || l.syncedInPlace || l.hooks.Bypassed(p.Durable) {
+		if !hasPoint || l.hooks.Bypassed(p.Durable) {
 			logs = append(logs, l)
 		}
-		l.syncedInPlace = false
 	}
-	c.syncedInPlace = 0
 	slices.SortFunc(logs, func(a, b *Participant) int { return strings.Compare(a.dir, b.dir) })
 	return logs
 }

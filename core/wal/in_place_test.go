@@ -44,7 +44,7 @@ func withSyncables(t *testing.T, n int, f func(*testing.T, *Committer, []*syncab
 		c, err := OpenCommitter(cfg, flatLogs{}, slog.New(slog.DiscardHandler), WithCommitFS(disktest.New()))
 		check(t, err)
 		defer c.Close()
-		c.inPlace.observe(cfg.InPlaceBytes, 0)
+		c.inPlace.observeRound(cfg.InPlaceBytes, 0)
 		c.limit = newRoundLimit(cfg.PartBytes, true)
 		logs := make([]*syncable, n)
 		for i := range logs {
@@ -141,34 +141,52 @@ func TestFailedSyncInPlaceIsPermanent(t *testing.T) {
 	})
 }
 
-func TestSyncsInPlaceAdvanceTheRecoveryPoint(t *testing.T) {
+func TestSyncsInPlaceStopForAWaitingProducer(t *testing.T) {
+	withSyncables(t, 3, func(t *testing.T, c *Committer, logs []*syncable) {
+		c.cfg.SyncParallel = 1
+		logs[0].trySync = func() (bool, error) { logs[2].append(1, false); return true, nil }
+		logs[0].append(9, true)
+		logs[1].append(9, true)
+		check(t, c.Commit())
+		equal(t, "frames in the ring", framesInRing(c), 1+9)
+	})
+}
+
+func TestSlowSyncsInPlacePause(t *testing.T) {
 	withSyncables(t, 1, func(t *testing.T, c *Committer, logs []*syncable) {
-		checkpointsAfter := func(frames int, idle time.Duration) int64 {
-			logs[0].append(frames, true)
-			check(t, c.Commit())
-			time.Sleep(idle)
-			synctest.Wait()
-			return logs[0].synced.Swap(0)
+		triesOfTen := func(syncTime time.Duration) int64 {
+			logs[0].trySync = func() (bool, error) { time.Sleep(syncTime); return true, nil }
+			for range 10 {
+				logs[0].append(9, true)
+				check(t, c.Commit())
+			}
+			return logs[0].tries.Swap(0)
 		}
-		equal(t, "checkpoints after half of SizeBytes", checkpointsAfter(int(c.cfg.SizeBytes/2/batchSize)+2, 0), 1)
-		equal(t, "checkpoints after a little more", checkpointsAfter(9, 0), 0)
-		equal(t, "checkpoints in three idle intervals", checkpointsAfter(0, 3*c.cfg.FlushInterval), 1)
+		logs[0].append(4, true) // too few to sync in place, so they measure the commit log
+		check(t, c.Commit())
+		equal(t, "fast syncs", triesOfTen(time.Millisecond), 10)
+		equal(t, "slow syncs", triesOfTen(time.Second), 6)
+		time.Sleep(inPlaceRetry)
+		equal(t, "slow syncs after a pause", triesOfTen(time.Second), 6)
+		for range 4 * paceWindow {
+			c.inPlace.observeBacklog(c.cfg.InPlaceBytes, time.Hour, false)
+		}
+		equal(t, "slow syncs beside a slower commit log", triesOfTen(time.Second), 10)
 	})
 }
 
 func TestInPlacePolicy(t *testing.T) {
 	const never = math.MaxInt64
-	p := newInPlacePolicy(100, true, false)
-	p.observe(1, time.Second)
+	p := newInPlacePolicy(CommitConfig{InPlaceBytes: 100}, true, false)
+	p.observeRound(1, time.Second)
 	equal(t, "without a large round", p.leastBytes(), never)
-	p.observe(1000, 2*time.Second)
+	p.observeRound(1000, 2*time.Second)
 	equal(t, "with slow syncs", p.leastBytes(), 500)
-	p.observe(1000, time.Minute)
+	p.observeRound(1000, time.Minute)
 	equal(t, "after a stall", p.leastBytes(), 500)
-	p.observe(1, time.Millisecond)
+	p.observeRound(1, time.Millisecond)
 	equal(t, "with fast syncs", p.leastBytes(), 100)
 
-	p = newInPlacePolicy(100, false, false)
-	p.observe(1000, time.Millisecond)
-	equal(t, "with a separate disk", p.leastBytes(), never)
+	p = newInPlacePolicy(CommitConfig{InPlaceBytes: 100}, false, false)
+	equal(t, "considered with a separate disk", p.considers(1000), false)
 }

@@ -48,12 +48,11 @@ type Participant struct {
 	readers   readers
 
 	// Guarded by c.mu.
-	hooks         Hooks  // set once, by Attach
-	framesIn      uint64 // the last ring file with a frame of this log
-	dirtySince    uint64 // the first ring file with a frame that no checkpoint covers; 0 if none
-	attached      bool   // checkpoints and the notifier skip a log that is still being opened
-	notifying     bool   // queued for the notifier
-	syncedInPlace bool   // since the last FlushLogs
+	hooks      Hooks  // set once, by Attach
+	framesIn   uint64 // the last ring file with a frame of this log
+	dirtySince uint64 // the first ring file with a frame that no checkpoint covers; 0 if none
+	attached   bool   // checkpoints and the notifier skip a log that is still being opened
+	notifying  bool   // queued for the notifier
 }
 
 // Join returns the participant for the log in dir, which is about to be opened. Only Recovered and

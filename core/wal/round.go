@@ -1,7 +1,6 @@
 package wal
 
 import (
-	"cmp"
 	"math"
 	"runtime"
 	"time"
@@ -43,28 +42,40 @@ func (c *Committer) add(l *Participant, f ring.Frame, end int64, unreserved int,
 func (c *Committer) Commit() error {
 	c.turn.Lock()
 	defer c.turn.Unlock()
-	thinned, err := c.thinQueue()
-	if err != nil {
-		return err
-	}
 	c.mu.Lock()
-	left, err := cmp.Or(thinned, len(c.queue.parts)), c.err()
-	c.mu.Unlock()
-	for left > 0 && err == nil {
-		parts := math.MaxInt
-		if thinned > 0 {
-			parts = left // later parts belong to the next backlog
-		}
-		parts, err = c.runRound(parts)
-		if left -= parts; left > 0 {
-			runtime.Gosched() // as in runRounds
-		}
+	parts, err := len(c.queue.parts), c.err()
+	if err == nil && c.queue.lazy() && c.inPlace.considers(c.queue.bytes) {
+		c.takeBacklog()
 	}
+	c.mu.Unlock()
+	switch {
+	case err != nil:
+		return err
+	case c.backlog.parts != nil:
+		return c.commitBacklog()
+	}
+	_, err = c.commitParts(parts, math.MaxInt)
 	return err
 }
 
-// runRound commits the oldest parts and returns their number. The caller holds turn.
-func (c *Committer) runRound(maxParts int) (parts int, err error) {
+// commitParts runs rounds for the oldest parts, whose number is within the given bounds. It returns their
+// payload size. The caller holds turn.
+func (c *Committer) commitParts(least, most int) (bytes int64, err error) {
+	for done := 0; done < least; {
+		if done > 0 {
+			runtime.Gosched() // as in runRounds
+		}
+		parts, n, err := c.runRound(most - done)
+		if err != nil {
+			return 0, err
+		}
+		done, bytes = done+parts, bytes+n
+	}
+	return bytes, nil
+}
+
+// runRound commits the oldest parts and returns their number and payload size. The caller holds turn.
+func (c *Committer) runRound(maxParts int) (parts int, bytes int64, err error) {
 	r := &c.round
 	c.mu.Lock()
 	if err = c.err(); err == nil {
@@ -72,20 +83,20 @@ func (c *Committer) runRound(maxParts int) (parts int, err error) {
 	}
 	c.mu.Unlock()
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	began := time.Now()
 	if err := c.ring.Commit(r.frames...); err != nil {
-		return 0, c.fail("commit", err)
+		return 0, 0, c.fail("commit", err)
 	}
 	c.metrics.committed(r, time.Since(began))
 	writing, syncing := c.ring.Took()
 	c.limit.observe(r.bytes, writing, syncing)
-	c.inPlace.observe(r.bytes, writing+syncing)
+	c.inPlace.observeRound(r.bytes, writing+syncing)
 	c.pacer.observeSync(syncing)
-	parts = len(r.parts)
+	parts, bytes = len(r.parts), r.bytes
 	c.publish(r)
-	return parts, nil
+	return parts, bytes, nil
 }
 
 // publish announces the result of a round and recycles it.
