@@ -12,8 +12,7 @@ import (
 
 const backlogBatches = 200
 
-// withBacklog runs f with one log whose queued appends are worth a sync in place. As many are already in
-// the commit log, which has measured the disk with them.
+// withBacklog runs f with one log whose queued appends are worth a sync in place. As many are already durable.
 func withBacklog(t *testing.T, f func(*testing.T, *committed, *disktest.FS)) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := disktest.New()

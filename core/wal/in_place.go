@@ -24,7 +24,11 @@ func (c *Committer) takeBacklog() {
 func (c *Committer) commitBacklog() error {
 	b, began := &c.backlog, time.Now()
 	defer b.reset()
-	saved, err := c.syncInPlace(b.busy(c.inPlace.leastBytes()))
+	var busy []*share
+	if c.inPlace.prefersInPlace() {
+		busy = b.busy(c.inPlace.least)
+	}
+	saved, err := c.syncInPlace(busy)
 	if err != nil {
 		return c.fail("sync a partition", err)
 	}
@@ -39,7 +43,7 @@ func (c *Committer) commitBacklog() error {
 	c.queue.putBack(b.parts)
 	c.mu.Unlock()
 	written, err := c.commitParts(len(b.parts), most)
-	c.inPlace.observeBacklog(saved+written, time.Since(began), saved > 0)
+	c.inPlace.observe(saved+written, time.Since(began), saved > 0)
 	return err
 }
 

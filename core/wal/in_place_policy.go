@@ -1,97 +1,79 @@
 package wal
 
-import (
-	"math"
-	"time"
-)
+import "time"
 
 const (
 	// maxInPlaceTime is how long one backlog may keep starting syncs.
 	maxInPlaceTime = 250 * time.Millisecond
-	// inPlaceRetry is how long syncs in place stay paused while the commit log is faster.
-	inPlaceRetry = 30 * time.Second
 	// paceWindow is roughly how many backlogs a pace covers.
 	paceWindow = 8
+	// paceLifetime is how long a pace stays valid without another backlog.
+	paceLifetime = 30 * time.Second
 )
 
 // A pace is a moving average of the backlogs that were made durable in one way.
-type pace struct{ bytes, seconds float64 }
+type pace struct {
+	bytes, seconds float64
+	measured       time.Time
+}
 
 // add counts at most maxInPlaceTime of a backlog, so that one disk stall does not decide.
 func (p *pace) add(bytes int64, took time.Duration) {
+	if !p.valid() {
+		*p = pace{}
+	}
 	weight := float64(maxInPlaceTime) / float64(max(took, maxInPlaceTime))
 	p.bytes += (weight*float64(bytes) - p.bytes) / paceWindow
 	p.seconds += (weight*took.Seconds() - p.seconds) / paceWindow
+	p.measured = time.Now()
 }
 
-func (p *pace) slowerThan(q pace) bool { return p.bytes*q.seconds < q.bytes*p.seconds }
+func (p *pace) valid() bool            { return time.Since(p.measured) < paceLifetime }
+func (p *pace) fasterThan(q pace) bool { return p.bytes*q.seconds > q.bytes*p.seconds }
 
-// inPlacePolicy decides when a sync of one log costs less than writing its frames.
+// inPlacePolicy prefers syncs in place while they keep up, and otherwise chooses the way that it has
+// measured to be faster. The commit log wins on disks with slow syncs or few operations per second.
 type inPlacePolicy struct {
-	floor    int64         // CommitConfig.InPlaceBytes; 0 means never
-	patience time.Duration // syncs in place are good enough if a backlog takes less
-	fixed    bool          // ignore all timing, which would make crash tests unrepeatable
+	least int64 // CommitConfig.InPlaceBytes; 0 means never
+	fixed bool  // ignore all timing, which would make crash tests unrepeatable
 
-	// The best rounds describe the disk itself, because the others also waited for write-back.
-	fastest   time.Duration // of all rounds: the fixed cost of a sync
-	bandwidth float64       // of the best large round, in bytes per second; 0 without any
+	// Syncs in place are behind once the average backlog reaches either limit.
+	maxBytes, maxSeconds float64
 
 	written, synced pace // through the commit log, and in place
-	lastSynced      time.Time
 }
 
 // newInPlacePolicy never syncs in place if the commit log has a disk of its own: the second write is then
 // free, and the data directory's disk may be much slower.
 func newInPlacePolicy(cfg CommitConfig, oneDisk, manual bool) inPlacePolicy {
-	p := inPlacePolicy{patience: min(cfg.SyncInterval, maxInPlaceTime/2), fixed: manual, fastest: math.MaxInt64}
-	if oneDisk {
-		p.floor = cfg.InPlaceBytes
+	if !oneDisk {
+		return inPlacePolicy{}
 	}
-	return p
-}
-
-// considers reports whether a backlog of this size might be synced in place.
-func (p *inPlacePolicy) considers(bytes int64) bool { return p.floor > 0 && bytes >= p.floor }
-
-// observeRound records a round of the commit log.
-func (p *inPlacePolicy) observeRound(bytes int64, took time.Duration) {
-	p.fastest = min(p.fastest, took)
-	if p.considers(bytes) {
-		p.bandwidth = max(p.bandwidth, float64(bytes)/max(took, time.Microsecond).Seconds())
+	return inPlacePolicy{
+		least: cfg.InPlaceBytes, fixed: manual,
+		maxBytes: float64(cfg.QueueBytes) * 3 / 4, maxSeconds: min(cfg.SyncInterval, maxInPlaceTime/2).Seconds(),
 	}
 }
 
-// observeBacklog records how long a whole backlog took to become durable.
-func (p *inPlacePolicy) observeBacklog(bytes int64, took time.Duration, inPlace bool) {
-	if !inPlace {
-		p.written.add(bytes, took)
-		return
-	}
-	if time.Since(p.lastSynced) >= inPlaceRetry {
-		p.synced = pace{}
-	}
-	p.synced.add(bytes, took)
-	p.lastSynced = time.Now()
-}
+// considers reports whether a backlog of this size could be synced in place.
+func (p *inPlacePolicy) considers(bytes int64) bool { return p.least > 0 && bytes >= p.least }
 
-// paused reports whether syncs in place are too slow, and slower than the commit log. That happens on a
-// disk that allows few operations per second, or if the file system's journal is slow.
-func (p *inPlacePolicy) paused() bool {
-	return p.synced.seconds >= p.patience.Seconds() && p.synced.slowerThan(p.written) && time.Since(p.lastSynced) < inPlaceRetry
-}
-
-// leastBytes returns how many bytes a sync in place must save: what the disk could write during a sync.
-func (p *inPlacePolicy) leastBytes() int64 {
-	switch {
-	case p.fixed:
-		return p.floor
-	case p.bandwidth == 0 || p.paused():
-		return math.MaxInt64
-	}
-	return max(p.floor, int64(p.bandwidth*p.fastest.Seconds()))
+// prefersInPlace reports whether the busy logs of the next backlog should be synced in place.
+func (p *inPlacePolicy) prefersInPlace() bool {
+	behind := p.synced.valid() && (p.synced.bytes >= p.maxBytes || p.synced.seconds >= p.maxSeconds)
+	return p.fixed || !behind || p.written.valid() && p.synced.fasterThan(p.written)
 }
 
 // overdue reports whether the rest of a backlog must go through the commit log.
 func (p *inPlacePolicy) overdue(began time.Time) bool {
 	return !p.fixed && time.Since(began) >= maxInPlaceTime
+}
+
+// observe records how long a whole backlog took to become durable.
+func (p *inPlacePolicy) observe(bytes int64, took time.Duration, inPlace bool) {
+	if inPlace {
+		p.synced.add(bytes, took)
+	} else {
+		p.written.add(bytes, took)
+	}
 }

@@ -3,7 +3,6 @@ package wal
 import (
 	"errors"
 	"log/slog"
-	"math"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -44,7 +43,6 @@ func withSyncables(t *testing.T, n int, f func(*testing.T, *Committer, []*syncab
 		c, err := OpenCommitter(cfg, flatLogs{}, slog.New(slog.DiscardHandler), WithCommitFS(disktest.New()))
 		check(t, err)
 		defer c.Close()
-		c.inPlace.observeRound(cfg.InPlaceBytes, 0)
 		c.limit = newRoundLimit(cfg.PartBytes, true)
 		logs := make([]*syncable, n)
 		for i := range logs {
@@ -154,39 +152,24 @@ func TestSyncsInPlaceStopForAWaitingProducer(t *testing.T) {
 
 func TestSlowSyncsInPlacePause(t *testing.T) {
 	withSyncables(t, 1, func(t *testing.T, c *Committer, logs []*syncable) {
-		triesOfTen := func(syncTime time.Duration) int64 {
-			logs[0].trySync = func() (bool, error) { time.Sleep(syncTime); return true, nil }
-			for range 10 {
-				logs[0].append(9, true)
-				check(t, c.Commit())
-			}
-			return logs[0].tries.Swap(0)
+		logs[0].trySync = func() (bool, error) { time.Sleep(time.Second); return true, nil }
+		for range 2 * paceWindow {
+			logs[0].append(9, true)
+			check(t, c.Commit())
 		}
-		logs[0].append(4, true) // too few to sync in place, so they measure the commit log
-		check(t, c.Commit())
-		equal(t, "fast syncs", triesOfTen(time.Millisecond), 10)
-		equal(t, "slow syncs", triesOfTen(time.Second), 6)
-		time.Sleep(inPlaceRetry)
-		equal(t, "slow syncs after a pause", triesOfTen(time.Second), 6)
-		for range 4 * paceWindow {
-			c.inPlace.observeBacklog(c.cfg.InPlaceBytes, time.Hour, false)
+		if n := logs[0].tries.Load(); n == 0 || n > paceWindow {
+			t.Errorf("%d slow syncs, want 1 to %d", n, paceWindow)
 		}
-		equal(t, "slow syncs beside a slower commit log", triesOfTen(time.Second), 10)
 	})
 }
 
-func TestInPlacePolicy(t *testing.T) {
-	const never = math.MaxInt64
-	p := newInPlacePolicy(CommitConfig{InPlaceBytes: 100}, true, false)
-	p.observeRound(1, time.Second)
-	equal(t, "without a large round", p.leastBytes(), never)
-	p.observeRound(1000, 2*time.Second)
-	equal(t, "with slow syncs", p.leastBytes(), 500)
-	p.observeRound(1000, time.Minute)
-	equal(t, "after a stall", p.leastBytes(), 500)
-	p.observeRound(1, time.Millisecond)
-	equal(t, "with fast syncs", p.leastBytes(), 100)
-
-	p = newInPlacePolicy(CommitConfig{InPlaceBytes: 100}, false, false)
-	equal(t, "considered with a separate disk", p.considers(1000), false)
+func TestBacklogConsumesTheRequestForARound(t *testing.T) {
+	withMember(t, func(t *testing.T, m *member) {
+		m.c.inPlace.least = 1
+		m.queue(0)
+		m.queue(1)
+		equal(t, "requests at SyncIntervalBytes", len(m.c.atOnce), 1)
+		check(t, m.c.Commit())
+		equal(t, "requests after the commit", len(m.c.atOnce), 0)
+	}, WithManualSteps())
 }

@@ -92,7 +92,6 @@ func (c *Committer) runRound(maxParts int) (parts int, bytes int64, err error) {
 	c.metrics.committed(r, time.Since(began))
 	writing, syncing := c.ring.Took()
 	c.limit.observe(r.bytes, writing, syncing)
-	c.inPlace.observeRound(r.bytes, writing+syncing)
 	c.pacer.observeSync(syncing)
 	parts, bytes = len(r.parts), r.bytes
 	c.publish(r)
