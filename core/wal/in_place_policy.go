@@ -8,7 +8,10 @@ const (
 	// paceWindow is roughly how many backlogs a pace covers.
 	paceWindow = 8
 	// paceLifetime is how long a pace stays valid without another backlog.
-	paceLifetime = 30 * time.Second
+	paceLifetime = 15 * time.Second
+	// commitLogMargin is how many times faster the commit log must be to win. Its pace leaves out the
+	// write-back that its segments still need.
+	commitLogMargin = 1.5
 )
 
 // A pace is a moving average of the backlogs that were made durable in one way.
@@ -28,8 +31,8 @@ func (p *pace) add(bytes int64, took time.Duration) {
 	p.measured = time.Now()
 }
 
-func (p *pace) valid() bool            { return time.Since(p.measured) < paceLifetime }
-func (p *pace) fasterThan(q pace) bool { return p.bytes*q.seconds > q.bytes*p.seconds }
+func (p *pace) valid() bool    { return time.Since(p.measured) < paceLifetime }
+func (p *pace) speed() float64 { return p.bytes / p.seconds }
 
 // inPlacePolicy prefers syncs in place while they keep up, and otherwise chooses the way that it has
 // measured to be faster. The commit log wins on disks with slow syncs or few operations per second.
@@ -61,7 +64,7 @@ func (p *inPlacePolicy) considers(bytes int64) bool { return p.least > 0 && byte
 // prefersInPlace reports whether the busy logs of the next backlog should be synced in place.
 func (p *inPlacePolicy) prefersInPlace() bool {
 	behind := p.synced.valid() && (p.synced.bytes >= p.maxBytes || p.synced.seconds >= p.maxSeconds)
-	return p.fixed || !behind || p.written.valid() && p.synced.fasterThan(p.written)
+	return p.fixed || !behind || p.written.valid() && p.written.speed() < commitLogMargin*p.synced.speed()
 }
 
 // overdue reports whether the rest of a backlog must go through the commit log.

@@ -19,6 +19,7 @@ func TestInPlacePolicyFollowsTheDisk(t *testing.T) {
 			{"syncs keep up", 8 << 20, 30 * ms, 10 * ms, true},
 			{"syncs exceed the interval", 8 << 20, 200 * ms, 10 * ms, false},
 			{"low bandwidth", 32 << 20, 300 * ms, 600 * ms, true},
+			{"about level", 32 << 20, 120 * ms, 100 * ms, true},
 			{"syncs fill the queue", 32 << 20, 60 * ms, 30 * ms, false},
 			{"syncs keep up again", 8 << 20, 30 * ms, 10 * ms, true},
 		} {
