@@ -9,7 +9,7 @@ import (
 // Stats describes how full the commit log is.
 type Stats struct {
 	QueuedBytes int64 // reserved or waiting for a round
-	UsedBytes   int64 // what recovery would replay
+	UsedBytes   int64 // what recovery would replay or verify
 	Reclaimable bool  // Checkpoint would free a file
 	Blocked     bool  // appends wait for a checkpoint
 }
@@ -77,7 +77,7 @@ func (m *commitMetrics) watch(c *Committer) {
 	gauge("quorate_wal_queue_bytes", "Bytes of record batches waiting for the commit log's disk.", func() float64 {
 		return float64(c.Stats().QueuedBytes)
 	})
-	gauge("quorate_wal_used_bytes", "Bytes of the commit log that would be replayed after a crash.", func() float64 { return float64(c.ring.Used()) })
+	gauge("quorate_wal_used_bytes", "Bytes that would be replayed or verified after a crash.", func() float64 { return float64(c.ring.Used()) })
 }
 
 // committed counts a round.
