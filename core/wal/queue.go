@@ -15,7 +15,14 @@ type part struct {
 	urgent bool        // it has a frame other than a lazy append
 }
 
-var spareParts = sync.Pool{New: func() any { return &part{} }}
+var spareParts sync.Pool // of empty *part
+
+func newPart() *part {
+	if p, ok := spareParts.Get().(*part); ok {
+		return p
+	}
+	return &part{}
+}
 
 // release recycles the part and its memory.
 func (p *part) release() {
@@ -42,7 +49,7 @@ type partQueue struct {
 // Producers wait for the other frames, which keeps those rounds small anyway.
 func (q *partQueue) add(f ring.Frame, end commitEnd, u urgency, limit int64) ring.Slot {
 	if len(q.parts) == 0 || u == whenDue && q.parts[len(q.parts)-1].bytes >= limit {
-		q.parts = append(q.parts, spareParts.Get().(*part))
+		q.parts = append(q.parts, newPart())
 	}
 	p := q.parts[len(q.parts)-1]
 	p.ends = append(p.ends, end)
