@@ -31,8 +31,8 @@ type CommitConfig struct {
 	QueueBytes int64
 	// PartBytes is the unit in which a backlog of lazy appends is committed. Default 1 MiB.
 	PartBytes int64
-	// InPlaceBytes is the least that a sync of a log's own files must save of such a backlog; 0 disables
-	// these syncs. Default 512 KiB.
+	// InPlaceBytes is how much of a backlog a log needs, not counting its last frame, to be synced in
+	// place; 0 disables that. Default 512 KiB.
 	InPlaceBytes int64
 	// BurstCacheBytes is how much of a burst of appends stays in the page cache; 0 disables eviction.
 	// Logs without readers keep less. Default 256 MiB.
