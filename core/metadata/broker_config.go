@@ -45,8 +45,8 @@ type layer struct {
 // BrokerConfig returns the configuration of a broker, whose config file sets static.
 func (i *Image) BrokerConfig(id int32, static Static) BrokerConfig {
 	return BrokerConfig{[3]layer{
-		{SourceBroker, i.configs[ConfigResource{Type: BrokerResource, Name: strconv.Itoa(int(id))}]},
-		{SourceClusterDefault, i.configs[ConfigResource{Type: BrokerResource}]},
+		{SourceBroker, i.Config(ConfigResource{Type: BrokerResource, Name: strconv.Itoa(int(id))})},
+		{SourceClusterDefault, i.Config(ConfigResource{Type: BrokerResource})},
 		{SourceStatic, static},
 	}}
 }

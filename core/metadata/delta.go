@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"slices"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/acl"
@@ -25,10 +26,8 @@ type Delta struct {
 
 // owned records which parts of next have been copied.
 type owned struct {
-	brokers, topics, configs bool
-	users, acls, quotas      bool
-	topic                    map[UUID]bool
-	config                   map[ConfigResource]bool
+	brokers, users, acls, quotas bool
+	topic                        map[UUID]bool
 }
 
 // NewDelta returns a delta on base with no changes.
@@ -43,6 +42,9 @@ func (d *Delta) Image(index, term uint64, gate consensus.Gate) *Image {
 	d.owned = owned{}
 	return new(d.next)
 }
+
+// Snapshot is like Image, but keeps the log position of the base.
+func (d *Delta) Snapshot() *Image { return d.Image(d.next.Index, d.next.Term, d.next.Gate) }
 
 // Replay applies one record. It returns an error only if the record cannot
 // follow the ones before it: the log is corrupt or a writer is broken, so the
@@ -105,51 +107,34 @@ func (d *Delta) mutableBrokers() map[int32]*Broker {
 	return d.next.brokers
 }
 
-// mutableTopics clones both topic maps on first write.
-func (d *Delta) mutableTopics() {
-	if d.owned.topics {
-		return
-	}
-	d.next.topics, d.next.names = clone(d.next.topics), clone(d.next.names)
-	d.owned.topics, d.owned.topic = true, map[UUID]bool{}
-}
-
 // mutableTopic returns a topic, cloning it on first write, or nil if it does not exist.
 func (d *Delta) mutableTopic(id UUID) *Topic {
-	t, ok := d.next.topics[id]
-	if !ok {
-		return nil
-	}
-	d.mutableTopics()
-	if d.owned.topic[id] {
+	t, ok := d.next.TopicByID(id)
+	if !ok || d.owned.topic[id] {
 		return t
 	}
-	t = &Topic{Name: t.Name, ID: t.ID, Partitions: append([]*Partition(nil), t.Partitions...)}
+	t = &Topic{Name: t.Name, ID: t.ID, Partitions: slices.Clone(t.Partitions)}
 	d.putTopic(t)
 	return t
 }
 
 // putTopic stores a topic that the delta owns.
 func (d *Delta) putTopic(t *Topic) {
-	d.mutableTopics()
-	d.next.topics[t.ID], d.next.names[t.Name] = t, t
+	d.next.topics, d.next.names = d.next.topics.With(t.ID, t), d.next.names.With(topicName(t.Name), t)
+	if d.owned.topic == nil {
+		d.owned.topic = map[UUID]bool{}
+	}
 	d.owned.topic[t.ID] = true
 }
 
-func (d *Delta) mutableConfigs() {
-	if !d.owned.configs {
-		d.next.configs = clone(d.next.configs)
-		d.owned.configs, d.owned.config = true, map[ConfigResource]bool{}
+// putConfig replaces a resource's values.
+func (d *Delta) putConfig(r ConfigResource, values map[string]string) {
+	all := d.next.configsOf(r.Type)
+	if len(values) == 0 {
+		*all = all.Without(r)
+	} else {
+		*all = all.With(r, values)
 	}
-}
-
-// mutableConfig returns a resource's values, cloning them on first write.
-func (d *Delta) mutableConfig(r ConfigResource) map[string]string {
-	d.mutableConfigs()
-	if !d.owned.config[r] {
-		d.next.configs[r], d.owned.config[r] = clone(d.next.configs[r]), true
-	}
-	return d.next.configs[r]
 }
 
 // clone is like maps.Clone but never returns nil.
@@ -186,6 +171,9 @@ func (d *Delta) TopicByID(id UUID) (*Topic, bool) { return d.next.TopicByID(id) 
 
 // Topics is Image.Topics.
 func (d *Delta) Topics() iter.Seq[*Topic] { return d.next.Topics() }
+
+// CollidingTopic is Image.CollidingTopic.
+func (d *Delta) CollidingTopic(name string) (*Topic, bool) { return d.next.CollidingTopic(name) }
 
 // Partition is Image.Partition.
 func (d *Delta) Partition(id UUID, partition int32) *Partition {

@@ -63,8 +63,7 @@ func diff(a, b *Image) string {
 // withMaps replaces nil maps with empty ones, because readers cannot tell them apart.
 func withMaps(i *Image) *Image {
 	c := *i
-	c.brokers, c.topics, c.names, c.configs = clone(c.brokers), clone(c.topics), clone(c.names), clone(c.configs)
-	c.users, c.quotas = clone(c.users), clone(c.quotas)
+	c.brokers, c.users, c.quotas = clone(c.brokers), clone(c.users), clone(c.quotas)
 	return &c
 }
 

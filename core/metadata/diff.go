@@ -164,7 +164,7 @@ func describe(i *Image) map[object]fields {
 			}
 		}
 	}
-	for r, set := range i.configs {
+	for r, set := range i.allConfigs() {
 		for _, name := range slices.Sorted(maps.Keys(set)) {
 			t := object{rank: rankConfig, name: r.String()}
 			out[t] = append(out[t], field{name, set[name]})

@@ -2,11 +2,13 @@ package metadata
 
 import (
 	"iter"
+	"maps"
 	"slices"
 	"strconv"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/core/metadata/trie"
 	"github.com/quorate/quorate/core/quota"
 )
 
@@ -29,12 +31,13 @@ type Image struct {
 	FeatureLevel int16
 
 	brokers map[int32]*Broker
-	topics  map[UUID]*Topic
-	names   map[string]*Topic
-	configs map[ConfigResource]map[string]string
+	topics  trie.Map[UUID, *Topic]
+	names   trie.Map[topicName, *Topic]
 	users   map[string]scramUser
-	acls    acl.Set
+	acls    *acl.Set
 	quotas  quota.Table
+	// Topics' overrides are kept apart, so that listing the other resources does not visit them.
+	topicConfigs, otherConfigs configs
 
 	// NextProducerID is the first unallocated producer id.
 	NextProducerID int64
@@ -44,6 +47,9 @@ type Image struct {
 	// Ids are never reused (rule M1).
 	NextReplicaID uint64
 }
+
+// configs holds the values that were explicitly set for each resource.
+type configs = trie.Map[ConfigResource, map[string]string]
 
 // Broker is a registered broker.
 type Broker struct {
@@ -136,30 +142,32 @@ func (i *Image) Brokers() iter.Seq[*Broker] {
 
 // Topic returns a topic by name.
 func (i *Image) Topic(name string) (*Topic, bool) {
-	t, ok := i.names[name]
-	return t, ok
+	return i.names.Get(topicName(name))
+}
+
+// CollidingTopic returns a topic whose name collides with name; see TopicNamesCollide.
+func (i *Image) CollidingTopic(name string) (*Topic, bool) {
+	for _, t := range i.names.SameHash(topicName(name)) {
+		if TopicNamesCollide(name, t.Name) {
+			return t, true
+		}
+	}
+	return nil, false
 }
 
 // TopicByID returns a topic by id.
 func (i *Image) TopicByID(id UUID) (*Topic, bool) {
-	t, ok := i.topics[id]
-	return t, ok
+	return i.topics.Get(id)
 }
 
 // Topics yields every topic, in no particular order.
 func (i *Image) Topics() iter.Seq[*Topic] {
-	return func(yield func(*Topic) bool) {
-		for _, t := range i.topics {
-			if !yield(t) {
-				return
-			}
-		}
-	}
+	return i.topics.Values()
 }
 
 // Partition returns a partition, or nil.
 func (i *Image) Partition(id UUID, partition int32) *Partition {
-	t, ok := i.topics[id]
+	t, ok := i.topics.Get(id)
 	if !ok || partition < 0 || int(partition) >= len(t.Partitions) {
 		return nil
 	}
@@ -169,7 +177,7 @@ func (i *Image) Partition(id UUID, partition int32) *Partition {
 // LeaderFor returns a partition's leader and leader epoch; ok is false if there is no such
 // partition. It is used to answer a produce or fetch sent to the wrong broker.
 func (i *Image) LeaderFor(topic string, partition int32) (leader, epoch int32, ok bool) {
-	t, found := i.names[topic]
+	t, found := i.Topic(topic)
 	if !found || partition < 0 || int(partition) >= len(t.Partitions) {
 		return NoLeader, -1, false
 	}
@@ -180,13 +188,29 @@ func (i *Image) LeaderFor(topic string, partition int32) (leader, epoch int32, o
 // Config returns only the values that were explicitly set for a resource. The map
 // must not be changed.
 func (i *Image) Config(r ConfigResource) map[string]string {
-	return i.configs[r]
+	values, _ := i.configsOf(r.Type).Get(r)
+	return values
+}
+
+// configsOf returns the field that holds resources of a type.
+func (i *Image) configsOf(t ResourceType) *configs {
+	if t == TopicResource {
+		return &i.topicConfigs
+	}
+	return &i.otherConfigs
+}
+
+// allConfigs returns the values of every resource.
+func (i *Image) allConfigs() map[ConfigResource]map[string]string {
+	all := maps.Collect(i.topicConfigs.All())
+	maps.Insert(all, i.otherConfigs.All())
+	return all
 }
 
 // ConfigNames returns the names of the resources of a type that have values set, sorted.
 func (i *Image) ConfigNames(t ResourceType) []string {
 	var names []string
-	for r := range i.configs {
+	for r := range i.configsOf(t).All() {
 		if r.Type == t {
 			names = append(names, r.Name)
 		}
@@ -195,8 +219,8 @@ func (i *Image) ConfigNames(t ResourceType) []string {
 	return names
 }
 
-// ACLs returns the cluster's ACLs. The set must not be changed.
-func (i *Image) ACLs() *acl.Set { return &i.acls }
+// ACLs returns the cluster's ACLs. The set must not be changed. Images share it until an ACL changes.
+func (i *Image) ACLs() *acl.Set { return i.acls }
 
 // Quotas returns the client quotas. The table must not be changed.
 func (i *Image) Quotas() quota.Table { return i.quotas }

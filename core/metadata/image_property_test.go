@@ -78,7 +78,7 @@ func throughSnapshot(t *rapid.T, img *Image) *Image {
 // drawRecord draws a record that may follow img.
 func drawRecord(t *rapid.T, img *Image) Record {
 	brokers := slices.Sorted(maps.Keys(img.brokers))
-	topics := slices.SortedFunc(maps.Values(img.topics), func(a, b *Topic) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+	topics := slices.SortedFunc(img.Topics(), func(a, b *Topic) int { return bytes.Compare(a.ID[:], b.ID[:]) })
 	kinds := []string{"register", "topic", "broker config", "producer ids", "replica id", "cluster", "feature level", "user", "acl", "quota"}
 	if len(brokers) > 0 {
 		kinds = append(kinds, "change", "unregister")
@@ -92,7 +92,7 @@ func drawRecord(t *rapid.T, img *Image) Record {
 	case "topic":
 		n := len(topics) + rapid.IntRange(0, 1000).Draw(t, "n")*1000
 		id := UUID{byte(n >> 16), byte(n >> 8), byte(n), 1}
-		if _, ok := img.topics[id]; ok {
+		if _, ok := img.TopicByID(id); ok {
 			return ClusterRecord{ID: "c"}
 		}
 		return TopicRecord{Name: fmt.Sprint("t", n), ID: id}

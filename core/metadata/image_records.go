@@ -15,7 +15,7 @@ const firstBrokerEpoch = 1
 
 // Empty returns the image of an empty log.
 func Empty() *Image {
-	return &Image{FeatureLevel: FirstFeatureLevel, NextBrokerEpoch: firstBrokerEpoch}
+	return &Image{FeatureLevel: FirstFeatureLevel, NextBrokerEpoch: firstBrokerEpoch, acls: &acl.Set{}}
 }
 
 // Records returns records that reproduce this image, including all epochs and
@@ -73,9 +73,10 @@ func (i *Image) appendConfigs(records []Record) []Record {
 	order := func(a, b ConfigResource) int {
 		return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Name, b.Name))
 	}
-	for _, r := range slices.SortedFunc(maps.Keys(i.configs), order) {
-		for _, name := range slices.Sorted(maps.Keys(i.configs[r])) {
-			records = append(records, ConfigRecord{Resource: r, Name: name, Value: new(i.configs[r][name])})
+	all := i.allConfigs()
+	for _, r := range slices.SortedFunc(maps.Keys(all), order) {
+		for _, name := range slices.Sorted(maps.Keys(all[r])) {
+			records = append(records, ConfigRecord{Resource: r, Name: name, Value: new(all[r][name])})
 		}
 	}
 	return records

@@ -27,7 +27,7 @@ func (d *Delta) replayACL(rec ACLRecord) error {
 		return fmt.Errorf("replay ACL: %w", err)
 	}
 	if !d.owned.acls {
-		d.next.acls, d.owned.acls = d.next.acls.Clone(), true
+		d.next.acls, d.owned.acls = new(d.next.acls.Clone()), true
 	}
 	if rec.Remove {
 		d.next.acls.Remove(rec.Binding)

@@ -9,10 +9,10 @@ func (d *Delta) replayTopic(rec TopicRecord) error {
 	if rec.Name == "" || rec.ID == (UUID{}) {
 		return fmt.Errorf("replay topic: name %q or id %s is empty", rec.Name, rec.ID)
 	}
-	if _, ok := d.next.names[rec.Name]; ok {
+	if _, ok := d.Topic(rec.Name); ok {
 		return fmt.Errorf("replay topic: %q already exists", rec.Name)
 	}
-	if _, ok := d.next.topics[rec.ID]; ok {
+	if _, ok := d.TopicByID(rec.ID); ok {
 		return fmt.Errorf("replay topic: id %s already exists", rec.ID)
 	}
 	d.putTopic(&Topic{Name: rec.Name, ID: rec.ID})
@@ -106,26 +106,19 @@ func (p *Partition) check() error {
 }
 
 func (d *Delta) replayRemoveTopic(rec RemoveTopicRecord) error {
-	t, ok := d.next.topics[rec.ID]
+	t, ok := d.TopicByID(rec.ID)
 	if !ok {
 		return fmt.Errorf("replay topic removal: unknown topic %s", rec.ID)
 	}
-	d.mutableTopics()
-	delete(d.next.topics, t.ID)
-	delete(d.next.names, t.Name)
-	resource := ConfigResource{Type: TopicResource, Name: t.Name}
-	if _, ok := d.next.configs[resource]; ok {
-		d.mutableConfigs()
-		delete(d.next.configs, resource)
-		delete(d.owned.config, resource)
-	}
+	d.next.topics, d.next.names = d.next.topics.Without(t.ID), d.next.names.Without(topicName(t.Name))
+	d.putConfig(ConfigResource{Type: TopicResource, Name: t.Name}, nil)
 	return nil
 }
 
 func (d *Delta) replayConfig(rec ConfigRecord) error {
 	switch rec.Resource.Type {
 	case TopicResource:
-		if _, ok := d.next.names[rec.Resource.Name]; !ok {
+		if _, ok := d.Topic(rec.Resource.Name); !ok {
 			return fmt.Errorf("replay config %q: unknown topic %q", rec.Name, rec.Resource.Name)
 		}
 	case BrokerResource, ClientMetricsResource:
@@ -135,15 +128,12 @@ func (d *Delta) replayConfig(rec ConfigRecord) error {
 	if rec.Name == "" {
 		return fmt.Errorf("replay config of %q: the setting name is empty", rec.Resource.Name)
 	}
-	values := d.mutableConfig(rec.Resource)
+	values := clone(d.Config(rec.Resource))
 	if rec.Value != nil {
 		values[rec.Name] = *rec.Value
-		return nil
+	} else {
+		delete(values, rec.Name)
 	}
-	delete(values, rec.Name)
-	if len(values) == 0 {
-		delete(d.next.configs, rec.Resource)
-		delete(d.owned.config, rec.Resource)
-	}
+	d.putConfig(rec.Resource, values)
 	return nil
 }

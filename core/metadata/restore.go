@@ -26,7 +26,7 @@ func (i *Image) AheadOfLogs(now time.Time) (*Image, error) {
 		return nil, fmt.Errorf("new epochs and producer ids are derived from the clock, which reads %s: correct it", now.Format(time.DateTime))
 	}
 	d := NewDelta(i)
-	for id := range i.topics {
+	for id := range i.topics.All() {
 		partitions := d.mutableTopic(id).Partitions
 		for n, old := range partitions {
 			p := *old

@@ -17,7 +17,7 @@ type TopicConfig struct {
 
 // TopicConfig returns the configuration of a topic, which need not exist, on a broker.
 func (i *Image) TopicConfig(topic string, broker BrokerConfig) TopicConfig {
-	return TopicConfig{topic: i.configs[ConfigResource{Type: TopicResource, Name: topic}], broker: broker}
+	return TopicConfig{topic: i.Config(ConfigResource{Type: TopicResource, Name: topic}), broker: broker}
 }
 
 // With returns the configuration with different topic overrides.

@@ -1,0 +1,108 @@
+package trie
+
+import (
+	"maps"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"testing"
+)
+
+type number int
+
+func (n number) Hash() uint64 { return Hasher(0).Add(uint64(n)).Sum() }
+
+// clumsy keys collide in threes, and the rest differ only in the last level.
+type clumsy int
+
+func (c clumsy) Hash() uint64 { return uint64(c/3) << 60 }
+
+func TestMapAgreesWithBuiltIn(t *testing.T) {
+	t.Run("distinct hashes", func(t *testing.T) { compareWithBuiltIn[number](t, 300) })
+	t.Run("colliding hashes", func(t *testing.T) { compareWithBuiltIn[clumsy](t, 12) })
+}
+
+func compareWithBuiltIn[K interface {
+	Key
+	~int
+}](t *testing.T, keys int,
+) {
+	random := rand.New(rand.NewPCG(1, 2))
+	versions, models := []Map[K, int]{{}}, []map[K]int{{}}
+	for step := 1; step < 2000; step++ {
+		m, model, key := versions[step-1], maps.Clone(models[step-1]), K(random.IntN(keys))
+		if random.IntN(2) == 0 {
+			m, model[key] = m.With(key, step), step
+		} else {
+			m = m.Without(key)
+			delete(model, key)
+		}
+		versions, models = append(versions, m), append(models, model)
+
+		earlier := random.IntN(step)
+		for _, at := range []int{earlier, step} {
+			if got := maps.Collect(versions[at].All()); !maps.Equal(got, models[at]) || versions[at].Len() != len(got) {
+				t.Fatalf("step %d: version %d has %d keys, %v; want %v", step, at, versions[at].Len(), got, models[at])
+			}
+		}
+		reported := map[K]int{}
+		for key := range m.Changed(versions[earlier]) {
+			reported[key]++
+		}
+		for key := range K(keys) {
+			if got, ok := m.Get(key); got != model[key] || ok != (got != 0) {
+				t.Fatalf("step %d: key %d has %d, %v; want %d", step, key, got, ok, model[key])
+			}
+			if n := reported[key]; n > 1 || n == 0 && model[key] != models[earlier][key] {
+				t.Fatalf("step %d: key %d is reported %d times as changed since step %d", step, key, n, earlier)
+			}
+		}
+	}
+}
+
+func upTo(n number) (m Map[number, int]) {
+	for key := range n {
+		m = m.With(key, 0)
+	}
+	return m
+}
+
+func TestChangedSkipsSharedNodes(t *testing.T) {
+	old := upTo(10_000)
+	got := slices.Sorted(old.With(7, 1).Without(8).With(10_000, 1).Changed(old))
+	if want := []number{7, 8, 10_000}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestShapeDependsOnlyOnKeys(t *testing.T) {
+	shrunk := upTo(1000)
+	for key := number(20); key < 1000; key++ {
+		shrunk = shrunk.Without(key)
+	}
+	if !reflect.DeepEqual(shrunk, upTo(20)) {
+		t.Error("removed keys have left nodes behind")
+	}
+}
+
+func TestSameHash(t *testing.T) {
+	m := Map[clumsy, int]{}.With(2, 0).With(3, 0).With(5, 0)
+	if got := slices.Sorted(maps.Keys(maps.Collect(m.SameHash(4)))); !slices.Equal(got, []clumsy{3, 5}) {
+		t.Errorf("got %v, want [3 5]", got)
+	}
+}
+
+func TestIterationStopsEarly(t *testing.T) {
+	m, seen := upTo(100), 0
+	for range m.Values() {
+		seen++
+		break
+	}
+	for range m.Changed(Map[number, int]{}) {
+		seen++
+		break
+	}
+	if seen != 2 {
+		t.Errorf("got %d entries, want 2", seen)
+	}
+}
