@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -84,13 +83,8 @@ func checkNewName(d *metadata.Delta, name string) error {
 	if _, ok := d.Topic(name); ok {
 		return protocol.Errorf(protocol.TopicAlreadyExists, "Topic '%s' already exists.", name)
 	}
-	if !strings.ContainsAny(name, "._") {
-		return nil
-	}
-	for t := range d.Topics() {
-		if metadata.TopicNamesCollide(name, t.Name) {
-			return protocol.Errorf(protocol.InvalidTopicException, "Topic '%s' collides with existing topic: %s", name, t.Name)
-		}
+	if t, ok := d.CollidingTopic(name); ok {
+		return protocol.Errorf(protocol.InvalidTopicException, "Topic '%s' collides with existing topic: %s", name, t.Name)
 	}
 	return nil
 }

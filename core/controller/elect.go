@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/quorate/quorate/core/metadata"
@@ -34,8 +35,9 @@ func (r *round) must(rec metadata.Record) {
 // reassignments that are ready.
 func (r *round) repairAll() {
 	alive := r.alive()
+	topics := r.t.repaired.suspects(r.delta.Snapshot(), alive, r.cfg)
 	var changes []metadata.PartitionChangeRecord
-	for topic := range r.delta.Topics() {
+	for _, topic := range topics {
 		for n, p := range topic.Partitions {
 			unclean := func() bool { return r.topicConfig(topic.Name).UncleanLeaderElection() }
 			if rec, changed := repair(p, alive, unclean); changed {
@@ -47,7 +49,32 @@ func (r *round) repairAll() {
 	for _, rec := range changes {
 		r.must(rec)
 	}
-	r.finishReassignments()
+	for _, topic := range topics {
+		topic, _ = r.delta.TopicByID(topic.ID) // with the repairs
+		r.finishReassignments(topic)
+	}
+	r.t.repaired = repaired{r.delta.Snapshot(), alive}
+}
+
+// repaired is the state in which the last repair left the metadata.
+type repaired struct {
+	img   *metadata.Image // nil before the first repair
+	alive map[int32]bool
+}
+
+// suspects returns the topics that may need a repair: those that have changed, or all of them if
+// something has changed that every repair depends on.
+func (last repaired) suspects(img *metadata.Image, alive map[int32]bool, cfg Config) (topics []*metadata.Topic) {
+	if last.img == nil || !maps.Equal(last.alive, alive) || last.img.FeatureLevel != img.FeatureLevel ||
+		!metadata.SameTopicDefaults(last.img.BrokerConfig(cfg.BrokerID, cfg.Static), img.BrokerConfig(cfg.BrokerID, cfg.Static)) {
+		return slices.Collect(img.Topics())
+	}
+	for _, topic := range img.ChangedTopics(last.img) {
+		if topic != nil {
+			topics = append(topics, topic)
+		}
+	}
+	return topics
 }
 
 // unclean reports whether a new leader may lack committed records. Followers that have those records

@@ -109,25 +109,23 @@ func (r *round) nextLeader(replicas, isr []int32) int32 {
 	return metadata.NoLeader
 }
 
-// finishReassignments ends every reassignment whose new replicas are all in sync and whose
+// finishReassignments ends the reassignments of a topic whose new replicas are all in sync and whose
 // old replicas can be removed.
-func (r *round) finishReassignments() {
+func (r *round) finishReassignments(topic *metadata.Topic) {
 	var changes []metadata.PartitionChangeRecord
-	for topic := range r.delta.Topics() {
-		for n, p := range topic.Partitions {
-			if len(p.Adding)+len(p.Removing) == 0 || !r.reassigned(p) {
-				continue
-			}
-			rec := metadata.PartitionChangeRecord{TopicID: topic.ID, Partition: int32(n)}
-			rec.Replicas, rec.Reassignment = without(p.Replicas, p.Removing), &metadata.Reassignment{}
-			if isr := without(p.ISR, p.Removing); !slices.Equal(isr, p.ISR) {
-				rec.ISR = isr
-			}
-			if p.Leader != metadata.NoLeader && slices.Contains(p.Removing, p.Leader) {
-				rec.Leader = new(r.nextLeader(rec.Replicas, without(p.ISR, p.Removing)))
-			}
-			changes = append(changes, rec)
+	for n, p := range topic.Partitions {
+		if len(p.Adding)+len(p.Removing) == 0 || !r.reassigned(p) {
+			continue
 		}
+		rec := metadata.PartitionChangeRecord{TopicID: topic.ID, Partition: int32(n)}
+		rec.Replicas, rec.Reassignment = without(p.Replicas, p.Removing), &metadata.Reassignment{}
+		if isr := without(p.ISR, p.Removing); !slices.Equal(isr, p.ISR) {
+			rec.ISR = isr
+		}
+		if p.Leader != metadata.NoLeader && slices.Contains(p.Removing, p.Leader) {
+			rec.Leader = new(r.nextLeader(rec.Replicas, without(p.ISR, p.Removing)))
+		}
+		changes = append(changes, rec)
 	}
 	for _, rec := range changes {
 		r.must(rec)

@@ -42,10 +42,11 @@ type term struct {
 	registered map[int32]uint64 // log index of each registration in this term
 	balance    balance
 	reconciled *metadata.Image // the image that the last round saw
-	closed     bool            // whether over is closed
-	failed     bool            // a proposal was refused
-	lastLoop   time.Time       // time of the last loop iteration
-	helpers    sync.WaitGroup  // the proposer and the probes
+	repaired   repaired
+	closed     bool           // whether over is closed
+	failed     bool           // a proposal was refused
+	lastLoop   time.Time      // time of the last loop iteration
+	helpers    sync.WaitGroup // the proposer and the probes
 }
 
 func newTerm(c *Controller, lead consensus.Leadership, img *metadata.Image) *term {
