@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -129,6 +130,9 @@ func dumpsWithin(dir string) (dumps []logDump, err error) {
 			continue
 		}
 		d, ok, err := dumpOf(filepath.Join(dir, e.Name()))
+		if errors.Is(err, fs.ErrPermission) && (e.Name() == "lost+found" || e.Name() == ".snapshot") {
+			continue // the file system's own
+		}
 		if err != nil {
 			return nil, err
 		}

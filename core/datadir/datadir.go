@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -164,16 +165,16 @@ func (d *Dir) belongs(id Identity) error {
 		return &wal.VersionError{File: file, Version: version, Newest: metaVersion}
 	}
 	for _, p := range []struct{ key, owner, want, setting, fix string }{
-		{"cluster.id", "cluster", id.ClusterID, "cluster/id", "restore the previous value, or start with an empty data directory"},
+		{"cluster.id", "cluster", id.ClusterID, "cluster/id", "restore the previous value, or set node/data_dir to another directory"},
 		{"node.id", "node", strconv.Itoa(int(id.NodeID)), "node/id", "restore the previous value, or give this node a data directory of its own"},
-		{"quorate.backend", "backend", id.Backend, "consensus/backend", "restore the previous value, or start with an empty data directory"},
+		{"quorate.backend", "backend", id.Backend, "consensus/backend", "restore the previous value, or set node/data_dir to another directory"},
 	} {
 		if found[p.key] != p.want {
 			return fmt.Errorf("data directory %s belongs to %s %q according to %s, but %s is %q: %s", d.Path, p.owner, found[p.key], metaFile, p.setting, p.want, p.fix)
 		}
 	}
 	if own := found[incarnationKey]; id.Incarnation != "" && own != id.Incarnation {
-		return fmt.Errorf("data directory %s belongs to incarnation %q of the cluster, but consensus/incarnation is %q: its data predates a recovery; start with an empty data directory", d.Path, own, id.Incarnation)
+		return fmt.Errorf("data directory %s belongs to incarnation %q of the cluster, but consensus/incarnation is %q: if the node took part in the latest recovery or restore, correct consensus/incarnation; otherwise move the data directory aside and start with an empty one", d.Path, own, id.Incarnation)
 	}
 	return nil
 }
@@ -184,24 +185,43 @@ func (d *Dir) whole() error {
 	if err := d.checkRecovered(); err != nil {
 		return err
 	}
-	if kept, err := os.ReadDir(filepath.Join(d.Path, "consensus", d.id.Backend)); len(kept) > 0 {
+	if kept, err := hasLog(filepath.Join(d.Path, "consensus", d.id.Backend)); kept {
 		return nil
-	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	} else if err != nil {
 		return unusable(d.Path, err)
 	}
 	entries, err := os.ReadDir(d.Path)
 	if err != nil {
 		return unusable(d.Path, err)
 	}
-	if !slices.ContainsFunc(entries, d.isPartition) {
+	at := slices.IndexFunc(entries, d.isPartition)
+	if at < 0 {
 		return nil
 	}
-	return fmt.Errorf("data directory %s has partitions but no metadata log in consensus/%s, without which they would be removed: restore it, or start with an empty data directory", d.Path, d.id.Backend)
+	return fmt.Errorf("data directory %s has partitions but no metadata log in consensus/%s, without which %s and any others would be lost: put the log back, run quorate consensus snapshot restore, or move the data directory aside and start with an empty one",
+		d.Path, d.id.Backend, entries[at].Name())
 }
 
+// partitionName matches the names of partitions' directories.
+var partitionName = regexp.MustCompile(`.-(0|[1-9][0-9]*)$`)
+
+// isPartition reports whether an entry may be one of the node's partitions. A directory that the
+// node's user may not read is not.
 func (d *Dir) isPartition(e fs.DirEntry) bool {
+	if !partitionName.MatchString(e.Name()) {
+		return false
+	}
 	_, ok, err := log.ReadTopicID(filepath.Join(d.Path, e.Name()))
-	return ok || err != nil && e.IsDir()
+	return ok || err != nil && e.IsDir() && !errors.Is(err, fs.ErrPermission)
+}
+
+// hasLog reports whether a backend's directory holds more than a fresh volume does.
+func hasLog(dir string) (bool, error) {
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != "lost+found" && e.Name() != ".snapshot" }), err
 }
 
 // begin stamps a directory that has no owner yet.

@@ -108,6 +108,9 @@ func TestDataDirLostItsMetadata(t *testing.T) {
 		{"partitions only", []string{"orders-0/partition.metadata"}, true, true},
 		{"partitions without an owner", []string{"orders-0/partition.metadata"}, false, true},
 		{"directories that are not partitions", []string{"lost+found/x", "run/x"}, true, false},
+		{"copies that are not named like partitions", []string{"orders-0.bak/partition.metadata", ".snapshot/partition.metadata"}, false, false},
+		{"a lost+found whose contents cannot be read", []string{"lost+found/partition.metadata/x"}, false, false},
+		{"partitions and a fresh volume for the log", []string{"orders-0/partition.metadata", "consensus/solo/lost+found/x"}, true, true},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strconv"
 
@@ -100,11 +99,11 @@ func ReplicaOf(path string, id Identity) (Replica, error) {
 		}
 		return r, nil
 	}
-	kept, err := os.ReadDir(filepath.Join(path, "consensus", cmp.Or(found["quorate.backend"], id.Backend)))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	kept, err := hasLog(filepath.Join(path, "consensus", cmp.Or(found["quorate.backend"], id.Backend)))
+	if err != nil {
 		return Replica{}, unusable(path, err)
 	}
-	if len(kept) == 0 {
+	if !kept {
 		return Replica{}, nil
 	}
 	return Replica{ID: uint64(id.NodeID), Origin: Bootstrapped, State: ReplicaNew}, nil
@@ -140,5 +139,5 @@ func CheckJoin(path string, id Identity) error {
 	if err != nil || r.Origin != Bootstrapped {
 		return err
 	}
-	return fmt.Errorf("data directory %s belongs to a cluster that this node helped to bootstrap, as replica %d, but cluster/join is true: set it to false to keep that data, or start with an empty data directory to join", path, r.ID)
+	return fmt.Errorf("data directory %s belongs to a cluster that this node helped to bootstrap, as replica %d, but cluster/join is true: set it to false to keep that data, or move the data directory aside to join with an empty one", path, r.ID)
 }

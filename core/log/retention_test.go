@@ -331,9 +331,6 @@ func TestDelete(t *testing.T) {
 	if err := again.Close(); err != nil || again.End() != 0 {
 		t.Errorf("recreated: end %d, %v", again.End(), err)
 	}
-	if err := os.Mkdir(dir+logfile.DeletedSuffix, 0o700); err != nil { // from an earlier version
-		t.Fatal(err)
-	}
 	if err := RemoveDeleted(t.Context(), disk.OS{}, data); err != nil {
 		t.Fatal(err)
 	}

@@ -1,10 +1,11 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
-	"strconv"
-	"strings"
+	"syscall"
 
 	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
@@ -25,7 +26,7 @@ func (m *Manager) prepareDirectory(assigned map[partitionKey]assignment) error {
 	if err != nil {
 		return err
 	}
-	if err := m.removeStrays(assigned); err != nil {
+	if err := m.removeStrays(assigned, marks); err != nil {
 		return err
 	}
 	if err := m.openCommitter(assigned); err != nil {
@@ -55,47 +56,62 @@ func (m *Manager) partitionDir(topic string, partition int32) string {
 	return filepath.Join(m.cfg.DataDir, fmt.Sprintf("%s-%d", topic, partition))
 }
 
-// removeStrays removes the partitions on disk that are not assigned to this broker. A directory with
-// the right name but another topic ID is kept under a new name, because a recreated topic cannot be
-// distinguished from a damaged partition.metadata.
-func (m *Manager) removeStrays(assigned map[partitionKey]assignment) error {
-	names := make(map[string]bool, len(assigned))
+// removeStrays removes the partitions that this broker had in its last run, according to marks, and
+// no longer has. It sets aside whatever occupies the name of an assigned partition: a recreated topic
+// cannot be distinguished from a damaged partition.metadata. Everything else may be an operator's copy,
+// and is left alone.
+func (m *Manager) removeStrays(assigned map[partitionKey]assignment, marks map[checkpointKey]int64) error {
+	wanted := make(map[string]metadata.UUID, len(assigned))
 	for key, a := range assigned {
-		names[m.partitionDir(a.topic.Name, key.partition)] = true
+		wanted[m.partitionDir(a.topic.Name, key.partition)] = key.topic
 	}
-	strays, err := findStrays(m.cfg.fs(), m.cfg.DataDir, func(id metadata.UUID, topic string, partition int32) bool {
-		a, known := assigned[partitionKey{id, partition}]
-		return known && a.topic.Name == topic
-	})
+	entries, err := listPartitions(m.cfg.fs(), m.cfg.DataDir)
 	if err != nil {
 		return err
 	}
-	for _, s := range strays {
-		to := log.GoneName(s.Dir)
-		if names[s.Dir] {
-			to = log.StrayName(s.Dir)
-			m.log.Warn("setting aside a partition of another topic with the same name; remove the directory if the topic was deleted and recreated",
-				"topic", s.Topic, "partition", s.Partition, "topic_id", s.TopicID, "directory", to)
-		} else {
-			m.log.Info("removing a partition that was deleted or moved away", "topic", s.Topic, "partition", s.Partition, "topic_id", s.TopicID)
+	for _, e := range entries {
+		id, isWanted := wanted[e.dir]
+		_, own := marks[e.key()]
+		switch {
+		case e.aside || isWanted && e.id == id || log.IsSymlink(e.dir):
+		case isWanted && (e.err == nil || errors.Is(e.err, syscall.ENOTDIR)):
+			err = m.setAside(e.dir)
+		case isWanted:
+			err = fmt.Errorf("read topic id of %s: %w", e.dir, e.err)
+		case own && e.err == nil:
+			m.log.Info("removing a partition that was deleted or moved away", "topic", e.topic, "partition", e.partition, "topic_id", e.id)
+			if err = m.cfg.fs().Rename(e.dir, log.GoneName(e.dir)); err != nil {
+				err = fmt.Errorf("remove stray partition: %w", err)
+			}
+		default:
+			m.log.Info("ignoring a directory that is not a partition of this broker", "directory", e.dir)
 		}
-		if err := m.cfg.fs().Rename(s.Dir, to); err != nil {
-			return fmt.Errorf("remove stray partition: %w", err)
+		if err != nil {
+			return err
 		}
 	}
 	m.kickRemoval()
 	return nil
 }
 
-// parsePartitionDir splits "orders-3". The topic may have dashes of its own.
-func parsePartitionDir(name string) (topic string, partition int32, ok bool) {
-	at := strings.LastIndexByte(name, '-')
-	if at <= 0 {
-		return "", 0, false
+// vacate makes room for a partition that is assigned while the broker runs. The broker has not created
+// whatever has that name, so it is set aside, unless it is an empty directory or a link to one.
+func (m *Manager) vacate(dir string) error {
+	names, err := m.cfg.fs().ReadDir(dir)
+	switch {
+	case err == nil && len(names) == 0, errors.Is(err, fs.ErrNotExist) && !log.IsSymlink(dir):
+		return nil
+	case err == nil, errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ENOTDIR):
+		return m.setAside(dir)
 	}
-	n, err := strconv.ParseUint(name[at+1:], 10, 31)
-	if err != nil || name[at+1:] != strconv.FormatUint(n, 10) {
-		return "", 0, false
+	return fmt.Errorf("look for an earlier %s: %w", dir, err)
+}
+
+func (m *Manager) setAside(dir string) error {
+	to := log.StrayName(dir)
+	if err := m.cfg.fs().Rename(dir, to); err != nil {
+		return fmt.Errorf("set aside %s, whose name a partition needs: %w", dir, err)
 	}
-	return name[:at], int32(n), true
+	m.log.Warn("setting aside a directory whose name another partition needs; it is never removed", "from", dir, "directory", to)
+	return nil
 }

@@ -1,22 +1,24 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
-	"syscall"
 
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/log/logfile"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
-// Stray is a partition on a broker's disk that an image does not assign to that broker. If the broker
-// starts with that image, the directory is removed, or set aside if another topic has the same name.
+// Stray is a partition of a broker that an image does not assign to that broker. If the broker starts
+// with that image, the directory is removed, or set aside if another topic has the same name.
 type Stray struct {
 	Topic     string
 	Partition int32
@@ -30,24 +32,33 @@ type Stray struct {
 func (s Stray) String() string { return fmt.Sprintf("%s-%d", s.Topic, s.Partition) }
 
 // Strays returns, sorted by name, the partitions in a data directory that img does not assign to
-// broker. It changes nothing, and skips symbolic links, deleted directories and directories
-// without a topic ID. A missing data directory has no strays.
+// broker. It changes nothing, and skips symbolic links and whatever the broker did not have in its last
+// run. A missing data directory has no strays.
 func Strays(dataDir string, broker int32, img *metadata.Image) ([]Stray, error) {
-	given := func(id metadata.UUID, topic string, partition int32) bool {
-		return whyStray(img, broker, id, topic, partition) == ""
-	}
-	strays, err := findStrays(disk.OS{}, dataDir, given)
+	entries, err := listPartitions(disk.OS{}, dataDir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
-	for i := range strays {
-		s := &strays[i]
-		s.Why = whyStray(img, broker, s.TopicID, s.Topic, s.Partition)
-		var sizeErr error
-		s.Bytes, sizeErr = sizeOf(s.Dir)
-		err = errors.Join(err, sizeErr)
+	if err != nil {
+		return nil, err
 	}
-	return strays, err
+	marks, err := readCheckpoint(disk.OS{}, dataDir)
+	if err != nil {
+		return nil, err
+	}
+	var strays []Stray
+	for _, e := range entries {
+		why := whyStray(img, broker, e.id, e.topic, e.partition)
+		if _, own := marks[e.key()]; !own || why == "" || e.aside || e.err != nil || log.IsSymlink(e.dir) {
+			continue
+		}
+		bytes, err := sizeOf(e.dir)
+		if err != nil {
+			return nil, err
+		}
+		strays = append(strays, Stray{Topic: e.topic, Partition: e.partition, TopicID: e.id, Dir: e.dir, Bytes: bytes, Why: why})
+	}
+	return strays, nil
 }
 
 // whyStray returns "" if img assigns the partition to the broker.
@@ -72,40 +83,50 @@ func whyStray(img *metadata.Image, broker int32, id metadata.UUID, topic string,
 	return ""
 }
 
-// findStrays returns the partitions in a data directory that are not assigned to the broker. A
-// recreated topic has a new id, so the old topic's directory is a stray too. Symbolic links and
-// directories without a topic id belong to the operator.
-func findStrays(fsys disk.FS, dataDir string, given func(id metadata.UUID, topic string, partition int32) bool) (out []Stray, err error) {
+// listed is an entry of a data directory that is named like a partition.
+type listed struct {
+	dir       string
+	topic     string
+	partition int32
+	aside     bool // the name is that of a partition that was set aside
+	id        metadata.UUID
+	err       error // why id could not be read
+}
+
+func (l listed) key() checkpointKey { return checkpointKey{l.topic, l.partition, l.id} }
+
+// listPartitions returns the entries of a data directory that look like partitions, sorted by name. It
+// omits directories without a topic id. The name alone does not show that the broker created an entry.
+func listPartitions(fsys disk.FS, dataDir string) (out []listed, err error) {
 	names, err := fsys.ReadDir(dataDir)
 	if err != nil {
 		return nil, fmt.Errorf("list data directory: %w", err)
 	}
 	for _, name := range names {
-		topic, partition, ok := parsePartitionDir(name)
-		dir := filepath.Join(dataDir, name)
+		former, aside := log.NameBeforeStray(name)
+		topic, partition, ok := parsePartitionDir(cmp.Or(former, name))
 		if !ok {
 			continue
 		}
-		raw, ok, err := logfile.ReadTopicID(fsys, dir)
-		id := metadata.UUID(raw)
-		if err == nil && (!ok || given(id, topic, partition)) {
-			continue
+		dir := filepath.Join(dataDir, name)
+		if id, ok, err := logfile.ReadTopicID(fsys, dir); ok || err != nil {
+			out = append(out, listed{dir: dir, topic: topic, partition: partition, aside: aside, id: id, err: err})
 		}
-		if errors.Is(err, syscall.ENOTDIR) || isSymlink(dir) {
-			continue
-		}
-		if err != nil {
-			return nil, fmt.Errorf("read topic id of %s: %w", dir, err)
-		}
-		out = append(out, Stray{Topic: topic, Partition: partition, TopicID: id, Dir: dir})
 	}
 	return out, nil
 }
 
-// isSymlink bypasses disk.FS, because simulated file systems have no links.
-func isSymlink(path string) bool {
-	info, err := os.Lstat(path)
-	return err == nil && info.Mode()&fs.ModeSymlink != 0
+// parsePartitionDir splits "orders-3". The topic may have dashes of its own.
+func parsePartitionDir(name string) (topic string, partition int32, ok bool) {
+	at := strings.LastIndexByte(name, '-')
+	if at <= 0 {
+		return "", 0, false
+	}
+	n, err := strconv.ParseUint(name[at+1:], 10, 31)
+	if err != nil || name[at+1:] != strconv.FormatUint(n, 10) {
+		return "", 0, false
+	}
+	return name[:at], int32(n), true
 }
 
 func sizeOf(dir string) (bytes int64, err error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/wal/disk"
 )
 
 // partitionOnDisk creates a partition directory with a small segment.
@@ -55,6 +56,15 @@ func TestStrays(t *testing.T) {
 	partitionOnDisk(t, dir, log.GoneName("late-1"), &late)
 	partitionOnDisk(t, dir, "consensus", nil)
 	if err := os.Symlink("orders-0", filepath.Join(dir, "link-0")); err != nil {
+		t.Fatal(err)
+	}
+	partitionOnDisk(t, dir, "saved-orders-0", &orders)
+	partitionOnDisk(t, dir, "saved-late-0", &late)
+	err = writeCheckpoint(disk.OS{}, dir, map[checkpointKey]int64{
+		{"orders", 0, orders}: 0, {"orders", 1, orders}: 0, {"orders", 2, orders}: 0, {"orders", 3, old}: 0,
+		{"renamed", 0, orders}: 0, {"late", 0, late}: 0, {"link", 0, orders}: 0,
+	})
+	if err != nil {
 		t.Fatal(err)
 	}
 
