@@ -37,12 +37,11 @@ type Bare struct {
 func LaunchBare(ctx context.Context, spec Spec, log *slog.Logger, dial ...grpc.DialOption) (*Bare, error) {
 	spec, err := spec.complete()
 	if err != nil {
-		return nil, &ExitError{Code: consensus.ExitConfig, Reason: err.Error(), Err: err}
+		return nil, specError(err)
 	}
 	proc, err := startProcess(spec, log.With("plugin", spec.Name), dial...)
 	if err != nil {
-		end := judge(err, -1)
-		return nil, &ExitError{Code: end.code, Reason: end.Error(), Err: end.err}
+		return nil, judge(err, -1).exitError()
 	}
 	b := &Bare{client: newClient(spec.Groups, log.With("component", "consensus")), proc: proc, started: time.Now()}
 	s, err := b.bringUp(ctx, proc.conn, spec.Start, spec.Groups)
@@ -51,7 +50,7 @@ func LaunchBare(ctx context.Context, spec Spec, log *slog.Logger, dial ...grpc.D
 		proc.kill()
 		end := judge(err, proc.exitCode())
 		proc.reap()
-		return nil, &ExitError{Code: end.code, Reason: end.Error(), Err: end.err, LastWords: proc.stderr.complaints()}
+		return nil, end.exitError(proc.stderr.complaints()...)
 	}
 	b.current = s
 	return b, nil

@@ -14,12 +14,11 @@ import (
 func Describe(ctx context.Context, spec Spec, log *slog.Logger) (consensus.Description, []consensus.Diagnostic, error) {
 	spec, err := spec.complete()
 	if err != nil {
-		return consensus.Description{}, nil, &ExitError{Code: consensus.ExitConfig, Reason: err.Error(), Err: err}
+		return consensus.Description{}, nil, specError(err)
 	}
 	p, err := startProcess(spec, log)
 	if err != nil {
-		end := judge(err, -1)
-		return consensus.Description{}, nil, &ExitError{Code: end.code, Reason: end.Error(), Err: end.err}
+		return consensus.Description{}, nil, judge(err, -1).exitError()
 	}
 	defer p.reap()
 	defer p.kill()

@@ -7,12 +7,20 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
-// ExitError reports why a backend could not be launched, and the broker's exit code.
+// ExitError reports why a backend could not be launched, and the broker's exit code. Its
+// values are comparable.
 type ExitError struct {
 	Code   int
 	Reason string
 	Err    error // the cause, if any
-	// LastWords holds the plugin's last warnings and errors from stderr.
+	// Stderr is never nil in an error returned by this package. It is a pointer because a
+	// slice field would make ExitError incomparable.
+	*Stderr
+}
+
+// Stderr is what a plugin wrote to its standard error before it failed.
+type Stderr struct {
+	// LastWords holds the plugin's last warnings and errors. Only LaunchBare collects them.
 	LastWords []string
 }
 
@@ -41,6 +49,16 @@ type attemptError struct {
 
 func (e *attemptError) Error() string { return e.err.Error() }
 func (e *attemptError) Unwrap() error { return e.err }
+
+// exitError returns the error that callers see when this attempt is the last.
+func (e *attemptError) exitError(lastWords ...string) *ExitError {
+	return &ExitError{Code: e.code, Reason: e.Error(), Err: e.err, Stderr: &Stderr{LastWords: lastWords}}
+}
+
+// specError returns the error that callers see for an invalid Spec.
+func specError(err error) *ExitError {
+	return (&attemptError{err: err, code: consensus.ExitConfig}).exitError()
+}
 
 // finalError returns a start error that requires operator action.
 func finalError(code int, format string, args ...any) *attemptError {

@@ -31,7 +31,7 @@ type Host struct {
 func Launch(ctx context.Context, spec Spec, log *slog.Logger) (*Host, error) {
 	spec, err := spec.complete()
 	if err != nil {
-		return nil, &ExitError{Code: consensus.ExitConfig, Reason: err.Error(), Err: err}
+		return nil, specError(err)
 	}
 	pluginLog := log.With("plugin", spec.Name)
 	log = pluginLog.With("component", "consensus")
@@ -47,7 +47,7 @@ func Launch(ctx context.Context, spec Spec, log *slog.Logger) (*Host, error) {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		return nil, &ExitError{Code: end.code, Reason: end.Error(), Err: end.err}
+		return nil, end.exitError()
 	}
 	h.first = i
 	return h, nil

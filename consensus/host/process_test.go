@@ -210,7 +210,11 @@ func TestLaunchErrors(t *testing.T) {
 			_, err := Launch(t.Context(), tt.spec, discard())
 			exit, ok := errors.AsType[*ExitError](err)
 			if !ok || exit.Code != tt.code || !strings.Contains(exit.Reason, tt.want) {
-				t.Errorf("got %v\nwant code %d and %q", err, tt.code, tt.want)
+				t.Fatalf("got %v\nwant code %d and %q", err, tt.code, tt.want)
+			}
+			// Programs compare these errors and read LastWords without checking Stderr.
+			if copied := *exit; copied != *exit || len(exit.LastWords) > 0 {
+				t.Errorf("got %#v, want an error that equals its copy and has no last words", exit)
 			}
 		})
 	}

@@ -148,6 +148,12 @@ type process struct {
 	syncs *syncgate.Gate // nil: syncs are not blocked
 }
 
+var _ interface {
+	Process
+	BreakReporter
+	StderrReporter
+} = process{}
+
 // Stop implements Replica.
 func (p process) Stop() error {
 	defer p.closeGate()

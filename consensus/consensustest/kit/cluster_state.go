@@ -75,7 +75,11 @@ func (cl *cluster) allLost() (why error) {
 		if p == nil {
 			continue
 		}
-		broken := p.Broken()
+		reporter, ok := p.(BreakReporter)
+		if !ok {
+			return nil
+		}
+		broken := reporter.Broken()
 		if broken == nil {
 			return nil
 		}

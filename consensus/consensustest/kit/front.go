@@ -62,12 +62,22 @@ type Process interface {
 	ExitCode() int
 	// Reconnect breaks the streams and opens them again; see host.Bare.
 	Reconnect(ctx context.Context) ([]*consensuspb.SequencePosition, error)
-	// Broken returns why there is no connection to the plugin, if the plugin ended it.
-	Broken() error
-	// LastWords returns the plugin's last errors on stderr.
-	LastWords() []string
 	// Ask returns the age of the loop and of a sync in progress.
 	Ask(ctx context.Context) (loop, sync time.Duration, err error)
+}
+
+// BreakReporter is an optional interface of a Process. With it, a case fails as soon as the kit has
+// lost every plugin, instead of when its patience runs out.
+type BreakReporter interface {
+	// Broken returns why there is no connection to the plugin, if the plugin ended it.
+	Broken() error
+}
+
+// StderrReporter is an optional interface of a Process. With it, the report of a failed case shows
+// what the plugin logged.
+type StderrReporter interface {
+	// LastWords returns the plugin's last errors on stderr.
+	LastWords() []string
 }
 
 // faultInjector is a front whose backends can receive injected faults through their environment; see package faults.

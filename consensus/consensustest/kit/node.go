@@ -90,7 +90,7 @@ func (n *node) tryStart(mode consensus.OpenMode) error {
 		front = n.front
 	}
 	r, err := front.Launch(ctx, n.launch(mode))
-	if exit, ok := errors.AsType[*host.ExitError](err); ok {
+	if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Stderr != nil {
 		n.said(exit.LastWords)
 	}
 	if err != nil {
@@ -122,7 +122,7 @@ func (n *node) end(how func(Replica)) {
 	}
 	n.ending.Store(true)
 	how(r)
-	if p, ok := r.(Process); ok {
+	if p, ok := r.(StderrReporter); ok {
 		n.said(p.LastWords())
 	}
 	n.stop()
