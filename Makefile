@@ -22,7 +22,7 @@ TRIMPATH ?= -trimpath
 CGO_ENABLED ?= 0
 GENERATED = '*.pb.go' docs/plugins/rpc tools/proto/baseline.yaml
 
-.PHONY: run build server test test-all unit race integration compat soak chaos crash crash-memory supervise verify verify-full lint breaking generate generate-check fuzz mutate flakes bench bench-consensus bench-go install-tools package clean
+.PHONY: run build server test test-all unit race integration compat soak chaos crash crash-memory supervise verify verify-full lint api-check breaking generate generate-check fuzz mutate flakes bench bench-consensus bench-go install-tools package clean
 
 ## run: build, then start one node with an embedded backend on 127.0.0.1:9092
 run: build
@@ -79,7 +79,7 @@ crash: build
 
 ## crash-memory: simulate power failures in memory for the ring, logs on a ring and standalone logs; CUTS=10000, SEED
 crash-memory:
-	$(GO) test -count=1 -timeout 60m -run Crash ./core/log ./core/wal/ring -crash.points $(CUTS) -crash.seed $(SEED)
+	$(GO) test -count=1 -vet=off -timeout 60m -run Crash ./core/log ./core/wal/ring -crash.points $(CUTS) -crash.seed $(SEED)
 
 ## fuzz: run every fuzzer; FUZZ=60 sets the seconds for each kind of input that can be corrupted
 fuzz:
@@ -106,9 +106,14 @@ verify-full: build
 	./bin/quorate plugin verify etcd-raft --level 4 --soak $(VERIFY_SOAK) --seed $(SEED) --certificate bin $(if $(PREVIOUS),--previous $(PREVIOUS))
 	./bin/quorate plugin verify hashicorp-raft --level 4 --soak $(VERIFY_SOAK) --seed $(SEED) --certificate bin $(if $(PREVIOUS),--previous $(PREVIOUS))
 
+## lint: run golangci-lint, which includes gofumpt and go vet; vet runs by itself on assembly, which golangci-lint ignores
 lint:
-	$(GO) vet ./...
+	$(GO) vet $$($(GO) list -f '{{if .SFiles}}{{.ImportPath}}{{end}}' ./...)
 	$(TOOL) golangci-lint run ./...
+
+## api-check: check that programs written against a release still compile; see tools/apicheck
+api-check:
+	$(GO) -C tools run ./apicheck
 
 ## breaking: check the .proto files for breaking changes against tools/proto/baseline.yaml
 breaking:
@@ -155,8 +160,7 @@ package:
 	GOOS=linux GOARCH=$(ARCH) $(RELEASE) -o $(TREE)/usr/bin/quorate ./cmd/quorate
 	GOOS=linux GOARCH=$(ARCH) $(RELEASE) -o $(TREE)/usr/libexec/quorate/quorate ./cmd/server
 	install -D -m 0644 configs/package/quorate.service $(TREE)/usr/lib/systemd/system/quorate.service
-	install -D -m 0644 LICENSE $(TREE)/usr/share/doc/quorate/copyright
-	install -m 0644 configs/quorate.yaml docs/operations/*.* $(TREE)/usr/share/doc/quorate
+	tools/package/docs.sh $(TREE)/usr/share/doc/quorate
 	VERSION=$(VERSION) ARCH=$(ARCH) $(GO) tool -modfile=tools/package/go.mod nfpm package --config configs/package/nfpm.yaml --packager deb --target bin/package
 	mkdir bin/package/$(TARBALL)
 	cp -R $(TREE) configs/package/quorate.yaml configs/package/install.sh configs/package/postinstall.sh bin/package/$(TARBALL)

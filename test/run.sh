@@ -11,25 +11,27 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 GO=${GO:-go}
 export GOFLAGS="${GOFLAGS:-} -trimpath" # one build cache, wherever the checkout is
+export CGO_ENABLED=${CGO_ENABLED:-0}    # as in make build, so that packages are compiled once
 export QUORATE_BINARY=$PWD/bin/quorate
 export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$PWD/bin/cargo} # Rust dependencies compile once
 
-# GROUP STAGE  WHAT IT COVERS
+# GROUP STAGE  WHAT IT COVERS. Stages with a prepare_ function come after those that mostly wait; see start_preparing.
 stages='
 quick unit      every package by itself, the conformance kit against each backend in process
 quick cluster   three real nodes on each backend: the leader is killed under load
 quick cli       the command line, as scripts against a node and against clusters
 quick clients   kcat and franz-go against three nodes on each backend
-check lint      go vet, golangci-lint, gofumpt; generated code and docs are current
-gate  race      the packages in which goroutines share state, with the race detector
-gate  mutants   the conformance kit finds the faults planted in backends
 gate  verify    the conformance kit against the real plugin processes
 gate  faults    brokers and plugins killed, paused and cut off, on each backend
-gate  sim       three brokers in one process on simulated time, network and disks; SEEDS=2000
 gate  upgrade   data directories, archives and running clusters of released versions
 gate  service   a node as a service: signals, probes, logs, alerts, the .deb, the tarball, a secure start
+gate  mutants   the conformance kit finds the faults planted in backends
 gate  crash     power cuts: 3000 of each kind in memory, and some under a real node on each backend
 gate  rust      a new Rust plugin is built, verified and run, if its inputs have changed
+check lint      go vet, golangci-lint, gofumpt; generated code and docs are current
+check api       programs written against a release still compile: apidiff on consensus/... and protocol/...
+gate  sim       three brokers in one process on simulated time, network and disks; seeds repeat; SEEDS=2000
+gate  race      the packages in which goroutines share state, with the race detector
 more  hostile   clients that break the protocol, alongside 5000 idle ones
 more  tools     Kafka'\''s own command-line tools and MirrorMaker 2
 more  java      the Java client, kafka-go, kafkajs and kafka-python; Kafka reading our files
@@ -39,6 +41,7 @@ more  security  five clients with every way to authenticate; passwords, ACLs and
 more  chaos     random faults, damaged files, lost disks, nodes replaced, backends switched
 more  guards    the simulation detects the removal of safety conditions from the broker
 more  compare   the report of quorate compare in a browser, planted faults; quorate demo in a terminal
+more  examples  the examples of --help and the docs that take minutes: bench, compare, demo, plugins
 more  plugins   the example plugins and a new one, built outside the repository
 more  flakes    the unit tests of concurrent code, repeated while random goroutines are delayed
 more  fuzz      every fuzzer; FUZZ=60 seconds for each kind of file or frame
@@ -57,8 +60,9 @@ in_eos='^Test(TransactionalClients|JavaTransactions|Streams|Connect|ExactlyOnce)
 step() { printf '\n=== %s\n' "$*"; }
 
 # tests GO-TEST-ARGUMENT...: prints a line for each package, and finally what failed and what was skipped.
+# Vet is left to the stage lint; here it would analyze every dependency again for each set of build flags.
 tests() {
-  $GO tool -modfile=tools/go.mod gotestsum --format pkgname --hide-summary skipped --jsonfile "$work/$stage.$((++runs)).json" -- "$@"
+  $GO tool -modfile=tools/go.mod gotestsum --format pkgname --hide-summary skipped --jsonfile "$work/$stage.$((++runs)).json" -- -vet=off "$@"
 }
 
 integration() { tests -p 1 -count=1 -tags integration -timeout 60m "$@"; }
@@ -90,16 +94,21 @@ have_java_client() {
 stage_unit() {
   # Power cuts in memory and the kit's mutants are separate stages.
   tests -timeout 30m -skip '^Test(Mutants|CrashAtEveryCall|CrashSeedsRepeat|CleanCrash|CommitCrash|HostileClients)$' ./...
-  $GO -C tools test ./mutate/... # a module of its own
+  $GO -C tools test ./mutate/... ./apicheck # a module of its own
 }
 
 stage_cluster() { integration -run "$in_cluster" ./test/cluster; }
 
-stage_cli() { integration -skip '^TestDemo' ./test/cli; }
+stage_cli() { integration -skip '^Test(Demo|SlowExamples)' ./test/cli; }
 
 stage_clients() {
   have kcat kcat || true
   integration -run '^Test(Kcat|FranzGo)' ./test/compat
+}
+
+prepare_lint() {
+  $GO tool -n -modfile=tools/go.mod buf
+  make lint # the linter caches its findings
 }
 
 stage_lint() {
@@ -107,9 +116,15 @@ stage_lint() {
   diff <(list) <(sed -n '/^```stages$/,/^```$/p' docs/testing.md | sed '1d;$d') || { echo "docs/testing.md: put the table of test/run.sh list there"; return 1; }
 }
 
+stage_api() { make api-check; }
+
+raced=(./core/... ./consensus/... ./plugins/... ./protocol/... ./cmd/...)
+
+prepare_race() { CGO_ENABLED=1 $GO list -race -test -export "${raced[@]}"; }
+
 stage_race() {
-  tests -race -timeout 60m -skip '^Test(Conformance|Mutants|CrashAtEveryCall|CrashSeedsRepeat|CleanCrash|CommitCrash|HostileClients|ReferencePasses)$' \
-    ./core/... ./consensus/... ./plugins/... ./protocol/... ./cmd/...
+  CGO_ENABLED=1 tests -race -timeout 60m -skip '^Test(Conformance|Mutants|CrashAtEveryCall|CrashSeedsRepeat|CleanCrash|CommitCrash|HostileClients|ReferencePasses)$' \
+    "${raced[@]}"
 }
 
 stage_mutants() { tests -count=1 -timeout 60m -run '^TestMutants$' ./consensus/consensustest/kit; }
@@ -125,6 +140,8 @@ stage_crash() {
   done
   integration -skip TestPowerCuts ./test/crash
 }
+
+prepare_sim() { $GO test -count=1 -vet=off -tags integration -run '^TestSeeds$' ./test/sim -seeds 0; }
 
 stage_sim() { integration -run TestSeeds ./test/sim -seeds "${SEEDS:-2000}"; }
 
@@ -186,6 +203,11 @@ stage_compare() {
   integration -run '^TestDemo' ./test/cli
 }
 
+stage_examples() {
+  have python3 python3-venv || true
+  tests -count=1 -tags integration -timeout 4h -run '^TestSlowExamples$' ./test/cli
+}
+
 stage_plugins() {
   have python3 python3-venv || true
   integration ./test/thirdparty
@@ -209,11 +231,28 @@ names() {
   done <<<"$stages"
 }
 
+prepared() { declare -F "prepare_$1" >/dev/null; }
+
+# start_preparing STAGE...: fills the caches of these stages in the background, with the CPU time that the stages before
+# them leave idle. Failures are ignored, because each stage does the same work again and reports them.
+start_preparing() {
+  set -m # a process group, so that report can end the compilers as well
+  (
+    renice -n 19 -p $BASHPID
+    for name in "$@"; do
+      ! prepared "$name" || "prepare_$name" || true
+    done
+  ) </dev/null >/dev/null 2>&1 &
+  preparing=$!
+  set +m
+}
+
 # outcomes ACTION: the number of tests in all stages that ended with it.
 outcomes() { find "$work" -name '*.json' -exec sed -n "/\"Action\":\"$1\".*\"Test\":/p" {} + | wc -l; }
 
 report() {
   local status=$?
+  [ -z "$preparing" ] || kill -- "-$preparing" 2>/dev/null || true
   [ -n "$finished" ] || [ $status != 0 ] || status=1 # it was interrupted
   if [ -s "$times" ]; then
     printf '\n%-10s %8s\n' stage seconds
@@ -242,14 +281,19 @@ for name in "$@"; do
 done
 
 work=$(mktemp -d) runs=0 stage=build
-missing=() finished=
-times=${STAGE_TIMES:-$work/times} # several runs may share a file, as in .ci/run
+missing=() finished= preparing=
+times=$work/times
 trap report EXIT
 step build
 make build
+prepared "${selected%%$'\n'*}" || start_preparing $selected # pointless if the first stage would wait for it
 for stage in $selected; do
   step "$stage: $(awk -v s="$stage" '$2 == s { $1 = $2 = ""; print substr($0, 3) }' <<<"$stages")"
   began=$SECONDS
+  if [ -n "$preparing" ] && prepared "$stage"; then
+    wait "$preparing" || true
+    preparing=
+  fi
   "stage_$stage"
   echo "$stage $((SECONDS - began))" >>"$times"
 done

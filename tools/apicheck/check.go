@@ -1,0 +1,73 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// check compares current with every release in dir. An incompatible change that is not an
+// exception is an error, and so is an exception that matches no change.
+func check(current api, dir string) error {
+	files, err := filepath.Glob(filepath.Join(dir, "released", "*.zip"))
+	if err != nil || len(files) == 0 {
+		return errors.Join(fmt.Errorf("%s has no releases: add one with -record", filepath.Join(dir, "released")), err)
+	}
+	var changes []string
+	for _, file := range files {
+		released, err := readAPI(file)
+		if err != nil {
+			return err
+		}
+		for _, change := range released.brokenBy(current) {
+			changes = append(changes, strings.TrimSuffix(filepath.Base(file), ".zip")+" "+change)
+		}
+	}
+	file := filepath.Join(dir, "exceptions.txt")
+	exceptions, err := readExceptions(file)
+	if err != nil {
+		return err
+	}
+	return errors.Join(
+		listError(without(changes, exceptions), "these changes break programs written against a release; undo them, or list them with a reason in "+file),
+		listError(without(exceptions, changes), "these exceptions match no change; remove them from "+file),
+	)
+}
+
+// readExceptions reads paragraphs that each hold a reason, in lines that begin with #, followed by
+// the changes that it excuses.
+func readExceptions(file string) (exceptions []string, err error) {
+	content, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	hasReason := false
+	for n, line := range strings.Split(string(content), "\n") {
+		switch line = strings.TrimSpace(line); {
+		case line == "":
+			hasReason = false
+		case strings.HasPrefix(line, "#"):
+			hasReason = true
+		case !hasReason:
+			return nil, fmt.Errorf("%s:%d: the exception has no reason; give one in a comment above it", file, n+1)
+		default:
+			exceptions = append(exceptions, line)
+		}
+	}
+	return exceptions, nil
+}
+
+func without(lines, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return slices.Contains(others, line) })
+}
+
+// listError returns an error that shows the lines under a heading, or nil if there are none.
+func listError(lines []string, heading string) error {
+	if len(lines) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s:\n\t%s", heading, strings.Join(lines, "\n\t"))
+}
