@@ -41,13 +41,45 @@ func TestFailedDiskIsFinal(t *testing.T) {
 	wantCode(t, p.AwaitAcks(t.Context(), a, AcksAll), protocol.KafkaStorageError)
 }
 
-// TestFailedCommitIsNeverAcknowledged breaks the commit log's disk while an append is
-// pending, and checks both acks=1 and acks=all.
+// TestFailedCommitIsNeverAcknowledged breaks the commit log's disk while an append is pending.
+// Run is not called: it would retire every partition on the failure, and NOT_LEADER_OR_FOLLOWER
+// would then hide what the storage does.
 func TestFailedCommitIsNeverAcknowledged(t *testing.T) {
+	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+		other, fsys := p.sibling(), p.m.cfg.FS.(*faultFS)
+		p.write(batchOf("before"))
+		release := fsys.hold()
+		defer release()
+		a, err := produce(p.Partition, AcksAll, "a")
+		p.must(err)
+		disk := errors.New("input/output error")
+		fsys.breakDisk(disk)
+		release()
+		p.flusher.syncLog(t.Context())
+
+		// The failure is permanent, even if the disk recovers and the sync is tried again.
+		fsys.breakDisk(nil)
+		p.flusher.syncLog(t.Context())
+		for _, acks := range []int16{AcksAll, AcksLeader} {
+			wantCode(t, p.AwaitAcks(t.Context(), a, acks), protocol.KafkaStorageError)
+			for _, partition := range []fixture{p, other} {
+				_, err = produce(partition.Partition, acks, "b")
+				wantCode(t, err, protocol.KafkaStorageError)
+			}
+		}
+		if err := other.log.Err(); !errors.Is(err, disk) || other.log.Durable() != 0 {
+			t.Errorf("the other partition's log: error %v, durable %d; want %v and 0", err, other.log.Durable(), disk)
+		}
+		if p.State().HighWatermark != 1 || p.log.Durable() != 1 {
+			t.Errorf("high watermark %d, durable %d; want 1", p.State().HighWatermark, p.log.Durable())
+		}
+	})
+}
+
+func TestFailedCommitStopsTheManager(t *testing.T) {
 	fsys := &faultFS{}
 	c := testCluster(t, 1, func(cfg *Config) { cfg.FS = fsys })
-	orders, other := c.topic("orders", 1, []int32{1}), c.topic("other", 2, []int32{1})
-	p, q := c.on(1, orders), c.on(1, other)
+	p, n := c.on(1, c.topic("orders", 1, []int32{1})), c.nodes[1]
 	c.mustProduce(p, AcksAll, "before")
 	release := fsys.hold()
 	defer release()
@@ -58,28 +90,12 @@ func TestFailedCommitIsNeverAcknowledged(t *testing.T) {
 	disk := errors.New("input/output error")
 	fsys.breakDisk(disk)
 	release()
-	wantRefusal := func(err error) {
-		t.Helper()
-		if protocol.CodeOf(err) != protocol.NotLeaderOrFollower { // the failure stops the manager, which retires every partition
-			wantCode(t, err, protocol.KafkaStorageError)
-		}
-	}
-	wantRefusal(p.AwaitAcks(t.Context(), a, AcksAll))
-	wantRefusal(p.AwaitAcks(t.Context(), a, AcksLeader))
-	// The failure is permanent, even if the disk recovers.
-	fsys.breakDisk(nil)
-	_, err = produce(q, AcksLeader, "b")
-	wantRefusal(err)
-	n := c.nodes[1]
 	n.dead.Store(true)
 	if err := <-n.done; !errors.Is(err, disk) || !errors.Is(err, log.ErrFailed) {
 		t.Errorf("Run: %v, want %v", err, disk)
 	}
-	if q.log.Durable() != 0 {
-		t.Error("the other partition stored a record after the failure")
-	}
-	if p.State().HighWatermark != 1 || p.log.Durable() != 1 {
-		t.Errorf("high watermark %d, durable %d; want 1", p.State().HighWatermark, p.log.Durable())
+	if err := p.AwaitAcks(t.Context(), a, AcksLeader); err == nil || p.State().HighWatermark != 1 {
+		t.Errorf("got %v and high watermark %d, want an error and 1", err, p.State().HighWatermark)
 	}
 }
 
