@@ -43,7 +43,7 @@ func TestTopicSettingsAtCreateAndAlter(t *testing.T) {
 		{"compression.type", "uncompressed", nil},
 		{"compression.type", "producer", nil},
 		{"unclean.leader.election.enable", "False", nil},
-		{"segment.bytes", "100", kerr.InvalidConfig},
+		{"segment.bytes", "13", kerr.InvalidConfig},
 	} {
 		_, err := adm.CreateTopic(ctx, 1, 1, map[string]*string{tt.name: &tt.value}, "created-"+tt.value)
 		if !errors.Is(err, tt.want) {
