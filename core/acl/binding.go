@@ -121,23 +121,33 @@ func CheckPrincipal(principal string) error {
 
 // CheckHost rejects host names and networks, because a rule that used them would silently never apply.
 func CheckHost(host string) error {
-	if _, err := netip.ParseAddr(host); err != nil && host != Wildcard {
+	if _, ok := parseHost(host); !ok && strings.TrimSpace(host) != Wildcard {
 		return fmt.Errorf("host %.64q must be one IP address, or * for all", host)
 	}
 	return nil
 }
 
-// CanonicalHost returns the canonical form of an IP address, so that Java's 0:0:0:0:0:0:0:1 equals
-// ::1. Other strings are returned unchanged.
+// CanonicalHost returns the canonical form of an IP address, so that Java's 0:0:0:0:0:0:0:1 and
+// [::1] equal ::1. Other strings only lose surrounding spaces.
 func CanonicalHost(host string) string {
+	host = strings.TrimSpace(host)
 	if !strings.Contains(host, ":") {
 		return host
 	}
-	addr, err := netip.ParseAddr(host)
-	if err != nil {
-		return host
+	if addr, ok := parseHost(host); ok {
+		return addr.String()
 	}
-	return addr.Unmap().WithZone("").String()
+	return host
+}
+
+func parseHost(host string) (netip.Addr, bool) {
+	host = strings.TrimSpace(host)
+	if strings.HasPrefix(host, "[") && strings.HasSuffix(host, "]") && strings.Contains(host, ":") {
+		host = host[1 : len(host)-1]
+	}
+	addr, err := netip.ParseAddr(host)
+	// Package netip takes everything after a % for the zone, including a prefix length or more addresses.
+	return addr.Unmap().WithZone(""), err == nil && !strings.ContainsAny(addr.Zone(), "/,;: ")
 }
 
 func compare(a, b Binding) int {

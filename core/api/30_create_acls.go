@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -13,10 +14,22 @@ func (a *API) createACLs(ctx context.Context, _ *Session, req *kmsg.CreateACLsRe
 	}
 	resp, err := decide[*kmsg.CreateACLsResponse](ctx, a, 0, req)
 	if err == nil {
+		a.warnOfSuperUsers(req, resp)
 		return resp, nil
 	}
 	code, message := a.verdict("create ACLs", err)
 	return refuseCreateACLs(req, code, message), nil
+}
+
+// warnOfSuperUsers logs the first new deny rule that names a super user. Such a rule is not refused,
+// because it takes effect once the user is removed from super.users, which is done node by node.
+func (a *API) warnOfSuperUsers(req *kmsg.CreateACLsRequest, resp *kmsg.CreateACLsResponse) {
+	for i, c := range req.Creations[:min(len(req.Creations), len(resp.Results))] {
+		if c.PermissionType == kmsg.ACLPermissionTypeDeny && resp.Results[i].ErrorCode == 0 && slices.Contains(a.cfg.Authorization.SuperUsers, c.Principal) {
+			a.log.Warn("deny rule has no effect while its principal is in super.users", "principal", c.Principal)
+			return
+		}
+	}
 }
 
 func refuseCreateACLs(req *kmsg.CreateACLsRequest, code int16, message *string) *kmsg.CreateACLsResponse {

@@ -57,18 +57,27 @@ func goSyntax(java string) string {
 // Identify returns the user of a certificate that TLS has verified.
 func (rules Rules) Identify(cert *x509.Certificate) (Identity, error) {
 	subject, err := distinguishedName(cert.RawSubject)
-	if err != nil || len(rules) == 0 {
-		return Identity{User: subject}, err
+	if err != nil {
+		return Identity{}, err
 	}
+	user, ok := rules.user(subject)
+	if !ok {
+		return Identity{}, fmt.Errorf("no rule in ssl.principal.mapping.rules matches the certificate of %q", subject)
+	}
+	return Identity{User: user}, nil
+}
+
+// user maps a subject to a user, and reports whether a rule applies.
+func (rules Rules) user(subject string) (string, bool) {
 	for _, r := range rules {
 		if r.pattern == nil {
-			return Identity{User: subject}, nil
+			return subject, true
 		}
 		if r.pattern.MatchString(subject) {
-			return Identity{User: r.apply(subject)}, nil
+			return r.apply(subject), true
 		}
 	}
-	return Identity{}, fmt.Errorf("no rule in ssl.principal.mapping.rules matches the certificate of %q", subject)
+	return subject, len(rules) == 0
 }
 
 func (r rule) apply(subject string) string {

@@ -1,6 +1,9 @@
 package controller
 
 import (
+	"fmt"
+	"strings"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/acl"
@@ -30,13 +33,14 @@ func (r *round) createACLs(req *kmsg.CreateACLsRequest) *kmsg.CreateACLsResponse
 	resp.Results = make([]kmsg.CreateACLsResponseResult, len(req.Creations))
 	var records []metadata.Record
 	var pending []*kmsg.CreateACLsResponseResult
+	users := r.userNames()
 	for i, c := range req.Creations {
 		b := acl.Binding{
 			Pattern:   acl.Pattern{Type: acl.ResourceType(c.ResourceType), Kind: acl.PatternType(c.ResourcePatternType), Name: c.ResourceName},
 			Principal: c.Principal, Host: acl.CanonicalHost(c.Host), Operation: acl.Operation(c.Operation), Permission: acl.Permission(c.PermissionType),
 		}
 		out := &resp.Results[i]
-		if err := b.Check(); err != nil {
+		if err := checkBinding(b, users); err != nil {
 			out.ErrorCode, out.ErrorMessage = result(invalidRequest(err))
 		} else if !r.delta.ACLs().Has(b) {
 			records, pending = append(records, metadata.ACLRecord{Binding: b}), append(pending, out)
@@ -50,6 +54,25 @@ func (r *round) createACLs(req *kmsg.CreateACLsRequest) *kmsg.CreateACLsResponse
 		out.ErrorCode, out.ErrorMessage = result(err)
 	}
 	return resp
+}
+
+// checkBinding refuses a deny rule that would apply to no request, because its author would believe
+// that access is denied. Such an allow rule grants nothing, and is accepted so that another
+// cluster's ACLs can be copied.
+func checkBinding(b acl.Binding, users userNames) error {
+	if err := b.Check(); err != nil || b.Permission != acl.Deny {
+		return err
+	}
+	err := b.CheckResource()
+	if name, isUser := strings.CutPrefix(b.Principal, acl.UserPrefix); !isUser {
+		err = fmt.Errorf("no client has the principal %q: groups and roles are not supported, use User:name", b.Principal)
+	} else if err == nil && b.Principal != acl.Everyone {
+		err = users.check(name)
+	}
+	if err != nil {
+		return fmt.Errorf("the rule would deny nothing: %w", err)
+	}
+	return nil
 }
 
 // deleteACLs answers DeleteAcls (key 31). A binding that matches several filters is reported for

@@ -3,6 +3,8 @@ package controller
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -13,18 +15,19 @@ import (
 // alterClientQuotas answers AlterClientQuotas (key 49). Each entry applies entirely or not at all.
 func (r *round) alterClientQuotas(req *kmsg.AlterClientQuotasRequest) *kmsg.AlterClientQuotasResponse {
 	resp := kmsg.NewPtrAlterClientQuotasResponse()
+	users := r.userNames()
 	for _, entry := range req.Entries {
 		out := kmsg.NewAlterClientQuotasResponseEntry()
 		for _, part := range entry.Entity {
 			out.Entity = append(out.Entity, kmsg.AlterClientQuotasResponseEntryEntity{Type: part.Type, Name: part.Name})
 		}
-		out.ErrorCode, out.ErrorMessage = result(r.alterQuotas(entry, req.ValidateOnly))
+		out.ErrorCode, out.ErrorMessage = result(r.alterQuotas(entry, users, req.ValidateOnly))
 		resp.Entries = append(resp.Entries, out)
 	}
 	return resp
 }
 
-func (r *round) alterQuotas(entry kmsg.AlterClientQuotasRequestEntry, validateOnly bool) error {
+func (r *round) alterQuotas(entry kmsg.AlterClientQuotasRequestEntry, users userNames, validateOnly bool) error {
 	entity, err := quotaEntity(entry.Entity)
 	if err != nil {
 		return invalidRequest(err)
@@ -33,6 +36,11 @@ func (r *round) alterQuotas(entry kmsg.AlterClientQuotasRequestEntry, validateOn
 	after, err := alteredRates(before, entry.Ops)
 	if err != nil {
 		return invalidRequest(err)
+	}
+	if slices.ContainsFunc(entry.Ops, func(op kmsg.AlterClientQuotasRequestEntryOp) bool { return !op.Remove }) {
+		if err := checkQuotaApplies(entity, users); err != nil {
+			return invalidRequest(fmt.Errorf("the quota would limit no client: %w", err))
+		}
 	}
 	var records []metadata.Record
 	for kind, rate := range after {
@@ -59,6 +67,22 @@ func quotaEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (e quota.Enti
 		}
 	}
 	return e, nil
+}
+
+// checkQuotaApplies returns an error if a name is mistyped, or is meant to stand for many.
+func checkQuotaApplies(e quota.Entity, users userNames) error {
+	for entityType, name := range e.Parts {
+		if name == nil || entityType == quota.UserType && users.exists(*name) {
+			continue
+		}
+		if *name == "<default>" || strings.HasSuffix(*name, "*") {
+			return fmt.Errorf("%s %q is taken literally; to limit every %[1]s, set a quota for the default %[1]s", entityType, *name)
+		}
+	}
+	if e.User.Scope == quota.One {
+		return users.check(e.User.Value)
+	}
+	return nil
 }
 
 func alteredRates(rates quota.Rates, ops []kmsg.AlterClientQuotasRequestEntryOp) (quota.Rates, error) {
