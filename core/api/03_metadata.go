@@ -215,7 +215,7 @@ func (a *API) createMissing(ctx context.Context, topics []kmsg.CreateTopicsReque
 	for _, t := range created.Topics {
 		code := protocol.ErrorCode(t.ErrorCode)
 		if code != protocol.None && code != protocol.TopicAlreadyExists {
-			a.log.Warn("cannot auto-create topic", "topic", t.Topic, "error", code.String(), "message", t.ErrorMessage)
+			a.log.Warn("cannot auto-create topic", "topic", t.Topic, "error", code.String(), "message", *cmp.Or(t.ErrorMessage, new("")))
 		}
 	}
 	return created.ThrottleMillis, nil

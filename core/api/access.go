@@ -80,7 +80,19 @@ func (c access) findTopic(name string) (*metadata.Topic, protocol.ErrorCode) {
 // deniesCreating is like denies, but for a new topic, which the Create permission on the cluster
 // also allows.
 func (c access) deniesCreating(topic string) bool {
-	return !c.may(acl.Create, acl.TheCluster) && c.denies(acl.Create, topicNamed(topic))
+	return !c.mayThroughCluster(acl.Create, acl.Create, topic) && c.denies(acl.Create, topicNamed(topic))
+}
+
+// mayThroughCluster reports whether a permission on the cluster stands in for one on a topic. Unlike
+// in Kafka, it does not override a deny rule for the topic.
+func (c access) mayThroughCluster(onCluster, onTopic acl.Operation, topic string) bool {
+	return c.may(onCluster, acl.TheCluster) && !c.forbids(onTopic, topic)
+}
+
+// forbids reports whether a deny rule, rather than the lack of an allow rule, denies an operation.
+func (c access) forbids(o acl.Operation, topic string) bool {
+	d := c.policy.Decide(c.img.ACLs(), c.client, o, topicNamed(topic))
+	return !d.Allowed && d.Reason == acl.Rule
 }
 
 // operations returns an authorized_operations field (KIP-430).

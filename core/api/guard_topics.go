@@ -2,10 +2,13 @@ package api
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -26,11 +29,8 @@ func (c access) listOffsets(req *kmsg.ListOffsetsRequest, next func() *kmsg.List
 }
 
 func (c access) offsetForLeaderEpoch(req *kmsg.OffsetForLeaderEpochRequest, next func() *kmsg.OffsetForLeaderEpochResponse) *kmsg.OffsetForLeaderEpochResponse {
-	if c.may(acl.ClusterAction, acl.TheCluster) {
-		return next()
-	}
 	resp, denied := without(&req.Topics, next, func(t kmsg.OffsetForLeaderEpochRequestTopic) bool {
-		return c.denies(acl.Describe, topicNamed(t.Topic))
+		return !c.mayThroughCluster(acl.ClusterAction, acl.Describe, t.Topic) && c.denies(acl.Describe, topicNamed(t.Topic))
 	})
 	for _, t := range denied {
 		out := kmsg.OffsetForLeaderEpochResponseTopic{Topic: t.Topic}
@@ -78,6 +78,13 @@ func (c access) describeProducers(req *kmsg.DescribeProducersRequest, next func(
 
 func (c access) createTopics(req *kmsg.CreateTopicsRequest, next func() *kmsg.CreateTopicsResponse) *kmsg.CreateTopicsResponse {
 	resp, denied := without(&req.Topics, next, func(t kmsg.CreateTopicsRequestTopic) bool { return c.deniesCreating(t.Topic) })
+	resp.Topics = slices.DeleteFunc(resp.Topics, func(t kmsg.CreateTopicsResponseTopic) bool {
+		reveals := c.revealsHidden(t)
+		if reveals {
+			denied = append(denied, kmsg.CreateTopicsRequestTopic{Topic: t.Topic})
+		}
+		return reveals
+	})
 	for i := range resp.Topics {
 		if t := &resp.Topics[i]; t.ErrorCode == 0 && !c.may(acl.DescribeConfigs, topicNamed(t.Topic)) {
 			t.ConfigErrorCode, t.Configs, t.NumPartitions, t.ReplicationFactor = topicDenied, nil, -1, -1
@@ -85,6 +92,22 @@ func (c access) createTopics(req *kmsg.CreateTopicsRequest, next func() *kmsg.Cr
 	}
 	c.api.failCreations(resp, denied, denial(acl.Create, acl.Topic))
 	return resp
+}
+
+// revealsHidden reports whether a failed creation would tell the client of a topic that is hidden
+// from it. The client is then told that it may not create the topic.
+func (c access) revealsHidden(t kmsg.CreateTopicsResponseTopic) bool {
+	switch code := protocol.ErrorCode(t.ErrorCode); {
+	case code == protocol.TopicAlreadyExists:
+		// Programs that may only create rely on this error to tell that their topic is in place.
+		return c.forbids(acl.Describe, t.Topic) && c.denies(acl.Describe, topicNamed(t.Topic))
+	case code == protocol.InvalidTopicException && metadata.IsTopicName(t.Topic) && t.ErrorMessage != nil:
+		// A valid name is refused only for a collision. This broker's image may not have the other
+		// topic yet, so its name is taken from the end of the controller's message.
+		other := (*t.ErrorMessage)[strings.LastIndexByte(*t.ErrorMessage, ' ')+1:]
+		return !metadata.TopicNamesCollide(t.Topic, other) || c.denies(acl.Describe, topicNamed(other))
+	}
+	return false
 }
 
 func (c access) createPartitions(req *kmsg.CreatePartitionsRequest, next func() *kmsg.CreatePartitionsResponse) *kmsg.CreatePartitionsResponse {
@@ -96,18 +119,21 @@ func (c access) createPartitions(req *kmsg.CreatePartitionsRequest, next func() 
 }
 
 func (c access) deleteTopics(req *kmsg.DeleteTopicsRequest, next func() *kmsg.DeleteTopicsResponse) *kmsg.DeleteTopicsResponse {
-	if c.may(acl.Delete, acl.TheCluster) {
-		return next()
+	require := func(o acl.Operation, topic string) error {
+		if c.mayThroughCluster(acl.Delete, o, topic) {
+			return nil
+		}
+		return c.require(o, topicNamed(topic))
 	}
 	return c.api.deleteUnless(req, next, func(t kmsg.DeleteTopicsRequestTopic) error {
 		if t.Topic != nil { // the controller refuses a name together with an id
-			return c.require(acl.Delete, topicNamed(*t.Topic))
+			return require(acl.Delete, *t.Topic)
 		}
 		// The controller may already know an id that this image lacks, so it must not be asked.
 		known, ok := c.img.TopicByID(t.TopicID)
 		if !ok {
 			return protocol.Errorf(protocol.UnknownTopicID, "no topic with this id")
 		}
-		return cmp.Or(c.require(acl.Delete, topicNamed(known.Name)), c.require(acl.Describe, topicNamed(known.Name)))
+		return cmp.Or(require(acl.Delete, known.Name), require(acl.Describe, known.Name))
 	})
 }
