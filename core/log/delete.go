@@ -73,7 +73,10 @@ func (l *Log) Delete() error {
 
 // Discard is like Delete, but a power cut may restore the log until the caller syncs the parent
 // directory.
-func (l *Log) Discard() error {
+func (l *Log) Discard() error { return l.DiscardAs(GoneName(l.dir.path)) }
+
+// DiscardAs is like Discard, with a name from [GoneName] that the caller can pass to [RemoveGone].
+func (l *Log) DiscardAs(gone string) error {
 	defer l.compaction.shut()()
 	return l.exclusively(func(maintainer) error {
 		var err error
@@ -81,7 +84,7 @@ func (l *Log) Discard() error {
 			err = closeAll(l.pub.view.Load().segments)
 			l.journal.detach()
 		}
-		if rerr := l.dir.fsys.Rename(l.dir.path, GoneName(l.dir.path)); rerr != nil && !isNotExist(rerr) {
+		if rerr := l.dir.fsys.Rename(l.dir.path, gone); rerr != nil && !isNotExist(rerr) {
 			return errors.Join(err, rerr)
 		}
 		l.journal.drop()
@@ -98,20 +101,23 @@ func RemoveDeleted(ctx context.Context, fsys disk.FS, dataDir string) error {
 	}
 	for _, name := range names {
 		if isGone(name) && ctx.Err() == nil {
-			err = errors.Join(err, removeGone(fsys, filepath.Join(dataDir, name)))
+			err = errors.Join(err, RemoveGone(fsys, filepath.Join(dataDir, name)))
 		}
 	}
 	return err
 }
 
-// removeGone removes the directory of a deleted log. If the operator has put files there, it removes only
+// RemoveGone removes the directory of a deleted log. If the operator has put files there, it removes only
 // the log's own and sets the directory aside. A symbolic link is set aside and not followed.
-func removeGone(fsys disk.FS, dir string) error {
+func RemoveGone(fsys disk.FS, dir string) error {
 	aside := strings.TrimSuffix(dir, goneSuffix) + straySuffix
 	if IsSymlink(dir) {
 		return fsys.Rename(dir, aside)
 	}
 	names, err := fsys.ReadDir(dir)
+	if isNotExist(err) {
+		return nil
+	}
 	if err != nil {
 		return err
 	}
