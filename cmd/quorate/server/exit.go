@@ -61,7 +61,7 @@ func WithExitCode(err error) error {
 func replaceAdvice(err error) string {
 	for _, damaged := range []error{consensus.ErrStorageFailed, consensus.ErrSnapshotInvalid, consensus.ErrDataIncompatible} {
 		if errors.Is(err, damaged) {
-			return "; if a file is damaged and a majority of the nodes is alive, start with an empty data directory and cluster/join: true; otherwise see quorate consensus recover"
+			return "; if a file is damaged and a majority of the nodes is alive, move the data directory aside and start with cluster/join: true; otherwise see quorate consensus recover and quorate consensus snapshot restore"
 		}
 	}
 	return ""
