@@ -47,7 +47,7 @@ func asDaemon(cmd *cobra.Command, run func(*daemon) error) error {
 	debug.SetTraceback("crash") // SIGABRT: the usual exit code 2 would look like a bad config file
 	cmd.SetOut(d.stdout)
 	cmd.SetErr(d.stderr)
-	code := cli.ExitCode(run(d), d.stderr)
+	code := cli.ExitCode(run(d), escapingWriter{d.stderr}) // the error may quote a plugin's last lines
 	d.stdout.Flush(flushWait)
 	d.stderr.Flush(flushWait)
 	if code == 0 {

@@ -12,7 +12,7 @@ import (
 )
 
 // NewLogger returns the logger that the config asks for; "auto" has colours on a
-// terminal.
+// terminal. Every format escapes the characters that are not printable.
 func NewLogger(cfg configs.Log, w io.Writer, terminal bool) (*slog.Logger, error) {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(cfg.Level)); err != nil {
@@ -21,10 +21,10 @@ func NewLogger(cfg configs.Log, w io.Writer, terminal bool) (*slog.Logger, error
 	opts := &slog.HandlerOptions{Level: level}
 	switch {
 	case cfg.Format == "json":
-		return slog.New(slog.NewJSONHandler(w, opts)), nil
+		return slog.New(slog.NewJSONHandler(escapingWriter{w}, opts)), nil
 	case cfg.Format == "auto" && terminal:
-		return slog.New(tint.NewTextHandler(w, &tint.Options{Level: level, TimeFormat: time.TimeOnly})), nil
+		return slog.New(escapingHandler{tint.NewTextHandler(w, &tint.Options{Level: level, TimeFormat: time.TimeOnly})}), nil
 	default:
-		return slog.New(slog.NewTextHandler(w, opts)), nil
+		return slog.New(slog.NewTextHandler(escapingWriter{w}, opts)), nil
 	}
 }
