@@ -132,7 +132,8 @@ type Supervision struct {
 type Admin struct {
 	Bind           string      `koanf:"bind" kind:"bind" doc:"host:port of /metrics, /livez, /readyz, /consensus and /debug/pprof."`
 	TLS            ListenerTLS `koanf:"tls" doc:"TLS is on if cert and key are set."`
-	Auth           string      `koanf:"auth" kind:"choice" of:"auto users none" doc:"users: everything but /livez and /readyz needs a user of the cluster. none: it does not. auto: users if a listener has sasl."`
+	Auth           string      `koanf:"auth" kind:"choice" of:"auto users none" doc:"users: everything but /livez and /readyz needs a user of the cluster. none: it does not. auto: users if a listener has sasl; otherwise, with authorizer.enable, ACLs apply to all but the probes and /metrics."`
+	AllowedHosts   []string    `koanf:"allowed_hosts" kind:"list" doc:"Host names, such as that of a proxy, by which a listener without TLS and users may be reached. On loopback, or if this is set, other names are refused, except for localhost and the name of this machine."`
 	AllowPlaintext bool        `koanf:"allow_plaintext" kind:"bool" doc:"Allows this listener beyond loopback without authentication."`
 }
 

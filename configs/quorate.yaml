@@ -87,7 +87,8 @@ admin:
     cert: "" # PEM file of this listener's certificate.
     key: "" # PEM file of the certificate's key.
     client_auth: none # Whether clients need a certificate: none, request (optional) or require.
-  auth: auto # users: everything but /livez and /readyz needs a user of the cluster. none: it does not. auto: users if a listener has sasl.
+  auth: auto # users: everything but /livez and /readyz needs a user of the cluster. none: it does not. auto: users if a listener has sasl; otherwise, with authorizer.enable, ACLs apply to all but the probes and /metrics.
+  allowed_hosts: [] # Host names, such as that of a proxy, by which a listener without TLS and users may be reached. On loopback, or if this is set, other names are refused, except for localhost and the name of this machine.
   allow_plaintext: false # Allows this listener beyond loopback without authentication.
 
 # A user that is created at startup if the cluster has none.

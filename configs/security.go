@@ -16,6 +16,16 @@ func (c *Config) AdminNeedsUser() bool {
 	return c.Admin.Auth == "users" || c.Admin.Auth == "auto" && c.hasSASL()
 }
 
+// AdminObeysACLs reports whether ACLs restrict the admin listener, except perhaps for its metrics.
+func (c *Config) AdminObeysACLs() bool {
+	return c.Admin.Auth != "none" && c.Kafka.Values().Bool("authorizer.enable")
+}
+
+// AdmitsAnonymous reports whether a Kafka client can connect without logging in.
+func (c *Config) AdmitsAnonymous() bool {
+	return slices.ContainsFunc(c.Listeners, func(l Listener) bool { return len(l.SASL) == 0 && !l.TLS.requiresCertificate() })
+}
+
 // SuperUsers returns the principals in super.users. Semicolons separate them, because the
 // subject of a certificate contains commas.
 func (k Kafka) SuperUsers() []string {
@@ -96,7 +106,11 @@ func (l *loader) warnOfBypasses(c *Config) {
 	if !authorizes && !c.hasSASL() {
 		return
 	}
-	if !c.AdminNeedsUser() && !loopback(c.Admin.Bind) {
+	takesCertificates := c.Admin.TLS.Enabled() && c.Admin.TLS.ClientAuth != "none"
+	if c.AdminObeysACLs() && !c.AdminNeedsUser() && !c.AdmitsAnonymous() && !takesCertificates {
+		warn("clients log in with certificates, but admin/bind asks for none, so it serves them only probes and metrics: set admin/tls with client_auth: request")
+	}
+	if !c.AdminNeedsUser() && !c.AdminObeysACLs() && !loopback(c.Admin.Bind) {
 		warn("any client of admin/bind can read the metadata and change the members: set admin/auth: users")
 	}
 	if !c.Cluster.TLS.Enabled() && !loopback(c.Cluster.Bind) {

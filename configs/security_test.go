@@ -35,3 +35,26 @@ kafka:
 		}
 	}
 }
+
+func TestAdminFollowsTheAuthorizer(t *testing.T) {
+	certificates := []Listener{{TLS: ListenerTLS{Cert: "c", Key: "k", ClientAuth: "require"}}}
+	for _, tt := range []struct {
+		name                    string
+		change                  func(*Config)
+		obeys, anonymous, warns bool
+	}{
+		{"no authorizer", func(c *Config) { c.Kafka = Kafka{} }, false, true, false},
+		{"no logins", func(*Config) {}, true, true, false},
+		{"certificates only", func(c *Config) { c.Listeners = certificates }, true, false, true},
+		{"certificates for admin too", func(c *Config) { c.Listeners, c.Admin.TLS = certificates, certificates[0].TLS }, true, false, false},
+		{"turned off", func(c *Config) { c.Listeners, c.Admin.Auth = certificates, "none" }, false, false, false},
+	} {
+		c := Default()
+		c.Kafka["authorizer.enable"] = "true"
+		tt.change(&c)
+		new(loader).warnOfBypasses(&c)
+		if c.AdminObeysACLs() != tt.obeys || c.AdmitsAnonymous() != tt.anonymous || (len(c.Warnings) > 0) != tt.warns {
+			t.Errorf("%s: got ACLs %v, anonymous clients %v, warnings %q; want %v, %v, %v", tt.name, c.AdminObeysACLs(), c.AdmitsAnonymous(), c.Warnings, tt.obeys, tt.anonymous, tt.warns)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -12,10 +13,13 @@ import (
 	"github.com/quorate/quorate/core/server"
 )
 
-// configure applies dynamic settings to the client-facing server. Package replica looks up its
-// settings itself.
+// configure applies dynamic settings to the servers. Package replica looks up its settings
+// itself.
 func (b *Broker) configure(_, img *metadata.Image) {
 	b.clients.SetLimits(b.connectionLimits(img.BrokerConfig(b.cfg.BrokerID, b.cfg.Static)))
+	if b.cluster != nil {
+		b.cluster.SetBrokers(max(len(b.cfg.Peers), len(slices.Collect(img.Brokers()))))
+	}
 }
 
 // connectionLimits returns the startup limits, overridden by any set at run time. max.connections
@@ -56,6 +60,9 @@ func (c Config) described() metadata.Static {
 		if value != "" {
 			static[name] = value
 		}
+	}
+	if c.Admin != nil {
+		static["admin.listener"] = c.Admin.Bind()
 	}
 	return static
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/sdk/lobby"
 )
 
 // Check is one condition of readiness. Func returns why it does not hold, or nil; it
@@ -35,6 +34,18 @@ type Config struct {
 	TLS *tls.Config
 	// Authenticate restricts everything but the probes to the users of Server.SetUsers.
 	Authenticate bool
+	// Authorize is like Authenticate, but leaves /metrics open. It is for clusters that have ACLs
+	// but no passwords, whose monitors have no way to log in.
+	Authorize bool
+	// Anonymous, with Authorize, treats a request without credentials as one from User:ANONYMOUS.
+	Anonymous bool
+	// Hosts are names by which the listener may be reached, besides localhost, the machine's name
+	// and the host in Bind. Other names are refused if the listener has no TLS, takes requests
+	// without credentials, and either is bound to loopback or has Hosts.
+	Hosts []string
+	// MaxConnections bounds the open connections. A third each is for unauthorized ones, idle
+	// ones, and requests in progress. Default 384.
+	MaxConnections int
 	// CheckTimeout bounds all checks of one /readyz together. Default 2 s.
 	CheckTimeout time.Duration
 	// StopTimeout is how long requests in progress may take when the server stops. Default 1 s.
@@ -43,7 +54,7 @@ type Config struct {
 
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config {
-	return Config{Bind: "127.0.0.1:9644", CheckTimeout: 2 * time.Second, StopTimeout: time.Second}
+	return Config{Bind: "127.0.0.1:9644", MaxConnections: 384, CheckTimeout: 2 * time.Second, StopTimeout: time.Second}
 }
 
 // Validate reports problems with the settings.
@@ -53,6 +64,9 @@ func (c Config) Validate() error {
 	}
 	if c.CheckTimeout <= 0 || c.StopTimeout <= 0 {
 		return errors.New("admin: CheckTimeout and StopTimeout must be positive")
+	}
+	if c.MaxConnections < shares {
+		return fmt.Errorf("admin: MaxConnections is %d, must be at least %d", c.MaxConnections, shares)
 	}
 	return nil
 }
@@ -69,6 +83,8 @@ type Server struct {
 	routes atomic.Pointer[http.ServeMux]
 	start  startup
 	guard  guard
+	hosts  hosts // set by Listen
+	limits *limits
 }
 
 // Option adds routes to a server.
@@ -90,7 +106,11 @@ func New(cfg Config, reg *prometheus.Registry, log *slog.Logger) (*Server, error
 		return nil, err
 	}
 	log = log.With("component", "admin")
-	s := &Server{cfg: cfg, log: log, metrics: reg, guard: guard{log: log}}
+	limits, err := newLimits(cfg.MaxConnections, reg, log)
+	if err != nil {
+		return nil, err
+	}
+	s := &Server{cfg: cfg, log: log, metrics: reg, guard: guard{cfg: cfg, log: log}, limits: limits}
 	s.Starting("the node has just started")
 	mux := s.common([]Check{{Name: "start", Func: s.start.check}})
 	mux.HandleFunc("/consensus", s.start.refuse)
@@ -112,12 +132,18 @@ func New(cfg Config, reg *prometheus.Registry, log *slog.Logger) (*Server, error
 func (s *Server) route(w http.ResponseWriter, r *http.Request) {
 	c := connOf(r)
 	c.handshaking.Store(false)
-	if probe := r.URL.Path == "/livez" || r.URL.Path == "/readyz"; !probe {
-		if s.cfg.Authenticate && !s.guard.admit(w, r, c.trusted.Load()) {
+	switch r.URL.Path {
+	case "/livez", "/readyz":
+	case "/metrics": // holds no secrets and changes nothing, so a monitor may use any host name
+		if s.cfg.Authenticate && !s.guard.admit(w, r, c) {
 			return
 		}
-		c.trust()
-		defer c.rest()
+		c.rest() // not counted as a request in progress, so that those cannot lock out monitors
+	default:
+		if !s.hosts.admit(w, r) || (s.cfg.Authenticate || s.cfg.Authorize) && !s.guard.admit(w, r, c) || !c.begin(w) {
+			return
+		}
+		defer c.end()
 	}
 	s.routes.Load().ServeHTTP(w, r)
 }
@@ -168,12 +194,16 @@ func (s *Server) Listen() error {
 	if err != nil {
 		return fmt.Errorf("admin/bind: %w", err)
 	}
-	s.socket = listener{Listener: socket, lobbies: lobbies{lobby.New(maxStrangers), lobby.New(maxIdle)}, secure: s.cfg.TLS != nil}
+	s.hosts = knownHosts(s.cfg, socket.Addr())
+	s.socket = listener{Listener: socket, limits: s.limits, secure: s.cfg.TLS != nil}
 	if s.cfg.TLS != nil {
 		s.socket = tls.NewListener(s.socket, s.cfg.TLS)
 	}
 	return nil
 }
+
+// Bind returns the configured address.
+func (s *Server) Bind() string { return s.cfg.Bind }
 
 // Addr returns the address that is bound; Listen must have succeeded.
 func (s *Server) Addr() net.Addr { return s.socket.Addr() }

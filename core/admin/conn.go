@@ -3,28 +3,19 @@ package admin
 import (
 	"context"
 	"crypto/tls"
+	"fmt"
 	"net"
 	"net/http"
 	"sync/atomic"
 
-	"github.com/quorate/quorate/consensus/sdk/lobby"
 	"github.com/quorate/quorate/consensus/sdk/tlsalert"
 )
-
-// Limits on connections, whose descriptors come out of the node's reserve.
-const (
-	maxStrangers = 32 // connections that have not been authorized for anything but the probes
-	maxIdle      = 64 // authorized connections between requests, which a monitor may leak
-)
-
-// lobbies enforce the limits. A connection that is serving an authorized request is in neither.
-type lobbies struct{ strangers, idle *lobby.Lobby }
 
 // listener counts every new connection as a stranger.
 type listener struct {
 	net.Listener
-	lobbies lobbies
-	secure  bool
+	limits *limits
+	secure bool
 }
 
 func (l listener) Accept() (net.Conn, error) {
@@ -32,8 +23,10 @@ func (l listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.lobbies.strangers.Enter(socket)
-	c := &conn{Conn: socket, lobbies: l.lobbies}
+	if l.limits.strangers.Enter(socket) {
+		l.limits.exceeded(tooManyStrangers, socket)
+	}
+	c := &conn{Conn: socket, limits: l.limits}
 	c.handshaking.Store(l.secure)
 	return c, nil
 }
@@ -41,23 +34,41 @@ func (l listener) Accept() (net.Conn, error) {
 // conn is an accepted socket.
 type conn struct {
 	net.Conn
-	lobbies     lobbies
+	limits      *limits
 	handshaking atomic.Bool // the TLS handshake has not succeeded yet
-	trusted     atomic.Bool // a request other than a probe has been admitted
+	trusted     atomic.Bool // a request's credentials have been accepted
 }
 
-// trust exempts the connection from both limits until rest is called.
-func (c *conn) trust() {
-	c.trusted.Store(true)
+// begin counts the connection as busy until end is called. If too many are, it sends a refusal and
+// returns false.
+func (c *conn) begin(w http.ResponseWriter) bool {
+	if !c.limits.busy.TryAcquire(1) {
+		c.limits.exceeded(tooManyRequests, c.Conn)
+		w.Header().Set("Connection", "close")
+		w.Header().Set("Retry-After", "1")
+		deny(w, http.StatusServiceUnavailable, "unavailable", fmt.Sprintf("the admin listener is already serving %d requests; try again", c.limits.each))
+		return false
+	}
 	c.leave()
+	return true
 }
 
-// rest counts a trusted connection as idle.
-func (c *conn) rest() { c.lobbies.idle.Enter(c.Conn) }
+func (c *conn) end() {
+	c.rest()
+	c.limits.busy.Release(1)
+}
+
+// rest counts the connection as the most recently used of the idle ones.
+func (c *conn) rest() {
+	c.leave()
+	if c.limits.idle.Enter(c.Conn) {
+		c.limits.exceeded(tooManyIdle, c.Conn)
+	}
+}
 
 func (c *conn) leave() {
-	c.lobbies.strangers.Leave(c.Conn)
-	c.lobbies.idle.Leave(c.Conn)
+	c.limits.strangers.Leave(c.Conn)
+	c.limits.idle.Leave(c.Conn)
 }
 
 // Close lets a rejected client read its TLS alert. net/http runs the handshake itself, so the wait has

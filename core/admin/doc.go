@@ -11,6 +11,6 @@
 // returns 503 with the reason for the wait.
 //
 // With Config.Authenticate, everything but /livez and /readyz requires a user of the cluster.
-// Without authentication or TLS client certificates, the listener should be bound to loopback or a
-// private network.
+// Config.Authorize exempts /metrics too. Without either, or TLS client certificates, the listener
+// should be bound to loopback or a private network.
 package admin

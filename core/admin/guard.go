@@ -35,26 +35,22 @@ type Logins interface {
 	CountFailedLogin(listener string)
 }
 
-// SetUsers supplies the users for Config.Authenticate. Until then such a listener serves
-// only the probes.
+// SetUsers supplies the users for Config.Authenticate and Config.Authorize. Until then the routes
+// that they restrict are unavailable.
 func (s *Server) SetUsers(users Users) { s.guard.users.Store(&users) }
 
-const (
-	loginWait = 10 * time.Second
-	// complaintPause is the shortest time between two log lines about wrong credentials.
-	complaintPause = 10 * time.Second
-)
+const loginWait = 10 * time.Second
 
 // guard checks requests before they are routed, so a new route is closed by default.
 type guard struct {
+	cfg        Config
 	log        *slog.Logger
 	users      atomic.Pointer[Users]
-	complained atomic.Int64 // Unix nanoseconds
+	complaints complaints
 }
 
-// admit reports whether a request may proceed. If not, it has sent the response. trusted means that
-// an earlier request on the same connection was admitted.
-func (g *guard) admit(w http.ResponseWriter, r *http.Request, trusted bool) bool {
+// admit reports whether a request may proceed. If not, it has sent the response.
+func (g *guard) admit(w http.ResponseWriter, r *http.Request, c *conn) bool {
 	users := g.users.Load()
 	if users == nil {
 		deny(w, http.StatusServiceUnavailable, "unavailable", "the node is starting and does not know its users yet; see /readyz")
@@ -63,13 +59,20 @@ func (g *guard) admit(w http.ResponseWriter, r *http.Request, trusted bool) bool
 	remote, _ := netip.ParseAddrPort(r.RemoteAddr) // the listener is TCP, so this cannot fail
 	host := remote.Addr().Unmap()
 	_, _, byPassword := r.BasicAuth()
-	if byPassword && !trusted && !users.Logins.AllowLogin(host) {
+	if byPassword && !c.trusted.Load() && !users.Logins.AllowLogin(host) {
 		deny(w, http.StatusTooManyRequests, "unavailable", "this address exceeds max.connection.creation.rate.per.ip; try again")
 		return false
 	}
 	caughtUp := users.CaughtUp()
 	id, err := users.identify(r)
-	if err != nil {
+	anonymous := errors.Is(err, errNoCredentials) && !g.cfg.Authenticate
+	switch {
+	case anonymous && g.cfg.Anonymous:
+		id = auth.Identity{User: "ANONYMOUS"}
+	case anonymous:
+		deny(w, http.StatusForbidden, "forbidden", "the cluster has ACLs, and the request has no user"+howToLogIn)
+		return false
+	case err != nil:
 		g.reject(w, r, err, users)
 		return false
 	}
@@ -77,6 +80,9 @@ func (g *guard) admit(w http.ResponseWriter, r *http.Request, trusted bool) bool
 	alter := r.URL.Path != "/metrics" && r.URL.Path != "/consensus"
 	stale := alter && byPassword && !caughtUp // the node's snapshot may predate a password change
 	if !stale && users.Allowed(id.Principal(), host.String(), alter) {
+		if !anonymous {
+			c.trusted.Store(true)
+		}
 		return true
 	}
 	if !caughtUp {
@@ -87,16 +93,21 @@ func (g *guard) admit(w http.ResponseWriter, r *http.Request, trusted bool) bool
 	if alter {
 		operation = "alter"
 	}
-	deny(w, http.StatusForbidden, "forbidden", id.Principal()+" is not allowed to "+operation+" the cluster")
+	message := id.Principal() + " is not allowed to " + operation + " the cluster"
+	if anonymous {
+		message += howToLogIn
+	}
+	deny(w, http.StatusForbidden, "forbidden", message)
 	return false
 }
+
+const howToLogIn = "; send a password, or a client certificate, for which the node needs admin/tls with client_auth: request or require"
 
 func (g *guard) reject(w http.ResponseWriter, r *http.Request, err error, users *Users) {
 	if !errors.Is(err, errNoCredentials) {
 		users.Logins.CountFailedLogin("admin")
 		w.Header().Set("Connection", "close") // force a new connection for every guess
-		now, last := time.Now().UnixNano(), g.complained.Load()
-		if time.Duration(now-last) >= complaintPause && g.complained.CompareAndSwap(last, now) {
+		if g.complaints.allow() {
 			g.log.Warn("authentication failed", "remote", r.RemoteAddr, "error", err)
 		}
 		select {

@@ -36,7 +36,7 @@ type Authentication struct {
 	FailureDelay time.Duration
 }
 
-// Limits bound the client connections. The cluster listener has no limits.
+// Limits bound the client connections. Config.MaxClusterConnections bounds the others.
 type Limits struct {
 	// MaxConnections bounds the open client connections; zero: no limit. The broker lowers it if the
 	// process may not open that many files (ulimit -n). Default 10000, which takes about 300 MB when
@@ -82,6 +82,9 @@ type Config struct {
 
 	// Limits are the initial connection limits; SetLimits changes them.
 	Limits
+	// MaxClusterConnections bounds the open connections of a cluster listener. A third is for peers
+	// that have not yet proved to be brokers. SetBrokers raises it for a large cluster. Default 384.
+	MaxClusterConnections int
 
 	// IdleTimeout is the time after which an idle client connection is closed. Default 10 min.
 	// Kafka: connections.max.idle.ms.
@@ -93,7 +96,8 @@ type Config struct {
 	ReadTimeout time.Duration
 	// WriteTimeout is how long a client may take to accept one response. Default 30 s.
 	WriteTimeout time.Duration
-	// HandshakeTimeout bounds the TLS handshake and SASL together. Default 10 s.
+	// HandshakeTimeout bounds the TLS handshake and SASL together, and the wait for a broker's first
+	// request on a cluster listener without TLS. Default 10 s.
 	HandshakeTimeout time.Duration
 	// DrainTimeout is how long pending responses may take to complete when the server stops, before
 	// their context is canceled. Default 1 s.
@@ -103,17 +107,18 @@ type Config struct {
 // DefaultConfig returns the defaults, without listeners.
 func DefaultConfig() Config {
 	return Config{
-		Authentication:   Authentication{FailureDelay: 100 * time.Millisecond},
-		MaxRequestBytes:  100 << 20,
-		MaxInflight:      16,
-		RequestMemory:    64 << 20,
-		Limits:           Limits{MaxConnections: 10_000},
-		IdleTimeout:      10 * time.Minute,
-		ParkAfter:        time.Second,
-		ReadTimeout:      30 * time.Second,
-		WriteTimeout:     30 * time.Second,
-		HandshakeTimeout: 10 * time.Second,
-		DrainTimeout:     time.Second,
+		Authentication:        Authentication{FailureDelay: 100 * time.Millisecond},
+		MaxRequestBytes:       100 << 20,
+		MaxInflight:           16,
+		RequestMemory:         64 << 20,
+		Limits:                Limits{MaxConnections: 10_000},
+		MaxClusterConnections: 384,
+		IdleTimeout:           10 * time.Minute,
+		ParkAfter:             time.Second,
+		ReadTimeout:           30 * time.Second,
+		WriteTimeout:          30 * time.Second,
+		HandshakeTimeout:      10 * time.Second,
+		DrainTimeout:          time.Second,
 	}
 }
 
@@ -139,6 +144,7 @@ func (c Config) Validate() error {
 	}{
 		{"MaxRequestBytes", int64(c.MaxRequestBytes)},
 		{"MaxInflight", int64(c.MaxInflight)},
+		{"MaxClusterConnections", int64(c.MaxClusterConnections)},
 		{"RequestMemory", c.RequestMemory},
 		{"IdleTimeout", int64(c.IdleTimeout)},
 		{"ParkAfter", int64(c.ParkAfter)},

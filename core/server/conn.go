@@ -30,6 +30,8 @@ type conn struct {
 	remote   netip.AddrPort
 	session  *Session // only the reader uses and replaces it
 
+	peer *peer // nil on a client listener
+
 	// Both are nil on a listener without SASL.
 	login      *login
 	loginTimer *time.Timer
@@ -174,7 +176,6 @@ func (c *conn) handshake(ctx context.Context) error {
 	if cfg == nil {
 		return nil
 	}
-	defer c.listener.lobby.Leave(c.socket)
 	ctx, cancel := context.WithTimeout(ctx, c.server.cfg.HandshakeTimeout)
 	defer cancel()
 	secure := tls.Server(c.socket, cfg)
@@ -182,6 +183,7 @@ func (c *conn) handshake(ctx context.Context) error {
 		return err
 	}
 	c.socket = secure
+	c.peer.accept()
 	state := secure.ConnectionState()
 	if len(state.VerifiedChains) == 0 || c.login != nil { // SASL names the user (KIP-684)
 		return nil

@@ -34,7 +34,7 @@ func TestSlowSenderIsCutOff(t *testing.T) {
 
 func TestIdle(t *testing.T) {
 	t.Parallel()
-	h := start(t, func(c *Config) { c.IdleTimeout = time.Second })
+	h := start(t, func(c *Config) { c.IdleTimeout, c.HandshakeTimeout = time.Second, time.Hour })
 	release := make(chan struct{})
 	h.handler.hold[1] = release
 

@@ -8,8 +8,6 @@ import (
 	"net/netip"
 	"sync"
 	"time"
-
-	"github.com/quorate/quorate/consensus/sdk/lobby"
 )
 
 // listener is one bound socket.
@@ -17,12 +15,7 @@ type listener struct {
 	server *Server
 	cfg    ListenerConfig
 	socket net.Listener
-	lobby  *lobby.Lobby // TLS handshakes in progress on a cluster listener
 }
-
-// maxClusterHandshakes limits unauthenticated connections to a cluster listener. Limits does not apply
-// there, and their descriptors come out of the node's reserve.
-const maxClusterHandshakes = 64
 
 // acceptPauseMax bounds the pause after a failed accept, such as when the
 // process is out of file descriptors.
@@ -89,24 +82,30 @@ func (l *listener) admit(ctx context.Context, socket net.Conn, wg *sync.WaitGrou
 	s := l.server
 	remote := remoteAddr(socket)
 	if reason := s.take(l.cfg.Kind, remote.Addr()); reason != "" {
-		s.metrics.refused.WithLabelValues(l.cfg.Name, reason).Inc()
-		if log, ok := s.quiet.allow(reason + remote.Addr().String()); ok {
-			log.Warn("connection refused", "listener", l.cfg.Name, "remote", remote, "reason", reason)
-		}
+		l.exceeded("connection refused", reason, remote)
 		closeSocket(socket)
 		return
-	}
-	if l.cfg.Kind == Cluster && l.cfg.TLS != nil && l.lobby.Enter(socket) {
-		s.metrics.refused.WithLabelValues(l.cfg.Name, "unfinished_handshakes").Inc()
 	}
 	s.metrics.accepted.WithLabelValues(l.cfg.Name).Inc()
 	s.metrics.connections.WithLabelValues(l.cfg.Name).Inc()
 	c := newConn(l, socket, remote)
+	if l.cfg.Kind == Cluster {
+		c.peer = c.enter()
+	}
 	wg.Go(func() {
+		defer c.peer.leave()
 		defer s.metrics.connections.WithLabelValues(l.cfg.Name).Dec()
 		defer s.give(l.cfg.Kind, remote.Addr())
 		c.serve(ctx)
 	})
+}
+
+// exceeded counts and logs that a connection from remote hit a limit.
+func (l *listener) exceeded(message, reason string, remote netip.AddrPort) {
+	l.server.metrics.refused.WithLabelValues(l.cfg.Name, reason).Inc()
+	if log, ok := l.server.quiet.allow(reason + remote.Addr().String()); ok {
+		log.Warn(message, "listener", l.cfg.Name, "remote", remote, "reason", reason) //nolint:sloglint // callers pass constants
+	}
 }
 
 // closeSocket closes a socket and ignores the error.

@@ -46,6 +46,14 @@ const (
 
 var stageNames = [stageCount]string{"request_queue", "begin", "response_queue", "wait", "send"}
 
+// NewRefusalCounter returns the counter of connections that hit a limit, by listener and reason. The
+// admin listener has one too.
+func NewRefusalCounter() *prometheus.CounterVec {
+	return prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "quorate_connections_refused_total", Help: "Connections refused or displaced because of a limit.",
+	}, []string{"listener", "reason"})
+}
+
 // newMetrics registers the metrics with reg; nil leaves them unregistered.
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
@@ -56,7 +64,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 			Name: "quorate_connections", Help: "Open connections.",
 		}, []string{"listener"}),
 		accepted:        counter("quorate_connections_accepted_total", "Connections accepted.", "listener"),
-		refused:         counter("quorate_connections_refused_total", "Connections closed immediately because of a limit.", "listener", "reason"),
+		refused:         NewRefusalCounter(),
 		authentications: counter("quorate_authentications_total", "Authentications by SASL or certificate, including re-authentications.", "listener", "result"),
 		requests:        counter("quorate_requests_total", "Requests answered, by top-level error code.", "api", "error"),
 		requestBytes:    counter("quorate_request_bytes_total", "Bytes of requests.", "api"),

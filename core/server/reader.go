@@ -167,6 +167,9 @@ func (c *conn) begin(ctx context.Context, x *exchange, req *Request, size int) {
 		req.ClientID = *id
 	}
 	c.introduce(req)
+	if req.Key != protocol.KeyAPIVersions { // which every Kafka client and port scanner sends
+		c.peer.accept()
+	}
 	if beat, ok := req.Body.(*kmsg.BrokerHeartbeatRequest); ok {
 		c.broker = &beat.BrokerID
 	}

@@ -12,8 +12,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
-
-	"github.com/quorate/quorate/consensus/sdk/lobby"
 )
 
 // Server accepts connections and serves them with a Handler.
@@ -27,6 +25,7 @@ type Server struct {
 	lastID  atomic.Uint64 // the last Session.ID assigned
 
 	addresses *addresses
+	peers     *peers
 
 	mu        sync.Mutex
 	listeners []*listener
@@ -56,6 +55,7 @@ func New(cfg Config, h Handler, log *slog.Logger, reg prometheus.Registerer) (*S
 		counts:  newCounts(),
 
 		addresses: newAddresses(cfg.MaxConnectionRatePerIP),
+		peers:     newPeers(cfg.MaxClusterConnections),
 	}, nil
 }
 
@@ -68,6 +68,9 @@ func (s *Server) SetLimits(l Limits) {
 		s.addresses.setRate(l.MaxConnectionRatePerIP)
 	}
 }
+
+// SetBrokers makes room on the cluster listener for the connections of n brokers.
+func (s *Server) SetBrokers(n int) { s.peers.brokers.Store(int64(n)) }
 
 // Listen binds every listener, or none: the error names the one that could not be
 // bound and why, in one sentence.
@@ -83,7 +86,7 @@ func (s *Server) Listen() error {
 			s.closeListenersLocked()
 			return bindError(cfg, err)
 		}
-		s.listeners = append(s.listeners, &listener{server: s, cfg: cfg, socket: socket, lobby: lobby.New(maxClusterHandshakes)})
+		s.listeners = append(s.listeners, &listener{server: s, cfg: cfg, socket: socket})
 	}
 	return nil
 }

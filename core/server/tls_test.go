@@ -144,7 +144,7 @@ func TestUnfinishedClusterHandshakesAreLimited(t *testing.T) {
 	broker := connect()
 	wantServed(broker)
 	oldest := h.dial(t, "clients")
-	for range maxClusterHandshakes {
+	for range h.cfg.MaxClusterConnections / 3 {
 		h.dial(t, "clients")
 	}
 	oldest.wantClosed()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/certificates"
 	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/core"
 	"github.com/quorate/quorate/core/admin"
 )
 
@@ -18,8 +19,12 @@ import (
 func adminServer(cfg configs.Config, opts Options, certs *certificates.Watcher, log *slog.Logger) (*admin.Server, error) {
 	c := admin.DefaultConfig()
 	c.Bind, c.Authenticate = cfg.Admin.Bind, cfg.AdminNeedsUser()
+	c.Authorize, c.Anonymous, c.Hosts = cfg.AdminObeysACLs(), cfg.AdmitsAnonymous(), cfg.Admin.AllowedHosts
+	var err error
+	if c.MaxConnections, err = core.MaxAdminConnections(); err != nil {
+		return nil, err
+	}
 	if cfg.Admin.TLS.Enabled() {
-		var err error
 		if c.TLS, err = listenerTLS("admin/tls", cfg.Admin.TLS, certs); err != nil {
 			return nil, fmt.Errorf("admin/tls: %w", err)
 		}
