@@ -17,7 +17,7 @@ func (l *loader) check(c *Config) {
 	l.valueProblems = len(l.problems.List)
 	for _, f := range []func(*Config){
 		l.checkNode, l.checkListeners, l.checkSockets, l.checkPeers, l.checkOwnPorts, l.checkPlaintextPeers, l.checkConsensus, l.checkKafka, l.checkAdmin,
-		l.checkSASL, l.checkFirstUser, l.checkAuthSettings, l.warnOfBypasses,
+		l.checkSASL, l.checkFirstUser, l.checkAuthSettings, l.warnOfBypasses, l.warnOfCredentials,
 	} {
 		f(c)
 	}

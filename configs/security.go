@@ -80,9 +80,11 @@ func (l *loader) checkFirstUser(c *Config) {
 
 func (l *loader) checkAuthSettings(c *Config) {
 	if url := c.Kafka[keysURL]; url != "" {
-		if err := auth.CheckKeysURL(url); err != nil {
+		warnings, err := auth.CheckKeysURL(url)
+		if err != nil {
 			l.wrong("kafka/"+keysURL, "%v", err)
 		}
+		c.Warnings = append(c.Warnings, warnings...)
 	}
 	if _, err := auth.ParseRules(c.Kafka["ssl.principal.mapping.rules"]); err != nil {
 		l.wrong("kafka/ssl.principal.mapping.rules", "%v", err)

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/quorate/quorate/cmd/quorate/certificates"
 	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/core/auth/pemfile"
 )
 
 // tlsFlags are the flags of every command that dials: which authorities to trust, and which
@@ -40,13 +40,12 @@ func (f *tlsFlags) config() (*tls.Config, error) {
 	}
 	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: f.serverName, InsecureSkipVerify: f.insecure} //nolint:gosec // explicitly requested by the flag
 	if f.ca != "" {
-		pem, err := os.ReadFile(f.ca)
+		ca, err := pemfile.Read(f.ca)
+		if err == nil {
+			c.RootCAs, err = ca.Pool()
+		}
 		if err != nil {
 			return nil, cli.Usagef("--tls-ca: %w", err)
-		}
-		c.RootCAs = x509.NewCertPool()
-		if !c.RootCAs.AppendCertsFromPEM(certificates.Text(pem)) {
-			return nil, cli.Usagef("--tls-ca: %s holds no PEM certificate", f.ca)
 		}
 	}
 	if f.cert == "" && f.key == "" {
@@ -55,11 +54,7 @@ func (f *tlsFlags) config() (*tls.Config, error) {
 	if f.cert == "" || f.key == "" {
 		return nil, cli.Usagef("--tls-cert and --tls-key must be used together")
 	}
-	m, err := certificates.Files{Cert: f.cert, Key: f.key}.Read()
-	var pair tls.Certificate
-	if err == nil {
-		pair, err = tls.X509KeyPair(m.Cert, m.Key)
-	}
+	pair, err := pemfile.ReadPair(f.cert, f.key)
 	if err != nil {
 		return nil, cli.Usagef("--tls-cert %s and --tls-key %s: %w", f.cert, f.key, err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -33,7 +34,7 @@ type keyCache struct {
 
 // keySet is the immutable result of the loads so far.
 type keySet struct {
-	keys          []jose.JSONWebKey
+	publishedKeys
 	loaded, tried time.Time
 	err           error // error from the last attempt
 }
@@ -59,7 +60,21 @@ func (c *keyCache) find(ctx context.Context, id string) ([]jose.JSONWebKey, erro
 	if set.err != nil {
 		return nil, fmt.Errorf("load the token's signing key: %w", set.err)
 	}
-	return nil, fmt.Errorf("the token's signing key %.64q is not in the key set", id)
+	return nil, set.missing(id)
+}
+
+// missing explains why no key matches an id.
+func (s *keySet) missing(id string) error {
+	for _, k := range s.skipped {
+		if k.id == id || id == "" {
+			return fmt.Errorf("the token's signing key %.64q cannot be used: %s", k.id, k.reason)
+		}
+	}
+	var ids []string
+	for _, k := range s.keys[:min(len(s.keys), 8)] {
+		ids = append(ids, k.KeyID)
+	}
+	return fmt.Errorf("the token's signing key %.64q is not in the key set, which has %.64q", id, ids)
 }
 
 func (c *keyCache) awaitReload(ctx context.Context, timeout time.Duration) {
@@ -81,14 +96,28 @@ func (c *keyCache) reload(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
 	defer cancel()
-	keys, err := c.source.load(ctx)
+	published, err := c.source.load(ctx)
 	if err == nil {
-		set.keys, set.loaded = keys, time.Now()
+		c.logSkipped(set.skipped, published.skipped)
+		set.publishedKeys, set.loaded = published, time.Now()
 	} else if set.err == nil {
 		c.log.Warn("cannot load the token signing keys; keeping the old ones", "error", err)
 	}
 	set.tried, set.err = time.Now(), err
 	c.current.Store(&set)
+}
+
+// logSkipped logs each unusable key when it first appears.
+func (c *keyCache) logSkipped(before, now []skippedKey) {
+	for _, k := range now {
+		level := slog.LevelWarn
+		if k.reason == forEncryption {
+			level = slog.LevelInfo
+		}
+		if !slices.Contains(before, k) {
+			c.log.Log(context.Background(), level, "skipped a key in the token key set", "position", k.position, "kid", k.id, "reason", k.reason)
+		}
+	}
 }
 
 func (s *keySet) matching(id string) []jose.JSONWebKey {

@@ -3,7 +3,6 @@ package auth
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -11,8 +10,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-
-	"github.com/go-jose/go-jose/v4"
 )
 
 const (
@@ -23,14 +20,20 @@ const (
 // keySource is the location of a JSON web key set: a file or a URL.
 type keySource struct{ file, url string }
 
-// CheckKeysURL validates the location of a key set. It reads a file, but
-// does not contact a server.
-func CheckKeysURL(text string) error {
+// CheckKeysURL validates the location of a key set, and returns a warning for each signing key that
+// cannot be used. It reads a file, but does not contact a server.
+func CheckKeysURL(text string) (warnings []string, err error) {
 	source, err := parseKeysURL(text)
-	if err == nil && source.file != "" {
-		_, err = source.load(context.Background())
+	if err != nil || source.file == "" {
+		return nil, err
 	}
-	return err
+	published, err := source.load(context.Background())
+	for _, k := range published.skipped {
+		if k.reason != forEncryption {
+			warnings = append(warnings, fmt.Sprintf("%s: key %d (%.64q) is skipped: %s", source.file, k.position, k.id, k.reason))
+		}
+	}
+	return warnings, err
 }
 
 func parseKeysURL(text string) (keySource, error) {
@@ -55,32 +58,21 @@ func tamperProof(u *url.URL) bool {
 	return u.Scheme == "https" && host != "" || u.Scheme == "http" && (host == "localhost" || net.ParseIP(host).IsLoopback())
 }
 
-// load returns the public signing keys. It skips other keys, as RFC 7517 section 5 recommends.
-func (s keySource) load(ctx context.Context) ([]jose.JSONWebKey, error) {
+func (s keySource) load(ctx context.Context) (publishedKeys, error) {
 	body, err := s.open(ctx)
 	if err != nil {
-		return nil, err
+		return publishedKeys{}, err
 	}
 	defer body.Close()
 	content, err := readText(body, maxKeySetBytes)
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", cmp.Or(s.file, s.url), err)
+		return publishedKeys{}, fmt.Errorf("read %s: %w", cmp.Or(s.file, s.url), err)
 	}
-	var set struct{ Keys []json.RawMessage }
-	if json.Unmarshal(content, &set) != nil || set.Keys == nil {
-		return nil, fmt.Errorf(`%s is not a JSON web key set, {"keys": [...]}`, cmp.Or(s.file, s.url))
+	published, err := parseKeySet(content)
+	if err != nil {
+		return published, fmt.Errorf("%s %w", cmp.Or(s.file, s.url), err)
 	}
-	var keys []jose.JSONWebKey
-	for _, raw := range set.Keys {
-		var key jose.JSONWebKey
-		if key.UnmarshalJSON(raw) != nil || key.Use == "enc" {
-			continue
-		}
-		if public := key.Public(); public.Valid() {
-			keys = append(keys, public)
-		}
-	}
-	return keys, nil
+	return published, nil
 }
 
 func (s keySource) open(ctx context.Context) (io.ReadCloser, error) {

@@ -26,9 +26,12 @@ func ReadSecretFile(path string) (string, error) {
 	switch {
 	case err != nil:
 	case secret == "":
-		err = errors.New("the file is empty")
-	case strings.ContainsAny(secret, "\r\n\x00"):
-		err = errors.New("the file must have a single line of text")
+		err = errors.New("the file is empty; write the password or token to it")
+	case strings.Contains(secret, "\x00"):
+		err = errors.New("the file is binary, or in UTF-16 without a byte order mark; save it as UTF-8")
+	case strings.ContainsAny(secret, "\r\n"):
+		lines := 1 + max(strings.Count(secret, "\n"), strings.Count(secret, "\r"))
+		err = fmt.Errorf("the file has %d lines; it must have a single line, with only the password or token", lines)
 	default:
 		return secret, nil
 	}

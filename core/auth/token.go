@@ -53,33 +53,61 @@ func (a *Authenticator) CheckToken(ctx context.Context, token string) (Identity,
 }
 
 func (t *Tokens) check(ctx context.Context, text string) (Identity, error) {
-	token, err := jwt.ParseSigned(text, algorithms)
-	if err != nil { // not wrapped, because it may quote the token
-		return Identity{}, errors.New("the token is not a JWT signed with RSA, ECDSA or Ed25519")
+	token, err := jwt.ParseSigned(strings.TrimRight(text, "="), algorithms) // a signature's padding is not signed
+	if err != nil {                                                         // not wrapped, because it may quote the token
+		return Identity{}, fmt.Errorf("the token is not a JWT signed with RSA, ECDSA or Ed25519: %s", whyMalformed(text, err))
 	}
 	header := token.Headers[0]
 	keys, err := t.keys.find(ctx, header.KeyID)
 	if err != nil {
 		return Identity{}, err
 	}
+	refusal := fmt.Errorf("the token is signed with %s, but its key %.64q is for %s", header.Algorithm, header.KeyID, keys[0].Algorithm)
 	for _, key := range keys {
-		if key.Algorithm != "" && key.Algorithm != header.Algorithm {
+		if key.Algorithm != "" && !strings.EqualFold(key.Algorithm, header.Algorithm) {
+			continue
+		}
+		if token.Claims(key) != nil {
+			refusal = errors.New("the token has an invalid signature")
 			continue
 		}
 		var registered jwt.Claims
 		var all map[string]any
-		if token.Claims(key, &registered, &all) == nil {
-			return t.identify(registered, all)
+		if err := token.UnsafeClaimsWithoutVerification(&registered, &all); err != nil { // verified above
+			return Identity{}, fmt.Errorf("the token has malformed claims: %w", err)
 		}
+		return t.identify(registered, all)
 	}
-	return Identity{}, errors.New("the token has an invalid signature or malformed claims")
+	return Identity{}, refusal
+}
+
+// whyMalformed describes a token that cannot be parsed, without quoting it.
+func whyMalformed(text string, err error) string {
+	if unexpected, ok := errors.AsType[*jose.ErrUnexpectedSignatureAlgorithm](err); ok {
+		return fmt.Sprintf("its algorithm is %.16q", unexpected.Got)
+	}
+	switch parts := strings.Count(text, ".") + 1; {
+	case strings.HasPrefix(strings.ToLower(text), "bearer "):
+		return "it starts with Bearer, which the client adds itself"
+	case strings.HasPrefix(text, "{") || strings.HasPrefix(text, `"`):
+		return "it is JSON; send only the value of access_token, without quotes"
+	case parts == 5:
+		return "it is encrypted; have the provider issue signed tokens"
+	case parts != 3:
+		return "it is opaque or cut short; have the provider issue JWT access tokens"
+	case strings.ContainsAny(text, "=+/"):
+		return "it has padding or standard base64, which RFC 7515 forbids"
+	}
+	return "its encoding or header is damaged"
 }
 
 // identify checks the claims of a token whose signature is valid.
 func (t *Tokens) identify(claims jwt.Claims, all map[string]any) (Identity, error) {
-	user, _ := all[t.cfg.UserClaim].(string)
+	user, isText := all[t.cfg.UserClaim].(string)
 	err := claims.ValidateWithLeeway(jwt.Expected{Issuer: t.cfg.Issuer, AnyAudience: t.cfg.Audiences}, t.cfg.ClockSkew)
 	switch {
+	case !isText && all[t.cfg.UserClaim] != nil:
+		return Identity{}, fmt.Errorf("the token's claim %q is not a string; see sasl.oauthbearer.sub.claim.name", t.cfg.UserClaim)
 	case strings.TrimSpace(user) == "":
 		return Identity{}, fmt.Errorf("the token has no claim %q; see sasl.oauthbearer.sub.claim.name", t.cfg.UserClaim)
 	case claims.Expiry == nil:

@@ -13,22 +13,16 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
 	"slices"
 	"sync"
 	"time"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"github.com/quorate/quorate/core/auth/pemfile"
 )
 
 // Interval is how often the files are polled.
 const Interval = 2 * time.Second
-
-// maxFileBytes limits the size of a file; a CA bundle is a few hundred kilobytes.
-const maxFileBytes = 4 << 20
 
 // Files are the paths of a certificate, its key, and the authorities that sign the peers'
 // certificates. An empty path means no file.
@@ -37,48 +31,29 @@ type Files struct{ CA, Cert, Key string }
 // Material is the content of the files, in PEM.
 type Material struct{ CA, Cert, Key []byte }
 
-// Read reads the files.
-func (f Files) Read() (m Material, err error) {
+// Read reads the files. It fails, naming the file and the cause, unless the key belongs to the
+// certificate and the CA file has a certificate.
+func (f Files) Read() (Material, error) {
+	var ca, cert, key pemfile.File
+	var err error
 	for _, one := range []struct {
 		path string
-		into *[]byte
-	}{{f.CA, &m.CA}, {f.Cert, &m.Cert}, {f.Key, &m.Key}} {
+		into *pemfile.File
+	}{{f.CA, &ca}, {f.Cert, &cert}, {f.Key, &key}} {
 		if one.path == "" {
 			continue
 		}
-		if *one.into, err = read(one.path); err != nil {
-			return m, err
+		if *one.into, err = pemfile.Read(one.path); err != nil {
+			return Material{}, err
 		}
 	}
-	return m, nil
-}
-
-func read(path string) ([]byte, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		if p, ok := errors.AsType[*fs.PathError](err); ok {
-			err = p.Err
-		}
-		return nil, fmt.Errorf("%s: %w", path, err)
+	if f.Cert != "" && f.Key != "" {
+		_, err = pemfile.Pair(cert, key)
 	}
-	if info.Size() > maxFileBytes {
-		return nil, fmt.Errorf("%s has %d bytes, more than %d", path, info.Size(), maxFileBytes)
+	if err == nil && f.CA != "" { // without a pool, package tls would trust the system's authorities
+		_, err = ca.Pool()
 	}
-	content, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	return Text(content), nil
-}
-
-// Text converts a PEM file to the form that package pem accepts, removing any Windows byte order mark and decoding
-// UTF-16.
-func Text(content []byte) []byte {
-	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), content)
-	if err != nil {
-		return content // not text: package pem will find nothing in it
-	}
-	return text
+	return Material{CA: ca.Content, Cert: cert.Content, Key: key.Content}, err
 }
 
 func (m Material) equal(other Material) bool {

@@ -291,3 +291,19 @@ func TestReadAsSavedByWindows(t *testing.T) {
 		}
 	}
 }
+
+func TestReadNamesTheUnusableFile(t *testing.T) {
+	good := newIssuer(t).issue(t, -time.Hour, time.Hour)
+	t.Chdir(t.TempDir())
+	for name, content := range map[string][]byte{"ca": good.CA, "cert": good.Cert, "key": good.Key, "blank": nil} {
+		must(t, os.WriteFile(name, content, 0o600))
+	}
+	for files, want := range map[Files]string{
+		{CA: "blank", Cert: "cert", Key: "key"}: "blank is empty", // or any public certificate would log in
+		{CA: "ca", Cert: "key", Key: "cert"}:    "swap them",
+	} {
+		if _, err := files.Read(); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%+v: got %v, want %q", files, err, want)
+		}
+	}
+}

@@ -21,7 +21,10 @@ const reloadWait = 10 * time.Second
 // listenerTLS returns the TLS configuration of a client or admin listener, and watches its
 // files. name identifies them in the log.
 func listenerTLS(name string, c configs.ListenerTLS, certs *certificates.Watcher) (*tls.Config, error) {
-	files := certificates.Files{CA: c.CA, Cert: c.Cert, Key: c.Key}
+	files := certificates.Files{Cert: c.Cert, Key: c.Key}
+	if c.ClientAuth != "none" { // cert-manager may leave an unused CA file empty
+		files.CA = c.CA
+	}
 	m, err := files.Read()
 	if err != nil {
 		return nil, err

@@ -1,0 +1,44 @@
+package configs
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/core/auth"
+	"github.com/quorate/quorate/core/auth/pemfile"
+)
+
+// warnOfCredentials points out files that a node starts with, although logins or handshakes will
+// fail. Files that prevent a start are reported when they are loaded.
+func (l *loader) warnOfCredentials(c *Config) {
+	warn := func(format string, args ...any) {
+		if text := fmt.Sprintf(format, args...); !slices.Contains(c.Warnings, text) { // listeners share files
+			c.Warnings = append(c.Warnings, text)
+		}
+	}
+	all := []ListenerTLS{c.Admin.TLS}
+	for _, x := range c.Listeners {
+		all = append(all, x.TLS)
+	}
+	for _, t := range []PeerTLS{c.Cluster.TLS, c.Consensus.Peer.TLS} {
+		all = append(all, ListenerTLS{CA: t.CA, Cert: t.Cert, Key: t.Key})
+	}
+	for _, t := range slices.DeleteFunc(all, func(t ListenerTLS) bool { return !t.Enabled() }) {
+		for _, path := range []string{t.CA, t.Cert} {
+			if f, err := pemfile.Read(path); err == nil && f.Unreadable() > 0 {
+				warn("%s: %d of its certificates are damaged and cannot be used: copy the file again", path, f.Unreadable())
+			}
+		}
+		if pair, err := pemfile.ReadPair(t.Cert, t.Key); err == nil && time.Now().After(pair.Leaf.NotAfter) {
+			warn("the certificate %s expired on %s, so clients will refuse it: renew it", t.Cert, pair.Leaf.NotAfter.Format(time.RFC3339))
+		}
+	}
+	if path := c.FirstUser.PasswordFile; path != "" { // it may be deleted once the user exists
+		if _, err := auth.ReadSecretFile(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			warn("first_user/password_file cannot be used: %v", err)
+		}
+	}
+}

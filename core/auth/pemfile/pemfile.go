@@ -1,0 +1,96 @@
+// Package pemfile reads certificates and private keys as people save them. When a file cannot be
+// used, the error names the file, says what it holds instead, and how to convert it.
+//
+// Errors never contain the content of a key.
+package pemfile
+
+import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// maxBytes limits the size of a file; a CA bundle is a few hundred kilobytes.
+const maxBytes = 4 << 20
+
+// File is a file that should be in PEM.
+type File struct {
+	Path    string
+	Content []byte
+}
+
+// Read reads a file, and converts text to the form that package pem accepts.
+func Read(path string) (File, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return File{}, err
+	}
+	defer f.Close()
+	content, err := io.ReadAll(io.LimitReader(f, maxBytes+1))
+	if err != nil {
+		return File{}, err
+	}
+	if len(content) > maxBytes {
+		return File{}, fmt.Errorf("%s has more than %d bytes", path, maxBytes)
+	}
+	return File{Path: path, Content: normalize(content)}, nil
+}
+
+// indentation matches what precedes a line that was pasted from YAML, or that began a file of its
+// own before several were concatenated.
+var indentation = regexp.MustCompile(`(?m)^[ \t\x{feff}]+`)
+
+// normalize undoes what editors and cat do to PEM files. It leaves other files unchanged.
+func normalize(content []byte) []byte {
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), content)
+	if err != nil || !bytes.Contains(text, []byte(begin)) {
+		return content
+	}
+	for _, joint := range []string{"-----" + begin, "-----\ufeff" + begin} { // the first file had no final line break
+		text = bytes.ReplaceAll(text, []byte(joint), []byte("-----\n"+begin))
+	}
+	return indentation.ReplaceAll(text, nil)
+}
+
+// ReadPair reads a certificate chain and its private key.
+func ReadPair(certPath, keyPath string) (tls.Certificate, error) {
+	cert, err := Read(certPath)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := Read(keyPath)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return Pair(cert, key)
+}
+
+// Pair parses a certificate chain and its private key.
+func Pair(cert, key File) (tls.Certificate, error) {
+	pair, err := tls.X509KeyPair(cert.Content, key.Content)
+	if err != nil {
+		return pair, fmt.Errorf("%w: %s", err, explainPair(cert, key))
+	}
+	return pair, nil
+}
+
+// Pool parses the certificates of authorities. It fails if there is none; see also Unreadable.
+func (f File) Pool() (*x509.CertPool, error) {
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM(f.Content) {
+		return nil, fmt.Errorf("the CA file holds no PEM certificate: %s", f.explain(aCertificate))
+	}
+	return pool, nil
+}
+
+// Unreadable returns the number of damaged certificates, which Pool leaves out.
+func (f File) Unreadable() int {
+	return bytes.Count(f.Content, []byte(begin+certificateBlock+"-----")) - len(f.certificates())
+}
