@@ -2,7 +2,7 @@ package main
 
 import (
 	"context"
-	"strings"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,7 +16,7 @@ const (
 	// healthPause is the polling interval for --wait.
 	healthPause = 500 * time.Millisecond
 	// shownProblems is the number of problems per rule in the table; -o json shows all.
-	shownProblems = 5
+	shownProblems = 3
 )
 
 func newClusterHealth() *cobra.Command {
@@ -29,7 +29,8 @@ func newClusterHealth() *cobra.Command {
 
   reachable              a broker answers
   metadata-leader        the metadata log has a leader
-  metadata-voters        all its voters answer the leader and keep up
+  metadata-voters        all its voters answer the leader and keep up;
+                         warning: no further voter may fail
   brokers-unfenced       every registered broker is up
   no-offline-partitions  every partition has a leader
   min-isr                every partition has min.insync.replicas, so that acks=all works
@@ -42,7 +43,7 @@ func newClusterHealth() *cobra.Command {
 Exit codes: 0 healthy, with or without warnings; 1 not healthy, or not within --timeout;
 2 wrong usage.`,
 		Example: `  quorate cluster health
-  quorate cluster health --wait --timeout 10m      between two nodes of a rolling restart`,
+  quorate cluster health --wait --timeout 10m    # between two nodes of a rolling restart`,
 		Args: cli.Arguments(0, 0),
 	}
 	conn.register(cmd)
@@ -100,14 +101,20 @@ func (c *connection) look(ctx context.Context, client *kgo.Client) health.Report
 	return health.Judge(facts)
 }
 
+// healthRows gives each problem a line of its own, so that the table fits a terminal.
 func healthRows(r health.Report) (rows [][]any) {
 	for _, f := range r.Findings {
-		problems := f.Problems[:min(len(f.Problems), shownProblems)]
-		text := strings.Join(problems, "; ")
-		if more := len(f.Problems) - len(problems); more > 0 {
-			text += "; and " + plural(more, "other")
+		lines := f.Problems
+		if more := len(lines) - shownProblems; more > 1 {
+			lines = append(lines[:shownProblems:shownProblems], fmt.Sprintf("and %d others; -o json lists all", more))
 		}
-		rows = append(rows, []any{f.Rule, f.State, text})
+		rows = append(rows, []any{f.Rule, f.State, ""})
+		for i, line := range lines {
+			if i > 0 {
+				rows = append(rows, []any{"", "", ""})
+			}
+			rows[len(rows)-1][2] = line
+		}
 	}
 	return rows
 }

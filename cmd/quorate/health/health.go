@@ -72,7 +72,7 @@ var rules = []struct {
 	check   func(Facts) []string
 }{
 	{"metadata-leader", Failed, metadataLeader},
-	{"metadata-voters", Failed, metadataVoters},
+	{votersRule, Failed, metadataVoters},
 	{"brokers-unfenced", Failed, brokersUnfenced},
 	{"no-offline-partitions", Failed, partitions(func(_ Facts, p kadm.PartitionDetail) string {
 		if p.Leader >= 0 {
@@ -111,6 +111,9 @@ func Judge(f Facts) Report {
 		if len(found.Problems) > 0 {
 			found.State = r.failure
 		}
+		if r.name == votersRule {
+			found = withMargin(found, f)
+		}
 		report.Healthy = report.Healthy && found.State != Failed
 		report.Findings = append(report.Findings, found)
 	}
@@ -132,22 +135,61 @@ func metadataVoters(f Facts) (problems []string) {
 	if f.Quorum == nil {
 		return []string{"unknown while there is no leader"}
 	}
-	var now int64 // by the leader's clock
 	for _, v := range f.Quorum.CurrentVoters {
-		now = max(now, v.LastFetchTimestamp)
-	}
-	for _, v := range f.Quorum.CurrentVoters {
-		if v.ReplicaID == f.Quorum.LeaderID && v.LogEndOffset >= f.Quorum.HighWatermark {
-			continue // a node that has lost its disk may have a former replica, too
-		}
-		switch lag := f.Quorum.HighWatermark - v.LogEndOffset; {
-		case v.LastFetchTimestamp < 0 || now-v.LastFetchTimestamp > maxSilence.Milliseconds():
-			problems = append(problems, fmt.Sprintf("the leader has not heard from the voter on node %d", v.ReplicaID))
-		case lag > maxLag:
-			problems = append(problems, fmt.Sprintf("the voter on node %d is %d entries behind", v.ReplicaID, lag))
+		if problem := voterProblem(f.Quorum, v); problem != "" {
+			problems = append(problems, problem)
 		}
 	}
 	return problems
+}
+
+func voterProblem(q *kmsg.DescribeQuorumResponseTopicPartition, v kmsg.DescribeQuorumResponseTopicPartitionReplicaState) string {
+	var now int64 // by the leader's clock
+	for _, other := range q.CurrentVoters {
+		now = max(now, other.LastFetchTimestamp)
+	}
+	switch lag := q.HighWatermark - v.LogEndOffset; {
+	case v.ReplicaID == q.LeaderID && lag <= 0: // a node that has lost its disk may have a former replica, too
+		return ""
+	case v.LastFetchTimestamp < 0 || now-v.LastFetchTimestamp > maxSilence.Milliseconds():
+		return fmt.Sprintf("the leader has not heard from the voter on node %d", v.ReplicaID)
+	case lag > maxLag:
+		return fmt.Sprintf("the voter on node %d is %d entries behind", v.ReplicaID, lag)
+	default:
+		return ""
+	}
+}
+
+// votersRule fails for a voter that does not keep up, and warns when the majority is at risk.
+const votersRule = "metadata-voters"
+
+// withMargin adds a warning if the loss of one more voter would cost the metadata log its majority. It counts the voter
+// of a fenced broker as lost: brokers are fenced seconds before the leader gives up on a silent voter.
+func withMargin(found Finding, f Facts) Finding {
+	if f.Quorum == nil || len(f.Quorum.CurrentVoters) < 2 {
+		return found // a single node never had a margin
+	}
+	voters, available := len(f.Quorum.CurrentVoters), 0
+	for _, v := range f.Quorum.CurrentVoters {
+		serving := slices.ContainsFunc(f.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool {
+			return b.NodeID == v.ReplicaID && !b.IsFenced
+		})
+		if serving && voterProblem(f.Quorum, v) == "" {
+			available++
+		}
+	}
+	if available > voters/2+1 {
+		return found
+	}
+	risk := "no further voter may fail"
+	if available <= voters/2 {
+		risk = "less than a majority"
+	}
+	found.Problems = append(found.Problems, fmt.Sprintf("%d of %d voters available: %s", available, voters, risk))
+	if found.State == OK {
+		found.State = Warning
+	}
+	return found
 }
 
 // metadataLearners reports replicas that do not vote although more voters are wanted.
@@ -190,7 +232,9 @@ func brokersUnfenced(f Facts) (problems []string) {
 // partitions builds a rule that checks each partition.
 func partitions(check func(Facts, kadm.PartitionDetail) string) func(Facts) []string {
 	return func(f Facts) (problems []string) {
-		for _, topic := range f.Topics.Sorted() {
+		topics := f.Topics.Sorted()
+		slices.SortStableFunc(topics, func(a, b kadm.TopicDetail) int { return cmp.Compare(rank(a), rank(b)) })
+		for _, topic := range topics {
 			for _, p := range topic.Partitions.Sorted() {
 				if problem := check(f, p); problem != "" {
 					problems = append(problems, fmt.Sprintf("%s-%d: %s", p.Topic, p.Partition, problem))
@@ -199,6 +243,14 @@ func partitions(check func(Facts, kadm.PartitionDetail) string) func(Facts) []st
 		}
 		return problems
 	}
+}
+
+// rank puts the user's topics before the internal ones, whose many partitions would hide them.
+func rank(t kadm.TopicDetail) int {
+	if t.IsInternal {
+		return 1
+	}
+	return 0
 }
 
 // sameVersion compares what brokers support: the Kafka protocol does not report release versions.

@@ -49,13 +49,13 @@ func TestJudge(t *testing.T) {
 			"metadata-leader failed: the leader of the metadata log is not known: timeout", "metadata-voters failed: unknown while there is no leader",
 		}},
 		{"a voter is silent", func(f *Facts) { f.Quorum.CurrentVoters[2].LastFetchTimestamp -= 6000 }, false, []string{
-			"metadata-voters failed: the leader has not heard from the voter on node 3",
+			"metadata-voters failed: the leader has not heard from the voter on node 3; 2 of 3 voters available: no further voter may fail",
 		}},
 		{"a voter was never heard from", func(f *Facts) { f.Quorum.CurrentVoters[2].LastFetchTimestamp = -1 }, false, []string{
-			"metadata-voters failed: the leader has not heard from the voter on node 3",
+			"metadata-voters failed: the leader has not heard from the voter on node 3; 2 of 3 voters available: no further voter may fail",
 		}},
 		{"a voter lags", func(f *Facts) { f.Quorum.CurrentVoters[1].LogEndOffset = 10 }, false, []string{
-			"metadata-voters failed: the voter on node 2 is 4990 entries behind",
+			"metadata-voters failed: the voter on node 2 is 4990 entries behind; 2 of 3 voters available: no further voter may fail",
 		}},
 		{"a replica joins", func(f *Facts) {
 			f.Quorum.Observers = []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{ReplicaID: 4}}
@@ -65,7 +65,24 @@ func TestJudge(t *testing.T) {
 			f.Quorum.CurrentVoters[0].LogEndOffset = 5000
 		}, true, nil},
 		{"a broker is fenced, one is gone", func(f *Facts) { f.Brokers[1].IsFenced = true; f.Brokers = f.Brokers[:2] }, false, []string{
+			"metadata-voters warning: 1 of 3 voters available: less than a majority",
 			"brokers-unfenced failed: broker 2 is fenced: it is down, or just starting; broker 3 is not registered, but votes on the metadata log",
+		}},
+		{"a node has just died", func(f *Facts) { f.Brokers[2].IsFenced = true }, false, []string{
+			"metadata-voters warning: 2 of 3 voters available: no further voter may fail",
+			"brokers-unfenced failed: broker 3 is fenced: it is down, or just starting",
+		}},
+		{"two voters", func(f *Facts) { f.Quorum.CurrentVoters = f.Quorum.CurrentVoters[:2] }, true, []string{
+			"metadata-voters warning: 2 of 2 voters available: no further voter may fail",
+		}},
+		{"one voter", func(f *Facts) { f.Quorum.CurrentVoters = f.Quorum.CurrentVoters[:1] }, true, nil},
+		{"the user's topics come first", func(f *Facts) {
+			partition(f, kadm.PartitionDetail{Leader: 1, ISR: []int32{1, 2}})
+			p := f.Topics["orders"].Partitions[0]
+			p.Topic = "__consumer_offsets"
+			f.Topics[p.Topic] = kadm.TopicDetail{Topic: p.Topic, IsInternal: true, Partitions: kadm.PartitionDetails{0: p}}
+		}, false, []string{
+			"full-isr failed: orders-0: replicas [1,2,3], in sync [1,2]; __consumer_offsets-0: replicas [1,2,3], in sync [1,2]",
 		}},
 		{"a partition is offline", func(f *Facts) { partition(f, kadm.PartitionDetail{Leader: -1, ISR: []int32{3}}) }, false, []string{
 			"no-offline-partitions failed: orders-0: no leader; replicas [1,2,3], in sync [3]",
