@@ -1,8 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"os"
+	"slices"
 	"strconv"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,27 +20,55 @@ func newConsensusStatus(nodes *adminNodes) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the replicas of the metadata log and their plugins",
+		Long: `Show the replicas of the metadata log and their plugins.
+
+Without --admin, the table also has the nodes that the brokers in ` + cli.BootstrapVariable + ` know.
+JSON and YAML have those only if no other node answers. A node that does not answer is shown
+as the leader sees it: in sync, catching up, silent, or never heard from.`,
 		Example: `  quorate consensus status
   quorate consensus status --admin node1:9644,node2:9644,node3:9644 -o json`,
 		Args: cli.Arguments(0, 0),
 	}
 	out.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		all, err := nodes.ask(cmd.Context())
+		statuses, err := nodes.statuses(cmd, out.format == "table")
 		if err != nil {
 			return err
-		}
-		var statuses []admin.ConsensusStatus
-		for _, a := range all {
-			if a.err != nil {
-				fmt.Fprintln(cmd.ErrOrStderr(), a.err)
-				continue
-			}
-			statuses = append(statuses, a.status)
 		}
 		return out.print(cmd.OutOrStdout(), statuses, statusHeader, statusRows(statuses))
 	}
 	return cmd
+}
+
+// statuses returns the answers of the listed nodes, and reports the others on stderr. It looks for further nodes if none
+// answers, or if all are wanted.
+func (n *adminNodes) statuses(cmd *cobra.Command, wantAll bool) ([]admin.ConsensusStatus, error) {
+	listed, askErr := n.ask(cmd.Context())
+	var statuses []admin.ConsensusStatus
+	var problems []error
+	for _, a := range listed {
+		if a.err != nil {
+			problems = append(problems, a.err)
+			continue
+		}
+		statuses = append(statuses, a.status)
+	}
+	bootstrap := os.Getenv(cli.BootstrapVariable)
+	if bootstrap != "" && !cmd.Flags().Changed("admin") && (len(statuses) == 0 || wantAll && !complete(statuses)) {
+		found, err := n.askOthers(cmd.Context(), strings.Split(bootstrap, ","), statuses)
+		if err != nil {
+			problems = append(problems, fmt.Errorf("find further nodes through %s: %w", cli.BootstrapVariable, err))
+		}
+		slices.SortFunc(found, func(a, b admin.ConsensusStatus) int { return cmp.Compare(a.Node, b.Node) })
+		statuses = append(statuses, found...)
+	}
+	if len(statuses) == 0 {
+		return nil, askErr
+	}
+	for _, problem := range problems {
+		fmt.Fprintln(cmd.ErrOrStderr(), problem)
+	}
+	return statuses, nil
 }
 
 var statusHeader = []string{
@@ -111,10 +144,27 @@ func peerRows(leader admin.ConsensusStatus, asked map[uint64]bool) [][]any {
 				node, role = m.Broker, m.Role
 			}
 		}
-		last := leader.Replica.LastIndex
-		rows = append(rows, []any{node, p.Replica, role, "-", p.Match, "-", "-", last - min(last, p.Match), p.Dropped, "-", "-", "-", "-", p.State, "-", "-", "-", "-"})
+		last, state := leader.Replica.LastIndex, peerState(p, leader.Replica.CommitIndex)
+		rows = append(rows, []any{node, p.Replica, role, "-", p.Match, "-", "-", last - min(last, p.Match), p.Dropped, "-", "-", "-", "-", state, "-", "-", "-", "-"})
 	}
 	return rows
+}
+
+// silentAfter is the silence that is worth showing. The leader normally hears from a peer several times a second.
+const silentAfter = time.Second
+
+// peerState describes a peer in the same words for every backend; -o json has the backend's own.
+func peerState(p admin.PeerProgress, commit uint64) string {
+	switch silence := time.Duration(p.LastContact * float64(time.Millisecond)); {
+	case p.LastContact <= 0 && p.Match == 0:
+		return "never heard from"
+	case silence > silentAfter:
+		return "silent for " + silence.Round(time.Second).String()
+	case p.Match < commit:
+		return "catching up"
+	default:
+		return "in sync"
+	}
 }
 
 // short returns a checksum prefix that is enough to tell builds apart; -o json shows it in full.
