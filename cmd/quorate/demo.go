@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"os"
 	"os/signal"
 	"strings"
@@ -11,10 +12,11 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/demo"
+	"github.com/quorate/quorate/consensus/host"
 )
 
 func newDemo() *cobra.Command {
-	cfg := demo.Config{}
+	cfg := demo.Config{Describe: describeForDemo}
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Watch a cluster of three nodes survive the faults that you cause",
@@ -22,7 +24,7 @@ func newDemo() *cobra.Command {
 leaders and replicas while you kill, pause and cut off nodes or switch the consensus
 backend. After each command one sentence says what happened.
 
-  ` + demo.Help + `
+` + demo.Manual + `
 
 Every acknowledged record is read back. All data is in a temporary directory, which is
 removed at the end. Without a terminal, commands are read from standard input, one per
@@ -32,11 +34,8 @@ line.`,
   printf 'kill 2\nrestart 2\n' | quorate demo`,
 		Args: cli.Arguments(0, 0),
 	}
-	cmd.Flags().StringVar(&cfg.Backend, "backend", demo.Backends[0], "the consensus backend at the start: "+strings.Join(demo.Backends, " or "))
+	cmd.Flags().StringVar(&cfg.Backend, "backend", demo.Backends[0], "the consensus backend at the start: "+strings.Join(demo.Backends, ", ")+", or the path of a plugin")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := cli.OneOf("backend", cfg.Backend, demo.Backends...); err != nil {
-			return err
-		}
 		self, err := os.Executable()
 		if err != nil {
 			return err
@@ -48,4 +47,12 @@ line.`,
 		return demo.Run(ctx, cfg)
 	}
 	return cmd
+}
+
+func describeForDemo(ctx context.Context, path string) (demo.Plugin, error) {
+	d, err := describePlugin(ctx, path, host.Spec{})
+	if err == nil && d.Source == builtIn {
+		err = cli.Usagef("%s does not replicate; the demo runs on %s, or on a plugin", d.Name, strings.Join(demo.Backends, " or "))
+	}
+	return demo.Plugin{Name: d.Name, Path: d.Source, MaxMembers: d.Limits.Members}, err
 }

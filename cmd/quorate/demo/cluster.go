@@ -30,12 +30,13 @@ const (
 // cluster is three nodes under load. Only one goroutine calls the methods that change nodes; any goroutine may call
 // look.
 type cluster struct {
+	cfg  Config
 	lab  *lab.Cluster
 	load *load.Load
 	turn sync.Mutex // held while a command runs, so that shutdown can wait for it
 
 	mu         sync.Mutex
-	backend    string
+	backend    backend
 	conditions map[int]condition
 	resume     map[int]func() error // resumes each paused node
 	isolated   map[int]bool         // nodes that stay cut off until heal, even across restarts
@@ -295,13 +296,30 @@ func (c *cluster) rejoined(ctx context.Context, begun time.Time, what string) st
 	if err != nil {
 		return fmt.Sprintf("%s; after %v not every replica is in sync", what, outageTimeout)
 	}
-	return fmt.Sprintf("%s; all replicas are in sync after %.2f s; %s", what, time.Since(begun).Seconds(), c.verdict(ctx))
+	return fmt.Sprintf("%s; %s are in sync after %.2f s; %s", what, c.inSync(), time.Since(begun).Seconds(), c.verdict(ctx))
+}
+
+// inSync names the replicas that rejoined waits for.
+func (c *cluster) inSync() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch conditions := slices.Collect(maps.Values(c.conditions)); {
+	case slices.Contains(conditions, cutOff):
+		return "all reachable replicas"
+	case slices.Contains(conditions, killed), slices.Contains(conditions, paused):
+		return "all running replicas"
+	default:
+		return "all replicas"
+	}
 }
 
 // switchTo moves the stopped cluster's metadata to another backend.
-func (c *cluster) switchTo(ctx context.Context, backend string) (string, error) {
-	if backend == c.backend {
-		return "", fmt.Errorf("the cluster is already on %s", backend)
+func (c *cluster) switchTo(ctx context.Context, to backend) (string, error) {
+	if to == c.backend {
+		return "", fmt.Errorf("the cluster is already on %s", to.name)
+	}
+	if to.setting() == c.backend.setting() { // all plugins keep their logs in the same directory
+		return "", fmt.Errorf("switch to %s first: one plugin cannot replace another directly", Backends[0])
 	}
 	begun := time.Now()
 	if err := c.reconnect(); err != nil {
@@ -325,7 +343,7 @@ func (c *cluster) switchTo(ctx context.Context, backend string) (string, error) 
 			return "", err
 		}
 	}
-	if err := c.move(waiting, backend); err != nil {
+	if err := c.move(waiting, to); err != nil {
 		for _, n := range c.lab.Nodes() {
 			if !n.Running() {
 				c.setCondition(n.ID, killed)
@@ -333,15 +351,12 @@ func (c *cluster) switchTo(ctx context.Context, backend string) (string, error) 
 		}
 		return "", err
 	}
-	c.mu.Lock()
-	c.backend = backend
-	c.mu.Unlock()
-	return c.rejoined(ctx, begun, "the cluster moved to "+backend+" with its topics, offsets and groups"), nil
+	return c.rejoined(ctx, begun, "the cluster moved to "+to.name+" with its topics, offsets and groups"), nil
 }
 
 // move exports the metadata of every node, imports it into the other backend and starts
-// the nodes.
-func (c *cluster) move(ctx context.Context, backend string) error {
+// the nodes. If the import fails, their config files name the former backend again.
+func (c *cluster) move(ctx context.Context, to backend) error {
 	each := func(do func(n *lab.Node) error) error {
 		var g errgroup.Group
 		for _, n := range c.lab.Nodes() {
@@ -351,7 +366,7 @@ func (c *cluster) move(ctx context.Context, backend string) error {
 	}
 	consensus := func(command string) func(n *lab.Node) error {
 		return func(n *lab.Node) error {
-			file := filepath.Join(c.lab.Dir, fmt.Sprintf("node-%d-to-%s", n.ID, backend))
+			file := filepath.Join(c.lab.Dir, fmt.Sprintf("node-%d-to-%s", n.ID, to.setting()))
 			_, problem, err := c.lab.Run(ctx, "consensus", command, "--config", n.ConfigFile(), "--file", file, "--linger", "3s")
 			if err != nil {
 				return fmt.Errorf("%s the metadata of node %d: %w\n%s", command, n.ID, err, problem)
@@ -365,11 +380,21 @@ func (c *cluster) move(ctx context.Context, backend string) error {
 	if err := each(consensus("export")); err != nil {
 		return err
 	}
-	if err := c.lab.SetBackend(backend); err != nil {
-		return err
+	err := c.configure(to)
+	if err == nil {
+		err = each(consensus("import"))
 	}
-	if err := each(consensus("import")); err != nil {
-		return err
+	if err != nil {
+		return errors.Join(err, c.configure(c.backend))
 	}
+	c.mu.Lock()
+	c.backend = to
+	c.mu.Unlock()
 	return c.lab.Start(ctx)
+}
+
+// configure writes a backend into the config files of the stopped nodes.
+func (c *cluster) configure(b backend) error {
+	c.lab.External = b.path
+	return c.lab.SetBackend(b.setting())
 }

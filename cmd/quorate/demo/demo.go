@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -22,28 +21,43 @@ var Backends = []string{"etcd-raft", "hashicorp-raft"}
 
 // Config configures a demo.
 type Config struct {
-	Quorate  string // path of the node executable
-	Backend  string // one of Backends
+	Quorate string // path of the node executable
+	Backend string // one of Backends, or the path of a plugin
+	// Describe starts the plugin at a path to ask for its description.
+	Describe func(ctx context.Context, path string) (Plugin, error)
 	In       io.Reader
 	Out      io.Writer
 	Terminal bool // In and Out are a terminal: the view is redrawn in place
 }
 
 // Help describes the commands.
-const Help = "kill N · pause N · partition N · heal · restart N · switch BACKEND · quit"
+const Help = "kill N · pause N · partition N · heal · restart N · switch BACKEND · help · quit"
+
+// Manual explains the commands.
+const Manual = `  kill N          end node N with SIGKILL
+  pause N         freeze node N, like a suspended machine
+  partition N     cut node N off from the others; clients still reach it
+  heal            resume and reconnect all nodes
+  restart N       start node N, after stopping it gracefully if it runs
+  switch BACKEND  move to etcd-raft, hashicorp-raft, or the path of your own plugin
+  quit            stop the nodes and remove their data`
 
 // errQuit ends a demo.
 var errQuit = errors.New("quit")
 
 // Run shows a cluster until quit, the end of the input or the end of ctx.
 func Run(ctx context.Context, cfg Config) (err error) {
+	first, err := findBackend(ctx, cfg, cfg.Backend)
+	if err != nil {
+		return err
+	}
 	folder, err := scratch.Enter("quorate-demo-")
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, folder.Remove()) }()
-	fmt.Fprintf(cfg.Out, "starting three nodes on %s\n", cfg.Backend)
-	c, err := startCluster(ctx, cfg, folder)
+	fmt.Fprintf(cfg.Out, "starting three nodes on %s\n", first.name)
+	c, err := startCluster(ctx, cfg, first, folder)
 	if err != nil {
 		return err
 	}
@@ -70,15 +84,16 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	return err
 }
 
-func startCluster(ctx context.Context, cfg Config, folder *scratch.Folder) (*cluster, error) {
+func startCluster(ctx context.Context, cfg Config, first backend, folder *scratch.Folder) (*cluster, error) {
 	l, err := lab.New(lab.Options{
-		Binary: cfg.Quorate, Dir: folder.Dir, Backend: cfg.Backend, Nodes: nodes, Proxies: true, Env: []string{folder.Env()},
+		Binary: cfg.Quorate, Dir: folder.Dir, Backend: first.setting(), External: first.path,
+		Nodes: nodes, Proxies: true, Env: []string{folder.Env()},
 		Kafka: map[string]any{"default.replication.factor": nodes, "min.insync.replicas": 2},
 	})
 	if err != nil {
 		return nil, err
 	}
-	c := &cluster{lab: l, backend: cfg.Backend, conditions: map[int]condition{}, resume: map[int]func() error{}, isolated: map[int]bool{}}
+	c := &cluster{cfg: cfg, lab: l, backend: first, conditions: map[int]condition{}, resume: map[int]func() error{}, isolated: map[int]bool{}}
 	for _, n := range l.Nodes() {
 		c.conditions[n.ID] = up
 	}
@@ -136,10 +151,16 @@ func (c *cluster) do(ctx context.Context, line string) (string, error) {
 	case command == "heal" && len(args) == 0:
 		return c.heal(ctx)
 	case command == "switch":
-		if len(args) != 1 || !slices.Contains(Backends, args[0]) {
-			return "", fmt.Errorf("switch to which backend? %s", strings.Join(Backends, " or "))
+		if len(args) == 0 {
+			return "", fmt.Errorf("switch to which backend? %s, or the path of a plugin", strings.Join(Backends, ", "))
 		}
-		return c.switchTo(ctx, args[0])
+		to, err := findBackend(ctx, c.cfg, strings.TrimSpace(line)[len(strings.Fields(line)[0]):]) // a path keeps its case and blanks
+		if err != nil {
+			return "", err
+		}
+		return c.switchTo(ctx, to)
+	case command == "help" || command == "?":
+		return "the commands:\n" + Manual, nil
 	case (command == "quit" || command == "exit") && len(args) == 0:
 		return "", errQuit
 	default:

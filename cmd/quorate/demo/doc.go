@@ -7,6 +7,7 @@
 //
 //	demo.go      the demo's life cycle, and parsing of commands
 //	cluster.go   the commands, and the sentence that describes the outcome of each
+//	backend.go   built-in backends and plugins, by name or path
 //	watch.go     the state of all nodes
 //	view.go      a state as text
 //	screen.go    the view in a terminal, redrawn in place

@@ -3,6 +3,7 @@ package demo
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -14,6 +15,8 @@ import (
 const (
 	refresh = 500 * time.Millisecond
 	shown   = 4 // number of events on screen
+	// maxQueued is how many commands may wait for the running one.
+	maxQueued = 8
 )
 
 // showScreen redraws the view in place and takes commands below it.
@@ -37,6 +40,7 @@ type screen struct {
 	state   state
 	events  []string
 	busy    string // the command that is being carried out
+	queued  []string
 	width   int
 }
 
@@ -73,17 +77,30 @@ func (s screen) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	return s, cmd
 }
 
-// enter starts the typed command. Only one runs at a time.
+// enter starts the typed command. Only one runs at a time; the others wait for their turn.
 func (s screen) enter() (tea.Model, tea.Cmd) {
 	line := strings.TrimSpace(s.input.Value())
 	switch {
-	case line == "quit":
+	case strings.EqualFold(line, "quit"), strings.EqualFold(line, "exit"):
 		return s, tea.Quit
-	case line == "" || s.busy != "":
+	case line == "":
 		return s, nil
 	}
 	s.input.Reset()
-	s.busy = line
+	if len(s.queued) == maxQueued {
+		return s.say(fmt.Sprintf("%q was dropped: %d commands are already waiting", line, maxQueued)), nil
+	}
+	s.queued = append(s.queued, line)
+	return s.next()
+}
+
+// next starts the first queued command, unless one is running.
+func (s screen) next() (tea.Model, tea.Cmd) {
+	if s.busy != "" || len(s.queued) == 0 {
+		return s, nil
+	}
+	line := s.queued[0]
+	s.busy, s.queued = line, s.queued[1:]
 	return s, func() tea.Msg {
 		message, err := s.cluster.do(s.ctx, line)
 		return outcome{message, err}
@@ -98,9 +115,13 @@ func (s screen) showOutcome(o outcome) (tea.Model, tea.Cmd) {
 	if o.err != nil {
 		o.message = o.err.Error()
 	}
-	s.events = append(s.events, time.Now().Format(time.TimeOnly)+"  "+o.message)
+	return s.say(o.message).next()
+}
+
+func (s screen) say(message string) screen {
+	s.events = append(s.events, time.Now().Format(time.TimeOnly)+"  "+message)
 	s.events = s.events[max(0, len(s.events)-shown):]
-	return s, nil
+	return s
 }
 
 // View draws the state, the last events and the prompt.
@@ -114,6 +135,9 @@ func (s screen) View() tea.View {
 	}
 	if s.busy != "" {
 		b.WriteString(faint.Render(s.busy+" …") + "\n")
+	}
+	if len(s.queued) > 0 {
+		b.WriteString(faint.Render("next: "+strings.Join(s.queued, ", ")) + "\n")
 	}
 	b.WriteString("\n" + s.input.View() + "\n" + faint.Render(Help))
 	return tea.NewView(b.String())

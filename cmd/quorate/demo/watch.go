@@ -64,7 +64,7 @@ func (c *cluster) look(ctx context.Context) state {
 	s := state{faults: c.load.Broken()}
 	s.perSecond, s.p99, s.total = c.load.Figures(time.Now())
 	c.mu.Lock()
-	s.backend = c.backend
+	s.backend = c.backend.name
 	for _, n := range c.lab.Nodes() {
 		s.nodes = append(s.nodes, nodeState{id: n.ID, clients: n.Client, condition: c.conditions[n.ID]})
 	}

@@ -1,0 +1,77 @@
+package demo
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"charm.land/bubbles/v2/textinput"
+	tea "charm.land/bubbletea/v2"
+)
+
+func TestCommandsWaitForTheRunningOne(t *testing.T) {
+	s := screen{ctx: t.Context(), cluster: &cluster{}, input: textinput.New(), width: 80, busy: "restart 2"}
+	update := func(msg tea.Msg) tea.Cmd {
+		model, cmd := s.Update(msg)
+		s = model.(screen)
+		return cmd
+	}
+	enter := func(line string) {
+		s.input.SetValue(line)
+		if update(tea.KeyPressMsg{Code: tea.KeyEnter}) != nil || s.input.Value() != "" {
+			t.Fatalf("%s was started, or is still in the prompt", line)
+		}
+	}
+	enter("HELP")
+	for range maxQueued {
+		enter("heal")
+	}
+	if view := s.View().Content; !strings.Contains(view, "next: HELP, heal") || !strings.Contains(view, `"heal" was dropped`) {
+		t.Errorf("the screen does not show what waits and what was dropped:\n%s", view)
+	}
+	help := update(outcome{message: "node 2 restarted"})
+	if s.busy != "HELP" {
+		t.Fatalf("%q runs, want the first queued command", s.busy)
+	}
+	update(help())
+	if !strings.Contains(s.View().Content, "freeze node N") || s.busy != "heal" {
+		t.Errorf("want the manual, and heal running:\n%s", s.View().Content)
+	}
+}
+
+func TestInSyncNamesOnlyTheReplicasThatAre(t *testing.T) {
+	for first, want := range map[condition]string{
+		up: "all replicas", killed: "all running replicas", paused: "all running replicas", cutOff: "all reachable replicas",
+	} {
+		c := &cluster{conditions: map[int]condition{1: first, 2: up, 3: up}}
+		if got := c.inSync(); got != want {
+			t.Errorf("node 1 is %s: got %q, want %q", first, got, want)
+		}
+	}
+}
+
+// Every switch here is refused before it touches a node.
+func TestSwitchTakesAPathAsTyped(t *testing.T) {
+	t.Setenv("HOME", "/home/me")
+	var described []string
+	c := &cluster{backend: backend{name: "mine", path: "/mine"}}
+	c.cfg.Describe = func(_ context.Context, path string) (Plugin, error) {
+		described = append(described, path)
+		return Plugin{Name: "mine", Path: path, MaxMembers: map[string]uint32{"./single": 1}[path]}, nil
+	}
+	for _, tt := range []struct{ line, want string }{
+		{"switch", "or the path of a plugin"},
+		{"switch /mine", "already on mine"},
+		{"switch ./single", "supports only 1"},
+		{"  Switch  ./My Raft ", "switch to etcd-raft first"},
+		{`switch "~/Raft"`, "switch to etcd-raft first"},
+	} {
+		if _, err := c.do(t.Context(), tt.line); err == nil || !strings.Contains(err.Error(), tt.want) {
+			t.Errorf("%s: got %v, want %q", tt.line, err, tt.want)
+		}
+	}
+	if want := []string{"/mine", "./single", "./My Raft", "/home/me/Raft"}; !slices.Equal(described, want) {
+		t.Errorf("described %q, want %q", described, want)
+	}
+}
