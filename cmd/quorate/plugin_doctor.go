@@ -19,7 +19,7 @@ func newPluginDoctor() *cobra.Command {
 		Use:   "doctor PATH",
 		Short: "Find out step by step why a plugin does not start; exit code 1 if anything is wrong",
 		Example: `  quorate plugin doctor ./my-raft
-  quorate plugin doctor ./my-raft --sha256 ab12… --args --verbose`,
+  quorate plugin doctor ./my-raft --sha256 "$(cat my-raft.sha256)" --args --verbose`,
 		Args: cli.Arguments(1, 1),
 	}
 	out.register(cmd)

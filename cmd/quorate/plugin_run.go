@@ -27,7 +27,7 @@ the plugin and restarts the nodes. If the build fails, it shows the errors and t
 keep running. Ctrl-C stops everything and removes the directory.`,
 		Example: `  quorate plugin new my-raft && cd my-raft && go mod tidy
   quorate plugin run .
-  quorate plugin run ./my-raft --options '{"profile": "small"}' --log-level debug`,
+  quorate plugin run . --fresh --log-level debug`,
 		Args: cli.Arguments(1, 1),
 	}
 	f := cmd.Flags()

@@ -51,7 +51,7 @@ the SDK support. One needs root, to mount a file system and fill it. Upgrades ne
 Levels: 1 a single replica; 2 three replicas and crashes; 3 partitions, frozen processes
 and linearizability; 4 all faults together for a long time.`,
 		Example: "  quorate plugin verify etcd-raft --level 3 --quick\n" +
-			"  quorate plugin verify ./my-raft --level 2 --sha256 ab12... --certificate .",
+			`  quorate plugin verify ./my-raft --level 2 --sha256 "$(cat my-raft.sha256)" --certificate .`,
 		Args: cli.Arguments(1, -1),
 		RunE: v.run,
 	}

@@ -40,6 +40,9 @@ var commands = map[string]func(ts *testscript.TestScript, neg bool, args []strin
 	"alone":        alone,
 	"sum":          sum,
 	"paste":        paste,
+	"shell":        shell,
+	"end":          end,
+	"transaction":  transaction,
 }
 
 // patience bounds every wait for a condition.
