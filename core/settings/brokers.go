@@ -29,11 +29,11 @@ var Brokers = []Setting{
 	},
 
 	{
-		Name: "log.retention.hours", Type: Int, Default: "168", valid: atLeast(-1),
+		Name: "log.retention.hours", Type: Int, wide: true, Default: "168", valid: atLeast(-1),
 		Doc: "Age at which records are deleted; -1 is never.",
 	},
 	{
-		Name: "log.retention.minutes", Type: Int, Unset: "-2", valid: atLeast(-1),
+		Name: "log.retention.minutes", Type: Int, wide: true, Unset: "-2", valid: atLeast(-1),
 		Doc: "The same in minutes. Overrides log.retention.hours.",
 	},
 	{
@@ -47,7 +47,7 @@ var Brokers = []Setting{
 	},
 	inherited("segment.bytes"),
 	{
-		Name: "log.roll.hours", Type: Int, Default: "168", valid: atLeast(1),
+		Name: "log.roll.hours", Type: Int, wide: true, Default: "168", valid: atLeast(1),
 		Doc: "Age at which a segment is rolled.",
 	},
 	{
@@ -114,7 +114,7 @@ var Brokers = []Setting{
 		Doc: "Maximum number of open partition files; 0: half of the open file limit (ulimit -n). In a burst, up to 32 of them have a second descriptor.",
 	},
 	{
-		Name: "producer.id.expiration.ms", Type: Int, Default: "86400000", valid: atLeast(1), Dynamic: true,
+		Name: "producer.id.expiration.ms", Type: Int, wide: true, Default: "86400000", valid: atLeast(1), Dynamic: true,
 		Doc: "How long an idle producer's sequence numbers are kept, so that its retries are not stored twice.",
 	},
 	{
@@ -216,7 +216,7 @@ var Brokers = []Setting{
 		Doc: "Replicas of __consumer_offsets; 0: the number of nodes, at most 3.",
 	},
 	{
-		Name: "offsets.retention.minutes", Type: Int, Default: "10080", valid: atLeast(1),
+		Name: "offsets.retention.minutes", Type: Int, wide: true, Default: "10080", valid: atLeast(1),
 		Doc: "How long the offsets of an empty group are kept.",
 	},
 	{
@@ -232,11 +232,11 @@ var Brokers = []Setting{
 		Doc: "How long an empty group waits for more members before its first rebalance.",
 	},
 	{
-		Name: "group.min.session.timeout.ms", Type: Int, Default: "6000", valid: atLeast(1),
+		Name: "group.min.session.timeout.ms", Type: Int, wide: true, Default: "6000", valid: atLeast(1),
 		Doc: "Shortest session timeout that a member may ask for.",
 	},
 	{
-		Name: "group.max.session.timeout.ms", Type: Int, Default: "1800000", valid: atLeast(1),
+		Name: "group.max.session.timeout.ms", Type: Int, wide: true, Default: "1800000", valid: atLeast(1),
 		Doc: "Longest session timeout that a member may ask for.",
 	},
 	{
@@ -303,22 +303,22 @@ var Brokers = []Setting{
 		Doc: "Memory for requests in progress and for fetch responses. When it is used up, sockets are not read. Requests and responses above 1 MiB each get a separate budget of half this size. -1, Kafka's default, stands for 67108864.",
 	},
 	{
-		Name: "max.connections", Type: Int, Default: "10000", valid: atLeast(0), Dynamic: true,
+		Name: "max.connections", Type: Int, wide: true, Default: "10000", valid: atLeast(0), Dynamic: true,
 		Kafka: "2147483647", Why: "Bounds memory, and leaves file descriptors for partitions.",
 		Doc: "Maximum number of open client connections, capped at what ulimit -n leaves after log.max.open.files and a reserve; 0: use that cap.",
 	},
 	{
-		Name: "max.connections.per.ip", Type: Int, Default: "0", valid: atLeast(0), Dynamic: true,
+		Name: "max.connections.per.ip", Type: Int, wide: true, Default: "0", valid: atLeast(0), Dynamic: true,
 		Kafka: "2147483647", Why: "0 means no limit, as for the other limits. In Kafka it means no connections.",
 		Doc: "Maximum number of open client connections from one address; 0: no limit.",
 	},
 	{
-		Name: "max.connection.creation.rate", Type: Int, Default: "0", valid: atLeast(0), Dynamic: true,
+		Name: "max.connection.creation.rate", Type: Int, wide: true, Default: "0", valid: atLeast(0), Dynamic: true,
 		Kafka: "2147483647", Why: "0 means no limit.",
 		Doc: "Maximum number of client connections that are accepted per second; others wait; 0: no limit.",
 	},
 	{
-		Name: "max.connection.creation.rate.per.ip", Type: Int, Default: "0", valid: atLeast(0), Dynamic: true,
+		Name: "max.connection.creation.rate.per.ip", Type: Int, wide: true, Default: "0", valid: atLeast(0), Dynamic: true,
 		Doc: "Maximum number of client connections from one address per second; others are closed immediately; 0: no limit.",
 	},
 	{
@@ -335,12 +335,12 @@ var Brokers = []Setting{
 	},
 
 	{
-		Name: "broker.session.timeout.ms", Type: Int, Default: "1500", valid: atLeast(100),
+		Name: "broker.session.timeout.ms", Type: Int, wide: true, Default: "1500", valid: atLeast(100),
 		Kafka: "9000", Why: "The partitions of a dead broker have a new leader within two seconds. A broker that pauses for longer is fenced.",
 		Doc: "A broker that sends no heartbeat for this long is fenced; sooner if its port refuses connections.",
 	},
 	{
-		Name: "broker.heartbeat.interval.ms", Type: Int, Default: "150", valid: atLeast(10),
+		Name: "broker.heartbeat.interval.ms", Type: Int, wide: true, Default: "150", valid: atLeast(10),
 		Kafka: "2000", Why: "Chosen to match broker.session.timeout.ms.",
 		Doc: "Time between a broker's heartbeats to the controller.",
 	},
@@ -426,6 +426,10 @@ var Brokers = []Setting{
 	{
 		Name: "advertised.listeners", Type: List, Key: "listeners",
 		Doc: "Addresses that clients are told to connect to.",
+	},
+	{
+		Name: "admin.listener", Type: String, Key: "admin/bind",
+		Doc: "Address of the node's admin listener. quorate consensus status finds the nodes through it.",
 	},
 	{
 		Name: "process.roles", Type: List, Default: "broker,controller", valid: only{"broker,controller", "every node is both"},

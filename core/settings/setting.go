@@ -49,6 +49,16 @@ type Setting struct {
 	Inherits []Synonym
 
 	valid rule
+	// wide marks an Int that accepts 64 bits, as released config files may need. Clients still see Kafka's type.
+	wide bool
+}
+
+// parsedAs returns the type whose range the setting's values have.
+func (s Setting) parsedAs() Type {
+	if s.wide {
+		return Long
+	}
+	return s.Type
 }
 
 // Synonym is another setting that provides the value, scaled by Unit: for example, hours instead of milliseconds.
@@ -82,7 +92,7 @@ func (s Setting) Parse(text string) (string, error) {
 
 // Check is like Parse, but its error names neither the setting nor the value.
 func (s Setting) Check(text string) (string, error) {
-	value, err := s.Type.parse(text)
+	value, err := s.parsedAs().parse(text)
 	if err == nil && s.valid != nil {
 		err = s.valid.check(value)
 	}
@@ -102,7 +112,7 @@ func (s Setting) Fixed() bool {
 // Bounds returns the minimum and maximum of an integer setting.
 func (s Setting) Bounds() (low, high int64) {
 	low, high = math.MinInt64, math.MaxInt64
-	switch s.Type {
+	switch s.parsedAs() {
 	case Short:
 		low, high = math.MinInt16, math.MaxInt16
 	case Int:

@@ -55,7 +55,7 @@ var Topics = dynamic([]Setting{
 		Doc: "Distance between the entries of a segment's offset index.",
 	}, {
 		Name: "internal.segment.bytes", Type: Int, valid: atLeast(14), Internal: true,
-		Doc: "Replaces segment.bytes in tests, where it may be smaller.",
+		Doc: "Replaces segment.bytes. Kafka's tests set it to get small segments.",
 	}, {
 		Name: "leader.replication.throttled.replicas", Type: List, valid: throttledReplicas{},
 		Doc: "Replicas whose outgoing replication is limited by leader.replication.throttled.rate: * for all, or partition:broker pairs.",
@@ -118,7 +118,8 @@ var Topics = dynamic([]Setting{
 		Inherits: []Synonym{{Name: "log.retention.ms"}, {"log.retention.minutes", minute}, {"log.retention.hours", hour}},
 		Doc:      "Age at which records are deleted; -1 is never.",
 	}, {
-		Name: "segment.bytes", Type: Int, Default: "1073741824", Inherits: from("log.segment.bytes"), valid: atLeast(1 << 20),
+		// Kafka 4 demands 1 MiB. The test suites of clients rely on the minimum of Kafka 3.
+		Name: "segment.bytes", Type: Int, Default: "1073741824", Inherits: from("log.segment.bytes"), valid: atLeast(14),
 		Doc: "Size at which a segment is rolled.",
 	}, {
 		Name: "segment.index.bytes", Type: Int, Default: "10485760", Inherits: from("log.index.size.max.bytes"), valid: atLeast(4),
