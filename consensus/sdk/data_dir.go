@@ -140,7 +140,10 @@ func createMeta(path string, m meta) error {
 		return fmt.Errorf("%w: %w", consensus.ErrStorageFailed, err)
 	}
 	for _, e := range entries {
-		if e.Name() != lockName && e.Name() != metaDraft {
+		switch e.Name() {
+		case lockName, metaDraft:
+		case "lost+found", ".snapshot": // file systems put these on a fresh volume
+		default:
 			return fmt.Errorf("%w: %s holds %s but no %s", consensus.ErrDataIncompatible, path, e.Name(), metaName)
 		}
 	}

@@ -52,6 +52,8 @@ func TestMeta(t *testing.T) {
 	}{
 		{"empty directory", "", "", mine, nil},
 		{"leftover draft", "", metaDraft, mine, nil},
+		{"a fresh ext4 volume", "", "lost+found", mine, nil},
+		{"a fresh NFS volume", "", ".snapshot", mine, nil},
 		{"our own", `{"backend":"b","format":1,"cluster_id":"c","replica_id":7}`, "log", mine, nil},
 		{"another cluster", `{"backend":"b","format":1,"cluster_id":"x","replica_id":7}`, "", mine, consensus.ErrDataIncompatible},
 		{"another replica", `{"backend":"b","format":1,"cluster_id":"c","replica_id":8}`, "", mine, consensus.ErrDataIncompatible},

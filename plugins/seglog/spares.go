@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -29,20 +30,20 @@ func (s *spares) newName() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.next++
-	return fmt.Sprintf("%s%08d", sparePrefix, s.next)
+	return spareName(s.next)
 }
 
+func spareName(n uint64) string { return fmt.Sprintf("%s%08d", sparePrefix, n) }
+
 // adopt reuses the spares of a previous process. It keeps at most Spares files of at least
-// segment size and removes the rest.
+// segment size and removes the rest. It leaves files with similar names alone.
 func (s *spares) adopt(l *Log, names []string) error {
 	for _, name := range names {
-		if !strings.HasPrefix(name, sparePrefix) {
+		n, err := strconv.ParseUint(strings.TrimPrefix(name, sparePrefix), 10, 64)
+		if err != nil || name != spareName(n) {
 			continue
 		}
-		var n uint64
-		if _, err := fmt.Sscanf(name, sparePrefix+"%d", &n); err == nil {
-			s.next = max(s.next, n)
-		}
+		s.next = max(s.next, n)
 		f, err := l.fs.OpenFile(l.path(name), os.O_RDWR, 0o600)
 		if err != nil {
 			return fmt.Errorf("open spare: %w", err)

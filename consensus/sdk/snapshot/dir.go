@@ -59,7 +59,13 @@ func (d directory) Recover() error {
 	if err := errors.Join(datadir.Sync(filepath.Dir(d.Path)), datadir.Sync(d.Path)); err != nil {
 		return err
 	}
-	return d.remove(func(name string) bool { return strings.HasSuffix(name, datadir.DraftSuffix) })
+	return d.remove(isDraft)
+}
+
+// isDraft reports whether Store.Create could have chosen the name: digits and the draft suffix.
+func isDraft(name string) bool {
+	number, ok := strings.CutSuffix(name, datadir.DraftSuffix)
+	return ok && number != "" && strings.Trim(number, "0123456789") == ""
 }
 
 // File returns the path of the snapshot at p.

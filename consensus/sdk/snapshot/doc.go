@@ -10,7 +10,7 @@
 // # The default layout
 //
 //	0000000000000002-00000000000003e8.snap   the snapshot of term 2 at index 1000
-//	*.tmp                                    a draft; removed at the next start
+//	NUMBER.tmp                               a draft; removed at the next start
 //
 //	+-------------------------------------------------------------------------+
 //	| magic "QSNAPF01" 8 | index u64 | term u64 | size of format u16 | format |

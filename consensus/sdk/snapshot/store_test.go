@@ -144,15 +144,21 @@ func TestRecovery(t *testing.T) {
 	s.mustSave(t, 300, "three hundred")
 	for name, content := range map[string][]byte{
 		"0000000000000002-0000000000000001.snap": one, "77.tmp": []byte("half"), "README": nil, "1-2.snap": nil,
+		"notes.tmp": nil,
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
+	draft, err := s.Create()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer draft.Discard()
 	if _, got := open(t, dir).mustRead(t); got != "three hundred" {
 		t.Errorf("got snapshot %q, want the one at 300", got)
 	}
-	want := []string{"0000000000000002-000000000000012c.snap", "1-2.snap", "README"}
+	want := []string{"0000000000000002-000000000000012c.snap", "1-2.snap", "README", "notes.tmp"}
 	if got := names(t, dir); !slices.Equal(got, want) {
 		t.Errorf("got files %v, want %v", got, want)
 	}
