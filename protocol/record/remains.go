@@ -1,0 +1,41 @@
+package record
+
+import "encoding/binary"
+
+// AppendWithHorizon appends to dst a copy of a batch with records, such as a transaction marker, whose
+// delete horizon is millis (KIP-534). The records keep their timestamps. On an error, which wraps
+// ErrMalformed if the records cannot be read, dst is unchanged.
+func (b Batch) AppendWithHorizon(dst []byte, millis int64, limits DecompressLimits) ([]byte, error) {
+	r := rewrite{base: millis, attributes: b.Attributes() | deleteHorizonBit, max: NoTimestamp}
+	for record, err := range b.Records(limits) {
+		if err != nil {
+			return dst, err
+		}
+		r.kept = append(r.kept, record)
+	}
+	out, err := r.appendTo(dst, b)
+	if err != nil {
+		return dst, err
+	}
+	return out, nil
+}
+
+// AppendPlaceholder appends to dst a batch with the offsets, leader epoch and largest timestamp of b,
+// but without records or a producer. Unlike an emptied batch, it belongs to no transaction.
+func (b Batch) AppendPlaceholder(dst []byte) []byte {
+	dst = append(dst, b[:HeaderSize]...)
+	p := Batch(dst[len(dst)-HeaderSize:])
+	binary.BigEndian.PutUint32(p[lengthAt:], HeaderSize-LogOverhead)
+	binary.BigEndian.PutUint16(p[attributesAt:], uint16(b.Attributes()&logAppendTimeBit))
+	for _, field := range [][]byte{p[firstTimestampAt:maxTimestampAt], p[producerIDAt:countAt]} {
+		for i := range field {
+			field[i] = 0xff // -1 stands for "none" in each of these fields
+		}
+	}
+	binary.BigEndian.PutUint32(p[countAt:], 0)
+	p.sign()
+	return dst
+}
+
+// IsPlaceholder reports whether the batch has neither records nor a producer.
+func (b Batch) IsPlaceholder() bool { return b.Count() == 0 && !b.HasProducerID() }
