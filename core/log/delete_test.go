@@ -36,7 +36,6 @@ func wantPlanted(t *testing.T, dir string, names ...string) {
 }
 
 func TestOpenKeepsForeignFiles(t *testing.T) {
-	t.Skip("leftOver does not use logfile.IsOwn yet")
 	dir := t.TempDir()
 	plant(t, dir, foreignFiles...)
 	open(t, dir, smallConfig())

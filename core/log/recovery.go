@@ -197,6 +197,9 @@ func (r *recovery) sweep(names []string) (bases []int64, err error) {
 // leftOver reports whether a file is temporary, marked for deletion, part of an unfinished compaction,
 // or an index without a segment. By now, every swap that could be completed has been.
 func leftOver(name string, bases []int64) bool {
+	if !logfile.IsOwn(name) {
+		return false
+	}
 	for _, suffix := range []string{disk.TmpSuffix, logfile.DeletedSuffix, logfile.CleanedSuffix, logfile.SwapSuffix} {
 		if strings.HasSuffix(name, suffix) {
 			return true

@@ -32,7 +32,7 @@ func losslessRecoveries(s *storedLog) (cases []recoveryCase) {
 	add("never synced", s.edited(notClosed, withCheckpoint(logfile.Checkpoint{Start: 10}), withoutFiles("index"), withoutFiles(logfile.EpochsFile)))
 	add("salvaged needlessly", s.edited(salvaged))
 	add("salvaged checkpoint", s.edited(salvaged, withFile(logfile.CheckpointFile, []byte("x"))), "skipping a damaged file")
-	add("leftover files", s.edited(withFile(storedName(50, ".index"), nil), withFile("a.tmp", nil)))
+	add("leftover files", s.edited(withFile(storedName(50, ".index"), nil), withFile("log-checkpoint.tmp", nil)))
 	add("no snapshots", s.edited(withoutFiles(".snapshot")))
 	add("torn snapshot", s.edited(withFile(storedName(40, ".snapshot"), []byte("x"))), "ignoring producer snapshot")
 	add("no time index", s.edited(withoutFiles(times)), rebuilt)
