@@ -342,6 +342,7 @@ func (m *crashModel) aborted() (aborted []AbortedTransaction, lastStable int64) 
 func (m *crashModel) checkTransactions() {
 	all, lastStable := m.aborted()
 	l := m.log
+	lastStable = max(lastStable, l.Start())
 	if got := l.LastStable(l.End()); got != lastStable {
 		m.t.Errorf("last stable offset is %d, want %d", got, lastStable)
 	}

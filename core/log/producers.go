@@ -30,12 +30,13 @@ func (l *Log) InTransaction(producerID int64, epoch int16) bool {
 func (l *Log) ExpireProducers() { l.writer.expireProducers() }
 
 // LastStable returns the last stable offset for a high watermark. Every transaction before it is
-// decided, so read_committed consumers may read up to it.
+// decided, so read_committed consumers may read up to it. It is never before Start, even if the first
+// records of an open transaction were deleted.
 //
 // The caller must load the high watermark before the call. The high watermark must never decrease,
 // except to an offset at which the log is about to be truncated.
 func (l *Log) LastStable(highWatermark int64) int64 {
-	return l.writer.producers.LastStable(highWatermark)
+	return max(l.writer.producers.LastStable(highWatermark), min(l.Start(), highWatermark))
 }
 
 // DecideTransactions frees the state of transactions whose markers are below the high watermark. Call it
