@@ -36,6 +36,7 @@ func (s *Shard[M]) load(ctx context.Context, t *term[M]) {
 // replayLog replays everything from start to end. Nothing appends meanwhile: this shard owns
 // the epoch and is not serving yet.
 func (s *Shard[M]) replayLog(ctx context.Context, t *term[M], start, end int64) (records int, err error) {
+	defer t.partition.KeepMarkers()() // a transaction whose marker is missed would stay pending
 	for at := start; at < end; {
 		if err := ctx.Err(); err != nil {
 			return records, err

@@ -17,6 +17,7 @@ type faultyLog struct {
 	start      int64
 	emptyReads bool
 	awaitErr   error // returned once
+	keeping    int   // calls of KeepMarkers that are not released
 }
 
 func (l *faultyLog) Bounds() (start, end int64) {
@@ -24,7 +25,15 @@ func (l *faultyLog) Bounds() (start, end int64) {
 	return l.start, end
 }
 
+func (l *faultyLog) KeepMarkers() (release func()) {
+	l.keeping++
+	return func() { l.keeping-- }
+}
+
 func (l *faultyLog) ReadLocal(from int64, maxBytes int) ([]byte, error) {
+	if l.keeping == 0 {
+		return nil, errors.New("read while markers can be removed")
+	}
 	if l.emptyReads {
 		return nil, nil
 	}
@@ -62,6 +71,9 @@ func TestLoad(t *testing.T) {
 				go s.load(t.Context(), &term[*register]{partition: &tt.log, machine: m})
 				if got := <-s.loaded; got.records != tt.records || len(m.values) != tt.records || !errors.Is(got.err, tt.err) {
 					t.Errorf("loaded %d records %v, %v; want %d, %v", got.records, m.values, got.err, tt.records, tt.err)
+				}
+				if tt.log.keeping != 0 {
+					t.Error("markers are still kept after loading")
 				}
 			})
 		})

@@ -19,6 +19,8 @@ type Partition interface {
 	// ReadLocal returns whole batches, committed or not, starting with the one that contains offset
 	// from, up to the end of the log.
 	ReadLocal(from int64, maxBytes int) ([]byte, error)
+	// KeepMarkers keeps compaction from removing transaction markers until release is called.
+	KeepMarkers() (release func())
 	// Bounds returns the log's start and end offsets.
 	Bounds() (start, end int64)
 }

@@ -21,8 +21,8 @@ type CleanStats struct {
 var errAbandoned = errors.New("the log changed during compaction")
 
 // Clean compacts the sealed segments that p allows. It keeps the newest record of each key, and
-// tombstones for a limited time. Offsets and order do not change, and reads and appends continue. Each
-// new segment replaces its sources atomically and durably.
+// tombstones and transaction markers for a limited time. Offsets and order do not change, and reads and
+// appends continue. Each new segment replaces its sources atomically and durably.
 //
 // One Clean runs at a time. Close, Delete and ctx interrupt it, leaving the log partly compacted. If
 // its segments are deleted or truncated meanwhile, it stops without an error. ErrFailed is permanent;

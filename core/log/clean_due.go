@@ -18,8 +18,11 @@ type CleanPolicy struct {
 	// MaxLag makes a compaction due, whatever the ratio, once an uncompacted record is this old. 0
 	// means no limit. Kafka: max.compaction.lag.ms.
 	MaxLag time.Duration
-	// DeleteRetention is how long tombstones stay. Kafka: delete.retention.ms.
+	// DeleteRetention is how long tombstones stay, and the markers of transactions that have no batch
+	// left. Kafka: delete.retention.ms.
 	DeleteRetention time.Duration
+	// KeepMarkersBefore is the offset before which markers stay longer, for readers that must not miss one.
+	KeepMarkersBefore int64
 	// MapBytes bounds the memory for keys. Keys that do not fit are left for the next compaction.
 	// Kafka: log.cleaner.dedupe.buffer.size.
 	MapBytes int
@@ -29,7 +32,7 @@ type CleanPolicy struct {
 
 // Dirt describes the portion of a log that may be compacted.
 type Dirt struct {
-	CleanBytes, DirtyBytes int64 // sizes of the compacted and uncompacted parts
+	CleanBytes, DirtyBytes int64 // sizes of the compacted and uncompacted parts; expired markers count as uncompacted
 	Due                    bool
 }
 
@@ -44,14 +47,14 @@ func (d Dirt) Ratio() float64 {
 // Dirt reports whether a compaction is due. It reads at most one batch header.
 func (l *Log) Dirt(p CleanPolicy) (Dirt, error) {
 	m := <-l.maintainer
-	clean := m.syncer.checkpoint.Clean
+	segments := l.pub.view.Load().segments
+	p.UpTo = l.writer.producers.LastStable(p.UpTo)
+	n := p.compactable(segments, l.dir.now())
+	clean, expired := m.syncer.checkpoint.Clean, m.pruner.expiredBytes(p, segments[n].base)
 	l.giveBack(m)
 	if err := l.health.err(); err != nil {
 		return Dirt{}, err
 	}
-	segments := l.pub.view.Load().segments
-	p.UpTo = l.LastStable(p.UpTo)
-	n := p.compactable(segments, l.dir.now())
 	var d Dirt
 	var first *segment
 	for i, s := range segments[:n] {
@@ -64,11 +67,10 @@ func (l *Log) Dirt(p CleanPolicy) (Dirt, error) {
 		}
 		d.DirtyBytes += s.size.Load()
 	}
-	if first == nil {
-		return d, nil
-	}
-	d.Due = d.Ratio() > p.MinDirtyRatio
-	if d.Due || p.MaxLag <= 0 {
+	expired = min(expired, d.CleanBytes) // retention may have deleted some
+	d.CleanBytes, d.DirtyBytes = d.CleanBytes-expired, d.DirtyBytes+expired
+	d.Due = d.DirtyBytes > 0 && d.Ratio() > p.MinDirtyRatio
+	if d.Due || first == nil || p.MaxLag <= 0 {
 		return d, nil
 	}
 	var err error

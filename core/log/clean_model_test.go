@@ -37,6 +37,8 @@ type cleanModel struct {
 	met       map[int64]time.Time // the earliest time a compaction may have seen each tombstone
 	unsure    bool                // a Reset or Delete was interrupted
 	made      int
+	txns      []*modelTxn    // in the order of their first offsets
+	aborted   map[int64]bool // by offset: the record's transaction is or will be aborted
 }
 
 const tombstoneTime = time.Hour
@@ -46,7 +48,7 @@ func newCleanModel(fail func(string, ...any), pick choices) *cleanModel {
 	cfg.ProducerExpiry = 1000 * time.Hour
 	return &cleanModel{
 		fail: fail, pick: pick, fs: disktest.New(), dir: "/data/t-0", cfg: cfg, now: time.UnixMilli(1e12),
-		sequence: map[int64]int32{}, wrote: map[int64]int64{}, met: map[int64]time.Time{},
+		sequence: map[int64]int32{}, wrote: map[int64]int64{}, met: map[int64]time.Time{}, aborted: map[int64]bool{},
 	}
 }
 
@@ -77,7 +79,11 @@ func (m *cleanModel) lose(end int64) {
 	m.written = slices.DeleteFunc(m.written, func(r record.Record) bool { return r.Offset >= end })
 	m.acked, m.committed = min(m.acked, end), min(m.committed, end)
 	clear(m.sequence)
+	m.loseTransactions(end)
 	for _, p := range m.log.Producers() {
+		if p.ID > steadyProducer {
+			continue
+		}
 		m.wrote[p.ID] = p.LastOffset
 		m.sequence[p.ID] = record.AddSequence(p.LastSequence, 1)
 	}
@@ -114,7 +120,7 @@ func (m *cleanModel) records(l *Log) (all []record.Record) {
 				if err != nil {
 					m.fail("records at %d: %v", batch.BaseOffset(), err)
 				}
-				if r.Offset >= l.Start() {
+				if r.Offset >= l.Start() && !batch.IsControl() {
 					all = append(all, r)
 				}
 			}
@@ -149,10 +155,10 @@ func (m *cleanModel) check(l *Log) {
 	have := m.records(l)
 	m.checkWritten(have)
 	newest, left := map[string]record.Record{}, map[string][]int64{}
-	for _, r := range m.written {
+	for _, r := range m.withoutAborted(m.written) {
 		newest[string(r.Key)] = r
 	}
-	for _, r := range have {
+	for _, r := range m.withoutAborted(have) {
 		left[string(r.Key)] = append(left[string(r.Key)], r.Offset)
 	}
 	for key, r := range newest {
@@ -170,6 +176,7 @@ func (m *cleanModel) check(l *Log) {
 	}
 	m.checkReads(l, have)
 	m.checkProducers(l)
+	m.checkTransactions(l, have)
 }
 
 // checkReads looks up an offset and a time.
@@ -209,6 +216,9 @@ func (m *cleanModel) checkNextRecord(l *Log, have []record.Record, from int64) {
 	if err != nil {
 		m.fail("read at %d: %v", next, err)
 	}
+	if record.Batch(b).IsControl() && !l.Gaps() {
+		return // markers are skipped only in a compacted log
+	}
 	for r, err := range record.Batch(b).Records(record.DefaultDecompressLimits()) {
 		if err != nil || r.Offset >= from {
 			if r.Offset != have[want].Offset {
@@ -232,13 +242,27 @@ func (m *cleanModel) checkProducers(l *Log) {
 	}
 }
 
-// append writes a batch of a few records, some with a producer.
+// append writes a batch of a few records, some with a producer, or a marker.
 func (m *cleanModel) append() error {
+	id := int64(m.pick.IntN(11)) - 1
+	if id >= steadyProducer {
+		return m.appendTransactional(steadyProducer + id%3)
+	}
 	b := record.NewBuilder()
-	id := int64(m.pick.IntN(5)) - 1
 	if id >= 0 {
 		b.SetProducer(id, 0, m.sequence[id])
 	}
+	n := m.addRecords(b)
+	_, err := m.log.AppendAsLeader(m.epoch, b.Bytes())
+	if err == nil && id >= 0 {
+		m.sequence[id] += int32(n)
+		m.wrote[id] = m.log.End() - 1
+	}
+	return err
+}
+
+// addRecords adds a few records to the next batch and to the model, and returns their number.
+func (m *cleanModel) addRecords(b *record.Builder) int {
 	base := m.log.End()
 	var records []record.Record
 	for i := range 1 + m.pick.IntN(4) {
@@ -252,12 +276,7 @@ func (m *cleanModel) append() error {
 		records = append(records, r)
 	}
 	m.written = append(m.written, records...) // even a failed append may have been written
-	_, err := m.log.AppendAsLeader(m.epoch, b.Bytes())
-	if err == nil && id >= 0 {
-		m.sequence[id] += int32(len(records))
-		m.wrote[id] = m.log.End() - 1
-	}
-	return err
+	return len(records)
 }
 
 func (m *cleanModel) sync() error {
@@ -317,7 +336,7 @@ func (m *cleanModel) reset() error {
 	if err := m.log.Reset(to); err != nil {
 		return err
 	}
-	m.unsure, m.written = false, nil
+	m.unsure, m.written, m.txns = false, nil, nil
 	m.acked, m.committed = to, to
 	clear(m.sequence)
 	return nil

@@ -2,7 +2,6 @@ package log
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,8 +17,12 @@ type segmentGroup struct {
 	end      int64 // the base offset of the next segment
 }
 
-// groups splits the segments into groups that each fit into one segment. Segments after the last
-// collected key are left alone.
+// maxGroup limits the segments of a group, whose files are all open during the swap.
+const maxGroup = 256
+
+// groups splits the segments into groups that are each expected to fit into one segment. Expired markers
+// do not count, or each segment that was full of them would leave its last batch behind. Segments after
+// the last collected key are left alone.
 func (c *cleaning) groups() (groups []segmentGroup) {
 	var size int64
 	for i, s := range c.segments {
@@ -27,9 +30,11 @@ func (c *cleaning) groups() (groups []segmentGroup) {
 			break
 		}
 		end := segmentEnd(c.segments, i, c.limit)
-		size += s.size.Load()
-		if n := len(groups); n == 0 || size > c.cfg.SegmentBytes || end-1-groups[n-1].segments[0].base > math.MaxInt32 {
-			groups, size = append(groups, segmentGroup{}), s.size.Load()
+		own := s.size.Load() - c.garbage[i]
+		size += own
+		if n := len(groups); n == 0 || size > c.cfg.SegmentBytes || len(groups[n-1].segments) == maxGroup ||
+			end-1-groups[n-1].segments[0].base > math.MaxInt32 {
+			groups, size = append(groups, segmentGroup{}), own
 		}
 		g := &groups[len(groups)-1]
 		g.segments, g.end = append(g.segments, s), end
@@ -39,9 +44,12 @@ func (c *cleaning) groups() (groups []segmentGroup) {
 
 // replacementFor compacts a group. It returns nil if compaction would not change the group.
 func (c *cleaning) replacementFor(ctx context.Context, g segmentGroup) (*replacement, error) {
+	if err := c.pinOpenAt(g.segments[0].base); err != nil {
+		return nil, err
+	}
 	s, changed, err := c.rewrite(ctx, g.segments, g.end)
 	if err == nil && changed {
-		return &replacement{old: g.segments, cleaned: s}, nil
+		return &replacement{old: g.segments, cleaned: s, end: g.end}, nil
 	}
 	if s != nil {
 		err = errors.Join(err, s.close(), c.dir.removeCleaned(s.base))
@@ -64,9 +72,7 @@ func (c *cleaning) rewrite(ctx context.Context, group []*segment, end int64) (s 
 	changed = len(group) > 1
 	var out []byte
 	for _, old := range group {
-		if err := c.copyAborted(old, s); err != nil {
-			return s, false, err
-		}
+		var removed []int64 // offsets of abort markers
 		err = c.batches(ctx, old, func(b record.Batch) (bool, error) {
 			if b.BaseOffset() < last {
 				return false, &logfile.Damage{Pos: 0, Reason: fmt.Sprintf("a batch begins at offset %d, before %d", b.BaseOffset(), last)}
@@ -79,9 +85,15 @@ func (c *cleaning) rewrite(ctx context.Context, group []*segment, end int64) (s 
 			if err != nil {
 				return false, err
 			}
+			if len(out) == 0 && isAbort(b) {
+				removed = append(removed, b.LastOffset())
+			}
 			changed = changed || !bytes.Equal(out, b)
 			return true, w.write(ctx, out)
 		})
+		if err == nil {
+			err = c.copyAborted(old, s, removed)
+		}
 		if err != nil {
 			return s, false, err
 		}
@@ -92,28 +104,13 @@ func (c *cleaning) rewrite(ctx context.Context, group []*segment, end int64) (s 
 	if !changed {
 		return s, false, nil
 	}
-	if err := errors.Join(w.flush(), s.flushIndexes()); err != nil {
+	if err := errors.Join(w.flush(), s.flushIndexes(), c.supersedeAborted(group[0], s)); err != nil {
 		return s, false, err
 	}
 	s.sealedSynced, s.snapshotSynced = true, group[0].snapshotSynced
 	s.firstSeen, s.firstTime = group[0].firstSeen, group[0].firstTime
 	s.noteArrival(group[len(group)-1].arrival.Load())
 	return s, true, s.sync()
-}
-
-// copyAborted copies a transaction index to the new segment. The entries stay valid because compaction
-// keeps markers.
-func (c *cleaning) copyAborted(from, to *segment) error {
-	err := c.reader.stable(func(v *view) error { return c.reader.verifyAborted(v, from, from.base, none) })
-	if err != nil {
-		return c.readError(from, err)
-	}
-	var failed error
-	_, err = from.txns.each(from.base, func(a AbortedTransaction) bool {
-		_, failed = to.txns.append(a)
-		return failed != nil
-	})
-	return cmp.Or(failed, c.readError(from, err))
 }
 
 // cleanChunk is how much of a new segment is written at once, in bytes.

@@ -13,10 +13,11 @@ import (
 // nothing to do.
 func (p *pruner) beginCleaning(r *reader, policy CleanPolicy) (*cleaning, error) {
 	c := &cleaning{dir: p.dir, reader: r, epochs: &p.pub.epochs, policy: policy, clean: p.syncer.checkpoint.Clean, truncations: p.truncations}
+	c.noMarkers = p.markers != nil && p.markers.Kept == 0
 	c.policy.UpTo = p.writer.producers.LastStable(policy.UpTo)
 	c.cfg, c.producers = p.writer.compactionInput(policy.UpTo)
 	segments := p.pub.view.Load().segments
-	if n := c.policy.compactable(segments, p.dir.now()); n == 0 || segments[n].base <= c.clean {
+	if n := c.policy.compactable(segments, p.dir.now()); n == 0 || segments[n].base <= c.clean && p.expiredBytes(policy, segments[n].base) == 0 {
 		return nil, nil
 	}
 	v, err := p.syncer.prepareCompaction()
@@ -26,6 +27,15 @@ func (p *pruner) beginCleaning(r *reader, policy CleanPolicy) (*cleaning, error)
 	n := c.policy.compactable(v.segments, p.dir.now())
 	c.segments, c.limit = slices.Clone(v.segments[:n]), v.segments[n].base
 	return c, nil
+}
+
+// expiredBytes returns the size of the markers that the last compaction had to leave and that one up to
+// offset limit would now remove.
+func (p *pruner) expiredBytes(policy CleanPolicy, limit int64) int64 {
+	if p.markers == nil || limit < p.syncer.checkpoint.Clean {
+		return 0
+	}
+	return p.markers.ExpiredBytes(p.dir.now().UnixMilli(), policy.KeepMarkersBefore)
 }
 
 // compactionInput returns the config and each live producer's last offset below the high watermark.
@@ -46,6 +56,7 @@ func (p *pruner) finishCleaning(c *cleaning) error {
 	if err := p.syncer.saveCheckpoint(cp); err != nil {
 		return p.health.fail("write checkpoint", err)
 	}
+	p.markers = new(c.pass.Markers())
 	return nil
 }
 
@@ -53,6 +64,7 @@ func (p *pruner) finishCleaning(c *cleaning) error {
 type replacement struct {
 	old     []*segment
 	cleaned *segment
+	end     int64               // the base offset of the next segment
 	handles []*filecache.Handle // keep the old files readable while their names are reused
 }
 
@@ -101,32 +113,44 @@ func (p *pruner) install(c *cleaning, r *replacement) error {
 	if err := r.holdOld(); err != nil {
 		return err
 	}
-	s, err := p.dir.swapFiles(r.old, r.cleaned)
+	s, err := p.swap(r)
 	if err != nil {
 		return p.health.fail("replace compacted segments", err)
 	}
-	if err := p.writer.replaceSegments(r.old, s); err != nil {
-		return p.health.fail("remove producer snapshots", err)
-	}
+	p.writer.replaceSegments(r.old, s)
 	return closeAll(r.old)
 }
 
-// swapFiles closes s, durably renames its files over those of group, and returns the segment under its
-// final names.
-func (d *directory) swapFiles(group []*segment, s *segment) (*segment, error) {
-	if err := s.close(); err != nil {
+// swap durably replaces the files of the old segments, and returns the new segment under its final names.
+func (p *pruner) swap(r *replacement) (*segment, error) {
+	if err := p.dir.beginSwap(r.cleaned); err != nil {
 		return nil, err
+	}
+	// These snapshots may list transactions as open whose markers the new segment lacks.
+	if err := p.writer.removeSnapshotsBetween(r.cleaned.base, r.end); err != nil {
+		return nil, err
+	}
+	return p.dir.swapFiles(r.old, r.cleaned)
+}
+
+// beginSwap closes s and durably gives its files the .swap suffix. From then on, recovery completes the
+// swap after a crash.
+func (d *directory) beginSwap(s *segment) error {
+	if err := s.close(); err != nil {
+		return err
 	}
 	for _, suffix := range segmentSuffixes {
 		name := d.offsetFile(s.base, suffix)
 		if err := d.fsys.Rename(name+logfile.CleanedSuffix, name+logfile.SwapSuffix); err != nil && (suffix != logfile.TxnIndexSuffix || !isNotExist(err)) {
-			return nil, err
+			return err
 		}
 	}
-	// Once .log.swap is durable, recovery completes the swap after a crash.
-	if err := d.sync(); err != nil {
-		return nil, err
-	}
+	return d.sync()
+}
+
+// swapFiles renames the .swap files of s over those of group, and returns the segment under its final
+// names.
+func (d *directory) swapFiles(group []*segment, s *segment) (*segment, error) {
 	covered := make([]int64, 0, len(group))
 	for _, old := range group[1:] {
 		covered = append(covered, old.base)
@@ -145,6 +169,9 @@ func (d *directory) swapFiles(group []*segment, s *segment) (*segment, error) {
 		to.synced.Store(int64(from.count()))
 	}
 	named.txns.adopt(s.txns)
+	if s.txns.count() == 0 && group[0].txns.count() > 0 { // see supersedeAborted
+		return named, disk.RemoveIfThere(d.fsys, named.txns.name())
+	}
 	return named, nil
 }
 
@@ -173,14 +200,18 @@ func (d *directory) removeCleaned(base int64) (err error) {
 	return err
 }
 
-// replaceSegments publishes s in place of group and removes the snapshots that fall inside it.
-func (w *writer) replaceSegments(group []*segment, s *segment) error {
+// removeSnapshotsBetween removes the snapshots after offset base and before offset end.
+func (w *writer) removeSnapshotsBetween(base, end int64) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.snapshots.remove(func(offset int64) bool { return base < offset && offset < end })
+}
+
+// replaceSegments publishes s in place of group.
+func (w *writer) replaceSegments(group []*segment, s *segment) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	v := w.pub.view.Load()
 	at := slices.Index(v.segments, group[0])
 	w.pub.view.Store(&view{slices.Concat(v.segments[:at], []*segment{s}, v.segments[at+len(group):])})
-	return w.snapshots.remove(func(offset int64) bool {
-		return slices.ContainsFunc(group[1:], func(old *segment) bool { return old.base == offset })
-	})
 }

@@ -22,8 +22,8 @@ type drawn struct{ t *rapid.T }
 func (d drawn) IntN(n int) int { return rapid.IntRange(0, n-1).Draw(d.t, "n") }
 
 // Under any sequence of writes, compactions, truncations, deletions and reopens, on both a leader and its follower: the
-// newest record of every key keeps its offset, order is preserved, deleted keys stay deleted, and producers can
-// continue.
+// newest record of every key keeps its offset, order is preserved, deleted keys stay deleted, producers can
+// continue, aborted records stay hidden, and no transaction hangs.
 func TestCleanModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		m := newCleanModel(rt.Fatalf, drawn{rt})
@@ -59,7 +59,7 @@ func TestCleanModel(t *testing.T) {
 			},
 			"restart follower": func(*rapid.T) { must(f.log.Close()); f.open() },
 			"wait": func(*rapid.T) {
-				f.copy() // a follower that is away for longer than the tombstone retention misses tombstones
+				f.copy() // a follower that is away for longer than the tombstone retention misses tombstones and markers
 				m.now = m.now.Add(time.Duration(10+m.pick.IntN(80)) * time.Minute)
 			},
 			"": func(*rapid.T) { m.check(m.log) },

@@ -27,39 +27,49 @@ type cleaning struct {
 	clean       int64           // the offset at which the dirty part starts
 	truncations int             // see pruner.truncations
 	producers   map[int64]int64 // see producer.State.LastOffsets
+	noMarkers   bool            // the clean part is known to have no transaction markers
 
 	pass      *compaction.Pass
 	lastDirty map[int64]int64                // last offsets in the dirty part, for producers with UnknownOffset
 	aborted   map[int64][]AbortedTransaction // in the dirty part, by producer
+	garbage   []int64                        // for each segment, the bytes of markers and placeholders that are expected to go
 	floored   bool                           // the commit log no longer replays frames below limit
 	spent     int                            // bytes not yet reported to Throttle
 }
 
-// collect records as many keys of the dirty part as fit in memory.
+// collect surveys the markers and records as many keys of the dirty part as fit in memory.
 func (c *cleaning) collect(ctx context.Context) error {
 	c.pass = compaction.NewPass(compaction.Config{
 		MapBytes: c.mapBytes(), Now: c.dir.now(), DeleteRetention: c.policy.DeleteRetention,
-		LastOfProducer: c.lastOfProducer,
-		Aborted:        c.isAborted,
-		Limits:         record.DefaultDecompressLimits(),
+		LastOfProducer:    c.lastOfProducer,
+		Live:              func(id int64) bool { _, ok := c.producers[id]; return ok },
+		ProducerExpiry:    c.cfg.ProducerExpiry,
+		KeepMarkersBefore: c.policy.KeepMarkersBefore,
+		Aborted:           c.isAborted,
+		Limits:            record.DefaultDecompressLimits(),
 	})
 	if err := c.noteAborted(); err != nil {
 		return err
 	}
-	c.lastDirty = map[int64]int64{}
+	c.lastDirty, c.garbage = map[int64]int64{}, make([]int64, len(c.segments))
 	room := true
 	for i, s := range c.segments {
-		if segmentEnd(c.segments, i, c.limit) <= c.clean || !room {
+		if segmentEnd(c.segments, i, c.limit) <= c.clean && c.noMarkers || !room {
 			continue
 		}
 		err := c.batches(ctx, s, func(b record.Batch) (more bool, err error) {
-			if b.LastOffset() < c.clean {
-				return true, nil
+			if b.LastOffset() >= c.clean {
+				if room, err = c.pass.Collect(b); !room {
+					return false, err
+				}
+				if c.producers[b.ProducerID()] == producer.UnknownOffset {
+					c.lastDirty[b.ProducerID()] = b.LastOffset()
+				}
 			}
-			if room, err = c.pass.Collect(b); room && c.producers[b.ProducerID()] == producer.UnknownOffset {
-				c.lastDirty[b.ProducerID()] = b.LastOffset()
+			if g := c.pass.Survey(b, c.epochs.beginsWith(b)); g.Bytes > 0 {
+				c.garbage[(&view{c.segments}).covering(g.Offset)] += int64(g.Bytes)
 			}
-			return room, err
+			return true, nil
 		})
 		if err != nil {
 			return err
@@ -82,28 +92,6 @@ func (c *cleaning) lastOfProducer(b record.Batch) bool {
 	}
 	last, ok = c.lastDirty[b.ProducerID()]
 	return !ok || b.LastOffset() >= last
-}
-
-// noteAborted loads the aborted transactions of the dirty part. No transaction there is open, because
-// the dirty part ends before the last stable offset.
-func (c *cleaning) noteAborted() error {
-	all, err := c.reader.abortedTransactions(max(c.clean, c.segments[0].base), c.limit)
-	if err != nil {
-		return err
-	}
-	c.aborted = map[int64][]AbortedTransaction{}
-	for _, a := range all {
-		c.aborted[a.ProducerID] = append(c.aborted[a.ProducerID], a)
-	}
-	return nil
-}
-
-// isAborted reports whether a transactional batch of the dirty part belongs to a transaction
-// that was aborted.
-func (c *cleaning) isAborted(b record.Batch) bool {
-	return slices.ContainsFunc(c.aborted[b.ProducerID()], func(a AbortedTransaction) bool {
-		return a.First <= b.BaseOffset() && b.BaseOffset() < a.Last
-	})
 }
 
 // throttleBytes is how much is read or written between checks for throttling and cancellation.

@@ -1,6 +1,9 @@
 package log
 
-import "github.com/quorate/quorate/core/log/logfile"
+import (
+	"github.com/quorate/quorate/core/log/compaction"
+	"github.com/quorate/quorate/core/log/logfile"
+)
 
 // pruner removes records from a log: from its end (truncate.go), from its start (retention.go) and from
 // its middle (clean_swap.go). It is part of the maintainer.
@@ -15,7 +18,8 @@ type pruner struct {
 	writer  *writer
 	syncer  *syncer
 
-	truncations int // lets a compaction detect that its input is stale
+	truncations int                 // lets a compaction detect that its input is stale
+	markers     *compaction.Markers // left by the last compaction; nil if there was none since Open
 }
 
 // uncommit syncs the files and commits a barrier, so that recovery never replays old frames over what

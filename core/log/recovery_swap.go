@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/core/log/logfile"
+	"github.com/quorate/quorate/core/wal/disk"
 )
 
 // recoverSwaps completes the swaps that a crash interrupted. A .log.swap file replaces every segment
@@ -35,6 +36,11 @@ func (r *recovery) recoverSwaps() ([]string, error) {
 		for _, name := range names {
 			if old, ok := logfile.ParseName(name, logfile.LogSuffix); ok && old > base && old < end {
 				covered = append(covered, old)
+			}
+			if offset, ok := logfile.ParseName(name, logfile.SnapshotSuffix); ok && offset > base && offset < end { // see pruner.swap
+				if err := disk.RemoveIfThere(r.dir.fsys, r.dir.file(name)); err != nil {
+					return nil, err
+				}
 			}
 		}
 		slices.Sort(covered)

@@ -15,11 +15,12 @@ import (
 //
 // A nil *Span is empty and supports all methods except Release.
 type Span struct {
-	file *filecache.Handle
-	at   int64 // position in the file
-	size int
-	end  int64 // offset
-	done atomic.Bool
+	segment *segment
+	file    *filecache.Handle
+	at      int64 // position in the file
+	size    int
+	end     int64 // offset
+	done    atomic.Bool
 }
 
 // End returns an offset that is greater than that of the span's last record and at most
@@ -87,11 +88,11 @@ func (l *Log) Span(from, upTo int64, maxBytes int, minOne bool) (*Span, error) {
 		if err != nil || r.size <= 0 {
 			return err
 		}
-		h, err := r.file.Hold()
+		h, err := r.segment.file.Hold()
 		if err != nil {
 			return fmt.Errorf("read: %w", err)
 		}
-		found = &Span{file: h, at: r.at, size: int(r.size), end: r.end}
+		found = &Span{segment: r.segment, file: h, at: r.at, size: int(r.size), end: r.end}
 		return nil
 	})
 	if err != nil && found != nil {
@@ -101,9 +102,20 @@ func (l *Log) Span(from, upTo int64, maxBytes int, minOne bool) (*Span, error) {
 	return found, err
 }
 
+// Holds reports whether the batches of s are still part of the log as they are. If compaction or
+// retention has removed them, AbortedTransactions may no longer list their transactions. Call it after
+// AbortedTransactions.
+func (l *Log) Holds(s *Span) bool {
+	if s == nil {
+		return true
+	}
+	v := l.pub.view.Load()
+	return v.segments[v.covering(s.segment.base)] == s.segment
+}
+
 // fileRange is a part of a segment's file.
 type fileRange struct {
-	file     *filecache.File
+	segment  *segment
 	at, size int64
 	end      int64 // see Span.End
 }
@@ -149,7 +161,7 @@ func (r *reader) rangeOf(v *view, from, upTo int64, maxBytes int, minOne bool) (
 		if err := r.verify(s, from, at, checkTo, r.pub.boundOf(v, i)); err != nil {
 			return fileRange{}, s.corrupt(err)
 		}
-		return fileRange{s.file, at, end - at, upTo}, nil
+		return fileRange{s, at, end - at, upTo}, nil
 	}
 	return fileRange{}, nil
 }

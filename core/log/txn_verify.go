@@ -91,7 +91,7 @@ func (r *reader) confirms(v *view, a AbortedTransaction) (bool, error) {
 		return false, err
 	}
 	first, err := r.batchAt(v, a.First)
-	if err != nil || !r.mayBegin(first, a.First) || first != nil && first.BaseOffset() == a.First && first.ProducerID() != a.ProducerID {
+	if err != nil || !r.mayBegin(first, a.First) || first != nil && first.BaseOffset() == a.First && first.HasProducerID() && first.ProducerID() != a.ProducerID {
 		return false, err
 	}
 	if a.LastStable > a.Last {
@@ -103,7 +103,7 @@ func (r *reader) confirms(v *view, a AbortedTransaction) (bool, error) {
 
 // mayBegin reports whether a transaction may have begun at offset, where the log has b.
 func (r *reader) mayBegin(b record.Batch, offset int64) bool {
-	if b == nil || b.BaseOffset() != offset {
+	if b == nil || b.BaseOffset() != offset || b.IsPlaceholder() {
 		return b == nil || r.pub.gaps.Load()
 	}
 	return b.IsTransactional() && !b.IsControl()

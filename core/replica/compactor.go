@@ -15,20 +15,32 @@ type compactor struct {
 
 	cleaning    atomic.Bool // a cleaner thread has claimed the log
 	uncleanable atomic.Bool // a compaction failed; stays set until the broker restarts
+	hold        markerHold
 }
 
 // cleanPolicy allows compaction up to the high watermark.
 func (c *compactor) cleanPolicy(s *settings) log.CleanPolicy {
 	cleaner := c.m.cleaner.settings.Load()
 	return log.CleanPolicy{
-		UpTo:            c.highWatermark.Load(),
-		MinDirtyRatio:   s.minDirtyRatio,
-		MinLag:          s.minCompactionLag,
-		MaxLag:          s.maxCompactionLag,
-		DeleteRetention: s.deleteRetention,
-		MapBytes:        cleaner.bufferBytes / cleaner.threads,
-		Throttle:        c.m.cleaner.throttle.wait,
+		UpTo:              c.highWatermark.Load(),
+		MinDirtyRatio:     s.minDirtyRatio,
+		MinLag:            s.minCompactionLag,
+		MaxLag:            s.maxCompactionLag,
+		DeleteRetention:   s.deleteRetention,
+		KeepMarkersBefore: c.keepMarkersBefore(),
+		MapBytes:          cleaner.bufferBytes / cleaner.threads,
+		Throttle:          c.m.cleaner.throttle.wait,
 	}
+}
+
+// keepMarkersBefore returns the offset before which a replica or a coordinator may still need markers.
+func (c *compactor) keepMarkersBefore() int64 {
+	l := c.leadership.Load()
+	if l == nil {
+		return allMarkers
+	}
+	mark := c.highWatermark.Load()
+	return c.hold.keepBefore(absenceOf(l, c.m.images.Current()), c.log.LastStable(mark), mark, c.log.End())
 }
 
 // clean compacts the log and reports whether it changed.

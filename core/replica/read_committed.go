@@ -11,8 +11,29 @@ import (
 // there are more, the response carries fewer records.
 const maxAborted = 4096
 
+// readAttempts limits how often a read starts over because its records were compacted or deleted.
+const readAttempts = 3
+
 // readCommitted returns records together with the aborted transactions among them.
 func (p *Partition) readCommitted(r ReadRequest, records *log.Span) (ReadResult, error) {
+	for attempt := 1; ; attempt++ {
+		res, err := p.withAborted(r, records)
+		if err != nil || p.log.Holds(res.Records) {
+			return res, err
+		}
+		// The transaction index no longer has to cover these records, so aborted ones could pass as committed.
+		res.Records.Release()
+		records = nil
+		if attempt < readAttempts {
+			if records, err = p.spanUpTo(r, p.fetchable(ReadCommitted)); err != nil {
+				return p.result(nil), err
+			}
+		}
+	}
+}
+
+// withAborted is one attempt of readCommitted. It takes over records.
+func (p *Partition) withAborted(r ReadRequest, records *log.Span) (ReadResult, error) {
 	aborted, err := p.abortedIn(r, records)
 	if err == nil && len(aborted) > maxAborted {
 		// Leave later transactions to the next fetch, unless they started before this fetch's offset.

@@ -163,6 +163,9 @@ func (l *Log) ReadLocal(from int64, maxBytes int) ([]byte, error) {
 	return out, nil
 }
 
+// KeepMarkers implements coordinator.Partition. This log is never compacted.
+func (l *Log) KeepMarkers() (release func()) { return func() {} }
+
 // Bounds implements coordinator.Partition.
 func (l *Log) Bounds() (start, end int64) {
 	l.mu.Lock()

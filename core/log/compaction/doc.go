@@ -10,4 +10,7 @@
 //   - A tombstone is only removed together with every older record of its key, so a deleted key
 //     never reappears.
 //   - The last batch of a producer stays, empty if necessary, so that its sequence numbers survive.
+//   - A transaction marker stays while the log has a batch of its transaction, even an empty one, and
+//     for delete.retention.ms after that. The last marker of a live producer stays for its epoch;
+//     [Pass.Survey] finds it.
 package compaction

@@ -14,11 +14,18 @@ type Config struct {
 	MapBytes int
 	// Now is when the pass begins.
 	Now time.Time
-	// DeleteRetention is how long tombstones stay. Kafka: delete.retention.ms.
+	// DeleteRetention is how long tombstones and markers stay. Kafka: delete.retention.ms.
 	DeleteRetention time.Duration
 	// LastOfProducer reports whether b may be the last committed batch of a live producer, and so
 	// carries its sequence number. It is called only for batches with a producer ID.
 	LastOfProducer func(b record.Batch) bool
+	// Live reports whether the log still remembers a producer, whose last marker then carries its
+	// epoch. If it is nil, all producers are live.
+	Live func(producerID int64) bool
+	// ProducerExpiry is how long an idle producer stays live.
+	ProducerExpiry time.Duration
+	// KeepMarkersBefore is the offset before which markers stay even after their delete horizon.
+	KeepMarkersBefore int64
 	// Aborted reports whether b belongs to an aborted transaction, whose records are removed. It may
 	// be nil.
 	Aborted func(b record.Batch) bool
@@ -33,6 +40,11 @@ type Pass struct {
 	latest *Offsets
 	end    int64
 	stats  Stats
+
+	lastMarkers map[int64]Garbage // of live producers; Bytes is 0 unless a later marker would make it garbage
+	traces      map[int64]trace   // by producer
+	hasMarkers  bool
+	markers     Markers
 }
 
 // Stats summarizes a pass.
@@ -44,7 +56,10 @@ type Stats struct {
 
 // NewPass allocates the memory for the keys.
 func NewPass(cfg Config) *Pass {
-	return &Pass{cfg: cfg, now: cfg.Now.UnixMilli(), latest: NewOffsets(cfg.MapBytes)}
+	return &Pass{
+		cfg: cfg, now: cfg.Now.UnixMilli(), latest: NewOffsets(cfg.MapBytes),
+		lastMarkers: map[int64]Garbage{}, traces: map[int64]trace{},
+	}
 }
 
 // Collect records the keys of a batch in the dirty part. Batches must arrive in offset order and be
@@ -69,11 +84,12 @@ func (p *Pass) Collect(b record.Batch) (room bool, err error) {
 // End returns the offset after the last batch whose keys were all collected.
 func (p *Pass) End() int64 { return p.end }
 
-// Filter appends the surviving part of b, if any, to dst. If header is set, at least the batch header
-// survives. On error dst is unchanged.
+// Filter appends the surviving part of b, if any, to dst. If header is set, a batch with the offsets of b
+// survives, if only as a placeholder. On error dst is unchanged. Batches must arrive in offset order,
+// from the start of the log, and what is left of them must replace them in that order too.
 //
-// Transaction markers always survive. So does everything from End on, because a tombstone there may be
-// the only evidence that an older value was deleted.
+// Everything from End on survives, because a tombstone there may be the only evidence that an older
+// value was deleted.
 func (p *Pass) Filter(dst []byte, b record.Batch, header bool) ([]byte, error) {
 	out, kept, err := p.filter(dst, b, header)
 	if err != nil {
@@ -87,16 +103,35 @@ func (p *Pass) Filter(dst []byte, b record.Batch, header bool) ([]byte, error) {
 }
 
 func (p *Pass) filter(dst []byte, b record.Batch, header bool) (out []byte, kept int32, err error) {
-	if b.LastOffset() >= p.end || b.IsControl() {
+	switch {
+	case b.LastOffset() < p.end && isMarker(b):
+		return p.filterMarker(dst, b, header)
+	case b.LastOffset() >= p.end || b.IsControl():
 		return append(dst, b...), b.Count(), nil
 	}
 	aborted := p.aborted(b)
-	return b.Filter(dst, record.Filter{
+	out, kept, err = b.Filter(dst, record.Filter{
 		Keep:          func(r record.Record) bool { return !aborted && p.stays(b, r) },
-		DeleteHorizon: p.now + p.cfg.DeleteRetention.Milliseconds(),
-		KeepEmpty:     header || p.lastOfProducer(b),
+		DeleteHorizon: p.horizon(),
+		KeepEmpty:     p.lastOfProducer(b),
 	}, p.cfg.Limits)
+	if err != nil {
+		return dst, 0, err
+	}
+	if b.IsTransactional() {
+		p.traces[b.ProducerID()] |= batchRead
+		if len(out) > len(dst) {
+			p.traces[b.ProducerID()] |= batchKept
+		}
+	}
+	if header && len(out) == len(dst) {
+		out = b.AppendPlaceholder(dst)
+	}
+	return out, kept, nil
 }
+
+// horizon returns the delete horizon that this pass assigns, in milliseconds since 1970.
+func (p *Pass) horizon() int64 { return p.now + p.cfg.DeleteRetention.Milliseconds() }
 
 // stays reports whether a record survives. Records without a key date from before the topic was
 // compacted and are removed, as in Kafka.

@@ -74,6 +74,21 @@ func (ps *State) Load(b []byte, now time.Time) error {
 	return nil
 }
 
+// OpenIn returns the producers that have an open transaction in a snapshot, some more than once. It
+// returns none for a snapshot that Load would refuse.
+func OpenIn(snapshot []byte) (ids []int64) {
+	entries, err := decodeSnapshot(snapshot)
+	if err != nil {
+		return nil
+	}
+	for i := range entries {
+		if entries[i].txnFirst >= 0 {
+			ids = append(ids, entries[i].id)
+		}
+	}
+	return ids
+}
+
 // decodeSnapshot reads a producer snapshot: one producer for each entry, with at
 // most one batch, in the order of the file.
 func decodeSnapshot(b []byte) ([]entry, error) {
