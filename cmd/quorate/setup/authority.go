@@ -13,6 +13,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"time"
+
+	"github.com/quorate/quorate/core/auth/pemfile"
 )
 
 // nodeName is the subject of every node's certificate, and a super user.
@@ -57,7 +59,7 @@ func ReadAuthority(dir string) (*Authority, error) {
 	for name, signer := range a.signers() {
 		path := filepath.Join(dir, name)
 		var err error
-		if *signer, err = tls.LoadX509KeyPair(path+".pem", path+".key"); err != nil {
+		if *signer, err = pemfile.ReadPair(path+".pem", path+".key"); err != nil {
 			return nil, err
 		}
 		if !signer.Leaf.IsCA || time.Now().After(signer.Leaf.NotAfter) {
