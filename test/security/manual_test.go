@@ -4,6 +4,7 @@ package security
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -29,14 +30,17 @@ import (
 const clientPort, adminPort, clusterPort, pluginPort = 9092, 9644, 7001, 7101
 
 // manualCluster is the cluster described in docs/security.md.
-type manualCluster struct{ dir, host string }
+type manualCluster struct {
+	dir, host string
+	output    string // of the page's commands, each after bash's trace of it
+}
 
 func (d manualCluster) address(port int) string { return fmt.Sprintf("%s:%d", d.host, port) }
 
 // followManual runs the page's shell blocks. A random loopback address replaces 127.0.0.1, so
 // that the standard ports are free.
 func followManual(t *testing.T, backend string) manualCluster {
-	d := manualCluster{t.TempDir(), fmt.Sprintf("127.%d.%d.1", 1+rand.N(250), rand.N(250))}
+	d := manualCluster{dir: t.TempDir(), host: fmt.Sprintf("127.%d.%d.1", 1+rand.N(250), rand.N(250))}
 	for _, port := range []int{clientPort, adminPort, clusterPort, pluginPort} {
 		for node := range 3 {
 			l, err := net.Listen("tcp", d.address(port+node))
@@ -49,7 +53,7 @@ func followManual(t *testing.T, backend string) manualCluster {
 		steps.WriteString(strings.ReplaceAll(block[1], "127.0.0.1", d.host))
 	}
 	must(t, os.Symlink(binary, filepath.Join(d.dir, "quorate")))
-	shell := exec.CommandContext(t.Context(), "bash", "-exc", "trap 'kill $(jobs -p); wait' EXIT\n"+steps.String()+"echo finished; exec >&- 2>&-; read")
+	shell := exec.CommandContext(t.Context(), "bash", "-exc", "umask 022; trap 'kill $(jobs -p); wait' EXIT\n"+steps.String()+"echo finished; exec >&- 2>&-; read")
 	shell.Env = append(os.Environ(), "PATH="+d.dir+":"+os.Getenv("PATH"), "QUORATE_CONSENSUS__BACKEND="+backend, "QUORATE_KAFKA__BROKER_SESSION_TIMEOUT_MS=9000")
 	_, err := shell.StdinPipe() // closed when this process exits, which stops the shell and the cluster
 	must(t, err)
@@ -63,13 +67,39 @@ func followManual(t *testing.T, backend string) manualCluster {
 	if err != nil || !strings.Contains(string(out), "\nhello\n") || !strings.Contains(string(out), "\nfinished\n") {
 		t.Fatalf("%v\n%s\n%s", err, out, read(t, d.dir+"/node-1.log"))
 	}
+	d.output = string(out)
 	return d
+}
+
+// checkEffects looks at the commands whose results the checks of the ports do not use.
+func (d manualCluster) checkEffects(t *testing.T) {
+	for _, user := range []string{"shop", "prometheus"} {
+		info, err := os.Stat(filepath.Join(d.dir, user+".password"))
+		must(t, err)
+		if info.Mode().Perm() != 0o600 {
+			t.Errorf("%s has the mode %v, want it private", info.Name(), info.Mode())
+		}
+	}
+	if got := len(regexp.MustCompile(`(?m)^ +1 +1 .* running `).FindAllString(d.output, -1)); got != 2 {
+		t.Errorf("consensus status showed node 1 %d times, want once as a user and once as a node:\n%s", got, d.output)
+	}
+	profile := d.dir + "/secure/admin/profile.yaml"
+	if got := run(t, "", binary, "group", "list", "--profile", profile); !strings.Contains(got, "\nshop ") {
+		t.Errorf("the group shop does not exist:\n%s", got)
+	}
+	renewed, err := tls.LoadX509KeyPair(d.dir+"/renewed/node.pem", d.dir+"/renewed/node.key")
+	must(t, err)
+	authority := trusting(t, d.dir+"/production/node-1/ca.pem").RootCAs
+	if _, err := renewed.Leaf.Verify(x509.VerifyOptions{DNSName: "kafka1", Roots: authority}); err != nil {
+		t.Errorf("the renewed certificate: %v", err)
+	}
 }
 
 func TestManual(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) {
 			d := followManual(t, backend)
+			d.checkEffects(t)
 			for node := range 3 {
 				d.checkClientPort(t, d.address(clientPort+node))
 				d.checkAdminPort(t, d.address(adminPort+node))
