@@ -4,9 +4,13 @@ package service
 
 import (
 	"debug/elf"
+	"io/fs"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"syscall"
 	"testing"
 )
@@ -38,21 +42,57 @@ func TestPackage(t *testing.T) {
 			if err != nil {
 				t.Fatalf("%v\n%s", err, out)
 			}
+			if kind == "*.tar.gz" { // the .deb has been removed again; install.sh looked at its manual
+				checkManual(t, filepath.Join(root, "usr/share/doc/quorate"))
+			}
 			stripped(t, filepath.Join(root, "usr/bin/quorate"))
 			stripped(t, filepath.Join(root, "usr/libexec/quorate/quorate"))
 		})
 	}
 }
 
+func TestPackagedManual(t *testing.T) {
+	dir := t.TempDir()
+	run(t, "sh", "-c", `cd ../.. && tools/package/docs.sh "$0"`, dir)
+	checkManual(t, dir)
+}
+
+var relativeLink = regexp.MustCompile(`\]\(([^:)#]+)(#[^)]*)?\)`)
+
+// checkManual expects the operator's pages, no test fixture, and no link that leads nowhere.
+func checkManual(t *testing.T, dir string) {
+	manual := os.DirFS(dir)
+	for _, name := range []string{"security.md", "guarantees.md", "service.md", "alerts.yaml", "quorate.yaml"} {
+		if _, err := fs.Stat(manual, name); err != nil {
+			t.Errorf("the manual is incomplete: %v", err)
+		}
+	}
+	must(t, fs.WalkDir(manual, ".", func(name string, _ fs.DirEntry, err error) error {
+		if strings.Contains(name, "_test.") {
+			t.Errorf("the manual has the test fixture %s", name)
+		}
+		if err != nil || path.Ext(name) != ".md" {
+			return err
+		}
+		page, err := fs.ReadFile(manual, name)
+		for _, link := range relativeLink.FindAllStringSubmatch(string(page), -1) {
+			if _, err := fs.Stat(manual, path.Join(path.Dir(name), link[1])); err != nil {
+				t.Errorf("%s links to a file outside the manual: %v", name, err)
+			}
+		}
+		return err
+	}))
+}
+
 // stripped checks a binary, if it is still installed.
-func stripped(t *testing.T, path string) {
-	f, err := elf.Open(path)
+func stripped(t *testing.T, file string) {
+	f, err := elf.Open(file)
 	if os.IsNotExist(err) {
 		return
 	}
 	must(t, err)
 	defer f.Close()
 	if f.Section(".symtab") != nil || f.Section(".debug_info") != nil {
-		t.Errorf("%s is not stripped", path)
+		t.Errorf("%s is not stripped", file)
 	}
 }

@@ -35,6 +35,10 @@ install() {
 step install
 umask 077 # as on hardened systems; the node's user must still be able to read what it needs
 install
+for page in security.md guarantees.md service.md; do
+  [ -s "$root/usr/share/doc/quorate/$page" ] || fail "the manual lacks $page"
+done
+[ -z "$(find "$root/usr/share/doc" -name '*_test.*')" ] || fail "the manual has a test fixture"
 
 step "the unit's command line"
 unit=$root/usr/lib/systemd/system/quorate.service
