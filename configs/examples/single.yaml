@@ -1,5 +1,5 @@
 # A single node, for trying things out. Settings not listed here keep their defaults; see
-# quorate.yaml.
+# configs/quorate.yaml.
 node:
   id: 1
   data_dir: data

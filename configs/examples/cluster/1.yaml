@@ -1,4 +1,4 @@
-# Node 1 of three on one machine: quorate serve --config examples/cluster/1.yaml
+# Node 1 of three on one machine: quorate serve --config configs/examples/cluster/1.yaml
 node:
   id: 1
   rack: zone-a

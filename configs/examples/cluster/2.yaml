@@ -1,4 +1,4 @@
-# Node 2 of three on one machine: quorate serve --config examples/cluster/2.yaml
+# Node 2 of three on one machine: quorate serve --config configs/examples/cluster/2.yaml
 node:
   id: 2
   rack: zone-b

@@ -1,4 +1,4 @@
-# Node 3 of three on one machine: quorate serve --config examples/cluster/3.yaml
+# Node 3 of three on one machine: quorate serve --config configs/examples/cluster/3.yaml
 node:
   id: 3
   rack: zone-c

@@ -1,4 +1,4 @@
-# A fourth node, which joins the running cluster: quorate serve --config examples/cluster/4.yaml
+# A fourth node, which joins the running cluster: quorate serve --config configs/examples/cluster/4.yaml
 node:
   id: 4
   rack: zone-d
