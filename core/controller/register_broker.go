@@ -76,7 +76,7 @@ func (r *round) registration(req *kmsg.BrokerRegistrationRequest) (rec metadata.
 		return rec, false, nil
 	}
 	if rec.Replica != 0 && rec.Replica < b.Replica {
-		return rec, false, protocol.Errorf(protocol.InvalidVoterKey, "this data directory belongs to replica %d; broker %d has since moved to replica %d: start it with its newer data directory, or with an empty one and cluster/join: true", rec.Replica, rec.ID, b.Replica)
+		return rec, false, protocol.Errorf(protocol.InvalidVoterKey, "this data directory belongs to replica %d; broker %d has since moved to replica %d: start it with its newer data directory, or move this one aside and start with cluster/join: true", rec.Replica, rec.ID, b.Replica)
 	}
 	if b.Incarnation == rec.Incarnation {
 		rec.Epoch = b.Epoch

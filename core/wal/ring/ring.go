@@ -87,7 +87,7 @@ func Open(fsys disk.FS, dir string, cfg Config, unsafe bool, log *slog.Logger) (
 func fileNumber(base string) (number int, ok bool) {
 	digits, ok := strings.CutSuffix(base, fileSuffix)
 	number, err := strconv.Atoi(digits)
-	return number, ok && err == nil && number >= 0
+	return number, ok && err == nil && number >= 0 && digits == fmt.Sprintf("%04d", number)
 }
 
 func (r *Ring) openFiles() error { return r.openFilesAs(os.O_RDWR | disk.Direct) }
