@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
+	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 	"github.com/quorate/quorate/core/admin/archive"
 	"github.com/quorate/quorate/core/datadir"
 	"github.com/quorate/quorate/core/metadata"
@@ -132,7 +133,14 @@ func writeExport(file string, img *metadata.Image) error {
 	if err := errors.Join(img.WriteSnapshot(f), f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	return os.Rename(f.Name(), file)
+	return renameDurably(f.Name(), file)
+}
+
+func renameDurably(from, to string) error {
+	if err := os.Rename(from, to); err != nil {
+		return err
+	}
+	return sdkdir.Sync(filepath.Dir(to))
 }
 
 // inventory summarises an image in one line.
@@ -174,7 +182,7 @@ func readExport(file string) (*metadata.Image, []byte, error) {
 		return nil, nil, err
 	}
 	if !bytes.Equal(again.Bytes(), content) {
-		return nil, nil, fmt.Errorf("%s contains metadata that this version does not know and would lose; import it with the version that exported it", file)
+		return nil, nil, fmt.Errorf("%s contains metadata that this version does not know and would lose; use the version that wrote it", file)
 	}
 	return img, content, nil
 }

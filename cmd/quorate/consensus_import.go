@@ -38,7 +38,9 @@ former backend's log stays where it is.
 
 When a node starts, it removes partitions from its disk that the metadata does not assign
 to it. Therefore an export that lacks a partition on this node's disk is refused, for
-example one that is older than the topic.`,
+example one that is older than the topic.
+
+To put a backup back on the same backend, use "quorate consensus snapshot restore".`,
 		Args: cobra.NoArgs,
 	}
 	o.register(cmd)
@@ -57,18 +59,19 @@ example one that is older than the topic.`,
 		if img.ClusterID != cfg.Cluster.ID {
 			return cli.Exit(consensus.ExitConfig, fmt.Errorf("%s belongs to cluster %q, but cluster/id is %q", file, img.ClusterID, cfg.Cluster.ID))
 		}
-		if err := refuseStrays(cfg, file, img); err != nil {
+		had, err := o.checkImport(cmd.Context(), cfg, file, img)
+		if err != nil {
 			return cli.Exit(consensus.ExitConfig, err)
 		}
 		if dryRun {
-			return wouldImport(cmd.OutOrStdout(), cfg, img)
+			return wouldImport(cmd.OutOrStdout(), cfg, had, img)
 		}
-		return o.importInto(cmd.Context(), cfg, img, content, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		return o.importInto(cmd.Context(), cfg, had, img, content, cmd.OutOrStdout(), cmd.ErrOrStderr())
 	}
 	return cmd
 }
 
-func (o *offline) importInto(ctx context.Context, cfg configs.Config, img *metadata.Image, content []byte, stdout, stderr io.Writer) error {
+func (o *offline) importInto(ctx context.Context, cfg configs.Config, had string, img *metadata.Image, content []byte, stdout, stderr io.Writer) error {
 	log, err := server.NewLogger(cfg.Log, stderr, server.IsTerminal(stderr))
 	if err != nil {
 		return err
@@ -77,10 +80,6 @@ func (o *offline) importInto(ctx context.Context, cfg configs.Config, img *metad
 		return cli.Exit(consensus.ExitConfig, err)
 	}
 	sum := sha256.Sum256(content)
-	had, err := datadir.CheckImport(cfg.Node.DataDir, node.Identity(cfg))
-	if err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
-	}
 	dir, err := datadir.OpenForImport(cfg.Node.DataDir, node.Identity(cfg), hex.EncodeToString(sum[:]))
 	if err != nil {
 		return cli.Exit(consensus.ExitConfig, err)
@@ -98,8 +97,11 @@ func (o *offline) importInto(ctx context.Context, cfg configs.Config, img *metad
 	}
 	return o.runSpec(ctx, spec, log, func(ctx context.Context, client consensus.Client) error {
 		arrived, err := metadata.Import(ctx, client, consensus.Metadata, img, log)
+		if errors.Is(err, metadata.ErrNotEmpty) && had == cfg.Consensus.Backend {
+			return cli.Exit(consensus.ExitConfig, sameBackendError(cfg))
+		}
 		if errors.Is(err, metadata.ErrNotEmpty) {
-			return cli.Exit(consensus.ExitConfig, fmt.Errorf("an earlier import of this export was interrupted: remove consensus/%s and consensus/%s.import in the data directory of every node, and import again", cfg.Consensus.Backend, cfg.Consensus.Backend))
+			return cli.Exit(consensus.ExitConfig, fmt.Errorf("the new log in consensus/%s holds other metadata, probably of an interrupted import: move consensus/%[1]s.import aside in the data directory of every node, and import again, which sets that log aside", cfg.Consensus.Backend))
 		}
 		if err != nil {
 			return fmt.Errorf("import: %w", err)

@@ -1,19 +1,40 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/node"
 	"github.com/quorate/quorate/configs"
-	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/datadir"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/replica"
 )
+
+// checkImport makes the checks that an import and its dry run share, and returns the node's present
+// backend. On the same backend, only an import that this node has already finished may be repeated:
+// the other nodes may need its vote to finish theirs.
+func (o *offline) checkImport(ctx context.Context, cfg configs.Config, file string, img *metadata.Image) (had string, err error) {
+	if had, err = datadir.CheckImport(cfg.Node.DataDir, node.Identity(cfg)); err != nil {
+		return "", err
+	}
+	if had == cfg.Consensus.Backend {
+		own, err := o.readOwnLog(ctx, cfg, slog.New(slog.DiscardHandler))
+		if !errors.Is(err, errNeedsPeers) && (err != nil || !own.image.SameIgnoringRaised(img)) {
+			return "", sameBackendError(cfg)
+		}
+	}
+	return had, refuseStrays(cfg, file, img)
+}
+
+func sameBackendError(cfg configs.Config) error {
+	return fmt.Errorf("node %d already uses %s, and import only changes backends: to put this file back, use quorate consensus snapshot restore; to change backends, set consensus/backend to the new one", cfg.Node.ID, cfg.Consensus.Backend)
+}
 
 // refuseStrays rejects metadata that would make the node lose track of records at startup.
 func refuseStrays(cfg configs.Config, file string, img *metadata.Image) error {
@@ -48,17 +69,13 @@ func strayLines(strays []replica.Stray, file string) []string {
 	return lines
 }
 
-// wouldImport describes what an import would do.
-func wouldImport(w io.Writer, cfg configs.Config, img *metadata.Image) error {
-	has, err := datadir.CheckImport(cfg.Node.DataDir, node.Identity(cfg))
-	if err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
-	}
-	if has == cfg.Consensus.Backend {
-		_, err = fmt.Fprintf(w, "node %d already uses %s, so nothing would be imported; to move it, set consensus/backend to another backend\n", cfg.Node.ID, has)
+// wouldImport describes what an import into a node that has backend had would do.
+func wouldImport(w io.Writer, cfg configs.Config, had string, img *metadata.Image) error {
+	if had == cfg.Consensus.Backend {
+		_, err := fmt.Fprintf(w, "node %d already uses %s and has this metadata, so nothing would be imported\n", cfg.Node.ID, had)
 		return err
 	}
-	_, err = fmt.Fprintf(w, "would import into %s: %s\n", cfg.Consensus.Backend, inventory(img))
+	_, err := fmt.Fprintf(w, "would import into %s: %s\n", cfg.Consensus.Backend, inventory(img))
 	return err
 }
 

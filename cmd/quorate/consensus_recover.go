@@ -54,7 +54,7 @@ epochs and producer ids continue far above those that were found, because the pa
 logs may contain later ones. The old log is kept next to the new one.
 
 The new log belongs to a new incarnation of the cluster. Nodes that return with their old
-data are refused; start them with empty data directories.`,
+data are refused; move their data directories aside and start them with empty ones.`,
 		Example: `  quorate consensus recover --config node3.yaml --dry-run
   quorate consensus recover --config node3.yaml --survivor /mnt/node4/data`,
 		Args: cobra.NoArgs,
@@ -175,12 +175,27 @@ func (r *recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir
 	if err != nil {
 		return fmt.Errorf("create the new log: %w; nothing was changed", err)
 	}
+	if err := keepUnknown(cfg, img, log); err != nil {
+		return fmt.Errorf("%w; the metadata was not changed", err)
+	}
 	kept, err := dir.Complete(incarnation)
 	if err != nil {
 		return fmt.Errorf("move the new log into place: %w; run this again to finish", err)
 	}
 	_, err = fmt.Fprintf(stdout, "\nrecovered: %s\nthe former log is kept in %s\n%s", inventory(img), kept, nextSteps(cfg, incarnation))
 	return err
+}
+
+// keepUnknown makes sure that the partitions that img lacks are complete, and that no start removes them.
+func keepUnknown(cfg configs.Config, img *metadata.Image, log *slog.Logger) error {
+	strays, err := replica.Strays(cfg.Node.DataDir, cfg.Node.ID, img)
+	if err != nil || len(strays) == 0 {
+		return err
+	}
+	if err := node.ReplayCommitLog(cfg, false, log, img); err != nil {
+		log.Warn("cannot replay the commit log; partitions that the metadata lacks may be missing their last records", "error", err)
+	}
+	return replica.Disown(cfg.Node.DataDir, cfg.Node.ID, img)
 }
 
 // newIncarnation names the cluster's incarnation after a recovery.

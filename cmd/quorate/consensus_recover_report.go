@@ -129,7 +129,7 @@ func (r recoveryReport) losses() []string {
 		out = append(out, fmt.Sprintf("Entries %d to %d are kept, although they may not have been committed. They may include changes that were reported as failed.", r.Undecided[0], r.Undecided[1]))
 	}
 	if n := len(r.Unknown); n > 0 {
-		out = append(out, fmt.Sprintf("All records of %s on node %d's disk: the metadata does not assign them to the node, which removes such partitions when it starts. Copy its data directory first: %s.", plural(n, "partition"), r.Node, some(r.Unknown)))
+		out = append(out, fmt.Sprintf("Access to %s on node %d's disk, which the metadata does not assign to the node. Their directories are kept, and quorate consensus snapshot restore --keep brings them back: %s.", plural(n, "partition"), r.Node, some(r.Unknown)))
 	}
 	out = append(out, "Records that were acknowledged with acks=1, or by leaders that are not recorded in this log.")
 	if n := len(r.Absent); n > 0 {

@@ -1,15 +1,18 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/cmd/quorate/node"
 	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
@@ -33,7 +36,7 @@ func salvagerOf(cfg configs.Config) (consensus.Salvager, error) {
 			return s, nil
 		}
 	}
-	return nil, fmt.Errorf("backend %s cannot be recovered by this command, which cannot read its log without its peers; use the backend's own tools, or restore a backup of the data directory", cfg.Consensus.Backend)
+	return nil, fmt.Errorf("backend %s cannot be recovered by this command, which cannot read its log without its peers; use the backend's own tools, or quorate consensus snapshot restore", cfg.Consensus.Backend)
 }
 
 // salvageArchive takes the metadata from an archive.
@@ -85,6 +88,44 @@ func salvageAll(s consensus.Salvager, cfg configs.Config, log string, others []s
 	return all, nil
 }
 
+// errNeedsPeers is returned by readOwnLog for a replicated backend that is not a consensus.Salvager.
+var errNeedsPeers = errors.New("this backend's log cannot be read without its peers")
+
+// readOwnLog returns the metadata in a stopped node's log, whose files it leaves untouched.
+func (o *offline) readOwnLog(ctx context.Context, cfg configs.Config, log *slog.Logger) (_ survivor, err error) {
+	own := survivor{node: cfg.Node.ID, dir: cfg.Node.DataDir}
+	dir := filepath.Join(cfg.Node.DataDir, "consensus", cfg.Consensus.Backend)
+	if _, err := os.Stat(dir); err != nil {
+		return own, fmt.Errorf("%s: %s", dir, reason(err))
+	}
+	if s, err := salvagerOf(cfg); err == nil {
+		return salvage(s, cfg, own, dir)
+	}
+	if !cfg.Single() {
+		return own, errNeedsPeers
+	}
+	spec, err := node.HostSpec(cfg)
+	if err != nil {
+		return own, err
+	}
+	tmp, err := os.MkdirTemp(filepath.Dir(spec.Start.DataDir), "salvage-*")
+	if err != nil {
+		return own, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(tmp)) }()
+	spec.Start.DataDir, spec.Groups[0].Mode = tmp, consensus.OpenRecover
+	if own.written, err = copyTree(dir, tmp); err != nil {
+		return own, err
+	}
+	err = (&offline{timeout: o.timeout}).runSpec(ctx, spec, log, func(ctx context.Context, client consensus.Client) (err error) {
+		if own.image, err = metadata.Export(ctx, client, consensus.Metadata, log); err == nil {
+			own.extent = consensus.Extent{LastTerm: own.image.Term, LastIndex: own.image.Index}
+		}
+		return err
+	})
+	return own, err
+}
+
 // salvage reads a copy of a log, leaving the survivor's files untouched.
 func salvage(s consensus.Salvager, cfg configs.Config, who survivor, log string) (_ survivor, err error) {
 	defer func() {
@@ -122,6 +163,9 @@ func salvage(s consensus.Salvager, cfg configs.Config, who survivor, log string)
 // copyTree copies the contents of from into the directory to, and returns the latest modification
 // time of its files.
 func copyTree(from, to string) (written time.Time, err error) {
+	if from, err = filepath.EvalSymlinks(from); err != nil {
+		return written, err
+	}
 	err = filepath.WalkDir(from, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -132,6 +176,8 @@ func copyTree(from, to string) (written time.Time, err error) {
 		}
 		target := filepath.Join(to, rel)
 		switch {
+		case d.IsDir() && (rel == "lost+found" || rel == ".snapshot"):
+			return fs.SkipDir // the file system's own
 		case d.IsDir():
 			return os.MkdirAll(target, 0o700)
 		case !d.Type().IsRegular():

@@ -23,8 +23,8 @@ import (
 )
 
 func newConsensusSnapshot(nodes *adminNodes) *cobra.Command {
-	return cli.Parent(&cobra.Command{Use: "snapshot", Short: "Save the cluster's metadata to a file, and inspect such files"},
-		newSnapshotSave(nodes), newSnapshotInspect())
+	return cli.Parent(&cobra.Command{Use: "snapshot", Short: "Save the cluster's metadata to a file, inspect such files, and restore them"},
+		newSnapshotSave(nodes), newSnapshotInspect(), newSnapshotRestore())
 }
 
 func newSnapshotSave(nodes *adminNodes) *cobra.Command {
@@ -34,9 +34,9 @@ func newSnapshotSave(nodes *adminNodes) *cobra.Command {
 		Use:   "save FILE",
 		Short: "Write the cluster's metadata to a file, while the cluster is running",
 		Long: `Write the cluster's metadata to a file, while the cluster is running: topics with their
-ids and settings, partitions, brokers and counters, but not records or committed offsets.
-The file includes every change acknowledged before the command started. It can be read by
-"quorate consensus import" and "quorate consensus recover --archive".`,
+ids and settings, partitions, brokers, users, ACLs and quotas, but not records or committed
+offsets. The file includes every change acknowledged before the command started. Keep it
+secret: it lets its reader guess passwords. "quorate consensus snapshot restore" puts it back.`,
 		Example: `  quorate consensus snapshot save metadata.qa
   quorate consensus snapshot save metadata.qa --local --admin node3:9644`,
 		Args: cli.Arguments(1, 1),
@@ -86,7 +86,7 @@ func saveArchive(ctx context.Context, nodes *adminNodes, address, path, file str
 	if _, err := inspectArchive(f.Name()); err != nil {
 		return fmt.Errorf("the data from %s is incomplete: %w; try again", address, errors.Unwrap(err))
 	}
-	return os.Rename(f.Name(), file)
+	return renameDurably(f.Name(), file)
 }
 
 // fetch reads a non-JSON response.

@@ -151,8 +151,13 @@ func WarnUnsynced(log *slog.Logger, dirs ...string) {
 	}
 }
 
-// Close releases the lock.
-func (d *Dir) Close() error { return d.lock.Close() }
+// Close releases the lock, if there is one.
+func (d *Dir) Close() error {
+	if d.lock == nil {
+		return nil
+	}
+	return d.lock.Close()
+}
 
 // belongs compares the stamp with id. The error is fs.ErrNotExist if there is no stamp.
 func (d *Dir) belongs(id Identity) error {
@@ -182,7 +187,7 @@ func (d *Dir) belongs(id Identity) error {
 // whole refuses a directory that has partitions but lacks the metadata log that describes them.
 // A broker that starts with an empty log would consider every partition deleted, and remove it.
 func (d *Dir) whole() error {
-	if err := d.checkRecovered(); err != nil {
+	if err := cmp.Or(d.checkRecovered(), d.checkRestored()); err != nil {
 		return err
 	}
 	if kept, err := hasLog(filepath.Join(d.Path, "consensus", d.id.Backend)); kept {

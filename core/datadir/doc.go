@@ -2,7 +2,7 @@
 // processes, and records in meta.properties which cluster, node, consensus backend and replica
 // of the metadata log the data belongs to.
 //
-// [Check] and the functions named ...Of only read. [Open], [OpenExisting], [OpenForImport] and
-// [OpenForRecovery] hold the lock until Close. Errors are written for operators: they name the
-// problem and the remedy.
+// [Check] and the functions named ...Of only read. [Open], [OpenExisting], [OpenForImport],
+// [OpenForRecovery] and [OpenForRestore] hold the lock until Close. Errors are written for
+// operators: they name the problem and the remedy.
 package datadir

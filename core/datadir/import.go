@@ -20,7 +20,10 @@ import (
 //
 // Call Adopt once the import is complete.
 func OpenForImport(path string, id Identity, export string) (*Dir, error) {
-	d, err := claim(path, id, os.O_RDWR)
+	if _, err := CheckImport(path, id); err != nil {
+		return nil, err
+	}
+	d, err := claim(path, id, os.O_CREATE|os.O_RDWR)
 	if err != nil {
 		return nil, err
 	}
@@ -31,11 +34,21 @@ func OpenForImport(path string, id Identity, export string) (*Dir, error) {
 }
 
 // CheckImport returns the backend that a data directory currently uses, or "unknown" if it is
-// not recorded. It fails unless the directory belongs to id's cluster and node. It changes
-// nothing.
+// not recorded. It fails if the directory is in use, or does not belong to id's cluster and node.
+// It changes nothing.
 func CheckImport(path string, id Identity) (backend string, err error) {
-	d := &Dir{Path: path, id: id}
-	return d.importsFrom()
+	d, err := claim(path, id, os.O_RDWR)
+	if errors.Is(err, fs.ErrNotExist) {
+		d, err = &Dir{Path: path, id: id}, nil // it has no owner, or was copied without its lock
+	}
+	if err != nil {
+		return "", err
+	}
+	defer d.Close()
+	if backend, err = d.importsFrom(); err != nil {
+		return "", err
+	}
+	return backend, (&Dir{Path: path, id: Identity{Backend: backend}}).checkRestored()
 }
 
 func (d *Dir) importsFrom() (backend string, err error) {
@@ -74,12 +87,16 @@ func (d *Dir) prepareImport(export string) error {
 
 // moveAside renames a directory, if it exists, and returns its new name.
 func moveAside(path string) (string, error) {
-	to := path + ".before-" + strconv.FormatInt(time.Now().UnixNano(), 10)
+	to := asideName(path)
 	err := os.Rename(path, to)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}
 	return to, err
+}
+
+func asideName(path string) string {
+	return path + ".before-" + strconv.FormatInt(time.Now().UnixNano(), 10)
 }
 
 func (d *Dir) importMarker() string {

@@ -68,7 +68,7 @@ func OpenForRecovery(path string, id Identity) (r *Recovery, finished string, er
 		return nil, "", err
 	}
 	r = &Recovery{Dir: d}
-	if err := d.belongs(d.id); err != nil {
+	if err := cmp.Or(d.belongs(d.id), d.checkRestored()); err != nil {
 		return nil, "", errors.Join(err, d.Close())
 	}
 	finished, err = r.recovered()
@@ -82,15 +82,25 @@ func OpenForRecovery(path string, id Identity) (r *Recovery, finished string, er
 }
 
 // LogDir is where the node's metadata log is.
-func (r *Recovery) LogDir() string { return filepath.Join(r.Path, "consensus", r.id.Backend) }
+func (d *Dir) LogDir() string { return filepath.Join(d.Path, "consensus", d.id.Backend) }
 
-// NewLogDir makes an empty directory for the new log. Leftovers of an earlier attempt are removed.
+// NewLogDir makes an empty directory for the new log.
 func (r *Recovery) NewLogDir() (string, error) {
 	dir := r.LogDir() + ".recovery"
-	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)); err != nil {
-		return "", unusable(r.Path, err)
+	return dir, r.freshDir(dir)
+}
+
+// freshDir makes an empty directory. Whatever has that name is set aside, because it may be the
+// operator's rather than the leftover of an earlier attempt.
+func (d *Dir) freshDir(dir string) error {
+	_, err := moveAside(dir)
+	if err == nil {
+		err = errors.Join(os.MkdirAll(dir, 0o700), sdkdir.Sync(d.Path))
 	}
-	return dir, nil
+	if err != nil {
+		return unusable(d.Path, err)
+	}
+	return nil
 }
 
 // Complete replaces the old log with the new one, which must be complete and closed. It

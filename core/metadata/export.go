@@ -94,7 +94,7 @@ func (i *importer) run(ctx context.Context) (*Image, error) {
 		leadership, moved := i.client.LeaderFor(i.group)
 		img := i.images.Current()
 		switch {
-		case img.sameIgnoringRaised(i.want):
+		case img.SameIgnoringRaised(i.want):
 			return img, nil
 		case leadership.Role == consensus.LeaderReady && img.Index >= leadership.ReadyIndex && img.Term == leadership.Term && i.proposed != leadership.Term:
 			if !img.SameRecords(Empty()) {

@@ -39,9 +39,18 @@ func (i *Image) AheadOfLogs(now time.Time) (*Image, error) {
 	return d.Image(i.Index, i.Term, i.Gate), nil
 }
 
-// sameIgnoringRaised is like SameRecords but ignores the numbers that AheadOfLogs raises:
+// TimeAfterEpoch returns now, or the first time for which AheadOfLogs yields a leader epoch above the
+// given one if that is later.
+func TimeAfterEpoch(now time.Time, leaderEpoch int32) time.Time {
+	if after := leaderEpochsSince.Add((time.Duration(leaderEpoch) + 1) * time.Second); after.After(now) && !now.Before(leaderEpochsSince) {
+		return after
+	}
+	return now
+}
+
+// SameIgnoringRaised is like SameRecords but ignores the numbers that AheadOfLogs raises:
 // every replica that imports an image has a clock of its own.
-func (i *Image) sameIgnoringRaised(other *Image) bool {
+func (i *Image) SameIgnoringRaised(other *Image) bool {
 	return reflect.DeepEqual(withoutRaised(i.Records()), withoutRaised(other.Records()))
 }
 

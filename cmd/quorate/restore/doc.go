@@ -1,0 +1,13 @@
+// Package restore decides what a stopped cluster's metadata becomes when a backup is put back.
+//
+// A backup says which topics, settings, users, ACLs and quotas exist. It does not say where the records
+// are: leaders have changed and replicas have moved since it was saved. No single node knows that either
+// if the metadata log is lost, so the nodes decide together:
+//
+//  1. They find each other at their cluster listeners, and check that all have the same file ([Meeting]).
+//  2. Each sends the others a [Survey] of its disk.
+//  3. Each computes the same [Plan] from the file and the surveys.
+//
+// The caller then builds the new metadata log and switches to it; see datadir.Restore. This package
+// writes no file.
+package restore

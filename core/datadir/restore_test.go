@@ -1,0 +1,56 @@
+package datadir_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/core/datadir"
+)
+
+// A switch that was interrupted after any number of its renames is finished by committing it again, and
+// the node does not start before that.
+func TestInterruptedSwitch(t *testing.T) {
+	id := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "solo"}
+	s := datadir.Switch{
+		Incarnation: "next", Kept: "solo.before", Replica: datadir.Replica{ID: 4, Origin: datadir.Joined, State: datadir.ReplicaSettled},
+		Moves: []datadir.Move{{From: "t-0", To: "t-0.new-stray"}, {From: "t-0.old-stray", To: "t-0"}},
+	}
+	renames := append(s.Moves[:2:2], datadir.Move{From: "consensus/solo", To: "consensus/solo.before"}, datadir.Move{From: "consensus/solo.restore", To: "consensus/solo"})
+	for done := range len(renames) + 1 {
+		dir := t.TempDir()
+		r, err := datadir.OpenForRestore(dir, id, false)
+		must(t, err)
+		for _, m := range renames {
+			must(t, os.MkdirAll(filepath.Join(dir, m.From), 0o700))
+			must(t, os.WriteFile(filepath.Join(dir, m.From, "origin"), []byte(m.From), 0o600))
+		}
+		must(t, r.Prepare(s))
+		must(t, r.Close())
+		for _, m := range renames[:done] {
+			must(t, os.Rename(filepath.Join(dir, m.From), filepath.Join(dir, m.To)))
+		}
+		if _, err := datadir.Open(dir, id); err == nil || !strings.Contains(err.Error(), "in the middle of a restore") {
+			t.Errorf("start after %d renames: got %v, want a refusal", done, err)
+		}
+
+		r, err = datadir.OpenForRestore(dir, id, false)
+		must(t, err)
+		pending, err := r.Pending()
+		must(t, err)
+		must(t, r.Commit(*pending))
+		must(t, r.Close())
+		for _, m := range renames {
+			if got, err := os.ReadFile(filepath.Join(dir, m.To, "origin")); string(got) != m.From {
+				t.Errorf("after %d renames: %s was %q, want %q: %v", done, m.To, got, m.From, err)
+			}
+		}
+		restored := id
+		restored.Incarnation = s.Incarnation
+		must(t, datadir.Check(dir, restored))
+		if got, err := datadir.ReplicaOf(dir, id); got != s.Replica {
+			t.Errorf("after %d renames: got replica %+v, %v", done, got, err)
+		}
+	}
+}
