@@ -1,9 +1,8 @@
 package configs
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
+	"os"
 	"slices"
 	"time"
 
@@ -36,8 +35,9 @@ func (l *loader) warnOfCredentials(c *Config) {
 			warn("the certificate %s expired on %s, so clients will refuse it: renew it", t.Cert, pair.Leaf.NotAfter.Format(time.RFC3339))
 		}
 	}
-	if path := c.FirstUser.PasswordFile; path != "" { // it may be deleted once the user exists
-		if _, err := auth.ReadSecretFile(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	// The file may be deleted once the user exists, and a pipe can be read only once.
+	if info, err := os.Stat(c.FirstUser.PasswordFile); err == nil && info.Mode().IsRegular() {
+		if _, err := auth.ReadSecretFile(c.FirstUser.PasswordFile); err != nil {
 			warn("first_user/password_file cannot be used: %v", err)
 		}
 	}
