@@ -6,9 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"sync"
 
-	"github.com/hashicorp/raft"
 	raftwal "github.com/hashicorp/raft-wal"
 	"github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/metadb"
@@ -20,10 +18,13 @@ import (
 
 // openRaftWAL opens raft-wal v0.4.0 with workarounds for its known defects.
 func openRaftWAL(dir string, segmentBytes int) (wal, error) {
+	return openRaftWALOn(&metadb.BoltMetaDB{}, dir, segmentBytes)
+}
+
+func openRaftWALOn(meta types.MetaStore, dir string, segmentBytes int) (wal, error) {
 	if err := rewriteFile(filepath.Join(dir, metadb.FileName)); err != nil {
 		return nil, err
 	}
-	meta := &metadb.BoltMetaDB{}
 	w, err := raftwal.Open(dir,
 		raftwal.WithSegmentSize(segmentBytes),
 		raftwal.WithMetaStore(meta),
@@ -32,60 +33,7 @@ func openRaftWAL(dir string, segmentBytes int) (wal, error) {
 	if err != nil {
 		return nil, errors.Join(err, meta.Close())
 	}
-	return &ownedLog{WAL: w, meta: meta}, nil
-}
-
-// ownedLog closes the metadata store, which raft-wal's Close leaves open and locked.
-//
-// raft-wal's Close also races with calls in progress, so it must wait for those that can
-// outlast the library's shutdown: the host's reads and compactions, and the term that a
-// heartbeat writes from the transport's goroutine.
-type ownedLog struct {
-	*raftwal.WAL
-	meta  *metadb.BoltMetaDB
-	inUse sync.RWMutex // held exclusively by Close
-}
-
-// Close closes the log and the metadata store.
-func (l *ownedLog) Close() error {
-	l.inUse.Lock()
-	defer l.inUse.Unlock()
-	return errors.Join(l.WAL.Close(), l.meta.Close())
-}
-
-// FirstIndex implements raft.LogStore.
-func (l *ownedLog) FirstIndex() (uint64, error) {
-	l.inUse.RLock()
-	defer l.inUse.RUnlock()
-	return l.WAL.FirstIndex()
-}
-
-// LastIndex implements raft.LogStore.
-func (l *ownedLog) LastIndex() (uint64, error) {
-	l.inUse.RLock()
-	defer l.inUse.RUnlock()
-	return l.WAL.LastIndex()
-}
-
-// GetLog implements raft.LogStore.
-func (l *ownedLog) GetLog(index uint64, log *raft.Log) error {
-	l.inUse.RLock()
-	defer l.inUse.RUnlock()
-	return l.WAL.GetLog(index, log)
-}
-
-// DeleteRange implements raft.LogStore.
-func (l *ownedLog) DeleteRange(from, to uint64) error {
-	l.inUse.RLock()
-	defer l.inUse.RUnlock()
-	return l.WAL.DeleteRange(from, to)
-}
-
-// SetUint64 implements raft.StableStore.
-func (l *ownedLog) SetUint64(key []byte, value uint64) error {
-	l.inUse.RLock()
-	defer l.inUse.RUnlock()
-	return l.WAL.SetUint64(key, value)
+	return &ownedLog{log: w, meta: meta}, nil
 }
 
 // filer opens segments that were sealed without an index. raft-wal creates such a segment whenever it truncates its
