@@ -15,13 +15,14 @@ import (
 // The metadata that a released version exported, in both of its forms, is imported into
 // another backend, and used to recover a node, without losing anything.
 func TestArchives(t *testing.T) {
+	t.Parallel()
 	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {
-		data := filepath.Join("testdata", release, backend+"-clean.tar.xz")
+		data := filepath.Join("testdata", firstRelease, backend+"-clean.tar.xz")
 		if *record {
 			recordArchives(t, data, backend)
 			continue
 		}
-		want := recorded(t, backend+"-clean")
+		want := recorded(t, data)
 		for _, form := range []string{"export", "qa"} {
 			t.Run(fmt.Sprintf("import %s.%s", backend, form), func(t *testing.T) {
 				to := map[string]string{"etcd-raft": "hashicorp-raft", "hashicorp-raft": "etcd-raft"}[backend]
@@ -37,7 +38,7 @@ func TestArchives(t *testing.T) {
 
 func archiveFile(t *testing.T, backend, form string) string {
 	t.Helper()
-	file, err := filepath.Abs(filepath.Join("testdata", release, backend+"."+form))
+	file, err := filepath.Abs(filepath.Join("testdata", firstRelease, backend+"."+form))
 	must(t, err)
 	return file
 }
@@ -46,7 +47,7 @@ func archiveFile(t *testing.T, backend, form string) string {
 func takesArchive(t *testing.T, data, backend string, want contents, command ...string) {
 	c := cluster(t, lab.Options{Binary: current, Backend: backend, Nodes: 1, Kafka: map[string]any{"log.retention.hours": -1}})
 	n := c.Node(1)
-	extract(t, data, n)
+	extract(t, data, n, "data")
 	ctx := within(t, time.Minute)
 	args := append([]string{"consensus", command[0], "--config", n.ConfigFile()}, command[1:]...)
 	if out, errs, err := c.Run(ctx, args...); err != nil {
@@ -61,7 +62,7 @@ func takesArchive(t *testing.T, data, backend string, want contents, command ...
 // recordArchives has the released binary write both forms.
 func recordArchives(t *testing.T, data, backend string) {
 	t.Helper()
-	c := startOn(t, released(t), data, backend)
+	c := startOn(t, released(t, firstRelease), data, backend)
 	ctx := within(t, time.Minute)
 	run := func(args ...string) {
 		t.Helper()

@@ -4,10 +4,12 @@ package upgrade
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"flag"
 	"fmt"
 	"maps"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,70 +28,83 @@ import (
 
 var record = flag.Bool("record", false, "record what the released binary finds in its data directories, instead of testing the current binary")
 
-// A data directory that a released version wrote, stopped cleanly or killed, opens
-// intact, and stays intact across writes, a compaction and another restart.
+// A data directory of the first release, stopped cleanly or killed, opens intact, and stays
+// intact across writes, a compaction and another restart.
 func TestDataDirectories(t *testing.T) {
-	archives, err := filepath.Glob(filepath.Join("testdata", release, "*.tar.xz"))
-	must(t, err)
-	if len(archives) != 6 {
-		t.Fatalf("%d data directories in testdata/%s, want 6", len(archives), release)
-	}
-	for _, archive := range archives {
-		name := strings.TrimSuffix(filepath.Base(archive), ".tar.xz")
+	t.Parallel()
+	for name, archive := range samplesOf(t, firstRelease, 6) {
 		t.Run(name, func(t *testing.T) {
 			backend := name[:strings.LastIndex(name, "-")]
 			if *record {
-				recordContents(t, startOn(t, released(t), archive, backend), name)
+				recordContents(t, startOn(t, released(t, firstRelease), archive, backend), archive)
 				return
 			}
 			c := startOn(t, current, archive, backend)
-			openTwice(t, c.Node(1), recorded(t, name))
+			openTwice(t, c, recorded(t, archive))
 			levels(within(t, time.Minute), t, c, metadata.FirstFeatureLevel) // until an operator raises it
 		})
 	}
+}
+
+// samplesOf returns the archives of a release by their names, such as solo-clean.
+func samplesOf(t *testing.T, release string, want int) map[string]string {
+	t.Helper()
+	archives, err := filepath.Glob(filepath.Join("testdata", release, "*.tar.xz"))
+	must(t, err)
+	if len(archives) != want {
+		t.Fatalf("%d data directories in testdata/%s, want %d", len(archives), release, want)
+	}
+	samples := map[string]string{}
+	for _, archive := range archives {
+		samples[strings.TrimSuffix(filepath.Base(archive), ".tar.xz")] = archive
+	}
+	return samples
 }
 
 // startOn starts a node on a released data directory.
 func startOn(t *testing.T, binary, archive, backend string) *lab.Cluster {
 	t.Helper()
 	c := cluster(t, lab.Options{Binary: binary, Backend: backend, Nodes: 1, Kafka: map[string]any{
-		"log.retention.hours": -1, "log.cleaner.backoff.ms": 100,
+		"log.retention.hours": -1, "log.cleaner.backoff.ms": 100, "offsets.retention.minutes": math.MaxInt32,
+		"group.initial.rebalance.delay.ms": 0,
 	}})
-	extract(t, archive, c.Node(1))
+	extract(t, archive, c.Node(1), "data")
 	must(t, c.Start(within(t, time.Minute)))
 	return c
 }
 
-// extract unpacks a released data directory as the node's own.
-func extract(t *testing.T, archive string, n *lab.Node) {
+// extract unpacks an archive, or only the given members, into the node's working directory.
+func extract(t *testing.T, archive string, n *lab.Node, members ...string) {
 	t.Helper()
-	if out, err := exec.Command("tar", "xJf", archive, "-C", n.Dir, "data").CombinedOutput(); err != nil {
+	if out, err := exec.Command("tar", append([]string{"xJf", archive, "-C", n.Dir}, members...)...).CombinedOutput(); err != nil {
 		t.Fatalf("extract %s (tar needs xz, Debian's xz-utils): %v\n%s", archive, err, out)
 	}
 }
 
-func goldenFile(name string) string { return filepath.Join("testdata", release, name+".json") }
+func goldenFile(archive string) string { return strings.TrimSuffix(archive, ".tar.xz") + ".json" }
 
-func recordContents(t *testing.T, c *lab.Cluster, name string) {
+func recordContents(t *testing.T, c *lab.Cluster, archive string) {
 	t.Helper()
 	found, err := read(within(t, time.Minute), c.Node(1), "orders", "table")
 	must(t, err)
 	out, err := json.MarshalIndent(found, "", "  ")
 	must(t, err)
-	must(t, os.WriteFile(goldenFile(name), append(out, '\n'), 0o644))
+	must(t, os.WriteFile(goldenFile(archive), append(out, '\n'), 0o644))
 }
 
 // recorded returns what the released binary found.
-func recorded(t *testing.T, name string) (want contents) {
+func recorded(t *testing.T, archive string) (want contents) {
 	t.Helper()
-	content, err := os.ReadFile(goldenFile(name))
+	content, err := os.ReadFile(goldenFile(archive))
 	must(t, err)
 	must(t, json.Unmarshal(content, &want))
 	return want
 }
 
-func openTwice(t *testing.T, n *lab.Node, want contents) {
-	ctx := within(t, time.Minute)
+// openTwice checks the topics orders and table and the groups' offsets, changes them, and checks
+// them again after a restart of every node.
+func openTwice(t *testing.T, c *lab.Cluster, want contents) {
+	ctx, n := within(t, time.Minute), c.Node(1)
 	first, err := read(ctx, n, "orders", "table")
 	must(t, err)
 	want.heldBy(t, first)
@@ -100,9 +115,11 @@ func openTwice(t *testing.T, n *lab.Node, want contents) {
 	compactTable(ctx, t, n, first.records["table-0"])
 	resumeGroup(ctx, t, n, want.Groups["readers"], first.count("orders")+added)
 
-	must(t, n.Stop(ctx))
-	must(t, n.Start())
-	must(t, n.AwaitReady(ctx))
+	for _, n := range c.Nodes() {
+		must(t, n.Stop(ctx))
+		must(t, n.Start())
+		must(t, n.AwaitReady(ctx))
+	}
 	second, err := read(ctx, n, "orders", "table")
 	must(t, err)
 	delete(want.Topics, "table") // it was compacted
@@ -250,13 +267,13 @@ func compactTable(ctx context.Context, t *testing.T, n *lab.Node, before []*kgo.
 	defer client.Close()
 	altered, err := kadm.NewClient(client).AlterTopicConfigs(ctx, []kadm.AlterConfig{
 		{Name: "min.cleanable.dirty.ratio", Value: new("0.01")},
-		{Name: "segment.ms", Value: new("100")},
+		{Name: "segment.bytes", Value: new("3000")}, // unlike segment.ms, it works on any date
 	}, "table")
 	must(t, err)
 	must(t, altered[0].Err)
 	must(t, lab.Await(ctx, "a compaction of table", func(ctx context.Context) (bool, string) {
-		// A new record closes the segment that has the old ones.
-		filler := kgo.KeyStringRecord("filler", "")
+		// New records close the segment that has the old ones.
+		filler := kgo.KeyStringRecord("filler", strings.Repeat(rand.Text(), 10))
 		filler.Topic = "table"
 		if err := client.ProduceSync(ctx, filler).FirstErr(); err != nil {
 			return false, err.Error()

@@ -1,5 +1,5 @@
 // Package upgrade tests released versions against the current version. Their data directories must
-// open intact, and a cluster of their nodes is upgraded under load, then downgraded before its
+// open intact, and a cluster of their nodes is upgraded under load, and downgraded before its
 // feature level is raised.
 //
 // testdata/VERSION holds the data written by that version. The version's binary is built from its

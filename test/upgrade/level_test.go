@@ -19,6 +19,7 @@ import (
 
 // A new cluster begins at the newest level, unless one of its nodes runs the released version.
 func TestFirstLevel(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name     string
 		backend  string
@@ -31,7 +32,7 @@ func TestFirstLevel(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			c := cluster(t, lab.Options{Binary: current, Backend: tt.backend, Nodes: 3})
 			if tt.released {
-				c.Node(3).Binary = released(t)
+				c.Node(3).Binary = released(t, firstRelease)
 			}
 			ctx := within(t, time.Minute)
 			must(t, c.Start(ctx))

@@ -17,8 +17,11 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// release is the commit whose state counts as released.
-const release = "c58f4ae"
+// The released commits.
+const (
+	firstRelease  = "c58f4ae"  // feature level 1
+	secondRelease = "277b7e80" // feature level 3
+)
 
 // current is the binary of this version.
 var current string
@@ -62,12 +65,18 @@ func build(source, binary string) error {
 // errNoHistory means that the repository does not have the released commit.
 var errNoHistory = errors.New("the released commit is not in this repository")
 
-// buildReleased builds the released version from its commit, once.
-var buildReleased = sync.OnceValues(func() (string, error) {
+// releasedBinaries builds each release once.
+var releasedBinaries = map[string]func() (string, error){
+	firstRelease:  sync.OnceValues(func() (string, error) { return buildReleased(firstRelease) }),
+	secondRelease: sync.OnceValues(func() (string, error) { return buildReleased(secondRelease) }),
+}
+
+// buildReleased builds a released version from its commit.
+func buildReleased(release string) (string, error) {
 	if err := exec.Command("git", "cat-file", "-e", release+"^{commit}").Run(); err != nil {
 		return "", fmt.Errorf("%w: %w", errNoHistory, err)
 	}
-	source := filepath.Join(scratch, "source")
+	source := filepath.Join(scratch, release+"-source")
 	if err := os.Mkdir(source, 0o755); err != nil {
 		return "", err
 	}
@@ -83,15 +92,15 @@ var buildReleased = sync.OnceValues(func() (string, error) {
 	if out, err := exec.Command("tar", "xf", source+".tar", "-C", source).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("extract %s: %w\n%s", release, err, out)
 	}
-	binary := filepath.Join(scratch, "released")
+	binary := filepath.Join(scratch, release)
 	return binary, build(source, binary)
-})
+}
 
-// released returns the binary of the released version, or skips the test loudly if the
+// released returns the binary of a released version, or skips the test loudly if the
 // clone is too shallow to have its commit.
-func released(t *testing.T) string {
+func released(t *testing.T, release string) string {
 	t.Helper()
-	binary, err := buildReleased()
+	binary, err := releasedBinaries[release]()
 	if errors.Is(err, errNoHistory) {
 		t.Logf("SKIPPED, and so not tested: upgrades from %s: its commit is not in this clone: git fetch --unshallow", release)
 		t.SkipNow()

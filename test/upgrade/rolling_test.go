@@ -5,6 +5,7 @@ package upgrade
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -14,12 +15,16 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// Three nodes are upgraded from the released version one at a time, under a producer and a consumer group. One is
+// Three nodes are upgraded from the first release one at a time, under a producer and a consumer group. One is
 // rolled back midway, as a cautious operator might. In every mix, each version takes a turn as controller. Finally the
 // feature level is raised, which locks out the released version.
 func TestRollingUpgrade(t *testing.T) {
+	t.Parallel()
 	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {
-		t.Run(backend, func(t *testing.T) { rollingUpgrade(t, backend, released(t)) })
+		t.Run(backend, func(t *testing.T) {
+			t.Parallel()
+			rollingUpgrade(t, backend, released(t, firstRelease))
+		})
 	}
 }
 
@@ -39,7 +44,7 @@ func rollingUpgrade(t *testing.T, backend, old string) {
 	}
 	ctx := within(t, 4*time.Minute)
 	must(t, c.Start(ctx))
-	small := map[string]*string{"segment.bytes": new("4096")} // below this version's minimum
+	small := map[string]*string{"segment.bytes": new("4096")}
 	must(t, c.CreateTopic(ctx, c.Node(1), topicName, partitions, 3, small))
 	w, err := lab.StartWorkload(ctx, c.Bootstrap(), topicName, partitions, 300, 2)
 	must(t, err)
@@ -65,6 +70,44 @@ func rollingUpgrade(t *testing.T, backend, old string) {
 	must(t, w.AwaitProgress(ctx, 100))
 	refusesReleased(ctx, t, c.Node(3), old)
 
+	verifyWorkload(ctx, t, c, w, group)
+}
+
+// Nodes of the second release and of this version replicate from each other, and one is rolled back.
+// The topic has small segments, which only this version's controller accepts but both must write.
+func TestRollingUpgradeFromSecondRelease(t *testing.T) {
+	t.Parallel()
+	old := released(t, secondRelease)
+	c := cluster(t, lab.Options{Binary: current, Backend: "etcd-raft", Nodes: 3, Kafka: map[string]any{"offsets.topic.num.partitions": 4}})
+	c.Node(2).Binary, c.Node(3).Binary = old, old
+	ctx := within(t, 2*time.Minute)
+	must(t, c.Start(ctx))
+	must(t, lead(ctx, c, c.Node(1)))
+	const segmentBytes = 3000
+	must(t, c.CreateTopic(ctx, c.Node(2), topicName, partitions, 3, map[string]*string{"segment.bytes": new(fmt.Sprint(segmentBytes))}))
+	w, err := lab.StartWorkload(ctx, c.Bootstrap(), topicName, partitions, 300, 2)
+	must(t, err)
+	group, err := lab.StartConsumers(ctx, c.Bootstrap(), "readers", topicName, 2)
+	must(t, err)
+	for _, n := range c.Nodes() {
+		must(t, lab.Await(ctx, fmt.Sprintf("node %d to roll small segments", n.ID), func(context.Context) (bool, string) {
+			segments, err := filepath.Glob(filepath.Join(n.DataDir(), topicName+"-0", "*.log"))
+			return len(segments) >= 3, fmt.Sprint(segments, err)
+		}))
+	}
+
+	decideEverywhere(ctx, t, c, "one of three")
+	must(t, c.Node(1).Kill())
+	replace(ctx, t, c, w, 1, old)
+	for _, n := range c.Nodes() {
+		replace(ctx, t, c, w, n.ID, current)
+	}
+	verifyWorkload(ctx, t, c, w, group)
+}
+
+// verifyWorkload stops the producers and the group, and checks that they lost nothing.
+func verifyWorkload(ctx context.Context, t *testing.T, c *lab.Cluster, w *lab.Workload, group *lab.Consumers) {
+	t.Helper()
 	must(t, group.AwaitProgress(ctx, 100))
 	must(t, w.Stop(ctx))
 	must(t, group.Await(ctx, c.Bootstrap()...))

@@ -1,0 +1,99 @@
+//go:build integration
+
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/test/lab"
+)
+
+// checkTransactions checks the transactional ids and their records. The ids are there on any date,
+// because a coordinator first looks for expired ones an hour after it starts.
+func (s sample) checkTransactions(ctx context.Context, t *testing.T) {
+	t.Helper()
+	ids := []string{"teller", "teller-classic"}
+	if s.killed {
+		ids = append(ids, "teller-open")
+		s.awaitAbort(ctx, t, "teller-open")
+	}
+	described, err := s.admin.DescribeTransactions(ctx, ids...)
+	must(t, err)
+	for _, id := range ids {
+		if d := described[id]; d.Err != nil || d.State != "CompleteCommit" && d.State != "CompleteAbort" {
+			t.Errorf("transactional id %s: got state %q, %v; want a completed transaction", id, d.State, d.Err)
+		}
+	}
+	s.checkLedger(ctx, t)
+}
+
+// awaitAbort waits until an open transaction has timed out. If the clock is behind that of the
+// sample, a new producer with the same id aborts it instead.
+func (s sample) awaitAbort(ctx context.Context, t *testing.T, id string) {
+	t.Helper()
+	must(t, lab.Await(ctx, "the abort of "+id, func(ctx context.Context) (bool, string) {
+		described, err := s.admin.DescribeTransactions(ctx, id)
+		d := described[id]
+		if d.State == "Ongoing" && time.Now().Before(time.UnixMilli(d.StartTimestamp+int64(d.TimeoutMillis))) {
+			client, err := kgo.NewClient(kgo.SeedBrokers(s.Bootstrap()...), kgo.TransactionalID(id))
+			must(t, err)
+			defer client.Close()
+			_, _, err = client.ProducerID(ctx)
+			return err == nil, fmt.Sprint(err)
+		}
+		return d.State == "CompleteAbort", fmt.Sprint(d.State, err, d.Err)
+	}))
+}
+
+// checkLedger reads the topic ledger at both isolation levels.
+func (s sample) checkLedger(ctx context.Context, t *testing.T) {
+	t.Helper()
+	committed, aborted := numbered("c", 300), numbered("a", 200)
+	if s.killed {
+		aborted = append(aborted, numbered("o", 100)...)
+	}
+	wantLines(t, "ledger with read_committed", s.readLedger(ctx, t, kgo.ReadCommitted()), committed...)
+	wantLines(t, "ledger with read_uncommitted", s.readLedger(ctx, t, kgo.ReadUncommitted()), slices.Concat(committed, aborted)...)
+}
+
+func numbered(prefix string, count int) (values []string) {
+	for n := 1; n <= count; n++ {
+		values = append(values, fmt.Sprint(prefix, n))
+	}
+	return values
+}
+
+// readLedger returns the values up to the end of each partition, which is a transaction's marker.
+func (s sample) readLedger(ctx context.Context, t *testing.T, isolation kgo.IsolationLevel) (values []string) {
+	t.Helper()
+	ends, err := s.admin.ListEndOffsets(ctx, "ledger")
+	must(t, errors.Join(err, ends.Error()))
+	unread := ends["ledger"]
+	if len(unread) != 2 {
+		t.Fatalf("ledger has %d partitions, want 2", len(unread))
+	}
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.Bootstrap()...), kgo.ConsumeTopics("ledger"), kgo.FetchIsolationLevel(isolation),
+		kgo.KeepControlRecords(), kgo.FetchMaxWait(100*time.Millisecond), kgo.MetadataMinAge(50*time.Millisecond))
+	must(t, err)
+	defer client.Close()
+	for len(unread) > 0 {
+		fetches := client.PollFetches(ctx)
+		must(t, fetches.Err())
+		for r := range fetches.RecordsAll() {
+			if !r.Attrs.IsControl() {
+				values = append(values, string(r.Value))
+			}
+			if r.Offset+1 >= unread[r.Partition].Offset {
+				delete(unread, r.Partition)
+			}
+		}
+	}
+	return values
+}
