@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/core/acl"
@@ -81,20 +82,25 @@ func (a *API) fetch(ctx context.Context, s *Session, req *protocol.FetchRequest,
 		return refusedFetch(req, err)
 	}
 	img := a.images.Current()
-	f := fetching{api: a, access: a.access(s, img), img: img, req: req, topics: topics, resp: &protocol.FetchResponse{}, hints: leaderHints{img: img, listener: listener}}
+	f := fetching{api: a, access: a.access(s, img), img: img, req: req, resp: &protocol.FetchResponse{}, hints: leaderHints{img: img, listener: listener}}
 	if kind == Cluster {
 		f.reader = &replica.Follower{ID: req.ReplicaID, Epoch: req.ReplicaEpoch}
 	} else {
 		f.nearby = a.nearby(img, req.Rack, listener)
 	}
-	f.plan()
-	f.answer(a.replicas.Fetch(ctx, replica.FetchPlan{
-		Parts:    f.parts,
-		MinBytes: f.minBytes(),
-		MaxBytes: maxBytes,
-		MaxWait:  min(time.Duration(max(req.MaxWaitMillis, 0))*time.Millisecond, maxFetchWait),
-		Replica:  kind == Cluster,
-	}))
+	plan := replica.FetchPlan{
+		MaxBytes:  maxBytes,
+		MaxWait:   min(time.Duration(max(req.MaxWaitMillis, 0))*time.Millisecond, maxFetchWait),
+		Replica:   kind == Cluster,
+		ReplicaID: req.ReplicaID,
+	}
+	if session != nil && session.id != 0 {
+		f.session, plan.Watchlist, plan.More = session, session.watchlist, f.more
+	}
+	f.plan(topics)
+	f.checkTerms()
+	plan.Parts, plan.MinBytes = f.parts, f.minBytes()
+	f.answer(a.replicas.Fetch(ctx, plan))
 	a.sessions.end(session, f.resp)
 	return f.resp
 }
@@ -130,42 +136,82 @@ func refusedFetch(req *protocol.FetchRequest, err error) *protocol.FetchResponse
 
 // fetching holds the state of a fetch request in progress.
 type fetching struct {
-	access access
-	api    *API
-	img    *metadata.Image
-	req    *protocol.FetchRequest
-	topics []protocol.FetchTopic // requested directly or through the session
-	reader *replica.Follower     // nil: a consumer
-	nearby []int32               // brokers in the consumer's rack
-	resp   *protocol.FetchResponse
-	hints  leaderHints
-	parts  []replica.FetchPart
-	places []place // the position of each part in resp
-	failed bool
+	access  access
+	api     *API
+	img     *metadata.Image
+	req     *protocol.FetchRequest
+	session *fetchSession     // nil unless the request is incremental
+	reader  *replica.Follower // nil: a consumer
+	nearby  []int32           // brokers in the consumer's rack
+	resp    *protocol.FetchResponse
+	hints   leaderHints
+	parts   []replica.FetchPart
+	places  []place // the position of each part in resp
+	failed  bool
 }
 
 type place struct{ topic, partition int }
 
-// plan resolves every requested topic and partition. Any that cannot be resolved fail immediately.
-func (f *fetching) plan() {
-	f.resp.Topics = make([]protocol.FetchedTopic, len(f.topics))
-	for ti := range f.topics {
-		in, out := &f.topics[ti], &f.resp.Topics[ti]
-		out.Name, out.ID = in.Name, in.ID
-		out.Partitions = make([]protocol.FetchedPartition, len(in.Partitions))
+// plan adds partitions to the fetch. Any that cannot be resolved fail immediately.
+func (f *fetching) plan(topics []protocol.FetchTopic) {
+	for i := range topics {
+		in := &topics[i]
+		ti := f.responseTopic(in)
+		out := &f.resp.Topics[ti]
+		out.Partitions = slices.Grow(out.Partitions, len(in.Partitions))
 		topic, err := f.topic(in)
 		code := int16(protocol.CodeOf(err))
 		f.failed = f.failed || err != nil
 		for pi := range in.Partitions {
 			p := &in.Partitions[pi]
-			out.Partitions[pi] = protocol.NewFetchedPartition(p.Partition, code)
+			out.Partitions = append(out.Partitions, protocol.NewFetchedPartition(p.Partition, code))
 			if err != nil {
 				continue
 			}
-			f.parts = append(f.parts, replica.FetchPart{TopicID: topic.ID, Partition: p.Partition, ReadRequest: f.read(p)})
-			f.places = append(f.places, place{ti, pi})
+			f.parts = append(f.parts, replica.FetchPart{TopicID: topic.ID, Partition: p.Partition, ReadRequest: f.read(in, p)})
+			f.places = append(f.places, place{ti, len(out.Partitions) - 1})
 		}
 	}
+}
+
+// responseTopic returns the index of the response's entry for a topic. An incremental response continues its
+// last entry if it can; a full response mirrors the request.
+func (f *fetching) responseTopic(in *protocol.FetchTopic) int {
+	last := len(f.resp.Topics) - 1
+	if f.session != nil && last >= 0 && f.resp.Topics[last].Name == in.Name && f.resp.Topics[last].ID == in.ID {
+		return last
+	}
+	f.resp.Topics = append(f.resp.Topics, protocol.FetchedTopic{Name: in.Name, ID: in.ID})
+	return last + 1
+}
+
+// checkTerms adds the session's idle partitions if their results may differ from last time.
+func (f *fetching) checkTerms() {
+	if f.session == nil {
+		return
+	}
+	terms := fetchTerms{
+		version: f.req.Version, isolation: replica.Isolation(f.req.Isolation), host: f.access.client.Host, acls: f.img.ACLs(),
+		follower: replica.Follower{ID: f.req.ReplicaID, Epoch: f.req.ReplicaEpoch},
+	}
+	if len(f.nearby) > 0 {
+		terms.nearby = fmt.Sprint(slices.Sorted(slices.Values(f.nearby)))
+	}
+	if f.reader != nil {
+		terms.acls = nil // they do not apply to brokers
+	}
+	if terms != f.session.terms {
+		f.session.terms = terms
+		f.session.touchAll()
+		f.plan(f.session.take())
+	}
+}
+
+// more adds the session's partitions that have changed during the wait.
+func (f *fetching) more() (parts []replica.FetchPart, failed bool) {
+	had := len(f.parts)
+	f.plan(f.session.take())
+	return f.parts[had:], f.failed
 }
 
 func (f *fetching) topic(in *protocol.FetchTopic) (*metadata.Topic, error) {
@@ -199,8 +245,13 @@ func (f *fetching) readable(t *metadata.Topic) error {
 	return protocol.Errorf(protocol.UnsupportedCompressionType, "topic %q has compression.type zstd, which Fetch v%d does not support", t.Name, f.req.Version)
 }
 
-func (f *fetching) read(p *protocol.FetchPartition) replica.ReadRequest {
+func (f *fetching) read(t *protocol.FetchTopic, p *protocol.FetchPartition) replica.ReadRequest {
+	var watched *replica.Watched
+	if f.session != nil {
+		watched = f.session.byKey[fetchKey{t.Name, t.ID, p.Partition}].watched
+	}
 	return replica.ReadRequest{
+		Watched:            watched,
 		Offset:             p.Offset,
 		MaxBytes:           int(max(p.MaxBytes, 0)),
 		CurrentLeaderEpoch: p.CurrentLeaderEpoch,
@@ -219,7 +270,7 @@ func (f *fetching) read(p *protocol.FetchPartition) replica.ReadRequest {
 // because errors are returned immediately. It is also 0 if a consumer requests no partitions, as it
 // does when closing its session.
 func (f *fetching) minBytes() int {
-	if f.failed || len(f.parts) == 0 && f.reader == nil {
+	if f.failed || len(f.parts) == 0 && f.reader == nil && f.session == nil {
 		return 0
 	}
 	return int(max(f.req.MinBytes, 0))

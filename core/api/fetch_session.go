@@ -1,23 +1,40 @@
 package api
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/core/acl"
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/protocol"
 )
 
-// fetchSession holds the partitions that one reader is fetching. fetchSessions.mu guards it.
+// fetchSession holds the partitions that one reader is fetching. fetchSessions.mu guards it, except that
+// a request may use it without the lock while busy is set.
 type fetchSession struct {
 	id        int32 // 0: not stored yet
 	epoch     int32 // expected in the next request
 	owner     fetchReader
 	byTopicID bool
 	badName   bool // a request contained an invalid topic name
+	busy      bool // a request is in progress
 	used      time.Time
 	byKey     map[fetchKey]*sessionPartition
-	order     []*sessionPartition // read order; partitions that returned records move to the end
+	turns     uint64 // the last turn that a partition was given
+	watchlist *replica.Watchlist
+	terms     fetchTerms // of the last request
+}
+
+// fetchTerms holds what the results of all partitions depend on, apart from their own state.
+type fetchTerms struct {
+	version   int16
+	isolation replica.Isolation
+	follower  replica.Follower
+	nearby    string // broker ids
+	host      string
+	acls      *acl.Set
 }
 
 // fetchReader identifies the owner of a session. No other reader may continue or close it, because
@@ -40,13 +57,14 @@ type fetchKey struct {
 type sessionPartition struct {
 	key            fetchKey
 	ask            protocol.FetchPartition
-	mark, logStart int64 // last sent to the reader; -1: none, or an error
-	gone           bool  // not part of the session any more
+	mark, logStart int64  // last sent to the reader; -1: none, or an error
+	turn           uint64 // read order; partitions that returned records move to the end
+	watched        *replica.Watched
 }
 
 // newFetchSession returns the session that a full fetch begins.
 func newFetchSession(owner fetchReader, req *protocol.FetchRequest) *fetchSession {
-	s := &fetchSession{owner: owner, byTopicID: usesTopicIDs(req.Version), byKey: map[fetchKey]*sessionPartition{}}
+	s := &fetchSession{owner: owner, byTopicID: usesTopicIDs(req.Version), byKey: map[fetchKey]*sessionPartition{}, watchlist: replica.NewWatchlist()}
 	s.update(req)
 	return s
 }
@@ -66,47 +84,53 @@ func (s *fetchSession) update(req *protocol.FetchRequest) {
 			known := s.byKey[key]
 			if known == nil {
 				known = &sessionPartition{key: key, mark: -1, logStart: -1}
-				s.byKey[key] = known
-				s.order = append(s.order, known)
+				known.watched, s.byKey[key] = s.watchlist.Add(known), known
+				s.moveToEnd(known)
 			}
 			known.ask = p
+			known.watched.Touch()
 		}
 	}
-	forgotten := false
 	for _, t := range req.Forgotten {
 		for _, partition := range t.Partitions {
 			key := fetchKey{t.Name, t.ID, partition}
 			if known := s.byKey[key]; known != nil {
-				known.gone, forgotten = true, true
+				known.watched.Remove()
 				delete(s.byKey, key)
 			}
 		}
 	}
-	if forgotten {
-		s.reorder(func(*sessionPartition) bool { return false })
+}
+
+func (s *fetchSession) moveToEnd(p *sessionPartition) {
+	s.turns++
+	p.turn = s.turns
+}
+
+// touchAll makes take return every partition.
+func (s *fetchSession) touchAll() {
+	for _, p := range s.byKey {
+		p.watched.Touch()
 	}
 }
 
-// reorder moves the partitions selected by last to the end, and drops removed partitions.
-func (s *fetchSession) reorder(last func(*sessionPartition) bool) {
-	front := make([]*sessionPartition, 0, len(s.byKey))
-	var back []*sessionPartition
-	for _, p := range s.order {
-		switch {
-		case p.gone:
-		case last(p):
-			back = append(back, p)
-		default:
-			front = append(front, p)
-		}
+// close stops watching the partitions.
+func (s *fetchSession) close() {
+	for _, p := range s.byKey {
+		p.watched.Remove()
 	}
-	s.order = slices.Concat(front, back)
 }
 
-// topics returns the partitions to read, in order.
-func (s *fetchSession) topics() []protocol.FetchTopic {
+// take returns the partitions that the current request has yet to read, in order. Idle partitions are omitted.
+func (s *fetchSession) take() []protocol.FetchTopic {
+	var parts []*sessionPartition
+	for _, w := range s.watchlist.Take() {
+		p, _ := w.Tag.(*sessionPartition)
+		parts = append(parts, p)
+	}
+	slices.SortFunc(parts, func(a, b *sessionPartition) int { return cmp.Compare(a.turn, b.turn) })
 	var topics []protocol.FetchTopic
-	for _, p := range s.order {
+	for _, p := range parts {
 		last := len(topics) - 1
 		if last < 0 || topics[last].Name != p.key.name || topics[last].ID != p.key.id {
 			topics = append(topics, protocol.FetchTopic{Name: p.key.name, ID: p.key.id})
@@ -122,7 +146,6 @@ func (s *fetchSession) topics() []protocol.FetchTopic {
 // answered records what is sent to the reader. An incremental response includes only the partitions
 // with records, an error or changed offsets.
 func (s *fetchSession) answered(resp *protocol.FetchResponse, whole bool) {
-	gave := map[*sessionPartition]bool{}
 	topics := resp.Topics[:0]
 	for _, t := range resp.Topics {
 		changed := t.Partitions[:0]
@@ -132,7 +155,10 @@ func (s *fetchSession) answered(resp *protocol.FetchResponse, whole bool) {
 				changed = append(changed, p)
 			}
 			if known != nil && p.Records != nil {
-				gave[known] = true
+				s.moveToEnd(known)
+			}
+			if known != nil && p.ErrorCode != 0 {
+				known.watched.Touch() // the error may have replaced an idle result
 			}
 		}
 		if t.Partitions = changed; len(changed) > 0 || whole {
@@ -140,9 +166,7 @@ func (s *fetchSession) answered(resp *protocol.FetchResponse, whole bool) {
 		}
 	}
 	resp.Topics = topics
-	if len(gave) > 0 {
-		s.reorder(func(p *sessionPartition) bool { return gave[p] })
-	}
+	s.watchlist.Finish()
 }
 
 // note records a result and reports whether it differs from the last one. After an error, every

@@ -21,7 +21,7 @@ const (
 const sessionIdle = 2 * time.Minute
 
 // maxSessionPartitions bounds the partitions of all sessions together. Each takes about
-// 200 bytes.
+// 300 bytes.
 const maxSessionPartitions = 100_000
 
 // fetchSessions remembers what readers asked for, so that they need to send only what changes and
@@ -40,8 +40,8 @@ func newFetchSessions(slots int) *fetchSessions {
 	return &fetchSessions{slots: slots, now: time.Now, byID: map[int32]*fetchSession{}}
 }
 
-// begin returns the partitions that a request asks for. The session is nil if there is none; a session
-// without an id is tentative until end stores it.
+// begin returns the partitions that a request has to read. The session is nil if there is none; a session
+// without an id is tentative until end stores it. The caller must call end before it responds.
 func (s *fetchSessions) begin(reader fetchReader, req *protocol.FetchRequest) (*fetchSession, []protocol.FetchTopic, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,6 +68,8 @@ func (s *fetchSessions) resume(reader fetchReader, req *protocol.FetchRequest) (
 		return nil, nil, protocol.Errorf(protocol.FetchSessionIDNotFound, "no fetch session %d", req.SessionID)
 	case session.epoch != req.SessionEpoch:
 		return nil, nil, protocol.Errorf(protocol.InvalidFetchSessionEpoch, "got epoch %d for fetch session %d, expected %d", req.SessionEpoch, req.SessionID, session.epoch)
+	case session.busy:
+		return nil, nil, protocol.Errorf(protocol.InvalidFetchSessionEpoch, "fetch session %d has not answered its previous request", req.SessionID)
 	case session.byTopicID != usesTopicIDs(req.Version):
 		return nil, nil, protocol.Errorf(protocol.FetchSessionTopicIDError, "fetch session %d identifies topics differently from version %d", req.SessionID, req.Version)
 	}
@@ -75,13 +77,14 @@ func (s *fetchSessions) resume(reader fetchReader, req *protocol.FetchRequest) (
 	session.update(req)
 	s.partitions += len(session.byKey)
 	if !session.storable() || s.partitions > maxSessionPartitions {
-		topics := session.topics()
+		session.touchAll()
+		topics := session.take()
 		s.remove(session)
 		return nil, topics, nil // as if it had been a full request without a session
 	}
 	session.epoch = nextSessionEpoch(session.epoch)
-	session.used = s.now()
-	return session, session.topics(), nil
+	session.used, session.busy = s.now(), true
+	return session, session.take(), nil
 }
 
 // end creates the session if begin proposed one and there is room, omits unchanged partitions from
@@ -98,6 +101,9 @@ func (s *fetchSessions) end(session *fetchSession, resp *protocol.FetchResponse)
 	}
 	resp.SessionID = session.id
 	session.answered(resp, whole)
+	if session.busy = false; s.byID[session.id] != session {
+		session.close() // it was removed during the request
+	}
 }
 
 // add gives a session a slot and an id, if there is room or room can be made. s.mu is held.
@@ -154,6 +160,9 @@ func (s *fetchSessions) remove(session *fetchSession) {
 	}
 	delete(s.byID, session.id)
 	s.partitions -= len(session.byKey)
+	if !session.busy {
+		session.close()
+	}
 }
 
 // nextSessionEpoch counts from 1 and wraps around to 1.

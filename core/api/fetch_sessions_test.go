@@ -354,3 +354,24 @@ func TestSessionRemembersHighWatermark(t *testing.T) {
 		t.Errorf("known high watermarks are %d and %d, want 5 and 9", p[0].KnownMark, p[1].KnownMark)
 	}
 }
+
+// A session serves one request at a time, and survives its eviction until that request ends.
+func TestFetchSessionIsExclusive(t *testing.T) {
+	s, reader := newFetchSessions(1), fetchReader{kind: Client}
+	id := open(t, s)
+	session, topics, err := s.begin(reader, ask(id, 1, nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := s.begin(reader, ask(id, 2, nil)); protocol.CodeOf(err) != protocol.InvalidFetchSessionEpoch {
+		t.Errorf("a second request got %v, want INVALID_FETCH_SESSION_EPOCH", err)
+	}
+	exchange(t, s, ask(id, finalSessionEpoch, nil), 1)
+	watched := session.byKey[fetchKey{name: "orders"}].watched
+	if watched.Tag == nil {
+		t.Error("the session was closed during a request")
+	}
+	if s.end(session, answerAll(topics, func(int32) int64 { return 1 })); watched.Tag != nil {
+		t.Error("the session still watches its partitions")
+	}
+}

@@ -86,7 +86,7 @@ func (p *Partition) appended(l *leadership, end int64) {
 	if p.log.Safe() < end {
 		return
 	}
-	p.flusher.flushAfterMessages(l.settings, end)
+	p.flusher.appended(l.settings, end)
 	p.waiters.safe.reached(end)
 	p.leader.advanceHighWatermark(time.Now())
 }

@@ -55,24 +55,25 @@ func markOf(marks map[checkpointKey]int64, p *Partition) int64 {
 func (m *Manager) checkpoint() error {
 	m.checkpointing.Lock()
 	defer m.checkpointing.Unlock()
-	parts := m.partitions.Load()
-	if len(*parts) == 0 || parts == m.checkpointed && allCheckpointed(*parts) {
+	opened := m.opened.Load() // until then, the file is the record of which directories are ours
+	parts := *m.partitions.Load()
+	if !opened || m.checkpointed != nil && parts == *m.checkpointed && allCheckpointed(parts) {
 		return nil
 	}
-	marks := make(map[checkpointKey]int64, len(*parts))
-	for _, p := range *parts {
+	marks := make(map[checkpointKey]int64, parts.Len())
+	for p := range parts.Values() {
 		p.checkpointed = p.highWatermark.Load()
 		marks[checkpointKey{p.topic, p.key.partition, p.key.topic}] = p.checkpointed
 	}
 	if err := writeCheckpoint(m.cfg.fs(), m.cfg.DataDir, marks); err != nil {
 		return err
 	}
-	m.checkpointed = parts
+	m.checkpointed = &parts
 	return nil
 }
 
-func allCheckpointed(parts map[partitionKey]*Partition) bool {
-	for _, p := range parts {
+func allCheckpointed(parts partitionMap) bool {
+	for p := range parts.Values() {
 		if p.checkpointed != p.highWatermark.Load() {
 			return false
 		}
@@ -132,7 +133,7 @@ func readCheckpoint(fsys disk.FS, dir string) (map[checkpointKey]int64, error) {
 	}
 	marks, err := decodeCheckpoint(b)
 	if err != nil {
-		return nil, fmt.Errorf("%w %s: %w; delete it to recover the high watermarks from the other replicas", disk.ErrDamaged, path, err)
+		return nil, fmt.Errorf("%w %s: %w; move it aside to recover the high watermarks from the other replicas", disk.ErrDamaged, path, err)
 	}
 	return marks, nil
 }

@@ -117,7 +117,7 @@ func (m *Manager) cleanRound(ctx context.Context) (progress bool) {
 // dirtyLogs returns the logs that are due, the dirtiest first, and the largest share of
 // dirty bytes of any log.
 func (m *Manager) dirtyLogs() (due []dirtyLog, largest float64) {
-	for _, p := range *m.partitions.Load() {
+	for p := range m.partitions.Load().Values() {
 		l := p.leadership.Load()
 		if l == nil || !l.settings.compacts || p.failure.Load() != nil || p.compactor.uncleanable.Load() {
 			continue

@@ -35,6 +35,7 @@ type cluster struct {
 	restarts   int
 
 	fetching atomic.Int32 // fetches under way
+	reads    atomic.Int64 // partitions that leaders have read for followers
 	carries  atomic.Int64 // responses with more record bytes time out; 0 means no limit
 
 	mu          sync.Mutex        // guards cut, the sessions and node.m

@@ -16,7 +16,7 @@ func (c *cluster) crash(id int32) {
 	n.dead.Store(true) // drops its requests and responses
 	c.restarts++
 	dir := fmt.Sprintf("%s/%d-%d", c.root, id, c.restarts)
-	for _, p := range *n.m.partitions.Load() {
+	for p := range n.m.partitions.Load().Values() {
 		copyCrashed(c.t, p, fmt.Sprintf("%s/%s", dir, p))
 	}
 	n.stop()

@@ -65,7 +65,6 @@ func TestStartRemovesOnlyItsOwnPartitions(t *testing.T) {
 }
 
 func TestCopyOfTheLastDeletedPartitionSurvives(t *testing.T) {
-	t.Skip("an empty checkpoint is not written yet")
 	c := testCluster(t, 1, nil)
 	topic := c.topic("t", 1, []int32{1})
 	c.mustProduce(c.on(1, topic), AcksAll, "a")
@@ -86,7 +85,6 @@ func TestCopyOfTheLastDeletedPartitionSurvives(t *testing.T) {
 }
 
 func TestNewPartitionDisplacesWhatHasItsName(t *testing.T) {
-	t.Skip("vacate is not called yet")
 	c := testCluster(t, 1, nil)
 	topic := c.topic("t", 1, []int32{1})
 	c.mustProduce(c.on(1, topic), AcksAll, "a")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -23,15 +22,15 @@ type fetcher struct {
 	m      *Manager
 	leader int32
 	log    *slog.Logger
-	kick   chan struct{} // signaled by set
+	kick   chan struct{} // signaled by add
 
 	asking  atomic.Bool                  // a fetch has been built and not answered, so new progress needs a report
 	reports *partitionSet[*followerRole] // partitions whose durable end has moved
+	changed *partitionSet[*followerRole] // partitions whose position may differ from the session's
+	pending pendingFetch
 
-	mu        sync.Mutex
-	want      map[*followerRole]int32 // partitions to fetch and their leader epochs; never changed, only replaced
-	changes   int                     // incremented whenever want gains a partition or epoch
-	interrupt context.CancelFunc      // cancels the current fetch; nil if there is none
+	mu   sync.Mutex
+	want map[*followerRole]int32 // partitions to fetch and their leader epochs
 
 	// The rest belongs to run.
 	pauses  map[*followerRole]pause
@@ -90,31 +89,50 @@ func newFetcher(m *Manager, leader int32) *fetcher {
 		log:     m.log.With("leader", leader),
 		kick:    make(chan struct{}, 1),
 		reports: newPartitionSet[*followerRole](),
+		changed: newPartitionSet[*followerRole](),
+		pending: pendingFetch{recalled: make(chan struct{}, 1)},
+		want:    map[*followerRole]int32{},
 		pauses:  map[*followerRole]pause{},
+		session: newSession(),
 	}
 }
 
-// set replaces the partitions to fetch. It interrupts a fetch that lacks any of them, so that a new
+// add starts to fetch a partition in a leader epoch. A fetch that lacks it is recalled, so that the
 // partition need not wait for the long poll.
-func (f *fetcher) set(want map[*followerRole]int32) {
+func (f *fetcher) add(p *followerRole, epoch int32) {
+	f.mu.Lock()
+	had, ok := f.want[p]
+	f.want[p] = epoch
+	f.mu.Unlock()
+	p.fetcher.Store(f)
+	f.changed.keep(p)
+	if !ok || had != epoch {
+		f.pending.outdate()
+		wake(f.kick)
+	}
+}
+
+// remove stops fetching a partition.
+func (f *fetcher) remove(p *followerRole) {
+	f.mu.Lock()
+	delete(f.want, p)
+	f.mu.Unlock()
+	p.fetcher.Store(nil)
+	f.changed.keep(p)
+}
+
+// wanted returns the leader epoch in which a partition is fetched.
+func (f *fetcher) wanted(p *followerRole) (epoch int32, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	more := false
-	for p, epoch := range want {
-		if had, ok := f.want[p]; !ok || had != epoch {
-			more = true
-		}
-		p.fetcher.Store(f)
-	}
-	f.want = want
-	if !more {
-		return
-	}
-	f.changes++
-	if f.interrupt != nil {
-		f.interrupt()
-	}
-	wake(f.kick)
+	epoch, ok = f.want[p]
+	return epoch, ok
+}
+
+func (f *fetcher) empty() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.want) == 0
 }
 
 // run fetches until ctx ends.
@@ -126,16 +144,15 @@ func (f *fetcher) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		f.asking.Store(true)
 		now := time.Now()
-		positions, changes := f.prepare(now)
-		if len(positions) == 0 {
+		if f.prepare(now); len(f.session.positions) == 0 {
 			f.rest(ctx, f.nextTry(now, f.m.cfg.BackoffMax))
 			continue
 		}
-		resp, err := f.fetch(ctx, f.request(positions, now), changes)
+		resp, err := f.fetch(ctx, f.request(now))
 		f.asking.Store(false)
 		f.link.answered(err, f.m.cfg.FetchMaxBytes)
 		switch {
-		case errors.Is(err, errInterrupted):
+		case errors.Is(err, errAbandoned):
 			f.lane = (f.lane + 1) % len(lanes)
 			f.session.lost()
 		case f.session.sessionOver(err):
@@ -148,7 +165,7 @@ func (f *fetcher) run(ctx context.Context) {
 		case err == nil:
 			failures, f.lastErr = 0, ""
 			f.session.answered(resp)
-			f.apply(positions, resp).awaitDurable(ctx)
+			f.apply(f.session.positions, resp).awaitDurable(ctx)
 		}
 	}
 }
@@ -195,41 +212,42 @@ func (m *Manager) backoff(failures int) time.Duration {
 	return d/2 + rand.N(d/2+1)
 }
 
-// prepare returns the positions of the partitions to fetch.
-func (f *fetcher) prepare(now time.Time) (map[*followerRole]position, int) {
-	f.mu.Lock()
-	want, changes := f.want, f.changes
-	f.mu.Unlock()
-	maps.DeleteFunc(f.pauses, func(p *followerRole, at pause) bool {
-		epoch, ok := want[p]
-		return !ok || epoch != at.epoch
-	})
-	positions := make(map[*followerRole]position, len(want))
-	for p := range want {
-		if f.pauses[p].until.After(now) || p.heldBack(now) {
+// prepare brings the session up to date with the partitions that have changed.
+func (f *fetcher) prepare(now time.Time) {
+	f.pending.reset()
+	for p := range f.changed.take() {
+		epoch, wanted := f.wanted(p)
+		if !wanted || f.pauses[p].epoch != epoch {
+			delete(f.pauses, p)
+		}
+		if wanted && (f.pauses[p].until.After(now) || p.heldBack(now)) {
+			f.session.drop(p)
+			f.changed.keep(p) // no event marks the end of the wait
 			continue
 		}
-		if pos, ok := p.position(f.leader); ok {
-			positions[p] = pos
+		pos, ok := p.position(f.leader)
+		if !wanted || !ok {
+			f.session.drop(p)
+			continue
+		}
+		if f.session.set(p, pos); pos.safe < pos.offset {
+			f.changed.keep(p) // the next fetch may learn of the sync before its callback runs
 		}
 	}
-	return positions, changes
 }
 
-// errInterrupted means that set abandoned the fetch.
-var errInterrupted = errors.New("fetch interrupted")
+// errAbandoned means that the leader did not answer a recalled fetch in time.
+var errAbandoned = errors.New("fetch abandoned")
 
 // fetch sends a request and waits for the response.
-func (f *fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest, changes int) (*kmsg.FetchResponse, error) {
+func (f *fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, f.m.cfg.FetchMaxWait+f.m.cfg.FetchTimeout)
 	defer cancel()
-	if !f.begin(cancel, changes) {
-		return nil, errInterrupted
-	}
+	f.pending.begin(cancel)
 	resp, memory, err := f.send(ctx, lanes[f.lane], req, f.buffer.take())
 	f.buffer.put(memory)
-	if f.end(changes) && err != nil {
-		return nil, errInterrupted
+	if f.pending.end() && err != nil {
+		return nil, errAbandoned
 	}
 	return resp, err
 }
@@ -266,22 +284,4 @@ func (b *fetchBuffer) put(memory []byte) {
 		b.small, memory = 0, nil
 	}
 	b.memory = memory
-}
-
-// begin lets set interrupt the fetch. It returns false if the fetch is already stale.
-func (f *fetcher) begin(cancel context.CancelFunc, changes int) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.changes != changes {
-		return false
-	}
-	f.interrupt = cancel
-	return true
-}
-
-func (f *fetcher) end(changes int) (interrupted bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.interrupt = nil
-	return f.changes != changes
 }

@@ -15,15 +15,15 @@ import (
 // follower's registration (KIP-903) and with DivergingEpoch.
 const fetchVersion = 17
 
-// request builds a fetch from positions. Full requests rotate their first partition, so that none
+// request builds the next fetch. Full requests rotate their first partition, so that none
 // starves when responses fill up. Within a session the leader rotates.
-func (f *fetcher) request(positions map[*followerRole]position, now time.Time) *kmsg.FetchRequest {
+func (f *fetcher) request(now time.Time) *kmsg.FetchRequest {
 	req := f.newRequest()
 	// A paused partition must not wait for the long poll of the other partitions.
 	req.MaxWaitMillis = int32(f.nextTry(now, f.m.cfg.FetchMaxWait).Milliseconds())
 	req.MinBytes, req.MaxBytes = int32(f.m.cfg.FetchMinBytes), int32(f.link.limit(f.m.cfg.FetchMaxBytes))
 	f.turns++
-	f.session.fill(req, positions, f.turns, int32(f.m.cfg.FetchPartitionMaxBytes))
+	f.session.fill(req, f.turns, int32(f.m.cfg.FetchPartitionMaxBytes))
 	return req
 }
 
@@ -73,7 +73,7 @@ func sorted(positions map[*followerRole]position, turn int) []*followerRole {
 	slices.SortFunc(parts, func(a, b *followerRole) int {
 		return cmp.Or(slices.Compare(a.key.topic[:], b.key.topic[:]), cmp.Compare(a.key.partition, b.key.partition))
 	})
-	by := turn % len(parts)
+	by := turn % max(len(parts), 1)
 	return append(parts[by:len(parts):len(parts)], parts[:by]...)
 }
 
@@ -100,6 +100,7 @@ func (f *fetcher) settle(p *followerRole, pos position, err error) {
 	}
 	tries := f.pauses[p].tries + 1
 	f.pauses[p] = pause{until: time.Now().Add(f.m.backoff(tries)), tries: tries, epoch: pos.epoch}
+	f.changed.keep(p)
 	switch protocol.CodeOf(err) {
 	case protocol.NotLeaderOrFollower, protocol.FencedLeaderEpoch, protocol.UnknownLeaderEpoch,
 		protocol.UnknownTopicID, protocol.UnknownTopicOrPartition:

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"maps"
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,30 +13,45 @@ import (
 type session struct {
 	id    int32 // 0 without a session
 	epoch int32 // epoch of the next request; 0 makes it a full request that starts a session
-	told  map[*followerRole]position
+
+	positions map[*followerRole]position // every partition of the next request, named or not
+	changed   map[*followerRole]position // those that the leader has yet to be told
+	dropped   map[partitionKey]string    // partitions that it has yet to forget, with their topics' names
 }
 
-// fill adds to req the positions that the leader does not know. turn rotates the order
-// of a full request.
-func (s *session) fill(req *kmsg.FetchRequest, positions map[*followerRole]position, turn int, maxBytes int32) {
+func newSession() session {
+	return session{positions: map[*followerRole]position{}, changed: map[*followerRole]position{}, dropped: map[partitionKey]string{}}
+}
+
+// set adds a partition, or changes its position.
+func (s *session) set(p *followerRole, pos position) {
+	if before, ok := s.positions[p]; !ok || before.moved(pos) {
+		s.changed[p] = pos
+	}
+	s.positions[p] = pos
+}
+
+// drop removes a partition. Paused partitions are dropped too, since an error would end every long poll
+// immediately.
+func (s *session) drop(p *followerRole) {
+	if _, ok := s.positions[p]; ok {
+		delete(s.positions, p)
+		delete(s.changed, p)
+		s.dropped[p.key] = p.topic
+	}
+}
+
+// fill adds to req what the leader does not know. turn rotates the order of a full request.
+func (s *session) fill(req *kmsg.FetchRequest, turn int, maxBytes int32) {
 	req.SessionID, req.SessionEpoch = s.id, s.epoch
 	if s.epoch == 0 {
-		s.told = maps.Clone(positions)
-		addParts(req, sorted(positions, turn), positions, maxBytes)
-		return
+		addParts(req, sorted(s.positions, turn), s.positions, maxBytes)
+	} else {
+		addParts(req, sorted(s.changed, 0), s.changed, maxBytes)
+		s.forget(req)
 	}
-	changed := map[*followerRole]position{}
-	for p, pos := range positions {
-		if before, ok := s.told[p]; !ok || before.moved(pos) {
-			changed[p], s.told[p] = pos, pos
-		}
-	}
-	if len(changed) > 0 {
-		addParts(req, sorted(changed, 0), changed, maxBytes)
-	}
-	if len(s.told) > len(positions) {
-		s.forget(req, positions)
-	}
+	// Not cleared: iterating over a map costs as much as when it was largest.
+	s.changed, s.dropped = map[*followerRole]position{}, map[partitionKey]string{}
 }
 
 // moved reports whether the new position, now, has to be sent to the leader.
@@ -46,30 +60,21 @@ func (pos position) moved(now position) bool {
 	return pos != now
 }
 
-// forget removes dropped and paused partitions from the session, since an error would end every long
-// poll immediately. A recreated replica has its predecessor's key, which must stay.
-func (s *session) forget(req *kmsg.FetchRequest, positions map[*followerRole]position) {
-	fetched := make(map[partitionKey]bool, len(positions))
-	for p := range positions {
-		fetched[p.key] = true
+// forget adds the dropped partitions to req. A resumed or recreated replica has the same key, which must stay.
+func (s *session) forget(req *kmsg.FetchRequest) {
+	for p := range s.changed {
+		delete(s.dropped, p.key)
 	}
 	byTopic := map[[16]byte]int{}
-	for p := range s.told {
-		if _, ok := positions[p]; ok {
-			continue
-		}
-		delete(s.told, p)
-		if fetched[p.key] {
-			continue
-		}
-		i, known := byTopic[p.key.topic]
+	for key, name := range s.dropped {
+		i, known := byTopic[key.topic]
 		if !known {
 			t := kmsg.NewFetchRequestForgottenTopic()
-			t.Topic, t.TopicID = p.topic, p.key.topic
+			t.Topic, t.TopicID = name, key.topic
 			i = len(req.ForgottenTopics)
-			req.ForgottenTopics, byTopic[p.key.topic] = append(req.ForgottenTopics, t), i
+			req.ForgottenTopics, byTopic[key.topic] = append(req.ForgottenTopics, t), i
 		}
-		req.ForgottenTopics[i].Partitions = append(req.ForgottenTopics[i].Partitions, p.key.partition)
+		req.ForgottenTopics[i].Partitions = append(req.ForgottenTopics[i].Partitions, key.partition)
 	}
 }
 
@@ -77,7 +82,7 @@ func (s *session) forget(req *kmsg.FetchRequest, positions map[*followerRole]pos
 func (s *session) answered(resp *kmsg.FetchResponse) {
 	switch {
 	case resp.SessionID == 0:
-		*s = session{}
+		s.id, s.epoch = 0, 0
 	case s.epoch == math.MaxInt32:
 		s.id, s.epoch = resp.SessionID, 1
 	default:
@@ -87,7 +92,7 @@ func (s *session) answered(resp *kmsg.FetchResponse) {
 
 // lost forces a full request after a request with an unknown outcome. The old ID stays, so that the
 // leader closes that session.
-func (s *session) lost() { s.epoch, s.told = 0, nil }
+func (s *session) lost() { s.epoch = 0 }
 
 // sessionOver reports whether a leader refused a request because of its session, which it may
 // have dropped to make room.

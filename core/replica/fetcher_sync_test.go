@@ -52,8 +52,7 @@ func TestNextFetchWaitsBrieflyForTheDisk(t *testing.T) {
 					return nil, ctx.Err()
 				})
 				time.AfterFunc(tt.syncTime, p.m.cfg.FS.(*faultFS).hold())
-				f := newFetcher(p.m, 2)
-				f.set(p.m.following.get()[2])
+				f := p.follower.fetcher.Load()
 				p.background(func(ctx context.Context) error { f.run(ctx); return nil })
 				pass(tt.syncTime + time.Millisecond)
 

@@ -39,14 +39,18 @@ func TestBufferIsDroppedAfterARunOfSmallResponses(t *testing.T) {
 	}
 }
 
-func TestOnlyARelevantImageInterruptsAFetch(t *testing.T) {
+func TestOnlyARelevantImageRecallsAFetch(t *testing.T) {
 	asFollower(t, func(t *testing.T, p fixture) {
 		events := make(chan string, 10)
 		p.m.peers = peerFunc(func(ctx context.Context, lane string, req *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
-			if lane != laneReports {
-				events <- fmt.Sprintf("%d on %s", len(req.Topics[0].Partitions), lane)
-				defer func() { events <- "end" }()
+			if lane == laneReports {
+				if len(req.Topics) == 0 {
+					events <- "recall"
+				}
+				return &kmsg.FetchResponse{}, nil
 			}
+			events <- fmt.Sprintf("%d on %s", len(req.Topics[0].Partitions), lane)
+			defer func() { events <- "end" }()
 			<-ctx.Done()
 			return nil, ctx.Err()
 		})
@@ -65,6 +69,8 @@ func TestOnlyARelevantImageInterruptsAFetch(t *testing.T) {
 		p.setISR(2)
 		want()
 		p.sibling()
+		want("recall")
+		pass(recallTimeout) // this leader ignores it
 		want("end", "2 on fetch-2")
 		p.publish(metadata.RemoveTopicRecord{ID: p.key.topic})
 		want("end")
@@ -73,11 +79,10 @@ func TestOnlyARelevantImageInterruptsAFetch(t *testing.T) {
 
 func TestFailedPartitionPausesUntilTheNextEpoch(t *testing.T) {
 	asFollower(t, func(t *testing.T, p fixture) {
-		f := newFetcher(p.m, 2)
+		f := p.follower.fetcher.Load()
 		fetches := func() bool {
-			f.set(p.m.following.get()[2])
-			positions, _ := f.prepare(time.Now())
-			return len(positions) > 0
+			f.prepare(time.Now())
+			return len(f.session.positions) > 0
 		}
 		if f.settle(&p.follower, p.position(), errDiverged); fetches() {
 			t.Error("the partition is not paused")

@@ -3,69 +3,88 @@ package replica
 import (
 	"context"
 	"sync"
+
+	"github.com/quorate/quorate/core/metadata"
 )
 
-// following maps each leader to the partitions to fetch from it. OnImage writes it, and runFetchers
-// starts and stops fetchers to match.
+// following holds a fetcher for each leader that this broker copies from. OnImage assigns the partitions,
+// and runFetchers starts and stops the fetchers' goroutines to match.
 type following struct {
 	mu   sync.Mutex
-	by   map[int32]map[*followerRole]int32 // leader -> partition -> leader epoch
-	kick chan struct{}
+	by   map[int32]*fetcher
+	kick chan struct{} // a fetcher is new or has no partitions left
 }
 
-func newFollowing() *following { return &following{kick: make(chan struct{}, 1)} }
-
-func (f *following) set(by map[int32]map[*followerRole]int32) {
-	f.mu.Lock()
-	f.by = by
-	f.mu.Unlock()
-	wake(f.kick)
+func newFollowing() *following {
+	return &following{by: map[int32]*fetcher{}, kick: make(chan struct{}, 1)}
 }
 
-func (f *following) get() map[int32]map[*followerRole]int32 {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.by
+// update moves each partition to the fetcher for its current leader, if it has one.
+func (fs *following) update(parts []*Partition) {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	for _, p := range parts {
+		leader, l := metadata.NoLeader, p.leadership.Load()
+		if l != nil && !l.mine {
+			leader = l.leader
+		}
+		if old := p.follower.fetcher.Load(); old != nil && old.leader != leader {
+			if old.remove(&p.follower); old.empty() {
+				wake(fs.kick)
+			}
+		}
+		if leader == metadata.NoLeader {
+			continue
+		}
+		if fs.by[leader] == nil {
+			fs.by[leader] = newFetcher(p.m, leader)
+			wake(fs.kick)
+		}
+		fs.by[leader].add(&p.follower, l.epoch)
+	}
 }
 
-// runningFetcher is a fetcher with its goroutine.
-type runningFetcher struct {
-	*fetcher
-	stop context.CancelFunc
+// prune forgets the fetchers without partitions, and returns the others.
+func (fs *following) prune() map[*fetcher]bool {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	busy := map[*fetcher]bool{}
+	for leader, f := range fs.by {
+		if f.empty() {
+			delete(fs.by, leader)
+		} else {
+			busy[f] = true
+		}
+	}
+	return busy
 }
 
-// runFetchers keeps one fetcher per leader, and waits for all of them when ctx ends.
+// runFetchers runs one fetcher per leader, and waits for all of them when ctx ends.
 //
 // A fetcher that was stopped may still be handling its last response when a new fetcher for the same
 // leader starts. The position check keeps them from conflicting.
 func (m *Manager) runFetchers(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	running := map[int32]runningFetcher{}
+	running := map[*fetcher]context.CancelFunc{}
 	for {
-		by := m.following.get()
-		for leader, f := range running {
-			if len(by[leader]) == 0 {
-				f.stop()
-				delete(running, leader)
-				m.metrics.dropFetchLag(leader)
+		busy := m.following.prune()
+		for f, stop := range running {
+			if !busy[f] {
+				stop()
+				delete(running, f)
+				m.metrics.dropFetchLag(f.leader)
 			}
 		}
-		for leader, want := range by {
-			f, ok := running[leader]
-			if !ok {
+		for f := range busy {
+			if running[f] == nil {
 				fetchCtx, stop := context.WithCancel(ctx)
-				f = runningFetcher{newFetcher(m, leader), stop}
-				running[leader] = f
+				running[f] = stop
 				wg.Go(func() { f.run(fetchCtx) })
 			}
-			f.set(want)
 		}
 		select {
 		case <-ctx.Done():
-			for _, f := range running {
-				f.stop()
-			}
 			return nil
 		case <-m.following.kick:
 		}

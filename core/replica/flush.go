@@ -17,6 +17,7 @@ type flusher struct {
 	onSynced func(now time.Time)
 
 	dirty, queued atomic.Bool  // a sync is wanted; the syncer has this flusher queued or running
+	watched       atomic.Bool  // it is in Manager.unflushed
 	flushed       atomic.Int64 // the log's end when flush.messages last triggered a sync
 	unflushed     unflushed    // owned by runFlush
 }
@@ -36,21 +37,28 @@ func (m *Manager) runFlush(ctx context.Context) error {
 		case <-tick.C:
 		}
 		now := time.Now()
-		for _, p := range *m.partitions.Load() {
-			if p.flusher.flushDue(now) {
-				m.syncs.add(&p.flusher)
+		for f := range m.unflushed.take() {
+			if f.watched.Store(false); f.flushDue(now) {
+				m.syncs.add(f)
+			}
+			if !f.unflushed.since.IsZero() {
+				f.watch()
 			}
 		}
+	}
+}
+
+// watch makes runFlush check the log until all its records are durable.
+func (f *flusher) watch() {
+	if !f.watched.Load() && !f.watched.Swap(true) {
+		f.m.unflushed.keep(f)
 	}
 }
 
 // flushDue reports whether the log is to be synced now. Only runFlush calls it.
 func (f *flusher) flushDue(now time.Time) bool {
 	l := f.leadership.Load()
-	if l == nil || l.settings.log.Sync == log.SyncAlways {
-		return false
-	}
-	if f.log.Durable() >= f.log.End() {
+	if l == nil || l.settings.log.Sync == log.SyncAlways || f.log.Durable() >= f.log.End() {
 		f.unflushed.since = time.Time{}
 		return false
 	}
@@ -66,10 +74,13 @@ func (f *flusher) flushDue(now time.Time) bool {
 	return true
 }
 
-// flushAfterMessages requests a sync once flush.messages records have been appended since the last
-// one.
-func (f *flusher) flushAfterMessages(s *settings, end int64) {
-	if s.log.Sync != log.SyncAlways && end-f.flushed.Load() >= s.flushMessages {
+// appended is called after every append. It requests a sync once flush.messages records have been appended
+// since the last one.
+func (f *flusher) appended(s *settings, end int64) {
+	if s.log.Sync == log.SyncAlways {
+		return
+	}
+	if f.watch(); end-f.flushed.Load() >= s.flushMessages {
 		f.flushed.Store(end)
 		f.m.syncs.add(f)
 	}

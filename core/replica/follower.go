@@ -19,7 +19,7 @@ type followerRole struct {
 	*localReplica
 	flusher *flusher
 
-	fetcher atomic.Pointer[fetcher] // the current or most recent fetcher
+	fetcher atomic.Pointer[fetcher] // nil unless another broker leads
 
 	// Guarded by mu.
 	reported   reported // the last position sent to the leader
@@ -65,6 +65,14 @@ func (r *followerRole) position(leader int32) (pos position, ok bool) {
 	return pos, true
 }
 
+// positionChanged makes the next fetch look at this partition. Call it after any part of the position
+// may have changed.
+func (r *followerRole) positionChanged() {
+	if f := r.fetcher.Load(); f != nil {
+		f.changed.keep(r)
+	}
+}
+
 // lastEpoch returns the epoch of the last record, or -1. The log's own latest epoch
 // may be newer and have no records.
 func (r *followerRole) lastEpoch() int32 {
@@ -78,6 +86,7 @@ func (r *followerRole) lastEpoch() int32 {
 // follow applies the leader's response to a fetch from pos. An error means that the partition must
 // pause; a disk error also fails the manager.
 func (r *followerRole) follow(pos position, resp *kmsg.FetchResponseTopicPartition) error {
+	defer r.positionChanged()
 	// Reserve may wait for the disk, so it must not hold mu, which durability callbacks need.
 	room, err := r.log.Reserve(len(resp.RecordBatches), r.reportMeanwhile)
 	if err != nil {
@@ -89,10 +98,10 @@ func (r *followerRole) follow(pos position, resp *kmsg.FetchResponseTopicPartiti
 		return r.followError(err)
 	}
 	if len(resp.RecordBatches) > 0 {
-		r.waiters.end.reached(r.log.End())
+		r.endMoved(r.log.End())
 	}
 	if next.mark >= 0 {
-		r.waiters.highWatermark.reached(next.mark)
+		r.markMoved(next.mark)
 	}
 	// Moving the start takes several syncs, so it also runs without mu. That is safe whatever happened
 	// meanwhile: earlier records were committed and then deleted.
@@ -134,10 +143,12 @@ func (r *followerRole) followLocked(pos position, resp *kmsg.FetchResponseTopicP
 	code := protocol.ErrorCode(resp.ErrorCode)
 	switch {
 	case code == protocol.OffsetOutOfRange:
+		defer r.subscribers.notifyAll() // consumers in this rack may lose their position
 		return unmoved, r.resetTo(resp.LogStartOffset)
 	case code != protocol.None:
 		return unmoved, protocol.Errorf(code, "the leader refused a fetch of %s", r)
 	case resp.DivergingEpoch.EndOffset >= 0:
+		defer r.subscribers.notifyAll()
 		return unmoved, r.truncate(resp)
 	}
 	if len(resp.RecordBatches) > 0 {
@@ -165,7 +176,7 @@ func (r *followerRole) copyBatches(pos position, batches []byte, room *wal.Reser
 	if err != nil {
 		return err
 	}
-	r.flusher.flushAfterMessages(r.leadership.Load().settings, a.End)
+	r.flusher.appended(r.leadership.Load().settings, a.End)
 	r.m.metrics.follower.count(len(batches))
 	return nil
 }
@@ -216,6 +227,6 @@ func (r *followerRole) raiseMark() {
 	}
 	r.mu.Unlock()
 	if mark >= 0 {
-		r.waiters.highWatermark.reached(mark)
+		r.markMoved(mark)
 	}
 }

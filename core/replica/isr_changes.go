@@ -32,7 +32,7 @@ func (m *Manager) runISR(ctx context.Context) error {
 		case <-retry.C:
 		case <-lagging.C:
 			now := time.Now()
-			for _, p := range *m.partitions.Load() {
+			for p := range m.partitions.Load().Values() {
 				p.leader.reviewISR(now)
 			}
 		case <-silent.C:
@@ -131,9 +131,7 @@ func answerISRs(resp *kmsg.AlterPartitionResponse, asked map[partitionKey]askedI
 // releaseMarks advances the high watermarks held back by followers outside the ISR, if those
 // followers have gone silent or are fenced.
 func (m *Manager) releaseMarks(now time.Time) {
-	for _, p := range *m.partitions.Load() {
-		if p.leader.held.Load() {
-			p.leader.advanceHighWatermark(now)
-		}
+	for lr := range m.heldMarks.take() {
+		lr.advanceHighWatermark(now) // adds it again if it is still held
 	}
 }

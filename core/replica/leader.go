@@ -2,7 +2,6 @@ package replica
 
 import (
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,7 +17,6 @@ type leaderRole struct {
 	*localReplica
 
 	followers isr.Tracker // guarded by mu; empty unless this broker leads
-	held      atomic.Bool // see isr.Decision.Held
 }
 
 func (lr *leaderRole) view(l *leadership, now time.Time) isr.View {
@@ -63,12 +61,14 @@ func (lr *leaderRole) decide(now time.Time, propose bool) {
 	}
 	v := lr.view(l, now)
 	d := lr.followers.Decide(&v)
-	lr.held.Store(d.Held)
 	moved := lr.raiseHighWatermark(d.HighWatermark)
 	pending := propose && lr.followers.Propose(d, &v)
 	lr.mu.Unlock()
 	if moved {
-		lr.waiters.highWatermark.reached(d.HighWatermark)
+		lr.markMoved(d.HighWatermark)
+	}
+	if d.Held {
+		lr.m.heldMarks.keep(lr)
 	}
 	if pending {
 		lr.m.isrChanges.add(lr)
@@ -88,6 +88,19 @@ func (lr *leaderRole) followerFetched(l *leadership, r ReadRequest, now time.Tim
 		lr.waiters.start.reached(start)
 		lr.reviewISR(now)
 	}
+}
+
+// attend lets a session's fetches count for a follower while the partition is idle. It reports false unless
+// the follower has every record.
+func (lr *leaderRole) attend(id int32, w *Watched) bool {
+	lr.mu.Lock()
+	defer lr.mu.Unlock()
+	l := lr.leadership.Load()
+	if l == nil {
+		return false
+	}
+	v := lr.view(l, time.Time{})
+	return lr.followers.Attend(id, (*presence)(w), &v)
 }
 
 // checkFollower returns an error unless the follower is assigned and its registration is current.

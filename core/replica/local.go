@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/metadata/trie"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -29,12 +30,19 @@ type localReplica struct {
 
 	failure atomic.Pointer[error] // the first disk error; permanent
 	waiters struct{ highWatermark, end, safe, start watchers }
+
+	subscribers subscribers
 }
 
 // partitionKey identifies a partition. A recreated topic has a different ID.
 type partitionKey struct {
 	topic     metadata.UUID
 	partition int32
+}
+
+// Hash implements trie.Key.
+func (k partitionKey) Hash() uint64 {
+	return trie.Hasher(k.topic.Hash()).Add(uint64(k.partition)).Sum()
 }
 
 func (r *localReplica) String() string { return fmt.Sprintf("%s-%d", r.topic, r.key.partition) }
@@ -95,7 +103,20 @@ func (r *localReplica) moveStart(offset int64) error {
 	r.m.trims.add(r)
 	r.waiters.end.all() // waiting followers receive the new start
 	r.waiters.start.reached(offset)
+	r.subscribers.notifyAll()
 	return nil
+}
+
+// endMoved wakes the readers that wait for the log's end.
+func (r *localReplica) endMoved(end int64) {
+	r.waiters.end.reached(end)
+	r.subscribers.notifyFollowers()
+}
+
+// markMoved wakes the readers and producers that wait for the high watermark.
+func (r *localReplica) markMoved(mark int64) {
+	r.waiters.highWatermark.reached(mark)
+	r.subscribers.notifyAll()
 }
 
 // logError converts a log error for a client. An error that the request did not cause is a disk
@@ -128,4 +149,5 @@ func (r *localReplica) wakeAll() {
 	r.waiters.end.all()
 	r.waiters.safe.all()
 	r.waiters.start.all()
+	r.subscribers.notifyAll()
 }

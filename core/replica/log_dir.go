@@ -38,7 +38,7 @@ func (m *Manager) LogDir() (LogDir, error) {
 	}
 	block := uint64(fs.Bsize)
 	dir.Total, dir.Usable = fs.Blocks*block, fs.Bavail*block
-	for key, p := range *m.partitions.Load() {
+	for key, p := range m.partitions.Load().All() {
 		dir.Logs = append(dir.Logs, LogSize{p.topic, key.partition, p.log.Size(), max(0, p.highWatermark.Load()-p.log.End())})
 	}
 	slices.SortFunc(dir.Logs, func(a, b LogSize) int {

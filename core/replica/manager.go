@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/core/log/filecache"
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/metadata/trie"
 	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/protocol"
 )
@@ -30,17 +31,17 @@ type Manager struct {
 	// mutex because callbacks run under it.
 	turn          chan struct{}
 	adopted       bool          // an image has contained this broker's registration; guarded by turn
-	removal       chan struct{} // capacity 1
 	ready         chan struct{} // closed once adopted and open
 	closed        bool          // guarded by turn
 	listeners     map[string][]func(partition int32, leader bool, epoch int32)
-	checkpointing sync.Mutex                   // taken after a partition's mutex
-	checkpointed  *map[partitionKey]*Partition // the partitions in the last checkpoint; guarded by checkpointing
-	marks         map[checkpointKey]int64      // from the last run, until the logs are open; guarded by turn
-	throttled     throttledLists               // guarded by turn
+	checkpointing sync.Mutex              // taken after a partition's mutex
+	checkpointed  *partitionMap           // the partitions in the last checkpoint; guarded by checkpointing
+	marks         map[checkpointKey]int64 // from the last run, until the logs are open; guarded by turn
+	assignments   assignments             // guarded by turn
 
-	partitions atomic.Pointer[map[partitionKey]*Partition] // replaced, never changed
-	committer  atomic.Pointer[wal.Committer]               // nil until the first image
+	partitions atomic.Pointer[partitionMap]
+	opened     atomic.Bool                   // the logs of the first image are open
+	committer  atomic.Pointer[wal.Committer] // nil until the first image
 	following  *following
 	syncs      *syncer
 	cleaner    *cleaner
@@ -48,10 +49,16 @@ type Manager struct {
 	encoding   recompression
 	isrChanges *partitionSet[*leaderRole]
 	trims      *partitionSet[*localReplica] // replicas whose log start has moved
+	heldMarks  *partitionSet[*leaderRole]   // see isr.Decision.Held
+	unflushed  *partitionSet[*flusher]      // logs that may have acknowledged records in the page cache only
+	recalls    recalls
+	removals   removals
 
 	broken  chan error // the first disk failure
 	storage atomic.Bool
 }
+
+type partitionMap = trie.Map[partitionKey, *Partition]
 
 // NewManager returns a manager without partitions; it starts nothing and touches
 // no file. cfg must be valid.
@@ -68,7 +75,8 @@ func NewManager(cfg Config, images Images, peers Peers, isr ISRChanger, brokerEp
 		brokerEpoch: brokerEpoch,
 		log:         log.With("component", "replica"),
 		turn:        make(chan struct{}, 1),
-		removal:     make(chan struct{}, 1),
+		recalls:     recalls{by: map[int32]chan struct{}{}},
+		removals:    removals{dirs: newPartitionSet[string]()},
 		ready:       make(chan struct{}),
 		listeners:   map[string][]func(int32, bool, int32){},
 		following:   newFollowing(),
@@ -77,6 +85,8 @@ func NewManager(cfg Config, images Images, peers Peers, isr ISRChanger, brokerEp
 		cleaner:     newCleaner(),
 		isrChanges:  newPartitionSet[*leaderRole](),
 		trims:       newPartitionSet[*localReplica](),
+		heldMarks:   newPartitionSet[*leaderRole](),
+		unflushed:   newPartitionSet[*flusher](),
 		broken:      make(chan error, 1),
 		registerer:  reg,
 		files:       filecache.New(cfg.maxOpenFiles()),
@@ -86,7 +96,8 @@ func NewManager(cfg Config, images Images, peers Peers, isr ISRChanger, brokerEp
 		m.brokerEpoch = func() int64 { return -1 }
 	}
 	m.cleaner.configure(m.cleanerSettings(metadata.Empty()))
-	m.partitions.Store(&map[partitionKey]*Partition{})
+	m.assignments = newAssignments(&m.cfg)
+	m.partitions.Store(&partitionMap{})
 	m.metrics = newMetrics(m, reg)
 	return m
 }
@@ -102,7 +113,7 @@ func (m *Manager) OnLeadership(topicName string, f func(partition int32, leader 
 // UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER if the partition has no
 // open replica here, or KAFKA_STORAGE_ERROR if the disk failed.
 func (m *Manager) Partition(topicID metadata.UUID, partition int32) (*Partition, error) {
-	if p, ok := (*m.partitions.Load())[partitionKey{topicID, partition}]; ok {
+	if p, ok := m.partitions.Load().Get(partitionKey{topicID, partition}); ok {
 		return p, nil
 	}
 	img := m.images.Current()

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -48,8 +47,7 @@ func (p peersOf) Fetch(ctx context.Context, broker int32, _ string, fetch *kmsg.
 		resp.ErrorCode = int16(protocol.FetchSessionIDNotFound)
 		return resp, buffer, nil
 	}
-	session.update(fetch)
-	resp := serveFetch(ctx, to.manager(), session.whole(fetch))
+	resp := session.serve(ctx, to.manager(), fetch, whole)
 	if most := p.c.carries.Load(); most > 0 && int64(len(moveRecords(resp, nil))) > most {
 		<-ctx.Done()
 		return nil, nil, fmt.Errorf("%w: %w", errCut, ctx.Err())
@@ -57,7 +55,6 @@ func (p peersOf) Fetch(ctx context.Context, broker int32, _ string, fetch *kmsg.
 	if ctx.Err() != nil || !p.c.reachable(p.node, to) {
 		return nil, nil, errCut
 	}
-	session.answered(resp, whole)
 	return resp, moveRecords(resp, buffer), nil
 }
 
@@ -84,47 +81,30 @@ func moveRecords(resp *kmsg.FetchResponse, buffer []byte) []byte {
 	return buffer
 }
 
-// serveFetch is what the API does with a follower's fetch.
-func serveFetch(ctx context.Context, m *Manager, req *kmsg.FetchRequest) *kmsg.FetchResponse {
-	plan := FetchPlan{
-		MinBytes: int(req.MinBytes), MaxBytes: int(req.MaxBytes), Replica: true,
-		MaxWait: time.Duration(req.MaxWaitMillis) * time.Millisecond,
+// partOf is what the API makes of one partition of a follower's fetch.
+func partOf(req *kmsg.FetchRequest, topic metadata.UUID, p *kmsg.FetchRequestTopicPartition) FetchPart {
+	r := ReadRequest{
+		Offset: p.FetchOffset, MaxBytes: int(p.PartitionMaxBytes),
+		CurrentLeaderEpoch: p.CurrentLeaderEpoch, LastFetchedEpoch: p.LastFetchedEpoch,
+		Replica: &Follower{ID: req.ReplicaState.ID, Epoch: req.ReplicaState.Epoch}, LogStart: p.LogStartOffset,
 	}
-	resp := kmsg.NewPtrFetchResponse()
-	for _, t := range req.Topics {
-		out := kmsg.NewFetchResponseTopic()
-		out.TopicID = t.TopicID
-		for _, p := range t.Partitions {
-			r := ReadRequest{
-				Offset: p.FetchOffset, MaxBytes: int(p.PartitionMaxBytes),
-				CurrentLeaderEpoch: p.CurrentLeaderEpoch, LastFetchedEpoch: p.LastFetchedEpoch,
-				Replica: &Follower{ID: req.ReplicaState.ID, Epoch: req.ReplicaState.Epoch}, LogStart: p.LogStartOffset,
-			}
-			r.DurableEnd, r.KnownMark, r.PartitionEpoch = followerTag(&p)
-			plan.Parts = append(plan.Parts, FetchPart{t.TopicID, p.Partition, r})
-			part := kmsg.NewFetchResponseTopicPartition()
-			part.Partition = p.Partition
-			out.Partitions = append(out.Partitions, part)
-		}
-		resp.Topics = append(resp.Topics, out)
+	r.DurableEnd, r.KnownMark, r.PartitionEpoch = followerTag(p)
+	return FetchPart{topic, p.Partition, r}
+}
+
+// answerOf is what the API makes of a result.
+func answerOf(partition int32, r FetchResult) kmsg.FetchResponseTopicPartition {
+	part := kmsg.NewFetchResponseTopicPartition()
+	part.Partition, part.ErrorCode = partition, int16(protocol.CodeOf(r.Err))
+	var err error
+	if part.RecordBatches, err = readAll(r.Records); err != nil {
+		part.ErrorCode = int16(protocol.NotLeaderOrFollower) // truncated or stopped since; the API ends the connection
 	}
-	results := m.Fetch(ctx, plan)
-	for i := range resp.Topics {
-		for j := range resp.Topics[i].Partitions {
-			r, part := results[0], &resp.Topics[i].Partitions[j]
-			results = results[1:]
-			part.ErrorCode = int16(protocol.CodeOf(r.Err))
-			var err error
-			if part.RecordBatches, err = readAll(r.Records); err != nil {
-				part.ErrorCode = int16(protocol.NotLeaderOrFollower) // truncated or stopped since; the API ends the connection
-			}
-			part.HighWatermark, part.LogStartOffset = r.HighWatermark, r.LogStart
-			if r.Diverging != nil {
-				part.DivergingEpoch.Epoch, part.DivergingEpoch.EndOffset = r.Diverging.Epoch, r.Diverging.EndOffset
-			}
-		}
+	part.HighWatermark, part.LogStartOffset = r.HighWatermark, r.LogStart
+	if r.Diverging != nil {
+		part.DivergingEpoch.Epoch, part.DivergingEpoch.EndOffset = r.Diverging.Epoch, r.Diverging.EndOffset
 	}
-	return resp
+	return part
 }
 
 // followerTag decodes the tagged field of a follower's fetch.

@@ -57,6 +57,5 @@ func (p *Partition) retire() {
 	p.mu.Lock()
 	p.leader.track(p.leadership.Swap(nil), nil, time.Time{})
 	p.mu.Unlock()
-	p.follower.fetcher.Store(nil)
 	p.wakeAll()
 }

@@ -41,7 +41,7 @@ func (p *Partition) Append(batches []byte, acks int16, opts AppendOptions) (Appe
 		return Appended{}, p.logError("append to", err)
 	}
 	p.m.metrics.appended(len(batches), validating, time.Since(arrived)-validating)
-	p.waiters.end.reached(a.End)
+	p.endMoved(a.End)
 	p.appended(l, a.End)
 	return appended(a, l.epoch), nil
 }

@@ -111,8 +111,9 @@ func (p *Partition) readUpTo(r ReadRequest, end int64) ([]byte, error) {
 
 // result combines records with the current offsets.
 func (p *Partition) result(records *log.Span) ReadResult {
+	start := p.log.Start() // first, so that the last stable offset is not below it
 	mark := p.highWatermark.Load()
-	return ReadResult{Records: records, HighWatermark: mark, LastStable: p.log.LastStable(mark), LogStart: p.log.Start()}
+	return ReadResult{Records: records, HighWatermark: mark, LastStable: p.log.LastStable(mark), LogStart: start}
 }
 
 // checkRange refuses offsets outside the log. As in Kafka, an offset above the high watermark is

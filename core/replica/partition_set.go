@@ -1,6 +1,9 @@
 package replica
 
-import "sync"
+import (
+	"maps"
+	"sync"
+)
 
 // partitionSet holds partitions with pending work. It contains each at most once, which bounds its
 // size.
@@ -32,10 +35,20 @@ func (s *partitionSet[T]) empty() bool {
 	return len(s.set) == 0
 }
 
+// peek returns a copy of the set.
+func (s *partitionSet[T]) peek() map[T]struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.set)
+}
+
 // take empties the set.
 func (s *partitionSet[T]) take() map[T]struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if len(s.set) == 0 {
+		return nil
+	}
 	taken := s.set
 	s.set = map[T]struct{}{}
 	return taken

@@ -3,7 +3,6 @@ package replica
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,19 +15,12 @@ import (
 )
 
 // OnImage reconciles the partitions with a published image. Call it for every image, in order. It
-// compares states and does not rely on deltas.
+// costs in proportion to what has changed since the last image.
 func (m *Manager) OnImage(_, img *metadata.Image) {
 	m.cleaner.configure(m.cleanerSettings(img))
 	m.take()
 	defer m.give()
 	m.reconcile(img)
-}
-
-// assignment is a replica that an image assigns to this broker.
-type assignment struct {
-	topic    *metadata.Topic
-	part     *metadata.Partition
-	settings *settings
 }
 
 // applied is what a partition has last taken from an image.
@@ -42,33 +34,26 @@ func (m *Manager) reconcile(img *metadata.Image) {
 	if m.closed || m.storage.Load() || !m.current(img) {
 		return
 	}
-	m.quotas.set(img.BrokerConfig(m.cfg.BrokerID, m.cfg.Static))
-	assigned := m.assigned(img)
-	next := maps.Clone(*m.partitions.Load())
-	events := m.remove(next, assigned) // before opening: a recreated topic has the same directory
-	if err := m.open(next, assigned); err != nil {
+	m.quotas.set(m.cfg.brokerConfig(img))
+	r := m.assignments.advance(img)
+	removed, events := m.remove(r.removed) // before opening: a recreated topic has the same directory
+	if err := m.open(r.changed); err != nil {
 		m.fail(err)
 		return
 	}
-	m.partitions.Store(&next)
 	now := time.Now()
-	by := map[int32]map[*followerRole]int32{}
-	for key, p := range next {
-		a := assigned[key]
-		if p.applied.part != a.part || *p.applied.settings != *a.settings {
-			p.applied = applied{a.part, a.settings}
-			if p.apply(leadershipOf(m.cfg.BrokerID, a.part, a.settings), now) {
-				events = append(events, leadershipEvent{a.topic.Name, key.partition, a.part.Leader == m.cfg.BrokerID, a.part.LeaderEpoch})
-			}
+	var changed []*Partition
+	for key, a := range r.changed {
+		p, _ := m.partitions.Load().Get(key)
+		if p.applied.part == a.part && *p.applied.settings == *a.settings {
+			continue
 		}
-		if leader := a.part.Leader; leader != metadata.NoLeader && leader != m.cfg.BrokerID {
-			if by[leader] == nil {
-				by[leader] = map[*followerRole]int32{}
-			}
-			by[leader][&p.follower] = a.part.LeaderEpoch
+		p.applied, changed = applied{a.part, a.settings}, append(changed, p)
+		if p.apply(leadershipOf(m.cfg.BrokerID, a.part, a.settings), now) {
+			events = append(events, leadershipEvent{a.topic.Name, key.partition, a.part.Leader == m.cfg.BrokerID, a.part.LeaderEpoch})
 		}
 	}
-	m.following.set(by)
+	m.following.update(append(removed, changed...))
 	m.tell(events)
 }
 
@@ -84,75 +69,65 @@ func (m *Manager) current(img *metadata.Image) bool {
 	return m.adopted
 }
 
-// assigned returns every replica that img assigns to this broker.
-func (m *Manager) assigned(img *metadata.Image) map[partitionKey]assignment {
-	m.throttled.next()
-	assigned := map[partitionKey]assignment{}
-	inherited := m.settingsOf(img, "") // most topics have no overrides
-	for t := range img.Topics() {
-		s := inherited
-		if len(img.Config(metadata.ConfigResource{Type: metadata.TopicResource, Name: t.Name})) > 0 {
-			s = m.settingsOf(img, t.Name)
-		}
-		for i, part := range t.Partitions {
-			if slices.Contains(part.Replicas, m.cfg.BrokerID) {
-				assigned[partitionKey{t.ID, int32(i)}] = assignment{t, part, s}
-			}
-		}
-	}
-	return assigned
-}
-
 // remove deletes the partitions that are no longer assigned.
-func (m *Manager) remove(parts map[partitionKey]*Partition, assigned map[partitionKey]assignment) (events []leadershipEvent) {
-	before := len(parts)
-	for key, p := range parts {
-		if _, ok := assigned[key]; ok {
-			continue
-		}
-		delete(parts, key)
+func (m *Manager) remove(keys []partitionKey) (removed []*Partition, events []leadershipEvent) {
+	if len(keys) == 0 {
+		return nil, nil
+	}
+	parts := *m.partitions.Load()
+	var gone []string
+	for _, key := range keys {
+		p, _ := parts.Get(key)
+		parts, removed = parts.Without(key), append(removed, p)
 		if l := p.leadership.Load(); l != nil && l.mine {
 			events = append(events, leadershipEvent{p.topic, key.partition, false, l.epoch})
 		}
 		p.logger.Info("deleting replica", "end", p.log.End())
 		p.retire()
-		if err := p.log.Discard(); err != nil {
+		gone = append(gone, log.GoneName(p.dir))
+		if err := p.log.DiscardAs(gone[len(gone)-1]); err != nil {
 			p.fail(fmt.Errorf("delete %s: %w", p, err))
 		}
 	}
-	if len(parts) == before {
-		return nil
-	}
+	m.partitions.Store(&parts)
 	if err := m.cfg.fs().SyncDir(m.cfg.DataDir); err != nil {
 		m.fail(fmt.Errorf("delete partitions: %w", err))
+		return removed, events
 	}
-	m.kickRemoval()
-	return events
+	for _, dir := range gone {
+		m.removals.dirs.add(dir)
+	}
+	return removed, events
 }
 
-// open opens the logs of the partitions that are new here, a few at a time, and adds them to parts.
-func (m *Manager) open(parts map[partitionKey]*Partition, assigned map[partitionKey]assignment) error {
+// open opens the logs of the partitions that are new here, a few at a time, and publishes them.
+// For the first image, assigned holds every replica.
+func (m *Manager) open(assigned map[partitionKey]assignment) error {
 	if err := m.prepareDirectory(assigned); err != nil {
 		return err
 	}
+	parts := *m.partitions.Load()
 	var fresh []*Partition
 	for key, a := range assigned {
-		if parts[key] == nil {
+		if _, ok := parts.Get(key); !ok {
 			fresh = append(fresh, m.newPartition(key, a))
 		}
 	}
 	if err := m.openLogs(fresh, assigned); err != nil {
 		return errors.Join(err, closeAll(fresh))
 	}
-	if len(fresh) > 0 {
+	// Saving writes the points of all logs, and an empty log recovers as fast without one.
+	if slices.ContainsFunc(fresh, func(p *Partition) bool { return p.log.End() > 0 }) {
 		if err := m.committer.Load().SavePoints(); err != nil {
 			return errors.Join(err, closeAll(fresh))
 		}
 	}
 	for _, p := range fresh {
 		p.restoreMark(markOf(m.marks, p))
-		parts[p.key] = p
+		parts = parts.With(p.key, p)
 	}
+	m.partitions.Store(&parts)
+	m.opened.Store(true)
 	m.marks = map[checkpointKey]int64{} // partitions assigned later have no checkpoint from the last run
 	return nil
 }
@@ -181,6 +156,11 @@ func (m *Manager) openLogs(parts []*Partition, assigned map[partitionKey]assignm
 func (m *Manager) openLog(p *Partition, a assignment) error {
 	if p.topic != filepath.Base(p.topic) || strings.HasPrefix(p.topic, ".") && strings.Trim(p.topic, ".") == "" {
 		return fmt.Errorf("open %s: the topic name is not a valid directory name", p)
+	}
+	if m.opened.Load() {
+		if err := m.vacate(p.dir); err != nil {
+			return err
+		}
 	}
 	opts := []log.Option{
 		log.WithTopicID(p.key.topic), log.WithFS(m.cfg.fs()), log.WithFiles(m.files),

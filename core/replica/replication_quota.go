@@ -74,33 +74,12 @@ func (t *throttledPartitions) has(partition int32) bool {
 	return t != nil && (t.all || t.numbers[partition])
 }
 
-// throttledLists interns the parsed values of the throttled.replicas settings, so that settings stay
-// comparable and a long list is parsed once. Manager.turn guards it.
-type throttledLists struct {
-	last, now map[string]*throttledPartitions
-}
-
-// next starts a new image and drops the values that the previous image did not use.
-func (t *throttledLists) next() { t.last, t.now = t.now, map[string]*throttledPartitions{} }
-
-// of returns the partitions that a value names for a broker: "*", or "partition:broker,...".
-func (t *throttledLists) of(value string, broker int32) *throttledPartitions {
+// parseThrottled returns the partitions that a value names for a broker: "*", or "partition:broker,...".
+// The value was checked when it was set.
+func parseThrottled(value string, broker int32) *throttledPartitions {
 	if value == "" {
 		return nil
 	}
-	list, ok := t.now[value]
-	if !ok {
-		list, ok = t.last[value]
-	}
-	if !ok {
-		list = parseThrottled(value, broker)
-	}
-	t.now[value] = list
-	return list
-}
-
-// parseThrottled reads a value that was checked when it was set.
-func parseThrottled(value string, broker int32) *throttledPartitions {
 	list := &throttledPartitions{all: value == "*", numbers: map[int32]bool{}}
 	for pair := range strings.SplitSeq(value, ",") {
 		partition, on, _ := strings.Cut(strings.TrimSpace(pair), ":")

@@ -42,7 +42,6 @@ func TestQuota(t *testing.T) {
 }
 
 func TestThrottledLists(t *testing.T) {
-	var lists throttledLists
 	for _, tt := range []struct {
 		value string
 		want  []bool // partitions 0, 1 and 2 of broker 7
@@ -52,16 +51,11 @@ func TestThrottledLists(t *testing.T) {
 		{"0:7,1:8, 2:7", []bool{true, false, true}},
 		{"7:0", []bool{false, false, false}},
 	} {
-		lists.next()
-		got := lists.of(tt.value, 7)
+		got := parseThrottled(tt.value, 7)
 		for n, want := range tt.want {
 			if got.has(int32(n)) != want {
 				t.Errorf("%q: partition %d throttled: %v", tt.value, n, !want)
 			}
-		}
-		lists.next()
-		if again := lists.of(tt.value, 7); again != got {
-			t.Errorf("%q was parsed again for the next image", tt.value)
 		}
 	}
 }

@@ -32,6 +32,7 @@ func (pos position) reported() reported {
 // reportDurable schedules a report if the leader needs one to acknowledge writes or to admit this
 // follower to the ISR. Call it whenever the safe end or the partition epoch may have changed.
 func (r *followerRole) reportDurable() {
+	r.positionChanged() // before asking is read, so that either the next fetch or a report has it
 	l := r.leadership.Load()
 	if l == nil || l.mine || l.settings.log.Sync != log.SyncAlways && l.inISR(r.m.cfg.BrokerID) {
 		return
@@ -50,10 +51,8 @@ func (r *followerRole) reportMeanwhile() {
 		return
 	}
 	f.asking.Store(true)
-	f.mu.Lock()
-	want := f.want
-	f.mu.Unlock()
-	for other := range want {
+	f.reports.keep(r)
+	for other := range f.changed.peek() {
 		f.reports.keep(other)
 	}
 	wake(f.reports.kick)
@@ -82,12 +81,16 @@ func (f *fetcher) runReports(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
+		case <-f.pending.recalled:
+			f.sendRecall(ctx)
+			continue
 		case <-f.reports.kick:
 		}
 		positions := f.unreported()
 		if len(positions) == 0 {
 			continue
 		}
+		f.m.metrics.reports.Inc()
 		if err := f.report(ctx, positions); err == nil {
 			failures = 0
 			continue
@@ -134,7 +137,6 @@ func (f *fetcher) report(ctx context.Context, positions map[*followerRole]positi
 	req := f.newRequest()
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = 0, 0, 0
 	addParts(req, sorted(positions, 0), positions, 0)
-	f.m.metrics.reports.Inc()
 	resp, _, err := f.send(ctx, laneReports, req, nil)
 	if err != nil {
 		return err
@@ -151,8 +153,8 @@ func (f *fetcher) eachAnswer(positions map[*followerRole]position, resp *kmsg.Fe
 		t := &resp.Topics[i]
 		for j := range t.Partitions {
 			part := &t.Partitions[j]
-			p := (*f.m.partitions.Load())[partitionKey{metadata.UUID(t.TopicID), part.Partition}]
-			if p == nil {
+			p, ok := f.m.partitions.Load().Get(partitionKey{metadata.UUID(t.TopicID), part.Partition})
+			if !ok {
 				continue
 			}
 			if _, asked := positions[&p.follower]; asked {
@@ -175,7 +177,7 @@ func (r *followerRole) learnMark(pos position, part *kmsg.FetchResponseTopicPart
 	}
 	r.mu.Unlock()
 	if mark >= 0 {
-		r.waiters.highWatermark.reached(mark)
+		r.markMoved(mark)
 	}
 }
 
@@ -184,10 +186,14 @@ func (p *FetchPlan) isReport() bool { return p.Replica && p.MaxBytes <= 0 }
 
 // serveReport is the leader's side of a report. Positions pass the same checks as in a fetch, and the
 // results carry offsets but no records.
-func (m *Manager) serveReport(parts []FetchPart) []FetchResult {
+func (m *Manager) serveReport(plan FetchPlan) []FetchResult {
+	if len(plan.Parts) == 0 {
+		m.recalls.recall(plan.ReplicaID)
+		return nil
+	}
 	began := time.Now()
-	results := make([]FetchResult, len(parts))
-	for i, part := range parts {
+	results := make([]FetchResult, len(plan.Parts))
+	for i, part := range plan.Parts {
 		p, err := m.Partition(part.TopicID, part.Partition)
 		if err == nil {
 			part.MaxBytes, part.MinOne = 0, false

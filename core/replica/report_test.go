@@ -20,9 +20,8 @@ func TestFailedReportIsRepeatedAndItsResponseApplied(t *testing.T) {
 			}
 			return wholeResponse(p.response(0, 1)), nil
 		})
-		f, w := newFetcher(p.m, 2), p.m.NewWaiter(WatchHighWatermark, p.Partition)
+		f, w := p.follower.fetcher.Load(), p.m.NewWaiter(WatchHighWatermark, p.Partition)
 		defer w.Close()
-		f.set(p.m.following.get()[2])
 		f.asking.Store(true)
 		p.background(func(ctx context.Context) error { f.runReports(ctx); return nil })
 		p.must(p.receive(p.response(1, 0)))

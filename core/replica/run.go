@@ -94,7 +94,7 @@ func (m *Manager) runRetention(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 		}
-		for _, p := range *m.partitions.Load() {
+		for p := range m.partitions.Load().Values() {
 			if ctx.Err() == nil {
 				p.log.ExpireProducers()
 				p.retain(ctx)
@@ -116,6 +116,8 @@ func (p *Partition) retain(ctx context.Context) {
 		return
 	}
 	if deleted > 0 {
+		p.subscribers.notifyAll()
+		p.follower.positionChanged()
 		p.logger.Info("deleted old segments", "segments", deleted, "start", p.log.Start())
 	}
 }
@@ -129,7 +131,7 @@ func (m *Manager) close() error {
 	err := m.checkpoint()
 	var g errgroup.Group
 	g.SetLimit(m.cfg.SyncParallel)
-	for _, p := range *m.partitions.Load() {
+	for p := range m.partitions.Load().Values() {
 		p.retire()
 		g.Go(func() error {
 			if err := p.log.Close(); err != nil && p.failure.Load() == nil {

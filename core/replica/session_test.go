@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -22,10 +23,16 @@ type leaderSession struct {
 	id    int32
 	epoch int32
 
-	mu    sync.Mutex
-	order []partitionKey
-	asks  map[partitionKey]kmsg.FetchRequestTopicPartition
-	told  map[partitionKey][2]int64 // high watermark and start
+	mu    sync.Mutex // held for a request
+	m     *Manager   // the process that began the session
+	list  *Watchlist
+	parts map[partitionKey]*sessionPart
+}
+
+type sessionPart struct {
+	FetchPart
+	watched *Watched
+	told    [2]int64 // high watermark and start
 }
 
 // sessionOf returns the session of a request, a new one if it begins one or has none;
@@ -35,7 +42,7 @@ func (p peersOf) sessionOf(to *node, req *kmsg.FetchRequest) (s *leaderSession, 
 	defer p.c.mu.Unlock()
 	if req.SessionEpoch > 0 {
 		s = p.c.sessions[req.SessionID]
-		if s == nil || s.from != [2]int32{p.id, to.id} || s.epoch != req.SessionEpoch {
+		if s == nil || s.m != to.m || s.from != [2]int32{p.id, to.id} || s.epoch != req.SessionEpoch {
 			return nil, false
 		}
 		s.epoch++
@@ -43,7 +50,7 @@ func (p peersOf) sessionOf(to *node, req *kmsg.FetchRequest) (s *leaderSession, 
 	}
 	s = &leaderSession{
 		c: p.c, from: [2]int32{p.id, to.id}, epoch: 1,
-		asks: map[partitionKey]kmsg.FetchRequestTopicPartition{}, told: map[partitionKey][2]int64{},
+		m: to.m, list: NewWatchlist(), parts: map[partitionKey]*sessionPart{},
 	}
 	if req.SessionEpoch == 0 {
 		delete(p.c.sessions, req.SessionID)
@@ -82,70 +89,74 @@ func (c *cluster) mentions() map[int32]map[partitionKey]int {
 	return all
 }
 
-// update applies a request to the session.
-func (s *leaderSession) update(req *kmsg.FetchRequest) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+// update applies a request to the session, and returns the partitions that it names.
+func (s *leaderSession) update(req *kmsg.FetchRequest) (named []*sessionPart) {
 	for _, t := range req.Topics {
 		for _, part := range t.Partitions {
 			key := partitionKey{t.TopicID, part.Partition}
-			if _, known := s.asks[key]; !known {
-				s.order = append(s.order, key)
+			if s.parts[key] == nil {
+				s.parts[key] = &sessionPart{told: [2]int64{-1, -1}}
+				s.parts[key].watched = s.list.Add(s.parts[key])
 			}
-			s.asks[key] = part
+			s.parts[key].FetchPart = partOf(req, t.TopicID, &part)
+			s.parts[key].watched.Touch()
 			s.named(key)
+			named = append(named, s.parts[key])
 		}
 	}
 	for _, t := range req.ForgottenTopics {
 		for _, partition := range t.Partitions {
-			delete(s.asks, partitionKey{t.TopicID, partition})
-			delete(s.told, partitionKey{t.TopicID, partition})
-			s.named(partitionKey{t.TopicID, partition})
-		}
-	}
-}
-
-// whole expands an incremental request to all partitions of the session.
-func (s *leaderSession) whole(req *kmsg.FetchRequest) *kmsg.FetchRequest {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	all := *req
-	all.Topics = nil
-	for _, key := range s.order {
-		part, ok := s.asks[key]
-		if !ok {
-			continue
-		}
-		if told, ok := s.told[key]; ok {
-			pos := position{known: told[0]}
-			pos.safe, _, pos.partitionEpoch = followerTag(&part)
-			part.UnknownTags = kmsg.Tags{}
-			part.UnknownTags.Set(protocol.FollowerTag, pos.tag())
-		}
-		t := kmsg.NewFetchRequestTopic()
-		t.TopicID, t.Partitions = key.topic, []kmsg.FetchRequestTopicPartition{part}
-		all.Topics = append(all.Topics, t)
-	}
-	return &all
-}
-
-// answered removes unchanged partitions from a response.
-func (s *leaderSession) answered(resp *kmsg.FetchResponse, whole bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	resp.SessionID = s.id
-	topics := resp.Topics[:0]
-	for _, t := range resp.Topics {
-		part := t.Partitions[0]
-		key, now := partitionKey{t.TopicID, part.Partition}, [2]int64{part.HighWatermark, part.LogStartOffset}
-		before, known := s.told[key]
-		if whole || !known || before != now || part.ErrorCode != 0 || len(part.RecordBatches) > 0 || part.DivergingEpoch.EndOffset >= 0 {
-			topics = append(topics, t)
+			key := partitionKey{t.TopicID, partition}
+			if p := s.parts[key]; p != nil {
+				p.watched.Remove()
+			}
+			delete(s.parts, key)
 			s.named(key)
 		}
-		s.told[key] = now
 	}
-	resp.Topics = topics
+	return named
+}
+
+// serve answers a request. An incremental response omits unchanged partitions.
+func (s *leaderSession) serve(ctx context.Context, m *Manager, req *kmsg.FetchRequest, whole bool) *kmsg.FetchResponse {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	plan := FetchPlan{
+		MinBytes: int(req.MinBytes), MaxBytes: int(req.MaxBytes), Replica: true, ReplicaID: req.ReplicaState.ID,
+		MaxWait: time.Duration(req.MaxWaitMillis) * time.Millisecond,
+	}
+	read := s.update(req)
+	if whole {
+		for _, p := range read {
+			plan.Parts = append(plan.Parts, p.FetchPart)
+		}
+	} else {
+		read, plan.Watchlist = nil, s.list
+		plan.More = func() (parts []FetchPart, failed bool) {
+			for _, w := range s.list.Take() {
+				p := w.Tag.(*sessionPart)
+				part := p.FetchPart
+				part.Watched, part.KnownMark = w, max(part.KnownMark, p.told[0])
+				read, parts = append(read, p), append(parts, part)
+			}
+			return parts, false
+		}
+		plan.Parts, _ = plan.More()
+		defer s.list.Finish()
+	}
+	resp := kmsg.NewPtrFetchResponse()
+	resp.SessionID = s.id
+	for i, result := range m.Fetch(ctx, plan) {
+		p, part := read[i], answerOf(read[i].Partition, result)
+		s.c.reads.Add(1)
+		now := [2]int64{part.HighWatermark, part.LogStartOffset}
+		if whole || p.told != now || part.ErrorCode != 0 || len(part.RecordBatches) > 0 || part.DivergingEpoch.EndOffset >= 0 {
+			resp.Topics = append(resp.Topics, kmsg.FetchResponseTopic{TopicID: p.TopicID, Partitions: []kmsg.FetchResponseTopicPartition{part}})
+			s.named(partitionKey{p.TopicID, p.Partition})
+		}
+		p.told = now
+	}
+	return resp
 }
 
 func TestIdlePartitionsAreNotNamed(t *testing.T) {
@@ -226,13 +237,21 @@ func TestSession(t *testing.T) {
 		{name: "the epoch wraps around", do: func(s *session) { s.answered(ok(8)); s.epoch = math.MaxInt32; s.answered(ok(8)) }, positions: at(2, 0, 2), id: 8, epoch: 1},
 		{name: "the leader grants no session", do: func(s *session) { s.answered(ok(0)) }, positions: at(2, 0, 2), partitions: 1},
 	}
-	s := &session{}
+	s := new(newSession())
 	for _, tt := range tests {
 		if tt.do != nil {
 			tt.do(s)
 		}
 		req := kmsg.NewPtrFetchRequest()
-		s.fill(req, tt.positions, 0, 1)
+		for p := range s.positions {
+			if _, ok := tt.positions[p]; !ok {
+				s.drop(p)
+			}
+		}
+		for p, pos := range tt.positions {
+			s.set(p, pos)
+		}
+		s.fill(req, 0, 1)
 		if req.SessionID != tt.id || req.SessionEpoch != tt.epoch || len(req.Topics) != tt.partitions || len(req.ForgottenTopics) != tt.forgetting {
 			t.Errorf("%s: session %d epoch %d, %d partitions, %d forgotten; want %d, %d, %d, %d", tt.name,
 				req.SessionID, req.SessionEpoch, len(req.Topics), len(req.ForgottenTopics), tt.id, tt.epoch, tt.partitions, tt.forgetting)

@@ -37,40 +37,49 @@ type settings struct {
 // millis converts milliseconds to a Duration. The longest Duration means no limit to core/log.
 func millis(n int64) time.Duration { return metadata.Duration(n, time.Millisecond) }
 
-// settingsOf returns a topic's settings in an image. The caller holds turn.
-func (m *Manager) settingsOf(img *metadata.Image, topic string) *settings {
-	broker := img.BrokerConfig(m.cfg.BrokerID, m.cfg.Static)
-	c := img.TopicConfig(topic, broker)
+func (c *Config) brokerConfig(img *metadata.Image) metadata.BrokerConfig {
+	return img.BrokerConfig(c.BrokerID, c.Static)
+}
+
+func (c *Config) producerExpiry(broker metadata.BrokerConfig) time.Duration {
+	return millis(broker.DynamicInt64("producer.id.expiration.ms", c.Log.ProducerExpiry.Milliseconds()))
+}
+
+// settingsOf returns a topic's settings in an image. If it reads a broker setting that no topic setting
+// inherits, assignments.sameDefaults must compare it.
+func (c *Config) settingsOf(img *metadata.Image, topic string) *settings {
+	broker := c.brokerConfig(img)
+	t := img.TopicConfig(topic, broker)
 	s := &settings{
-		minISR:          c.MinISR(),
-		maxMessageBytes: max(1, c.MaxMessageBytes()), // 0 lets no batch through, as in Kafka
-		maxDecompressed: c.MaxDecompressedBytes(),
-		compression:     compressionOf(c),
-		deletes:         c.Deletes(),
-		compacts:        c.Compacts(),
-		timestampBefore: c.TimestampBeforeMaxMillis(),
-		timestampAfter:  c.TimestampAfterMaxMillis(),
-		retention:       millis(c.RetentionMillis()),
-		retentionBytes:  c.RetentionBytes(),
-		unclean:         c.UncleanLeaderElection(),
-		log:             m.cfg.Log,
+		minISR:          t.MinISR(),
+		maxMessageBytes: max(1, t.MaxMessageBytes()), // 0 lets no batch through, as in Kafka
+		maxDecompressed: t.MaxDecompressedBytes(),
+		compression:     compressionOf(t),
+		deletes:         t.Deletes(),
+		compacts:        t.Compacts(),
+		timestampBefore: t.TimestampBeforeMaxMillis(),
+		timestampAfter:  t.TimestampAfterMaxMillis(),
+		retention:       millis(t.RetentionMillis()),
+		retentionBytes:  t.RetentionBytes(),
+		unclean:         t.UncleanLeaderElection(),
+		log:             c.Log,
 	}
-	s.log.SegmentBytes = c.SegmentBytes()
-	s.log.SegmentAge = millis(c.SegmentMillis())
-	s.log.SegmentJitter, s.log.SegmentIndexBytes = millis(c.SegmentJitterMillis()), c.SegmentIndexBytes()
-	s.log.ProducerExpiry = millis(broker.DynamicInt64("producer.id.expiration.ms", s.log.ProducerExpiry.Milliseconds()))
-	s.log.IndexIntervalBytes = c.IndexIntervalBytes()
-	s.log.LogAppendTime = c.LogAppendTime()
-	s.log.Sync = syncModeOf(c)
-	s.minDirtyRatio = c.MinCleanableDirtyRatio()
-	s.minCompactionLag, s.maxCompactionLag = millis(c.MinCompactionLagMillis()), millis(c.MaxCompactionLagMillis())
-	s.deleteRetention = millis(c.DeleteRetentionMillis())
+	s.log.SegmentBytes = t.SegmentBytes()
+	s.log.SegmentAge = millis(t.SegmentMillis())
+	s.log.SegmentJitter, s.log.SegmentIndexBytes = millis(t.SegmentJitterMillis()), t.SegmentIndexBytes()
+	s.log.ProducerExpiry = c.producerExpiry(broker)
+	s.log.IndexIntervalBytes = t.IndexIntervalBytes()
+	s.log.LogAppendTime = t.LogAppendTime()
+	s.log.Sync = syncModeOf(t)
+	s.minDirtyRatio = t.MinCleanableDirtyRatio()
+	s.minCompactionLag, s.maxCompactionLag = millis(t.MinCompactionLagMillis()), millis(t.MaxCompactionLagMillis())
+	s.deleteRetention = millis(t.DeleteRetentionMillis())
 	if s.compacts { // only sealed segments are compacted
 		s.log.SegmentAge = min(s.log.SegmentAge, s.maxCompactionLag)
 	}
-	s.flushMessages, s.flushAfter = c.FlushMessages(), millis(c.FlushMillis())
-	s.sendThrottled = m.throttled.of(c.LeaderThrottledReplicas(), m.cfg.BrokerID)
-	s.copyThrottled = m.throttled.of(c.FollowerThrottledReplicas(), m.cfg.BrokerID)
+	s.flushMessages, s.flushAfter = t.FlushMessages(), millis(t.FlushMillis())
+	s.sendThrottled = parseThrottled(t.LeaderThrottledReplicas(), c.BrokerID)
+	s.copyThrottled = parseThrottled(t.FollowerThrottledReplicas(), c.BrokerID)
 	return s
 }
 

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -255,17 +255,26 @@ func TestTopicNameMustBeADirectoryName(t *testing.T) {
 	}
 }
 
+// Saving costs in proportion to all logs, so it is reserved for a log that has something to recover.
 func TestOpeningLogsSavesTheRecoveryPoints(t *testing.T) {
 	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
-		saves := 0
+		var saves atomic.Int32
+		p.write(batchOf("a"))
 		synctest.Wait()
 		p.m.cfg.FS.(*faultFS).renaming = func(to string) {
-			if strings.Contains(filepath.Base(to), "point") {
-				saves++
+			if filepath.Base(to) == "checkpoint" {
+				saves.Add(1)
 			}
 		}
-		if p.sibling(); saves == 0 {
-			t.Error("the recovery points were not saved")
+		if p.sibling(); saves.Load() != 0 {
+			t.Error("the recovery points were saved for an empty log")
+		}
+		p.must(p.m.close())
+		saves.Store(0)
+		m := NewManager(p.m.cfg, p.images, nil, nil, nil, p.m.log, nil)
+		defer func() { p.must(m.close()) }()
+		if m.OnImage(nil, p.images.Current()); saves.Load() != 2 { // opening the commit log saves them too
+			t.Errorf("the recovery points were saved %d times at startup, want 2", saves.Load())
 		}
 	})
 }

@@ -104,6 +104,8 @@ type ReadRequest struct {
 	Isolation Isolation
 	// Nearby are the brokers in a consumer's rack, which may serve it as followers (KIP-392).
 	Nearby []int32
+	// Watched is the partition's entry in FetchPlan.Watchlist, if there is one.
+	Watched *Watched
 }
 
 // EpochEnd is an epoch and the offset after its last record.

@@ -113,7 +113,8 @@ func (f *follower) eligible(id int32, v *View) bool {
 
 // caughtUp reports whether the follower has the leader's whole log, or had it within MaxLag.
 func (f *follower) caughtUp(v *View) bool {
-	return f.safe(v) == v.End || v.Now.Sub(f.lastCaughtUp) <= v.MaxLag
+	return f.safe(v) == v.End || v.Now.Sub(f.lastCaughtUp) <= v.MaxLag ||
+		f.presence != nil && v.Now.Sub(f.presence.CaughtUp()) <= v.MaxLag
 }
 
 // safe returns the offset up to which the follower's copy counts for acknowledgements.

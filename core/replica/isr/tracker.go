@@ -29,6 +29,13 @@ type follower struct {
 	// lastCaughtUp is when the leader's log last ended at or before the follower's position, to within MaxLag/4.
 	lastCaughtUp time.Time
 	behind       pace
+	presence     Presence // may be nil
+}
+
+// A Presence stands in for the positions that a follower's fetches omit while the partition is idle.
+type Presence interface {
+	// CaughtUp returns the time of the last fetch during which the partition was idle, or the zero time.
+	CaughtUp() time.Time
 }
 
 // NewTracker starts a leader epoch. ISR members count as caught up, which gives them MaxLag to fetch.
@@ -57,7 +64,7 @@ func (t *Tracker) Update(previousISR []int32, v *View) {
 		}
 		if slices.Contains(previousISR, id) && !slices.Contains(v.ISR, id) {
 			// Otherwise it would delay the high watermark while it copies what it missed.
-			f.lastCaughtUp, f.behind = time.Time{}, pace{}
+			f.lastCaughtUp, f.behind, f.presence = time.Time{}, pace{}, nil
 		}
 		if assigned == nil {
 			assigned = map[int32]*follower{}
@@ -89,7 +96,7 @@ func (t *Tracker) Record(id int32, p Position, v *View) bool {
 	case p.BrokerEpoch >= 0 && p.BrokerEpoch < f.BrokerEpoch, sameProcess && p.PartitionEpoch < f.PartitionEpoch:
 		return false
 	case f.End >= 0 && (!sameProcess || later && p.Durable < f.Durable):
-		f.lastCaughtUp = time.Time{} // a new process or replica may lack what the old one had
+		f.lastCaughtUp, f.presence = time.Time{}, nil // a new process or replica may lack what the old one had
 		f.Start, f.announcedStart = -1, -1
 	case p.BrokerEpoch >= 0 && !later:
 		p.End, p.Durable = max(p.End, f.End), max(p.Durable, f.Durable)
@@ -103,6 +110,17 @@ func (t *Tracker) Record(id int32, p Position, v *View) bool {
 		f.lastCaughtUp = at
 	}
 	f.behind.note(v.End, v.Now, v.MaxLag)
+	return true
+}
+
+// Attend lets p count as the fetches of a follower whose position was just recorded. It returns false, and
+// keeps the previous Presence, unless the follower has the leader's whole log.
+func (t *Tracker) Attend(id int32, p Presence, v *View) bool {
+	f := t.followers[id]
+	if f == nil || f.safe(v) != v.End {
+		return false
+	}
+	f.presence = p
 	return true
 }
 

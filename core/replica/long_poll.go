@@ -1,0 +1,210 @@
+package replica
+
+import (
+	"context"
+	"time"
+)
+
+// markDelay is how long a leader waits for records to accompany a new high watermark before it sends
+// the high watermark alone.
+const markDelay = 10 * time.Millisecond
+
+// longPoll is one Fetch in progress.
+type longPoll struct {
+	m       *Manager
+	plan    FetchPlan
+	parts   []polled
+	results []FetchResult
+
+	moved     bool // a high watermark is above what the follower knows
+	throttled int  // result bytes of throttled partitions
+}
+
+// polled is one partition of a longPoll.
+type polled struct {
+	ReadRequest
+	p        *Partition // nil if it could not be found
+	seen     readState  // the state in which the result was read
+	start    int64      // the log start at a follower's first read
+	read     bool       // it has been read at least once
+	limited  bool       // a follower's read is throttled
+	caughtUp bool       // a follower was in the ISR and had every record at the first read
+}
+
+// readState is what a partition's result depends on.
+type readState struct {
+	leadership *leadership
+	readable   int64
+}
+
+func newLongPoll(m *Manager, plan FetchPlan) *longPoll {
+	f := &longPoll{m: m, plan: plan, parts: make([]polled, 0, len(plan.Parts)), results: make([]FetchResult, 0, len(plan.Parts))}
+	f.add(plan.Parts)
+	return f
+}
+
+func (f *longPoll) add(parts []FetchPart) {
+	for _, part := range parts {
+		p, err := f.m.Partition(part.TopicID, part.Partition)
+		if p != nil && part.Watched != nil {
+			part.Watched.watch(&p.localReplica, f.plan.Replica)
+		}
+		f.parts, f.results = append(f.parts, polled{ReadRequest: part.ReadRequest, p: p}), append(f.results, FetchResult{Err: err})
+	}
+}
+
+// await waits until the response can be sent.
+func (f *longPoll) await(ctx context.Context) {
+	var listed, recalled <-chan struct{}
+	records, marks := &Waiter{}, &Waiter{}
+	if f.plan.Watchlist != nil {
+		listed = f.plan.Watchlist.signal
+	} else {
+		records, marks = f.waiters()
+	}
+	defer records.Close()
+	defer marks.Close()
+	if f.plan.Replica {
+		recalled = f.m.recalls.listen(f.plan.ReplicaID)
+	}
+	deadline, shortened := time.Now().Add(f.plan.MaxWait), false
+	timeout := time.NewTimer(f.plan.MaxWait)
+	defer timeout.Stop()
+	for !f.read() { // read first: data may have arrived before the waiters were registered
+		if f.plan.Replica && f.moved && !shortened {
+			shortened = true
+			marks.Close()
+			timeout.Reset(min(markDelay, time.Until(deadline)))
+		}
+		select {
+		case <-records.C():
+		case <-marks.C():
+		case <-listed:
+			parts, failed := f.plan.More()
+			if f.add(parts); failed {
+				f.plan.MinBytes = 0
+			}
+		case <-recalled:
+			return
+		case <-timeout.C:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// waiters watches every partition of a fetch without a Watchlist. Only a follower waits for marks.
+func (f *longPoll) waiters() (records, marks *Waiter) {
+	parts := make([]*Partition, len(f.parts))
+	for i := range f.parts {
+		parts[i] = f.parts[i].p
+	}
+	if !f.plan.Replica {
+		return f.m.NewWaiter(WatchHighWatermark, parts...), &Waiter{}
+	}
+	return f.m.NewWaiter(WatchEnd, parts...), f.m.NewWaiter(WatchHighWatermark, parts...)
+}
+
+// read checks every partition and reports whether the response is ready.
+func (f *longPoll) read() (done bool) {
+	total := 0
+	f.throttled = 0
+	for i := range f.parts {
+		part, res := &f.parts[i], &f.results[i]
+		if part.p == nil {
+			done = true
+			continue
+		}
+		room := max(0, f.plan.MaxBytes-total)
+		if !part.read || !part.same(res, room) {
+			f.readPart(part, res, room, total == 0)
+		}
+		total += res.Records.Size()
+		if part.limited {
+			f.throttled += res.Records.Size()
+		}
+		done = done || res.urgent() || total > 0 && part.cutShort(res)
+		done = f.plan.Replica && part.compareStart() || done
+		f.moved = part.compareMark(res) || f.moved
+		part.read = true
+	}
+	return done || total >= f.plan.MinBytes
+}
+
+// readPart reads a partition and replaces its result. A follower's position is recorded only the first time.
+func (f *longPoll) readPart(part *polled, res *FetchResult, room int, minOne bool) {
+	if res.Records != nil {
+		res.Records.Release()
+	}
+	p, r := part.p, part.ReadRequest
+	r.MinOne = minOne
+	if part.limited = f.plan.Replica && p.leader.sendsThrottled(); part.limited {
+		now := time.Now()
+		p.leader.limit(&r, f.m.quotas.sent.left(now)-f.throttled, room, now)
+	}
+	r.MaxBytes = min(r.MaxBytes, room)
+	part.seen = readState{p.leadership.Load(), p.readable(r)}
+	res.ReadResult, res.Err = p.read(r, !part.read)
+	if !part.read && res.Err == nil && f.plan.Replica && r.Watched != nil {
+		part.caughtUp = p.leader.attend(r.Replica.ID, r.Watched)
+	}
+}
+
+// markQuiet tells the Watchlist which partitions later fetches need not read until they change. A follower
+// outside the ISR is never quiet, because only its fetches make the leader admit it.
+func (f *longPoll) markQuiet() {
+	for i := range f.parts {
+		part, res := &f.parts[i], &f.results[i]
+		if part.Watched != nil {
+			part.Watched.quiet = !res.urgent() && res.Records == nil && !part.cutShort(res) &&
+				(!f.plan.Replica || part.caughtUp && part.seen.leadership != nil && part.seen.leadership.inISR(part.Replica.ID))
+		}
+	}
+}
+
+// urgent reports whether the reader has to act on a result even without records.
+func (r *FetchResult) urgent() bool { return r.Err != nil || r.Diverging != nil || r.ReadFrom != nil }
+
+// same reports whether a partition's records are unchanged, and refreshes only the offsets if so.
+// Usually few partitions of a long poll have changed.
+func (part *polled) same(res *FetchResult, room int) bool {
+	p := part.p
+	now := readState{p.leadership.Load(), p.readable(part.ReadRequest)}
+	if now != part.seen || p.failure.Load() != nil || res.Records.Size() > room {
+		return false
+	}
+	aborted := res.Aborted
+	res.ReadResult = p.result(res.Records)
+	res.Aborted = aborted
+	return true
+}
+
+// cutShort reports whether a partition has records beyond its result, because they do not fit or are
+// in the next segment. Waiting would not add them.
+func (part *polled) cutShort(res *FetchResult) bool {
+	end := part.Offset
+	if res.Records != nil {
+		end = res.Records.End()
+	}
+	return end < part.seen.readable
+}
+
+// compareStart reports whether a follower should be answered now because the log start has moved.
+func (part *polled) compareStart() (news bool) {
+	start := part.p.log.Start()
+	if part.read {
+		return start != part.start
+	}
+	part.start = start
+	return part.p.leader.announceStart(part.Replica.ID, start)
+}
+
+// compareMark reports whether the high watermark is above the value that the follower knows. If
+// the follower sent none, it is assumed to know the value at the first read.
+func (part *polled) compareMark(res *FetchResult) (moved bool) {
+	if !part.read && part.KnownMark < 0 {
+		part.KnownMark = res.HighWatermark
+	}
+	return res.HighWatermark > part.KnownMark
+}
