@@ -125,6 +125,8 @@ var rows = []row{
 	{"targets", "idle partitions", pluginKilledBesideIdle},
 	{"targets", "start", start},
 	{"targets", "baseline", besideBaseline},
+	{"growth", "topics", changeCost},
+	{"growth", "partitions", recordCost},
 	{"one node", "produce 1 KB, 12 partitions", produceTwelve},
 	{"one node", "produce 1 KB, records made", produceMade},
 	{"one node", "produce 100 B, 12 partitions", produceSmall},
