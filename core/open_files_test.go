@@ -62,3 +62,11 @@ func TestBrokerRespectsFileLimit(t *testing.T) {
 		t.Errorf("%d lines in the log, want 1: %s", n, &log)
 	}
 }
+
+func TestClusterConnectionsFollowTheFileLimit(t *testing.T) {
+	for limit, want := range map[int]int{1 << 20: 384, 8192: 384, 4096: 192, 1024: 96} {
+		if got := core.Within(core.DefaultConfig(), limit, slog.New(slog.DiscardHandler)).Server.MaxClusterConnections; got != want {
+			t.Errorf("ulimit -n %d: got %d connections, want %d", limit, got, want)
+		}
+	}
+}
