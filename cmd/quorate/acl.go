@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -106,7 +105,6 @@ func newACLRemove(conn *connection) *cobra.Command {
 		Example: `  quorate acl remove --user alice --topic orders
   quorate acl remove --user alice --dry-run`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			f.permission = strings.ToLower(f.permission)
 			if err := cmp.Or(f.parse(cmd), cli.OneOf("permission", f.permission, "allow", "deny", "any")); err != nil {
 				return err
 			}
@@ -119,7 +117,7 @@ func newACLRemove(conn *connection) *cobra.Command {
 	f.registerWithPrefix(cmd)
 	cmd.Flags().StringVar(&f.permission, "permission", "any", "`kind` of rules to remove: allow, deny or any")
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "only list what would be removed")
-	return cmd
+	return cli.Keywords(cmd, "permission")
 }
 
 func (f *aclRemoval) run(ctx context.Context, w io.Writer, client *kgo.Client) error {

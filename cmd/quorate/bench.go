@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -85,9 +84,7 @@ func (f *benchFlags) print(cmd *cobra.Command, r benchResult, lost int64) error 
 	case "yaml":
 		err = printYAML(w, r)
 	default:
-		enc := json.NewEncoder(w)
-		enc.SetIndent("", "  ")
-		err = enc.Encode(r)
+		err = printJSON(w, r)
 	}
 	if err == nil && lost > 0 {
 		err = fmt.Errorf("%s lost; the errors above say why", was(lost, "record"))
@@ -138,7 +135,7 @@ type byteSize int
 var byteUnits = []struct {
 	suffix string
 	size   int
-}{{"MiB", 1 << 20}, {"KiB", 1 << 10}, {"MB", 1e6}, {"KB", 1e3}, {"kB", 1e3}, {"B", 1}, {"", 1}}
+}{{"MiB", 1 << 20}, {"KiB", 1 << 10}, {"MB", 1e6}, {"KB", 1e3}, {"B", 1}, {"", 1}}
 
 func (b *byteSize) String() string {
 	for _, u := range byteUnits[:2] {
@@ -153,11 +150,11 @@ func (*byteSize) Type() string { return "bytes" }
 
 func (b *byteSize) Set(s string) error {
 	for _, u := range byteUnits {
-		digits, ok := strings.CutSuffix(s, u.suffix)
+		digits, ok := strings.CutSuffix(cli.Keyword(s), strings.ToLower(u.suffix))
 		if !ok {
 			continue
 		}
-		n, err := strconv.Atoi(digits)
+		n, err := strconv.Atoi(strings.TrimSpace(digits))
 		if err != nil || n < 1 || n > (1<<30)/u.size {
 			return errors.New("not a size between 1 and 1024MiB (examples: 1000, 16KiB, 1MiB)")
 		}

@@ -55,5 +55,5 @@ no consumer group: the partitions are distributed over the connections.`,
 	cmd.Flags().StringVar(&offset, "from", "start", "`where` to start: start or end")
 	cmd.Flags().Var(&partition, "partition-size", "maximum bytes per partition in a response")
 	cmd.Flags().Var(&fetch, "fetch-size", "maximum size of a response")
-	return cmd
+	return cli.Keywords(cmd, "from")
 }

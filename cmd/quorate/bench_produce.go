@@ -42,6 +42,7 @@ func (f *benchProduceFlags) register(cmd *cobra.Command) {
 	flags.StringVarP(&f.compression, "compression", "z", "none", "`codec`: none, gzip, snappy, lz4 or zstd")
 	flags.Int64Var(&f.keys, "keys", 0, "number of different keys; the key's hash chooses the partition, as in Kafka (0: no keys, all partitions in turn)")
 	flags.StringVar(&f.distribution, "key-distribution", bench.Uniform, "`distribution` of the keys: uniform, zipf or sequential")
+	cli.Keywords(cmd, "acks", "compression", "key-distribution")
 }
 
 func (f *benchProduceFlags) check() error {

@@ -50,7 +50,7 @@ it stopped; -o applies if it has no committed offsets.`,
 	cmd.Flags().StringVarP(&f.group, "group", "g", "", "consume as a member of the group `NAME`, and commit offsets")
 	cmd.Flags().Int32SliceVarP(&f.partitions, "partitions", "p", nil, "only these partitions, such as `0,2`")
 	cmd.Flags().BoolVarP(&f.exit, "exit", "e", false, "stop at the current end of the partitions")
-	return cmd
+	return cli.Keywords(cmd, "offset")
 }
 
 func (f *consumeFlags) run(cmd *cobra.Command, topics []string) error {

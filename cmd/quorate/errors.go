@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
 )
 
 // explainedError is a cluster or connection error with a readable message.
@@ -44,7 +46,7 @@ func explain(err error, message string) error {
 	if message == "" {
 		message = code.Description
 	}
-	return &explainedError{strings.TrimRight(message, ".") + " (" + code.Message + ")", err}
+	return &explainedError{cli.Printable(strings.TrimRight(message, ".")) + " (" + code.Message + ")", err}
 }
 
 // reason returns the part of an error that a user can act on, without the call chain
@@ -69,6 +71,14 @@ func reason(err error) string {
 		return "the connection was closed immediately: is it a Kafka listener, and does it require TLS (--tls)?"
 	}
 	return err.Error()
+}
+
+// failure names what failed and explains why. what may contain names that clients chose.
+func failure(what string, err error) error {
+	if _, explained := errors.AsType[*explainedError](err); !explained {
+		err = explain(err, "")
+	}
+	return fmt.Errorf("%s: %w", cli.Printable(what), err)
 }
 
 // oneLine formats a joined error as one sentence.

@@ -46,6 +46,8 @@ func TestConnectionCheck(t *testing.T) {
 		want string
 	}{
 		{connection{bootstrap: []string{"a:9092", "b", "[::1]:9092", "::1"}, timeout: 1}, ""},
+		{connection{bootstrap: []string{"a:9092 ", ""}, timeout: 1}, ""},
+		{connection{bootstrap: []string{"", " "}, timeout: 1}, "--bootstrap is empty"},
 		{connection{bootstrap: []string{"a:9092"}}, "--timeout is 0s"},
 		{connection{bootstrap: []string{"a:nine"}, timeout: 1}, "--bootstrap a:nine has no port"},
 		{connection{bootstrap: []string{"a:1", "b:0"}, timeout: 1}, "--bootstrap b:0 has no port"},

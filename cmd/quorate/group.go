@@ -85,7 +85,7 @@ func newGroupDescribe(conn *connection) *cobra.Command {
 					return err
 				}
 				if out.format == "table" {
-					fmt.Fprintf(cmd.OutOrStdout(), "group %s: %s, %s, coordinator %d\n", d.Group, d.State, plural(d.Members, "member"), d.Coordinator)
+					fmt.Fprintf(cmd.OutOrStdout(), "group %s: %s, %s, coordinator %d\n", cli.Printable(d.Group), d.State, plural(d.Members, "member"), d.Coordinator)
 				}
 				var rows [][]any
 				for _, o := range d.Offsets {
@@ -109,11 +109,11 @@ func describeGroup(ctx context.Context, adm *kadm.Client, name string) (groupDes
 		if d, err := describeConsumers(ctx, adm, name, l.Lag); err == nil {
 			return d, nil
 		} else if !errors.Is(err, kerr.GroupIDNotFound) && !errors.Is(err, kerr.UnsupportedVersion) {
-			return groupDescription{}, fmt.Errorf("group %s: %w", name, explain(err, ""))
+			return groupDescription{}, failure("group "+name, err)
 		}
 	}
 	if err := l.Error(); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-		return groupDescription{}, fmt.Errorf("group %s: %w", name, explain(err, ""))
+		return groupDescription{}, failure("group "+name, err)
 	} else if err != nil || !ok || l.State == "Dead" { // Kafka's state for a group that does not exist
 		return groupDescription{}, fmt.Errorf("there is no group %q", name)
 	}
@@ -144,10 +144,9 @@ func newGroupDelete(conn *connection) *cobra.Command {
 				}
 				return eachName(names, func(name string) error {
 					if g := deleted[name]; g.Err != nil {
-						return fmt.Errorf("delete group %s: %w", name, explain(g.Err, ""))
+						return failure("delete group "+name, g.Err)
 					}
-					_, err := fmt.Fprintf(cmd.OutOrStdout(), "deleted %s\n", name)
-					return err
+					return printLine(cmd.OutOrStdout(), "deleted %s", name)
 				})
 			})
 		},

@@ -60,7 +60,7 @@ func (c *connection) client(opts ...kgo.Opt) (*kgo.Client, error) {
 		return nil, err
 	}
 	client, err := kgo.NewClient(append([]kgo.Opt{
-		kgo.SeedBrokers(c.bootstrap...),
+		kgo.SeedBrokers(c.seeds()...),
 		kgo.SASL(mechanisms...),
 		kgo.ClientID("quorate-cli"),
 		kgo.SoftwareNameAndVersion("quorate", softwareVersion(cli.Version())),
@@ -75,12 +75,25 @@ func (c *connection) client(opts ...kgo.Opt) (*kgo.Client, error) {
 	return client, nil
 }
 
+// seeds returns the bootstrap addresses without blanks. The client library would take an empty one for localhost.
+func (c *connection) seeds() (addresses []string) {
+	for _, addr := range c.bootstrap {
+		if addr = strings.TrimSpace(addr); addr != "" {
+			addresses = append(addresses, addr)
+		}
+	}
+	return addresses
+}
+
 // check reports invalid flags. An address may omit the port.
 func (c *connection) check() error {
 	if c.timeout <= 0 {
 		return cli.Usagef("--timeout is %v; it must be positive", c.timeout)
 	}
-	for _, addr := range c.bootstrap {
+	if len(c.seeds()) == 0 {
+		return cli.Usagef("--bootstrap is empty (example: %s)", cli.DefaultBootstrap)
+	}
+	for _, addr := range c.seeds() {
 		_, port, err := net.SplitHostPort(addr)
 		if err != nil {
 			continue // no port; leave validation to the client library
@@ -142,7 +155,7 @@ func partitionsOf(ctx context.Context, adm *kadm.Client, topics ...string) (kadm
 		case !details.Has(name):
 			return nil, noSuchTopic(name)
 		case err != nil:
-			return nil, fmt.Errorf("topic %s: %w", name, explain(err, ""))
+			return nil, failure("topic "+name, err)
 		}
 	}
 	return details, nil

@@ -37,11 +37,17 @@ func (f *loginFlags) register(cmd *cobra.Command) {
 	flags := cmd.PersistentFlags()
 	profile := flags.String("profile", fromEnvironment("profile"), "YAML `file` with defaults for the connection flags (environment: QUORATE_PROFILE)")
 	flags.StringVar(&f.user, "user", fromEnvironment("user"), "log in with this `name` (environment: QUORATE_USER, and so on)")
-	flags.StringVar(&f.user, "login", f.user, "log in with this `name`; for commands in which --user names another user")
+	login := flags.String("login", f.user, "log in with this `name`; for commands in which --user names another user")
 	flags.StringVar(&f.passwordFile, "password-file", fromEnvironment("password-file"), "`file` with the password to log in with (default: ask)")
 	flags.StringVar(&f.tokenFile, "token-file", fromEnvironment("token-file"), "`file` with an OAuth token to log in with")
 	flags.StringVar(&f.mechanism, "sasl-mechanism", fromEnvironment("sasl-mechanism"), "`mechanism` for the password: SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN (default: the first that is offered)")
 	cmd.PersistentPreRunE = func(running *cobra.Command, _ []string) error {
+		if flags.Changed("login") {
+			if flags.Changed("user") && f.user != *login {
+				return cli.Usagef("--user and --login name different users to log in as")
+			}
+			f.user = *login
+		}
 		f.password = sync.OnceValues(func() (string, error) {
 			return readPassword(running, "--password-file", f.passwordFile, "Password for "+f.user)
 		})

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -25,9 +26,7 @@ func (o *output) register(cmd *cobra.Command) {
 func (o *output) print(w io.Writer, value any, header []string, rows [][]any) error {
 	switch o.format {
 	case "json":
-		enc := json.NewEncoder(w)
-		enc.SetIndent("", "  ")
-		return enc.Encode(value)
+		return printJSON(w, value)
 	case "yaml":
 		return printYAML(w, value)
 	default:
@@ -35,24 +34,76 @@ func (o *output) print(w io.Writer, value any, header []string, rows [][]any) er
 	}
 }
 
-// printYAML converts through JSON, so that both formats have the same keys.
-func printYAML(w io.Writer, value any) error {
-	asJSON, err := json.Marshal(value)
+// report writes value as JSON or YAML, or a sentence in place of a table.
+func (o *output) report(w io.Writer, value any, sentence string) error {
+	if o.format == "table" {
+		return printLine(w, "%s", sentence)
+	}
+	return o.print(w, value, nil, nil)
+}
+
+// printLine prints one line, whatever the names in it contain.
+func printLine(w io.Writer, format string, args ...any) error {
+	_, err := fmt.Fprintln(w, cli.Printable(fmt.Sprintf(format, args...)))
+	return err
+}
+
+func printJSON(w io.Writer, value any) error {
+	text, err := json.MarshalIndent(value, "", "  ")
 	if err != nil {
 		return err
 	}
-	var plain any
-	if err := yaml.Unmarshal(asJSON, &plain); err != nil {
-		return err
-	}
-	enc := yaml.NewEncoder(w)
-	if err := enc.Encode(plain); err != nil {
-		return err
-	}
-	return enc.Close()
+	return writeQuoted(w, string(text)+"\n")
 }
 
-// printTable leaves no trailing whitespace, because tables are piped and compared.
+// writeQuoted writes JSON or YAML whose control characters are all within double quotes. It escapes those that the
+// encoders leave alone, so parsers read the same values.
+func writeQuoted(w io.Writer, text string) error {
+	var b bytes.Buffer
+	for _, r := range text {
+		if r != '\n' && cli.IsControl(r) {
+			fmt.Fprintf(&b, `\u%04x`, r)
+		} else {
+			b.WriteRune(r)
+		}
+	}
+	_, err := b.WriteTo(w)
+	return err
+}
+
+// printYAML converts through JSON, so that both formats have the same keys.
+func printYAML(w io.Writer, value any) error {
+	var asJSON bytes.Buffer
+	if err := printJSON(&asJSON, value); err != nil {
+		return err
+	}
+	var plain any
+	if err := yaml.Unmarshal(asJSON.Bytes(), &plain); err != nil {
+		return err
+	}
+	var root yaml.Node
+	if err := root.Encode(plain); err != nil {
+		return err
+	}
+	quoteControls(&root)
+	text, err := yaml.Marshal(&root)
+	if err != nil {
+		return err
+	}
+	return writeQuoted(w, string(text))
+}
+
+func quoteControls(n *yaml.Node) {
+	if strings.ContainsFunc(n.Value, cli.IsControl) {
+		n.Style = yaml.DoubleQuotedStyle
+	}
+	for _, child := range n.Content {
+		quoteControls(child)
+	}
+}
+
+// printTable escapes control characters in the cells. It leaves no trailing whitespace, because tables are piped and
+// compared.
 func printTable(w io.Writer, header []string, rows [][]any) error {
 	t := table.NewWriter()
 	style := table.StyleLight
@@ -65,7 +116,11 @@ func printTable(w io.Writer, header []string, rows [][]any) error {
 	}
 	t.AppendHeader(head)
 	for _, r := range rows {
-		t.AppendRow(r)
+		row := make(table.Row, len(r))
+		for i, cell := range r {
+			row[i] = printableCell(cell)
+		}
+		t.AppendRow(row)
 	}
 	for line := range strings.Lines(t.Render() + "\n") {
 		if _, err := fmt.Fprintln(w, strings.TrimRight(line, " \n")); err != nil {
@@ -73,6 +128,15 @@ func printTable(w io.Writer, header []string, rows [][]any) error {
 		}
 	}
 	return nil
+}
+
+// printableCell keeps a cell's type if it can, because the table aligns numbers to the right.
+func printableCell(cell any) any {
+	text := fmt.Sprint(cell)
+	if escaped := cli.Printable(text); escaped != text {
+		return escaped
+	}
+	return cell
 }
 
 // ids formats broker ids for display: 1,2,3.

@@ -49,3 +49,20 @@ func TestHelp(t *testing.T) {
 		}
 	}
 }
+
+// oddName has one of each kind of character that must not reach a terminal.
+const oddName = "a\x1b[2K\n\t\x7f\u009b\u202eb"
+
+func TestPrintEscapesNames(t *testing.T) {
+	for format, want := range map[string]string{
+		"table": "NAME\n" + `a\x1b[2K\n\t\x7f\u009b\u202eb` + "\n",
+		"json":  `"a\u001b[2K\n\t\u007f\u009b\u202eb"` + "\n",
+		"yaml":  `"a\e[2K\n\t\x7F\x9B\u202eb"` + "\n",
+	} {
+		var out strings.Builder
+		o := output{format: format}
+		if err := o.print(&out, oddName, []string{"name"}, [][]any{{oddName}}); err != nil || out.String() != want {
+			t.Errorf("%s: got %q, %v, want %q", format, &out, err, want)
+		}
+	}
+}

@@ -39,7 +39,7 @@ func newProduce() *cobra.Command {
 	cmd.Flags().StringVar(&f.acks, "acks", "all", "acknowledgement `level`: all for all in-sync replicas, 1 for the leader, 0 for none")
 	cmd.Flags().StringVarP(&f.compression, "compression", "z", "none", "`codec`: none, gzip, snappy, lz4 or zstd")
 	cmd.Flags().BoolVarP(&f.quiet, "quiet", "q", false, "do not print the number of records")
-	return cmd
+	return cli.Keywords(cmd, "acks", "compression")
 }
 
 func (f *produceFlags) run(cmd *cobra.Command, topic string, values []string) error {

@@ -16,6 +16,7 @@ func rootFor(args []string) *cobra.Command {
 	if len(args) > 0 && args[0] == "serve" {
 		return cli.NewRoot(serve)
 	}
-	return cli.NewRoot(serve, newInit(), newCertificate(), newUser(), newPlugin(), newConfig(), newTopic(), newProduce(), newConsume(), newGroup(),
-		newTxn(), newACL(), newQuota(), newBroker(), newCluster(), newConsensus(), newLog(), newBench(), newDemo(), newCompare(), cli.NewVersion())
+	return cli.NewRoot(serve, cli.Keywords(newInit(), "backend"), newCertificate(), newUser(), newPlugin(), newConfig(), newTopic(),
+		newProduce(), newConsume(), newGroup(), newTxn(), newACL(), newQuota(), newBroker(), newCluster(), newConsensus(), newLog(),
+		newBench(), cli.Keywords(newDemo(), "backend"), newCompare(), cli.NewVersion())
 }

@@ -54,7 +54,7 @@ func newTopicCreate(conn *connection) *cobra.Command {
 				return eachName(names, func(name string) error {
 					t := created[name]
 					if t.Err != nil {
-						return fmt.Errorf("create topic %s: %w", name, explain(t.Err, t.ErrMessage))
+						return failure("create topic "+name, explain(t.Err, t.ErrMessage))
 					}
 					_, err := fmt.Fprintf(cmd.OutOrStdout(), "created %s: %s, %s\n", name, plural(t.NumPartitions, "partition"), plural(t.ReplicationFactor, "replica"))
 					return err
@@ -162,7 +162,7 @@ func newTopicDescribe(conn *connection) *cobra.Command {
 				if out.format == "table" {
 					fmt.Fprintf(cmd.OutOrStdout(), "topic %s, id %s\n", d.Name, d.ID)
 					for _, k := range slices.Sorted(maps.Keys(d.Configs)) {
-						fmt.Fprintf(cmd.OutOrStdout(), "  %s=%s\n", k, d.Configs[k])
+						fmt.Fprintf(cmd.OutOrStdout(), "  %s\n", cli.Printable(k+"="+d.Configs[k]))
 					}
 				}
 				var rows [][]any
@@ -245,7 +245,7 @@ func newTopicDelete(conn *connection) *cobra.Command {
 				}
 				return eachName(names, func(name string) error {
 					if t := deleted[name]; t.Err != nil {
-						return fmt.Errorf("delete topic %s: %w", name, explain(t.Err, t.ErrMessage))
+						return failure("delete topic "+name, explain(t.Err, t.ErrMessage))
 					}
 					_, err := fmt.Fprintf(cmd.OutOrStdout(), "deleted %s\n", name)
 					return err

@@ -51,7 +51,7 @@ Records of topics that are only compacted cannot be deleted this way.`,
 	cmd.Flags().Int32SliceVarP(&t.partitions, "partition", "p", nil, "the `partition`; may be repeated")
 	cmd.Flags().StringVar(&t.before, "before-offset", "", "the first `offset` to keep, or end")
 	t.out.register(cmd)
-	return cmd
+	return cli.Keywords(cmd, "before-offset")
 }
 
 // offset returns the offset to request, or -1 for the end.

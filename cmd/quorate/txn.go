@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -42,6 +43,10 @@ func newTxnList(conn *connection) *cobra.Command {
 			"With --hanging, list transactions that are open in a partition and unknown to every coordinator. They hold up consumers with read_committed.",
 		Args: cli.Arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			states, err := parseTxnStates(states)
+			if err != nil {
+				return err
+			}
 			return conn.admin(cmd, func(ctx context.Context, adm *kadm.Client) error {
 				if hanging.on {
 					found, err := hanging.find(ctx, adm)
@@ -68,6 +73,22 @@ func newTxnList(conn *connection) *cobra.Command {
 	cmd.Flags().StringSliceVar(&states, "state", nil, "only these states: Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit, CompleteAbort")
 	hanging.register(cmd)
 	return cmd
+}
+
+// txnStates are Kafka's names for the states of a transaction.
+var txnStates = []string{"Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort", "PrepareEpochFence", "Dead"}
+
+// parseTxnStates returns the states as brokers spell them. A state that they do not know would match nothing.
+func parseTxnStates(typed []string) (states []string, err error) {
+	for _, text := range typed {
+		word := strings.NewReplacer("-", "", "_", "", " ", "").Replace(text)
+		i := slices.IndexFunc(txnStates, func(s string) bool { return strings.EqualFold(s, word) })
+		if i < 0 {
+			return nil, cli.OneOf("state", text, txnStates...)
+		}
+		states = append(states, txnStates[i])
+	}
+	return states, nil
 }
 
 type txnDescription struct {
@@ -123,7 +144,7 @@ func describeTxn(ctx context.Context, adm *kadm.Client, id string) (kadm.Describ
 	case err != nil:
 		return x, explain(err, "")
 	case x.Err != nil:
-		return x, fmt.Errorf("transactional id %s: %w", id, explain(x.Err, ""))
+		return x, failure("transactional id "+id, x.Err)
 	}
 	return x, nil
 }
@@ -159,7 +180,7 @@ func abortTxn(ctx context.Context, cmd *cobra.Command, client *kgo.Client, id st
 		return err
 	}
 	if x.State != "Ongoing" {
-		return fmt.Errorf("transactional id %s has no open transaction: its state is %s", id, x.State)
+		return fmt.Errorf("transactional id %s has no open transaction: its state is %s", cli.Printable(id), x.State)
 	}
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.TransactionalID, req.TransactionTimeoutMillis = &id, x.TimeoutMillis
@@ -170,15 +191,14 @@ func abortTxn(ctx context.Context, cmd *cobra.Command, client *kgo.Client, id st
 		}
 		switch {
 		case err == nil:
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "aborted the transaction of %s\n", id)
-			return err
+			return printLine(cmd.OutOrStdout(), "aborted the transaction of %s", id)
 		case !errors.Is(err, kerr.ConcurrentTransactions): // otherwise its markers are being written
-			return fmt.Errorf("abort the transaction of %s: %w", id, explain(err, ""))
+			return failure("abort the transaction of "+id, err)
 		}
 		select {
 		case <-time.After(100 * time.Millisecond):
 		case <-ctx.Done():
-			return fmt.Errorf("abort the transaction of %s: it is decided, but not every partition has a marker yet: %w", id, ctx.Err())
+			return fmt.Errorf("abort the transaction of %s: it is decided, but not every partition has a marker yet: %w", cli.Printable(id), ctx.Err())
 		}
 	}
 }

@@ -8,11 +8,12 @@ import (
 )
 
 // Exit codes in addition to those of consensus: 1 for a failure, 2 for a usage error or a bad config file, 130
-// for an interrupted command.
+// for an interrupted command, and 141, as after SIGPIPE, for one whose output has no reader.
 const (
 	ExitFailure     = 1
 	ExitUsage       = 2
 	ExitInterrupted = 130
+	ExitBrokenPipe  = 141
 )
 
 // Exit attaches an exit code to err. A nil err means that the error has already been printed.
@@ -52,6 +53,6 @@ func ExitCode(err error, stderr io.Writer) int {
 		}
 		code = e.code
 	}
-	fmt.Fprintf(stderr, "quorate: %v\n", err)
+	fmt.Fprintf(stderr, "quorate: %s\n", escape(err.Error(), "\n\t")) // some errors have several lines
 	return code
 }

@@ -1,12 +1,16 @@
-// Package cli holds what all commands share: the root command, help, argument checks, exit codes and the environment.
+// Package cli holds what all commands share: the root command, help, the rules for flags, argument checks,
+// escaping, exit codes and the environment.
 package cli
 
 import (
 	"context"
+	"io"
 	"os"
 	"os/signal"
+	"sync/atomic"
 	"syscall"
 
+	"github.com/mattn/go-isatty"
 	"github.com/spf13/cobra"
 )
 
@@ -14,9 +18,30 @@ import (
 func Run(root *cobra.Command) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the process immediately
+	out := &checkedOutput{w: os.Stdout}
+	if !isatty.IsTerminal(os.Stdout.Fd()) { // full-screen commands need the terminal itself
+		root.SetOut(out)
+	}
 	err := root.ExecuteContext(ctx)
 	stop()
+	if failed := out.failed.Load(); err == nil && failed != nil {
+		err = *failed
+	}
 	os.Exit(ExitCode(err, os.Stderr))
+}
+
+// checkedOutput remembers the first failed write, so that no command succeeds without its output.
+type checkedOutput struct {
+	w      io.Writer
+	failed atomic.Pointer[error]
+}
+
+func (o *checkedOutput) Write(p []byte) (int, error) {
+	n, err := o.w.Write(p)
+	if err != nil {
+		o.failed.CompareAndSwap(nil, new(err))
+	}
+	return n, err
 }
 
 // NewRoot returns the quorate command with these subcommands.
@@ -33,9 +58,7 @@ follows the contract can take their place.
 		SilenceUsage:  true,
 		SilenceErrors: true,
 	}
-	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return Usagef("%w; see %s --help", err, cmd.CommandPath())
-	})
+	root.SetFlagErrorFunc(flagError)
 	cobra.AddTemplateFunc("flags", flagUsages)
 	root.SetUsageTemplate(usageTemplate)
 	root.SetHelpTemplate("{{with or .Long .Short}}{{.}}\n\n{{end}}{{.UsageString}}")
@@ -44,6 +67,7 @@ follows the contract can take their place.
 	for _, cmd := range AllBelow(root) {
 		cmd.InitDefaultHelpFlag()
 		cmd.Flags().Lookup("help").Usage = "show this help"
+		readAsTyped(cmd)
 	}
 	return root
 }

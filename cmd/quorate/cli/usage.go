@@ -40,6 +40,7 @@ func Arguments(least, most int) cobra.PositionalArgs {
 func Parent(cmd *cobra.Command, children ...*cobra.Command) *cobra.Command {
 	cmd.AddCommand(children...)
 	cmd.Args = cobra.ArbitraryArgs
+	cmd.Annotations = map[string]string{parentAnnotation: ""}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
 			return cmd.Help()
@@ -52,6 +53,25 @@ func Parent(cmd *cobra.Command, children ...*cobra.Command) *cobra.Command {
 		return Usagef("there is no command %q%s; see %s --help", below+args[0], guess, cmd.CommandPath())
 	}
 	return cmd
+}
+
+// parentAnnotation marks a command that Parent has made.
+const parentAnnotation = "parent"
+
+// strayArguments returns the arguments that a Parent has parsed so far. The first one is an unknown subcommand.
+func strayArguments(cmd *cobra.Command) []string {
+	if _, ok := cmd.Annotations[parentAnnotation]; !ok || cmd.Flags().NArg() == 0 {
+		return nil
+	}
+	return cmd.Flags().Args()
+}
+
+// flagError reports a flag that could not be parsed, or else the unknown subcommand that the flag was meant for.
+func flagError(cmd *cobra.Command, err error) error {
+	if args := strayArguments(cmd); args != nil {
+		return cmd.RunE(cmd, args)
+	}
+	return Usagef("%w; see %s --help", err, cmd.CommandPath())
 }
 
 // MutuallyExclusive refuses two flags that contradict each other.
