@@ -32,8 +32,8 @@ func newACLAdd(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "add",
 		Short: "Add rules that allow or deny operations",
-		Long: `Add a rule for each operation on each resource. '*' stands for every user or every name.
-Without --host the rules apply to all addresses.`,
+		Long: `Add a rule for each user, host, operation and resource; repeat a flag to name several. '*'
+stands for every user or every name. Without --host the rules apply to all addresses.`,
 		Example: `  quorate acl add --user alice --operation read --topic orders --group billing
   quorate acl add --user shop --operation write,create --topic shop. --prefix
   quorate acl add --deny --user '*' --host 192.0.2.7 --operation all --topic '*'`,
@@ -50,10 +50,15 @@ Without --host the rules apply to all addresses.`,
 				return err
 			}
 			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
-				if err := createACLs(ctx, client, bindings); err != nil {
-					return fmt.Errorf("add ACLs: %w", err)
+				added, err := createACLs(ctx, client, bindings)
+				if err != nil {
+					err = fmt.Errorf("add ACLs: %w", err)
 				}
-				return printACLs(cmd.OutOrStdout(), &f.out, bindings)
+				if len(added) == 0 {
+					return err
+				}
+				warnOfRules(ctx, cmd, client, added)
+				return errors.Join(printACLs(cmd.OutOrStdout(), &f.out, added), err)
 			})
 		},
 	}
@@ -100,15 +105,16 @@ func newACLRemove(conn *connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "remove",
 		Short: "Remove rules",
-		Long: `Remove the rules that match every flag, and list them. Names must match exactly:
---topic orders leaves prefixes and wildcards alone. It is an error if no rule matches.`,
+		Long: `Remove the rules that match every flag, and list them. A repeated flag matches any of its
+values. Names must match exactly: --topic orders leaves prefixes and wildcards alone. It is
+an error if no rule matches.`,
 		Example: `  quorate acl remove --user alice --topic orders
   quorate acl remove --user alice --dry-run`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := cmp.Or(f.parse(cmd), cli.OneOf("permission", f.permission, "allow", "deny", "any")); err != nil {
 				return err
 			}
-			if f.user == "" && len(f.resources) == 0 {
+			if len(f.users) == 0 && len(f.resources) == 0 {
 				return cli.Usagef("acl remove needs --user or one of %s", resourceFlags)
 			}
 			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error { return f.run(ctx, cmd.OutOrStdout(), client) })

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -36,12 +37,13 @@ exit code is 0 for either outcome; scripts read "allowed" from -o json.`,
 			if err := f.parse(cmd); err != nil {
 				return err
 			}
-			if f.user == "" || len(f.operations) != 1 || f.operations[0] == acl.All || len(f.resources) != 1 {
-				return cli.Usagef("acl explain needs --user, a single --operation and exactly one of %s", resourceFlags)
+			if len(f.users) != 1 || len(f.hosts) > 1 || len(f.operations) != 1 || f.operations[0] == acl.All || len(f.resources) != 1 {
+				return cli.Usagef("acl explain needs a single --user, a single --operation, at most one --host and exactly one of %s", resourceFlags)
 			}
 			if err := checkApplies(f.operations[0], f.resources[0].Type); err != nil {
 				return cli.Usagef("%w", err)
 			}
+			warnOfUser(cmd, userName(f.users[0]))
 			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				policy, err := readPolicy(ctx, kadm.NewClient(client))
 				if err != nil {
@@ -105,9 +107,9 @@ func policyOf(configs []kadm.Config) (p acl.Policy) {
 func (f *aclFlags) explain(policy acl.Policy, rules *acl.Set) aclExplanation {
 	o, r := f.operations[0], f.resources[0]
 	from := func(host string) acl.Decision {
-		return policy.Decide(rules, acl.Client{Principal: f.principal(), Host: host}, o, r)
+		return policy.Decide(rules, acl.Client{Principal: f.principals[0], Host: host}, o, r)
 	}
-	d := from(f.host)
+	d := from(cmp.Or(f.hosts...))
 	e := aclExplanation{Allowed: d.Allowed}
 	switch d.Reason {
 	case acl.Disabled:
@@ -125,7 +127,7 @@ func (f *aclFlags) explain(policy acl.Policy, rules *acl.Set) aclExplanation {
 		}
 	}
 	for _, b := range rules.Find(acl.AnyBinding()) {
-		if f.host == "" && from(b.Host).Allowed != d.Allowed && !slices.Contains(e.ExceptFrom, b.Host) {
+		if len(f.hosts) == 0 && from(b.Host).Allowed != d.Allowed && !slices.Contains(e.ExceptFrom, b.Host) {
 			e.ExceptFrom = append(e.ExceptFrom, b.Host)
 		}
 	}
@@ -141,7 +143,7 @@ func (f *aclFlags) printExplanation(w io.Writer, e aclExplanation) error {
 	if e.Rule != nil {
 		because = "by "
 	}
-	text := fmt.Sprintf("%s: %s on %s for %s\n%s%s\n", outcome[e.Allowed], f.operations[0], f.resources[0], f.principal(), because, e.Reason)
+	text := fmt.Sprintf("%s: %s on %s for %s\n%s%s\n", outcome[e.Allowed], f.operations[0], f.resources[0], cli.Printable(f.principals[0]), because, cli.Printable(e.Reason))
 	if len(e.ExceptFrom) > 0 {
 		text += fmt.Sprintf("but %s from %s; --host shows why\n", outcome[!e.Allowed], strings.Join(e.ExceptFrom, ", "))
 	}

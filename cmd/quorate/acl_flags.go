@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,13 +14,14 @@ import (
 
 // aclFlags identify the rules or the request that an acl command applies to.
 type aclFlags struct {
-	user, host                       string
+	users, hosts                     []string
 	topics, groups, transactionalIDs []string
 	cluster, prefix                  bool
 	operationNames                   []string
 	out                              output
 
 	// Set by parse.
+	principals []string
 	resources  []acl.Resource
 	operations []acl.Operation
 }
@@ -30,8 +30,8 @@ const resourceFlags = "--topic, --group, --transactional-id or --cluster"
 
 func (f *aclFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.user, "user", "", "`name` of the user this command applies to; log in with --login")
-	flags.StringVar(&f.host, "host", "", "the client's IP `address`")
+	flags.StringArrayVar(&f.users, "user", nil, "`name` of a user this command applies to; log in with --login") // a subject has commas
+	flags.StringSliceVar(&f.hosts, "host", nil, "a client's IP `address`")
 	flags.StringSliceVar(&f.operationNames, "operation", nil, "`operations`: read, write, create, delete, alter, describe, describe-configs, alter-configs, cluster-action, idempotent-write or all")
 	flags.StringSliceVar(&f.topics, "topic", nil, "`name` of a topic")
 	flags.StringArrayVar(&f.groups, "group", nil, "`name` of a consumer group")
@@ -49,7 +49,11 @@ func (f *aclFlags) registerWithPrefix(cmd *cobra.Command) {
 // refuseEmptyFlags keeps an unset shell variable from widening a command to everything.
 func refuseEmptyFlags(cmd *cobra.Command) (err error) {
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if v := f.Value.String(); f.Changed && (v == "" || v == "[]") {
+		values := []string{f.Value.String()}
+		if list, ok := f.Value.(pflag.SliceValue); ok {
+			values = list.GetSlice()
+		}
+		if f.Changed && (len(values) == 0 || slices.Contains(values, "")) {
 			err = cli.Usagef("--%s is empty", f.Name)
 		}
 	})
@@ -60,8 +64,14 @@ func (f *aclFlags) parse(cmd *cobra.Command) error {
 	if err := refuseEmptyFlags(cmd); err != nil {
 		return err
 	}
-	if err := acl.CheckHost(cmp.Or(f.host, acl.Wildcard)); err != nil {
-		return cli.Usagef("%w", err)
+	for i, host := range f.hosts {
+		if err := acl.CheckHost(host); err != nil {
+			return cli.Usagef("%w", err)
+		}
+		f.hosts[i] = acl.CanonicalHost(host)
+	}
+	for _, user := range f.users {
+		f.principals = append(f.principals, acl.UserPrefix+userName(user))
 	}
 	for _, name := range f.operationNames {
 		o, err := acl.ParseOperation(name)
@@ -88,11 +98,6 @@ func (f *aclFlags) parse(cmd *cobra.Command) error {
 	return nil
 }
 
-// principal accepts alice and User:alice alike.
-func (f *aclFlags) principal() string {
-	return acl.UserPrefix + strings.TrimPrefix(f.user, acl.UserPrefix)
-}
-
 func (f *aclFlags) pattern(r acl.Resource) acl.Pattern {
 	if f.prefix && r != acl.TheCluster {
 		return acl.Pattern{Type: r.Type, Kind: acl.Prefixed, Name: r.Name}
@@ -100,10 +105,14 @@ func (f *aclFlags) pattern(r acl.Resource) acl.Pattern {
 	return acl.Pattern{Type: r.Type, Kind: acl.Literal, Name: r.Name}
 }
 
-// bindings returns one rule for each resource and operation.
+// bindings returns one rule for each resource, operation, user and host.
 func (f *aclFlags) bindings(p acl.Permission) ([]acl.Binding, error) {
-	if f.user == "" || len(f.operations) == 0 || len(f.resources) == 0 {
+	if len(f.users) == 0 || len(f.operations) == 0 || len(f.resources) == 0 {
 		return nil, cli.Usagef("acl add needs --user, --operation and one of %s", resourceFlags)
+	}
+	hosts := f.hosts
+	if len(hosts) == 0 {
+		hosts = []string{acl.Wildcard}
 	}
 	var all []acl.Binding
 	for _, r := range f.resources {
@@ -111,11 +120,23 @@ func (f *aclFlags) bindings(p acl.Permission) ([]acl.Binding, error) {
 			return nil, cli.Usagef("%s: * is a wildcard only on its own; for a prefix, leave it out and use --prefix", r)
 		}
 		for _, o := range f.operations {
-			b := acl.Binding{Pattern: f.pattern(r), Principal: f.principal(), Host: acl.CanonicalHost(cmp.Or(f.host, acl.Wildcard)), Operation: o, Permission: p}
-			if err := cmp.Or(checkApplies(o, r.Type), b.Check()); err != nil {
+			if err := checkApplies(o, r.Type); err != nil {
 				return nil, cli.Usagef("%w", err)
 			}
-			all = append(all, b)
+			for _, principal := range f.principals {
+				for _, host := range hosts {
+					all = append(all, acl.Binding{Pattern: f.pattern(r), Principal: principal, Host: host, Operation: o, Permission: p})
+				}
+			}
+		}
+	}
+	for _, b := range all {
+		err := b.Check()
+		if err == nil && p == acl.Deny { // the broker would refuse this rule, but add the others
+			err = b.CheckResource()
+		}
+		if err != nil {
+			return nil, cli.Usagef("%w", err)
 		}
 	}
 	return all, nil
@@ -135,7 +156,7 @@ func checkApplies(o acl.Operation, t acl.ResourceType) error {
 // selected returns the rules that the flags select. With covering, a resource's name also selects
 // the prefixes and wildcards that apply to it.
 func (f *aclFlags) selected(all *acl.Set, covering bool) []acl.Binding {
-	filter, within := acl.AnyBinding(), all
+	within := all
 	if len(f.resources) > 0 {
 		within = &acl.Set{}
 	}
@@ -149,13 +170,12 @@ func (f *aclFlags) selected(all *acl.Set, covering bool) []acl.Binding {
 			within.Add(b)
 		}
 	}
-	if f.user != "" {
-		filter.Principal = new(f.principal())
-	}
-	if f.host != "" {
-		filter.Host = &f.host
-	}
-	return slices.DeleteFunc(within.Find(filter), func(b acl.Binding) bool {
-		return len(f.operations) > 0 && !slices.Contains(f.operations, b.Operation)
+	return slices.DeleteFunc(within.Find(acl.AnyBinding()), func(b acl.Binding) bool {
+		return excludes(f.principals, b.Principal) || excludes(f.hosts, b.Host) || excludes(f.operations, b.Operation)
 	})
+}
+
+// excludes reports whether a flag was given, but not with this value.
+func excludes[T comparable](given []T, value T) bool {
+	return len(given) > 0 && !slices.Contains(given, value)
 }

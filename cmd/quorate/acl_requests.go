@@ -47,7 +47,8 @@ func readACLs(ctx context.Context, client *kgo.Client) (*acl.Set, error) {
 	return all, nil
 }
 
-func createACLs(ctx context.Context, client *kgo.Client, bindings []acl.Binding) error {
+// createACLs returns the rules that were added, and an error if that is not all of them.
+func createACLs(ctx context.Context, client *kgo.Client, bindings []acl.Binding) (added []acl.Binding, err error) {
 	req := kmsg.NewPtrCreateACLsRequest()
 	for _, b := range bindings {
 		req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{
@@ -57,12 +58,18 @@ func createACLs(ctx context.Context, client *kgo.Client, bindings []acl.Binding)
 	}
 	resp, err := req.RequestWith(ctx, client)
 	if err != nil {
-		return explain(err, "")
+		return nil, explain(err, "")
 	}
-	for _, r := range resp.Results {
+	if len(resp.Results) != len(bindings) {
+		return nil, fmt.Errorf("the broker returned %d results for %d rules", len(resp.Results), len(bindings))
+	}
+	for i, r := range resp.Results {
+		if r.ErrorCode == 0 {
+			added = append(added, bindings[i])
+		}
 		err = cmp.Or(err, explainCode(r.ErrorCode, r.ErrorMessage))
 	}
-	return err
+	return added, err
 }
 
 // filtersPerRequest is the number of filters that a controller accepts regardless of the ACL count.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -75,13 +74,9 @@ func (f *benchProduceFlags) check() error {
 
 // config is the workload that the flags describe.
 func (f *benchProduceFlags) config(cmd *cobra.Command, topic string) (bench.ProduceConfig, error) {
-	configs := map[string]*string{}
-	for _, setting := range f.topicConfigs {
-		name, value, ok := strings.Cut(setting, "=")
-		if !ok {
-			return bench.ProduceConfig{}, cli.Usagef("--config %s is not NAME=VALUE", setting)
-		}
-		configs[name] = &value
+	configs, err := parseSettings("--config ", f.topicConfigs)
+	if err != nil {
+		return bench.ProduceConfig{}, err
 	}
 	return bench.ProduceConfig{
 		Topic:       bench.Topic{Name: topic, Partitions: f.partitions, Replicas: f.replicas, Configs: configs},

@@ -16,8 +16,8 @@ import (
 
 func newBroker() *cobra.Command {
 	conn := &connection{}
-	cmd := cli.Parent(&cobra.Command{Use: "broker", Short: "List brokers, and unregister those that are permanently gone"},
-		newBrokerList(conn), newBrokerUnregister(conn))
+	cmd := cli.Parent(&cobra.Command{Use: "broker", Short: "List brokers, change their settings, and unregister those that are permanently gone"},
+		newBrokerList(conn), newBrokerConfig(conn), newBrokerUnregister(conn))
 	conn.register(cmd)
 	return cmd
 }

@@ -1,9 +1,8 @@
 package main
 
 import (
-	"fmt"
-	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -24,14 +23,12 @@ func parseOffset(s string) (position, error) {
 	case "end", "latest":
 		return position{fromEnd: true}, nil
 	}
-	n, err := strconv.ParseInt(s, 10, 64)
-	if err != nil {
+	digits, fromEnd := strings.CutPrefix(s, "-")
+	n, err := strconv.ParseInt(digits, 10, 64)
+	if err != nil || n < 0 {
 		return position{}, cli.Usagef("--offset is %q, which is not start, end, an offset or -N", s)
 	}
-	if n < 0 {
-		return position{fromEnd: true, n: -n}, nil
-	}
-	return position{n: n}, nil
+	return position{fromEnd, n}, nil
 }
 
 // in returns the starting offset in a partition whose offsets run from start to end.
@@ -55,82 +52,50 @@ func (p position) offset() kgo.Offset {
 	}
 }
 
-// remaining tracks the partitions that have not been read to the end yet. It holds their end
-// offsets by topic and partition.
-type remaining map[string]map[int32]int64
+// span is the part of a partition that is still to be read: the offsets from next up to, but not including, end.
+type span struct{ next, end int64 }
 
-func (r remaining) empty() bool {
-	for _, partitions := range r {
-		if len(partitions) > 0 {
-			return false
-		}
-	}
-	return true
+// planner decides what a consumer reads, given the state of the cluster when it starts.
+type planner struct {
+	at        position
+	ranges    logRanges
+	stable    kadm.ListedOffsets    // the last stable offsets; nil unless only committed records are read
+	committed map[partitionID]int64 // of the group, if there is one
 }
 
-// read notes a record, and reports whether it is still before the end.
-func (r remaining) read(rec *kgo.Record) bool {
-	end, ok := r[rec.Topic][rec.Partition]
-	if !ok {
-		return false
-	}
-	if rec.Offset+1 >= end {
-		delete(r[rec.Topic], rec.Partition)
-	}
-	return rec.Offset < end
-}
-
-// plan describes consumption without a group: each partition's start offset and the end offsets still to be reached.
-type plan struct {
-	assignment map[string]map[int32]kgo.Offset
-	left       remaining
-}
-
-// add plans a topic: the wanted partitions, or all of them.
-func (p plan) add(topic kadm.TopicDetail, wanted []int32, at position, starts, ends kadm.ListedOffsets) error {
-	name := topic.Topic
-	for _, w := range wanted {
-		if _, ok := topic.Partitions[w]; !ok {
-			return noSuchPartition(name, w, len(topic.Partitions))
+func (p planner) spans(partitions []partitionID) (map[partitionID]span, error) {
+	spans := map[partitionID]span{}
+	for _, id := range partitions {
+		start, highWatermark, err := p.ranges.of(id)
+		end := highWatermark
+		if err == nil && p.stable != nil {
+			end, err = listedOffset(p.stable, id)
 		}
-	}
-	p.assignment[name], p.left[name] = map[int32]kgo.Offset{}, map[int32]int64{}
-	for id := range topic.Partitions {
-		if len(wanted) > 0 && !slices.Contains(wanted, id) {
-			continue
-		}
-		start, end, err := bounds(name, id, starts, ends)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		begin := at.in(start, end)
-		p.assignment[name][id] = kgo.NewOffset().At(begin)
-		if begin < end {
-			p.left[name][id] = end
+		end = max(end, start)
+		next, ok := p.committed[id]
+		switch {
+		case ok && next >= start && next <= highWatermark:
+		case p.at.fromEnd:
+			next = p.at.in(start, end)
+		default: // an explicit offset may lie within an open transaction
+			next = p.at.in(start, highWatermark)
 		}
+		spans[id] = span{next, end}
 	}
-	return nil
+	return spans, nil
 }
 
-// bounds returns a partition's start offset and its exclusive end offset.
-func bounds(topic string, id int32, starts, ends kadm.ListedOffsets) (start, end int64, err error) {
-	first, _ := starts.Lookup(topic, id)
-	last, ok := ends.Lookup(topic, id)
-	switch {
-	case !ok:
-		return 0, 0, fmt.Errorf("%s-%d: no broker returned its offsets", topic, id)
-	case first.Err != nil:
-		return 0, 0, fmt.Errorf("%s-%d: %w", topic, id, explain(first.Err, ""))
-	case last.Err != nil:
-		return 0, 0, fmt.Errorf("%s-%d: %w", topic, id, explain(last.Err, ""))
-	default:
-		return first.Offset, last.Offset, nil
+// assignment tells a client without a group where to begin.
+func assignment(spans map[partitionID]span) kgo.Opt {
+	offsets := map[string]map[int32]kgo.Offset{}
+	for id, s := range spans {
+		if offsets[id.topic] == nil {
+			offsets[id.topic] = map[int32]kgo.Offset{}
+		}
+		offsets[id.topic][id.partition] = kgo.NewOffset().At(s.next)
 	}
-}
-
-func noSuchPartition(topic string, id int32, count int) error {
-	if count == 1 {
-		return fmt.Errorf("topic %s has no partition %d, only 0", topic, id)
-	}
-	return fmt.Errorf("topic %s has no partition %d, only 0 to %d", topic, id, count-1)
+	return kgo.ConsumePartitions(offsets)
 }

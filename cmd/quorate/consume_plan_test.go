@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -30,6 +29,8 @@ func TestParseOffset(t *testing.T) {
 		{"15", position{n: 15}, 15},
 		{"20", position{n: 20}, 20},
 		{"999", position{n: 999}, 20},
+		{"010", position{n: 10}, 10},
+		{"-0", position{fromEnd: true}, 20},
 		{"-1", position{fromEnd: true, n: 1}, 19},
 		{"-10", position{fromEnd: true, n: 10}, 10},
 		{"-11", position{fromEnd: true, n: 11}, 10},
@@ -56,87 +57,60 @@ type discard struct{}
 
 func (discard) Write(p []byte) (int, error) { return len(p), nil }
 
-func TestRemaining(t *testing.T) {
-	left := remaining{"a": {0: 2, 1: 1}, "b": {}}
+func TestDrain(t *testing.T) {
+	d := newDrain(nil, readUncommitted, "", nil, map[partitionID]span{{"a", 0}: {0, 2}, {"a", 1}: {0, 1}, {"a", 2}: {0, 5}, {"b", 0}: {3, 3}})
 	steps := []struct {
 		topic     string
 		partition int32
 		offset    int64
 		before    bool // the record is before the end
-		empty     bool // nothing remains afterwards
+		done      bool // nothing remains afterwards
 	}{
 		{"a", 0, 0, true, false},
 		{"a", 1, 0, true, false},
 		{"a", 1, 1, false, false}, // arrived after the end offset was fetched
+		{"a", 1, 0, true, false},  // again, after a rebalance
+		{"a", 2, 7, false, false}, // compaction and transactions leave gaps
 		{"a", 0, 1, true, true},
 		{"c", 0, 0, false, true},
 	}
 	for _, s := range steps {
-		if got := left.read(&kgo.Record{Topic: s.topic, Partition: s.partition, Offset: s.offset}); got != s.before {
+		if got := d.read(&kgo.Record{Topic: s.topic, Partition: s.partition, Offset: s.offset}); got != s.before {
 			t.Errorf("%s-%d offset %d: before the end %v, want %v", s.topic, s.partition, s.offset, got, s.before)
 		}
-		if got := left.empty(); got != s.empty {
-			t.Errorf("after %s-%d offset %d: empty %v, want %v", s.topic, s.partition, s.offset, got, s.empty)
+		if got := d.done(); got != s.done {
+			t.Errorf("after %s-%d offset %d: done %v, want %v", s.topic, s.partition, s.offset, got, s.done)
 		}
-	}
-	// Compaction and transactions leave gaps: the last record may be missing.
-	gap := remaining{"a": {0: 5}}
-	if gap.read(&kgo.Record{Topic: "a", Offset: 7}) || !gap.empty() {
-		t.Errorf("a record beyond the end: got %v remaining, want nothing", gap)
 	}
 }
 
 func TestPlan(t *testing.T) {
-	offsets := func(of ...int64) kadm.ListedOffsets {
-		list := kadm.ListedOffsets{"a": {}}
-		for p, at := range of {
-			list["a"][int32(p)] = kadm.ListedOffset{Topic: "a", Partition: int32(p), Offset: at}
-		}
-		return list
-	}
-	failed := offsets(0, 0, 0)
-	failed["a"][1] = kadm.ListedOffset{Topic: "a", Partition: 1, Err: kerr.LeaderNotAvailable}
-	topic := kadm.TopicDetail{Topic: "a", Partitions: kadm.PartitionDetails{0: {}, 1: {}, 2: {}}}
-	starts := offsets(0, 5, 0)
-	ends := offsets(3, 9, 0)
+	id := partitionID{"a", 0}
+	listed := func(offset int64) kadm.ListedOffsets { return kadm.ListedOffsets{"a": {0: {Offset: offset}}} }
+	log := logRanges{listed(5), listed(20)}
+	noLeader := kadm.ListedOffsets{"a": {0: {Err: kerr.LeaderNotAvailable}}}
 	tests := []struct {
 		name    string
-		wanted  []int32
-		at      position
-		ends    kadm.ListedOffsets
-		want    remaining
+		planner planner
+		want    span
 		wantErr string
 	}{
-		{"all from the start", nil, position{}, ends, remaining{"a": {0: 3, 1: 9}}, ""},
-		{"one partition", []int32{1}, position{}, ends, remaining{"a": {1: 9}}, ""},
-		{"nothing to read from the end", nil, position{fromEnd: true}, ends, remaining{"a": {}}, ""},
-		{"beyond the end of some partitions", nil, position{n: 4}, ends, remaining{"a": {1: 9}}, ""},
-		{"no such partition", []int32{0, 3}, position{}, ends, nil, "topic a has no partition 3, only 0 to 2"},
-		{"no offset", nil, position{}, offsets(3, 9), nil, "a-2: no broker returned its offsets"},
-		{"no leader", []int32{1}, position{}, failed, nil, "a-1: "},
+		{"from the start", planner{ranges: log}, span{5, 20}, ""},
+		{"from the end", planner{ranges: log, at: position{fromEnd: true}}, span{20, 20}, ""},
+		{"beyond the end", planner{ranges: log, at: position{n: 99}}, span{20, 20}, ""},
+		{"before an open transaction", planner{ranges: log, stable: listed(10), at: position{true, 2}}, span{8, 10}, ""},
+		{"within an open transaction", planner{ranges: log, stable: listed(10), at: position{n: 12}}, span{12, 10}, ""},
+		{"committed", planner{ranges: log, committed: map[partitionID]int64{id: 7}, at: position{fromEnd: true}}, span{7, 20}, ""},
+		{"committed before the start", planner{ranges: log, committed: map[partitionID]int64{id: 2}}, span{5, 20}, ""},
+		{"committed after the end", planner{ranges: log, committed: map[partitionID]int64{id: 21}}, span{5, 20}, ""},
+		{"no offset", planner{ranges: logRanges{starts: listed(5)}}, span{}, "a-0: no broker returned its offsets"},
+		{"no leader", planner{ranges: logRanges{listed(5), noLeader}}, span{}, "a-0: "},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			p := plan{assignment: map[string]map[int32]kgo.Offset{}, left: remaining{}}
-			err := p.add(topic, tt.wanted, tt.at, starts, tt.ends)
-			if tt.wantErr != "" {
-				if err == nil || !strings.HasPrefix(err.Error(), tt.wantErr) {
-					t.Errorf("got %v, want %q", err, tt.wantErr)
-				}
-				return
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			if diff := cmp.Diff(tt.want, p.left); diff != "" {
-				t.Errorf("left (-want +got):\n%s", diff)
-			}
-			want := len(topic.Partitions)
-			if len(tt.wanted) > 0 {
-				want = len(tt.wanted)
-			}
-			if got := len(p.assignment["a"]); got != want {
-				t.Errorf("%d partitions are assigned, want %d", got, want)
+			spans, err := tt.planner.spans([]partitionID{id})
+			if (err != nil) != (tt.wantErr != "") || err != nil && !strings.HasPrefix(err.Error(), tt.wantErr) || spans[id] != tt.want {
+				t.Errorf("got %v, %v, want %v, %q", spans[id], err, tt.want, tt.wantErr)
 			}
 		})
 	}

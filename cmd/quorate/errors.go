@@ -23,6 +23,8 @@ type explainedError struct {
 func (e *explainedError) Error() string { return e.text }
 func (e *explainedError) Unwrap() error { return e.err }
 
+var errNoController = errors.New("the cluster has no controller right now; try again")
+
 // errorMessages replace those Kafka messages that refer to its internals.
 var errorMessages = map[string]string{
 	"TOPIC_AUTHORIZATION_FAILED":   "not authorized for the topic; quorate acl explain shows why",

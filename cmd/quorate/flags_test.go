@@ -25,11 +25,11 @@ func eachFlag(f func(name string, flags *pflag.FlagSet, flag *pflag.Flag, stderr
 }
 
 func TestIntegerFlagsAreDecimal(t *testing.T) {
-	for typed, want := range map[string]string{"010": "10", "09": "9", " 7 ": "7", "00": "0", "0x10": "16", "1_000": "1000"} {
+	for typed, want := range map[string]string{"010": "10", "09": "9", "\t7": "7", "00": "0", "0x10": "16", "1_000": "1000"} {
 		found := 0
 		eachFlag(func(name string, flags *pflag.FlagSet, flag *pflag.Flag, _ *strings.Builder) {
-			if !strings.Contains(flag.Value.Type(), "int") {
-				return
+			if kind := flag.Value.Type(); !strings.Contains(kind, "int") || kind == "intSlice" && strings.ContainsAny(typed, "x_") {
+				return // pflag never took Go's syntax in an intSlice
 			}
 			found++
 			err := flags.Set(flag.Name, typed)

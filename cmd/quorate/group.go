@@ -14,8 +14,8 @@ import (
 
 func newGroup() *cobra.Command {
 	conn := &connection{}
-	cmd := cli.Parent(&cobra.Command{Use: "group", Short: "List, describe and delete consumer groups"},
-		newGroupList(conn), newGroupDescribe(conn), newGroupDelete(conn))
+	cmd := cli.Parent(&cobra.Command{Use: "group", Short: "List, describe, reset and delete consumer groups"},
+		newGroupList(conn), newGroupDescribe(conn), newGroupReset(conn), newGroupDelete(conn))
 	conn.register(cmd)
 	return cmd
 }
@@ -25,27 +25,42 @@ type groupRow struct {
 	State       string `json:"state"`
 	Protocol    string `json:"protocol"`
 	Coordinator int32  `json:"coordinator"`
+	Lag         *int64 `json:"lag"` // nil if it is unknown
 }
 
 func newGroupList(conn *connection) *cobra.Command {
 	var out output
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List consumer groups",
-		Args:  cli.Arguments(0, 0),
+		Short: "List consumer groups and their lag",
+		Long: `List consumer groups and their lag: the number of offsets that a group has yet to commit, in
+all partitions of its topics. The lag is - if a partition has no leader, if the group has no
+topics, or if you may not describe the group.`,
+		Args: cli.Arguments(0, 0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return conn.admin(cmd, func(ctx context.Context, adm *kadm.Client) error {
-				groups, err := adm.ListGroups(ctx)
-				if err != nil {
+				var groups kadm.ListedGroups
+				if err := untilAvailable(ctx, func() (err error) {
+					groups, err = adm.ListGroups(ctx)
+					return err
+				}); err != nil {
 					return explain(err, "")
+				}
+				lags, err := groupLags(ctx, adm, groups)
+				if err != nil {
+					cli.Warnf(cmd, "the lag is unknown: %v", explain(err, ""))
 				}
 				list, rows := []groupRow{}, [][]any{}
 				for _, g := range groups.Sorted() {
-					row := groupRow{g.Group, g.State, g.ProtocolType, g.Coordinator}
+					row := groupRow{g.Group, g.State, g.ProtocolType, g.Coordinator, nil}
+					var shown any = "-"
+					if lag, ok := lags[g.Group]; ok {
+						row.Lag, shown = &lag, lag
+					}
 					list = append(list, row)
-					rows = append(rows, []any{row.Group, row.State, row.Protocol, row.Coordinator})
+					rows = append(rows, []any{row.Group, row.State, row.Protocol, row.Coordinator, shown})
 				}
-				return out.print(cmd.OutOrStdout(), list, []string{"group", "state", "protocol", "coordinator"}, rows)
+				return out.print(cmd.OutOrStdout(), list, []string{"group", "state", "protocol", "coordinator", "lag"}, rows)
 			})
 		},
 	}
@@ -80,8 +95,11 @@ func newGroupDescribe(conn *connection) *cobra.Command {
 		Args:  cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return conn.admin(cmd, func(ctx context.Context, adm *kadm.Client) error {
-				d, err := describeGroup(ctx, adm, args[0])
-				if err != nil {
+				var d groupDescription
+				if err := untilAvailable(ctx, func() (err error) {
+					d, err = describeGroup(ctx, adm, args[0])
+					return err
+				}); err != nil {
 					return err
 				}
 				if out.format == "table" {

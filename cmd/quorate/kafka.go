@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/quorate/cli"
@@ -131,6 +132,41 @@ func (c *connection) withClient(ctx context.Context, f func(ctx context.Context,
 		return &explainedError{fmt.Sprintf("the cluster at %s did not answer within %v", strings.Join(c.bootstrap, ", "), c.timeout), err}
 	}
 	return err
+}
+
+// retryPause is the interval at which a command asks again while a leader or coordinator is being replaced.
+const retryPause = 200 * time.Millisecond
+
+// untilAvailable repeats f, which must be idempotent, while it fails for lack of a broker. If ctx ends first, it
+// returns that failure.
+func untilAvailable(ctx context.Context, f func() error) error {
+	tick := time.NewTicker(retryPause)
+	defer tick.Stop()
+	var last error
+	for {
+		err := f()
+		if err != nil && ctx.Err() != nil {
+			return cmp.Or(last, err)
+		}
+		if !isUnavailable(err) {
+			return err
+		}
+		last = err
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return last
+		}
+	}
+}
+
+// isUnavailable reports whether err comes from a broker that is down, or from a role that is moving to another broker.
+func isUnavailable(err error) bool {
+	if err == nil || errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID) {
+		return false
+	}
+	op, network := errors.AsType[*net.OpError](err)
+	return network && op.Op == "dial" || kerr.IsRetriable(err) || kgo.IsRetryableBrokerErr(err)
 }
 
 // unreachable says which addresses did not answer, and what to check.

@@ -1,13 +1,16 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"sync/atomic"
+	"strconv"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/quorate/cli"
 )
@@ -27,6 +30,13 @@ func newProduce() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "produce TOPIC [VALUE...]",
 		Short: "Produce records: the arguments, or the lines of standard input",
+		Long: `Produce records: the arguments, or the lines of standard input.
+
+A record's key chooses its partition. Records without a key go to the partitions in turn,
+100 at a time. The delimiter understands \t, \n, \r, \\ and \xNN, as consume's format does.
+A line that lacks it becomes a record without a key, and is reported.
+
+A record may be as large as the topic's max.message.bytes allows.`,
 		Example: `  quorate produce orders hello
   printf 'k1:v1\nk2:v2\n' | quorate produce orders -K :`,
 		Args: cli.Arguments(1, -1),
@@ -62,14 +72,24 @@ func (f *produceFlags) run(cmd *cobra.Command, topic string, values []string) er
 	defer client.Close()
 	input := valuesOf(values)
 	if len(values) == 0 {
-		input = linesOf(cmd.InOrStdin())
+		input = linesOf(cmd.InOrStdin(), maxLine)
 	}
-	count, err := f.produce(cmd.Context(), client, input)
-	if err != nil {
-		return cli.Quietly(cmd.Context(), fmt.Errorf("produce to %s: %w; %s acknowledged before that", topic, explain(err, ""), plural(count, "record")))
+	// The client's own delivery timeout comes first, because its errors name the cause.
+	s := &sender{client: client, timeout: 2 * f.conn.timeout, budget: roundBytes}
+	if f.acks == "0" { // the broker would refuse a batch without saying so
+		s.limit = f.topicLimit(cmd.Context(), topic)
+		s.budget, s.compressed = min(s.budget, cmp.Or(s.limit, s.budget)), f.compression != "none"
+	}
+	parser := &recordParser{key: f.key, delimiter: unescape(f.keyDelimiter), partition: max(f.partition, 0)}
+	if err := produce(cmd.Context(), s, parser, input); err != nil {
+		err = f.explain(cmd.Context(), topic, err)
+		return cli.Quietly(cmd.Context(), fmt.Errorf("produce to %s: %w; %s acknowledged before that", cli.Printable(topic), err, plural(s.acked, "record")))
+	}
+	if parser.undelimited > 0 {
+		cli.Warnf(cmd, "%s produced without a key, because the delimiter %q is missing", was(parser.undelimited, "record"), parser.delimiter)
 	}
 	if !f.quiet {
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s produced to %s\n", plural(count, "record"), topic)
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s produced to %s\n", plural(s.acked, "record"), cli.Printable(topic))
 	}
 	return cli.Quietly(cmd.Context(), cmd.Context().Err())
 }
@@ -85,10 +105,10 @@ func (f *produceFlags) options(topic string) ([]kgo.Opt, error) {
 		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
 		"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 	}[f.compression]
-	opts := []kgo.Opt{
-		kgo.DefaultProduceTopic(topic), kgo.AllowAutoTopicCreation(),
+	opts := append(senderOptions(),
+		kgo.DefaultProduceTopic(topic), kgo.AllowAutoTopicCreation(), kgo.RecordPartitioner(spreading{}),
 		kgo.RecordDeliveryTimeout(f.conn.timeout), kgo.ProducerBatchCompression(codec),
-	}
+	)
 	switch f.acks {
 	case "1":
 		opts = append(opts, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
@@ -116,30 +136,51 @@ func (f *produceFlags) checkPartition(ctx context.Context, adm *kadm.Client, top
 	return nil
 }
 
-// produce sends the input and returns how many records were acknowledged. It stops at the first unacknowledged
-// record. An interrupt is not an error; the input read so far is sent.
-func (f *produceFlags) produce(ctx context.Context, client *kgo.Client, input source) (int64, error) {
-	sending, failed := context.WithCancelCause(context.WithoutCancel(ctx))
-	defer failed(nil)
+// topicLimit returns the topic's max.message.bytes, or 0 if it cannot be read.
+func (f *produceFlags) topicLimit(ctx context.Context, topic string) (limit int) {
+	_ = f.conn.withClient(ctx, func(ctx context.Context, client *kgo.Client) error { // producers need not be allowed to read it
+		described, err := describeSettings(ctx, client, kmsg.ConfigResourceTypeTopic, topic)
+		if value := described["max.message.bytes"].Value; err == nil && value != nil {
+			limit, err = strconv.Atoi(*value)
+		}
+		return err
+	})
+	return limit
+}
+
+// explain says whose limit refused a record.
+func (f *produceFlags) explain(ctx context.Context, topic string, err error) error {
+	record, ok := errors.AsType[*recordError](err)
+	switch {
+	case ok && isTooLarge(err):
+		limit := "the topic's max.message.bytes"
+		if n := f.topicLimit(ctx, topic); n > 0 {
+			limit += fmt.Sprintf(" (%d)", n)
+		}
+		if f.compression != "none" {
+			limit += " or max.decompressed.message.bytes"
+		}
+		return explain(err, fmt.Sprintf("a record of %d bytes, with its batch header, is larger than %s; quorate topic alter raises it", record.bytes, limit))
+	case ok && record.bytes > roundBytes && errors.Is(err, kgo.ErrRecordTimeout):
+		return &explainedError{fmt.Sprintf("a record of %d bytes got no answer; is it larger than the broker's socket.request.max.bytes?", record.bytes), err}
+	}
+	return explain(err, "")
+}
+
+// produce sends the input, and stops at the first record that is not acknowledged. An interrupt is not an error; the
+// input read so far is sent.
+func produce(ctx context.Context, s *sender, parser *recordParser, input source) error {
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
-	context.AfterFunc(sending, stop)
-	var count atomic.Int64
-	readErr := input(reading, func(value string) {
-		client.Produce(sending, f.record(value), func(_ *kgo.Record, err error) {
-			if err != nil {
-				failed(err)
-				return
-			}
-			count.Add(1)
-		})
-	})
-	err := client.Flush(sending)
-	if cause := context.Cause(sending); cause != nil {
-		return count.Load(), cause
+	records := make(chan *kgo.Record)
+	var readErr error
+	go func() {
+		defer close(records)
+		readErr = input(reading, func(value string) { records <- parser.record(value) })
+	}()
+	err := s.run(context.WithoutCancel(ctx), records)
+	stop()
+	for range records { // releases the reader after a failure
 	}
-	if err == nil {
-		err = readErr
-	}
-	return count.Load(), err
+	return cmp.Or(err, readErr)
 }

@@ -74,6 +74,10 @@ func quotaCommand(conn *connection, done string, parse func([]string) ([]quotaOp
 			if err := alterQuotas(ctx, client, entity, ops); err != nil {
 				return fmt.Errorf("change the quotas of %s: %w", entity, err)
 			}
+			if !ops[0].Remove {
+				warnOfUser(cmd, userName(f.user))
+				warnOfName(cmd, "client id", f.clientID)
+			}
 			_, err := fmt.Fprintf(cmd.OutOrStdout(), done, entity)
 			return err
 		})

@@ -37,7 +37,10 @@ func (f *entityFlags) entity(cmd *cobra.Command) (quota.Entity, error) {
 		}
 		return quota.Name{}
 	}
-	e := quota.Entity{User: part(strings.TrimPrefix(f.user, acl.UserPrefix), f.defaultUser), ClientID: part(f.clientID, f.defaultClientID)}
+	if f.user == acl.UserPrefix { // an unset shell variable must not widen the command to all users
+		return quota.Entity{}, cli.Usagef("--user %s has no name", f.user)
+	}
+	e := quota.Entity{User: part(userName(f.user), f.defaultUser), ClientID: part(f.clientID, f.defaultClientID)}
 	return e, cmp.Or(refuseEmptyFlags(cmd), cli.MutuallyExclusive(cmd, "user", "default-user"), cli.MutuallyExclusive(cmd, "client-id", "default-client-id"))
 }
 

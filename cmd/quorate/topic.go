@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,8 +16,9 @@ import (
 
 func newTopic() *cobra.Command {
 	conn := &connection{}
-	cmd := cli.Parent(&cobra.Command{Use: "topic", Short: "Create, list, describe, trim, move and delete topics, and elect their leaders"},
-		newTopicCreate(conn), newTopicList(conn), newTopicDescribe(conn), newTopicDelete(conn), newTopicTrim(conn), newTopicElect(conn), newTopicReassign(conn))
+	cmd := cli.Parent(&cobra.Command{Use: "topic", Short: "Create, list, describe, alter, trim, move and delete topics, and elect their leaders"},
+		newTopicCreate(conn), newTopicList(conn), newTopicDescribe(conn), newTopicAlter(conn), newTopicDelete(conn),
+		newTopicTrim(conn), newTopicElect(conn), newTopicReassign(conn))
 	conn.register(cmd)
 	return cmd
 }
@@ -33,7 +33,7 @@ func newTopicCreate(conn *connection) *cobra.Command {
 		Example: "  quorate topic create orders --partitions 6 --replicas 3 --config retention.ms=86400000",
 		Args:    cli.Arguments(1, -1),
 		RunE: func(cmd *cobra.Command, names []string) error {
-			configs, err := parseSettings(settings)
+			configs, err := parseSettings("--config ", settings)
 			if err != nil {
 				return err
 			}
@@ -75,18 +75,6 @@ func eachName(names []string, f func(name string) error) error {
 		errs = append(errs, f(name))
 	}
 	return errors.Join(errs...)
-}
-
-func parseSettings(settings []string) (map[string]*string, error) {
-	out := make(map[string]*string, len(settings))
-	for _, s := range settings {
-		key, value, ok := strings.Cut(s, "=")
-		if !ok {
-			return nil, cli.Usagef("--config %q is not key=value", s)
-		}
-		out[key] = &value
-	}
-	return out, nil
 }
 
 // topicRow is a topic as `topic list` shows it.
@@ -136,7 +124,7 @@ type partitionRow struct {
 	LeaderEpoch int32   `json:"leader_epoch"`
 	Replicas    []int32 `json:"replicas"`
 	ISR         []int32 `json:"isr"`
-	Start       int64   `json:"start"`
+	Start       int64   `json:"start"` // -1 if no leader answered
 	End         int64   `json:"end"`
 }
 
@@ -167,7 +155,11 @@ func newTopicDescribe(conn *connection) *cobra.Command {
 				}
 				var rows [][]any
 				for _, p := range d.Partitions {
-					rows = append(rows, []any{p.Partition, p.Leader, p.LeaderEpoch, ids(p.Replicas), ids(p.ISR), p.Start, p.End})
+					var start, end any = p.Start, p.End
+					if p.End < 0 {
+						start, end = "-", "-"
+					}
+					rows = append(rows, []any{p.Partition, p.Leader, p.LeaderEpoch, ids(p.Replicas), ids(p.ISR), start, end})
 				}
 				return out.print(cmd.OutOrStdout(), d, []string{"partition", "leader", "epoch", "replicas", "isr", "start", "end"}, rows)
 			})
@@ -183,22 +175,15 @@ func describeTopic(ctx context.Context, adm *kadm.Client, name string) (topicDes
 		return topicDescription{}, err
 	}
 	t := topics[name]
-	starts, err := adm.ListStartOffsets(ctx, name)
-	if err != nil {
-		return topicDescription{}, err
-	}
-	ends, err := adm.ListEndOffsets(ctx, name)
+	ranges, err := listRanges(ctx, adm, []string{name})
 	if err != nil {
 		return topicDescription{}, err
 	}
 	d := topicDescription{Name: name, ID: topicID(t.ID), Configs: map[string]string{}}
 	for _, p := range t.Partitions.Sorted() {
 		row := partitionRow{p.Partition, p.Leader, p.LeaderEpoch, p.Replicas, p.ISR, -1, -1}
-		if o, ok := starts.Lookup(name, p.Partition); ok && o.Err == nil {
-			row.Start = o.Offset
-		}
-		if o, ok := ends.Lookup(name, p.Partition); ok && o.Err == nil {
-			row.End = o.Offset
+		if start, end, err := ranges.of(partitionID{name, p.Partition}); err == nil {
+			row.Start, row.End = start, end
 		}
 		d.Partitions = append(d.Partitions, row)
 	}

@@ -22,14 +22,21 @@ const (
 // topicIDs maps topic names to the ids that the controller returned.
 type topicIDs map[string]kadm.TopicID
 
-// shownEverywhere waits until every live broker lists the topics or, if exists is
-// false, until none does. The other brokers learn of a change slightly after the controller, and
-// the next command may ask any of them. Slow brokers are reported to w; that is not an error,
-// because the change is committed.
+// shownEverywhere waits until every live broker lists the topics or, if exists is false, until none does.
 func shownEverywhere(ctx context.Context, client *kgo.Client, w io.Writer, topics topicIDs, exists bool) error {
 	if len(topics) == 0 {
 		return nil
 	}
+	return seenEverywhere(ctx, client, w, func(ctx context.Context, broker int32) bool {
+		resp, err := metadataOf(topics).RequestWith(ctx, client.Broker(int(broker)))
+		return err == nil && shown(resp, topics, exists)
+	})
+}
+
+// seenEverywhere waits until every live broker has seen a change. The other brokers learn of a change slightly after
+// the controller, and the next command may ask any of them. Slow brokers are reported to w; that is not an error,
+// because the change is committed.
+func seenEverywhere(ctx context.Context, client *kgo.Client, w io.Writer, seen func(ctx context.Context, broker int32) bool) error {
 	brokers, err := kadm.NewClient(client).ListBrokers(ctx)
 	if err != nil {
 		return explain(err, "")
@@ -39,7 +46,7 @@ func shownEverywhere(ctx context.Context, client *kgo.Client, w io.Writer, topic
 	late := make([]bool, len(brokers))
 	var asked sync.WaitGroup
 	for i, b := range brokers {
-		asked.Go(func() { late[i] = !shownAt(ctx, client.Broker(int(b.NodeID)), topics, exists) })
+		asked.Go(func() { late[i] = !pollUntil(ctx, func() bool { return seen(ctx, b.NodeID) }) })
 	}
 	asked.Wait()
 	for i, b := range brokers {
@@ -53,22 +60,18 @@ func shownEverywhere(ctx context.Context, client *kgo.Client, w io.Writer, topic
 	return nil
 }
 
-// shownAt asks one broker until it shows all of the topics or, if exists is false, none. It
-// returns false if ctx ends first. An unreachable broker may come back.
-func shownAt(ctx context.Context, broker *kgo.Broker, topics topicIDs, exists bool) bool {
+// pollUntil reports whether done returned true before ctx ended.
+func pollUntil(ctx context.Context, done func() bool) bool {
 	tick := time.NewTicker(everywherePoll)
 	defer tick.Stop()
-	for {
-		resp, err := metadataOf(topics).RequestWith(ctx, broker)
-		if err == nil && shown(resp, topics, exists) {
-			return true
-		}
+	for !done() {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
 			return false
 		}
 	}
+	return true
 }
 
 // metadataOf requests topics without creating them.

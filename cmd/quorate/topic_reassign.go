@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -8,6 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/cmd/quorate/cli"
 )
@@ -43,7 +46,7 @@ in sync, the old one is removed. With --wait the command returns when all are mo
 			if err := r.check(cmd); err != nil {
 				return err
 			}
-			return conn.admin(cmd, func(ctx context.Context, adm *kadm.Client) error { return r.run(ctx, cmd, adm, names) })
+			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error { return r.run(ctx, cmd, client, names) })
 		},
 	}
 	cmd.Flags().Int32Var(&r.from, "from", 0, "the `broker` to move replicas from")
@@ -68,14 +71,14 @@ func (r *reassignment) check(cmd *cobra.Command) error {
 	return nil
 }
 
-func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, adm *kadm.Client, names []string) error {
+func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, client *kgo.Client, names []string) error {
 	switch {
 	case r.list:
-		return r.print(ctx, cmd, adm, names)
+		return r.print(ctx, cmd, client, names)
 	case r.cancel:
-		return r.stop(ctx, cmd, adm, names)
+		return r.stop(ctx, cmd, client, names)
 	}
-	topics, err := partitionsOf(ctx, adm, names...)
+	topics, err := partitionsOf(ctx, kadm.NewClient(client), names...)
 	if err != nil {
 		return err
 	}
@@ -93,14 +96,14 @@ func (r *reassignment) run(ctx context.Context, cmd *cobra.Command, adm *kadm.Cl
 		_, err := fmt.Fprintf(cmd.OutOrStdout(), "broker %d has no replicas to move\n", r.from)
 		return err
 	}
-	if err := alterAssignments(ctx, adm, req); err != nil {
+	if err := alterAssignments(ctx, client, req); err != nil {
 		return err
 	}
 	if !r.wait {
-		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s of broker %d are moving to broker %d; see quorate topic reassign --list\n", plural(partitions, "partition"), r.from, r.to)
+		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s of broker %d %s moving to broker %d; see quorate topic reassign --list\n", plural(partitions, "partition"), r.from, isOrAre(partitions), r.to)
 		return err
 	}
-	if err := r.awaitEnd(ctx, adm, names); err != nil {
+	if err := r.awaitEnd(ctx, client, names); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s of broker %d moved to broker %d\n", plural(partitions, "partition"), r.from, r.to)
@@ -122,8 +125,8 @@ func (r *reassignment) target(replicas []int32) ([]int32, bool) {
 	return out, true
 }
 
-func alterAssignments(ctx context.Context, adm *kadm.Client, req kadm.AlterPartitionAssignmentsReq) error {
-	resp, err := adm.AlterPartitionAssignments(ctx, req)
+func alterAssignments(ctx context.Context, client *kgo.Client, req kadm.AlterPartitionAssignmentsReq) error {
+	resp, err := kadm.NewClient(client).AlterPartitionAssignments(ctx, req)
 	if err != nil {
 		return explain(err, "")
 	}
@@ -135,41 +138,54 @@ func alterAssignments(ctx context.Context, adm *kadm.Client, req kadm.AlterParti
 	return nil
 }
 
-// listReassignments asks for the reassignments of the named topics, or of all topics.
-func listReassignments(ctx context.Context, adm *kadm.Client, names []string) ([]kadm.ListPartitionReassignmentsResponse, error) {
-	var asked kadm.TopicsSet
+// listReassignments asks for the reassignments of the named topics, or of all topics. kadm cannot ask for all: it
+// answers an empty set of topics itself.
+func listReassignments(ctx context.Context, client *kgo.Client, names []string) ([]reassignRow, error) {
 	if len(names) > 0 {
-		topics, err := partitionsOf(ctx, adm, names...)
-		if err != nil {
+		if _, err := partitionsOf(ctx, kadm.NewClient(client), names...); err != nil {
 			return nil, err
 		}
-		asked = topics.TopicsSet()
 	}
-	resp, err := adm.ListPartitionReassignments(ctx, asked)
+	resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, client)
 	if err != nil {
 		return nil, explain(err, "")
 	}
-	return resp.Sorted(), nil
+	list := []reassignRow{}
+	for _, t := range resp.Topics {
+		if len(names) > 0 && !slices.Contains(names, t.Topic) {
+			continue
+		}
+		for _, p := range t.Partitions {
+			list = append(list, reassignRow{t.Topic, p.Partition, p.Replicas, p.AddingReplicas, p.RemovingReplicas})
+		}
+	}
+	slices.SortFunc(list, func(a, b reassignRow) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	return list, explainCode(resp.ErrorCode, resp.ErrorMessage)
 }
 
-func (r *reassignment) awaitEnd(ctx context.Context, adm *kadm.Client, names []string) error {
+func (r *reassignment) awaitEnd(ctx context.Context, client *kgo.Client, names []string) error {
 	tick := time.NewTicker(reassignPoll)
 	defer tick.Stop()
-	for {
-		left, err := listReassignments(ctx, adm, names)
-		if err != nil || len(left) == 0 {
+	for moving := 0; ; {
+		left, err := listReassignments(ctx, client, names)
+		switch {
+		case err == nil && len(left) == 0, err != nil && (moving == 0 || ctx.Err() == nil):
 			return err
+		case err == nil:
+			moving = len(left)
 		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return &explainedError{fmt.Sprintf("%s are not in sync on their new brokers yet; the move continues, see quorate topic reassign --list", plural(len(left), "partition")), ctx.Err()}
+			return fmt.Errorf("%s %s still moving; see quorate topic reassign --list", plural(moving, "partition"), isOrAre(moving))
 		}
 	}
 }
 
-func (r *reassignment) stop(ctx context.Context, cmd *cobra.Command, adm *kadm.Client, names []string) error {
-	left, err := listReassignments(ctx, adm, names)
+func (r *reassignment) stop(ctx context.Context, cmd *cobra.Command, client *kgo.Client, names []string) error {
+	left, err := listReassignments(ctx, client, names)
 	if err != nil {
 		return err
 	}
@@ -178,7 +194,7 @@ func (r *reassignment) stop(ctx context.Context, cmd *cobra.Command, adm *kadm.C
 		req.CancelAssign(p.Topic, p.Partition)
 	}
 	if len(left) > 0 {
-		if err := alterAssignments(ctx, adm, req); err != nil {
+		if err := alterAssignments(ctx, client, req); err != nil {
 			return err
 		}
 	}
@@ -195,16 +211,21 @@ type reassignRow struct {
 	Removing  []int32 `json:"removing"`
 }
 
-func (r *reassignment) print(ctx context.Context, cmd *cobra.Command, adm *kadm.Client, names []string) error {
-	left, err := listReassignments(ctx, adm, names)
+func (r *reassignment) print(ctx context.Context, cmd *cobra.Command, client *kgo.Client, names []string) error {
+	left, err := listReassignments(ctx, client, names)
 	if err != nil {
 		return err
 	}
-	list, rows := []reassignRow{}, [][]any{}
-	for _, p := range left {
-		row := reassignRow{p.Topic, p.Partition, p.Replicas, p.AddingReplicas, p.RemovingReplicas}
-		list = append(list, row)
+	var rows [][]any
+	for _, row := range left {
 		rows = append(rows, []any{row.Topic, row.Partition, ids(row.Replicas), ids(row.Adding), ids(row.Removing)})
 	}
-	return r.out.print(cmd.OutOrStdout(), list, []string{"topic", "partition", "replicas", "adding", "removing"}, rows)
+	return r.out.print(cmd.OutOrStdout(), left, []string{"topic", "partition", "replicas", "adding", "removing"}, rows)
+}
+
+func isOrAre(n int) string {
+	if n == 1 {
+		return "is"
+	}
+	return "are"
 }

@@ -72,20 +72,23 @@ func (t *trimFlags) offset() (int64, error) {
 }
 
 func (t *trimFlags) run(ctx context.Context, cmd *cobra.Command, adm *kadm.Client, name string, before int64) error {
-	partitions := t.partitions
-	if len(partitions) == 0 {
-		topics, err := partitionsOf(ctx, adm, name)
-		if err != nil {
-			return err
-		}
-		partitions = topics[name].Partitions.Numbers()
+	topics, err := partitionsOf(ctx, adm, name)
+	if err != nil {
+		return err
+	}
+	partitions, err := selectPartitions(topics, t.partitions)
+	if err != nil {
+		return err
 	}
 	offsets := kadm.Offsets{}
 	for _, p := range partitions {
-		offsets.AddOffset(name, p, before, -1)
+		offsets.AddOffset(name, p.partition, before, -1)
 	}
-	deleted, err := adm.DeleteRecords(ctx, offsets)
-	if err != nil {
+	var deleted kadm.DeleteRecordsResponses
+	if err := untilAvailable(ctx, func() (err error) {
+		deleted, err = adm.DeleteRecords(ctx, offsets)
+		return err
+	}); err != nil {
 		return explain(err, "")
 	}
 	var errs []error

@@ -18,8 +18,9 @@ import (
 	"github.com/quorate/quorate/core"
 )
 
-// runBroker runs a broker without other nodes until the test ends, and returns its address.
-func runBroker(t *testing.T) string {
+// runBroker runs a broker without other nodes until the test ends, and returns its address. Settings are
+// KEY=VALUE.
+func runBroker(t *testing.T, settings ...string) string {
 	t.Helper()
 	fake := consensustest.NewFake()
 	fake.Elect(1)
@@ -30,6 +31,10 @@ func runBroker(t *testing.T) string {
 	cfg := configs.Dev()
 	cfg.Node.DataDir, cfg.Listeners[0].Advertise = t.TempDir(), socket.Addr().String()
 	cfg.Kafka["transaction.state.log.num.partitions"] = "2"
+	for _, s := range settings {
+		key, value, _ := strings.Cut(s, "=")
+		cfg.Kafka[key] = value
+	}
 	opts := node.Options{Listen: func(string) (net.Listener, error) { return socket, nil }}
 	n, err := node.New(cfg, opts, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -102,6 +107,8 @@ func TestTxnCommands(t *testing.T) {
 	quorate(`there is no transactional id "till"`, "describe", "till")
 	open()
 	quorate("till", "list", "--state", "Ongoing")
+	quorate("till", "list", "--state", "ONGOING,complete-abort")
+	quorate(`--state is "open", which is not Empty`, "list", "--state", "open")
 	quorate("paid-0", "describe", "till")
 	quorate(`"paid-0"`, "describe", "till", "-o", "json")
 	quorate("aborted the transaction of till", "abort", "till")

@@ -29,9 +29,9 @@ func newUser() *cobra.Command {
 
 // newUserPassword returns `user create` or `user passwd`.
 func newUserPassword(conn *connection, create bool) *cobra.Command {
-	verb, short, done := "passwd", "Change a user's password", "changed the password of %s\n"
+	verb, short, done := "passwd", "Change a user's password", "changed the password of %s"
 	if create {
-		verb, short, done = "create", "Create a user", "created user %s\n"
+		verb, short, done = "create", "Create a user", "created user %s"
 	}
 	cmd := &cobra.Command{
 		Use:   verb + " NAME",
@@ -53,16 +53,24 @@ func newUserPassword(conn *connection, create bool) *cobra.Command {
 			return err
 		}
 		return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
-			changed, err := setPassword(ctx, client, name, password, create)
+			broker, err := checkUser(ctx, client, name, create)
+			if err != nil {
+				return err
+			}
 			report := cmd.OutOrStdout()
-			if *generate && changed { // even after an error: it may be the only password that works now
-				_, printErr := fmt.Fprintln(report, password)
-				err, report = errors.Join(err, printErr), cmd.ErrOrStderr()
+			if *generate { // first, so that no user gets a password that was lost
+				if _, err := fmt.Fprintln(report, password); err != nil {
+					return fmt.Errorf("print the password: %w; nothing was changed", err)
+				}
+				report = cmd.ErrOrStderr()
 			}
-			if err == nil {
-				_, err = fmt.Fprintf(report, done, name)
+			if err := setPassword(ctx, broker, name, password); err != nil {
+				return err
 			}
-			return err
+			if create {
+				warnOfUser(cmd, name)
+			}
+			return printLine(report, done, name)
 		})
 	}
 	return cmd
@@ -86,30 +94,34 @@ func newPassword(cmd *cobra.Command, name, file string, generate bool) (string, 
 	return password, err
 }
 
-// setPassword sets the password of a user. The user must be new if create is set, and must
-// exist otherwise. changed reports that the password may be in effect.
-func setPassword(ctx context.Context, client *kgo.Client, name, password string, create bool) (changed bool, err error) {
+// checkUser returns the broker to send a user's password to. The user must be new if create is set, and must exist
+// otherwise.
+func checkUser(ctx context.Context, client *kgo.Client, name string, create bool) (*kgo.Broker, error) {
 	broker, credentials, err := credentialsOf(ctx, client, name)
 	switch {
 	case err != nil:
-		return false, err
+		return nil, err
 	case create && len(credentials) > 0:
-		return false, fmt.Errorf("user %q already exists; quorate user passwd changes its password", name)
+		return nil, fmt.Errorf("user %q already exists; quorate user passwd changes its password", name)
 	case !create && len(credentials) == 0:
-		return false, noSuchUser(name)
+		return nil, noSuchUser(name)
 	}
+	return broker, nil
+}
+
+func setPassword(ctx context.Context, broker *kgo.Broker, name, password string) error {
 	req, err := auth.PasswordRequest(name, password)
 	if err != nil {
-		return false, err
+		return err
 	}
 	err = alterCredentials(ctx, broker, req)
 	if code, ok := errors.AsType[*kerr.Error](err); ok && !code.Retriable {
-		return false, fmt.Errorf("set the password of %s: %w", name, err)
+		return fmt.Errorf("set the password of %s: %w", name, err)
 	}
 	if err != nil {
-		return true, fmt.Errorf("the password of %s may or may not have been set: %w", name, err)
+		return fmt.Errorf("the password of %s may or may not have been set: %w", name, err)
 	}
-	return true, nil
+	return nil
 }
 
 // credentialsOf returns a user's credentials and the broker that it asked: the controller,
@@ -120,7 +132,7 @@ func credentialsOf(ctx context.Context, client *kgo.Client, name string) (*kgo.B
 		return nil, nil, explain(err, "")
 	}
 	if !slices.Contains(cluster.Brokers.NodeIDs(), cluster.Controller) {
-		return nil, nil, errors.New("the cluster has no controller right now; try again")
+		return nil, nil, errNoController
 	}
 	broker := client.Broker(int(cluster.Controller))
 	req := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
@@ -187,10 +199,9 @@ re-authenticate. To lock a user out immediately, remove its ACLs too.`,
 					req.Deletions = append(req.Deletions, kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: name, Mechanism: c.Mechanism})
 				}
 				if err := alterCredentials(ctx, broker, req); err != nil {
-					return fmt.Errorf("delete user %s: %w", name, err)
+					return failure("delete user "+name, err)
 				}
-				_, err = fmt.Fprintf(cmd.OutOrStdout(), "deleted user %s\n", name)
-				return err
+				return printLine(cmd.OutOrStdout(), "deleted user %s", name)
 			})
 		},
 	}

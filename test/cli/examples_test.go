@@ -27,7 +27,6 @@ var followedPages = map[string]string{
 
 // exceptions gives the reason for each example that no test runs.
 var exceptions = map[string]string{
-	"quorate topic reassign --list":                "it shows no moves unless topics are named",
 	"quorate compare etcd-raft ./my-plugin --full": "20 rounds with 10 000 partitions are too long for any stage; slow/rust.txtar compares a plugin in a quick run",
 }
 

@@ -97,7 +97,8 @@ func (k *consumer) prepare(ctx context.Context) error {
 	for _, share := range shares {
 		client, err := k.Client(
 			kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{k.Topic: share}),
-			kgo.FetchMaxBytes(k.FetchBytes), kgo.FetchMaxPartitionBytes(k.PartitionBytes), kgo.FetchMaxWait(500*time.Millisecond))
+			kgo.FetchMaxBytes(k.FetchBytes), kgo.FetchMaxPartitionBytes(k.PartitionBytes), kgo.FetchMaxWait(500*time.Millisecond),
+			kgo.KeepControlRecords()) // a partition may end with a transaction's marker
 		if err != nil {
 			return err
 		}
@@ -200,9 +201,10 @@ func (k *consumer) note(fetches kgo.Fetches) {
 			return
 		}
 		for _, r := range p.Records {
-			bytes += int64(len(r.Value))
+			if !r.Attrs.IsControl() {
+				records, bytes = records+1, bytes+int64(len(r.Value))
+			}
 		}
-		records += int64(len(p.Records))
 		s := k.spans[p.Partition]
 		first, last := p.Records[0].Offset, p.Records[len(p.Records)-1].Offset
 		if first < s.to && last >= s.to-1 && k.open.Add(-1) == 0 && k.untilEnd() {
@@ -264,6 +266,9 @@ func (k *consumer) watch(done <-chan struct{}, r *ConsumeResult) (err error) {
 			}
 			if began.IsZero() {
 				began, own, records, bytes = end, ownCPU(), k.records.Load(), k.bytes.Load()
+			}
+			if k.Warmup == 0 { // a short run can read records before the timer fires
+				began, records, bytes = r.Start, 0, 0
 			}
 			ended, err := usageOf(k.ServerPIDs)
 			if err != nil {

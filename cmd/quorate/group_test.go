@@ -1,0 +1,129 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
+)
+
+func TestResetTarget(t *testing.T) {
+	now := time.Date(2026, 1, 31, 12, 0, 0, 0, time.FixedZone("", 3600))
+	nine := time.Date(2026, 1, 31, 9, 0, 0, 0, time.UTC)
+	for typed, want := range map[string]time.Time{
+		"2026-01-31T09:00:00Z": nine, "2026-01-31t09:00:00.000z": nine, "2026-01-31 09:00:00 UTC": nine,
+		"2026-01-31 10:00": nine, "2026-01-31T11:00:00+02:00": nine, "2026-01-31 04:00:00 -0500": nine, "-2h": nine,
+		"2026-01-31": nine.Add(-10 * time.Hour), "1969-01-01": time.UnixMilli(0),
+	} {
+		if got, err := parseResetTarget(typed, now); err != nil || got != (resetTarget{toTime, want.UnixMilli()}) {
+			t.Errorf("%q: got %v, %v, want %v", typed, got, err, want)
+		}
+	}
+	for typed, want := range map[string]int64{
+		"EARLIEST": 10, "Latest": 20, "012": 12, "0": 10, "99": 20, "+2": 17, "-2": 13, "+0": 15, "-0": 15, "-9": 10,
+		"+9223372036854775807": 20, "-9223372036854775808": 10,
+	} {
+		target, err := parseResetTarget(typed, now)
+		if got, _ := target.in(resetState{start: 10, end: 20, committed: 15}); err != nil || got != want {
+			t.Errorf("%q: got %d, %v, want %d", typed, got, err, want)
+		}
+	}
+	for _, typed := range []string{" ", "yesterday", "2h", "1.5", "2026-02-30", "31/01/2026", "2026-01-31 09:00 CET"} {
+		if got, err := parseResetTarget(typed, now); err == nil {
+			t.Errorf("%q: got %v, want an error", typed, got)
+		}
+	}
+}
+
+func TestGroupReset(t *testing.T) {
+	s := newSession(t)
+	s.ok("", "topic create t -p 2 -c retention.ms=-1")
+	producer := s.client(kgo.DefaultProduceTopic("t"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	for i, value := range []string{"a", "b", "c", "d", "e"} {
+		r := &kgo.Record{Value: []byte(value), Timestamp: time.Date(2020, 1, 1+i, 0, 0, 0, 0, time.UTC)}
+		s.must(producer.ProduceSync(s.ctx, r).FirstErr())
+	}
+	s.ok("", "topic trim t -p 0 --before-offset 1")
+
+	s.ok(`\nt 0 -1 3 2\nt 1 -1 0 0\n$`, "group reset g --topic t --to +2 --dry-run")
+	s.fails(cli.ExitFailure, "there is no group", "group describe g")
+	s.ok(`"previous": -1,\n "offset": 3,`, "group reset g --topic t --to 3 -o json")
+	s.warned("--to 3 is outside 1 partition")
+	s.ok(`\ng Empty 1 2\n`, "group list")
+	s.ok(`^d\ne\n$`, "consume t -g g -e")
+	for _, step := range [][2]string{
+		{"-1", "5 4 1"}, {"earliest", "4 1 4"}, {"2020-01-02T12:00:00Z", "1 2 3"}, {"0", "2 1 4"}, {"2021-01-01", "1 5 0"}, {"-99", "5 1 4"}, {"latest", "1 5 0"},
+	} {
+		s.ok(`\nt 0 `+step[1]+`\n$`, "group reset g --topic t -p 0 --to "+step[0])
+	}
+	s.fails(cli.ExitFailure, `there is no topic "u"`, "group reset g --topic t --topic u --to earliest")
+	s.fails(cli.ExitFailure, "has no partition 2", "group reset g --topic t -p 2 --to earliest")
+	s.fails(cli.ExitUsage, "needs a group, --topic and --to", "group reset g --to earliest")
+	s.fails(cli.ExitUsage, "--to is given more than once", "group reset g --topic t --to earliest --to latest")
+	s.ok(`\ng Empty consumer 1 0\n`, "group list")
+
+	// Members of either protocol that have committed nothing.
+	for group, opts := range map[string][]kgo.Opt{"classic": nil, "modern": {kgo.ServerSideBalancer()}} {
+		member := s.client(append(opts, kgo.ConsumerGroup(group), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())...)
+		s.must(member.PollFetches(s.ctx).Err())
+		s.ok(`\n`+group+` \w+ consumer 1 4\n`, "group list")
+		s.fails(cli.ExitFailure, "it is active, with 1 member; stop its consumers first", "group reset --topic t --to latest "+group)
+		s.fails(cli.ExitFailure, "it is active", "group reset --topic t --to latest --dry-run "+group)
+	}
+}
+
+// requestCounter counts a client's requests.
+type requestCounter struct{ atomic.Int64 }
+
+func (c *requestCounter) OnBrokerWrite(kgo.BrokerMetadata, int16, int, time.Duration, time.Duration, error) {
+	c.Add(1)
+}
+
+func TestGroupListAsksForAllGroupsAtOnce(t *testing.T) {
+	s := newSession(t, "authorizer.enable=true", "allow.everyone.if.no.acl.found=true")
+	s.ok("", "produce t a b c")
+	requests := &requestCounter{}
+	adm := kadm.NewClient(s.client(kgo.WithHooks(requests)))
+	const n = 40
+	for i := range n {
+		s.must(adm.CommitAllOffsets(s.ctx, fmt.Sprint("g", i), kadm.Offsets{"t": {0: {Topic: "t", At: 1, LeaderEpoch: -1}}}))
+	}
+	s.ok("", "acl add --deny --user * --operation all --group g0")
+	adm = kadm.NewClient(s.client(kgo.WithHooks(requests)))
+	groups, err := adm.ListGroups(s.ctx)
+	s.must(err)
+	requests.Store(0)
+	lags, err := groupLags(s.ctx, adm, groups)
+	if err != nil || len(lags) != n-1 || lags["g1"] != 2 || requests.Load() >= n/2 {
+		t.Errorf("got %v, %v with %d requests, want a lag of 2 in %d groups with few requests", lags, err, requests.Load(), n-1)
+	}
+}
+
+func TestNamesAreEscaped(t *testing.T) {
+	s := newSession(t)
+	s.ok("", "topic create t")
+	s.transaction(oddName, "t", "x")
+	member := s.client(kgo.ConsumerGroup(oddName), kgo.ClientID(oddName), kgo.ConsumeTopics("t"))
+	s.must(member.PollFetches(s.ctx).Err())
+	var listed []groupRow
+	if err := json.Unmarshal([]byte(s.ok("", "group list -o json")), &listed); err != nil || len(listed) != 1 || listed[0].Group != oddName {
+		t.Errorf("got %v, %v, want the exact name", listed, err)
+	}
+	for _, line := range []string{
+		"group list", "group describe NAME", "group delete NAME", "group reset NAME --topic t --to 0", "txn list", "txn describe NAME",
+		"txn abort NAME", "txn abort NAME", "topic create NAME", "topic describe NAME", "topic delete NAME", "produce NAME x",
+	} {
+		out, _ := s.run(strings.ReplaceAll(line, "NAME", oddName))
+		out += s.stderr
+		if !strings.Contains(out, `a\x1b[2K\n\t`) || strings.ContainsAny(out, "\x1b\t\x7f\u009b\u202e") {
+			t.Errorf("%s: %q", line, out)
+		}
+	}
+}
