@@ -96,7 +96,7 @@ func (o *offline) readOwnLog(ctx context.Context, cfg configs.Config, log *slog.
 	own := survivor{node: cfg.Node.ID, dir: cfg.Node.DataDir}
 	dir := filepath.Join(cfg.Node.DataDir, "consensus", cfg.Consensus.Backend)
 	if _, err := os.Stat(dir); err != nil {
-		return own, fmt.Errorf("%s: %s", dir, reason(err))
+		return own, fmt.Errorf("%s: %w", dir, errors.Unwrap(err))
 	}
 	if s, err := salvagerOf(cfg); err == nil {
 		return salvage(s, cfg, own, dir)

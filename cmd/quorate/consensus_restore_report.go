@@ -18,7 +18,7 @@ type restoreReport struct {
 	Node    int32  `json:"node"`
 	File    string `json:"file"`
 	DryRun  bool   `json:"dry_run"`
-	// Partial is set if a dry run did not hear from every node.
+	// Partial is set if a dry run did not hear from every node. Absent then lists the silent ones.
 	Partial bool   `json:"partial"`
 	Has     string `json:"has"`
 	// Unreadable says why this node's metadata log cannot be read.
@@ -82,7 +82,7 @@ func (r *restoreReport) print(w io.Writer) error {
 func (r *restoreReport) printScope(w io.Writer) {
 	switch {
 	case r.Partial:
-		fmt.Fprintf(w, "Not every node answered, so this is based on node %d alone. The restore itself also needs these nodes: %s.\n", r.Node, cmp.Or(ids(r.Absent), "those in cluster/peers"))
+		fmt.Fprintf(w, "Not every node answered, so this is based on node %d alone. The restore itself needs every node, also these: %s.\n", r.Node, ids(r.Absent))
 	case len(r.Absent) > 0:
 		fmt.Fprintf(w, "These nodes do not take part, and cannot return with their old metadata log: %s.\n", ids(r.Absent))
 	}

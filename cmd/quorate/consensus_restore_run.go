@@ -7,10 +7,12 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/node"
@@ -60,8 +62,8 @@ func (r *restoration) run(ctx context.Context) (*restoreReport, error) {
 	if err == nil {
 		return report, nil
 	}
-	if _, absent := errors.AsType[*restore.AbsentError](err); absent && r.dryRun && !r.cfg.Single() {
-		return r.alone()
+	if absent, ok := errors.AsType[*restore.AbsentError](err); ok && r.dryRun && !r.cfg.Single() {
+		return r.alone(absent)
 	}
 	if !errors.Is(err, restore.ErrDisagree) { // every node finds that out by itself
 		meeting.Fail(ctx, err)
@@ -77,12 +79,24 @@ func (r *restoration) readState(ctx context.Context) (err error) {
 	if r.replica, err = datadir.ReplicaOf(r.dir.Path, node.Identity(r.cfg)); err != nil {
 		return err
 	}
-	own, err := r.readOwnLog(ctx, r.cfg, r.log)
+	own, err := r.readOwnLog(ctx, r.cfg, r.backendLog())
+	if errors.Is(err, metadata.ErrNewer) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return err // the log is probably intact, and must not be treated as lost
+	}
 	if r.present, r.position, r.unreadable = nil, nil, err; err == nil {
 		r.present = own.image
 		r.position = &restore.Position{Incarnation: r.incarnation, Term: own.extent.LastTerm, Index: own.extent.LastIndex, BrokerEpoch: own.image.NextBrokerEpoch}
 	}
 	return ctx.Err()
+}
+
+// backendLog is silent below the debug level. Raft libraries log errors whenever a peer starts or stops,
+// as all do here, and a backend that fails reports why through its exit.
+func (r *restoration) backendLog() *slog.Logger {
+	if r.cfg.Log.Level == "debug" {
+		return r.log
+	}
+	return slog.New(slog.DiscardHandler)
 }
 
 // address returns that of the cluster listener, which a single node does not have.
@@ -140,7 +154,7 @@ func (r *restoration) together(ctx context.Context, meeting *restore.Meeting) (*
 }
 
 // alone makes a dry run with what this node knows.
-func (r *restoration) alone() (*restoreReport, error) {
+func (r *restoration) alone(absent *restore.AbsentError) (*restoreReport, error) {
 	own, err := r.survey()
 	if err != nil {
 		return nil, err
@@ -150,8 +164,7 @@ func (r *restoration) alone() (*restoreReport, error) {
 		return nil, err
 	}
 	report := r.newReport(plan)
-	report.Partial = true
-	report.Absent = slices.DeleteFunc(report.Absent, func(id int32) bool { return slices.Contains(r.without, id) })
+	report.Partial, report.Absent = true, absent.Nodes
 	return report, nil
 }
 
@@ -282,9 +295,9 @@ func (r *restoration) build(ctx context.Context, meeting *restore.Meeting, plan 
 	}
 	spec.Start.ClusterID, spec.Start.ReplicaID = consensus.ClusterIncarnation(r.cfg.Cluster.ID, s.Incarnation), s.Replica.ID
 	spec.Groups[0].Mode, spec.Groups[0].Members = consensus.OpenBootstrap, plan.Members
-	return (&offline{timeout: r.timeout}).runSpec(ctx, spec, r.log, func(ctx context.Context, client consensus.Client) error {
+	return (&offline{timeout: r.timeout}).runSpec(ctx, spec, r.backendLog(), func(ctx context.Context, client consensus.Client) error {
 		if _, err := metadata.Import(ctx, client, consensus.Metadata, plan.Image, r.log); err != nil {
-			return err
+			return fmt.Errorf("%w (--set log/level=debug shows the backend's log)", err)
 		}
 		_, err := restore.Exchange(ctx, meeting, restore.Built, struct{}{})
 		return err

@@ -38,7 +38,7 @@ func (r *round) forgetLostDisk(rec metadata.RegisterBrokerRecord) error {
 	}
 	if len(last) > 0 {
 		slices.Sort(last)
-		return protocol.Errorf(protocol.IneligibleReplica, "broker %d has returned without its data, and no other replica is known to have every record of %s: find its data directory, or accept the loss by setting unclean.leader.election.enable=true on the topic, so that an out-of-sync replica can lead, or by deleting the topic", rec.ID, named(last))
+		return protocol.Errorf(protocol.IneligibleReplica, "broker %d has returned without its data, and no other replica is known to have every record of %s: find its data directory, or accept the loss by setting unclean.leader.election.enable=true on the topic, so that an out-of-sync replica can lead; if there is no other replica, quorate consensus snapshot restore with a fresh backup restarts only those partitions empty", rec.ID, named(last))
 	}
 	for _, change := range changes {
 		if err := r.stage(change); err != nil {

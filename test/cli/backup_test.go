@@ -54,7 +54,7 @@ func TestBackupPage(t *testing.T) {
 			host := fmt.Sprintf("127.%d.%d.1", 1+rand.N(250), rand.N(250))
 			script := "trap 'kill -KILL $(jobs -p); wait' EXIT\n"
 			for i, step := range backupSteps {
-				script += fmt.Sprintf("echo '=== %s'\n%s%s\n", step.name, strings.ReplaceAll(blocks[i][1], "127.0.0.1", host), step.check)
+				script += fmt.Sprintf("echo \"=== %s, after $SECONDS s\"\n%s%s\n", step.name, strings.ReplaceAll(blocks[i][1], "127.0.0.1", host), step.check)
 			}
 			dir := t.TempDir()
 			ctx, cancel := context.WithTimeout(t.Context(), lab.Slack*time.Minute)

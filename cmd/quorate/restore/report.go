@@ -19,7 +19,7 @@ type Report struct {
 	Compared bool     `json:"compared"`
 	Changes  []Change `json:"changes"`
 
-	// The partitions in these lists are only known if no survey is missing by accident.
+	// These lists of partitions are empty if the plan is partial.
 	Moved   []string `json:"partitions_moved"`   // stay on other brokers than in the file
 	Empty   []string `json:"partitions_empty"`   // have no copy on any node
 	Offline []string `json:"partitions_offline"` // may have copies only on absent nodes
