@@ -69,9 +69,18 @@ func expand(ts *testscript.TestScript, _ bool, args []string) {
 func waitFor(ts *testscript.TestScript, _ bool, args []string) {
 	want := regexp.MustCompile("(?m)" + args[1])
 	await(ts, "a match for "+args[1], func(context.Context) (bool, string) {
-		content := ts.ReadFile(args[0])
+		content := soFar(ts, args[0])
 		return want.MatchString(content), content
 	})
+}
+
+// soFar returns the content of a file that a background process may not have created yet.
+func soFar(ts *testscript.TestScript, name string) string {
+	content, err := os.ReadFile(ts.MkAbs(name))
+	if !errors.Is(err, os.ErrNotExist) {
+		ts.Check(err)
+	}
+	return string(content)
 }
 
 // metrics ADDRESS PATTERN waits until a node's metrics have a line that matches.
@@ -205,7 +214,7 @@ func sum(ts *testscript.TestScript, _ bool, args []string) {
 func paste(ts *testscript.TestScript, _ bool, args []string) {
 	var lines []string
 	await(ts, "two lines to paste", func(context.Context) (bool, string) {
-		output := ts.ReadFile(args[0])
+		output := soFar(ts, args[0])
 		lines = indented.FindAllString(output, -1)
 		return len(lines) == 2, output
 	})

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -70,7 +71,7 @@ func TestExamples(t *testing.T) {
 func TestSlowExamples(t *testing.T) {
 	var env []string
 	for _, v := range os.Environ() {
-		if name, _, _ := strings.Cut(v, "="); !strings.HasPrefix(name, "QUORATE_") && name != "CARGO_TARGET_DIR" && name != "PWD" {
+		if name, _, _ := strings.Cut(v, "="); !strings.HasPrefix(name, "QUORATE_") && !slices.Contains([]string{"CARGO_TARGET_DIR", "PWD", "TMPDIR"}, name) {
 			env = append(env, v)
 		}
 	}
@@ -95,7 +96,7 @@ func inPages(t *testing.T) (lines []examples.Line) {
 
 // inHelp returns the examples of a command and of all commands below it.
 func inHelp(t *testing.T, command ...string) []examples.Line {
-	args := append(command[:len(command):len(command)], "--help")
+	args := slices.Concat(command, []string{"--help"})
 	help, err := exec.CommandContext(t.Context(), filepath.Join(bin, "quorate"), args...).Output()
 	must(t, err)
 	lines, subcommands := examples.InHelp("quorate "+strings.Join(args, " "), string(help))

@@ -68,7 +68,7 @@ Flags:
 
 func TestParseScript(t *testing.T) {
 	s, err := ParseScript("s", "map a:1 $A\n! $ quorate 'x' a:1 b:2\n$ quorate serve &n&\n-- file --\n$ kept", "b:2", "$B")
-	want := "\n! shell 'quorate ''x'' $A $B'\nexec bash -c 'exec env quorate serve >n.out' &n&\nend\n-- file --\n$ kept\n"
+	want := "\n! shell 'quorate ''x'' $A $B'\nexec bash -c 'exec env quorate serve >$WORK/n.out' &n&\nend\n-- file --\n$ kept\n"
 	if err != nil || s.Plain != want {
 		t.Errorf("got %q, %v, want %q", s.Plain, err, want)
 	}
