@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -16,8 +15,8 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// directory is a partition's directory and the dependencies needed to use its files. Only dirty
-// changes after Open.
+// directory is a partition's directory and the dependencies needed to use its files. Only dirty and
+// unsynced change after Open.
 type directory struct {
 	path     string
 	fsys     disk.FS
@@ -26,7 +25,8 @@ type directory struct {
 	now      func() time.Time
 	maxBatch int // a larger batch counts as damage
 
-	dirty atomic.Bool // a new file's name is not durable yet; set by the writer, cleared by the syncer
+	dirty    atomic.Bool // a new file's name is not durable yet; set by the writer, cleared by the syncer
+	unsynced unsyncedSnapshots
 }
 
 func (d *directory) file(name string) string { return filepath.Join(d.path, name) }
@@ -133,16 +133,4 @@ func (d *directory) unlink(gone []*segment) error {
 		}
 	}
 	return nil
-}
-
-// syncSnapshot makes the content of the snapshot at offset durable, if there is one.
-func (d *directory) syncSnapshot(offset int64) (err error) {
-	f, err := d.fsys.OpenFile(d.offsetFile(offset, logfile.SnapshotSuffix), os.O_RDWR)
-	if isNotExist(err) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	return joinClose(f.Sync(), f)
 }

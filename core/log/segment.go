@@ -134,8 +134,9 @@ func (s *segment) closeUntilUsed() {
 	s.times.file.CloseUntilUsed()
 }
 
+// close closes the segment's files, including the snapshot at its base.
 func (s *segment) close() error {
-	return errors.Join(s.file.Close(), s.offsets.close(), s.times.close(), s.txns.close())
+	return errors.Join(s.file.Close(), s.offsets.close(), s.times.close(), s.txns.close(), s.dir.unsynced.discard(s.base))
 }
 
 // find returns the header and position of the first batch that ends at or after offset, or nil if

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/quorate/quorate/core/log/logfile"
@@ -27,15 +28,21 @@ type midSnapshot struct {
 const snapshotBytes = 32 << 20
 
 // take writes a snapshot of producers, which must be current as of offset. If sync is false, the CRC
-// reveals a torn file. An existing snapshot may be the only trace of a producer, so it is replaced
+// reveals a torn file until syncSnapshot is called. An existing snapshot may be the only trace of a producer, so it is replaced
 // atomically and durably.
 func (ss *snapshots) take(producers *producer.State, offset int64, sync bool) error {
 	name, state := ss.dir.offsetFile(offset, logfile.SnapshotSuffix), producers.Snapshot()
 	i, there := slices.BinarySearch(ss.offsets, offset)
-	if there {
-		return disk.ReplaceFile(ss.dir.fsys, name, state)
+	var err error
+	switch {
+	case there:
+		return errors.Join(disk.ReplaceFile(ss.dir.fsys, name, state), ss.dir.unsynced.discard(offset))
+	case sync:
+		err = disk.WriteFile(ss.dir.fsys, name, state, true)
+	default:
+		err = ss.dir.writeSnapshot(offset, state)
 	}
-	if err := disk.WriteFile(ss.dir.fsys, name, state, sync); err != nil {
+	if err != nil {
 		return err
 	}
 	ss.offsets = slices.Insert(ss.offsets, i, offset)
@@ -48,7 +55,7 @@ func (ss *snapshots) remove(match func(offset int64) bool) (err error) {
 		if err != nil || !match(offset) {
 			return false
 		}
-		err = disk.RemoveIfThere(ss.dir.fsys, ss.dir.offsetFile(offset, logfile.SnapshotSuffix))
+		err = errors.Join(ss.dir.unsynced.discard(offset), disk.RemoveIfThere(ss.dir.fsys, ss.dir.offsetFile(offset, logfile.SnapshotSuffix)))
 		return err == nil
 	})
 	return err
