@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -89,6 +90,11 @@ func TestUncleanableLogIsSetAside(t *testing.T) {
 	c := testCluster(t, 1, nil)
 	topic := c.topic("state", 1, []int32{1}, "cleanup.policy", "compact")
 	p := c.on(1, topic)
+	for _, full := range []error{syscall.ENOSPC, syscall.EDQUOT} {
+		if p.compactor.cleanFailed(full); p.compactor.uncleanable.Load() {
+			t.Fatalf("set aside after %v, want a retry", full)
+		}
+	}
 	p.compactor.cleanFailed(errors.New("unreadable batch"))
 	if due, _ := p.m.dirtyLogs(); !p.compactor.uncleanable.Load() || len(due) > 0 {
 		t.Errorf("set aside: %v, due: %d", p.compactor.uncleanable.Load(), len(due))

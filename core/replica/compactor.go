@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
-	"syscall"
 
 	"github.com/quorate/quorate/core/log"
+	"github.com/quorate/quorate/core/wal/disk"
 )
 
 // compactor is the part of a Partition that the cleaner works with.
@@ -80,7 +80,7 @@ func (c *compactor) cleanFailed(err error) {
 		return
 	}
 	c.m.metrics.cleaner.failures.Inc()
-	if errors.Is(err, syscall.ENOSPC) {
+	if disk.IsFull(err) {
 		c.logger.Error("not enough space to compact the log; will retry", "error", err)
 		return
 	}

@@ -5,8 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/quorate/quorate/core/wal/disk"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -29,15 +28,14 @@ type LogSize struct {
 // partition. The error is KAFKA_STORAGE_ERROR if the disk has failed.
 func (m *Manager) LogDir() (LogDir, error) {
 	dir := LogDir{Path: m.LogDirPath()}
-	var fs unix.Statfs_t
-	if err := unix.Statfs(dir.Path, &fs); err != nil {
+	total, usable, err := disk.Space(dir.Path)
+	if err != nil {
 		return dir, protocol.Errorf(protocol.KafkaStorageError, "size of the file system of %s: %v", dir.Path, err)
 	}
 	if m.storage.Load() {
 		return dir, protocol.Errorf(protocol.KafkaStorageError, "the disk of %s has failed", dir.Path)
 	}
-	block := uint64(fs.Bsize)
-	dir.Total, dir.Usable = fs.Blocks*block, fs.Bavail*block
+	dir.Total, dir.Usable = total, usable
 	for key, p := range m.partitions.Load().All() {
 		dir.Logs = append(dir.Logs, LogSize{p.topic, key.partition, p.log.Size(), max(0, p.highWatermark.Load()-p.log.End())})
 	}

@@ -26,7 +26,7 @@ func TestEvictLosesNothing(t *testing.T) {
 	// The range covers pages under write-back, dirty pages and the end of the file.
 	err = errors.Join(err, f.StartWrite(0, size/2), fsys.Evict(name, 0, 2*size), f.Close())
 	if errors.Is(err, errors.ErrUnsupported) {
-		t.Skip("SKIPPED eviction: the system has no sync_file_range")
+		t.Skip("SKIPPED eviction: the file system has no sync_file_range")
 	}
 	got, readErr := os.ReadFile(name)
 	if err := errors.Join(err, readErr); err != nil || !bytes.Equal(got, want) {

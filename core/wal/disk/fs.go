@@ -18,9 +18,11 @@ type FS interface {
 	SyncDir(dir string) error
 	// Evict waits for the write-back of n bytes at off and drops them from the page cache. If the file
 	// has a write error that no Sync has reported, Evict returns it instead, and Sync still reports it.
-	// A file that cannot be opened is skipped.
+	// A file that cannot be opened is skipped. The error matches errors.ErrUnsupported if the file system
+	// cannot wait for write-back.
 	Evict(name string, off, n int64) error
-	// Free returns the bytes available on the file system that holds dir.
+	// Free returns the bytes available on the file system that holds dir, within the disk quotas of
+	// this process's user and group.
 	Free(dir string) (int64, error)
 	// Lock takes an advisory lock on dir until the returned Closer is closed or the process exits.
 	// It returns datadir.ErrLocked immediately if another process holds the lock.
@@ -41,7 +43,7 @@ type File interface {
 	// Sync makes the content and the size durable: fdatasync.
 	Sync() error
 	// StartWrite starts write-back of n bytes at off and guarantees nothing. Sync reports any disk
-	// error.
+	// error. The error matches errors.ErrUnsupported if the file system cannot do this.
 	StartWrite(off, n int64) error
 	// Forget drops the clean pages of a range from the page cache; n = 0 means to the end. See
 	// datadir.Rewrite.

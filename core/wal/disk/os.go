@@ -2,6 +2,7 @@ package disk
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -76,18 +77,11 @@ func (OS) Evict(name string, off, n int64) error {
 		return nil //nolint:nilerr // the file is gone, or no descriptor is free; its pages are left to the kernel
 	}
 	f := osFile{opened}
-	err = f.control("sync_file_range", func(fd int) error { return unix.SyncFileRange(fd, off, n, unix.SYNC_FILE_RANGE_WAIT_BEFORE) })
+	err = f.syncRange(off, n, unix.SYNC_FILE_RANGE_WAIT_BEFORE)
 	if err == nil {
 		err = f.Forget(off, n)
 	}
 	return errors.Join(err, f.Close())
-}
-
-// Free implements FS.
-func (OS) Free(dir string) (int64, error) {
-	var s unix.Statfs_t
-	err := unix.Statfs(dir, &s)
-	return int64(s.Bavail) * s.Bsize, err
 }
 
 // Separate reports whether two directories are known to be on different file systems.
@@ -161,7 +155,21 @@ func (f osFile) Forget(off, n int64) error { return datadir.Forget(f.File, off, 
 
 // StartWrite must not wait for the writes. Waiting would consume their errors and hide them from Sync.
 func (f osFile) StartWrite(off, n int64) error {
-	return f.control("sync_file_range", func(fd int) error { return unix.SyncFileRange(fd, off, n, unix.SYNC_FILE_RANGE_WRITE) })
+	return f.syncRange(off, n, unix.SYNC_FILE_RANGE_WRITE)
+}
+
+var errOverlay = fmt.Errorf("%w on overlayfs; put the data directory on a volume", errors.ErrUnsupported)
+
+// syncRange calls sync_file_range. On overlayfs that call would succeed without effect, because it acts on
+// the overlay's inode, which has no pages.
+func (f osFile) syncRange(off, n int64, flags int) error {
+	return f.control("sync_file_range", func(fd int) error {
+		var s unix.Statfs_t
+		if unix.Fstatfs(fd, &s) == nil && s.Type == unix.OVERLAYFS_SUPER_MAGIC {
+			return errOverlay
+		}
+		return unix.SyncFileRange(fd, off, n, flags)
+	})
 }
 
 // maxPieces is Linux's IOV_MAX, the maximum number of pieces per call.
