@@ -56,9 +56,19 @@ func (m *machine) describe(id string) kmsg.DescribeGroupsResponseGroup {
 	return dg
 }
 
-// remove deletes a group and its offsets. more reports that the deletion did not fit into one turn.
+// deletable returns a group, or nil. As in Kafka, offsets in an open transaction are enough for a group
+// to exist.
+func (m *machine) deletable(id string) *group {
+	if m.groups[id] == nil && len(m.pending.of(id)) > 0 {
+		return newGroup(id)
+	}
+	return m.groups[id]
+}
+
+// remove deletes a group and its offsets, including those in open transactions. more reports that the
+// deletion did not fit into one turn.
 func (m *machine) remove(t *coordinator.Turn, id string) (code protocol.ErrorCode, more bool) {
-	g := m.groups[id]
+	g := m.deletable(id)
 	switch {
 	case g == nil:
 		return protocol.GroupIDNotFound, false
@@ -66,7 +76,8 @@ func (m *machine) remove(t *coordinator.Turn, id string) (code protocol.ErrorCod
 		return protocol.NonEmptyGroup, false
 	}
 	ts := &tombstones{turn: t}
-	for _, tp := range g.sortedOffsets() {
+	onlyPending := slices.DeleteFunc(m.pending.of(id), g.hasOffset)
+	for _, tp := range append(g.sortedOffsets(), onlyPending...) {
 		if ts.full() {
 			return protocol.None, true
 		}
@@ -82,7 +93,7 @@ func (m *machine) remove(t *coordinator.Turn, id string) (code protocol.ErrorCod
 
 // removeOffsets deletes a group's offsets and returns one code for each partition.
 func (m *machine) removeOffsets(t *coordinator.Turn, req *kmsg.OffsetDeleteRequest, img *metadata.Image) ([][]protocol.ErrorCode, protocol.ErrorCode) {
-	g := m.groups[req.Group]
+	g := m.deletable(req.Group)
 	switch {
 	case g == nil:
 		return nil, protocol.GroupIDNotFound
@@ -100,17 +111,23 @@ func (m *machine) removeOffsets(t *coordinator.Turn, req *kmsg.OffsetDeleteReque
 			case subscribed.has(rt.Topic):
 				codes[i][j] = protocol.GroupSubscribedToTopic
 			default:
-				g.removeOffset(t, topicPartition{rt.Topic, p.Partition})
+				m.removeOffset(t, g, topicPartition{rt.Topic, p.Partition})
 			}
 		}
 	}
 	return codes, protocol.None
 }
 
-func (g *group) removeOffset(t *coordinator.Turn, tp topicPartition) {
-	if _, ok := g.offsets[tp]; ok {
+// removeOffset deletes an offset. The tombstone also supersedes offsets in open transactions.
+func (m *machine) removeOffset(t *coordinator.Turn, g *group, tp topicPartition) {
+	if g.hasOffset(tp) || m.pending.has(groupPartition{g.id, tp}) {
 		t.Write(offsetKey(g.id, tp), nil)
 	}
+}
+
+func (g *group) hasOffset(tp topicPartition) bool {
+	_, ok := g.offsets[tp]
+	return ok
 }
 
 // subscriptions holds the topics that the members of a group consume.

@@ -100,7 +100,7 @@ func (m *machine) retarget(t *coordinator.Turn, id string, c *consumerGroup, s m
 	changed := s.before == nil || s.before.key() != s.subscription.key() || c.changesAssignor(s, m.cfg.Assignors)
 	outdated := changed || c.epoch != c.targetEpoch
 	switch {
-	case !outdated && c.seen == img:
+	case !outdated && c.hasSeen(img):
 		return current()
 	case outdated && c.postpones(t.Now, s):
 		if changed {
@@ -136,6 +136,31 @@ func (m *machine) retarget(t *coordinator.Turn, id string, c *consumerGroup, s m
 	t.Write(consumerKey(targetEpochKey, id), targetEpochValue(epoch))
 	m.log.Info("a group has a new assignment", "group", id, "epoch", epoch, "members", len(members), "assignor", name)
 	return target{epoch, targets[s.id]}
+}
+
+// hasSeen reports whether the subscriptions match the same partitions in img as in the image that they
+// were last compared with. It looks only at the topics that differ.
+func (c *consumerGroup) hasSeen(img *metadata.Image) bool {
+	if c.seen == img {
+		return true
+	}
+	if c.seen == nil || c.seen.ACLs() != img.ACLs() {
+		return false
+	}
+	var subscribed subscriptions
+	for before, after := range img.ChangedTopics(c.seen) {
+		if before != nil && after != nil && len(before.Partitions) == len(after.Partitions) {
+			continue
+		}
+		if subscribed.topics == nil {
+			subscribed.topics = map[string]struct{}{}
+			c.addSubscriptions(&subscribed)
+		}
+		if subscribed.has(cmp.Or(before, after).Name) {
+			return false
+		}
+	}
+	return true
 }
 
 // An assignment costs time and log space in proportion to the group, so a large group gets at most

@@ -79,8 +79,8 @@ func (c *Coordinator) OnImage(old, next *metadata.Image) {
 }
 
 func anyDeleted(old, next *metadata.Image) bool {
-	for t := range old.Topics() {
-		if _, ok := next.TopicByID(t.ID); !ok {
+	for _, after := range next.ChangedTopics(old) {
+		if after == nil {
 			return true
 		}
 	}

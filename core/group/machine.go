@@ -38,7 +38,11 @@ func (m *machine) Start(t *coordinator.Turn) {
 			m.watchAll(t.Now, g)
 		}
 	}
-	m.sweep.Set(t.Now.Add(m.cfg.OffsetsRetentionCheckInterval))
+	first := m.cfg.OffsetsRetentionCheckInterval
+	if len(m.pending.orphans(m.images.Current())) > 0 { // their topic was deleted while no coordinator served
+		first = 0
+	}
+	m.sweep.Set(t.Now.Add(first))
 }
 
 // Stop answers all requests that are waiting for a rebalance.

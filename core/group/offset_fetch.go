@@ -78,9 +78,11 @@ func (g *group) committedTopics(img *metadata.Image) []kmsg.OffsetFetchRequestGr
 }
 
 func (g *group) sortedOffsets() []topicPartition {
-	return slices.SortedFunc(maps.Keys(g.offsets), func(a, b topicPartition) int {
-		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.partition, b.partition))
-	})
+	return slices.SortedFunc(maps.Keys(g.offsets), compareTopicPartitions)
+}
+
+func compareTopicPartitions(a, b topicPartition) int {
+	return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.partition, b.partition))
 }
 
 // isOrphan reports whether an offset's topic is gone. The image is never older than it was when

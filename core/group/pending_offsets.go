@@ -1,5 +1,11 @@
 package group
 
+import (
+	"slices"
+
+	"github.com/quorate/quorate/core/metadata"
+)
+
 // pendingOffsets holds the offsets that producers have sent in transactions that are still open. If
 // a partition has two commits, the later one in the log wins, whichever transaction ends first.
 // Compaction would keep the same commit.
@@ -20,6 +26,33 @@ func newPendingOffsets() pendingOffsets {
 
 // has reports whether an open transaction may change an offset.
 func (p *pendingOffsets) has(k groupPartition) bool { return p.count[k] > 0 }
+
+// of returns the partitions for which open transactions hold offsets of a group.
+func (p *pendingOffsets) of(group string) (partitions []topicPartition) {
+	for k := range p.count {
+		if k.group == group {
+			partitions = append(partitions, k.topicPartition)
+		}
+	}
+	slices.SortFunc(partitions, compareTopicPartitions)
+	return partitions
+}
+
+// orphans returns the keys whose pending offsets all belong to deleted topics.
+func (p *pendingOffsets) orphans(img *metadata.Image) (keys []groupPartition) {
+	orphaned := map[groupPartition]int{}
+	for _, offsets := range p.byProducer {
+		for k, o := range offsets {
+			if !isOrphan(o.offset, k.topic, img) {
+				continue
+			}
+			if orphaned[k]++; orphaned[k] == p.count[k] {
+				keys = append(keys, k)
+			}
+		}
+	}
+	return keys
+}
 
 func (p *pendingOffsets) add(producerID int64, k groupPartition, o offset) {
 	offsets := p.byProducer[producerID]

@@ -3,13 +3,11 @@ package group
 import (
 	"cmp"
 	"encoding/binary"
-	"fmt"
 	"hash/fnv"
 	"maps"
 	"regexp"
 	"regexp/syntax"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/core/acl"
@@ -36,13 +34,20 @@ type classicMember struct {
 	protocols      []protocolMetadata
 }
 
-// key is equal for subscriptions to the same topics.
+// key is equal for subscriptions to the same topics, and only for those. Each part is preceded by its
+// length, because clients may send any characters.
 func (s *subscription) key() string {
-	key := strings.Join(s.topics, ",") + " " + s.regex
+	host := ""
 	if s.principal != "" {
-		key += fmt.Sprintf(" %q %s", s.principal, s.clientHost)
+		host = s.clientHost
 	}
-	return key
+	var key []byte
+	for _, parts := range [][]string{{s.regex, s.principal, host}, s.topics} {
+		for _, part := range parts {
+			key = append(binary.AppendUvarint(key, uint64(len(part))), part...)
+		}
+	}
+	return string(key)
 }
 
 // size estimates the subscription's memory.

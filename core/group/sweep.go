@@ -29,6 +29,12 @@ func (ts *tombstones) write(key []byte) {
 func (m *machine) sweepOffsets(t *coordinator.Turn) {
 	ts := &tombstones{turn: t}
 	img := m.images.Current()
+	for _, k := range m.pending.orphans(img) { // a committed offset with that key is older, so an orphan too
+		if ts.full() {
+			break
+		}
+		ts.write(offsetKey(k.group, k.topicPartition))
+	}
 	for _, g := range m.groups {
 		if ts.full() {
 			break
