@@ -123,7 +123,9 @@ func handle[Req kmsg.Request, Resp kmsg.Response](f func(*API, context.Context, 
 			begun, img := time.Now(), a.images.Current()
 			var waited time.Duration
 			ctx = context.WithValue(ctx, waitedKey{}, &waited)
-			resp, err := a.guarded(s, req, func() (kmsg.Response, error) { return f(a, ctx, s, req) })
+			resp, err := withoutAmbiguous(req, func() (kmsg.Response, error) {
+				return a.guarded(s, req, func() (kmsg.Response, error) { return f(a, ctx, s, req) })
+			})
 			if err != nil {
 				return nil, err
 			}

@@ -8,7 +8,7 @@ import (
 )
 
 // deleteTopics answers DeleteTopics (key 20): one result per topic, in order.
-// Version 6 names topics by name or by id (KIP-516).
+// Version 6 names topics by name or by id (KIP-516). A topic that is given more than once is not deleted.
 func (r *round) deleteTopics(req *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsResponse {
 	resp := kmsg.NewPtrDeleteTopicsResponse()
 	wanted := req.Topics
@@ -17,18 +17,50 @@ func (r *round) deleteTopics(req *kmsg.DeleteTopicsRequest) *kmsg.DeleteTopicsRe
 		t.Topic = &name
 		wanted = append(wanted, t)
 	}
-	for _, t := range wanted {
+	times := map[topicReference]int{}
+	references := make([]topicReference, len(wanted))
+	for i, t := range wanted {
+		references[i] = referenceOf(r.delta, t)
+		times[references[i]]++
+	}
+	for i, t := range wanted {
+		n := times[references[i]]
+		if n == 0 {
+			continue // already answered
+		}
+		delete(times, references[i])
 		out := kmsg.NewDeleteTopicsResponseTopic()
 		out.Topic, out.TopicID = t.Topic, t.TopicID
 		topic, err := findTopic(r.delta, t.Topic, t.TopicID)
 		if err == nil {
 			out.Topic, out.TopicID = &topic.Name, topic.ID
+		}
+		switch {
+		case n > 1:
+			err = protocol.Errorf(protocol.InvalidRequest, "the request names this topic more than once")
+		case err == nil:
 			err = r.stage(metadata.RemoveTopicRecord{ID: topic.ID})
 		}
 		out.ErrorCode, out.ErrorMessage = result(err)
 		resp.Topics = append(resp.Topics, out)
 	}
 	return resp
+}
+
+// topicReference is equal for two mentions of the same topic, whether or not it exists.
+type topicReference struct {
+	name string
+	id   metadata.UUID
+}
+
+func referenceOf(d *metadata.Delta, t kmsg.DeleteTopicsRequestTopic) topicReference {
+	if topic, err := findTopic(d, t.Topic, t.TopicID); err == nil {
+		return topicReference{id: topic.ID}
+	}
+	if t.Topic == nil {
+		return topicReference{id: t.TopicID}
+	}
+	return topicReference{*t.Topic, t.TopicID}
 }
 
 func findTopic(d *metadata.Delta, name *string, id metadata.UUID) (*metadata.Topic, error) {

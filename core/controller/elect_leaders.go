@@ -23,11 +23,21 @@ func (r *round) electLeaders(req *kmsg.ElectLeadersRequest) *kmsg.ElectLeadersRe
 		resp.Topics = r.electAll(req.ElectionType, alive)
 		return resp
 	}
+	type name struct {
+		topic     string
+		partition int32
+	}
+	results := map[name]error{} // a repeated partition gets the same result, not ELECTION_NOT_NEEDED
 	for _, topic := range req.Topics {
 		out := kmsg.NewElectLeadersResponseTopic()
 		out.Topic = topic.Topic
 		for _, n := range topic.Partitions {
-			out.Partitions = append(out.Partitions, electionResult(n, r.electOne(topic.Topic, n, req.ElectionType, alive)))
+			err, again := results[name{topic.Topic, n}]
+			if !again {
+				err = r.electOne(topic.Topic, n, req.ElectionType, alive)
+				results[name{topic.Topic, n}] = err
+			}
+			out.Partitions = append(out.Partitions, electionResult(n, err))
 		}
 		resp.Topics = append(resp.Topics, out)
 	}

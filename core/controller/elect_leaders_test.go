@@ -80,6 +80,10 @@ func TestElectLeaders(t *testing.T) {
 		want:    []string{"orders-3 NONE", "orders-4 ELIGIBLE_LEADERS_NOT_AVAILABLE"},
 		records: []metadata.Record{leads(3, 2, 2)},
 	}, {
+		name: "a partition twice", topics: []kmsg.ElectLeadersRequestTopic{{Topic: "orders", Partitions: []int32{0, 0}}},
+		want:    []string{"orders-0 NONE", "orders-0 NONE"},
+		records: []metadata.Record{leads(0, 1)},
+	}, {
 		name: "an unknown type", election: 2, topics: []kmsg.ElectLeadersRequestTopic{{Topic: "orders", Partitions: []int32{0}}},
 		want: []string{"orders-0 INVALID_REQUEST"},
 	}}

@@ -118,12 +118,12 @@ func TestRecreatedTopicGetsANewID(t *testing.T) {
 	r := testRound(image(t, append(brokerRecords(1), topicRecords("orders", orders, on(1, []int32{1}, 1))...)...))
 	del := kmsg.NewPtrDeleteTopicsRequest()
 	del.TopicNames = []string{"missing"}
-	del.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: orders}, {TopicID: orders}, {}, {Topic: new("orders"), TopicID: orders}, {Topic: new("orders")}}
+	del.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: orders}, {TopicID: metadata.UUID{99}}, {}, {Topic: new("orders"), TopicID: orders}}
 	var got []protocol.ErrorCode
 	for _, o := range r.deleteTopics(del).Topics {
 		got = append(got, code(o.ErrorCode))
 	}
-	want := []protocol.ErrorCode{protocol.None, protocol.UnknownTopicID, protocol.InvalidRequest, protocol.InvalidRequest, protocol.UnknownTopicOrPartition, protocol.UnknownTopicOrPartition}
+	want := []protocol.ErrorCode{protocol.None, protocol.UnknownTopicID, protocol.InvalidRequest, protocol.InvalidRequest, protocol.UnknownTopicOrPartition}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Errorf("deletions (-want +got):\n%s", d)
 	}
