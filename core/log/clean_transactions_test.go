@@ -242,6 +242,11 @@ func TestCrashWhileMarkersAreRemoved(t *testing.T) {
 			return
 		}
 		l.fs.Crash(rand.New(rand.NewPCG(uint64(budget), 1)))
+		segments, _ := l.files(logfile.LogSuffix)
+		swaps, _ := l.files(logfile.SwapSuffix)
+		if _, index := l.files(logfile.TxnIndexSuffix); len(segments) == 2 && len(swaps) == 0 && index > 0 {
+			t.Fatalf("call %d: the merged segment has the transaction index of its predecessor", budget)
+		}
 		l.open()
 		mustAborted(t, l.Log, 0, l.End())
 		if got := readCommitted(t.Fatalf, l.Log, 0, l.End()); !slices.Equal(got, []int64{6, 7}) || strings.Contains(l.warnings.String(), "transaction index") {
