@@ -278,3 +278,19 @@ func TestHorizonFromTheLeaderStartsAgain(t *testing.T) {
 	l.cleanAfter(time.Hour)
 	l.wantMarkers("an hour later")
 }
+
+// All remembered batches of a producer may be truncated, so its last batch below the high watermark stays, even if a
+// marker follows it.
+func TestLastCommittedBatchStaysBeforeItsMarker(t *testing.T) {
+	l := newTxnLog(t, 1<<20)
+	l.seal(txnKeyed(1, 0, 0, "a"), abortOf(1, 0, 0))
+	p := everything(l.Log)
+	for i := range int32(5) {
+		l.write(txnKeyed(1, 0, 1+i, "a"))
+	}
+	mustClean(t, l.Log, p)
+	l.must(l.Truncate(p.UpTo))
+	if ps := copyLog(t, l.Log).Producers(); len(ps) != 1 || ps[0].LastSequence != 0 {
+		t.Errorf("a new follower has the producers %+v, want one at sequence 0", ps)
+	}
+}

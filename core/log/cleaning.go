@@ -62,7 +62,7 @@ func (c *cleaning) collect(ctx context.Context) error {
 				if room, err = c.pass.Collect(b); !room {
 					return false, err
 				}
-				if c.producers[b.ProducerID()] == producer.UnknownOffset {
+				if !b.IsControl() && c.producers[b.ProducerID()] == producer.UnknownOffset {
 					c.lastDirty[b.ProducerID()] = b.LastOffset()
 				}
 			}
