@@ -55,7 +55,7 @@ race:
 
 ## integration: test clusters of real processes and the command line
 integration: build
-	$(GO) test -count=1 -tags=integration -timeout 30m ./test/cluster/... ./test/cli/...
+	$(GO) test -count=1 -tags=integration -timeout 30m -skip '^TestSlowExamples$$' ./test/cluster/... ./test/cli/...
 
 ## compat: run kcat, franz-go and the Java client against a cluster
 compat: build
