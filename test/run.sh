@@ -43,7 +43,7 @@ more  guards    the simulation detects the removal of safety conditions from the
 more  compare   the report of quorate compare in a browser, planted faults; quorate demo in a terminal
 more  examples  the examples of --help and the docs that take minutes: bench, compare, demo, plugins
 more  plugins   the example plugins and a new one, built outside the repository
-more  flakes    the unit tests of concurrent code, repeated while random goroutines are delayed
+more  flakes    the unit tests of concurrent code, repeated while random goroutines are delayed; the kit with -race
 more  fuzz      every fuzzer; FUZZ=60 seconds for each kind of file or frame
 more  soak      steady load on each backend; SOAK=60s
 '
@@ -143,7 +143,7 @@ stage_crash() {
 
 prepare_sim() { $GO test -count=1 -vet=off -tags integration -run '^TestSeeds$' ./test/sim -seeds 0; }
 
-stage_sim() { integration -run TestSeeds ./test/sim -seeds "${SEEDS:-2000}"; }
+stage_sim() { integration -run '^Test(Seeds|Repeat)$' ./test/sim -seeds "${SEEDS:-2000}"; }
 
 stage_guards() { integration -run TestGuards ./test/sim; }
 
@@ -216,6 +216,7 @@ stage_plugins() {
 stage_flakes() {
   $GO -C tools test ./flakes
   make flakes
+  CGO_ENABLED=1 tests -race -count=1 -timeout 60m -run '^TestConformance$' ./plugins/... # too slow for the stage race
 }
 
 stage_fuzz() { ./test/fuzz.sh; }

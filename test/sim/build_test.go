@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	shimmed       = regexp.MustCompile(`\b(?:sync\.(Mutex|RWMutex)|rand\.(N|Uint64))\b`)
+	shimmed       = regexp.MustCompile(`\bsync\.(Mutex|RWMutex)\b`)
 	packageClause = regexp.MustCompile(`(?m)^package \w+`)
 )
 
@@ -28,6 +28,12 @@ func brokerSources(t *testing.T) sources {
 	t.Helper()
 	root, err := filepath.Abs("../../core")
 	must(t, err)
+	return readSources(t, root)
+}
+
+// readSources reads the Go files under root, except tests.
+func readSources(t *testing.T, root string) sources {
+	t.Helper()
 	files := sources{}
 	must(t, filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
@@ -42,7 +48,7 @@ func brokerSources(t *testing.T) sources {
 
 // withShim redirects a file to package shim. Line numbers stay the same.
 func withShim(text string) string {
-	text = shimmed.ReplaceAllString(text, "shim.$1$2")
+	text = shimmed.ReplaceAllString(text, "shim.$1")
 	if !strings.Contains(text, "shim.") {
 		return text
 	}
@@ -52,28 +58,29 @@ func withShim(text string) string {
 	if strings.Contains(text, "\"sync\"\n") {
 		text += "var _ sync.Locker\n"
 	}
-	if strings.Contains(text, "\"math/rand/v2\"\n") {
-		text += "var _ rand.Source\n"
-	}
 	return text
 }
 
-// build compiles the simulation against files, and returns the executable. It uses an overlay,
-// so the working tree is not touched.
-func build(t *testing.T, files sources) string {
+// build compiles the simulation against the broker's files and a deterministic runtime, and returns
+// the executable. It uses an overlay, so neither the working tree nor Go's installation is touched.
+func build(t *testing.T, broker sources) string {
 	t.Helper()
+	files := runtimeSources(t)
+	for path, text := range broker {
+		files[path] = withShim(text)
+	}
 	dir := t.TempDir()
 	replace := map[string]string{}
 	for path, text := range files {
 		copied := filepath.Join(dir, fmt.Sprintf("%d.go", len(replace)))
-		must(t, os.WriteFile(copied, []byte(withShim(text)), 0o600))
+		must(t, os.WriteFile(copied, []byte(text), 0o600))
 		replace[path] = copied
 	}
 	encoded, err := json.Marshal(map[string]any{"Replace": replace})
 	must(t, err)
 	overlay, program := filepath.Join(dir, "overlay.json"), cmp.Or(*keep, filepath.Join(dir, "cluster.test"))
 	must(t, os.WriteFile(overlay, encoded, 0o600))
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-ldflags=-w", "-overlay", overlay, "-o", program, "./cluster")
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-gcflags=all=-dwarf=false", "-ldflags=-w", "-overlay", overlay, "-o", program, "./cluster")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("build the simulation: %v\n%s", err, out)
 	}

@@ -65,9 +65,11 @@ func search(ctx context.Context, program string, first, count int) error {
 	return g.Wait()
 }
 
-// worker runs seeds on a single thread, which is both cheaper and more repeatable.
+// worker runs seeds on a single thread, so that goroutines take turns in a repeatable order.
 func worker(ctx context.Context, program string, first, count int, args ...string) *exec.Cmd {
-	args = append(args, "-test.run=^TestSimulation$", "-test.v", "-test.failfast", "-test.timeout=5m", "-test.cpu=1",
+	args = append(args, "-test.run=^TestSimulation$", "-test.v", "-test.failfast", "-test.timeout=5m",
 		"-from", strconv.Itoa(first), "-seeds", strconv.Itoa(count))
-	return exec.CommandContext(ctx, program, args...)
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.Env = append(cmd.Environ(), "GOMAXPROCS=1") // unlike -test.cpu, it is also seen while packages initialize
+	return cmd
 }

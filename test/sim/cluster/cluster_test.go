@@ -26,6 +26,7 @@ func TestSimulation(t *testing.T) {
 	for number := *from; number < *from+*seeds; number++ {
 		t.Run(fmt.Sprint(number), func(t *testing.T) {
 			runtime.GC()
+			runtime.GC() // the second collection empties every sync.Pool
 			cryptotest.SetGlobalRandom(t, number)
 			synctest.Test(t, func(t *testing.T) {
 				if err := Run(t.Context(), number, t.Output(), *verbose); err != nil {

@@ -32,7 +32,7 @@ type conn struct {
 
 func newConn(owner *sockets, port int) *conn {
 	c := &conn{owner: owner, port: port, mu: &owner.net.mu, wake: time.NewTimer(time.Hour)}
-	owner.net.conns[c] = struct{}{}
+	owner.net.conns = append(owner.net.conns, c)
 	return c
 }
 
@@ -109,7 +109,7 @@ func (c *conn) Close() error {
 func (c *conn) shut(err error) {
 	if c.err == nil {
 		c.err = err
-		delete(c.owner.net.conns, c)
+		c.owner.net.conns = slices.DeleteFunc(c.owner.net.conns, func(open *conn) bool { return open == c })
 		c.send(nil)
 		c.reschedule()
 	}

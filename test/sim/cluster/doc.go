@@ -12,6 +12,6 @@
 //	client.go       a Kafka client, used by the producer, consumer, member and operator
 //	trace.go        the timeline that a failure prints
 //
-// The Go scheduler still orders goroutines that wake at the same instant. Every invariant must
-// therefore hold for any such order.
+// Goroutines that wake at the same instant run in an arbitrary order, although the same one for the
+// same seed. Every invariant must hold for any such order.
 package cluster

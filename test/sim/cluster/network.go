@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -32,11 +33,11 @@ type network struct {
 
 	mu        sync.Mutex // also guards all connections
 	listeners map[string]*listener
-	conns     map[*conn]struct{}
+	conns     []*conn // the open ones; a map would order them by their addresses, which vary between runs
 }
 
 func newNetwork(s seed) *network {
-	return &network{seed: s, listeners: map[string]*listener{}, conns: map[*conn]struct{}{}}
+	return &network{seed: s, listeners: map[string]*listener{}}
 }
 
 // delay returns the latency of a packet sent now.
@@ -55,7 +56,7 @@ func (n *network) connected(a, b int) bool {
 func (n *network) reset(host int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for c := range n.conns {
+	for _, c := range slices.Clone(n.conns) {
 		if c.owner.host == host {
 			c.peer.inbox = nil
 			c.shut(syscall.ECONNRESET)
@@ -75,7 +76,7 @@ func (s *sockets) close() {
 	s.net.mu.Lock()
 	defer s.net.mu.Unlock()
 	s.closed = true
-	for c := range s.net.conns {
+	for _, c := range slices.Clone(s.net.conns) {
 		if c.owner == s {
 			c.shut(net.ErrClosed)
 		}

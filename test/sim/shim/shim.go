@@ -1,4 +1,4 @@
-// Package shim provides a simulated broker's replacements for parts of sync and math/rand/v2.
+// Package shim provides a simulated broker's replacements for the locks of package sync.
 //
 // The clock of testing/synctest stands still while a goroutine waits for a sync.Mutex, so a slow
 // disk under a contended lock would hang the simulation. The locks here wait on a sync.Cond,
@@ -6,10 +6,8 @@
 package shim
 
 import (
-	"math/rand/v2"
 	"os"
 	"sync"
-	"time"
 )
 
 // Mutex replaces sync.Mutex.
@@ -82,13 +80,6 @@ func (m *RWMutex) wait() {
 	}
 	m.released.Wait()
 }
-
-// Uint64 replaces rand.Uint64. It depends only on the simulated time, and so not on the order
-// in which goroutines call it.
-func Uint64() uint64 { return rand.NewPCG(0, uint64(time.Now().UnixNano())).Uint64() }
-
-// N replaces rand.N.
-func N[T ~int | ~int32 | ~int64](n T) T { return T(Uint64() % uint64(n)) }
 
 // RemovedVariable is the environment variable that names a guard to run the broker without.
 const RemovedVariable = "SIM_REMOVED_GUARD"
