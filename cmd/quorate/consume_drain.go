@@ -148,7 +148,9 @@ func (d *drain) commitEnds(ctx context.Context) error {
 	}
 	behind := kadm.Offsets{}
 	for id, s := range d.spans {
-		if at, ok := committed[id]; !ok || at < s.next {
+		at, ok := committed[id]
+		outOfRange := at > s.next && at == d.committed[id] // the drain would have begun there otherwise
+		if !ok || at < s.next || outOfRange {
 			behind.AddOffset(id.topic, id.partition, s.next, -1)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/quorate/cli"
@@ -60,6 +61,11 @@ func TestConsumeCommitsOnlyWhatItWrote(t *testing.T) {
 	}
 	s.ok(`^(late\n)+$`, "consume t -g g -e")
 	s.ok(`^$`, "consume t -g g -e")
+
+	beyond := kadm.Offsets{"t": {0: {Topic: "t", At: 5000, LeaderEpoch: -1}}}
+	s.must(kadm.NewClient(producer).CommitAllOffsets(s.ctx, "beyond", beyond))
+	s.ok(`^1\n`, "consume t -g beyond -e")
+	s.ok(`^$`, "consume t -g beyond -e")
 
 	s.ok(`^$`, "consume t -g new -e -o end")
 	s.ok("", "produce t last")

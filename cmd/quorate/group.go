@@ -156,7 +156,7 @@ func newGroupDelete(conn *connection) *cobra.Command {
 		Args:  cli.Arguments(1, -1),
 		RunE: func(cmd *cobra.Command, names []string) error {
 			return conn.admin(cmd, func(ctx context.Context, adm *kadm.Client) error {
-				deleted, err := adm.DeleteGroups(ctx, names...)
+				deleted, err := adm.DeleteGroups(ctx, unique(names)...)
 				if err != nil {
 					return explain(err, "")
 				}

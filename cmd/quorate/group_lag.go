@@ -34,11 +34,11 @@ func groupLags(ctx context.Context, adm *kadm.Client, groups kadm.ListedGroups) 
 	}
 	var used []string
 	for name, topics := range topicsOf {
-		topics = distinct(append(topics, assignments[name].partitions.Topics()...))
+		topics = unique(append(topics, assignments[name].partitions.Topics()...))
 		topicsOf[name] = slices.DeleteFunc(topics, func(t string) bool { return !visible.Has(t) })
 		used = append(used, topicsOf[name]...)
 	}
-	ranges, err := listRanges(ctx, adm, distinct(used))
+	ranges, err := listRanges(ctx, adm, unique(used))
 	if err != nil {
 		return nil, err
 	}
@@ -50,8 +50,6 @@ func groupLags(ctx context.Context, adm *kadm.Client, groups kadm.ListedGroups) 
 	}
 	return lags, nil
 }
-
-func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
 func totalLag(topics []string, details kadm.TopicDetails, committed kadm.OffsetResponses, ranges logRanges) (lag int64, known bool) {
 	for _, topic := range topics {

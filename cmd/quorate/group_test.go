@@ -127,3 +127,11 @@ func TestNamesAreEscaped(t *testing.T) {
 		}
 	}
 }
+
+func TestNamesGivenTwiceCountOnce(t *testing.T) {
+	s := newSession(t)
+	s.ok(`^created a: .*\ncreated b: .*\n$`, "topic create a b a")
+	s.ok(`^TOPIC.*\na 0 .*\n$`, "group reset g --topic a --topic a --to 0")
+	s.ok(`^deleted g\n$`, "group delete g g")
+	s.ok(`^deleted a\ndeleted b\n$`, "topic delete a b a")
+}

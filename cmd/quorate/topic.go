@@ -38,7 +38,7 @@ func newTopicCreate(conn *connection) *cobra.Command {
 				return err
 			}
 			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
-				created, err := kadm.NewClient(client).CreateTopics(ctx, partitions, replicas, configs, names...)
+				created, err := kadm.NewClient(client).CreateTopics(ctx, partitions, replicas, configs, unique(names)...)
 				if err != nil {
 					return explain(err, "")
 				}
@@ -68,10 +68,20 @@ func newTopicCreate(conn *connection) *cobra.Command {
 	return cmd
 }
 
-// eachName calls f for every name, and returns all errors, one per line.
+// unique returns the names in their order, each once. Brokers refuse a request that names something twice.
+func unique(names []string) []string {
+	seen := make(map[string]bool, len(names))
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		repeated := seen[name]
+		seen[name] = true
+		return repeated
+	})
+}
+
+// eachName calls f once for every name, and returns all errors, one per line.
 func eachName(names []string, f func(name string) error) error {
 	var errs []error
-	for _, name := range slices.Compact(slices.Clone(names)) {
+	for _, name := range unique(names) {
 		errs = append(errs, f(name))
 	}
 	return errors.Join(errs...)
@@ -215,7 +225,7 @@ func newTopicDelete(conn *connection) *cobra.Command {
 		Args:  cli.Arguments(1, -1),
 		RunE: func(cmd *cobra.Command, names []string) error {
 			return conn.withClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
-				deleted, err := kadm.NewClient(client).DeleteTopics(ctx, names...)
+				deleted, err := kadm.NewClient(client).DeleteTopics(ctx, unique(names)...)
 				if err != nil {
 					return explain(err, "")
 				}
