@@ -50,7 +50,7 @@ a host get consecutive ports. DIR must be new or empty.`,
 	flags.StringVar(&plan.Backend, "backend", "etcd-raft", "consensus `backend`: etcd-raft or hashicorp-raft")
 	flags.StringVar(&plan.ConfigDir, "config-dir", "", "`directory` on each host that you will copy the node's files to (default: they stay in DIR)")
 	flags.StringVar(&plan.DataDir, "data-dir", "", "`directory` for the data on each host (default: data, next to the config file)")
-	return cmd
+	return cli.Keywords(cmd, "backend")
 }
 
 // splitHosts accepts commas between hosts, as --bootstrap does.
