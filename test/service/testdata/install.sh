@@ -23,7 +23,8 @@ echo 'root:x:0:' >"$root/etc/group"
 touch "$root/var/lib/dpkg/status"
 ip link set lo up
 
-apt() { dpkg --root="$root" --force-depends "$@"; }
+# Container images configure dpkg to leave out documentation.
+apt() { dpkg --root="$root" --force-depends --path-include='/usr/share/doc/*' "$@"; }
 
 install() {
   case $package in
