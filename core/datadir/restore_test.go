@@ -3,6 +3,7 @@ package datadir_test
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,7 +18,7 @@ func TestInterruptedSwitch(t *testing.T) {
 		Incarnation: "next", Kept: "solo.before", Replica: datadir.Replica{ID: 4, Origin: datadir.Joined, State: datadir.ReplicaSettled},
 		Moves: []datadir.Move{{From: "t-0", To: "t-0.new-stray"}, {From: "t-0.old-stray", To: "t-0"}},
 	}
-	renames := append(s.Moves[:2:2], datadir.Move{From: "consensus/solo", To: "consensus/solo.before"}, datadir.Move{From: "consensus/solo.restore", To: "consensus/solo"})
+	renames := slices.Concat(s.Moves, []datadir.Move{{From: "consensus/solo", To: "consensus/solo.before"}, {From: "consensus/solo.restore", To: "consensus/solo"}})
 	for done := range len(renames) + 1 {
 		dir := t.TempDir()
 		r, err := datadir.OpenForRestore(dir, id, false)
