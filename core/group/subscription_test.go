@@ -35,7 +35,7 @@ func TestUnsplitListOfTopicsAffectsNoOtherMember(t *testing.T) {
 			mistaken, right := b.agent("clicks,orders"), b.agent("clicks", "orders")
 			mistaken.id, right.id = ids[0], ids[1]
 			want(t, "join", right.join(), protocol.None)
-			all := partitions(right.owned)
+			all := right.owned
 			want(t, "join", mistaken.join(), protocol.None)
 			settleAgents(t, mistaken, right)
 			mistaken.wantOwned(nil)

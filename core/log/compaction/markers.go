@@ -95,6 +95,7 @@ func (p *Pass) filterMarker(dst []byte, b record.Batch, header bool) (out []byte
 	last := p.live(id) && p.lastMarkers[id].Offset <= b.BaseOffset()
 	needed := header || last || seen&(batchKept|pinned) != 0
 	_, hasHorizon := b.DeleteHorizon()
+	out = dst
 	switch {
 	case seen&batchKept == 0 && (!hasHorizon || seen&batchRead != 0):
 		// The horizon counts from when this log loses the transaction's last batch. A horizon that
@@ -103,7 +104,7 @@ func (p *Pass) filterMarker(dst []byte, b record.Batch, header bool) (out []byte
 			return dst, 0, err
 		}
 	case needed || !p.expired(b):
-		out = append(dst, b...)
+		out = append(out, b...)
 	default:
 		return dst, 0, nil
 	}
