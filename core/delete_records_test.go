@@ -41,22 +41,15 @@ func TestDeleteRecordsOnTheWire(t *testing.T) {
 		{"__consumer_offsets", 0, 0, -1, kerr.InvalidTopicException},
 	}
 	for version := int16(0); version <= 2; version++ {
-		req := kmsg.NewPtrDeleteRecordsRequest()
-		req.Version, req.TimeoutMillis = version, 30_000
 		for _, tt := range tests {
-			p := kmsg.NewDeleteRecordsRequestTopicPartition()
-			p.Partition, p.Offset = tt.partition, tt.offset
-			topic := kmsg.NewDeleteRecordsRequestTopic()
-			topic.Topic, topic.Partitions = tt.topic, append(topic.Partitions, p)
-			req.Topics = append(req.Topics, topic)
-		}
-		resp := raw(t, b.addr, req).(*kmsg.DeleteRecordsResponse)
-		if len(resp.Topics) != len(tests) {
-			t.Fatalf("v%d: %d topics, want %d", version, len(resp.Topics), len(tests))
-		}
-		for i, tt := range tests {
-			got := resp.Topics[i].Partitions[0]
-			if err := kerr.ErrorForCode(got.ErrorCode); resp.Topics[i].Topic != tt.topic || !errors.Is(err, tt.want) || got.LowWatermark != tt.low {
+			req := kmsg.NewPtrDeleteRecordsRequest()
+			req.Version, req.TimeoutMillis = version, 30_000
+			req.Topics = []kmsg.DeleteRecordsRequestTopic{{
+				Topic: tt.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: tt.partition, Offset: tt.offset}},
+			}}
+			resp := raw(t, b.addr, req).(*kmsg.DeleteRecordsResponse)
+			got := resp.Topics[0].Partitions[0]
+			if err := kerr.ErrorForCode(got.ErrorCode); resp.Topics[0].Topic != tt.topic || !errors.Is(err, tt.want) || got.LowWatermark != tt.low {
 				t.Errorf("v%d, %s before %d: got %v, low watermark %d; want %v, %d", version, tt.topic, tt.offset, err, got.LowWatermark, tt.want, tt.low)
 			}
 		}
