@@ -136,13 +136,13 @@ $(KAFKA_JARS): test/compat/java/pom.xml
 	mvn -q -B -f $< dependency:copy-dependencies -DoutputDirectory="$(CURDIR)/$@"
 	touch "$@"
 
-## bench: measure every performance target against Apache Kafka; BENCH='-full' for a longer run, BENCH='-only PATTERN' for other rows
+## bench: measure what applications do, beside Apache Kafka; BENCH='-only PATTERN' selects parts
 bench: build server $(KAFKA_JARS)
-	CGO_ENABLED=$(CGO_ENABLED) $(GO) run ./test/bench -binary bin/quorate -json bin/bench.json -kafka '$(CURDIR)/$(KAFKA_JARS)/*' -only '^targets/' $(BENCH)
+	CGO_ENABLED=$(CGO_ENABLED) $(GO) run ./test/bench -binary bin/quorate -kafka '$(CURDIR)/$(KAFKA_JARS)/*' $(BENCH)
 
-## bench-consensus: measure hop, commit and failover times, alternating between the two backends
+## bench-consensus: measure the failover time of both backends
 bench-consensus: build
-	$(GO) run ./test/bench -binary bin/quorate -json bin/bench.json -only '^consensus/|failover' $(BENCH)
+	$(GO) run ./test/bench -binary bin/quorate -only failover $(BENCH)
 
 ## bench-go: run the Go benchmarks of individual packages
 bench-go:

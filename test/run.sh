@@ -180,9 +180,7 @@ stage_eos() {
   /usr/bin/python3 -c 'import confluent_kafka' 2>/dev/null || install_package python3-confluent-kafka
   integration -run "$in_eos" ./test/compat
   integration -run "$in_eos" ./test/cluster -transactions "${CHAIN:-5m}"
-  local kafka=
-  [ ! -d "${QUORATE_JAVA_CLIENT:-}" ] || kafka="$QUORATE_JAVA_CLIENT/*"
-  $GO run ./test/bench -no-ballast -only 'transactions, fsync' -kafka "$kafka"
+  $GO run ./test/bench -only transactions -rounds 1
 }
 
 stage_groups() { integration -run '^TestGroupChurn$' ./test/cluster -churn "${CHURN:-2m}"; }

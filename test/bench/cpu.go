@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/quorate/quorate/test/lab"
 )
 
 // cpuOf returns the CPU time that the servers and their plugins use while run does.
@@ -42,7 +44,21 @@ func cpuTime(pids []int) (total time.Duration, err error) {
 	return total, nil
 }
 
+// awaitIdle waits until the servers use less than a third of a core.
+func (s *server) awaitIdle(ctx context.Context) error {
+	const window = 100 * time.Millisecond
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return lab.Await(ctx, s.name+" to be idle", func(ctx context.Context) (bool, string) {
+		cpu, err := s.cpuOf(func() error { return pause(ctx, window) })
+		return err == nil && cpu < window/3, fmt.Sprint("it used ", cpu, " of ", window, ": ", err)
+	})
+}
+
 func pause(ctx context.Context, d time.Duration) error {
+	if d <= 0 {
+		return ctx.Err()
+	}
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {

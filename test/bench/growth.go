@@ -5,16 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/quorate/quorate/test/lab"
 )
 
 const (
 	manyTopics     = 10_000
+	manyPartitions = 5000
 	changesPerTurn = 100
 )
 
@@ -51,69 +48,56 @@ func moveLeader(ctx context.Context, admin *kadm.Client, n int) error {
 	return errors.Join(err, elected["changing"][0].Err)
 }
 
-// changeCost compares the CPU time of a metadata change in an empty cluster and in a large one.
-func changeCost(ctx context.Context, r *runner) ([]figure, error) {
-	t := table{}
-	for _, size := range []int{0, manyTopics} {
-		if err := r.measureChanges(ctx, size, t); err != nil {
-			return nil, fmt.Errorf("beside %d topics: %w", size, err)
-		}
-	}
-	var out []figure
-	for _, c := range changes {
-		out = append(out, growth(fmt.Sprintf("%s beside %d topics and beside none: CPU-ms", c.name, manyTopics), 2, t, manyTopics, 0, c.name))
-	}
-	return out, nil
-}
-
-// growth compares a quantity in a large and in a small cluster.
-func growth(name string, most float64, t table, large, small int, quantity string) figure {
-	l, s := strconv.Itoa(large), strconv.Itoa(small)
-	ratio := t.ratio(l, s, quantity)
-	seen := fmt.Sprintf("%.2f x: %s and %s", ratio, t[l][quantity].seen("%.2f"), t[s][quantity].seen("%.2f"))
-	return judged(name, fmt.Sprintf("<= %g x", most), seen, ratio <= most, t)
-}
-
-// measureChanges adds samples of each change, in a new cluster with the given number of topics.
-func (r *runner) measureChanges(ctx context.Context, topics int, t table) error {
-	s, err := r.startQuorate(ctx, r.binary, "always", 3)
+// changeCost compares the CPU time of a metadata change in a large cluster and in an empty one.
+func changeCost(ctx context.Context, r *runner) (rows []row, err error) {
+	none, err := r.measureChanges(ctx, 0)
 	if err != nil {
-		return err
+		return nil, err
+	}
+	many, err := r.measureChanges(ctx, manyTopics)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range changes {
+		rows = append(rows, row{
+			name: fmt.Sprintf("three nodes, %s beside %d topics: CPU", c.name, manyTopics), format: "%.1f ms", ours: many[c.name],
+			reference: "beside none", theirs: none[c.name], target: target{atMost: 2},
+		})
+	}
+	return rows, nil
+}
+
+// measureChanges returns the milliseconds of each change, in a new cluster with the given number of topics.
+func (r *runner) measureChanges(ctx context.Context, topics int) (map[string]samples, error) {
+	s, err := r.start(ctx, r.options(3))
+	if err != nil {
+		return nil, err
 	}
 	defer s.stop()
-	client, err := kgo.NewClient(kgo.SeedBrokers(s.bootstrap...))
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	admin := kadm.NewClient(client)
-	admin.SetTimeoutMillis(int32(patience.Milliseconds()))
-	if err := createTopics(ctx, admin, topics); err != nil {
-		return err
-	}
-	if err := s.cluster.CreateTopicOn(ctx, "changing", 1, s.cluster.Nodes()...); err != nil {
-		return err
-	}
-	if err := s.awaitIdle(ctx); err != nil {
-		return err
-	}
-	defer r.profile(ctx, s, fmt.Sprint("changes-", topics), 0)()
-	for turn := range choose(r, 3, 9) {
-		for _, c := range changes {
-			cpu, err := s.cpuOf(func() (err error) {
-				for n := 0; n < changesPerTurn && err == nil; n++ {
-					err = c.make(ctx, admin, turn*changesPerTurn+n)
-				}
-				return errors.Join(err, s.awaitIdle(ctx)) // followers finish later
-			})
-			if err != nil {
-				return fmt.Errorf("%s: %w", c.name, err)
-			}
-			t.add(strconv.Itoa(topics), c.name, cpu.Seconds()*1000/changesPerTurn)
-			fmt.Fprintf(r.log, "%5d topics, %s: %v\n", topics, c.name, cpu/changesPerTurn)
+	costs := map[string]samples{}
+	return costs, s.admin(func(admin *kadm.Client) error {
+		err := errors.Join(createTopics(ctx, admin, topics), s.cluster.CreateTopicOn(ctx, "changing", 1, s.cluster.Nodes()...), s.awaitIdle(ctx))
+		if err != nil {
+			return err
 		}
-	}
-	return nil
+		defer r.profile(ctx, s, fmt.Sprint("changes beside ", topics))()
+		for round := range r.rounds {
+			for _, c := range changes {
+				cpu, err := s.cpuOf(func() (err error) {
+					for n := 0; n < changesPerTurn && err == nil; n++ {
+						err = c.make(ctx, admin, round*changesPerTurn+n)
+					}
+					return errors.Join(err, s.awaitIdle(ctx)) // followers finish later
+				})
+				if err != nil {
+					return fmt.Errorf("%s beside %d topics: %w", c.name, topics, err)
+				}
+				costs[c.name] = append(costs[c.name], 1000*cpu.Seconds()/changesPerTurn)
+				fmt.Fprintf(r.log, "%s beside %d topics: %v\n", c.name, topics, cpu/changesPerTurn)
+			}
+		}
+		return nil
+	})
 }
 
 // createTopics creates idle topics with one partition, three replicas and a setting each.
@@ -132,13 +116,46 @@ func createTopics(ctx context.Context, admin *kadm.Client, count int) error {
 	return nil
 }
 
-// awaitIdle waits until the servers use less than a third of a core.
-func (s *server) awaitIdle(ctx context.Context) error {
-	const window = 100 * time.Millisecond
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	return lab.Await(ctx, "the servers are idle", func(ctx context.Context) (bool, string) {
-		cpu, err := s.cpuOf(func() error { return pause(ctx, window) })
-		return err == nil && cpu < window/3, fmt.Sprint("they used ", cpu, " of ", window, ": ", err)
-	})
+// recordCost compares the CPU time of a record in a large topic and in a small one.
+func recordCost(ctx context.Context, r *runner) ([]row, error) {
+	few, err := r.measureRecords(ctx, usualPartitions)
+	if err != nil {
+		return nil, err
+	}
+	many, err := r.measureRecords(ctx, manyPartitions)
+	if err != nil {
+		return nil, err
+	}
+	return []row{{
+		name: fmt.Sprintf("three nodes, 200 records/s on %d partitions: CPU per record", manyPartitions), format: "%.2f ms", ours: many,
+		reference: fmt.Sprint("on ", usualPartitions), theirs: few, target: target{atMost: 1.5},
+	}}, nil
+}
+
+// measureRecords returns the milliseconds of a record, in a new cluster.
+func (r *runner) measureRecords(ctx context.Context, partitions int) (costs samples, err error) {
+	s, err := r.start(ctx, r.options(3))
+	if err != nil {
+		return nil, err
+	}
+	defer s.stop()
+	t, err := s.newTopic(ctx, partitions)
+	if err = errors.Join(err, s.awaitIdle(ctx)); err != nil {
+		return nil, err
+	}
+	a, err := t.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer a.close()
+	for range r.rounds {
+		saveProfile := r.profile(ctx, s, fmt.Sprint("records on ", partitions))
+		o, err := a.paced(ctx, 200, 1000)
+		if saveProfile(); err != nil {
+			return nil, err
+		}
+		costs = append(costs, 1000*o.cpu.Seconds()/float64(o.records))
+		fmt.Fprintf(r.log, "a record on %d partitions: %.2f ms of CPU, p99 latency %.1f ms\n", partitions, costs[len(costs)-1], o.p99())
+	}
+	return costs, nil
 }

@@ -14,12 +14,7 @@ import (
 	"github.com/quorate/quorate/test/lab"
 )
 
-// The Apache Kafka variants: with its defaults, and with an fsync
-// before every acknowledgement.
-const (
-	kafkaOS     = "kafka"
-	kafkaAlways = "kafka, fsync"
-)
+const kafkaName = "Kafka"
 
 // kafkaCluster is Apache Kafka's brokers, each with a controller.
 type kafkaCluster struct {
@@ -27,26 +22,28 @@ type kafkaCluster struct {
 	cmds []*exec.Cmd
 }
 
-// startKafka starts Apache Kafka from the jars of r.kafka.
-func (r *runner) startKafka(ctx context.Context, variant string, nodes int) (*server, error) {
-	dir, err := r.directory()
+// startKafka starts Apache Kafka from the jars of r.kafka, with its default of not syncing.
+func (r *runner) startKafka(ctx context.Context, nodes int) (*server, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	dir, err := os.MkdirTemp(r.scratch, "")
 	if err != nil {
 		return nil, err
 	}
 	k := &kafkaCluster{dir: dir}
-	s := &server{dir: dir, stop: k.stop}
+	s := &server{name: kafkaName, stop: k.stop}
 	// A lab that is never started reserves the ports.
 	ports, err := lab.New(lab.Options{Binary: r.binary, Dir: dir, Backend: "etcd-raft", Nodes: nodes})
 	if err != nil {
 		return nil, err
 	}
-	defer k.release(ports)
+	defer func() { _ = ports.Close() }() // nothing was started
 	var voters []string
 	for _, n := range ports.Nodes() {
 		voters = append(voters, fmt.Sprintf("%d@%s", n.ID, n.Raft))
 	}
 	for _, n := range ports.Nodes() {
-		pid, err := r.startKafkaNode(ctx, k, n, variant, strings.Join(voters, ","), nodes)
+		pid, err := r.startKafkaNode(ctx, k, n, strings.Join(voters, ","), nodes)
 		if err != nil {
 			k.stop()
 			return nil, err
@@ -75,7 +72,7 @@ func awaitKafka(ctx context.Context, addr string, nodes int) error {
 	})
 }
 
-func (r *runner) startKafkaNode(ctx context.Context, k *kafkaCluster, n *lab.Node, variant, voters string, nodes int) (pid int, err error) {
+func (r *runner) startKafkaNode(ctx context.Context, k *kafkaCluster, n *lab.Node, voters string, nodes int) (pid int, err error) {
 	settings := fmt.Sprintf(`process.roles=broker,controller
 node.id=%d
 controller.quorum.voters=%s
@@ -92,9 +89,6 @@ transaction.state.log.num.partitions=3
 log.segment.delete.delay.ms=200
 log.initial.task.delay.ms=200
 `, n.ID, voters, n.Client, n.Broker, n.Raft, n.Client, n.Broker, filepath.Join(n.Dir, "kafka"), min(2, nodes))
-	if variant == kafkaAlways {
-		settings += "log.flush.interval.messages=1\n"
-	}
 	file := filepath.Join(n.Dir, "server.properties")
 	if err := os.WriteFile(file, []byte(settings), 0o644); err != nil {
 		return 0, err
@@ -120,23 +114,10 @@ log.initial.task.delay.ms=200
 	return cmd.Process.Pid, nil
 }
 
-// release frees the reserved ports.
-func (*kafkaCluster) release(ports *lab.Cluster) {
-	_ = ports.Close() // nothing was started
-}
-
 func (k *kafkaCluster) stop() {
 	for _, cmd := range k.cmds {
 		_ = cmd.Process.Kill() // it may have ended
 		_ = cmd.Wait()         // killed
 	}
 	os.RemoveAll(k.dir)
-}
-
-// rival returns the Kafka variant with the same durability as a mode of wal.sync.
-func rival(mode string) string {
-	if mode == "os" {
-		return kafkaOS
-	}
-	return kafkaAlways
 }

@@ -4,97 +4,49 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
-
-	"github.com/google/pprof/profile"
-	"golang.org/x/sync/errgroup"
-
-	"github.com/quorate/quorate/test/lab"
 )
 
-// profile starts a CPU profile of the first node, to be saved in the -profiles directory. The returned
-// function abandons it unless it is complete.
-func (r *runner) profile(ctx context.Context, s *server, workload string, warmup time.Duration) (wait func()) {
-	if r.profiles == "" || s.cluster == nil {
+// profile records the first node's CPU during a turn, if -profiles is given and s runs the measured build. The
+// returned function waits for the file. A later turn replaces it.
+func (r *runner) profile(ctx context.Context, s *server, name string) (wait func()) {
+	if r.profiles == "" || s.name != r.binary {
 		return func() {}
 	}
-	r.profiled++
-	name := fmt.Sprintf("%s-%d-%s", r.row, r.profiled, workload)
-	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan struct{})
+	done := make(chan error)
 	go func() {
-		defer close(done)
-		begin := time.NewTimer(warmup)
-		defer begin.Stop()
-		select {
-		case <-ctx.Done():
-			return
-		case <-begin.C:
-		}
-		p, err := profileNode(ctx, s.cluster.Node(1), r.seconds())
-		if err == nil {
-			err = r.saveProfile(name, p)
-		}
-		if err != nil && ctx.Err() == nil {
-			fmt.Fprintln(r.log, "profile:", err)
-		}
+		file := strings.NewReplacer(" ", "-", "/", "-").Replace(name) + ".pprof"
+		done <- saveProfile(ctx, s.cluster.Node(1).Admin, filepath.Join(r.profiles, file))
 	}()
-	return func() { cancel(); <-done }
+	return func() {
+		if err := <-done; err != nil {
+			fmt.Fprintf(r.log, "cannot profile %s: %v\n", name, err)
+		}
+	}
 }
 
-// saveProfile does nothing unless -profiles is given.
-func (r *runner) saveProfile(name string, p *profile.Profile) error {
-	if r.profiles == "" {
-		return nil
-	}
-	f, err := os.Create(filepath.Join(r.profiles, fileName(name)+".pprof"))
+func saveProfile(ctx context.Context, admin, path string) error {
+	url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", admin, turnTime/time.Second)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return err
 	}
-	return errors.Join(p.Write(f), f.Close())
-}
-
-// profileCluster merges the CPU profiles of all brokers. It does not cover their plugins.
-func profileCluster(ctx context.Context, c *lab.Cluster, d time.Duration) (*profile.Profile, error) {
-	return profileAll(c.Nodes(), func(n *lab.Node) (*profile.Profile, error) { return profileNode(ctx, n, d) })
-}
-
-// profileAll profiles the processes at the same time, and merges the results.
-func profileAll[P any](processes []P, profileOne func(P) (*profile.Profile, error)) (*profile.Profile, error) {
-	profiles := make([]*profile.Profile, len(processes))
-	var g errgroup.Group
-	for i, p := range processes {
-		g.Go(func() (err error) {
-			profiles[i], err = profileOne(p)
-			return err
-		})
-	}
-	if err := g.Wait(); err != nil {
-		return nil, err
-	}
-	return profile.Merge(profiles)
-}
-
-func profileNode(ctx context.Context, n *lab.Node, d time.Duration) (*profile.Profile, error) {
-	return fetchProfile(ctx, http.DefaultClient, n.Admin, d)
-}
-
-func fetchProfile(ctx context.Context, client *http.Client, host string, d time.Duration) (*profile.Profile, error) {
-	url := fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", host, int(d.Seconds()))
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return nil, err
-	}
-	resp, err := client.Do(req)
-	if err != nil {
-		return nil, err
+		return err
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answers %s", url, resp.Status)
+		return fmt.Errorf("%s answers %s", url, resp.Status)
 	}
-	return profile.Parse(resp.Body)
+	profile, err := io.ReadAll(resp.Body)
+	if err = errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o755)); err != nil {
+		return err
+	}
+	return os.WriteFile(path, profile, 0o644)
 }

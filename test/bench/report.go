@@ -1,166 +1,78 @@
 package main
 
 import (
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
+	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
-	"time"
+
+	"github.com/jedib0t/go-pretty/v6/table"
 )
 
-// figure is one line of the table.
-type figure struct {
-	Name  string `json:"figure"`
-	Reach string `json:"reach,omitempty"` // the target in words, or empty
-	Seen  string `json:"seen"`
-	// Reached is nil if there is no target.
-	Reached *bool `json:"reached,omitempty"`
-	Samples table `json:"samples,omitempty"`
+// A row is one line of the table.
+type row struct {
+	name   string
+	format string // of one value, with its unit
+	ours   samples
+
+	reference string // what ours is compared with, or empty
+	theirs    samples
+
+	target    target             // for the ratio if there is a reference, and otherwise for ours
+	baselines map[string]samples // by executable
 }
 
-// shown returns a figure without a target.
-func shown(name, seen string, t table) figure { return figure{Name: name, Seen: seen, Samples: t} }
+// A target is a bound on a figure. The zero value sets none.
+type target struct{ atLeast, atMost float64 }
 
-// judged returns a figure with a target.
-func judged(name, reach, seen string, reached bool, t table) figure {
-	return figure{Name: name, Reach: reach, Seen: seen, Reached: &reached, Samples: t}
-}
-
-// group holds the results of one row.
-type group struct {
-	Group   string    `json:"group"`
-	Row     string    `json:"row"`
-	Form    string    `json:"form"`
-	Time    time.Time `json:"time"`
-	Earlier bool      `json:"earlier,omitempty"` // kept from a run before the last, perhaps of another build or backend
-	Busy    float64   `json:"busy"`              // CPU share of other programs before the row ran, from 0 to 1
-	Figures []figure  `json:"figures"`
-}
-
-// report holds all results from one machine.
-type report struct {
-	Machine string  `json:"machine"`
-	Rows    []group `json:"rows"`
-
-	path, form string
-}
-
-func newReport(path string, full bool) (*report, error) {
-	rep := &report{}
-	if path != "" {
-		var err error
-		if rep, err = readReport(path); errors.Is(err, fs.ErrNotExist) {
-			rep = &report{}
-		} else if err != nil {
-			return nil, err
+// cells returns the row's text, with one more cell for each baseline.
+func (r row) cells(baselines []string) table.Row {
+	judged, format := r.ours.median(), r.format
+	var reference, ratio, goal string
+	if len(r.theirs) > 0 {
+		judged, format = r.ours.median()/r.theirs.median(), "%g x"
+		reference, ratio = r.reference+": "+r.theirs.text(r.format), fmt.Sprintf("%.2f x", judged)
+	}
+	if r.reference == "" || len(r.theirs) > 0 {
+		goal = r.target.verdict(judged, format)
+	}
+	cells := table.Row{r.name, r.ours.text(r.format), reference, ratio, goal}
+	for _, b := range baselines {
+		cell := ""
+		if s := r.baselines[b]; len(s) > 0 {
+			cell = fmt.Sprintf("%s (%.2f x)", s.text(r.format), r.ours.median()/s.median())
 		}
+		cells = append(cells, cell)
 	}
-	for i := range rep.Rows {
-		rep.Rows[i].Earlier = true
-	}
-	rep.path, rep.Machine, rep.form = path, machine(), "quick"
-	if full {
-		rep.form = "full"
-	}
-	return rep, nil
+	return cells
 }
 
-func readReport(path string) (*report, error) {
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	rep := &report{}
-	if err := json.Unmarshal(b, rep); err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	return rep, nil
-}
-
-// add stores a row's results, replacing those of an earlier run.
-func (rep *report) add(r row, busy float64, figures []figure) error {
-	g := group{Group: r.group, Row: r.name, Form: rep.form, Time: time.Now().UTC().Truncate(time.Second), Busy: busy, Figures: figures}
-	at := slices.IndexFunc(rep.Rows, func(g group) bool { return g.Group == r.group && g.Row == r.name })
+func (t target) verdict(value float64, format string) string {
+	result := map[bool]string{true: ": reached", false: ": missed"}
 	switch {
-	case len(figures) == 0:
-		return nil
-	case at >= 0:
-		rep.Rows[at] = g
-	default:
-		rep.Rows = append(rep.Rows, g)
+	case t.atLeast > 0:
+		return "at least " + fmt.Sprintf(format, t.atLeast) + result[value >= t.atLeast]
+	case t.atMost > 0:
+		return "at most " + fmt.Sprintf(format, t.atMost) + result[value <= t.atMost]
 	}
-	slices.SortStableFunc(rep.Rows, func(a, b group) int { return place(a) - place(b) })
-	if rep.path == "" {
-		return nil
-	}
-	b, err := json.MarshalIndent(rep, "", "  ")
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(rep.path, append(b, '\n'), 0o644)
+	return ""
 }
 
-// place is a group's place in the table.
-func place(g group) int {
-	return slices.IndexFunc(rows, func(r row) bool { return r.group == g.Group && r.name == g.Row })
-}
-
-// print writes the table as aligned Markdown.
-func (rep *report) print(w io.Writer) error {
-	lines := [][]string{{"measurement", "target", "result", ""}, {"---", "---", "---", "---"}}
-	var disturbed []string
-	for _, g := range rep.Rows {
-		mark := ""
-		if g.Busy > tooBusy {
-			mark = " *"
-			disturbed = append(disturbed, fmt.Sprintf("%s %.0f %%", g.Row, 100*g.Busy))
-		}
-		if g.Earlier {
-			mark += " (earlier run)"
-		}
-		for _, f := range g.Figures {
-			lines = append(lines, []string{f.Name, f.Reach, f.Seen, strings.TrimSpace(f.verdict() + mark)})
-		}
+// printTable writes the rows as Markdown.
+func printTable(w io.Writer, rows []row, baselines []string) error {
+	t, header := table.NewWriter(), table.Row{"measurement", "Quorate", "compared with", "ratio", "target"}
+	for _, b := range baselines {
+		header = append(header, filepath.Base(b))
 	}
-	width := make([]int, 4)
-	for _, l := range lines {
-		for i, cell := range l {
-			width[i] = max(width[i], len([]rune(cell)))
-		}
+	t.AppendHeader(header)
+	for _, r := range rows {
+		t.AppendRow(r.cells(baselines))
 	}
-	fmt.Fprintf(w, "%s\n\n", rep.Machine)
-	for _, l := range lines {
-		for i, cell := range l {
-			fill := " "
-			if cell == "---" {
-				fill = "-"
-			}
-			l[i] = cell + strings.Repeat(fill, width[i]-len([]rune(cell)))
-		}
-		if _, err := fmt.Fprintf(w, "| %s |\n", strings.Join(l, " | ")); err != nil {
-			return err
-		}
-	}
-	if len(disturbed) > 0 {
-		fmt.Fprintf(w, "\n\\* Other processes were using the CPU before these rows: %s. These results are unreliable.\n", strings.Join(disturbed, ", "))
-	}
-	return nil
-}
-
-func (f figure) verdict() string {
-	switch {
-	case f.Reached == nil:
-		return ""
-	case *f.Reached:
-		return "reached"
-	default:
-		return "NOT REACHED"
-	}
+	t.Style().Markdown.PadContent = true
+	_, err := fmt.Fprintf(w, "%s\n\n%s\n\nValues are medians, and ± is half the range of the turns. Each ratio is Quorate's value divided by the other.\n", machine(), t.RenderMarkdown())
+	return err
 }
 
 // machine describes the hardware and software.

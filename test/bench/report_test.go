@@ -1,120 +1,63 @@
 package main
 
 import (
-	"math"
-	"path/filepath"
+	"context"
+	"fmt"
 	"strings"
 	"testing"
 )
 
 func TestSamples(t *testing.T) {
+	var upTo200 samples
+	for n := range 200 {
+		upTo200 = append(upTo200, float64(200-n))
+	}
 	tests := []struct {
-		s                  samples
-		median, noise, max float64
-		seen               string
+		s    samples
+		p99  float64
+		text string
 	}{
-		{nil, 0, 0, 0, "-"},
-		{samples{3}, 3, 0, 3, "3.0 s"},
-		{samples{4, 2}, 3, 1.0 / 3, 4, "3.0 s ±33 %"},
-		{samples{9, 10, 20}, 10, 0.55, 20, "10.0 s ±55 %"},
-		{samples{1, 2, 21}, 2, 5, 21, "2.0 s (max 21.0 s)"},
+		{samples{3}, 3, "3.0 s"},
+		{samples{4, 2}, 4, "3.0 s ±33 %"},
+		{samples{9, 20, 10}, 20, "10.0 s ±55 %"},
+		{upTo200, 198, "100.5 s ±99 %"},
 	}
 	for _, tt := range tests {
-		if got := tt.s.median(); got != tt.median {
-			t.Errorf("%v: median %v, want %v", tt.s, got, tt.median)
-		}
-		if got := tt.s.noise(); math.Abs(got-tt.noise) > 1e-9 {
-			t.Errorf("%v: noise %v, want %v", tt.s, got, tt.noise)
-		}
-		if got := tt.s.max(); got != tt.max {
-			t.Errorf("%v: max %v, want %v", tt.s, got, tt.max)
-		}
-		if got := tt.s.seen("%.1f s"); got != tt.seen {
-			t.Errorf("%v: seen %q, want %q", tt.s, got, tt.seen)
+		if p99, text := tt.s.p99(), tt.s.text("%.1f s"); p99 != tt.p99 || text != tt.text {
+			t.Errorf("got p99 %v and %q, want %v and %q", p99, text, tt.p99, tt.text)
 		}
 	}
 }
 
-// A report keeps and marks earlier results in row order, and replaces those that are measured again.
-func TestReport(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "bench.json")
-	early, late := rows[0], rows[len(rows)-1]
-	add := func(at row, busy float64, f ...figure) *report {
-		t.Helper()
-		rep, err := newReport(path, false)
-		if err != nil {
-			t.Fatal(err)
+func TestTable(t *testing.T) {
+	var out strings.Builder
+	err := printTable(&out, []row{
+		{name: "fast", format: "%.0f MB/s", ours: samples{6}, reference: "Kafka", theirs: samples{3}, target: target{atLeast: 1}, baselines: map[string]samples{"bin/old": {4}}},
+		{name: "slow", format: "%.0f ms", ours: samples{6}, reference: "Kafka", theirs: samples{8}, target: target{atMost: 0.5}},
+		{name: "without Kafka", format: "%.0f ms", ours: samples{6}, reference: "Kafka", target: target{atMost: 0.5}},
+		{name: "memory", format: "%.0f MB", ours: samples{40}, target: target{atMost: 45}},
+	}, []string{"bin/old"})
+	got := strings.Join(strings.Fields(out.String()), " ")
+	for _, want := range []string{
+		"| measurement | Quorate | compared with | ratio | target | old |",
+		"| fast | 6 MB/s | Kafka: 3 MB/s | 2.00 x | at least 1 x: reached | 4 MB/s (1.50 x) |",
+		"| slow | 6 ms | Kafka: 8 ms | 0.75 x | at most 0.5 x: missed | |",
+		"| without Kafka | 6 ms | | | | |",
+		"| memory | 40 MB | | | at most 45 MB: reached | |",
+	} {
+		if err != nil || !strings.Contains(got, want) {
+			t.Errorf("no %q in\n%s%v", want, out.String(), err)
 		}
-		if err := rep.add(at, busy, f); err != nil {
-			t.Fatal(err)
-		}
-		return rep
-	}
-	add(late, 0.5, judged("late", "<= 1", "2", false, nil))
-	add(early, 0, shown("early", "old", nil))
-	rep := add(early, 0, judged("early", ">= 1", "3 ±1 %", true, table{"a": {"s": {1, 2}}}))
-	if err := rep.add(rows[1], 0, nil); err != nil { // an empty result leaves the report unchanged
-		t.Fatal(err)
-	}
-	var b strings.Builder
-	if err := rep.print(&b); err != nil {
-		t.Fatal(err)
-	}
-	want := `
-| measurement | target | result |                             |
-| ----------- | ------ | ------ | --------------------------- |
-| early       | >= 1   | 3 ±1 % | reached                     |
-| late        | <= 1   | 2      | NOT REACHED * (earlier run) |
-
-\* Other processes were using the CPU before these rows: ` + late.name + ` 50 %. These results are unreliable.
-`
-	if got := b.String(); !strings.HasSuffix(got, want) {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
-	}
-	again, err := readReport(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := again.Rows[0].Figures[0].Samples["a"]["s"]; len(got) != 2 || got[1] != 2 {
-		t.Errorf("got samples %v, want the ones that were added", got)
 	}
 }
 
-func TestTargets(t *testing.T) {
-	seen := map[string]table{
-		afterBurst: {"os": {"MB/s": {300}, "ms max": {10, 30}}, kafkaOS: {"MB/s": {200}, "ms max": {20, 25}}},
-		steady:     {kafkaOS: {"ms max": {900}}}, // a load that only Kafka ran does not count
-	}
-	got := judgeTargets("", seen, []target{{afterBurst, "os", "MB/s", 1.5}, {afterBurst, "os", "MB/s", 1.6}, {afterBurst, "os", "ms max", 1}, {steady, "os", "ms max", 1}})
-	var verdicts []string
-	for _, f := range append(got, slowest("", seen, "os")...) {
-		verdicts = append(verdicts, f.verdict())
-	}
-	if got, want := strings.Join(verdicts, ", "), "reached, NOT REACHED, reached, NOT REACHED"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-}
-
-func TestSlowestNamesTheStallOfItsOwnTurn(t *testing.T) {
-	seen := map[string]table{steady: {"always": {"ms max": {100, 400, 300}, "ms stall": {0, 60, 280}}, kafkaOS: {"ms max": {200}}}}
-	if got, want := slowest("", seen, "always")[0].Seen, "2.00 x: 400 and 200; slowest disk write 60"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-func TestSlowestNamesTheStealTimeOfEachWorstTurn(t *testing.T) {
-	turns := table{"always": {"ms max": {100, 400}, "% steal": {50, 30}}, kafkaOS: {"ms max": {200, 100}, "% steal": {2, 9}}}
-	if got, want := slowest("", map[string]table{steady: turns}, "always")[0].Seen, "2.00 x: 400 and 200; steal time 30 % and 2 %"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-func TestSlowestNamesAPauseOfTheClient(t *testing.T) {
-	for _, paused := range []string{"always", kafkaOS} {
-		turns := table{"always": {"ms max": {100}}, kafkaOS: {"ms max": {200}}}
-		turns.add(paused, "ms paused", 90)
-		if got, want := slowest("", map[string]table{steady: turns}, "always")[0].Seen, "0.50 x: 100 and 200; client paused 90"; got != want {
-			t.Errorf("%s: got %q, want %q", paused, got, want)
-		}
+func TestTurnsAlternate(t *testing.T) {
+	var order strings.Builder
+	err := inTurns(context.Background(), 3, []string{"A", "B"}, func(v string) error {
+		_, err := fmt.Fprint(&order, v)
+		return err
+	})
+	if err != nil || order.String() != "ABBAAB" {
+		t.Errorf("got %s, %v; want ABBAAB", order.String(), err)
 	}
 }

@@ -1,263 +1,130 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
-	"strings"
-	"syscall"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/test/lab"
 )
 
-// runner runs loads against servers that live for one run each.
+const (
+	// patience bounds a single wait.
+	patience = 2 * time.Minute
+	// turnTime is how long a load is measured. It covers a checkpoint interval.
+	turnTime = 5 * time.Second
+)
+
+// runner holds the options, and starts servers.
 type runner struct {
-	binary, backend, scratch string
-	baseline                 string // an earlier binary to compare with, or empty
-	temporary                bool   // scratch is removed at the end
-	full                     bool
-	modes                    []string       // wal.sync modes that the binary supports; "" if it lacks the setting
-	kafka                    string         // class path of Apache Kafka's broker, or empty
-	loads                    *regexp.Regexp // selects among the loads that are compared with Kafka
-	log                      io.Writer
-	count                    int // directories created so far
-
-	noBallast bool
-	ballasts  int    // files created to fill the page cache
+	binary    string
+	baselines []string
+	backend   string
+	kafka     string // class path of Apache Kafka's broker, or empty
+	rounds    int
+	loads     *regexp.Regexp
 	profiles  string // directory for CPU profiles, or empty
-	profiled  int
-	row       string // name of the row being measured
-
-	emptied []string // directories that are removed at the end
+	scratch   string
+	log       io.Writer
 }
 
-func (r *runner) close() {
-	for _, dir := range r.emptied {
-		os.RemoveAll(dir)
+// server is a running cluster of Quorate or of Kafka.
+type server struct {
+	name      string // the executable, or kafkaName
+	bootstrap []string
+	pids      []int
+	cluster   *lab.Cluster // nil for Kafka
+	login     []kgo.Opt
+	stop      func()
+}
+
+// options returns the description of a cluster with the default settings.
+func (r *runner) options(nodes int) lab.Options {
+	return lab.Options{Binary: r.binary, Backend: r.backend, Nodes: nodes, Kafka: map[string]any{
+		"default.replication.factor": nodes, "min.insync.replicas": min(2, nodes),
+		"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 3,
+	}}
+}
+
+// configure creates a cluster's files without starting it.
+func (r *runner) configure(opts lab.Options) (c *lab.Cluster, err error) {
+	if opts.Dir, err = os.MkdirTemp(r.scratch, ""); err != nil {
+		return nil, err
 	}
-	if r.temporary {
-		os.RemoveAll(r.scratch)
-	}
+	return lab.New(opts)
 }
 
-// choose returns the value for the quick or the full run.
-func choose[T any](r *runner, quick, full T) T {
-	if r.full {
-		return full
-	}
-	return quick
-}
-
-// seconds is how long a load is measured.
-func (r *runner) seconds() time.Duration { return choose(r, 3*time.Second, 8*time.Second) }
-
-// warmup is how long a load runs before it is measured.
-func (r *runner) warmup() time.Duration { return choose(r, time.Second, 3*time.Second) }
-
-// rounds is the number of turns that each variant gets.
-func (r *runner) rounds() int { return choose(r, 2, 4) }
-
-// directory creates a directory for one run.
-func (r *runner) directory() (string, error) {
-	r.count++
-	dir := filepath.Join(r.scratch, strconv.Itoa(r.count))
-	return dir, os.MkdirAll(dir, 0o755)
-}
-
-// settings are the kafka section of a node with this wal.sync.
-func settings(mode string) map[string]any {
-	s := map[string]any{"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 3}
-	if mode != "" {
-		s["wal.sync"] = mode
-	}
-	return s
-}
-
-// accepts reports whether the binary supports a mode of wal.sync.
-func (r *runner) accepts(ctx context.Context, mode string) bool {
-	c, err := r.cluster(1, settings(mode))
-	if err != nil {
-		return false
-	}
-	defer r.discard(c)
-	return exec.CommandContext(ctx, r.binary, "config", "validate", c.Node(1).ConfigFile()).Run() == nil
-}
-
-// cluster configures nodes without starting them.
-func (r *runner) cluster(nodes int, kafka map[string]any) (*lab.Cluster, error) {
-	return r.clusterOf(r.binary, nodes, kafka)
-}
-
-func (r *runner) clusterOf(binary string, nodes int, kafka map[string]any) (*lab.Cluster, error) {
-	dir, err := r.directory()
+// start configures and starts a Quorate cluster.
+func (r *runner) start(ctx context.Context, opts lab.Options) (*server, error) {
+	c, err := r.configure(opts)
 	if err != nil {
 		return nil, err
 	}
-	return lab.New(lab.Options{Binary: binary, Dir: dir, Backend: r.backend, Nodes: nodes, Kafka: kafka})
+	return r.serve(ctx, c)
+}
+
+func (r *runner) serve(ctx context.Context, c *lab.Cluster) (*server, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	s := &server{name: c.Binary, bootstrap: c.Bootstrap(), cluster: c, stop: func() { r.discard(c) }}
+	if err := c.Start(ctx); err != nil {
+		defer s.stop()
+		return nil, fmt.Errorf("%w\n%s", err, c.Logs(20))
+	}
+	for _, n := range c.Nodes() {
+		s.pids = append(s.pids, n.PID())
+	}
+	return s, nil
 }
 
 // discard stops a cluster and truncates its files. They are removed only at the end, because ext4 skips
 // recently freed inodes one by one, which makes file creation forty times slower for minutes.
 func (r *runner) discard(c *lab.Cluster) {
-	if err := c.Close(); err != nil {
-		fmt.Fprintln(r.log, "stop cluster:", err)
-	}
-	r.emptied = append(r.emptied, c.Dir)
-	err := walkFiles(c.Dir, func(path string, info fs.FileInfo) error {
-		if info.Size() == 0 {
-			return nil
+	err := c.Close()
+	err = errors.Join(err, filepath.WalkDir(c.Dir, func(path string, d fs.DirEntry, err error) error {
+		if err != nil || !d.Type().IsRegular() {
+			return err
 		}
 		return os.Truncate(path, 0)
-	})
+	}))
 	if err != nil {
-		fmt.Fprintln(r.log, "truncate cluster files:", err)
+		fmt.Fprintln(r.log, "discard a cluster:", err)
 	}
 }
 
-// server is the target of a load.
-type server struct {
-	bootstrap []string
-	pids      []int
-	dir       string       // data directory
-	cluster   *lab.Cluster // nil for a sink
-	stop      func()
+func (s *server) client(opts ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(slices.Concat([]kgo.Opt{kgo.SeedBrokers(s.bootstrap...), kgo.MetadataMinAge(100 * time.Millisecond)}, s.login, opts)...)
 }
 
-// nullSink is the variant that is not a broker.
-const nullSink = "sink"
-
-// start starts the server of a variant. Any variant not listed here is a mode of wal.sync.
-func (r *runner) start(ctx context.Context, variant string, nodes int) (*server, error) {
-	if err := r.fillMemory(); err != nil {
-		return nil, err
-	}
-	switch variant {
-	case nullSink:
-		return r.startSink(exec.CommandContext(ctx, r.binary, "bench", "sink", "--listen", "127.0.0.1:0"))
-	case minimal, writeTwice:
-		return r.startMinimal(variant, nodes)
-	case baseline:
-		return r.startQuorate(ctx, r.baseline, "always", nodes)
-	case kafkaOS, kafkaAlways:
-		return r.startKafka(ctx, variant, nodes)
-	}
-	return r.startQuorate(ctx, r.binary, variant, nodes)
-}
-
-func (r *runner) startQuorate(ctx context.Context, binary, mode string, nodes int) (*server, error) {
-	kafka := settings(mode)
-	if nodes > 1 {
-		maps.Copy(kafka, map[string]any{"default.replication.factor": nodes, "min.insync.replicas": 2})
-	}
-	c, err := r.clusterOf(binary, nodes, kafka)
+// admin calls do with a new admin client.
+func (s *server) admin(do func(*kadm.Client) error) error {
+	client, err := s.client()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	starting, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	if err := c.Start(starting); err != nil {
-		fmt.Fprintln(r.log, c.Logs(20))
-		r.discard(c)
-		return nil, err
-	}
-	return &server{bootstrap: c.Bootstrap(), pids: pidsOf(c), dir: c.Dir, cluster: c, stop: func() { r.discard(c) }}, nil
+	defer client.Close()
+	admin := kadm.NewClient(client)
+	admin.SetTimeoutMillis(int32(patience.Milliseconds()))
+	return do(admin)
 }
 
-func pidsOf(c *lab.Cluster) []int {
-	var pids []int
-	for _, n := range c.Nodes() {
-		pids = append(pids, n.PID())
-	}
-	return pids
-}
-
-// startSink starts a server whose first line of output ends with its address.
-func (r *runner) startSink(cmd *exec.Cmd) (*server, error) {
-	cmd.Stderr = r.log
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		return nil, err
-	}
-	if err := cmd.Start(); err != nil {
-		return nil, err
-	}
-	stop := func() {
-		_ = cmd.Process.Kill() // it may have ended
-		_ = cmd.Wait()         // killed
-	}
-	line, err := bufio.NewReader(out).ReadString('\n')
-	if err != nil {
-		stop()
-		return nil, fmt.Errorf("start a sink: %w", err)
-	}
-	fields := strings.Fields(line)
-	return &server{bootstrap: fields[len(fields)-1:], pids: []int{cmd.Process.Pid}, stop: stop}, nil
-}
-
-// load is like runLoad, but also saves a profile if -profiles is given.
-func (r *runner) load(ctx context.Context, s *server, result any, workload, topic string, args ...string) error {
-	defer r.profile(ctx, s, workload, warmupOf(args))()
-	return r.runLoad(ctx, s, result, workload, topic, args...)
-}
-
-// runLoad runs a workload of "quorate bench" and decodes what it measured.
-func (r *runner) runLoad(ctx context.Context, s *server, result any, workload, topic string, args ...string) error {
-	all := append([]string{"bench", workload, topic, "-b", strings.Join(s.bootstrap, ","), "-o", "json", "--progress", "0s", "--timeout", "2m"}, args...)
-	for _, pid := range s.pids {
-		all = append(all, "--server-pid", strconv.Itoa(pid))
-	}
-	cmd := exec.CommandContext(ctx, r.binary, all...)
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "QUORATE_") })
-	var out, errs bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &errs
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("quorate %s: %w: %s%s", strings.Join(all, " "), err, errs.String(), firstBytes(out.String()))
-	}
-	return json.Unmarshal(out.Bytes(), result)
-}
-
-// warmupOf is how long a load runs until it is measured.
-func warmupOf(args []string) time.Duration {
-	i := slices.Index(args, "--warmup")
-	if i < 0 {
-		return 0
-	}
-	d, err := time.ParseDuration(args[i+1])
-	if err != nil {
-		panic(err) // the value came from Duration.String
-	}
-	return d
-}
-
-func firstBytes(s string) string { return s[:min(len(s), 2000)] }
-
-// interleave gives every variant its turns: forwards, backwards and so on.
-func (r *runner) interleave(ctx context.Context, variants []string, run func(variant string) error) error {
-	return alternate(ctx, r.rounds(), variants, run)
-}
-
-func alternate(ctx context.Context, rounds int, variants []string, run func(variant string) error) error {
+// inTurns gives every variant its turns: forwards, backwards and so on, so that drift affects all alike.
+func inTurns[V any](ctx context.Context, rounds int, variants []V, run func(V) error) error {
 	order := slices.Clone(variants)
 	for range rounds {
 		for _, v := range order {
-			if ctx.Err() != nil {
-				return ctx.Err()
-			}
-			if err := run(v); err != nil {
-				return fmt.Errorf("%s: %w", v, err)
+			if err := errors.Join(run(v), ctx.Err()); err != nil {
+				return err
 			}
 		}
 		slices.Reverse(order)

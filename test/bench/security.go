@@ -3,115 +3,109 @@ package main
 import (
 	"context"
 	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"time"
 
-	"github.com/quorate/quorate/cmd/quorate/bench"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
 	"github.com/quorate/quorate/test/lab"
 )
 
-// The variants of the security row. Encryption is separate because it costs per byte, while users
-// and ACLs cost per request.
-const (
-	unsecured = "open"
-	withUsers = "SCRAM and ACLs"
-	withTLS   = "SCRAM, ACLs and TLS"
-)
-
-// securityLoads are the usual batches, and the worst case for checks per request.
-var securityLoads = []struct{ name, partitions, batch string }{
-	{"64 KiB batches", "12", "64KiB"},
-	{"one record per request", "1", "1000"},
-}
-
-// securityCost measures what authentication and authorization cost a producer that is not
-// a super user.
-func securityCost(ctx context.Context, r *runner) ([]figure, error) {
-	t := table{}
-	err := r.interleave(ctx, []string{unsecured, withUsers, withTLS}, func(variant string) error { return r.produceSecurely(ctx, t, variant) })
-	if err != nil {
-		return nil, err
-	}
-	var out []figure
-	for _, load := range securityLoads {
-		for _, variant := range []string{withUsers, withTLS} {
-			secured, open := variant+", "+load.name, unsecured+", "+load.name
-			out = append(out, shown("produce 1 KB, "+secured, fmt.Sprintf("%.0f %% of an open listener, at %.0f %% of its CPU per GB: %s",
-				100*t.ratio(secured, open, "MB/s"), 100*t.ratio(secured, open, "CPU-s/GB"), t.line(secured)), t))
-		}
-	}
-	return out, nil
-}
-
-func (r *runner) produceSecurely(ctx context.Context, t table, variant string) error {
-	if err := r.fillMemory(); err != nil {
-		return err
-	}
-	c, err := r.cluster(1, settings(r.modes[0]))
-	if err != nil {
-		return err
-	}
-	defer r.discard(c)
-	login, err := startSecured(ctx, c, variant)
-	if err != nil {
-		return fmt.Errorf("%w\n%s", err, c.Logs(20))
-	}
-	s := &server{bootstrap: c.Bootstrap(), pids: pidsOf(c), cluster: c}
-	for _, load := range securityLoads {
-		var got bench.ProduceResult
-		args := slices.Concat(r.throughputArgs(1, 1000, "-p", load.partitions, "--batch-size", load.batch, "-r", "1"), login)
-		if err := r.load(ctx, s, &got, "produce", "load-"+load.partitions, args...); err != nil {
-			return err
-		}
-		name := variant + ", " + load.name
-		t.add(name, "MB/s", got.BytesPerSecond/1e6)
-		t.add(name, "CPU-s/GB", got.Server.CPUSecondsPerGB)
-		fmt.Fprintf(r.log, "%-45s %7.1f MB/s, server %.2f CPU-s/GB\n", name, got.BytesPerSecond/1e6, got.Server.CPUSecondsPerGB)
-	}
-	return nil
-}
-
-// startSecured starts a node configured for the variant, and returns the producer's flags.
-func startSecured(ctx context.Context, c *lab.Cluster, variant string) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	if variant == unsecured {
-		return nil, c.Start(ctx)
-	}
-	password := filepath.Join(c.Dir, "password")
-	if err := os.WriteFile(password, []byte(rand.Text()), 0o600); err != nil {
-		return nil, err
-	}
-	flags := []string{"--password-file", password}
-	c.Env = append(c.Env, "QUORATE_LISTENERS__0__SASL=SCRAM-SHA-512", "QUORATE_ADMIN__AUTH=none",
-		"QUORATE_FIRST_USER__NAME=admin", "QUORATE_FIRST_USER__PASSWORD_FILE="+password,
-		"QUORATE_KAFKA__AUTHORIZER_ENABLE=true", "QUORATE_KAFKA__SUPER_USERS=User:admin")
-	if variant == withTLS {
-		certs, err := lab.NewCertificates(filepath.Join(c.Dir, "tls"))
-		if err == nil {
-			err = certs.Issue("node")
-		}
+// securityCost measures what a login, ACLs and TLS cost an application that is not a super user.
+func securityCost(ctx context.Context, r *runner) (rows []row, err error) {
+	c := &contest{runner: r, nodes: 1}
+	defer c.close()
+	for _, start := range []func() (*server, error){
+		func() (*server, error) { return r.start(ctx, r.options(1)) },
+		func() (*server, error) { return r.startSecured(ctx, "SCRAM and ACLs", false) },
+		func() (*server, error) { return r.startSecured(ctx, "SCRAM, ACLs and TLS", true) },
+	} {
+		s, err := start()
 		if err != nil {
 			return nil, err
 		}
-		c.Env = append(c.Env, "QUORATE_LISTENERS__0__TLS__CERT="+certs.Cert("node"), "QUORATE_LISTENERS__0__TLS__KEY="+certs.Key("node"))
-		flags = append(flags, "--tls-ca", certs.CA())
+		c.servers = append(c.servers, s)
+		if err := warm(ctx, s, fullSpeed); err != nil {
+			return nil, err
+		}
 	}
-	if err := c.Start(ctx); err != nil {
+	outcomes, err := c.run(ctx, fullSpeed)
+	if err != nil {
 		return nil, err
 	}
-	grant := []string{"acl", "add", "--user", "producer", "--operation", "all"}
-	for i := range 1000 { // a realistic number of ACLs to search
-		grant = append(grant, "--topic", "load-"+strconv.Itoa(i))
+	for _, s := range c.servers[1:] {
+		for _, f := range fullSpeed.figures {
+			rows = append(rows, row{
+				name: fmt.Sprintf("one node with %s, full speed: %s", s.name, f.name), format: f.format,
+				ours: f.values(outcomes[s.name]), reference: "an open listener", theirs: f.values(outcomes[r.binary]),
+			})
+		}
 	}
-	for _, command := range [][]string{{"user", "create", "producer", "--new-password-file", password}, grant} {
-		if _, stderr, err := c.Run(ctx, slices.Concat(command, flags, []string{"--login", "admin", "-b", c.Node(1).Client})...); err != nil {
+	return rows, nil
+}
+
+// startSecured starts a node whose clients log in as an ordinary user.
+func (r *runner) startSecured(ctx context.Context, name string, encrypted bool) (*server, error) {
+	c, err := r.configure(r.options(1))
+	if err != nil {
+		return nil, err
+	}
+	password, passwordFile := rand.Text(), filepath.Join(c.Dir, "password")
+	if err := os.WriteFile(passwordFile, []byte(password), 0o600); err != nil {
+		return nil, err
+	}
+	c.Env = append(c.Env, "QUORATE_LISTENERS__0__SASL=SCRAM-SHA-512", "QUORATE_ADMIN__AUTH=none",
+		"QUORATE_FIRST_USER__NAME=admin", "QUORATE_FIRST_USER__PASSWORD_FILE="+passwordFile,
+		"QUORATE_KAFKA__AUTHORIZER_ENABLE=true", "QUORATE_KAFKA__SUPER_USERS=User:admin")
+	flags := []string{"--login", "admin", "--password-file", passwordFile, "-b", c.Node(1).Client}
+	login := []kgo.Opt{kgo.SASL(scram.Auth{User: "shop", Pass: password}.AsSha512Mechanism())}
+	if encrypted {
+		ca, config, err := encrypt(c)
+		if err != nil {
+			return nil, err
+		}
+		flags, login = append(flags, "--tls-ca", ca), append(login, kgo.DialTLSConfig(config))
+	}
+	s, err := r.serve(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	s.name, s.login = name, login
+	others := []string{"acl", "add", "--user", "shop", "--operation", "all"}
+	for i := range 1000 { // a realistic number of ACLs to search
+		others = append(others, "--topic", "other-"+strconv.Itoa(i))
+	}
+	for _, command := range [][]string{
+		{"user", "create", "shop", "--new-password-file", passwordFile},
+		{"acl", "add", "--user", "shop", "--operation", "all", "--topic", "*"},
+		others,
+	} {
+		if _, stderr, err := c.Run(ctx, slices.Concat(command, flags)...); err != nil {
+			s.stop()
 			return nil, fmt.Errorf("quorate %s: %w: %s", command[0], err, stderr)
 		}
 	}
-	return append(flags, "--user", "producer"), nil
+	return s, nil
+}
+
+// encrypt gives a cluster's client listener a certificate.
+func encrypt(c *lab.Cluster) (caFile string, client *tls.Config, err error) {
+	certs, err := lab.NewCertificates(filepath.Join(c.Dir, "tls"))
+	if err != nil {
+		return "", nil, err
+	}
+	if err := certs.Issue("node"); err != nil {
+		return "", nil, err
+	}
+	c.Env = append(c.Env, "QUORATE_LISTENERS__0__TLS__CERT="+certs.Cert("node"), "QUORATE_LISTENERS__0__TLS__KEY="+certs.Key("node"))
+	pem, err := os.ReadFile(certs.CA())
+	client = &tls.Config{RootCAs: x509.NewCertPool()}
+	client.RootCAs.AppendCertsFromPEM(pem)
+	return certs.CA(), client, err
 }

@@ -14,11 +14,11 @@ import (
 // stall the disk. The disk has settled when no sync has taken stallTime for quietTime.
 const (
 	stallTime   = 30 * time.Millisecond
-	quietTime   = 3 * time.Second
+	quietTime   = 2500 * time.Millisecond
 	settleLimit = 15 * time.Second
 )
 
-// settle waits for the after-effects of the previous turn to end, so that no server pays for another.
+// settle waits for the effects of the previous turn to end, so that no server pays for another.
 func (r *runner) settle(ctx context.Context) error {
 	syscall.Sync()
 	probe, err := os.Create(filepath.Join(r.scratch, "probe"))
@@ -43,19 +43,4 @@ func (r *runner) settle(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// hostWriteBackTime covers the delay after which a Linux host writes a virtual disk's new data to its own
-// storage (30 s by default), and the write itself. Syncs in the guest can take seconds meanwhile.
-const hostWriteBackTime = 75 * time.Second
-
-// awaitHostWriteBack keeps the gigabytes of a warm-up from stalling a measured turn. A guest cannot see
-// what its host has left to write, so there is no condition to wait for.
-func awaitHostWriteBack(ctx context.Context, written time.Time) error {
-	select {
-	case <-time.After(time.Until(written.Add(hostWriteBackTime))):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -10,8 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
-
-	"github.com/quorate/quorate/cmd/quorate/bench"
 )
 
 // The two producers that are compared.
@@ -24,72 +22,46 @@ const (
 	// commitInterval is the default of Kafka Streams with exactly_once_v2.
 	commitInterval = 100 * time.Millisecond
 	txnProducers   = 4
-	txnRecordBytes = 1000
 )
 
-// transactions compares transactional with idempotent producers on three nodes with a mode of
-// wal.sync, and on Apache Kafka with the same durability if it is available.
-func transactions(mode string) func(context.Context, *runner) ([]figure, error) {
-	return func(ctx context.Context, r *runner) (out []figure, err error) {
-		variants := []string{mode}
-		if r.kafka != "" {
-			variants = append(variants, rival(mode))
-		}
-		for _, variant := range variants {
-			t, err := r.transactionCosts(ctx, variant)
-			if err != nil {
-				return out, fmt.Errorf("%s: %w", variant, err)
-			}
-			name := "transactions, RF 3, " + syncLabel(mode)
-			if variant != mode {
-				name += ", Apache Kafka"
-			}
-			with, without := t[transactional], t[idempotent]
-			out = append(out,
-				shown(fmt.Sprintf("%s: commit every %v", name, commitInterval), fmt.Sprintf("%.0f %% of plain: %s and %s",
-					100*t.ratio(transactional, idempotent, "MB/s"), with["MB/s"].seen("%.0f"), without["MB/s"].seen("%.0f MB/s")), t),
-				shown(name+": one record each", fmt.Sprintf("%.1f x plain: %s and %s",
-					t.ratio(transactional, idempotent, "p50"), with["p50"].seen("%.1f"), without["p50"].seen("%.1f ms")), nil))
-		}
-		return out, nil
-	}
-}
-
-// transactionCosts runs both producers in turns against one cluster.
-func (r *runner) transactionCosts(ctx context.Context, variant string) (table, error) {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
-	defer cancel()
-	s, err := r.start(ctx, variant, 3)
+// transactionCost compares transactional with idempotent producers on three nodes.
+func transactionCost(ctx context.Context, r *runner) ([]row, error) {
+	s, err := r.start(ctx, r.options(3))
 	if err != nil {
 		return nil, err
 	}
 	defer s.stop()
-	if err := r.fill(ctx, s); err != nil {
+	if err := s.cluster.CreateTopic(ctx, s.cluster.Node(1), "load", usualPartitions, 3, nil); err != nil {
 		return nil, err
 	}
-	if err := r.load(ctx, s, &bench.ProduceResult{}, "produce", "load", "-p", "12", "-r", "3", "-n", "12"); err != nil {
+	// The first run creates __transaction_state and the commit log's files.
+	if _, _, err := measureProducers(ctx, s, transactional, turnTime); err != nil {
 		return nil, err
 	}
-	// The first run creates __transaction_state and has the JVM compile Kafka's code.
-	if _, _, err := measureProducers(ctx, s, transactional, 3*r.seconds()); err != nil {
-		return nil, err
-	}
-	t := table{}
-	return t, r.interleave(ctx, []string{idempotent, transactional}, func(kind string) error {
-		rate, p50, err := measureProducers(ctx, s, kind, r.seconds())
-		if err != nil {
-			return err
-		}
-		t.add(kind, "MB/s", rate)
-		t.add(kind, "p50", p50)
-		fmt.Fprintf(r.log, "%-12s %-13s %7.1f MB/s; one record in %.2f ms\n", variant, kind, rate, p50)
-		return nil
+	rates, latencies := map[string]samples{}, map[string]samples{}
+	err = inTurns(ctx, r.rounds, []string{idempotent, transactional}, func(kind string) error {
+		rate, p50, err := measureProducers(ctx, s, kind, turnTime)
+		rates[kind], latencies[kind] = append(rates[kind], rate), append(latencies[kind], p50)
+		fmt.Fprintf(r.log, "%-13s %7.1f MB/s; one record in %.2f ms\n", kind, rate, p50)
+		return err
 	})
+	if err != nil {
+		return nil, err
+	}
+	return []row{{
+		name: fmt.Sprintf("three nodes, a transaction every %v: throughput", commitInterval), format: "%.0f MB/s",
+		ours: rates[transactional], reference: "no transactions", theirs: rates[idempotent],
+	}, {
+		name: "three nodes, a transaction for each record: time", format: "%.1f ms",
+		ours: latencies[transactional], reference: "no transactions", theirs: latencies[idempotent],
+	}}, nil
 }
 
 // measureProducers returns the MB/s of several producers over d, and the median milliseconds that
 // one of them takes for a single record.
 func measureProducers(ctx context.Context, s *server, kind string, d time.Duration) (rate, p50 float64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
 	producers := make([]*producer, txnProducers)
 	for i := range producers {
 		if producers[i], err = newProducer(s, kind); err != nil {
@@ -130,14 +102,14 @@ func measureProducers(ctx context.Context, s *server, kind string, d time.Durati
 		})
 	}
 	err = all.Wait()
-	return float64(records.Load()) * txnRecordBytes / 1e6 / time.Since(began).Seconds(), latencies.median(), err
+	return float64(records.Load()) * recordBytes / 1e6 / time.Since(began).Seconds(), latencies.median(), err
 }
 
 // producer is a franz-go client as an application would use it.
 type producer struct {
 	client        *kgo.Client
 	transactional bool
-	value         [txnRecordBytes]byte
+	value         [recordBytes]byte
 }
 
 func newProducer(s *server, kind string) (*producer, error) {

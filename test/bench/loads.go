@@ -1,0 +1,119 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// A load is something that applications do.
+type load struct {
+	name       string
+	partitions int
+	bulk       bool // it writes gigabytes, so each turn gets a topic of its own
+	run        func(context.Context, topic) (outcome, error)
+	figures    []figure
+}
+
+// A figure is what a load reports.
+type figure struct {
+	name, format string
+	of           func(outcome) float64
+	target       target
+}
+
+func (f figure) values(turns []outcome) (values samples) {
+	for _, o := range turns {
+		values = append(values, f.of(o))
+	}
+	return values
+}
+
+const usualPartitions = 12
+
+var (
+	oneNodeLoads = []load{
+		fullSpeed,
+		atRate(5000, usualPartitions, target{}),
+		atRate(200, usualPartitions, target{}),
+		backlog(900, target{atLeast: 1}),
+	}
+	threeNodeLoads = []load{
+		fullSpeed,
+		atRate(5000, usualPartitions, target{}),
+		atRate(200, usualPartitions, target{}),
+		backlog(400, target{}),
+		atRate(200, 1000, target{atMost: 0.5}),
+	}
+)
+
+var fullSpeed = load{
+	name: "full speed", partitions: usualPartitions, bulk: true,
+	run: connected(func(ctx context.Context, a *application) (outcome, error) { return a.fullSpeed(ctx, turnTime) }),
+	figures: []figure{
+		{name: "throughput", format: "%.0f MB/s", of: outcome.megabytesPerSecond},
+		{name: "CPU per GB", format: "%.2f s", of: outcome.cpuPerGigabyte},
+	},
+}
+
+// atRate returns a load of this many records per second.
+func atRate(rate, partitions int, t target) load {
+	name := fmt.Sprintf("%d records/s", rate)
+	if partitions != usualPartitions {
+		name += fmt.Sprintf(" on %d partitions", partitions)
+	}
+	return load{
+		name: name, partitions: partitions,
+		run: connected(func(ctx context.Context, a *application) (outcome, error) {
+			return a.paced(ctx, rate, rate*int(turnTime/time.Second))
+		}),
+		figures: []figure{{"p99 latency", "%.1f ms", outcome.p99, t}, {"CPU", "%.0f %% of a core", outcome.cpuPercent, t}},
+	}
+}
+
+func connected(run func(context.Context, *application) (outcome, error)) func(context.Context, topic) (outcome, error) {
+	return func(ctx context.Context, t topic) (outcome, error) {
+		a, err := t.connect(ctx)
+		if err != nil {
+			return outcome{}, err
+		}
+		defer a.close()
+		return run(ctx, a)
+	}
+}
+
+// backlog returns a load in which the consumer starts after the producer has finished. Only reading is measured.
+func backlog(megabytes int, t target) load {
+	return load{
+		name: fmt.Sprintf("reading a backlog of %d MB", megabytes), partitions: usualPartitions, bulk: true,
+		run: func(ctx context.Context, t topic) (outcome, error) {
+			return readBacklog(ctx, t, megabytes*1e6/recordBytes)
+		},
+		figures: []figure{{"throughput", "%.0f MB/s", outcome.megabytesPerSecond, t}},
+	}
+}
+
+func readBacklog(ctx context.Context, t topic, records int) (outcome, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	producer, err := t.newProducer()
+	if err != nil {
+		return outcome{}, err
+	}
+	defer producer.Close()
+	_, err = flood(ctx, producer, func(n int) bool { return n < records })
+	if err = errors.Join(err, t.awaitIdle(ctx)); err != nil {
+		return outcome{}, err
+	}
+	began := time.Now()
+	consumer, err := t.client(kgo.ConsumeTopics(t.name))
+	if err != nil {
+		return outcome{}, err
+	}
+	defer consumer.Close()
+	err = consume(ctx, consumer, records, func(*kgo.Record) {})
+	return outcome{records: records, took: time.Since(began)}, err
+}
