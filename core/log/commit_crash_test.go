@@ -139,7 +139,6 @@ func (w *crashWorld) open() bool {
 	cfg.DataDir = "/data"
 	cfg.Dir, cfg.SegmentBytes, cfg.SizeBytes = "/data/wal", 3*4096, 12*4096
 	cfg.PartBytes = 150 // so that the power also fails between the parts and rounds of one Commit
-	cfg.InPlaceBytes = 50
 	opts := []wal.CommitOption{wal.WithCommitFS(w.fs)}
 	if w.busy {
 		cfg.FlushInterval = time.Millisecond

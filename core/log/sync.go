@@ -50,21 +50,6 @@ func (l *Log) isDurable(end int64) (bool, error) {
 	return false, nil
 }
 
-// trySync implements [wal.Hooks.TrySync].
-func (l *Log) trySync() (bool, error) {
-	select {
-	case m := <-l.maintainer:
-		defer l.giveBack(m)
-		if l.health.err() != nil {
-			return false, nil // the commit log takes the records
-		}
-		err := m.syncer.sync()
-		return err == nil, err
-	default:
-		return false, nil
-	}
-}
-
 // checkpoint syncs the log's own files up to the current end and gives the committer the new recovery
 // point. Holding the maintainer keeps a truncation from invalidating the point before it is set.
 func (l *Log) checkpoint() error {

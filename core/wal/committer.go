@@ -17,8 +17,7 @@ import (
 // Committer makes the appends of all logs in a data directory durable together. A round starts as soon
 // as an append needs one (see urgency), and the next round collects frames meanwhile.
 //
-// The lock order is: checkpointing, a log's locks, turn, mu. Hooks.TrySync runs under turn, so it only tries
-// those locks. mu is never held during I/O.
+// The lock order is: checkpointing, a log's locks, turn, mu. mu is never held during I/O.
 type Committer struct {
 	cfg     CommitConfig
 	fsys    disk.FS
@@ -28,11 +27,9 @@ type Committer struct {
 	claim   *claim
 	oneDisk bool // the logs share the commit log's disk
 
-	turn    sync.Mutex // held for a whole Commit; guards the rest of this group
-	round   round
-	limit   roundLimit
-	backlog backlog
-	inPlace inPlacePolicy
+	turn  sync.Mutex // held for a whole Commit; guards the rest of this group
+	round round
+	limit roundLimit
 
 	saving sync.Mutex // held while the ring's checkpoint is written
 
@@ -71,7 +68,7 @@ type Committer struct {
 
 func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *commitMetrics) *Committer {
 	c := &Committer{
-		cfg: cfg, fsys: fsys, log: log, metrics: metrics, backlog: backlog{index: map[*Participant]int{}},
+		cfg: cfg, fsys: fsys, log: log, metrics: metrics,
 		logs: map[*Participant]struct{}{}, owners: map[Owner]uint64{}, points: map[Owner]Point{}, deleted: map[Owner]struct{}{},
 		atOnce: make(chan struct{}, 1), soon: make(chan struct{}, 1), moved: make(chan struct{}, 1),
 		wantFiles: make(chan struct{}, 1), wantCheckpoint: make(chan struct{}, 1),
@@ -107,7 +104,6 @@ func OpenCommitter(cfg CommitConfig, logs Logs, log *slog.Logger, opts ...Commit
 		return nil, errors.Join(err, c.ring.Close(), c.claim.lock.Close())
 	}
 	c.oneDisk = !disk.Separate(o.fsys, cfg.Dir, cfg.DataDir)
-	c.inPlace = newInPlacePolicy(cfg, c.oneDisk, o.manual)
 	c.metrics.watch(c)
 	if !o.manual {
 		c.start()

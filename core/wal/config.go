@@ -31,9 +31,6 @@ type CommitConfig struct {
 	QueueBytes int64
 	// PartBytes is the unit in which a backlog of lazy appends is committed. Default 1 MiB.
 	PartBytes int64
-	// InPlaceBytes is how much of a backlog a log needs, not counting its last frame, to be synced in
-	// place; 0 disables that. Default 512 KiB.
-	InPlaceBytes int64
 	// BurstCacheBytes is how much of a burst of appends stays in the page cache; 0 disables eviction.
 	// Logs without readers keep less. Default 256 MiB.
 	BurstCacheBytes int64
@@ -64,7 +61,6 @@ func DefaultCommitConfig() CommitConfig {
 		SyncIntervalBytes:  16 << 20,
 		QueueBytes:         32 << 20,
 		PartBytes:          1 << 20,
-		InPlaceBytes:       512 << 10,
 		BurstCacheBytes:    256 << 20,
 		CheckpointInterval: 5 * time.Second,
 		FlushInterval:      15 * time.Second,

@@ -27,9 +27,6 @@ type Hooks interface {
 	Fail(error)
 	// Checkpoint syncs the log's own files and calls SetPoint. Any error but ErrClosed is permanent.
 	Checkpoint() error
-	// TrySync makes all records durable in the log's own files, and reports whether it did. It runs inside
-	// Commit, so it must not wait for a lock that is held during Barrier or Floor. An error is permanent.
-	TrySync() (bool, error)
 	// WriteBack passes recently appended bytes to the disk, without syncing them. If unread is set, the
 	// next ones would be evicted without being read, so they may bypass the page cache.
 	WriteBack(unread bool) (Extent, error)

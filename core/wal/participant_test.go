@@ -64,8 +64,6 @@ func (m *member) OnDurable()          { m.notified.Add(1) }
 func (m *member) Fail(error)          {}
 func (m *member) Bypassed(int64) bool { return m.bypassed.Load() }
 
-func (m *member) TrySync() (bool, error) { return false, nil }
-
 func (m *member) Checkpoint() error {
 	m.synced.Add(1)
 	return m.syncErr

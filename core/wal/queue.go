@@ -12,7 +12,6 @@ type part struct {
 	frames ring.Part
 	ends   []commitEnd // one for each frame
 	bytes  int64       // total payload size
-	urgent bool        // it has a frame other than a lazy append
 }
 
 var spareParts sync.Pool // of empty *part
@@ -28,15 +27,14 @@ func newPart() *part {
 func (p *part) release() {
 	p.frames.Release()
 	clear(p.ends)
-	p.ends, p.bytes, p.urgent = p.ends[:0], 0, false
+	p.ends, p.bytes = p.ends[:0], 0
 	spareParts.Put(p)
 }
 
 // commitEnd is what a frame makes durable.
 type commitEnd struct {
-	log   *Participant
-	end   int64 // -1 for a barrier
-	bytes int64 // payload size
+	log *Participant
+	end int64 // -1 for a barrier
 }
 
 // partQueue holds the parts that wait for a round. The newest one collects frames.
@@ -53,29 +51,9 @@ func (q *partQueue) add(f ring.Frame, end commitEnd, u urgency, limit int64) rin
 	}
 	p := q.parts[len(q.parts)-1]
 	p.ends = append(p.ends, end)
-	p.urgent = p.urgent || u != whenDue
-	p.bytes += end.bytes
-	q.bytes += end.bytes
+	p.bytes += int64(len(f.Payload))
+	q.bytes += int64(len(f.Payload))
 	return p.frames.Reserve(f)
-}
-
-// lazy reports whether the queue holds only lazy appends.
-func (q *partQueue) lazy() bool {
-	return !slices.ContainsFunc(q.parts, func(p *part) bool { return p.urgent })
-}
-
-// takeAll empties the queue.
-func (q *partQueue) takeAll() (parts []*part) {
-	parts, *q = q.parts, partQueue{}
-	return parts
-}
-
-// putBack returns parts to the front of the queue.
-func (q *partQueue) putBack(parts []*part) {
-	q.parts = append(parts, q.parts...)
-	for _, p := range parts {
-		q.bytes += p.bytes
-	}
 }
 
 // A round is what one write and one sync make durable.
@@ -86,10 +64,10 @@ type round struct {
 	bytes  int64        // total payload size
 }
 
-// take moves up to maxParts of the oldest parts into the empty round r, as far as they fit in limit bytes,
+// take moves the oldest parts into the empty round r, as far as they fit in limit bytes,
 // and at least one.
-func (q *partQueue) take(r *round, maxParts int, limit int64) {
-	for _, p := range q.parts[:min(maxParts, len(q.parts))] {
+func (q *partQueue) take(r *round, limit int64) {
+	for _, p := range q.parts {
 		if len(r.parts) > 0 && r.bytes+p.bytes > limit {
 			break
 		}

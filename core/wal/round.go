@@ -1,7 +1,6 @@
 package wal
 
 import (
-	"math"
 	"runtime"
 	"time"
 
@@ -22,7 +21,7 @@ const (
 func (c *Committer) add(l *Participant, f ring.Frame, end int64, unreserved int, u urgency) {
 	c.mu.Lock()
 	c.queued += int64(unreserved)
-	slot := c.queue.add(f, commitEnd{l, end, int64(len(f.Payload))}, u, c.cfg.PartBytes)
+	slot := c.queue.add(f, commitEnd{l, end}, u, c.cfg.PartBytes)
 	if u == whenDue && c.queue.bytes >= c.cfg.SyncIntervalBytes || len(c.applicants) > 0 {
 		u = immediate
 	}
@@ -44,58 +43,40 @@ func (c *Committer) Commit() error {
 	defer c.turn.Unlock()
 	c.mu.Lock()
 	parts, err := len(c.queue.parts), c.err()
-	if err == nil && c.queue.lazy() && c.inPlace.considers(c.queue.bytes) {
-		c.takeBacklog()
-	}
 	c.mu.Unlock()
-	switch {
-	case err != nil:
-		return err
-	case c.backlog.parts != nil:
-		return c.commitBacklog()
+	for first := true; err == nil && parts > 0; first = false {
+		if !first {
+			runtime.Gosched() // as in runRounds
+		}
+		var done int
+		done, err = c.runRound()
+		parts -= done
 	}
-	_, err = c.commitParts(parts, math.MaxInt)
 	return err
 }
 
-// commitParts runs rounds for the oldest parts, whose number is within the given bounds. It returns their
-// payload size. The caller holds turn.
-func (c *Committer) commitParts(least, most int) (bytes int64, err error) {
-	for done := 0; done < least; {
-		if done > 0 {
-			runtime.Gosched() // as in runRounds
-		}
-		parts, n, err := c.runRound(most - done)
-		if err != nil {
-			return 0, err
-		}
-		done, bytes = done+parts, bytes+n
-	}
-	return bytes, nil
-}
-
-// runRound commits the oldest parts and returns their number and payload size. The caller holds turn.
-func (c *Committer) runRound(maxParts int) (parts int, bytes int64, err error) {
+// runRound commits the oldest parts and returns their number. The caller holds turn.
+func (c *Committer) runRound() (parts int, err error) {
 	r := &c.round
 	c.mu.Lock()
 	if err = c.err(); err == nil {
-		c.queue.take(r, maxParts, c.limit.bytes)
+		c.queue.take(r, c.limit.bytes)
 	}
 	c.mu.Unlock()
 	if err != nil {
-		return 0, 0, err
+		return 0, err
 	}
 	began := time.Now()
 	if err := c.ring.Commit(r.frames...); err != nil {
-		return 0, 0, c.fail("commit", err)
+		return 0, c.fail("commit", err)
 	}
 	c.metrics.committed(r, time.Since(began))
 	writing, syncing := c.ring.Took()
 	c.limit.observe(r.bytes, writing, syncing)
 	c.pacer.observeSync(syncing)
-	parts, bytes = len(r.parts), r.bytes
+	parts = len(r.parts)
 	c.publish(r)
-	return parts, bytes, nil
+	return parts, nil
 }
 
 // publish announces the result of a round and recycles it.

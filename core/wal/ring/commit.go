@@ -20,7 +20,7 @@ func (r *Ring) Commit(parts ...*Part) error {
 	if size == 0 {
 		return nil
 	}
-	f, err := r.fileFor(size + r.charge)
+	f, err := r.fileFor(size)
 	if err != nil {
 		return err
 	}
@@ -41,18 +41,13 @@ func (r *Ring) Commit(parts ...*Part) error {
 		return fmt.Errorf("sync %s: %w", f.name, err)
 	}
 	r.syncing = time.Since(began) - r.writing
-	r.pos += size
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.pos += size
 	r.lsn += uint64(size)
-	r.filled, r.charge = r.filled+size+r.charge, 0
 	f.size = max(f.size, r.pos)
 	return nil
 }
-
-// Charge makes the next round use up that many more bytes of its file, without writing them. It must not
-// overlap with Commit.
-func (r *Ring) Charge(bytes int64) { r.charge += bytes }
 
 // Took returns the write time and the sync time of the last round. It must not overlap with Commit.
 func (r *Ring) Took() (writing, syncing time.Duration) { return r.writing, r.syncing }
@@ -66,7 +61,7 @@ func fillPadding(b []byte, p place) {
 
 // fileFor returns a file with room for size bytes: the current file, or a file that no replay needs.
 func (r *Ring) fileFor(size int64) (*file, error) {
-	if r.current != nil && r.filled+size <= r.current.size {
+	if r.current != nil && r.pos+size <= r.current.size {
 		return r.current, nil
 	}
 	if r.current != nil && r.pos == 0 {
@@ -86,7 +81,7 @@ func (r *Ring) fileFor(size int64) (*file, error) {
 	f.size = max(f.size, min(r.cfg.SegmentBytes, max(firstBytes, r.largest)))
 	r.largest = max(r.largest, f.size)
 	r.next++
-	r.current, r.pos, r.filled = f, 0, 0
+	r.current, r.pos = f, 0
 	return f, nil
 }
 
@@ -139,7 +134,7 @@ func (r *Ring) wanted() int64 {
 		total += f.size
 	}
 	// Wait a little: a checkpoint may be about to free the previous file.
-	begun := r.current == nil || r.filled > r.current.size/8
+	begun := r.current == nil || r.pos > r.current.size/8
 	if !begun || total > r.cfg.SizeBytes {
 		return 0
 	}

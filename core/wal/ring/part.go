@@ -1,7 +1,6 @@
 package ring
 
 import (
-	"iter"
 	"math/bits"
 	"sync"
 
@@ -45,21 +44,6 @@ func (s Slot) Fill() {
 	encodeFrame(s.bytes, &s.frame, crc)
 	disk.CopyOut(s.bytes[HeaderSize:], s.frame.Payload)
 	s.part.filling.Done()
-}
-
-// All yields the frames with their indexes, once they are filled. No more may be reserved meanwhile. The
-// payloads are valid until Release.
-func (p *Part) All() iter.Seq2[int, Frame] {
-	return func(yield func(int, Frame) bool) {
-		p.filling.Wait()
-		for i, h := range p.headers {
-			f := decodeFrame(h)
-			f.Payload = h[HeaderSize : HeaderSize+lengthOf(h)]
-			if !yield(i, f) {
-				return
-			}
-		}
-	}
 }
 
 // room returns n bytes at the end.

@@ -31,15 +31,13 @@ type Ring struct {
 	began    bool
 
 	// Owned by Commit.
-	pos              int64 // write position in current
-	charge           int64 // for the next round
 	pieces           [][]byte
 	writing, syncing time.Duration // of the last round
 
 	mu      sync.Mutex
 	files   []*file
 	current *file // nil until the first Commit
-	filled  int64 // bytes written or charged to current
+	pos     int64 // write position in current; only Commit changes it
 	next    uint64
 	lsn     uint64 // LSN of the next frame
 	numbers int    // the number in the next file's name
@@ -217,7 +215,7 @@ func (r *Ring) Used() int64 {
 	for _, f := range r.files {
 		switch {
 		case f == r.current:
-			used += r.filled
+			used += r.pos
 		case f.sequence != 0:
 			used += f.size
 		}
