@@ -12,9 +12,7 @@ func (h *hooks) Committed(end int64) { h.log.pub.raiseDurable(end) }
 func (h *hooks) Fail(err error)      { h.log.health.failWith(err) }
 func (h *hooks) Checkpoint() error   { return h.log.checkpoint() }
 
-func (h *hooks) WriteBack(unread bool) (wal.Extent, error) {
-	return h.log.pub.writeBack(unread)
-}
+func (h *hooks) WriteBack() (wal.Extent, error) { return h.log.pub.writeBack() }
 
 func (h *hooks) OnDurable() {
 	if h.onDurable != nil {

@@ -7,7 +7,6 @@ type Extent struct {
 	File            string
 	Position, Bytes int64
 	End             int64 // an offset after its last record
-	Uncached        bool  // it bypassed the page cache; File is not set
 }
 
 const (
@@ -82,14 +81,10 @@ func (w *burstWindow) nextEviction() (Extent, bool) {
 			continue
 		}
 		e.readers.windowStart.Store(e.End)
-		now := time.Now()
-		if now.Sub(e.written) >= w.time || e.readers.lagging() {
+		if time.Since(e.written) >= w.time || e.readers.lagging() {
 			continue
 		}
-		e.readers.lastInBurst = now.UnixNano()
-		if !e.Uncached {
-			return e.Extent, true
-		}
+		return e.Extent, true
 	}
 	return Extent{}, false
 }

@@ -2,8 +2,6 @@ package wal
 
 import (
 	"errors"
-	"log/slog"
-	"os"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -87,86 +85,6 @@ func TestLogsWithoutReadersHaveASmallerWindow(t *testing.T) {
 					t.Errorf("evicted %v, want %v", evicted, tt.wantEvicted)
 				}
 			})
-		})
-	}
-}
-
-func TestOnlyABurstWithoutReadersIsUnread(t *testing.T) {
-	for _, tt := range []struct {
-		name       string
-		read       bool          // a reader at the end of the log precedes the burst
-		before     time.Duration // between that read and the burst
-		gap, after time.Duration // between extents; after the last one
-		want       bool
-	}{
-		{"a burst", false, 0, 0, burstGrace - 1, true},
-		{"a burst that has ended", false, 0, 0, burstGrace, false},
-		{"too slow for a burst", false, 0, burstTime, 0, false},
-		{"a recent reader", true, readGrace - 1, 0, 0, false},
-		{"a reader long ago", true, readGrace, 0, 0, true},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				cache, log := newBurstCache(100), &Participant{}
-				if tt.read {
-					log.NoteRead(0)
-				}
-				time.Sleep(tt.before)
-				equal(t, "unread before the burst", log.readers.unread(), false)
-				for range 2 {
-					time.Sleep(tt.gap)
-					cache.add(Extent{Bytes: 100, Uncached: true}, &log.readers)
-					if e, ok := cache.nextEviction(); ok {
-						t.Errorf("evicted %+v, which is not cached", e)
-					}
-				}
-				time.Sleep(tt.after)
-				equal(t, "unread", log.readers.unread(), tt.want)
-				log.NoteRead(0)
-				equal(t, "unread after a read", log.readers.unread(), false)
-			})
-		})
-	}
-}
-
-// bursting is a log whose every write-back belongs to a burst.
-type bursting struct {
-	member
-	unread chan bool
-}
-
-func (b *bursting) WriteBack(unread bool) (Extent, error) {
-	b.unread <- unread
-	return Extent{Bytes: 1, Uncached: true}, nil
-}
-
-func TestASeparateDataDiskKeepsThePageCache(t *testing.T) {
-	apart, err := os.MkdirTemp("/dev/shm", "quorate-") //nolint:usetesting // t.TempDir cannot choose the file system
-	if err != nil {
-		t.Skipf("SKIPPED a separate wal.dir: %v", err)
-	}
-	defer os.RemoveAll(apart)
-	if !disk.Separate(disk.OS{}, t.TempDir(), apart) {
-		t.Skip("SKIPPED a separate wal.dir: /dev/shm also holds the temporary directory")
-	}
-	for _, dir := range []string{t.TempDir(), apart} {
-		cfg := DefaultCommitConfig()
-		cfg.DataDir, cfg.Dir, cfg.BurstCacheBytes = t.TempDir(), dir, 1
-		synctest.Test(t, func(t *testing.T) {
-			c, err := OpenCommitter(cfg, flatLogs{}, slog.New(slog.DiscardHandler))
-			check(t, err)
-			log := &bursting{member: member{t: t, Participant: c.Join(Owner{}, cfg.DataDir)}, unread: make(chan bool)}
-			check(t, log.Attach(log, NoPoint))
-			var unread bool
-			for range 3 {
-				log.Grew(0, uncachedBytes, true)
-				unread = <-log.unread
-			}
-			equal(t, "unread, with the commit log in "+dir, unread, dir != apart)
-			synctest.Wait()
-			log.Grew(0, WriteBackBytes, true)
-			equal(t, "bytes due after half a direct write", log.writeBack.due.Load(), 0)
-			check(t, c.Close())
 		})
 	}
 }

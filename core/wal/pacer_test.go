@@ -1,12 +1,9 @@
 package wal
 
 import (
-	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
 // grow reports an append, and returns the number of write-backs so far.
@@ -87,30 +84,4 @@ func TestEarlyDrainsAreSpacedByTheFastestSync(t *testing.T) {
 			equal(t, step.name, p.wrote(1, step.awaited), step.drain)
 		}
 	})
-}
-
-func TestOnlyAnAwaitedWriteBackOnOneDiskIsDirectAndDrained(t *testing.T) {
-	for _, tt := range []struct{ awaited, oneDisk, want bool }{{true, true, true}, {false, true, false}, {true, false, false}} {
-		synctest.Test(t, func(t *testing.T) {
-			cfg, fsys := DefaultCommitConfig(), disktest.New()
-			cfg.DataDir, cfg.Dir, cfg.SegmentBytes, cfg.SizeBytes = "/data", "/data/wal", block, 4*block
-			slow := &slowRing{FS: fsys}
-			slow.syncTime.Store(int64(fastSync))
-			c, err := OpenCommitter(cfg, flatLogs{}, slog.New(slog.DiscardHandler), WithCommitFS(slow), WithManualSteps())
-			check(t, err)
-			defer c.Close()
-			log := &bursting{member: member{t: t, Participant: c.Join(Owner{}, "/data")}, unread: make(chan bool, 1)}
-			check(t, log.Attach(log, NoPoint))
-			log.commit(0)
-			<-time.After(time.Second)
-			log.readers.lastInBurst = time.Now().UnixNano()
-			log.Grew(0, WriteBackBytes, tt.awaited)
-			before := fsys.Syncs
-			c.oneDisk = tt.oneDisk
-			check(t, c.writeBackLog(log.Participant, &burstCache{}))
-			if direct, drained := <-log.unread, fsys.Syncs > before; direct != tt.want || drained != tt.want {
-				t.Errorf("%+v: got direct = %v, drained = %v", tt, direct, drained)
-			}
-		})
-	}
 }

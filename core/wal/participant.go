@@ -27,9 +27,8 @@ type Hooks interface {
 	Fail(error)
 	// Checkpoint syncs the log's own files and calls SetPoint. Any error but ErrClosed is permanent.
 	Checkpoint() error
-	// WriteBack passes recently appended bytes to the disk, without syncing them. If unread is set, the
-	// next ones would be evicted without being read, so they may bypass the page cache.
-	WriteBack(unread bool) (Extent, error)
+	// WriteBack passes recently appended bytes to the disk, without syncing them.
+	WriteBack() (Extent, error)
 	// Bypassed reports whether the log bypasses the commit log and has records at or after offset. It
 	// runs under the committer's mutex and must not block.
 	Bypassed(offset int64) bool

@@ -69,7 +69,7 @@ func (m *member) Checkpoint() error {
 	return m.syncErr
 }
 
-func (m *member) WriteBack(bool) (Extent, error) {
+func (m *member) WriteBack() (Extent, error) {
 	m.writtenBack.Add(1)
 	return Extent{Bytes: drainBytes / 2}, nil
 }

@@ -8,8 +8,6 @@ import (
 const (
 	// readGrace is how long a read counts as evidence of a reader.
 	readGrace = time.Minute
-	// burstGrace is how long a log remains part of a burst after an extent has passed through the window.
-	burstGrace = time.Second
 )
 
 // readers tracks how much of the page cache a log's readers need. Times are in Unix nanoseconds.
@@ -17,7 +15,6 @@ type readers struct {
 	windowStart atomic.Int64 // the records before this offset have left the burst cache's window
 	lastLagged  atomic.Int64 // when one of those records was last read
 	lastRead    atomic.Int64 // when any record was last read, to within a second
-	lastInBurst int64        // owned by the write-back goroutine
 }
 
 func since(unixNano int64) time.Duration { return time.Since(time.Unix(0, unixNano)) }
@@ -26,9 +23,6 @@ func since(unixNano int64) time.Duration { return time.Since(time.Unix(0, unixNa
 func (r *readers) lagging() bool { return since(r.lastLagged.Load()) < readGrace }
 
 func (r *readers) absent() bool { return since(r.lastRead.Load()) >= readGrace }
-
-// unread reports whether the log is part of a burst and has no readers.
-func (r *readers) unread() bool { return since(r.lastInBurst) < burstGrace && r.absent() }
 
 // NoteRead records a read at offset, so that the records that readers need stay cached. It does not block.
 func (p *Participant) NoteRead(offset int64) {

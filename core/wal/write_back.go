@@ -41,12 +41,10 @@ func (c *Committer) writeBackLog(l *Participant, cache *burstCache) error {
 		c.pacer.awaitLull(c.writeBack.overdue)
 	}
 	c.writeBack.begin(l)
-	// An append can have to wait for a direct write, which is harmless only if it waits for that disk anyway.
-	written, err := l.hooks.WriteBack(awaited && l.readers.unread())
+	written, err := l.hooks.WriteBack()
 	if err != nil || written.Bytes == 0 {
 		return err
 	}
-	l.writeBack.uncached.Store(written.Uncached)
 	if c.pacer.wrote(written.Bytes, awaited) {
 		if err := c.drainDevice(); err != nil {
 			return err

@@ -9,10 +9,7 @@ import (
 const (
 	// WriteBackBytes is how much a log grows between two calls of Hooks.WriteBack.
 	WriteBackBytes = 512 << 10
-	// uncachedBytes replaces WriteBackBytes while a log bypasses the page cache. Smaller direct writes cost more CPU.
-	uncachedBytes = 2 * WriteBackBytes
-	// maxDeferredBytes is how much write-back may wait for a lull. It leaves most of the buffers for direct
-	// writes (ADR 0012) to the logs that are not due yet.
+	// maxDeferredBytes is how much write-back may wait for a lull.
 	maxDeferredBytes = 5 << 20
 )
 
@@ -29,18 +26,14 @@ type writeBackQueue struct {
 
 // writeBackState is a log's part of the writeBackQueue.
 type writeBackState struct {
-	due      atomic.Int64 // bytes; the log is queued if there are any
-	awaited  atomic.Bool  // its producers wait for the commit log
-	uncached atomic.Bool  // its last extent bypassed the page cache
+	due     atomic.Int64 // bytes; the log is queued if there are any
+	awaited atomic.Bool  // its producers wait for the commit log
 }
 
 // Grew records that an append has extended the log's active segment, and schedules Hooks.WriteBack if that
 // is due. awaited is set if the append's acknowledgement waits for a sync. Grew does not block.
 func (p *Participant) Grew(from, to int64, awaited bool) {
 	step, phase := int64(WriteBackBytes), p.owner.phase()
-	if p.writeBack.uncached.Load() {
-		step = uncachedBytes
-	}
 	due := (to+phase)&^(step-1) - (from+phase)&^(step-1)
 	if due == 0 {
 		return
@@ -57,7 +50,7 @@ func (p *Participant) Grew(from, to int64, awaited bool) {
 func (o Owner) phase() int64 {
 	const goldenRatio = 0x9e3779b9 // its fraction, times 2^32
 	fraction := binary.BigEndian.Uint32(o.TopicID[12:]) + uint32(o.Partition)*goldenRatio
-	return int64(fraction) * uncachedBytes >> 32
+	return int64(fraction) * WriteBackBytes >> 32
 }
 
 func (q *writeBackQueue) add(p *Participant, bytes int64) {

@@ -3,25 +3,22 @@ package wal
 import "testing"
 
 func TestEvenlyLoadedPartitionsAreDueInTurns(t *testing.T) {
-	const partitions, batch, size = 12, 16 << 10, 4 * uncachedBytes
-	for uncached, step := range map[bool]int64{false: WriteBackBytes, true: uncachedBytes} {
-		withMember(t, func(t *testing.T, m *member) {
-			q, dueAt := &m.c.writeBack, map[int64]int{}
-			for i := range int32(partitions) {
-				p := m.c.Join(Owner{TopicID: [16]byte{12: 77}, Partition: i}, "/data")
-				p.writeBack.uncached.Store(uncached)
-				for at := int64(0); at < size; at += batch {
-					p.Grew(at, at+batch, true)
-					for _, due := range q.take(nil) {
-						q.begin(due)
-						dueAt[at]++
-					}
+	const partitions, batch, size = 12, 16 << 10, 4 * WriteBackBytes
+	withMember(t, func(t *testing.T, m *member) {
+		q, dueAt := &m.c.writeBack, map[int64]int{}
+		for i := range int32(partitions) {
+			p := m.c.Join(Owner{TopicID: [16]byte{12: 77}, Partition: i}, "/data")
+			for at := int64(0); at < size; at += batch {
+				p.Grew(at, at+batch, true)
+				for _, due := range q.take(nil) {
+					q.begin(due)
+					dueAt[at]++
 				}
 			}
-			equal(t, "sizes at which a partition is due", int64(len(dueAt)), partitions*size/step)
-			equal(t, "bytes still due", q.bytes.Load(), 0)
-		}, WithManualSteps())
-	}
+		}
+		equal(t, "sizes at which a partition is due", int64(len(dueAt)), partitions*size/WriteBackBytes)
+		equal(t, "bytes still due", q.bytes.Load(), 0)
+	}, WithManualSteps())
 }
 
 func TestALogIsQueuedOnce(t *testing.T) {
