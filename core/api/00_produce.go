@@ -25,7 +25,6 @@ type production struct {
 	timeout         time.Duration
 	transactionalID *string
 	results         produceResults
-	followed        bool // see server.Request.Followed
 
 	refused    error // why no partition of the request may be appended to
 	unverified error // why the transaction's coordinator cannot be asked
@@ -69,16 +68,14 @@ func beginProduce(ctx context.Context, a *API, s *Session, r *Request) Answer {
 	img, requestTime := a.images.Current(), a.meter(s, quota.Request)
 	pr := &production{
 		api: a, access: a.access(s, img), version: r.Version, acks: req.Acks, transactionalID: req.TransactionID,
-		timeout: wait(req.TimeoutMillis, a.cfg.RequestTimeout), timed: requestTime.limited(), followed: r.Followed,
+		timeout: wait(req.TimeoutMillis, a.cfg.RequestTimeout), timed: requestTime.limited(),
 		results: newProduceResults(req, leaderHints{img: img, listener: s.Listener}, a.log),
 	}
 	pr.refused = pr.checkRequest()
 	pr.results.collect(pr.checkTopic, func(to *produceTopic, in *protocol.ProducePartition) (replica.Appended, *replica.Partition, error) {
 		return pr.append(ctx, req, to, in)
 	})
-	if !pr.followed { // the last append starts no sync if it was refused, a duplicate, or lazy
-		a.replicas.ExpectNoMore()
-	}
+	a.replicas.StartDeferredSync() // the last append starts none if it was refused, a duplicate, or lazy
 	r.Malformed = pr.malformed || pr.results.missing > maxMissing
 
 	// Muting cannot wait for the response: more requests would be appended in the meantime.
@@ -163,8 +160,7 @@ func (pr *production) append(ctx context.Context, req *protocol.ProduceRequest, 
 	if pr.timed {
 		defer func(begun time.Time) { pr.work += time.Since(begun) }(time.Now())
 	}
-	more := in.ToCome > 0 || pr.followed
-	appended, err := p.Append(records, pr.acks, replica.AppendOptions{Transaction: transaction, More: more})
+	appended, err := p.Append(records, pr.acks, replica.AppendOptions{Transaction: transaction, DeferSync: in.ToCome > 0})
 	if err != nil && record.Unreadable(err) {
 		pr.malformed = true
 	}

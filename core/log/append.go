@@ -31,8 +31,8 @@ func (l *Log) AppendAsLeader(epoch int32, batches []byte) (Appended, error) {
 
 // AppendOptions are the options of AppendWith.
 type AppendOptions struct {
-	Guard *TransactionGuard // if not nil, transactional batches and markers are checked against it
-	More  bool              // see wal.Reservation.ExpectMore
+	Guard     *TransactionGuard // if not nil, transactional batches and markers are checked against it
+	DeferSync bool              // see wal.Reservation.DeferSync
 }
 
 // AppendWith is AppendAsLeader with options.
@@ -42,8 +42,8 @@ func (l *Log) AppendWith(epoch int32, batches []byte, opts AppendOptions) (Appen
 		return Appended{}, err
 	}
 	defer res.Release()
-	if opts.More {
-		res.ExpectMore()
+	if opts.DeferSync {
+		res.DeferSync()
 	}
 	return l.writer.appendAsLeader(epoch, batches, opts.Guard, &res)
 }

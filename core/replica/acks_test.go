@@ -34,15 +34,15 @@ func TestAppendsOfOneRequestAreSyncedTogether(t *testing.T) {
 				t.Errorf("durable ends are %d and %d, want %d and %d", a, b, inFirst, inLast)
 			}
 		}
-		_, err := first.Append(batchOf("a"), AcksLeader, AppendOptions{More: true})
+		_, err := first.Append(batchOf("a"), AcksLeader, AppendOptions{DeferSync: true})
 		first.must(err)
 		wantDurable(0, 0, 0)
 		_, err = last.Append(batchOf("a"), AcksLeader, AppendOptions{})
 		last.must(err)
 		wantDurable(0, 1, 1)
-		_, err = first.Append(batchOf("a"), AcksLeader, AppendOptions{More: true})
+		_, err = first.Append(batchOf("a"), AcksLeader, AppendOptions{DeferSync: true})
 		first.must(err)
-		first.m.ExpectNoMore()
+		first.m.StartDeferredSync()
 		wantDurable(0, 2, 1)
 	}, "min.insync.replicas", "1")
 }

@@ -129,10 +129,10 @@ func (m *Manager) Partition(topicID metadata.UUID, partition int32) (*Partition,
 	return nil, protocol.Errorf(protocol.NotLeaderOrFollower, "%s-%d has no replica on this broker", topic.Name, partition)
 }
 
-// ExpectNoMore starts the sync that appends with AppendOptions.More have put off, unless a later append did.
-func (m *Manager) ExpectNoMore() {
+// StartDeferredSync starts any sync that AppendOptions.DeferSync has deferred.
+func (m *Manager) StartDeferredSync() {
 	if c := m.committer.Load(); c != nil {
-		c.ExpectNoMore()
+		c.StartDeferredSync()
 	}
 }
 

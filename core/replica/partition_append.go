@@ -36,7 +36,7 @@ func (p *Partition) Append(batches []byte, acks int16, opts AppendOptions) (Appe
 		return Appended{}, err
 	}
 	validating := time.Since(arrived) // reads one clock; time.Now reads two
-	a, err := p.log.AppendWith(l.epoch, stored, log.AppendOptions{Guard: opts.Transaction, More: opts.More})
+	a, err := p.log.AppendWith(l.epoch, stored, log.AppendOptions{Guard: opts.Transaction, DeferSync: opts.DeferSync})
 	if err != nil {
 		return Appended{}, p.logError("append to", err)
 	}

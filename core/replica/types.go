@@ -52,9 +52,8 @@ type AppendOptions struct {
 	// Transaction is set for markers, and if the client writes as a transactional producer.
 	// Without it a client's transactional batches are refused.
 	Transaction *log.TransactionGuard
-	// More means that the caller expects to append again at once, to any partition, so that one sync can
-	// cover both. See also Manager.ExpectNoMore.
-	More bool
+	// DeferSync leaves the sync to a later append, to any partition, or to Manager.StartDeferredSync.
+	DeferSync bool
 }
 
 // Appended is where a produce request landed. It is not acknowledged yet: see

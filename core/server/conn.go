@@ -47,7 +47,6 @@ type conn struct {
 	mute     mute
 	// produced is set by the first Produce request. Only the reader uses it.
 	produced bool
-	pipeline pipeline
 	// broker is the sender of heartbeats on this connection, or nil. Only the reader uses it.
 	broker *int32
 }

@@ -24,10 +24,8 @@ func (c *conn) takeProduce(ctx context.Context, x *exchange, version int16, size
 		return err
 	}
 	x.header = header
-	followed := c.pipeline.predict(size, int(c.open.Load()))
-	c.begin(ctx, x, &Request{Produce: req, FirstProduce: !c.produced, Followed: followed}, size)
+	c.begin(ctx, x, &Request{Produce: req, FirstProduce: !c.produced}, size)
 	c.produced = true
-	c.pipeline.observe(size, followed, x.begun)
 	err = req.Finish()
 	x.reserved.releaseRecords()
 	return err

@@ -61,9 +61,6 @@ type Request struct {
 	Fetch   *protocol.FetchRequest
 	// FirstProduce marks the first Produce request of a connection.
 	FirstProduce bool
-	// Followed marks a Produce request whose client will probably send the next without waiting for this
-	// response. One sync can then cover both.
-	Followed bool
 	// Unsupported marks an ApiVersions request of an unknown version. Its body was not
 	// decoded, and the response is sent as version 0 (KIP-511).
 	Unsupported bool

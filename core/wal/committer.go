@@ -61,7 +61,7 @@ type Committer struct {
 	wantFiles      chan struct{} // prepare a ring file
 	wantCheckpoint chan struct{} // files could be freed
 
-	hold      *hold
+	deferral  *deferral
 	writeBack writeBackQueue
 	pacer     *pacer
 }
@@ -74,7 +74,7 @@ func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *com
 		wantFiles: make(chan struct{}, 1), wantCheckpoint: make(chan struct{}, 1),
 		checkpointing: make(chan struct{}, 1), writeBack: writeBackQueue{wanted: make(chan struct{}, 1)}, pacer: newPacer(),
 	}
-	c.hold = newHold(c.atOnce, metrics.expiredHolds)
+	c.deferral = newDeferral(c.atOnce, metrics.expiredDeferrals)
 	return c
 }
 

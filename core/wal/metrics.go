@@ -24,15 +24,15 @@ func (c *Committer) Stats() Stats {
 
 // commitMetrics holds the quorate_wal_* metrics.
 type commitMetrics struct {
-	reg          prometheus.Registerer
-	frames       prometheus.Counter
-	bytes        prometheus.Counter
-	stalls       prometheus.Counter
-	expiredHolds prometheus.Counter
-	checkpoints  prometheus.Counter
-	roundFrames  prometheus.Histogram
-	roundBytes   prometheus.Histogram
-	latency      prometheus.Histogram
+	reg              prometheus.Registerer
+	frames           prometheus.Counter
+	bytes            prometheus.Counter
+	stalls           prometheus.Counter
+	expiredDeferrals prometheus.Counter
+	checkpoints      prometheus.Counter
+	roundFrames      prometheus.Histogram
+	roundBytes       prometheus.Histogram
+	latency          prometheus.Histogram
 }
 
 // WithCommitMetrics registers the commit log's metrics with reg.
@@ -48,18 +48,18 @@ func newCommitMetrics(reg prometheus.Registerer) *commitMetrics {
 		return prometheus.NewHistogram(prometheus.HistogramOpts{Name: name, Help: help, Buckets: prometheus.ExponentialBuckets(start, factor, n)})
 	}
 	m := &commitMetrics{
-		reg:          reg,
-		frames:       counter("quorate_wal_frames_total", "Appends that were committed through the commit log."),
-		bytes:        counter("quorate_wal_bytes_total", "Bytes of record batches that were committed through the commit log."),
-		stalls:       counter("quorate_wal_stalls_total", "Appends that had to wait because the disk was behind."),
-		expiredHolds: counter("quorate_wal_expired_holds_total", "Syncs that waited 5 ms for more records from a producer, and then started without them."),
-		checkpoints:  counter("quorate_wal_checkpoints_total", "Checkpoints: logs were synced so that commit log files can be reused."),
-		roundFrames:  histogram("quorate_wal_round_frames", "Appends that one write and one sync made durable.", 1, 4, 8),
-		roundBytes:   histogram("quorate_wal_round_bytes", "Bytes that one write and one sync made durable.", 1024, 4, 9),
-		latency:      histogram("quorate_wal_sync_seconds", "Time of one write and one sync of the commit log.", 0.0001, 2, 14),
+		reg:              reg,
+		frames:           counter("quorate_wal_frames_total", "Appends that were committed through the commit log."),
+		bytes:            counter("quorate_wal_bytes_total", "Bytes of record batches that were committed through the commit log."),
+		stalls:           counter("quorate_wal_stalls_total", "Appends that had to wait because the disk was behind."),
+		expiredDeferrals: counter("quorate_wal_expired_holds_total", "Syncs that waited 5 ms for more records from a producer, and then started without them."),
+		checkpoints:      counter("quorate_wal_checkpoints_total", "Checkpoints: logs were synced so that commit log files can be reused."),
+		roundFrames:      histogram("quorate_wal_round_frames", "Appends that one write and one sync made durable.", 1, 4, 8),
+		roundBytes:       histogram("quorate_wal_round_bytes", "Bytes that one write and one sync made durable.", 1024, 4, 9),
+		latency:          histogram("quorate_wal_sync_seconds", "Time of one write and one sync of the commit log.", 0.0001, 2, 14),
 	}
 	if reg != nil {
-		reg.MustRegister(m.frames, m.bytes, m.stalls, m.expiredHolds, m.checkpoints, m.roundFrames, m.roundBytes, m.latency)
+		reg.MustRegister(m.frames, m.bytes, m.stalls, m.expiredDeferrals, m.checkpoints, m.roundFrames, m.roundBytes, m.latency)
 		reg.MustRegister(counter("quorate_wal_in_place_bytes_total", "Always 0. It remains for dashboards that query it."))
 	}
 	return m

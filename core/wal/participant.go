@@ -97,15 +97,15 @@ func (p *Participant) Reserve(n int, waits func()) (Reservation, error) {
 }
 
 // Append queues a copy of batches, which the log has written at the given place and which end before
-// offset end. A lazy append may wait up to SyncInterval for its round; see also Reservation.ExpectMore.
+// offset end. A lazy append may wait up to SyncInterval for its round; see also Reservation.DeferSync.
 // Append never waits for the disk. Calls must be in offset order, so that a torn round leaves no hole.
 func (p *Participant) Append(r *Reservation, at Place, batches []byte, end int64, lazy bool) {
 	f := ring.Frame{Type: ring.Batches, Owner: p.owner.ring(), Base: at.Segment, Position: uint32(at.Position), Payload: batches}
 	urgency := immediate
 	if lazy {
 		urgency = whenDue
-	} else if r.more {
-		urgency = withNext
+	} else if r.deferSync {
+		urgency = deferred
 	}
 	p.c.add(p, f, end, r.consume(len(batches)), urgency)
 }

@@ -5,12 +5,12 @@ package wal
 type Reservation struct {
 	committer *Committer
 	bytes     int
-	more      bool
+	deferSync bool
 }
 
-// ExpectMore announces that another append is about to follow this one, and that one round should cover
-// both. The append then leaves it to a later one to start a round, for up to maxHold.
-func (r *Reservation) ExpectMore() { r.more = true }
+// DeferSync keeps the append from starting a sync, so that one sync can cover a whole request. A later append
+// or Committer.StartDeferredSync starts it, or else a timer after maxDeferral.
+func (r *Reservation) DeferSync() { r.deferSync = true }
 
 // Release returns the unused space. Further calls do nothing.
 func (r *Reservation) Release() {

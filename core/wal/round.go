@@ -12,7 +12,7 @@ type urgency int
 
 const (
 	immediate urgency = iota
-	withNext          // see Reservation.ExpectMore
+	deferred          // see Reservation.DeferSync
 	whenDue           // a lazy append: within SyncInterval
 )
 
@@ -29,9 +29,9 @@ func (c *Committer) add(l *Participant, f ring.Frame, end int64, unreserved int,
 	slot.Fill()
 	switch u {
 	case immediate:
-		c.hold.requestRound()
-	case withNext:
-		c.hold.add()
+		c.deferral.requestRound()
+	case deferred:
+		c.deferral.add()
 	case whenDue:
 		kick(c.soon)
 	}
