@@ -4,7 +4,6 @@ import (
 	"math/bits"
 	"sync"
 
-	"github.com/quorate/quorate/core/wal/disk"
 	"github.com/quorate/quorate/core/wal/hugepage"
 )
 
@@ -42,7 +41,7 @@ func (p *Part) Reserve(f Frame) Slot {
 func (s Slot) Fill() {
 	crc, _ := payloadCRC(s.frame.Type, s.frame.Payload)
 	encodeFrame(s.bytes, &s.frame, crc)
-	disk.CopyOut(s.bytes[HeaderSize:], s.frame.Payload)
+	copy(s.bytes[HeaderSize:], s.frame.Payload)
 	s.part.filling.Done()
 }
 
