@@ -31,7 +31,7 @@ func (j *journal) append(r *wal.Reservation, at wal.Place, batches []byte, end i
 
 func (j *journal) grew(from, to int64) {
 	if j.participant != nil {
-		j.participant.Grew(from, to, j.syncMode() == SyncAlways)
+		j.participant.Grew(from, to)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -91,25 +90,6 @@ func testWriteBack(t *testing.T, mode SyncMode, busy int) {
 	})
 }
 
-// Only SyncAlways makes producers wait for the disk, so the other modes gain nothing from a lull.
-func TestOnlySyncAlwaysDefersWriteBack(t *testing.T) {
-	for mode, want := range map[SyncMode]bool{SyncAlways: true, SyncInterval: false, SyncOS: false} {
-		synctest.Test(t, func(t *testing.T) {
-			fsys := &rangesFS{FS: disktest.New(), ranges: map[string][][2]int64{}}
-			w := openCommitted(t, fsys, 1, func(c *wal.CommitConfig) { c.SegmentBytes, c.SizeBytes = 4<<20, 64<<20 })
-			l := w.logs[0]
-			setSyncMode(t, l, mode)
-			grow(t, l, filecache.MaxTail)
-			l.journal.grew(0, writeBackBytes) // without an append, whose round would end in a lull
-			synctest.Wait()
-			deferred := len(fsys.of(l.pub.view.Load().active().name())) == 0
-			if err := w.close(); err != nil || deferred != want {
-				t.Errorf("%v: got deferred = %v, %v; want %v", mode, deferred, err, want)
-			}
-		})
-	}
-}
-
 // TestWriteBackIsOptional simulates a system without the call. It is not tried again, and nothing else changes.
 func TestWriteBackIsOptional(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -150,12 +130,6 @@ func grow(t *testing.T, l *Log, n int64) {
 		if err := l.Sync(t.Context(), l.End()); err != nil && l.Size() < n { // the last batch may trigger an injected failure
 			t.Fatal(err)
 		}
-		awaitWriteBack()
+		synctest.Wait()
 	}
-}
-
-// awaitWriteBack advances a synctest bubble's clock by the longest time that one log waits for a lull.
-func awaitWriteBack() {
-	<-time.After(10 * time.Millisecond)
-	synctest.Wait()
 }

@@ -25,7 +25,6 @@ type Committer struct {
 	ring    *ring.Ring
 	metrics *commitMetrics
 	claim   *claim
-	oneDisk bool // the logs share the commit log's disk
 
 	turn  sync.Mutex // held for a whole Commit; guards the rest of this group
 	round round
@@ -63,7 +62,6 @@ type Committer struct {
 
 	deferral  *deferral
 	writeBack writeBackQueue
-	pacer     *pacer
 }
 
 func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *commitMetrics) *Committer {
@@ -72,7 +70,7 @@ func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *com
 		logs: map[*Participant]struct{}{}, owners: map[Owner]uint64{}, points: map[Owner]Point{}, deleted: map[Owner]struct{}{},
 		atOnce: make(chan struct{}, 1), soon: make(chan struct{}, 1), moved: make(chan struct{}, 1),
 		wantFiles: make(chan struct{}, 1), wantCheckpoint: make(chan struct{}, 1),
-		checkpointing: make(chan struct{}, 1), writeBack: writeBackQueue{wanted: make(chan struct{}, 1)}, pacer: newPacer(),
+		checkpointing: make(chan struct{}, 1), writeBack: writeBackQueue{wanted: make(chan struct{}, 1)},
 	}
 	c.deferral = newDeferral(c.atOnce, metrics.expiredDeferrals)
 	return c
@@ -103,7 +101,6 @@ func OpenCommitter(cfg CommitConfig, logs Logs, log *slog.Logger, opts ...Commit
 	if err := c.recover(logs); err != nil {
 		return nil, errors.Join(err, c.ring.Close(), c.claim.lock.Close())
 	}
-	c.oneDisk = !disk.Separate(o.fsys, cfg.Dir, cfg.DataDir)
 	c.metrics.watch(c)
 	if !o.manual {
 		c.start()

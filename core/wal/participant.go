@@ -2,6 +2,7 @@ package wal
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/quorate/quorate/core/wal/ring"
 )
@@ -40,8 +41,8 @@ type Participant struct {
 	owner Owner
 	dir   string
 
-	writeBack writeBackState
-	readers   readers
+	writeBackDue atomic.Bool
+	readers      readers
 
 	// Guarded by c.mu.
 	hooks      Hooks  // set once, by Attach

@@ -228,7 +228,7 @@ func TestFlushSyncsOnlyLogsThatBypassTheCommitLog(t *testing.T) {
 func TestWriteBackCanBeRequestedRepeatedly(t *testing.T) {
 	withMember(t, func(t *testing.T, m *member) {
 		for n := range int64(2) {
-			m.Grew(0, WriteBackBytes, false)
+			m.Grew(0, WriteBackBytes)
 			synctest.Wait()
 			equal(t, "write-backs", m.writtenBack.Load(), n+1)
 		}
@@ -239,7 +239,7 @@ func TestWriteBackDrainsTheDevice(t *testing.T) {
 	withMember(t, func(t *testing.T, m *member) {
 		writeBack := func(times int) {
 			for range times {
-				m.Grew(0, WriteBackBytes, false)
+				m.Grew(0, WriteBackBytes)
 				synctest.Wait()
 			}
 		}

@@ -73,7 +73,6 @@ func (c *Committer) runRound() (parts int, err error) {
 	c.metrics.committed(r, time.Since(began))
 	writing, syncing := c.ring.Took()
 	c.limit.observe(r.bytes, writing, syncing)
-	c.pacer.observeSync(syncing)
 	parts = len(r.parts)
 	c.publish(r)
 	return parts, nil

@@ -36,16 +36,13 @@ func (c *Committer) runWriteBack(ctx context.Context) {
 
 // writeBackLog serves one entry of the queue.
 func (c *Committer) writeBackLog(l *Participant, cache *burstCache) error {
-	awaited := c.oneDisk && l.writeBack.awaited.Load()
-	if awaited {
-		c.pacer.awaitLull(c.writeBack.overdue)
-	}
 	c.writeBack.begin(l)
 	written, err := l.hooks.WriteBack()
 	if err != nil || written.Bytes == 0 {
 		return err
 	}
-	if c.pacer.wrote(written.Bytes, awaited) {
+	if c.writeBack.undrained += written.Bytes; c.writeBack.undrained >= drainBytes {
+		c.writeBack.undrained = 0
 		if err := c.drainDevice(); err != nil {
 			return err
 		}

@@ -3,14 +3,13 @@ package wal
 import (
 	"encoding/binary"
 	"sync"
-	"sync/atomic"
 )
 
 const (
 	// WriteBackBytes is how much a log grows between two calls of Hooks.WriteBack.
 	WriteBackBytes = 512 << 10
-	// maxDeferredBytes is how much write-back may wait for a lull.
-	maxDeferredBytes = 5 << 20
+	// drainBytes is how much is written back between two drains of the device.
+	drainBytes = 32 << 20
 )
 
 // writeBackQueue lists the logs whose write-back is due, each at most once.
@@ -20,28 +19,16 @@ const (
 type writeBackQueue struct {
 	mu     sync.Mutex
 	logs   []*Participant
-	bytes  atomic.Int64  // the sum of writeBackState.due
 	wanted chan struct{} // capacity 1
-}
 
-// writeBackState is a log's part of the writeBackQueue.
-type writeBackState struct {
-	due     atomic.Int64 // bytes; the log is queued if there are any
-	awaited atomic.Bool  // its producers wait for the commit log
+	undrained int64 // owned by the write-back goroutine
 }
 
 // Grew records that an append has extended the log's active segment, and schedules Hooks.WriteBack if that
-// is due. awaited is set if the append's acknowledgement waits for a sync. Grew does not block.
-func (p *Participant) Grew(from, to int64, awaited bool) {
-	step, phase := int64(WriteBackBytes), p.owner.phase()
-	due := (to+phase)&^(step-1) - (from+phase)&^(step-1)
-	if due == 0 {
-		return
-	}
-	p.writeBack.awaited.Store(awaited)
-	q := &p.c.writeBack
-	if q.add(p, due); q.overdue() {
-		p.c.pacer.hurry()
+// is due. It does not block.
+func (p *Participant) Grew(from, to int64) {
+	if phase := p.owner.phase(); (from+phase)/WriteBackBytes != (to+phase)/WriteBackBytes {
+		p.c.writeBack.add(p)
 	}
 }
 
@@ -53,9 +40,8 @@ func (o Owner) phase() int64 {
 	return int64(fraction) * WriteBackBytes >> 32
 }
 
-func (q *writeBackQueue) add(p *Participant, bytes int64) {
-	q.bytes.Add(bytes)
-	if p.writeBack.due.Add(bytes) > bytes { // already queued
+func (q *writeBackQueue) add(p *Participant) {
+	if p.writeBackDue.Swap(true) {
 		return
 	}
 	q.mu.Lock()
@@ -74,7 +60,4 @@ func (q *writeBackQueue) take(spare []*Participant) (logs []*Participant) {
 }
 
 // begin is called before a log is written back, so that later appends queue it again.
-func (q *writeBackQueue) begin(p *Participant) { q.bytes.Add(-p.writeBack.due.Swap(0)) }
-
-// overdue reports whether write-back has fallen too far behind to wait for a lull.
-func (q *writeBackQueue) overdue() bool { return q.bytes.Load() > maxDeferredBytes }
+func (q *writeBackQueue) begin(p *Participant) { p.writeBackDue.Store(false) }

@@ -9,7 +9,7 @@ func TestEvenlyLoadedPartitionsAreDueInTurns(t *testing.T) {
 		for i := range int32(partitions) {
 			p := m.c.Join(Owner{TopicID: [16]byte{12: 77}, Partition: i}, "/data")
 			for at := int64(0); at < size; at += batch {
-				p.Grew(at, at+batch, true)
+				p.Grew(at, at+batch)
 				for _, due := range q.take(nil) {
 					q.begin(due)
 					dueAt[at]++
@@ -17,15 +17,13 @@ func TestEvenlyLoadedPartitionsAreDueInTurns(t *testing.T) {
 			}
 		}
 		equal(t, "sizes at which a partition is due", int64(len(dueAt)), partitions*size/WriteBackBytes)
-		equal(t, "bytes still due", q.bytes.Load(), 0)
 	}, WithManualSteps())
 }
 
 func TestALogIsQueuedOnce(t *testing.T) {
 	withMember(t, func(t *testing.T, m *member) {
-		m.Grew(0, WriteBackBytes, true)
-		m.Grew(WriteBackBytes, 3*WriteBackBytes, true)
+		m.Grew(0, WriteBackBytes)
+		m.Grew(WriteBackBytes, 3*WriteBackBytes)
 		equal(t, "queued logs", len(m.c.writeBack.take(nil)), 1)
-		equal(t, "bytes due", m.c.writeBack.bytes.Load(), 3*WriteBackBytes)
 	}, WithManualSteps())
 }
