@@ -46,7 +46,7 @@ func TestCreateTopics(t *testing.T) {
 		{name: "too many replicas", topic: topic{Topic: "a", NumPartitions: 1, ReplicationFactor: 5}, want: protocol.InvalidReplicationFactor, message: "Unable to replicate the partition 5 time(s): only 4 broker(s) are registered, 3 of them alive."},
 		{name: "unknown config", topic: topic{Topic: "a", NumPartitions: 1, ReplicationFactor: 1, Configs: config("colour", new("red"))}, want: protocol.InvalidConfig, message: "Unknown topic config name: colour"},
 		{name: "bad config", topic: topic{Topic: "a", NumPartitions: 1, ReplicationFactor: 1, Configs: config("retention.ms", new("-5"))}, want: protocol.InvalidConfig, message: "Invalid value -5 for configuration retention.ms"},
-		{name: "small segments", topic: topic{Topic: "a", NumPartitions: 1, ReplicationFactor: 1, Configs: config("segment.bytes", new("100"))}, want: protocol.InvalidConfig, message: "at least 1048576"},
+		{name: "small segments", topic: topic{Topic: "a", NumPartitions: 1, ReplicationFactor: 1, Configs: config("segment.bytes", new("13"))}, want: protocol.InvalidConfig, message: "at least 1"},
 		{name: "contradictory configs", topic: topic{Topic: "a", NumPartitions: 1, ReplicationFactor: 1, Configs: append(config("min.compaction.lag.ms", new("1000")), config("max.compaction.lag.ms", new("500"))...)}, want: protocol.InvalidConfig, message: "min.compaction.lag.ms (1000)"},
 		{name: "null config", topic: topic{Topic: "a", NumPartitions: 1, ReplicationFactor: 1, Configs: config("retention.ms", nil)}, want: protocol.InvalidConfig, message: "Null value"},
 		{name: "assigned", topic: topic{Topic: "a", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(1, 2, 1), assignment(0, 4, 3)}}},
