@@ -23,11 +23,11 @@ type fetcher struct {
 	leader int32
 	log    *slog.Logger
 	kick   chan struct{} // signaled by add
+	recall chan struct{} // tells runReports to recall the fetch
 
 	asking  atomic.Bool                  // a fetch has been built and not answered, so new progress needs a report
 	reports *partitionSet[*followerRole] // partitions whose durable end has moved
 	changed *partitionSet[*followerRole] // partitions whose position may differ from the session's
-	pending pendingFetch
 
 	mu   sync.Mutex
 	want map[*followerRole]int32 // partitions to fetch and their leader epochs
@@ -37,7 +37,6 @@ type fetcher struct {
 	session session
 	buffer  fetchBuffer
 	turns   int
-	lane    int
 	link    link
 	lastErr string
 }
@@ -71,10 +70,6 @@ func (l *link) answered(err error, most int) {
 	}
 }
 
-// lanes names the connections to the leader. Responses on a connection are ordered, so without a
-// second lane an abandoned fetch would block the next.
-var lanes = [...]string{"fetch", "fetch-2"}
-
 // pause is the backoff of a partition after an error.
 type pause struct {
 	until time.Time
@@ -90,7 +85,7 @@ func newFetcher(m *Manager, leader int32) *fetcher {
 		kick:    make(chan struct{}, 1),
 		reports: newPartitionSet[*followerRole](),
 		changed: newPartitionSet[*followerRole](),
-		pending: pendingFetch{recalled: make(chan struct{}, 1)},
+		recall:  make(chan struct{}, 1),
 		want:    map[*followerRole]int32{},
 		pauses:  map[*followerRole]pause{},
 		session: newSession(),
@@ -105,11 +100,14 @@ func (f *fetcher) add(p *followerRole, epoch int32) {
 	f.want[p] = epoch
 	f.mu.Unlock()
 	p.fetcher.Store(f)
-	f.changed.keep(p)
-	if !ok || had != epoch {
-		f.pending.outdate()
-		wake(f.kick)
+	f.changed.keep(p) // before asking is read, so that a fetch either has the partition or is recalled
+	if ok && had == epoch {
+		return
 	}
+	if f.asking.Load() {
+		wake(f.recall)
+	}
+	wake(f.kick)
 }
 
 // remove stops fetching a partition.
@@ -152,9 +150,6 @@ func (f *fetcher) run(ctx context.Context) {
 		f.asking.Store(false)
 		f.link.answered(err, f.m.cfg.FetchMaxBytes)
 		switch {
-		case errors.Is(err, errAbandoned):
-			f.lane = (f.lane + 1) % len(lanes)
-			f.session.lost()
 		case f.session.sessionOver(err):
 			f.session.lost()
 		case err != nil && ctx.Err() == nil:
@@ -214,7 +209,6 @@ func (m *Manager) backoff(failures int) time.Duration {
 
 // prepare brings the session up to date with the partitions that have changed.
 func (f *fetcher) prepare(now time.Time) {
-	f.pending.reset()
 	for p := range f.changed.take() {
 		epoch, wanted := f.wanted(p)
 		if !wanted || f.pauses[p].epoch != epoch {
@@ -236,19 +230,12 @@ func (f *fetcher) prepare(now time.Time) {
 	}
 }
 
-// errAbandoned means that the leader did not answer a recalled fetch in time.
-var errAbandoned = errors.New("fetch abandoned")
-
 // fetch sends a request and waits for the response.
 func (f *fetcher) fetch(ctx context.Context, req *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, f.m.cfg.FetchMaxWait+f.m.cfg.FetchTimeout)
 	defer cancel()
-	f.pending.begin(cancel)
-	resp, memory, err := f.send(ctx, lanes[f.lane], req, f.buffer.take())
+	resp, memory, err := f.send(ctx, laneFetches, req, f.buffer.take())
 	f.buffer.put(memory)
-	if f.pending.end() && err != nil {
-		return nil, errAbandoned
-	}
 	return resp, err
 }
 

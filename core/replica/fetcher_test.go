@@ -41,7 +41,7 @@ func TestBufferIsDroppedAfterARunOfSmallResponses(t *testing.T) {
 
 func TestOnlyARelevantImageRecallsAFetch(t *testing.T) {
 	asFollower(t, func(t *testing.T, p fixture) {
-		events := make(chan string, 10)
+		events, answer := make(chan string, 10), make(chan struct{})
 		p.m.peers = peerFunc(func(ctx context.Context, lane string, req *kmsg.FetchRequest) (*kmsg.FetchResponse, error) {
 			if lane == laneReports {
 				if len(req.Topics) == 0 {
@@ -49,10 +49,14 @@ func TestOnlyARelevantImageRecallsAFetch(t *testing.T) {
 				}
 				return &kmsg.FetchResponse{}, nil
 			}
-			events <- fmt.Sprintf("%d on %s", len(req.Topics[0].Partitions), lane)
+			events <- fmt.Sprint(len(req.Topics[0].Partitions), " in session ", req.SessionID, ", epoch ", req.SessionEpoch)
 			defer func() { events <- "end" }()
-			<-ctx.Done()
-			return nil, ctx.Err()
+			select {
+			case <-answer:
+				return &kmsg.FetchResponse{SessionID: 7}, nil
+			case <-ctx.Done():
+				return nil, ctx.Err()
+			}
 		})
 		want := func(want ...string) {
 			t.Helper()
@@ -65,13 +69,15 @@ func TestOnlyARelevantImageRecallsAFetch(t *testing.T) {
 			}
 		}
 		p.background(p.m.runFetchers)
-		want("1 on fetch")
+		want("1 in session 0, epoch 0")
 		p.setISR(2)
 		want()
 		p.sibling()
 		want("recall")
-		pass(recallTimeout) // this leader ignores it
-		want("end", "2 on fetch-2")
+		pass(p.m.cfg.FetchMaxWait) // this leader ignores it, which must not cost the session
+		want()
+		answer <- struct{}{}
+		want("end", "2 in session 7, epoch 1") // the ISR change is news too
 		p.publish(metadata.RemoveTopicRecord{ID: p.key.topic})
 		want("end")
 	})

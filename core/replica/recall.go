@@ -3,16 +3,14 @@ package replica
 import (
 	"context"
 	"sync"
-	"time"
 )
 
 // A follower that gains a partition recalls the fetch that is waiting at the leader: it asks the leader to
 // answer now. Abandoning the fetch instead would lose the session, and the next request would have to name
 // every partition. On the wire a recall is a report without partitions.
-
-// recallTimeout is how long a follower waits for a recalled fetch before it abandons it. Older leaders
-// ignore recalls.
-const recallTimeout = 100 * time.Millisecond
+//
+// If a recall is lost, or the leader runs an older release that ignores it, the new partition waits for at
+// most Config.FetchMaxWait.
 
 // recalls is the leader's side.
 type recalls struct {
@@ -21,7 +19,7 @@ type recalls struct {
 }
 
 // listen returns the channel on which a follower's fetch is recalled. Its earlier fetches must not
-// receive the recall: they have been abandoned, but may still be waiting.
+// receive the recall: the follower no longer awaits them, but they may still be waiting here.
 func (r *recalls) listen(follower int32) <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -45,59 +43,9 @@ func (r *recalls) recall(follower int32) {
 	wake(r.by[follower])
 }
 
-// pendingFetch is the follower's side: the fetch that a fetcher is building or waiting for.
-type pendingFetch struct {
-	recalled chan struct{} // capacity 1; tells runReports to send a recall
-
-	mu       sync.Mutex
-	outdated bool               // the fetcher has gained a partition or an epoch since reset
-	abandon  context.CancelFunc // nil unless the fetch has been sent
-	timeout  *time.Timer        // nil unless it has been recalled
-}
-
-// reset is called before a fetch is built.
-func (p *pendingFetch) reset() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.outdated = false
-}
-
-// outdate ends the fetch soon.
-func (p *pendingFetch) outdate() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.outdated = true
-	p.recall()
-}
-
-// begin is called before the fetch is sent.
-func (p *pendingFetch) begin(abandon context.CancelFunc) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.abandon = abandon
-	p.recall()
-}
-
-// recall acts once on a fetch that is both sent and outdated. The caller holds mu.
-func (p *pendingFetch) recall() {
-	if p.outdated && p.abandon != nil && p.timeout == nil {
-		p.timeout = time.AfterFunc(recallTimeout, p.abandon)
-		wake(p.recalled)
-	}
-}
-
-// end is called when the fetch has returned, and reports whether it was abandoned.
-func (p *pendingFetch) end() (abandoned bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	abandoned = p.timeout != nil && !p.timeout.Stop()
-	p.abandon, p.timeout = nil, nil
-	return abandoned
-}
-
 // sendRecall asks the leader to answer the pending fetch.
 func (f *fetcher) sendRecall(ctx context.Context) {
 	if err := f.report(ctx, nil); err != nil && ctx.Err() == nil {
-		f.log.Debug("cannot recall a fetch", "error", err) // it is abandoned after recallTimeout
+		f.log.Debug("cannot recall a fetch", "error", err)
 	}
 }

@@ -15,8 +15,12 @@ import (
 // a Fetch for zero bytes, on its own connection. One report is in flight at a time, and the next covers
 // all progress made meanwhile. If no fetch is waiting, the next fetch carries the safe end instead.
 
-// laneReports is the connection to the leader used for reports.
-const laneReports = "fetch-durable"
+// The connections to a leader. Responses on a connection are ordered, so a report must not share one with
+// the fetch that is waiting.
+const (
+	laneFetches = "fetch"
+	laneReports = "fetch-durable"
+)
 
 // reported is the part of a position that reports keep up to date.
 type reported struct {
@@ -81,7 +85,7 @@ func (f *fetcher) runReports(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-f.pending.recalled:
+		case <-f.recall:
 			f.sendRecall(ctx)
 			continue
 		case <-f.reports.kick:

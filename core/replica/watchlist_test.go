@@ -62,7 +62,7 @@ func TestNewPartitionJoinsTheSession(t *testing.T) {
 	idleCluster(t, func(c *cluster, topics []metadata.UUID) {
 		sessions, reads, began := len(c.mentions()), c.reads.Load(), time.Now()
 		c.mustProduce(c.on(1, c.topic("orders", 1, []int32{1, 2, 3})), AcksAll, "a")
-		if took := time.Since(began); took >= recallTimeout {
+		if took := time.Since(began); took >= 100*time.Millisecond {
 			t.Errorf("the first record took %v of simulated time", took)
 		}
 		pass(time.Minute)
