@@ -87,6 +87,11 @@ func (s *fetchSession) update(req *protocol.FetchRequest) {
 				known.watched, s.byKey[key] = s.watchlist.Add(known), known
 				s.moveToEnd(known)
 			}
+			if s.owner.kind == Cluster {
+				// A follower discards a response if its leader epoch has changed meanwhile, and it cannot
+				// apply a log start above its high watermark. Whatever it still lacks is sent again.
+				known.mark, known.logStart = min(known.mark, p.KnownMark), min(known.logStart, p.LogStart)
+			}
 			known.ask = p
 			known.watched.Touch()
 		}

@@ -375,3 +375,34 @@ func TestFetchSessionIsExclusive(t *testing.T) {
 		t.Error("the session still watches its partitions")
 	}
 }
+
+// A follower may not have applied a response, so its own statement counts for more than what it was sent.
+func TestFollowerIsSentWhatItStillLacks(t *testing.T) {
+	for _, tt := range []struct {
+		name       string
+		kind       Kind
+		has        protocol.FetchPartition
+		partitions int
+	}{
+		{"a follower that has both", Cluster, protocol.FetchPartition{KnownMark: 5, LogStart: 2}, 0},
+		{"a follower in a new leader epoch", Cluster, protocol.FetchPartition{KnownMark: -1, LogStart: 2}, 1},
+		{"a follower with an earlier log start", Cluster, protocol.FetchPartition{KnownMark: 5}, 1},
+		{"a consumer, which states neither", Client, protocol.FetchPartition{KnownMark: -1, LogStart: -1}, 0},
+	} {
+		s, resp := newFetchSessions(1), &protocol.FetchResponse{}
+		for epoch := range int32(2) {
+			req := ask(resp.SessionID, epoch, map[int32]int64{0: 5})
+			req.Topics[0].Partitions[0] = tt.has
+			session, topics, err := s.begin(fetchReader{kind: tt.kind}, req)
+			if err != nil {
+				t.Fatal(err)
+			}
+			resp = answerAll(topics, func(int32) int64 { return 5 })
+			resp.Topics[0].Partitions[0].LogStart = 2
+			s.end(session, resp)
+		}
+		if len(resp.Topics) != tt.partitions {
+			t.Errorf("%s is sent %d partitions, want %d", tt.name, len(resp.Topics), tt.partitions)
+		}
+	}
+}
