@@ -53,13 +53,12 @@ func (m *Manager) Fetch(ctx context.Context, plan FetchPlan) []FetchResult {
 	if plan.Replica {
 		stages = &m.metrics.fetches[1]
 	}
-	began := time.Now()
 	if plan.Watchlist != nil {
-		plan.Watchlist.begin(began)
+		plan.Watchlist.begin(f.began)
 	}
 	done := f.read() || plan.MaxWait <= 0
 	looked := time.Now()
-	stages.read.Observe(looked.Sub(began).Seconds())
+	stages.read.Observe(looked.Sub(f.began).Seconds())
 	if !done {
 		f.await(ctx)
 		stages.wait.Observe(time.Since(looked).Seconds())

@@ -92,14 +92,14 @@ func (lr *leaderRole) followerFetched(l *leadership, r ReadRequest, now time.Tim
 
 // attend lets a session's fetches count for a follower while the partition is idle. It reports false unless
 // the follower has every record.
-func (lr *leaderRole) attend(id int32, w *Watched) bool {
+func (lr *leaderRole) attend(id int32, w *Watched, fetchBegan time.Time) bool {
 	lr.mu.Lock()
 	defer lr.mu.Unlock()
 	l := lr.leadership.Load()
 	if l == nil {
 		return false
 	}
-	v := lr.view(l, time.Time{})
+	v := lr.view(l, fetchBegan)
 	return lr.followers.Attend(id, (*presence)(w), &v)
 }
 

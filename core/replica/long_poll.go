@@ -13,6 +13,7 @@ const markDelay = 10 * time.Millisecond
 type longPoll struct {
 	m       *Manager
 	plan    FetchPlan
+	began   time.Time
 	parts   []polled
 	results []FetchResult
 
@@ -38,7 +39,7 @@ type readState struct {
 }
 
 func newLongPoll(m *Manager, plan FetchPlan) *longPoll {
-	f := &longPoll{m: m, plan: plan, parts: make([]polled, 0, len(plan.Parts)), results: make([]FetchResult, 0, len(plan.Parts))}
+	f := &longPoll{m: m, plan: plan, began: time.Now(), parts: make([]polled, 0, len(plan.Parts)), results: make([]FetchResult, 0, len(plan.Parts))}
 	f.add(plan.Parts)
 	return f
 }
@@ -147,7 +148,7 @@ func (f *longPoll) readPart(part *polled, res *FetchResult, room int, minOne boo
 	part.seen = readState{p.leadership.Load(), p.readable(r)}
 	res.ReadResult, res.Err = p.read(r, !part.read)
 	if !part.read && res.Err == nil && f.plan.Replica && r.Watched != nil {
-		part.caughtUp = p.leader.attend(r.Replica.ID, r.Watched)
+		part.caughtUp = p.leader.attend(r.Replica.ID, r.Watched, f.began)
 	}
 }
 

@@ -139,3 +139,40 @@ func TestRecallReachesTheLatestFetch(t *testing.T) {
 		t.Error("an abandoned fetch has received the recall")
 	}
 }
+
+// A follower of an older release abandons fetches, which keep waiting here beside those of its new session.
+func TestAbandonedFetchDoesNotStandInForItsFollower(t *testing.T) {
+	asLeader(t, []int32{1, 2}, func(t *testing.T, p fixture) {
+		planOf := func(list *Watchlist) FetchPlan {
+			plan := FetchPlan{MaxBytes: 1 << 20, Replica: true, ReplicaID: 2, Watchlist: list}
+			plan.More = func() (parts []FetchPart, failed bool) {
+				for _, w := range list.Take() {
+					r := replicaAt(2, 0)
+					r.Watched = w
+					parts = append(parts, FetchPart{p.key.topic, 0, r})
+				}
+				return parts, false
+			}
+			plan.Parts, _ = plan.More()
+			return plan
+		}
+		old, current := NewWatchlist(), NewWatchlist()
+		abandoned := planOf(old)
+		abandoned.MinBytes, abandoned.MaxWait = 1, time.Second
+		go p.m.Fetch(t.Context(), abandoned)
+		pass(time.Millisecond)
+		current.Add(nil)
+		for i := range 2 * p.m.cfg.ReplicaLagTimeMax / time.Second {
+			p.m.Fetch(t.Context(), planOf(current))
+			current.Finish()
+			if i == 0 {
+				old.Add(nil) // a change makes the abandoned fetch read the partition
+			}
+			pass(time.Second)
+		}
+		p.write(batchOf("a"))
+		if p.leader.reviewISR(time.Now()); p.leader.followers.Proposed() != nil {
+			t.Errorf("the ISR %v is proposed although the follower has kept fetching", p.leader.followers.Proposed())
+		}
+	})
+}

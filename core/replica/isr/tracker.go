@@ -29,7 +29,8 @@ type follower struct {
 	// lastCaughtUp is when the leader's log last ended at or before the follower's position, to within MaxLag/4.
 	lastCaughtUp time.Time
 	behind       pace
-	presence     Presence // may be nil
+	presence     Presence  // may be nil
+	attended     time.Time // when the fetch that set presence began
 }
 
 // A Presence stands in for the positions that a follower's fetches omit while the partition is idle.
@@ -113,14 +114,15 @@ func (t *Tracker) Record(id int32, p Position, v *View) bool {
 	return true
 }
 
-// Attend lets p count as the fetches of a follower whose position was just recorded. It returns false, and
-// keeps the previous Presence, unless the follower has the leader's whole log.
+// Attend lets p count as the fetches of a follower whose position was just recorded, by a fetch that began
+// at v.Now. It returns false, and keeps the previous Presence, unless the follower has the leader's whole
+// log. It does the same if a later fetch has attended, because the session of this one may be over.
 func (t *Tracker) Attend(id int32, p Presence, v *View) bool {
 	f := t.followers[id]
-	if f == nil || f.safe(v) != v.End {
+	if f == nil || f.safe(v) != v.End || v.Now.Before(f.attended) {
 		return false
 	}
-	f.presence = p
+	f.presence, f.attended = p, v.Now
 	return true
 }
 
