@@ -60,6 +60,7 @@ func (m *Manager) checkpoint() error {
 	if !opened || m.checkpointed != nil && parts == *m.checkpointed && allCheckpointed(parts) {
 		return nil
 	}
+	m.checkpointed = nil // until the write succeeds, the partitions' values are not those on disk
 	marks := make(map[checkpointKey]int64, parts.Len())
 	for p := range parts.Values() {
 		p.checkpointed = p.highWatermark.Load()

@@ -221,6 +221,24 @@ func TestUnchangedCheckpointIsNotWritten(t *testing.T) {
 	}
 }
 
+func TestFailedCheckpointIsWrittenAgain(t *testing.T) {
+	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+		p.must(p.m.checkpoint())
+		p.write(batchOf("a"))
+		path := filepath.Join(p.m.cfg.DataDir, checkpointFile)
+		p.must(os.Remove(path))
+		p.must(os.Mkdir(path, 0o700))
+		if p.m.checkpoint() == nil {
+			t.Fatal("a checkpoint has replaced a directory")
+		}
+		p.must(os.Remove(path))
+		p.must(p.m.checkpoint())
+		if marks, err := readCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir); err != nil || markOf(marks, p.Partition) != 1 {
+			t.Errorf("the checkpoint has %v, %v; want 1", marks, err)
+		}
+	})
+}
+
 // A recreated topic starts at high watermark 0, even if the broker crashes before its next checkpoint.
 func TestHighWatermarkOfADeletedTopicIsNotInherited(t *testing.T) {
 	c := testCluster(t, 2, func(cfg *Config) { cfg.ReplicaLagTimeMax, cfg.CheckpointInterval = time.Hour, time.Hour })
