@@ -53,16 +53,14 @@ func onBurst(t *testing.T, units int64, test func(*testing.T, *burst)) {
 }
 
 func (b *burst) open(units int64) {
-	w := openCommitted(b.t, b.fsys, 2, func(c *wal.CommitConfig) {
-		c.SegmentBytes, c.SizeBytes, c.BurstCacheBytes = 4<<20, 64<<20, units*writeBackBytes
-	})
+	w := openCached(b.t, b.fsys, 2, units*writeBackBytes)
 	b.logs, b.close = w.logs, w.close
 }
 
 // growTo grows a log that has a reader at its end to size units, and checks its evictions.
 func (b *burst) growTo(log int, size int64, want ...int64) {
 	b.t.Helper()
-	b.logs[log].journal.noteRead(math.MaxInt64)
+	b.logs[log].pub.pages.Read(math.MaxInt64)
 	grow(b.t, b.logs[log], size*writeBackBytes)
 	b.expectEvicted(log, want...)
 }
@@ -88,9 +86,21 @@ func TestBurstKeepsTheNewestBytesOfAllLogs(t *testing.T) {
 	})
 }
 
-func TestBurstKeepsLessOfALogWithoutReaders(t *testing.T) {
-	onBurst(t, 32, func(t *testing.T, b *burst) { // two units without readers
-		grow(t, b.logs[0], 3*writeBackBytes)
+func TestBurstWithoutReadersIsEvictedOnlyFromAFollower(t *testing.T) {
+	onBurst(t, 32, func(t *testing.T, b *burst) { // two units for followers
+		follower, leader := b.logs[0], b.logs[1]
+		grow(t, leader, 3*writeBackBytes)
+		b.expectEvicted(1)
+		leader.pub.pages.Init(nil, nil, 0) // so that copying does not count as a read
+		for follower.End() < leader.End() {
+			batch, err := leader.Read(follower.End(), leader.End(), 1, true)
+			if err == nil {
+				_, err = follower.AppendAsFollower(batch, &wal.Reservation{})
+			}
+			if synctest.Wait(); err != nil {
+				t.Fatal(err)
+			}
+		}
 		b.expectEvicted(0, 0)
 		b.growTo(0, 8)
 	})

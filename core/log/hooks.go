@@ -1,7 +1,5 @@
 package log
 
-import "github.com/quorate/quorate/core/wal"
-
 // hooks implements [wal.Hooks]. It is a separate type so that Log does not export these methods.
 type hooks struct {
 	log       *Log
@@ -11,8 +9,6 @@ type hooks struct {
 func (h *hooks) Committed(end int64) { h.log.pub.raiseDurable(end) }
 func (h *hooks) Fail(err error)      { h.log.health.failWith(err) }
 func (h *hooks) Checkpoint() error   { return h.log.checkpoint() }
-
-func (h *hooks) WriteBack() (wal.Extent, error) { return h.log.pub.writeBack() }
 
 func (h *hooks) OnDurable() {
 	if h.onDurable != nil {

@@ -29,18 +29,6 @@ func (j *journal) append(r *wal.Reservation, at wal.Place, batches []byte, end i
 	}
 }
 
-func (j *journal) grew(from, to int64) {
-	if j.participant != nil {
-		j.participant.Grew(from, to)
-	}
-}
-
-func (j *journal) noteRead(offset int64) {
-	if j.participant != nil {
-		j.participant.NoteRead(offset)
-	}
-}
-
 func (j *journal) barrier() error {
 	if j.participant == nil {
 		return nil

@@ -3,6 +3,8 @@ package log
 import (
 	"fmt"
 	"sync/atomic"
+
+	"github.com/quorate/quorate/core/log/pagecache"
 )
 
 // Log is one partition's log. Each of its parts owns its state, and none refers back to the Log.
@@ -46,6 +48,8 @@ type published struct {
 	// The committer or the syncer raises durable. The pruner lowers it under writer.mu, after it has
 	// committed all queued appends.
 	durable atomic.Int64
+
+	pages pagecache.Tracker // the writer and the readers report to it
 }
 
 // giveBack returns the borrowed maintainer.

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/core/log/filecache"
 	"github.com/quorate/quorate/core/log/logfile"
+	"github.com/quorate/quorate/core/log/pagecache"
 	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/core/wal/disk"
 )
@@ -24,6 +26,7 @@ type options struct {
 	partition int32
 	onDurable func()
 	files     *filecache.Cache
+	pages     *pagecache.Manager
 	salvage   bool
 	maxEpoch  int32
 }
@@ -45,6 +48,9 @@ func WithOnDurable(f func()) Option { return func(o *options) { o.onDurable = f 
 // WithFiles limits the number of open files across the logs that share c. Without it, a log keeps
 // every file open once it has used it.
 func WithFiles(c *filecache.Cache) Option { return func(o *options) { o.files = c } }
+
+// WithPageCache lets m write back and evict the log's pages. m may be nil.
+func WithPageCache(m *pagecache.Manager) Option { return func(o *options) { o.pages = m } }
 
 // WithFS replaces the operating system's file system, for tests.
 func WithFS(fsys disk.FS) Option { return func(o *options) { o.fsys = fsys } }
@@ -89,5 +95,10 @@ func recoverLog(dir string, cfg Config, log *slog.Logger, o options) (*Log, erro
 	if err := r.run(o.topicID); err != nil {
 		return nil, err
 	}
+	number := uint32(o.partition)
+	if o.topicID != nil {
+		number += binary.BigEndian.Uint32(o.topicID[12:])
+	}
+	r.pub.pages.Init(o.pages, cached{&r.log}, number)
 	return r.finish(o.onDurable)
 }

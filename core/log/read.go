@@ -33,7 +33,7 @@ func (l *Log) Read(from, upTo int64, maxBytes int, minOne bool) ([]byte, error) 
 
 // AppendRead is like Read, but appends to dst. maxBytes excludes the bytes already in dst.
 func (l *Log) AppendRead(dst []byte, from, upTo int64, maxBytes int, minOne bool) ([]byte, error) {
-	l.journal.noteRead(from)
+	l.pub.pages.Read(from)
 	var b []byte
 	err := l.reader.stable(func(v *view) (err error) {
 		end := l.pub.end.Load()

@@ -133,11 +133,11 @@ func (r *recovery) finish(onDurable func()) (*Log, error) {
 			s.closeUntilUsed()
 		}
 	}
+	active := r.pub.view.Load().active()
+	active.writtenBack = active.wholeUnits()
 	if l.journal.participant == nil {
 		return l, nil
 	}
-	active := r.pub.view.Load().active()
-	active.writtenBack = active.wholeUnits()
 	r.hooks = hooks{l, onDurable}
 	if err := l.journal.participant.Attach(&r.hooks, l.pub.point()); err != nil {
 		return nil, errors.Join(err, closeAll(l.pub.view.Load().segments))

@@ -33,7 +33,7 @@ type segment struct {
 	firstSeen     time.Time // when this process saw the first batch; zero until then
 	firstTime     int64     // largest timestamp of the first batch, or record.NoTimestamp
 
-	writtenBack int64 // write-back has been started up to this position; see published.writeBack
+	writtenBack int64 // write-back has been started up to this position; see cached.WriteBack
 
 	indexDamaged atomic.Bool // an entry was wrong, so lookups bypass the indexes
 

@@ -73,7 +73,7 @@ func (s *Span) Release() {
 // Span is like Read, but returns the location of the batches instead of a copy, or nil if there are
 // none. The caller must release it. A span that maxBytes cuts short may omit an index interval of batches that would fit.
 func (l *Log) Span(from, upTo int64, maxBytes int, minOne bool) (*Span, error) {
-	l.journal.noteRead(from)
+	l.pub.pages.Read(from)
 	var found *Span
 	err := l.reader.stable(func(v *view) error {
 		if found != nil {

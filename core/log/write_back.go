@@ -2,19 +2,20 @@ package log
 
 import (
 	"github.com/quorate/quorate/core/log/filecache"
-	"github.com/quorate/quorate/core/wal"
+	"github.com/quorate/quorate/core/log/pagecache"
 )
 
-// writeBack implements [wal.Hooks.WriteBack] for the active segment. Only the committer's write-back
-// goroutine calls it.
-func (p *published) writeBack() (wal.Extent, error) {
-	s := p.view.Load().active()
+// cached implements [pagecache.Log], so that Log does not export WriteBack.
+type cached struct{ *Log }
+
+func (c cached) WriteBack() (pagecache.Extent, error) {
+	s := c.pub.view.Load().active()
 	from, to := s.writtenBack, s.wholeUnits()
 	if to <= from {
-		return wal.Extent{}, nil
+		return pagecache.Extent{}, nil
 	}
 	s.writtenBack = to
-	return wal.Extent{File: s.name(), Position: from, Bytes: to - from, End: p.end.Load()}, s.file.StartWrite(from, to-from)
+	return pagecache.Extent{File: s.name(), Position: from, Bytes: to - from, End: c.pub.end.Load()}, s.file.StartWrite(from, to-from)
 }
 
 // wholeUnits returns the segment's size, rounded down to a multiple of filecache.MaxTail. A whole unit has

@@ -2,6 +2,7 @@ package log
 
 import (
 	"errors"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -11,12 +12,25 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/core/log/filecache"
+	"github.com/quorate/quorate/core/log/pagecache"
 	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/core/wal/disk"
 	"github.com/quorate/quorate/core/wal/disk/disktest"
 )
 
-const writeBackBytes = wal.WriteBackBytes
+const writeBackBytes = pagecache.WriteBackBytes
+
+// openCached opens logs whose pages are managed as a broker does it.
+func openCached(t *testing.T, fsys disk.FS, n int, burstBytes int64) *committed {
+	pages := pagecache.New(pagecache.Config{Enabled: true, BurstBytes: burstBytes}, fsys, "/missing", slog.New(slog.DiscardHandler))
+	w := openCommitted(t, fsys, n, func(c *wal.CommitConfig) { c.SegmentBytes, c.SizeBytes = 4<<20, 64<<20 }, WithPageCache(pages))
+	go func() {
+		if err := pages.Run(t.Context()); err != nil {
+			w.c.Fail(err)
+		}
+	}()
+	return w
+}
 
 // rangesFS records the write-back ranges requested for each file.
 type rangesFS struct {
@@ -66,7 +80,7 @@ func TestWriteBack(t *testing.T) {
 func testWriteBack(t *testing.T, mode SyncMode, busy int) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := &rangesFS{FS: disktest.New(), ranges: map[string][][2]int64{}}
-		w := openCommitted(t, fsys, 2, func(c *wal.CommitConfig) { c.SegmentBytes, c.SizeBytes = 4<<20, 64<<20 })
+		w := openCached(t, fsys, 2, 0)
 		setSyncMode(t, w.logs[busy], mode)
 		mustAppend(t, w.logs[1-busy], 0, batchOf(1, "r", 1))
 		grow(t, w.logs[busy], 4*writeBackBytes)
@@ -94,7 +108,7 @@ func testWriteBack(t *testing.T, mode SyncMode, busy int) {
 func TestWriteBackIsOptional(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := &rangesFS{FS: disktest.New(), ranges: map[string][][2]int64{}, err: errors.ErrUnsupported}
-		w := openCommitted(t, fsys, 1, func(c *wal.CommitConfig) { c.SegmentBytes, c.SizeBytes = 4<<20, 64<<20 })
+		w := openCached(t, fsys, 1, 0)
 		grow(t, w.logs[0], 4*writeBackBytes)
 		if got := fsys.of(w.logs[0].pub.view.Load().active().name()); len(got) != 1 {
 			t.Errorf("write-back was requested %d times, want once", len(got))
@@ -110,7 +124,7 @@ func TestWriteBackIsOptional(t *testing.T) {
 func TestFailedWriteBackIsFinal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := &rangesFS{FS: disktest.New(), ranges: map[string][][2]int64{}, err: unix.EIO}
-		w := openCommitted(t, fsys, 1, func(c *wal.CommitConfig) { c.SegmentBytes, c.SizeBytes = 4<<20, 64<<20 })
+		w := openCached(t, fsys, 1, 0)
 		grow(t, w.logs[0], writeBackBytes)
 		if err := w.logs[0].Err(); !errors.Is(err, ErrFailed) || !errors.Is(err, unix.EIO) {
 			t.Errorf("got %v, want %v", err, unix.EIO)

@@ -59,7 +59,7 @@ func (w *writer) appendAsLeader(epoch int32, batches []byte, guard *TransactionG
 		return a, err
 	}
 	w.fence = epoch
-	if err := w.write(batches, res); err != nil {
+	if err := w.write(batches, res, false); err != nil {
 		return Appended{}, err
 	}
 	return a, nil
@@ -162,14 +162,14 @@ func (w *writer) appendAsFollower(batches []byte, res *wal.Reservation) (Appende
 		a.First = record.Batch(batches).BaseOffset()
 	}
 	a.Last = a.End - 1
-	if err := w.write(batches, res); err != nil {
+	if err := w.write(batches, res, true); err != nil {
 		return Appended{}, err
 	}
 	return a, nil
 }
 
 // write stores and publishes batches that have their offsets, rolling segments as needed.
-func (w *writer) write(batches []byte, res *wal.Reservation) error {
+func (w *writer) write(batches []byte, res *wal.Reservation, asFollower bool) error {
 	if err := w.removeCleanMarker(); err != nil {
 		return w.health.fail("remove clean-shutdown marker", err)
 	}
@@ -179,10 +179,13 @@ func (w *writer) write(batches []byte, res *wal.Reservation) error {
 				return w.health.fail("roll segment", err)
 			}
 		}
-		n, err := w.writeRun(w.pub.view.Load().active(), batches, res)
+		s := w.pub.view.Load().active()
+		n, err := w.writeRun(s, batches, res)
 		if err != nil {
 			return w.health.fail("append", err)
 		}
+		size := s.size.Load()
+		w.pub.pages.Appended(size-int64(n), size, asFollower)
 		batches = batches[n:]
 	}
 	return nil
@@ -221,7 +224,6 @@ func (w *writer) writeRun(s *segment, batches []byte, res *wal.Reservation) (n i
 	s.size.Store(at + int64(n))
 	w.pub.end.Store(end)
 	w.journal.append(res, wal.Place{Segment: s.base, Position: at}, batches[:n], end)
-	w.journal.grew(at, at+int64(n))
 	return n, nil
 }
 

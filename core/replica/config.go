@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/log"
+	"github.com/quorate/quorate/core/log/pagecache"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/core/wal/disk"
@@ -29,6 +30,9 @@ type Config struct {
 
 	// Commit configures the commit log that makes appends durable. Its Dir defaults to "wal" under DataDir.
 	Commit wal.CommitConfig
+
+	// PageCache configures write-back and eviction.
+	PageCache pagecache.Config
 
 	// FS replaces the operating system's file system in tests. It may be nil.
 	FS disk.FS
@@ -88,6 +92,7 @@ func DefaultConfig() Config {
 	return Config{
 		Log:                    log.DefaultConfig(),
 		Commit:                 wal.DefaultCommitConfig(),
+		PageCache:              pagecache.DefaultConfig(),
 		ReplicaLagTimeMax:      10 * time.Second,
 		FetchMaxWait:           500 * time.Millisecond,
 		FetchTimeout:           5 * time.Second,

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/core/log/filecache"
+	"github.com/quorate/quorate/core/log/pagecache"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/metadata/trie"
 	"github.com/quorate/quorate/core/wal"
@@ -25,6 +26,7 @@ type Manager struct {
 	log         *slog.Logger
 	metrics     *metrics
 	files       *filecache.Cache
+	pages       *pagecache.Manager    // nil if it is turned off
 	registerer  prometheus.Registerer // may be nil
 
 	// turn is held while the partitions are reconciled with an image. It is a channel rather than a
@@ -91,6 +93,7 @@ func NewManager(cfg Config, images Images, peers Peers, isr ISRChanger, brokerEp
 		registerer:  reg,
 		files:       filecache.New(cfg.maxOpenFiles()),
 	}
+	m.pages = pagecache.New(cfg.PageCache, cfg.fs(), cfg.commit().ReferenceFile(), m.log)
 	if brokerEpoch == nil {
 		m.adopted = true
 		m.brokerEpoch = func() int64 { return -1 }

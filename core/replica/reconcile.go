@@ -163,7 +163,7 @@ func (m *Manager) openLog(p *Partition, a assignment) error {
 		}
 	}
 	opts := []log.Option{
-		log.WithTopicID(p.key.topic), log.WithFS(m.cfg.fs()), log.WithFiles(m.files),
+		log.WithTopicID(p.key.topic), log.WithFS(m.cfg.fs()), log.WithFiles(m.files), log.WithPageCache(m.pages),
 		log.WithCommitter(m.committer.Load(), p.key.partition), log.WithOnDurable(p.committed),
 	}
 	if m.cfg.Commit.UnsafeTruncate {

@@ -29,6 +29,7 @@ func (m *Manager) Run(ctx context.Context) error {
 		m.runFlush,
 		m.runTails,
 		m.runCleaner,
+		m.runPageCache,
 		m.runAdoption,
 		m.runRemoval,
 	} {
@@ -66,6 +67,14 @@ func (m *Manager) adopt() (done bool) {
 		m.reconcile(m.images.Current())
 	}
 	return m.adopted
+}
+
+// runPageCache fails every log if write-back fails. Only open logs give it work, so the commit log is open too.
+func (m *Manager) runPageCache(ctx context.Context) error {
+	if err := m.pages.Run(ctx); err != nil {
+		m.committer.Load().Fail(err)
+	}
+	return nil
 }
 
 // runCheckpoints writes the high watermarks periodically.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/core/log"
-	"github.com/quorate/quorate/core/wal/hugepage"
 )
 
 const (
@@ -17,8 +16,6 @@ const (
 	// No disk can write this much within headroomInterval.
 	tailHeadroom     = 1 << 30
 	headroomInterval = 100 * time.Millisecond
-	// trimInterval is how long unused write buffers stay in memory, at least. An idle Go process collects its garbage as often.
-	trimInterval = 2 * time.Minute
 )
 
 // runTails writes buffered appends to their segments, so that idle partitions hold no buffer and tools
@@ -33,9 +30,6 @@ func (m *Manager) runTails(ctx context.Context) error {
 		if err := m.flushTails(tight, ticks); err != nil {
 			m.fail(fmt.Errorf("%w: append: %w", log.ErrFailed, err))
 			return nil
-		}
-		if (ticks+1)%int(trimInterval/headroomInterval) == 0 {
-			hugepage.Buffers.Trim()
 		}
 		select {
 		case <-ctx.Done():

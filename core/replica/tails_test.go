@@ -6,8 +6,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/quorate/quorate/core/wal/hugepage"
 )
 
 // sizedFS reports a fixed amount of free space.
@@ -43,24 +41,4 @@ func TestAppendsAreBufferedBrieflyAndOnlyWithFreeSpace(t *testing.T) {
 			wantBuffered(tailInterval/2, false)
 		})
 	}
-}
-
-func TestUnusedWriteBuffersAreFreed(t *testing.T) {
-	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
-		var all [][]byte
-		for b := hugepage.Buffers.Get(); b != nil; b = hugepage.Buffers.Get() {
-			all = append(all, b)
-		}
-		last := all[len(all)-1][:1] // no other test holds a part of its page
-		last[0] = 1
-		for _, b := range all {
-			hugepage.Buffers.Put(b)
-		}
-		p.background(p.m.runTails)
-		for i, want := range []byte{1, 0} {
-			if pass(trimInterval); last[0] != want {
-				t.Errorf("after %d intervals, the buffer holds %d, want %d", i+1, last[0], want)
-			}
-		}
-	})
 }

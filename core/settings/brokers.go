@@ -202,8 +202,12 @@ var Brokers = []Setting{
 		Doc: "Size that the commit log grows to under load. It bounds what is replayed after a crash, and holds at least two files.",
 	},
 	{
+		Name: "log.page.cache.management.enable", Type: Boolean, Default: "true",
+		Doc: "Whether partitions are written back in small steps, and evicted from the page cache during a burst. Otherwise the kernel alone decides. Durability is the same either way.",
+	},
+	{
 		Name: "log.burst.cache.bytes", Type: Long, Default: "268435456", valid: atLeast(0),
-		Doc: "While the node writes more than this in five seconds, older records leave the page cache, except in partitions where such records were read in the last minute. For partitions without any read in that minute, such as most follower replicas, the size is divided by 16 and the time by 4. 0 disables this.",
+		Doc: "While the node writes more than this in five seconds, older records leave the page cache, except in partitions where such records were read in the last minute. Without any read in that minute, a leader keeps all its records; for a follower, the size is divided by 16 and the time by 4. 0 disables this.",
 	},
 
 	{

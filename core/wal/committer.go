@@ -60,8 +60,7 @@ type Committer struct {
 	wantFiles      chan struct{} // prepare a ring file
 	wantCheckpoint chan struct{} // files could be freed
 
-	deferral  *deferral
-	writeBack writeBackQueue
+	deferral *deferral
 }
 
 func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *commitMetrics) *Committer {
@@ -70,7 +69,7 @@ func newCommitter(cfg CommitConfig, fsys disk.FS, log *slog.Logger, metrics *com
 		logs: map[*Participant]struct{}{}, owners: map[Owner]uint64{}, points: map[Owner]Point{}, deleted: map[Owner]struct{}{},
 		atOnce: make(chan struct{}, 1), soon: make(chan struct{}, 1), moved: make(chan struct{}, 1),
 		wantFiles: make(chan struct{}, 1), wantCheckpoint: make(chan struct{}, 1),
-		checkpointing: make(chan struct{}, 1), writeBack: writeBackQueue{wanted: make(chan struct{}, 1)},
+		checkpointing: make(chan struct{}, 1),
 	}
 	c.deferral = newDeferral(c.atOnce, metrics.expiredDeferrals)
 	return c
@@ -153,6 +152,9 @@ func (c *Committer) failed() error {
 	defer c.mu.Unlock()
 	return c.failure
 }
+
+// Fail permanently fails every log. Call it for an error that may have lost any write to their disk.
+func (c *Committer) Fail(err error) { _ = c.fail("write to the data directory", err) } // the logs report it
 
 // fail permanently fails every log, because the lost write could belong to any of them.
 func (c *Committer) fail(doing string, err error) error {

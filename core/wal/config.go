@@ -3,6 +3,7 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"github.com/quorate/quorate/core/wal/disk"
@@ -31,9 +32,6 @@ type CommitConfig struct {
 	QueueBytes int64
 	// PartBytes is the unit in which a backlog of lazy appends is committed. Default 1 MiB.
 	PartBytes int64
-	// BurstCacheBytes is how much of a burst of appends stays in the page cache; 0 disables eviction.
-	// Logs without readers keep less. Default 256 MiB.
-	BurstCacheBytes int64
 	// CheckpointInterval is the shortest time between two checkpoints, unless half of
 	// SizeBytes is used. Default 5 s. Kafka: log.flush.offset.checkpoint.interval.ms.
 	CheckpointInterval time.Duration
@@ -61,13 +59,15 @@ func DefaultCommitConfig() CommitConfig {
 		SyncIntervalBytes:  16 << 20,
 		QueueBytes:         32 << 20,
 		PartBytes:          1 << 20,
-		BurstCacheBytes:    256 << 20,
 		CheckpointInterval: 5 * time.Second,
 		FlushInterval:      15 * time.Second,
 		SyncParallel:       8,
 		OpenFiles:          500,
 	}
 }
+
+// ReferenceFile returns the file in DataDir that names the commit log. It changes only at a start and a stop.
+func (c CommitConfig) ReferenceFile() string { return filepath.Join(c.DataDir, referenceFile) }
 
 func (c CommitConfig) ring() ring.Config {
 	return ring.Config{SegmentBytes: c.SegmentBytes, SizeBytes: c.SizeBytes}

@@ -2,7 +2,6 @@ package wal
 
 import (
 	"context"
-	"sync/atomic"
 
 	"github.com/quorate/quorate/core/wal/ring"
 )
@@ -28,8 +27,6 @@ type Hooks interface {
 	Fail(error)
 	// Checkpoint syncs the log's own files and calls SetPoint. Any error but ErrClosed is permanent.
 	Checkpoint() error
-	// WriteBack passes recently appended bytes to the disk, without syncing them.
-	WriteBack() (Extent, error)
 	// Bypassed reports whether the log bypasses the commit log and has records at or after offset. It
 	// runs under the committer's mutex and must not block.
 	Bypassed(offset int64) bool
@@ -40,9 +37,6 @@ type Participant struct {
 	c     *Committer
 	owner Owner
 	dir   string
-
-	writeBackDue atomic.Bool
-	readers      readers
 
 	// Guarded by c.mu.
 	hooks      Hooks  // set once, by Attach

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/core/wal/disk"
 	"github.com/quorate/quorate/core/wal/disk/disktest"
+	"github.com/quorate/quorate/core/wal/hugepage"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -26,8 +27,8 @@ type member struct {
 	t       *testing.T
 	fsys    *disktest.FS
 
-	durable, notified, synced, writtenBack atomic.Int64
-	bypassed                               atomic.Bool
+	durable, notified, synced atomic.Int64
+	bypassed                  atomic.Bool
 }
 
 // flatLogs keeps the segments of all logs in /data.
@@ -67,11 +68,6 @@ func (m *member) Bypassed(int64) bool { return m.bypassed.Load() }
 func (m *member) Checkpoint() error {
 	m.synced.Add(1)
 	return m.syncErr
-}
-
-func (m *member) WriteBack() (Extent, error) {
-	m.writtenBack.Add(1)
-	return Extent{Bytes: drainBytes / 2}, nil
 }
 
 var batchSize = int64(len(batchAt(0)))
@@ -225,41 +221,6 @@ func TestFlushSyncsOnlyLogsThatBypassTheCommitLog(t *testing.T) {
 	}, WithManualSteps())
 }
 
-func TestWriteBackCanBeRequestedRepeatedly(t *testing.T) {
-	withMember(t, func(t *testing.T, m *member) {
-		for n := range int64(2) {
-			m.Grew(0, WriteBackBytes)
-			synctest.Wait()
-			equal(t, "write-backs", m.writtenBack.Load(), n+1)
-		}
-	})
-}
-
-func TestWriteBackDrainsTheDevice(t *testing.T) {
-	withMember(t, func(t *testing.T, m *member) {
-		writeBack := func(times int) {
-			for range times {
-				m.Grew(0, WriteBackBytes)
-				synctest.Wait()
-			}
-		}
-		before := m.fsys.Syncs
-		writeBack(4)
-		equal(t, "syncs after twice drainBytes", m.fsys.Syncs-before, 2)
-
-		check(t, m.fsys.Rename("/data/"+referenceFile, "/data/moved"))
-		writeBack(2)
-		check(t, m.c.Err()) // a failed open is not a disk error
-		check(t, m.fsys.Rename("/data/moved", "/data/"+referenceFile))
-
-		m.failDisk()
-		writeBack(2)
-		if err := m.c.Err(); !errors.Is(err, syscall.EIO) {
-			t.Errorf("after a failed drain: got %v, want EIO", err)
-		}
-	})
-}
-
 func TestDiskErrorsArePermanent(t *testing.T) {
 	for name, breakDisk := range map[string]func(*member){
 		"the ring": (*member).failDisk,
@@ -276,4 +237,26 @@ func TestDiskErrorsArePermanent(t *testing.T) {
 			}
 		}, WithManualSteps())
 	}
+}
+
+func TestUnusedWriteBuffersAreFreed(t *testing.T) {
+	withMember(t, func(t *testing.T, _ *member) {
+		var all [][]byte
+		for b := hugepage.Buffers.Get(); b != nil; b = hugepage.Buffers.Get() {
+			all = append(all, b)
+		}
+		if len(all) == 0 {
+			t.Skip("this system lends no buffers")
+		}
+		last := all[len(all)-1][:1] // no other test holds a part of its page
+		last[0] = 1
+		for _, b := range all {
+			hugepage.Buffers.Put(b)
+		}
+		for _, want := range []byte{1, 0} {
+			time.Sleep(trimInterval)
+			synctest.Wait()
+			equal(t, "the buffer's first byte", last[0], want)
+		}
+	})
 }

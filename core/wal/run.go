@@ -4,13 +4,15 @@ import (
 	"context"
 	"runtime"
 	"time"
+
+	"github.com/quorate/quorate/core/wal/hugepage"
 )
 
 // start runs rounds, maintenance and callbacks until Close.
 func (c *Committer) start() {
 	ctx, stop := context.WithCancel(context.Background())
 	c.stop = stop
-	for _, run := range []func(context.Context){c.runRounds, c.runFiles, c.runCheckpoints, c.runWriteBack, c.runFlushes, c.runNotifier} {
+	for _, run := range []func(context.Context){c.runRounds, c.runFiles, c.runCheckpoints, runTrims, c.runFlushes, c.runNotifier} {
 		c.running.Go(func() { run(ctx) })
 	}
 }
@@ -87,6 +89,24 @@ func (c *Committer) runCheckpoints(ctx context.Context) {
 		}
 		_ = c.checkpoint(full) // every log is notified of an error
 		last = time.Now()
+	}
+}
+
+// trimInterval is how long unused write buffers stay in memory, at least. An idle Go process collects its
+// garbage as often.
+const trimInterval = 2 * time.Minute
+
+// runTrims returns the ring's unused write buffers to the system.
+func runTrims(ctx context.Context) {
+	tick := time.NewTicker(trimInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			hugepage.Buffers.Trim()
+		}
 	}
 }
 

@@ -30,7 +30,7 @@ var layers = []struct {
 	{0, []string{"protocol", "protocol/record", "consensus", "consensus/sdk/datadir", "consensus/sdk/lobby", "consensus/sdk/tlsalert"}},
 	{0.3, []string{"core/settings", "core/acl", "core/quota"}},
 	{0.35, []string{"core/wal/disk", "core/wal/hugepage", "core/log/producer", "core/log/compaction"}},
-	{0.4, []string{"core/wal", "core/log/logfile", "core/log/filecache"}},
+	{0.4, []string{"core/wal", "core/log/logfile", "core/log/filecache", "core/log/pagecache"}},
 	{0.5, []string{"core/log", "core/metadata", "consensus/consensuspb", "consensus/peertls", "consensus/sdk/queue", "consensus/sdk/logqueue", "consensus/sdk/watched", "consensus/sdk/options", "consensus/sdk/faults", "consensus/sdk/detector", "consensus/consensustest/ports", "consensus/consensustest/syncgate", "core/metadata/metadatapb"}},
 	{1, []string{"core/datadir", "core/replica", "core/telemetry", "core/auth", "core/interbroker", "consensus/internal/wire", "consensus/sdk/snapshot"}},
 	{2, []string{"core/coordinator", "core/controller", "consensus/sdk", "consensus/host", "consensus/consensustest"}},

@@ -1,18 +1,16 @@
-package wal
+package pagecache
 
 import (
 	"sync/atomic"
 	"time"
 )
 
-const (
-	// readGrace is how long a read counts as evidence of a reader.
-	readGrace = time.Minute
-)
+// readGrace is how long a read counts as evidence of a reader.
+const readGrace = time.Minute
 
 // readers tracks how much of the page cache a log's readers need. Times are in Unix nanoseconds.
 type readers struct {
-	windowStart atomic.Int64 // the records before this offset have left the burst cache's window
+	windowStart atomic.Int64 // the records before this offset have left the window
 	lastLagged  atomic.Int64 // when one of those records was last read
 	lastRead    atomic.Int64 // when any record was last read, to within a second
 }
@@ -24,9 +22,8 @@ func (r *readers) lagging() bool { return since(r.lastLagged.Load()) < readGrace
 
 func (r *readers) absent() bool { return since(r.lastRead.Load()) >= readGrace }
 
-// NoteRead records a read at offset, so that the records that readers need stay cached. It does not block.
-func (p *Participant) NoteRead(offset int64) {
-	r, now := &p.readers, time.Now().UnixNano()
+func (r *readers) note(offset int64) {
+	now := time.Now().UnixNano()
 	if now-r.lastRead.Load() >= int64(time.Second) { // a store for every read would bounce the cache line between cores
 		r.lastRead.Store(now)
 	}

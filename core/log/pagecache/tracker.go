@@ -1,0 +1,56 @@
+package pagecache
+
+import "sync/atomic"
+
+// WriteBackBytes is how much a log grows between two calls of Log.WriteBack.
+const WriteBackBytes = 512 << 10
+
+// Log is what a Manager needs from a partition log. Only Run calls it.
+type Log interface {
+	// WriteBack passes recently appended bytes to the disk, without syncing them.
+	WriteBack() (Extent, error)
+	// Err returns an error if the log has failed or is closed.
+	Err() error
+}
+
+// An Extent is a part of a log's file whose write-back has started.
+type Extent struct {
+	File            string
+	Position, Bytes int64
+	End             int64 // an offset after its last record
+}
+
+// A Tracker is one log's link to a Manager. The zero value does nothing.
+type Tracker struct {
+	manager *Manager
+	log     Log
+	phase   uint32 // in bytes
+
+	queued   atomic.Bool // its write-back is due
+	follower atomic.Bool // the last append was a copy of a leader's
+	readers  readers
+}
+
+// Init connects the tracker to m, which may be nil. Evenly loaded logs with consecutive numbers are written back
+// in turns, rather than all at once.
+func (t *Tracker) Init(m *Manager, log Log, number uint32) {
+	const goldenRatio = 0x9e3779b9 // its fraction, times 2^32; its multiples are spread evenly
+	t.manager, t.log, t.phase = m, log, uint32(uint64(number*goldenRatio)*WriteBackBytes>>32)
+}
+
+// Appended records that the log's active segment has grown from one size to another.
+func (t *Tracker) Appended(from, to int64, asFollower bool) {
+	if phase := int64(t.phase); t.manager == nil || (from+phase)/WriteBackBytes == (to+phase)/WriteBackBytes {
+		return
+	}
+	if t.follower.Store(asFollower); !t.queued.Swap(true) {
+		t.manager.add(t)
+	}
+}
+
+// Read records a read at an offset, so that the records that readers need stay cached.
+func (t *Tracker) Read(offset int64) {
+	if t.manager != nil {
+		t.readers.note(offset)
+	}
+}
