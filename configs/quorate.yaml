@@ -137,7 +137,7 @@ kafka:
   compression.gzip.level: -1 # Level for compression.type gzip; -1 is the codec's default.
   compression.lz4.level: 9 # Level for compression.type lz4.
   compression.zstd.level: 3 # Level for compression.type zstd.
-  log.max.open.files: 0 # Maximum number of open partition files; 0: half of the open file limit (ulimit -n).
+  log.max.open.files: 0 # Maximum number of open partition files; 0: half of the open file limit (ulimit -n). In a burst, up to 32 of them have a second descriptor.
   producer.id.expiration.ms: 86400000 # How long an idle producer's sequence numbers are kept, so that its retries are not stored twice.
   produce.check.records: true # Whether every record is validated before it is stored, including compressed ones. Otherwise a broken producer can store records that consumers cannot read.
   replica.lag.time.max.ms: 10000 # A follower that is behind for this long leaves the ISR.
@@ -160,7 +160,8 @@ kafka:
   wal.dir: "" # Directory of the commit log, on a disk of its own if the data disk is slow; empty: wal in node/data_dir.
   wal.segment.bytes: 268435456 # Size of the commit log's largest files.
   wal.size.bytes: 1073741824 # Size that the commit log grows to under load. It bounds what is replayed after a crash, and holds at least two files.
-  log.burst.cache.bytes: 268435456 # While the node writes more than this in five seconds, older records leave the page cache, except in partitions where such records were read in the last minute. For partitions without any read in that minute, such as most follower replicas, the size is divided by 16 and the time by 4. 0 disables this.
+  log.page.cache.management.enable: true # Whether partitions are written back in small steps, and evicted from the page cache during a burst. Otherwise the kernel alone decides. Durability is the same either way.
+  log.burst.cache.bytes: 268435456 # While the node writes more than this in five seconds, older records leave the page cache, except in partitions where such records were read in the last minute. Without any read in that minute, a leader keeps all its records; for a follower, the size is divided by 16 and the time by 4, and further records may bypass the cache. 0 disables this.
   offsets.topic.num.partitions: 50 # Partitions of __consumer_offsets; fixed once the topic exists.
   offsets.topic.replication.factor: 0 # Replicas of __consumer_offsets; 0: the number of nodes, at most 3.
   offsets.retention.minutes: 10080 # How long the offsets of an empty group are kept.

@@ -81,7 +81,7 @@ func TestBurstKeepsTheNewestBytesOfAllLogs(t *testing.T) {
 	onBurst(t, 2, func(_ *testing.T, b *burst) {
 		b.growTo(0, 2)
 		b.growTo(0, 4, 0, 1)
-		b.growTo(1, 4, 0, 1)
+		b.growTo(1, 3, 0)
 		b.growTo(0, 4, 2, 3)
 	})
 }
@@ -141,7 +141,7 @@ func TestLaggingReaderKeepsItsLogCached(t *testing.T) {
 				t.Error(err)
 			}
 			b.growTo(0, 6)
-			b.growTo(1, 4, 0, 1)
+			b.growTo(1, 3, 0)
 			<-time.After(time.Minute)
 			b.growTo(0, 9, 6)
 		})

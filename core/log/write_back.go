@@ -8,14 +8,22 @@ import (
 // cached implements [pagecache.Log], so that Log does not export WriteBack.
 type cached struct{ *Log }
 
-func (c cached) WriteBack() (pagecache.Extent, error) {
+func (c cached) WriteBack(bypass bool) (pagecache.Extent, error) {
 	s := c.pub.view.Load().active()
 	from, to := s.writtenBack, s.wholeUnits()
-	if to <= from {
-		return pagecache.Extent{}, nil
+	// The other sync modes rely on the page cache to survive the death of this process.
+	direct, err := s.file.WriteBacklog(bypass && c.journal.syncMode() == SyncAlways)
+	if to = max(to, direct.Position+direct.Bytes); err != nil || to <= from {
+		return pagecache.Extent{}, err
 	}
 	s.writtenBack = to
-	return pagecache.Extent{File: s.name(), Position: from, Bytes: to - from, End: c.pub.end.Load()}, s.file.StartWrite(from, to-from)
+	e := pagecache.Extent{Position: from, Bytes: to - from, End: c.pub.end.Load()}
+	if direct == (filecache.Range{Position: e.Position, Bytes: e.Bytes}) {
+		e.Uncached = true
+		return e, nil
+	}
+	e.File = s.name()
+	return e, s.file.StartWrite(e.Position, e.Bytes)
 }
 
 // wholeUnits returns the segment's size, rounded down to a multiple of filecache.MaxTail. A whole unit has

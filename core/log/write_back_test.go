@@ -21,9 +21,9 @@ import (
 const writeBackBytes = pagecache.WriteBackBytes
 
 // openCached opens logs whose pages are managed as a broker does it.
-func openCached(t *testing.T, fsys disk.FS, n int, burstBytes int64) *committed {
-	pages := pagecache.New(pagecache.Config{Enabled: true, BurstBytes: burstBytes}, fsys, "/missing", slog.New(slog.DiscardHandler))
-	w := openCommitted(t, fsys, n, func(c *wal.CommitConfig) { c.SegmentBytes, c.SizeBytes = 4<<20, 64<<20 }, WithPageCache(pages))
+func openCached(t *testing.T, fsys disk.FS, n int, burstBytes int64, opts ...Option) *committed {
+	pages := pagecache.New(pagecache.Config{Enabled: true, BurstBytes: burstBytes}, fsys, pagecache.Paths{}, slog.New(slog.DiscardHandler))
+	w := openCommitted(t, fsys, n, func(c *wal.CommitConfig) { c.SegmentBytes, c.SizeBytes = 2<<20, 8<<20 }, append(opts, WithPageCache(pages))...)
 	go func() {
 		if err := pages.Run(t.Context()); err != nil {
 			w.c.Fail(err)

@@ -93,7 +93,7 @@ func NewManager(cfg Config, images Images, peers Peers, isr ISRChanger, brokerEp
 		registerer:  reg,
 		files:       filecache.New(cfg.maxOpenFiles()),
 	}
-	m.pages = pagecache.New(cfg.PageCache, cfg.fs(), cfg.commit().ReferenceFile(), m.log)
+	m.pages = pagecache.New(cfg.PageCache, cfg.fs(), pagecache.Paths{Unchanged: cfg.commit().ReferenceFile(), CommitLog: cfg.commit().Dir}, m.log)
 	if brokerEpoch == nil {
 		m.adopted = true
 		m.brokerEpoch = func() int64 { return -1 }

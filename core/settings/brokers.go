@@ -111,7 +111,7 @@ var Brokers = []Setting{
 	inherited("remote.copy.lag.bytes"),
 	{
 		Name: "log.max.open.files", Type: Int, Default: "0", valid: within{0, 10_000_000},
-		Doc: "Maximum number of open partition files; 0: half of the open file limit (ulimit -n).",
+		Doc: "Maximum number of open partition files; 0: half of the open file limit (ulimit -n). In a burst, up to 32 of them have a second descriptor.",
 	},
 	{
 		Name: "producer.id.expiration.ms", Type: Int, wide: true, Default: "86400000", valid: atLeast(1), Dynamic: true,
@@ -207,7 +207,7 @@ var Brokers = []Setting{
 	},
 	{
 		Name: "log.burst.cache.bytes", Type: Long, Default: "268435456", valid: atLeast(0),
-		Doc: "While the node writes more than this in five seconds, older records leave the page cache, except in partitions where such records were read in the last minute. Without any read in that minute, a leader keeps all its records; for a follower, the size is divided by 16 and the time by 4. 0 disables this.",
+		Doc: "While the node writes more than this in five seconds, older records leave the page cache, except in partitions where such records were read in the last minute. Without any read in that minute, a leader keeps all its records; for a follower, the size is divided by 16 and the time by 4, and further records may bypass the cache. 0 disables this.",
 	},
 
 	{

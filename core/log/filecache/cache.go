@@ -33,9 +33,10 @@ type Cache struct {
 }
 
 // New returns a cache that keeps up to limit files open, and at least one. Held files are never
-// closed, so the limit may be exceeded temporarily.
+// closed, so the limit may be exceeded temporarily. Descriptors that are kept for direct writes add
+// at most a sixteenth.
 func New(limit int) *Cache {
-	return &Cache{limit: max(1, limit)}
+	return &Cache{limit: max(1, limit), tails: tailMemory{fewDescriptors: limit < 16*maxBacklogs}}
 }
 
 // Stats holds a cache's counters.

@@ -10,7 +10,8 @@
 // open and returns the error from every later write and sync, so that its owner learns of it.
 //
 // [File.Append] collects small appends in the open file's tail, a buffer that readers see as part of
-// the file. The cache's owner calls [Cache.FlushSlow] periodically.
+// the file. The cache's owner calls [Cache.FlushSlow] periodically. A file without readers can keep its
+// full buffers for [File.WriteBacklog], which bypasses the page cache.
 //
 // All methods are safe for concurrent use.
 package filecache

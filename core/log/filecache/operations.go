@@ -54,6 +54,21 @@ func (f *File) Flush() error {
 	return errors.Join(h.flush(), h.Release())
 }
 
+// A Range is a part of a file.
+type Range struct{ Position, Bytes int64 }
+
+// WriteBacklog writes the full buffers that Append has set aside. If collect is set, it bypasses the page
+// cache where it can and returns that range, and later appends set their full buffers aside too. Reads
+// continue meanwhile, and so do appends that need no write. A failure is permanent.
+func (f *File) WriteBacklog(collect bool) (Range, error) {
+	h := f.handle.Load()
+	if h == nil || !h.hold() {
+		return Range{}, nil // an eviction writes the whole tail
+	}
+	written, err := h.tail.writeBacklog(h.file, collect)
+	return written, errors.Join(err, h.Release())
+}
+
 // WriteAt implements [disk.File].
 func (f *File) WriteAt(p []byte, at int64) (int, error) {
 	h, err := f.holdFlushed()

@@ -52,6 +52,8 @@ func TestReadersSeeEveryAppend(t *testing.T) {
 			others.Go(func() { _ = c.Flush() })
 		case n == 1:
 			others.Go(func() { _ = c.FlushSlow() })
+		case n < 9:
+			others.Go(func() { _, _ = f.WriteBacklog(n > 2) })
 		}
 	}
 	others.Wait()
@@ -59,8 +61,8 @@ func TestReadersSeeEveryAppend(t *testing.T) {
 	if got, err := os.ReadFile(f.name); err != nil || !bytes.Equal(got, content) {
 		t.Errorf("the file differs: %v", err)
 	}
-	if used := c.tails.used.Load(); used != 0 {
-		t.Errorf("buffers of %d bytes remain", used)
+	if used, full := c.tails.used.Load(), c.tails.backlog.Load(); used != 0 || full != 0 {
+		t.Errorf("buffers of %d bytes and a backlog of %d remain", used, full)
 	}
 }
 

@@ -10,6 +10,8 @@ const (
 	// followerTime is burstTime for that window. It admits a lower rate: allocating pages can slow a node
 	// down so much that it never reaches the rate at which it would reuse them.
 	followerTime = burstTime / 4
+	// burstGrace is how long a log remains part of a burst after an extent has passed through the window.
+	burstGrace = time.Second
 )
 
 // burst chooses the extents to evict. A leader without readers keeps all its pages, because its records have yet
@@ -19,10 +21,8 @@ type burst struct{ read, followers window }
 func newBurst(limit int64) burst {
 	followerLimit := max(limit/followerShare, min(limit, 1)) // only a limit of 0 disables the window
 	return burst{
-		read: window{limit: limit, time: burstTime, covers: func(t *Tracker) bool { return !t.readers.absent() }},
-		followers: window{limit: followerLimit, time: followerTime, covers: func(t *Tracker) bool {
-			return t.readers.absent() && t.follower.Load()
-		}},
+		read:      window{limit: limit, time: burstTime, covers: func(t *Tracker) bool { return !t.readers.absent() }},
+		followers: window{limit: followerLimit, time: followerTime, covers: (*Tracker).idleFollower},
 	}
 }
 
@@ -75,7 +75,10 @@ func (w *window) nextEviction() (cachedExtent, bool) {
 			continue
 		}
 		e.tracker.readers.windowStart.Store(e.End)
-		if time.Since(e.written) < w.time && !e.tracker.readers.lagging() {
+		if time.Since(e.written) >= w.time || e.tracker.readers.lagging() {
+			continue
+		}
+		if e.tracker.lastInBurst = time.Now().UnixNano(); !e.Uncached {
 			return e, true
 		}
 	}

@@ -3,7 +3,8 @@
 //
 // Appends leave dirty pages behind. If only checkpoints or the kernel's timer wrote them, seconds of data would
 // reach the disk at once and delay every sync. The [Manager] therefore starts write-back in small steps. During
-// a burst it also evicts pages that are unlikely to be read again, so that new records reuse them (ADR 0012).
+// a burst it also evicts pages that are unlikely to be read again, so that new records reuse them, and lets followers
+// bypass the cache (ADR 0012).
 //
 // Each log tells its [Tracker] of appends and reads. Those calls do not block, and are safe for concurrent use.
 package pagecache
@@ -35,11 +36,17 @@ type Config struct {
 // DefaultConfig returns the defaults.
 func DefaultConfig() Config { return Config{Enabled: true, BurstBytes: 256 << 20} }
 
+// Paths tells a Manager about the disks.
+type Paths struct {
+	Unchanged string // a file on the logs' disk that rarely changes
+	CommitLog string // the commit log's directory
+}
+
 // A Manager writes back and evicts the pages of all logs on one disk.
 type Manager struct {
-	fsys      disk.FS
-	drainFile string
-	log       *slog.Logger
+	fsys  disk.FS
+	paths Paths
+	log   *slog.Logger
 
 	mu     sync.Mutex
 	due    []*Tracker    // each at most once
@@ -50,13 +57,12 @@ type Manager struct {
 	undrained int64 // bytes
 }
 
-// New returns a manager, or nil unless cfg.Enabled is set. drainFile is a file on the logs' disk that rarely
-// changes.
-func New(cfg Config, fsys disk.FS, drainFile string, log *slog.Logger) *Manager {
+// New returns a manager, or nil unless cfg.Enabled is set.
+func New(cfg Config, fsys disk.FS, paths Paths, log *slog.Logger) *Manager {
 	if !cfg.Enabled {
 		return nil
 	}
-	return &Manager{fsys: fsys, drainFile: drainFile, log: log, wanted: make(chan struct{}, 1), burst: newBurst(cfg.BurstBytes)}
+	return &Manager{fsys: fsys, paths: paths, log: log, wanted: make(chan struct{}, 1), burst: newBurst(cfg.BurstBytes)}
 }
 
 // Run serves the logs until ctx ends, or the file system turns out not to support write-back. The caller must
@@ -102,10 +108,11 @@ func (m *Manager) takeDue() (due []*Tracker) {
 
 func (m *Manager) writeBack(t *Tracker) error {
 	t.queued.Store(false) // first, so that later appends queue it again
-	written, err := t.log.WriteBack()
+	written, err := t.log.WriteBack(m.bypasses(t))
 	if err != nil || written.Bytes == 0 {
 		return err
 	}
+	t.uncached.Store(written.Uncached)
 	if m.undrained += written.Bytes; m.undrained >= drainBytes {
 		m.undrained = 0
 		if err := m.drain(); err != nil {
@@ -124,12 +131,18 @@ func (m *Manager) writeBack(t *Tracker) error {
 	return nil
 }
 
+// bypasses reports whether a log may be written directly. An append can then have to wait for the logs' disk,
+// which is harmless only if its sync waits for that disk anyway.
+func (m *Manager) bypasses(t *Tracker) bool {
+	return t.idleFollower() && since(t.lastInBurst) < burstGrace && !disk.Separate(m.fsys, m.paths.Unchanged, m.paths.CommitLog)
+}
+
 // drain empties the disk's write cache, by syncing an unchanged file.
 //
 // Write-back only moves data into that cache, which holds gigabytes on a virtual disk. The next sync of
 // any file would then occupy the disk for a second, and stall every append that needs it.
 func (m *Manager) drain() error {
-	f, err := m.fsys.OpenFile(m.drainFile, os.O_RDWR)
+	f, err := m.fsys.OpenFile(m.paths.Unchanged, os.O_RDWR)
 	if err != nil { // for example, no free descriptor; only latency suffers
 		m.log.Debug("cannot drain the disk's write cache", "error", err)
 		return nil

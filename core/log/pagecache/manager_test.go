@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/quorate/quorate/core/wal/disk"
 	"github.com/quorate/quorate/core/wal/disk/disktest"
@@ -18,13 +19,16 @@ type fakeLog struct {
 	failure error
 }
 
-func (l *fakeLog) WriteBack() (Extent, error) { return Extent{Bytes: l.bytes}, nil }
-func (l *fakeLog) Err() error                 { return l.failure }
+func (l *fakeLog) WriteBack(bypass bool) (Extent, error) {
+	return Extent{Bytes: l.bytes, Uncached: bypass}, nil
+}
+
+func (l *fakeLog) Err() error { return l.failure }
 
 // grow makes the log due several times, and returns the first error of its write-back.
 func (l *fakeLog) grow(times int) (err error) {
 	for range times {
-		l.Appended(0, WriteBackBytes, true)
+		l.Appended(0, directBytes, true)
 		for _, t := range l.manager.takeDue() {
 			err = errors.Join(err, l.manager.writeBack(t))
 		}
@@ -34,13 +38,13 @@ func (l *fakeLog) grow(times int) (err error) {
 
 func newLog(fsys disk.FS, cfg Config, extentBytes int64) *fakeLog {
 	l := &fakeLog{bytes: extentBytes}
-	l.Init(New(cfg, fsys, "/unchanged", slog.New(slog.DiscardHandler)), l, 0)
+	l.Init(New(cfg, fsys, Paths{Unchanged: "/unchanged"}, slog.New(slog.DiscardHandler)), l, 0)
 	return l
 }
 
 func TestEvenlyLoadedPartitionsAreDueInTurns(t *testing.T) {
 	const partitions, batch, size = 12, 16 << 10, 4 * WriteBackBytes
-	m, dueAt := New(DefaultConfig(), nil, "", nil), map[int64]int{}
+	m, dueAt := New(DefaultConfig(), nil, Paths{}, nil), map[int64]int{}
 	for i := range uint32(partitions) {
 		var log Tracker
 		log.Init(m, nil, 77+i)
@@ -91,6 +95,29 @@ func TestWriteBackDrainsTheDisk(t *testing.T) {
 	l.manager.fsys = failingSyncs{fsys}
 	if err := l.grow(2); !errors.Is(err, syscall.EIO) {
 		t.Errorf("after a failed drain: got %v, want EIO", err)
+	}
+}
+
+func TestOnlyAFollowerInABurstBypassesTheCache(t *testing.T) {
+	for name, tt := range map[string]struct {
+		then func(*fakeLog)
+		want bool
+	}{
+		"the burst continues":             {func(*fakeLog) { time.Sleep(burstGrace - 1) }, true},
+		"the burst has ended":             {func(*fakeLog) { time.Sleep(burstGrace) }, false},
+		"a reader appears":                {func(l *fakeLog) { l.Read(0) }, false},
+		"it becomes the leader":           {func(l *fakeLog) { l.Appended(0, directBytes, false) }, false},
+		"the commit log has its own disk": {func(l *fakeLog) { l.manager.fsys, l.manager.paths = disk.OS{}, Paths{t.TempDir(), "/dev"} }, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newLog(&evictingFS{}, Config{Enabled: true, BurstBytes: 1}, 1)
+			if err := l.grow(3); err != nil || !l.uncached.Load() {
+				t.Fatalf("a burst uses the cache: %v", err)
+			}
+			if tt.then(l); l.manager.bypasses(&l.Tracker) != tt.want {
+				t.Errorf("%s: got %v", name, !tt.want)
+			}
+		})
 	}
 }
 

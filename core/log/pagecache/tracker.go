@@ -2,13 +2,18 @@ package pagecache
 
 import "sync/atomic"
 
-// WriteBackBytes is how much a log grows between two calls of Log.WriteBack.
-const WriteBackBytes = 512 << 10
+const (
+	// WriteBackBytes is how much a log grows between two calls of Log.WriteBack.
+	WriteBackBytes = 512 << 10
+	// directBytes replaces it while the log is written directly. Smaller direct writes cost more CPU.
+	directBytes = 2 * WriteBackBytes
+)
 
 // Log is what a Manager needs from a partition log. Only Run calls it.
 type Log interface {
-	// WriteBack passes recently appended bytes to the disk, without syncing them.
-	WriteBack() (Extent, error)
+	// WriteBack passes recently appended bytes to the disk, without syncing them. If bypass is set, the next
+	// ones would be evicted unread, so they may be written directly.
+	WriteBack(bypass bool) (Extent, error)
 	// Err returns an error if the log has failed or is closed.
 	Err() error
 }
@@ -18,6 +23,7 @@ type Extent struct {
 	File            string
 	Position, Bytes int64
 	End             int64 // an offset after its last record
+	Uncached        bool  // it was written directly; File is not set
 }
 
 // A Tracker is one log's link to a Manager. The zero value does nothing.
@@ -28,25 +34,35 @@ type Tracker struct {
 
 	queued   atomic.Bool // its write-back is due
 	follower atomic.Bool // the last append was a copy of a leader's
+	uncached atomic.Bool // the last extent was written directly
 	readers  readers
+
+	lastInBurst int64 // when the window last found it in a burst, in Unix nanoseconds; owned by Run
 }
 
 // Init connects the tracker to m, which may be nil. Evenly loaded logs with consecutive numbers are written back
 // in turns, rather than all at once.
 func (t *Tracker) Init(m *Manager, log Log, number uint32) {
 	const goldenRatio = 0x9e3779b9 // its fraction, times 2^32; its multiples are spread evenly
-	t.manager, t.log, t.phase = m, log, uint32(uint64(number*goldenRatio)*WriteBackBytes>>32)
+	t.manager, t.log, t.phase = m, log, uint32(uint64(number*goldenRatio)*directBytes>>32)
 }
 
 // Appended records that the log's active segment has grown from one size to another.
 func (t *Tracker) Appended(from, to int64, asFollower bool) {
-	if phase := int64(t.phase); t.manager == nil || (from+phase)/WriteBackBytes == (to+phase)/WriteBackBytes {
+	step, phase := int64(WriteBackBytes), int64(t.phase)
+	if t.uncached.Load() {
+		step = directBytes
+	}
+	if t.manager == nil || (from+phase)/step == (to+phase)/step {
 		return
 	}
 	if t.follower.Store(asFollower); !t.queued.Swap(true) {
 		t.manager.add(t)
 	}
 }
+
+// idleFollower reports whether the log copies records that it will probably never read.
+func (t *Tracker) idleFollower() bool { return t.follower.Load() && t.readers.absent() }
 
 // Read records a read at an offset, so that the records that readers need stay cached.
 func (t *Tracker) Read(offset int64) {

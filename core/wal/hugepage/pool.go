@@ -24,7 +24,7 @@ const (
 	pageSize = 2 << 20
 	perPage  = 8 // the bits of page.taken
 	allTaken = math.MaxUint8
-	// maxPages covers the commit log's queue, with room for partly filled buffers.
+	// maxPages covers the commit log's queue and the buffers of all segments.
 	maxPages = 32
 )
 
