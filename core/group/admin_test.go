@@ -55,7 +55,7 @@ func TestListGroups(t *testing.T) {
 			t.Errorf("after losing leadership: got %+v, want no groups and no error", resp)
 		}
 		b.log.Hold()
-		b.log.Write(0, groupKey("x"), nil)
+		b.log.Write(0, classicKey("x"), nil)
 		b.topic.Lead(0)
 		synctest.Wait()
 		resp := b.ListGroups(t.Context(), kmsg.NewPtrListGroupsRequest())

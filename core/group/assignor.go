@@ -76,23 +76,23 @@ type pool struct {
 
 // poolsOf groups the topics by their subscribers. Pools with the fewest subscribers come first.
 func poolsOf(members []assignee) []*pool {
-	kinds := map[*topicSizes]int{} // numbers the distinct subscriptions
+	distinct := map[*topicSizes]int{} // numbers the subscriptions
 	for _, m := range members {
-		if _, ok := kinds[m.topics]; !ok {
-			kinds[m.topics] = len(kinds)
+		if _, ok := distinct[m.topics]; !ok {
+			distinct[m.topics] = len(distinct)
 		}
 	}
-	subscribers := map[metadata.UUID][]byte{} // a bit for each kind
-	for sizes, kind := range kinds {
+	subscribers := map[metadata.UUID][]byte{} // a bit for each distinct subscription
+	for sizes, n := range distinct {
 		for topic := range *sizes {
 			if subscribers[topic] == nil {
-				subscribers[topic] = make([]byte, len(kinds)/8+1)
+				subscribers[topic] = make([]byte, len(distinct)/8+1)
 			}
-			subscribers[topic][kind/8] |= 1 << (kind % 8)
+			subscribers[topic][n/8] |= 1 << (n % 8)
 		}
 	}
 	pools := map[string]*pool{}
-	for sizes := range kinds {
+	for sizes := range distinct {
 		for topic, size := range *sizes {
 			key := string(subscribers[topic])
 			if pools[key] == nil {
@@ -103,7 +103,7 @@ func poolsOf(members []assignee) []*pool {
 	}
 	for key, p := range pools {
 		for i, m := range members {
-			if kind := kinds[m.topics]; key[kind/8]&(1<<(kind%8)) != 0 {
+			if n := distinct[m.topics]; key[n/8]&(1<<(n%8)) != 0 {
 				p.members = append(p.members, i)
 			}
 		}

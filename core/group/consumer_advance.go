@@ -40,20 +40,16 @@ func (s *memberStep) replaces() bool { return s.before != nil && s.before.id != 
 
 // advance brings the group up to date with its members and topics, and moves the member one step closer
 // to its target. It returns where the member will stand once the records are in the log.
-func (m *machine) advance(t *coordinator.Turn, g *group, s memberStep) standing {
-	img := m.images.Current()
-	c := g.consumer
-	if c == nil {
-		c = newConsumerGroup()
-	}
+func (c *consumerGroup) advance(t *coordinator.Turn, s memberStep) standing {
+	img := c.images.Current()
 	if s.replaces() {
-		writeMemberTombstones(t, g.id, s.before.id)
+		writeMemberTombstones(t, c.id, s.before.id)
 	}
 	isNew := s.before == nil || s.replaces()
 	if isNew || !reflect.DeepEqual(s.before.subscription, s.subscription) {
-		t.Write(consumerKey(consumerMemberKey, g.id, s.id), subscriptionValue(s.subscription))
+		t.Write(consumerKey(consumerMemberKey, c.id, s.id), subscriptionValue(s.subscription))
 	}
-	to := m.retarget(t, g.id, c, s, img)
+	to := c.retarget(t, s, img)
 	from := s.position()
 	next := reconcile(from, to, s.owned, func(p partition) bool {
 		owner, owned := c.owners[p]
@@ -61,19 +57,19 @@ func (m *machine) advance(t *coordinator.Turn, g *group, s memberStep) standing 
 	})
 	moved := isNew || !s.before.same(next)
 	if moved {
-		t.Write(consumerKey(consumerCurrentKey, g.id, s.id), standingValue(next))
+		t.Write(consumerKey(consumerCurrentKey, c.id, s.id), standingValue(next))
 	}
 	t.OnApplied(func(err error) {
-		g := m.groups[g.id] // created by the records
-		if g == nil || g.consumer == nil {
+		stored, ok := c.groups.find(c.id).(*consumerGroup) // not c, if these records created the group
+		if !ok {
 			return
 		}
 		if err == nil {
-			g.consumer.seen = img
+			stored.seen = img
 		}
-		if mem := g.consumer.members[s.id]; mem != nil {
-			m.watch(t.Now, g, mem)
-			m.limitRevocation(t.Now, g, mem, moved)
+		if mem := stored.members[s.id]; mem != nil {
+			stored.watch(t.Now, mem)
+			stored.limitRevocation(t.Now, mem, moved)
 		}
 	})
 	return next
@@ -86,30 +82,30 @@ func (s standing) same(other standing) bool {
 
 // retarget begins a new epoch if the members or their topics have changed, and assigns the
 // partitions if the last epoch has no target yet. It returns the target of the step's member.
-func (m *machine) retarget(t *coordinator.Turn, id string, c *consumerGroup, s memberStep, img *metadata.Image) target {
+func (c *consumerGroup) retarget(t *coordinator.Turn, s memberStep, img *metadata.Image) target {
 	mine := s.id
 	if s.before != nil {
 		mine = s.before.id
 	}
 	current := func() target {
 		if s.replaces() {
-			t.Write(consumerKey(targetKey, id, s.id), targetValue(c.targets[mine]))
+			t.Write(consumerKey(targetKey, c.id, s.id), targetValue(c.targets[mine]))
 		}
 		return target{c.targetEpoch, c.targets[mine]}
 	}
-	changed := s.before == nil || s.before.key() != s.subscription.key() || c.changesAssignor(s, m.cfg.Assignors)
+	changed := s.before == nil || s.before.key() != s.subscription.key() || c.changesAssignor(s, c.cfg.Assignors)
 	outdated := changed || c.epoch != c.targetEpoch
 	switch {
 	case !outdated && c.hasSeen(img):
 		return current()
 	case outdated && c.postpones(t.Now, s):
 		if changed {
-			t.Write(consumerKey(consumerEpochKey, id), epochValue(c.epoch+1, c.topicsHash))
+			t.Write(consumerKey(consumerEpochKey, c.id), epochValue(c.epoch+1, c.topicsHash))
 		}
 		return current()
 	}
 	members := c.after(s)
-	topics := newResolver(img, &m.cfg.Authorization)
+	topics := newResolver(img, &c.cfg.Authorization)
 	assignees := make([]assignee, len(members))
 	for i, mem := range members {
 		assignees[i] = assignee{id: mem.id, instance: deref(mem.instance), topics: topics.topics(&mem.subscription), current: c.targets[mem.id]}
@@ -120,21 +116,21 @@ func (m *machine) retarget(t *coordinator.Turn, id string, c *consumerGroup, s m
 	epoch, hash := c.epoch, topics.hash()
 	if changed || hash != c.topicsHash {
 		epoch++
-		t.Write(consumerKey(consumerEpochKey, id), epochValue(epoch, hash))
+		t.Write(consumerKey(consumerEpochKey, c.id), epochValue(epoch, hash))
 	}
 	if epoch == c.targetEpoch {
 		return current()
 	}
 	c.assignedAt = t.Now
-	name := preferredAssignor(members, m.cfg.Assignors)
+	name := preferredAssignor(members, c.cfg.Assignors)
 	targets := assignors[name](assignees)
 	for _, member := range slices.Sorted(maps.Keys(targets)) {
 		if old, ok := c.targets[member]; !ok || !slices.Equal(old, targets[member]) {
-			t.Write(consumerKey(targetKey, id, member), targetValue(targets[member]))
+			t.Write(consumerKey(targetKey, c.id, member), targetValue(targets[member]))
 		}
 	}
-	t.Write(consumerKey(targetEpochKey, id), targetEpochValue(epoch))
-	m.log.Info("a group has a new assignment", "group", id, "epoch", epoch, "members", len(members), "assignor", name)
+	t.Write(consumerKey(targetEpochKey, c.id), targetEpochValue(epoch))
+	c.log.Info("a group has a new assignment", "group", c.id, "epoch", epoch, "members", len(members), "assignor", name)
 	return target{epoch, targets[s.id]}
 }
 
@@ -153,8 +149,7 @@ func (c *consumerGroup) hasSeen(img *metadata.Image) bool {
 			continue
 		}
 		if subscribed.topics == nil {
-			subscribed.topics = map[string]struct{}{}
-			c.addSubscriptions(&subscribed)
+			subscribed = c.subscriptions()
 		}
 		if subscribed.has(cmp.Or(before, after).Name) {
 			return false
@@ -197,64 +192,51 @@ func writeMemberTombstones(t *coordinator.Turn, group, member string) {
 }
 
 // watch restarts the member's session.
-func (m *machine) watch(now time.Time, g *group, mem *consumerMember) {
-	if mem.session == nil {
-		mem.session = m.timers.New(g.id, func(t *coordinator.Turn) { m.expireConsumer(t, g, mem, "its session has expired") })
-	}
-	session := m.cfg.ConsumerSessionTimeout
+func (c *consumerGroup) watch(now time.Time, mem *consumerMember) {
+	session := c.cfg.ConsumerSessionTimeout
 	if mem.classic != nil {
 		session = mem.classic.sessionTimeout
 	}
 	mem.session.Set(now.Add(session))
 }
 
-// watchAll begins the sessions of all members, when their previous state is unknown.
-func (m *machine) watchAll(now time.Time, g *group) {
-	for _, mem := range g.consumer.members {
-		m.watch(now, g, mem)
-		m.limitRevocation(now, g, mem, true)
-	}
-}
-
 // limitRevocation gives the member its requested time to revoke partitions.
-func (m *machine) limitRevocation(now time.Time, g *group, mem *consumerMember, moved bool) {
+func (c *consumerGroup) limitRevocation(now time.Time, mem *consumerMember, moved bool) {
 	switch {
-	case mem.state == revoking && (moved || mem.deadline == nil || !mem.deadline.IsSet()):
-		m.limit(now, g, mem)
-	case mem.state != revoking && mem.deadline != nil:
+	case mem.state == revoking && (moved || !mem.deadline.IsSet()):
+		c.limit(now, mem)
+	case mem.state != revoking:
 		mem.deadline.Stop()
 	}
 }
 
-func (m *machine) limit(now time.Time, g *group, mem *consumerMember) {
-	if mem.deadline == nil {
-		mem.deadline = m.timers.New(g.id, func(t *coordinator.Turn) { m.expireConsumer(t, g, mem, "it did not complete the rebalance in time") })
-	}
+// limit removes the member after its rebalance timeout, unless the deadline is stopped first.
+func (c *consumerGroup) limit(now time.Time, mem *consumerMember) {
 	mem.deadline.Set(now.Add(mem.rebalanceTimeout))
 }
 
-// expireConsumer removes a member, and retries after a pause if the write fails.
-func (m *machine) expireConsumer(t *coordinator.Turn, g *group, mem *consumerMember, why string) {
-	if g.consumer == nil || g.consumer.members[mem.id] != mem {
+// expireMember removes a member, and retries after a pause if the write fails.
+func (c *consumerGroup) expireMember(t *coordinator.Turn, mem *consumerMember, why string) {
+	if c.members[mem.id] != mem {
 		return
 	}
-	m.log.Info("member removed", "group", g.id, "member", mem.id, "reason", why)
-	m.removeConsumers(t, g, mem)
+	c.log.Info("member removed", "group", c.id, "member", mem.id, "reason", why)
+	c.remove(t, mem)
 	t.OnApplied(func(err error) {
 		if err != nil {
-			mem.session.Set(t.Now.Add(emptyRetry))
+			mem.session.Set(t.Now.Add(writeRetry))
 		}
 	})
 }
 
-// removeConsumers removes members. The next heartbeat of another member reassigns their partitions.
+// remove removes members. The next heartbeat of another member reassigns their partitions.
 // If all remaining members speak the classic protocol, the group becomes a classic group.
-func (m *machine) removeConsumers(t *coordinator.Turn, g *group, gone ...*consumerMember) {
-	if m.downgrade(t, g, gone) {
+func (c *consumerGroup) remove(t *coordinator.Turn, gone ...*consumerMember) {
+	if downgrade(t, c, gone) {
 		return
 	}
 	for _, mem := range gone {
-		writeMemberTombstones(t, g.id, mem.id)
+		writeMemberTombstones(t, c.id, mem.id)
 	}
-	t.Write(consumerKey(consumerEpochKey, g.id), epochValue(g.consumer.epoch+1, g.consumer.topicsHash))
+	t.Write(consumerKey(consumerEpochKey, c.id), epochValue(c.epoch+1, c.topicsHash))
 }

@@ -6,16 +6,28 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/quorate/quorate/core/coordinator"
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/protocol"
 )
 
-// consumerGroup is a group's state, apart from its offsets, if the coordinator assigns the
-// partitions (KIP-848). It belongs to the shard's goroutine, and follows the log.
+// consumerKind is the kind of group in which the coordinator assigns the partitions (KIP-848).
+var consumerKind = &kind{
+	name: "consumer",
+	keys: []int16{consumerEpochKey, consumerMemberKey, targetEpochKey, targetKey, consumerCurrentKey},
+	new:  func(e *env, id string) group { return newConsumerGroup(e, id) },
+}
+
+// consumerGroup is a group of consumerKind. Its state follows the log.
 //
 // The group epoch grows when a member or a topic is added, removed or changed. The target is the
 // assignment of an epoch. Each member then moves to its share of the target at its own pace.
 type consumerGroup struct {
+	*env
+	id string
+
 	epoch       int32
 	topicsHash  int64 // hash of the topics covered by the epoch
 	targetEpoch int32
@@ -42,8 +54,10 @@ type consumerMember struct {
 	deadline *coordinator.Timer
 }
 
-func newConsumerGroup() *consumerGroup {
+func newConsumerGroup(e *env, id string) *consumerGroup {
 	return &consumerGroup{
+		env:       e,
+		id:        id,
 		targets:   map[string]partitions{},
 		members:   map[string]*consumerMember{},
 		instances: map[string]string{},
@@ -51,7 +65,26 @@ func newConsumerGroup() *consumerGroup {
 	}
 }
 
-// unused reports whether the log has no records of the group.
+func (c *consumerGroup) start(now time.Time) {
+	for _, m := range c.members {
+		c.watch(now, m)
+		c.limitRevocation(now, m, true)
+	}
+}
+
+// stop has nothing to do: no request waits in a consumer group, and its timers belong to members.
+func (c *consumerGroup) stop(protocol.ErrorCode) {}
+
+func (c *consumerGroup) listing() (protocolType, state string) { return consumerProtocol, c.state() }
+
+func (c *consumerGroup) isEmpty() bool { return len(c.members) == 0 }
+
+func (c *consumerGroup) expire(ts *tombstones) {
+	if c.isEmpty() {
+		c.erase(ts.write)
+	}
+}
+
 func (c *consumerGroup) unused() bool {
 	return c.epoch == 0 && c.targetEpoch == 0 && len(c.targets) == 0 && len(c.members) == 0
 }
@@ -66,6 +99,8 @@ func (c *consumerGroup) member(id string) *consumerMember {
 	m := c.members[id]
 	if m == nil {
 		m = &consumerMember{id: id}
+		m.session = c.timers.New(c.id, func(t *coordinator.Turn) { c.expireMember(t, m, "its session has expired") })
+		m.deadline = c.timers.New(c.id, func(t *coordinator.Turn) { c.expireMember(t, m, "it did not complete the rebalance in time") })
 		c.members[id] = m
 	}
 	return m
@@ -108,16 +143,9 @@ func (c *consumerGroup) forget(m *consumerMember) {
 	if m.subscribed || m.epoch != 0 || len(m.assigned)+len(m.revoked) > 0 {
 		return
 	}
-	m.stop()
+	m.session.Stop()
+	m.deadline.Stop()
 	delete(c.members, m.id)
-}
-
-func (m *consumerMember) stop() {
-	for _, timer := range []*coordinator.Timer{m.session, m.deadline} {
-		if timer != nil {
-			timer.Stop()
-		}
-	}
 }
 
 // settled reports whether a member has all of its target.
@@ -128,7 +156,7 @@ func (c *consumerGroup) settled(m *consumerMember) bool {
 // state returns Kafka's name for the group's state.
 func (c *consumerGroup) state() string {
 	switch {
-	case len(c.members) == 0:
+	case c.isEmpty():
 		return empty.String()
 	case c.epoch > c.targetEpoch:
 		return "Assigning"
@@ -157,26 +185,8 @@ func preferredAssignor(members []*consumerMember, offered []string) string {
 	return best
 }
 
-// eraseConsumers deletes all records of a group except its offsets.
-func eraseConsumers(id string, c *consumerGroup, write func(key []byte)) {
-	members := map[string]struct{}{}
-	for member := range c.members {
-		members[member] = struct{}{}
-	}
-	for member := range c.targets {
-		members[member] = struct{}{}
-	}
-	for _, member := range slices.Sorted(maps.Keys(members)) {
-		for _, version := range memberKeys {
-			write(consumerKey(version, id, member))
-		}
-	}
-	write(consumerKey(targetEpochKey, id))
-	write(consumerKey(consumerEpochKey, id))
-}
-
-func (c *consumerGroup) addSubscriptions(s *subscriptions) {
-	seen := map[string]struct{}{}
+func (c *consumerGroup) subscriptions() subscriptions {
+	s, seen := subscriptions{topics: map[string]struct{}{}}, map[string]struct{}{}
 	for _, m := range c.members {
 		for _, topic := range m.topics {
 			s.topics[topic] = struct{}{}
@@ -189,4 +199,43 @@ func (c *consumerGroup) addSubscriptions(s *subscriptions) {
 			s.regexes = append(s.regexes, re)
 		}
 	}
+	return s
+}
+
+// How ConsumerGroupDescribe names the protocol that a member speaks.
+const (
+	speaksClassic  = 0
+	speaksConsumer = 1
+)
+
+func (c *consumerGroup) describe() kmsg.ConsumerGroupDescribeResponseGroup {
+	g, img := kmsg.NewConsumerGroupDescribeResponseGroup(), c.images.Current()
+	g.Group, g.State, g.Epoch, g.AssignmentEpoch = c.id, c.state(), c.epoch, c.targetEpoch
+	members := c.inOrder()
+	g.AssignorName = preferredAssignor(members, c.cfg.Assignors)
+	for _, m := range members {
+		gm := kmsg.NewConsumerGroupDescribeResponseGroupMember()
+		gm.MemberID, gm.InstanceID, gm.RackID, gm.MemberEpoch = m.id, m.instance, m.rack, m.epoch
+		gm.ClientID, gm.ClientHost = m.clientID, m.clientHost
+		gm.SubscribedTopics, gm.SubscribedTopicRegex = m.topics, nullable(m.regex)
+		gm.Assignment, gm.TargetAssignment = describePartitions(img, m.assigned), describePartitions(img, c.targets[m.id])
+		gm.MemberType = speaksConsumer
+		if m.classic != nil {
+			gm.MemberType = speaksClassic
+		}
+		g.Members = append(g.Members, gm)
+	}
+	return g
+}
+
+func describePartitions(img *metadata.Image, ps partitions) kmsg.Assignment {
+	a := kmsg.NewAssignment()
+	for id, indexes := range ps.topics {
+		if topic, ok := img.TopicByID(id); ok {
+			tp := kmsg.NewAssignmentTopicPartition()
+			tp.TopicID, tp.Topic, tp.Partitions = id, topic.Name, indexes
+			a.TopicPartitions = append(a.TopicPartitions, tp)
+		}
+	}
+	return a
 }

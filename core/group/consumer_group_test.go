@@ -74,7 +74,7 @@ func TestInvalidHeartbeatsAreRejected(t *testing.T) {
 				if a.message == "" {
 					t.Error("the response has no error message")
 				}
-				if n := peek(t, b, func(m *machine) int { return len(m.groups) }); n != 0 {
+				if n := peek(t, b, func(m *machine) int { return len(m.groups.byID) }); n != 0 {
 					t.Errorf("got %d groups, want 0", n)
 				}
 			})

@@ -61,30 +61,42 @@ func checkHeartbeat(req *kmsg.ConsumerGroupHeartbeatRequest, offered []string) e
 	return nil
 }
 
+// routeConsumerHeartbeat finds the group that a request is for. A join creates the group, or upgrades
+// a classic group.
+func routeConsumerHeartbeat(e *env, t *coordinator.Turn, req *kmsg.ConsumerGroupHeartbeatRequest, client ClientInfo, r coordinator.Reply[*kmsg.ConsumerGroupHeartbeatResponse]) {
+	found := e.groups.find(req.Group)
+	c, isConsumer := found.(*consumerGroup)
+	classic, isClassic := found.(*classicGroup)
+	switch {
+	case isConsumer:
+		c.consumerHeartbeat(t, req, client, r)
+	case found != nil && !isClassic:
+		r.Fail(protocol.Errorf(protocol.GroupIDNotFound, "group %s is not a consumer group: choose another group id", req.Group))
+	case req.MemberEpoch != epochToJoin: // it can join again
+		r.Fail(protocol.Errorf(protocol.UnknownMemberID, "group %s has no member %s", req.Group, req.MemberID))
+	case !e.groups.admits(req.Group):
+		r.Fail(protocol.Errorf(protocol.CoordinatorNotAvailable, "this broker has reached its limit of groups"))
+	case isClassic && needsUpgrade(classic):
+		upgrade(t, classic, r.Fail)
+	default: // the records that this writes add the group to the directory
+		newConsumerGroup(e, req.Group).consumerHeartbeat(t, req, client, r)
+	}
+}
+
 // consumerHeartbeat handles joining, staying and leaving in the new protocol. The response includes
 // the member's assignment if it is new to the member.
-func (m *machine) consumerHeartbeat(t *coordinator.Turn, req *kmsg.ConsumerGroupHeartbeatRequest, client ClientInfo, r coordinator.Reply[*kmsg.ConsumerGroupHeartbeatResponse]) {
-	g, err := m.consumersOf(req)
-	if err != nil {
-		r.Fail(err)
-		return
-	}
-	defer m.forgetUnused(g) // a new group, which its records will recreate
-	if g.consumer == nil && (g.recorded || len(g.members) > 0) {
-		m.upgrade(t, g, r.Fail)
-		return
-	}
+func (c *consumerGroup) consumerHeartbeat(t *coordinator.Turn, req *kmsg.ConsumerGroupHeartbeatRequest, client ClientInfo, r coordinator.Reply[*kmsg.ConsumerGroupHeartbeatResponse]) {
 	if req.MemberEpoch < 0 {
-		m.leaveConsumers(t, g, req, r)
+		c.consumerLeave(t, req, r)
 		return
 	}
-	s, err := m.stepOf(g, req, client)
+	s, err := c.stepOf(req, client)
 	if err != nil {
 		r.Fail(err)
 		return
 	}
-	next := m.advance(t, g, s)
-	resp := m.heartbeatResponse(s.id, next.epoch)
+	next := c.advance(t, s)
+	resp := c.heartbeatResponse(s.id, next.epoch)
 	isFull := req.MemberEpoch == epochToJoin || req.RebalanceTimeoutMillis >= 0 && req.Topics != nil && (req.SubscribedTopicNames != nil || req.SubscribedTopicRegex != nil)
 	if isFull || s.before == nil || !slices.Equal(s.before.assigned, next.assigned) {
 		resp.Assignment = &kmsg.ConsumerGroupHeartbeatResponseAssignment{}
@@ -97,36 +109,20 @@ func (m *machine) consumerHeartbeat(t *coordinator.Turn, req *kmsg.ConsumerGroup
 	r.SendCommitted(t, resp)
 }
 
-func (m *machine) heartbeatResponse(member string, epoch int32) *kmsg.ConsumerGroupHeartbeatResponse {
+func (c *consumerGroup) heartbeatResponse(member string, epoch int32) *kmsg.ConsumerGroupHeartbeatResponse {
 	resp := kmsg.NewPtrConsumerGroupHeartbeatResponse()
 	resp.MemberID, resp.MemberEpoch = &member, epoch
-	resp.HeartbeatIntervalMillis = int32(m.cfg.ConsumerHeartbeatInterval.Milliseconds())
+	resp.HeartbeatIntervalMillis = int32(c.cfg.ConsumerHeartbeatInterval.Milliseconds())
 	return resp
 }
 
-// consumersOf finds the group that a request is for. A join creates the group.
-func (m *machine) consumersOf(req *kmsg.ConsumerGroupHeartbeatRequest) (*group, error) {
-	g := m.groups[req.Group]
-	switch {
-	case g != nil && g.consumer != nil:
-		return g, nil
-	case req.MemberEpoch != epochToJoin: // it can join again
-		return nil, protocol.Errorf(protocol.UnknownMemberID, "group %s has no member %s", req.Group, req.MemberID)
-	}
-	g, code := m.openWithinLimit(req.Group)
-	if code != protocol.None {
-		return nil, protocol.Errorf(code, "this broker has reached its limit of groups")
-	}
-	return g, nil
-}
-
 // stepOf finds the member that sent a request, and its updated subscription.
-func (m *machine) stepOf(g *group, req *kmsg.ConsumerGroupHeartbeatRequest, client ClientInfo) (memberStep, error) {
+func (c *consumerGroup) stepOf(req *kmsg.ConsumerGroupHeartbeatRequest, client ClientInfo) (memberStep, error) {
 	s := memberStep{id: req.MemberID, owned: ownedOf(req), rejoins: req.MemberEpoch == epochToJoin}
 	if s.id == "" {
 		s.id = uuid.NewString()
 	}
-	before, err := g.consumer.find(s.id, req.InstanceID, s.rejoins)
+	before, err := c.find(s.id, req.InstanceID, s.rejoins)
 	if err != nil {
 		return s, err
 	}
@@ -144,36 +140,33 @@ func (m *machine) stepOf(g *group, req *kmsg.ConsumerGroupHeartbeatRequest, clie
 	}
 	s.subscription.update(req, client)
 	s.subscription.principal = ""
-	if m.cfg.Authorization.Enabled && s.subscription.regex != "" {
+	if c.cfg.Authorization.Enabled && s.subscription.regex != "" {
 		s.subscription.principal = client.Principal
 	}
-	return s, m.checkSize(g, s)
+	return s, c.checkSize(s)
 }
 
 // checkSize refuses a change that would exceed the group's size limits.
-func (m *machine) checkSize(g *group, s memberStep) error {
+func (c *consumerGroup) checkSize(s memberStep) error {
 	size := s.subscription.size()
-	if g.consumer == nil || s.before != nil && size <= s.before.size() {
+	if c.unused() || s.before != nil && size <= s.before.size() {
 		return nil
 	}
 	others := 0
-	for _, mem := range g.consumer.members {
+	for _, mem := range c.members {
 		if mem != s.before {
 			others++
 			size += mem.size()
 		}
 	}
-	if others >= m.cfg.MaxConsumers || size > m.cfg.MaxGroupBytes {
-		return protocol.Errorf(protocol.GroupMaxSizeReached, "group %s has reached its maximum size", g.id)
+	if others >= c.cfg.MaxConsumers || size > c.cfg.MaxGroupBytes {
+		return protocol.Errorf(protocol.GroupMaxSizeReached, "group %s has reached its maximum size", c.id)
 	}
 	return nil
 }
 
 // find returns the member that sent a request, or nil if it is new.
 func (c *consumerGroup) find(id string, instance *string, joins bool) (*consumerMember, error) {
-	if c == nil {
-		return nil, nil
-	}
 	mem := c.members[id]
 	if instance != nil {
 		mem = c.members[c.instances[*instance]]
@@ -244,24 +237,24 @@ func sortedNames(names []string) []string {
 	return slices.Compact(names)
 }
 
-// leaveConsumers removes a member. A static member may announce that it will return, in which
+// consumerLeave removes a member. A static member may announce that it will return, in which
 // case its partitions are reserved until its session expires.
-func (m *machine) leaveConsumers(t *coordinator.Turn, g *group, req *kmsg.ConsumerGroupHeartbeatRequest, r coordinator.Reply[*kmsg.ConsumerGroupHeartbeatResponse]) {
-	mem, err := g.consumer.find(req.MemberID, req.InstanceID, false)
+func (c *consumerGroup) consumerLeave(t *coordinator.Turn, req *kmsg.ConsumerGroupHeartbeatRequest, r coordinator.Reply[*kmsg.ConsumerGroupHeartbeatResponse]) {
+	mem, err := c.find(req.MemberID, req.InstanceID, false)
 	if err != nil {
 		r.Fail(err)
 		return
 	}
 	if req.MemberEpoch == epochStaticLeave {
 		away := standing{epoch: epochStaticLeave, previous: epochStaticLeave, assigned: mem.assigned}
-		t.Write(consumerKey(consumerCurrentKey, g.id, mem.id), standingValue(away))
+		t.Write(consumerKey(consumerCurrentKey, c.id, mem.id), standingValue(away))
 		t.OnApplied(func(error) {
-			m.watch(t.Now, g, mem)
-			m.limitRevocation(t.Now, g, mem, false)
+			c.watch(t.Now, mem)
+			c.limitRevocation(t.Now, mem, false)
 		})
 	} else {
-		m.log.Info("a member has left", "group", g.id, "member", mem.id)
-		m.removeConsumers(t, g, mem)
+		c.log.Info("a member has left", "group", c.id, "member", mem.id)
+		c.remove(t, mem)
 	}
-	r.SendCommitted(t, m.heartbeatResponse(mem.id, req.MemberEpoch))
+	r.SendCommitted(t, c.heartbeatResponse(mem.id, req.MemberEpoch))
 }

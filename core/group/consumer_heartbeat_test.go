@@ -58,7 +58,7 @@ func TestOmittedFieldsKeepTheirValues(t *testing.T) {
 }
 
 func (b *broker) subscriptionOf(id string) subscription {
-	return peek(b.t, b, func(m *machine) subscription { return m.groups["g"].consumer.members[id].subscription })
+	return peek(b.t, b, func(m *machine) subscription { return m.consumer("g").members[id].subscription })
 }
 
 func TestRegularExpressionUsesTheMembersPrincipal(t *testing.T) {
@@ -93,11 +93,11 @@ func TestRefusedExpiryIsRetried(t *testing.T) {
 		a.instance = new("i")
 		want(t, "join", a.join(), protocol.None)
 		b.refuseNextWrite()
-		time.Sleep(b.cfg.ConsumerSessionTimeout + 2*emptyRetry)
+		time.Sleep(b.cfg.ConsumerSessionTimeout + 2*writeRetry)
 		if g := b.describeConsumers("g"); len(g.Members) != 0 || g.Epoch != a.epoch+1 {
 			t.Errorf("got %d members in epoch %d, want none in %d", len(g.Members), g.Epoch, a.epoch+1)
 		}
-		if n := peek(t, b, func(m *machine) int { return len(m.groups["g"].consumer.instances) }); n != 0 {
+		if n := peek(t, b, func(m *machine) int { return len(m.consumer("g").instances) }); n != 0 {
 			t.Error("the instance id is still reserved")
 		}
 	})

@@ -1,11 +1,10 @@
 package group
 
 import (
-	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/quorate/quorate/core/coordinator"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/protocol"
 )
@@ -14,31 +13,23 @@ import (
 // earlier versions cannot report a stale epoch.
 const commitHasMemberEpoch = 9
 
-// checkConsumerCommit checks whether the sender may commit for a consumer group that has members.
-func (m *machine) checkConsumerCommit(t *coordinator.Turn, g *group, req *kmsg.OffsetCommitRequest) protocol.ErrorCode {
-	mem, code := g.consumer.committer(req, m.images.Current())
+// checkCommit lets a consumer that assigns its own partitions commit while the group is empty.
+func (c *consumerGroup) checkCommit(now time.Time, req *kmsg.OffsetCommitRequest, transactional bool) protocol.ErrorCode {
+	if !transactional && req.Generation < 0 && c.isEmpty() {
+		return protocol.None
+	}
+	mem, code := c.committer(req, c.images.Current())
 	switch {
+	case transactional && code == protocol.StaleMemberEpoch: // producers know only generations
+		return protocol.IllegalGeneration
 	case code != protocol.None:
 		return code
-	case mem.classic == nil && req.Version < commitHasMemberEpoch:
-		return protocol.UnsupportedVersion
 	case mem.classic != nil:
-		m.watch(t.Now, g, mem)
+		c.watch(now, mem)
+	case !transactional && req.Version < commitHasMemberEpoch:
+		return protocol.UnsupportedVersion
 	}
 	return protocol.None
-}
-
-// checkConsumerTxnCommit is checkConsumerCommit for offsets in a transaction. Producers see an old
-// epoch as an old generation.
-func (m *machine) checkConsumerTxnCommit(t *coordinator.Turn, g *group, req *kmsg.OffsetCommitRequest) protocol.ErrorCode {
-	mem, code := g.consumer.committer(req, m.images.Current())
-	switch {
-	case code == protocol.StaleMemberEpoch:
-		return protocol.IllegalGeneration
-	case code == protocol.None && mem.classic != nil:
-		m.watch(t.Now, g, mem)
-	}
-	return code
 }
 
 // committer returns the committing member. A heartbeat may advance its epoch while the commit is
@@ -82,27 +73,14 @@ func (c *consumerGroup) inEpoch(id string, instance *string, epoch int32) (*cons
 	}
 }
 
-// checkFetch checks whether a member may fetch the offsets of its group. A member with a stale
-// epoch may no longer own the partitions.
-func (m *machine) checkFetch(rg *kmsg.OffsetFetchRequestGroup) protocol.ErrorCode {
-	g := m.groups[rg.Group]
-	if g == nil || g.consumer == nil {
-		return protocol.None
-	}
-	_, code := g.consumer.inEpoch(deref(rg.MemberID), nil, rg.MemberEpoch)
+// checkFetch refuses a member with a stale epoch, which may no longer own the partitions.
+func (c *consumerGroup) checkFetch(member string, epoch int32) protocol.ErrorCode {
+	_, code := c.inEpoch(member, nil, epoch)
 	return code
 }
 
-// checkFetch asks the group's shard before the offsets are fetched, if the request names a member.
-func (c *Coordinator) checkFetch(ctx context.Context, rg *kmsg.OffsetFetchRequestGroup) protocol.ErrorCode {
-	if rg.MemberID == nil {
-		return protocol.None
-	}
-	code, err := on(ctx, c, rg.Group, func(m *machine, _ *coordinator.Turn, r coordinator.Reply[protocol.ErrorCode]) {
-		r.Send(m.checkFetch(rg))
-	})
-	if err != nil {
-		return protocol.None // the fetch fails in the same way and reports the error
-	}
-	return code
+func (c *consumerGroup) checkOffsetDelete() (subscriptions, protocol.ErrorCode) {
+	return c.subscriptions(), protocol.None
 }
+
+func (c *consumerGroup) retention() retention { return retention{kept: c.subscriptions()} }

@@ -1,8 +1,10 @@
 package group
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -178,9 +180,9 @@ func (r *valueReader) subscription() subscription {
 	return s
 }
 
-func readClassic(value []byte) (*classicMember, error) {
+func readClassic(value []byte) (*classicJoin, error) {
 	r := valueReader{kbin.Reader{Src: value}}
-	c := &classicMember{sessionTimeout: time.Duration(r.Int32()) * time.Millisecond}
+	c := &classicJoin{sessionTimeout: time.Duration(r.Int32()) * time.Millisecond}
 	for range r.CompactArrayLen() {
 		c.protocols = append(c.protocols, protocolMetadata{name: r.CompactString(), metadata: slices.Clone(r.CompactBytes())})
 		r.tags(nil)
@@ -192,36 +194,27 @@ func readClassic(value []byte) (*classicMember, error) {
 	return c, r.Complete()
 }
 
-// replayConsumer applies a consumer group record.
-func (m *machine) replayConsumer(version int16, key, value []byte) error {
-	k := kbin.Reader{Src: key[2:]}
-	id, member := k.String(), ""
+func (c *consumerGroup) replay(version int16, key, value []byte) error {
+	k, member := kbin.Reader{Src: key}, ""
 	if version != consumerEpochKey && version != targetEpochKey {
 		member = k.String()
 	}
 	if err := k.Complete(); err != nil {
-		return fmt.Errorf("replay consumer group: key of version %d: %w", version, err)
+		return fmt.Errorf("member id: %w", err)
 	}
 	if value == nil {
-		m.dropConsumer(version, id, member)
+		c.replayTombstone(version, member)
 		return nil
 	}
 	r := valueReader{kbin.Reader{Src: value}}
 	if v := r.Int16(); v != valueVersion {
-		return fmt.Errorf("replay consumer group %q: value has version %d, want %d", id, v, valueVersion)
+		return fmt.Errorf("value has version %d, want %d", v, valueVersion)
 	}
 	apply, err := readConsumer(version, member, &r)
-	if err == nil {
-		err = r.Complete()
+	if err := cmp.Or(err, r.Complete()); err != nil {
+		return err
 	}
-	if err != nil {
-		return fmt.Errorf("replay consumer group %q: value for the key of version %d: %w", id, version, err)
-	}
-	g := m.open(id)
-	if g.consumer == nil {
-		g.consumer = newConsumerGroup()
-	}
-	apply(g.consumer)
+	apply(c)
 	return nil
 }
 
@@ -259,13 +252,7 @@ func readConsumer(version int16, member string, r *valueReader) (apply func(*con
 	}
 }
 
-// dropConsumer applies a tombstone.
-func (m *machine) dropConsumer(version int16, id, member string) {
-	g := m.groups[id]
-	if g == nil || g.consumer == nil {
-		return
-	}
-	c := g.consumer
+func (c *consumerGroup) replayTombstone(version int16, member string) {
 	mem := c.members[member]
 	switch {
 	case version == consumerEpochKey:
@@ -283,8 +270,15 @@ func (m *machine) dropConsumer(version int16, id, member string) {
 		mem.subscription, mem.subscribed = subscription{}, false
 		c.forget(mem)
 	}
-	if c.unused() {
-		g.consumer = nil
-		m.forgetUnused(g)
+}
+
+func (c *consumerGroup) erase(write func(key []byte)) {
+	members := slices.AppendSeq(slices.Collect(maps.Keys(c.members)), maps.Keys(c.targets))
+	for _, member := range sortedNames(members) {
+		for _, version := range memberKeys {
+			write(consumerKey(version, c.id, member))
+		}
 	}
+	write(consumerKey(targetEpochKey, c.id))
+	write(consumerKey(consumerEpochKey, c.id))
 }

@@ -13,7 +13,7 @@ func TestConsumerRecords(t *testing.T) {
 	sub := subscription{
 		instance: new("i"), rack: new("r"), clientID: "c", clientHost: "h", topics: []string{"a", "b"}, regex: "x.*",
 		rebalanceTimeout: time.Minute, assignor: "range",
-		classic: &classicMember{sessionTimeout: time.Second, protocols: []protocolMetadata{{name: "range", metadata: []byte("md")}}},
+		classic: &classicJoin{sessionTimeout: time.Second, protocols: []protocolMetadata{{name: "range", metadata: []byte("md")}}},
 	}
 	stands := standing{epoch: 7, previous: 6, state: revoking, assigned: parts(1, 0, 2).with(parts(2, 1)), revoked: parts(1, 1)}
 	m := newMachine(DefaultConfig(), &images{}, &coordinator.Timers{}, quiet)
@@ -28,7 +28,7 @@ func TestConsumerRecords(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c := m.groups["g"].consumer
+	c := m.consumer("g")
 	mem := c.members["m"]
 	if !reflect.DeepEqual(mem.subscription, sub) || !mem.same(stands) || c.epoch != 9 || c.topicsHash != -3 || c.targetEpoch != 8 || !reflect.DeepEqual(c.targets["m"], parts(1, 5)) {
 		t.Errorf("replayed member %+v and group %+v do not match the records", mem, c)
@@ -46,12 +46,12 @@ func TestConsumerRecords(t *testing.T) {
 	if got := standingValue(standing{epoch: 7, previous: 6, state: revoking, assigned: parts(9, 3)}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got\n%v, want\n%v", got, want)
 	}
-	eraseConsumers("g", c, func(key []byte) {
+	c.erase(func(key []byte) {
 		if err := m.Replay(key, nil); err != nil {
 			t.Error(err)
 		}
 	})
-	if len(m.groups) != 0 {
-		t.Errorf("got group %+v after its tombstones, want none", m.groups["g"].consumer)
+	if len(m.groups.byID) != 0 {
+		t.Errorf("got group %+v after its tombstones, want none", m.consumer("g"))
 	}
 }

@@ -151,3 +151,27 @@ func (c *Coordinator) allowsSession(millis int32) bool {
 	session := time.Duration(millis) * time.Millisecond
 	return session >= c.cfg.MinSessionTimeout && session <= c.cfg.MaxSessionTimeout
 }
+
+// groupCode returns the error code for a failed write of the group.
+func groupCode(err error) protocol.ErrorCode {
+	switch code := protocol.CodeOf(err); code {
+	case protocol.MessageTooLarge, protocol.RecordListTooLarge: // the client cannot be told to send less
+		return protocol.UnknownServerError
+	default:
+		return code
+	}
+}
+
+func nullable(s string) *string {
+	if s == "" {
+		return nil
+	}
+	return &s
+}
+
+func deref(s *string) string {
+	if s == nil {
+		return ""
+	}
+	return *s
+}

@@ -1,5 +1,6 @@
-// Package group is the group coordinator: consumer groups and their committed offsets. In a classic
-// group one member assigns the partitions; in a consumer group (KIP-848) the coordinator does.
+// Package group is the group coordinator: groups and their committed offsets. There are two kinds of
+// group. In a classic group one member assigns the partitions; in a consumer group (KIP-848) the
+// coordinator does. DESIGN.md shows how to add a kind.
 //
 // A group belongs to the partition of __consumer_offsets that its id hashes to, and is served by that
 // partition's leader. State that must survive is stored there as records in Kafka's own format. The

@@ -99,8 +99,9 @@ func TestUncommittedAssignment(t *testing.T) {
 // every offset.
 func (m *machine) snapshot() string {
 	var out []string
-	for id, g := range m.groups {
-		for tp, o := range g.offsets {
+	for id := range m.groups.byID {
+		g := m.classic(id)
+		for tp, o := range m.offsets.committed[id] {
 			out = append(out, fmt.Sprint(id, " ", tp, " ", o.offset, o.leaderEpoch, o.metadata, o.topicID, o.committed.UnixMilli(), o.expires.UnixMilli()))
 		}
 		if g.recorded && (g.state == stable || g.state == empty) {
@@ -113,18 +114,17 @@ func (m *machine) snapshot() string {
 				out = append(out, fmt.Sprint(id, " instance ", instance, member))
 			}
 		}
-	}
-	for id, g := range m.groups {
-		if g.consumer != nil {
-			out = append(out, g.consumer.snapshot(id)...)
+		c := m.consumer(id)
+		if c != nil {
+			out = append(out, c.snapshot(id)...)
 		}
-		if g.consumer != nil && (g.recorded || len(g.members) > 0) {
+		if c != nil && (g.recorded || len(g.members) > 0) {
 			out = append(out, id+twoKinds)
 		}
 	}
-	for producer, offsets := range m.pending.byProducer {
+	for producer, offsets := range m.offsets.pending.byProducer {
 		for k, o := range offsets {
-			out = append(out, fmt.Sprint("pending ", producer, " ", k, " ", o.offset.offset, " of ", m.pending.count[k]))
+			out = append(out, fmt.Sprint("pending ", producer, " ", k, " ", o.offset.offset, " of ", m.offsets.pending.count[k]))
 		}
 	}
 	slices.Sort(out)
@@ -303,16 +303,17 @@ func (w *world) check() error {
 	before := peek(w.b.t, w.b, (*machine).snapshot)
 	rebalancing := peek(w.b.t, w.b, func(m *machine) map[string]bool {
 		ids := map[string]bool{}
-		for id, g := range m.groups {
+		for id := range m.groups.byID {
+			g := m.classic(id)
 			ids[id] = g.state == preparing || g.state == completing
 		}
 		return ids
 	})
 	w.b.failover()
 	after := peek(w.b.t, w.b, func(m *machine) string {
-		for id, g := range m.groups {
+		for id := range m.groups.byID {
 			if rebalancing[id] { // the load restored its last stable generation
-				g.state = preparing
+				m.classic(id).state = preparing
 			}
 		}
 		return m.snapshot()

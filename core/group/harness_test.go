@@ -160,6 +160,20 @@ func peek[R any](t *testing.T, b *broker, f func(*machine) R) R {
 	return got
 }
 
+// classic returns the classic group under an id, even if another kind covers it, or nil.
+func (m *machine) classic(id string) (g *classicGroup) {
+	if layers := m.groups.byID[id]; len(layers) > 0 {
+		g, _ = layers[len(layers)-1].group.(*classicGroup)
+	}
+	return g
+}
+
+// consumer returns the consumer group under an id, or nil.
+func (m *machine) consumer(id string) *consumerGroup {
+	c, _ := m.groups.find(id).(*consumerGroup)
+	return c
+}
+
 // refuseNextWrite makes the log refuse one batch, which clients see as COORDINATOR_NOT_AVAILABLE.
 func (b *broker) refuseNextWrite() {
 	b.log.FailAppend(protocol.Errorf(protocol.NotEnoughReplicas, "one of two"), false)

@@ -60,14 +60,14 @@ func TestRoomInAClassicGroup(t *testing.T) {
 		{"a member may repeat its join", preparing, true, "second", true},
 		{"a stable group that is full", stable, false, "pending", false},
 	} {
-		g := newGroup("g")
-		g.add(&member{id: "first", join: &joinReply{}})
-		g.add(&member{id: "second"})
+		g := newClassicGroup(&env{cfg: Config{MaxGroupSize: 2}}, "g")
+		g.add(&classicMember{id: "first", join: &joinReply{}})
+		g.add(&classicMember{id: "second"})
 		if tt.rejoined {
 			g.members["second"].join = &joinReply{}
 		}
 		g.state, g.pending["pending"] = tt.state, &coordinator.Timer{}
-		if got := (&machine{cfg: Config{MaxGroupSize: 2}}).hasRoom(g, tt.id); got != tt.want {
+		if got := g.hasRoom(tt.id); got != tt.want {
 			t.Errorf("%s: got %v, want %v", tt.name, got, tt.want)
 		}
 	}

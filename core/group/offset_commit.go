@@ -11,26 +11,19 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// commit writes offsets and, once they are committed, answers with one code per partition. Topics
-// are looked up in img.
-func (m *machine) commit(t *coordinator.Turn, req *kmsg.OffsetCommitRequest, img *metadata.Image, r coordinator.Reply[*kmsg.OffsetCommitResponse]) {
-	g, code := m.checkCommit(t, req)
-	if code != protocol.None {
-		r.Send(commitResponse(req, func(int, int) protocol.ErrorCode { return code }))
-		return
-	}
-	m.writeOffsets(t, g, req, img, r)
-}
+// commitHasNoRetention is the first version of OffsetCommit without a retention time.
+const commitHasNoRetention = 5
 
-func (m *machine) writeOffsets(t *coordinator.Turn, g *group, req *kmsg.OffsetCommitRequest, img *metadata.Image, r coordinator.Reply[*kmsg.OffsetCommitResponse]) {
-	defer m.forgetUnused(g) // if nothing is written; a record creates it again
+// writeOffsets writes a request's offsets and, once they are committed, answers with one code per
+// partition. Topics are looked up in img.
+func writeOffsets(t *coordinator.Turn, req *kmsg.OffsetCommitRequest, img *metadata.Image, maxMetadataBytes int, r coordinator.Reply[*kmsg.OffsetCommitResponse]) {
 	if commitBytes(req) > maxCommitBytes {
-		r.Send(commitResponse(req, func(int, int) protocol.ErrorCode { return protocol.InvalidCommitOffsetSize }))
+		r.Send(refuseCommit(req, protocol.InvalidCommitOffsetSize))
 		return
 	}
 	codes := make([][]protocol.ErrorCode, len(req.Topics))
 	for i := range req.Topics {
-		codes[i] = m.commitTopic(t, g, req, &req.Topics[i], img)
+		codes[i] = writeTopic(t, req, &req.Topics[i], img, maxMetadataBytes)
 	}
 	t.OnCommitted(func(err error) {
 		r.Send(commitResponse(req, func(topic, partition int) protocol.ErrorCode {
@@ -57,41 +50,14 @@ func commitBytes(req *kmsg.OffsetCommitRequest) (n int) {
 	return n
 }
 
-// checkCommit checks whether the sender may commit for the group. A consumer that assigns its own
-// partitions may commit if the group is empty or does not exist.
-func (m *machine) checkCommit(t *coordinator.Turn, req *kmsg.OffsetCommitRequest) (*group, protocol.ErrorCode) {
-	g := m.groups[req.Group]
-	switch {
-	case g == nil && req.Generation >= 0:
-		return nil, protocol.IllegalGeneration
-	case g == nil:
-		return m.openWithinLimit(req.Group)
-	case g.consumer != nil && len(g.consumer.members) > 0:
-		return g, m.checkConsumerCommit(t, g, req)
-	case req.Generation < 0 && g.state == empty:
-		return g, protocol.None
-	}
-	mem, code := g.check(req.MemberID, req.InstanceID)
-	switch {
-	case code != protocol.None:
-		return nil, code
-	case req.Generation != g.generation:
-		return nil, protocol.IllegalGeneration
-	case g.state == completing: // it has the new generation but no assignment yet
-		return nil, protocol.RebalanceInProgress
-	}
-	m.touch(t.Now, g, mem)
-	return g, protocol.None
-}
-
-func (m *machine) commitTopic(t *coordinator.Turn, g *group, req *kmsg.OffsetCommitRequest, rt *kmsg.OffsetCommitRequestTopic, img *metadata.Image) []protocol.ErrorCode {
+func writeTopic(t *coordinator.Turn, req *kmsg.OffsetCommitRequest, rt *kmsg.OffsetCommitRequestTopic, img *metadata.Image, maxMetadataBytes int) []protocol.ErrorCode {
 	codes := make([]protocol.ErrorCode, len(rt.Partitions))
 	topic, ok := img.Topic(rt.Topic)
 	for i, p := range rt.Partitions {
 		switch {
 		case !ok || p.Partition < 0 || int(p.Partition) >= len(topic.Partitions):
 			codes[i] = protocol.UnknownTopicOrPartition
-		case len(deref(p.Metadata)) > min(m.cfg.MaxOffsetMetadataBytes, math.MaxInt16): // older clients cannot read a longer string
+		case len(deref(p.Metadata)) > min(maxMetadataBytes, math.MaxInt16): // older clients cannot read a longer string
 			codes[i] = protocol.OffsetMetadataTooLarge
 		default:
 			o := offset{
@@ -102,7 +68,7 @@ func (m *machine) commitTopic(t *coordinator.Turn, g *group, req *kmsg.OffsetCom
 				expires:     expiry(t.Now, req),
 				topicID:     topic.ID,
 			}
-			t.Write(offsetKey(g.id, topicPartition{rt.Topic, p.Partition}), offsetValue(o))
+			t.Write(offsetKey(req.Group, topicPartition{rt.Topic, p.Partition}), offsetValue(o))
 		}
 	}
 	return codes
@@ -125,6 +91,10 @@ func commitCode(err error) protocol.ErrorCode {
 	default:
 		return code
 	}
+}
+
+func refuseCommit(req *kmsg.OffsetCommitRequest, code protocol.ErrorCode) *kmsg.OffsetCommitResponse {
+	return commitResponse(req, func(int, int) protocol.ErrorCode { return code })
 }
 
 // commitResponse answers every partition of the request, in order.

@@ -169,12 +169,12 @@ func TestOffsetsOfDeletedTopics(t *testing.T) {
 		want(t, "commit", c.commit("clicks", 0, 2), protocol.None)
 		old := b.images.apply(t, append([]metadata.Record{metadata.RemoveTopicRecord{ID: metadata.UUID{1}}}, topicRecords(3, "orders", 3)...)...)
 		b.wantOffsets("g", map[topicPartition]int64{tp("clicks", 0): 2})
-		if left := peek(t, b, func(m *machine) int { return len(m.groups["g"].offsets) }); left != 2 {
+		if left := peek(t, b, func(m *machine) int { return len(m.offsets.committed["g"]) }); left != 2 {
 			t.Errorf("got %d offsets before the sweep, want 2", left)
 		}
 		b.OnImage(old, b.images.Current())
 		synctest.Wait()
-		if left := peek(t, b, func(m *machine) int { return len(m.groups["g"].offsets) }); left != 1 {
+		if left := peek(t, b, func(m *machine) int { return len(m.offsets.committed["g"]) }); left != 1 {
 			t.Errorf("got %d offsets after the sweep, want 1", left)
 		}
 		want(t, "commit to the new topic", c.commit("orders", 0, 3), protocol.None)
@@ -293,7 +293,7 @@ func TestExpiry(t *testing.T) {
 				tt.run(t, b)
 				synctest.Wait()
 				b.wantOffsets("g", tt.left)
-				groups := peek(t, b, func(m *machine) int { return len(m.groups) })
+				groups := peek(t, b, func(m *machine) int { return len(m.groups.byID) })
 				if (groups == 0) != (len(tt.left) == 0) {
 					t.Errorf("%d groups are left with offsets %v", groups, tt.left)
 				}

@@ -23,7 +23,7 @@ func TestOldAndUnknownRecords(t *testing.T) {
 		b.log.Write(0, []byte{0, 18}, nil)
 		b.topic.Lead(0)
 		synctest.Wait()
-		got := peek(t, b, func(m *machine) offset { return m.groups["g"].offsets[tp("orders", 0)] })
+		got := peek(t, b, func(m *machine) offset { return m.offsets.committed["g"][tp("orders", 0)] })
 		if got.offset != 5 || got.leaderEpoch != -1 {
 			t.Errorf("got %+v, want offset 5 without a leader epoch", got)
 		}
@@ -42,7 +42,7 @@ func TestReplayRejectsMalformedRecords(t *testing.T) {
 		{"empty offset value", valid, []byte{}},
 		{"truncated group key", []byte{0, 2, 0, 9, 'g'}, nil},
 		{"truncated target", consumerKey(targetKey, "g", "m"), targetValue(parts(1, 0))[:9]},
-		{"empty group value", groupKey("g"), []byte{}},
+		{"empty group value", classicKey("g"), []byte{}},
 	}
 	for _, tt := range tests {
 		m := newMachine(DefaultConfig(), &images{}, &coordinator.Timers{}, quiet)
@@ -54,13 +54,13 @@ func TestReplayRejectsMalformedRecords(t *testing.T) {
 
 // Whatever is in the log, replaying it ends in an error at worst.
 func FuzzReplay(f *testing.F) {
-	g := newGroup("g")
-	g.add(&member{id: "m", instance: new("i"), protocols: []protocolMetadata{{name: "range"}}})
+	g := newClassicGroup(&env{}, "g")
+	g.add(&classicMember{id: "m", instance: new("i"), protocols: []protocolMetadata{{name: "range"}}})
 	v := g.record(time.UnixMilli(1), map[string][]byte{"m": []byte("a")})
-	f.Add(groupKey("g"), v.AppendTo(nil))
+	f.Add(classicKey("g"), v.AppendTo(nil))
 	f.Add(offsetKey("g", tp("t", 1)), offsetValue(offset{offset: 1, metadata: "x", topicID: [16]byte{1}}))
 	f.Add(offsetKey("g", tp("t", 1)), offsetValue(offset{offset: 1, expires: time.UnixMilli(9)}))
-	f.Add(consumerKey(consumerMemberKey, "g", "m"), subscriptionValue(subscription{topics: []string{"t"}, classic: &classicMember{protocols: []protocolMetadata{{name: "range"}}}}))
+	f.Add(consumerKey(consumerMemberKey, "g", "m"), subscriptionValue(subscription{topics: []string{"t"}, classic: &classicJoin{protocols: []protocolMetadata{{name: "range"}}}}))
 	f.Add(consumerKey(consumerCurrentKey, "g", "m"), standingValue(standing{epoch: 1, assigned: parts(1, 0, 1)}))
 	f.Add(consumerKey(targetKey, "g", "m"), targetValue(parts(1, 0, 1)))
 	f.Add(consumerKey(consumerEpochKey, "g"), epochValue(1, 1))
@@ -73,8 +73,8 @@ func FuzzReplay(f *testing.F) {
 		if err := m.Replay(key, nil); err != nil {
 			t.Errorf("the tombstone of a record that was read is refused: %v", err)
 		}
-		if len(m.groups) != 0 {
-			t.Errorf("a tombstone left %v", m.groups)
+		if len(m.groups.byID) != 0 {
+			t.Errorf("a tombstone left %v", m.groups.byID)
 		}
 	})
 }

@@ -19,7 +19,7 @@ func (c *Coordinator) ListGroups(ctx context.Context, req *kmsg.ListGroupsReques
 	resp.Version = req.Version
 	for _, p := range c.shards.Partitions() {
 		groups, err := coordinator.Do(ctx, c.shards, p, "", func(m *machine, _ *coordinator.Turn, r coordinator.Reply[[]kmsg.ListGroupsResponseGroup]) {
-			r.Send(m.list(req.StatesFilter, req.TypesFilter))
+			r.Send(m.groups.list(req.StatesFilter, req.TypesFilter))
 		})
 		switch code := protocol.CodeOf(err); code {
 		case protocol.None:
@@ -32,13 +32,19 @@ func (c *Coordinator) ListGroups(ctx context.Context, req *kmsg.ListGroupsReques
 	return resp
 }
 
-// DescribeGroups answers DescribeGroups (key 15), v0 to v5. An unknown group is described as dead.
+// DescribeGroups answers DescribeGroups (key 15), v0 to v5. An unknown group is described as dead,
+// and so is any group that is not classic: each other kind has its own API.
 func (c *Coordinator) DescribeGroups(ctx context.Context, req *kmsg.DescribeGroupsRequest) *kmsg.DescribeGroupsResponse {
 	resp := kmsg.NewPtrDescribeGroupsResponse()
 	resp.Version = req.Version
 	for _, id := range req.Groups {
 		g, err := on(ctx, c, id, func(m *machine, t *coordinator.Turn, r coordinator.Reply[kmsg.DescribeGroupsResponseGroup]) {
-			r.SendCommitted(t, m.describe(id))
+			dg := kmsg.NewDescribeGroupsResponseGroup()
+			dg.Group, dg.State = id, dead.String()
+			if g, ok := m.groups.find(id).(*classicGroup); ok {
+				dg = g.describe()
+			}
+			r.SendCommitted(t, dg)
 		})
 		if err != nil {
 			g = kmsg.NewDescribeGroupsResponseGroup()

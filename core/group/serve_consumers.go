@@ -32,7 +32,7 @@ func (c *Coordinator) consumerHeartbeat(ctx context.Context, req *kmsg.ConsumerG
 		return nil, err
 	}
 	return onConvertible(ctx, c, req.Group, func(m *machine, t *coordinator.Turn, r coordinator.Reply[*kmsg.ConsumerGroupHeartbeatResponse]) {
-		m.consumerHeartbeat(t, req, client, r)
+		routeConsumerHeartbeat(m.env, t, req, client, r)
 	})
 }
 
@@ -73,12 +73,12 @@ func (c *Coordinator) ConsumerGroupDescribe(ctx context.Context, req *kmsg.Consu
 	resp.Version = req.Version
 	for _, id := range req.Groups {
 		g, err := on(ctx, c, id, func(m *machine, t *coordinator.Turn, r coordinator.Reply[kmsg.ConsumerGroupDescribeResponseGroup]) {
-			g := m.groups[id]
-			if g == nil || g.consumer == nil {
+			g, ok := m.groups.find(id).(*consumerGroup)
+			if !ok {
 				r.Fail(protocol.Errorf(protocol.GroupIDNotFound, "there is no group %s with group.protocol=consumer", id))
 				return
 			}
-			r.SendCommitted(t, g.consumer.describe(id, m.images.Current(), m.cfg.Assignors))
+			r.SendCommitted(t, g.describe())
 		})
 		if err != nil {
 			g = kmsg.NewConsumerGroupDescribeResponseGroup()
@@ -87,42 +87,4 @@ func (c *Coordinator) ConsumerGroupDescribe(ctx context.Context, req *kmsg.Consu
 		resp.Groups = append(resp.Groups, g)
 	}
 	return resp
-}
-
-// How ConsumerGroupDescribe names the protocol that a member speaks.
-const (
-	speaksClassic  = 0
-	speaksConsumer = 1
-)
-
-func (c *consumerGroup) describe(id string, img *metadata.Image, offered []string) kmsg.ConsumerGroupDescribeResponseGroup {
-	g := kmsg.NewConsumerGroupDescribeResponseGroup()
-	g.Group, g.State, g.Epoch, g.AssignmentEpoch = id, c.state(), c.epoch, c.targetEpoch
-	members := c.inOrder()
-	g.AssignorName = preferredAssignor(members, offered)
-	for _, m := range members {
-		gm := kmsg.NewConsumerGroupDescribeResponseGroupMember()
-		gm.MemberID, gm.InstanceID, gm.RackID, gm.MemberEpoch = m.id, m.instance, m.rack, m.epoch
-		gm.ClientID, gm.ClientHost = m.clientID, m.clientHost
-		gm.SubscribedTopics, gm.SubscribedTopicRegex = m.topics, nullable(m.regex)
-		gm.Assignment, gm.TargetAssignment = describePartitions(img, m.assigned), describePartitions(img, c.targets[m.id])
-		gm.MemberType = speaksConsumer
-		if m.classic != nil {
-			gm.MemberType = speaksClassic
-		}
-		g.Members = append(g.Members, gm)
-	}
-	return g
-}
-
-func describePartitions(img *metadata.Image, ps partitions) kmsg.Assignment {
-	a := kmsg.NewAssignment()
-	for id, indexes := range ps.topics {
-		if topic, ok := img.TopicByID(id); ok {
-			tp := kmsg.NewAssignmentTopicPartition()
-			tp.TopicID, tp.Topic, tp.Partitions = id, topic.Name, indexes
-			a.TopicPartitions = append(a.TopicPartitions, tp)
-		}
-	}
-	return a
 }

@@ -16,22 +16,17 @@ import (
 //	v5  static members (KIP-345)
 //	v9  a static leader that comes back is told not to assign (KIP-814)
 func (c *Coordinator) JoinGroup(ctx context.Context, req *kmsg.JoinGroupRequest, client ClientInfo) *kmsg.JoinGroupResponse {
-	refused := func(code protocol.ErrorCode) *kmsg.JoinGroupResponse {
-		resp := newJoinResponse(req.Version)
-		resp.MemberID, resp.ErrorCode = req.MemberID, int16(code)
-		return resp
-	}
 	if req.Group == "" {
-		return refused(protocol.InvalidGroupID)
+		return newJoinResponse(req.Version, req.MemberID, protocol.InvalidGroupID)
 	}
 	if !c.allowsSession(req.SessionTimeoutMillis) {
-		return refused(protocol.InvalidSessionTimeout)
+		return newJoinResponse(req.Version, req.MemberID, protocol.InvalidSessionTimeout)
 	}
 	resp, err := onConvertible(ctx, c, req.Group, func(m *machine, t *coordinator.Turn, r coordinator.Reply[*kmsg.JoinGroupResponse]) {
-		m.join(t, req, client, r)
+		m.join(t, req, client, &joinReply{version: req.Version, to: r})
 	})
 	if err != nil {
-		return refused(c.codeOf(err))
+		return newJoinResponse(req.Version, req.MemberID, c.codeOf(err))
 	}
 	return resp
 }
@@ -41,19 +36,14 @@ func (c *Coordinator) JoinGroup(ctx context.Context, req *kmsg.JoinGroupRequest,
 //
 //	v5  names the protocol, which has to be the group's (KIP-559)
 func (c *Coordinator) SyncGroup(ctx context.Context, req *kmsg.SyncGroupRequest) *kmsg.SyncGroupResponse {
-	refused := func(code protocol.ErrorCode) *kmsg.SyncGroupResponse {
-		resp := newSyncResponse(req.Version)
-		resp.ErrorCode = int16(code)
-		return resp
-	}
 	if req.Group == "" {
-		return refused(protocol.InvalidGroupID)
+		return newSyncResponse(req.Version, protocol.InvalidGroupID)
 	}
 	resp, err := on(ctx, c, req.Group, func(m *machine, t *coordinator.Turn, r coordinator.Reply[*kmsg.SyncGroupResponse]) {
-		m.sync(t, req, r)
+		m.classicServer(req.Group).sync(t, req, &syncReply{version: req.Version, to: r})
 	})
 	if err != nil {
-		return refused(c.codeOf(err))
+		return newSyncResponse(req.Version, c.codeOf(err))
 	}
 	return resp
 }
@@ -67,7 +57,7 @@ func (c *Coordinator) Heartbeat(ctx context.Context, req *kmsg.HeartbeatRequest)
 		return resp
 	}
 	code, err := on(ctx, c, req.Group, func(m *machine, t *coordinator.Turn, r coordinator.Reply[protocol.ErrorCode]) {
-		r.Send(m.heartbeat(t, req))
+		r.Send(m.classicServer(req.Group).heartbeat(t.Now, req))
 	})
 	if err != nil {
 		code = c.codeOf(err)
@@ -96,11 +86,7 @@ func (c *Coordinator) LeaveGroup(ctx context.Context, req *kmsg.LeaveGroupReques
 		members = []kmsg.LeaveGroupRequestMember{only}
 	}
 	codes, err := on(ctx, c, req.Group, func(m *machine, t *coordinator.Turn, r coordinator.Reply[[]protocol.ErrorCode]) {
-		if g := m.groups[req.Group]; g != nil && g.consumer != nil { // the removal is a write, which may fail
-			r.SendCommitted(t, m.leaveClassic(t, g, members))
-			return
-		}
-		r.Send(m.leave(t, req.Group, members))
+		m.classicServer(req.Group).leave(t, members, r)
 	})
 	switch {
 	case err != nil:

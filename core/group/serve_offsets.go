@@ -17,13 +17,16 @@ import (
 func (c *Coordinator) OffsetCommit(ctx context.Context, req *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse {
 	img := c.images.Current()
 	resp, err := on(ctx, c, req.Group, func(m *machine, t *coordinator.Turn, r coordinator.Reply[*kmsg.OffsetCommitResponse]) {
-		m.commit(t, req, img, r)
+		m.commit(t, req, false, img, r)
 	})
 	if err != nil {
-		return commitResponse(req, func(int, int) protocol.ErrorCode { return c.codeOf(err) })
+		return refuseCommit(req, c.codeOf(err))
 	}
 	return resp
 }
+
+// fetchManyGroups is the first version of OffsetFetch that names several groups.
+const fetchManyGroups = 8
 
 // OffsetFetch answers OffsetFetch (key 9), v1 to v9.
 //
@@ -40,22 +43,38 @@ func (c *Coordinator) OffsetFetch(ctx context.Context, req *kmsg.OffsetFetchRequ
 	}
 	for _, rg := range req.Groups {
 		g := kmsg.NewOffsetFetchResponseGroup()
-		if code := c.checkFetch(ctx, &rg); code != protocol.None {
-			g.Group, g.ErrorCode = rg.Group, int16(code)
-			resp.Groups = append(resp.Groups, g)
-			continue
+		code := c.checkFetch(ctx, &rg)
+		if code == protocol.None {
+			g.Topics, code = c.fetch(ctx, rg.Group, rg.Topics, req.RequireStable)
 		}
-		topics, code := c.fetch(ctx, rg.Group, rg.Topics, req.RequireStable)
-		g.Group, g.Topics, g.ErrorCode = rg.Group, topics, int16(code)
+		g.Group, g.ErrorCode = rg.Group, int16(code)
 		resp.Groups = append(resp.Groups, g)
 	}
 	return resp
 }
 
+// checkFetch asks the group's shard before the offsets are fetched, if the request names a member.
+func (c *Coordinator) checkFetch(ctx context.Context, rg *kmsg.OffsetFetchRequestGroup) protocol.ErrorCode {
+	if rg.MemberID == nil {
+		return protocol.None
+	}
+	code, err := on(ctx, c, rg.Group, func(m *machine, _ *coordinator.Turn, r coordinator.Reply[protocol.ErrorCode]) {
+		code := protocol.None
+		if owner, ok := m.groups.find(rg.Group).(offsetOwner); ok {
+			code = owner.checkFetch(*rg.MemberID, rg.MemberEpoch)
+		}
+		r.Send(code)
+	})
+	if err != nil {
+		return protocol.None // the fetch fails in the same way and reports the error
+	}
+	return code
+}
+
 func (c *Coordinator) fetch(ctx context.Context, group string, topics []kmsg.OffsetFetchRequestGroupTopic, stable bool) ([]kmsg.OffsetFetchResponseGroupTopic, protocol.ErrorCode) {
 	img := c.images.Current()
 	found, err := on(ctx, c, group, func(m *machine, t *coordinator.Turn, r coordinator.Reply[[]kmsg.OffsetFetchResponseGroupTopic]) {
-		r.SendCommitted(t, m.fetch(group, topics, stable, img))
+		r.SendCommitted(t, m.offsets.fetch(group, topics, stable, img))
 	})
 	if err == nil {
 		return found, protocol.None

@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/coordinator"
-	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
@@ -21,7 +20,7 @@ func (c *Coordinator) TxnOffsetCommit(ctx context.Context, req *kmsg.TxnOffsetCo
 	img, plain := c.images.Current(), plainCommit(req)
 	resp, err := on(ctx, c, req.Group, func(m *machine, t *coordinator.Turn, r coordinator.Reply[*kmsg.OffsetCommitResponse]) {
 		t.InTransaction(req.ProducerID, req.ProducerEpoch, guard)
-		m.commitInTransaction(t, plain, img, r)
+		m.commit(t, plain, true, img, r)
 	})
 	if err != nil {
 		return RefuseTxnOffsetCommit(req, c.codeOf(err))
@@ -66,40 +65,6 @@ func txnCommitResponse(req *kmsg.TxnOffsetCommitRequest, code func(topic, partit
 		resp.Topics = append(resp.Topics, t)
 	}
 	return resp
-}
-
-// commitInTransaction is commit for offsets in a producer's transaction.
-func (m *machine) commitInTransaction(t *coordinator.Turn, req *kmsg.OffsetCommitRequest, img *metadata.Image, r coordinator.Reply[*kmsg.OffsetCommitResponse]) {
-	g, code := m.checkTxnCommit(t, req)
-	if code != protocol.None {
-		r.Send(commitResponse(req, func(int, int) protocol.ErrorCode { return code }))
-		return
-	}
-	m.writeOffsets(t, g, req, img, r)
-}
-
-// checkTxnCommit checks whether the sender may commit for the group. A sender without member
-// information is an older producer, which the transactional id fences.
-func (m *machine) checkTxnCommit(t *coordinator.Turn, req *kmsg.OffsetCommitRequest) (*group, protocol.ErrorCode) {
-	g := m.groups[req.Group]
-	if req.MemberID == "" && req.InstanceID == nil && req.Generation < 0 {
-		return m.openWithinLimit(req.Group)
-	}
-	if g == nil {
-		return nil, protocol.IllegalGeneration
-	}
-	if g.consumer != nil {
-		return g, m.checkConsumerTxnCommit(t, g, req)
-	}
-	mem, code := g.check(req.MemberID, req.InstanceID)
-	switch {
-	case code != protocol.None:
-		return nil, code
-	case req.Generation != g.generation:
-		return nil, protocol.IllegalGeneration
-	}
-	m.touch(t.Now, g, mem)
-	return g, protocol.None
 }
 
 // EndTransaction writes a marker into a partition of __consumer_offsets, and returns once it is

@@ -1,6 +1,6 @@
 package group
 
-// state is a group's lifecycle state.
+// state is a classic group's lifecycle state. Other kinds share some of the names.
 type state int8
 
 const (
@@ -12,7 +12,7 @@ const (
 	completing
 	// stable groups have an assignment that is in the log.
 	stable
-	// dead groups are gone; only stale references see this state.
+	// dead is how a group that does not exist is described.
 	dead
 )
 
@@ -20,13 +20,3 @@ var stateNames = [...]string{"Empty", "PreparingRebalance", "CompletingRebalance
 
 // String returns Kafka's name.
 func (s state) String() string { return stateNames[s] }
-
-// The types of groups that ListGroups shows and filters by (KIP-848): who assigns the partitions, a
-// member or the coordinator.
-const (
-	classicType  = "classic"
-	consumerType = "consumer"
-)
-
-// consumerProtocol is the protocol type of groups that consume topics.
-const consumerProtocol = "consumer"

@@ -25,11 +25,11 @@ type subscription struct {
 	rebalanceTimeout     time.Duration
 	assignor             string // preferred assignor; "" for none
 	// classic holds a classic member's join data; it is nil for other members.
-	classic *classicMember
+	classic *classicJoin
 }
 
-// classicMember is a member that uses the classic protocol in a consumer group.
-type classicMember struct {
+// classicJoin is what a member of a consumer group sent in JoinGroup, if it speaks the classic protocol.
+type classicJoin struct {
 	sessionTimeout time.Duration
 	protocols      []protocolMetadata
 }

@@ -16,7 +16,7 @@ func TestPrincipalSurvivesReplay(t *testing.T) {
 	if err := m.Replay(consumerKey(consumerMemberKey, "g", "m"), subscriptionValue(sub)); err != nil {
 		t.Fatal(err)
 	}
-	if got := m.groups["g"].consumer.members["m"].subscription; !reflect.DeepEqual(got, sub) {
+	if got := m.consumer("g").members["m"].subscription; !reflect.DeepEqual(got, sub) {
 		t.Errorf("read %+v, want %+v", got, sub)
 	}
 }

@@ -62,7 +62,7 @@ func TestOnlySubscribedTopicsAreResolvedAgain(t *testing.T) {
 			{[]metadata.Record{metadata.RemoveTopicRecord{ID: metadata.UUID{12}}}, false},
 		} {
 			b.images.apply(t, step.records...)
-			if got := peek(t, b, func(m *machine) bool { return m.groups["g"].consumer.hasSeen(b.images.Current()) }); got != step.current {
+			if got := peek(t, b, func(m *machine) bool { return m.consumer("g").hasSeen(b.images.Current()) }); got != step.current {
 				t.Errorf("after %+v the group is up to date: %v, want %v", step.records[0], got, step.current)
 			}
 			settleAgents(t, a)

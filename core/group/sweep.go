@@ -1,8 +1,6 @@
 package group
 
 import (
-	"time"
-
 	"github.com/quorate/quorate/core/coordinator"
 	"github.com/quorate/quorate/core/metadata"
 )
@@ -29,17 +27,17 @@ func (ts *tombstones) write(key []byte) {
 func (m *machine) sweepOffsets(t *coordinator.Turn) {
 	ts := &tombstones{turn: t}
 	img := m.images.Current()
-	for _, k := range m.pending.orphans(img) { // a committed offset with that key is older, so an orphan too
+	for _, k := range m.offsets.pending.orphans(img) { // a committed offset with that key is older, so an orphan too
 		if ts.full() {
 			break
 		}
 		ts.write(offsetKey(k.group, k.topicPartition))
 	}
-	for _, g := range m.groups {
+	for id := range m.groups.byID {
 		if ts.full() {
 			break
 		}
-		m.sweepGroup(ts, g, img)
+		m.sweepGroup(ts, id, img)
 	}
 	next := m.cfg.OffsetsRetentionCheckInterval
 	if ts.full() {
@@ -53,52 +51,12 @@ func (m *machine) sweepOffsets(t *coordinator.Turn) {
 	})
 }
 
-func (m *machine) sweepGroup(ts *tombstones, g *group, img *metadata.Image) {
-	now, left := ts.turn.Now, len(g.offsets)
-	var subscribed subscriptions
-	if g.keepsSubscribed() && left > 0 {
-		subscribed = g.subscriptions()
+func (m *machine) sweepGroup(ts *tombstones, id string, img *metadata.Image) {
+	owner, ok := m.groups.find(id).(offsetOwner)
+	if ok && m.offsets.has(id) && !m.offsets.expire(ts, id, owner.retention(), m.cfg.OffsetsRetention, img) {
+		return
 	}
-	for _, tp := range g.sortedOffsets() {
-		if ts.full() {
-			return
-		}
-		if m.pending.has(groupPartition{g.id, tp}) {
-			continue // the tombstone would supersede the offset that the transaction commits
-		}
-		if o := g.offsets[tp]; isOrphan(o, tp.topic, img) || !subscribed.has(tp.topic) && m.isExpired(g, o, now) {
-			ts.write(offsetKey(g.id, tp))
-			left--
-		}
+	for _, g := range m.groups.byID[id] {
+		g.expire(ts)
 	}
-	if left == 0 && g.consumer != nil && len(g.consumer.members) == 0 {
-		eraseConsumers(g.id, g.consumer, ts.write)
-	}
-	if left == 0 && g.recorded && g.state == empty && len(g.pending) == 0 {
-		m.log.Info("deleting an empty group without offsets", "group", g.id)
-		ts.write(groupKey(g.id))
-	}
-}
-
-// keepsSubscribed reports whether a group retains only the offsets of the topics that its members
-// subscribe to. Those topics are unknown during a rebalance and with other protocol types (KIP-211).
-func (g *group) keepsSubscribed() bool {
-	return g.consumer != nil || g.state == stable && g.protocolType == consumerProtocol
-}
-
-// isExpired reports whether an offset that no member subscribes to has expired. For an empty group,
-// retention counts from when it became empty. For other groups, and consumers without a group, it
-// counts from the commit.
-func (m *machine) isExpired(g *group, o offset, now time.Time) bool {
-	if g.state != empty && !g.keepsSubscribed() {
-		return false
-	}
-	if !o.expires.IsZero() {
-		return !now.Before(o.expires)
-	}
-	since := o.committed
-	if g.state == empty && g.recorded && g.since.After(since) {
-		since = g.since
-	}
-	return now.Sub(since) >= m.cfg.OffsetsRetention
 }

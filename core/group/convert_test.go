@@ -146,14 +146,15 @@ func TestFailoverAfterDowngrade(t *testing.T) {
 
 // A member joined with partitions that the leader then assigned to another.
 func TestUpgradePrefersAssignments(t *testing.T) {
-	imgs, g := &images{}, newGroup("g")
+	imgs := &images{}
+	g := newClassicGroup(&env{cfg: DefaultConfig(), images: imgs}, "g")
 	imgs.apply(t, topicRecords(1, "orders", 3)...)
 	g.protocolType = consumerProtocol
 	md := kmsg.ConsumerMemberMetadata{Version: 1, OwnedPartitions: []kmsg.ConsumerMemberMetadataOwnedPartition{{Topic: "orders", Partitions: []int32{0, 1, 2}}}}
 	for i, id := range []string{"first", "second"} {
-		g.add(&member{id: id, protocols: []protocolMetadata{{name: "range", metadata: md.AppendTo(nil)}}, assignment: writeAssignment(imgs.Current(), parts(1, int32(i)))})
+		g.add(&classicMember{id: id, protocols: []protocolMetadata{{name: "range", metadata: md.AppendTo(nil)}}, assignment: writeAssignment(imgs.Current(), parts(1, int32(i)))})
 	}
-	members, err := (&machine{cfg: DefaultConfig(), images: imgs}).upgraded(g)
+	members, err := upgraded(g)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -170,8 +171,8 @@ func TestUpgradeCancelsTheEmptyRecord(t *testing.T) {
 		b.refuseNextWrite()
 		want(t, "leave", old.leave(), protocol.None)
 		want(t, "join", b.agent("orders").join(), protocol.None)
-		time.Sleep(2 * emptyRetry)
-		if peek(t, b, func(m *machine) bool { return m.groups["g"].recorded }) {
+		time.Sleep(2 * writeRetry)
+		if peek(t, b, func(m *machine) bool { return m.classic("g").recorded }) {
 			t.Error("the consumer group also has a classic group's record")
 		}
 	})

@@ -151,9 +151,9 @@ func TestLeave(t *testing.T) {
 }
 
 func TestLeaderChangesOnlyIfItIsAbsent(t *testing.T) {
-	g := newGroup("g")
+	g := newClassicGroup(&env{}, "g")
 	for _, id := range []string{"a", "b", "c"} {
-		g.add(&member{id: id, instance: &id})
+		g.add(&classicMember{id: id, instance: &id})
 	}
 	wantLeader := func(when, id string) {
 		t.Helper()
@@ -170,7 +170,7 @@ func TestLeaderChangesOnlyIfItIsAbsent(t *testing.T) {
 	wantLeader("the former leader is back", "b")
 	g.drop(g.members["c"], protocol.UnknownMemberID)
 	wantLeader("a follower has left", "b")
-	g.succeed(g.members["b"], &member{id: "b2", instance: new("b"), order: 2, join: &joinReply{}})
+	g.succeed(g.members["b"], &classicMember{id: "b2", instance: new("b"), order: 2, join: &joinReply{}})
 	wantLeader("the leader has restarted", "b2")
 	_, code := g.check("c2", new("c"))
 	want(t, "the instance id of the member that left", code, protocol.UnknownMemberID)

@@ -10,8 +10,8 @@ import (
 // replaceStatic gives the place of a static member to its next incarnation, with a new member id;
 // any client that still uses the old id is fenced (KIP-345). A stable group continues unchanged if
 // the newcomer does not change the chosen protocol.
-func (m *machine) replaceStatic(t *coordinator.Turn, g *group, old *member, id string, req *kmsg.JoinGroupRequest, client ClientInfo, reply *joinReply) {
-	successor := &member{
+func (g *classicGroup) replaceStatic(t *coordinator.Turn, old *classicMember, id string, req *kmsg.JoinGroupRequest, client ClientInfo, reply *joinReply) {
+	successor := &classicMember{
 		id:         id,
 		instance:   old.instance,
 		assignment: old.assignment,
@@ -19,17 +19,17 @@ func (m *machine) replaceStatic(t *coordinator.Turn, g *group, old *member, id s
 	}
 	successor.update(req, client)
 	if g.state == stable && g.chooseWith(old, successor) == g.protocol {
-		m.replaceWithoutRebalance(t, g, old, successor, reply)
+		g.replaceWithoutRebalance(t, old, successor, reply)
 		return
 	}
 	g.succeed(old, successor)
 	successor.join = reply
-	m.touch(t.Now, g, successor)
-	m.rebalance(t, g)
+	g.touch(t.Now, successor)
+	g.rebalance(t)
 }
 
 // chooseWith is like choose, but as if successor were in old's place.
-func (g *group) chooseWith(old, successor *member) string {
+func (g *classicGroup) chooseWith(old, successor *classicMember) string {
 	delete(g.members, old.id)
 	g.members[successor.id] = successor
 	chosen := g.choose()
@@ -39,7 +39,7 @@ func (g *group) chooseWith(old, successor *member) string {
 }
 
 // succeed puts successor in old's place, including as leader.
-func (g *group) succeed(old, successor *member) {
+func (g *classicGroup) succeed(old, successor *classicMember) {
 	led := g.leader == old.id
 	g.drop(old, protocol.FencedInstanceID)
 	g.members[successor.id] = successor
@@ -51,7 +51,7 @@ func (g *group) succeed(old, successor *member) {
 
 // replaceWithoutRebalance writes the group with successor in old's place; the in-memory state
 // follows the log.
-func (m *machine) replaceWithoutRebalance(t *coordinator.Turn, g *group, old, successor *member, reply *joinReply) {
+func (g *classicGroup) replaceWithoutRebalance(t *coordinator.Turn, old, successor *classicMember, reply *joinReply) {
 	oldLeader := g.leader
 	v := g.record(t.Now, g.assignments())
 	v.CurrentStateTimestamp = g.since.UnixMilli()
@@ -63,16 +63,16 @@ func (m *machine) replaceWithoutRebalance(t *coordinator.Turn, g *group, old, su
 	if oldLeader == old.id {
 		v.Leader = new(successor.id)
 	}
-	t.Write(groupKey(g.id), v.AppendTo(nil))
+	t.Write(classicKey(g.id), v.AppendTo(nil))
 	var welcome *kmsg.JoinGroupResponse
 	t.OnApplied(func(err error) {
 		if err != nil {
 			return
 		}
 		g.members[successor.id] = successor // has all of the member's protocols; the record has only one
-		m.touch(t.Now, g, successor)
+		g.touch(t.Now, successor)
 		welcome = staticRejoinResponse(g, successor, oldLeader, reply)
-		m.log.Info("a static member has rejoined", "group", g.id, "member", successor.id)
+		g.log.Info("a static member has rejoined", "group", g.id, "member", successor.id)
 	})
 	t.OnCommitted(func(err error) {
 		if err != nil {
@@ -83,7 +83,7 @@ func (m *machine) replaceWithoutRebalance(t *coordinator.Turn, g *group, old, su
 	})
 }
 
-func successorRecord(rm kmsg.GroupMetadataValueMember, g *group, successor *member) kmsg.GroupMetadataValueMember {
+func successorRecord(rm kmsg.GroupMetadataValueMember, g *classicGroup, successor *classicMember) kmsg.GroupMetadataValueMember {
 	rm.MemberID, rm.ClientID, rm.ClientHost = successor.id, successor.clientID, successor.clientHost
 	rm.RebalanceTimeoutMillis = int32(successor.rebalanceTimeout.Milliseconds())
 	rm.SessionTimeoutMillis = int32(successor.sessionTimeout.Milliseconds())
@@ -94,7 +94,7 @@ func successorRecord(rm kmsg.GroupMetadataValueMember, g *group, successor *memb
 // staticRejoinResponse answers a static member's return without a rebalance. A returning leader
 // must not assign again. If the client is too old to be told that, the response names its
 // previous member id as the leader.
-func staticRejoinResponse(g *group, successor *member, oldLeader string, reply *joinReply) *kmsg.JoinGroupResponse {
+func staticRejoinResponse(g *classicGroup, successor *classicMember, oldLeader string, reply *joinReply) *kmsg.JoinGroupResponse {
 	leads := g.leader == successor.id
 	if reply.version < joinSkipsAssignment {
 		resp := reply.current(g, successor, false)

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"bytes"
 	"slices"
 	"time"
 
@@ -10,8 +11,8 @@ import (
 	"github.com/quorate/quorate/core/coordinator"
 )
 
-// member is one member of a group. It belongs to the shard's goroutine.
-type member struct {
+// classicMember is a member of a classic group.
+type classicMember struct {
 	// State that is in the log. Of the protocols, only the chosen one is stored.
 	id                               string
 	instance                         *string // instance id of a static member (KIP-345)
@@ -60,14 +61,19 @@ func newMemberID(client ClientInfo, instance *string) string {
 }
 
 // update applies a JoinGroup request to the member.
-func (m *member) update(req *kmsg.JoinGroupRequest, client ClientInfo) {
+func (m *classicMember) update(req *kmsg.JoinGroupRequest, client ClientInfo) {
 	m.clientID, m.clientHost = client.ID, client.Host
-	m.sessionTimeout = time.Duration(req.SessionTimeoutMillis) * time.Millisecond
-	m.rebalanceTimeout = time.Duration(req.RebalanceTimeoutMillis) * time.Millisecond
-	if req.RebalanceTimeoutMillis < 0 { // v0 has none
-		m.rebalanceTimeout = m.sessionTimeout
-	}
+	m.sessionTimeout, m.rebalanceTimeout = timeoutsOf(req.SessionTimeoutMillis, req.RebalanceTimeoutMillis)
 	m.protocols = protocolsOf(req)
+}
+
+// timeoutsOf converts a member's timeouts. Version 0 of JoinGroup and of the group's record has no
+// rebalance timeout, and uses the session timeout.
+func timeoutsOf(sessionMillis, rebalanceMillis int32) (session, rebalance time.Duration) {
+	if rebalanceMillis < 0 {
+		rebalanceMillis = sessionMillis
+	}
+	return time.Duration(sessionMillis) * time.Millisecond, time.Duration(rebalanceMillis) * time.Millisecond
 }
 
 // protocolsOf copies the protocols out of the request.
@@ -88,23 +94,17 @@ func protocolBytes(req *kmsg.JoinGroupRequest) int {
 }
 
 // matches reports whether the request has the same protocols and metadata as the member.
-func (m *member) matches(req *kmsg.JoinGroupRequest) bool {
-	if len(m.protocols) != len(req.Protocols) {
-		return false
-	}
-	for i, p := range req.Protocols {
-		if m.protocols[i].name != p.Name || string(m.protocols[i].metadata) != string(p.Metadata) {
-			return false
-		}
-	}
-	return true
+func (m *classicMember) matches(req *kmsg.JoinGroupRequest) bool {
+	return slices.EqualFunc(m.protocols, req.Protocols, func(p protocolMetadata, q kmsg.JoinGroupRequestProtocol) bool {
+		return p.name == q.Name && bytes.Equal(p.metadata, q.Metadata)
+	})
 }
 
-func (m *member) supports(protocol string) bool {
+func (m *classicMember) supports(protocol string) bool {
 	return slices.ContainsFunc(m.protocols, func(p protocolMetadata) bool { return p.name == protocol })
 }
 
-func (m *member) metadata(protocol string) []byte {
+func (m *classicMember) metadata(protocol string) []byte {
 	for _, p := range m.protocols {
 		if p.name == protocol {
 			return p.metadata

@@ -105,27 +105,3 @@ func (p *pendingOffsets) uncount(k groupPartition) {
 		delete(p.count, k)
 	}
 }
-
-// ReplayPending implements coordinator.TransactionalMachine.
-func (m *machine) ReplayPending(producerID int64, key, value []byte) error {
-	k, err := offsetKeyOf(key)
-	if err != nil {
-		return err
-	}
-	o, err := offsetOf(k, value)
-	if err == nil {
-		m.pending.add(producerID, k, o)
-	}
-	return err
-}
-
-// ReplayMarker implements coordinator.TransactionalMachine.
-func (m *machine) ReplayMarker(producerID int64, commit bool) error {
-	for k, o := range m.pending.end(producerID) {
-		if commit {
-			m.pending.overtakeBefore(k, o.order)
-			m.open(k.group).offsets[k.topicPartition] = o.offset
-		}
-	}
-	return nil
-}

@@ -180,7 +180,7 @@ func TestProtocolsAreVotedOn(t *testing.T) {
 					<-c
 				}
 				got := peek(t, b, func(m *machine) string {
-					if g := m.groups["g"]; g != nil {
+					if g := m.classic("g"); g != nil {
 						return g.protocol
 					}
 					return ""
@@ -317,7 +317,7 @@ func TestRefusedEmptyRecordIsRetried(t *testing.T) {
 		join(t, c)
 		b.refuseNextWrite()
 		want(t, "leave", c.leave(), protocol.None)
-		time.Sleep(2 * emptyRetry)
+		time.Sleep(2 * writeRetry)
 		b.failover()
 		b.wantState(empty)
 		if join(t, next); next.generation != c.generation+2 {
