@@ -144,18 +144,17 @@ func (g *classicGroup) becomeEmpty(t *coordinator.Turn) {
 	g.writeEmpty(t)
 }
 
+// writeEmpty records an empty generation, unless the group has moved on, was dropped, or has lost
+// its id to another kind.
 func (g *classicGroup) writeEmpty(t *coordinator.Turn) {
+	if g.state != empty || g.groups.find(g.id) != g {
+		return
+	}
 	v := g.record(t.Now, nil)
 	t.Write(classicKey(g.id), v.AppendTo(nil))
 	t.OnApplied(func(err error) {
-		if err == nil {
-			return
+		if err != nil {
+			g.timers.New(g.id, g.writeEmpty).Set(t.Now.Add(writeRetry))
 		}
-		again := g.timers.New(g.id, func(t *coordinator.Turn) {
-			if g.groups.find(g.id) == g && g.state == empty {
-				g.writeEmpty(t)
-			}
-		})
-		again.Set(t.Now.Add(writeRetry))
 	})
 }

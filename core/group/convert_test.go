@@ -177,3 +177,21 @@ func TestUpgradeCancelsTheEmptyRecord(t *testing.T) {
 		}
 	})
 }
+
+// The only member of a classic group leaves during the first rebalance, which then outlives the group.
+func TestCoveredClassicGroupWritesNoRecord(t *testing.T) {
+	scenario(t, nil, func(t *testing.T, b *broker) {
+		want(t, "commit", b.consumer().commit("orders", 0, 1), protocol.None)
+		old := b.consumer()
+		want(t, "first join", old.joinOnce(), protocol.MemberIDRequired)
+		leaver := *old
+		joining := begin(old.joinOnce)
+		want(t, "leave", leaver.leave(), protocol.None)
+		want(t, "join", <-joining, protocol.UnknownMemberID)
+		want(t, "join with the consumer protocol", b.agent("orders").join(), protocol.None)
+		time.Sleep(2 * rebalanceDelay)
+		if peek(t, b, func(m *machine) bool { return m.classic("g").recorded }) {
+			t.Error("the consumer group also has a classic group's record")
+		}
+	})
+}
