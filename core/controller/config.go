@@ -46,6 +46,9 @@ type Config struct {
 	// MaxPartitionsPerRequest bounds the partitions added to a topic at once. Default 10000, as
 	// in Kafka.
 	MaxPartitionsPerRequest int
+	// DiskIgnoresCase refuses a topic whose name differs from another's only in case, because
+	// their partitions would share directories on this broker's file system.
+	DiskIgnoresCase bool
 }
 
 // DefaultConfig returns the defaults; BrokerID and ClusterID must be set.

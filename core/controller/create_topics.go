@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -39,7 +40,7 @@ func (r *round) createTopics(req *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsRe
 }
 
 func (r *round) createTopic(topic kmsg.CreateTopicsRequestTopic, validateOnly bool, out *kmsg.CreateTopicsResponseTopic) error {
-	if err := checkNewName(r.delta, topic.Topic); err != nil {
+	if err := r.checkNewName(topic.Topic); err != nil {
 		return err
 	}
 	id := metadata.UUID(uuid.New())
@@ -73,18 +74,25 @@ func (r *round) createTopic(topic kmsg.CreateTopicsRequestTopic, validateOnly bo
 }
 
 // checkNewName returns an error if a topic with that name cannot be created.
-func checkNewName(d *metadata.Delta, name string) error {
+func (r *round) checkNewName(name string) error {
 	if err := metadata.ValidateTopicName(name); err != nil {
 		return protocol.Errorf(protocol.InvalidTopicException, "%v", err)
 	}
 	if name == reservedTopic {
 		return protocol.Errorf(protocol.InvalidRequest, "Creation of internal topic %s is prohibited.", name)
 	}
-	if _, ok := d.Topic(name); ok {
+	if _, ok := r.delta.Topic(name); ok {
 		return protocol.Errorf(protocol.TopicAlreadyExists, "Topic '%s' already exists.", name)
 	}
-	if t, ok := d.CollidingTopic(name); ok {
+	if t, ok := r.delta.CollidingTopic(name); ok {
 		return protocol.Errorf(protocol.InvalidTopicException, "Topic '%s' collides with existing topic: %s", name, t.Name)
+	}
+	if r.cfg.DiskIgnoresCase {
+		for t := range r.delta.Topics() {
+			if strings.EqualFold(t.Name, name) {
+				return protocol.Errorf(protocol.InvalidTopicException, "The broker's file system ignores case, so topic '%s' collides with existing topic: %s", name, t.Name)
+			}
+		}
 	}
 	return nil
 }

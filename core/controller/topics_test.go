@@ -89,6 +89,21 @@ func TestCreateTopics(t *testing.T) {
 	}
 }
 
+func TestCreateTopicsThatDifferInCase(t *testing.T) {
+	for ignored, want := range map[bool]protocol.ErrorCode{false: protocol.None, true: protocol.InvalidTopicException} {
+		r := testRound(image(t, brokerRecords(1)...))
+		r.cfg.DiskIgnoresCase = ignored
+		req := kmsg.NewPtrCreateTopicsRequest()
+		for _, name := range []string{"orders", "Orders"} {
+			req.Topics = append(req.Topics, kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: 1, ReplicationFactor: 1})
+		}
+		got := r.createTopics(req).Topics
+		if first, second := code(got[0].ErrorCode), code(got[1].ErrorCode); first != protocol.None || second != want {
+			t.Errorf("DiskIgnoresCase is %t: got %v and %v, want the first created and %v", ignored, first, second, want)
+		}
+	}
+}
+
 func TestCreateTopicsTogether(t *testing.T) {
 	r := testRound(image(t, brokerRecords(1)...))
 	one := func(name string) kmsg.CreateTopicsRequestTopic {

@@ -37,6 +37,9 @@ type Dir struct {
 	lock *os.File
 }
 
+// lockFile carries the lock of a data directory.
+const lockFile = ".lock"
+
 // metaFile has Kafka's name and format, with keys of our own.
 const metaFile = "meta.properties"
 
@@ -108,7 +111,7 @@ func OpenExisting(path string, id Identity) (*Dir, error) {
 
 // claim locks a directory for this process.
 func claim(path string, id Identity, flags int) (*Dir, error) {
-	lock, err := os.OpenFile(filepath.Join(path, ".lock"), flags, 0o640)
+	lock, err := os.OpenFile(filepath.Join(path, lockFile), flags, 0o640)
 	if err != nil {
 		return nil, unusable(path, err)
 	}
@@ -149,6 +152,14 @@ func WarnUnsynced(log *slog.Logger, dirs ...string) {
 			log.Warn("the file system cannot sync directories: new and renamed files may be lost in a power cut, and acknowledged records with them", "dir", dir)
 		}
 	}
+}
+
+// IgnoresCase reports whether names that differ only in case are the same file here, as they are by
+// default on macOS.
+func (d *Dir) IgnoresCase() bool {
+	lower, lowerErr := os.Stat(filepath.Join(d.Path, lockFile))
+	upper, upperErr := os.Stat(filepath.Join(d.Path, strings.ToUpper(lockFile)))
+	return lowerErr == nil && upperErr == nil && os.SameFile(lower, upper)
 }
 
 // Close releases the lock, if there is one.

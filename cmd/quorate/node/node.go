@@ -111,6 +111,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.log.Info("starting", "version", n.opts.Version, "node", n.cfg.Node.ID, "cluster", n.cfg.Cluster.ID,
 		"backend", n.cfg.Consensus.Backend, "data_dir", n.cfg.Node.DataDir)
 	datadir.WarnUnsynced(n.log, dir.Path, n.broker.Replica.Commit.Dir)
+	n.broker.Controller.DiskIgnoresCase = dir.IgnoresCase()
 	err = n.withAdmin(ctx, func(ctx context.Context) error {
 		backend, replica, err := n.launch(ctx, dir)
 		if err != nil {
