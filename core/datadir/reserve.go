@@ -6,8 +6,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/quorate/quorate/core/wal/disk"
 )
 
@@ -41,7 +39,7 @@ func (d *Dir) Reserve() error {
 	if err != nil {
 		return err
 	}
-	err = unix.Fallocate(int(f.Fd()), 0, 0, max(size, 1))
+	err = allocate(f, max(size, 1))
 	if err = errors.Join(err, f.Close()); err != nil {
 		err = errors.Join(&fs.PathError{Op: "allocate", Path: path, Err: err}, os.Remove(path))
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"runtime"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -22,9 +23,10 @@ type inFile interface {
 }
 
 // sendable returns the records' location if the kernel can send them directly, which excludes TLS
-// connections and small ranges.
+// connections and small ranges. It also excludes systems other than Linux, whose sendfile reports
+// progress and errors differently.
 func (c *conn) sendable(r protocol.Records) (socket *net.TCPConn, file syscall.Conn, at int64, ok bool) {
-	if r.Size() < sendSizes[c.kind].minSendfile {
+	if runtime.GOOS != "linux" || r.Size() < sendSizes[c.kind].minSendfile {
 		return nil, nil, 0, false
 	}
 	if socket, ok = c.socket.(*net.TCPConn); !ok {

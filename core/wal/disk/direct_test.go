@@ -34,7 +34,7 @@ func TestDirectAndCachedAccessAgree(t *testing.T) {
 
 func TestSeparate(t *testing.T) {
 	dir := t.TempDir()
-	for other, want := range map[string]bool{t.TempDir(): false, "/proc": true, filepath.Join(dir, "missing"): false} {
+	for other, want := range map[string]bool{t.TempDir(): false, "/dev": true, filepath.Join(dir, "missing"): false} {
 		if got := disk.Separate(disk.OS{}, dir, other); got != want {
 			t.Errorf("%s: got %v, want %v", other, got, want)
 		}

@@ -4,6 +4,11 @@ import (
 	"io"
 )
 
+// Direct is an OpenFile flag for a file that is synced after each write and rarely read. WritevAt then
+// bypasses the page cache where it can, which saves the kernel a copy and the tracking of dirty pages.
+// Writes still need Sync.
+const Direct = 1 << 30 // clear of the flags of package os
+
 // FS is a file system. Names are paths, and errors about missing files match fs.ErrNotExist.
 type FS interface {
 	// OpenFile opens a file with Direct and the flags of package os: O_RDWR, O_CREATE, O_EXCL.
@@ -19,7 +24,7 @@ type FS interface {
 	// Evict waits for the write-back of n bytes at off and drops them from the page cache. If the file
 	// has a write error that no Sync has reported, Evict returns it instead, and Sync still reports it.
 	// A file that cannot be opened is skipped. The error matches errors.ErrUnsupported if the file system
-	// cannot wait for write-back.
+	// cannot wait for write-back. Except on Linux, Evict does nothing.
 	Evict(name string, off, n int64) error
 	// Free returns the bytes available on the file system that holds dir, within the disk quotas of
 	// this process's user and group.
@@ -40,7 +45,7 @@ type File interface {
 	WritevAt(pieces [][]byte, off int64) (n int64, err error)
 	Size() (int64, error)
 	Truncate(size int64) error
-	// Sync makes the content and the size durable: fdatasync.
+	// Sync makes the content and the size durable: fdatasync on Linux, F_FULLFSYNC on macOS.
 	Sync() error
 	// StartWrite starts write-back of n bytes at off and guarantees nothing. Sync reports any disk
 	// error. The error matches errors.ErrUnsupported if the file system cannot do this.

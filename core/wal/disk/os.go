@@ -2,7 +2,6 @@ package disk
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -69,21 +68,6 @@ func (OS) ReadDir(dir string) ([]string, error) {
 // SyncDir implements FS.
 func (OS) SyncDir(dir string) error { return datadir.Sync(dir) }
 
-// Evict implements FS. The kernel reports a failed write once per open file, so Evict
-// opens the file separately.
-func (OS) Evict(name string, off, n int64) error {
-	opened, err := open(name, os.O_RDONLY)
-	if err != nil {
-		return nil //nolint:nilerr // the file is gone, or no descriptor is free; its pages are left to the kernel
-	}
-	f := osFile{opened}
-	err = f.syncRange(off, n, unix.SYNC_FILE_RANGE_WAIT_BEFORE)
-	if err == nil {
-		err = f.Forget(off, n)
-	}
-	return errors.Join(err, f.Close())
-}
-
 // Separate reports whether two directories are known to be on different file systems.
 func Separate(fsys FS, a, b string) bool {
 	var first, second unix.Stat_t
@@ -149,30 +133,9 @@ func (f osFile) control(name string, op func(fd int) error) error {
 	return errors.Join(err, opErr)
 }
 
-func (f osFile) Sync() error { return f.control("fdatasync", unix.Fdatasync) }
-
 func (f osFile) Forget(off, n int64) error { return datadir.Forget(f.File, off, n) }
 
-// StartWrite must not wait for the writes. Waiting would consume their errors and hide them from Sync.
-func (f osFile) StartWrite(off, n int64) error {
-	return f.syncRange(off, n, unix.SYNC_FILE_RANGE_WRITE)
-}
-
-var errOverlay = fmt.Errorf("%w on overlayfs; put the data directory on a volume", errors.ErrUnsupported)
-
-// syncRange calls sync_file_range. On overlayfs that call would succeed without effect, because it acts on
-// the overlay's inode, which has no pages.
-func (f osFile) syncRange(off, n int64, flags int) error {
-	return f.control("sync_file_range", func(fd int) error {
-		var s unix.Statfs_t
-		if unix.Fstatfs(fd, &s) == nil && s.Type == unix.OVERLAYFS_SUPER_MAGIC {
-			return errOverlay
-		}
-		return unix.SyncFileRange(fd, off, n, flags)
-	})
-}
-
-// maxPieces is Linux's IOV_MAX, the maximum number of pieces per call.
+// maxPieces is IOV_MAX on Linux and macOS, the maximum number of pieces per call.
 const maxPieces = 1024
 
 func (f osFile) WritevAt(pieces [][]byte, off int64) (written int64, err error) {

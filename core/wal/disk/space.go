@@ -3,11 +3,7 @@ package disk
 import (
 	"errors"
 	"math"
-	"os"
-	"regexp"
-	"sync"
 	"syscall"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -19,78 +15,18 @@ func Space(dir string) (total, available uint64, err error) {
 	if err := unix.Statfs(dir, &s); err != nil {
 		return 0, 0, err
 	}
-	block := uint64(s.Frsize) // Bsize is only the preferred size of a transfer
+	block := blockSize(&s)
 	return s.Blocks * block, s.Bavail * block, nil
 }
 
 // Free implements FS.
 func (OS) Free(dir string) (int64, error) {
 	_, free, err := Space(dir)
-	if err == nil && quotasMounted() {
-		free = min(free, quotaLeft(dir))
+	if err == nil {
+		free = withinQuota(dir, free)
 	}
 	return int64(min(free, math.MaxInt64)), err
 }
 
 // IsFull reports whether err means that the file system or a disk quota has no space left.
 func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
-
-// quotaOption matches the mount options that turn on user or group quotas. Project quotas already show
-// in statfs.
-var quotaOption = regexp.MustCompile(`,(quota|(usr|grp)j?quota)[,= ]`)
-
-// quotasMounted reports whether any file system had quotas at the first call. Other machines never call
-// quotactl_fd, for which a strict system call filter kills the process.
-var quotasMounted = sync.OnceValue(func() bool {
-	mounts, err := os.ReadFile("/proc/self/mounts")
-	return err == nil && quotaOption.Match(mounts)
-})
-
-// From linux/quota.h.
-const (
-	getQuota   = 0x800007 << 8 // QCMD(Q_GETQUOTA, 0)
-	userQuota  = 0
-	groupQuota = 1
-	quotaBlock = 1024 // the unit of the limits, in bytes
-)
-
-// quota is struct if_dqblk.
-type quota struct {
-	hardBlocks, softBlocks uint64 // 0 means no limit
-	usedBytes              uint64
-	_                      [6]uint64
-}
-
-// left returns the bytes up to the lower limit. A soft limit is enforced once its grace period ends.
-func (q quota) left() uint64 {
-	left := uint64(math.MaxUint64)
-	for _, blocks := range []uint64{q.hardBlocks, q.softBlocks} {
-		if limit := min(blocks, math.MaxUint64/quotaBlock) * quotaBlock; limit > 0 {
-			left = min(left, limit-min(limit, q.usedBytes))
-		}
-	}
-	return left
-}
-
-// quotaLeft returns the bytes that quotas leave for new files in dir. A quota that cannot be read counts
-// as none: the file system has no quotas, or the kernel is older than 5.14.
-func quotaLeft(dir string) uint64 {
-	left := uint64(math.MaxUint64)
-	fd, err := unix.Open(dir, unix.O_PATH|unix.O_CLOEXEC, 0)
-	if err != nil {
-		return left
-	}
-	defer unix.Close(fd) //nolint:errcheck // nothing was written
-	owners := [...]int{userQuota: os.Geteuid(), groupQuota: os.Getegid()}
-	var stat unix.Stat_t
-	if unix.Fstat(fd, &stat) == nil && stat.Mode&unix.S_ISGID != 0 { // new files inherit the directory's group
-		owners[groupQuota] = int(stat.Gid)
-	}
-	for kind, id := range owners {
-		var q quota
-		if _, _, errno := unix.Syscall6(unix.SYS_QUOTACTL_FD, uintptr(fd), getQuota|uintptr(kind), uintptr(id), uintptr(unsafe.Pointer(&q)), 0, 0); errno == 0 {
-			left = min(left, q.left())
-		}
-	}
-	return left
-}

@@ -119,7 +119,7 @@ func Allocate(size int) []byte {
 		return nil
 	}
 	memory = memory[-address(memory)%pageSize:][:size:size]
-	_ = unix.Madvise(memory, unix.MADV_HUGEPAGE) // fails if the kernel has no huge pages
+	_ = unix.Madvise(memory, adviseHuge) // fails if the kernel has no huge pages
 	return memory
 }
 

@@ -2,9 +2,7 @@ package hugepage
 
 import (
 	"bytes"
-	"fmt"
-	"os"
-	"regexp"
+	"runtime"
 	"sync"
 	"testing"
 )
@@ -51,6 +49,9 @@ func TestSecondPutPanics(t *testing.T) {
 }
 
 func TestTrimFreesOnlyIdlePages(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux zeroes a freed page at once")
+	}
 	var p Pool
 	var all [][]byte
 	for range 2 * perPage {
@@ -84,25 +85,4 @@ func TestBuffersKeepTheirContentsUnderConcurrentUse(t *testing.T) {
 		})
 	}
 	wg.Wait()
-}
-
-func TestAllocateAsksForHugePages(t *testing.T) {
-	if _, err := os.Stat("/sys/kernel/mm/transparent_hugepage"); err != nil {
-		t.Skipf("SKIPPED huge pages: %v", err)
-	}
-	at := address(Allocate(pageSize))
-	maps, err := os.ReadFile("/proc/self/smaps")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, m := range regexp.MustCompile(`(?ms)^([0-9a-f]+-[0-9a-f]+) .*?^VmFlags:(.*?)$`).FindAllSubmatch(maps, -1) {
-		var from, to uintptr
-		if _, err := fmt.Sscanf(string(m[1]), "%x-%x", &from, &to); err != nil {
-			t.Fatal(err)
-		}
-		if from <= at && at+pageSize <= to && bytes.Contains(m[2], []byte(" hg")) {
-			return
-		}
-	}
-	t.Errorf("no mapping at %x has the flag hg", at)
 }

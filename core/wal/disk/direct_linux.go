@@ -1,3 +1,5 @@
+//go:build !portable
+
 package disk
 
 import (
@@ -9,11 +11,6 @@ import (
 
 	"golang.org/x/sys/unix"
 )
-
-// Direct is an OpenFile flag for a file that is synced after each write and rarely read. WritevAt then
-// bypasses the page cache where it can, which saves the kernel a copy and the tracking of dirty pages.
-// Writes still need Sync.
-const Direct = unix.O_DIRECT
 
 // directAlign is the alignment required for the position of a direct write and for the address and size
 // of each of its pieces. Go aligns allocations above 32 KiB at least this well.

@@ -1,9 +1,9 @@
+//go:build !portable
+
 package disk
 
 import (
-	"fmt"
 	"math"
-	"syscall"
 	"testing"
 	"unsafe"
 )
@@ -39,14 +39,6 @@ func TestQuotaOption(t *testing.T) {
 	} {
 		if got := quotaOption.MatchString("/dev/sdb /data ext4 " + options + " 0 0\n"); got != want {
 			t.Errorf("%s: got %v, want %v", options, got, want)
-		}
-	}
-}
-
-func TestIsFull(t *testing.T) {
-	for errno, want := range map[syscall.Errno]bool{syscall.ENOSPC: true, syscall.EDQUOT: true, syscall.EIO: false} {
-		if got := IsFull(fmt.Errorf("write: %w", errno)); got != want {
-			t.Errorf("%v: got %v, want %v", errno, got, want)
 		}
 	}
 }
