@@ -1,5 +1,6 @@
 """Atomic file writes."""
 
+import fcntl
 import os
 
 from .errors import Failure, pb
@@ -10,11 +11,21 @@ def storage_failed(what, error):
     return Failure(pb.ERROR_CODE_STORAGE_FAILED, "%s: %s" % (what, error))
 
 
+def sync(fd, data_only=False):
+    """Makes a file durable. On macOS, fsync would leave the data in the disk's cache."""
+    if hasattr(fcntl, "F_FULLFSYNC"):
+        fcntl.fcntl(fd, fcntl.F_FULLFSYNC)
+    elif data_only:
+        os.fdatasync(fd)
+    else:
+        os.fsync(fd)
+
+
 def sync_dir(path):
     """Makes a directory's entries durable."""
     fd = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
     try:
-        os.fsync(fd)
+        sync(fd)
     finally:
         os.close(fd)
 
@@ -23,7 +34,7 @@ def publish(draft, path):
     """Syncs a temporary file, renames it to path and syncs the directory."""
     fd = os.open(draft, os.O_RDONLY)
     try:
-        os.fsync(fd)
+        sync(fd)
     finally:
         os.close(fd)
     os.rename(draft, path)

@@ -16,7 +16,7 @@ import os
 import struct
 import zlib
 
-from .files import publish, storage_failed
+from .files import publish, storage_failed, sync
 
 _MAGIC = b"qpysolo1"
 _HEADER = struct.Struct("<8s8sQ")
@@ -62,7 +62,7 @@ class Journal:
         """Appends entries and returns once they are durable. An OSError is fatal."""
         records = [_encode(self._salt, self.end, e) for e in entries]
         end = _write(self._file, b"".join(records), self.end)
-        os.fdatasync(self._file.fileno())
+        sync(self._file.fileno(), data_only=True)
         begin = self.end
         self.end = end
         for record in records:
@@ -125,9 +125,10 @@ def recover(path, first):
     # The previous process may have failed to sync the tail. Linux then marks its pages
     # clean: they can be read, and a sync does not write them. ext4 treats their blocks as
     # initialized only if the pages have left the cache before they are written again.
-    os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+    if hasattr(os, "posix_fadvise"):
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
     _write(file, tail, durable)
-    os.fsync(file.fileno())
+    sync(file.fileno())
     return Journal(path, first, salt, file, at, begins)
 
 
