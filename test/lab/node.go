@@ -54,7 +54,7 @@ func (n *Node) Start() error {
 	cmd.Dir = n.Dir
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "QUORATE_") })
 	cmd.Env = append(cmd.Env, n.cluster.Env...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.SysProcAttr = dieWithParent()
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start node %d: %w", n.ID, err)
 	}
@@ -134,28 +134,6 @@ func (c *Cluster) isPlugin(commandLine []byte) bool {
 	return bytes.Contains(commandLine, []byte("plugin\x00serve"))
 }
 
-// PluginPID returns the process id of the node's consensus plugin, which is its
-// only child.
-func (n *Node) PluginPID() (int, error) {
-	tasks, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", n.PID()))
-	if err != nil {
-		return 0, err
-	}
-	for _, t := range tasks {
-		children, err := os.ReadFile(t)
-		if err != nil {
-			continue // the thread ended meanwhile
-		}
-		for c := range strings.FieldsSeq(string(children)) {
-			cmdline, err := os.ReadFile("/proc/" + c + "/cmdline")
-			if err == nil && n.cluster.isPlugin(cmdline) {
-				return strconv.Atoi(c)
-			}
-		}
-	}
-	return 0, fmt.Errorf("node %d has no plugin process", n.ID)
-}
-
 // KillPlugin sends SIGKILL to the plugin.
 func (n *Node) KillPlugin() error {
 	pid, err := n.PluginPID()
@@ -181,6 +159,7 @@ func (n *Node) PausePlugin() (resume func() error, err error) {
 }
 
 // Plugins returns the process ids of every plugin running in the cluster's directory, including orphans.
+// It needs Linux.
 func (c *Cluster) Plugins() ([]int, error) {
 	commands, err := filepath.Glob("/proc/[0-9]*/cmdline")
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -45,6 +46,9 @@ func usageOf(roots []int) (usage, error) {
 	var u usage
 	if len(roots) == 0 {
 		return u, nil
+	}
+	if runtime.GOOS != "linux" {
+		return u, errors.New("measuring the server's processes needs Linux: omit --server-pid")
 	}
 	children, err := processTree()
 	if err != nil {

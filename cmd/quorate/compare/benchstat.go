@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -21,7 +22,7 @@ func (r *Result) PrintBenchmarks(w io.Writer) error {
 		}
 		units[m.Key] = unit
 	}
-	if _, err := fmt.Fprintf(w, "goos: linux\ncpu: %s\n", r.Machine.CPU); err != nil {
+	if _, err := fmt.Fprintf(w, "goos: %s\ncpu: %s\n", cmp.Or(r.Machine.OS, "linux"), r.Machine.CPU); err != nil {
 		return err
 	}
 	for _, s := range r.Samples {

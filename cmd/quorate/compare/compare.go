@@ -95,6 +95,9 @@ func Run(ctx context.Context, cfg Config) (_ *Result, err error) {
 		Format: format, Command: command(cfg), Quorate: cfg.Version, Full: cfg.Full, Seed: cfg.Seed, Began: time.Now(),
 		Machine: describeMachine(folder.Dir), Contenders: contenders,
 	}}
+	if !measuresUsage {
+		r.result.Warnings = []string{"CPU, memory, bytes written and the machine's background load are measured only on Linux"}
+	}
 	if err = r.rounds(ctx); ctx.Err() != nil {
 		err = nil
 	}
@@ -245,6 +248,9 @@ func (r *run) measure(ctx context.Context, v visit) error {
 func (r *run) note(v visit, measure string, value float64) {
 	// Syncs are always kept, for the warning about durability.
 	if measure != "syncs" && slices.ContainsFunc(Measures, func(m Measure) bool { return m.Key == measure && !r.cfg.asks(m.Topic) }) {
+		return
+	}
+	if !measuresUsage && usageKey.MatchString(measure) {
 		return
 	}
 	r.samples = append(r.samples, Sample{Measure: measure, Contender: v.contender, Again: v.again, Round: v.round, Value: value})

@@ -3,6 +3,7 @@ package compare
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 )
@@ -17,5 +18,17 @@ func TestRoundEndsAtTheDeadline(t *testing.T) {
 	interrupt()
 	if _, err := r.round(ctx, turns, 0, time.Now().Add(time.Hour)); !errors.Is(err, context.Canceled) {
 		t.Errorf("interrupted: got %v, want context.Canceled", err)
+	}
+}
+
+// Where usage cannot be measured, its zeros must not appear as results.
+func TestUsageIsNotedOnlyWhereItIsMeasured(t *testing.T) {
+	for _, m := range Measures {
+		r := &run{cfg: Config{Full: true}}
+		r.note(visit{}, m.Key, 1)
+		isUsage := m.Unit == "MB" || m.Unit == "B" || strings.HasPrefix(m.Label, "CPU")
+		if got, want := len(r.samples) == 1, measuresUsage || !isUsage; got != want {
+			t.Errorf("%s: noted %t, want %t", m.Key, got, want)
+		}
 	}
 }

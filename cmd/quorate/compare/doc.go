@@ -11,8 +11,7 @@
 //	cluster.go     brokers on a backend: topics, load, cost
 //	outage.go      how long nothing is acknowledged after a failure
 //	scale.go       thousands of partitions
-//	process.go     CPU, memory and bytes written, from /proc
-//	machine.go     the machine, and how busy it was
+//	machine.go     the machine, how busy it was, and what processes use of it
 //	stats.go       medians with their intervals, and which differences are significant
 //	result.go      a run as data
 //	judge.go       the findings of a run, as data and as sentences

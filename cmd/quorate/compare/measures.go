@@ -1,5 +1,7 @@
 package compare
 
+import "regexp"
+
 // Measure is one figure that backends are compared by.
 type Measure struct {
 	Key    string
@@ -22,6 +24,9 @@ const (
 
 // Questions are the short names of the questions, as --only takes them.
 var Questions = map[string]string{"commits": commits, "outages": outages, "cost": cost, "bytes": bytes, "scale": scale}
+
+// usageKey matches the keys of the measures that come from usageOf.
+var usageKey = regexp.MustCompile(`^(cpu_|idle_|memory_|written$)`)
 
 // Measures lists every measure. A run need not have all of them.
 var Measures = []Measure{

@@ -15,7 +15,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"time"
 )
@@ -123,25 +122,4 @@ func clear(dir string) error {
 		<-time.After(5 * time.Millisecond)
 	}
 	return errors.Join(removeLink(dir), unmountBelow(dir), os.RemoveAll(dir))
-}
-
-// processesOf lists the processes that were started with the folder's Env. Where there is no /proc
-// it finds none: processes that do not notice their parent's exit are then left running.
-func processesOf(dir string) (pids []int) {
-	entries, err := os.ReadDir("/proc")
-	if err != nil {
-		return nil
-	}
-	mark := "\x00" + key + "=" + dir + "\x00"
-	for _, e := range entries {
-		var pid int
-		if n, err := fmt.Sscanf(e.Name(), "%d", &pid); n != 1 || err != nil || pid == os.Getpid() {
-			continue
-		}
-		environment, err := os.ReadFile(filepath.Join("/proc", e.Name(), "environ"))
-		if err == nil && strings.Contains("\x00"+string(environment)+"\x00", mark) {
-			pids = append(pids, pid)
-		}
-	}
-	return pids
 }

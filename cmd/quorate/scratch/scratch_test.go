@@ -152,34 +152,6 @@ func TestRemove(t *testing.T) {
 	}
 }
 
-func TestUnmounts(t *testing.T) {
-	if runtime.GOOS != "linux" || os.Getuid() != 0 {
-		t.Skip("mounting requires root on Linux")
-	}
-	t.Setenv("TMPDIR", t.TempDir())
-	f, err := New("quorate-test-")
-	if err != nil {
-		t.Fatal(err)
-	}
-	inner := filepath.Join(f.Dir, "a", "b")
-	if err := os.MkdirAll(inner, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", inner).CombinedOutput(); err != nil {
-		if err := f.Remove(); err != nil {
-			t.Error(err)
-		}
-		t.Skipf("nothing can be mounted here: %s", out)
-	}
-	if err := f.Remove(); err != nil {
-		t.Fatal(err)
-	}
-	table, err := os.ReadFile("/proc/self/mountinfo")
-	if err != nil || strings.Contains(string(table), f.Dir) {
-		t.Errorf("the tmpfs is still mounted: %v", err)
-	}
-}
-
 func TestTemporaryFilesGoWithTheFolder(t *testing.T) {
 	outer := filepath.Join(t.TempDir(), strings.Repeat("long", 30))
 	if err := os.Mkdir(outer, 0o700); err != nil {

@@ -1,14 +1,37 @@
+//go:build !portable
+
 package scratch
 
 import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
 )
+
+// processesOf lists the processes that were started with the folder's Env.
+func processesOf(dir string) (pids []int) {
+	entries, err := os.ReadDir("/proc")
+	if err != nil {
+		return nil
+	}
+	mark := "\x00" + key + "=" + dir + "\x00"
+	for _, e := range entries {
+		var pid int
+		if n, err := fmt.Sscanf(e.Name(), "%d", &pid); n != 1 || err != nil || pid == os.Getpid() {
+			continue
+		}
+		environment, err := os.ReadFile(filepath.Join("/proc", e.Name(), "environ"))
+		if err == nil && strings.Contains("\x00"+string(environment)+"\x00", mark) {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
+}
 
 // unmountBelow unmounts everything mounted under dir, innermost first.
 func unmountBelow(dir string) error {

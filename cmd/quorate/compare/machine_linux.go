@@ -1,0 +1,118 @@
+//go:build !portable
+
+package compare
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// measuresUsage reports whether usageOf works on this system.
+const measuresUsage = true
+
+// fileSystems lists the statfs(2) magic numbers of common file systems.
+var fileSystems = map[int64]string{
+	0xEF53: "ext4", 0x58465342: "xfs", 0x9123683E: "btrfs", 0x01021994: "tmpfs", 0x794c7630: "overlay", 0x2FC12FC1: "zfs", 0x6969: "nfs",
+}
+
+// inspect fills in what the system reports about itself and about the file system of dir.
+func (m *Machine) inspect(dir string) {
+	if info, err := os.ReadFile("/proc/cpuinfo"); err == nil {
+		for line := range strings.Lines(string(info)) {
+			if name, value, ok := strings.Cut(line, ":"); ok && strings.TrimSpace(name) == "model name" {
+				m.CPU = strings.TrimSpace(value)
+				break
+			}
+		}
+	}
+	if release, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
+		m.Kernel = strings.TrimSpace(string(release))
+	}
+	if kilobytes, err := labelled("/proc/meminfo", "MemTotal:"); err == nil {
+		m.Memory = kilobytes << 10
+	}
+	var fs syscall.Statfs_t
+	if err := syscall.Statfs(dir, &fs); err == nil {
+		if m.Disk = fileSystems[fs.Type]; m.Disk == "" {
+			m.Disk = fmt.Sprintf("file system %#x", fs.Type)
+		}
+	}
+}
+
+func readProcessors() (p processors, err error) {
+	stat, err := os.ReadFile("/proc/stat")
+	if err != nil {
+		return p, err
+	}
+	line, _, _ := strings.Cut(string(stat), "\n")
+	fields := strings.Fields(line)
+	if len(fields) < 9 {
+		return p, fmt.Errorf("/proc/stat begins with %q", line)
+	}
+	for i, f := range fields[1:9] { // user nice system idle iowait irq softirq steal
+		n, err := strconv.ParseInt(f, 10, 64)
+		if err != nil {
+			return p, fmt.Errorf("/proc/stat: %w", err)
+		}
+		p.all += n
+		switch i {
+		case 3, 4:
+			p.idle += n
+		case 7:
+			p.stolen += n
+		}
+	}
+	return p, nil
+}
+
+// usageOf adds up the usage of the given processes.
+func usageOf(pids []int) (sum usage, err error) {
+	for _, pid := range pids {
+		cpu, err := cpuTime(pid)
+		if err != nil {
+			return sum, err
+		}
+		sum.cpu += cpu
+		memory, err := labelled(fmt.Sprintf("/proc/%d/smaps_rollup", pid), "Pss:")
+		if err != nil {
+			return sum, err
+		}
+		written, err := labelled(fmt.Sprintf("/proc/%d/io", pid), "write_bytes:")
+		if err != nil {
+			return sum, err
+		}
+		sum.memory, sum.written = sum.memory+memory<<10, sum.written+written
+	}
+	return sum, nil
+}
+
+// cpuTime reads a process's CPU clock. The times in /proc count in steps of 10 ms, which is all that
+// an idle backend uses in a second.
+func cpuTime(pid int) (time.Duration, error) {
+	var t unix.Timespec
+	clock := int32(^pid<<3 | 2) // what clock_getcpuclockid(3) returns on Linux
+	if err := unix.ClockGettime(clock, &t); err != nil {
+		return 0, fmt.Errorf("read the CPU time of process %d: %w", pid, err)
+	}
+	return time.Duration(t.Nano()), nil
+}
+
+// labelled returns the number after a label at the beginning of a line.
+func labelled(path, label string) (int64, error) {
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return 0, err
+	}
+	for line := range strings.Lines(string(content)) {
+		if rest, ok := strings.CutPrefix(line, label); ok {
+			return strconv.ParseInt(strings.Fields(rest)[0], 10, 64)
+		}
+	}
+	return 0, fmt.Errorf("%s has no %s", path, label)
+}
