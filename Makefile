@@ -10,7 +10,7 @@ POINTS  ?= 200
 CUTS    ?= 10000
 FUZZ    ?= 60
 VERIFY_SOAK ?= 30m
-MUTATE  ?= core/metadata core/controller core/txn core/group core/coordinator core/replica/isr core/replica core/log core/log/logfile core/log/filecache core/log/producer core/log/compaction core/wal core/wal/disk core/wal/ring
+MUTATE  ?= core/metadata core/controller core/txn core/group core/coordinator core/replica/isr core/replica/housekeeping core/replica core/log core/log/logfile core/log/filecache core/log/producer core/log/compaction core/wal core/wal/disk core/wal/ring
 # Tests that take seconds each, which is too slow to repeat for every mutant.
 MUTATE_SKIP ?= TestCrash|TestCleanCrash|CommitCrash|DuringConcurrentChanges|TestReadsDuringCompaction|TestCleanModel|TestUnsafeTruncate|TestTransactionIndexIsVerified|TestChurn|TestNoAcknowledgedRecordIsLost|TestLargeRebalanceOnDisk
 FLAKES  ?= ./core/... ./consensus/... ./plugins/... ./cmd/...

@@ -32,6 +32,7 @@ check lint      go vet, golangci-lint, gofumpt; generated code and docs are curr
 check api       programs written against a release still compile: apidiff on consensus/... and protocol/...
 gate  sim       three brokers in one process on simulated time, network and disks; seeds repeat; SEEDS=2000
 gate  race      the packages in which goroutines share state, with the race detector
+gate  portable  builds for macOS and arm64; the storage tests and a real node on the fallbacks for macOS
 more  hostile   clients that break the protocol, alongside 5000 idle ones
 more  tools     Kafka'\''s own command-line tools and MirrorMaker 2
 more  java      the Java client, kafka-go, kafkajs and kafka-python; Kafka reading our files
@@ -125,6 +126,33 @@ prepare_race() { CGO_ENABLED=1 $GO list -race -test -export "${raced[@]}"; }
 stage_race() {
   CGO_ENABLED=1 tests -race -timeout 60m -skip '^Test(Conformance|Mutants|CrashAtEveryCall|CrashSeedsRepeat|CleanCrash|CommitCrash|HostileClients|ReferencePasses)$' \
     "${raced[@]}"
+}
+
+# cross_compile builds both executables for other systems. Nothing runs them, so the compiler need not optimize.
+cross_compile() {
+  for system in darwin linux; do
+    GOOS=$system GOARCH=arm64 $GO build -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' -o bin/$system-arm64/ ./cmd/quorate ./cmd/server
+  done
+}
+
+# The storage packages, and the others in which the build tag portable selects a fallback.
+portable=(./core/wal/... ./core/log/... ./core/datadir ./plugins/seglog ./consensus/sdk/datadir ./cmd/quorate/scratch ./cmd/quorate/compare)
+
+build_portable() { $GO build -tags portable -o bin/portable/quorate ./cmd/server; }
+
+prepare_portable() {
+  cross_compile
+  build_portable
+  $GO list -tags portable -test -export "${portable[@]}"
+}
+
+stage_portable() {
+  have pgrep procps || true
+  cross_compile
+  build_portable
+  # The tag changes nothing for the slow tests: power cuts run in memory, and the others look for races.
+  tests -tags portable -skip 'Crash|DuringConcurrentChanges' "${portable[@]}"
+  QUORATE_BINARY=$PWD/bin/portable/quorate tests -count=1 -tags integration,portable -run '^TestSingleNode$' ./test/cluster
 }
 
 stage_mutants() { tests -count=1 -timeout 60m -run '^TestMutants$' ./consensus/consensustest/kit; }

@@ -1,0 +1,56 @@
+//go:build integration
+
+package cluster
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/quorate/quorate/test/lab"
+)
+
+// A single node has no replica to copy from, so it recovers every acknowledged record from its own disk. The stage
+// portable runs this test on the fallbacks for macOS.
+func TestSingleNode(t *testing.T) {
+	for _, backend := range backends {
+		t.Run(backend, func(t *testing.T) {
+			c := start(t, lab.Options{Backend: backend, Nodes: 1})
+			n, ctx := c.Node(1), within(t, time.Minute)
+			must(t, c.CreateTopic(ctx, n, "orders", 3, 1, nil))
+			w, err := lab.StartWorkload(ctx, c.Bootstrap(), "orders", 3, faultRate, 1)
+			must(t, err)
+			must(t, w.AwaitProgress(ctx, 200))
+			plugin, err := n.PluginPID()
+			must(t, err)
+			if plugins, err := c.Plugins(); err != nil || !slices.Equal(plugins, []int{plugin}) {
+				t.Errorf("the node's plugin is process %d, but the running plugins are %v: %v", plugin, plugins, err)
+			}
+			must(t, n.Kill())
+
+			// With this link, the data directory passes for one that ignores case.
+			if err := os.Symlink(".lock", filepath.Join(n.DataDir(), ".LOCK")); !errors.Is(err, os.ErrExist) {
+				must(t, err)
+			}
+			must(t, c.Start(ctx))
+			must(t, w.AwaitProgress(ctx, 200))
+
+			client, err := lab.Client(n.Client)
+			must(t, err)
+			defer client.Close()
+			created, err := kadm.NewClient(client).CreateTopic(ctx, 1, 1, nil, "Orders")
+			if !errors.Is(err, kerr.InvalidTopicException) || !strings.Contains(created.ErrMessage, "ignores case") {
+				t.Errorf("a topic that differs only in case: got %v, %q, want a refusal that says why", err, created.ErrMessage)
+			}
+			must(t, w.Stop(ctx))
+			must(t, w.Verify(ctx, n.Client))
+		})
+	}
+}
