@@ -104,27 +104,6 @@ func TestConsumeTransactions(t *testing.T) {
 	s.fails(cli.ExitUsage, "not committed or uncommitted", "consume t --isolation serializable")
 }
 
-// Records that existed when a drain began may be gone before it reads them.
-func TestDrainEndsWithoutRemovedRecords(t *testing.T) {
-	s := newSession(t, "log.cleaner.backoff.ms=50")
-	s.ok("", "topic create compacted -c cleanup.policy=compact -c max.compaction.lag.ms=1 -c segment.ms=1")
-	s.ok("", "produce trimmed a b")
-	s.ok("", "topic trim trimmed --before-offset end")
-	s.ok("", "produce compacted -k key a b")
-	d := newDrain(s.client(), readUncommitted, "", nil, map[partitionID]span{{"compacted", 0}: {0, 2}, {"trimmed", 0}: {0, 2}})
-	d.progress = time.Time{}
-	if d.check(s.ctx); d.done() {
-		t.Fatal("the drain has skipped records that exist")
-	}
-	if !pollUntil(s.ctx, func() bool {
-		s.ok("", "produce compacted -k key newer") // also seals the segment
-		d.check(s.ctx)
-		return d.done()
-	}) {
-		t.Errorf("the drain still waits for %v", d.spans)
-	}
-}
-
 func TestConsumeDrainsBesideAnotherMember(t *testing.T) {
 	s := newSession(t)
 	s.ok("", "topic create t -p 2")

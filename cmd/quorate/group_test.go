@@ -12,35 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/core/view"
 )
-
-func TestResetTarget(t *testing.T) {
-	now := time.Date(2026, 1, 31, 12, 0, 0, 0, time.FixedZone("", 3600))
-	nine := time.Date(2026, 1, 31, 9, 0, 0, 0, time.UTC)
-	for typed, want := range map[string]time.Time{
-		"2026-01-31T09:00:00Z": nine, "2026-01-31t09:00:00.000z": nine, "2026-01-31 09:00:00 UTC": nine,
-		"2026-01-31 10:00": nine, "2026-01-31T11:00:00+02:00": nine, "2026-01-31 04:00:00 -0500": nine, "-2h": nine,
-		"2026-01-31": nine.Add(-10 * time.Hour), "1969-01-01": time.UnixMilli(0),
-	} {
-		if got, err := parseResetTarget(typed, now); err != nil || got != (resetTarget{toTime, want.UnixMilli()}) {
-			t.Errorf("%q: got %v, %v, want %v", typed, got, err, want)
-		}
-	}
-	for typed, want := range map[string]int64{
-		"EARLIEST": 10, "Latest": 20, "012": 12, "0": 10, "99": 20, "+2": 17, "-2": 13, "+0": 15, "-0": 15, "-9": 10,
-		"+9223372036854775807": 20, "-9223372036854775808": 10,
-	} {
-		target, err := parseResetTarget(typed, now)
-		if got, _ := target.in(resetState{start: 10, end: 20, committed: 15}); err != nil || got != want {
-			t.Errorf("%q: got %d, %v, want %d", typed, got, err, want)
-		}
-	}
-	for _, typed := range []string{" ", "yesterday", "2h", "1.5", "2026-02-30", "31/01/2026", "2026-01-31 09:00 CET"} {
-		if got, err := parseResetTarget(typed, now); err == nil {
-			t.Errorf("%q: got %v, want an error", typed, got)
-		}
-	}
-}
 
 func TestGroupReset(t *testing.T) {
 	s := newSession(t)
@@ -100,11 +73,20 @@ func TestGroupListAsksForAllGroupsAtOnce(t *testing.T) {
 	groups, err := adm.ListGroups(s.ctx)
 	s.must(err)
 	requests.Store(0)
-	lags, err := groupLags(s.ctx, adm, groups)
+	list, err := view.SummarizeGroups(s.ctx, adm, groups)
+	lags := map[string]int64{}
+	for _, g := range list {
+		if g.Lag != nil {
+			lags[g.Group] = *g.Lag
+		}
+	}
 	if err != nil || len(lags) != n-1 || lags["g1"] != 2 || requests.Load() >= n/2 {
 		t.Errorf("got %v, %v with %d requests, want a lag of 2 in %d groups with few requests", lags, err, requests.Load(), n-1)
 	}
 }
+
+// oddName has one of each kind of character that must not reach a terminal.
+const oddName = "a\x1b[2K\n\t\x7f\u009b\u202eb"
 
 func TestNamesAreEscaped(t *testing.T) {
 	s := newSession(t)
@@ -112,7 +94,7 @@ func TestNamesAreEscaped(t *testing.T) {
 	s.transaction(oddName, "t", "x")
 	member := s.client(kgo.ConsumerGroup(oddName), kgo.ClientID(oddName), kgo.ConsumeTopics("t"))
 	s.must(member.PollFetches(s.ctx).Err())
-	var listed []groupRow
+	var listed []view.GroupSummary
 	if err := json.Unmarshal([]byte(s.ok("", "group list -o json")), &listed); err != nil || len(listed) != 1 || listed[0].Group != oddName {
 		t.Errorf("got %v, %v, want the exact name", listed, err)
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/kafka"
+	"github.com/quorate/quorate/cmd/quorate/node/nodetest"
 )
 
 // session runs command lines in this process, against a broker of its own.
@@ -27,7 +29,7 @@ func newSession(t *testing.T, settings ...string) *session {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
 	settings = append(settings, "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0")
-	return &session{t: t, ctx: ctx, server: runBroker(t, settings...)}
+	return &session{t: t, ctx: ctx, server: nodetest.Run(t, settings...)}
 }
 
 // run splits line at blanks, and returns the command's output and exit code.
@@ -78,7 +80,7 @@ func (s *session) warned(want string) {
 func (s *session) await(want, line string) {
 	s.t.Helper()
 	var out string
-	if !pollUntil(s.ctx, func() bool {
+	if !kafka.PollUntil(s.ctx, func() bool {
 		out, _ = s.run(line)
 		return regexp.MustCompile(want).MatchString(blanks.ReplaceAllString(out, " "))
 	}) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/quorate/quorate/cmd/quorate/catalog"
 	"github.com/quorate/quorate/cmd/quorate/node"
 	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/configs"
@@ -82,7 +83,7 @@ type option struct{ name, value string }
 // optionsOf returns a backend's own settings with the ends of their ranges.
 func optionsOf(t *testing.T, backend string) (all []option) {
 	t.Helper()
-	settings, err := settingsOf(server.Backends[backend]().Describe().ConfigSchema)
+	settings, err := catalog.SettingsOf(server.Backends[backend]().Describe().ConfigSchema)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,8 +28,8 @@ var layers = []struct {
 	packages []string
 }{
 	{0, []string{"protocol", "protocol/record", "consensus", "consensus/sdk/datadir", "consensus/sdk/lobby", "consensus/sdk/tlsalert"}},
-	{0.3, []string{"core/settings", "core/acl", "core/quota"}},
-	{0.35, []string{"core/wal/disk", "core/wal/hugepage", "core/log/producer", "core/log/compaction"}},
+	{0.3, []string{"core/settings", "core/acl", "core/quota", "core/view/failure", "core/view/phrase"}},
+	{0.35, []string{"core/wal/disk", "core/wal/hugepage", "core/log/producer", "core/log/compaction", "core/view"}},
 	{0.4, []string{"core/wal", "core/log/logfile", "core/log/filecache", "core/log/pagecache"}},
 	{0.5, []string{"core/log", "core/metadata", "consensus/consensuspb", "consensus/peertls", "consensus/sdk/queue", "consensus/sdk/logqueue", "consensus/sdk/watched", "consensus/sdk/options", "consensus/sdk/faults", "consensus/sdk/detector", "consensus/consensustest/ports", "consensus/consensustest/syncgate", "core/metadata/metadatapb"}},
 	{1, []string{"core/datadir", "core/replica", "core/telemetry", "core/auth", "core/interbroker", "consensus/internal/wire", "consensus/sdk/snapshot"}},
@@ -39,7 +39,11 @@ var layers = []struct {
 	{4, []string{"core/api", "core/admin"}},
 	{5, []string{"core", "plugins"}},
 	{6, []string{"configs", "test/lab", "cmd/quorate/checksum"}},
-	{7, []string{"cmd"}},
+	{6.1, []string{"cmd/quorate/cli", "cmd/quorate/certificates", "cmd/quorate/scratch", "cmd/quorate/load", "cmd/quorate/doctor", "cmd/quorate/restore", "cmd/quorate/backup"}},
+	{6.2, []string{"cmd/quorate/node", "cmd/quorate/output", "cmd/quorate/login", "cmd/quorate/workbench"}},
+	{6.3, []string{"cmd/quorate/server", "cmd/quorate/kafka", "cmd/quorate/node/nodetest"}},
+	{6.4, []string{"cmd/quorate/adminclient", "cmd/quorate/catalog", "cmd/quorate/offline"}},
+	{7, []string{"cmd"}}, // the nouns of the command line, which do not import each other
 	{8, []string{"test"}},
 }
 
@@ -51,16 +55,6 @@ var sameLayer = [][2]string{
 	{"consensus/host", "consensus/sdk"},
 	{"consensus/consensustest", "consensus/host"}, // the kit drives backends through the client that the broker uses
 	{"plugins", "plugins/seglog"},
-	{"cmd/quorate/workbench", "cmd/quorate/scratch"}, // the workbench's working directory
-	{"cmd/quorate/node", "cmd/quorate/certificates"},
-	{"cmd/quorate/server", "cmd/quorate/cli"},
-	{"cmd/quorate/server", "cmd/quorate/node"},
-	{"cmd/server", "cmd/quorate/cli"},
-	{"cmd/server", "cmd/quorate/server"},
-	{"cmd/quorate/demo", "cmd/quorate/scratch"},
-	{"cmd/quorate/demo", "cmd/quorate/load"},
-	{"cmd/quorate/compare", "cmd/quorate/scratch"},
-	{"cmd/quorate/compare", "cmd/quorate/load"},
 }
 
 // Rules is the complete and authoritative list of import rules.
@@ -125,6 +119,25 @@ var Rules = []Rule{{
 	},
 	Example: [2]string{"plugins/etcdraft", "github.com/hashicorp/go-plugin"},
 	Tests:   true,
+}, {
+	Name:    "views ask as a client",
+	Because: "a view that read the broker's own state would bypass the user's ACLs, and would not work from the command line",
+	Forbids: func(from, to string) bool { return under(from, "core/view") && ours(to) && !under(to, "core/view") },
+	Example: [2]string{"core/view", "core/acl"},
+}, {
+	Name:    "views do not print",
+	Because: "the command line and a web page show the same views, each in its own form",
+	Forbids: func(from, to string) bool {
+		return under(from, "core/view") && (to == "os" || under(to, "github.com/jedib0t") || under(to, "github.com/charmbracelet"))
+	},
+	Example: [2]string{"core/view/health", "os"},
+}, {
+	Name:    "logic knows no flags",
+	Because: "the core, and what rewrites a stopped node's metadata, must be readable and testable without a command line",
+	Forbids: func(from, to string) bool {
+		return under(to, "github.com/spf13") && (under(from, "core") || slices.Contains([]string{"cmd/quorate/offline", "cmd/quorate/restore", "cmd/quorate/backup"}, from))
+	},
+	Example: [2]string{"cmd/quorate/offline", "github.com/spf13/cobra"},
 }}
 
 // Check returns every violation in the tree, one sentence each.

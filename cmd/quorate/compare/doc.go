@@ -3,6 +3,7 @@
 // twice: the difference between its two halves is the noise, and a difference between backends that
 // does not exceed it gets no verdict.
 //
+//	command.go     `quorate compare` and its subcommands
 //	measures.go    what is measured, in which unit, and which direction is better
 //	contender.go   a backend: its name and how to run it
 //	compare.go     rounds, their time limit, and which samples are kept

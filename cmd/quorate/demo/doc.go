@@ -5,6 +5,7 @@
 // All data is in one temporary directory. The directory and the processes are removed when the demo
 // ends, even if it is killed with -9.
 //
+//	command.go   `quorate demo`
 //	demo.go      the demo's life cycle, and parsing of commands
 //	cluster.go   the commands, and the sentence that describes the outcome of each
 //	backend.go   built-in backends and plugins, by name or path

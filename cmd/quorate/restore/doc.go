@@ -8,6 +8,6 @@
 //  2. Each sends the others a [Survey] of its disk.
 //  3. Each computes the same [Plan] from the file and the surveys.
 //
-// The caller then builds the new metadata log and switches to it; see datadir.Restore. This package
+// Package offline then builds the new metadata log and switches to it; see datadir.Restore. This package
 // writes no file.
 package restore

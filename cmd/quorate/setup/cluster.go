@@ -1,5 +1,5 @@
-// Package setup generates the files of a secure cluster for `quorate init`: a certificate
-// authority, each node's config file and certificate, and the administrator's credentials.
+// Package setup generates the files of a secure cluster for `quorate init` and `quorate certificate`:
+// a certificate authority, each node's config file and certificate, and the administrator's credentials.
 // It never overwrites a file.
 package setup
 

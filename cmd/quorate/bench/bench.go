@@ -1,0 +1,124 @@
+// Package bench implements `quorate bench`. Package workload generates the load and measures it.
+package bench
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/bench/workload"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/kafka"
+	"github.com/quorate/quorate/cmd/quorate/output"
+	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/view/phrase"
+)
+
+// NewCommand returns `quorate bench`.
+func NewCommand() *cobra.Command {
+	return cli.Parent(&cobra.Command{
+		Use:   "bench",
+		Short: "Benchmark a cluster under load",
+		Long: `Benchmark a cluster under load. Any cluster that speaks Kafka's protocol will do.
+
+With --rate, the latency of a record counts from the time at which it should have been
+sent, even if it was sent later.`,
+	}, newProduce(), newConsume(), newEndToEnd(), newSink())
+}
+
+// runFlags are the flags that all workloads share.
+type runFlags struct {
+	conn        kafka.Connection
+	connections int
+	records     int64
+	duration    time.Duration
+	warmup      time.Duration
+	pids        []int
+	progress    time.Duration
+	output      output.Flag
+}
+
+func (f *runFlags) register(cmd *cobra.Command) {
+	f.conn.Register(cmd)
+	flags := cmd.Flags()
+	flags.IntVar(&f.connections, "connections", 1, "clients, each with its own connections to the brokers")
+	flags.Int64VarP(&f.records, "records", "n", 0, "stop after `N` records")
+	flags.DurationVarP(&f.duration, "duration", "d", 0, "stop after this time")
+	flags.DurationVar(&f.warmup, "warmup", 0, "duration of the unmeasured warm-up")
+	flags.IntSliceVar(&f.pids, "server-pid", nil, "`processes` of the server on this machine: reports the CPU and memory that they and their children use")
+	flags.DurationVar(&f.progress, "progress", 5*time.Second, "how often to print progress on stderr; 0s: never")
+	f.output.Register(cmd)
+}
+
+func (f *runFlags) check() error {
+	switch {
+	case f.connections < 1:
+		return cli.Usagef("--connections is %d; at least 1 is needed", f.connections)
+	case f.records < 0:
+		return cli.Usagef("--records is %d; it must not be negative", f.records)
+	case f.duration < 0 || f.warmup < 0 || f.progress < 0:
+		return cli.Usagef("durations must not be negative")
+	case f.duration > 0 && f.warmup >= f.duration:
+		return cli.Usagef("--warmup %v must be shorter than --duration %v", f.warmup, f.duration)
+	}
+	return nil
+}
+
+// tell prints progress lines.
+func (f *runFlags) tell(w io.Writer) func(workload.Progress) {
+	return func(p workload.Progress) { fmt.Fprintln(w, p.Line()) }
+}
+
+// result is what a workload measured.
+type result interface{ Print(w io.Writer) }
+
+// print prints a result, and then returns an error if records were lost.
+func (f *runFlags) print(cmd *cobra.Command, r result, lost int64) error {
+	var err error
+	switch w := cmd.OutOrStdout(); f.output.Format {
+	case "table":
+		r.Print(w)
+	case "yaml":
+		err = output.YAML(w, r)
+	default:
+		err = output.JSON(w, r)
+	}
+	if err == nil && lost > 0 {
+		err = fmt.Errorf("%s lost; the errors above say why", phrase.Was(lost, "record"))
+	}
+	if err == nil && cmd.Context().Err() != nil {
+		return cli.Exit(cli.ExitInterrupted, nil)
+	}
+	return err
+}
+
+// failed explains a workload's error.
+func (f *runFlags) failed(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return cli.Quietly(ctx, err)
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return failure.New("the cluster at "+strings.Join(f.conn.Bootstrap, ", ")+" did not answer in time", err)
+	}
+	return failure.Explain(err, "")
+}
+
+// ping returns a readable error if no broker answers.
+func (f *runFlags) ping(ctx context.Context) error {
+	client, err := f.conn.NewClient()
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, f.conn.Timeout)
+	defer cancel()
+	if err := client.Ping(ctx); err != nil {
+		return f.conn.Unreachable(err)
+	}
+	return nil
+}

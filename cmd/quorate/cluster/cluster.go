@@ -1,0 +1,13 @@
+// Package cluster implements `quorate cluster`.
+package cluster
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
+)
+
+// NewCommand returns `quorate cluster`.
+func NewCommand() *cobra.Command {
+	return cli.Parent(&cobra.Command{Use: "cluster", Short: "Check and upgrade a cluster"}, newHealth(), newUpgrade())
+}

@@ -1,0 +1,123 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/kafka"
+	"github.com/quorate/quorate/cmd/quorate/output"
+	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/view/health"
+)
+
+const (
+	// healthPause is the polling interval for --wait.
+	healthPause = 500 * time.Millisecond
+	// shownProblems is the number of problems per rule in the table; -o json shows all.
+	shownProblems = 3
+)
+
+func newHealth() *cobra.Command {
+	conn, out := &kafka.Connection{}, &output.Flag{}
+	var wait bool
+	cmd := &cobra.Command{
+		Use:   "health",
+		Short: "Check whether the cluster is healthy",
+		Long: `Check whether the cluster is healthy, and say why if it is not. Any broker can answer.
+
+  reachable              a broker answers
+  metadata-leader        the metadata log has a leader
+  metadata-voters        all its voters answer the leader and keep up;
+                         warning: no further voter may fail
+  brokers-unfenced       every registered broker is up
+  no-offline-partitions  every partition has a leader
+  min-isr                every partition has min.insync.replicas, so that acks=all works
+  full-isr               every replica is in sync
+  metadata-learners      warning: all its replicas vote, up to five
+  preferred-leaders      warning: every partition is led by the first of its replicas
+  same-version           warning: all brokers run the same version
+  feature-level          warning: the cluster uses the highest level that all brokers support
+
+Exit codes: 0 healthy, with or without warnings; 1 not healthy, or not within --timeout;
+2 wrong usage.`,
+		Example: `  quorate cluster health
+  quorate cluster health --wait --timeout 10m    # between two nodes of a rolling restart`,
+		Args: cli.Arguments(0, 0),
+	}
+	conn.Register(cmd)
+	out.Register(cmd)
+	cmd.Flags().BoolVarP(&wait, "wait", "w", false, "wait until the cluster is healthy, for up to --timeout")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		report, err := checkHealth(cmd.Context(), conn, wait)
+		if err != nil {
+			return err
+		}
+		if err := out.Print(cmd.OutOrStdout(), report, []string{"rule", "state", "problems"}, healthRows(report)); err != nil {
+			return err
+		}
+		if !report.Healthy {
+			return cli.Exit(cli.ExitFailure, nil)
+		}
+		return nil
+	}
+	return cmd
+}
+
+// checkHealth returns the cluster's current health. With wait it returns the first healthy report, or
+// the last report on timeout.
+func checkHealth(ctx context.Context, c *kafka.Connection, wait bool) (health.Report, error) {
+	client, err := c.NewClient()
+	if err != nil {
+		return health.Report{}, err
+	}
+	defer client.Close()
+	interrupted := ctx
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	report := look(ctx, c, client)
+	for wait && !report.Healthy && ctx.Err() == nil {
+		select {
+		case <-ctx.Done():
+		case <-time.After(healthPause):
+		}
+		if next := look(ctx, c, client); next.Healthy || ctx.Err() == nil {
+			report = next // otherwise the timeout cut it short, and the previous report is more useful
+		}
+	}
+	return report, cli.Quietly(interrupted, interrupted.Err())
+}
+
+// look polls the cluster once.
+func look(ctx context.Context, c *kafka.Connection, client *kgo.Client) health.Report {
+	if err := client.Ping(ctx); err != nil {
+		return health.Unreachable(c.Unreachable(err))
+	}
+	facts, err := health.Ask(ctx, client)
+	if err != nil {
+		return health.Unreachable(failure.Explain(err, ""))
+	}
+	return health.Judge(facts)
+}
+
+// healthRows gives each problem a line of its own, so that the table fits a terminal.
+func healthRows(r health.Report) (rows [][]any) {
+	for _, f := range r.Findings {
+		lines := f.Problems
+		if more := len(lines) - shownProblems; more > 1 {
+			lines = append(lines[:shownProblems:shownProblems], fmt.Sprintf("and %d others; -o json lists all", more))
+		}
+		rows = append(rows, []any{f.Rule, f.State, ""})
+		for i, line := range lines {
+			if i > 0 {
+				rows = append(rows, []any{"", "", ""})
+			}
+			rows[len(rows)-1][2] = line
+		}
+	}
+	return rows
+}

@@ -1,0 +1,184 @@
+package compare
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/charmbracelet/x/term"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/catalog"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/server"
+	"github.com/quorate/quorate/consensus/host"
+)
+
+// NewCommand returns `quorate compare`.
+func NewCommand() *cobra.Command {
+	cfg := Config{}
+	var form, page string
+	cmd := &cobra.Command{
+		Use:   "compare BACKEND BACKEND [BACKEND...]",
+		Short: "Measure consensus backends side by side",
+		Long: `Measure consensus backends side by side: commits, outages, cost and throughput. Each runs
+on its own cluster of three nodes, in turn. Every difference that is larger than the noise
+is reported.
+
+A backend is a built-in name, the path of a plugin, or a built-in name with :inprocess,
+which shows the cost of the process boundary. Append ?option=value for the backend's own
+settings.
+
+The quick run takes at most six minutes for two backends. Ctrl-C keeps the finished rounds.`,
+		Example: `  quorate compare etcd-raft hashicorp-raft --html report.html
+  quorate compare etcd-raft ./my-plugin --full
+  quorate compare etcd-raft etcd-raft:inprocess
+  quorate compare hashicorp-raft 'hashicorp-raft?log_store=raft-wal' -o markdown`,
+		Args: cli.Arguments(2, 5),
+	}
+	f := cmd.Flags()
+	f.BoolVar(&cfg.Full, "full", false, "measure more and for longer: 20 rounds with every kind of fault, and 10 000 partitions")
+	f.IntVar(&cfg.Rounds, "rounds", 0, "number of rounds; 0: as many as fit into the quick run, or 20 with --full")
+	f.StringSliceVar(&cfg.Only, "only", nil, "answer only these `questions`: commits, outages, cost, bytes, scale")
+	f.Uint64Var(&cfg.Seed, "seed", 0, "seed of an earlier run, to repeat its order; 0: random")
+	f.StringVar(&page, "html", "", "write a report to this `file` that opens in any browser, offline")
+	f.StringVarP(&form, "output", "o", "table", "table, json, markdown or bench (for benchstat)")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := cli.OneOf("output", form, "table", "json", "markdown", "bench"); err != nil {
+			return err
+		}
+		if cfg.Rounds < 0 {
+			return cli.Usagef("--rounds is %d; it must not be negative", cfg.Rounds)
+		}
+		for i := range cfg.Only {
+			cfg.Only[i] = strings.ToLower(strings.TrimSpace(cfg.Only[i]))
+			if err := cli.OneOf("only", cfg.Only[i], slices.Sorted(maps.Keys(Questions))...); err != nil {
+				return err
+			}
+		}
+		if _, err := os.Stat(filepath.Dir(page)); err != nil { // fail now rather than after minutes of measuring
+			return cli.Usagef("--html: %v; create the directory first", err)
+		}
+		self, err := os.Executable()
+		if err != nil {
+			return err
+		}
+		if cfg.Seed == 0 {
+			cfg.Seed = uint64(rand.Uint32())
+		}
+		cfg.Arguments, cfg.Quorate, cfg.Version = args, self, cli.Version()
+		cfg.Source = Source{BuiltIn: server.Backends, Describe: func(path string) (name, version string, err error) {
+			d, err := catalog.Describe(cmd.Context(), path, host.Spec{})
+			return d.Name, d.Version, err
+		}}
+		if term.IsTerminal(os.Stderr.Fd()) {
+			cfg.Progress = cmd.ErrOrStderr()
+		}
+		slog.SetDefault(slog.New(slog.DiscardHandler)) // backends in this process would log into the progress bar
+		if err := server.RelaxTimers(); err != nil {   // this process stands in for brokers
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning: measuring without the usual timer slack:", err)
+		}
+		result, err := Run(cmd.Context(), cfg)
+		if cfg.Progress != nil {
+			fmt.Fprintln(cfg.Progress)
+		}
+		if result == nil {
+			return err
+		}
+		if len(result.Samples)+len(result.Faults) == 0 {
+			reasons := append([]string{"no round was finished"}, result.Warnings...)
+			return errors.Join(err, cmd.Context().Err(), errors.New(strings.Join(reasons, "\n")))
+		}
+		err = errors.Join(err, printComparison(cmd.OutOrStdout(), result, form))
+		if len(result.Faults) > 0 {
+			err = errors.Join(err, errors.New("a backend lost, duplicated or reordered data; see the verdict"))
+		}
+		if page == "" {
+			return err
+		}
+		if failed := writeReport(result, page); failed != nil {
+			return errors.Join(err, failed)
+		}
+		fmt.Fprintln(cmd.ErrOrStderr(), "report:", page)
+		return err
+	}
+	cmd.AddCommand(newDiff(), newShow())
+	return cmd
+}
+
+func printComparison(w io.Writer, r *Result, form string) error {
+	switch form {
+	case "json":
+		return json.NewEncoder(w).Encode(r)
+	case "markdown":
+		return r.PrintMarkdown(w)
+	case "bench":
+		return r.PrintBenchmarks(w)
+	default:
+		return r.PrintTable(w)
+	}
+}
+
+func writeReport(r *Result, path string) error {
+	f, err := os.Create(filepath.Clean(path))
+	if err != nil {
+		return err
+	}
+	return errors.Join(r.PrintHTML(f), f.Close())
+}
+
+func newDiff() *cobra.Command {
+	return &cobra.Command{
+		Use:     "diff OLD NEW",
+		Short:   "Show the differences between two results of compare -o json",
+		Example: "  quorate compare diff before.json after.json",
+		Args:    cli.Arguments(2, 2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			before, err := Read(args[0])
+			if err != nil {
+				return err
+			}
+			after, err := Read(args[1])
+			if err != nil {
+				return err
+			}
+			return PrintDiff(cmd.OutOrStdout(), before, after)
+		},
+	}
+}
+
+func newShow() *cobra.Command {
+	var form, page string
+	cmd := &cobra.Command{
+		Use:     "show RESULT",
+		Short:   "Show a result of compare -o json in another format",
+		Example: "  quorate compare show result.json --html report.html",
+		Args:    cli.Arguments(1, 1),
+	}
+	cmd.Flags().StringVar(&page, "html", "", "write a report to this `file` that opens in any browser, offline")
+	cmd.Flags().StringVarP(&form, "output", "o", "table", "table, json, markdown or bench (for benchstat)")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := cli.OneOf("output", form, "table", "json", "markdown", "bench"); err != nil {
+			return err
+		}
+		r, err := Read(args[0])
+		if err != nil {
+			return err
+		}
+		if page != "" {
+			if err := writeReport(r, page); err != nil || !cmd.Flags().Changed("output") {
+				return err
+			}
+		}
+		return printComparison(cmd.OutOrStdout(), r, form)
+	}
+	return cmd
+}

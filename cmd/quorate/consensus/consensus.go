@@ -1,0 +1,32 @@
+// Package consensus implements `quorate consensus`. Commands for a running cluster go through package adminclient,
+// and those for a stopped node through package offline.
+package consensus
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/adminclient"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+)
+
+// NewCommand returns `quorate consensus`.
+func NewCommand() *cobra.Command {
+	nodes := &adminclient.Nodes{}
+	cmd := &cobra.Command{
+		Use:   "consensus",
+		Short: "Show and change the replicas of the metadata log",
+		Long: `Show and change the replicas of the metadata log. The commands work with every backend.
+
+They talk to the admin listeners of nodes. The leader makes changes: give its address, or
+the addresses of all nodes, and the command finds the leader.`,
+	}
+	nodes.Register(cmd)
+	return cli.Parent(cmd, newStatus(nodes), newTransferLeader(nodes), newAdd(nodes),
+		newPromote(nodes), newRemove(nodes), newDemote(nodes), newSetAddress(nodes), newSnapshot(nodes),
+		newExport(), newImport(), newDiff(), newRecover())
+}
+
+func newSnapshot(nodes *adminclient.Nodes) *cobra.Command {
+	return cli.Parent(&cobra.Command{Use: "snapshot", Short: "Save the cluster's metadata to a file, inspect such files, and restore them"},
+		newSnapshotSave(nodes), newSnapshotInspect(), newSnapshotRestore())
+}

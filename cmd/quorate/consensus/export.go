@@ -1,0 +1,33 @@
+package consensus
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
+)
+
+func newExport() *cobra.Command {
+	var n nodeFlags
+	var file string
+	cmd := &cobra.Command{
+		Use:   "export --config FILE --file EXPORT",
+		Short: "Write a stopped cluster's metadata to a file, for another backend to import",
+		Long: `Write a stopped cluster's metadata to a file, for another backend to import.
+
+Stop every node first. Then run this on a majority of them at the same time: it starts
+their backends without the brokers, waits until they agree on what is committed, and
+writes that to the file. Every node writes the same file.`,
+		Args: cobra.NoArgs,
+	}
+	n.register(cmd)
+	cmd.Flags().StringVarP(&file, "file", "f", "", "where to write the export")
+	cli.Must(cmd.MarkFlagRequired("file"))
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		cfg, err := n.load(cmd)
+		if err != nil {
+			return err
+		}
+		return n.runner.Export(cmd.Context(), cfg, file, cmd.OutOrStdout(), cmd.ErrOrStderr())
+	}
+	return cmd
+}

@@ -1,0 +1,60 @@
+package consensus
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/adminclient"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/core/admin"
+	"github.com/quorate/quorate/core/view/phrase"
+)
+
+func changeByID(cmd *cobra.Command, nodes *adminclient.Nodes, arg, op, done string) error {
+	id, err := replicaID(arg)
+	if err != nil {
+		return err
+	}
+	return changeMember(cmd, nodes, done, admin.MemberChange{Op: op, Member: admin.Member{Replica: id}})
+}
+
+func replicaID(arg string) (uint64, error) {
+	id, err := strconv.ParseUint(arg, 10, 31) // the range of broker ids
+	if err != nil || id == 0 {
+		return 0, cli.Usagef("%q is not a replica id; ids are numbers from 1", arg)
+	}
+	return id, nil
+}
+
+// changeMember makes one change to the membership that the leader currently reports.
+func changeMember(cmd *cobra.Command, nodes *adminclient.Nodes, done string, change admin.MemberChange) error {
+	leader, err := nodes.Leader(cmd.Context())
+	if err != nil {
+		return err
+	}
+	req := admin.MembersRequest{ConfigIndex: leader.Status.Config.Index, Changes: []admin.MemberChange{change}}
+	var now admin.Configuration
+	if err := nodes.Post(cmd.Context(), leader.Address, "/consensus/members", req, &now); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "replica %d %s; the metadata log has %s\n", change.Replica, done, count(now))
+	return err
+}
+
+// count formats the membership, as in "3 voters and 1 learner".
+func count(c admin.Configuration) string {
+	voters, others := 0, 0
+	for _, m := range c.Members {
+		if m.Role == "voter" {
+			voters++
+		} else {
+			others++
+		}
+	}
+	if others == 0 {
+		return phrase.Plural(voters, "voter")
+	}
+	return phrase.Plural(voters, "voter") + " and " + phrase.Plural(others, "learner")
+}

@@ -1,0 +1,34 @@
+package consensus
+
+import (
+	"net"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/adminclient"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/core/admin"
+)
+
+func newSetAddress(nodes *adminclient.Nodes) *cobra.Command {
+	return &cobra.Command{
+		Use:   "set-address REPLICA HOST:PORT",
+		Short: "Change the address of a replica",
+		Long: `Change the address at which the other replicas reach a replica. Afterwards stop the node,
+change consensus/peer/advertise in its config file, and start it at the new address.`,
+		Example: `  quorate consensus set-address 3 node3-new:9193`,
+		Args:    cli.Arguments(2, 2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if _, _, err := net.SplitHostPort(args[1]); err != nil {
+				return cli.Usagef("%q is not an address that the other replicas can reach; it must be host:port, such as node3:9193", args[1])
+			}
+			id, err := replicaID(args[0])
+			if err != nil {
+				return err
+			}
+			return changeMember(cmd, nodes, "is at "+args[1]+" now", admin.MemberChange{
+				Op: "set-address", Member: admin.Member{Replica: id, Address: args[1]},
+			})
+		},
+	}
+}

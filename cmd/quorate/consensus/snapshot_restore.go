@@ -1,0 +1,74 @@
+package consensus
+
+import (
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/offline"
+	"github.com/quorate/quorate/cmd/quorate/output"
+)
+
+// dryRunWait is how long a dry run waits for the other nodes by default.
+const dryRunWait = 3 * time.Second
+
+func newSnapshotRestore() *cobra.Command {
+	var n nodeFlags
+	var f offline.Restore
+	var out output.Flag
+	cmd := &cobra.Command{
+		Use:   "restore --config FILE --file BACKUP",
+		Short: "Put saved metadata back on a stopped cluster",
+		Long: `Put saved metadata back on a stopped cluster.
+
+Stop every node. Then run this on all of them at the same time, each with the same file.
+Topics, settings, users, passwords, ACLs and quotas become what they are in the file: what
+was deleted since comes back, and what was added since goes. Records are not rolled back.
+The nodes compare their disks, and each partition is led by a replica that has all its
+records. Brokers, replica assignments and the feature level stay as they are.
+
+Nothing is deleted. The present metadata log, and the partitions that the file does not
+know, are set aside in the data directory. If the command is interrupted, run it again on
+every node.
+
+A dry run lists the changes. It also works on a single node, but then shows only what that
+node knows.`,
+		Example: `  quorate consensus snapshot restore --config node1.yaml --file metadata.qa --dry-run
+  quorate consensus snapshot restore --config node1.yaml --file metadata.qa`,
+		Args: cobra.NoArgs,
+	}
+	n.register(cmd)
+	out.Register(cmd)
+	cmd.Flags().Lookup("timeout").Usage = "how long to wait for the other nodes; a dry run waits " + dryRunWait.String() + " unless this is set"
+	cmd.Flags().Lookup("linger").Usage = "how long to keep running if the nodes disagree, so that all of them can report it"
+	cmd.Flags().StringVarP(&f.File, "file", "f", "", "the `backup`, written by snapshot save or export")
+	cmd.Flags().BoolVar(&f.DryRun, "dry-run", false, "only show what would change")
+	cmd.Flags().StringSliceVar(&f.Keep, "keep", nil, "`topics`, by name or id, to keep as they are, or to bring back if they were set aside")
+	cmd.Flags().Int32SliceVar(&f.Without, "without", nil, "`ids` of nodes that are permanently lost, and do not take part")
+	cmd.Flags().BoolVar(&f.UnsafeTruncate, "unsafe-truncate", false, "continue if the commit log is lost or damaged; records that only it had are lost")
+	cli.Must(cmd.MarkFlagRequired("file"))
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		cfg, err := n.load(cmd)
+		if err != nil {
+			return err
+		}
+		if slices.Contains(f.Without, cfg.Node.ID) {
+			return cli.Usagef("--without names node %d, which is this node", cfg.Node.ID)
+		}
+		f.Runner = n.runner
+		if f.DryRun && !cmd.Flags().Changed("timeout") {
+			f.Timeout = dryRunWait
+		}
+		report, err := f.Run(cmd.Context(), cfg, cmd.ErrOrStderr())
+		if err != nil {
+			return err
+		}
+		if out.Format != "table" {
+			return out.Print(cmd.OutOrStdout(), report, nil, nil)
+		}
+		return report.Print(cmd.OutOrStdout())
+	}
+	return cmd
+}

@@ -1,0 +1,150 @@
+package consensus
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/adminclient"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/output"
+	"github.com/quorate/quorate/core/admin"
+)
+
+func newStatus(nodes *adminclient.Nodes) *cobra.Command {
+	out := &output.Flag{}
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "Show the replicas of the metadata log and their plugins",
+		Long: `Show the replicas of the metadata log and their plugins.
+
+Without --admin, the table also has the nodes that the brokers in ` + cli.BootstrapVariable + ` know.
+JSON and YAML have those only if no other node answers. A node that does not answer is shown
+as the leader sees it: in sync, catching up, silent, or never heard from.`,
+		Example: `  quorate consensus status
+  quorate consensus status --admin node1:9644,node2:9644,node3:9644 -o json`,
+		Args: cli.Arguments(0, 0),
+	}
+	out.Register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		statuses, err := nodes.Statuses(cmd, out.Format == "table")
+		if err != nil {
+			return err
+		}
+		return out.Print(cmd.OutOrStdout(), statuses, statusHeader, statusRows(statuses))
+	}
+	return cmd
+}
+
+var statusHeader = []string{
+	"node", "replica", "role", "term", "last", "commit", "applied", "lag", "drops", "backend", "sha256", "pid", "restarts", "state", "hop p50", "hop p99", "commit p99", "fsync p99",
+}
+
+// statusRows returns a row for each node that answered. If the leader answered, it adds a row for
+// each other replica that the leader reports.
+func statusRows(statuses []admin.ConsensusStatus) [][]any {
+	var rows [][]any
+	var commit uint64
+	asked := map[uint64]bool{} // by replica
+	for _, s := range statuses {
+		commit = max(commit, s.Replica.CommitIndex)
+		for _, m := range s.Config.Members {
+			if m.Broker == s.Node {
+				asked[m.Replica] = true
+			}
+		}
+	}
+	for _, s := range statuses {
+		rows = append(rows, statusRow(s, commit))
+	}
+	for _, s := range statuses {
+		if s.Replica.Role == "leader-ready" {
+			rows = append(rows, peerRows(s, asked)...)
+		}
+	}
+	return rows
+}
+
+func statusRow(s admin.ConsensusStatus, commit uint64) []any {
+	var drops uint64
+	for _, p := range s.Peers {
+		drops += p.Dropped
+	}
+	state := s.Plugin.State
+	if s.Plugin.CrashLoop {
+		state += " (crash loop)"
+	}
+	r := s.Replica
+	return []any{
+		s.Node, replicaOn(s), r.Role, r.Term, r.LastIndex, r.CommitIndex, r.AppliedIndex, commit - min(commit, r.AppliedIndex), drops,
+		s.Backend + " " + s.Version, short(s.Plugin.SHA256), s.Plugin.PID, s.Plugin.Restarts, state,
+		milliseconds(s.Plugin.HopP50), milliseconds(s.Plugin.HopP99), milliseconds(s.Plugin.CommitP99), milliseconds(s.Plugin.FsyncP99),
+	}
+}
+
+// replicaOn returns the id of a node's newest replica. It equals the node id until the node loses a disk.
+func replicaOn(s admin.ConsensusStatus) any {
+	var id uint64
+	for _, m := range s.Config.Members {
+		if m.Broker == s.Node {
+			id = max(id, m.Replica)
+		}
+	}
+	if id == 0 {
+		return "-"
+	}
+	return id
+}
+
+// peerRows describes replicas that were not asked, as far as the leader knows.
+func peerRows(leader admin.ConsensusStatus, asked map[uint64]bool) [][]any {
+	var rows [][]any
+	for _, p := range leader.Peers {
+		if asked[p.Replica] {
+			continue
+		}
+		node, role := any("-"), "unknown"
+		for _, m := range leader.Config.Members {
+			if m.Replica == p.Replica {
+				node, role = m.Broker, m.Role
+			}
+		}
+		last, state := leader.Replica.LastIndex, peerState(p, leader.Replica.CommitIndex)
+		rows = append(rows, []any{node, p.Replica, role, "-", p.Match, "-", "-", last - min(last, p.Match), p.Dropped, "-", "-", "-", "-", state, "-", "-", "-", "-"})
+	}
+	return rows
+}
+
+// silentAfter is the silence that is worth showing. The leader normally hears from a peer several times a second.
+const silentAfter = time.Second
+
+// peerState describes a peer in the same words for every backend; -o json has the backend's own.
+func peerState(p admin.PeerProgress, commit uint64) string {
+	switch silence := time.Duration(p.LastContact * float64(time.Millisecond)); {
+	case p.LastContact <= 0 && p.Match == 0:
+		return "never heard from"
+	case silence > silentAfter:
+		return "silent for " + silence.Round(time.Second).String()
+	case p.Match < commit:
+		return "catching up"
+	default:
+		return "in sync"
+	}
+}
+
+// short returns a checksum prefix that is enough to tell builds apart; -o json shows it in full.
+func short(sum string) string {
+	if sum == "" {
+		return "-"
+	}
+	return sum[:min(len(sum), 12)]
+}
+
+// milliseconds formats a duration for the table; 0 means unknown.
+func milliseconds(ms float64) string {
+	if ms == 0 {
+		return "-"
+	}
+	return strconv.FormatFloat(ms, 'g', 3, 64) + "ms"
+}

@@ -1,0 +1,169 @@
+// Package consume implements `quorate consume`.
+package consume
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/kafka"
+	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/view/failure"
+)
+
+type consumeFlags struct {
+	conn       kafka.Connection
+	format     string
+	offset     string
+	isolation  string
+	count      int
+	group      string
+	partitions []int32
+	exit       bool
+}
+
+// NewCommand returns `quorate consume`.
+func NewCommand() *cobra.Command {
+	f := &consumeFlags{}
+	cmd := &cobra.Command{
+		Use:   "consume TOPIC...",
+		Short: "Consume records and print them",
+		Example: `  quorate consume orders -o start -e
+  quorate consume orders -f '%p/%o %k %v\n' -n 10
+  quorate consume orders -g billing -e --isolation committed
+  quorate consume orders -g billing`,
+		Long: `Consume prints records as they arrive, until it is interrupted or -n or -e ends it.
+
+The format understands %t topic, %p partition, %o offset, %e leader epoch, %k key,
+%v value, %d timestamp, %h{%k=%v;} headers, and \n and \t.
+
+If a partition does not have an offset, the nearest one is used. A group continues where
+it stopped; -o applies if it has no committed offsets. It commits a record only after
+printing it. With -e, it stops when the group as a whole has reached the end.
+
+With --isolation committed, aborted records are skipped, and a partition ends at the first
+record of an open transaction.`,
+		Args: cli.Arguments(1, -1),
+		RunE: func(cmd *cobra.Command, topics []string) error { return f.run(cmd, topics) },
+	}
+	f.conn.Register(cmd)
+	cmd.Flags().StringVarP(&f.format, "format", "f", `%v\n`, "how each record is printed")
+	cmd.Flags().StringVarP(&f.offset, "offset", "o", "start", "`where` to start: start, end, an offset, or -N for the last N records of each partition")
+	cmd.Flags().StringVar(&f.isolation, "isolation", "uncommitted", "`level`: committed, or uncommitted to include open and aborted transactions")
+	cmd.Flags().IntVarP(&f.count, "num", "n", 0, "stop after `N` records")
+	cmd.Flags().StringVarP(&f.group, "group", "g", "", "consume as a member of the group `NAME`, and commit offsets")
+	cmd.Flags().Int32SliceVarP(&f.partitions, "partitions", "p", nil, "only these partitions, such as `0,2`")
+	cmd.Flags().BoolVarP(&f.exit, "exit", "e", false, "stop at the current end of the partitions")
+	return cli.Keywords(cmd, "offset", "isolation")
+}
+
+// isolation is an isolation level, numbered as in requests.
+type isolation int8
+
+const (
+	readUncommitted isolation = iota
+	readCommitted
+)
+
+// parseIsolation also accepts the names that Kafka's clients use: read_committed and read_uncommitted.
+func parseIsolation(text string) (isolation, error) {
+	switch strings.TrimPrefix(strings.ReplaceAll(text, "-", "_"), "read_") {
+	case "committed":
+		return readCommitted, nil
+	case "uncommitted":
+		return readUncommitted, nil
+	}
+	return 0, cli.OneOf("isolation", text, "committed", "uncommitted")
+}
+
+func (i isolation) level() kgo.IsolationLevel {
+	if i == readCommitted {
+		return kgo.ReadCommitted()
+	}
+	return kgo.ReadUncommitted()
+}
+
+func (f *consumeFlags) run(cmd *cobra.Command, topics []string) error {
+	at, atErr := parseOffset(f.offset)
+	level, levelErr := parseIsolation(f.isolation)
+	if err := cmp.Or(cli.MutuallyExclusive(cmd, "group", "partitions"), atErr, levelErr); err != nil {
+		return err
+	}
+	if f.count < 0 {
+		return cli.Usagef("--num is %d; it must not be negative", f.count)
+	}
+	formatter, err := kgo.NewRecordFormatter(f.format)
+	if err != nil {
+		return cli.Usagef("--format %q: %w", f.format, err)
+	}
+	plan := planner{at: at}
+	var spans map[view.PartitionID]span
+	if err := f.conn.Admin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error {
+		return kafka.UntilAvailable(ctx, func() (err error) {
+			spans, err = f.survey(ctx, adm, topics, level, &plan)
+			return err
+		})
+	}); err != nil {
+		return cli.Quietly(cmd.Context(), err)
+	}
+	c := &consumer{group: f.group, limit: f.count, formatter: formatter, timeout: f.conn.Timeout}
+	if f.exit {
+		client, err := f.conn.NewClient(kgo.BrokerMaxReadBytes(kafka.MaxWireBytes))
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		c.drain = newDrain(client, level, f.group, plan.committed, spans)
+	}
+	// Markers are kept so that a group's offsets move past them.
+	opts := []kgo.Opt{kgo.FetchIsolationLevel(level.level()), kgo.KeepControlRecords(), kgo.BrokerMaxReadBytes(kafka.MaxWireBytes)}
+	if f.group == "" {
+		opts = append(opts, assignment(spans))
+	} else {
+		opts = append(append(opts, c.groupOptions()...), kgo.ConsumeTopics(topics...), kgo.ConsumeResetOffset(at.offset()))
+		// SIGPIPE would end the process, and the group would wait for this member until its session expires.
+		pipe := make(chan os.Signal, 1)
+		signal.Notify(pipe, syscall.SIGPIPE)
+		defer signal.Stop(pipe)
+	}
+	if c.client, err = f.conn.NewClient(opts...); err != nil {
+		return err
+	}
+	defer c.client.CloseAllowingRebalance()
+	return c.run(cmd.Context(), cmd.OutOrStdout())
+}
+
+// survey completes plan, and returns what there is to read. A group that does not stop needs no plan.
+func (f *consumeFlags) survey(ctx context.Context, adm *kadm.Client, topics []string, level isolation, plan *planner) (map[view.PartitionID]span, error) {
+	details, err := view.LookupTopics(ctx, adm, topics...)
+	if err != nil || f.group != "" && !f.exit {
+		return nil, err
+	}
+	partitions, err := view.SelectPartitions(details, f.partitions)
+	if err != nil {
+		return nil, err
+	}
+	// The offsets are read in ascending order, so that they are consistent even if all of them move.
+	if f.group != "" {
+		if plan.committed, err = view.CommittedOffsets(ctx, adm, f.group); err != nil {
+			return nil, err
+		}
+	}
+	if level == readCommitted {
+		if plan.stable, err = adm.ListCommittedOffsets(ctx, topics...); !view.PartlyAnswered(err) {
+			return nil, failure.Explain(err, "")
+		}
+	}
+	if plan.ranges, err = view.ListRanges(ctx, adm, topics); err != nil {
+		return nil, err
+	}
+	return plan.spans(partitions)
+}

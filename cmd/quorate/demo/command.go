@@ -1,0 +1,59 @@
+package demo
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	"github.com/charmbracelet/x/term"
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/catalog"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/consensus/host"
+)
+
+// NewCommand returns `quorate demo`.
+func NewCommand() *cobra.Command {
+	cfg := Config{Describe: describePlugin}
+	cmd := &cobra.Command{
+		Use:   "demo",
+		Short: "Watch a cluster of three nodes survive the faults that you cause",
+		Long: `Start three nodes on this machine with a steady load, and show throughput, latency,
+leaders and replicas while you kill, pause and cut off nodes or switch the consensus
+backend. After each command one sentence says what happened.
+
+` + Manual + `
+
+Every acknowledged record is read back. All data is in a temporary directory, which is
+removed at the end. Without a terminal, commands are read from standard input, one per
+line.`,
+		Example: `  quorate demo
+  quorate demo --backend hashicorp-raft
+  printf 'kill 2\nrestart 2\n' | quorate demo`,
+		Args: cli.Arguments(0, 0),
+	}
+	cmd.Flags().StringVar(&cfg.Backend, "backend", Backends[0], "the consensus backend at the start: "+strings.Join(Backends, ", ")+", or the path of a plugin")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		self, err := os.Executable()
+		if err != nil {
+			return err
+		}
+		cfg.Quorate, cfg.In, cfg.Out = self, cmd.InOrStdin(), cmd.OutOrStdout()
+		cfg.Terminal = term.IsTerminal(os.Stdin.Fd()) && term.IsTerminal(os.Stdout.Fd())
+		ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGHUP) // stop when the terminal is closed
+		defer stop()
+		return Run(ctx, cfg)
+	}
+	return cli.Keywords(cmd, "backend")
+}
+
+func describePlugin(ctx context.Context, path string) (Plugin, error) {
+	d, err := catalog.Describe(ctx, path, host.Spec{})
+	if err == nil && d.Source == catalog.BuiltIn {
+		err = cli.Usagef("%s does not replicate; the demo runs on %s, or on a plugin", d.Name, strings.Join(Backends, " or "))
+	}
+	return Plugin{Name: d.Name, Path: d.Source, MaxMembers: d.Limits.Members}, err
+}

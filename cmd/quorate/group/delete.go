@@ -1,0 +1,35 @@
+package group
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/kafka"
+	"github.com/quorate/quorate/cmd/quorate/output"
+	"github.com/quorate/quorate/core/view/failure"
+)
+
+func newDelete(conn *kafka.Connection) *cobra.Command {
+	return &cobra.Command{
+		Use:   "delete NAME...",
+		Short: "Delete consumer groups without members, and their offsets",
+		Args:  cli.Arguments(1, -1),
+		RunE: func(cmd *cobra.Command, names []string) error {
+			return conn.Admin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error {
+				deleted, err := adm.DeleteGroups(ctx, cli.Unique(names)...)
+				if err != nil {
+					return failure.Explain(err, "")
+				}
+				return cli.EachName(names, func(name string) error {
+					if g := deleted[name]; g.Err != nil {
+						return failure.Of("delete group "+name, g.Err)
+					}
+					return output.Line(cmd.OutOrStdout(), "deleted %s", name)
+				})
+			})
+		},
+	}
+}

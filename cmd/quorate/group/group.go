@@ -1,0 +1,18 @@
+// Package group implements `quorate group`.
+package group
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/kafka"
+)
+
+// NewCommand returns `quorate group`.
+func NewCommand() *cobra.Command {
+	conn := &kafka.Connection{}
+	cmd := cli.Parent(&cobra.Command{Use: "group", Short: "List, describe, reset and delete consumer groups"},
+		newList(conn), newDescribe(conn), newReset(conn), newDelete(conn))
+	conn.Register(cmd)
+	return cmd
+}

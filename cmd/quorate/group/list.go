@@ -1,0 +1,52 @@
+package group
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/kafka"
+	"github.com/quorate/quorate/cmd/quorate/output"
+	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/view/failure"
+)
+
+func newList(conn *kafka.Connection) *cobra.Command {
+	var out output.Flag
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List consumer groups and their lag",
+		Long: `List consumer groups and their lag: the number of offsets that a group has yet to commit, in
+all partitions of its topics. The lag is - if a partition has no leader, if the group has no
+topics, or if you may not describe the group.`,
+		Args: cli.Arguments(0, 0),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return conn.Admin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error {
+				var groups kadm.ListedGroups
+				if err := kafka.UntilAvailable(ctx, func() (err error) {
+					groups, err = adm.ListGroups(ctx)
+					return err
+				}); err != nil {
+					return failure.Explain(err, "")
+				}
+				list, err := view.SummarizeGroups(ctx, adm, groups)
+				if err != nil {
+					cli.Warnf(cmd, "the lag is unknown: %v", failure.Explain(err, ""))
+				}
+				var rows [][]any
+				for _, g := range list {
+					var lag any = "-"
+					if g.Lag != nil {
+						lag = *g.Lag
+					}
+					rows = append(rows, []any{g.Group, g.State, g.Protocol, g.Coordinator, lag})
+				}
+				return out.Print(cmd.OutOrStdout(), list, []string{"group", "state", "protocol", "coordinator", "lag"}, rows)
+			})
+		},
+	}
+	out.Register(cmd)
+	return cmd
+}

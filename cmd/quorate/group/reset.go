@@ -1,0 +1,125 @@
+package group
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/kafka"
+	"github.com/quorate/quorate/cmd/quorate/output"
+	"github.com/quorate/quorate/core/view"
+	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/view/phrase"
+)
+
+// resetFlags holds the flags of `group reset`.
+type resetFlags struct {
+	topics     []string
+	partitions []int32
+	to         string
+	dryRun     bool
+	out        output.Flag
+}
+
+func newReset(conn *kafka.Connection) *cobra.Command {
+	r := &resetFlags{}
+	cmd := &cobra.Command{
+		Use:   "reset GROUP",
+		Short: "Set where a group continues to read a topic",
+		Long: `Set where a group continues to read a topic. The group must have no members. If it does not
+exist, it is created. --to applies to each partition:
+
+  earliest, latest       the first record, or the end
+  1200                   that offset
+  +100, -100             relative to the committed offset, or to the first record if there is none
+  2026-01-31T09:00:00Z   the first record at or after that time, or the end; local without a zone
+  -2h                    the same, for a time before now
+
+An offset outside a partition becomes its start or its end.`,
+		Example: `  quorate group reset billing --topic orders --to earliest --dry-run
+  quorate group reset billing --topic orders --to 2026-01-31T09:00:00Z
+  quorate group reset billing --topic orders --partition 0 --to +1`,
+		Args: cli.Arguments(1, 1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if args[0] == "" || len(r.topics) == 0 || r.to == "" {
+				return cli.Usagef("group reset needs a group, --topic and --to; see %s --help", cmd.CommandPath())
+			}
+			target, err := view.ParseResetTarget(r.to, time.Now())
+			if err != nil {
+				return cli.Usagef("--to is %q, which is %w", r.to, err)
+			}
+			for i, name := range r.topics {
+				r.topics[i] = strings.TrimSpace(name)
+			}
+			return conn.Admin(cmd.Context(), func(ctx context.Context, adm *kadm.Client) error { return r.run(ctx, cmd, adm, args[0], target) })
+		},
+	}
+	cmd.Flags().StringSliceVar(&r.topics, "topic", nil, "`name` of the topic; may be repeated")
+	cmd.Flags().Int32SliceVarP(&r.partitions, "partition", "p", nil, "only this `partition`; may be repeated")
+	cmd.Flags().StringVar(&r.to, "to", "", "`where` to continue: earliest, latest, an offset, +N, -N or a time")
+	cmd.Flags().BoolVar(&r.dryRun, "dry-run", false, "only show the new offsets")
+	r.out.Register(cmd)
+	return cmd
+}
+
+func (r *resetFlags) run(ctx context.Context, cmd *cobra.Command, adm *kadm.Client, group string, target view.ResetTarget) error {
+	var list []view.ResetOffset
+	err := kafka.UntilAvailable(ctx, func() (err error) {
+		list, err = view.PlanReset(ctx, adm, group, r.topics, r.partitions, target)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if !r.dryRun {
+		if list, err = commitReset(ctx, adm, group, list); len(list) == 0 {
+			return err
+		}
+	}
+	var rows [][]any
+	clamped := 0
+	for _, row := range list {
+		rows = append(rows, []any{row.Topic, row.Partition, row.Previous, row.Offset, row.Lag})
+		if row.Clamped {
+			clamped++
+		}
+	}
+	if clamped > 0 {
+		cli.Warnf(cmd, "--to %s is outside %s; the nearest offset is used there", r.to, phrase.Plural(clamped, "partition"))
+	}
+	err = errors.Join(err, r.out.Print(cmd.OutOrStdout(), list, []string{"topic", "partition", "previous", "offset", "lag"}, rows))
+	if r.dryRun && r.out.Format == "table" {
+		fmt.Fprintln(cmd.ErrOrStderr(), "dry run: nothing was changed")
+	}
+	return err
+}
+
+// commitReset returns the rows that were committed, and an error if that is not all of them.
+func commitReset(ctx context.Context, adm *kadm.Client, group string, list []view.ResetOffset) (done []view.ResetOffset, err error) {
+	offsets := kadm.Offsets{}
+	for _, row := range list {
+		offsets.AddOffset(row.Topic, row.Partition, row.Offset, -1)
+	}
+	results, err := adm.CommitOffsets(ctx, group, offsets)
+	if err != nil {
+		return nil, failure.Of("reset group "+group, err)
+	}
+	for _, row := range list {
+		switch result, _ := results.Lookup(row.Topic, row.Partition); {
+		case result.Err == nil:
+			done = append(done, row)
+		case failure.HasMembers(result.Err):
+			err = failure.Of("reset group "+group, failure.Explain(result.Err, "it is active; stop its consumers first"))
+		default:
+			err = cmp.Or(err, failure.Of(fmt.Sprintf("reset group %s in %s-%d", group, row.Topic, row.Partition), result.Err))
+		}
+	}
+	return done, err
+}

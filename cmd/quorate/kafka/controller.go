@@ -1,0 +1,36 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/view/failure"
+)
+
+// FreshestBroker returns the controller's broker, which has applied every acknowledged change. If
+// there is none, any broker answers.
+func FreshestBroker(ctx context.Context, client *kgo.Client) kmsg.Requestor {
+	if cluster, err := kmsg.NewPtrDescribeClusterRequest().RequestWith(ctx, client); err == nil && cluster.ControllerID >= 0 {
+		return client.Broker(int(cluster.ControllerID))
+	}
+	return client
+}
+
+var errNoController = errors.New("the cluster has no controller right now; try again")
+
+// Controller returns the id of the controller's broker, or an error if there is none.
+func Controller(ctx context.Context, client *kgo.Client) (int32, error) {
+	cluster, err := kadm.NewClient(client).BrokerMetadata(ctx)
+	if err != nil {
+		return 0, failure.Explain(err, "")
+	}
+	if !slices.Contains(cluster.Brokers.NodeIDs(), cluster.Controller) {
+		return 0, errNoController
+	}
+	return cluster.Controller, nil
+}

@@ -1,0 +1,149 @@
+package offline
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/cmd/quorate/backup"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/node"
+	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/datadir"
+	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/replica"
+	"github.com/quorate/quorate/core/view/phrase"
+)
+
+// Import writes an export into the backend that cfg names. All nodes must do this at the same time.
+func (o Runner) Import(ctx context.Context, cfg configs.Config, file string, dryRun bool, stdout, stderr io.Writer) error {
+	img, content, err := backup.ReadExport(file, cfg.Cluster.ID)
+	if err != nil {
+		return cli.Exit(consensus.ExitConfig, err)
+	}
+	had, err := o.checkImport(ctx, cfg, file, img)
+	if err != nil {
+		return cli.Exit(consensus.ExitConfig, err)
+	}
+	if dryRun {
+		return wouldImport(stdout, cfg, had, img)
+	}
+	return o.importInto(ctx, cfg, had, img, content, stdout, stderr)
+}
+
+func (o Runner) importInto(ctx context.Context, cfg configs.Config, had string, img *metadata.Image, content []byte, stdout, stderr io.Writer) error {
+	log, err := newLogger(cfg, stderr)
+	if err != nil {
+		return err
+	}
+	if img, err = img.AheadOfLogs(time.Now()); err != nil {
+		return cli.Exit(consensus.ExitConfig, err)
+	}
+	sum := sha256.Sum256(content)
+	dir, err := datadir.OpenForImport(cfg.Node.DataDir, node.Identity(cfg), hex.EncodeToString(sum[:]))
+	if err != nil {
+		return cli.Exit(consensus.ExitConfig, err)
+	}
+	defer dir.Close()
+	spec, err := node.HostSpec(cfg)
+	if err != nil {
+		return cli.Exit(consensus.ExitConfig, err)
+	}
+	for i := range spec.Groups[0].Members { // nodes keep their replicas' ids
+		m := &spec.Groups[0].Members[i]
+		if b, ok := img.Broker(m.BrokerID); ok && b.Replica != 0 {
+			m.ReplicaID = b.Replica
+		}
+	}
+	return o.launch(ctx, spec, log, func(ctx context.Context, client consensus.Client) error {
+		arrived, err := metadata.Import(ctx, client, consensus.Metadata, img, log)
+		if errors.Is(err, metadata.ErrNotEmpty) && had == cfg.Consensus.Backend {
+			return cli.Exit(consensus.ExitConfig, sameBackendError(cfg))
+		}
+		if errors.Is(err, metadata.ErrNotEmpty) {
+			return cli.Exit(consensus.ExitConfig, fmt.Errorf("the new log in consensus/%s holds other metadata, probably of an interrupted import: move consensus/%[1]s.import aside in the data directory of every node, and import again, which sets that log aside", cfg.Consensus.Backend))
+		}
+		if err != nil {
+			return fmt.Errorf("import: %w", err)
+		}
+		if err := dir.Adopt(); err != nil {
+			return err
+		}
+		if had == cfg.Consensus.Backend {
+			fmt.Fprintf(stdout, "%s already has this metadata: %s\n", had, backup.Inventory(arrived))
+			return nil
+		}
+		fmt.Fprintf(stdout, "imported into %s: %s\n", cfg.Consensus.Backend, backup.Inventory(arrived))
+		return nil
+	})
+}
+
+// checkImport makes the checks that an import and its dry run share, and returns the node's present
+// backend. On the same backend, only an import that this node has already finished may be repeated:
+// the other nodes may need its vote to finish theirs.
+func (o Runner) checkImport(ctx context.Context, cfg configs.Config, file string, img *metadata.Image) (had string, err error) {
+	if had, err = datadir.CheckImport(cfg.Node.DataDir, node.Identity(cfg)); err != nil {
+		return "", err
+	}
+	if had == cfg.Consensus.Backend {
+		own, err := o.readOwnLog(ctx, cfg, slog.New(slog.DiscardHandler))
+		if !errors.Is(err, errNeedsPeers) && (err != nil || !own.image.SameIgnoringRaised(img)) {
+			return "", sameBackendError(cfg)
+		}
+	}
+	return had, refuseStrays(cfg, file, img)
+}
+
+func sameBackendError(cfg configs.Config) error {
+	return fmt.Errorf("node %d already uses %s, and import only changes backends: to put this file back, use quorate consensus snapshot restore; to change backends, set consensus/backend to the new one", cfg.Node.ID, cfg.Consensus.Backend)
+}
+
+// refuseStrays rejects metadata that would make the node lose track of records at startup.
+func refuseStrays(cfg configs.Config, file string, img *metadata.Image) error {
+	strays, err := replica.Strays(cfg.Node.DataDir, cfg.Node.ID, img)
+	if err != nil {
+		return fmt.Errorf("look for partitions that %s lacks: %w", file, err)
+	}
+	if len(strays) == 0 {
+		return nil
+	}
+	var b strings.Builder
+	fmt.Fprintf(&b, "with %s node %d would remove, or set aside, the records of %s on its disk when it starts:\n", file, cfg.Node.ID, phrase.Plural(len(strays), "partition"))
+	for _, line := range strayLines(strays, file) {
+		fmt.Fprintf(&b, "  %s\n", line)
+	}
+	fmt.Fprintf(&b, `nothing was changed. If the export is older than these partitions, set consensus/backend
+back, start and stop the cluster, and import a new export. If you do not need their records,
+for example because the topic was deleted while this node was down, move the directories out
+of %s first`, cfg.Node.DataDir)
+	return fmt.Errorf("%s", b.String())
+}
+
+// strayLines describes up to maxNamed partitions, one per line.
+func strayLines(strays []replica.Stray, file string) []string {
+	var lines []string
+	for _, s := range strays[:min(len(strays), maxNamed)] {
+		lines = append(lines, fmt.Sprintf("%s, topic id %s, %d bytes: %s %s", s, s.TopicID, s.Bytes, file, s.Why))
+	}
+	if more := len(strays) - maxNamed; more > 0 {
+		lines = append(lines, fmt.Sprintf("and %d more", more))
+	}
+	return lines
+}
+
+// wouldImport describes what an import into a node that has backend had would do.
+func wouldImport(w io.Writer, cfg configs.Config, had string, img *metadata.Image) error {
+	if had == cfg.Consensus.Backend {
+		_, err := fmt.Fprintf(w, "node %d already uses %s and has this metadata, so nothing would be imported\n", cfg.Node.ID, had)
+		return err
+	}
+	_, err := fmt.Fprintf(w, "would import into %s: %s\n", cfg.Consensus.Backend, backup.Inventory(img))
+	return err
+}

@@ -1,0 +1,148 @@
+package offline
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"log/slog"
+	"time"
+
+	"github.com/quorate/quorate/cmd/quorate/backup"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/node"
+	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/datadir"
+	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/replica"
+)
+
+// Recovery starts a new metadata log from what is left after the loss of a majority. This node is its only voter.
+type Recovery struct {
+	Runner
+	Survivors []string // the data directories of other stopped nodes
+	Archive   string   // if set, the metadata comes from this file instead of a log
+	// Confirm receives the report before anything changes, and decides whether the recovery continues.
+	Confirm func(RecoveryReport) (bool, error)
+}
+
+// Run recovers the node, or finishes an interrupted recovery.
+func (r *Recovery) Run(ctx context.Context, cfg configs.Config, stdout, stderr io.Writer) error {
+	cfg = quiet(cfg)
+	log, err := newLogger(cfg, stderr)
+	if err != nil {
+		return err
+	}
+	salvager, err := salvagerOf(cfg)
+	if err != nil {
+		return cli.Exit(consensus.ExitConfig, err)
+	}
+	dir, finished, err := datadir.OpenForRecovery(cfg.Node.DataDir, node.Identity(cfg))
+	if err != nil {
+		return cli.Exit(consensus.ExitConfig, err)
+	}
+	defer dir.Close()
+	if finished != "" {
+		_, err := fmt.Fprintf(stdout, "the interrupted recovery is now complete\n%s", nextSteps(cfg, finished))
+		return err
+	}
+	found, err := r.find(salvager, cfg, dir.LogDir())
+	if err != nil {
+		return cli.Exit(consensus.ExitConfig, err)
+	}
+	best := furthest(found)
+	report := newRecoveryReport(cfg, found, best)
+	report.Archive = r.Archive
+	strays, err := replica.Strays(cfg.Node.DataDir, cfg.Node.ID, best.image)
+	if err != nil {
+		return cli.Exit(consensus.ExitConfig, err)
+	}
+	report.Unknown = strayNames(strays)
+	if confirmed, err := r.Confirm(report); err != nil || !confirmed {
+		return err
+	}
+	return r.recover(ctx, cfg, dir, best.image, log, stdout)
+}
+
+// find reads what is left of the metadata log.
+func (r *Recovery) find(s consensus.Salvager, cfg configs.Config, log string) ([]survivor, error) {
+	if r.Archive == "" {
+		return salvageAll(s, cfg, log, r.Survivors)
+	}
+	archived, err := salvageArchive(cfg, r.Archive)
+	return []survivor{archived}, err
+}
+
+// recover builds the new log and replaces the old one with it.
+func (r *Recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir.Recovery, img *metadata.Image, log *slog.Logger, stdout io.Writer) error {
+	img, err := img.AheadOfLogs(time.Now())
+	if err != nil {
+		return cli.Exit(consensus.ExitConfig, err)
+	}
+	incarnation, err := newIncarnation()
+	if err != nil {
+		return err
+	}
+	spec, err := node.HostSpec(cfg)
+	if err != nil {
+		return cli.Exit(consensus.ExitConfig, err)
+	}
+	if spec.Start.DataDir, err = dir.NewLogDir(); err != nil {
+		return err
+	}
+	spec.Start.ClusterID = consensus.ClusterIncarnation(cfg.Cluster.ID, incarnation)
+	group := &spec.Groups[0]
+	group.Mode = consensus.OpenBootstrap
+	group.Members = []consensus.Member{{
+		ReplicaID: spec.Start.ReplicaID, BrokerID: cfg.Node.ID, Address: cfg.Consensus.Peer.Advertise, Role: consensus.Voter,
+	}}
+	err = r.launch(ctx, spec, log, func(ctx context.Context, client consensus.Client) error {
+		_, err := metadata.Import(ctx, client, consensus.Metadata, img, log)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("create the new log: %w; nothing was changed", err)
+	}
+	if err := keepUnknown(cfg, img, log); err != nil {
+		return fmt.Errorf("%w; the metadata was not changed", err)
+	}
+	kept, err := dir.Complete(incarnation)
+	if err != nil {
+		return fmt.Errorf("move the new log into place: %w; run this again to finish", err)
+	}
+	_, err = fmt.Fprintf(stdout, "\nrecovered: %s\nthe former log is kept in %s\n%s", backup.Inventory(img), kept, nextSteps(cfg, incarnation))
+	return err
+}
+
+// keepUnknown makes sure that the partitions that img lacks are complete, and that no start removes them.
+func keepUnknown(cfg configs.Config, img *metadata.Image, log *slog.Logger) error {
+	strays, err := replica.Strays(cfg.Node.DataDir, cfg.Node.ID, img)
+	if err != nil || len(strays) == 0 {
+		return err
+	}
+	if err := node.ReplayCommitLog(cfg, false, log, img); err != nil {
+		log.Warn("cannot replay the commit log; partitions that the metadata lacks may be missing their last records", "error", err)
+	}
+	return replica.Disown(cfg.Node.DataDir, cfg.Node.ID, img)
+}
+
+// newIncarnation names the cluster's incarnation after a recovery.
+func newIncarnation() (string, error) {
+	var b [6]byte
+	if _, err := rand.Read(b[:]); err != nil {
+		return "", err
+	}
+	return hex.EncodeToString(b[:]), nil
+}
+
+// nextSteps describes the operator's remaining steps.
+func nextSteps(cfg configs.Config, incarnation string) string {
+	return fmt.Sprintf(`this is now incarnation %s of cluster %s. Start node %d. Nodes that join it need an empty
+data directory, and in their config file:
+
+  consensus:
+    incarnation: %q
+`, incarnation, cfg.Cluster.ID, cfg.Node.ID, incarnation)
+}

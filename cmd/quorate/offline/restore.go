@@ -1,0 +1,371 @@
+package offline
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/quorate/quorate/cmd/quorate/backup"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/node"
+	"github.com/quorate/quorate/cmd/quorate/restore"
+	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/datadir"
+	"github.com/quorate/quorate/core/log"
+	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/replica"
+	"github.com/quorate/quorate/core/view/phrase"
+)
+
+// Restore puts a backup back. All nodes must run the same request at the same time.
+type Restore struct {
+	Runner
+	File           string
+	Keep           []string // topics, by name or id, that stay as they are
+	Without        []int32  // nodes that are permanently lost
+	DryRun         bool
+	UnsafeTruncate bool // continue if the commit log is lost or damaged
+}
+
+// Run restores the node together with the others, or makes a dry run.
+func (f *Restore) Run(ctx context.Context, cfg configs.Config, stderr io.Writer) (*RestoreReport, error) {
+	r, err := f.open(quiet(cfg), stderr)
+	if err != nil {
+		return nil, cli.Exit(consensus.ExitConfig, err)
+	}
+	defer r.dir.Close()
+	report, err := r.run(ctx)
+	if err != nil {
+		return nil, r.explain(err)
+	}
+	return report, nil
+}
+
+// open reads the file and locks the data directory.
+func (f *Restore) open(cfg configs.Config, stderr io.Writer) (*restoration, error) {
+	log, err := newLogger(cfg, stderr)
+	if err != nil {
+		return nil, err
+	}
+	saved, content, err := backup.ReadExport(f.File, cfg.Cluster.ID)
+	if err != nil {
+		return nil, err
+	}
+	for i := range f.Keep {
+		f.Keep[i] = strings.TrimSpace(f.Keep[i])
+	}
+	f.Keep, f.Without = slices.Compact(slices.Sorted(slices.Values(f.Keep))), slices.Compact(slices.Sorted(slices.Values(f.Without)))
+	dir, err := datadir.OpenForRestore(cfg.Node.DataDir, node.Identity(cfg), f.DryRun)
+	if err != nil {
+		return nil, err
+	}
+	request := fmt.Sprintf("%x %s %q %v", sha256.Sum256(content), cfg.Consensus.Backend, f.Keep, f.Without)
+	return &restoration{Restore: f, cfg: cfg, log: log, dir: dir, saved: saved, request: request}, nil
+}
+
+// explain adds what state the node is in, and what to do next.
+func (r *restoration) explain(err error) error {
+	if pending, markerErr := r.dir.Pending(); !r.DryRun && (pending != nil || markerErr != nil) {
+		return fmt.Errorf("%w; the restore is not finished, and this node does not start until it is: run this again on every node", err)
+	}
+	if absent, ok := errors.AsType[*restore.AbsentError](err); ok {
+		return fmt.Errorf("%w; nothing was changed: stop every node and run this on all of them at the same time, or, for nodes that are permanently lost, pass --without %s",
+			err, phrase.IDs(slices.Concat(r.Without, absent.Nodes)))
+	}
+	if errors.Is(err, restore.ErrDisagree) {
+		return cli.Exit(consensus.ExitConfig, fmt.Errorf("%w; nothing was changed", err))
+	}
+	return fmt.Errorf("%w; the metadata was not changed", err)
+}
+
+// unknownNodesWait is how long a restore waits for nodes that neither the file nor the config names, if
+// every metadata log is lost.
+const unknownNodesWait = time.Second
+
+// restoration is one run of `consensus snapshot restore` on one node.
+type restoration struct {
+	*Restore
+	cfg     configs.Config
+	log     *slog.Logger
+	dir     *datadir.Restore
+	saved   *metadata.Image
+	request string
+
+	// Set by readState.
+	incarnation string
+	replica     datadir.Replica
+	present     *metadata.Image // nil if the log cannot be read
+	position    *restore.Position
+	unreadable  error
+}
+
+func (r *restoration) run(ctx context.Context) (*RestoreReport, error) {
+	if err := r.resolvePending(nil); err != nil {
+		return nil, err
+	}
+	if err := r.readState(ctx); err != nil {
+		return nil, err
+	}
+	meeting, err := r.meet()
+	if err != nil {
+		return nil, err
+	}
+	defer meeting.Close()
+	report, err := r.together(ctx, meeting)
+	if err == nil {
+		return report, nil
+	}
+	if absent, ok := errors.AsType[*restore.AbsentError](err); ok && r.DryRun && !r.cfg.Single() {
+		return r.alone(absent)
+	}
+	if !errors.Is(err, restore.ErrDisagree) { // every node finds that out by itself
+		meeting.Fail(ctx, err)
+	}
+	return nil, err
+}
+
+// readState reads the node's identity and its present metadata.
+func (r *restoration) readState(ctx context.Context) (err error) {
+	if r.incarnation, err = datadir.IncarnationOf(r.dir.Path, ""); err != nil {
+		return err
+	}
+	if r.replica, err = datadir.ReplicaOf(r.dir.Path, node.Identity(r.cfg)); err != nil {
+		return err
+	}
+	own, err := r.readOwnLog(ctx, r.cfg, r.backendLog())
+	if errors.Is(err, metadata.ErrNewer) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return err // the log is probably intact, and must not be treated as lost
+	}
+	if r.present, r.position, r.unreadable = nil, nil, err; err == nil {
+		r.present = own.image
+		r.position = &restore.Position{Incarnation: r.incarnation, Term: own.extent.LastTerm, Index: own.extent.LastIndex, BrokerEpoch: own.image.NextBrokerEpoch}
+	}
+	return ctx.Err()
+}
+
+// backendLog is silent below the debug level. Raft libraries log errors whenever a peer starts or stops,
+// as all do here, and a backend that fails reports why through its exit.
+func (r *restoration) backendLog() *slog.Logger {
+	if r.cfg.Log.Level == "debug" {
+		return r.log
+	}
+	return slog.New(slog.DiscardHandler)
+}
+
+// address returns that of the cluster listener, which a single node does not have.
+func (r *restoration) address() string {
+	if r.cfg.Single() {
+		return ""
+	}
+	return r.cfg.Cluster.Advertise
+}
+
+func (r *restoration) meet() (*restore.Meeting, error) {
+	c := restore.MeetingConfig{
+		Self: restore.Hello{
+			Cluster: r.cfg.Cluster.ID, Node: r.cfg.Node.ID, Address: r.address(), DryRun: r.DryRun, Request: r.request,
+			Incarnation: r.incarnation, Log: r.position, Nodes: restore.NodesOf(r.saved, r.present),
+		},
+		Without: r.Without, Timeout: r.Timeout, Linger: r.Linger, Grace: unknownNodesWait,
+	}
+	if !r.cfg.Single() {
+		var err error
+		if c.ServerTLS, c.ClientTLS, err = node.ClusterTLS(r.cfg); err != nil {
+			return nil, err
+		}
+		c.Bind, c.Peers = r.cfg.Cluster.Bind, r.cfg.Cluster.Peers
+	}
+	return restore.NewMeeting(c)
+}
+
+// together restores, or makes a dry run, with the other nodes.
+func (r *restoration) together(ctx context.Context, meeting *restore.Meeting) (*RestoreReport, error) {
+	nodes, err := meeting.Gather(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.resume(ctx, nodes); err != nil {
+		return nil, err
+	}
+	own, err := r.survey()
+	if err != nil {
+		return nil, err
+	}
+	surveys, err := restore.Exchange(ctx, meeting, restore.Surveyed, own)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := restore.NewPlan(restore.Input{File: r.saved, Surveys: surveys, Keep: r.Keep})
+	if err != nil {
+		return nil, err
+	}
+	report := r.newReport(plan)
+	if r.DryRun {
+		return report, nil
+	}
+	return report, r.apply(ctx, meeting, plan, report)
+}
+
+// alone makes a dry run with what this node knows.
+func (r *restoration) alone(absent *restore.AbsentError) (*RestoreReport, error) {
+	own, err := r.survey()
+	if err != nil {
+		return nil, err
+	}
+	plan, err := restore.NewPlan(restore.Input{File: r.saved, Surveys: []restore.Survey{own}, Keep: r.Keep, Partial: true})
+	if err != nil {
+		return nil, err
+	}
+	report := r.newReport(plan)
+	report.Partial, report.Absent = true, absent.Nodes
+	return report, nil
+}
+
+// resume settles an interrupted restore, now that the state of every node is known.
+func (r *restoration) resume(ctx context.Context, nodes []restore.Hello) error {
+	if err := r.resolvePending(nodes); err != nil {
+		return err
+	}
+	if now, err := datadir.IncarnationOf(r.dir.Path, ""); err != nil || now == r.incarnation {
+		return err
+	}
+	return r.readState(ctx)
+}
+
+// resolvePending finishes an interrupted restore if any node has committed it. If nodes is not nil, it
+// holds every node, and a restore that none has committed is abandoned.
+func (r *restoration) resolvePending(nodes []restore.Hello) error {
+	s, err := r.dir.Pending()
+	switch {
+	case err != nil || s == nil || r.DryRun:
+		return err
+	case s.Committed || slices.ContainsFunc(nodes, func(h restore.Hello) bool { return h.Incarnation == s.Incarnation }):
+		r.log.Warn("finishing an interrupted restore first", "incarnation", s.Incarnation, "former_log", s.Kept)
+		return r.dir.Commit(*s)
+	case nodes != nil:
+		return r.dir.Abandon()
+	}
+	return nil
+}
+
+// survey describes this node's disk. A real run first completes the partitions from the commit log.
+func (r *restoration) survey() (restore.Survey, error) {
+	s := restore.Survey{
+		Node: r.cfg.Node.ID, Replica: r.replica.ID, Address: r.address(), ReplicaAddress: r.cfg.Consensus.Peer.Advertise,
+		Clock: time.Now(), Log: r.position,
+	}
+	known := []*metadata.Image{r.saved}
+	if r.present != nil {
+		var b bytes.Buffer
+		if err := r.present.WriteSnapshot(&b); err != nil {
+			return s, err
+		}
+		s.Metadata, known = b.Bytes(), append(known, r.present)
+	}
+	if !r.DryRun {
+		if err := node.ReplayCommitLog(r.cfg, r.UnsafeTruncate, r.log, known...); err != nil {
+			return s, err
+		}
+	}
+	var err error
+	s.Copies, err = replica.Copies(r.dir.Path, known...)
+	return s, err
+}
+
+// apply builds the new log and switches to it. It completes the report.
+func (r *restoration) apply(ctx context.Context, meeting *restore.Meeting, plan *restore.Plan, report *RestoreReport) error {
+	// Nodes with different plans get different incarnations, and so never form a cluster.
+	sum := sha256.Sum256(append([]byte(meeting.ID()), plan.Snapshot...))
+	s := datadir.Switch{Incarnation: hex.EncodeToString(sum[:6]), Replica: r.replicaIn(plan), Kept: r.dir.KeptName(), Moves: r.moves(&report.Report)}
+	if err := r.build(ctx, meeting, plan, s); err != nil {
+		return fmt.Errorf("create the new log: %w", err)
+	}
+	kept := filepath.Join(filepath.Dir(r.dir.LogDir()), s.Kept)
+	if _, err := os.Lstat(r.dir.LogDir()); err == nil {
+		report.FormerLog = kept
+	}
+	if plan.Present != nil {
+		report.FormerMetadata = kept + ".export"
+		if err := backup.WriteExport(report.FormerMetadata, plan.Present); err != nil {
+			return fmt.Errorf("save the present metadata: %w", err)
+		}
+	}
+	if err := replica.Disown(r.dir.Path, r.cfg.Node.ID, plan.Image); err != nil {
+		return err
+	}
+	if err := r.dir.Prepare(s); err != nil {
+		return err
+	}
+	if _, err := restore.Exchange(ctx, meeting, restore.Prepared, struct{}{}); err != nil {
+		return err
+	}
+	report.Incarnation = s.Incarnation
+	return r.dir.Commit(s)
+}
+
+// replicaIn returns this node's replica of the new log.
+func (r *restoration) replicaIn(plan *restore.Plan) datadir.Replica {
+	own := r.replica
+	if own.ID == 0 {
+		if own.Origin = datadir.Bootstrapped; r.cfg.Cluster.Join {
+			own.Origin = datadir.Joined
+		}
+	}
+	b, _ := plan.Image.Broker(r.cfg.Node.ID)
+	own.ID = b.Replica
+	return own.Settled()
+}
+
+// moves returns the renames that the report calls for, and enters the new names in it.
+func (r *restoration) moves(report *restore.Report) (moves []datadir.Move) {
+	vacated := map[string]bool{}
+	for i := range report.SetAside {
+		d := &report.SetAside[i]
+		d.Aside, vacated[d.Partition] = log.StrayName(d.Partition), true
+		moves = append(moves, datadir.Move{From: d.Partition, To: d.Aside})
+	}
+	for _, d := range report.BroughtBack {
+		if _, err := os.Lstat(filepath.Join(r.dir.Path, d.Partition)); err == nil && !vacated[d.Partition] {
+			moves = append(moves, datadir.Move{From: d.Partition, To: log.StrayName(d.Partition)})
+		}
+		moves = append(moves, datadir.Move{From: d.Aside, To: d.Partition})
+	}
+	return moves
+}
+
+// build creates the new log. The backend runs until every node has all of it.
+func (r *restoration) build(ctx context.Context, meeting *restore.Meeting, plan *restore.Plan, s datadir.Switch) error {
+	spec, err := node.HostSpec(r.cfg)
+	if err != nil {
+		return err
+	}
+	dir, err := r.dir.NewLogDir()
+	if err != nil {
+		return err
+	}
+	if spec.Start.DataDir, err = filepath.Abs(dir); err != nil {
+		return err
+	}
+	spec.Start.ClusterID, spec.Start.ReplicaID = consensus.ClusterIncarnation(r.cfg.Cluster.ID, s.Incarnation), s.Replica.ID
+	spec.Groups[0].Mode, spec.Groups[0].Members = consensus.OpenBootstrap, plan.Members
+	return Runner{Timeout: r.Timeout}.launch(ctx, spec, r.backendLog(), func(ctx context.Context, client consensus.Client) error {
+		if _, err := metadata.Import(ctx, client, consensus.Metadata, plan.Image, r.log); err != nil {
+			return fmt.Errorf("%w (--set log/level=debug shows the backend's log)", err)
+		}
+		_, err := restore.Exchange(ctx, meeting, restore.Built, struct{}{})
+		return err
+	})
+}

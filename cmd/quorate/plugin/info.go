@@ -1,0 +1,111 @@
+package plugin
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/catalog"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/output"
+	"github.com/quorate/quorate/consensus/host"
+)
+
+func newInfo() *cobra.Command {
+	var out output.Flag
+	var pluginArgs []string
+	cmd := &cobra.Command{
+		Use:   "info PATH|NAME",
+		Short: "Describe a plugin, and print the section for the config file",
+		Example: `  quorate plugin info etcd-raft
+  quorate plugin info /opt/backend/bin/my-raft`,
+		Args: cli.Arguments(1, 1),
+	}
+	out.Register(cmd)
+	cmd.Flags().StringSliceVar(&pluginArgs, "args", nil, "`arguments` that the plugin is started with")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		p, err := catalog.Describe(cmd.Context(), args[0], host.Spec{Args: pluginArgs})
+		if err != nil {
+			return err
+		}
+		if out.Format != "table" {
+			return out.Print(cmd.OutOrStdout(), p, nil, nil)
+		}
+		return printPlugin(cmd.OutOrStdout(), p, pluginArgs)
+	}
+	return cmd
+}
+
+// printPlugin describes the plugin in readable form.
+func printPlugin(w io.Writer, p catalog.Plugin, args []string) error {
+	rows := [][]any{
+		{"name", p.Name},
+		{"version", p.Version},
+		{"contract", p.Contract},
+		{"source", p.Source},
+		{"sha256", p.SHA256},
+		{"capabilities", orDash(strings.Join(p.Capabilities, ", "))},
+		{"members", atMost(uint64(p.Limits.Members), "")},
+		{"groups", atMost(uint64(p.Limits.Groups), "")},
+		{"proposal", atMost(p.Limits.ProposalBytes, " bytes")},
+		{"in flight", atMost(uint64(p.Limits.InflightProposals), " proposals") + ", " + atMost(p.Limits.InflightBytes, " bytes")},
+	}
+	if err := output.Table(w, []string{"plugin", ""}, rows); err != nil {
+		return err
+	}
+	if err := printSettings(w, p); err != nil {
+		return err
+	}
+	fmt.Fprint(w, "\nFor the config file:\n\n", configSection(p, args))
+	return nil
+}
+
+func printSettings(w io.Writer, p catalog.Plugin) error {
+	if len(p.Settings) == 0 {
+		fmt.Fprintln(w, "\nIt has no settings of its own.")
+		return nil
+	}
+	var rows [][]any
+	for _, s := range p.Settings {
+		value := "-"
+		if s.Default != nil {
+			value = fmt.Sprint(s.Default)
+		}
+		rows = append(rows, []any{s.Name, s.Type, value, orDash(s.Range), s.Meaning})
+	}
+	fmt.Fprintln(w)
+	return output.Table(w, []string{"setting", "type", "default", "allowed", "meaning"}, rows)
+}
+
+// configSection returns a section to paste into a config file.
+func configSection(p catalog.Plugin, args []string) string {
+	if p.Source == catalog.BuiltIn {
+		return fmt.Sprintf("consensus:\n  backend: %s\n", p.Name)
+	}
+	section := fmt.Sprintf("consensus:\n  backend: external\n  external:\n    path: %q\n    sha256: %s\n", p.Source, p.SHA256)
+	if len(args) > 0 {
+		section += fmt.Sprintf("    args: [%s]\n", quoted(args))
+	}
+	return section
+}
+
+func quoted(list []string) string {
+	var out []string
+	for _, s := range list {
+		out = append(out, fmt.Sprintf("%q", s))
+	}
+	return strings.Join(out, ", ")
+}
+
+// atMost formats a limit, or returns a dash if the backend leaves it to the SDK.
+func atMost(n uint64, unit string) string {
+	if n == 0 {
+		return "-"
+	}
+	return fmt.Sprintf("at most %d%s", n, unit)
+}
+
+func orDash(s string) string { return cmp.Or(s, "-") }

@@ -1,0 +1,140 @@
+package plugin
+
+import (
+	"cmp"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/catalog"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/output"
+	"github.com/quorate/quorate/cmd/quorate/server"
+	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/consensustest/kit"
+	"github.com/quorate/quorate/consensus/host"
+)
+
+// listedPlugin is one line of `plugin list`.
+type listedPlugin struct {
+	catalog.Plugin
+	Level string `json:"level"` // from the certificate next to the executable, or "-" if there is none
+	// NoLevel explains why an existing certificate is invalid.
+	NoLevel string `json:"certificate_problem,omitempty"`
+	// Durability is "judged", or why the certificate does not cover it.
+	Durability string `json:"durability,omitempty"`
+	// Carried holds the largest sizes that the kit has verified.
+	Carried kit.Carried `json:"carried,omitzero"`
+	InUse   bool        `json:"in_use"`
+	Error   string      `json:"error,omitempty"` // why the plugin could not be queried
+}
+
+func newList() *cobra.Command {
+	var out output.Flag
+	var path string
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List the built-in plugins and the one that a config file names",
+		Args:  cli.Arguments(0, 0),
+	}
+	out.Register(cmd)
+	cmd.Flags().StringVarP(&path, "config", "c", "", "the config `file` of a node")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		var cfg configs.Config
+		if path != "" {
+			var err error
+			if cfg, err = server.LoadConfig(configs.Source{Path: path, Env: cli.SettingsEnvironment()}, cmd.ErrOrStderr()); err != nil {
+				return err
+			}
+		}
+		list, err := listPlugins(cmd, cfg.Consensus)
+		if err != nil {
+			return err
+		}
+		var rows [][]any
+		for _, p := range list {
+			rows = append(rows, p.row())
+		}
+		return out.Print(cmd.OutOrStdout(), list, []string{"name", "version", "contract", "level", "sha256", "source", "in use", "members", "groups", "proposal", "snapshot"}, rows)
+	}
+	return cmd
+}
+
+// listPlugins returns the built-in plugins by name, then the external plugin.
+func listPlugins(cmd *cobra.Command, cfg configs.Consensus) ([]listedPlugin, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	var list []listedPlugin
+	for _, name := range server.BackendNames() {
+		p, err := catalog.Describe(cmd.Context(), name, host.Spec{})
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, listed(p, self, name == cfg.Backend))
+	}
+	if cfg.Backend != host.External {
+		return list, nil
+	}
+	e := cfg.External
+	p, err := catalog.Describe(cmd.Context(), e.Path, host.Spec{SHA256: e.SHA256, Args: e.Args, Env: e.Env})
+	external := listedPlugin{Plugin: p, Level: "-", InUse: true}
+	if err != nil { // list it anyway, because users look here for the problem
+		external.Name, external.Source, external.SHA256, external.Error = host.External, e.Path, e.SHA256, err.Error()
+	} else {
+		external = listed(p, p.Source, true)
+	}
+	return append(list, external), nil
+}
+
+// listed returns a plugin's list entry, with the level from its certificate.
+func listed(p catalog.Plugin, executable string, inUse bool) listedPlugin {
+	l := listedPlugin{Plugin: p, Level: "-", InUse: inUse}
+	c, problem := certificateOf(executable, p.Name, p.SHA256)
+	if l.NoLevel = problem; c.Level > 0 {
+		l.Level, l.Carried = c.Grade(), c.Carried
+		l.Durability = cmp.Or(c.Durability, "not judged: the certificate predates the durability checks")
+	}
+	return l
+}
+
+// shortSum is how much of a checksum a table shows.
+const shortSum = 12
+
+func (p listedPlugin) row() []any {
+	inUse := "-"
+	if p.InUse {
+		inUse = "yes"
+	}
+	if p.Error != "" {
+		inUse = "yes, but: " + p.Error
+	}
+	level := p.Level
+	if p.NoLevel != "" {
+		level = "- (certificate does not match)"
+	}
+	if strings.HasPrefix(p.Durability, "not judged") {
+		level += ", durability not judged"
+	}
+	row := []any{p.Name, orDash(p.Version), orDash(p.Contract), level, p.SHA256[:min(len(p.SHA256), shortSum)], p.Source, inUse}
+	limits := consensus.Limits{MaxMembers: p.Limits.Members, MaxGroups: p.Limits.Groups, MaxProposalBytes: p.Limits.ProposalBytes}
+	for _, load := range kit.Loads(limits, p.Carried) {
+		row = append(row, formatLimit(load))
+	}
+	return row
+}
+
+// formatLimit returns a plugin's declared limit, and the size that the kit observed if that is lower.
+func formatLimit(l kit.Load) string {
+	switch {
+	case l.Seen == "-" || l.Seen == l.Limit:
+		return l.Limit
+	case l.Limit == "-":
+		return l.Seen + " seen"
+	default:
+		return l.Limit + ", " + l.Seen + " seen"
+	}
+}

@@ -1,0 +1,68 @@
+package plugin
+
+import (
+	"context"
+	"encoding/json"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/catalog"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/workbench"
+	"github.com/quorate/quorate/consensus/host"
+)
+
+func newRun() *cobra.Command {
+	cfg := workbench.Config{Describe: describeBuilt, Command: os.Args[0]}
+	var settings string
+	cmd := &cobra.Command{
+		Use:   "run DIR",
+		Short: "Run a cluster on a plugin under development, and rebuild it when you save",
+		Long: `Run a cluster on a plugin under development. DIR is the directory of its Go main package.
+The command builds the plugin, starts three nodes with it in a temporary directory (one if the
+backend supports only one), and prints their addresses. When you save a file, it rebuilds
+the plugin and restarts the nodes. If the build fails, it shows the errors and the nodes
+keep running. Ctrl-C stops everything and removes the directory.`,
+		Example: `  quorate plugin new my-raft && cd my-raft && go mod tidy
+  quorate plugin run .
+  quorate plugin run . --fresh --log-level debug`,
+		Args: cli.Arguments(1, 1),
+	}
+	f := cmd.Flags()
+	f.IntVar(&cfg.Nodes, "nodes", 0, "number of nodes; 0: three, or one for a backend with a single replica")
+	f.StringVar(&settings, "options", "", "the backend's own settings, as `JSON`")
+	f.StringVar(&cfg.LogLevel, "log-level", "info", "log level of nodes and plugins: debug, info, warn, error")
+	f.BoolVar(&cfg.Fresh, "fresh", false, "start every build without data")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := cli.OneOf("log-level", cfg.LogLevel, "debug", "info", "warn", "error"); err != nil {
+			return err
+		}
+		if cfg.Nodes < 0 || cfg.Nodes > 9 {
+			return cli.Usagef("--nodes is %d, but must be 0 to 9", cfg.Nodes)
+		}
+		var object map[string]any
+		if settings != "" {
+			if err := json.Unmarshal([]byte(settings), &object); err != nil {
+				return cli.Usagef("--options is not a JSON object: %w", err)
+			}
+			cfg.Options = json.RawMessage(settings)
+		}
+		self, err := os.Executable()
+		if err != nil {
+			return err
+		}
+		cfg.Dir, cfg.Quorate, cfg.Out = args[0], self, cmd.OutOrStdout()
+		ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGHUP) // stop when the terminal is closed
+		defer stop()
+		return workbench.Run(ctx, cfg)
+	}
+	return cmd
+}
+
+func describeBuilt(ctx context.Context, path string) (workbench.Described, error) {
+	d, err := catalog.Describe(ctx, path, host.Spec{})
+	return workbench.Described{Name: d.Name, Version: d.Version, MaxMembers: d.Limits.Members}, err
+}

@@ -1,0 +1,213 @@
+package plugin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/checksum"
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/scratch"
+	"github.com/quorate/quorate/cmd/quorate/server"
+	"github.com/quorate/quorate/consensus/consensustest/kit"
+	"github.com/quorate/quorate/consensus/host"
+)
+
+// verification holds the options of `plugin verify`.
+type verification struct {
+	options     kit.Options
+	sha256      string
+	settings    string
+	output      string
+	certificate string
+	previous    string
+	verbose     bool
+}
+
+func newVerify() *cobra.Command {
+	v := verification{}
+	cmd := &cobra.Command{
+		Use:   "verify PATH|NAME [-- ARG...]",
+		Short: "Check a consensus backend against the rules of the contract",
+		Long: `Check a consensus backend against the rules of the contract.
+
+NAME is a built-in backend, PATH the executable of another one. The real program runs in
+one to three processes on 127.0.0.1, which are killed, frozen and cut off while they work.
+The exit code is 0 only if every case passed.
+
+A case that cannot run here says why. Some inject storage faults, which plugins made with
+the SDK support. One needs root, to mount a file system and fill it. Upgrades need
+--previous, an earlier version.
+
+Levels: 1 a single replica; 2 three replicas and crashes; 3 partitions, frozen processes
+and linearizability; 4 all faults together for a long time.`,
+		Example: "  quorate plugin verify etcd-raft --level 3 --quick\n" +
+			`  quorate plugin verify ./my-raft --level 2 --sha256 "$(cat my-raft.sha256)" --certificate .`,
+		Args: cli.Arguments(1, -1),
+		RunE: v.run,
+	}
+	f := cmd.Flags()
+	f.IntVar(&v.options.Level, "level", 2, "the level to check, 1 to 4")
+	f.Uint64Var(&v.options.Seed, "seed", 0, "seed of an earlier run, to repeat its random choices (0: random)")
+	f.BoolVar(&v.options.Quick, "quick", false, "the short form of every case, for CI")
+	f.StringVar(&v.options.Skip, "skip", "", "skip the cases with this `text` in their number or name, such as known deviations")
+	f.StringVar(&v.options.Only, "only", "", "run only the cases with this `text` in their number or name")
+	f.IntVar(&v.options.Parallel, "parallel", 1, "`number` of cases to run at once; cases that take measurements run alone")
+	f.DurationVar(&v.options.Soak, "soak", 30*time.Minute, "how long level 4 mixes all faults")
+	f.StringVar(&v.previous, "previous", "", "`path` of an earlier version of the plugin: also check upgrades from it")
+	f.StringVar(&v.settings, "options", "", "the backend's own settings, as `JSON`")
+	f.StringVar(&v.sha256, "sha256", "", "the SHA-256 `checksum` that the executable must have")
+	f.StringVar(&v.certificate, "certificate", "", "write a certificate to this `file` if every case passed; in a directory, it gets the name that brokers look for")
+	f.StringVarP(&v.output, "output", "o", "table", "`format`: table, json, junit or html")
+	f.BoolVarP(&v.verbose, "verbose", "v", false, "show what the plugins log")
+	return cmd
+}
+
+// errNotConformant ends the command after the report has been printed.
+var errNotConformant = errors.New("the backend breaks rules of the contract")
+
+func (v *verification) run(cmd *cobra.Command, args []string) (err error) {
+	if err := cli.OneOf("output", v.output, "table", "json", "junit", "html"); err != nil {
+		return err
+	}
+	if v.options.Level < 1 || v.options.Level > 4 {
+		return cli.Usagef("--level is %d, but must be 1 to 4", v.options.Level)
+	}
+	for v.options.Seed == 0 {
+		v.options.Seed = uint64(rand.Uint32())
+	}
+	if v.settings != "" {
+		v.options.Backend = []byte(v.settings)
+	}
+	folder, err := scratch.Enter("quorate-verify-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, folder.Remove()) }()
+	front, path, err := v.front(args, folder)
+	if err != nil {
+		return err
+	}
+	sum, err := checksum.File(path)
+	if err == nil && v.sha256 != "" && !strings.EqualFold(sum, v.sha256) {
+		err = fmt.Errorf("the SHA-256 of %s is %s, not %s", path, sum, v.sha256)
+	}
+	if err != nil {
+		return err
+	}
+	if v.previous != "" {
+		if v.options.Previous, err = v.earlier(front); err != nil {
+			return err
+		}
+	}
+	v.options.Dir = folder.Dir
+	return v.judge(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), front, verifyTarget{path, sum})
+}
+
+// verifyTarget is the executable under test.
+type verifyTarget struct{ path, sha256 string }
+
+// earlier returns a copy of front that runs the executable given by --previous.
+func (v *verification) earlier(front kit.Binary) (kit.Front, error) {
+	path, err := filepath.Abs(v.previous)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := os.Stat(path); err != nil {
+		return nil, cli.Usagef("--previous: %v", err)
+	}
+	if front.Plugin.Name == host.External {
+		front.Plugin.Path, front.Plugin.SHA256 = path, ""
+	} else {
+		front.Executable = path
+	}
+	return front, nil
+}
+
+// front returns the backend's launcher and the path of its executable.
+func (v *verification) front(args []string, folder *scratch.Folder) (kit.Binary, string, error) {
+	log := slog.New(slog.DiscardHandler)
+	if v.verbose {
+		log = slog.New(slog.NewTextHandler(os.Stderr, nil))
+	}
+	mark, value := folder.Mark()
+	ours := map[string]string{mark: value}
+	self, err := os.Executable()
+	if err != nil {
+		return kit.Binary{}, "", err
+	}
+	front := kit.Binary{ScratchDir: filepath.Join(folder.Dir, "run"), Log: log, Gatekeeper: self}
+	path := args[0]
+	if _, builtIn := server.Backends[path]; builtIn {
+		front.Plugin, path = host.Spec{Name: path, Env: ours}, self
+	} else {
+		if !strings.ContainsRune(path, filepath.Separator) {
+			return front, "", cli.Usagef("there is no built-in backend %q; choose from %s, or give the path of an executable, such as ./%s",
+				path, strings.Join(server.BackendNames(), ", "), path)
+		}
+		abs, err := filepath.Abs(path)
+		if err != nil {
+			return front, "", err
+		}
+		path = abs
+		front.Plugin = host.Spec{Name: host.External, Path: path, SHA256: v.sha256, Args: args[1:], Env: ours}
+	}
+	return front, path, nil
+}
+
+// judge runs the kit, prints the report and issues the certificate.
+func (v *verification) judge(ctx context.Context, out, progress io.Writer, front kit.Front, what verifyTarget) error {
+	if v.output == "table" {
+		progress = out
+	}
+	report, err := kit.Run(ctx, front, v.options, func(r kit.Result) { fmt.Fprint(progress, r.Line()+"\n"+r.Details()) })
+	if err != nil {
+		return err
+	}
+	report.SHA256 = what.sha256
+	if err := v.write(out, report); err != nil {
+		return err
+	}
+	if report.Idle() {
+		return errors.New("no case was run: see the reasons above")
+	}
+	if !report.Passed() {
+		return errNotConformant
+	}
+	if v.certificate == "" {
+		return nil
+	}
+	c, err := report.Certificate()
+	if err != nil {
+		return fmt.Errorf("no certificate: %w", err)
+	}
+	path := certificateIn(v.certificate, what.path, c.Backend)
+	if err := c.Write(path); err != nil {
+		return fmt.Errorf("write the certificate: %w", err)
+	}
+	_, err = fmt.Fprintf(progress, "\ncertificate for level %s: %s\n", c.Grade(), path)
+	return err
+}
+
+func (v *verification) write(w io.Writer, report *kit.Report) error {
+	switch v.output {
+	case "json":
+		return report.WriteJSON(w)
+	case "junit":
+		return report.WriteJUnit(w)
+	case "html":
+		return report.WriteHTML(w)
+	default:
+		_, err := fmt.Fprintf(w, "\n%s", report.Summary())
+		return err
+	}
+}

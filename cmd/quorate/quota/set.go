@@ -1,0 +1,64 @@
+package quota
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/kafka"
+	"github.com/quorate/quorate/core/quota"
+)
+
+func newSet(conn *kafka.Connection) *cobra.Command {
+	return changeCommand(conn, "set the quotas of %s\n", quotaSettings, &cobra.Command{
+		Use:   "set QUOTA=RATE...",
+		Short: "Set quotas of a user, a client id or both",
+		Long: `Set producer_byte_rate, consumer_byte_rate, request_percentage or controller_mutation_rate.
+Byte rates may have a unit, such as 500KB or 10MiB. Other quotas of the entity are kept.`,
+		Example: `  quorate quota set --user alice producer_byte_rate=1MB consumer_byte_rate=2MB
+  quorate quota set --default-client-id request_percentage=50`,
+		Args: cli.Arguments(1, -1),
+	})
+}
+
+// quotaSettings also accepts commas between settings, as kafka-configs.sh writes them.
+func quotaSettings(args []string) (ops []quotaOp, err error) {
+	for setting := range strings.SplitSeq(strings.Join(args, ","), ",") {
+		name, value, ok := strings.Cut(setting, "=")
+		if !ok {
+			return nil, fmt.Errorf("%q is not QUOTA=RATE (example: producer_byte_rate=1MB)", setting)
+		}
+		kind, err := quotaKind(name)
+		if err != nil {
+			return nil, err
+		}
+		rate, err := parseQuotaRate(kind, value)
+		if err != nil {
+			return nil, err
+		}
+		ops = append(ops, quotaOp{Key: kind.String(), Value: rate})
+	}
+	return ops, nil
+}
+
+var byteRateUnits = map[string]float64{"": 1, "b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30}
+
+func parseQuotaRate(kind quota.Kind, value string) (float64, error) {
+	text := strings.TrimSuffix(strings.ToLower(strings.ReplaceAll(value, " ", "")), "/s")
+	number := strings.TrimRight(text, "kmgib%")
+	rate, err := strconv.ParseFloat(number, 64)
+	switch unit := text[len(number):]; {
+	case kind == quota.Produce || kind == quota.Fetch:
+		if err != nil || byteRateUnits[unit] == 0 {
+			return 0, fmt.Errorf("%s is %q: use a number of bytes, such as 1000, 500KB or 10MiB", kind, value)
+		}
+		rate = math.Round(rate * byteRateUnits[unit])
+	case err != nil, unit != "" && (unit != "%" || kind != quota.Request):
+		return 0, fmt.Errorf("%s is %q: use a number", kind, value)
+	}
+	return rate, kind.Check(rate)
+}

@@ -1,0 +1,106 @@
+// Package failure turns the errors of a Kafka client into sentences for an operator, and classifies them. The
+// original error stays in the chain.
+//
+// A sentence has one line. It may contain names that clients chose, so the caller escapes it for its medium.
+package failure
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"syscall"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// explainedError is a cluster or connection error with a readable message.
+type explainedError struct {
+	text string
+	err  error
+}
+
+// New returns an error that reads as text and unwraps to err.
+func New(text string, err error) error { return &explainedError{text, err} }
+
+func (e *explainedError) Error() string { return e.text }
+
+func (e *explainedError) Unwrap() error { return e.err }
+
+// lineBreaks escapes the characters that lay out a list of errors, so that no name can forge a line.
+var lineBreaks = strings.NewReplacer("\n", `\n`, "\t", `\t`)
+
+// errorMessages replace those Kafka messages that refer to its internals.
+var errorMessages = map[string]string{
+	"TOPIC_AUTHORIZATION_FAILED":   "not authorized for the topic; quorate acl explain shows why",
+	"GROUP_AUTHORIZATION_FAILED":   "not authorized for the group; quorate acl explain shows why",
+	"CLUSTER_AUTHORIZATION_FAILED": "not authorized for the cluster; quorate acl explain shows why",
+	"UNKNOWN_TOPIC_OR_PARTITION":   "there is no such topic",
+	"GROUP_ID_NOT_FOUND":           "there is no such group",
+	"NON_EMPTY_GROUP":              "it has members; stop them first",
+	"NOT_ENOUGH_REPLICAS":          "fewer replicas are in sync than min.insync.replicas requires",
+}
+
+// Explain describes an error and names its code. It prefers the broker's message, then ours, then Kafka's.
+func Explain(err error, message string) error {
+	code, ok := errors.AsType[*kerr.Error](err)
+	if !ok {
+		return New(Reason(err), err)
+	}
+	if message == "" || message == code.Message || message == code.Description {
+		message = errorMessages[code.Message]
+	}
+	if message == "" {
+		message = code.Description
+	}
+	return New(lineBreaks.Replace(strings.TrimRight(message, "."))+" ("+code.Message+")", err)
+}
+
+// Reason returns the part of an error that a user can act on, without the call chain
+// or function names.
+func Reason(err error) string {
+	if _, ok := errors.AsType[*kerr.Error](err); ok {
+		return Explain(err, "").Error()
+	}
+	if why := TLSReason(err); why != "" {
+		return why
+	}
+	if no, ok := errors.AsType[syscall.Errno](err); ok {
+		return no.Error()
+	}
+	if dns, ok := errors.AsType[*net.DNSError](err); ok {
+		return "no address for " + dns.Name
+	}
+	if op, ok := errors.AsType[net.Error](err); ok && op.Timeout() || errors.Is(err, context.DeadlineExceeded) {
+		return "timed out"
+	}
+	if _, ok := errors.AsType[*kgo.ErrFirstReadEOF](err); ok {
+		return "the connection was closed immediately: is it a Kafka listener, and does it require TLS (--tls)?"
+	}
+	return err.Error()
+}
+
+// Of names what failed and explains why. what may contain names that clients chose.
+func Of(what string, err error) error {
+	if _, explained := errors.AsType[*explainedError](err); !explained {
+		err = Explain(err, "")
+	}
+	return fmt.Errorf("%s: %w", lineBreaks.Replace(what), err)
+}
+
+// OneLine formats a joined error as one sentence.
+func OneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
+
+// ExplainCode is like explain, but for the error fields of a response. It returns nil for
+// code 0.
+func ExplainCode(code int16, message *string) error {
+	if code == 0 {
+		return nil
+	}
+	if message == nil {
+		message = new("")
+	}
+	return Explain(kerr.ErrorForCode(code), *message)
+}

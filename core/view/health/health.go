@@ -1,0 +1,301 @@
+// Package health checks a cluster against named rules, using only what its brokers report to a
+// Kafka client. [Ask] gathers the facts, and [Judge] is a pure function of them.
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/view/phrase"
+)
+
+// State is the result of a rule.
+type State string
+
+// A warning does not make a cluster unhealthy: it works, but could be improved.
+const (
+	OK      State = "ok"
+	Warning State = "warning"
+	Failed  State = "failed"
+)
+
+// Finding is what a rule found.
+type Finding struct {
+	Rule     string   `json:"rule"`
+	State    State    `json:"state"`
+	Problems []string `json:"problems,omitempty"`
+}
+
+// Report holds the findings of all rules. Healthy means that no rule failed.
+type Report struct {
+	Healthy  bool      `json:"healthy"`
+	Findings []Finding `json:"rules"`
+}
+
+// Unreachable is the report on a cluster that does not answer.
+func Unreachable(err error) Report {
+	return Report{Findings: []Finding{{Rule: "reachable", State: Failed, Problems: []string{err.Error()}}}}
+}
+
+const (
+	// maxSilence is how long a voter may be silent. The leader normally hears from it several
+	// times a second.
+	maxSilence = 5 * time.Second
+	// enoughVoters is how many replicas of the metadata log a cluster promotes to voters
+	// automatically.
+	enoughVoters = 5
+	// maxLag is how many entries a voter may lag, since some are always in flight.
+	maxLag = 1000
+)
+
+// Facts are what a cluster reports about itself.
+type Facts struct {
+	Brokers []kmsg.DescribeClusterResponseBroker // including fenced brokers
+	Topics  kadm.TopicDetails
+	MinISR  map[string]int // min.insync.replicas by topic
+	// Quorum is the metadata log as its leader sees it; QuorumError says why it is nil.
+	Quorum      *kmsg.DescribeQuorumResponseTopicPartition
+	QuorumError error
+	// Versions holds the versions that the live brokers support.
+	Versions map[int32]*kmsg.ApiVersionsResponse
+}
+
+// rules lists all rules, most urgent first.
+var rules = []struct {
+	name    string
+	failure State // the state to report if check finds problems
+	check   func(Facts) []string
+}{
+	{"metadata-leader", Failed, metadataLeader},
+	{votersRule, Failed, metadataVoters},
+	{"brokers-unfenced", Failed, brokersUnfenced},
+	{"no-offline-partitions", Failed, partitions(func(_ Facts, p kadm.PartitionDetail) string {
+		if p.Leader >= 0 {
+			return ""
+		}
+		return fmt.Sprintf("no leader; replicas %s, in sync %s", ids(p.Replicas), ids(p.ISR))
+	})},
+	{"min-isr", Failed, partitions(func(f Facts, p kadm.PartitionDetail) string {
+		if least := min(f.MinISR[p.Topic], len(p.Replicas)); len(p.ISR) < least {
+			return fmt.Sprintf("in sync %s, min.insync.replicas is %d", ids(p.ISR), f.MinISR[p.Topic])
+		}
+		return ""
+	})},
+	{"full-isr", Failed, partitions(func(_ Facts, p kadm.PartitionDetail) string {
+		if len(p.ISR) >= len(p.Replicas) {
+			return ""
+		}
+		return fmt.Sprintf("replicas %s, in sync %s", ids(p.Replicas), ids(p.ISR))
+	})},
+	{"metadata-learners", Warning, metadataLearners},
+	{"preferred-leaders", Warning, partitions(func(_ Facts, p kadm.PartitionDetail) string {
+		if p.Leader < 0 || len(p.Replicas) == 0 || p.Leader == p.Replicas[0] {
+			return ""
+		}
+		return fmt.Sprintf("led by %d, the preferred leader is %d", p.Leader, p.Replicas[0])
+	})},
+	{"same-version", Warning, sameVersion},
+	{"feature-level", Warning, featureLevel},
+}
+
+// Judge applies every rule.
+func Judge(f Facts) Report {
+	report := Report{Healthy: true, Findings: []Finding{{Rule: "reachable", State: OK}}}
+	for _, r := range rules {
+		found := Finding{Rule: r.name, State: OK, Problems: r.check(f)}
+		if len(found.Problems) > 0 {
+			found.State = r.failure
+		}
+		if r.name == votersRule {
+			found = withMargin(found, f)
+		}
+		report.Healthy = report.Healthy && found.State != Failed
+		report.Findings = append(report.Findings, found)
+	}
+	return report
+}
+
+func metadataLeader(f Facts) []string {
+	switch {
+	case f.QuorumError != nil:
+		return []string{"the leader of the metadata log is not known: " + f.QuorumError.Error()}
+	case f.Quorum.LeaderID < 0:
+		return []string{"the metadata log has no leader"}
+	}
+	return nil
+}
+
+// metadataVoters requires every voter of the metadata log to keep up.
+func metadataVoters(f Facts) (problems []string) {
+	if f.Quorum == nil {
+		return []string{"unknown while there is no leader"}
+	}
+	for _, v := range f.Quorum.CurrentVoters {
+		if problem := voterProblem(f.Quorum, v); problem != "" {
+			problems = append(problems, problem)
+		}
+	}
+	return problems
+}
+
+func voterProblem(q *kmsg.DescribeQuorumResponseTopicPartition, v kmsg.DescribeQuorumResponseTopicPartitionReplicaState) string {
+	var now int64 // by the leader's clock
+	for _, other := range q.CurrentVoters {
+		now = max(now, other.LastFetchTimestamp)
+	}
+	switch lag := q.HighWatermark - v.LogEndOffset; {
+	case v.ReplicaID == q.LeaderID && lag <= 0: // a node that has lost its disk may have a former replica, too
+		return ""
+	case v.LastFetchTimestamp < 0 || now-v.LastFetchTimestamp > maxSilence.Milliseconds():
+		return fmt.Sprintf("the leader has not heard from the voter on node %d", v.ReplicaID)
+	case lag > maxLag:
+		return fmt.Sprintf("the voter on node %d is %d entries behind", v.ReplicaID, lag)
+	default:
+		return ""
+	}
+}
+
+// votersRule fails for a voter that does not keep up, and warns when the majority is at risk.
+const votersRule = "metadata-voters"
+
+// withMargin adds a warning if the loss of one more voter would cost the metadata log its majority. It counts the voter
+// of a fenced broker as lost: brokers are fenced seconds before the leader gives up on a silent voter.
+func withMargin(found Finding, f Facts) Finding {
+	if f.Quorum == nil || len(f.Quorum.CurrentVoters) < 2 {
+		return found // a single node never had a margin
+	}
+	voters, available := len(f.Quorum.CurrentVoters), 0
+	for _, v := range f.Quorum.CurrentVoters {
+		serving := slices.ContainsFunc(f.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool {
+			return b.NodeID == v.ReplicaID && !b.IsFenced
+		})
+		if serving && voterProblem(f.Quorum, v) == "" {
+			available++
+		}
+	}
+	if available > voters/2+1 {
+		return found
+	}
+	risk := "no further voter may fail"
+	if available <= voters/2 {
+		risk = "less than a majority"
+	}
+	found.Problems = append(found.Problems, fmt.Sprintf("%d of %d voters available: %s", available, voters, risk))
+	if found.State == OK {
+		found.State = Warning
+	}
+	return found
+}
+
+// metadataLearners reports replicas that do not vote although more voters are wanted.
+func metadataLearners(f Facts) (problems []string) {
+	if f.Quorum == nil || len(f.Quorum.CurrentVoters) >= enoughVoters {
+		return nil
+	}
+	for _, o := range f.Quorum.Observers {
+		problems = append(problems, fmt.Sprintf("the replica on node %d does not vote: it is joining, or was demoted", o.ReplicaID))
+	}
+	return problems
+}
+
+// brokersUnfenced requires every known broker to be serving. A broker is known if it is registered
+// or has a replica of a partition or of the metadata log.
+func brokersUnfenced(f Facts) (problems []string) {
+	known := map[int32]string{}
+	f.Topics.EachPartition(func(p kadm.PartitionDetail) {
+		for _, id := range p.Replicas {
+			known[id] = fmt.Sprintf("broker %d is not registered, but has replicas", id)
+		}
+	})
+	if f.Quorum != nil {
+		for _, v := range f.Quorum.CurrentVoters {
+			known[v.ReplicaID] = fmt.Sprintf("broker %d is not registered, but votes on the metadata log", v.ReplicaID)
+		}
+	}
+	for _, b := range f.Brokers {
+		delete(known, b.NodeID)
+		if b.IsFenced {
+			known[b.NodeID] = fmt.Sprintf("broker %d is fenced: it is down, or just starting", b.NodeID)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(known)) {
+		problems = append(problems, known[id])
+	}
+	return problems
+}
+
+// partitions builds a rule that checks each partition.
+func partitions(check func(Facts, kadm.PartitionDetail) string) func(Facts) []string {
+	return func(f Facts) (problems []string) {
+		topics := f.Topics.Sorted()
+		slices.SortStableFunc(topics, func(a, b kadm.TopicDetail) int { return cmp.Compare(rank(a), rank(b)) })
+		for _, topic := range topics {
+			for _, p := range topic.Partitions.Sorted() {
+				if problem := check(f, p); problem != "" {
+					problems = append(problems, fmt.Sprintf("%s-%d: %s", p.Topic, p.Partition, problem))
+				}
+			}
+		}
+		return problems
+	}
+}
+
+// rank puts the user's topics before the internal ones, whose many partitions would hide them.
+func rank(t kadm.TopicDetail) int {
+	if t.IsInternal {
+		return 1
+	}
+	return 0
+}
+
+// sameVersion compares what brokers support: the Kafka protocol does not report release versions.
+func sameVersion(f Facts) []string {
+	groups := map[string][]int32{}
+	for _, id := range slices.Sorted(maps.Keys(f.Versions)) {
+		v := f.Versions[id]
+		supports := fmt.Sprint(v.ApiKeys, v.SupportedFeatures)
+		groups[supports] = append(groups[supports], id)
+	}
+	if len(groups) < 2 {
+		return nil
+	}
+	var parts []string
+	for _, g := range groups {
+		parts = append(parts, ids(g))
+	}
+	slices.Sort(parts)
+	return []string{"these brokers run different versions: " + strings.Join(parts, " and ")}
+}
+
+// featureLevel reports levels that every broker supports and that are not in use.
+func featureLevel(f Facts) (problems []string) {
+	highest, inUse := map[string]int16{}, map[string]int16{}
+	for _, v := range f.Versions {
+		for _, s := range v.SupportedFeatures {
+			if h, ok := highest[s.Name]; !ok || s.MaxVersion < h {
+				highest[s.Name] = s.MaxVersion
+			}
+		}
+		for _, u := range v.FinalizedFeatures {
+			inUse[u.Name] = max(inUse[u.Name], u.MaxVersionLevel)
+		}
+	}
+	for _, name := range slices.SortedFunc(maps.Keys(highest), cmp.Compare[string]) {
+		if level, ok := inUse[name]; ok && level < highest[name] {
+			problems = append(problems, fmt.Sprintf("%s is %d, and every broker supports %d: see quorate cluster upgrade", name, level, highest[name]))
+		}
+	}
+	return problems
+}
+
+// ids formats broker ids for display: [1,2,3].
+func ids(list []int32) string {
+	return "[" + phrase.IDs(list) + "]"
+}

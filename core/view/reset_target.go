@@ -1,0 +1,92 @@
+package view
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// ResetTarget says where a group continues in each partition.
+type ResetTarget struct {
+	kind resetKind
+	n    int64 // an offset, a number of offsets, or milliseconds since 1970
+}
+
+type resetKind int
+
+const (
+	toEarliest resetKind = iota
+	toLatest
+	toOffset
+	toTime
+	byOffsets
+)
+
+// timeLayouts are tried in order. time.Parse also accepts a fraction after the seconds.
+var timeLayouts = func() (layouts []string) {
+	for _, clock := range []string{"T15:04:05", " 15:04:05", "T15:04", " 15:04"} {
+		for _, zone := range []string{"", "Z07:00", "Z0700", "Z07", " Z07:00", " Z0700"} {
+			layouts = append(layouts, time.DateOnly+clock+zone)
+		}
+	}
+	return append(layouts, time.DateOnly)
+}()
+
+// ParseResetTarget reads earliest, latest, an offset, +N, -N or a time. A time without a zone is in the zone of now.
+func ParseResetTarget(typed string, now time.Time) (ResetTarget, error) {
+	text := strings.ToLower(strings.TrimSpace(typed))
+	switch text {
+	case "earliest", "start", "beginning":
+		return ResetTarget{kind: toEarliest}, nil
+	case "latest", "end":
+		return ResetTarget{kind: toLatest}, nil
+	}
+	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
+		if text[0] == '+' || text[0] == '-' {
+			return ResetTarget{byOffsets, n}, nil
+		}
+		return ResetTarget{toOffset, n}, nil
+	}
+	// Negative timestamps have other meanings in ListOffsets.
+	at := func(t time.Time) ResetTarget { return ResetTarget{toTime, max(t.UnixMilli(), 0)} }
+	if d, err := time.ParseDuration(text); err == nil && d < 0 {
+		return at(now.Add(d)), nil
+	}
+	stamp := strings.Replace(strings.ToUpper(text), " UTC", "Z", 1)
+	for _, layout := range timeLayouts {
+		if t, err := time.ParseInLocation(layout, stamp, now.Location()); err == nil {
+			return at(t), nil
+		}
+	}
+	return ResetTarget{}, errors.New("not earliest, latest, an offset, +N, -N, or a time such as 2026-01-31T09:00:00Z or -2h")
+}
+
+// resetState is what a reset needs to know of a partition.
+type resetState struct {
+	start, end int64
+	committed  int64 // -1 if there is none
+	atTime     int64 // the first offset at or after the target's time
+}
+
+// in returns the new offset, which is within the log. clamped reports that the target is not.
+func (t ResetTarget) in(s resetState) (offset int64, clamped bool) {
+	switch t.kind {
+	case toEarliest:
+		offset = s.start
+	case toLatest:
+		offset = s.end
+	case toOffset:
+		offset = t.n
+	case toTime:
+		return max(s.atTime, s.start), false
+	case byOffsets:
+		from := s.committed
+		if from < 0 {
+			from = s.start
+		}
+		offset = from + min(t.n, s.end-from+1) // the limit prevents an overflow
+	}
+	within := min(max(offset, s.start), s.end)
+	return within, within != offset
+}
