@@ -92,7 +92,11 @@ func (c *contest) close() {
 // run returns the outcomes of a load by server name.
 func (c *contest) run(ctx context.Context, l load) (map[string][]outcome, error) {
 	outcomes, topics := map[string][]outcome{}, map[*server]topic{}
-	err := inTurns(ctx, c.rounds, c.servers, func(s *server) (err error) {
+	rounds := c.rounds
+	if l.noisy {
+		rounds *= 2
+	}
+	err := inTurns(ctx, rounds, c.servers, func(s *server) (err error) {
 		t, exists := topics[s]
 		if !exists || l.bulk {
 			if t, err = s.newTopic(ctx, l.partitions); err != nil {

@@ -14,6 +14,7 @@ type load struct {
 	name       string
 	partitions int
 	bulk       bool // it writes gigabytes, so each turn gets a topic of its own
+	noisy      bool // its turns vary widely, so it gets twice as many
 	run        func(context.Context, topic) (outcome, error)
 	figures    []figure
 }
@@ -51,7 +52,7 @@ var (
 )
 
 var fullSpeed = load{
-	name: "full speed", partitions: usualPartitions, bulk: true,
+	name: "full speed", partitions: usualPartitions, bulk: true, noisy: true,
 	run: connected(func(ctx context.Context, a *application) (outcome, error) { return a.fullSpeed(ctx, turnTime) }),
 	figures: []figure{
 		{name: "throughput", format: "%.0f MB/s", of: outcome.megabytesPerSecond},

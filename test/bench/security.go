@@ -35,7 +35,9 @@ func securityCost(ctx context.Context, r *runner) (rows []row, err error) {
 			return nil, err
 		}
 	}
-	outcomes, err := c.run(ctx, fullSpeed)
+	once := fullSpeed
+	once.noisy = false // six turns of three more servers would add minutes
+	outcomes, err := c.run(ctx, once)
 	if err != nil {
 		return nil, err
 	}
