@@ -31,8 +31,11 @@ func TestExitCodesAreDocumented(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("the page lists exit codes %v, want %v", got, want)
 	}
-	if !strings.Contains(string(page), "or "+strconv.Itoa(cli.ExitInterrupted)+" if they were\ninterrupted") {
-		t.Errorf("the page does not list exit code %d for interrupted commands", cli.ExitInterrupted)
+	text := strings.Join(strings.Fields(string(page)), " ")
+	for code, when := range map[int]string{cli.ExitInterrupted: "they were interrupted", cli.ExitBrokenPipe: "their output pipe was closed"} {
+		if want := strconv.Itoa(code) + " if " + when; !strings.Contains(text, want) {
+			t.Errorf("the page does not say %q", want)
+		}
 	}
 	unit, err := os.ReadFile("../../configs/package/quorate.service")
 	if err != nil {
