@@ -58,7 +58,8 @@ exit code is 0 for either outcome; scripts read "allowed" from -o json.`,
 						return err
 					}
 				}
-				return f.printExplanation(cmd.OutOrStdout(), f.explain(policy, rules))
+				e := f.explain(policy, rules)
+				return f.out.Show(cmd.OutOrStdout(), e, func(w io.Writer) error { return f.printExplanation(w, e) })
 			})
 		},
 	}
@@ -138,9 +139,6 @@ func (f *ruleFlags) explain(policy acl.Policy, rules *acl.Set) explanation {
 }
 
 func (f *ruleFlags) printExplanation(w io.Writer, e explanation) error {
-	if f.out.Format != "table" {
-		return f.out.Print(w, e, nil, nil)
-	}
 	outcome := map[bool]string{true: "allowed", false: "denied"}
 	because := "because "
 	if e.Rule != nil {

@@ -79,15 +79,10 @@ type result interface{ Print(w io.Writer) }
 
 // print prints a result, and then returns an error if records were lost.
 func (f *runFlags) print(cmd *cobra.Command, r result, lost int64) error {
-	var err error
-	switch w := cmd.OutOrStdout(); f.output.Format {
-	case "table":
+	err := f.output.Show(cmd.OutOrStdout(), r, func(w io.Writer) error {
 		r.Print(w)
-	case "yaml":
-		err = output.YAML(w, r)
-	default:
-		err = output.JSON(w, r)
-	}
+		return nil
+	})
 	if err == nil && lost > 0 {
 		err = fmt.Errorf("%s lost; the errors above say why", phrase.Was(lost, "record"))
 	}

@@ -27,7 +27,7 @@ const describeTimeout = 30 * time.Second
 // BuiltIn is the source of plugins that are in this binary.
 const BuiltIn = "built in"
 
-// Plugin is a plugin, and where it comes from.
+// Plugin describes a plugin and says where it comes from.
 type Plugin struct {
 	Name         string    `json:"name"`
 	Version      string    `json:"version"`

@@ -62,12 +62,8 @@ data are refused; move their data directories aside and start them with empty on
 		if err != nil {
 			return err
 		}
-		r.Confirm = func(report offline.RecoveryReport) (_ bool, err error) {
-			if out.Format == "table" {
-				err = report.Print(cmd.OutOrStdout())
-			} else {
-				err = out.Print(cmd.OutOrStdout(), report, nil, nil)
-			}
+		r.Confirm = func(report offline.RecoveryReport) (bool, error) {
+			err := out.Show(cmd.OutOrStdout(), report, report.Print)
 			if err == nil && !dryRun && !yes {
 				err = confirmRecovery(report, cmd.InOrStdin(), cmd.ErrOrStderr())
 			}

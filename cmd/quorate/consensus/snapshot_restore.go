@@ -65,10 +65,7 @@ node knows.`,
 		if err != nil {
 			return err
 		}
-		if out.Format != "table" {
-			return out.Print(cmd.OutOrStdout(), report, nil, nil)
-		}
-		return report.Print(cmd.OutOrStdout())
+		return out.Show(cmd.OutOrStdout(), report, report.Print)
 	}
 	return cmd
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -46,12 +47,11 @@ secret: it lets its reader guess passwords. "quorate consensus snapshot restore"
 		if err != nil {
 			return err
 		}
-		if out.Format != "table" {
-			return out.Print(cmd.OutOrStdout(), found, nil, nil)
-		}
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "saved %s: cluster %s as of entry %d of term %d, %d bytes, sha256 %s\n",
-			args[0], found.Cluster, found.Index, found.Term, found.Bytes, found.SHA256)
-		return err
+		return out.Show(cmd.OutOrStdout(), found, func(w io.Writer) error {
+			_, err := fmt.Fprintf(w, "saved %s: cluster %s as of entry %d of term %d, %d bytes, sha256 %s\n",
+				args[0], found.Cluster, found.Index, found.Term, found.Bytes, found.SHA256)
+			return err
+		})
 	}
 	return cmd
 }

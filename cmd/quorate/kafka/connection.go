@@ -105,7 +105,7 @@ func (c *Connection) check() error {
 	return nil
 }
 
-// Admin is WithClient for an admin client.
+// Admin is like WithClient, but passes f a kadm client.
 func (c *Connection) Admin(ctx context.Context, f func(ctx context.Context, adm *kadm.Client) error) error {
 	return c.WithClient(ctx, func(ctx context.Context, client *kgo.Client) error { return f(ctx, kadm.NewClient(client)) })
 }

@@ -30,7 +30,7 @@ import (
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
-// Restore puts a backup back. All nodes must run the same request at the same time.
+// Restore puts a backup back. All nodes must do this at the same time, with the same options.
 type Restore struct {
 	Runner
 	File           string

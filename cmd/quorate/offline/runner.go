@@ -70,7 +70,7 @@ func quiet(cfg configs.Config) configs.Config {
 	return cfg
 }
 
-// launch launches a backend, calls f with it, and lingers if f succeeds.
+// launch starts a backend, calls f with it, and lingers if f succeeds.
 func (o Runner) launch(ctx context.Context, spec host.Spec, log *slog.Logger, f func(context.Context, consensus.Client) error) error {
 	backend, err := host.Launch(ctx, spec, log)
 	if err != nil {

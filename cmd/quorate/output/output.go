@@ -25,24 +25,21 @@ func (o *Flag) Register(cmd *cobra.Command) {
 	cmd.PreRunE = func(*cobra.Command, []string) error { return cli.OneOf("output", o.Format, "table", "json", "yaml") }
 }
 
-// Print writes value as JSON or YAML, or rows as a table with a header.
-func (o *Flag) Print(w io.Writer, value any, header []string, rows [][]any) error {
+// Show writes value as JSON or YAML, or else calls forPeople.
+func (o *Flag) Show(w io.Writer, value any, forPeople func(io.Writer) error) error {
 	switch o.Format {
 	case "json":
-		return JSON(w, value)
+		return printJSON(w, value)
 	case "yaml":
-		return YAML(w, value)
+		return printYAML(w, value)
 	default:
-		return Table(w, header, rows)
+		return forPeople(w)
 	}
 }
 
-// Report writes value as JSON or YAML, or a sentence in place of a table.
-func (o *Flag) Report(w io.Writer, value any, sentence string) error {
-	if o.Format == "table" {
-		return Line(w, "%s", sentence)
-	}
-	return o.Print(w, value, nil, nil)
+// Print writes value as JSON or YAML, or rows as a table with a header.
+func (o *Flag) Print(w io.Writer, value any, header []string, rows [][]any) error {
+	return o.Show(w, value, func(w io.Writer) error { return Table(w, header, rows) })
 }
 
 // Line prints one line, whatever the names in it contain.
@@ -51,8 +48,7 @@ func Line(w io.Writer, format string, args ...any) error {
 	return err
 }
 
-// JSON writes value as indented JSON.
-func JSON(w io.Writer, value any) error {
+func printJSON(w io.Writer, value any) error {
 	text, err := json.MarshalIndent(value, "", "  ")
 	if err != nil {
 		return err
@@ -75,10 +71,10 @@ func writeQuoted(w io.Writer, text string) error {
 	return err
 }
 
-// YAML writes value as YAML. It converts through JSON, so that both formats have the same keys.
-func YAML(w io.Writer, value any) error {
+// printYAML converts through JSON, so that both formats have the same keys.
+func printYAML(w io.Writer, value any) error {
 	var asJSON bytes.Buffer
-	if err := JSON(&asJSON, value); err != nil {
+	if err := printJSON(&asJSON, value); err != nil {
 		return err
 	}
 	var plain any

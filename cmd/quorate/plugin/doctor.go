@@ -41,11 +41,10 @@ func newDoctor() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if out.Format != "table" {
-			err = out.Print(cmd.OutOrStdout(), findings, nil, nil)
-		} else {
-			printFindings(cmd.OutOrStdout(), findings)
-		}
+		err = out.Show(cmd.OutOrStdout(), findings, func(w io.Writer) error {
+			printFindings(w, findings)
+			return nil
+		})
 		if err == nil && !doctor.Healthy(findings) {
 			return cli.Exit(cli.ExitFailure, nil)
 		}

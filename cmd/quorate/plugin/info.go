@@ -31,10 +31,7 @@ func newInfo() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if out.Format != "table" {
-			return out.Print(cmd.OutOrStdout(), p, nil, nil)
-		}
-		return printPlugin(cmd.OutOrStdout(), p, pluginArgs)
+		return out.Show(cmd.OutOrStdout(), p, func(w io.Writer) error { return printPlugin(w, p, pluginArgs) })
 	}
 	return cmd
 }

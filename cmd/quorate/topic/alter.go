@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -64,7 +65,7 @@ a key's new records are no longer ordered after its old ones.`,
 					return err
 				}
 				t := a.result()
-				return out.Report(cmd.OutOrStdout(), t, t.String())
+				return out.Show(cmd.OutOrStdout(), t, func(w io.Writer) error { return output.Line(w, "%s", t) })
 			})
 		},
 	}

@@ -93,8 +93,7 @@ func Of(what string, err error) error {
 // OneLine formats a joined error as one sentence.
 func OneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 
-// ExplainCode is like explain, but for the error fields of a response. It returns nil for
-// code 0.
+// ExplainCode is like Explain, but for the error fields of a response. It returns nil for code 0.
 func ExplainCode(code int16, message *string) error {
 	if code == 0 {
 		return nil
