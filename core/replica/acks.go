@@ -86,7 +86,7 @@ func (p *Partition) appended(l *leadership, end int64) {
 	if p.log.Safe() < end {
 		return
 	}
-	p.flusher.appended(l.settings, end)
+	p.chores.Appended(l.settings.flush, end)
 	p.waiters.safe.reached(end)
 	p.leader.advanceHighWatermark(time.Now())
 }

@@ -2,16 +2,13 @@ package replica
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
-	"strings"
-	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/replica/housekeeping"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -79,49 +76,10 @@ func TestCompactedLogIsReplicated(t *testing.T) {
 		if got, _ := latest(t, c.on(id, topic)); !maps.Equal(got, want) {
 			t.Errorf("broker %d has %v, want %v", id, got, want)
 		}
-		if p := c.on(id, topic); p.compactor.uncleanable.Load() {
+		if n := gauges(t, c.nodes[id].metrics)["quorate_log_cleaner_uncleanable_partitions"]; n != 0 {
 			t.Errorf("broker %d has set its log aside", id)
 		}
 	}
-}
-
-// The cleaner skips a log that it cannot compact, and the log keeps serving.
-func TestUncleanableLogIsSetAside(t *testing.T) {
-	c := testCluster(t, 1, nil)
-	topic := c.topic("state", 1, []int32{1}, "cleanup.policy", "compact")
-	p := c.on(1, topic)
-	for _, full := range []error{syscall.ENOSPC, syscall.EDQUOT} {
-		if p.compactor.cleanFailed(full); p.compactor.uncleanable.Load() {
-			t.Fatalf("set aside after %v, want a retry", full)
-		}
-	}
-	p.compactor.cleanFailed(errors.New("unreadable batch"))
-	if due, _ := p.m.dirtyLogs(); !p.compactor.uncleanable.Load() || len(due) > 0 {
-		t.Errorf("set aside: %v, due: %d", p.compactor.uncleanable.Load(), len(due))
-	}
-	if _, err := p.Append(keyed("a", "b"), AcksLeader, AppendOptions{}); err != nil {
-		t.Errorf("append: %v", err)
-	}
-}
-
-func TestThrottle(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := throttle{perSecond: 1 << 20}
-		began := time.Now()
-		for range 4 {
-			if err := l.wait(t.Context(), 16<<10); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if took := time.Since(began); took != time.Second/16 {
-			t.Errorf("64 KiB at 1 MiB/s took %s", took)
-		}
-		ctx, cancel := context.WithCancel(t.Context())
-		cancel()
-		if err := l.wait(ctx, 1<<30); !errors.Is(err, context.Canceled) {
-			t.Errorf("got %v, want context.Canceled", err)
-		}
-	})
 }
 
 // Dynamic settings take effect immediately, and so does deleting them.
@@ -138,7 +96,8 @@ func TestCleanerSettings(t *testing.T) {
 	set("1", "log.cleaner.threads", new("3"))
 	set("", "log.cleaner.io.max.bytes.per.second", new("1000000.0"))
 	set("", "log.cleaner.backoff.ms", new("5"))
-	if got, want := *p.m.cleaner.settings.Load(), (cleanerSettings{3, p.m.cfg.CleanerBufferBytes, 1e6, 5 * time.Millisecond}); got != want {
+	want := housekeeping.CleanerSettings{Threads: 3, BufferBytes: p.m.cfg.CleanerBufferBytes, BytesPerSecond: 1e6, Backoff: 5 * time.Millisecond}
+	if got := p.m.cfg.cleanerSettings(c.image.Load()); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	c.await("the log is compacted", func() bool {
@@ -146,52 +105,7 @@ func TestCleanerSettings(t *testing.T) {
 		return records < 50
 	})
 	set("", "log.cleaner.backoff.ms", nil)
-	if got := p.m.cleaner.settings.Load().backoff; got != time.Hour {
+	if got := p.m.cfg.cleanerSettings(c.image.Load()).Backoff; got != time.Hour {
 		t.Errorf("back-off %s, want the static value", got)
-	}
-}
-
-func TestInterruptedCompactionIsRepeated(t *testing.T) {
-	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
-		large := strings.Repeat("x", 1<<20) // the cleaner checks its context only between chunks
-		p.write(keyed("k", large), keyed("k", "2"), keyed("k", "3"))
-		stopped, stop := context.WithCancel(t.Context())
-		stop()
-		if p.compactor.clean(stopped) || !p.m.cleanRound(t.Context()) {
-			t.Error("want progress from the second attempt only")
-		}
-		wantMetric(t, "removed records", p.m.metrics.cleaner.removed, 1)
-		if p.sibling().compactor.clean(t.Context()) {
-			t.Error("compacting an empty log counts as progress")
-		}
-	}, "cleanup.policy", "compact", "segment.bytes", "100")
-}
-
-func TestCleanerThreadsShareTheBuffer(t *testing.T) {
-	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
-		p.m.cleaner.configure(cleanerSettings{threads: 4, bufferBytes: 4000})
-		if got := p.compactor.cleanPolicy(&settings{}).MapBytes; got != 1000 {
-			t.Errorf("a thread has %d bytes, want 1000", got)
-		}
-	})
-}
-
-func TestRateOfZeroIsUnlimited(t *testing.T) {
-	var l throttle
-	if err := l.wait(t.Context(), 1<<30); err != nil || !l.next.IsZero() {
-		t.Errorf("got %v and a debt until %v, want neither", err, l.next)
-	}
-}
-
-func TestCleanerRestartsOnlyWhenItsSettingsChange(t *testing.T) {
-	c := newCleaner()
-	for n, step := range []struct {
-		settings cleanerSettings
-		signals  int
-	}{{cleanerSettings{bytesPerSecond: 1}, 0}, {cleanerSettings{bytesPerSecond: 1}, 0}, {cleanerSettings{bytesPerSecond: 2}, 1}} {
-		c.configure(step.settings)
-		if got := len(c.changed); got != step.signals {
-			t.Errorf("step %d: got %d restart signals, want %d", n, got, step.signals)
-		}
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/metadata"
 )
@@ -55,6 +57,8 @@ type node struct {
 	m     *Manager
 	stop  context.CancelFunc
 	done  chan error
+
+	metrics *prometheus.Registry
 }
 
 // newCluster registers and starts the brokers.
@@ -92,7 +96,8 @@ func (c *cluster) start(id int32) {
 	epoch := c.image.Load().NextBrokerEpoch
 	c.commit(metadata.RegisterBrokerRecord{ID: id, Epoch: epoch, Incarnation: metadata.UUID{byte(id), byte(epoch)}, Fenced: true})
 	n.epoch.Store(epoch)
-	m := NewManager(cfg, nodeImages{c}, peersOf{n}, isrOf{n}, n.epoch.Load, slog.New(slog.DiscardHandler), nil)
+	n.metrics = prometheus.NewRegistry()
+	m := NewManager(cfg, nodeImages{c}, peersOf{n}, isrOf{n}, n.epoch.Load, slog.New(slog.DiscardHandler), n.metrics)
 	if c.listen != nil {
 		c.listen(m)
 	}

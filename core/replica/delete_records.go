@@ -78,25 +78,6 @@ func (lr *leaderRole) lowWatermark() (int64, error) {
 	return lr.followers.LowWatermark(lr.log.Start(), img), nil
 }
 
-// runTrims deletes the files of segments that lie before their log's start.
-func (m *Manager) runTrims(ctx context.Context) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-m.trims.kick:
-		}
-		for p := range m.trims.take() {
-			if p.leadership.Load() == nil || p.failure.Load() != nil {
-				continue
-			}
-			if err := p.log.RemoveBelowStart(ctx); err != nil && ctx.Err() == nil {
-				_ = p.logError("delete old segments of", err) // recorded as the partition's failure
-			}
-		}
-	}
-}
-
 // announceStart reports whether the log start is new to a follower; see isr.Tracker.AnnounceStart.
 func (lr *leaderRole) announceStart(id int32, start int64) (news bool) {
 	lr.mu.Lock()

@@ -90,7 +90,7 @@ func (m *Manager) removeStrays(assigned map[partitionKey]assignment, marks map[c
 			return err
 		}
 	}
-	m.kickRemoval()
+	m.housekeeper.RemoveLeftovers()
 	return nil
 }
 

@@ -76,7 +76,7 @@ func (p fixture) write(batches ...[]byte) {
 		_, err := p.Append(b, AcksLeader, AppendOptions{Internal: true})
 		p.must(err)
 	}
-	p.flusher.syncLog(p.t.Context())
+	p.chores.Sync(p.t.Context())
 }
 
 // background runs one of the manager's loops until the test ends.

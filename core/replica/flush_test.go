@@ -1,74 +1,65 @@
 package replica
 
 import (
-	"context"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// With durability.sync=os, a log acknowledges immediately and syncs after flush.ms or a roll.
+// With durability.sync=os, a log acknowledges immediately and syncs as its topic says.
 func TestFlushOfThePageCache(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		configs []string
-		after   time.Duration // time until the second check
-		want    bool
+		after   time.Duration
+		want    int64
 	}{
-		{"never by default", nil, time.Hour, false},
-		{"after flush.ms", []string{"flush.ms", "1000"}, time.Second, true},
-		{"not before flush.ms", []string{"flush.ms", "1000"}, 999 * time.Millisecond, false},
-		{"when a segment is full", []string{"segment.bytes", "100"}, 0, true},
+		{"never by default", []string{"retention.ms", "-1"}, time.Hour, 0}, // retention would sync
+		{"after flush.ms", []string{"flush.ms", "1000"}, 1100 * time.Millisecond, 3},
+		{"not before flush.ms", []string{"flush.ms", "1000"}, 1099 * time.Millisecond, 0}, // the first check is after 100 ms
+		{"after flush.messages", []string{"flush.messages", "3"}, 0, 3},
+		{"when a segment is full", []string{"segment.bytes", "100"}, 100 * time.Millisecond, 3},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			_, p, _ := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1}, ISR: []int32{1}}, append(tt.configs, "durability.sync", "os")...)
-			for range 3 {
-				a, err := produce(p, AcksAll, "of a batch that fills its segment of a hundred bytes")
-				if err != nil {
-					t.Fatal(err)
+			asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+				p.background(p.m.runHousekeeping)
+				for range 3 {
+					if p.log.Durable() != 0 {
+						t.Errorf("durable offset is %d, want 0", p.log.Durable())
+					}
+					a, err := produce(p.Partition, AcksAll, "of a batch that fills its segment of a hundred bytes")
+					p.must(err)
+					if done, err := p.Acked(a, AcksAll); !done || err != nil {
+						t.Errorf("not acknowledged from the page cache: %v", err)
+					}
 				}
-				if done, err := p.Acked(a, AcksAll); !done || err != nil {
-					t.Errorf("not acknowledged from the page cache: %v", err)
+				if pass(tt.after); p.log.Durable() != tt.want {
+					t.Errorf("durable offset is %d, want %d", p.log.Durable(), tt.want)
 				}
-			}
-			if p.log.Durable() != 0 {
-				t.Errorf("durable offset is %d, want 0", p.log.Durable())
-			}
-			now := time.Now()
-			due := p.flusher.flushDue(now) || p.flusher.flushDue(now.Add(tt.after))
-			if due != tt.want {
-				t.Errorf("due is %v, want %v", due, tt.want)
-			}
-			p.flusher.syncLog(t.Context())
-			if p.flusher.flushDue(now.Add(2*time.Hour)) || p.log.Durable() != 3 {
-				t.Errorf("after the sync: durable offset is %d, want 3 and no flush due", p.log.Durable())
-			}
+			}, append(tt.configs, "durability.sync", "os", "min.insync.replicas", "1")...)
 		})
 	}
 }
 
 // The log is synced every flush.messages records. A value of 1 syncs before each acknowledgement.
 func TestFlushMessages(t *testing.T) {
-	m, p, _ := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1}, ISR: []int32{1}}, "durability.sync", "os", "flush.messages", "3")
-	m.syncs.pop() // the new leader's sync
-	p.flusher.queued.Store(false)
-	for i := range 4 {
-		if _, err := produce(p, AcksLeader, "a"); err != nil {
-			t.Fatal(err)
+	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
+		p.background(p.m.runHousekeeping)
+		for i, want := range []int64{0, 0, 3, 3} {
+			_, err := produce(p.Partition, AcksLeader, "a")
+			p.must(err)
+			if pass(0); p.log.Durable() != want {
+				t.Errorf("after %d records the durable offset is %d, want %d", i+1, p.log.Durable(), want)
+			}
 		}
-		if queued := p.flusher.queued.Load(); queued != (i >= 2) {
-			t.Errorf("after %d records queued is %v", i+1, queued)
-		}
-	}
+	}, "durability.sync", "os", "flush.messages", "3")
 	for _, configs := range [][]string{{"flush.messages", "1"}, {"flush.ms", "0"}} {
-		m, p, _ = leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1}, ISR: []int32{1}}, append(configs, "durability.sync", "os")...)
+		m, p, _ := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1}, ISR: []int32{1}}, append(configs, "durability.sync", "os")...)
 		release := m.cfg.FS.(*faultFS).hold()
 		a, err := produce(p, AcksLeader, "a")
 		if err != nil {
@@ -170,72 +161,16 @@ func TestFollowerIgnoresBatchesFromLaterEpochs(t *testing.T) {
 
 // A follower counts copied records towards flush.messages, and restarts the count after a truncation.
 func TestFollowerFlushMessages(t *testing.T) {
-	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1, 2}, ISR: []int32{1, 2}}, "durability.sync", "os", "flush.messages", "3")
-	imgs.replay(t, metadata.PartitionChangeRecord{TopicID: metadata.UUID{1}, Leader: new(int32(2))})
-	m.OnImage(nil, imgs.Current())
-	m.syncs.pop() // the new leader's sync
-	p.flusher.queued.Store(false)
-	follow := func(answer func(*kmsg.FetchResponseTopicPartition)) {
-		t.Helper()
-		pos, ok := p.follower.position(2)
-		if !ok {
-			t.Fatal("the partition is not following")
-		}
-		resp := kmsg.NewFetchResponseTopicPartition()
-		answer(&resp)
-		if err := p.follower.follow(pos, &resp); err != nil {
-			t.Fatal(err)
-		}
-	}
-	records := func(resp *kmsg.FetchResponseTopicPartition) {
-		b := record.Batch(batchOf("a"))
-		b.SetBaseOffset(p.log.End())
-		b.SetLeaderEpoch(1)
-		resp.RecordBatches = b
-	}
-	truncate := func(resp *kmsg.FetchResponseTopicPartition) {
-		resp.DivergingEpoch.Epoch, resp.DivergingEpoch.EndOffset = 1, 1
-	}
-	for i, step := range []struct {
-		answer func(*kmsg.FetchResponseTopicPartition)
-		queued bool
-	}{{records, false}, {records, false}, {records, true}, {truncate, false}, {records, false}, {records, false}, {records, true}} {
-		follow(step.answer)
-		if queued := p.flusher.queued.Swap(false); queued != step.queued {
-			t.Errorf("step %d: sync queued is %v, the log ends at %d", i+1, queued, p.log.End())
-		}
-	}
-}
-
-func TestRunningBrokerSyncsAsConfigured(t *testing.T) {
-	for _, setting := range [][]string{{"flush.ms", "500"}, {"flush.messages", "2"}} {
-		asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
-			var workers errgroup.Group
-			p.background(p.m.runFlush)
-			p.background(func(ctx context.Context) error {
-				p.m.syncs.run(ctx, &workers, 2)
-				return workers.Wait()
-			})
-			a, err := produce(p.Partition, AcksLeader, "a", "b")
-			p.must(err)
-			if pass(time.Second); p.log.Durable() != a.End {
-				t.Errorf("%v: durable end is %d, want %d", setting, p.log.Durable(), a.End)
+	asFollower(t, func(t *testing.T, p fixture) {
+		p.background(p.m.runHousekeeping)
+		for i, want := range []int64{0, 0, 3, 1, 1, 1, 4} {
+			resp := p.response(1, 0)
+			if i == 3 {
+				resp = p.divergence(1)
 			}
-		}, append(setting, "durability.sync", "os")...)
-	}
-}
-
-func TestSyncerWakesOneWorkerPerRequest(t *testing.T) {
-	s, first, second := newSyncer(), &flusher{}, &flusher{}
-	for _, f := range []*flusher{first, second, first} {
-		s.add(f)
-	}
-	var got []*flusher
-	for len(s.kick) > 0 {
-		<-s.kick
-		got = append(got, s.pop())
-	}
-	if !slices.Equal(got, []*flusher{first, second}) {
-		t.Errorf("%d wake-ups, want one for each of 2 flushers, in order", len(got))
-	}
+			if p.must(p.receive(resp)); p.log.Durable() != want {
+				t.Errorf("step %d: the durable offset is %d, want %d; the log ends at %d", i+1, p.log.Durable(), want, p.log.End())
+			}
+		}
+	}, "durability.sync", "os", "flush.messages", "3")
 }

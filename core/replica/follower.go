@@ -17,7 +17,6 @@ import (
 // only through it.
 type followerRole struct {
 	*localReplica
-	flusher *flusher
 
 	fetcher atomic.Pointer[fetcher] // nil unless another broker leads
 
@@ -176,7 +175,7 @@ func (r *followerRole) copyBatches(pos position, batches []byte, room *wal.Reser
 	if err != nil {
 		return err
 	}
-	r.flusher.appended(r.leadership.Load().settings, a.End)
+	r.chores.Appended(r.leadership.Load().settings.flush, a.End)
 	r.m.metrics.follower.count(len(batches))
 	return nil
 }

@@ -207,7 +207,7 @@ func TestDurableEndOfAFollower(t *testing.T) {
 			if _, err := p.Append(batchOf("a", "b", "c"), AcksLeader, AppendOptions{}); err != nil {
 				t.Fatal(err)
 			}
-			p.flusher.syncLog(t.Context())
+			p.chores.Sync(t.Context())
 			for _, f := range tt.fetches {
 				r := fetchOf(2, f.epoch, f.offset, f.durable)
 				r.LastFetchedEpoch = f.lastEpoch
@@ -230,7 +230,7 @@ func TestReportFromStaleEpoch(t *testing.T) {
 	if _, err := produce(p, AcksLeader, "a"); err != nil {
 		t.Fatal(err)
 	}
-	p.flusher.syncLog(t.Context())
+	p.chores.Sync(t.Context())
 	for _, leader := range []int32{2, 1} {
 		imgs.replay(t, metadata.PartitionChangeRecord{TopicID: p.key.topic, Leader: &leader})
 		m.OnImage(nil, imgs.Current())
@@ -257,7 +257,7 @@ func TestSilentFollowerDoesNotHoldHighWatermark(t *testing.T) {
 	if _, err := produce(p, AcksLeader, "a"); err != nil {
 		t.Fatal(err)
 	}
-	p.flusher.syncLog(t.Context())
+	p.chores.Sync(t.Context())
 	m.releaseMarks(now.Add(m.cfg.silentAfter()))
 	if got := p.State().HighWatermark; got != 0 {
 		t.Fatalf("high watermark is %d, but an empty follower is about to join", got)
@@ -331,7 +331,7 @@ func TestRecreatedReplicaMustCatchUp(t *testing.T) {
 			if _, err := p.Append(batchOf("a", "b", "c"), AcksLeader, AppendOptions{}); err != nil {
 				t.Fatal(err)
 			}
-			p.flusher.syncLog(t.Context())
+			p.chores.Sync(t.Context())
 			// wanted is the ISR that the leader asks for after the follower has fetched.
 			wanted := func(partitionEpoch int32, offset int64) []int32 {
 				t.Helper()

@@ -36,7 +36,7 @@ func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 		}
 	}
 	r.logger.Info("truncating to the leader's log", "to", to, "end", r.log.End(), "diverging_epoch", epoch, "leader_end", leaderEnd)
-	r.flusher.flushed.Store(min(r.flusher.flushed.Load(), to))
+	r.chores.Truncated(to)
 	if err := r.log.Truncate(to); err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (r *followerRole) resetTo(leaderStart int64) error {
 	if err := r.log.Reset(leaderStart); err != nil {
 		return err
 	}
-	r.flusher.flushed.Store(leaderStart)
+	r.chores.Emptied(leaderStart)
 	r.highWatermark.Store(leaderStart)
 	return nil
 }

@@ -62,7 +62,7 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 			if err := follow(copied); err != nil {
 				t.Fatal(err)
 			}
-			p.flusher.syncLog(t.Context())
+			p.chores.Sync(t.Context())
 			p.follower.raiseMark()
 			deleted := kmsg.NewFetchResponseTopicPartition()
 			deleted.HighWatermark, deleted.LogStartOffset = 3, tt.start
@@ -135,7 +135,7 @@ func TestPowerCutOfALeaderThatTrustsThePageCache(t *testing.T) {
 		topic := c.topic("orders", 1, []int32{1, 2}, "durability.sync", "os")
 		synctest.Wait() // a new leader syncs in the background, which would otherwise save the lost records
 		c.mustProduce(c.on(1, topic), AcksAll, "a")
-		c.on(1, topic).flusher.syncLog(t.Context())
+		c.on(1, topic).chores.Sync(t.Context())
 		c.awaitMark(2, topic, c.mustProduce(c.on(1, topic), AcksAll, "lost", "lost too").End)
 		c.crash(1)
 		c.start(1)

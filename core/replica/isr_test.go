@@ -73,7 +73,7 @@ func TestHighWatermarkIsDurable(t *testing.T) {
 		}
 	}
 	release()
-	p.flusher.syncLog(t.Context())
+	p.chores.Sync(t.Context())
 	for _, acks := range []int16{AcksLeader, AcksAll} {
 		if done, err := p.Acked(a, acks); !done || err != nil {
 			t.Errorf("acks=%d after the log was synced: %v, %v", acks, done, err)
@@ -166,7 +166,7 @@ func TestMinISRWhileReassigned(t *testing.T) {
 			if err != nil || len(tt.isr) > 1 {
 				return
 			}
-			p.flusher.syncLog(t.Context())
+			p.chores.Sync(t.Context())
 			if done, err := p.Acked(a, AcksAll); !done || err != nil {
 				t.Errorf("acks=all while the others copy: %v, %v", done, err)
 			}
@@ -188,7 +188,7 @@ func TestHighWatermarkCountsTheLargestISR(t *testing.T) {
 	if _, err := produce(p, AcksLeader, "a"); err != nil {
 		t.Fatal(err)
 	}
-	p.flusher.syncLog(t.Context())
+	p.chores.Sync(t.Context())
 	later := now.Add(time.Hour) // the follower has gone silent
 	p.leader.advanceHighWatermark(later)
 	if got := p.State().HighWatermark; got != 0 {

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/metadata/trie"
+	"github.com/quorate/quorate/core/replica/housekeeping"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -20,6 +21,7 @@ type localReplica struct {
 	m      *Manager
 	dir    string
 	log    *log.Log
+	chores *housekeeping.Chores
 	logger *slog.Logger
 
 	// mu guards both roles, so that a change of leadership cannot interleave with their work. It is taken
@@ -100,7 +102,7 @@ func (r *localReplica) moveStart(offset int64) error {
 	if err := r.log.MoveStart(offset); err != nil {
 		return err
 	}
-	r.m.trims.add(r)
+	r.chores.RequestTrim()
 	r.waiters.end.all() // waiting followers receive the new start
 	r.waiters.start.reached(offset)
 	r.subscribers.notifyAll()

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/core/log/pagecache"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/metadata/trie"
+	"github.com/quorate/quorate/core/replica/housekeeping"
 	"github.com/quorate/quorate/core/wal"
 	"github.com/quorate/quorate/protocol"
 )
@@ -41,20 +42,16 @@ type Manager struct {
 	marks         map[checkpointKey]int64 // from the last run, until the logs are open; guarded by turn
 	assignments   assignments             // guarded by turn
 
-	partitions atomic.Pointer[partitionMap]
-	opened     atomic.Bool                   // the logs of the first image are open
-	committer  atomic.Pointer[wal.Committer] // nil until the first image
-	following  *following
-	syncs      *syncer
-	cleaner    *cleaner
-	quotas     quotas
-	encoding   recompression
-	isrChanges *partitionSet[*leaderRole]
-	trims      *partitionSet[*localReplica] // replicas whose log start has moved
-	heldMarks  *partitionSet[*leaderRole]   // see isr.Decision.Held
-	unflushed  *partitionSet[*flusher]      // logs that may have acknowledged records in the page cache only
-	recalls    recalls
-	removals   removals
+	partitions  atomic.Pointer[partitionMap]
+	opened      atomic.Bool                   // the logs of the first image are open
+	committer   atomic.Pointer[wal.Committer] // nil until the first image
+	housekeeper *housekeeping.Keeper
+	following   *following
+	quotas      quotas
+	encoding    recompression
+	isrChanges  *partitionSet[*leaderRole]
+	heldMarks   *partitionSet[*leaderRole] // see isr.Decision.Held
+	recalls     recalls
 
 	broken  chan error // the first disk failure
 	storage atomic.Bool
@@ -78,17 +75,12 @@ func NewManager(cfg Config, images Images, peers Peers, isr ISRChanger, brokerEp
 		log:         log.With("component", "replica"),
 		turn:        make(chan struct{}, 1),
 		recalls:     recalls{by: map[int32]chan struct{}{}},
-		removals:    removals{dirs: newPartitionSet[string]()},
 		ready:       make(chan struct{}),
 		listeners:   map[string][]func(int32, bool, int32){},
 		following:   newFollowing(),
 		encoding:    newRecompression(),
-		syncs:       newSyncer(),
-		cleaner:     newCleaner(),
 		isrChanges:  newPartitionSet[*leaderRole](),
-		trims:       newPartitionSet[*localReplica](),
 		heldMarks:   newPartitionSet[*leaderRole](),
-		unflushed:   newPartitionSet[*flusher](),
 		broken:      make(chan error, 1),
 		registerer:  reg,
 		files:       filecache.New(cfg.maxOpenFiles()),
@@ -98,10 +90,13 @@ func NewManager(cfg Config, images Images, peers Peers, isr ISRChanger, brokerEp
 		m.adopted = true
 		m.brokerEpoch = func() int64 { return -1 }
 	}
-	m.cleaner.configure(m.cleanerSettings(metadata.Empty()))
 	m.assignments = newAssignments(&m.cfg)
 	m.partitions.Store(&partitionMap{})
 	m.metrics = newMetrics(m, reg)
+	m.housekeeper = housekeeping.New(housekeeping.Config{
+		FS: cfg.fs(), DataDir: cfg.DataDir, Files: m.files, Logs: m.allChores,
+		SyncParallel: cfg.SyncParallel, RetentionInterval: cfg.RetentionInterval, Cleaner: cfg.cleanerSettings(metadata.Empty()),
+	}, reg)
 	return m
 }
 

@@ -12,7 +12,6 @@ type metrics struct {
 	isrShrinks, isrExpands prometheus.Counter
 	fetchErrors            prometheus.Counter
 	fetchLag               *prometheus.GaugeVec
-	cleaner                cleanerMetrics
 	reports                prometheus.Counter
 	appends, appendedBytes *prometheus.CounterVec
 	throttledBytes         *prometheus.CounterVec
@@ -84,7 +83,6 @@ func newMetrics(m *Manager, reg prometheus.Registerer) *metrics {
 		appendedBytes: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_replica_appended_bytes_total", Help: "Bytes of record batches that were appended."}, []string{"role"}),
 	}
 	ms.stages()
-	ms.cleaner = newCleanerMetrics(m, reg)
 	if reg != nil {
 		countFiles(m.files, reg)
 		reg.MustRegister(ms.isrShrinks, ms.isrExpands, ms.fetchErrors, ms.fetchLag, ms.reports, ms.appends, ms.appendedBytes, ms.throttledBytes, ms.produceStages, ms.fetchStages)

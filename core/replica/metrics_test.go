@@ -18,6 +18,19 @@ func wantMetric(t *testing.T, name string, c prometheus.Collector, want int) {
 	}
 }
 
+func gauges(t *testing.T, reg prometheus.Gatherer) map[string]float64 {
+	t.Helper()
+	families, err := reg.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	values := map[string]float64{}
+	for _, f := range families {
+		values[f.GetName()] = f.GetMetric()[0].GetGauge().GetValue()
+	}
+	return values
+}
+
 func TestISRChangesAreCounted(t *testing.T) {
 	asLeader(t, []int32{1, 2}, func(t *testing.T, p fixture) {
 		p.setISR(1)
@@ -34,14 +47,8 @@ func TestHealthyPartitionsRaiseNoAlert(t *testing.T) {
 		p.publish(metadata.PartitionRecord{TopicID: p.key.topic, Partition: 1, Replicas: []int32{0, 1}, ISR: []int32{0, 1}, Leader: 0})
 		reg := prometheus.NewRegistry()
 		newMetrics(p.m, reg)
-		families, err := reg.Gather()
-		p.must(err)
-		gauges := map[string]float64{}
-		for _, f := range families {
-			gauges[f.GetName()] = f.GetMetric()[0].GetGauge().GetValue()
-		}
 		for _, state := range []string{"offline", "under_replicated", "under_min_isr"} {
-			if n, ok := gauges["quorate_replica_"+state+"_partitions"]; !ok || n != 0 {
+			if n, ok := gauges(t, reg)["quorate_replica_"+state+"_partitions"]; !ok || n != 0 {
 				t.Errorf("%s partitions: got %v, %v; want 0", state, n, ok)
 			}
 		}

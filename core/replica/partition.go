@@ -15,23 +15,20 @@ import (
 type Partition struct {
 	localReplica
 
-	leader    leaderRole   // tracks followers, advances the high watermark and proposes ISR changes
-	follower  followerRole // copies the leader's log and reports what is durable
-	flusher   flusher      // syncs the log when the commit log is not enough
-	compactor compactor    // compacts the log for the cleaner
+	leader   leaderRole   // tracks followers, advances the high watermark and proposes ISR changes
+	follower followerRole // copies the leader's log and reports what is durable
 
 	applied      applied   // guarded by Manager.turn
 	checkpointed int64     // the high watermark on disk; guarded by Manager.checkpointing
 	synced       syncTimes // for metrics
+	markers      markerRetention
 }
 
 func (m *Manager) newPartition(key partitionKey, a assignment) *Partition {
 	p := &Partition{localReplica: localReplica{key: key, topic: a.topic.Name, m: m, dir: m.partitionDir(a.topic.Name, key.partition)}}
 	r := &p.localReplica
 	r.logger = slog.New((*partitionHandler)(r))
-	p.leader, p.compactor = leaderRole{localReplica: r}, compactor{localReplica: r}
-	p.flusher = flusher{localReplica: r, onSynced: p.safeEndMoved}
-	p.follower = followerRole{localReplica: r, flusher: &p.flusher}
+	p.leader, p.follower = leaderRole{localReplica: r}, followerRole{localReplica: r}
 	return p
 }
 

@@ -36,10 +36,10 @@ func (p *Partition) apply(next *leadership, now time.Time) (leadershipChanged bo
 
 	p.count(prev, next, newEpoch)
 	if next.mine {
-		p.m.syncs.add(&p.flusher) // records appended as a follower may be unsynced
+		p.chores.RequestSync() // records appended as a follower may be unsynced
 		p.leader.reviewISR(now)
 	}
-	p.flusher.watch() // an append may have raced with a change of the sync mode
+	p.chores.WatchUnsynced() // an append may have raced with a change of the sync mode
 	p.wakeAll()
 	p.follower.reportDurable() // a new configuration may have synced the log
 	return newEpoch && (next.mine || prev != nil && prev.mine)

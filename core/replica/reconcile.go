@@ -17,7 +17,7 @@ import (
 // OnImage reconciles the partitions with a published image. Call it for every image, in order. It
 // costs in proportion to what has changed since the last image.
 func (m *Manager) OnImage(_, img *metadata.Image) {
-	m.cleaner.configure(m.cleanerSettings(img))
+	m.housekeeper.ConfigureCleaner(m.cfg.cleanerSettings(img))
 	m.take()
 	defer m.give()
 	m.reconcile(img)
@@ -95,7 +95,7 @@ func (m *Manager) remove(keys []partitionKey) (removed []*Partition, events []le
 		return removed, events
 	}
 	for _, dir := range gone {
-		m.removals.dirs.add(dir)
+		m.housekeeper.Remove(dir)
 	}
 	return removed, events
 }
@@ -173,7 +173,7 @@ func (m *Manager) openLog(p *Partition, a assignment) error {
 	if err != nil {
 		return fmt.Errorf("open %s: %w", p, err)
 	}
-	p.log = l
+	p.log, p.chores = l, m.housekeeper.Chores(l, logOwner{p}, p.logger)
 	return nil
 }
 

@@ -13,25 +13,19 @@ import (
 // arrives before the broker learns its epoch.
 const adoptInterval = 20 * time.Millisecond
 
-// Run syncs logs, fetches from leaders, changes ISRs, checkpoints high watermarks,
-// compacts logs and enforces retention until ctx ends; then it closes every log. An
-// error means that this broker's storage can no longer be trusted. Call it only once.
+// Run fetches from leaders, changes ISRs, checkpoints high watermarks and does the housekeeping until ctx
+// ends; then it closes every log. An error means that this broker's storage can no longer be trusted.
+// Call it only once.
 func (m *Manager) Run(ctx context.Context) error {
 	g, gctx := errgroup.WithContext(ctx)
-	m.syncs.run(gctx, g, m.cfg.SyncParallel)
 	for _, run := range []func(context.Context) error{
 		m.awaitFailure,
 		m.runFetchers,
 		m.runISR,
-		m.runRetention,
-		m.runTrims,
 		m.runCheckpoints,
-		m.runFlush,
-		m.runTails,
-		m.runCleaner,
+		m.runHousekeeping,
 		m.runPageCache,
 		m.runAdoption,
-		m.runRemoval,
 	} {
 		g.Go(func() error { return run(gctx) })
 	}
@@ -90,44 +84,6 @@ func (m *Manager) runCheckpoints(ctx context.Context) error {
 		if err := m.checkpoint(); err != nil {
 			return err
 		}
-	}
-}
-
-// runRetention periodically deletes old segments, and expires producers on all topics.
-func (m *Manager) runRetention(ctx context.Context) error {
-	tick := time.NewTicker(m.cfg.RetentionInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
-		for p := range m.partitions.Load().Values() {
-			if ctx.Err() == nil {
-				p.log.ExpireProducers()
-				p.retain(ctx)
-			}
-		}
-	}
-}
-
-// retain applies the topic's retention. A follower outside the ISR only follows the leader's start;
-// otherwise it would delete records and then fetch them again.
-func (p *Partition) retain(ctx context.Context) {
-	l := p.leadership.Load()
-	if l == nil || !l.settings.deletes || p.failure.Load() != nil || !l.mine && !l.inISR(p.m.cfg.BrokerID) {
-		return
-	}
-	deleted, err := p.log.Retain(ctx, l.settings.retentionPolicy(p.highWatermark.Load()))
-	if err != nil && ctx.Err() == nil {
-		_ = p.logError("delete old segments of", err) // recorded as the partition's failure
-		return
-	}
-	if deleted > 0 {
-		p.subscribers.notifyAll()
-		p.follower.positionChanged()
-		p.logger.Info("deleted old segments", "segments", deleted, "start", p.log.Start())
 	}
 }
 

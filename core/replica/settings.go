@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/replica/housekeeping"
 	"github.com/quorate/quorate/protocol/record"
 )
 
@@ -22,9 +23,8 @@ type settings struct {
 	timestampAfter  int64 // how far in the future a timestamp may be, in milliseconds
 	retention       time.Duration
 	retentionBytes  int64
-	flushMessages   int64         // the log is synced after this many records
-	flushAfter      time.Duration // the log is synced after this long
-	unclean         bool          // unclean.leader.election.enable
+	flush           housekeeping.FlushPolicy
+	unclean         bool // unclean.leader.election.enable
 	log             log.Config
 
 	sendThrottled, copyThrottled *throttledPartitions // as leader and as follower
@@ -77,7 +77,7 @@ func (c *Config) settingsOf(img *metadata.Image, topic string) *settings {
 	if s.compacts { // only sealed segments are compacted
 		s.log.SegmentAge = min(s.log.SegmentAge, s.maxCompactionLag)
 	}
-	s.flushMessages, s.flushAfter = t.FlushMessages(), millis(t.FlushMillis())
+	s.flush = housekeeping.FlushPolicy{Sync: s.log.Sync, Messages: t.FlushMessages(), After: millis(t.FlushMillis())}
 	s.sendThrottled = parseThrottled(t.LeaderThrottledReplicas(), c.BrokerID)
 	s.copyThrottled = parseThrottled(t.FollowerThrottledReplicas(), c.BrokerID)
 	return s
@@ -126,4 +126,19 @@ func syncModeOf(c metadata.TopicConfig) log.SyncMode {
 // retentionPolicy allows deletion below the high watermark.
 func (s *settings) retentionPolicy(highWatermark int64) log.RetentionPolicy {
 	return log.RetentionPolicy{MaxAge: s.retention, MaxBytes: s.retentionBytes, UpTo: highWatermark}
+}
+
+// cleanerSettings returns the static settings with the dynamic overrides applied.
+func (c *Config) cleanerSettings(img *metadata.Image) housekeeping.CleanerSettings {
+	broker := c.brokerConfig(img)
+	s := housekeeping.CleanerSettings{
+		Threads:        max(1, int(broker.DynamicInt64("log.cleaner.threads", int64(c.CleanerThreads)))),
+		BufferBytes:    int(broker.DynamicInt64("log.cleaner.dedupe.buffer.size", int64(c.CleanerBufferBytes))),
+		BytesPerSecond: c.CleanerBytesPerSecond,
+		Backoff:        millis(max(1, broker.DynamicInt64("log.cleaner.backoff.ms", c.CleanerBackoff.Milliseconds()))),
+	}
+	if _, ok := broker.Dynamic("log.cleaner.io.max.bytes.per.second"); ok {
+		s.BytesPerSecond = broker.Float64("log.cleaner.io.max.bytes.per.second")
+	}
+	return s
 }

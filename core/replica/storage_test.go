@@ -55,11 +55,11 @@ func TestFailedCommitIsNeverAcknowledged(t *testing.T) {
 		disk := errors.New("input/output error")
 		fsys.breakDisk(disk)
 		release()
-		p.flusher.syncLog(t.Context())
+		p.chores.Sync(t.Context())
 
 		// The failure is permanent, even if the disk recovers and the sync is tried again.
 		fsys.breakDisk(nil)
-		p.flusher.syncLog(t.Context())
+		p.chores.Sync(t.Context())
 		for _, acks := range []int16{AcksAll, AcksLeader} {
 			wantCode(t, p.AwaitAcks(t.Context(), a, acks), protocol.KafkaStorageError)
 			for _, partition := range []fixture{p, other} {
@@ -140,14 +140,14 @@ func TestFollowerRetention(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p.flusher.syncLog(t.Context())
+	p.chores.Sync(t.Context())
 	for _, tt := range []struct {
 		isr  []int32
 		want int64
 	}{{[]int32{2}, 0}, {[]int32{1, 2}, 3}} {
 		imgs.replay(t, metadata.PartitionChangeRecord{TopicID: p.key.topic, Leader: new(int32(2)), ISR: tt.isr})
 		m.OnImage(nil, imgs.Current())
-		p.retain(t.Context())
+		p.chores.Retain(t.Context())
 		if got := p.State().Start; got != tt.want {
 			t.Errorf("with ISR %v the log starts at %d, want %d", tt.isr, got, tt.want)
 		}
@@ -160,7 +160,7 @@ func TestRetentionKeepsWhatIsNotCommitted(t *testing.T) {
 			p.write(batchOf("two records", "in a batch that fills its segment"))
 		}
 		p.leader.followerFetched(p.leadership.Load(), replicaAt(2, 10), time.Now())
-		p.retain(t.Context())
+		p.chores.Retain(t.Context())
 		p.wantOffsets(10, 10, 20)
 	}, "segment.bytes", "100", "retention.bytes", "1")
 }
@@ -200,7 +200,7 @@ func TestFailedFlushFailsThePartition(t *testing.T) {
 		_, err := produce(p.Partition, AcksLeader, "a")
 		p.must(err)
 		p.must(os.RemoveAll(p.dir))
-		p.flusher.syncLog(t.Context())
+		p.chores.Sync(t.Context())
 		_, err = p.Read(readAt(0))
 		wantCode(t, err, protocol.KafkaStorageError)
 	}, "durability.sync", "os")
@@ -208,12 +208,11 @@ func TestFailedFlushFailsThePartition(t *testing.T) {
 
 func TestRetentionAndCheckpointsRunPeriodically(t *testing.T) {
 	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
-		p.m.cfg.RetentionInterval = p.m.cfg.CheckpointInterval
-		p.background(p.m.runRetention)
+		p.background(p.m.runHousekeeping)
 		p.background(p.m.runCheckpoints)
 		for end := int64(1); end <= 2; end++ {
 			p.write(batchOf("from 1970"))
-			pass(p.m.cfg.RetentionInterval + time.Second)
+			pass(p.m.cfg.RetentionInterval + time.Second) // longer than CheckpointInterval
 			p.wantOffsets(end, end, end)
 			if marks, err := readCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir); err != nil || markOf(marks, p.Partition) != end {
 				t.Errorf("the checkpoint has %v, %v; want %d", marks, err, end)
@@ -224,11 +223,11 @@ func TestRetentionAndCheckpointsRunPeriodically(t *testing.T) {
 
 func TestFailureToDeleteSegmentsFailsThePartition(t *testing.T) {
 	for name, remove := range map[string]func(fixture){
-		"retention": func(p fixture) { p.retain(p.t.Context()) },
+		"retention": func(p fixture) { p.chores.Retain(p.t.Context()) },
 		"DeleteRecords": func(p fixture) {
 			_, err := p.DeleteRecords(1)
 			p.must(err)
-			p.background(p.m.runTrims)
+			p.background(p.m.runHousekeeping)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

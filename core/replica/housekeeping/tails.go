@@ -1,4 +1,4 @@
-package replica
+package housekeeping
 
 import (
 	"context"
@@ -20,16 +20,15 @@ const (
 
 // runTails writes buffered appends to their segments, so that idle partitions hold no buffer and tools
 // that read the files see recent records.
-func (m *Manager) runTails(ctx context.Context) error {
+func (k *Keeper) runTails(ctx context.Context) error {
 	tick := time.NewTicker(headroomInterval)
 	defer tick.Stop()
 	for ticks := 0; ; ticks++ {
-		free, err := m.cfg.fs().Free(m.cfg.DataDir)
+		free, err := k.cfg.FS.Free(k.cfg.DataDir)
 		tight := err != nil || free < tailHeadroom // unknown space counts as none
-		m.files.WriteThrough(tight)
-		if err := m.flushTails(tight, ticks); err != nil {
-			m.fail(fmt.Errorf("%w: append: %w", log.ErrFailed, err))
-			return nil
+		k.cfg.Files.WriteThrough(tight)
+		if err := k.flushTails(tight, ticks); err != nil {
+			return fmt.Errorf("%w: append: %w", log.ErrFailed, err)
 		}
 		select {
 		case <-ctx.Done():
@@ -39,12 +38,12 @@ func (m *Manager) runTails(ctx context.Context) error {
 	}
 }
 
-func (m *Manager) flushTails(tight bool, ticks int) error {
+func (k *Keeper) flushTails(tight bool, ticks int) error {
 	switch {
 	case tight:
-		return m.files.Flush()
+		return k.cfg.Files.Flush()
 	case ticks%int(tailInterval/2/headroomInterval) == 0: // a record stays for at most two calls
-		return m.files.FlushSlow()
+		return k.cfg.Files.FlushSlow()
 	}
 	return nil
 }

@@ -10,13 +10,13 @@ import (
 // allMarkers is the log.CleanPolicy.KeepMarkersBefore that keeps every marker.
 const allMarkers = math.MaxInt64
 
-// markerHold decides which transaction markers compaction must keep beyond their delete horizon.
+// markerRetention decides which transaction markers compaction must keep beyond their delete horizon.
 //
 // A replica that has copied a transaction's records and misses its marker never ends the transaction. As
 // the leader it would hold back read_committed consumers, or take the producer's next marker for the
 // missing one and so expose aborted records. A coordinator that loads the log is in the same position.
-// Every replica applies the hold, because any of them may lead when the absent one returns.
-type markerHold struct {
+// Every replica keeps the markers, because any of them may lead when the absent one returns.
+type markerRetention struct {
 	mu      sync.Mutex
 	loaders int
 	outage  outage
@@ -51,10 +51,10 @@ func absenceOf(l *leadership, img *metadata.Image) (a absence) {
 }
 
 // keepBefore returns the offset before which markers must stay, given the log's current offsets.
-func (h *markerHold) keepBefore(a absence, lastStable, highWatermark, end int64) int64 {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	switch o := &h.outage; {
+func (m *markerRetention) keepBefore(a absence, lastStable, highWatermark, end int64) int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch o := &m.outage; {
 	case a.fetching || a.brokers == 0:
 		*o = outage{}
 	case a.brokers != o.brokers:
@@ -62,22 +62,22 @@ func (h *markerHold) keepBefore(a absence, lastStable, highWatermark, end int64)
 	case o.before == allMarkers && lastStable >= o.end:
 		o.before = highWatermark
 	}
-	if a.fetching || h.loaders > 0 {
+	if a.fetching || m.loaders > 0 {
 		return allMarkers
 	}
-	return h.outage.before
+	return m.outage.before
 }
 
-func (h *markerHold) addLoaders(n int) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.loaders += n
+func (m *markerRetention) addLoaders(n int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.loaders += n
 }
 
 // KeepMarkers guarantees, until release is called, that a caller of ReadLocal finds the marker of every
 // transaction whose batches it has read. A compaction that is already running removes only markers
 // whose batches were gone before it began.
 func (p *Partition) KeepMarkers() (release func()) {
-	p.compactor.hold.addLoaders(1)
-	return func() { p.compactor.hold.addLoaders(-1) }
+	p.markers.addLoaders(1)
+	return func() { p.markers.addLoaders(-1) }
 }

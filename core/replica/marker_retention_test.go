@@ -44,7 +44,7 @@ func TestAbsentReplicaGetsItsMarker(t *testing.T) {
 			p := c.on(id, topic)
 			c.awaitMark(id, topic, c.on(1, topic).log.End())
 			for range 3 {
-				p.m.cleanRound(t.Context())
+				p.chores.Clean(t.Context())
 			}
 		}
 	}
@@ -81,8 +81,8 @@ func TestAbsentReplicaGetsItsMarker(t *testing.T) {
 	}
 }
 
-func TestMarkerHold(t *testing.T) {
-	var h markerHold
+func TestMarkerRetention(t *testing.T) {
+	var r markerRetention
 	down := absence{brokers: 5}
 	for _, step := range []struct {
 		name                  string
@@ -98,7 +98,7 @@ func TestMarkerHold(t *testing.T) {
 		{"it ran again in between", absence{brokers: 6}, 95, 95, 95, allMarkers},
 		{"it is back in sync", absence{}, 99, 99, 99, 0},
 	} {
-		if got := h.keepBefore(step.absence, step.stable, step.mark, step.end); got != step.is {
+		if got := r.keepBefore(step.absence, step.stable, step.mark, step.end); got != step.is {
 			t.Errorf("%s: markers stay before %d, want %d", step.name, got, step.is)
 		}
 	}
@@ -107,12 +107,12 @@ func TestMarkerHold(t *testing.T) {
 func TestLoaderKeepsMarkers(t *testing.T) {
 	asLeader(t, []int32{1, 2}, func(t *testing.T, p fixture) {
 		release := p.KeepMarkers()
-		during := p.compactor.cleanPolicy(&settings{}).KeepMarkersBefore
+		during, _ := logOwner{p.Partition}.CleanPolicy()
 		release()
-		if after := p.compactor.cleanPolicy(&settings{}).KeepMarkersBefore; during != allMarkers || after != 0 {
-			t.Errorf("markers stay before %d while loading and before %d afterwards", during, after)
+		if after, ok := (logOwner{p.Partition}).CleanPolicy(); !ok || during.KeepMarkersBefore != allMarkers || after.KeepMarkersBefore != 0 {
+			t.Errorf("markers stay before %d while loading and before %d afterwards", during.KeepMarkersBefore, after.KeepMarkersBefore)
 		}
-	})
+	}, "cleanup.policy", "compact")
 }
 
 // Compaction removes aborted records and then their index entry while a fetch holds the old file.
@@ -129,7 +129,7 @@ func TestReadCommittedOvertakenByCompaction(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		p.compactor.clean(t.Context())
+		p.chores.Clean(t.Context())
 	}
 	res, err := p.readCommitted(r, records)
 	if err != nil || res.Records.Size() == 0 {

@@ -1,6 +1,10 @@
-package replica
+package housekeeping
 
-import "github.com/prometheus/client_golang/prometheus"
+import (
+	"iter"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
 
 // cleanerMetrics count compactions.
 type cleanerMetrics struct {
@@ -8,7 +12,7 @@ type cleanerMetrics struct {
 	dirtiest                               prometheus.Gauge
 }
 
-func newCleanerMetrics(m *Manager, reg prometheus.Registerer) cleanerMetrics {
+func newCleanerMetrics(logs iter.Seq[*Chores], reg prometheus.Registerer) cleanerMetrics {
 	counter := func(name, help string) prometheus.Counter {
 		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
 	}
@@ -28,8 +32,13 @@ func newCleanerMetrics(m *Manager, reg prometheus.Registerer) cleanerMetrics {
 			prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 				Name: "quorate_log_cleaner_uncleanable_partitions",
 				Help: "Local replicas that could not be compacted and are set aside.",
-			}, func() float64 {
-				return m.countPartitions(func(p *Partition, _ *leadership) bool { return p.compactor.uncleanable.Load() })
+			}, func() (n float64) {
+				for c := range logs {
+					if c.uncleanable.Load() {
+						n++
+					}
+				}
+				return n
 			}))
 	}
 	return ms
