@@ -3,6 +3,8 @@ package replica
 import (
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/core/log"
 )
 
 // The commit log notifies its partitions one after another, so records can be durable well before their
@@ -10,9 +12,9 @@ import (
 func TestSoleReplicaServesWhatItAcknowledged(t *testing.T) {
 	asLeader(t, []int32{1}, func(t *testing.T, p fixture) {
 		slow, epoch := p.sibling(), p.State().LeaderEpoch
-		slow.mu.Lock() // its notification waits for this lock, and delays all later ones
-		defer slow.mu.Unlock()
-		earlier, err := slow.log.AppendAsLeader(epoch, batchOf("a"))
+		slow.inSync().mu.Lock() // its notification waits for this lock, and delays all later ones
+		defer slow.inSync().mu.Unlock()
+		earlier, err := slow.log.AppendWith(epoch, batchOf("a"), log.AppendOptions{})
 		p.must(err)
 		p.must(slow.log.Sync(t.Context(), earlier.End))
 

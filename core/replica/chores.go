@@ -17,7 +17,7 @@ func (o logOwner) inUse() *leadership {
 	if o.failure.Load() != nil {
 		return nil
 	}
-	return o.leadership.Load()
+	return o.replication.Leadership()
 }
 
 func (o logOwner) InUse() bool { return o.inUse() != nil }
@@ -37,7 +37,7 @@ func (o logOwner) RetentionPolicy() (log.RetentionPolicy, bool) {
 	if l == nil || !l.settings.deletes || !l.mine && !l.inISR(o.m.cfg.BrokerID) {
 		return log.RetentionPolicy{}, false
 	}
-	return l.settings.retentionPolicy(o.highWatermark.Load()), true
+	return l.settings.retentionPolicy(o.replication.HighWatermark()), true
 }
 
 func (o logOwner) CleanPolicy() (log.CleanPolicy, bool) {
@@ -45,7 +45,7 @@ func (o logOwner) CleanPolicy() (log.CleanPolicy, bool) {
 	if l == nil || !l.settings.compacts {
 		return log.CleanPolicy{}, false
 	}
-	s, mark := l.settings, o.highWatermark.Load()
+	s, mark := l.settings, o.replication.HighWatermark()
 	return log.CleanPolicy{
 		UpTo:              mark,
 		MinDirtyRatio:     s.minDirtyRatio,
@@ -56,11 +56,11 @@ func (o logOwner) CleanPolicy() (log.CleanPolicy, bool) {
 	}, true
 }
 
-func (o logOwner) Synced() { o.safeEndMoved(time.Now()) }
+func (o logOwner) Synced() { o.replication.Synced(time.Now()) }
 
 func (o logOwner) Expired() {
 	o.subscribers.notifyAll()
-	o.follower.positionChanged()
+	o.replication.Expired()
 }
 
 func (o logOwner) Failed(doing string, err error) {

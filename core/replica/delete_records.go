@@ -29,7 +29,7 @@ func (p *Partition) DeleteRecords(offset int64) (before int64, err error) {
 	if l.settings.compacts && !l.settings.deletes {
 		return -1, protocol.Errorf(protocol.PolicyViolation, "records of %s cannot be deleted: cleanup.policy is compact; add delete to the policy first", p)
 	}
-	mark := p.highWatermark.Load()
+	mark := p.replication.HighWatermark()
 	if offset == HighWatermarkOffset {
 		offset = mark
 	}
@@ -54,7 +54,7 @@ func (p *Partition) AwaitLowWatermark(ctx context.Context, offset int64) (low in
 	tick := time.NewTicker(lowWatermarkPoll)
 	defer tick.Stop()
 	for {
-		low, err := p.leader.lowWatermark()
+		low, err := p.replication.Followers().lowWatermark()
 		if err != nil || low >= offset {
 			return low, err
 		}
@@ -69,7 +69,7 @@ func (p *Partition) AwaitLowWatermark(ctx context.Context, offset int64) (low in
 
 // lowWatermark returns the smallest log start among the replicas on live brokers.
 func (lr *leaderRole) lowWatermark() (int64, error) {
-	if _, err := lr.leading(-1); err != nil {
+	if _, err := lr.checkLeader(lr.leadership.Load(), -1); err != nil {
 		return -1, err
 	}
 	img := lr.m.images.Current()

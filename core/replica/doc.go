@@ -4,7 +4,8 @@
 // A Manager learns from the published metadata images which replicas lead, and adjusts the
 // partitions to them (OnImage). A Partition is one replica: Append and AwaitAcks serve Produce,
 // Read serves the fetches of consumers and followers, and the high watermark is the offset up to
-// which all in-sync replicas (the ISR) have every record.
+// which all in-sync replicas (the ISR) have every record. The ISR protocol is behind the interface
+// replication, and package housekeeping does the background work on the logs.
 //
 // Guarantee: if AwaitAcks with acks=-1 returns nil, the record is on the stable storage of every
 // ISR member, at least min.insync.replicas of them. It is never truncated while one of them keeps

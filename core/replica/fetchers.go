@@ -24,12 +24,16 @@ func (fs *following) update(parts []*Partition) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	for _, p := range parts {
-		leader, l := metadata.NoLeader, p.leadership.Load()
+		r, ok := inSyncOf(p)
+		if !ok {
+			continue
+		}
+		leader, l := metadata.NoLeader, r.leadership.Load()
 		if l != nil && !l.mine {
 			leader = l.leader
 		}
-		if old := p.follower.fetcher.Load(); old != nil && old.leader != leader {
-			if old.remove(&p.follower); old.empty() {
+		if old := r.follower.fetcher.Load(); old != nil && old.leader != leader {
+			if old.remove(&r.follower); old.empty() {
 				wake(fs.kick)
 			}
 		}
@@ -40,7 +44,7 @@ func (fs *following) update(parts []*Partition) {
 			fs.by[leader] = newFetcher(p.m, leader)
 			wake(fs.kick)
 		}
-		fs.by[leader].add(&p.follower, l.epoch)
+		fs.by[leader].add(&r.follower, l.epoch)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/protocol/record"
 )
@@ -19,7 +20,7 @@ func TestFlushOfThePageCache(t *testing.T) {
 		after   time.Duration
 		want    int64
 	}{
-		{"never by default", []string{"retention.ms", "-1"}, time.Hour, 0}, // retention would sync
+		{"by default, not before the commit log does", nil, DefaultConfig().Commit.FlushInterval - time.Millisecond, 0},
 		{"after flush.ms", []string{"flush.ms", "1000"}, 1100 * time.Millisecond, 3},
 		{"not before flush.ms", []string{"flush.ms", "1000"}, 1099 * time.Millisecond, 0}, // the first check is after 100 ms
 		{"after flush.messages", []string{"flush.messages", "3"}, 0, 3},
@@ -37,6 +38,9 @@ func TestFlushOfThePageCache(t *testing.T) {
 					if done, err := p.Acked(a, AcksAll); !done || err != nil {
 						t.Errorf("not acknowledged from the page cache: %v", err)
 					}
+				}
+				if after := p.replication.Leadership().settings.flush.After; tt.configs == nil && after <= time.Hour {
+					t.Errorf("flush.ms is %v by default", after)
 				}
 				if pass(tt.after); p.log.Durable() != tt.want {
 					t.Errorf("durable offset is %d, want %d", p.log.Durable(), tt.want)
@@ -76,14 +80,12 @@ func TestFlushMessages(t *testing.T) {
 // watermark itself, because it bypasses the commit log.
 func TestAppendThatWaitedWhileTheSyncModeChanged(t *testing.T) {
 	m, p, imgs := leaderOnly(t, metadata.PartitionRecord{Replicas: []int32{1}, ISR: []int32{1}})
-	before := p.leadership.Load()
+	before := p.replication.Leadership()
 	imgs.replay(t, metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}, Name: "durability.sync", Value: new("os")})
 	m.OnImage(nil, imgs.Current())
-	a, err := p.log.AppendAsLeader(before.epoch, batchOf("a"))
-	if err != nil {
+	if _, err := p.replication.Append(before, batchOf("a"), log.AppendOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	p.appended(before, a.End)
 	if got := p.State().HighWatermark; got != 1 {
 		t.Errorf("high watermark is %d, want 1", got)
 	}
@@ -97,7 +99,7 @@ func TestFullCommitLogDoesNotLockPartition(t *testing.T) {
 	release := m.cfg.FS.(*faultFS).hold()
 	defer release()
 	follow := func(value string) error {
-		pos, ok := p.follower.position(2)
+		pos, ok := p.inSync().follower.position(2)
 		if !ok {
 			t.Error("the partition is not following")
 		}
@@ -106,7 +108,7 @@ func TestFullCommitLogDoesNotLockPartition(t *testing.T) {
 		b.SetLeaderEpoch(1)
 		resp := kmsg.NewFetchResponseTopicPartition()
 		resp.RecordBatches = b
-		return p.follower.follow(pos, &resp)
+		return p.inSync().follower.follow(pos, &resp)
 	}
 	if err := follow(strings.Repeat("x", int(m.cfg.Commit.QueueBytes))); err != nil {
 		t.Fatal(err)
@@ -115,7 +117,7 @@ func TestFullCommitLogDoesNotLockPartition(t *testing.T) {
 	go func() { followed <- follow("waits") }()
 	for range 50 {
 		locked := make(chan struct{})
-		go func() { p.follower.position(2); close(locked) }()
+		go func() { p.inSync().follower.position(2); close(locked) }()
 		select {
 		case <-locked:
 		case <-time.After(time.Minute):
@@ -142,7 +144,7 @@ func TestFollowerIgnoresBatchesFromLaterEpochs(t *testing.T) {
 		epochs []int32
 		end    int64
 	}{{[]int32{1, 1, 2, 2}, 2}, {[]int32{2}, 2}, {[]int32{1}, 3}} {
-		pos, ok := p.follower.position(2)
+		pos, ok := p.inSync().follower.position(2)
 		if !ok {
 			t.Fatal("the partition is not following")
 		}
@@ -153,7 +155,7 @@ func TestFollowerIgnoresBatchesFromLaterEpochs(t *testing.T) {
 			b.SetLeaderEpoch(epoch)
 			resp.RecordBatches = append(resp.RecordBatches, b...)
 		}
-		if err := p.follower.follow(pos, &resp); err != nil || p.log.End() != tt.end {
+		if err := p.inSync().follower.follow(pos, &resp); err != nil || p.log.End() != tt.end {
 			t.Errorf("after batches of epochs %v the log ends at %d, want %d: %v", tt.epochs, p.log.End(), tt.end, err)
 		}
 	}

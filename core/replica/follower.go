@@ -13,10 +13,10 @@ import (
 	"github.com/quorate/quorate/protocol/record"
 )
 
-// followerRole is the part of a Partition that is active while another broker leads. Fetchers see a partition
+// followerRole is the part of inSyncReplicas that is active while another broker leads. Fetchers see a partition
 // only through it.
 type followerRole struct {
-	*localReplica
+	*isrState
 
 	fetcher atomic.Pointer[fetcher] // nil unless another broker leads
 

@@ -162,3 +162,6 @@ func testConfig(id int32, dir string) Config {
 	cfg.Commit.SegmentBytes, cfg.Commit.QueueBytes = 64<<10, 1<<20
 	return cfg
 }
+
+// inSync returns the partition's replication, for tests of its roles.
+func (p *Partition) inSync() *inSyncReplicas { return p.replication.(*inSyncReplicas) }

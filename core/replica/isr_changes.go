@@ -33,7 +33,9 @@ func (m *Manager) runISR(ctx context.Context) error {
 		case <-lagging.C:
 			now := time.Now()
 			for p := range m.partitions.Load().Values() {
-				p.leader.reviewISR(now)
+				if r, ok := inSyncOf(p); ok {
+					r.leader.reviewISR(now)
+				}
 			}
 		case <-silent.C:
 			m.releaseMarks(time.Now())

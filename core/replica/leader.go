@@ -11,10 +11,10 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// leaderRole is the part of a Partition that is active while this broker leads. Package isr makes the
+// leaderRole is the part of inSyncReplicas that is active while this broker leads. Package isr makes the
 // decisions; leaderRole supplies their input and carries them out.
 type leaderRole struct {
-	*localReplica
+	*isrState
 
 	followers isr.Tracker // guarded by mu; empty unless this broker leads
 }
@@ -104,7 +104,7 @@ func (lr *leaderRole) attend(id int32, w *Watched, fetchBegan time.Time) bool {
 }
 
 // checkFollower returns an error unless the follower is assigned and its registration is current.
-func (lr *leaderRole) checkFollower(l *leadership, r *Follower) error {
+func (lr *leaderRole) checkFollower(l *leadership, r Follower) error {
 	if r.ID == l.leader || !slices.Contains(l.replicas, r.ID) {
 		return protocol.Errorf(protocol.NotLeaderOrFollower, "broker %d is not a follower of %s", r.ID, lr)
 	}

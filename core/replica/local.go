@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 
 	"github.com/quorate/quorate/core/log"
@@ -14,7 +13,7 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// localReplica is the state that all parts of a Partition share.
+// localReplica is a partition's log and those who wait for it. A Partition shares it with its replication.
 type localReplica struct {
 	key    partitionKey
 	topic  string
@@ -23,12 +22,6 @@ type localReplica struct {
 	log    *log.Log
 	chores *housekeeping.Chores
 	logger *slog.Logger
-
-	// mu guards both roles, so that a change of leadership cannot interleave with their work. It is taken
-	// before the log's locks. The next two fields are written under it and read without it.
-	mu            sync.Mutex
-	leadership    atomic.Pointer[leadership] // nil before the first image and after retire
-	highWatermark atomic.Int64               // only a follower's truncation lowers it
 
 	failure atomic.Pointer[error] // the first disk error; permanent
 	waiters struct{ highWatermark, end, safe, start watchers }
@@ -49,18 +42,17 @@ func (k partitionKey) Hash() uint64 {
 
 func (r *localReplica) String() string { return fmt.Sprintf("%s-%d", r.topic, r.key.partition) }
 
-// leading returns the leadership if this broker leads in currentEpoch; -1 matches any epoch.
-func (r *localReplica) leading(currentEpoch int32) (*leadership, error) {
-	l, err := r.inEpoch(currentEpoch)
+// checkLeader returns l if this broker leads under it in currentEpoch; -1 matches any epoch.
+func (r *localReplica) checkLeader(l *leadership, currentEpoch int32) (*leadership, error) {
+	l, err := r.checkEpoch(l, currentEpoch)
 	if err == nil && !l.mine {
 		return nil, r.notLeader()
 	}
 	return l, err
 }
 
-// inEpoch returns the leadership if this replica is healthy and in currentEpoch; -1 matches any epoch.
-func (r *localReplica) inEpoch(currentEpoch int32) (*leadership, error) {
-	l := r.leadership.Load()
+// checkEpoch returns l if this replica is healthy and l is in currentEpoch; -1 matches any epoch.
+func (r *localReplica) checkEpoch(l *leadership, currentEpoch int32) (*leadership, error) {
 	switch {
 	case r.failure.Load() != nil:
 		return nil, protocol.Errorf(protocol.KafkaStorageError, "the disk of %s has failed", r)
@@ -76,22 +68,6 @@ func (r *localReplica) inEpoch(currentEpoch int32) (*leadership, error) {
 
 func (r *localReplica) notLeader() error {
 	return protocol.Errorf(protocol.NotLeaderOrFollower, "this broker does not lead %s", r)
-}
-
-// raiseHighWatermark reports whether it moved the high watermark. The caller holds mu, and wakes the
-// waiters after releasing it.
-func (r *localReplica) raiseHighWatermark(to int64) bool {
-	if to <= r.highWatermark.Load() {
-		return false
-	}
-	r.highWatermark.Store(to)
-	r.log.DecideTransactions(to)
-	return true
-}
-
-// restoreMark sets the high watermark from a checkpoint, clamped to the log.
-func (r *localReplica) restoreMark(checkpointed int64) {
-	r.highWatermark.Store(max(r.log.Start(), min(checkpointed, r.log.Durable())))
 }
 
 // moveStart durably advances the log start and schedules the removal of earlier segments.

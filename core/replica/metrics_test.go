@@ -57,7 +57,7 @@ func TestHealthyPartitionsRaiseNoAlert(t *testing.T) {
 
 func TestFetchLagCountsMissingCommittedRecords(t *testing.T) {
 	asFollower(t, func(t *testing.T, p fixture) {
-		newFetcher(p.m, 2).apply(map[*followerRole]position{&p.follower: p.position()}, wholeResponse(p.response(2, 5)))
+		newFetcher(p.m, 2).apply(map[*followerRole]position{&p.inSync().follower: p.position()}, wholeResponse(p.response(2, 5)))
 		wantMetric(t, "lag", p.m.metrics.fetchLag, 3)
 	})
 }
@@ -70,7 +70,7 @@ func TestMissingLeaderIsLoggedExceptAtStartup(t *testing.T) {
 			want   bool
 		}{{nil, metadata.NoLeader, false}, {nil, 0, true}, {&leadership{}, metadata.NoLeader, true}} {
 			var out bytes.Buffer
-			logged := &Partition{localReplica: localReplica{log: p.log, logger: slog.New(slog.NewTextHandler(&out, nil))}}
+			logged := newInSyncReplicas(&localReplica{log: p.log, logger: slog.New(slog.NewTextHandler(&out, nil))})
 			logged.count(tt.prev, &leadership{leader: tt.leader}, true)
 			if got := out.Len() > 0; got != tt.want {
 				t.Errorf("leader %d after %v: logged = %v, want %v", tt.leader, tt.prev, got, tt.want)

@@ -9,7 +9,7 @@ import (
 // serving returns the leadership if this broker may answer a read. Besides the leader, a follower
 // serves consumers in its own rack (KIP-392).
 func (p *Partition) serving(r *ReadRequest) (*leadership, error) {
-	l, err := p.inEpoch(r.CurrentLeaderEpoch)
+	l, err := p.checkEpoch(p.replication.Leadership(), r.CurrentLeaderEpoch)
 	if err != nil {
 		return nil, err
 	}
@@ -28,7 +28,7 @@ func (p *Partition) redirect(l *leadership, r *ReadRequest) *int32 {
 	case len(r.Nearby) == 0:
 		return nil
 	case l.mine:
-		return p.leader.nearbyFollower(l, r)
+		return p.replication.Followers().nearbyFollower(l, *r)
 	case l.inISR(p.m.cfg.BrokerID) && p.checkRange(r.Offset) == nil:
 		return nil
 	}
@@ -37,7 +37,7 @@ func (p *Partition) redirect(l *leadership, r *ReadRequest) *int32 {
 
 // nearbyFollower returns the first in-sync follower in the consumer's rack that has the offset.
 // It returns nil if there is none, or if the leader is in that rack too.
-func (lr *leaderRole) nearbyFollower(l *leadership, r *ReadRequest) *int32 {
+func (lr *leaderRole) nearbyFollower(l *leadership, r ReadRequest) *int32 {
 	if slices.Contains(r.Nearby, l.leader) {
 		return nil
 	}

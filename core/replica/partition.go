@@ -2,21 +2,15 @@ package replica
 
 import (
 	"log/slog"
-	"time"
 
 	"github.com/quorate/quorate/core/metadata"
 )
 
-// Partition is this broker's replica of a partition. It serves requests and applies metadata; its parts
-// own the replication and background work.
-//
-// Producers and consumers do not wait for its mutex to append or read. They load the leadership and the
-// high watermark, and the log orders appends and refuses those from an old epoch.
+// Partition is this broker's replica of a partition. It serves requests from its log, and leaves it to its
+// replication to decide who leads and what is committed.
 type Partition struct {
 	localReplica
-
-	leader   leaderRole   // tracks followers, advances the high watermark and proposes ISR changes
-	follower followerRole // copies the leader's log and reports what is durable
+	replication replication
 
 	applied      applied   // guarded by Manager.turn
 	checkpointed int64     // the high watermark on disk; guarded by Manager.checkpointing
@@ -28,7 +22,7 @@ func (m *Manager) newPartition(key partitionKey, a assignment) *Partition {
 	p := &Partition{localReplica: localReplica{key: key, topic: a.topic.Name, m: m, dir: m.partitionDir(a.topic.Name, key.partition)}}
 	r := &p.localReplica
 	r.logger = slog.New((*partitionHandler)(r))
-	p.leader, p.follower = leaderRole{localReplica: r}, followerRole{localReplica: r}
+	p.replication = newInSyncReplicas(r)
 	return p
 }
 
@@ -37,22 +31,19 @@ func (p *Partition) State() PartitionState {
 	s := PartitionState{
 		LeaderID:      metadata.NoLeader,
 		LeaderEpoch:   -1,
-		HighWatermark: p.highWatermark.Load(),
+		HighWatermark: p.replication.HighWatermark(),
 		Start:         p.log.Start(),
 		End:           p.log.End(),
 		Durable:       p.log.Durable(),
 	}
-	if l := p.leadership.Load(); l != nil {
+	if l := p.replication.Leadership(); l != nil {
 		s.Leader, s.LeaderID, s.LeaderEpoch, s.PartitionEpoch = l.mine, l.leader, l.epoch, l.partitionEpoch
 		s.Replicas, s.ISR = l.replicas, l.isr
 	}
 	return s
 }
 
-// retire makes the partition refuse requests and wakes its waiters.
-func (p *Partition) retire() {
-	p.mu.Lock()
-	p.leader.track(p.leadership.Swap(nil), nil, time.Time{})
-	p.mu.Unlock()
-	p.wakeAll()
+// leading returns the leadership if this broker leads in currentEpoch; -1 matches any epoch.
+func (p *Partition) leading(currentEpoch int32) (*leadership, error) {
+	return p.checkLeader(p.replication.Leadership(), currentEpoch)
 }

@@ -23,8 +23,8 @@ func (p *Partition) Append(batches []byte, acks int16, opts AppendOptions) (Appe
 	if opts.LeaderEpoch != nil && *opts.LeaderEpoch != l.epoch {
 		return Appended{}, p.notLeader()
 	}
-	if acks == AcksAll && l.underMinISR() {
-		return Appended{}, protocol.Errorf(protocol.NotEnoughReplicas, "%s has %d in-sync replicas, min.insync.replicas is %d", p, len(l.isr), l.minISR())
+	if err := p.replication.Admit(l, acks); err != nil {
+		return Appended{}, err
 	}
 	arrived := time.Now()
 	if err := p.validate(batches, l.settings, opts, arrived); err != nil {
@@ -35,14 +35,12 @@ func (p *Partition) Append(batches []byte, acks int16, opts AppendOptions) (Appe
 	if err != nil {
 		return Appended{}, err
 	}
-	validating := time.Since(arrived) // reads one clock; time.Now reads two
-	a, err := p.log.AppendWith(l.epoch, stored, log.AppendOptions{Guard: opts.Transaction, DeferSync: opts.DeferSync})
+	validating := time.Since(arrived)
+	a, err := p.replication.Append(l, stored, log.AppendOptions{Guard: opts.Transaction, DeferSync: opts.DeferSync})
 	if err != nil {
-		return Appended{}, p.logError("append to", err)
+		return Appended{}, err
 	}
 	p.m.metrics.appended(len(batches), validating, time.Since(arrived)-validating)
-	p.endMoved(a.End)
-	p.appended(l, a.End)
 	return appended(a, l.epoch), nil
 }
 

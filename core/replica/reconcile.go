@@ -49,7 +49,7 @@ func (m *Manager) reconcile(img *metadata.Image) {
 			continue
 		}
 		p.applied, changed = applied{a.part, a.settings}, append(changed, p)
-		if p.apply(leadershipOf(m.cfg.BrokerID, a.part, a.settings), now) {
+		if p.replication.Apply(leadershipOf(m.cfg.BrokerID, a.part, a.settings), now) {
 			events = append(events, leadershipEvent{a.topic.Name, key.partition, a.part.Leader == m.cfg.BrokerID, a.part.LeaderEpoch})
 		}
 	}
@@ -79,11 +79,11 @@ func (m *Manager) remove(keys []partitionKey) (removed []*Partition, events []le
 	for _, key := range keys {
 		p, _ := parts.Get(key)
 		parts, removed = parts.Without(key), append(removed, p)
-		if l := p.leadership.Load(); l != nil && l.mine {
+		if l := p.replication.Leadership(); l != nil && l.mine {
 			events = append(events, leadershipEvent{p.topic, key.partition, false, l.epoch})
 		}
 		p.logger.Info("deleting replica", "end", p.log.End())
-		p.retire()
+		p.replication.Retire()
 		gone = append(gone, log.GoneName(p.dir))
 		if err := p.log.DiscardAs(gone[len(gone)-1]); err != nil {
 			p.fail(fmt.Errorf("delete %s: %w", p, err))
@@ -123,7 +123,7 @@ func (m *Manager) open(assigned map[partitionKey]assignment) error {
 		}
 	}
 	for _, p := range fresh {
-		p.restoreMark(markOf(m.marks, p))
+		p.replication.Restore(markOf(m.marks, p))
 		parts = parts.With(p.key, p)
 	}
 	m.partitions.Store(&parts)

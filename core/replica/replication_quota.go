@@ -91,18 +91,17 @@ func parseThrottled(value string, broker int32) *throttledPartitions {
 	return list
 }
 
-// sendsThrottled reports whether follower reads of this partition count towards the quota.
-func (lr *leaderRole) sendsThrottled() bool {
+// limit caps a follower's read at the remaining quota, and reports whether the read counts towards it.
+// used is what the response already takes from the quota, and room is the space left in it. Followers in
+// or about to join the ISR are never capped, because producers wait for them.
+func (lr *leaderRole) limit(r ReadRequest, used, room int) (_ ReadRequest, throttled bool) {
 	l := lr.leadership.Load()
-	return l != nil && l.settings.sendThrottled.has(lr.key.partition)
-}
-
-// limit caps a follower's read at the remaining quota. Followers in or about to join the ISR are
-// exempt, because producers wait for them. room is the space left in the response.
-func (lr *leaderRole) limit(r *ReadRequest, left, room int, now time.Time) {
-	l := lr.leadership.Load()
-	switch {
-	case l == nil || lr.keepsISR(l, r.Replica.ID, now):
+	if l == nil || !l.settings.sendThrottled.has(lr.key.partition) {
+		return r, false
+	}
+	now := time.Now()
+	switch left := lr.m.quotas.sent.left(now) - used; {
+	case lr.keepsISR(l, r.Replica.ID, now):
 	case left <= 0:
 		r.MaxBytes, r.MinOne = 0, false
 	default:
@@ -110,6 +109,7 @@ func (lr *leaderRole) limit(r *ReadRequest, left, room int, now time.Time) {
 		r.MinOne = r.MinOne || room >= r.MaxBytes
 		r.MaxBytes = min(r.MaxBytes, left)
 	}
+	return r, true
 }
 
 // keepsISR reports whether a follower is in the ISR or about to join it.

@@ -161,8 +161,10 @@ func (f *fetcher) eachAnswer(positions map[*followerRole]position, resp *kmsg.Fe
 			if !ok {
 				continue
 			}
-			if _, asked := positions[&p.follower]; asked {
-				do(&p.follower, part)
+			if r, ok := inSyncOf(p); ok {
+				if _, asked := positions[&r.follower]; asked {
+					do(&r.follower, part)
+				}
 			}
 		}
 	}

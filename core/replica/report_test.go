@@ -20,7 +20,7 @@ func TestFailedReportIsRepeatedAndItsResponseApplied(t *testing.T) {
 			}
 			return wholeResponse(p.response(0, 1)), nil
 		})
-		f, w := p.follower.fetcher.Load(), p.m.NewWaiter(WatchHighWatermark, p.Partition)
+		f, w := p.inSync().follower.fetcher.Load(), p.m.NewWaiter(WatchHighWatermark, p.Partition)
 		defer w.Close()
 		f.asking.Store(true)
 		p.background(func(ctx context.Context) error { f.runReports(ctx); return nil })
@@ -37,10 +37,10 @@ func TestReportCommitsNothingOnALogThatMayHaveDiverged(t *testing.T) {
 		p.must(p.receive(p.response(1, 0)))
 		pos, diverged, refused := p.position(), p.divergence(0), p.response(0, 1)
 		diverged.HighWatermark, refused.ErrorCode = 1, int16(protocol.OffsetOutOfRange)
-		p.follower.learnMark(pos, diverged)
-		p.follower.learnMark(pos, refused)
+		p.inSync().follower.learnMark(pos, diverged)
+		p.inSync().follower.learnMark(pos, refused)
 		p.elect(metadata.NoLeader, 2)
-		p.follower.learnMark(pos, p.response(0, 1))
+		p.inSync().follower.learnMark(pos, p.response(0, 1))
 		p.wantOffsets(0, 0, 1)
 	})
 }

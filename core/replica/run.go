@@ -97,7 +97,7 @@ func (m *Manager) close() error {
 	var g errgroup.Group
 	g.SetLimit(m.cfg.SyncParallel)
 	for p := range m.partitions.Load().Values() {
-		p.retire()
+		p.replication.Retire()
 		g.Go(func() error {
 			if err := p.log.Close(); err != nil && p.failure.Load() == nil {
 				return fmt.Errorf("close %s: %w", p, err)
