@@ -62,7 +62,7 @@ func beginProduce(ctx context.Context, a *API, s *Session, r *Request) Answer {
 			return nil, fmt.Errorf("request with API key %d was decoded as %T", r.Key, r.Body)
 		}
 	}
-	if err := a.holdNewProducer(ctx, s, r); err != nil {
+	if err := a.delayNewProducer(ctx, s, r); err != nil {
 		return func(context.Context) (protocol.Response, error) { return nil, err }
 	}
 	img, requestTime := a.images.Current(), a.meter(s, quota.Request)

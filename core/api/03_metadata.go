@@ -183,14 +183,14 @@ func (a *API) autoCreate(ctx context.Context, s *Session, req *kmsg.MetadataRequ
 		return 0
 	}
 	begun := time.Now()
-	held, err := a.createMissing(ctx, slices.DeleteFunc(missing, m.refusesNew))
+	throttleMillis, err := a.createMissing(ctx, slices.DeleteFunc(missing, m.refusesNew))
 	noteWait(ctx, time.Since(begun))
 	if err != nil {
 		a.log.Warn("cannot auto-create topics", "topics", len(missing), "error", err)
 		m.failed(err)
 	}
 	m.settle() // no pause, which would also block produce and fetch requests on this connection
-	return time.Duration(held) * time.Millisecond
+	return time.Duration(throttleMillis) * time.Millisecond
 }
 
 // createMissing creates topics once, however many requests want them.

@@ -129,8 +129,8 @@ const (
 	maxUnreported = 5 * time.Second
 	// maxProducerPause bounds the pause of a producer whose requests are too large for maxUnreported.
 	maxProducerPause = 30 * time.Second
-	// maxHold bounds the wait of a new producer. If it timed out, it would reconnect and never be admitted.
-	maxHold = 10 * time.Second
+	// maxNewProducerDelay bounds the wait of a new producer. If it timed out, it would reconnect and never be admitted.
+	maxNewProducerDelay = 10 * time.Second
 )
 
 // chargeProduced is like charge, but for the produce quota. It prefers pauses that the broker can end.
@@ -146,9 +146,9 @@ func producerThrottle(pause time.Duration) time.Duration {
 	return max(min(pause, pauseStep), pause-maxUnreported)
 }
 
-// holdNewProducer delays a connection's first Produce request for as long as its quota is
+// delayNewProducer delays a connection's first Produce request for as long as its quota is
 // overdrawn. Otherwise a producer could skip every pause by reconnecting.
-func (a *API) holdNewProducer(ctx context.Context, s *Session, r *Request) error {
+func (a *API) delayNewProducer(ctx context.Context, s *Session, r *Request) error {
 	if !r.FirstProduce {
 		return nil
 	}
@@ -156,9 +156,9 @@ func (a *API) holdNewProducer(ctx context.Context, s *Session, r *Request) error
 	if !m.limited() {
 		return nil
 	}
-	seconds := min(max(0, -m.balance()/m.limit.Rate), maxHold.Seconds())
+	seconds := min(max(0, -m.balance()/m.limit.Rate), maxNewProducerDelay.Seconds())
 	r.UnmuteWhen(a.quotasChanged(s, img))
-	return r.Hold(ctx, time.Duration(seconds*float64(time.Second)))
+	return r.Delay(ctx, time.Duration(seconds*float64(time.Second)))
 }
 
 const (

@@ -42,8 +42,8 @@ type checkpointKey struct {
 	id        metadata.UUID
 }
 
-// markOf returns the checkpointed high watermark of a partition, or 0 if there is none.
-func markOf(marks map[checkpointKey]int64, p *Partition) int64 {
+// highWatermarkOf returns the checkpointed high watermark of a partition, or 0 if there is none.
+func highWatermarkOf(marks map[checkpointKey]int64, p *Partition) int64 {
 	if mark, ok := marks[checkpointKey{p.topic, p.key.partition, p.key.topic}]; ok {
 		return mark
 	}
@@ -90,8 +90,8 @@ func writeCheckpoint(fsys disk.FS, dir string, marks map[checkpointKey]int64) er
 	return nil
 }
 
-// sortedMarks returns the keys in name order.
-func sortedMarks(marks map[checkpointKey]int64) []checkpointKey {
+// sortedKeys returns the keys in name order.
+func sortedKeys(marks map[checkpointKey]int64) []checkpointKey {
 	return slices.SortedFunc(maps.Keys(marks), func(a, b checkpointKey) int {
 		return cmp.Or(strings.Compare(a.topic, b.topic), cmp.Compare(a.partition, b.partition), slices.Compare(a.id[:], b.id[:]))
 	})
@@ -100,7 +100,7 @@ func sortedMarks(marks map[checkpointKey]int64) []checkpointKey {
 func encodeCheckpoint(marks map[checkpointKey]int64) []byte {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "%d\n%d\n", checkpointVersion, len(marks))
-	for _, k := range sortedMarks(marks) {
+	for _, k := range sortedKeys(marks) {
 		fmt.Fprintf(&b, "%s %d %d %s\n", k.topic, k.partition, marks[k], k.id)
 	}
 	fmt.Fprintf(&b, "crc %08x\n", crc32.Checksum(b.Bytes(), castagnoli))
@@ -115,7 +115,7 @@ func DumpHighWatermarks(w io.Writer, dir string, opts inspect.Options) error {
 		return nil
 	}
 	return inspect.File(w, filepath.Join(dir, checkpointFile), opts, func(line inspect.Line) error {
-		for _, k := range sortedMarks(marks) {
+		for _, k := range sortedKeys(marks) {
 			line("highWatermark", "topic", k.topic, "partition", k.partition, "highWatermark", marks[k], "topicId", base64.RawURLEncoding.EncodeToString(k.id[:]))
 		}
 		return err
@@ -168,7 +168,7 @@ func decodeCheckpoint(b []byte) (map[checkpointKey]int64, error) {
 	}
 	marks := map[checkpointKey]int64{}
 	for lines.Scan() {
-		key, mark, err := decodeMark(lines.Text(), version)
+		key, mark, err := decodeEntry(lines.Text(), version)
 		if err != nil {
 			return nil, err
 		}
@@ -189,7 +189,7 @@ func withoutChecksum(b []byte) (body []byte, ok bool) {
 	return b[:at], true
 }
 
-func decodeMark(line string, version int) (checkpointKey, int64, error) {
+func decodeEntry(line string, version int) (checkpointKey, int64, error) {
 	fields := strings.Fields(line)
 	if len(fields) != 3+min(version, 1) {
 		return checkpointKey{}, 0, fmt.Errorf("not a topic, a partition and an offset: %q", line)

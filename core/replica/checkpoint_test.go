@@ -233,7 +233,7 @@ func TestFailedCheckpointIsWrittenAgain(t *testing.T) {
 		}
 		p.must(os.Remove(path))
 		p.must(p.m.checkpoint())
-		if marks, err := readCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir); err != nil || markOf(marks, p.Partition) != 1 {
+		if marks, err := readCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir); err != nil || highWatermarkOf(marks, p.Partition) != 1 {
 			t.Errorf("the checkpoint has %v, %v; want 1", marks, err)
 		}
 	})

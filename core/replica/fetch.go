@@ -63,7 +63,7 @@ func (m *Manager) Fetch(ctx context.Context, plan FetchPlan) []FetchResult {
 		f.await(ctx)
 		stages.wait.Observe(time.Since(looked).Seconds())
 	}
-	f.markQuiet()
+	f.noteQuiet()
 	if f.throttled > 0 {
 		m.quotas.sent.count(f.throttled, time.Now())
 		m.metrics.throttledBytes.WithLabelValues("leader").Add(float64(f.throttled))

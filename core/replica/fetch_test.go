@@ -27,7 +27,7 @@ func (p fixture) poll(minBytes, maxBytes int, requests ...ReadRequest) (sizes []
 func TestNewHighWatermarkShortensAFollowersPoll(t *testing.T) {
 	asLeader(t, []int32{1, 2}, func(t *testing.T, p fixture) {
 		p.write(batchOf("a"))
-		for known, want := range map[int64]time.Duration{-1: time.Second, 0: markDelay, 1: time.Second} {
+		for known, want := range map[int64]time.Duration{-1: time.Second, 0: highWatermarkDelay, 1: time.Second} {
 			r := replicaAt(2, 1)
 			r.KnownMark = known
 			if _, took := p.poll(1, 1<<20, r); took != want {

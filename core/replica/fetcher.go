@@ -214,7 +214,7 @@ func (f *fetcher) prepare(now time.Time) {
 		if !wanted || f.pauses[p].epoch != epoch {
 			delete(f.pauses, p)
 		}
-		if wanted && (f.pauses[p].until.After(now) || p.heldBack(now)) {
+		if wanted && (f.pauses[p].until.After(now) || p.awaitsQuota(now)) {
 			f.session.drop(p)
 			f.changed.keep(p) // no event marks the end of the wait
 			continue

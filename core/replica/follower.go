@@ -21,13 +21,13 @@ type followerRole struct {
 	fetcher atomic.Pointer[fetcher] // nil unless another broker leads
 
 	// Guarded by mu.
-	reported   reported // the last position sent to the leader
-	leaderMark int64    // the highest high watermark received in this epoch, or -1
+	reported            reported // the last position sent to the leader
+	leaderHighWatermark int64    // the highest high watermark received in this epoch, or -1
 }
 
 // enterEpoch fences appends from earlier epochs and forgets the previous leader. The caller holds mu.
 func (r *followerRole) enterEpoch(epoch int32) {
-	r.leaderMark = -1
+	r.leaderHighWatermark = -1
 	r.log.SetEpoch(epoch)
 }
 
@@ -57,7 +57,7 @@ func (r *followerRole) position(leader int32) (pos position, ok bool) {
 	}
 	pos = position{
 		leader: leader, epoch: l.epoch, partitionEpoch: l.partitionEpoch,
-		offset: r.log.End(), lastEpoch: r.lastEpoch(), start: r.log.Start(), known: r.leaderMark,
+		offset: r.log.End(), lastEpoch: r.lastEpoch(), start: r.log.Start(), known: r.leaderHighWatermark,
 	}
 	pos.safe = min(r.log.Safe(), pos.offset)
 	r.reported = pos.reported()
@@ -100,7 +100,7 @@ func (r *followerRole) follow(pos position, resp *kmsg.FetchResponseTopicPartiti
 		r.endMoved(r.log.End())
 	}
 	if next.mark >= 0 {
-		r.markMoved(next.mark)
+		r.highWatermarkMoved(next.mark)
 	}
 	// Moving the start takes several syncs, so it also runs without mu. That is safe whatever happened
 	// meanwhile: earlier records were committed and then deleted.
@@ -155,7 +155,7 @@ func (r *followerRole) followLocked(pos position, resp *kmsg.FetchResponseTopicP
 			return unmoved, err
 		}
 	}
-	mark := r.followMark(resp.HighWatermark)
+	mark := r.followHighWatermark(resp.HighWatermark)
 	// Follow the leader's deletions, but only of records known to be committed.
 	return followed{mark, min(resp.LogStartOffset, r.highWatermark.Load())}, nil
 }
@@ -205,27 +205,27 @@ func (r *followerRole) followError(err error) error {
 	return r.logError("copy to", err)
 }
 
-// followMark raises the high watermark to the leader's, capped by the local safe end. It returns the
+// followHighWatermark raises the high watermark to the leader's, capped by the local safe end. It returns the
 // new value, or -1. The caller holds mu.
-func (r *followerRole) followMark(leaders int64) (moved int64) {
-	r.leaderMark = max(r.leaderMark, leaders)
-	mark := min(r.leaderMark, r.log.Safe())
+func (r *followerRole) followHighWatermark(leaders int64) (moved int64) {
+	r.leaderHighWatermark = max(r.leaderHighWatermark, leaders)
+	mark := min(r.leaderHighWatermark, r.log.Safe())
 	if !r.raiseHighWatermark(mark) {
 		return -1
 	}
 	return mark
 }
 
-// raiseMark moves a follower's high watermark towards the leader's, after more of the log has
+// catchUpHighWatermark moves a follower's high watermark towards the leader's, after more of the log has
 // become safe.
-func (r *followerRole) raiseMark() {
+func (r *followerRole) catchUpHighWatermark() {
 	r.mu.Lock()
 	mark := int64(-1)
 	if l := r.leadership.Load(); l != nil && !l.mine {
-		mark = r.followMark(r.leaderMark)
+		mark = r.followHighWatermark(r.leaderHighWatermark)
 	}
 	r.mu.Unlock()
 	if mark >= 0 {
-		r.markMoved(mark)
+		r.highWatermarkMoved(mark)
 	}
 }

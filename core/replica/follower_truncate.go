@@ -31,7 +31,7 @@ func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 			}
 			return r.resetTo(resp.LogStartOffset)
 		}
-		if err := r.lowerMark(to); err != nil {
+		if err := r.lowerHighWatermark(to); err != nil {
 			return err
 		}
 	}
@@ -52,7 +52,7 @@ func (r *followerRole) resetTo(leaderStart int64) error {
 		return fmt.Errorf("%w: the leader refuses offset %d of %s although its log starts at %d", errDiverged, end, r, leaderStart)
 	}
 	if leaderStart < r.highWatermark.Load() {
-		if err := r.lowerMark(leaderStart); err != nil {
+		if err := r.lowerHighWatermark(leaderStart); err != nil {
 			return err
 		}
 	}
@@ -82,9 +82,9 @@ func (r *followerRole) checkDiscard(to int64, all bool) error {
 	return nil
 }
 
-// lowerMark durably lowers the high watermark before a truncation. Otherwise a restart would treat new
+// lowerHighWatermark durably lowers the high watermark before a truncation. Otherwise a restart would treat new
 // records at the same offsets as committed.
-func (r *followerRole) lowerMark(to int64) error {
+func (r *followerRole) lowerHighWatermark(to int64) error {
 	r.highWatermark.Store(to)
 	return r.m.checkpoint()
 }

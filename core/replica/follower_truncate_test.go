@@ -63,7 +63,7 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 				t.Fatal(err)
 			}
 			p.chores.Sync(t.Context())
-			p.inSync().follower.raiseMark()
+			p.inSync().follower.catchUpHighWatermark()
 			deleted := kmsg.NewFetchResponseTopicPartition()
 			deleted.HighWatermark, deleted.LogStartOffset = 3, tt.start
 			if err := errors.Join(follow(deleted), m.checkpoint()); err != nil {
@@ -93,7 +93,7 @@ func TestLeaderLacksCommittedRecords(t *testing.T) {
 				t.Errorf("the follower has [%d, %d) and high watermark %d, want [%d, %d)", s.Start, s.End, s.HighWatermark, tt.wantStart, tt.wantEnd)
 			}
 			marks, err := readCheckpoint(m.cfg.fs(), m.cfg.DataDir)
-			if got := markOf(marks, p); err != nil || !tt.refused && got > tt.leaderEnd {
+			if got := highWatermarkOf(marks, p); err != nil || !tt.refused && got > tt.leaderEnd {
 				t.Errorf("the high watermark on disk is %d, the leader's log ends at %d: %v", got, tt.leaderEnd, err)
 			}
 		})

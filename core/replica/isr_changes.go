@@ -38,7 +38,7 @@ func (m *Manager) runISR(ctx context.Context) error {
 				}
 			}
 		case <-silent.C:
-			m.releaseMarks(time.Now())
+			m.advanceDelayed(time.Now())
 		}
 		if m.changeISRs(ctx) {
 			retry.Reset(isr.RetryInterval)
@@ -130,10 +130,10 @@ func answerISRs(resp *kmsg.AlterPartitionResponse, asked map[partitionKey]askedI
 	}
 }
 
-// releaseMarks advances the high watermarks held back by followers outside the ISR, if those
+// advanceDelayed advances the high watermarks delayed by followers outside the ISR, if those
 // followers have gone silent or are fenced.
-func (m *Manager) releaseMarks(now time.Time) {
-	for lr := range m.heldMarks.take() {
-		lr.advanceHighWatermark(now) // adds it again if it is still held
+func (m *Manager) advanceDelayed(now time.Time) {
+	for lr := range m.delayed.take() {
+		lr.advanceHighWatermark(now) // adds it again if it is still delayed
 	}
 }

@@ -65,10 +65,10 @@ func (lr *leaderRole) decide(now time.Time, propose bool) {
 	pending := propose && lr.followers.Propose(d, &v)
 	lr.mu.Unlock()
 	if moved {
-		lr.markMoved(d.HighWatermark)
+		lr.highWatermarkMoved(d.HighWatermark)
 	}
-	if d.Held {
-		lr.m.heldMarks.keep(lr)
+	if d.Delayed {
+		lr.m.delayed.keep(lr)
 	}
 	if pending {
 		lr.m.isrChanges.add(lr)

@@ -24,7 +24,7 @@ type localReplica struct {
 	logger *slog.Logger
 
 	failure atomic.Pointer[error] // the first disk error; permanent
-	waiters struct{ highWatermark, end, safe, start watchers }
+	waiters struct{ highWatermark, end, safe, start waitSet }
 
 	subscribers subscribers
 }
@@ -91,8 +91,8 @@ func (r *localReplica) endMoved(end int64) {
 	r.subscribers.notifyFollowers()
 }
 
-// markMoved wakes the readers and producers that wait for the high watermark.
-func (r *localReplica) markMoved(mark int64) {
+// highWatermarkMoved wakes the readers and producers that wait for the high watermark.
+func (r *localReplica) highWatermarkMoved(mark int64) {
 	r.waiters.highWatermark.reached(mark)
 	r.subscribers.notifyAll()
 }

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// markDelay is how long a leader waits for records to accompany a new high watermark before it sends
+// highWatermarkDelay is how long a leader waits for records to accompany a new high watermark before it sends
 // the high watermark alone.
-const markDelay = 10 * time.Millisecond
+const highWatermarkDelay = 10 * time.Millisecond
 
 // longPoll is one Fetch in progress.
 type longPoll struct {
@@ -75,7 +75,7 @@ func (f *longPoll) await(ctx context.Context) {
 		if f.plan.Replica && f.moved && !shortened {
 			shortened = true
 			marks.Close()
-			timeout.Reset(min(markDelay, time.Until(deadline)))
+			timeout.Reset(min(highWatermarkDelay, time.Until(deadline)))
 		}
 		select {
 		case <-records.C():
@@ -127,7 +127,7 @@ func (f *longPoll) read() (done bool) {
 		}
 		done = done || res.urgent() || total > 0 && part.cutShort(res)
 		done = f.plan.Replica && part.compareStart() || done
-		f.moved = part.compareMark(res) || f.moved
+		f.moved = part.compareHighWatermark(res) || f.moved
 		part.read = true
 	}
 	return done || total >= f.plan.MinBytes
@@ -151,9 +151,9 @@ func (f *longPoll) readPart(part *polled, res *FetchResult, room int, minOne boo
 	}
 }
 
-// markQuiet tells the Watchlist which partitions later fetches need not read until they change. A follower
+// noteQuiet tells the Watchlist which partitions later fetches need not read until they change. A follower
 // outside the ISR is never quiet, because only its fetches make the leader admit it.
-func (f *longPoll) markQuiet() {
+func (f *longPoll) noteQuiet() {
 	for i := range f.parts {
 		part, res := &f.parts[i], &f.results[i]
 		if part.Watched != nil {
@@ -200,9 +200,9 @@ func (part *polled) compareStart() (news bool) {
 	return part.p.replication.Followers().announceStart(part.Replica.ID, start)
 }
 
-// compareMark reports whether the high watermark is above the value that the follower knows. If
+// compareHighWatermark reports whether the high watermark is above the value that the follower knows. If
 // the follower sent none, it is assumed to know the value at the first read.
-func (part *polled) compareMark(res *FetchResult) (moved bool) {
+func (part *polled) compareHighWatermark(res *FetchResult) (moved bool) {
 	if !part.read && part.KnownMark < 0 {
 		part.KnownMark = res.HighWatermark
 	}

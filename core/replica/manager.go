@@ -50,7 +50,7 @@ type Manager struct {
 	quotas      quotas
 	encoding    recompression
 	isrChanges  *partitionSet[*leaderRole]
-	heldMarks   *partitionSet[*leaderRole] // see isr.Decision.Held
+	delayed     *partitionSet[*leaderRole] // see isr.Decision.Delayed
 	recalls     recalls
 
 	broken  chan error // the first disk failure
@@ -80,7 +80,7 @@ func NewManager(cfg Config, images Images, peers Peers, isr ISRChanger, brokerEp
 		following:   newFollowing(),
 		encoding:    newRecompression(),
 		isrChanges:  newPartitionSet[*leaderRole](),
-		heldMarks:   newPartitionSet[*leaderRole](),
+		delayed:     newPartitionSet[*leaderRole](),
 		broken:      make(chan error, 1),
 		registerer:  reg,
 		files:       filecache.New(cfg.maxOpenFiles()),

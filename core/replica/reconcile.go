@@ -123,7 +123,7 @@ func (m *Manager) open(assigned map[partitionKey]assignment) error {
 		}
 	}
 	for _, p := range fresh {
-		p.replication.Restore(markOf(m.marks, p))
+		p.replication.Restore(highWatermarkOf(m.marks, p))
 		parts = parts.With(p.key, p)
 	}
 	m.partitions.Store(&parts)

@@ -123,16 +123,16 @@ func (lr *leaderRole) keepsISR(l *leadership, id int32, now time.Time) bool {
 	return lr.followers.KeepsUp(id, &v)
 }
 
-// heldBack reports whether this follower waits before it copies more: it is throttled, the
+// awaitsQuota reports whether this follower waits before it copies more: it is throttled, the
 // quota is used up, and it lacks committed records.
-func (r *followerRole) heldBack(now time.Time) bool {
+func (r *followerRole) awaitsQuota(now time.Time) bool {
 	l := r.leadership.Load()
 	if l == nil || !l.settings.copyThrottled.has(r.key.partition) || l.inISR(r.m.cfg.BrokerID) || r.m.quotas.copied.left(now) > 0 {
 		return false
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.leaderMark < 0 || r.log.End() < r.leaderMark
+	return r.leaderHighWatermark < 0 || r.log.End() < r.leaderHighWatermark
 }
 
 // countCopied counts the bytes fetched for a throttled replica.

@@ -41,7 +41,7 @@ func (r *followerRole) reportDurable() {
 	if l == nil || l.mine || l.settings.log.Sync != log.SyncAlways && l.inISR(r.m.cfg.BrokerID) {
 		return
 	}
-	r.raiseMark()
+	r.catchUpHighWatermark()
 	if f := r.fetcher.Load(); f != nil && f.leader == l.leader && f.asking.Load() {
 		f.reports.add(r)
 	}
@@ -146,7 +146,7 @@ func (f *fetcher) report(ctx context.Context, positions map[*followerRole]positi
 		return err
 	}
 	f.eachAnswer(positions, resp, func(p *followerRole, part *kmsg.FetchResponseTopicPartition) {
-		p.learnMark(positions[p], part)
+		p.learnHighWatermark(positions[p], part)
 	})
 	return nil
 }
@@ -170,20 +170,20 @@ func (f *fetcher) eachAnswer(positions map[*followerRole]position, resp *kmsg.Fe
 	}
 }
 
-// learnMark applies the high watermark from a report's response. It stays valid throughout the leader
+// learnHighWatermark applies the high watermark from a report's response. It stays valid throughout the leader
 // epoch, even if the position has advanced.
-func (r *followerRole) learnMark(pos position, part *kmsg.FetchResponseTopicPartition) {
+func (r *followerRole) learnHighWatermark(pos position, part *kmsg.FetchResponseTopicPartition) {
 	if part.ErrorCode != int16(protocol.None) || part.DivergingEpoch.EndOffset >= 0 {
 		return
 	}
 	r.mu.Lock()
 	mark := int64(-1)
 	if l := r.leadership.Load(); l != nil && !l.mine && l.leader == pos.leader && l.epoch == pos.epoch {
-		mark = r.followMark(part.HighWatermark)
+		mark = r.followHighWatermark(part.HighWatermark)
 	}
 	r.mu.Unlock()
 	if mark >= 0 {
-		r.markMoved(mark)
+		r.highWatermarkMoved(mark)
 	}
 }
 

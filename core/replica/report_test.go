@@ -37,10 +37,10 @@ func TestReportCommitsNothingOnALogThatMayHaveDiverged(t *testing.T) {
 		p.must(p.receive(p.response(1, 0)))
 		pos, diverged, refused := p.position(), p.divergence(0), p.response(0, 1)
 		diverged.HighWatermark, refused.ErrorCode = 1, int16(protocol.OffsetOutOfRange)
-		p.inSync().follower.learnMark(pos, diverged)
-		p.inSync().follower.learnMark(pos, refused)
+		p.inSync().follower.learnHighWatermark(pos, diverged)
+		p.inSync().follower.learnHighWatermark(pos, refused)
 		p.elect(metadata.NoLeader, 2)
-		p.inSync().follower.learnMark(pos, p.response(0, 1))
+		p.inSync().follower.learnHighWatermark(pos, p.response(0, 1))
 		p.wantOffsets(0, 0, 1)
 	})
 }

@@ -214,7 +214,7 @@ func TestRetentionAndCheckpointsRunPeriodically(t *testing.T) {
 			p.write(batchOf("from 1970"))
 			pass(p.m.cfg.RetentionInterval + time.Second) // longer than CheckpointInterval
 			p.wantOffsets(end, end, end)
-			if marks, err := readCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir); err != nil || markOf(marks, p.Partition) != end {
+			if marks, err := readCheckpoint(p.m.cfg.fs(), p.m.cfg.DataDir); err != nil || highWatermarkOf(marks, p.Partition) != end {
 				t.Errorf("the checkpoint has %v, %v; want %d", marks, err, end)
 			}
 		}

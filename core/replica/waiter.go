@@ -24,7 +24,7 @@ func (m *Manager) NewWaiter(watch Watch, parts ...*Partition) *Waiter {
 	for _, p := range parts {
 		if p != nil {
 			w.parts = append(w.parts, p)
-			p.watched(watch).add(w.c, 0)
+			p.waitersFor(watch).add(w.c, 0)
 		}
 	}
 	return w
@@ -36,12 +36,12 @@ func (w *Waiter) C() <-chan struct{} { return w.c }
 // Close stops the signals.
 func (w *Waiter) Close() {
 	for _, p := range w.parts {
-		p.watched(w.watch).remove(w.c)
+		p.waitersFor(w.watch).remove(w.c)
 	}
 	w.parts = nil
 }
 
-func (p *Partition) watched(watch Watch) *watchers {
+func (p *Partition) waitersFor(watch Watch) *waitSet {
 	if watch == WatchEnd {
 		return &p.waiters.end
 	}

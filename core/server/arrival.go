@@ -27,7 +27,7 @@ func (c *conn) setReadDeadline(ctx context.Context, t time.Time) error {
 func (c *conn) allow(ctx context.Context, size int) error {
 	by := time.Now().Add(allowance(c.server.cfg.ReadTimeout, size))
 	if later := by.Sub(c.input.deadline); later > 0 && later < time.Millisecond {
-		by = c.input.deadline // moving the socket's timer for every batch would cost 1 % of the CPU
+		by = c.input.deadline // resetting the socket's timer for every batch is expensive
 	}
 	return c.setReadDeadline(ctx, by)
 }

@@ -61,7 +61,7 @@ func TestProduceIsReadByPartition(t *testing.T) {
 func TestRecordsThatFitTheInputBufferNeedNoMemory(t *testing.T) {
 	t.Parallel()
 	h := start(t, func(c *Config) { c.RequestMemory = 2 * (256 << 10) })
-	var all held
+	var all lease
 	if err := h.memory[Client].takeRecords(t.Context(), &all, 256<<10); err != nil {
 		t.Fatal(err)
 	}

@@ -98,10 +98,10 @@ func (r *Request) UnmuteWhen(lifted func() bool) {
 	}
 }
 
-// Hold is like Mute, but also delays the rest of this Produce request, and returns when reading may
+// Delay is like Mute, but also delays the rest of this Produce request, and returns when reading may
 // resume. Only Begin may call it, and only before it reads a partition, so that the wait holds no
 // records in memory.
-func (r *Request) Hold(ctx context.Context, d time.Duration) error {
+func (r *Request) Delay(ctx context.Context, d time.Duration) error {
 	if r.conn == nil {
 		return nil
 	}
@@ -128,7 +128,7 @@ type Handler interface {
 	Versions(kind Kind, key int16) (minVersion, maxVersion int16, ok bool)
 	// Begin starts a request. The connection's reader calls it, in the order of the
 	// requests: it does what must happen in that order and must not wait for other
-	// brokers or, except in Request.Hold, for time to pass. It never returns nil.
+	// brokers or, except in Request.Delay, for time to pass. It never returns nil.
 	//
 	// The request may be kept, and its bytes are not reused, except those of Produce.
 	Begin(ctx context.Context, s *Session, r *Request) Answer

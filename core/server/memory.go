@@ -74,20 +74,20 @@ func (b *budget) take(ctx context.Context, weight int64) (taken int64, err error
 	return taken, nil
 }
 
-// held is a buffer and its weight.
-type held struct {
+// lease is a buffer and its share of a budget.
+type lease struct {
 	buffer *buffer
 	from   *semaphore.Weighted
 	weight int64
 }
 
 // takeRecords takes memory for n bytes of records, waiting if necessary.
-func (m *memory) takeRecords(ctx context.Context, h *held, n int) error {
+func (m *memory) takeRecords(ctx context.Context, l *lease, n int) error {
 	weight := min(int64(bufferSize(n)), m.recordsMax)
 	if err := m.records.Acquire(ctx, weight); err != nil {
 		return err
 	}
-	*h = held{getBuffer(n), m.records, weight}
+	*l = lease{getBuffer(n), m.records, weight}
 	return nil
 }
 
@@ -98,21 +98,21 @@ func (m *memory) tryAnswer(n int) (taken int64, ok bool) {
 }
 
 // tryChunk takes memory for a chunk of n bytes of a response if it is available.
-func (m *memory) tryChunk(h *held, n int) bool {
+func (m *memory) tryChunk(l *lease, n int) bool {
 	weight := int64(bufferSize(n))
 	if !m.answers.TryAcquire(weight) {
 		return false
 	}
-	*h = held{getBuffer(n), m.answers, weight}
+	*l = lease{getBuffer(n), m.answers, weight}
 	return true
 }
 
-// give releases the held memory, if any.
-func (h *held) give() {
-	if h.buffer == nil {
+// give releases the memory, if any.
+func (l *lease) give() {
+	if l.buffer == nil {
 		return
 	}
-	putBuffer(h.buffer)
-	h.from.Release(h.weight)
-	*h = held{}
+	putBuffer(l.buffer)
+	l.from.Release(l.weight)
+	*l = lease{}
 }

@@ -17,7 +17,7 @@ type reservation struct {
 	from    *budget
 	weight  int64 // taken from that budget
 	decoded int64 // the decoded form of a huge request
-	records held  // the partition of a Produce request that is being read
+	records lease // the partition of a Produce request that is being read
 	kept    share // the per-partition state of a Produce request
 }
 

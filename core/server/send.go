@@ -56,7 +56,7 @@ func (c *conn) sendFetch(x *exchange, resp *protocol.FetchResponse) (int, error)
 type sender struct {
 	conn  *conn
 	chunk int // bytes
-	held  held
+	lease lease
 	out   []byte // with room for a chunk; nil before the first byte
 	sent  int
 }
@@ -64,8 +64,8 @@ type sender struct {
 // room returns the free space in out, flushing first if out is full.
 func (s *sender) room() ([]byte, error) {
 	if s.out == nil {
-		if m := s.conn.server.memory[s.conn.kind]; m.tryChunk(&s.held, s.chunk) {
-			s.out = s.held.buffer.b[:0]
+		if m := s.conn.server.memory[s.conn.kind]; m.tryChunk(&s.lease, s.chunk) {
+			s.out = s.lease.buffer.b[:0]
 		} else {
 			s.out = make([]byte, 0, fallbackChunk)
 		}
@@ -130,4 +130,4 @@ func (s *sender) flush() error {
 	return err
 }
 
-func (s *sender) close() { s.held.give() }
+func (s *sender) close() { s.lease.give() }

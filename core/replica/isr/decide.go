@@ -37,10 +37,10 @@ type View struct {
 // A Decision is what the leader should do next.
 type Decision struct {
 	HighWatermark int64 // never below the current one
-	// Held reports that a follower outside the ISR may be delaying the high watermark. The caller must
+	// Delayed reports that a follower outside the ISR may be delaying the high watermark. The caller must
 	// then decide again periodically, because no event marks a follower going silent.
-	Held bool
-	ISR  []int32 // the desired ISR, or nil to keep the current one
+	Delayed bool
+	ISR     []int32 // the desired ISR, or nil to keep the current one
 }
 
 // Decide returns the high watermark and the ISR that follow from v. It changes nothing, and allocates
@@ -55,7 +55,7 @@ type Decision struct {
 // Reaching the high watermark is not enough: it stands still below MinISR, so a follower that was just
 // removed for silence would rejoin immediately. Expansions take precedence over shrinks.
 func (t *Tracker) Decide(v *View) Decision {
-	replicated, held := v.Safe, false
+	replicated, delayed := v.Safe, false
 	var join, leave []int32
 	for _, id := range v.Replicas {
 		f := t.followers[id]
@@ -68,7 +68,7 @@ func (t *Tracker) Decide(v *View) Decision {
 		case member || t.change.admits(id):
 			replicated = min(replicated, safe)
 		case candidate && safe < replicated:
-			replicated, held = safe, true
+			replicated, delayed = safe, true
 		}
 		switch {
 		case candidate && safe >= max(v.HighWatermark, v.EpochStart):
@@ -79,7 +79,7 @@ func (t *Tracker) Decide(v *View) Decision {
 	}
 	d := Decision{HighWatermark: v.HighWatermark}
 	if len(v.ISR) >= v.MinISR {
-		d.HighWatermark, d.Held = max(v.HighWatermark, replicated), held
+		d.HighWatermark, d.Delayed = max(v.HighWatermark, replicated), delayed
 	}
 	switch {
 	case len(join) > 0:

@@ -89,7 +89,7 @@ func TestDecide(t *testing.T) {
 			l.fetch(2, 20, 20)
 			tt.then(l)
 			got := l.Decide(&l.View)
-			if got.HighWatermark != tt.want.HighWatermark || got.Held != tt.want.Held || !slices.Equal(got.ISR, tt.want.ISR) {
+			if got.HighWatermark != tt.want.HighWatermark || got.Delayed != tt.want.Delayed || !slices.Equal(got.ISR, tt.want.ISR) {
 				t.Errorf("got %+v, want %+v", got, tt.want)
 			}
 		})

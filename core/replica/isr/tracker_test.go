@@ -72,7 +72,7 @@ func TestEligibilityForAnEmptyPartition(t *testing.T) {
 		l := newLeader(1)
 		l.Tracker, l.HighWatermark, l.Safe, l.End = NewTracker(&l.View), 0, 0, 0
 		l.Record(2, p, &l.View)
-		if d := l.Decide(&l.View); slices.Contains(d.ISR, 2) != want || d.Held {
+		if d := l.Decide(&l.View); slices.Contains(d.ISR, 2) != want || d.Delayed {
 			t.Errorf("%+v: got %+v, want joining to be %v", p, d, want)
 		}
 	}

@@ -5,19 +5,19 @@ import (
 	"sync/atomic"
 )
 
-// watchers holds the goroutines waiting for one of a partition's offsets. Waking never blocks, because
+// waitSet holds the goroutines waiting for one of a partition's offsets. Waking never blocks, because
 // each channel has capacity 1.
 //
 // No wake-up is lost as long as a waiter registers before it checks the offset, and a writer stores
 // the offset before it wakes.
-type watchers struct {
+type waitSet struct {
 	count atomic.Int32 // len(set), so that an empty set needs no lock
 	mu    sync.Mutex
 	set   map[chan struct{}]int64 // the offset at which to wake each channel
 }
 
 // add registers c to be signaled once the offset reaches at.
-func (w *watchers) add(c chan struct{}, at int64) {
+func (w *waitSet) add(c chan struct{}, at int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.set == nil {
@@ -27,7 +27,7 @@ func (w *watchers) add(c chan struct{}, at int64) {
 	w.count.Store(int32(len(w.set)))
 }
 
-func (w *watchers) remove(c chan struct{}) {
+func (w *waitSet) remove(c chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.set, c)
@@ -35,7 +35,7 @@ func (w *watchers) remove(c chan struct{}) {
 }
 
 // reached wakes the waiters for offsets up to this one.
-func (w *watchers) reached(offset int64) {
+func (w *waitSet) reached(offset int64) {
 	if w.count.Load() == 0 {
 		return
 	}
@@ -49,7 +49,7 @@ func (w *watchers) reached(offset int64) {
 }
 
 // all wakes every waiter, because something other than the offset changed.
-func (w *watchers) all() {
+func (w *waitSet) all() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for c := range w.set {
