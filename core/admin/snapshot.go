@@ -14,23 +14,23 @@ import (
 // snapshotWait bounds the wait for an image that includes every acknowledged change.
 const snapshotWait = 10 * time.Second
 
-// Images provides the metadata that a node has applied.
-type Images interface {
-	Current() *metadata.Image
+// Loader provides the metadata that a node has applied. metadata.Loader implements it.
+type Loader interface {
+	metadata.Images
 	AwaitIndex(ctx context.Context, index uint64) error
 }
 
 // WithSnapshots serves the node's metadata as an archive, at /consensus/snapshot. It contains
 // everything that was acknowledged before the request; with ?local=true it contains this node's
 // local state, even without a leader.
-func WithSnapshots(node int32, client consensus.Client, images Images) Option {
+func WithSnapshots(node int32, client consensus.Client, images Loader) Option {
 	return func(mux *http.ServeMux, log *slog.Logger) {
 		c := &consensusAPI{node: node, client: client, log: log}
 		mux.HandleFunc("GET /consensus/snapshot", func(w http.ResponseWriter, r *http.Request) { c.snapshot(w, r, images) })
 	}
 }
 
-func (c *consensusAPI) snapshot(w http.ResponseWriter, r *http.Request, images Images) {
+func (c *consensusAPI) snapshot(w http.ResponseWriter, r *http.Request, images Loader) {
 	ctx, cancel := context.WithTimeout(r.Context(), snapshotWait)
 	defer cancel()
 	local := r.URL.Query().Get("local") == "true"
@@ -55,7 +55,7 @@ func (c *consensusAPI) snapshot(w http.ResponseWriter, r *http.Request, images I
 }
 
 // caughtUp returns once this node has applied every change acknowledged so far.
-func (c *consensusAPI) caughtUp(ctx context.Context, images Images) error {
+func (c *consensusAPI) caughtUp(ctx context.Context, images Loader) error {
 	index, _, err := c.client.ReadIndex(ctx, consensus.Metadata)
 	if err != nil {
 		return err

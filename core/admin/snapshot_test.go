@@ -41,7 +41,7 @@ func TestSnapshot(t *testing.T) {
 	img := d.Image(17, 3, consensus.Gate{Term: 3, Sequence: 2})
 	fake := consensustest.NewFake()
 	fake.Elect(3)
-	get := func(client consensus.Client, images Images, path string) *httptest.ResponseRecorder {
+	get := func(client consensus.Client, images Loader, path string) *httptest.ResponseRecorder {
 		mux := http.NewServeMux()
 		WithSnapshots(1, client, images)(mux, slog.New(slog.DiscardHandler))
 		w := httptest.NewRecorder()

@@ -58,11 +58,6 @@ func DefaultConfig() Config {
 	}
 }
 
-// Images provides the metadata.
-type Images interface {
-	Current() *metadata.Image
-}
-
 // Controller handles the requests that only the active controller decides, locally or remotely.
 type Controller interface {
 	// Do returns once the decision is committed and visible in this broker's image.
@@ -78,7 +73,7 @@ type Controller interface {
 // API answers every request in the API table. It is safe for concurrent use.
 type API struct {
 	cfg        Config
-	images     Images
+	images     metadata.Images
 	replicas   *replica.Manager
 	controller Controller
 	groups     *group.Coordinator
@@ -99,7 +94,7 @@ type API struct {
 }
 
 // New connects the APIs to the components that they use.
-func New(cfg Config, images Images, replicas *replica.Manager, c Controller, groups *group.Coordinator, txns *txn.Coordinator, markers *txn.Markers, quorum Quorum, receiver *telemetry.Receiver, log *slog.Logger) *API {
+func New(cfg Config, images metadata.Images, replicas *replica.Manager, c Controller, groups *group.Coordinator, txns *txn.Coordinator, markers *txn.Markers, quorum Quorum, receiver *telemetry.Receiver, log *slog.Logger) *API {
 	a := &API{
 		cfg:        cfg,
 		images:     images,

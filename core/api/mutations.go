@@ -34,7 +34,7 @@ var errMutationQuota = protocol.Errorf(protocol.ThrottlingQuotaExceeded, "contro
 // outcome is unknown.
 type mutations struct {
 	meter    meter
-	images   Images
+	images   metadata.Images
 	before   *metadata.Image
 	strict   bool
 	balance  float64

@@ -14,6 +14,11 @@ import (
 	"github.com/quorate/quorate/consensus"
 )
 
+// Images provides the newest image. Loader implements it.
+type Images interface {
+	Current() *Image
+}
+
 // LoaderConfig holds a Loader's settings.
 type LoaderConfig struct {
 	// RetryPause is the time between attempts to read or save a snapshot while

@@ -20,7 +20,7 @@ import (
 // Manager holds every partition that this broker has a replica of.
 type Manager struct {
 	cfg         Config
-	images      Images
+	images      metadata.Images
 	peers       Peers
 	isr         ISRChanger
 	brokerEpoch func() int64
@@ -65,7 +65,7 @@ type partitionMap = trie.Map[partitionKey, *Partition]
 // brokerEpoch is the epoch of this broker's registration, negative while there is none; images
 // are ignored until one contains that registration. If brokerEpoch is nil, every image is
 // treated as current. The metrics are registered with reg unless it is nil.
-func NewManager(cfg Config, images Images, peers Peers, isr ISRChanger, brokerEpoch func() int64, log *slog.Logger, reg prometheus.Registerer) *Manager {
+func NewManager(cfg Config, images metadata.Images, peers Peers, isr ISRChanger, brokerEpoch func() int64, log *slog.Logger, reg prometheus.Registerer) *Manager {
 	m := &Manager{
 		cfg:         cfg,
 		images:      images,

@@ -6,13 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/log"
-	"github.com/quorate/quorate/core/metadata"
 )
-
-// Images provides the latest metadata. metadata.Loader implements it.
-type Images interface {
-	Current() *metadata.Image
-}
 
 // Peers sends fetches to other brokers. interbroker.Pool implements it. Fetch takes ownership of
 // buffer; the memory that it returns holds the response's records and can be the next buffer.

@@ -19,11 +19,6 @@ import (
 // determines where a transactional id lives, and never changes.
 const StateTopic = "__transaction_state"
 
-// Images provides the metadata.
-type Images interface {
-	Current() *metadata.Image
-}
-
 // Peers sends requests to other brokers; interbroker.Pool implements it.
 type Peers interface {
 	Request(ctx context.Context, broker int32, lane string, req kmsg.Request) (kmsg.Response, error)
@@ -37,7 +32,7 @@ type MarkerWriter interface {
 // Coordinator serves the transactional ids whose partition this broker leads.
 type Coordinator struct {
 	cfg     Config
-	images  Images
+	images  metadata.Images
 	peers   Peers
 	markers MarkerWriter
 	newID   func(context.Context) (int64, error)
@@ -51,12 +46,12 @@ type Coordinator struct {
 
 // New returns a coordinator on this broker's partitions of __transaction_state. It starts nothing;
 // call it before the first metadata image is published. cfg must be valid; reg may be nil.
-func New(cfg Config, images Images, m *replica.Manager, peers Peers, markers MarkerWriter, controller Controller, log *slog.Logger, reg prometheus.Registerer) *Coordinator {
+func New(cfg Config, images metadata.Images, m *replica.Manager, peers Peers, markers MarkerWriter, controller Controller, log *slog.Logger, reg prometheus.Registerer) *Coordinator {
 	ids := newProducerIDs(allocator(cfg.BrokerID, images, controller))
 	return newCoordinator(cfg, images, coordinator.Replicas(images, m, StateTopic), peers, markers, ids.take, log, newMetrics(reg))
 }
 
-func newCoordinator(cfg Config, images Images, source coordinator.Source, peers Peers, markers MarkerWriter, newID func(context.Context) (int64, error), log *slog.Logger, ms *metrics) *Coordinator {
+func newCoordinator(cfg Config, images metadata.Images, source coordinator.Source, peers Peers, markers MarkerWriter, newID func(context.Context) (int64, error), log *slog.Logger, ms *metrics) *Coordinator {
 	log = log.With("component", "txn")
 	c := &Coordinator{cfg: cfg, images: images, peers: peers, markers: markers, newID: newID, log: log, metrics: ms}
 	c.shards = coordinator.NewShards(cfg.Shard, source, func(timers *coordinator.Timers) *machine {

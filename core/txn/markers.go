@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
@@ -31,13 +32,13 @@ const ackTimeout = 2 * time.Second
 
 // Markers writes transaction markers into the partitions that this broker leads.
 type Markers struct {
-	images   Images
+	images   metadata.Images
 	replicas *replica.Manager
 	offsets  map[string]Offsets
 }
 
 // NewMarkers returns a writer. offsets lists the topics that it must not write to directly.
-func NewMarkers(images Images, replicas *replica.Manager, offsets map[string]Offsets) *Markers {
+func NewMarkers(images metadata.Images, replicas *replica.Manager, offsets map[string]Offsets) *Markers {
 	return &Markers{images: images, replicas: replicas, offsets: offsets}
 }
 

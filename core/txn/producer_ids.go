@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -79,7 +80,7 @@ func (p *producerIDs) refill(ctx context.Context) error {
 }
 
 // allocator returns a function that asks the controller for a block.
-func allocator(brokerID int32, images Images, controller Controller) func(context.Context) (first int64, count int32, err error) {
+func allocator(brokerID int32, images metadata.Images, controller Controller) func(context.Context) (first int64, count int32, err error) {
 	return func(ctx context.Context) (first int64, count int32, err error) {
 		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 		defer cancel()
