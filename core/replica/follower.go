@@ -97,7 +97,7 @@ func (r *followerRole) follow(pos position, resp *kmsg.FetchResponseTopicPartiti
 		return r.followError(err)
 	}
 	if len(resp.RecordBatches) > 0 {
-		r.endMoved(r.log.End())
+		r.subscribers.notifyFollowers()
 	}
 	if next.mark >= 0 {
 		r.highWatermarkMoved(next.mark)

@@ -376,13 +376,11 @@ func TestRecreatedReplicaMustCatchUp(t *testing.T) {
 
 func TestFollowerWakesReadersOnceRecordsAreCommittedAndDurable(t *testing.T) {
 	asFollower(t, func(t *testing.T, p fixture) {
-		ends, marks := p.m.NewWaiter(WatchEnd, p.Partition), p.m.NewWaiter(WatchHighWatermark, p.Partition)
-		defer ends.Close()
-		defer marks.Close()
-		want := func(when string, end, mark bool) {
+		followers, consumers := p.watchdog(true), p.watchdog(false)
+		want := func(when string, follower, consumer bool) {
 			t.Helper()
-			if gotEnd, gotMark := signaled(ends), signaled(marks); gotEnd != end || gotMark != mark {
-				t.Errorf("%s: woken for the end %v and the high watermark %v, want %v and %v", when, gotEnd, gotMark, end, mark)
+			if f, c := followers(), consumers(); f != follower || c != consumer {
+				t.Errorf("%s: a follower is woken: %v, a consumer: %v; want %v and %v", when, f, c, follower, consumer)
 			}
 		}
 		release := p.m.cfg.FS.(*faultFS).hold()
@@ -390,20 +388,22 @@ func TestFollowerWakesReadersOnceRecordsAreCommittedAndDurable(t *testing.T) {
 		want("copied", true, false)
 		release()
 		pass(time.Second)
-		want("durable", false, true)
+		want("durable", true, true)
 		p.must(p.receive(p.response(0, 2)))
-		want("committed", false, true)
+		want("committed", true, true)
 		p.must(p.receive(p.response(0, 2)))
 		want("unchanged", false, false)
 	})
 }
 
-func signaled(w *Waiter) bool {
-	select {
-	case <-w.C():
-		return true
-	default:
-		return false
+// watchdog returns a function that reports whether a reader was woken since the last call.
+func (p fixture) watchdog(follower bool) (woken func() bool) {
+	list := NewWatchlist()
+	list.Add(nil)
+	list.Take()[0].watch(&p.localReplica, follower)
+	return func() bool {
+		defer list.Take()
+		return len(list.signal) > 0
 	}
 }
 

@@ -77,7 +77,7 @@ func (r *inSyncReplicas) Append(l *leadership, batches []byte, opts log.AppendOp
 	if err != nil {
 		return a, r.logError("append to", err)
 	}
-	r.endMoved(a.End)
+	r.subscribers.notifyFollowers()
 	// Records that are not safe yet are left to Synced. Ask the log rather than l, because the sync mode
 	// may have changed while the append waited.
 	if r.log.Safe() >= a.End {

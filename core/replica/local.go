@@ -24,9 +24,9 @@ type localReplica struct {
 	logger *slog.Logger
 
 	failure atomic.Pointer[error] // the first disk error; permanent
-	waiters struct{ highWatermark, end, safe, start waitSet }
 
-	subscribers subscribers
+	waiters     struct{ highWatermark, safe, start waitSet } // producers and DeleteRecords
+	subscribers subscribers                                  // fetches
 }
 
 // partitionKey identifies a partition. A recreated topic has a different ID.
@@ -79,16 +79,9 @@ func (r *localReplica) moveStart(offset int64) error {
 		return err
 	}
 	r.chores.RequestTrim()
-	r.waiters.end.all() // waiting followers receive the new start
 	r.waiters.start.reached(offset)
 	r.subscribers.notifyAll()
 	return nil
-}
-
-// endMoved wakes the readers that wait for the log's end.
-func (r *localReplica) endMoved(end int64) {
-	r.waiters.end.reached(end)
-	r.subscribers.notifyFollowers()
 }
 
 // highWatermarkMoved wakes the readers and producers that wait for the high watermark.
@@ -124,7 +117,6 @@ func (r *localReplica) fail(err error) {
 
 func (r *localReplica) wakeAll() {
 	r.waiters.highWatermark.all()
-	r.waiters.end.all()
 	r.waiters.safe.all()
 	r.waiters.start.all()
 	r.subscribers.notifyAll()

@@ -56,31 +56,23 @@ func (f *longPoll) add(parts []FetchPart) {
 
 // await waits until the response can be sent.
 func (f *longPoll) await(ctx context.Context) {
-	var listed, recalled <-chan struct{}
-	records, marks := &Waiter{}, &Waiter{}
-	if f.plan.Watchlist != nil {
-		listed = f.plan.Watchlist.signal
-	} else {
-		records, marks = f.waiters()
+	if f.plan.Watchlist == nil {
+		defer f.watchAll()()
 	}
-	defer records.Close()
-	defer marks.Close()
+	var recalled <-chan struct{}
 	if f.plan.Replica {
 		recalled = f.m.recalls.listen(f.plan.ReplicaID)
 	}
 	deadline, shortened := time.Now().Add(f.plan.MaxWait), false
 	timeout := time.NewTimer(f.plan.MaxWait)
 	defer timeout.Stop()
-	for !f.read() { // read first: data may have arrived before the waiters were registered
+	for !f.read() { // read first: data may have arrived before the partitions were watched
 		if f.plan.Replica && f.moved && !shortened {
 			shortened = true
-			marks.Close()
 			timeout.Reset(min(highWatermarkDelay, time.Until(deadline)))
 		}
 		select {
-		case <-records.C():
-		case <-marks.C():
-		case <-listed:
+		case <-f.plan.Watchlist.signal:
 			parts, failed := f.plan.More()
 			if f.add(parts); failed {
 				f.plan.MinBytes = 0
@@ -95,16 +87,26 @@ func (f *longPoll) await(ctx context.Context) {
 	}
 }
 
-// waiters watches every partition of a fetch without a Watchlist. Only a follower waits for marks.
-func (f *longPoll) waiters() (records, marks *Waiter) {
-	parts := make([]*Partition, len(f.parts))
-	for i := range f.parts {
-		parts[i] = f.parts[i].p
+// watchAll gives a fetch without a session its own Watchlist, until stop is called. All its partitions have
+// been found, or it would not wait.
+func (f *longPoll) watchAll() (stop func()) {
+	list := NewWatchlist()
+	for range f.parts {
+		list.Add(nil)
 	}
-	if !f.plan.Replica {
-		return f.m.NewWaiter(WatchHighWatermark, parts...), &Waiter{}
+	entries := list.Take()
+	for i, w := range entries {
+		w.watch(&f.parts[i].p.localReplica, f.plan.Replica)
 	}
-	return f.m.NewWaiter(WatchEnd, parts...), f.m.NewWaiter(WatchHighWatermark, parts...)
+	f.plan.Watchlist, f.plan.More = list, func() ([]FetchPart, bool) {
+		list.Take() // subscribes again
+		return nil, false
+	}
+	return func() {
+		for _, w := range entries {
+			w.Remove()
+		}
+	}
 }
 
 // read checks every partition and reports whether the response is ready.

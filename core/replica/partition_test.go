@@ -148,7 +148,7 @@ func TestFetchWaits(t *testing.T) {
 				r := readAt(p.State().End)
 				result <- m.Fetch(t.Context(), FetchPlan{MinBytes: 1, MaxBytes: 1 << 20, MaxWait: time.Hour, Parts: []FetchPart{{topic, 0, r}}})[0]
 			}()
-			c.await("the fetch waits", func() bool { return p.waiters.highWatermark.count.Load() > 0 })
+			c.await("the fetch waits", func() bool { return p.subscribers.count.Load() > 0 })
 			tt.do()
 			wantCode(t, (<-result).Err, tt.want)
 		})
@@ -168,7 +168,7 @@ func TestFetchMinBytesSpansPartitions(t *testing.T) {
 		}})
 	}()
 	c.await("the fetch waits", func() bool {
-		return c.on(1, first).waiters.highWatermark.count.Load() > 0 && c.on(1, second).waiters.highWatermark.count.Load() > 0
+		return c.on(1, first).subscribers.count.Load() > 0 && c.on(1, second).subscribers.count.Load() > 0
 	})
 	c.mustProduce(c.on(1, second), AcksAll, "b")
 	select {

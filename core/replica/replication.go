@@ -11,7 +11,7 @@ import (
 // Partition does everything that is the same for any such mechanism: it validates batches, reads the log
 // and looks up offsets.
 //
-// An implementation shares the Partition's localReplica, and wakes the waiters there whenever the log's
+// An implementation shares the Partition's localReplica, and wakes its waiters and subscribers whenever the log's
 // end, the high watermark or the leadership changes. Errors are *protocol.Error. inSyncReplicas is the
 // only implementation.
 type replication interface {

@@ -20,14 +20,13 @@ func TestFailedReportIsRepeatedAndItsResponseApplied(t *testing.T) {
 			}
 			return wholeResponse(p.response(0, 1)), nil
 		})
-		f, w := p.inSync().follower.fetcher.Load(), p.m.NewWaiter(WatchHighWatermark, p.Partition)
-		defer w.Close()
+		f, woken := p.inSync().follower.fetcher.Load(), p.watchdog(false)
 		f.asking.Store(true)
 		p.background(func(ctx context.Context) error { f.runReports(ctx); return nil })
 		p.must(p.receive(p.response(1, 0)))
 		p.wantOffsets(0, 1, 1)
-		if reports.Load() != 2 || len(w.C()) == 0 {
-			t.Errorf("%d reports and %d wake-ups, want 2 and 1", reports.Load(), len(w.C()))
+		if woken := woken(); reports.Load() != 2 || !woken {
+			t.Errorf("%d reports, consumer woken: %v; want 2 and true", reports.Load(), woken)
 		}
 	})
 }
