@@ -75,7 +75,7 @@ func beginProduce(ctx context.Context, a *API, s *Session, r *Request) Answer {
 	pr.results.collect(pr.checkTopic, func(to *produceTopic, in *protocol.ProducePartition) (replica.Appended, *replica.Partition, error) {
 		return pr.append(ctx, req, to, in)
 	})
-	a.replicas.StartDeferredSync() // the last append starts none if it was refused, a duplicate, or lazy
+	a.replicas.StartDeferredSync() // the last append may not have started the sync: it may be refused, a duplicate, or in another sync mode
 	r.Malformed = pr.malformed || pr.results.missing > maxMissing
 
 	// Muting cannot wait for the response: more requests would be appended in the meantime.

@@ -42,11 +42,7 @@ func (m *Manager) openCommitter(assigned map[partitionKey]assignment) error {
 	for key, a := range assigned {
 		dirs[wal.Owner{TopicID: key.topic, Partition: key.partition}] = m.partitionDir(a.topic.Name, key.partition)
 	}
-	resolve := func(o wal.Owner) (dir string, ok bool) {
-		dir, ok = dirs[o]
-		return dir, ok
-	}
-	committer, err := wal.OpenCommitter(m.cfg.commit(), log.Directories(resolve), m.log, wal.WithCommitFS(m.cfg.fs()), wal.WithCommitMetrics(m.registerer))
+	committer, err := wal.OpenCommitter(m.cfg.commit(), directoriesOf(dirs), m.log, wal.WithCommitFS(m.cfg.fs()), wal.WithCommitMetrics(m.registerer))
 	m.committer.Store(committer)
 	return err
 }

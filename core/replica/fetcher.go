@@ -143,7 +143,7 @@ func (f *fetcher) run(ctx context.Context) {
 		f.asking.Store(true)
 		now := time.Now()
 		if f.prepare(now); len(f.session.positions) == 0 {
-			f.rest(ctx, f.nextTry(now, f.m.cfg.BackoffMax))
+			rest(ctx, f.nextTry(now, f.m.cfg.BackoffMax), f.kick)
 			continue
 		}
 		resp, err := f.fetch(ctx, f.request(now))
@@ -156,7 +156,7 @@ func (f *fetcher) run(ctx context.Context) {
 			failures++
 			f.session.lost()
 			f.failed(err)
-			f.rest(ctx, f.m.backoff(failures))
+			rest(ctx, f.m.backoff(failures), f.kick)
 		case err == nil:
 			failures, f.lastErr = 0, ""
 			f.session.answered(resp)
@@ -174,13 +174,13 @@ func (f *fetcher) failed(err error) {
 	}
 }
 
-// rest waits for d or until the set of partitions changes.
-func (f *fetcher) rest(ctx context.Context, d time.Duration) {
+// rest waits for d, or until ctx ends or kick, which may be nil, is signaled.
+func rest(ctx context.Context, d time.Duration, kick <-chan struct{}) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
 	case <-ctx.Done():
-	case <-f.kick:
+	case <-kick:
 	case <-timer.C:
 	}
 }

@@ -50,7 +50,7 @@ func (s *session) fill(req *kmsg.FetchRequest, turn int, maxBytes int32) {
 		addParts(req, sorted(s.changed, 0), s.changed, maxBytes)
 		s.forget(req)
 	}
-	// Not cleared: iterating over a map costs as much as when it was largest.
+	// Replace the maps: a cleared map keeps its size, which makes every later iteration slow.
 	s.changed, s.dropped = map[*followerRole]position{}, map[partitionKey]string{}
 }
 

@@ -10,7 +10,8 @@ import (
 // After a small response, a fetcher briefly waits for the disk. Its next fetch then carries the new
 // durable ends, which saves a report, and finds more records at the leader (ADR 0011).
 const (
-	// smallResponseBytes is the size above which copying the records costs more than the requests do.
+	// smallResponseBytes is the largest response after which the fetcher waits. After a larger one, saving
+	// a report is not worth the delay.
 	smallResponseBytes = 1 << 20
 	// maxSyncWait keeps a slow disk from delaying the next fetch.
 	maxSyncWait = 5 * time.Millisecond

@@ -98,17 +98,6 @@ func (p *Partition) spanUpTo(r ReadRequest, end int64) (*log.Span, error) {
 	return span, nil
 }
 
-func (p *Partition) readUpTo(r ReadRequest, end int64) ([]byte, error) {
-	if r.Offset >= end || r.MaxBytes <= 0 && !r.MinOne {
-		return nil, nil
-	}
-	records, err := p.log.Read(r.Offset, end, r.MaxBytes, r.MinOne)
-	if err != nil {
-		return nil, p.logError("read", err)
-	}
-	return records, nil
-}
-
 // result combines records with the current offsets.
 func (p *Partition) result(records *log.Span) ReadResult {
 	start := p.log.Start() // first, so that the last stable offset is not below it
@@ -157,5 +146,13 @@ func (p *Partition) ReadLocal(from int64, maxBytes int) ([]byte, error) {
 	if err := p.checkRange(from); err != nil {
 		return nil, err
 	}
-	return p.readUpTo(ReadRequest{Offset: from, MaxBytes: maxBytes, MinOne: true}, p.log.End())
+	end := p.log.End()
+	if from >= end {
+		return nil, nil
+	}
+	records, err := p.log.Read(from, end, maxBytes, true)
+	if err != nil {
+		return nil, p.logError("read", err)
+	}
+	return records, nil
 }

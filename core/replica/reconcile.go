@@ -15,7 +15,7 @@ import (
 )
 
 // OnImage reconciles the partitions with a published image. Call it for every image, in order. It
-// costs in proportion to what has changed since the last image.
+// visits only the topics that have changed since the last image.
 func (m *Manager) OnImage(_, img *metadata.Image) {
 	m.housekeeper.ConfigureCleaner(m.cfg.cleanerSettings(img))
 	m.take()
@@ -132,7 +132,7 @@ func (m *Manager) open(assigned map[partitionKey]assignment) error {
 	return nil
 }
 
-// openLogs uses a few long-lived workers, because each new goroutine would have to grow its stack.
+// openLogs opens the logs on a few workers. A goroutine for each log would have to grow a new stack.
 func (m *Manager) openLogs(parts []*Partition, assigned map[partitionKey]assignment) error {
 	queue := make(chan *Partition, len(parts))
 	for _, p := range parts {

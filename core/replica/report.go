@@ -106,16 +106,7 @@ func (f *fetcher) runReports(ctx context.Context) {
 			f.reports.add(p)
 		}
 		failures++
-		f.pauseReports(ctx, f.m.backoff(failures))
-	}
-}
-
-func (f *fetcher) pauseReports(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-	case <-timer.C:
+		rest(ctx, f.m.backoff(failures), nil)
 	}
 }
 

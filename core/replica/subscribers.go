@@ -7,7 +7,7 @@ import (
 )
 
 // subscribers holds the entries of watchlists that wait for a partition's next change. A notification ends
-// the subscription, so abandoned sessions cost a busy partition nothing.
+// the subscription, so a busy partition does not keep notifying abandoned sessions.
 //
 // No change is missed as long as a reader subscribes before it reads, and a writer notifies after it writes.
 type subscribers struct {
@@ -29,7 +29,7 @@ func (s *subscribers) remove(w *Watched) {
 	s.drop(func(other *Watched) bool { return other == w })
 }
 
-// notifyAll tells every reader of a change.
+// notifyAll wakes every reader.
 func (s *subscribers) notifyAll() {
 	s.drop(func(w *Watched) bool {
 		w.Touch()
@@ -37,7 +37,7 @@ func (s *subscribers) notifyAll() {
 	})
 }
 
-// notifyFollowers tells of a change that consumers cannot see.
+// notifyFollowers wakes only the followers, after a change that consumers cannot see.
 func (s *subscribers) notifyFollowers() {
 	s.drop(func(w *Watched) bool {
 		if w.follower {

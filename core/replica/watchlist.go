@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A Watchlist tells a fetch session (KIP-227) which of its partitions have to be read, so that idle
-// partitions cost a fetch nothing.
+// A Watchlist tells a fetch session (KIP-227) which of its partitions have to be read, so that a fetch
+// does not visit idle partitions.
 //
 // A fetch calls Take, passes the entries to Manager.Fetch in their ReadRequests, and calls Finish. An entry
 // is taken by every fetch until one finds the partition idle, and then not until the partition changes.

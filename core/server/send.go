@@ -13,7 +13,7 @@ const sendChunk = 64 << 10
 // sendSizes determines how each kind of listener sends fetch responses. Followers get larger sizes: they
 // are few, and they read the newest records, which sendfile would force out of the log's write buffer.
 var sendSizes = [...]struct {
-	minSendfile int // fewer bytes of records are cheaper to copy than to send from their file
+	minSendfile int // bytes of records from which sendfile is used; smaller ranges are copied
 	chunk       int // bytes of a response that are assembled in memory at a time
 }{
 	Client:  {minSendfile: 32 << 10, chunk: sendChunk},
