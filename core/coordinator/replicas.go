@@ -8,18 +8,13 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// Images provides the metadata.
-type Images interface {
-	Current() *metadata.Image
-}
-
 // Replicas returns the partitions of a topic from the replica manager.
-func Replicas(images Images, m *replica.Manager, topic string) Source {
+func Replicas(images metadata.Images, m *replica.Manager, topic string) Source {
 	return replicas{images: images, manager: m, topic: topic}
 }
 
 type replicas struct {
-	images  Images
+	images  metadata.Images
 	manager *replica.Manager
 	topic   string
 }

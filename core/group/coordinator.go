@@ -18,9 +18,7 @@ import (
 const OffsetsTopic = "__consumer_offsets"
 
 // Images provides the metadata.
-type Images interface {
-	Current() *metadata.Image
-}
+type Images = metadata.Images
 
 // ClientInfo identifies the sender of a request, as DescribeGroups shows it.
 type ClientInfo struct {
