@@ -16,6 +16,12 @@ type Appended struct {
 	Duplicate    bool  // a retry by an idempotent producer; the offsets are those of the original
 }
 
+// AppendOptions are the options of AppendAsLeader.
+type AppendOptions struct {
+	Guard     *TransactionGuard // if not nil, transactional batches and markers are checked against it
+	DeferSync bool              // see wal.Reservation.DeferSync
+}
+
 // AppendAsLeader assigns offsets to the batches and writes them in the caller's leader epoch. The
 // batches must have passed record.Validate. Their base offsets, leader epochs and (with LogAppendTime)
 // timestamps are overwritten in place; the slice is not retained.
@@ -25,18 +31,7 @@ type Appended struct {
 // Nothing is written if the error is ErrFencedEpoch or a *protocol.Error:
 // OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE or, for markers,
 // INVALID_RECORD and TRANSACTION_COORDINATOR_FENCED. A disk error is ErrFailed.
-func (l *Log) AppendAsLeader(epoch int32, batches []byte) (Appended, error) {
-	return l.AppendWith(epoch, batches, AppendOptions{})
-}
-
-// AppendOptions are the options of AppendWith.
-type AppendOptions struct {
-	Guard     *TransactionGuard // if not nil, transactional batches and markers are checked against it
-	DeferSync bool              // see wal.Reservation.DeferSync
-}
-
-// AppendWith is AppendAsLeader with options.
-func (l *Log) AppendWith(epoch int32, batches []byte, opts AppendOptions) (Appended, error) {
+func (l *Log) AppendAsLeader(epoch int32, batches []byte, opts AppendOptions) (Appended, error) {
 	res, err := l.Reserve(len(batches), nil)
 	if err != nil {
 		return Appended{}, err

@@ -50,7 +50,7 @@ func BenchmarkAppend(b *testing.B) {
 					binary.BigEndian.PutUint64(batch[43:], i>>15)
 					binary.BigEndian.PutUint16(batch[51:], uint16(i&0x7fff))
 				}
-				if _, err := l.AppendAsLeader(0, batch); err != nil {
+				if _, err := l.AppendAsLeader(0, batch, AppendOptions{}); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -69,7 +69,7 @@ func BenchmarkSync(b *testing.B) {
 			b.RunParallel(func(pb *testing.PB) {
 				batch := kilobyte(-1)
 				for pb.Next() {
-					a, err := l.AppendAsLeader(0, batch)
+					a, err := l.AppendAsLeader(0, batch, AppendOptions{})
 					if err == nil {
 						err = l.Sync(b.Context(), a.End)
 					}
@@ -88,7 +88,7 @@ func BenchmarkSync(b *testing.B) {
 func BenchmarkRead(b *testing.B) {
 	l := openBench(b)
 	for range 20_000 {
-		if _, err := l.AppendAsLeader(0, kilobyte(-1)); err != nil {
+		if _, err := l.AppendAsLeader(0, kilobyte(-1), AppendOptions{}); err != nil {
 			b.Fatal(err)
 		}
 	}

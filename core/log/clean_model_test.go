@@ -253,7 +253,7 @@ func (m *cleanModel) append() error {
 		b.SetProducer(id, 0, m.sequence[id])
 	}
 	n := m.addRecords(b)
-	_, err := m.log.AppendAsLeader(m.epoch, b.Bytes())
+	_, err := m.log.AppendAsLeader(m.epoch, b.Bytes(), AppendOptions{})
 	if err == nil && id >= 0 {
 		m.sequence[id] += int32(n)
 		m.wrote[id] = m.log.End() - 1

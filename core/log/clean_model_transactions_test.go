@@ -59,7 +59,7 @@ func (m *cleanModel) appendTransactional(id int64) error {
 	for offset := base; offset < base+int64(n); offset++ {
 		m.aborted[offset] = txn.abort
 	}
-	_, err := m.log.AppendAsLeader(m.epoch, b.Bytes())
+	_, err := m.log.AppendAsLeader(m.epoch, b.Bytes(), AppendOptions{})
 	if err == nil && id == steadyProducer {
 		m.sequence[id], m.wrote[id] = sequence+int32(n), m.log.End()-1
 	}
@@ -75,7 +75,7 @@ func (m *cleanModel) appendMarker(txn *modelTxn, epoch int16) error {
 	if txn.abort {
 		marker = abortOf
 	}
-	_, err := m.log.AppendAsLeader(m.epoch, marker(txn.producer, epoch, 0))
+	_, err := m.log.AppendAsLeader(m.epoch, marker(txn.producer, epoch, 0), AppendOptions{})
 	return err
 }
 

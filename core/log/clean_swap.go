@@ -165,7 +165,7 @@ func (d *directory) swapFiles(group []*segment, s *segment) (*segment, error) {
 	named.maxTimeOffset, named.firstSeen, named.firstTime = s.maxTimeOffset, s.firstSeen, s.firstTime
 	named.sealedSynced, named.snapshotSynced = s.sealedSynced, s.snapshotSynced
 	for to, from := range map[*index]*index{named.offsets: s.offsets, named.times: s.times} {
-		to.tail.Store(&indexTail{flushed: from.count(), sums: from.tail.Load().sums})
+		to.buffer.Store(&indexBuffer{flushed: from.count(), sums: from.buffer.Load().sums})
 		to.synced.Store(int64(from.count()))
 	}
 	named.txns.adopt(s.txns)

@@ -66,7 +66,7 @@ func openBenchLogs(b *testing.B, mode string, n int) *benchLogs {
 
 // commitOne appends 1 KB and waits until it may be acknowledged.
 func (w *benchLogs) commitOne(b *testing.B, l *Log, batch []byte) {
-	a, err := l.AppendAsLeader(0, batch)
+	a, err := l.AppendAsLeader(0, batch, AppendOptions{})
 	if err == nil && l.Safe() < a.End {
 		err = l.Sync(b.Context(), a.End)
 	}

@@ -289,7 +289,7 @@ func TestFailedCommitIsFinal(t *testing.T) {
 	fsys.breakDisk(nil)
 	<-told
 	for _, l := range w.logs {
-		if _, err := l.AppendAsLeader(0, batchOf(1, "r", 1)); !errors.Is(err, ErrFailed) {
+		if _, err := l.AppendAsLeader(0, batchOf(1, "r", 1), AppendOptions{}); !errors.Is(err, ErrFailed) {
 			t.Errorf("append: got %v, want ErrFailed", err)
 		}
 	}
@@ -397,7 +397,7 @@ func TestCommitConcurrently(t *testing.T) {
 		for range 3 {
 			wg.Go(func() {
 				for n := range 150 {
-					a, err := l.AppendAsLeader(0, batchOf(2, "r", 1))
+					a, err := l.AppendAsLeader(0, batchOf(2, "r", 1), AppendOptions{})
 					if err != nil {
 						t.Errorf("append: %v", err)
 						return
@@ -488,7 +488,7 @@ func TestFailedOpenOfARecreatedLog(t *testing.T) {
 }
 
 // TestLargestTimestampBeforeThePointIsKept writes the largest timestamp first, so that the time index stays short while
-// the offset index outgrows its tail. Retention and time lookups must still see that timestamp after a crash.
+// the offset index outgrows its buffer. Retention and time lookups must still see that timestamp after a crash.
 func TestLargestTimestampBeforeThePointIsKept(t *testing.T) {
 	fsys := disktest.New()
 	w := openCommitted(t, fsys, 1, nil)
@@ -497,7 +497,7 @@ func TestLargestTimestampBeforeThePointIsKept(t *testing.T) {
 	cfg.IndexIntervalBytes = 1
 	must(t, l.Reconfigure(cfg))
 	mustAppend(t, l, 0, batchOf(1, "new", 1000))
-	for range tailEntries + 10 {
+	for range bufferEntries + 10 {
 		mustAppend(t, l, 0, batchOf(1, "old", 1))
 	}
 	mustSync(t, l)
@@ -506,7 +506,7 @@ func TestLargestTimestampBeforeThePointIsKept(t *testing.T) {
 	fsys.Crash(rand.New(rand.NewPCG(1, 1)))
 	w = openCommitted(t, fsys, 1, nil)
 	l = w.logs[0]
-	if w.points[0].OffsetEntries != tailEntries {
+	if w.points[0].OffsetEntries != bufferEntries {
 		t.Fatalf("recovery began at %+v", w.points[0])
 	}
 	if offset, _, _, found, err := l.OffsetForTime(1000); offset != 0 || !found || err != nil {
@@ -541,10 +541,10 @@ func TestIndexBeforeThePointIsKept(t *testing.T) {
 		w = openCommitted(t, fsys, 1, nil)
 		l = w.logs[0]
 		active := l.pub.view.Load().active()
-		if p := w.points[0]; p.OffsetEntries != tailEntries || p.TimeEntries != tailEntries || p.Position == 0 || l.End() != 1420 {
+		if p := w.points[0]; p.OffsetEntries != bufferEntries || p.TimeEntries != bufferEntries || p.Position == 0 || l.End() != 1420 {
 			t.Fatalf("seed %d: recovery began at %+v, the log ends at %d", seed, p, l.End())
 		}
-		if n := active.offsets.count(); n < tailEntries {
+		if n := active.offsets.count(); n < bufferEntries {
 			t.Errorf("seed %d: %d index entries", seed, n)
 		}
 		for at := int64(1); at < l.End(); at += 37 {

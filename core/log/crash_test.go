@@ -184,7 +184,7 @@ func (m *crashModel) append() error {
 		}
 	}
 	want := m.log.End()
-	a, err := m.log.AppendAsLeader(m.epoch, b)
+	a, err := m.log.AppendAsLeader(m.epoch, b, AppendOptions{})
 	if err != nil {
 		if b.LeaderEpoch() != record.NoLeaderEpoch {
 			m.batches = append(m.batches, b) // it may have been written anyway

@@ -44,7 +44,7 @@ func TestEpochFence(t *testing.T) {
 	l := open(t, t.TempDir(), smallConfig())
 	mustAppend(t, l, 4, batchOf(1, "r", 1))
 	l.SetEpoch(6)
-	if _, err := l.AppendAsLeader(5, batchOf(1, "r", 1)); !errors.Is(err, ErrFencedEpoch) {
+	if _, err := l.AppendAsLeader(5, batchOf(1, "r", 1), AppendOptions{}); !errors.Is(err, ErrFencedEpoch) {
 		t.Errorf("got %v, want ErrFencedEpoch", err)
 	}
 	if err := l.StartEpoch(5); !errors.Is(err, ErrFencedEpoch) {

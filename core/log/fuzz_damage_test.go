@@ -52,7 +52,7 @@ func damagedLog(t testing.TB) (names []string, files map[string][]byte, want [][
 			batches = append(batches, commitOf(9, 0, 0), abortOf(10, 0, 0))
 		}
 		for _, b := range batches {
-			if _, err := l.AppendAsLeader(int32(i/9), b); err != nil {
+			if _, err := l.AppendAsLeader(int32(i/9), b, AppendOptions{}); err != nil {
 				t.Fatal(err)
 			}
 			want = append(want, slices.Clone(b))
@@ -117,13 +117,13 @@ func FuzzDamage(f *testing.F) {
 		}
 		// Either appends continue or they are rejected permanently.
 		end := l.End()
-		if a, err := l.AppendAsLeader(1<<30, batchOf(1, "new", 1)); err != nil {
+		if a, err := l.AppendAsLeader(1<<30, batchOf(1, "new", 1), AppendOptions{}); err != nil {
 			t.Fatalf("append: %v", err)
 		} else if a.First != end {
 			t.Fatalf("append at %d, the log ended at %d", a.First, end)
 		}
 		for range 8 { // enough to roll the segment
-			if _, err := l.AppendAsLeader(1<<30, batchOf(2, "newer", 1)); err != nil {
+			if _, err := l.AppendAsLeader(1<<30, batchOf(2, "newer", 1), AppendOptions{}); err != nil {
 				t.Fatalf("append: %v", err)
 			}
 		}

@@ -62,7 +62,7 @@ func open(t *testing.T, dir string, cfg Config, opts ...Option) *Log {
 
 func mustAppend(t *testing.T, l *Log, epoch int32, b []byte) Appended {
 	t.Helper()
-	a, err := l.AppendAsLeader(epoch, b)
+	a, err := l.AppendAsLeader(epoch, b, AppendOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

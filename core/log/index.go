@@ -10,38 +10,38 @@ import (
 	"github.com/quorate/quorate/core/log/logfile"
 )
 
-// tailEntries is how many entries an index keeps in memory before they go to the
+// bufferEntries is how many entries an index keeps in memory before they go to the
 // file, in one write.
-const tailEntries = 512
+const bufferEntries = 512
 
 // index is a sparse index of a segment: sorted fixed-size entries, the older ones in the file and the
 // newer ones in memory. It is written under writer.mu and read without a lock.
 type index struct {
-	file  *filecache.File // created by the first write
-	width int
-	tail  atomic.Pointer[indexTail]
+	file   *filecache.File // created by the first write
+	width  int
+	buffer atomic.Pointer[indexBuffer]
 	// synced is a lower bound on the number of durable entries.
 	synced atomic.Int64
 }
 
-// indexTail is the in-memory end of an index. Its buffer never moves. The first n entries are
+// indexBuffer is the in-memory end of an index. Its memory never moves. The first n entries are
 // immutable, and the rest belongs to the writer.
-type indexTail struct {
-	flushed int // entries in the file, before those of the tail
+type indexBuffer struct {
+	flushed int // entries in the file, before those in buf
 	buf     []byte
 	n       atomic.Int32
 	sums    indexSums
 }
 
-// smallTails are shared by the indexes of small idle segments. A tail without a buffer never changes.
-var smallTails = [...]indexTail{{flushed: 0}, {flushed: 1}}
+// smallBuffers are shared by the indexes of small idle segments. An empty one never changes.
+var smallBuffers = [...]indexBuffer{{flushed: 0}, {flushed: 1}}
 
-// emptyTail returns the tail of an index whose entries are all in its file.
-func emptyTail(flushed int) *indexTail {
-	if flushed < len(smallTails) {
-		return &smallTails[flushed]
+// emptyBuffer returns the buffer of an index whose entries are all in its file.
+func emptyBuffer(flushed int) *indexBuffer {
+	if flushed < len(smallBuffers) {
+		return &smallBuffers[flushed]
 	}
-	return &indexTail{flushed: flushed}
+	return &indexBuffer{flushed: flushed}
 }
 
 func newIndex(file *filecache.File, width, flushed int) *index {
@@ -52,20 +52,20 @@ func newIndex(file *filecache.File, width, flushed int) *index {
 
 func (x *index) init(file *filecache.File, width, flushed int) {
 	x.file, x.width = file, width
-	x.tail.Store(emptyTail(flushed))
+	x.buffer.Store(emptyBuffer(flushed))
 }
 
 func (x *index) count() int {
-	t := x.tail.Load()
+	t := x.buffer.Load()
 	return t.flushed + int(t.n.Load())
 }
 
-// full reports whether the next append flushes the tail.
-func (x *index) full() bool { return x.tail.Load().n.Load() >= tailEntries }
+// full reports whether the next append flushes the buffer.
+func (x *index) full() bool { return x.buffer.Load().n.Load() >= bufferEntries }
 
 // append adds an entry, which must not be smaller than the last.
 func (x *index) append(entry []byte) error {
-	t := x.tail.Load()
+	t := x.buffer.Load()
 	n := int(t.n.Load())
 	if (n+1)*x.width > len(t.buf) {
 		if x.full() {
@@ -81,19 +81,19 @@ func (x *index) append(entry []byte) error {
 	return nil
 }
 
-// grow publishes a tail with room for more than its n entries.
-func (x *index) grow(n int) *indexTail {
-	old := x.tail.Load()
-	t := &indexTail{flushed: old.flushed, sums: old.sums, buf: make([]byte, min(max(8, 2*n), tailEntries)*x.width)}
+// grow publishes a buffer with room for more than its n entries.
+func (x *index) grow(n int) *indexBuffer {
+	old := x.buffer.Load()
+	t := &indexBuffer{flushed: old.flushed, sums: old.sums, buf: make([]byte, min(max(8, 2*n), bufferEntries)*x.width)}
 	copy(t.buf, old.buf[:n*x.width])
 	t.n.Store(int32(n))
-	x.tail.Store(t)
+	x.buffer.Store(t)
 	return t
 }
 
-// flush writes the tail to the file.
+// flush writes the buffer to the file.
 func (x *index) flush() error {
-	t := x.tail.Load()
+	t := x.buffer.Load()
 	n := int(t.n.Load())
 	if n == 0 {
 		return nil
@@ -101,7 +101,7 @@ func (x *index) flush() error {
 	if _, err := x.file.WriteAt(t.buf[:n*x.width], int64(t.flushed*x.width)); err != nil {
 		return fmt.Errorf("write index: %w", err)
 	}
-	x.tail.Store(&indexTail{flushed: t.flushed + n, sums: t.sums.with(t.flushed, t.buf[:n*x.width], x.width)})
+	x.buffer.Store(&indexBuffer{flushed: t.flushed + n, sums: t.sums.with(t.flushed, t.buf[:n*x.width], x.width)})
 	return nil
 }
 
@@ -137,7 +137,7 @@ func (x *index) size() (int64, error) {
 
 // syncFlushed makes the entries in the file durable, if there are new ones.
 func (x *index) syncFlushed() error {
-	n := int64(x.tail.Load().flushed)
+	n := int64(x.buffer.Load().flushed)
 	if n <= x.synced.Load() {
 		return nil
 	}
@@ -150,7 +150,7 @@ func (x *index) syncFlushed() error {
 
 // rewrite discards all entries and empties the file.
 func (x *index) rewrite() error {
-	x.tail.Store(emptyTail(0))
+	x.buffer.Store(emptyBuffer(0))
 	x.synced.Store(0)
 	return x.file.Truncate(0)
 }
@@ -158,29 +158,29 @@ func (x *index) rewrite() error {
 // truncated returns an index of the first n entries that shares only the file with x. The caller calls
 // cut once x is no longer published.
 func (x *index) truncated(n int) *index {
-	t := x.tail.Load()
+	t := x.buffer.Load()
 	c := newIndex(x.file, x.width, min(n, t.flushed))
 	c.synced.Store(min(int64(n), x.synced.Load()))
-	tail := &indexTail{flushed: min(n, t.flushed), sums: t.sums.prefix(n)}
+	buffer := &indexBuffer{flushed: min(n, t.flushed), sums: t.sums.prefix(n)}
 	if rest := n - t.flushed; rest > 0 {
-		tail.buf = make([]byte, max(8, rest)*x.width)
-		copy(tail.buf, t.buf[:rest*x.width])
-		tail.n.Store(int32(rest))
+		buffer.buf = make([]byte, max(8, rest)*x.width)
+		copy(buffer.buf, t.buf[:rest*x.width])
+		buffer.n.Store(int32(rest))
 	}
-	c.tail.Store(tail)
+	c.buffer.Store(buffer)
 	return c
 }
 
 // cut shortens the file to the entries that were flushed.
 func (x *index) cut() error {
-	return x.file.Truncate(int64(x.tail.Load().flushed * x.width))
+	return x.file.Truncate(int64(x.buffer.Load().flushed * x.width))
 }
 
 func (x *index) close() error { return x.file.Close() }
 
 // lastEntry returns the last entry; ok is false if there is none.
 func (x *index) lastEntry() (e logfile.IndexEntry, ok bool, err error) {
-	t := x.tail.Load()
+	t := x.buffer.Load()
 	n := t.flushed + int(t.n.Load())
 	if n == 0 {
 		return e, false, nil

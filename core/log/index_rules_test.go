@@ -37,11 +37,11 @@ func TestIndexEntriesMustFit31Bits(t *testing.T) {
 }
 
 func TestIndexIsWrittenAndReadInPages(t *testing.T) {
-	x, fsys := countingIndex(t, 2*tailEntries+1)
+	x, fsys := countingIndex(t, 2*bufferEntries+1)
 	fsys.wantCalls(t, "write", "i i")
 	must(t, errors.Join(x.syncFlushed(), x.syncFlushed()))
 	fsys.wantCalls(t, "sync", "i")
-	for offset, reads := range map[uint32]string{3: "i i", tailEntries + 3: "i i", 2 * tailEntries: ""} {
+	for offset, reads := range map[uint32]string{3: "i i", bufferEntries + 3: "i i", 2 * bufferEntries: ""} {
 		fsys.calls = nil
 		n, _, err := x.search(func(e logfile.IndexEntry) bool { return e.Relative > offset })
 		if err != nil || n != int(offset)+1 {
@@ -57,18 +57,18 @@ func TestIndexIsWrittenAndReadInPages(t *testing.T) {
 
 func TestIndexFillsItsBufferBeforeGrowing(t *testing.T) {
 	x, _ := countingIndex(t, 9)
-	tail := x.tail.Load()
+	tail := x.buffer.Load()
 	for i := int64(9); i < 16; i++ {
 		must(t, x.appendOffset(i, i))
 	}
-	if x.tail.Load() != tail {
+	if x.buffer.Load() != tail {
 		t.Error("the buffer was replaced while it had room")
 	}
 }
 
 func TestTruncatedIndexKeepsItsPrefix(t *testing.T) {
-	for _, keep := range []int{3, tailEntries, tailEntries + 10} {
-		x, _ := countingIndex(t, tailEntries+20)
+	for _, keep := range []int{3, bufferEntries, bufferEntries + 10} {
+		x, _ := countingIndex(t, bufferEntries+20)
 		x = x.truncated(keep)
 		must(t, errors.Join(x.cut(), x.flush()))
 		size, err := x.size()
@@ -83,11 +83,11 @@ func TestSegmentIndexesOnceTheIntervalIsExceeded(t *testing.T) {
 	cfg := storedConfig()
 	cfg.IndexIntervalBytes = len(batchOf(1, "r", 0))
 	l := open(t, "/t", cfg, WithFS(disktest.New()))
-	for range 2*tailEntries + 3 {
+	for range 2*bufferEntries + 3 {
 		mustAppend(t, l, 0, batchOf(1, "r", 0))
 	}
 	s := l.pub.view.Load().active()
-	if s.offsets.count() != tailEntries+1 || s.times.count() != 1 || s.times.tail.Load().flushed != 1 {
+	if s.offsets.count() != bufferEntries+1 || s.times.count() != 1 || s.times.buffer.Load().flushed != 1 {
 		t.Errorf("%d offset entries, %d time entries", s.offsets.count(), s.times.count())
 	}
 }

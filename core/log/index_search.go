@@ -29,8 +29,8 @@ func (x *index) read(b []byte, i, n int) ([]byte, error) {
 	return b, nil
 }
 
-// entry returns entry i, using the tail t.
-func (x *index) entry(t *indexTail, i int) (logfile.IndexEntry, error) {
+// entry returns entry i, using the buffer t.
+func (x *index) entry(t *indexBuffer, i int) (logfile.IndexEntry, error) {
 	if i >= t.flushed {
 		return x.decode(t.buf[(i-t.flushed)*x.width:]), nil
 	}
@@ -46,7 +46,7 @@ func (x *index) entry(t *indexTail, i int) (logfile.IndexEntry, error) {
 // confirms reports whether entry i is known to have been appended as e: it is still in memory, or its page has the
 // checksum that it was written with.
 func (x *index) confirms(i int, e logfile.IndexEntry) (bool, error) {
-	t := x.tail.Load()
+	t := x.buffer.Load()
 	if inTail := i - t.flushed; inTail >= 0 {
 		return inTail < int(t.n.Load()) && x.decode(t.buf[inTail*x.width:]) == e, nil
 	}
@@ -66,7 +66,7 @@ func (x *index) confirms(i int, e logfile.IndexEntry) (bool, error) {
 // search finds the first entry for which after is true. It returns the number of
 // entries before that one and the last of them, or the zero entry if there are none.
 func (x *index) search(after func(logfile.IndexEntry) bool) (n int, before logfile.IndexEntry, err error) {
-	t := x.tail.Load()
+	t := x.buffer.Load()
 	if inTail := int(t.n.Load()); inTail > 0 && (t.flushed == 0 || !after(x.decode(t.buf))) {
 		n, before = x.searchBytes(t.buf[:inTail*x.width], after)
 		return t.flushed + n, before, nil

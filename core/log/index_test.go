@@ -11,7 +11,7 @@ import (
 // TestIndexSearch looks up every entry in indexes sized around two thresholds: where entries move to the file, and
 // where a search reads more than a page.
 func TestIndexSearch(t *testing.T) {
-	for _, n := range []int{0, 1, 7, 8, 9, tailEntries - 1, tailEntries, tailEntries + 1, 2*tailEntries + 3, 5 * tailEntries} {
+	for _, n := range []int{0, 1, 7, 8, 9, bufferEntries - 1, bufferEntries, bufferEntries + 1, 2*bufferEntries + 3, 5 * bufferEntries} {
 		x := newIndex(filecache.New(1).LazyCreate(disktest.New(), "/i"), logfile.OffsetEntrySize, 0)
 		for i := range n {
 			if err := x.appendOffset(int64(10*i), int64(i)); err != nil {

@@ -47,7 +47,7 @@ func TestSegmentsFillExactly(t *testing.T) {
 	mustAppend(t, r.Log, 0, slices.Repeat(b, 5))
 	r.wantSegments(0, 2, 4)
 	must(t, r.compact())
-	if _, err := r.AppendAsLeader(0, stamped(1, 1)); err == nil {
+	if _, err := r.AppendAsLeader(0, stamped(1, 1), AppendOptions{}); err == nil {
 		t.Error("a batch above the limit was accepted")
 	}
 }

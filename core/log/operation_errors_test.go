@@ -121,7 +121,7 @@ func errorOf[T any](_ T, err error) error { return err }
 // changes are the operations that write to a populated rig.
 var changes = map[string]func(r *rig) error{
 	"append": func(r *rig) error {
-		return errorOf(r.AppendAsLeader(2, slices.Concat(txnBatchOf(30, "t", 9, 0, 0), abortOf(9, 0, 0))))
+		return errorOf(r.AppendAsLeader(2, slices.Concat(txnBatchOf(30, "t", 9, 0, 0), abortOf(9, 0, 0)), AppendOptions{}))
 	},
 	"append after a gap": func(r *rig) error { return errorOf(copyInto(r.Log, placed(20, 1, batchOf(1, "r", 1)))) },
 	"truncate":           func(r *rig) error { return r.Truncate(3) },

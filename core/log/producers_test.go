@@ -92,7 +92,7 @@ func runProducer(t *testing.T, batches []sent, reopen string) {
 	dir := t.TempDir()
 	l := open(t, dir, smallConfig())
 	for i, s := range batches {
-		a, err := l.AppendAsLeader(1, producerBatchOf(s.n, "r", 7, s.epoch, s.sequence))
+		a, err := l.AppendAsLeader(1, producerBatchOf(s.n, "r", 7, s.epoch, s.sequence), AppendOptions{})
 		if got := protocol.CodeOf(err); got != s.want {
 			t.Fatalf("batch %d: got %v (%v), want %v", i, got, err, s.want)
 		}

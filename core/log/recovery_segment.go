@@ -50,7 +50,7 @@ func (s *segment) loadIndexes() (usable bool, err error) {
 		if size%int64(x.width) != 0 {
 			return false, nil
 		}
-		x.tail.Store(emptyTail(int(size / int64(x.width))))
+		x.buffer.Store(emptyBuffer(int(size / int64(x.width))))
 		x.synced.Store(size / int64(x.width))
 		e, ok, err := x.lastEntry()
 		if err != nil {
@@ -169,7 +169,7 @@ func (x *index) loadPrefix(n int, position int64) (usable bool, err error) {
 	if err := x.file.Truncate(int64(n * x.width)); err != nil {
 		return false, err
 	}
-	x.tail.Store(emptyTail(n))
+	x.buffer.Store(emptyBuffer(n))
 	x.synced.Store(int64(n))
 	e, ok, err := x.lastEntry()
 	return err == nil && (!ok || int64(e.Position) < position && e.Timestamp >= 0), err

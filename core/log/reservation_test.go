@@ -114,7 +114,7 @@ func TestRejectedAppendsReleaseReservations(t *testing.T) {
 	b := producerBatchOf(1, "r", 7, 0, 0)
 	mustAppend(t, l, 0, append([]byte(nil), b...))
 	mustAppend(t, l, 0, append([]byte(nil), b...)) // a duplicate
-	if _, err := l.AppendAsLeader(0, producerBatchOf(1, "r", 7, 0, 9)); err == nil {
+	if _, err := l.AppendAsLeader(0, producerBatchOf(1, "r", 7, 0, 9), AppendOptions{}); err == nil {
 		t.Error("a gap in the sequence was accepted")
 	}
 	mustSync(t, l)

@@ -45,7 +45,7 @@ func TestFailedSyncAndRestartLoseNothingLater(t *testing.T) {
 			}
 			appendSome := func(l *Log) {
 				for range 20 {
-					_, err := l.AppendAsLeader(0, batchOf(3, "some", 1))
+					_, err := l.AppendAsLeader(0, batchOf(3, "some", 1), AppendOptions{})
 					if errors.Is(err, disktest.ErrDisk) {
 						return // the commit log did not wait for the sync call
 					}

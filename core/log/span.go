@@ -102,10 +102,10 @@ func (l *Log) Span(from, upTo int64, maxBytes int, minOne bool) (*Span, error) {
 	return found, err
 }
 
-// Holds reports whether the batches of s are still part of the log as they are. If compaction or
+// Covers reports whether the batches of s are still part of the log as they are. If compaction or
 // retention has removed them, AbortedTransactions may no longer list their transactions. Call it after
 // AbortedTransactions.
-func (l *Log) Holds(s *Span) bool {
+func (l *Log) Covers(s *Span) bool {
 	if s == nil {
 		return true
 	}

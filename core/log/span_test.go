@@ -187,7 +187,7 @@ func TestSpansDuringConcurrentChanges(t *testing.T) {
 func BenchmarkSpan(b *testing.B) {
 	l := openBench(b)
 	for range 20_000 {
-		if _, err := l.AppendAsLeader(0, kilobyte(-1)); err != nil {
+		if _, err := l.AppendAsLeader(0, kilobyte(-1), AppendOptions{}); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -258,7 +258,7 @@ func (r *rig) endsAtIndexEntry(maxBytes int) bool {
 func TestLargeSpanReadsNoHeaderAtItsEnd(t *testing.T) {
 	const firstPage, secondPage, rest = 1 << 20, 3 << 20, 5800 << 10
 	r := largeLog(t, pagedValueBytes)
-	wantSame(t, "entries in the index file", r.segment(0).offsets.tail.Load().flushed, 2*pageEntries)
+	wantSame(t, "entries in the index file", r.segment(0).offsets.buffer.Load().flushed, 2*pageEntries)
 	check := func(when string, sizes ...int) {
 		t.Helper()
 		for _, maxBytes := range sizes {
@@ -289,7 +289,7 @@ func TestLargeSpansSurviveDamageToTheRunningIndex(t *testing.T) {
 			t.Run(fmt.Sprint(field, " in page ", page), func(t *testing.T) {
 				r := largeLog(t, pagedValueBytes)
 				file := r.segment(0).offsets.file
-				entries, at := make([]byte, tailEntries*logfile.OffsetEntrySize), int64(page*tailEntries*logfile.OffsetEntrySize)
+				entries, at := make([]byte, bufferEntries*logfile.OffsetEntrySize), int64(page*bufferEntries*logfile.OffsetEntrySize)
 				_, err := file.ReadAt(entries, at)
 				must(t, err)
 				for entry := range slices.Chunk(entries, logfile.OffsetEntrySize) {

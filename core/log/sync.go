@@ -55,11 +55,11 @@ func (l *Log) isDurable(end int64) (bool, error) {
 func (l *Log) checkpoint() error {
 	m := <-l.maintainer
 	defer l.giveBack(m)
-	t, err := l.writer.captureTail()
+	t, err := l.writer.captureUnsynced()
 	if err != nil {
 		return err
 	}
-	p, err := m.syncer.syncTail(t)
+	p, err := m.syncer.syncUnsynced(t)
 	if err != nil {
 		return err
 	}
@@ -67,25 +67,25 @@ func (l *Log) checkpoint() error {
 	return nil
 }
 
-// A tail is the end of the log at one instant, which can be synced while appends continue.
-type tail struct {
+// unsynced is the end of the log at one instant, which can be synced while appends continue.
+type unsynced struct {
 	view     *view
 	point    wal.Point
 	snapshot bool // there may be a producer snapshot at the point
 }
 
-func (w *writer) captureTail() (tail, error) {
+func (w *writer) captureUnsynced() (unsynced, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	// A failure takes precedence over ErrClosed: a log that failed was not synced when it was closed.
 	if err := cmp.Or(w.health.failed(), w.health.err()); err != nil {
-		return tail{}, err
+		return unsynced{}, err
 	}
 	v, p := w.pub.view.Load(), w.pub.point()
 	if err := w.snapshots.refresh(w.producers, v, p.Offset); err != nil {
-		return tail{}, w.health.fail("write producer snapshot", err)
+		return unsynced{}, w.health.fail("write producer snapshot", err)
 	}
 	s := v.active()
-	p.OffsetEntries, p.TimeEntries = s.offsets.tail.Load().flushed, s.times.tail.Load().flushed
-	return tail{view: v, point: p, snapshot: w.snapshots.mid.offset == p.Offset}, nil
+	p.OffsetEntries, p.TimeEntries = s.offsets.buffer.Load().flushed, s.times.buffer.Load().flushed
+	return unsynced{view: v, point: p, snapshot: w.snapshots.mid.offset == p.Offset}, nil
 }

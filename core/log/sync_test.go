@@ -125,7 +125,7 @@ func TestFailedSyncIsFinal(t *testing.T) {
 		}
 		fsys.Fail = nil
 	}
-	if _, err := l.AppendAsLeader(0, batchOf(1, "r", 1)); !errors.Is(err, ErrFailed) {
+	if _, err := l.AppendAsLeader(0, batchOf(1, "r", 1), AppendOptions{}); !errors.Is(err, ErrFailed) {
 		t.Errorf("append: got %v, want ErrFailed", err)
 	}
 	if l.Durable() != 1 {

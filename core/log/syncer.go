@@ -49,8 +49,8 @@ func (y *syncer) sync() error {
 	return nil
 }
 
-// syncTail syncs everything before t and returns the recovery point that this establishes.
-func (y *syncer) syncTail(t tail) (wal.Point, error) {
+// syncUnsynced syncs everything before t and returns the recovery point that this establishes.
+func (y *syncer) syncUnsynced(t unsynced) (wal.Point, error) {
 	v, p := t.view, t.point
 	if t.snapshot {
 		if err := y.dir.syncSnapshot(p.Offset); err != nil {

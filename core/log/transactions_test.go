@@ -176,7 +176,7 @@ func TestMarkersAreFenced(t *testing.T) {
 			mustAppend(t, l, 0, commitOf(1, 2, 5))
 			mustAppend(t, l, 0, txnBatchOf(1, "x", 1, 2, 0))
 			end := l.End()
-			_, err := l.AppendAsLeader(0, tt.batch)
+			_, err := l.AppendAsLeader(0, tt.batch, AppendOptions{})
 			if got := protocol.CodeOf(err); got != tt.want {
 				t.Fatalf("got %v (%v), want %v", got, err, tt.want)
 			}

@@ -14,7 +14,7 @@ func TestSoleReplicaServesWhatItAcknowledged(t *testing.T) {
 		slow, epoch := p.sibling(), p.State().LeaderEpoch
 		slow.inSync().mu.Lock() // its notification waits for this lock, and delays all later ones
 		defer slow.inSync().mu.Unlock()
-		earlier, err := slow.log.AppendWith(epoch, batchOf("a"), log.AppendOptions{})
+		earlier, err := slow.log.AppendAsLeader(epoch, batchOf("a"), log.AppendOptions{})
 		p.must(err)
 		p.must(slow.log.Sync(t.Context(), earlier.End))
 

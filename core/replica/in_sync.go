@@ -73,7 +73,7 @@ func (r *inSyncReplicas) Admit(l *leadership, acks int16) error {
 // Append wakes the followers' fetches before the records are durable, so that they replicate during the
 // leader's sync.
 func (r *inSyncReplicas) Append(l *leadership, batches []byte, opts log.AppendOptions) (log.Appended, error) {
-	a, err := r.log.AppendWith(l.epoch, batches, opts)
+	a, err := r.log.AppendAsLeader(l.epoch, batches, opts)
 	if err != nil {
 		return a, r.logError("append to", err)
 	}

@@ -18,7 +18,7 @@ const readAttempts = 3
 func (p *Partition) readCommitted(r ReadRequest, records *log.Span) (ReadResult, error) {
 	for attempt := 1; ; attempt++ {
 		res, err := p.withAborted(r, records)
-		if err != nil || p.log.Holds(res.Records) {
+		if err != nil || p.log.Covers(res.Records) {
 			return res, err
 		}
 		// The transaction index no longer has to cover these records, so aborted ones could pass as committed.

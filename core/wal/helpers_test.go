@@ -90,7 +90,7 @@ func open(t *testing.T, dir string, cfg log.Config, opts ...log.Option) *log.Log
 
 func mustAppend(t *testing.T, l *log.Log, epoch int32, b []byte) log.Appended {
 	t.Helper()
-	a, err := l.AppendAsLeader(epoch, b)
+	a, err := l.AppendAsLeader(epoch, b, log.AppendOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

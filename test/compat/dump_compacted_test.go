@@ -140,7 +140,7 @@ func (w *compactedWriter) mark(kind record.MarkerType, producer int64) {
 
 func (w *compactedWriter) append(b []byte) {
 	w.t.Helper()
-	_, err := w.log.AppendAsLeader(w.epoch, b)
+	_, err := w.log.AppendAsLeader(w.epoch, b, log.AppendOptions{})
 	must(w.t, err)
 }
 

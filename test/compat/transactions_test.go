@@ -25,7 +25,7 @@ func TestDumpLogSegmentsOfTransactions(t *testing.T) {
 	must(t, err)
 	add := func(b []byte) {
 		t.Helper()
-		_, err := l.AppendAsLeader(0, b)
+		_, err := l.AppendAsLeader(0, b, log.AppendOptions{})
 		must(t, err)
 	}
 	data := func(producer int64, sequence int32) []byte {

@@ -78,7 +78,7 @@ func (f *fixture) write(values ...string) {
 	for _, v := range values {
 		b := record.NewBuilder()
 		b.Add(1000, []byte("k"), []byte(v))
-		_, err := f.log.AppendWith(0, b.Bytes(), log.AppendOptions{})
+		_, err := f.log.AppendAsLeader(0, b.Bytes(), log.AppendOptions{})
 		f.must(err)
 	}
 	f.Sync(f.t.Context())
