@@ -3,6 +3,7 @@ package login
 import (
 	"crypto/tls"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -19,9 +20,10 @@ type TLSFlags struct {
 
 // Register adds the flags to cmd and its subcommands.
 func (f *TLSFlags) Register(cmd *cobra.Command) {
-	on := os.Getenv(cli.TLSVariable)
+	// Any other word turns TLS on, so that a typo does not drop the encryption.
+	on := !slices.Contains([]string{"", "false", "0", "no", "off"}, cli.Keyword(os.Getenv(cli.TLSVariable)))
 	flags := cmd.PersistentFlags()
-	flags.BoolVar(&f.on, "tls", on != "" && on != "false" && on != "0", "use TLS; implied by every other --tls flag (environment: "+cli.TLSVariable+", and so on)")
+	flags.BoolVar(&f.on, "tls", on, "use TLS; implied by every other --tls flag (environment: "+cli.TLSVariable+", and so on)")
 	flags.StringVar(&f.ca, "tls-ca", os.Getenv(cli.TLSCAVariable), "PEM `file` of the authorities to trust (default: the system's)")
 	flags.StringVar(&f.cert, "tls-cert", os.Getenv(cli.TLSCertVariable), "PEM `file` of the client certificate")
 	flags.StringVar(&f.key, "tls-key", os.Getenv(cli.TLSKeyVariable), "PEM `file` of its key")
