@@ -65,7 +65,7 @@ func (r *RestoreReport) Print(w io.Writer) error {
 		{r.Moved, "Partitions that stay on the brokers that have their records, not on those in the file"},
 		{r.Empty, "Partitions that start empty, because no node has their records"},
 		{r.Offline, "Partitions without a leader, because only a lost node may have their records"},
-		{r.Behind, "Partitions whose newest records may be on a lost node only"},
+		{r.Behind, "Partitions whose newest records may be on a lost node or disk only"},
 	} {
 		if len(note.partitions) > 0 {
 			fmt.Fprintf(&b, "\n%s: %s.\n", note.text, some(note.partitions))

@@ -49,7 +49,7 @@ func (p *Plan) place(t topic, n int32) metadata.PartitionRecord {
 	absent := slices.DeleteFunc(slices.Clone(replicas), p.takesPart)
 	deleted := p.Present != nil && present == nil
 	switch {
-	case len(copies) > 0 && len(absent) > 0 && (present == nil || !slices.ContainsFunc(present.ISR, p.takesPart)):
+	case len(copies) > 0 && mayBeBehind(copies, present, absent):
 		p.notes.behind = append(p.notes.behind, name)
 	case len(copies) > 0:
 	case len(absent) == len(replicas) || len(absent) > 0 && !deleted:
@@ -70,6 +70,15 @@ func (p *Plan) place(t topic, n int32) metadata.PartitionRecord {
 		rec.Adding, rec.Removing = base.Adding, base.Removing
 	}
 	return rec
+}
+
+// mayBeBehind reports whether acknowledged records may be in none of the copies. A node that takes part
+// with an empty disk is as lost as an absent one.
+func mayBeBehind(copies []held, present *metadata.Partition, absent []int32) bool {
+	if present == nil {
+		return len(absent) > 0
+	}
+	return !slices.ContainsFunc(copies, func(c held) bool { return slices.Contains(present.ISR, c.node) })
 }
 
 // candidates returns at most one copy per node, the furthest first. Copies that were set aside or put

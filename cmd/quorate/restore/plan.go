@@ -41,6 +41,8 @@ type Plan struct {
 	used    map[location]bool // the copies that become replicas
 	notes   notes
 
+	ownPartitions map[metadata.UUID]int // by topic: one more than the highest partition that a node had in use
+
 	substitutes int // rotates the brokers that replace those that no longer exist
 }
 
@@ -54,11 +56,15 @@ func NewPlan(in Input) (*Plan, error) {
 		return nil, err
 	}
 	p := &Plan{Present: present, in: in, brokers: brokersOf(in.File, present), copies: map[partitionID][]held{}, used: map[location]bool{}}
+	p.ownPartitions = map[metadata.UUID]int{}
 	for _, s := range in.Surveys {
 		p.admit(s)
 		for _, c := range s.Copies {
 			id := partitionID{c.TopicID, c.Partition}
 			p.copies[id] = append(p.copies[id], held{s.Node, c})
+			if c.Own {
+				p.ownPartitions[c.TopicID] = max(p.ownPartitions[c.TopicID], int(c.Partition)+1)
+			}
 		}
 	}
 	topics, err := p.topics()

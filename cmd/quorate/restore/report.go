@@ -23,7 +23,7 @@ type Report struct {
 	Moved   []string `json:"partitions_moved"`   // stay on other brokers than in the file
 	Empty   []string `json:"partitions_empty"`   // have no copy on any node
 	Offline []string `json:"partitions_offline"` // may have copies only on absent nodes
-	Behind  []string `json:"partitions_behind"`  // may have newer records on absent nodes
+	Behind  []string `json:"partitions_behind"`  // may have newer records on absent nodes or lost disks
 
 	// SetAside and BroughtBack concern this node's disk.
 	SetAside    []Directory `json:"set_aside"`

@@ -94,6 +94,7 @@ func (p *Plan) kept(name string, id metadata.UUID) topic {
 			t.partitions = max(t.partitions, least)
 		}
 	}
+	t.partitions = max(t.partitions, p.ownPartitions[id]) // those in between may have been on a lost disk
 	for len(p.copies[partitionID{id, int32(t.partitions)}]) > 0 {
 		t.partitions++
 	}
