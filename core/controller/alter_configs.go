@@ -1,11 +1,9 @@
 package controller
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -75,9 +73,6 @@ func (r *round) alterConfig(resource metadata.ConfigResource, changes []change, 
 		return err
 	}
 	records, err := changeRecords(resource, r.delta.Config(resource), changes)
-	if err == nil && len(records) > 0 {
-		err = r.checkConflicts(resource, records)
-	}
 	if err != nil || validateOnly {
 		return err
 	}
@@ -207,64 +202,4 @@ func badValue(resource metadata.ConfigResource) protocol.ErrorCode {
 		return protocol.InvalidRequest
 	}
 	return protocol.InvalidConfig
-}
-
-// checkConflicts rejects values that conflict once the records are applied. An existing conflict
-// does not block other changes.
-func (r *round) checkConflicts(resource metadata.ConfigResource, records []metadata.Record) error {
-	if !slices.ContainsFunc(records, setsCompactionLag) {
-		return nil
-	}
-	values := maps.Clone(r.delta.Config(resource))
-	if values == nil {
-		values = map[string]string{}
-	}
-	for _, rec := range records {
-		if c, _ := rec.(metadata.ConfigRecord); c.Value == nil {
-			delete(values, c.Name)
-		} else {
-			values[c.Name] = *c.Value
-		}
-	}
-	switch resource.Type {
-	case metadata.TopicResource:
-		return checkTopic(r.topicConfig(resource.Name).With(values))
-	case metadata.BrokerResource:
-		return checkBroker(values, r.delta.Config(metadata.ConfigResource{Type: metadata.BrokerResource}))
-	}
-	return nil
-}
-
-func setsCompactionLag(rec metadata.Record) bool {
-	c, ok := rec.(metadata.ConfigRecord)
-	return ok && strings.HasSuffix(c.Name, ".compaction.lag.ms")
-}
-
-// checkBroker rejects conflicting values for one broker or for the cluster default. all holds the
-// cluster-wide values. The brokers' config files are not known here.
-func checkBroker(values, all map[string]string) error {
-	const from, to = "log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms"
-	lag := func(name string) int64 {
-		def, _ := settings.Broker(name)
-		n, _ := strconv.ParseInt(cmp.Or(values[name], all[name], def.Default), 10, 64) // checked when it was set
-		return n
-	}
-	if low, high := lag(from), lag(to); low > high {
-		return protocol.Errorf(protocol.InvalidRequest, "%s (%d) > %s (%d)", from, low, to, high)
-	}
-	return nil
-}
-
-// checkTopic rejects topic values that conflict with each other or with the broker's. A conflict
-// among broker values alone does not fail the topic.
-func checkTopic(c metadata.TopicConfig) error {
-	_, from, _ := c.Value("min.compaction.lag.ms")
-	_, to, _ := c.Value("max.compaction.lag.ms")
-	if from != metadata.SourceTopic && to != metadata.SourceTopic {
-		return nil
-	}
-	if low, high := c.MinCompactionLagMillis(), c.MaxCompactionLagMillis(); low > high {
-		return protocol.Errorf(protocol.InvalidConfig, "conflict topic config setting min.compaction.lag.ms (%d) > max.compaction.lag.ms (%d)", low, high)
-	}
-	return nil
 }

@@ -17,14 +17,14 @@ func setConfig(r *round, kind metadata.ResourceType, resource, name, value strin
 	return code(r.incrementalAlterConfigs(req).Resources[0].ErrorCode)
 }
 
-func TestCompactionLagsAreCheckedAgainstInheritedValues(t *testing.T) {
+// Kafka refuses these values, but a release accepted them.
+func TestMinimumCompactionLagMayExceedTheMaximum(t *testing.T) {
 	r := testRound(image(t, topicRecords("orders", orders)...))
 	broker, topic := metadata.BrokerResource, metadata.TopicResource
 	wantCode(t, "the cluster's minimum", setConfig(r, broker, "", "log.cleaner.min.compaction.lag.ms", "500"), protocol.None)
-	wantCode(t, "an equal maximum", setConfig(r, broker, "", "log.cleaner.max.compaction.lag.ms", "500"), protocol.None)
-	wantCode(t, "a higher minimum", setConfig(r, topic, "orders", "min.compaction.lag.ms", "501"), protocol.InvalidConfig)
-	wantCode(t, "a lower maximum", setConfig(r, topic, "orders", "max.compaction.lag.ms", "499"), protocol.InvalidConfig)
-	wantCode(t, "an equal minimum", setConfig(r, topic, "orders", "min.compaction.lag.ms", "500"), protocol.None)
+	wantCode(t, "the cluster's maximum", setConfig(r, broker, "", "log.cleaner.max.compaction.lag.ms", "400"), protocol.None)
+	wantCode(t, "a topic's minimum", setConfig(r, topic, "orders", "min.compaction.lag.ms", "501"), protocol.None)
+	wantCode(t, "a topic's maximum", setConfig(r, topic, "orders", "max.compaction.lag.ms", "499"), protocol.None)
 }
 
 // Records cannot hold invalid UTF-8. The other decisions of the round must not be dropped with them.

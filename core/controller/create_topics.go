@@ -53,9 +53,6 @@ func (r *round) createTopic(topic kmsg.CreateTopicsRequestTopic, validateOnly bo
 		return err
 	}
 	config := r.topicConfig(topic.Topic).With(values)
-	if err := checkTopic(config); err != nil {
-		return err
-	}
 	records := append([]metadata.Record{metadata.TopicRecord{Name: topic.Topic, ID: id}}, partitions...)
 	resource := metadata.ConfigResource{Type: metadata.TopicResource, Name: topic.Topic}
 	for _, name := range slices.Sorted(maps.Keys(values)) {

@@ -47,7 +47,7 @@ func TestCreateTopics(t *testing.T) {
 		{name: "unknown config", topic: topic{Topic: "a", NumPartitions: 1, ReplicationFactor: 1, Configs: config("colour", new("red"))}, want: protocol.InvalidConfig, message: "Unknown topic config name: colour"},
 		{name: "bad config", topic: topic{Topic: "a", NumPartitions: 1, ReplicationFactor: 1, Configs: config("retention.ms", new("-5"))}, want: protocol.InvalidConfig, message: "Invalid value -5 for configuration retention.ms"},
 		{name: "small segments", topic: topic{Topic: "a", NumPartitions: 1, ReplicationFactor: 1, Configs: config("segment.bytes", new("13"))}, want: protocol.InvalidConfig, message: "at least 1"},
-		{name: "contradictory configs", topic: topic{Topic: "a", NumPartitions: 1, ReplicationFactor: 1, Configs: append(config("min.compaction.lag.ms", new("1000")), config("max.compaction.lag.ms", new("500"))...)}, want: protocol.InvalidConfig, message: "min.compaction.lag.ms (1000)"},
+		{name: "a minimum lag above the maximum", topic: topic{Topic: "a", NumPartitions: 1, ReplicationFactor: 1, Configs: append(config("min.compaction.lag.ms", new("1000")), config("max.compaction.lag.ms", new("500"))...)}},
 		{name: "null config", topic: topic{Topic: "a", NumPartitions: 1, ReplicationFactor: 1, Configs: config("retention.ms", nil)}, want: protocol.InvalidConfig, message: "Null value"},
 		{name: "assigned", topic: topic{Topic: "a", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(1, 2, 1), assignment(0, 4, 3)}}},
 		{name: "both an assignment and a count", topic: topic{Topic: "a", NumPartitions: 2, ReplicationFactor: -1, ReplicaAssignment: assigned{assignment(0, 1)}}, want: protocol.InvalidRequest, message: "not both set to -1"},
@@ -272,7 +272,6 @@ func TestAlterConfigs(t *testing.T) {
 		{name: "no such operation", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: 9, Value: new("5")}}, want: protocol.InvalidRequest},
 		{name: "set one, delete an unset value", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: set, Value: new("6")}, {Name: "no.such.config", Op: del}}, config: map[string]string{"retention.ms": "6"}},
 		{name: "whitespace and mixed case", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: set, Value: new(" 1000 ")}, {Name: "unclean.leader.election.enable", Op: set, Value: new("True")}}, config: map[string]string{"retention.ms": "1000", "unclean.leader.election.enable": "true"}},
-		{name: "conflicting values", kind: topic, resource: "orders", changes: []change{{Name: "min.compaction.lag.ms", Op: set, Value: new("1000")}, {Name: "max.compaction.lag.ms", Op: set, Value: new("500")}}, want: protocol.InvalidConfig},
 		{name: "append to a number", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: app, Value: new("5")}}, want: protocol.InvalidConfig},
 		{name: "twice", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: del}, {Name: "retention.ms", Op: del}}, want: protocol.InvalidRequest},
 		{name: "all or nothing", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: del}, {Name: "segment.ms", Op: set, Value: new("x")}}, want: protocol.InvalidConfig},
@@ -281,8 +280,6 @@ func TestAlterConfigs(t *testing.T) {
 		{name: "all brokers", kind: broker, changes: []change{{Name: "log.retention.ms", Op: set, Value: new("8")}}, config: map[string]string{"log.retention.ms": "8"}},
 		{name: "all brokers, zero retention", kind: broker, changes: []change{{Name: "log.retention.ms", Op: set, Value: new("0")}}, want: protocol.InvalidRequest},
 		{name: "a topic, zero retention", kind: topic, resource: "orders", changes: []change{{Name: "retention.ms", Op: set, Value: new("0")}}, config: map[string]string{"retention.ms": "0"}},
-		{name: "all brokers, conflicting values", kind: broker, changes: []change{{Name: "log.cleaner.min.compaction.lag.ms", Op: set, Value: new("1000")}, {Name: "log.cleaner.max.compaction.lag.ms", Op: set, Value: new("500")}}, want: protocol.InvalidRequest},
-		{name: "one broker, conflicting values", kind: broker, resource: "1", changes: []change{{Name: "log.cleaner.min.compaction.lag.ms", Op: set, Value: new("1000")}, {Name: "log.cleaner.max.compaction.lag.ms", Op: set, Value: new("500")}}, want: protocol.InvalidRequest},
 		{name: "all brokers, delete an unset value", kind: broker, changes: []change{{Name: "no.such.config", Op: del}}},
 		{name: "all brokers, unknown", kind: broker, changes: []change{{Name: "no.such.config", Op: set, Value: new("1")}}, want: protocol.InvalidConfig},
 		{name: "all brokers, a static setting", kind: broker, changes: []change{{Name: "num.partitions", Op: set, Value: new("1")}}, want: protocol.InvalidRequest},
@@ -313,27 +310,6 @@ func TestAlterConfigs(t *testing.T) {
 			}
 		})
 	}
-	t.Run("an existing conflict", func(t *testing.T) {
-		records := append(brokerRecords(1), topicRecords("orders", orders, on(1, []int32{1}, 1))...)
-		resource := metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}
-		r := testRound(image(t, append(records,
-			metadata.ConfigRecord{Resource: resource, Name: "min.compaction.lag.ms", Value: new("1000")},
-			metadata.ConfigRecord{Resource: resource, Name: "max.compaction.lag.ms", Value: new("500")})...))
-		for _, tt := range []struct {
-			change change
-			want   protocol.ErrorCode
-		}{
-			{change{Name: "retention.ms", Op: set, Value: new("5")}, protocol.None},
-			{change{Name: "max.compaction.lag.ms", Op: set, Value: new("600")}, protocol.InvalidConfig},
-			{change{Name: "max.compaction.lag.ms", Op: del}, protocol.None},
-		} {
-			req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-			req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: topic, ResourceName: "orders", Configs: []change{tt.change}}}
-			if got := r.incrementalAlterConfigs(req).Resources[0]; code(got.ErrorCode) != tt.want {
-				t.Errorf("%+v: got %v, want %v", tt.change, code(got.ErrorCode), tt.want)
-			}
-		}
-	})
 	t.Run("the older form replaces all settings", func(t *testing.T) {
 		records := append(brokerRecords(1), topicRecords("orders", orders, on(1, []int32{1}, 1))...)
 		resource := metadata.ConfigResource{Type: metadata.TopicResource, Name: "orders"}
