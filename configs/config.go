@@ -106,8 +106,8 @@ type Peer struct {
 
 // Timing controls heartbeats and elections.
 type Timing struct {
-	Heartbeat       time.Duration `koanf:"heartbeat"        kind:"duration" min:"1ms" max:"24h" doc:"Time between the leader's heartbeats."`
-	ElectionTimeout time.Duration `koanf:"election_timeout" kind:"duration" min:"10ms" max:"24h" doc:"Time without a heartbeat after which a new leader is elected; at least twice the heartbeat."`
+	Heartbeat       time.Duration `koanf:"heartbeat"        kind:"duration" min:"1ms" doc:"Time between the leader's heartbeats."`
+	ElectionTimeout time.Duration `koanf:"election_timeout" kind:"duration" min:"10ms" doc:"Time without a heartbeat after which a new leader is elected; at least twice the heartbeat."`
 	LeaderLease     time.Duration `koanf:"leader_lease"     kind:"duration" doc:"How long a leader continues without a quorum; 0s: half the election timeout."`
 }
 

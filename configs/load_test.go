@@ -385,3 +385,19 @@ func TestEverySynonym(t *testing.T) {
 		}
 	}
 }
+
+// The backends limit the timing themselves, and solo does not use it.
+func TestLongTiming(t *testing.T) {
+	cfg, err := Load(source(t, txtar.Parse([]byte(`
+-- quorate.yaml --
+consensus:
+  backend: solo
+  timing: {heartbeat: 25h, election_timeout: 1000h}
+`))))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := (Timing{Heartbeat: 25 * time.Hour, ElectionTimeout: 1000 * time.Hour}); cfg.Consensus.Timing != want {
+		t.Errorf("got %+v, want %+v", cfg.Consensus.Timing, want)
+	}
+}

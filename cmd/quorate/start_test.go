@@ -184,6 +184,11 @@ func TestStartupProblemsAreReported(t *testing.T) {
 			"x.yaml:3:23: consensus/timing/election_timeout: 2h0m0s is too long for etcd-raft; the maximum is 1h0m0s",
 		},
 		{
+			"an election timeout whose multiples overflow",
+			"consensus:\n  backend: hashicorp-raft\n  timing:\n    election_timeout: 2562047h\n",
+			"x.yaml:4:23: consensus/timing/election_timeout: 2562047h0m0s is too long for hashicorp-raft; the maximum is 87600h0m0s",
+		},
+		{
 			"more nodes than the backend supports",
 			"cluster:\n  peers:\n" + peers.String() + "consensus: { backend: etcd-raft }\n",
 			"consensus/peers: has 10 nodes; etcd-raft supports at most 9",

@@ -76,11 +76,16 @@ func raftConfig(cfg consensus.StartConfig, o Options) *raft.Config {
 // shortestLease is the library's minimum.
 const shortestLease = 5 * time.Millisecond
 
+// longestElection keeps the multiples of an election timeout from overflowing.
+const longestElection = 10 * 365 * 24 * time.Hour
+
 // checkTiming reports timings that the library would refuse, using the operator's setting
 // names instead of the library's.
 func checkTiming(t consensus.Timing) []consensus.Diagnostic {
 	lease := leaderLease(t)
 	switch {
+	case t.ElectionTimeout > longestElection:
+		return []consensus.Diagnostic{{Path: "timing/election_timeout", Message: fmt.Sprintf("%s is too long for hashicorp-raft; the maximum is %s", t.ElectionTimeout, longestElection)}}
 	case lease < shortestLease && t.LeaderLease == 0:
 		return []consensus.Diagnostic{{Path: "timing/election_timeout", Message: fmt.Sprintf("%s is too short for hashicorp-raft; the minimum is %s", t.ElectionTimeout, 2*shortestLease)}}
 	case lease < shortestLease:
