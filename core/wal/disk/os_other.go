@@ -9,6 +9,18 @@ import "golang.org/x/sys/unix"
 
 func withDirect(f osFile) (File, error) { return f, nil }
 
+// A DirectWriter writes through the page cache on this system.
+type DirectWriter struct{}
+
+// WritevAt is f.WritevAt.
+func (*DirectWriter) WritevAt(f File, pieces [][]byte, off int64) (bypassed bool, err error) {
+	_, err = f.WritevAt(pieces, off)
+	return false, err
+}
+
+// Close does nothing.
+func (*DirectWriter) Close() {}
+
 func (osFile) StartWrite(_, _ int64) error { return nil }
 
 // Evict implements FS.
