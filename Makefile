@@ -39,9 +39,9 @@ RELEASE = CGO_ENABLED=0 $(GO) build -trimpath -tags grpcnotrace -ldflags '-s -w 
 server:
 	$(RELEASE) -o bin/server/quorate ./cmd/server
 
-## test: check every guarantee once, in a few minutes: unit tests, a cluster on each backend, the command line, kcat, franz-go
+## test: check every guarantee once, in a few minutes: unit tests, a cluster on each backend, the command line, kcat, franz-go; STAGES adds others
 test:
-	./test/run.sh quick
+	./test/run.sh quick $(STAGES)
 
 ## test-all: run all stages, or some with STAGES="race crash"; docs/testing.md lists them
 test-all:
