@@ -15,7 +15,6 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
-	"runtime/metrics"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,15 +33,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core"
-	"github.com/quorate/quorate/core/wal/hugepage"
 	"github.com/quorate/quorate/protocol"
 	"github.com/quorate/quorate/protocol/record"
 )
-
-// frameOf returns a request's length-prefixed wire form.
-func frameOf(req kmsg.Request) []byte {
-	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("hostile")).AppendRequest(nil, req, 1)
-}
 
 // attack is what a hostile client does with its connection.
 type attack struct {
@@ -233,17 +226,6 @@ func attacks(t *testing.T) []attack {
 		all = append(all, attack{b.name, again(frameOf(produce("orders", 0, 1, bomb(t, b.codec, b.xerial))))})
 	}
 	return all
-}
-
-// heap returns the allocated and uncollected memory in MiB, including the write buffers outside the heap.
-func heap() int {
-	// runtime.ReadMemStats would stop the world, fifty times a second.
-	in := []metrics.Sample{
-		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/unused:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"},
-	}
-	metrics.Read(in)
-	lent := hugepage.Buffers.Lent() * hugepage.BufferSize
-	return (int(in[0].Value.Uint64()+in[1].Value.Uint64()+in[2].Value.Uint64()) + lent) >> 20
 }
 
 // idleConnections opens connections that identify themselves and then stay silent.
