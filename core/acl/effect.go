@@ -16,6 +16,7 @@ var (
 	topicCharacters = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
 	percentEncoded  = regexp.MustCompile(`%[0-9A-Fa-f]{2}`)
 	nestedPrincipal = regexp.MustCompile(`(?i)(^|[,;\s])User\s*:`)
+	groupPrincipal  = regexp.MustCompile(`(?i)^(Group|Role)\s*:`)
 )
 
 // CheckUserName returns an error if a name, without UserPrefix, is more likely a mistyped name, a
@@ -28,6 +29,8 @@ func CheckUserName(name string) error {
 		problem = "has surrounding spaces or invisible characters"
 	case nestedPrincipal.MatchString(name):
 		problem = "contains the principal type User:, which is not part of a name"
+	case groupPrincipal.MatchString(name):
+		problem = "looks like a group or a role, but only users are principals"
 	case strings.Contains(strings.ReplaceAll(name, "CN=*.", ""), Wildcard): // a wildcard certificate
 		problem = "contains *, but names are not patterns"
 	case !subject && strings.ContainsAny(name, ",;"):
