@@ -123,11 +123,11 @@ func (c *contest) run(ctx context.Context, l load) (map[string][]outcome, error)
 }
 
 func (c *contest) logTurn(l load, s *server, o outcome) {
-	line := fmt.Sprintf("%-34s %-16s", l.name, filepath.Base(s.name))
+	fmt.Fprintf(c.log, "%-34s %-16s", l.name, filepath.Base(s.name))
 	for _, f := range l.figures {
-		line += fmt.Sprintf("  %s "+f.format, f.name, f.of(o))
+		fmt.Fprintf(c.log, "  %s "+f.format, f.name, f.of(o))
 	}
-	fmt.Fprintln(c.log, line)
+	fmt.Fprintln(c.log)
 }
 
 func (c *contest) rows(l load, outcomes map[string][]outcome) (rows []row) {
