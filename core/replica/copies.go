@@ -41,8 +41,10 @@ func Copies(dataDir string, images ...*metadata.Image) ([]Copy, error) {
 		return nil, err
 	}
 	names := map[metadata.UUID]string{}
+	had := map[checkpointKey]bool{} // by name alone
 	for key := range marks {
 		names[key.id] = key.topic
+		had[checkpointKey{topic: key.topic, partition: key.partition}] = true
 	}
 	for _, img := range images {
 		for t := range img.Topics() {
@@ -51,6 +53,9 @@ func Copies(dataDir string, images ...*metadata.Image) ([]Copy, error) {
 	}
 	var copies []Copy
 	for _, e := range entries {
+		if e.err != nil && !e.aside && had[checkpointKey{topic: e.topic, partition: e.partition}] {
+			return nil, fmt.Errorf("read the topic id of %s: %w; to continue without this replica, move it out of the data directory", e.dir, e.err)
+		}
 		if name, known := names[e.id]; e.err != nil || known && name != e.topic {
 			continue
 		}
