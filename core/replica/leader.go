@@ -108,8 +108,12 @@ func (lr *leaderRole) checkFollower(l *leadership, r Follower) error {
 	if r.ID == l.leader || !slices.Contains(l.replicas, r.ID) {
 		return protocol.Errorf(protocol.NotLeaderOrFollower, "broker %d is not a follower of %s", r.ID, lr)
 	}
-	if b, ok := lr.m.images.Current().Broker(r.ID); ok && r.Epoch >= 0 && r.Epoch < b.Epoch {
+	b, ok := lr.m.images.Current().Broker(r.ID)
+	if ok && r.Epoch >= 0 && r.Epoch < b.Epoch {
 		return protocol.Errorf(protocol.NotLeaderOrFollower, "epoch %d of broker %d is stale; the current epoch is %d", r.Epoch, r.ID, b.Epoch)
+	}
+	if ok && b.Fenced && l.settings.compacts && !l.inISR(r.ID) { // markerRetention relies on it copying nothing
+		return protocol.Errorf(protocol.NotLeaderOrFollower, "broker %d is fenced", r.ID)
 	}
 	return nil
 }

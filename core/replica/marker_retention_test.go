@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -160,5 +161,17 @@ func TestLastStableOffsetFollowsTheLogStart(t *testing.T) {
 	c.mustAppendAll(p, marker(record.Abort, 1))
 	if got := committed(t, p, 1<<20); len(got) > 0 {
 		t.Errorf("after the abort, a consumer gets %v", got)
+	}
+}
+
+// A fenced broker may still reach the leader. It must not copy a transaction whose marker is not kept for it.
+func TestFencedReplicaCopiesNothing(t *testing.T) {
+	c := testCluster(t, 3, func(cfg *Config) { cfg.ReplicaLagTimeMax = time.Hour })
+	topic := c.topic("state", 1, []int32{1, 2, 3}, "cleanup.policy", "compact")
+	c.fence(3)
+	c.awaitISR(topic, 1, 2)
+	request := ReadRequest{Replica: &Follower{ID: 3, Epoch: -1}, CurrentLeaderEpoch: -1, MaxBytes: 1 << 20}
+	if _, err := c.on(1, topic).Read(request); err == nil || !strings.Contains(err.Error(), "broker 3 is fenced") {
+		t.Errorf("got %v, want the fetch refused", err)
 	}
 }
