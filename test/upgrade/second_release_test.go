@@ -48,6 +48,7 @@ func TestSecondReleaseSamples(t *testing.T) {
 
 			s.hurryCleaner(ctx, t)
 			openTwice(t, s.Cluster, recorded(t, archive))
+			s.connect(t) // the restarts have closed every connection, and a request for metadata tries only a few
 			s.checkLedger(ctx, t)
 			s.checkUsers(ctx, t)
 		})
@@ -92,11 +93,17 @@ func startSample(t *testing.T, binary, archive string) sample {
 		must(t, os.WriteFile(n.ConfigFile(), []byte(moved.Replace(string(config))), 0o644))
 	}
 	must(t, s.Start(within(t, time.Minute)))
+	s.connect(t)
+	return s
+}
+
+// connect gives the sample a new admin client.
+func (s *sample) connect(t *testing.T) {
+	t.Helper()
 	client, err := lab.Client(s.Bootstrap()...)
 	must(t, err)
 	t.Cleanup(client.Close)
 	s.admin = kadm.NewClient(client)
-	return s
 }
 
 // useOriginalPorts gives a node the addresses in its sample. They must be free, or the sample's
