@@ -63,7 +63,7 @@ func newCrashWorld(t *testing.T, seed uint64) *crashWorld {
 	if w.rnd.IntN(2) == 0 {
 		w.fs.Apart = "/data/wal"
 	}
-	lazy := w.rnd.IntN(3) == 0 // logs are synced in place only while no append waits for the commit log
+	lazy := w.rnd.IntN(3) == 0 // rounds of several parts need lazy appends
 	for i := range 3 {
 		m := &crashModel{
 			t: t, seed: seed, rnd: w.rnd, fs: w.fs, cfg: smallConfig(),

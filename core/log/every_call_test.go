@@ -133,6 +133,11 @@ func commitWork(t *testing.T) *work {
 	appends := func(n int) func() error {
 		return func() error {
 			for i := range n {
+				if w.c.Stats().Blocked { // no goroutine would free the ring
+					if err := w.checkpoint(); err != nil {
+						return err
+					}
+				}
 				if err := logs[i%len(logs)].append(); err != nil {
 					return err
 				}
