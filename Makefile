@@ -106,9 +106,8 @@ verify-full: build
 	./bin/quorate plugin verify etcd-raft --level 4 --soak $(VERIFY_SOAK) --seed $(SEED) --certificate bin $(if $(PREVIOUS),--previous $(PREVIOUS))
 	./bin/quorate plugin verify hashicorp-raft --level 4 --soak $(VERIFY_SOAK) --seed $(SEED) --certificate bin $(if $(PREVIOUS),--previous $(PREVIOUS))
 
-## lint: run golangci-lint, which includes gofumpt and go vet; vet runs by itself on assembly, which golangci-lint ignores
+# golangci-lint includes the analyzers of go vet.
 lint:
-	$(GO) vet $$($(GO) list -f '{{if .SFiles}}{{.ImportPath}}{{end}}' ./...)
 	$(TOOL) golangci-lint run ./...
 
 ## api-check: check that programs written against a release still compile; see tools/apicheck
