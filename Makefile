@@ -106,7 +106,7 @@ verify-full: build
 	./bin/quorate plugin verify etcd-raft --level 4 --soak $(VERIFY_SOAK) --seed $(SEED) --certificate bin $(if $(PREVIOUS),--previous $(PREVIOUS))
 	./bin/quorate plugin verify hashicorp-raft --level 4 --soak $(VERIFY_SOAK) --seed $(SEED) --certificate bin $(if $(PREVIOUS),--previous $(PREVIOUS))
 
-# golangci-lint includes the analyzers of go vet.
+## lint: run golangci-lint, which includes gofumpt and go vet
 lint:
 	$(TOOL) golangci-lint run ./...
 
