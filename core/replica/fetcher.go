@@ -224,8 +224,9 @@ func (f *fetcher) prepare(now time.Time) {
 			f.session.drop(p)
 			continue
 		}
-		if f.session.set(p, pos); pos.safe < pos.offset {
-			f.changed.keep(p) // the next fetch may learn of the sync before its callback runs
+		// The next fetch may learn of a sync before its callback runs, and no event marks the end of a quota.
+		if f.session.set(p, pos); pos.safe < pos.offset || p.boundByQuota() {
+			f.changed.keep(p)
 		}
 	}
 }

@@ -123,11 +123,16 @@ func (lr *leaderRole) keepsISR(l *leadership, id int32, now time.Time) bool {
 	return lr.followers.KeepsUp(id, &v)
 }
 
+// boundByQuota reports whether this follower is throttled and outside the ISR.
+func (r *followerRole) boundByQuota() bool {
+	l := r.leadership.Load()
+	return l != nil && l.settings.copyThrottled.has(r.key.partition) && !l.inISR(r.m.cfg.BrokerID)
+}
+
 // awaitsQuota reports whether this follower waits before it copies more: it is throttled, the
 // quota is used up, and it lacks committed records.
 func (r *followerRole) awaitsQuota(now time.Time) bool {
-	l := r.leadership.Load()
-	if l == nil || !l.settings.copyThrottled.has(r.key.partition) || l.inISR(r.m.cfg.BrokerID) || r.m.quotas.copied.left(now) > 0 {
+	if !r.boundByQuota() || r.m.quotas.copied.left(now) > 0 {
 		return false
 	}
 	r.mu.Lock()

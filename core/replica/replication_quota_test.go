@@ -104,3 +104,16 @@ func TestThrottledFollowerWaitsOnlyWhileItLacksCommittedRecords(t *testing.T) {
 		}, "follower.replication.throttled.replicas", "*")
 	}
 }
+
+func TestIdlePartitionLeavesTheSessionWhenItsQuotaEnds(t *testing.T) {
+	asFollower(t, func(t *testing.T, p fixture) {
+		p.setISR(2)
+		f := p.inSync().follower.fetcher.Load()
+		for _, rate := range []int64{1000, 0} {
+			p.m.quotas.copied.set(rate)
+			if f.prepare(time.Now()); len(f.session.positions) != int(min(rate, 1)) {
+				t.Errorf("at %d bytes/s, the session has %d partitions", rate, len(f.session.positions))
+			}
+		}
+	}, "follower.replication.throttled.replicas", "*")
+}
