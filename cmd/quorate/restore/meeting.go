@@ -14,9 +14,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // retryPause is the time between attempts to reach a node.
@@ -406,7 +405,7 @@ func (m *Meeting) received(own message, others map[int32]string) (bodies map[int
 }
 
 // farewellTimeout bounds Fail.
-const farewellTimeout = 2 * time.Second
+const farewellTimeout = 10 * time.Second
 
 // Fail tells the other nodes why this one gives up, so that they do not wait for it.
 func (m *Meeting) Fail(ctx context.Context, cause error) {
@@ -417,9 +416,16 @@ func (m *Meeting) Fail(ctx context.Context, cause error) {
 		panic(err) // a string always has an encoding
 	}
 	others, own := m.others(failed, body)
-	var senders errgroup.Group
-	for _, address := range others {
-		senders.Go(func() error { return m.transport.post(ctx, address, messagePath, own, &struct{}{}) })
+	var senders sync.WaitGroup
+	for id, address := range others {
+		senders.Go(func() { // a node that is not told runs into its timeout
+			for {
+				err := m.transport.post(ctx, address, messagePath, own, &struct{}{})
+				if err == nil || errors.Is(err, syscall.ECONNREFUSED) || !m.pause(ctx, id, err) {
+					return
+				}
+			}
+		})
 	}
-	_ = senders.Wait() // a node that was not told runs into its timeout
+	senders.Wait()
 }
