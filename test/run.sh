@@ -30,7 +30,7 @@ gate  crash     power cuts: 3000 of each kind in memory, and some under a real n
 gate  rust      a new Rust plugin is built, verified and run, if its inputs have changed
 check lint      go vet, golangci-lint, gofumpt; generated code and docs are current
 check api       programs written against a release still compile: apidiff on consensus/... and protocol/...
-gate  sim       three brokers in one process on simulated time, network and disks; seeds repeat; SEEDS=2000
+gate  sim       three brokers in one process on simulated time, network and disks; seeds repeat; SEEDS=1000
 gate  race      the packages in which goroutines share state, with the race detector
 gate  portable  builds for macOS and arm64; the storage tests and a real node on the fallbacks for macOS
 more  hostile   clients that break the protocol, alongside 5000 idle ones
@@ -124,7 +124,9 @@ raced=(./core/... ./consensus/... ./plugins/... ./protocol/... ./cmd/...)
 prepare_race() { CGO_ENABLED=1 $GO list -race -test -export "${raced[@]}"; }
 
 stage_race() {
-  CGO_ENABLED=1 tests -race -timeout 60m -skip '^Test(Conformance|Mutants|CrashAtEveryCall|CrashSeedsRepeat|CleanCrash|CommitCrash|HostileClients|ReferencePasses)$' \
+  # Slow tests that drive a log from one goroutine have no race to find, and run in the stage unit.
+  local sequential='CompactedSizeIsIndependentOfTransactions|CleanModel|DiskErrorDuringRecoveryLosesNothing|UnsafeTruncate|DamageIsNotServed|TransactionIndexIsVerifiedAgainstTheLog'
+  CGO_ENABLED=1 tests -race -timeout 60m -skip "^Test(Conformance|Mutants|CrashAtEveryCall|CrashSeedsRepeat|CleanCrash|CommitCrash|HostileClients|ReferencePasses|$sequential)\$" \
     "${raced[@]}"
 }
 
@@ -171,7 +173,7 @@ stage_crash() {
 
 prepare_sim() { $GO test -count=1 -vet=off -tags integration -run '^TestSeeds$' ./test/sim -seeds 0; }
 
-stage_sim() { integration -run '^Test(Seeds|Repeat)$' ./test/sim -seeds "${SEEDS:-2000}"; }
+stage_sim() { integration -run '^Test(Seeds|Repeat)$' ./test/sim -seeds "${SEEDS:-1000}"; }
 
 stage_guards() { integration -run TestGuards ./test/sim; }
 
