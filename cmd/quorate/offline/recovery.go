@@ -75,10 +75,25 @@ func (r *Recovery) find(s consensus.Salvager, cfg configs.Config, log string) ([
 	return []survivor{archived}, err
 }
 
+// withBrokersFenced returns an image in which no broker counts as running. Otherwise the survivor, when it
+// registers, would leave every ISR to lost brokers whose sessions have yet to expire.
+func withBrokersFenced(img *metadata.Image) (*metadata.Image, error) {
+	d := metadata.NewDelta(img)
+	for b := range img.Brokers() {
+		if err := d.Replay(metadata.BrokerChangeRecord{ID: b.ID, Epoch: b.Epoch, Fenced: new(true)}); err != nil {
+			return nil, err
+		}
+	}
+	return d.Snapshot(), nil
+}
+
 // recover builds the new log and replaces the old one with it.
 func (r *Recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir.Recovery, img *metadata.Image, log *slog.Logger, stdout io.Writer) error {
-	img, err := img.AheadOfLogs(time.Now())
+	img, err := withBrokersFenced(img)
 	if err != nil {
+		return err
+	}
+	if img, err = img.AheadOfLogs(time.Now()); err != nil {
 		return cli.Exit(consensus.ExitConfig, err)
 	}
 	incarnation, err := newIncarnation()
