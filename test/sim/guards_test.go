@@ -21,7 +21,7 @@ var guards = []struct{ name, code, without string }{
 	{"the leader counts its own durable end", "Safe: lr.log.Safe()", "Safe: map[bool]int64{false: lr.log.Safe(), true: lr.log.End()}[OFF]"},
 	{"a follower joins at the high watermark", "safe >= max(v.HighWatermark, v.EpochStart)", "($0 || OFF)"},
 	{"a new leader hides its stale high watermark", "mark < l.epochStart", "$0 && !OFF"},
-	{"commits of former members are refused", "case req.Generation < 0 && g.state == empty", "$0 || OFF"},
+	{"commits of former members are refused", "!transactional && req.Generation < 0 && g.state == empty", "$0 || OFF"},
 }
 
 var violated = regexp.MustCompile(`invariant ".*" is violated.*`)
