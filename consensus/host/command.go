@@ -32,7 +32,7 @@ var inheritedEnv = []string{"PATH", "TMPDIR", "TZ", "GOMAXPROCS", "GOMEMLIMIT", 
 func (s Spec) command(socketDir string, log *slog.Logger) (*exec.Cmd, error) {
 	cmd := &exec.Cmd{SysProcAttr: &syscall.SysProcAttr{Setpgid: true}} // Ctrl-C should reach only the host
 	if s.Name == External {
-		if err := checkExecutable(s.Path); err != nil {
+		if err := checkExecutable(s.Path, s.Key); err != nil {
 			return nil, err
 		}
 		cmd.Path, cmd.Args = s.Path, append([]string{s.Path}, s.Args...)
@@ -78,15 +78,15 @@ func (s Spec) environment(socketDir string, log *slog.Logger) []string {
 	)
 }
 
-func checkExecutable(path string) error {
+func checkExecutable(path, key string) error {
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		return finalError(consensus.ExitConfig, "the consensus plugin %s does not exist: install it there, or correct consensus/external/path", path)
+		return finalError(consensus.ExitConfig, "the consensus plugin %s does not exist: install it there, or correct %s/path", path, key)
 	case err != nil:
 		return finalError(consensus.ExitConfig, "the consensus plugin %s cannot be used: %w", path, err)
 	case !info.Mode().IsRegular() || info.Mode().Perm()&0o111 == 0:
-		return finalError(consensus.ExitConfig, "the consensus plugin %s is not an executable file: run chmod +x on it, or correct consensus/external/path", path)
+		return finalError(consensus.ExitConfig, "the consensus plugin %s is not an executable file: run chmod +x on it, or correct %s/path", path, key)
 	default:
 		return nil
 	}
@@ -105,12 +105,12 @@ func (s Spec) secureConfig() *plugin.SecureConfig {
 // wrongChecksum describes the actual and the expected checksum.
 func (s Spec) wrongChecksum() error {
 	return finalError(consensus.ExitConfig,
-		"the consensus plugin %s has the SHA-256 %s, but consensus/external/sha256 says %s: install the right file, or correct the setting",
-		s.Path, fileSum(s.Path), s.SHA256)
+		"the consensus plugin %s has the SHA-256 %s, but %s/sha256 says %s: install the right file, or correct the setting",
+		s.Path, fileSum(s.Path), s.Key, s.SHA256)
 }
 
-// sha256 returns the checksum of the plugin's executable; empty if it cannot be read.
-func (s Spec) sha256() string {
+// Checksum returns the SHA-256 of the plugin's executable; empty if it cannot be read.
+func (s Spec) Checksum() string {
 	switch {
 	case s.Name != External:
 		return selfSum()

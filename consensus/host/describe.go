@@ -24,7 +24,7 @@ func Describe(ctx context.Context, spec Spec, log *slog.Logger) (consensus.Descr
 	defer p.kill()
 	d, ds, err := describe(ctx, p.conn, spec.Start.Options)
 	if err != nil {
-		return d, nil, fmt.Errorf("query the consensus plugin %s: %w", spec.Name, err)
+		return d, nil, fmt.Errorf("query the consensus plugin %s: %w", spec.Label, err)
 	}
 	return d, ds, nil
 }

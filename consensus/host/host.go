@@ -33,10 +33,10 @@ func Launch(ctx context.Context, spec Spec, log *slog.Logger) (*Host, error) {
 	if err != nil {
 		return nil, specError(err)
 	}
-	pluginLog := log.With("plugin", spec.Name)
+	pluginLog := log.With("plugin", spec.Label)
 	log = pluginLog.With("component", "consensus")
 	h := &Host{client: newClient(spec.Groups, log), spec: spec, log: log, pluginLog: pluginLog, hops: newLatency()}
-	go h.state.setSHA256(spec.sha256())
+	go h.state.setSHA256(spec.Checksum())
 	if spec.Name == External && spec.SHA256 == "" {
 		log.Warn("the external consensus plugin is run without a checksum", "path", spec.Path)
 	}

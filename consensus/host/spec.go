@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -22,6 +23,10 @@ type Spec struct {
 	SHA256 string
 	// Args are an external backend's arguments.
 	Args []string
+	// Label names an external backend in the log, where several may run. Empty means Name.
+	Label string
+	// Key is the setting that holds Path and SHA256, for error messages. Empty means consensus/external.
+	Key string
 	// Env is added to the plugin's otherwise minimal environment.
 	Env map[string]string
 	// RunDir holds the socket and must not be shared. It is created with mode 0700 if
@@ -126,6 +131,7 @@ func (s Spec) complete() (Spec, error) {
 	if s.Supervision == (Supervision{}) {
 		s.Supervision = DefaultSupervision()
 	}
+	s.Label, s.Key = cmp.Or(s.Label, s.Name), cmp.Or(s.Key, "consensus/external")
 	if s.Start.HostLease == 0 {
 		s.Start.HostLease = DefaultHostLease
 	}
