@@ -16,8 +16,8 @@ import (
 func (l *loader) check(c *Config) {
 	l.valueProblems = len(l.problems.List)
 	for _, f := range []func(*Config){
-		l.checkNode, l.checkListeners, l.checkSockets, l.checkPeers, l.checkOwnPorts, l.checkPlaintextPeers, l.checkConsensus, l.checkKafka, l.checkAdmin,
-		l.checkSASL, l.checkFirstUser, l.checkAuthSettings, l.warnOfBypasses, l.warnOfCredentials,
+		l.checkNode, l.checkListeners, l.checkSockets, l.checkPeers, l.checkOwnPorts, l.checkPlaintextPeers, l.checkConsensus,
+		l.checkChoice, l.checkBackends, l.checkKafka, l.checkAdmin, l.checkSASL, l.checkFirstUser, l.checkAuthSettings, l.warnOfBypasses, l.warnOfCredentials,
 	} {
 		f(c)
 	}
@@ -85,7 +85,7 @@ func (l *loader) checkJoin(c *Config) {
 			l.wrong(a.key, "is needed to join: the other nodes cannot reach %s, the default derived from %s", a.address, a.from)
 		}
 	}
-	if c.Consensus.Backend == "solo" {
+	if c.Consensus.Backend == Solo {
 		l.wrong("cluster/join", "the solo backend cannot join a cluster")
 	}
 }
@@ -122,19 +122,25 @@ func (l *loader) checkSockets(c *Config) {
 	for i, x := range c.Listeners {
 		all = append(all, socket{"listeners/" + strconv.Itoa(i) + "/bind", x.Bind})
 	}
-	if !c.Single() {
+	if c.Joinable() {
 		all = append(all, socket{"cluster/bind", c.Cluster.Bind})
 	}
-	if c.Consensus.Backend != "solo" {
+	if c.Consensus.Backend != Solo {
 		all = append(all, socket{"consensus/peer/listen", c.Consensus.Peer.Listen})
 	}
 	all = append(all, socket{"admin/bind", c.Admin.Bind})
+	for _, name := range slices.Sorted(maps.Keys(c.Consensus.Backends)) {
+		// A backend may take the port of consensus/peer once the node's first backend has stopped.
+		if listen := c.Consensus.Backends[name].Peer.Listen; listen != c.Consensus.Peer.Listen {
+			all = append(all, socket{SectionKey(name) + "/peer/listen", listen})
+		}
+	}
 	for i, x := range all {
 		for _, y := range all[:i] {
 			if strings.HasPrefix(x.key, "listeners/") && x.bind == y.bind {
 				continue // already reported by checkListeners
 			}
-			if overlap(x.bind, y.bind) {
+			if Overlap(x.bind, y.bind) {
 				l.wrong(x.key, "%s is also used by %s, %s: set one of them to another port", x.bind, y.key, y.bind)
 				break
 			}
@@ -142,8 +148,8 @@ func (l *loader) checkSockets(c *Config) {
 	}
 }
 
-// overlap reports whether two listeners cannot be bound at the same time.
-func overlap(a, b string) bool {
+// Overlap reports whether two listeners cannot be bound at the same time.
+func Overlap(a, b string) bool {
 	hostA, portA, errA := net.SplitHostPort(a)
 	hostB, portB, errB := net.SplitHostPort(b)
 	if errA != nil || errB != nil || portA != portB || portA == "0" {
@@ -220,25 +226,26 @@ func (l *loader) checkOwnPorts(c *Config) {
 	}
 }
 
+const plaintextPeers = "%s is beyond loopback, and traffic between nodes would not be encrypted; set %s, or allow it with cluster/insecure_peers: true"
+
+func (l *loader) checkPeerTLS(key string, t PeerTLS) {
+	if !t.Enabled() && (t.CA != "" || t.Cert != "" || t.Key != "") {
+		l.wrong(key, "needs all of ca, cert and key")
+	}
+}
+
 // checkPlaintextPeers refuses plaintext between machines unless it is explicitly allowed.
 func (l *loader) checkPlaintextPeers(c *Config) {
-	for _, t := range []struct {
-		key string
-		tls PeerTLS
-	}{{"cluster/tls", c.Cluster.TLS}, {"consensus/peer/tls", c.Consensus.Peer.TLS}} {
-		if !t.tls.Enabled() && (t.tls.CA != "" || t.tls.Cert != "" || t.tls.Key != "") {
-			l.wrong(t.key, "needs all of ca, cert and key")
-		}
-	}
+	l.checkPeerTLS("cluster/tls", c.Cluster.TLS)
+	l.checkPeerTLS("consensus/peer/tls", c.Consensus.Peer.TLS)
 	if c.Cluster.InsecurePeers {
 		return
 	}
-	const how = "%s is beyond loopback, and traffic between nodes would not be encrypted; set %s, or allow it with cluster/insecure_peers: true"
 	if !c.Cluster.TLS.Enabled() && !loopback(c.Cluster.Bind) {
-		l.wrong("cluster/bind", how, c.Cluster.Bind, "cluster/tls")
+		l.wrong("cluster/bind", plaintextPeers, c.Cluster.Bind, "cluster/tls")
 	}
-	if !c.Consensus.Peer.TLS.Enabled() && !loopback(c.Consensus.Peer.Listen) && c.Consensus.Backend != "solo" {
-		l.wrong("consensus/peer/listen", how, c.Consensus.Peer.Listen, "consensus/peer/tls")
+	if !c.Consensus.Peer.TLS.Enabled() && !loopback(c.Consensus.Peer.Listen) && c.Consensus.Backend != Solo {
+		l.wrong("consensus/peer/listen", plaintextPeers, c.Consensus.Peer.Listen, "consensus/peer/tls")
 	}
 }
 
@@ -253,15 +260,8 @@ func (l *loader) checkConsensus(c *Config) {
 	if x.Supervision.BackoffMax < x.Supervision.BackoffMin {
 		l.wrong("consensus/supervision/backoff_max", "%v is less than backoff_min, %v", x.Supervision.BackoffMax, x.Supervision.BackoffMin)
 	}
-	if x.Backend == "solo" && !c.Single() && !c.Cluster.Join {
+	if x.Backend == Solo && !c.Single() && !c.Cluster.Join {
 		l.wrong("consensus/backend", "solo supports only one node, but cluster/peers has %d", len(c.Cluster.Peers))
-	}
-	if external := x.Backend == "external"; !external && x.External.Path != "" {
-		l.wrong("consensus/external/path", "applies only to the external backend, but consensus/backend is %s", x.Backend)
-	} else if external && x.External.Path == "" {
-		l.wrong("consensus/external/path", "is required for an external backend")
-	} else if external && x.External.SHA256 == "" {
-		l.wrong("consensus/external/sha256", "is required for an external backend; \"quorate plugin info %s\" prints it", x.External.Path)
 	}
 }
 

@@ -69,7 +69,7 @@ func (t PeerTLS) Enabled() bool { return t.CA != "" && t.Cert != "" && t.Key != 
 type Cluster struct {
 	ID            string           `koanf:"id"        kind:"text" doc:"Name of the cluster. A node refuses to join a cluster with another name."`
 	Join          bool             `koanf:"join"      kind:"bool" doc:"Whether this node joins a running cluster instead of starting a new one with its peers. It can stay true afterwards."`
-	Bind          string           `koanf:"bind"      kind:"bind" doc:"host:port to listen on for other brokers; empty: a free port on loopback, for a single node."`
+	Bind          string           `koanf:"bind"      kind:"bind" doc:"host:port to listen on for other brokers; a single node needs it only so that others can join."`
 	Advertise     string           `koanf:"advertise" kind:"address" doc:"host:port that the other brokers connect to; empty: this node's entry in peers."`
 	Peers         map[int32]string `koanf:"peers"     kind:"address" doc:"Every broker, including this one, as id: host:port. To join a cluster, one or more of its brokers."`
 	TLS           PeerTLS          `koanf:"tls"       doc:"Mutual TLS between brokers; on if ca, cert and key are set."`
@@ -78,15 +78,31 @@ type Cluster struct {
 
 // Consensus is the backend and its process.
 type Consensus struct {
-	Backend     string           `koanf:"backend"     kind:"choice" of:"solo etcd-raft hashicorp-raft external" doc:"solo (one node, not replicated), etcd-raft, hashicorp-raft, or external."`
-	External    External         `koanf:"external"    doc:"A backend that is not built in. \"quorate plugin info PATH\" prints this section."`
-	Peer        Peer             `koanf:"peer"        doc:"Connections between the backends of the nodes."`
-	Peers       map[int32]string `koanf:"peers"       kind:"address" doc:"The backend of every node, as id: host:port; empty: the addresses in cluster/peers, with the port plus 100."`
-	Incarnation string           `koanf:"incarnation" kind:"text" doc:"For nodes that join a recovered cluster: the value that \"quorate consensus recover\" printed."`
-	Timing      Timing           `koanf:"timing"      doc:"How quickly a lost leader is replaced."`
-	Log         ConsensusLog     `koanf:"log"         doc:"How much of the metadata log is kept."`
-	Options     map[string]any   `koanf:"options"     doc:"The backend's own settings, checked by the backend."`
-	Supervision Supervision      `koanf:"supervision" doc:"How the backend's process is supervised."`
+	Backend     string             `koanf:"backend"     kind:"name" doc:"solo (one node, not replicated), etcd-raft, hashicorp-raft, external, or a name in backends. To switch a running cluster, change it on every node and send SIGHUP."`
+	Role        string             `koanf:"role"        kind:"choice" of:"auto voter observer" doc:"What a joining node becomes: voter, observer (it runs no backend), or auto (a voter while there are fewer than five)."`
+	External    External           `koanf:"external"    doc:"A backend that is not built in. \"quorate plugin info PATH\" prints this section."`
+	Backends    map[string]Backend `koanf:"backends" doc:"Backends by name, each with its own external, options and peer. A built-in backend needs no entry."`
+	Peer        Peer               `koanf:"peer"        doc:"Connections between the backends of the nodes."`
+	Peers       map[int32]string   `koanf:"peers"       kind:"address" doc:"The backend of every node, as id: host:port; empty: the addresses in cluster/peers, with the port plus 100."`
+	Incarnation string             `koanf:"incarnation" kind:"text" doc:"For nodes that join a recovered cluster: the value that \"quorate consensus recover\" printed."`
+	Timing      Timing             `koanf:"timing"      doc:"How quickly a lost leader is replaced."`
+	Log         ConsensusLog       `koanf:"log"         doc:"How much of the metadata log is kept."`
+	Options     map[string]any     `koanf:"options"     doc:"The backend's own settings, checked by the backend. Those of another built-in backend are ignored."`
+	Supervision Supervision        `koanf:"supervision" doc:"How the backend's process is supervised."`
+}
+
+// Backend is the section of one backend.
+type Backend struct {
+	External External       `koanf:"external" doc:"The plugin, unless the backend is built in."`
+	Options  map[string]any `koanf:"options" doc:"This backend's own settings. They override consensus/options."`
+	Peer     BackendPeer    `koanf:"peer" doc:"This backend's listener."`
+}
+
+// BackendPeer overrides Peer for one backend.
+type BackendPeer struct {
+	Listen    string  `koanf:"listen" kind:"bind" doc:"host:port to listen on after a switch to this backend; empty: consensus/peer/listen plus 100 for etcd-raft, 200 for hashicorp-raft, and 300 or 400 for a plugin. A node's first backend always uses consensus/peer."`
+	Advertise string  `koanf:"advertise" kind:"address" doc:"host:port that the other backends connect to; empty: the host of consensus/peer/advertise, with the port of listen."`
+	TLS       PeerTLS `koanf:"tls" doc:"Mutual TLS between backends; empty: the same as consensus/peer/tls."`
 }
 
 // External is a backend that is not part of this binary.

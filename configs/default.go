@@ -10,6 +10,7 @@ func Default() Config {
 		Cluster:   Cluster{ID: "quorate"},
 		Consensus: Consensus{
 			Backend: "etcd-raft",
+			Role:    "auto",
 			Timing:  Timing{Heartbeat: 50 * time.Millisecond, ElectionTimeout: 500 * time.Millisecond},
 			Log:     ConsensusLog{SnapshotEntries: 10_000, RetainEntries: 2_000},
 			Supervision: Supervision{

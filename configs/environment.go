@@ -2,6 +2,8 @@ package configs
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/knadh/koanf/providers/env/v2"
@@ -34,7 +36,7 @@ func (l *loader) variable(into layer, name, text string) {
 		l.notAKey(name, at)
 		return
 	}
-	key := envKey(strings.Split(strings.TrimPrefix(name, envPrefix), "__"))
+	key := l.envKey(strings.Split(strings.TrimPrefix(name, envPrefix), "__"))
 	l.assign(into, key, text, at, envName)
 }
 
@@ -85,12 +87,14 @@ func split(key string) (parent, name string) {
 }
 
 // envKey returns the key that the parts of a variable's name stand for. Names that the
-// operator chooses keep their case.
-func envKey(parts []string) string {
+// operator chooses keep their case, except for those of backends.
+func (l *loader) envKey(parts []string) string {
 	key, at := "", schema
 	for _, part := range parts {
 		name := strings.ToLower(part)
 		switch {
+		case key == "consensus/backends":
+			name = l.envBackend(name)
 		case at != nil && at.kind == dictionary && !at.numbered && at.elem.kind != free:
 			name = part
 		case at != nil && at.kind == section:
@@ -102,6 +106,20 @@ func envKey(parts []string) string {
 		}
 	}
 	return key
+}
+
+// envBackend returns the built-in backend or the file's section that a part of a variable's name stands
+// for. A variable cannot have a hyphen.
+func (l *loader) envBackend(part string) string {
+	if name := strings.ReplaceAll(part, "_", "-"); IsBuiltIn(name) {
+		return name
+	}
+	for _, key := range slices.Sorted(maps.Keys(l.sections)) {
+		if parent, name := split(key); parent == "consensus/backends" && envName(name) == envName(part) {
+			return name
+		}
+	}
+	return part
 }
 
 // envMatch returns the child whose name matches, ignoring dots.
@@ -116,5 +134,5 @@ func envMatch(n *node, name string) string {
 
 // envName returns the variable that stands for a key.
 func envName(key string) string {
-	return envPrefix + strings.ToUpper(strings.NewReplacer("/", "__", ".", "_").Replace(key))
+	return envPrefix + strings.ToUpper(strings.NewReplacer("/", "__", ".", "_", "-", "_").Replace(key))
 }

@@ -56,21 +56,31 @@ func (p *Problems) Error() string {
 		noun = "problem"
 	}
 	fmt.Fprintf(&b, "%s: %d %s\n", name, len(p.List), noun)
-	for _, q := range p.List {
-		switch {
-		case q.Source != "":
-			fmt.Fprintf(&b, "%s: %s\n", q.Source, q.Message)
-		case q.Line > 0:
-			fmt.Fprintf(&b, "%s:%d:%d: %s\n", name, q.Line, q.Column, q.Message)
-		default:
-			fmt.Fprintf(&b, "%s: %s\n", name, q.Message)
-		}
+	for _, line := range p.Lines() {
+		b.WriteString(line + "\n")
 	}
 	b.WriteString("nothing was started")
 	if p.File != "" {
 		fmt.Fprintf(&b, "; check again with: quorate config validate %s", p.File)
 	}
 	return b.String()
+}
+
+// Lines returns each problem with its position.
+func (p *Problems) Lines() []string {
+	name := cmp.Or(p.name(), "configuration")
+	lines := make([]string, len(p.List))
+	for i, q := range p.List {
+		switch {
+		case q.Source != "":
+			lines[i] = fmt.Sprintf("%s: %s", q.Source, q.Message)
+		case q.Line > 0:
+			lines[i] = fmt.Sprintf("%s:%d:%d: %s", name, q.Line, q.Column, q.Message)
+		default:
+			lines[i] = fmt.Sprintf("%s: %s", name, q.Message)
+		}
+	}
+	return lines
 }
 
 // name returns the file name for error lines, in a form that editors can open.

@@ -24,7 +24,7 @@ listeners:
 cluster:
   id: quorate # Name of the cluster. A node refuses to join a cluster with another name.
   join: false # Whether this node joins a running cluster instead of starting a new one with its peers. It can stay true afterwards.
-  bind: "" # host:port to listen on for other brokers; empty: a free port on loopback, for a single node.
+  bind: "" # host:port to listen on for other brokers; a single node needs it only so that others can join.
   advertise: "" # host:port that the other brokers connect to; empty: this node's entry in peers.
   peers: {} # Every broker, including this one, as id: host:port. To join a cluster, one or more of its brokers.
   # Mutual TLS between brokers; on if ca, cert and key are set.
@@ -38,13 +38,15 @@ cluster:
 
 # The backend that keeps the metadata log.
 consensus:
-  backend: etcd-raft # solo (one node, not replicated), etcd-raft, hashicorp-raft, or external.
+  backend: etcd-raft # solo (one node, not replicated), etcd-raft, hashicorp-raft, external, or a name in backends. To switch a running cluster, change it on every node and send SIGHUP.
+  role: auto # What a joining node becomes: voter, observer (it runs no backend), or auto (a voter while there are fewer than five).
   # A backend that is not built in. "quorate plugin info PATH" prints this section.
   external:
     path: "" # The executable.
     sha256: "" # Its checksum. An executable with a different one is not started.
     args: [] # Its arguments.
     env: {} # Additional environment variables.
+  backends: {} # Backends by name, each with its own external, options and peer. A built-in backend needs no entry.
   # Connections between the backends of the nodes.
   peer:
     listen: "" # host:port to listen on; empty: the host of cluster/bind, with this node's port in consensus/peers, or else the port of cluster/bind plus 100.
@@ -67,7 +69,7 @@ consensus:
   log:
     snapshot_entries: 10000 # Number of entries after which a snapshot is taken; 16 MiB of entries also trigger one.
     retain_entries: 2000 # Number of entries kept before the snapshot, for nodes that were offline. A node that is further behind gets the snapshot.
-  options: {} # The backend's own settings, checked by the backend.
+  options: {} # The backend's own settings, checked by the backend. Those of another built-in backend are ignored.
   # How the backend's process is supervised.
   supervision:
     start_timeout: 10s # Time from the start of the process to its first response.

@@ -15,7 +15,7 @@ import (
 
 // value says what a leaf must look like.
 type value struct {
-	kind     string            // text, path, file, int, bool, duration, bind, address, choice, sha256, list
+	kind     string            // text, name, path, file, int, bool, duration, bind, address, choice, sha256, list
 	of       []string          // allowed values of a choice
 	min, max *int64            // bounds of an int or duration
 	setting  *settings.Setting // set in the kafka section; nil elsewhere

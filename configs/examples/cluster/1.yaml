@@ -14,7 +14,7 @@ cluster:
     2: 127.0.0.1:7002
     3: 127.0.0.1:7003
 consensus:
-  backend: etcd-raft # or hashicorp-raft; must match in all three files
+  backend: etcd-raft # to switch to hashicorp-raft, change this in every file and send SIGHUP
   peer:
     listen: 127.0.0.1:7101
 admin:

@@ -14,7 +14,7 @@ cluster:
     1: 127.0.0.1:7001
     2: 127.0.0.1:7002
 consensus:
-  backend: etcd-raft # must match the cluster's backend
+  backend: etcd-raft # a switch waits until every member's file names the same backend
   peer:
     listen: 127.0.0.1:7104
 admin:
