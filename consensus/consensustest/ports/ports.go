@@ -12,6 +12,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"strconv"
 )
 
@@ -22,25 +23,43 @@ type Set struct {
 }
 
 // Reserve reserves count unused ports.
-func Reserve(count int) (*Set, error) {
+func Reserve(count int) (*Set, error) { return ReserveWith(count) }
+
+// ReserveWith reserves count unused ports, and with each one the ports that are higher by the given positive offsets.
+// Numbers lists only the former.
+func ReserveWith(count int, offsets ...int) (*Set, error) {
 	s := &Set{}
+	offsets = append([]int{0}, offsets...)
 	from, to := choice()
-	size := to - from
+	size := max(1, to-from-slices.Max(offsets))
 	start := rand.IntN(size) // so that concurrent runs start at different ports
 	for i := 0; i < size && len(s.Numbers) < count; i++ {
 		port := from + (start+i)%size
-		held, err := take(port)
+		held, err := takeAll(port, offsets)
 		if err != nil {
 			return nil, errors.Join(err, s.Release())
 		}
 		if held != nil {
-			s.Numbers, s.holds = append(s.Numbers, port), append(s.holds, held)
+			s.Numbers, s.holds = append(s.Numbers, port), append(s.holds, held...)
 		}
 	}
 	if len(s.Numbers) < count {
 		return nil, errors.Join(fmt.Errorf("need %d ports on 127.0.0.1, but between %d and %d only %d are free", count, from, to-1, len(s.Numbers)), s.Release())
 	}
 	return s, nil
+}
+
+// takeAll reserves the ports at the given offsets from port. It returns nil if one of them is reserved or in use.
+func takeAll(port int, offsets []int) ([]io.Closer, error) {
+	var taken Set
+	for _, offset := range offsets {
+		held, err := take(port + offset)
+		if held == nil {
+			return nil, errors.Join(err, taken.Release())
+		}
+		taken.holds = append(taken.holds, held)
+	}
+	return taken.holds, nil
 }
 
 // take reserves a port. It returns nil if the port is reserved or in use.

@@ -117,3 +117,23 @@ func TestHeldAgainstOtherProcesses(t *testing.T) {
 		}
 	}
 }
+
+func TestReserveWith(t *testing.T) {
+	s, err := ReserveWith(20, 1, 100) // with the offset 1, neighbors compete for a port
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Release()
+	seen := map[int]bool{}
+	for _, first := range s.Numbers {
+		for _, port := range []int{first, first + 1, first + 100} {
+			if held, err := take(port); held != nil || err != nil || seen[port] {
+				t.Errorf("port %d is not reserved for port %d alone: %v", port, first, err)
+			}
+			seen[port] = true
+		}
+	}
+	if len(seen) != 60 {
+		t.Errorf("reserved %d ports, want 60", len(seen))
+	}
+}
