@@ -18,12 +18,16 @@ import (
 type Options struct {
 	Binary  string // the quorate executable
 	Dir     string // parent of all files; must exist
-	Backend string // etcd-raft, hashicorp-raft, solo or external
+	Backend string // etcd-raft, hashicorp-raft, solo, external, or a name in Sections
 	// External is the executable of the external backend.
 	External string
 	// BackendOptions are the backend's own settings.
 	BackendOptions map[string]any
-	Nodes          int
+	// Sections are the named backends in every node's file.
+	Sections map[string]Section
+	Nodes    int
+	// Joinable gives a single node the addresses that other nodes need in order to join it.
+	Joinable bool
 	// Kafka are settings for the kafka section of every node's file.
 	Kafka map[string]any
 	// ClusterTLS runs brokers and plugins over mutual TLS with generated certificates.
@@ -46,7 +50,7 @@ type Cluster struct {
 	Options
 	nodes   map[int]*Node
 	certs   *Certificates
-	network network      // nil without proxies
+	network *network     // empty without proxies
 	ports   []*ports.Set // held until Close, even while nodes are down
 }
 
@@ -55,43 +59,74 @@ func New(opts Options) (*Cluster, error) {
 	if _, err := os.Stat(opts.Binary); err != nil {
 		return nil, fmt.Errorf("no quorate binary: %w (build it with: make build)", err)
 	}
-	c := &Cluster{Options: opts, nodes: make(map[int]*Node, opts.Nodes)}
-	reserved, err := ports.Reserve(4 * opts.Nodes)
-	if err != nil {
-		return nil, err
-	}
-	c.ports = append(c.ports, reserved)
-	if opts.ClusterTLS {
-		if c.certs, err = newCertificates(filepath.Join(opts.Dir, "tls"), opts.Nodes); err != nil {
-			return nil, err
-		}
-	}
-	for i := range opts.Nodes {
-		c.nodes[i+1] = c.newNode(i+1, reserved.Numbers[4*i:])
-	}
-	if opts.Proxies {
-		if c.network, err = newNetwork(c.nodes); err != nil {
-			return nil, err
-		}
-	}
-	for _, n := range c.nodes {
-		if err := n.writeConfig(); err != nil {
-			return nil, err
-		}
+	opts.Sections = maps.Clone(opts.Sections)
+	c := &Cluster{Options: opts, nodes: make(map[int]*Node, opts.Nodes), network: &network{}}
+	if err := c.found(); err != nil {
+		return nil, errors.Join(err, c.Close())
 	}
 	return c, nil
 }
 
-func (c *Cluster) newNode(id int, numbers []int) *Node {
-	return &Node{
-		ID:      id,
-		Client:  loopback(numbers[0]),
-		Broker:  loopback(numbers[1]),
-		Raft:    loopback(numbers[2]),
-		Admin:   loopback(numbers[3]),
-		Dir:     filepath.Join(c.Dir, fmt.Sprintf("node-%d", id)),
-		cluster: c,
+// found creates the initial nodes.
+func (c *Cluster) found() (err error) {
+	if c.ClusterTLS {
+		if c.certs, err = newCertificates(filepath.Join(c.Dir, "tls"), c.Options.Nodes); err != nil {
+			return err
+		}
 	}
+	for id := 1; id <= c.Options.Nodes; id++ {
+		if _, err := c.newNode(id); err != nil {
+			return err
+		}
+	}
+	if c.Proxies {
+		if err := c.network.connect(c.Nodes()); err != nil {
+			return err
+		}
+	}
+	for _, n := range c.nodes {
+		if err := n.writeConfig(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Cluster) newNode(id int) (*Node, error) {
+	numbers, err := c.reserve(3)
+	if err != nil {
+		return nil, err
+	}
+	n := &Node{
+		ID:        id,
+		Client:    loopback(numbers[0]),
+		Broker:    loopback(numbers[1]),
+		Admin:     loopback(numbers[2]),
+		Dir:       filepath.Join(c.Dir, fmt.Sprintf("node-%d", id)),
+		cluster:   c,
+		backend:   c.Backend,
+		sections:  map[string]Section{},
+		endpoints: map[string]endpoint{},
+	}
+	peer, err := n.newEndpoint(peerOffsets...)
+	if err != nil {
+		return nil, err
+	}
+	n.Raft, n.raftProxy = peer.listen, peer.proxy
+	n.endpoints[c.Backend] = endpoint{} // the first backend uses consensus/peer
+	maps.Copy(n.sections, c.Sections)
+	c.nodes[id] = n
+	return n, nil
+}
+
+// reserve reserves ports until Close, each together with the ports at the given offsets.
+func (c *Cluster) reserve(count int, offsets ...int) ([]int, error) {
+	reserved, err := ports.ReserveWith(count, offsets...)
+	if err != nil {
+		return nil, err
+	}
+	c.ports = append(c.ports, reserved)
+	return reserved.Numbers, nil
 }
 
 // Add creates a node that joins the cluster through seeds; the other nodes' config files are unchanged. The
@@ -100,20 +135,35 @@ func (c *Cluster) Add(id int, seeds ...*Node) (*Node, error) {
 	if c.nodes[id] != nil {
 		return nil, fmt.Errorf("node %d already exists", id)
 	}
-	reserved, err := ports.Reserve(4)
+	n, err := c.newNode(id)
 	if err != nil {
 		return nil, err
 	}
-	c.ports = append(c.ports, reserved)
-	n := c.newNode(id, reserved.Numbers)
 	n.join = seeds
 	if c.certs != nil {
 		if err := c.certs.Issue(nodeName(id), replicaName(id)); err != nil {
 			return nil, err
 		}
 	}
-	c.nodes[id] = n
 	return n, n.writeConfig()
+}
+
+// Grow adds count nodes with the next ids, which join through the first three nodes. Their consensus/role is role,
+// unless that is empty. The nodes are not started.
+func (c *Cluster) Grow(count int, role string) ([]*Node, error) {
+	old := c.Nodes()
+	var added []*Node
+	for i := range count {
+		n, err := c.Add(old[len(old)-1].ID+1+i, old[:min(3, len(old))]...)
+		if err == nil && role != "" {
+			err = n.SetRole(role)
+		}
+		if err != nil {
+			return nil, err
+		}
+		added = append(added, n)
+	}
+	return added, nil
 }
 
 // Forget removes a stopped node from the cluster.
@@ -126,13 +176,16 @@ func (c *Cluster) Forget(id int) error {
 }
 
 // Start starts every node and waits until all are ready.
-func (c *Cluster) Start(ctx context.Context) error {
-	for _, n := range c.Nodes() {
+func (c *Cluster) Start(ctx context.Context) error { return StartNodes(ctx, c.Nodes()...) }
+
+// StartNodes starts the given nodes at once and waits until all are ready.
+func StartNodes(ctx context.Context, nodes ...*Node) error {
+	for _, n := range nodes {
 		if err := n.Start(); err != nil {
 			return err
 		}
 	}
-	for _, n := range c.Nodes() {
+	for _, n := range nodes {
 		if err := n.AwaitReady(ctx); err != nil {
 			return err
 		}
@@ -204,11 +257,12 @@ func Await(ctx context.Context, what string, ok func(context.Context) (bool, str
 	}
 }
 
-// SetBackend writes another backend into every node's config file. The nodes
-// must be stopped.
+// SetBackend writes every node's config file from scratch, with another backend and the current value of External. It
+// sends no signal; see Wish.
 func (c *Cluster) SetBackend(name string) error {
 	c.Backend = name
 	for _, n := range c.Nodes() {
+		n.backend = name
 		if err := n.writeConfig(); err != nil {
 			return err
 		}

@@ -1,7 +1,7 @@
 package lab
 
 import (
-	"crypto/sha256"
+	"cmp"
 	"fmt"
 	"os"
 
@@ -14,13 +14,19 @@ func (n *Node) writeConfig() error {
 		return err
 	}
 	brokers, rafts := n.cluster.peers(n.ID)
-	consensus := map[string]any{"backend": n.cluster.Backend}
+	consensus := map[string]any{"backend": n.backend}
 	if path := n.cluster.External; path != "" {
-		content, err := os.ReadFile(path)
+		external, err := Section{Path: path}.external()
 		if err != nil {
 			return fmt.Errorf("write the config of node %d: %w", n.ID, err)
 		}
-		consensus["external"] = map[string]any{"path": path, "sha256": fmt.Sprintf("%x", sha256.Sum256(content))}
+		consensus["external"] = external
+	}
+	if n.role != "" {
+		consensus["role"] = n.role
+	}
+	if err := n.putSections(consensus); err != nil {
+		return fmt.Errorf("write the config of node %d: %w", n.ID, err)
 	}
 	if len(n.cluster.BackendOptions) > 0 {
 		consensus["options"] = n.cluster.BackendOptions
@@ -35,9 +41,9 @@ func (n *Node) writeConfig() error {
 		"consensus": consensus,
 		"kafka":     n.cluster.Kafka,
 	}
-	if len(n.cluster.nodes) > 1 {
+	if len(n.cluster.nodes) > 1 || n.cluster.Joinable {
 		cluster := map[string]any{"id": "lab", "bind": n.Broker, "peers": brokers}
-		peer := map[string]any{"listen": n.Raft, "advertise": n.Raft}
+		peer := map[string]any{"listen": n.Raft, "advertise": cmp.Or(n.raftProxy, n.Raft)}
 		consensus["peers"] = rafts
 		consensus["peer"] = peer
 		if n.cluster.Proxies {
@@ -56,11 +62,71 @@ func (n *Node) writeConfig() error {
 		}
 		file["cluster"] = cluster
 	}
+	return n.saveConfig(file)
+}
+
+// saveConfig replaces the config file atomically, because the node may be reading it.
+func (n *Node) saveConfig(file map[string]any) error {
 	out, err := yaml.Marshal(file)
 	if err != nil {
 		return fmt.Errorf("write the config of node %d: %w", n.ID, err)
 	}
-	return os.WriteFile(n.ConfigFile(), out, 0o644)
+	return replaceFile(n.ConfigFile(), out)
+}
+
+// Edit changes the node's config file and keeps the rest of it. Rejoin and Cluster.SetBackend discard such changes.
+func (n *Node) Edit(change func(file map[string]any)) error {
+	file, err := n.loadConfig()
+	if err != nil {
+		return err
+	}
+	change(file)
+	return n.saveConfig(file)
+}
+
+func (n *Node) loadConfig() (file map[string]any, err error) {
+	content, err := os.ReadFile(n.ConfigFile())
+	if err == nil {
+		err = yaml.Unmarshal(content, &file)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the config of node %d: %w", n.ID, err)
+	}
+	return file, nil
+}
+
+// editConsensus changes the consensus section of the node's config file.
+func (n *Node) editConsensus(change func(consensus map[string]any) error) error {
+	file, err := n.loadConfig()
+	if err != nil {
+		return err
+	}
+	consensus, ok := file["consensus"].(map[string]any)
+	if !ok {
+		return fmt.Errorf("the config of node %d has no consensus section", n.ID)
+	}
+	if err := change(consensus); err != nil {
+		return fmt.Errorf("change the config of node %d: %w", n.ID, err)
+	}
+	return n.saveConfig(file)
+}
+
+// SetBackend changes consensus/backend in the node's config file. It takes effect with Reload or a restart.
+func (n *Node) SetBackend(name string) error {
+	n.backend = name
+	return n.editConsensus(func(consensus map[string]any) error {
+		consensus["backend"] = name
+		return nil
+	})
+}
+
+// SetRole changes consensus/role in the node's config file.
+func (n *Node) SetRole(role string) error {
+	n.role = role
+	return n.editConsensus(func(consensus map[string]any) error {
+		consensus["role"] = role
+		return nil
+	})
 }
 
 func loopback(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }

@@ -17,18 +17,26 @@ import (
 // Consensus asks the node for the state of its metadata log and its plugin.
 func (n *Node) Consensus(ctx context.Context) (admin.ConsensusStatus, error) {
 	var s admin.ConsensusStatus
+	err := n.getConsensus(ctx, &s)
+	return s, err
+}
+
+func (n *Node) getConsensus(ctx context.Context, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.Admin+"/consensus", http.NoBody)
 	if err != nil {
-		return s, err
+		return err
 	}
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return s, err
+		return err
 	}
 	defer resp.Body.Close()
-	return s, json.NewDecoder(resp.Body).Decode(&s)
+	if resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("node %d: GET /consensus: %s", n.ID, resp.Status)
+	}
+	return json.NewDecoder(resp.Body).Decode(into)
 }
 
 // Run runs a quorate command with the cluster's admin addresses, and returns

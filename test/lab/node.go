@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -27,6 +28,11 @@ type Node struct {
 	Binary                      string   // the node's own executable; empty: the cluster's
 	cluster                     *Cluster
 	join                        []*Node // the seeds of a joining node; nil for founders
+	raftProxy                   string  // where the other nodes reach Raft; empty without proxies
+	backend, role               string  // as in the config file
+	sections                    map[string]Section
+	endpoints                   map[string]endpoint // by section; they outlive their sections
+	pid                         atomic.Int64        // proxies read it concurrently
 	cmd                         *exec.Cmd
 	exited                      chan struct{} // closed once cmd has ended
 	waitErr                     error         // result of cmd.Wait, valid once exited is closed
@@ -59,6 +65,7 @@ func (n *Node) Start() error {
 		return fmt.Errorf("start node %d: %w", n.ID, err)
 	}
 	n.cmd, n.exited = cmd, make(chan struct{})
+	n.pid.Store(int64(cmd.Process.Pid))
 	go func(exited chan struct{}) {
 		n.waitErr = cmd.Wait()
 		close(exited)
@@ -80,7 +87,7 @@ func (n *Node) Running() bool {
 }
 
 // PID returns the broker's process id.
-func (n *Node) PID() int { return n.cmd.Process.Pid }
+func (n *Node) PID() int { return int(n.pid.Load()) }
 
 // Kill sends SIGKILL to the broker and waits for it to exit. Its plugin must notice on its own.
 func (n *Node) Kill() error {
@@ -128,10 +135,22 @@ func (n *Node) Resume() error { return n.cmd.Process.Signal(syscall.SIGCONT) }
 // isPlugin distinguishes a plugin's command line from a broker's. An external plugin may have any command
 // line.
 func (c *Cluster) isPlugin(commandLine []byte) bool {
-	if c.External != "" {
+	if c.External != "" || len(c.Sections) > 0 {
 		return !bytes.Contains(commandLine, []byte("serve\x00--config"))
 	}
 	return bytes.Contains(commandLine, []byte("plugin\x00serve"))
+}
+
+// PluginPID returns the process id of the node's consensus plugin. During a switch it is either of the two.
+func (n *Node) PluginPID() (int, error) {
+	pids, err := n.PluginPIDs()
+	if err != nil {
+		return 0, err
+	}
+	if len(pids) == 0 {
+		return 0, fmt.Errorf("node %d has no plugin process", n.ID)
+	}
+	return pids[0], nil
 }
 
 // KillPlugin sends SIGKILL to the plugin.

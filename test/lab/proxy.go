@@ -30,35 +30,40 @@ func (t Traffic) String() string {
 type link struct{ from, to int }
 
 // network holds the proxies between all nodes.
-type network map[link][]*proxy
+type network struct {
+	nodes []*Node
+	links map[link][]*proxy // to the broker and to the backend; constant once the nodes run
+	hubs  []*hub
+}
 
-// newNetwork puts proxies between each pair of nodes, for their brokers and for their backends.
-func newNetwork(nodes map[int]*Node) (network, error) {
-	w := network{}
-	for from := range nodes {
-		for to, n := range nodes {
-			if from == to {
-				continue
-			}
-			for _, target := range []string{n.Broker, n.Raft} {
+// connect puts proxies between each pair of nodes, for their brokers and for their backends.
+func (w *network) connect(nodes []*Node) error {
+	w.nodes, w.links = nodes, map[link][]*proxy{}
+	for _, from := range nodes {
+		for _, to := range from.Others() {
+			for _, target := range []string{to.Broker, to.Raft} {
 				p, err := newProxy(target)
 				if err != nil {
-					return nil, errors.Join(err, w.close())
+					return err
 				}
-				w[link{from, to}] = append(w[link{from, to}], p)
+				w.links[link{from.ID, to.ID}] = append(w.links[link{from.ID, to.ID}], p)
 			}
 		}
 	}
-	return w, nil
+	return nil
 }
 
-func (w network) close() error {
+func (w *network) close() error {
 	var errs []error
-	for _, proxies := range w {
+	for _, h := range w.hubs { // they hand connections to the proxies, so they stop first
+		errs = append(errs, h.close())
+	}
+	for _, proxies := range w.links {
 		for _, p := range proxies {
 			errs = append(errs, p.close())
 		}
 	}
+	w.hubs = nil
 	return errors.Join(errs...)
 }
 
@@ -67,7 +72,7 @@ func (c *Cluster) peers(of int) (brokers, rafts map[int]string) {
 	brokers, rafts = map[int]string{}, map[int]string{}
 	for id, peer := range c.nodes {
 		brokers[id], rafts[id] = peer.Broker, peer.Raft
-		if p := c.network[link{of, id}]; p != nil {
+		if p := c.network.links[link{of, id}]; p != nil {
 			brokers[id], rafts[id] = p[0].address, p[1].address
 		}
 	}
@@ -79,13 +84,13 @@ func (c *Cluster) peers(of int) (brokers, rafts map[int]string) {
 // must have been made with Options.Proxies.
 func (c *Cluster) Cut(from, to int, how Traffic) error {
 	var errs []error
-	for _, p := range c.network[link{from, to}] {
+	for _, p := range c.network.links[link{from, to}] {
 		errs = append(errs, p.set(requests, how))
 	}
 	if how == Refused {
 		return errors.Join(errs...)
 	}
-	for _, p := range c.network[link{to, from}] {
+	for _, p := range c.network.links[link{to, from}] {
 		errs = append(errs, p.set(answers, how))
 	}
 	return errors.Join(errs...)
@@ -104,7 +109,7 @@ func (c *Cluster) Isolate(id int, how Traffic) error {
 
 // HangUp resets the connections that from has dialled to another node.
 func (c *Cluster) HangUp(from, to int) {
-	for _, p := range c.network[link{from, to}] {
+	for _, p := range c.network.links[link{from, to}] {
 		p.hangUp()
 	}
 }
@@ -112,7 +117,7 @@ func (c *Cluster) HangUp(from, to int) {
 // Heal restores every link.
 func (c *Cluster) Heal() error {
 	var errs []error
-	for _, proxies := range c.network {
+	for _, proxies := range c.network.links {
 		for _, p := range proxies {
 			errs = append(errs, p.set(requests, Flowing), p.set(answers, Flowing))
 		}
@@ -162,7 +167,7 @@ func (p *proxy) listen() error {
 			if err != nil {
 				return // closed
 			}
-			p.workers.Go(func() { p.forward(conn) })
+			p.workers.Go(func() { p.forward(conn, p.target) })
 		}
 	})
 	return nil
@@ -230,13 +235,13 @@ func (p *proxy) close() error {
 
 // forward proxies one connection until it closes. It dials the target only while requests can flow, since a frozen link
 // would block the handshake too.
-func (p *proxy) forward(dialled net.Conn) {
+func (p *proxy) forward(dialled net.Conn, address string) {
 	if !p.admit(dialled) {
 		return
 	}
 	defer p.forget(dialled)
 	<-p.gate(requests)
-	target, err := net.Dial("tcp", p.target)
+	target, err := net.Dial("tcp", address)
 	if err != nil {
 		return // nothing listens there
 	}

@@ -24,6 +24,7 @@ type Workload struct {
 	acked    []map[RecordID]int64
 	last     []time.Time // time of each partition's last acknowledgement
 	longest  time.Duration
+	slowest  time.Duration // from Produce to the acknowledgement
 	outages  []Outage
 	stopped  bool // no more acknowledgements are expected
 	failures []error
@@ -105,6 +106,7 @@ func (w *Workload) run(ctx context.Context, client *kgo.Client, producer int64, 
 }
 
 func (w *Workload) acknowledged(id RecordID) func(*kgo.Record, error) {
+	produced := time.Now()
 	return func(r *kgo.Record, err error) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -114,6 +116,7 @@ func (w *Workload) acknowledged(id RecordID) func(*kgo.Record, error) {
 		}
 		w.acked[r.Partition][id] = r.Offset
 		now := time.Now()
+		w.slowest = max(w.slowest, now.Sub(produced))
 		last := w.last[r.Partition]
 		gap := now.Sub(last)
 		if gap >= shortestOutage {
@@ -145,6 +148,15 @@ func (w *Workload) LongestGap() time.Duration {
 		}
 	}
 	return longest
+}
+
+// TakeSlowest returns the longest wait for one acknowledgement since the last call.
+func (w *Workload) TakeSlowest() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	slowest := w.slowest
+	w.slowest = 0
+	return slowest
 }
 
 // Outages returns the finished outages that lasted a second or more.
