@@ -22,7 +22,7 @@ quick cluster   three real nodes on each backend: the leader is killed under loa
 quick cli       the command line, as scripts against a node and against clusters
 quick clients   kcat and franz-go against three nodes on each backend
 gate  verify    the conformance kit against the real plugin processes
-gate  faults    brokers and plugins killed, paused and cut off, on each backend
+gate  faults    brokers and plugins killed, paused and cut off, on each backend; two live switches
 gate  upgrade   data directories, archives and running clusters of released versions
 gate  service   a node as a service: signals, probes, logs, alerts, the .deb, the tarball, a secure start
 gate  mutants   the conformance kit finds the faults planted in backends
@@ -30,7 +30,7 @@ gate  crash     power cuts: 3000 of each kind in memory, and some under a real n
 gate  rust      a new Rust plugin is built, verified and run, if its inputs have changed
 check lint      go vet, golangci-lint, gofumpt; generated code and docs are current
 check api       programs written against a release still compile: apidiff on consensus/... and protocol/...
-gate  sim       three brokers in one process on simulated time, network and disks; seeds repeat; SEEDS=1000
+gate  sim       three brokers on simulated time, network and disks; a fault at each step of a switch; SEEDS=1000
 gate  race      the packages in which goroutines share state, with the race detector
 gate  portable  builds for macOS and arm64; the storage tests and a real node on the fallbacks for macOS
 more  hostile   clients that break the protocol, alongside 5000 idle ones
@@ -39,7 +39,9 @@ more  java      the Java client, kafka-go, kafkajs and kafka-python; Kafka readi
 more  eos       transactions of five clients, Streams, Connect; a chain under faults, CHAIN=5m; their cost
 more  groups    200 members join and leave a group in each protocol and in both; CHURN=2m
 more  security  five clients with every way to authenticate; passwords, ACLs and quotas on real nodes
-more  chaos     random faults, damaged files, lost disks, nodes replaced, backends switched
+more  chaos     random faults and live switches, damaged files, lost disks, nodes replaced, export and import
+more  switch    live switches of the backend: every route, bad backends, a fault at each step; SWITCHES=50
+more  large     50 brokers, three of them voters, on each backend: faults and a switch
 more  guards    the simulation detects the removal of safety conditions from the broker
 more  compare   the report of quorate compare in a browser, planted faults; quorate demo in a terminal
 more  examples  the examples of --help and the docs that take minutes: bench, compare, demo, plugins
@@ -52,6 +54,8 @@ more  soak      steady load on each backend; SOAK=60s
 # Tests of test/cluster by stage; those that are not named run in the stage chaos.
 in_cluster='^Test(KillLeader|Serve)$'
 in_faults='^Test(KillPlugin|KillAll|PauseLeader|PauseController|RollingRestart|ClusterTLS)$'
+in_switch='^TestSwitch'
+in_large='^TestLarge'
 
 list() { sed 1d <<<"${stages%$'\n'}"; }
 
@@ -173,7 +177,7 @@ stage_crash() {
 
 prepare_sim() { $GO test -count=1 -vet=off -tags integration -run '^TestSeeds$' ./test/sim -seeds 0; }
 
-stage_sim() { integration -run '^Test(Seeds|Repeat)$' ./test/sim -seeds "${SEEDS:-1000}"; }
+stage_sim() { integration -run '^Test(Seeds|Sweep|Repeat)$' ./test/sim -seeds "${SEEDS:-1000}"; }
 
 stage_guards() { integration -run TestGuards ./test/sim; }
 
@@ -223,7 +227,11 @@ stage_security() {
   integration ./test/security
 }
 
-stage_chaos() { integration -skip "$in_cluster|$in_faults|$in_eos|^Test(Soak|GroupChurn)$" ./test/cluster; }
+stage_chaos() { integration -skip "$in_cluster|$in_faults|$in_eos|$in_switch|$in_large|^Test(Soak|GroupChurn)$" ./test/cluster; }
+
+stage_switch() { integration -run "$in_switch" ./test/cluster; }
+
+stage_large() { integration -run "$in_large" ./test/cluster; }
 
 stage_compare() {
   have chromium chromium || true
