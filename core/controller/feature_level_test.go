@@ -43,6 +43,7 @@ func everyRecord() map[string]metadata.Record {
 		"credential":         metadata.ScramCredentialRecord{User: "a", Mechanism: metadata.ScramSHA256},
 		"acl":                metadata.ACLRecord{Binding: acl.Binding{Pattern: acl.Pattern{Type: acl.Topic, Kind: acl.Literal}, Operation: acl.Read, Permission: acl.Allow}},
 		"quota":              metadata.ClientQuotaRecord{Entity: quota.Entity{User: quota.Default}, Rate: 1},
+		"switch":             metadata.SwitchRecord{Switch: metadata.Switch{Highest: 1, Step: metadata.Prepared}},
 		"feature level":      metadata.FeatureLevelRecord{Level: latest},
 	}
 }
@@ -183,8 +184,8 @@ func TestUpdateFeatures(t *testing.T) {
 		{name: "no change while a broker is down", at: latest, level: latest, kind: upgrade, after: latest},
 		{name: "an older broker", at: first, level: latest, kind: upgrade, supported: first, want: "Broker 2 only supports versions up to 1: upgrade it first", after: first},
 		{name: "a broker that is down", at: first, level: latest, kind: upgrade, want: "broker 2 supports are not known yet", after: first},
-		{name: "too high", at: first, level: latest + 1, kind: upgrade, supported: latest, want: "only supports versions 1-3", after: first},
-		{name: "to level 0", at: latest, level: 0, kind: unsafeDowngrade, supported: latest, want: "only supports versions 1-3", after: latest},
+		{name: "too high", at: first, level: latest + 1, kind: upgrade, supported: latest, want: "only supports versions 1-4", after: first},
+		{name: "to level 0", at: latest, level: 0, kind: unsafeDowngrade, supported: latest, want: "only supports versions 1-4", after: latest},
 		{name: "upgrade to a lower level", at: latest, level: first, kind: upgrade, supported: latest, want: "without setting the upgrade type", after: latest},
 		{name: "safe downgrade", at: latest, level: first, kind: safeDowngrade, supported: latest, want: "might delete metadata", after: latest},
 		{name: "unsafe downgrade", at: latest, level: first, kind: unsafeDowngrade, supported: latest, want: "not supported in this version", after: latest},

@@ -83,6 +83,8 @@ func decodeRecord(r *metadatapb.Record) (Record, error) {
 		return decodeACL(k.Acl)
 	case *metadatapb.Record_ClientQuota:
 		return decodeClientQuota(k.ClientQuota)
+	case *metadatapb.Record_Switch:
+		return decodeSwitch(k.Switch)
 	default:
 		return decodeTopicRecord(r)
 	}

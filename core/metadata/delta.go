@@ -51,6 +51,12 @@ func (d *Delta) Snapshot() *Image { return d.Image(d.next.Index, d.next.Term, d.
 // caller stops the broker instead of skipping the record. The delta is unusable
 // after an error.
 func (d *Delta) Replay(rec Record) error {
+	if step, ok := rec.(SwitchRecord); ok {
+		return d.replaySwitch(step)
+	}
+	if d.next.Switch.Frozen() {
+		return fmt.Errorf("replay %T: the metadata is frozen for a switch of backends", rec)
+	}
 	switch rec := rec.(type) {
 	case ClusterRecord:
 		return d.replayCluster(rec)

@@ -67,6 +67,8 @@ func encodeRecord(rec Record) (*metadatapb.Record, error) {
 		return &metadatapb.Record{Kind: &metadatapb.Record_Acl{Acl: encodeACL(rec)}}, nil
 	case ClientQuotaRecord:
 		return &metadatapb.Record{Kind: &metadatapb.Record_ClientQuota{ClientQuota: encodeClientQuota(rec)}}, nil
+	case SwitchRecord:
+		return &metadatapb.Record{Kind: &metadatapb.Record_Switch{Switch: encodeSwitch(rec.Switch)}}, nil
 	default:
 		return encodeTopicRecord(rec)
 	}

@@ -17,7 +17,7 @@ const (
 	// FirstFeatureLevel is the level of a log that does not name one.
 	FirstFeatureLevel int16 = 1
 	// LatestFeatureLevel is the highest level that this version supports.
-	LatestFeatureLevel int16 = 3
+	LatestFeatureLevel int16 = 4
 	// UncleanElectionLevel is the first level at which PartitionChangeRecord.Unclean may be set.
 	UncleanElectionLevel int16 = 2
 	// TransactionsLevel is the first level at which brokers write transaction markers for each other.
@@ -31,6 +31,10 @@ const (
 	SecurityLevel int16 = 3
 	// ClientMetricsLevel is the first level with configurations of ClientMetricsResource.
 	ClientMetricsLevel int16 = 3
+	// SwitchLevel is the first level at which the consensus backend can be switched while the cluster runs.
+	SwitchLevel int16 = 4
+	// ObserversLevel is the first level with brokers that have no replica of the metadata log.
+	ObserversLevel int16 = 4
 )
 
 // FeatureName is the name of the feature level in Kafka's protocol.
@@ -49,6 +53,7 @@ var neededLevel = map[protoreflect.FullName]int16{
 	"quorate.metadata.v1.Record.scram_credential":      SecurityLevel,
 	"quorate.metadata.v1.Record.acl":                   SecurityLevel,
 	"quorate.metadata.v1.Record.client_quota":          SecurityLevel,
+	"quorate.metadata.v1.Record.switch":                SwitchLevel,
 }
 
 // NeededFeatureLevel returns the lowest level at which rec may be written.

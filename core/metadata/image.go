@@ -29,6 +29,8 @@ type Image struct {
 	ClusterID string
 	// FeatureLevel determines what may be written to the metadata log.
 	FeatureLevel int16
+	// Switch says which consensus backend's log may change the image.
+	Switch Switch
 
 	brokers map[int32]*Broker
 	topics  trie.Map[UUID, *Topic]

@@ -22,6 +22,14 @@ func Empty() *Image {
 // counters, when replayed on Empty. They omit Index, Term and Gate, which a
 // snapshot's header holds. Equal images yield equal records.
 func (i *Image) Records() []Record {
+	if i.Switch.Highest == 0 {
+		return i.content()
+	}
+	return append(i.content(), SwitchRecord{i.Switch}) // last, because it may freeze the image
+}
+
+// content returns the records that do not depend on which log holds them.
+func (i *Image) content() []Record {
 	var records []Record
 	if i.ClusterID != "" {
 		records = append(records, ClusterRecord{ID: i.ClusterID})

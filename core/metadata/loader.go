@@ -128,8 +128,11 @@ func (l *Loader) follow(ctx context.Context) error {
 	}
 	for {
 		err := l.client.Subscribe(ctx, l.group, l.Current().Index+1, l.apply)
-		if errors.Is(err, consensus.ErrCompacted) {
+		switch {
+		case errors.Is(err, consensus.ErrCompacted):
 			err = l.install(ctx)
+		case errors.Is(err, errHandedOver):
+			err = nil
 		}
 		if ctx.Err() != nil || err != nil {
 			return endOf(ctx, err)
@@ -147,8 +150,12 @@ func endOf(ctx context.Context, err error) error {
 	}
 }
 
-// apply replays a batch of entries and publishes the result. Each batch yields one image; the
-// terms that end within it are tracked entry by entry.
+// errHandedOver ends a subscription at the last entry that counts in a backend's log. The next
+// subscription continues in the log that takes over.
+var errHandedOver = errors.New("the metadata log has handed over")
+
+// apply replays a batch of entries, up to a hand-over, and publishes the result. Each batch yields one
+// image; the terms that end within it are tracked entry by entry.
 func (l *Loader) apply(b consensus.Batch) error {
 	if len(b.Entries) == 0 {
 		return nil
@@ -156,6 +163,7 @@ func (l *Loader) apply(b consensus.Batch) error {
 	old := l.Current()
 	d, gate, index := NewDelta(old), old.Gate, old.Index
 	var ended []consensus.Gate
+	var end error
 	for _, e := range b.Entries {
 		if e.Index != index+1 {
 			return fmt.Errorf("entry %d was delivered after entry %d", e.Index, index)
@@ -164,12 +172,17 @@ func (l *Loader) apply(b consensus.Batch) error {
 		if e.Term > gate.Term {
 			ended = append(ended, gate)
 		}
+		before := d.next.Switch.Step
 		if err := d.applyEntry(&gate, e); err != nil {
 			return fmt.Errorf("apply entry %d of term %d: %w", e.Index, e.Term, err)
 		}
+		if before != HandedOver && d.next.Switch.Step == HandedOver {
+			end = errHandedOver
+			break
+		}
 	}
 	l.publish(old, d.Image(index, gate.Term, gate), func() { l.ended.add(ended) })
-	return nil
+	return end
 }
 
 // applyEntry replays the entry's records if the gate admits it.

@@ -129,6 +129,9 @@ type ClientQuotaRecord struct {
 	Rate   float64
 }
 
+// SwitchRecord takes a step in a switch of backends, by replacing Image.Switch.
+type SwitchRecord struct{ Switch }
+
 func (ClusterRecord) isRecord()          {}
 func (RegisterBrokerRecord) isRecord()   {}
 func (BrokerChangeRecord) isRecord()     {}
@@ -145,6 +148,7 @@ func (ProducerIDsRecord) isRecord()      {}
 func (ScramCredentialRecord) isRecord()  {}
 func (ACLRecord) isRecord()              {}
 func (ClientQuotaRecord) isRecord()      {}
+func (SwitchRecord) isRecord()           {}
 
 // String returns the id in hex.
 func (u UUID) String() string { return fmt.Sprintf("%x", u[:]) }

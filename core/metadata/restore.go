@@ -20,12 +20,15 @@ var leaderEpochsSince = time.Date(2020, time.January, 1, 0, 0, 0, 0, time.UTC)
 // does not repeat them. They are unused provided that, since the last restore, the cluster averaged
 // fewer than a million producer ids and one leader change per partition per second. An error means
 // that the clock is implausible.
+//
+// The new log is generation 0, so the result has no Switch.
 func (i *Image) AheadOfLogs(now time.Time) (*Image, error) {
 	epoch := now.Unix() - leaderEpochsSince.Unix()
 	if epoch < 0 || epoch > math.MaxInt32 {
 		return nil, fmt.Errorf("new epochs and producer ids are derived from the clock, which reads %s: correct it", now.Format(time.DateTime))
 	}
 	d := NewDelta(i)
+	d.next.Switch = Switch{}
 	for id := range i.topics.All() {
 		partitions := d.mutableTopic(id).Partitions
 		for n, old := range partitions {
@@ -51,7 +54,7 @@ func TimeAfterEpoch(now time.Time, leaderEpoch int32) time.Time {
 // SameIgnoringRaised is like SameRecords but ignores the numbers that AheadOfLogs raises:
 // every replica that imports an image has a clock of its own.
 func (i *Image) SameIgnoringRaised(other *Image) bool {
-	return reflect.DeepEqual(withoutRaised(i.Records()), withoutRaised(other.Records()))
+	return reflect.DeepEqual(withoutRaised(i.content()), withoutRaised(other.content()))
 }
 
 // withoutRaised clears the numbers that AheadOfLogs raises. It keeps the records, because a missing

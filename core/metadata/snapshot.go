@@ -72,9 +72,10 @@ func (i *Image) chunks() iter.Seq[[]Record] {
 	}
 }
 
-// SameRecords reports whether two images hold the same metadata, regardless of log position.
+// SameRecords reports whether two images hold the same metadata, regardless of log position and
+// switches of the backend.
 func (i *Image) SameRecords(other *Image) bool {
-	a, b := i.Records(), other.Records()
+	a, b := i.content(), other.content()
 	return len(a) == len(b) && reflect.DeepEqual(a, b)
 }
 
@@ -89,10 +90,8 @@ func writeChunk(w io.Writer, records []Record) error {
 	return nil
 }
 
-// ReadSnapshot reads what WriteSnapshot wrote, to the end of r. It never holds
-// more than one chunk besides the image.
-func ReadSnapshot(r io.Reader) (*Image, error) {
-	in := bufio.NewReader(r)
+// ReadSnapshotHeader returns an image that has a snapshot's log position and nothing else.
+func ReadSnapshotHeader(in io.Reader) (*Image, error) {
 	header := make([]byte, snapshotHeader)
 	if _, err := io.ReadFull(in, header); err != nil {
 		return nil, fmt.Errorf("read snapshot header: %w", err)
@@ -104,7 +103,19 @@ func ReadSnapshot(r io.Reader) (*Image, error) {
 	if magic := header[:len(snapshotMagic)]; string(magic) != snapshotMagic {
 		return nil, fmt.Errorf("read snapshot: it begins with %q, want %q", magic, snapshotMagic)
 	}
-	d := NewDelta(Empty())
+	field := func(n int) uint64 { return binary.BigEndian.Uint64(header[len(snapshotMagic)+8*n:]) }
+	return NewDelta(Empty()).Image(field(0), field(1), consensus.Gate{Term: field(2), Sequence: field(3)}), nil
+}
+
+// ReadSnapshot reads what WriteSnapshot wrote, to the end of r. It never holds
+// more than one chunk besides the image.
+func ReadSnapshot(r io.Reader) (*Image, error) {
+	in := bufio.NewReader(r)
+	position, err := ReadSnapshotHeader(in)
+	if err != nil {
+		return nil, err
+	}
+	d := NewDelta(position)
 	for {
 		records, err := readChunk(in)
 		if err != nil {
@@ -120,9 +131,7 @@ func ReadSnapshot(r io.Reader) (*Image, error) {
 	if _, err := in.ReadByte(); !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("read snapshot: expected its end: %w", cmp.Or(err, errTrailing))
 	}
-	field := func(n int) uint64 { return binary.BigEndian.Uint64(header[len(snapshotMagic)+8*n:]) }
-	gate := consensus.Gate{Term: field(2), Sequence: field(3)}
-	return d.Image(field(0), field(1), gate), nil
+	return d.Snapshot(), nil
 }
 
 var errTrailing = errors.New("found trailing bytes")

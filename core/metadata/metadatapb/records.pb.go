@@ -96,6 +96,7 @@ type Record struct {
 	//	*Record_ScramCredential
 	//	*Record_Acl
 	//	*Record_ClientQuota
+	//	*Record_Switch
 	Kind          isRecord_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -282,6 +283,15 @@ func (x *Record) GetClientQuota() *ClientQuota {
 	return nil
 }
 
+func (x *Record) GetSwitch() *Switch {
+	if x != nil {
+		if x, ok := x.Kind.(*Record_Switch); ok {
+			return x.Switch
+		}
+	}
+	return nil
+}
+
 type isRecord_Kind interface {
 	isRecord_Kind()
 }
@@ -366,6 +376,11 @@ type Record_ClientQuota struct {
 	ClientQuota *ClientQuota `protobuf:"bytes,16,opt,name=client_quota,json=clientQuota,proto3,oneof"`
 }
 
+type Record_Switch struct {
+	// A switch to another consensus backend took a step.
+	Switch *Switch `protobuf:"bytes,17,opt,name=switch,proto3,oneof"`
+}
+
 func (*Record_RegisterBroker) isRecord_Kind() {}
 
 func (*Record_BrokerChange) isRecord_Kind() {}
@@ -397,6 +412,8 @@ func (*Record_ScramCredential) isRecord_Kind() {}
 func (*Record_Acl) isRecord_Kind() {}
 
 func (*Record_ClientQuota) isRecord_Kind() {}
+
+func (*Record_Switch) isRecord_Kind() {}
 
 // Endpoint is the advertised address of a listener.
 type Endpoint struct {
@@ -1725,13 +1742,204 @@ func (x *ClientQuota) GetRate() float64 {
 	return 0
 }
 
+// Switch replaces the state of switches between consensus backends.
+type Switch struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of the log that may change the metadata.
+	Generation uint64 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
+	// The generation of the latest attempt.
+	Highest uint64 `protobuf:"varint,2,opt,name=highest,proto3" json:"highest,omitempty"`
+	// 0 none, 1 prepared, 2 frozen, 3 handed over, 4 begun.
+	Step int32 `protobuf:"varint,3,opt,name=step,proto3" json:"step,omitempty"`
+	// The backend that the latest attempt started from.
+	From string `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`
+	// The backend that it was to end on.
+	To string `protobuf:"bytes,5,opt,name=to,proto3" json:"to,omitempty"`
+	// The members of the new log, until the attempt ends.
+	Members []*Switch_Member `protobuf:"bytes,6,rep,name=members,proto3" json:"members,omitempty"`
+	// A fingerprint of the wishes that led to the attempt.
+	Wishes uint64 `protobuf:"fixed64,7,opt,name=wishes,proto3" json:"wishes,omitempty"`
+	// Consecutive attempts with these wishes that were given up.
+	Failures int32 `protobuf:"varint,8,opt,name=failures,proto3" json:"failures,omitempty"`
+	// Why the last of them was given up.
+	GivenUp       string `protobuf:"bytes,9,opt,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Switch) Reset() {
+	*x = Switch{}
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Switch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Switch) ProtoMessage() {}
+
+func (x *Switch) ProtoReflect() protoreflect.Message {
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Switch.ProtoReflect.Descriptor instead.
+func (*Switch) Descriptor() ([]byte, []int) {
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *Switch) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *Switch) GetHighest() uint64 {
+	if x != nil {
+		return x.Highest
+	}
+	return 0
+}
+
+func (x *Switch) GetStep() int32 {
+	if x != nil {
+		return x.Step
+	}
+	return 0
+}
+
+func (x *Switch) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *Switch) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
+func (x *Switch) GetMembers() []*Switch_Member {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+func (x *Switch) GetWishes() uint64 {
+	if x != nil {
+		return x.Wishes
+	}
+	return 0
+}
+
+func (x *Switch) GetFailures() int32 {
+	if x != nil {
+		return x.Failures
+	}
+	return 0
+}
+
+func (x *Switch) GetGivenUp() string {
+	if x != nil {
+		return x.GivenUp
+	}
+	return ""
+}
+
+// Member is a replica of the metadata log.
+type Switch_Member struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The replica's id.
+	Replica uint64 `protobuf:"varint,1,opt,name=replica,proto3" json:"replica,omitempty"`
+	// Its broker.
+	Broker int32 `protobuf:"varint,2,opt,name=broker,proto3" json:"broker,omitempty"`
+	// Where its peers dial it, host:port.
+	Address string `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`
+	// 1 voter, 2 learner, 3 witness.
+	Role          int32 `protobuf:"varint,4,opt,name=role,proto3" json:"role,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Switch_Member) Reset() {
+	*x = Switch_Member{}
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Switch_Member) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Switch_Member) ProtoMessage() {}
+
+func (x *Switch_Member) ProtoReflect() protoreflect.Message {
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Switch_Member.ProtoReflect.Descriptor instead.
+func (*Switch_Member) Descriptor() ([]byte, []int) {
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{20, 0}
+}
+
+func (x *Switch_Member) GetReplica() uint64 {
+	if x != nil {
+		return x.Replica
+	}
+	return 0
+}
+
+func (x *Switch_Member) GetBroker() int32 {
+	if x != nil {
+		return x.Broker
+	}
+	return 0
+}
+
+func (x *Switch_Member) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *Switch_Member) GetRole() int32 {
+	if x != nil {
+		return x.Role
+	}
+	return 0
+}
+
 var File_core_metadata_metadatapb_records_proto protoreflect.FileDescriptor
 
 const file_core_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\n" +
 	"&core/metadata/metadatapb/records.proto\x12\x13quorate.metadata.v1\"D\n" +
 	"\vRecordBatch\x125\n" +
-	"\arecords\x18\x01 \x03(\v2\x1b.quorate.metadata.v1.RecordR\arecords\"\xe0\b\n" +
+	"\arecords\x18\x01 \x03(\v2\x1b.quorate.metadata.v1.RecordR\arecords\"\x97\t\n" +
 	"\x06Record\x12N\n" +
 	"\x0fregister_broker\x18\x01 \x01(\v2#.quorate.metadata.v1.RegisterBrokerH\x00R\x0eregisterBroker\x12H\n" +
 	"\rbroker_change\x18\x02 \x01(\v2!.quorate.metadata.v1.BrokerChangeH\x00R\fbrokerChange\x12T\n" +
@@ -1750,7 +1958,8 @@ const file_core_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\rfeature_level\x18\r \x01(\v2!.quorate.metadata.v1.FeatureLevelH\x00R\ffeatureLevel\x12Q\n" +
 	"\x10scram_credential\x18\x0e \x01(\v2$.quorate.metadata.v1.ScramCredentialH\x00R\x0fscramCredential\x12,\n" +
 	"\x03acl\x18\x0f \x01(\v2\x18.quorate.metadata.v1.AclH\x00R\x03acl\x12E\n" +
-	"\fclient_quota\x18\x10 \x01(\v2 .quorate.metadata.v1.ClientQuotaH\x00R\vclientQuotaB\x06\n" +
+	"\fclient_quota\x18\x10 \x01(\v2 .quorate.metadata.v1.ClientQuotaH\x00R\vclientQuota\x125\n" +
+	"\x06switch\x18\x11 \x01(\v2\x1b.quorate.metadata.v1.SwitchH\x00R\x06switchB\x06\n" +
 	"\x04kind\"b\n" +
 	"\bEndpoint\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -1854,7 +2063,24 @@ const file_core_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\x0fclient_id_scope\x18\x03 \x01(\x05R\rclientIdScope\x12\x1b\n" +
 	"\tclient_id\x18\x04 \x01(\tR\bclientId\x12\x10\n" +
 	"\x03key\x18\x05 \x01(\tR\x03key\x12\x12\n" +
-	"\x04rate\x18\x06 \x01(\x01R\x04rateB5Z3github.com/quorate/quorate/core/metadata/metadatapbb\x06proto3"
+	"\x04rate\x18\x06 \x01(\x01R\x04rate\"\xf1\x02\n" +
+	"\x06Switch\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x01 \x01(\x04R\n" +
+	"generation\x12\x18\n" +
+	"\ahighest\x18\x02 \x01(\x04R\ahighest\x12\x12\n" +
+	"\x04step\x18\x03 \x01(\x05R\x04step\x12\x12\n" +
+	"\x04from\x18\x04 \x01(\tR\x04from\x12\x0e\n" +
+	"\x02to\x18\x05 \x01(\tR\x02to\x12<\n" +
+	"\amembers\x18\x06 \x03(\v2\".quorate.metadata.v1.Switch.MemberR\amembers\x12\x16\n" +
+	"\x06wishes\x18\a \x01(\x06R\x06wishes\x12\x1a\n" +
+	"\bfailures\x18\b \x01(\x05R\bfailures\x12\x19\n" +
+	"\bgiven_up\x18\t \x01(\tR\agivenUp\x1ah\n" +
+	"\x06Member\x12\x18\n" +
+	"\areplica\x18\x01 \x01(\x04R\areplica\x12\x16\n" +
+	"\x06broker\x18\x02 \x01(\x05R\x06broker\x12\x18\n" +
+	"\aaddress\x18\x03 \x01(\tR\aaddress\x12\x12\n" +
+	"\x04role\x18\x04 \x01(\x05R\x04roleB5Z3github.com/quorate/quorate/core/metadata/metadatapbb\x06proto3"
 
 var (
 	file_core_metadata_metadatapb_records_proto_rawDescOnce sync.Once
@@ -1868,7 +2094,7 @@ func file_core_metadata_metadatapb_records_proto_rawDescGZIP() []byte {
 	return file_core_metadata_metadatapb_records_proto_rawDescData
 }
 
-var file_core_metadata_metadatapb_records_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_core_metadata_metadatapb_records_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_core_metadata_metadatapb_records_proto_goTypes = []any{
 	(*RecordBatch)(nil),      // 0: quorate.metadata.v1.RecordBatch
 	(*Record)(nil),           // 1: quorate.metadata.v1.Record
@@ -1890,6 +2116,8 @@ var file_core_metadata_metadatapb_records_proto_goTypes = []any{
 	(*ScramCredential)(nil),  // 17: quorate.metadata.v1.ScramCredential
 	(*Acl)(nil),              // 18: quorate.metadata.v1.Acl
 	(*ClientQuota)(nil),      // 19: quorate.metadata.v1.ClientQuota
+	(*Switch)(nil),           // 20: quorate.metadata.v1.Switch
+	(*Switch_Member)(nil),    // 21: quorate.metadata.v1.Switch.Member
 }
 var file_core_metadata_metadatapb_records_proto_depIdxs = []int32{
 	1,  // 0: quorate.metadata.v1.RecordBatch.records:type_name -> quorate.metadata.v1.Record
@@ -1909,15 +2137,17 @@ var file_core_metadata_metadatapb_records_proto_depIdxs = []int32{
 	17, // 14: quorate.metadata.v1.Record.scram_credential:type_name -> quorate.metadata.v1.ScramCredential
 	18, // 15: quorate.metadata.v1.Record.acl:type_name -> quorate.metadata.v1.Acl
 	19, // 16: quorate.metadata.v1.Record.client_quota:type_name -> quorate.metadata.v1.ClientQuota
-	2,  // 17: quorate.metadata.v1.RegisterBroker.listeners:type_name -> quorate.metadata.v1.Endpoint
-	2,  // 18: quorate.metadata.v1.RegisterBroker.cluster:type_name -> quorate.metadata.v1.Endpoint
-	8,  // 19: quorate.metadata.v1.Partition.reassignment:type_name -> quorate.metadata.v1.Reassignment
-	8,  // 20: quorate.metadata.v1.PartitionChange.reassignment:type_name -> quorate.metadata.v1.Reassignment
-	21, // [21:21] is the sub-list for method output_type
-	21, // [21:21] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	20, // 17: quorate.metadata.v1.Record.switch:type_name -> quorate.metadata.v1.Switch
+	2,  // 18: quorate.metadata.v1.RegisterBroker.listeners:type_name -> quorate.metadata.v1.Endpoint
+	2,  // 19: quorate.metadata.v1.RegisterBroker.cluster:type_name -> quorate.metadata.v1.Endpoint
+	8,  // 20: quorate.metadata.v1.Partition.reassignment:type_name -> quorate.metadata.v1.Reassignment
+	8,  // 21: quorate.metadata.v1.PartitionChange.reassignment:type_name -> quorate.metadata.v1.Reassignment
+	21, // 22: quorate.metadata.v1.Switch.members:type_name -> quorate.metadata.v1.Switch.Member
+	23, // [23:23] is the sub-list for method output_type
+	23, // [23:23] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_core_metadata_metadatapb_records_proto_init() }
@@ -1942,6 +2172,7 @@ func file_core_metadata_metadatapb_records_proto_init() {
 		(*Record_ScramCredential)(nil),
 		(*Record_Acl)(nil),
 		(*Record_ClientQuota)(nil),
+		(*Record_Switch)(nil),
 	}
 	file_core_metadata_metadatapb_records_proto_msgTypes[4].OneofWrappers = []any{}
 	file_core_metadata_metadatapb_records_proto_msgTypes[9].OneofWrappers = []any{}
@@ -1952,7 +2183,7 @@ func file_core_metadata_metadatapb_records_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_core_metadata_metadatapb_records_proto_rawDesc), len(file_core_metadata_metadatapb_records_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
