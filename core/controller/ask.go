@@ -7,11 +7,14 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/metadata"
 )
 
 // ask is one request on its way through a term.
 type ask struct {
 	req    kmsg.Request
+	step   *metadata.Switch // instead of req
 	state  atomic.Int32
 	answer chan answer // capacity 1
 }

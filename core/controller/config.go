@@ -19,6 +19,8 @@ type Config struct {
 	Founders []int32
 	// ClusterID names the cluster; a metadata log that belongs to another cluster is refused.
 	ClusterID string
+	// Switches is nil if the consensus backend cannot be switched.
+	Switches Switches
 
 	// HeartbeatInterval is the time between a broker's heartbeats
 	// (broker.heartbeat.interval.ms). Default 150 ms.

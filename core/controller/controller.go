@@ -68,6 +68,9 @@ func (c *Controller) lead(ctx context.Context, lead consensus.Leadership) error 
 	if img.Gate.Term != lead.Term {
 		return nil // another term has begun already
 	}
+	if img.Switch.Step == metadata.HandedOver {
+		return nil // lead is from the old log; the new one may use the same term
+	}
 	if img.ClusterID != "" && img.ClusterID != c.cfg.ClusterID {
 		return fmt.Errorf("the metadata log belongs to cluster %q, this broker to %q", img.ClusterID, c.cfg.ClusterID)
 	}

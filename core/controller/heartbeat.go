@@ -19,12 +19,14 @@ func (t *term) noteHeartbeat(req *kmsg.BrokerHeartbeatRequest, now time.Time) km
 	t.live.hear(b.ID, now)
 	t.live.apply(b.ID, req.CurrentMetadataOffset)
 	t.live.support(b.ID, advertisedLevel(req))
+	status := t.c.cfg.switches().Heard(b.ID, switchMessage(&req.UnknownTags))
 	if b.Fenced || b.InControlledShutdown || req.WantFence || req.WantShutdown {
 		return nil
 	}
 	resp := kmsg.NewPtrBrokerHeartbeatResponse()
 	resp.SetVersion(req.Version)
 	resp.IsCaughtUp, resp.IsFenced = true, false
+	setSwitchMessage(&resp.UnknownTags, status)
 	return resp
 }
 

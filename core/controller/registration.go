@@ -97,6 +97,7 @@ func (r *Registration) Leave(ctx context.Context) error {
 func (r *Registration) Run(ctx context.Context) error {
 	for ctx.Err() == nil && !r.gone() {
 		_, changed := r.leadership.LeaderFor(consensus.Metadata)
+		_, reported := r.cfg.switches().Report()
 		var err error
 		if r.Epoch() < 0 {
 			err = r.attempt(ctx, changed, r.register)
@@ -109,7 +110,7 @@ func (r *Registration) Run(ctx context.Context) error {
 			return fmt.Errorf("register this broker: %w", err)
 		case errors.Is(err, errUnregistered): // registers again immediately
 		default:
-			r.rest(ctx, changed, err == nil)
+			r.rest(ctx, changed, reported, err == nil)
 		}
 	}
 	<-ctx.Done()
@@ -148,9 +149,9 @@ func (r *Registration) Leaving() bool {
 	}
 }
 
-// rest waits for the next heartbeat. A change of controller ends the wait immediately. So do a call
-// to Leave and the end of startup, once each.
-func (r *Registration) rest(ctx context.Context, changed <-chan struct{}, succeeded bool) {
+// rest waits for the next heartbeat. A change of controller or of the report on a switch ends the wait
+// immediately. So do a call to Leave and the end of startup, once each.
+func (r *Registration) rest(ctx context.Context, changed, reported <-chan struct{}, succeeded bool) {
 	leave, ready := r.leave, r.cfg.Ready
 	if r.Leaving() || !succeeded {
 		leave = nil
@@ -163,6 +164,7 @@ func (r *Registration) rest(ctx context.Context, changed <-chan struct{}, succee
 	select {
 	case <-t.C:
 	case <-changed:
+	case <-reported:
 	case <-leave:
 	case <-ready:
 	case <-ctx.Done():
@@ -276,6 +278,8 @@ func (r *Registration) beat(ctx context.Context) error {
 	req.BrokerID, req.BrokerEpoch = r.cfg.BrokerID, r.Epoch()
 	req.CurrentMetadataOffset = int64(r.images.Current().Index)
 	advertiseLevel(req)
+	report, _ := r.cfg.switches().Report()
+	setSwitchMessage(&req.UnknownTags, report)
 	req.WantShutdown = r.Leaving()
 	req.WantFence = !r.ready() && !req.WantShutdown
 	resp, err := r.client.Do(ctx, req)
@@ -301,6 +305,7 @@ func (r *Registration) beat(ctx context.Context) error {
 }
 
 func (r *Registration) applyHeartbeat(answer *kmsg.BrokerHeartbeatResponse) {
+	r.cfg.switches().Told(switchMessage(&answer.UnknownTags))
 	if r.fenced.Swap(answer.IsFenced) != answer.IsFenced {
 		r.log.Info("fencing changed", "fenced", answer.IsFenced)
 	}

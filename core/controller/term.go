@@ -18,7 +18,7 @@ const (
 )
 
 // term is one term as the active controller. Its goroutine, in run, owns everything but the
-// mailbox, over, live and pressure.
+// mailbox, steps, over, live and pressure.
 //
 // A round decides all waiting requests, on the committed image plus what the round has decided so
 // far, and reconciles. Its records are proposed by one goroutine at a time; meanwhile requests
@@ -29,6 +29,7 @@ type term struct {
 	readyIndex uint64
 
 	mailbox chan *ask
+	steps   chan *ask     // steps of a switch of backends
 	over    chan struct{} // closed when the term takes no more requests
 	live    *liveness
 	// pressure is written by the proposer and read by request goroutines.
@@ -55,6 +56,7 @@ func newTerm(c *Controller, lead consensus.Leadership, img *metadata.Image) *ter
 		number:     lead.Term,
 		readyIndex: lead.ReadyIndex,
 		mailbox:    make(chan *ask, mailboxLength),
+		steps:      make(chan *ask),
 		over:       make(chan struct{}),
 		live:       newLiveness(c.cfg, time.Now()),
 		poke:       make(chan struct{}, 1),
@@ -93,11 +95,18 @@ func (t *term) run(ctx context.Context) {
 			if t.closed {
 				return
 			}
-			t.startRound(helpers)
+			select {
+			case a := <-t.steps: // first, or a steady flow of requests would starve it
+				t.startStep(helpers, a)
+			default:
+				t.startRound(helpers)
+			}
 		}
 		select {
 		case a := <-t.inbox():
 			t.take(a)
+		case a := <-t.stepInbox():
+			t.startStep(helpers, a)
 		case f := <-t.landed:
 			t.finishRound(f)
 		case <-tick.C:
@@ -157,16 +166,17 @@ func (t *term) close() {
 	t.closed = true
 	t.c.active.CompareAndSwap(t, nil)
 	close(t.over)
-	for _, a := range t.waiting {
-		a.reply(nil, 0, errNotController())
-	}
-	t.waiting = nil
+	t.turnAway()
 }
 
 // startRound decides the waiting requests, reconciles, and proposes the records. A round without
 // records is answered immediately.
 func (t *term) startRound(ctx context.Context) {
 	img, now := t.c.images.Current(), time.Now()
+	if img.Switch.Frozen() {
+		t.turnAway()
+		return
+	}
 	balance, learned := t.balance.due(img, t.live, now), t.live.takeLearned()
 	if len(t.waiting) == 0 && img == t.reconciled && !t.live.anyExpired(img, now) && !balance && !learned {
 		return
@@ -179,6 +189,11 @@ func (t *term) startRound(ctx context.Context) {
 		t.balance.returned(r.returned, now)
 	}
 	t.reconciled = img
+	t.launch(ctx, r, img)
+}
+
+// launch proposes the records that a round decided on img.
+func (t *term) launch(ctx context.Context, r *round, img *metadata.Image) {
 	payloads, err := r.payloads()
 	if err != nil {
 		t.c.log.Error("decisions dropped", "error", err)
