@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/admin"
 	"github.com/quorate/quorate/core/api"
+	"github.com/quorate/quorate/core/chain"
 	"github.com/quorate/quorate/core/controller"
 	"github.com/quorate/quorate/core/group"
 	"github.com/quorate/quorate/core/interbroker"
@@ -40,6 +41,8 @@ const envelopeBytes = 64 << 10
 // MetadataLog is the broker's replica of the metadata log.
 type MetadataLog struct {
 	consensus.Client
+	// Chain is the log behind Client. The caller runs it. Without one, the backend cannot be switched.
+	Chain *chain.Log
 	// ReplicaID identifies the replica. Tests may leave it zero.
 	ReplicaID uint64
 	// Settled is set only for a learner that has just joined. The broker requests its
@@ -86,6 +89,9 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
+	if metadataLog.Chain != nil {
+		cfg.Controller.Switches = metadataLog.Chain
+	}
 	client := metadataLog.Client
 	b := &Broker{cfg: cfg, consensus: metadataLog, log: log, registry: prometheus.NewRegistry()}
 	if cfg.Admin != nil {
@@ -102,6 +108,9 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.markers = txn.NewMarkers(b.images, b.replicas, map[string]txn.Offsets{group.OffsetsTopic: b.groups})
 	b.txns = txn.New(cfg.Txn, b.images, b.replicas, b.pool, b.markers, b.decisions, log, b.registry)
 	b.telemetry = telemetry.NewReceiver(log, b.registry)
+	if metadataLog.Chain != nil {
+		b.images.OnImage("chain", metadataLog.Chain.OnImage)
+	}
 	b.images.OnImage("telemetry", b.telemetry.OnImage)
 	b.images.OnImage("replica", b.replicas.OnImage)
 	b.images.OnImage("group", b.groups.OnImage)

@@ -31,6 +31,9 @@ func (b *Broker) Run(ctx context.Context, ready func()) error {
 	run(b.txns.Run)
 	run(b.controller.Run)
 	run(registration.Run)
+	if log := b.consensus.Chain; log != nil {
+		run(func(ctx context.Context) error { return log.Conduct(ctx, b.controller) })
+	}
 	if b.cluster != nil && b.consensus.ReplicaID != 0 {
 		run(b.removalWatch().Run)
 	}

@@ -19,7 +19,7 @@ type Rule struct {
 }
 
 // sharedWithCore lists the parts of the SDK that the core may import.
-var sharedWithCore = []string{"consensus/sdk/datadir", "consensus/sdk/lobby", "consensus/sdk/tlsalert"}
+var sharedWithCore = []string{"consensus/sdk/datadir", "consensus/sdk/lobby", "consensus/sdk/tlsalert", "consensus/sdk/watched"}
 
 // layers lists the layers, lowest first. A package may import only from lower layers. An unlisted package belongs to
 // the layer of its closest listed parent.
@@ -28,12 +28,14 @@ var layers = []struct {
 	packages []string
 }{
 	{0, []string{"protocol", "protocol/record", "consensus", "consensus/sdk/datadir", "consensus/sdk/lobby", "consensus/sdk/tlsalert"}},
-	{0.3, []string{"core/settings", "core/acl", "core/quota", "core/view/failure", "core/view/phrase"}},
+	{0.3, []string{"core/settings", "core/acl", "core/quota", "core/view/failure", "core/view/phrase", "core/view/switching"}},
 	{0.35, []string{"core/wal/disk", "core/wal/hugepage", "core/log/producer", "core/log/compaction", "core/view"}},
 	{0.4, []string{"core/wal", "core/log/logfile", "core/log/filecache", "core/log/pagecache"}},
 	{0.5, []string{"core/log", "core/metadata", "consensus/consensuspb", "consensus/peertls", "consensus/sdk/queue", "consensus/sdk/logqueue", "consensus/sdk/watched", "consensus/sdk/options", "consensus/sdk/faults", "consensus/sdk/detector", "consensus/consensustest/ports", "consensus/consensustest/syncgate", "core/metadata/metadatapb"}},
+	{0.7, []string{"core/chain"}},
 	{1, []string{"core/datadir", "core/replica", "core/telemetry", "core/auth", "core/interbroker", "consensus/internal/wire", "consensus/sdk/snapshot"}},
 	{2, []string{"core/coordinator", "core/controller", "consensus/sdk", "consensus/host", "consensus/consensustest"}},
+	{2.5, []string{"core/observer"}},
 	{3, []string{"core/membership", "core/group", "core/txn"}},
 	{3.5, []string{"core/server"}},
 	{4, []string{"core/api", "core/admin"}},
@@ -42,7 +44,7 @@ var layers = []struct {
 	{6.1, []string{"cmd/quorate/cli", "cmd/quorate/certificates", "cmd/quorate/scratch", "cmd/quorate/load", "cmd/quorate/doctor", "cmd/quorate/restore", "cmd/quorate/backup"}},
 	{6.2, []string{"cmd/quorate/node", "cmd/quorate/output", "cmd/quorate/login", "cmd/quorate/workbench"}},
 	{6.3, []string{"cmd/quorate/server", "cmd/quorate/kafka", "cmd/quorate/node/nodetest"}},
-	{6.4, []string{"cmd/quorate/adminclient", "cmd/quorate/catalog", "cmd/quorate/offline"}},
+	{6.4, []string{"cmd/quorate/adminclient", "cmd/quorate/catalog", "cmd/quorate/offline", "cmd/quorate/mover"}},
 	{7, []string{"cmd"}}, // the nouns of the command line, which do not import each other
 	{8, []string{"test"}},
 }
@@ -77,7 +79,7 @@ var Rules = []Rule{{
 	Tests:   true,
 }, {
 	Name:    "core sees the contract only",
-	Because: "the core runs in tests without files or processes, and knows no backend; it shares only what every data directory and listener needs (consensus/sdk/datadir, lobby and tlsalert)",
+	Because: "the core runs in tests without files or processes, and knows no backend; it shares only small helpers with the SDK (consensus/sdk/datadir, lobby, tlsalert and watched)",
 	Forbids: func(from, to string) bool {
 		return under(from, "core") && (strings.HasPrefix(to, "consensus/") && !slices.Contains(sharedWithCore, to) || under(to, "configs") || under(to, "plugins"))
 	},
