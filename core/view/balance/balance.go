@@ -1,0 +1,96 @@
+// Package balance plans where replicas and preferred leaders should be. Its functions are pure: they ask no cluster,
+// and the same input gives the same plan.
+//
+// Rebalance pursues these goals, and gives up none of them for a later one:
+//
+//  1. The replicas of each partition are spread over the racks.
+//  2. The replicas of each topic are spread over the brokers.
+//  3. The brokers hold equal numbers of replicas.
+//  4. The brokers are the preferred leaders of equal numbers of partitions.
+//  5. The preferred leaders of each topic are spread over the brokers.
+//
+// Every step of the search strictly improves a goal, and the search ends only when no step is left. So a balanced
+// cluster gets no moves, and neither does the result of a plan. Sizes and traffic play no part: partitions of one topic
+// tend to be alike, so goals 2 and 5 spread those too.
+package balance
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Broker is a registered broker.
+type Broker struct {
+	ID   int32
+	Rack string // brokers without a rack count as one rack
+	// Accepts reports that the broker may be given replicas and leaderships. Other brokers keep what they have.
+	Accepts bool
+}
+
+// Partition is a partition with its replicas, the preferred leader first. It has at least one.
+type Partition struct {
+	Topic    string
+	Number   int32
+	Replicas []int32
+	// Pinned partitions count towards their brokers' load, but the plan does not change them.
+	Pinned bool
+}
+
+// Move gives a partition other replicas, or another preferred leader. It keeps the number of replicas.
+type Move struct {
+	Topic     string  `json:"topic"`
+	Partition int32   `json:"partition"`
+	From      []int32 `json:"from"`
+	To        []int32 `json:"to"`
+}
+
+// Added returns the brokers that have to copy the partition; none if only the preferred leader changes.
+func (m Move) Added() []int32 {
+	return slices.DeleteFunc(slices.Clone(m.To), func(id int32) bool { return slices.Contains(m.From, id) })
+}
+
+// Rebalance returns the moves that balance the cluster, in the order of partitions.
+func Rebalance(brokers []Broker, partitions []Partition) []Move {
+	l := newLayout(brokers, partitions)
+	for traded := true; traded; traded = l.tradeLeaders() {
+		for l.spreadReplicas() {
+		}
+		for l.spreadLeaders(anyPartition) {
+		}
+	}
+	return l.moves(partitions)
+}
+
+// TooFewBrokersError is returned by Drain if a replica has nowhere to go.
+type TooFewBrokersError struct {
+	Partition Partition
+	Remaining int // brokers that could hold a replica of it
+}
+
+func (e *TooFewBrokersError) Error() string {
+	p := e.Partition
+	return fmt.Sprintf("%s-%d has a replication factor of %d, but only %d of the brokers could hold it", p.Topic, p.Number, len(p.Replicas), e.Remaining)
+}
+
+// Drain returns the moves that take every replica off the given brokers, except those of pinned partitions. It
+// chooses their new places by the goals of Rebalance, and moves no other replica.
+func Drain(brokers []Broker, partitions []Partition, drained []int32) ([]Move, error) {
+	brokers = slices.Clone(brokers)
+	for i, b := range brokers {
+		brokers[i].Accepts = b.Accepts && !slices.Contains(drained, b.ID)
+	}
+	l := newLayout(brokers, partitions)
+	leaves := func(b int) bool { return slices.Contains(drained, l.ids[b]) }
+	for n := range l.parts {
+		if p := &l.parts[n]; !p.pinned {
+			if homeless := l.evacuate(p, leaves); homeless > 0 {
+				return nil, &TooFewBrokersError{partitions[n], len(p.replicas) - homeless}
+			}
+		}
+	}
+	l.levelTopics(isNew)
+	l.levelTotals(isNew)
+	for l.spreadLeaders(isMoved) {
+	}
+	return l.moves(partitions), nil
+}
