@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
@@ -24,7 +25,9 @@ import (
 type Identity struct {
 	ClusterID string
 	NodeID    int32
-	Backend   string // the backend that stores the metadata log
+	// Backend is the backend that the configuration names. Check and Open accept a directory whose log has
+	// another; everything else requires this one.
+	Backend string
 	// Incarnation identifies a recovered cluster, and is empty before the first recovery. A
 	// directory that has one keeps it.
 	Incarnation string
@@ -35,6 +38,8 @@ type Dir struct {
 	Path string
 	id   Identity
 	lock *os.File
+	// writing orders the updates of metaFile, each of which keeps what the others wrote. Readers do not take it.
+	writing sync.Mutex
 }
 
 // lockFile carries the lock of a data directory.
@@ -43,8 +48,12 @@ const lockFile = ".lock"
 // metaFile has Kafka's name and format, with keys of our own.
 const metaFile = "meta.properties"
 
-// metaVersion is the newest version of metaFile that can be read, and the version that is written.
-const metaVersion = 1
+// The versions of metaFile. A release that knows no generations must refuse a directory that has them, and
+// can open every other.
+const (
+	plainMetaVersion = 1
+	metaVersion      = 2
+)
 
 // Check returns the error that Open would return, without changing anything. A directory
 // without an owner passes.
@@ -54,12 +63,12 @@ func Check(path string, id Identity) error {
 	}
 	d, err := claim(path, id, os.O_RDWR)
 	if errors.Is(err, fs.ErrNotExist) {
-		return (&Dir{Path: path, id: id}).check() // restored without its lock
+		return (&Dir{Path: path, id: id}).checkForStart() // restored without its lock
 	}
 	if err != nil {
 		return err
 	}
-	return errors.Join(d.check(), d.Close())
+	return errors.Join(d.checkForStart(), d.Close())
 }
 
 // check validates a directory that has an owner.
@@ -70,8 +79,22 @@ func (d *Dir) check() error {
 	return d.whole()
 }
 
+// checkForStart is like check, but accepts the log of another backend than the configuration's.
+func (d *Dir) checkForStart() error {
+	found, err := readProperties(filepath.Join(d.Path, metaFile))
+	if err != nil || found[backendKey] == "" || found[backendKey] == d.id.Backend {
+		return d.check()
+	}
+	if _, err := os.Stat(d.importMarker()); err == nil { // other nodes may have completed it
+		return fmt.Errorf("data directory %s is in the middle of an import into %s: run quorate consensus import again on every node, or set consensus/backend back to %s", d.Path, d.id.Backend, found[backendKey])
+	}
+	id := d.id
+	id.Backend = found[backendKey]
+	return (&Dir{Path: d.Path, id: id}).check()
+}
+
 // Open locks a data directory and checks that it belongs to id. A new directory is created and
-// stamped with id.
+// stamped with id. GenerationsOf then returns the same as GenerationsAtStart.
 func Open(path string, id Identity) (*Dir, error) {
 	if err := os.MkdirAll(path, 0o750); err != nil {
 		return nil, unusable(path, err)
@@ -80,17 +103,33 @@ func Open(path string, id Identity) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = d.check()
+	err = d.checkForStart()
 	if errors.Is(err, fs.ErrNotExist) {
 		err = d.begin()
 	}
 	if err == nil {
 		err = d.release()
 	}
+	if err == nil {
+		err = d.chooseBackend()
+	}
 	if err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
 	return d, nil
+}
+
+// chooseBackend lets a node whose first start failed begin with another backend.
+func (d *Dir) chooseBackend() error {
+	recorded, err := GenerationsOf(d.Path)
+	if err != nil {
+		return err
+	}
+	g, err := GenerationsAtStart(d.Path, d.id)
+	if err != nil || g.Current.Backend == recorded.Current.Backend {
+		return err
+	}
+	return d.stamp()
 }
 
 // OpenExisting locks a data directory that must already belong to id. It stamps nothing, so a
@@ -183,7 +222,7 @@ func (d *Dir) belongs(id Identity) error {
 	for _, p := range []struct{ key, owner, want, setting, fix string }{
 		{"cluster.id", "cluster", id.ClusterID, "cluster/id", "restore the previous value, or set node/data_dir to another directory"},
 		{"node.id", "node", strconv.Itoa(int(id.NodeID)), "node/id", "restore the previous value, or give this node a data directory of its own"},
-		{"quorate.backend", "backend", id.Backend, "consensus/backend", "restore the previous value, or set node/data_dir to another directory"},
+		{backendKey, "backend", id.Backend, "consensus/backend", "restore the previous value, or set node/data_dir to another directory"},
 	} {
 		if found[p.key] != p.want {
 			return fmt.Errorf("data directory %s belongs to %s %q according to %s, but %s is %q: %s", d.Path, p.owner, found[p.key], metaFile, p.setting, p.want, p.fix)
@@ -201,7 +240,12 @@ func (d *Dir) whole() error {
 	if err := cmp.Or(d.checkRecovered(), d.checkRestored()); err != nil {
 		return err
 	}
-	if kept, err := hasLog(filepath.Join(d.Path, "consensus", d.id.Backend)); kept {
+	g, err := GenerationsOf(d.Path)
+	if err != nil {
+		return err
+	}
+	g.Current.Backend = cmp.Or(g.Current.Backend, d.id.Backend)
+	if kept, err := hasLog(LogDirOf(d.Path, g.Current)); kept {
 		return nil
 	} else if err != nil {
 		return unusable(d.Path, err)
@@ -215,7 +259,7 @@ func (d *Dir) whole() error {
 		return nil
 	}
 	return fmt.Errorf("data directory %s has partitions but no metadata log in consensus/%s, without which %s and any others would be lost: put the log back, run quorate consensus snapshot restore, or move the data directory aside and start with an empty one",
-		d.Path, d.id.Backend, entries[at].Name())
+		d.Path, logName(g.Current), entries[at].Name())
 }
 
 // partitionName matches the names of partitions' directories.
@@ -254,11 +298,40 @@ func (d *Dir) stamp() error {
 	if err != nil {
 		return fmt.Errorf("stamp data directory: %w", err)
 	}
-	return d.stampWith(d.id, r)
+	return d.stampAnew(d.id, r)
 }
 
+// stampAnew records that the directory's only log is generation 0 of id's backend.
+func (d *Dir) stampAnew(id Identity, r Replica) error {
+	d.writing.Lock()
+	defer d.writing.Unlock()
+	return d.writeMeta(id, r, firstGeneration(id.Backend))
+}
+
+// stampWith records the owner and the replica, and keeps the generations.
 func (d *Dir) stampWith(id Identity, r Replica) error {
-	content := fmt.Sprintf("# Whose data this is. Changing it does not change the data.\nversion=%d\ncluster.id=%s\nnode.id=%d\nquorate.backend=%s\n", metaVersion, id.ClusterID, id.NodeID, id.Backend)
+	d.writing.Lock()
+	defer d.writing.Unlock()
+	g, err := GenerationsOf(d.Path)
+	if err != nil {
+		return err
+	}
+	if g.Current.Backend == "" {
+		g = firstGeneration(id.Backend)
+	}
+	return d.writeMeta(id, r, g)
+}
+
+func (d *Dir) writeMeta(id Identity, r Replica, g Generations) error {
+	logs, err := g.properties()
+	if err != nil {
+		return fmt.Errorf("stamp data directory: %w", err)
+	}
+	version := metaVersion
+	if g.plain() {
+		version = plainMetaVersion
+	}
+	content := fmt.Sprintf("# Whose data this is. Changing it does not change the data.\nversion=%d\ncluster.id=%s\nnode.id=%d\n%s", version, id.ClusterID, id.NodeID, logs)
 	own, err := IncarnationOf(d.Path, "")
 	if err != nil {
 		return fmt.Errorf("stamp data directory: %w", err)

@@ -23,7 +23,7 @@ func TestDataDir(t *testing.T) {
 		{"the same node again", mine, ""},
 		{"another cluster", datadir.Identity{ClusterID: "test", NodeID: 1, Backend: "etcd-raft"}, `belongs to cluster "prod" according to meta.properties, but cluster/id is "test"`},
 		{"another node", datadir.Identity{ClusterID: "prod", NodeID: 2, Backend: "etcd-raft"}, `belongs to node "1" according to meta.properties, but node/id is "2"`},
-		{"another backend", datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "hashicorp-raft"}, `belongs to backend "etcd-raft" according to meta.properties, but consensus/backend is "hashicorp-raft"`},
+		{"another backend", datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "hashicorp-raft"}, ""},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -56,10 +56,10 @@ func TestNewerDataDir(t *testing.T) {
 	name := filepath.Join(dir, "meta.properties")
 	content, err := os.ReadFile(name)
 	must(t, err)
-	must(t, os.WriteFile(name, []byte(strings.Replace(string(content), "version=1\n", "version=2\n", 1)), 0o600))
+	must(t, os.WriteFile(name, []byte(strings.Replace(string(content), "version=1\n", "version=3\n", 1)), 0o600))
 	_, err = datadir.Open(dir, id)
-	if newer, ok := errors.AsType[*wal.VersionError](err); !ok || newer.Version != 2 {
-		t.Errorf("got %v, want a VersionError for version 2", err)
+	if newer, ok := errors.AsType[*wal.VersionError](err); !ok || newer.Version != 3 {
+		t.Errorf("got %v, want a VersionError for version 3", err)
 	}
 }
 
