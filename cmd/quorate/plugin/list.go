@@ -2,7 +2,9 @@ package plugin
 
 import (
 	"cmp"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -36,7 +38,7 @@ func newList() *cobra.Command {
 	var path string
 	cmd := &cobra.Command{
 		Use:   "list",
-		Short: "List the built-in plugins and the one that a config file names",
+		Short: "List the built-in plugins and those that a config file names",
 		Args:  cli.Arguments(0, 0),
 	}
 	out.Register(cmd)
@@ -62,7 +64,7 @@ func newList() *cobra.Command {
 	return cmd
 }
 
-// listPlugins returns the built-in plugins by name, then the external plugin.
+// listPlugins returns the built-in plugins by name, then the external ones.
 func listPlugins(cmd *cobra.Command, cfg configs.Consensus) ([]listedPlugin, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -76,18 +78,24 @@ func listPlugins(cmd *cobra.Command, cfg configs.Consensus) ([]listedPlugin, err
 		}
 		list = append(list, listed(p, self, name == cfg.Backend))
 	}
-	if cfg.Backend != host.External {
-		return list, nil
+	if cfg.External.Path != "" {
+		list = append(list, listExternal(cmd, host.External, cfg.External, cfg.Backend == host.External))
 	}
-	e := cfg.External
-	p, err := catalog.Describe(cmd.Context(), e.Path, host.Spec{SHA256: e.SHA256, Args: e.Args, Env: e.Env})
-	external := listedPlugin{Plugin: p, Level: "-", InUse: true}
+	for _, name := range slices.Sorted(maps.Keys(cfg.Backends)) {
+		if e := cfg.Backends[name].External; e.Path != "" {
+			list = append(list, listExternal(cmd, name, e, cfg.Backend == name))
+		}
+	}
+	return list, nil
+}
+
+func listExternal(cmd *cobra.Command, section string, e configs.External, inUse bool) listedPlugin {
+	p, err := catalog.Describe(cmd.Context(), e.Path, host.Spec{SHA256: e.SHA256, Args: e.Args, Env: e.Env, Key: configs.ExternalKey(section)})
 	if err != nil { // list it anyway, because users look here for the problem
-		external.Name, external.Source, external.SHA256, external.Error = host.External, e.Path, e.SHA256, err.Error()
-	} else {
-		external = listed(p, p.Source, true)
+		p.Name, p.Source, p.SHA256 = section, e.Path, e.SHA256
+		return listedPlugin{Plugin: p, Level: "-", InUse: inUse, Error: err.Error()}
 	}
-	return append(list, external), nil
+	return listed(p, p.Source, inUse)
 }
 
 // listed returns a plugin's list entry, with the level from its certificate.
