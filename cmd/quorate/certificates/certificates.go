@@ -122,7 +122,7 @@ type Watcher struct {
 	asked    chan struct{} // capacity 1; requests an immediate poll
 
 	mu      sync.Mutex
-	watched []*watched // only grows
+	watched []*watched
 }
 
 // watched is one set of files. Only Run changes it.
@@ -141,11 +141,18 @@ func NewWatcher(interval time.Duration, log *slog.Logger) *Watcher {
 }
 
 // Add watches files; current is their initial content. Run calls use when it changes. If
-// use fails, the old material stays in effect and use is called again at the next poll.
-func (w *Watcher) Add(name string, files Files, current Material, use func(context.Context, Material) error) {
+// use fails, the old material stays in effect and use is called again at the next poll. The
+// result ends the watch; a poll that has begun may still call use.
+func (w *Watcher) Add(name string, files Files, current Material, use func(context.Context, Material) error) (remove func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.watched = append(w.watched, &watched{name: name, files: files, use: use, current: current})
+	added := &watched{name: name, files: files, use: use, current: current}
+	w.watched = append(w.watched, added)
+	return func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.watched = slices.DeleteFunc(w.watched, func(f *watched) bool { return f == added })
+	}
 }
 
 // LookNow makes Run poll the files immediately.

@@ -8,7 +8,6 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/configs"
-	"github.com/quorate/quorate/consensus/host"
 )
 
 func newValidate() *cobra.Command {
@@ -35,7 +34,7 @@ func newValidate() *cobra.Command {
 // validateOptions has the backend itself check its options.
 func validateOptions(cmd *cobra.Command, cfg configs.Config, file string) error {
 	diagnostics, err := server.DiagnoseBuiltIn(cfg)
-	if err == nil && cfg.Consensus.Backend == host.External {
+	if err == nil && !configs.IsBuiltIn(cfg.Consensus.Backend) {
 		diagnostics, err = server.DiagnoseExternal(cmd.Context(), cfg)
 	}
 	if err != nil {

@@ -7,12 +7,14 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strconv"
 
 	"github.com/google/uuid"
 
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/chain"
 	"github.com/quorate/quorate/core/datadir"
 )
 
@@ -20,53 +22,80 @@ import (
 // number.
 const snapshotBytes = 16 << 20
 
-// HostSpec describes how to launch the consensus plugin of cfg. The replica id comes from the
-// data directory, and defaults to the node's id. HostSpec creates no directory.
+// HostSpec describes how to launch the backend that cfg chooses, on generation 0 of the log and at
+// consensus/peer. The replica id comes from the data directory, and defaults to the node's id. HostSpec
+// creates no directory.
 func HostSpec(cfg configs.Config) (host.Spec, error) {
-	dir, err := filepath.Abs(cfg.Node.DataDir)
+	d, err := fromFile(cfg, chain.Generation{Backend: cfg.Consensus.Backend})
 	if err != nil {
 		return host.Spec{}, err
 	}
-	c := cfg.Consensus
-	options, err := json.Marshal(c.Options)
+	return hostSpec(cfg, d)
+}
+
+// processSpec is enough to start a backend's process and query it.
+func processSpec(cfg configs.Config, d definition) (host.Spec, error) {
+	spec := host.Spec{Name: d.Backend, Label: d.Backend, Supervision: supervision(cfg.Consensus.Supervision)}
+	if !configs.IsBuiltIn(d.Backend) {
+		spec.Name, spec.Key = host.External, configs.ExternalKey(d.Backend)
+		spec.Path, spec.SHA256, spec.Args, spec.Env = d.External.Path, d.External.SHA256, d.External.Args, d.External.Env
+	}
+	if len(d.Options) == 0 {
+		return spec, nil
+	}
+	var err error
+	if spec.Start.Options, err = json.Marshal(d.Options); err != nil {
+		return spec, configError(fmt.Errorf("%s: %w", cfg.OptionKey(d.Backend, ""), err))
+	}
+	return spec, nil
+}
+
+func hostSpec(cfg configs.Config, d definition) (host.Spec, error) {
+	spec, err := processSpec(cfg, d)
 	if err != nil {
-		return host.Spec{}, configError(fmt.Errorf("consensus/options: %w", err))
+		return spec, err
 	}
-	if len(c.Options) == 0 {
-		options = nil
+	dir, err := filepath.Abs(cfg.Node.DataDir)
+	if err != nil {
+		return spec, err
 	}
+	c := cfg.Consensus
 	incarnation, err := datadir.IncarnationOf(cfg.Node.DataDir, c.Incarnation)
 	if err != nil {
-		return host.Spec{}, configError(err)
+		return spec, configError(err)
+	}
+	if d.Generation > 0 { // so that replicas of two generations refuse each other
+		incarnation += "@" + strconv.FormatUint(d.Generation, 10)
 	}
 	replica, err := datadir.ReplicaOf(cfg.Node.DataDir, Identity(cfg))
 	if err != nil {
-		return host.Spec{}, configError(err)
+		return spec, configError(err)
 	}
-	peerTLS, err := readPeerTLS(c.Peer.TLS)
+	peer, err := peerOf(cfg, d)
 	if err != nil {
-		return host.Spec{}, configError(fmt.Errorf("consensus/peer/tls: %w", err))
+		return spec, err
 	}
-	return host.Spec{
-		Name:   c.Backend,
-		Path:   c.External.Path,
-		SHA256: c.External.SHA256,
-		Args:   c.External.Args,
-		Env:    c.External.Env,
-		RunDir: filepath.Join(dir, "run"),
-		Start: consensus.StartConfig{
-			ClusterID: consensus.ClusterIncarnation(cfg.Cluster.ID, incarnation),
-			ReplicaID: cmp.Or(replica.ID, uint64(cfg.Node.ID)),
-			BrokerID:  cfg.Node.ID,
-			DataDir:   filepath.Join(dir, "consensus", c.Backend),
-			Peer:      consensus.PeerEndpoint{Listen: c.Peer.Listen, Advertise: c.Peer.Advertise, TLS: peerTLS},
-			Options:   options,
-			Timing:    consensus.Timing{Heartbeat: c.Timing.Heartbeat, ElectionTimeout: c.Timing.ElectionTimeout, LeaderLease: c.Timing.LeaderLease},
-			SessionID: uuid.NewString(),
-		},
-		Groups:      []consensus.GroupSpec{metadataGroup(cfg)},
-		Supervision: supervision(c.Supervision),
-	}, nil
+	peerTLS, err := readPeerTLS(peer.TLS)
+	if err != nil {
+		return spec, configError(fmt.Errorf("%s: %w", d.tlsKey(), err))
+	}
+	spec.RunDir, spec.Groups = filepath.Join(dir, "run"), []consensus.GroupSpec{metadataGroup(cfg)}
+	spec.Start = consensus.StartConfig{
+		ClusterID: consensus.ClusterIncarnation(cfg.Cluster.ID, incarnation),
+		ReplicaID: cmp.Or(replica.ID, uint64(cfg.Node.ID)),
+		BrokerID:  cfg.Node.ID,
+		DataDir:   datadir.LogDirOf(dir, chain.Generation{Number: d.Generation, Backend: d.Backend}),
+		Peer:      consensus.PeerEndpoint{Listen: peer.Listen, Advertise: peer.Advertise, TLS: peerTLS},
+		Options:   spec.Start.Options,
+		Timing:    consensus.Timing{Heartbeat: c.Timing.Heartbeat, ElectionTimeout: c.Timing.ElectionTimeout, LeaderLease: c.Timing.LeaderLease},
+		SessionID: uuid.NewString(),
+	}
+	return spec, nil
+}
+
+func peerOf(cfg configs.Config, d definition) (configs.Peer, error) {
+	peer, err := cfg.PeerOf(d.Backend, d.section().Peer, d.PortOffset)
+	return peer, configError(err)
 }
 
 func metadataGroup(cfg configs.Config) consensus.GroupSpec {

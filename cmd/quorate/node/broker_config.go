@@ -28,7 +28,7 @@ func brokerConfig(cfg configs.Config, opts Options, certs *certificates.Watcher,
 		}
 		c.Listeners = append(c.Listeners, listener)
 	}
-	if !cfg.Single() {
+	if cfg.Joinable() {
 		if err := joinCluster(&c, cfg.Cluster, certs); err != nil {
 			return c, fmt.Errorf("cluster/tls: %w", err)
 		}

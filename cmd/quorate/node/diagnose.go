@@ -1,21 +1,36 @@
 package node
 
 import (
+	"context"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"github.com/quorate/quorate/cmd/quorate/certificates"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/peertls"
+	"github.com/quorate/quorate/core/chain"
 )
 
 // Diagnose reports the files and directories named in cfg that would prevent a start. The
 // paths of the diagnostics are full configuration keys.
 func Diagnose(cfg configs.Config) []consensus.Diagnostic {
 	return append(diagnoseCertificates(cfg), diagnoseCommitLog(cfg)...)
+}
+
+// DiagnoseOptions has the chosen backend check its options, in a temporary process that leaves nothing behind. The
+// paths of the diagnostics are relative to the options.
+func DiagnoseOptions(ctx context.Context, cfg configs.Config) ([]consensus.Diagnostic, error) {
+	d, err := fromFile(cfg, chain.Generation{Backend: cfg.Consensus.Backend})
+	if err != nil {
+		return nil, err
+	}
+	_, diagnostics, err := resolver{cfg: cfg}.describe(ctx, &d)
+	return diagnostics, err
 }
 
 // diagnoseCommitLog reports a wal.dir that cannot be created because a file is in the way.
@@ -62,6 +77,9 @@ func diagnoseCertificates(cfg configs.Config) []consensus.Diagnostic {
 	peer("cluster/tls", cfg.Cluster.TLS)
 	if own := cfg.Consensus.Peer.TLS; peerFiles(own) != peerFiles(cfg.Cluster.TLS) {
 		peer("consensus/peer/tls", own)
+	}
+	for _, name := range slices.Sorted(maps.Keys(cfg.Consensus.Backends)) {
+		peer(configs.SectionKey(name)+"/peer/tls", cfg.Consensus.Backends[name].Peer.TLS)
 	}
 	return problems
 }

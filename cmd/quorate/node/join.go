@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/chain"
 	"github.com/quorate/quorate/core/datadir"
 	"github.com/quorate/quorate/core/membership"
 )
@@ -39,8 +40,8 @@ func (n *Node) replica(ctx context.Context, dir *datadir.Dir) (datadir.Replica, 
 }
 
 // metadataLog describes an opened replica to the broker.
-func metadataLog(dir *datadir.Dir, backend consensus.Client, replica datadir.Replica) core.MetadataLog {
-	l := core.MetadataLog{Client: backend, ReplicaID: replica.ID}
+func metadataLog(dir *datadir.Dir, log *chain.Log, replica datadir.Replica) core.MetadataLog {
+	l := core.MetadataLog{Client: log, Chain: log, ReplicaID: replica.ID}
 	if replica.State == datadir.ReplicaLearner {
 		l.Settled = func() error { return dir.SetReplica(replica.Settled()) }
 	}

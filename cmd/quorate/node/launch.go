@@ -4,18 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 
+	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/chain"
 	"github.com/quorate/quorate/core/datadir"
 )
-
-// backend is a started consensus backend. Run keeps it running until ctx ends, and stops it.
-type backend interface {
-	consensus.Client
-	Run(ctx context.Context) error
-}
 
 // inProcess is the backend of Options.InProcess.
 type inProcess struct {
@@ -29,51 +24,51 @@ func (b inProcess) Run(ctx context.Context) error {
 	return nil
 }
 
-func (n *Node) startBackend(ctx context.Context, spec host.Spec) (backend, error) {
-	if n.opts.InProcess == nil {
-		return host.Launch(ctx, spec, n.log)
+// startFirst starts the backend that the node begins with, and reports its progress on the admin listener.
+func (n *Node) startFirst(ctx context.Context, spec host.Spec) (chain.Backend, error) {
+	progress := n.broker.Admin.Starting
+	opening := fmt.Sprintf("the consensus backend %s is opening the metadata log", spec.Label)
+	progress(opening)
+	if n.opts.InProcess != nil && n.opts.InProcess.Describe().Backend == spec.Name {
+		client, stop, err := host.InProcess(ctx, n.opts.InProcess, spec.Start, spec.Groups)
+		return inProcess{client, stop}, err
 	}
-	client, stop, err := host.InProcess(ctx, n.opts.InProcess, spec.Start, spec.Groups)
-	return inProcess{client, stop}, err
+	spec.Retrying = func(reason error) { progress(fmt.Sprintf("%s; the last attempt failed: %v", opening, reason)) }
+	return host.Launch(ctx, spec, n.log)
 }
 
-// launch starts the consensus plugin on the data directory's replica of the metadata log.
-// The caller must run the backend that it returns.
-func (n *Node) launch(ctx context.Context, dir *datadir.Dir) (backend, datadir.Replica, error) {
-	progress := n.broker.Admin.Starting
-	progress("looking for this node in the cluster")
-	replica, members, err := n.replica(ctx, dir)
+// observes reports whether a node runs no backend.
+func observes(datadir.Replica) bool { return false }
+
+// launch opens the data directory's replica of the metadata log. The caller must run the log that it returns.
+func (n *Node) launch(ctx context.Context, b *backends) (*chain.Log, datadir.Replica, error) {
+	n.broker.Admin.Starting("looking for this node in the cluster")
+	replica, members, err := n.replica(ctx, b.dir)
 	if err != nil {
 		return nil, replica, configError(err)
 	}
-	spec, err := HostSpec(n.cfg)
+	b.tidy() // the last run may have ended before it could
+	logs, err := datadir.GenerationsOf(b.dir.Path)
 	if err != nil {
-		return nil, replica, err
+		return nil, replica, configError(err)
 	}
-	spec.Groups[0].Mode = replica.OpenMode()
-	if len(members) > 0 {
-		spec.Groups[0].Members = members
+	if c := b.get(); configs.SectionOf(logs.Current.Backend) == c.cfg.Consensus.Backend { // until the first check
+		b.publish(chain.Wish{Backend: logs.Current.Backend, Serial: c.serial})
 	}
-	if err := os.MkdirAll(spec.Start.DataDir, 0o700); err != nil {
-		return nil, replica, configError(fmt.Errorf("data directory %s: %w", dir.Path, err))
+	c := chain.Config{BrokerID: n.cfg.Node.ID, ReplicaID: replica.ID, Node: b, State: logs.State}
+	if !observes(replica) {
+		current := logs.Current
+		if len(members) > 0 {
+			current.Members = members
+		}
+		if c.Current, err = b.launch(ctx, current, replica.OpenMode(), n.startFirst); err != nil {
+			return nil, replica, err
+		}
+		replica = replica.Opened() // every later start must find the log
+		if err := b.dir.SetReplica(replica); err != nil {
+			return nil, replica, errors.Join(configError(err), stopBackend(ctx, c.Current))
+		}
 	}
-	opening := fmt.Sprintf("the consensus backend %s is opening the metadata log", n.cfg.Consensus.Backend)
-	progress(opening)
-	spec.Retrying = func(reason error) { progress(fmt.Sprintf("%s; the last attempt failed: %v", opening, reason)) }
-	backend, err := n.startBackend(ctx, spec)
-	if err != nil {
-		return nil, replica, err
-	}
-	if n.opts.Launched != nil {
-		n.opts.Launched(backend.Describe())
-	}
-	progress("the broker is starting")
-	replica = replica.Opened() // every later start must find the log
-	if err := dir.SetReplica(replica); err != nil {
-		ended, stop := context.WithCancel(ctx)
-		stop()
-		return nil, replica, errors.Join(configError(err), backend.Run(ended))
-	}
-	watchPluginTLS(n.cfg.Consensus.Peer.TLS, spec.Start.Peer.TLS, n.certs, backend)
-	return backend, replica, nil
+	n.broker.Admin.Starting("the broker is starting")
+	return chain.New(c, n.log), replica, nil
 }

@@ -1,12 +1,16 @@
 // Package node turns a configuration into a running node.
 //
-// [New] translates and validates the configuration, which does not change afterwards.
+// [New] translates and validates the configuration. Only the choice of backend changes afterwards.
 // [Node.Run] then takes these steps, and undoes them in reverse when it stops:
 //
 //  1. Check the data directory and every address, without writing anything (preflight.go).
 //  2. Lock the data directory and open the admin listener (admin.go).
 //  3. Found or join the cluster if necessary, and launch the consensus plugin (launch.go).
 //  4. Run the broker.
+//
+// Package chain switches between backends. This package tells it which backend the config file chooses
+// (choice.go, wish.go), launches the ones that it asks for (backends.go), and runs the backend of the node's
+// data even if the file no longer has it (resolver.go, definitions.go).
 //
 // Tests that bring their own metadata log start at the last step, [Node.RunBroker].
 package node
@@ -23,7 +27,9 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/certificates"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/chain"
 	"github.com/quorate/quorate/core/datadir"
 	"github.com/quorate/quorate/core/wal/disk"
 )
@@ -34,16 +40,18 @@ type Options struct {
 	Version string
 	// UnsafeTruncate truncates damaged logs at the damage instead of refusing to start.
 	UnsafeTruncate bool
-	// InProcess, if set, runs as the consensus backend in this process and without supervision.
+	// InProcess, if set, runs in this process and without supervision, if the node starts with that backend.
 	// It exists to measure what the plugin process costs.
 	InProcess consensus.Backend
-	// Hangups makes the node look for renewed certificates immediately.
+	// Hangups makes the node look for renewed certificates immediately, and call Reload.
 	Hangups <-chan os.Signal
+	// Reload reads the configuration again. The node takes only the choice and the definitions of backends from it.
+	Reload func() (configs.Config, error)
 	// DroppedLogLines returns how many lines the logger has discarded, for the metrics.
 	DroppedLogLines func() uint64
 
-	// Launched is called once the consensus plugin is running.
-	Launched func(consensus.Description)
+	// Launched is called for each consensus plugin once it is running.
+	Launched func(host.Spec, consensus.Description)
 	// Ready is called once the node serves clients.
 	Ready func()
 
@@ -70,6 +78,7 @@ func configError(err error) error {
 // Node is a broker with its consensus plugin and admin listener. It can be run once.
 type Node struct {
 	cfg    configs.Config
+	choice *choice
 	opts   Options
 	broker core.Config
 	certs  *certificates.Watcher
@@ -87,7 +96,7 @@ func New(cfg configs.Config, opts Options, log *slog.Logger) (*Node, error) {
 	if err != nil {
 		return nil, configError(err)
 	}
-	return &Node{cfg: cfg, opts: opts, broker: broker, certs: certs, log: log}, nil
+	return &Node{cfg: cfg, choice: newChoice(cfg), opts: opts, broker: broker, certs: certs, log: log}, nil
 }
 
 // Identity returns the owner that cfg expects its data directory to have.
@@ -108,16 +117,21 @@ func (n *Node) Run(ctx context.Context) error {
 	if err := n.broker.Admin.Listen(); err != nil {
 		return err
 	}
+	logs, err := datadir.GenerationsOf(dir.Path)
+	if err != nil {
+		return configError(err)
+	}
 	n.log.Info("starting", "version", n.opts.Version, "node", n.cfg.Node.ID, "cluster", n.cfg.Cluster.ID,
-		"backend", n.cfg.Consensus.Backend, "data_dir", n.cfg.Node.DataDir)
+		"backend", logs.Current.Backend, "data_dir", n.cfg.Node.DataDir)
 	datadir.WarnUnsynced(n.log, dir.Path, n.broker.Replica.Commit.Dir)
 	n.broker.Controller.DiskIgnoresCase = dir.IgnoresCase()
 	err = n.withAdmin(ctx, func(ctx context.Context) error {
-		backend, replica, err := n.launch(ctx, dir)
+		b := &backends{choice: n.choice, dir: dir, certs: n.certs, launched: n.opts.Launched, log: n.log}
+		log, replica, err := n.launch(ctx, b)
 		if err != nil {
 			return err
 		}
-		return n.serve(ctx, dir, backend, replica)
+		return n.serve(ctx, b, log, replica)
 	})
 	if err == nil {
 		n.log.Info("stopped")
@@ -125,17 +139,24 @@ func (n *Node) Run(ctx context.Context) error {
 	return err
 }
 
-// serve runs the broker and supervises the backend. The backend stops last, because the broker
-// needs it to hand over its partitions.
-func (n *Node) serve(ctx context.Context, dir *datadir.Dir, backend backend, replica datadir.Replica) error {
-	supervised, stopBackend := context.WithCancel(context.WithoutCancel(ctx))
-	defer stopBackend()
+// serve runs the broker and supervises the backends. They stop last, because the broker
+// needs them to hand over its partitions.
+func (n *Node) serve(ctx context.Context, b *backends, log *chain.Log, replica datadir.Replica) error {
+	supervised, stopBackends := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopBackends()
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return backend.Run(supervised) })
+	g.Go(func() error { return log.Run(supervised) })
+	g.Go(func() error { return b.checkWishes(supervised) })
+	if n.cfg.Joinable() {
+		g.Go(func() error {
+			b.keepReachable(supervised, log, replica.ID)
+			return nil
+		})
+	}
 	g.Go(func() error {
-		defer stopBackend()
-		return n.runBroker(ctx, metadataLog(dir, backend, replica), func() {
-			if err := dir.Reserve(); err != nil {
+		defer stopBackends()
+		return n.runBroker(ctx, metadataLog(b.dir, log, replica), func() {
+			if err := b.dir.Reserve(); err != nil {
 				n.log.Warn("cannot reserve disk space for the next start, which may fail", "error", err)
 			}
 			g.Go(func() error {

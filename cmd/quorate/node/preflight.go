@@ -24,18 +24,42 @@ type socket struct {
 }
 
 // sockets lists the addresses that a node binds.
-func sockets(cfg configs.Config) []socket {
+func sockets(cfg configs.Config) ([]socket, error) {
 	var all []socket
 	for i, l := range cfg.Listeners {
 		all = append(all, socket{key: "listeners/" + strconv.Itoa(i) + "/bind", bind: l.Bind})
 	}
-	if !cfg.Single() {
+	if cfg.Joinable() {
 		all = append(all, socket{key: "cluster/bind", bind: cfg.Cluster.Bind})
 	}
-	if cfg.Consensus.Backend != "solo" {
-		all = append(all, socket{key: "consensus/peer/listen", bind: cfg.Consensus.Peer.Listen, patience: pluginExitTimeout})
+	peer, err := currentSocket(cfg)
+	return append(append(all, peer...), socket{key: "admin/bind", bind: cfg.Admin.Bind}), err
+}
+
+// currentSocket returns the address of the backend that the node starts with, if it has one.
+func currentSocket(cfg configs.Config) ([]socket, error) {
+	replica, err := datadir.ReplicaOf(cfg.Node.DataDir, Identity(cfg))
+	if err != nil || observes(replica) {
+		return nil, configError(err)
 	}
-	return append(all, socket{key: "admin/bind", bind: cfg.Admin.Bind})
+	r, err := resolverAtStart(cfg)
+	if err != nil || r.logs.Current.Backend == configs.Solo {
+		return nil, err
+	}
+	d, err := r.merged(r.logs.Current)
+	if err != nil {
+		return nil, err
+	}
+	peer, err := peerOf(cfg, d)
+	return []socket{peerSocket(d, peer.Listen)}, err
+}
+
+func peerSocket(d definition, listen string) socket {
+	s := socket{key: "consensus/peer/listen", bind: listen, patience: pluginExitTimeout}
+	if d.PortOffset != 0 {
+		s.key = configs.SectionKey(d.Backend) + "/peer/listen"
+	}
+	return s
 }
 
 // preflight checks the data directory and briefly binds every address, so that problems are
@@ -50,10 +74,22 @@ func preflight(ctx context.Context, cfg configs.Config) error {
 			return configError(err)
 		}
 	}
-	for _, s := range sockets(cfg) {
-		if err := s.try(ctx); err != nil {
-			return s.explain(err, cfg.Origins[s.key])
+	all, err := sockets(cfg)
+	if err != nil {
+		return err
+	}
+	for _, s := range all {
+		if err := s.check(ctx, cfg); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// check returns why the address cannot be bound, and what to do.
+func (s socket) check(ctx context.Context, cfg configs.Config) error {
+	if err := s.try(ctx); err != nil {
+		return s.explain(err, cfg.Origins[s.key])
 	}
 	return nil
 }

@@ -1,16 +1,57 @@
 package node
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
 
 	"github.com/quorate/quorate/cmd/quorate/certificates"
 	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/chain"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/replica"
 )
+
+// AsRunning returns cfg with the backend that the node would start with as its choice, and that backend's settings.
+// It may start a plugin to query it.
+func AsRunning(ctx context.Context, cfg configs.Config) (configs.Config, error) {
+	r, err := resolverAtStart(cfg)
+	if err != nil {
+		return cfg, err
+	}
+	d, err := r.define(ctx, r.logs.Current)
+	if err != nil {
+		return cfg, err
+	}
+	c, section := &cfg.Consensus, d.section()
+	c.Backend, c.Options = d.Backend, nil
+	if configs.SectionOf(d.Backend) == configs.ExternalBackend {
+		c.External = section.External
+	}
+	c.Backends = map[string]configs.Backend{configs.SectionOf(d.Backend): section}
+	return cfg, nil
+}
+
+// CurrentSpec is like HostSpec, but for the current generation of the node's log. cfg comes from AsRunning.
+func CurrentSpec(cfg configs.Config) (host.Spec, chain.Generation, error) {
+	r, err := resolverAtStart(cfg)
+	if err != nil {
+		return host.Spec{}, chain.Generation{}, err
+	}
+	g := r.logs.Current
+	d, err := r.merged(g)
+	if err != nil {
+		return host.Spec{}, g, err
+	}
+	spec, err := hostSpec(cfg, d)
+	if err == nil && g.Number > 0 {
+		spec.Groups[0].Members = g.Members
+	}
+	return spec, g, err
+}
 
 // ReplayCommitLog is [replica.ReplayCommitLog] for a stopped node whose data directory the caller has
 // locked.

@@ -109,18 +109,19 @@ func clusterTLS(c *core.Config, cluster configs.Cluster, certs *certificates.Wat
 	return nil
 }
 
-// watchPluginTLS passes renewed certificates to a backend that was started with initial.
-func watchPluginTLS(c configs.PeerTLS, initial *consensus.PeerTLS, certs *certificates.Watcher, backend consensus.Client) {
+// watchPluginTLS passes renewed certificates to a backend that was started with initial, until the result
+// is called.
+func watchPluginTLS(key string, c configs.PeerTLS, initial *consensus.PeerTLS, certs *certificates.Watcher, backend consensus.Client) (stop func()) {
 	if initial == nil {
-		return
+		return func() {}
 	}
 	m := certificates.Material{CA: initial.CA, Cert: initial.Cert, Key: initial.Key}
-	watchPeers("consensus/peer/tls", c, m, certs, func(ctx context.Context, fresh *consensus.PeerTLS) error {
+	return watchPeers(key, c, m, certs, func(ctx context.Context, fresh *consensus.PeerTLS) error {
 		ctx, cancel := context.WithTimeout(ctx, reloadWait)
 		defer cancel()
 		err := backend.ReloadPeerTLS(ctx, *fresh)
 		switch {
-		case errors.Is(err, consensus.ErrUnavailable):
+		case errors.Is(err, consensus.ErrUnavailable), errors.Is(err, consensus.ErrShuttingDown):
 			return nil // the backend gets them when it restarts
 		case errors.Is(err, consensus.ErrUnsupported):
 			return fmt.Errorf("the consensus backend reads them only when it starts: restart the node (%w)", err)
@@ -130,11 +131,8 @@ func watchPluginTLS(c configs.PeerTLS, initial *consensus.PeerTLS, certs *certif
 	})
 }
 
-func watchPeers(name string, c configs.PeerTLS, m certificates.Material, certs *certificates.Watcher, take func(context.Context, *consensus.PeerTLS) error) {
-	if !c.Enabled() {
-		return
-	}
-	certs.Add(name, peerFiles(c), m, func(ctx context.Context, fresh certificates.Material) error {
+func watchPeers(name string, c configs.PeerTLS, m certificates.Material, certs *certificates.Watcher, take func(context.Context, *consensus.PeerTLS) error) (stop func()) {
+	return certs.Add(name, peerFiles(c), m, func(ctx context.Context, fresh certificates.Material) error {
 		if err := fresh.CheckPeer(); err != nil {
 			return err
 		}

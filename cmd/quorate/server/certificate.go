@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 
 	"github.com/quorate/quorate/cmd/quorate/checksum"
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus/consensustest/kit"
 	"github.com/quorate/quorate/consensus/host"
 )
@@ -19,17 +18,17 @@ const certifiedLevel = 3
 // warnUncertified logs a warning if the metadata log is about to be entrusted to an external backend
 // that has not been shown to honour the contract. It never blocks the start, because running
 // a custom plugin is a deliberate choice.
-func warnUncertified(cfg configs.Consensus, backend string, log *slog.Logger) {
-	if cfg.Backend != host.External {
+func warnUncertified(spec host.Spec, backend string, log *slog.Logger) {
+	if spec.Name != host.External {
 		return
 	}
-	sum, err := checksum.File(cfg.External.Path)
+	sum, err := checksum.File(spec.Path)
 	if err != nil {
-		log.Warn("cannot look for the consensus plugin's certificate", "path", cfg.External.Path, "error", err)
+		log.Warn("cannot look for the consensus plugin's certificate", "path", spec.Path, "error", err)
 		return
 	}
-	advice := fmt.Sprintf("quorate plugin verify %s --level %d --certificate %s", cfg.External.Path, certifiedLevel, filepath.Dir(cfg.External.Path))
-	path := kit.CertificatePath(cfg.External.Path, backend)
+	advice := fmt.Sprintf("quorate plugin verify %s --level %d --certificate %s", spec.Path, certifiedLevel, filepath.Dir(spec.Path))
+	path := kit.CertificatePath(spec.Path, backend)
 	switch c, err := kit.ReadCertificate(path, backend, sum); {
 	case err != nil:
 		log.Warn("the consensus plugin is not certified", "plugin", backend, "certificate", path, "reason", err.Error(), "advice", advice)

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/cmd/quorate/checksum"
-	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus/consensustest/kit"
+	"github.com/quorate/quorate/consensus/host"
 )
 
 func TestWarnUncertified(t *testing.T) {
@@ -44,7 +44,7 @@ func TestWarnUncertified(t *testing.T) {
 				}
 			}
 			var logged bytes.Buffer
-			warnUncertified(configs.Consensus{Backend: tt.backend, External: configs.External{Path: plugin}}, "my-raft", slog.New(slog.NewTextHandler(&logged, nil)))
+			warnUncertified(host.Spec{Name: tt.backend, Path: plugin}, "my-raft", slog.New(slog.NewTextHandler(&logged, nil)))
 			if !strings.Contains(logged.String(), tt.want) || (tt.want == "") != (logged.Len() == 0) {
 				t.Errorf("got %q, want %q", logged.String(), tt.want)
 			}

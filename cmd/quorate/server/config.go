@@ -5,11 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
-	"os"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/node"
@@ -75,7 +72,7 @@ func DiagnoseBuiltIn(cfg configs.Config) ([]consensus.Diagnostic, error) {
 		return nil, nil
 	}
 	backend := newBackend()
-	diagnostics := below("consensus/options", backend.Validate(spec.Start.Options))
+	diagnostics := ofOptions(cfg, backend.Validate(spec.Start.Options))
 	if checker, ok := backend.(startChecker); ok {
 		first, err := firstMembers(cfg, spec)
 		if err != nil {
@@ -105,21 +102,29 @@ func below(section string, diagnostics []consensus.Diagnostic) []consensus.Diagn
 
 // DiagnoseExternal queries an external backend in a temporary process, and leaves nothing behind.
 func DiagnoseExternal(ctx context.Context, cfg configs.Config) ([]consensus.Diagnostic, error) {
-	dir, err := os.MkdirTemp("", "quorate-validate-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir)
-	cfg.Node.DataDir = dir
-	spec, err := node.HostSpec(cfg)
-	if err != nil {
+	diagnostics, err := node.DiagnoseOptions(ctx, cfg)
+	if _, ok := errors.AsType[*node.ConfigError](err); ok {
 		return nil, nodeError(err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	_, diagnostics, err := host.Describe(ctx, spec, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, cli.Exit(cli.ExitUsage, err)
 	}
-	return below("consensus/options", diagnostics), nil
+	return ofOptions(cfg, diagnostics), nil
+}
+
+// ofOptions expands the paths of diagnostics for the chosen backend's options to full keys.
+func ofOptions(cfg configs.Config, diagnostics []consensus.Diagnostic) []consensus.Diagnostic {
+	for i := range diagnostics {
+		diagnostics[i].Path = cfg.OptionKey(cfg.Consensus.Backend, diagnostics[i].Path)
+	}
+	return diagnostics
+}
+
+// reloadConfig reads a running node's configuration again. Its error is one line for the log.
+func reloadConfig(src configs.Source) (configs.Config, error) {
+	cfg, err := configs.Load(src)
+	if problems, ok := errors.AsType[*configs.Problems](err); ok {
+		return cfg, errors.New(strings.Join(problems.Lines(), "; "))
+	}
+	return cfg, err
 }

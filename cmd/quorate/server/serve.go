@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/node"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/host"
 )
 
 // NewServe returns the serve command. tools is the command that runs the full quorate, for the greeting of --dev.
@@ -46,6 +47,7 @@ func NewServe(tools string) *cobra.Command {
 				return err
 			}
 			opts := node.Options{UnsafeTruncate: unsafeTruncate, Ready: greeting(dev, tools, cfg, d.stdout)}
+			opts.Reload = func() (configs.Config, error) { return reloadConfig(src) }
 			if inProcess {
 				newBackend, ok := Backends[cfg.Consensus.Backend]
 				if !ok {
@@ -76,7 +78,7 @@ func serve(ctx context.Context, cfg configs.Config, file string, d *daemon, opts
 		log.Info("cannot raise the timer slack, so the node will use more CPU under load", "error", err)
 	}
 	opts.Version, opts.Hangups, opts.DroppedLogLines = cli.Version(), d.hangups, d.stderr.Lost
-	opts.Launched = func(plugin consensus.Description) { warnUncertified(cfg.Consensus, plugin.Backend, log) }
+	opts.Launched = func(spec host.Spec, plugin consensus.Description) { warnUncertified(spec, plugin.Backend, log) }
 	n, err := node.New(cfg, opts, log)
 	if err != nil {
 		return nodeError(err)

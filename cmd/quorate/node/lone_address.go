@@ -1,0 +1,76 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/chain"
+)
+
+const (
+	// addressTimeout bounds one attempt to correct the node's address, and addressPause follows a failed one.
+	addressTimeout = 10 * time.Second
+	addressPause   = time.Second
+)
+
+// keepReachable corrects the address at which the metadata log lists a single node. The log may date from
+// a time when the node had no address for others, and a node that joins could not reach it there. It returns
+// once that is done or ctx ends.
+func (b *backends) keepReachable(ctx context.Context, log *chain.Log, replica uint64) {
+	for {
+		leadership, changed := log.LeaderFor(consensus.Metadata)
+		var retry <-chan time.Time
+		if leadership.Role == consensus.LeaderReady {
+			err := b.correctAddress(ctx, log, replica)
+			if err == nil || ctx.Err() != nil {
+				return
+			}
+			b.log.Warn("cannot correct this node's address in the metadata log; retrying", "error", err)
+			retry = time.After(addressPause)
+		}
+		select {
+		case <-changed:
+		case <-retry:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (b *backends) correctAddress(ctx context.Context, log *chain.Log, replica uint64) error {
+	g, _ := log.Generation()
+	p, ok := b.processes.find(func(p *process) bool { return p.Number == g.Number })
+	if !ok || g.Backend == configs.Solo || hasNoPort(p.advertise) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, addressTimeout)
+	defer cancel()
+	m, err := log.Members(ctx, consensus.Metadata)
+	if err != nil {
+		return err
+	}
+	for _, self := range m.Members {
+		// With other members, the listed address may be the result of consensus set-address.
+		if self.ReplicaID != replica || self.Address == p.advertise || len(m.Members) > 1 && !hasNoPort(self.Address) {
+			continue
+		}
+		old := self.Address
+		self.Address = p.advertise
+		_, err := log.ChangeMembers(ctx, consensus.Metadata, m.ConfigIndex, []consensus.Change{{Op: consensus.SetAddress, Member: self}})
+		if errors.Is(err, consensus.ErrUnsupported) {
+			b.log.Warn("other nodes cannot join: the consensus backend cannot change this node's address", "address", old)
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		b.log.Info("corrected this node's address in the metadata log", "from", old, "to", self.Address)
+	}
+	return nil
+}
+
+func hasNoPort(address string) bool { return strings.HasSuffix(address, ":0") }
