@@ -2,6 +2,7 @@ package configs
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -41,7 +42,7 @@ func kafkaNode(doc string) *node {
 	n := &node{kind: section, doc: doc, children: make(map[string]*node)}
 	for _, s := range settings.Brokers {
 		n.children[s.Name] = &node{doc: s.Doc, value: valueOf(s), hidden: !listed(s)}
-		if s.Key == "" {
+		if s.Key == "" && s.Scope == settings.Anywhere {
 			n.names = append(n.names, s.Name)
 		}
 	}
@@ -50,7 +51,7 @@ func kafkaNode(doc string) *node {
 
 // listed reports whether a setting offers a choice: it is a key of this section and has more than
 // one value.
-func listed(s settings.Setting) bool { return s.Key == "" && !s.Fixed() }
+func listed(s settings.Setting) bool { return s.Key == "" && s.Scope == settings.Anywhere && !s.Fixed() }
 
 // valueOf says what a setting must look like in the file.
 func valueOf(s settings.Setting) value {
@@ -79,6 +80,9 @@ func (v value) parseSetting(text string) (any, error) {
 	s := *v.setting
 	if s.Key != "" {
 		return nil, fmt.Errorf("set %s instead", s.Key)
+	}
+	if s.Scope != settings.Anywhere {
+		return nil, errors.New("this setting does not belong in the file; set it on the running cluster with quorate broker config set")
 	}
 	if text == "" && s.Type != settings.List || text == s.Unset && text != "" {
 		return "", nil

@@ -62,6 +62,13 @@ func (a *API) configsOf(img *metadata.Image, r *kmsg.DescribeConfigsRequestResou
 		if err != nil {
 			return nil, protocol.Errorf(protocol.InvalidRequest, "Broker id must be an integer, but it is: %s", r.ResourceName)
 		}
+		if int32(id) != a.cfg.BrokerID && slices.Equal(r.ConfigNames, []string{settings.Cordon}) {
+			// Any broker knows this setting of another, so it can also be read while that one is down.
+			config := img.BrokerConfig(int32(id), nil)
+			def, _ := settings.Broker(settings.Cordon)
+			value, source := config.Value(def.Name)
+			return []kmsg.DescribeConfigsResponseResourceConfig{described(def, value, source, config.Synonyms(def.Name))}, nil
+		}
 		if int32(id) != a.cfg.BrokerID {
 			return nil, protocol.Errorf(protocol.InvalidRequest, "Unexpected broker id, expected %d or empty string, but received %s: each broker describes its own configuration.", a.cfg.BrokerID, r.ResourceName)
 		}

@@ -12,7 +12,7 @@ import (
 //
 //	v3  an error for the whole request
 //	v4  the size of the file system and its free space (KIP-827)
-//	v5  is_cordoned (KIP-1066), which is false
+//	v5  is_cordoned (KIP-1066)
 func (a *API) describeLogDirs(_ context.Context, _ *Session, req *kmsg.DescribeLogDirsRequest) (*kmsg.DescribeLogDirsResponse, error) {
 	type partition struct {
 		topic  string
@@ -26,7 +26,7 @@ func (a *API) describeLogDirs(_ context.Context, _ *Session, req *kmsg.DescribeL
 	}
 	dir, err := a.replicas.LogDir()
 	out := kmsg.NewDescribeLogDirsResponseDir()
-	out.Dir = dir.Path
+	out.Dir, out.IsCordoned = dir.Path, a.images.Current().BrokerConfig(a.cfg.BrokerID, a.cfg.Static).Cordoned()
 	out.ErrorCode, _ = a.verdict("describe log directories", err)
 	if err == nil {
 		out.TotalBytes, out.UsableBytes = int64(min(dir.Total, math.MaxInt64)), int64(min(dir.Usable, math.MaxInt64))

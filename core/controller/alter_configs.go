@@ -73,10 +73,25 @@ func (r *round) alterConfig(resource metadata.ConfigResource, changes []change, 
 		return err
 	}
 	records, err := changeRecords(resource, r.delta.Config(resource), changes)
+	if err == nil {
+		err = r.checkBalancingLevel(records)
+	}
 	if err != nil || validateOnly {
 		return err
 	}
 	return r.stage(records...)
+}
+
+// checkBalancingLevel refuses the settings that a controller or a broker of an older version would ignore.
+func (r *round) checkBalancingLevel(records []metadata.Record) error {
+	level := r.delta.FeatureLevel()
+	for _, rec := range records {
+		c, _ := rec.(metadata.ConfigRecord)
+		if level < metadata.BalancingLevel && (c.Name == settings.Cordon || c.Name == settings.ReassignmentRate) {
+			return protocol.Errorf(protocol.InvalidConfig, "%s requires feature level %d, but the cluster is at %d: upgrade every node, then run 'quorate cluster upgrade'", c.Name, metadata.BalancingLevel, level)
+		}
+	}
+	return nil
 }
 
 // configurable returns an error if a resource has no alterable configuration.
@@ -192,6 +207,10 @@ func settingOf(resource metadata.ConfigResource, name string) (settings.Setting,
 		return def, protocol.Errorf(protocol.InvalidConfig, "Unknown config name: %s", name)
 	case !def.Dynamic:
 		return def, protocol.Errorf(protocol.InvalidRequest, "Cannot update these configs dynamically: [%s]; brokers read it from their config file when they start.", name)
+	case def.Scope == settings.OneBroker && resource.Name == "":
+		return def, protocol.Errorf(protocol.InvalidRequest, "Cannot set %s for all brokers; name one broker.", name)
+	case def.Scope == settings.AllBrokers && resource.Name != "":
+		return def, protocol.Errorf(protocol.InvalidRequest, "Cannot set %s for one broker; set it for all.", name)
 	}
 	return def, nil
 }

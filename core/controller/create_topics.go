@@ -181,6 +181,9 @@ func (r *round) assignedPartition(id metadata.UUID, partition int, replicas []in
 			return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once.", b)
 		}
 	}
+	if err := refuseCordoned(r.delta, replicas); err != nil {
+		return nil, err
+	}
 	rec, ok := newPartition(r.delta, id, int32(partition), slices.Clone(replicas))
 	if !ok {
 		return nil, protocol.Errorf(protocol.InvalidReplicaAssignment, "All brokers specified in the manual partition assignment for partition %d are fenced or in controlled shutdown.", partition)

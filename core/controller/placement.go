@@ -13,8 +13,10 @@ import (
 type placement struct {
 	alive  []*metadata.Broker // interleaved by rack
 	fenced []*metadata.Broker // used only when there are too few live brokers
-	start  int
-	shift  int
+	// cordoned counts the brokers that are in neither list because they accept no new replicas.
+	cordoned int
+	start    int
+	shift    int
 }
 
 // newPlacement orders the brokers. The start is random, so that single-partition
@@ -22,9 +24,12 @@ type placement struct {
 func newPlacement(d *metadata.Delta, random *rand.Rand) *placement {
 	p := &placement{}
 	for b := range d.Brokers() {
-		if up(d, b.ID) {
+		switch {
+		case cordoned(d, b.ID):
+			p.cordoned++
+		case up(d, b.ID):
 			p.alive = append(p.alive, b)
-		} else {
+		default:
 			p.fenced = append(p.fenced, b)
 		}
 	}
@@ -33,6 +38,19 @@ func newPlacement(d *metadata.Delta, random *rand.Rand) *placement {
 		p.start, p.shift = random.IntN(n), random.IntN(n)
 	}
 	return p
+}
+
+// cordoned reports whether a broker accepts no new replicas (KIP-1066).
+func cordoned(d *metadata.Delta, id int32) bool { return d.BrokerConfig(id, nil).Cordoned() }
+
+// refuseCordoned returns an error if a client assigns a new replica to a cordoned broker.
+func refuseCordoned(d *metadata.Delta, added []int32) error {
+	for _, id := range added {
+		if cordoned(d, id) {
+			return protocol.Errorf(protocol.InvalidReplicaAssignment, "The manual partition assignment includes broker %d, which is cordoned; 'quorate broker drain %d --undo' lets it take replicas again.", id, id)
+		}
+	}
+	return nil
 }
 
 // rackOrder sorts brokers so that neighbours are in different racks where
@@ -53,6 +71,8 @@ func rackOrder(brokers []*metadata.Broker) []*metadata.Broker {
 // check returns an error if a replication factor cannot be satisfied.
 func (p *placement) check(factor int) error {
 	switch all := len(p.alive) + len(p.fenced); {
+	case p.cordoned > 0 && (factor > all || len(p.alive) == 0):
+		return protocol.Errorf(protocol.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): %d broker(s) are cordoned by 'quorate broker drain', which leaves %d, %d of them alive.", factor, p.cordoned, all, len(p.alive))
 	case factor > all:
 		return protocol.Errorf(protocol.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): only %d broker(s) are registered, %d of them alive.", factor, all, len(p.alive))
 	case len(p.alive) == 0:

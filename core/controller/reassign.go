@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/settings"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -48,6 +49,9 @@ func (r *round) reassign(topic string, requested kmsg.AlterPartitionAssignmentsR
 		return r.settle(rec, p, original)
 	}
 	if err := r.checkTarget(requested.Replicas, len(original), mayResize); err != nil {
+		return err
+	}
+	if err := refuseCordoned(r.delta, without(requested.Replicas, p.Replicas)); err != nil {
 		return err
 	}
 	removing := without(original, requested.Replicas)
@@ -179,5 +183,9 @@ func (r *round) unregister(id int32) error {
 		return protocol.Errorf(protocol.InvalidRequest, "Broker %d has replicas of %s: reassign them first.", id, named(held))
 	}
 	r.t.c.log.Info("broker unregistered", "broker", id, "epoch", b.Epoch)
-	return r.stage(metadata.UnregisterBrokerRecord{ID: id, Epoch: b.Epoch})
+	records := []metadata.Record{metadata.UnregisterBrokerRecord{ID: id, Epoch: b.Epoch}}
+	if cordoned(r.delta, id) { // a later broker with this id must not inherit the cordon
+		records = append(records, metadata.ConfigRecord{Resource: metadata.ResourceOfBroker(id), Name: settings.Cordon})
+	}
+	return r.stage(records...)
 }

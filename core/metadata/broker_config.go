@@ -8,6 +8,10 @@ import (
 	"github.com/quorate/quorate/core/settings"
 )
 
+// BalancingLevel is the first feature level with settings.Cordon and settings.ReassignmentRate, which older brokers
+// would ignore.
+const BalancingLevel int16 = 4
+
 // ConfigSource says where a value comes from.
 type ConfigSource int8
 
@@ -45,10 +49,21 @@ type layer struct {
 // BrokerConfig returns the configuration of a broker, whose config file sets static.
 func (i *Image) BrokerConfig(id int32, static Static) BrokerConfig {
 	return BrokerConfig{[3]layer{
-		{SourceBroker, i.Config(ConfigResource{Type: BrokerResource, Name: strconv.Itoa(int(id))})},
+		{SourceBroker, i.Config(ResourceOfBroker(id))},
 		{SourceClusterDefault, i.Config(ConfigResource{Type: BrokerResource})},
 		{SourceStatic, static},
 	}}
+}
+
+// ResourceOfBroker returns the resource that holds one broker's own settings.
+func ResourceOfBroker(id int32) ConfigResource {
+	return ConfigResource{Type: BrokerResource, Name: strconv.Itoa(int(id))}
+}
+
+// Cordoned reports whether the broker must not be given new replicas.
+func (c BrokerConfig) Cordoned() bool {
+	v, _ := c.Value(settings.Cordon)
+	return v != ""
 }
 
 // Value returns the value of a setting and where it comes from. The value is empty if nothing

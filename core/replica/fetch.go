@@ -64,9 +64,6 @@ func (m *Manager) Fetch(ctx context.Context, plan FetchPlan) []FetchResult {
 		stages.wait.Observe(time.Since(looked).Seconds())
 	}
 	f.noteQuiet()
-	if f.throttled > 0 {
-		m.quotas.sent.count(f.throttled, time.Now())
-		m.metrics.throttledBytes.WithLabelValues("leader").Add(float64(f.throttled))
-	}
+	m.countSent(f.throttled)
 	return f.results
 }

@@ -14,8 +14,8 @@ type leadership struct {
 	partitionEpoch int32
 	uncleanEpoch   int32 // the last epoch started by an unclean election, or 0
 	replicas, isr  []int32
-	adding         int  // number of replicas that a reassignment is still adding
-	mine           bool // this broker leads
+	adding         []int32 // replicas that a reassignment is still adding
+	mine           bool    // this broker leads
 	// epochStart is the log's end when this broker became the leader, or 0 on a follower.
 	epochStart int64
 	settings   *settings
@@ -30,7 +30,7 @@ func leadershipOf(self int32, part *metadata.Partition, s *settings) *leadership
 		uncleanEpoch:   part.UncleanEpoch,
 		replicas:       part.Replicas,
 		isr:            part.ISR,
-		adding:         len(part.Adding),
+		adding:         part.Adding,
 		mine:           part.Leader == self,
 		settings:       s,
 	}
@@ -38,7 +38,7 @@ func leadershipOf(self int32, part *metadata.Partition, s *settings) *leadership
 
 // minISR returns min.insync.replicas, capped by the number of replicas. Replicas being added count
 // once their reassignment is complete.
-func (l *leadership) minISR() int { return min(l.settings.minISR, len(l.replicas)-l.adding) }
+func (l *leadership) minISR() int { return min(l.settings.minISR, len(l.replicas)-len(l.adding)) }
 
 // underMinISR reports whether acks=all must be refused.
 func (l *leadership) underMinISR() bool { return len(l.isr) < l.minISR() }

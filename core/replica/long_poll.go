@@ -17,8 +17,8 @@ type longPoll struct {
 	parts   []polled
 	results []FetchResult
 
-	moved     bool // a high watermark is above what the follower knows
-	throttled int  // result bytes of throttled partitions
+	moved     bool       // a high watermark is above what the follower knows
+	throttled quotaBytes // result bytes of throttled partitions
 }
 
 // polled is one partition of a longPoll.
@@ -28,7 +28,7 @@ type polled struct {
 	seen     readState  // the state in which the result was read
 	start    int64      // the log start at a follower's first read
 	read     bool       // it has been read at least once
-	limited  bool       // a follower's read is throttled
+	limited  quotaKinds // the quotas that a follower's read counts towards
 	caughtUp bool       // a follower was in the ISR and had every record at the first read
 }
 
@@ -112,7 +112,7 @@ func (f *longPoll) watchAll() (stop func()) {
 // read checks every partition and reports whether the response is ready.
 func (f *longPoll) read() (done bool) {
 	total := 0
-	f.throttled = 0
+	f.throttled = quotaBytes{}
 	for i := range f.parts {
 		part, res := &f.parts[i], &f.results[i]
 		if part.p == nil {
@@ -124,9 +124,7 @@ func (f *longPoll) read() (done bool) {
 			f.readPart(part, res, room, total == 0)
 		}
 		total += res.Records.Size()
-		if part.limited {
-			f.throttled += res.Records.Size()
-		}
+		f.throttled.add(part.limited, res.Records.Size())
 		done = done || res.urgent() || total > 0 && part.cutShort(res)
 		done = f.plan.Replica && part.compareStart() || done
 		f.moved = part.compareHighWatermark(res) || f.moved

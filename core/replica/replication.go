@@ -52,7 +52,7 @@ type followers interface {
 	checkFollower(l *leadership, f Follower) error
 	lacksAll(r ReadRequest) bool
 	followerFetched(l *leadership, r ReadRequest, now time.Time)
-	limit(r ReadRequest, used, room int) (_ ReadRequest, throttled bool)
+	limit(r ReadRequest, used quotaBytes, room int) (ReadRequest, quotaKinds)
 	attend(id int32, w *Watched, fetchBegan time.Time) bool
 	announceStart(id int32, start int64) (news bool)
 

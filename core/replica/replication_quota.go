@@ -2,12 +2,14 @@ package replica
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/core/metadata"
+	names "github.com/quorate/quorate/core/settings"
 )
 
 // quota limits the rate of throttled replication (KIP-73). Excess bytes are a debt that blocks further
@@ -29,6 +31,13 @@ func (q *quota) set(perSecond int64) {
 	if q.perSecond != perSecond {
 		q.perSecond, q.paid = perSecond, time.Time{}
 	}
+}
+
+// limited reports whether a rate is set.
+func (q *quota) limited() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.perSecond != math.MaxInt64
 }
 
 // left returns how many bytes may be transferred now.
@@ -56,11 +65,45 @@ func (q *quota) count(bytes int, now time.Time) {
 type quotas struct {
 	sent   quota // bytes sent to followers: leader.replication.throttled.rate
 	copied quota // bytes copied from leaders: follower.replication.throttled.rate
+	// The same for replicas that a reassignment adds: reassignment.throttled.rate.
+	sentAdded, copiedAdded quota
 }
 
 func (q *quotas) set(c metadata.BrokerConfig) {
 	q.sent.set(c.Int64("leader.replication.throttled.rate"))
 	q.copied.set(c.Int64("follower.replication.throttled.rate"))
+	q.sentAdded.set(c.Int64(names.ReassignmentRate))
+	q.copiedAdded.set(c.Int64(names.ReassignmentRate))
+}
+
+// quotaKinds says why a replica is throttled: its topic lists it, or a reassignment adds it. If both hold, both quotas
+// apply.
+type quotaKinds struct{ listed, added bool }
+
+// quotaBytes counts the bytes of one response: for each kind of quota, and for either.
+type quotaBytes struct{ listed, added, either int }
+
+func (b *quotaBytes) add(kinds quotaKinds, bytes int) {
+	if kinds.listed {
+		b.listed += bytes
+	}
+	if kinds.added {
+		b.added += bytes
+	}
+	if kinds != (quotaKinds{}) {
+		b.either += bytes
+	}
+}
+
+// countSent counts the throttled bytes of a response to a follower.
+func (m *Manager) countSent(b quotaBytes) {
+	if b.either == 0 {
+		return
+	}
+	now := time.Now()
+	m.quotas.sent.count(b.listed, now)
+	m.quotas.sentAdded.count(b.added, now)
+	m.metrics.throttledBytes.WithLabelValues("leader").Add(float64(b.either))
 }
 
 // throttledPartitions are the partitions of a topic whose replica on this broker is
@@ -91,16 +134,29 @@ func parseThrottled(value string, broker int32) *throttledPartitions {
 	return list
 }
 
-// limit caps a follower's read at the remaining quota, and reports whether the read counts towards it.
-// used is what the response already takes from the quota, and room is the space left in it. Followers in
+// limit caps a follower's read at the remaining quota, and returns the quotas that the read counts towards.
+// used is what the response already takes from them, and room is the space left in it. Followers in
 // or about to join the ISR are never capped, because producers wait for them.
-func (lr *leaderRole) limit(r ReadRequest, used, room int) (_ ReadRequest, throttled bool) {
-	l := lr.leadership.Load()
-	if l == nil || !l.settings.sendThrottled.has(lr.key.partition) {
-		return r, false
+func (lr *leaderRole) limit(r ReadRequest, used quotaBytes, room int) (ReadRequest, quotaKinds) {
+	l, q := lr.leadership.Load(), &lr.m.quotas
+	if l == nil {
+		return r, quotaKinds{}
 	}
-	now := time.Now()
-	switch left := lr.m.quotas.sent.left(now) - used; {
+	kinds := quotaKinds{
+		listed: l.settings.sendThrottled.has(lr.key.partition),
+		added:  slices.Contains(l.adding, r.Replica.ID) && q.sentAdded.limited(),
+	}
+	if kinds == (quotaKinds{}) {
+		return r, kinds
+	}
+	now, left := time.Now(), math.MaxInt
+	if kinds.listed {
+		left = q.sent.left(now) - used.listed
+	}
+	if kinds.added {
+		left = min(left, q.sentAdded.left(now)-used.added)
+	}
+	switch {
 	case lr.keepsISR(l, r.Replica.ID, now):
 	case left <= 0:
 		r.MaxBytes, r.MinOne = 0, false
@@ -109,7 +165,7 @@ func (lr *leaderRole) limit(r ReadRequest, used, room int) (_ ReadRequest, throt
 		r.MinOne = r.MinOne || room >= r.MaxBytes
 		r.MaxBytes = min(r.MaxBytes, left)
 	}
-	return r, true
+	return r, kinds
 }
 
 // keepsISR reports whether a follower is in the ISR or about to join it.
@@ -123,16 +179,31 @@ func (lr *leaderRole) keepsISR(l *leadership, id int32, now time.Time) bool {
 	return lr.followers.KeepsUp(id, &v)
 }
 
+// throttled returns the quotas that this follower's fetches count towards. l may be nil.
+func (r *followerRole) throttled(l *leadership) quotaKinds {
+	if l == nil {
+		return quotaKinds{}
+	}
+	return quotaKinds{
+		listed: l.settings.copyThrottled.has(r.key.partition),
+		added:  slices.Contains(l.adding, r.m.cfg.BrokerID) && r.m.quotas.copiedAdded.limited(),
+	}
+}
+
 // boundByQuota reports whether this follower is throttled and outside the ISR.
 func (r *followerRole) boundByQuota() bool {
 	l := r.leadership.Load()
-	return l != nil && l.settings.copyThrottled.has(r.key.partition) && !l.inISR(r.m.cfg.BrokerID)
+	return r.throttled(l) != quotaKinds{} && !l.inISR(r.m.cfg.BrokerID)
 }
 
-// awaitsQuota reports whether this follower waits before it copies more: it is throttled, the
+// awaitsQuota reports whether this follower waits before it copies more: it is throttled, a
 // quota is used up, and it lacks committed records.
 func (r *followerRole) awaitsQuota(now time.Time) bool {
-	if !r.boundByQuota() || r.m.quotas.copied.left(now) > 0 {
+	if !r.boundByQuota() {
+		return false
+	}
+	kinds, q := r.throttled(r.leadership.Load()), &r.m.quotas
+	if usedUp := kinds.listed && q.copied.left(now) <= 0 || kinds.added && q.copiedAdded.left(now) <= 0; !usedUp {
 		return false
 	}
 	r.mu.Lock()
@@ -142,8 +213,14 @@ func (r *followerRole) awaitsQuota(now time.Time) bool {
 
 // countCopied counts the bytes fetched for a throttled replica.
 func (r *followerRole) countCopied(bytes int) {
-	if l := r.leadership.Load(); l != nil && l.settings.copyThrottled.has(r.key.partition) {
-		r.m.quotas.copied.count(bytes, time.Now())
-		r.m.metrics.throttledBytes.WithLabelValues("follower").Add(float64(bytes))
+	kinds := r.throttled(r.leadership.Load())
+	if kinds == (quotaKinds{}) {
+		return
 	}
+	var b quotaBytes
+	b.add(kinds, bytes)
+	now := time.Now()
+	r.m.quotas.copied.count(b.listed, now)
+	r.m.quotas.copiedAdded.count(b.added, now)
+	r.m.metrics.throttledBytes.WithLabelValues("follower").Add(float64(bytes))
 }

@@ -117,3 +117,37 @@ func TestIdlePartitionLeavesTheSessionWhenItsQuotaEnds(t *testing.T) {
 		}
 	}, "follower.replication.throttled.replicas", "*")
 }
+
+// The rate of reassignments holds back a replica that is being added, on either side, and no replica that is only behind.
+func TestAddedReplicaWaitsForTheReassignmentRate(t *testing.T) {
+	for _, side := range []string{"leader", "follower"} {
+		t.Run(side, func(t *testing.T) {
+			c := testCluster(t, 3, func(cfg *Config) { cfg.ReplicaLagTimeMax = time.Hour })
+			behind, moved := metadata.UUID{1}, metadata.UUID{2}
+			rate := metadata.ConfigRecord{Resource: metadata.ConfigResource{Type: metadata.BrokerResource}, Name: "reassignment.throttled.rate", Value: new("1")}
+			c.isolate(3, true)
+			c.commit(rate,
+				metadata.TopicRecord{Name: "behind", ID: behind},
+				metadata.PartitionRecord{TopicID: behind, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}, Leader: 1},
+				metadata.TopicRecord{Name: "moved", ID: moved},
+				metadata.PartitionRecord{TopicID: moved, Replicas: []int32{1, 2, 3}, Adding: []int32{3}, ISR: []int32{1, 2}, Leader: 1},
+			)
+			c.mustProduce(c.on(1, moved), AcksAll, "a")
+			c.mustProduce(c.on(1, behind), AcksAll, "b")
+			inDebt := &c.on(1, moved).m.quotas.sentAdded
+			if side == "follower" {
+				inDebt = &c.on(3, moved).m.quotas.copiedAdded
+			}
+			inDebt.count(3600, time.Now())
+			c.isolate(3, false)
+			c.awaitISR(behind, 1, 2, 3)
+			c.mustProduce(c.on(1, behind), AcksAll, "c") // broker 3 has had an answer for every partition
+			if end := c.on(3, moved).log.End(); end != 0 {
+				t.Errorf("the added replica has %d records", end)
+			}
+			rate.Value = nil
+			c.commit(rate)
+			c.awaitMark(3, moved, 1)
+		})
+	}
+}

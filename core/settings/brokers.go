@@ -3,6 +3,15 @@ package settings
 // RackAwareSelector is the value of replica.selector.class that turns on reads from followers.
 const RackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 
+// The settings behind `quorate broker drain` and `quorate cluster rebalance`.
+const (
+	// Cordon keeps new replicas off a broker (KIP-1066).
+	Cordon = "cordoned.log.dirs"
+	// ReassignmentRate limits only the replicas that reassignments add. Unlike Kafka's replication quotas it needs no
+	// lists of replicas, so a command can set and remove it without touching an operator's quotas.
+	ReassignmentRate = "reassignment.throttled.rate"
+)
+
 // Brokers lists all broker settings, in the order of the config file.
 var Brokers = []Setting{
 	{
@@ -171,6 +180,14 @@ var Brokers = []Setting{
 	{
 		Name: "follower.replication.throttled.rate", Type: Long, Default: maxLong, valid: atLeast(0), Dynamic: true,
 		Doc: "Maximum number of bytes per second that this broker fetches for the partitions in follower.replication.throttled.replicas.",
+	},
+	{
+		Name: ReassignmentRate, Type: Long, Default: maxLong, valid: atLeast(1), Dynamic: true, Scope: AllBrokers,
+		Doc: "Maximum number of bytes per second that each broker sends to, and fetches for, replicas that a reassignment adds. --throttle of quorate cluster rebalance and quorate broker drain sets it, and these commands remove it when they finish.",
+	},
+	{
+		Name: Cordon, Type: List, valid: everyDirectory{}, Dynamic: true, Scope: OneBroker,
+		Doc: "With *, the broker keeps its replicas but gets no new ones. quorate broker drain sets it.",
 	},
 	{
 		Name: "replica.alter.log.dirs.io.max.bytes.per.second", Type: Long, Default: maxLong, valid: atLeast(0), Dynamic: true,

@@ -56,6 +56,10 @@ func tableOf(table []Setting) string {
 			changes = "`" + s.Key + "`"
 		case s.Fixed():
 			changes = "never"
+		case s.Scope == OneBroker:
+			changes = "at once, per broker; not in the file"
+		case s.Scope == AllBrokers:
+			changes = "at once, for all; not in the file"
 		case s.Dynamic:
 			changes = "at once"
 		}

@@ -131,3 +131,15 @@ func (positive) check(value string) error {
 }
 
 func (positive) String() string { return "at least 0" }
+
+// everyDirectory accepts * or an empty list. The controller does not know a broker's path, so it could not check one.
+type everyDirectory struct{}
+
+func (everyDirectory) check(value string) error {
+	if value != "" && value != "*" {
+		return errors.New("use * instead of a path, because a broker has only one log directory")
+	}
+	return nil
+}
+
+func (everyDirectory) String() string { return "* or empty" }

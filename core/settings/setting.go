@@ -37,6 +37,8 @@ type Setting struct {
 	// Dynamic settings can be changed at run time. All topic settings are dynamic; dynamic broker settings can be
 	// changed for one broker or for all. Other settings are read at startup.
 	Dynamic bool
+	// Scope restricts where a dynamic broker setting can be set.
+	Scope Scope
 	// Kafka is Kafka's default if it differs, and Why is the reason for Quorate's.
 	Kafka, Why string
 	// Key is the key of the config file that the value comes from, if that is not in the
@@ -52,6 +54,17 @@ type Setting struct {
 	// wide marks an Int that accepts 64 bits, as released config files may need. Clients still see Kafka's type.
 	wide bool
 }
+
+// Scope says where a dynamic broker setting can be set.
+type Scope int8
+
+// The scopes. A setting with a scope other than Anywhere is never in a config file, so any broker knows its value on
+// every other broker.
+const (
+	Anywhere   Scope = iota // in the config file, for one broker, or for all
+	OneBroker               // only at run time, for one broker
+	AllBrokers              // only at run time, for all brokers
+)
 
 // parsedAs returns the type whose range the setting's values have.
 func (s Setting) parsedAs() Type {
