@@ -26,11 +26,7 @@ func newList(conn *kafka.Connection) *cobra.Command {
 				}
 				var rows [][]any
 				for _, b := range list {
-					state := "up"
-					if b.Fenced {
-						state = "fenced"
-					}
-					rows = append(rows, []any{b.ID, b.Address, b.Rack, state, b.Replicas, b.Leads})
+					rows = append(rows, []any{b.ID, b.Address, b.Rack, state(b), b.Replicas, b.Leads})
 				}
 				return out.Print(cmd.OutOrStdout(), list, []string{"id", "address", "rack", "state", "replicas", "leads"}, rows)
 			})
@@ -38,4 +34,18 @@ func newList(conn *kafka.Connection) *cobra.Command {
 	}
 	out.Register(cmd)
 	return cmd
+}
+
+func state(b view.Broker) string {
+	state := "up"
+	if b.Fenced {
+		state = "fenced"
+	}
+	switch {
+	case !b.Cordoned:
+		return state
+	case b.Replicas > 0:
+		return state + ",draining"
+	}
+	return state + ",drained"
 }

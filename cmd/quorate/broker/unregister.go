@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 	"fmt"
-	"strconv"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -18,18 +17,18 @@ func newUnregister(conn *kafka.Connection) *cobra.Command {
 	return &cobra.Command{
 		Use:   "unregister BROKER",
 		Short: "Unregister a broker that is permanently gone and has no replicas",
-		Long: `Unregister a broker that is permanently gone and has no replicas. Its replica of the
-metadata log is removed separately: see quorate consensus remove.`,
+		Long: `Unregister a broker that is permanently gone and has no replicas; quorate broker drain moves
+them. Its replica of the metadata log is removed separately: see quorate consensus remove.`,
 		Example: `  quorate broker unregister 1`,
 		Args:    cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			id, err := strconv.ParseInt(args[0], 10, 32)
-			if err != nil || id < 0 {
-				return cli.Usagef("%q is not a broker id", args[0])
+			id, err := parseID(args[0])
+			if err != nil {
+				return err
 			}
 			return conn.WithClient(cmd.Context(), func(ctx context.Context, client *kgo.Client) error {
 				req := kmsg.NewPtrUnregisterBrokerRequest()
-				req.BrokerID = int32(id)
+				req.BrokerID = id
 				resp, err := req.RequestWith(ctx, client)
 				if err != nil {
 					return failure.Explain(err, "")
