@@ -97,7 +97,6 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	if cfg.Admin != nil {
 		b.registry = cfg.Admin.Metrics()
 	}
-	b.registry.MustRegister(consensusMetrics{client})
 	b.roster = membership.NewRoster(client, log)
 	b.images = metadata.NewLoader(client, consensus.Metadata, metadata.DefaultLoaderConfig(), log)
 	b.pool = interbroker.New(cfg.Interbroker, b.peerAddresses, log)
@@ -115,6 +114,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.images.OnImage("replica", b.replicas.OnImage)
 	b.images.OnImage("group", b.groups.OnImage)
 	b.images.OnImage("server", b.configure)
+	b.logView().register(b.registry)
 	if err := b.buildServers(); err != nil {
 		return nil, err
 	}
@@ -124,7 +124,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 // buildServers creates separate servers for clients and brokers. Brokers are served from the
 // start, clients only once this broker is unfenced.
 func (b *Broker) buildServers() (err error) {
-	apis := api.New(b.cfg.API, b.images, b.replicas, apiController{b.decisions, b.roster.Leader}, b.groups, b.txns, b.markers, quorum{b.consensus.Client, b.roster.Leader, b.pool}, b.telemetry, b.log)
+	apis := api.New(b.cfg.API, b.images, b.replicas, apiController{b.decisions, b.roster.Leader}, b.groups, b.txns, b.markers, annotatedQuorum{quorum{b.consensus.Client, b.roster.Leader, b.pool}, b.logView()}, b.telemetry, b.log)
 	own := b.cfg.Server
 	own.Authentication = b.buildAuthentication()
 	for _, l := range b.cfg.Listeners {
@@ -163,7 +163,7 @@ func (b *Broker) Listen() error {
 	b.registration.Store(controller.NewRegistration(who, b.decisions, b.consensus.Client, b.images, b.log))
 	if b.cfg.Admin != nil {
 		b.cfg.Admin.Attach(b.checks(),
-			admin.WithConsensus(b.cfg.BrokerID, b.consensus.Client, func() uint64 { return b.images.Current().Index }, b.reserveReplica),
+			admin.WithConsensus(b.cfg.BrokerID, b.consensus.Client, func() uint64 { return b.images.Current().Index }, b.reserveReplica, b.logView()),
 			admin.WithSnapshots(b.cfg.BrokerID, b.consensus.Client, b.images))
 	}
 	return nil

@@ -5,11 +5,15 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/admin"
+	"github.com/quorate/quorate/core/chain"
 )
 
 const (
@@ -19,18 +23,37 @@ const (
 	maxPluginSeries = 2000
 )
 
-// consensusMetrics exports the consensus plugin's process metrics and the backend's metrics as
-// quorate_consensus_… with the backend as a label.
-type consensusMetrics struct{ client consensus.Client }
+// backendPrefixes gives the backends of a node metric names of their own, by their use. A label would change the
+// series that dashboards and alerts know, and two backends may give one name different labels.
+var backendPrefixes = map[string]string{
+	admin.CurrentBackend: "quorate_consensus_",
+	"next":               "quorate_next_consensus_",
+	"previous":           "quorate_previous_consensus_",
+}
+
+// consensusMetrics exports the process metrics and the own metrics of each running backend, with the backend as a label.
+type consensusMetrics struct{ running func() []chain.Running }
 
 // Describe implements prometheus.Collector. It sends nothing, because a backend's metrics are not
 // known in advance.
 func (consensusMetrics) Describe(chan<- *prometheus.Desc) {}
 
-// Collect implements prometheus.Collector.
+// Collect implements prometheus.Collector. It asks the backends at once, so that a hung one does not delay the others.
 func (c consensusMetrics) Collect(out chan<- prometheus.Metric) {
-	s := series{out: out, backend: c.client.Describe().Backend, seen: map[string]bool{}, shapes: map[string]string{}}
-	h := c.client.Health()
+	var wg sync.WaitGroup
+	for _, r := range c.running() {
+		s := &series{
+			out: out, prefix: backendPrefixes[r.Role], backend: r.Client.Describe().Backend,
+			seen: map[string]bool{}, shapes: map[string]string{},
+		}
+		wg.Go(func() { s.collect(r.Client) })
+	}
+	wg.Wait()
+}
+
+// collect emits the metrics of one backend.
+func (s *series) collect(client consensus.Client) {
+	h := client.Health()
 	up := 0.0
 	if h.State == "running" || h.State == "slow" {
 		up = 1
@@ -54,7 +77,7 @@ func (c consensusMetrics) Collect(out chan<- prometheus.Metric) {
 	s.add(consensus.Metric{Name: "plugin_sync_age_seconds", Value: h.SyncAge.Seconds()})
 	ctx, cancel := context.WithTimeout(context.Background(), pluginMetricsWait)
 	defer cancel()
-	own, err := c.client.Metrics(ctx)
+	own, err := client.Metrics(ctx)
 	if err != nil {
 		return // the plugin has no metrics, or is down (see plugin_up)
 	}
@@ -68,9 +91,10 @@ func (c consensusMetrics) Collect(out chan<- prometheus.Metric) {
 }
 
 // series emits metrics, skipping any that would fail the whole scrape: invalid names, duplicate
-// series, and names reused with different labels.
+// series, names reused with different labels, and names that belong to a summary.
 type series struct {
 	out     chan<- prometheus.Metric
+	prefix  string
 	backend string
 	seen    map[string]bool
 	shapes  map[string]string // label names and kind by name
@@ -99,15 +123,26 @@ func (s *series) send(name, kind string, labels map[string]string, build func(*p
 		values[i] = labels[n]
 	}
 	id, shape := fmt.Sprintf("%q%q", name, values), fmt.Sprintf("%q%s", names, kind)
-	if known, ok := s.shapes[name]; s.seen[id] || ok && known != shape {
+	if known, ok := s.shapes[name]; s.seen[id] || ok && known != shape || s.clashes(name, kind) {
 		return
 	}
 	s.seen[id], s.shapes[name] = true, shape
-	desc := prometheus.NewDesc("quorate_consensus_"+name, "Reported by the consensus plugin or its supervisor.",
+	desc := prometheus.NewDesc(s.prefix+name, "Reported by the consensus plugin or its supervisor.",
 		names, prometheus.Labels{"backend": s.backend})
 	metric, err := build(desc, values)
 	if err != nil {
 		return // Prometheus rejects the name or a label
 	}
 	s.out <- metric
+}
+
+// clashes reports whether a metric and an earlier one differ only by a suffix that a summary reserves.
+func (s *series) clashes(name, kind string) bool {
+	for _, suffix := range []string{"_count", "_sum"} {
+		base, ok := strings.CutSuffix(name, suffix)
+		if ok && strings.HasSuffix(s.shapes[base], "summary") || kind == "summary" && s.shapes[name+suffix] != "" {
+			return true
+		}
+	}
+	return false
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/consensustest"
+	"github.com/quorate/quorate/core/chain"
 )
 
 // measured is a backend with metrics.
@@ -38,6 +39,7 @@ func TestConsensusMetrics(t *testing.T) {
 		{Name: "label", Value: 1, Labels: map[string]string{"not a label": "x"}},
 		{Name: "backend_label", Value: 1, Labels: map[string]string{"backend": "x"}},
 		{Name: "", Value: 1},
+		{Name: "commit_seconds_count", Value: 1, Labels: peer("2")},
 		{Name: "utf", Value: 1, Labels: map[string]string{"a": "\xff"}},
 	}}
 	got := gather(t, client)
@@ -65,13 +67,13 @@ func TestConsensusSummaries(t *testing.T) {
 		return consensus.Metric{Name: name, Counter: true, Value: value, Labels: map[string]string{"group": "1"}}
 	}
 	reg := prometheus.NewRegistry()
-	reg.MustRegister(consensusMetrics{measured{Fake: consensustest.NewFake(), metrics: []consensus.Metric{
+	reg.MustRegister(consensusMetrics{only(measured{Fake: consensustest.NewFake(), metrics: []consensus.Metric{
 		counter("log_sync_seconds_count", 7), counter("log_sync_seconds_sum", 3.5),
 		{Name: "log_sync_seconds", Value: 0.25, Labels: quantile("1", "0.5")},
 		{Name: "log_sync_seconds", Value: 0.75, Labels: quantile("1", "0.99")},
 		{Name: "log_sync_seconds", Value: 0.5, Labels: quantile("2", "0.99")},
 		counter("snapshots_total", 2),
-	}}})
+	}})})
 	w := httptest.NewRecorder()
 	promhttp.HandlerFor(reg, promhttp.HandlerOpts{}).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), "GET", "/", nil))
 	page := w.Body.String()
@@ -90,11 +92,43 @@ func TestConsensusSummaries(t *testing.T) {
 	}
 }
 
-// gather returns the name and value of every series.
+// During a switch two backends run, which may have the same name and disagree about a metric's labels.
+func TestMetricsOfTwoBackends(t *testing.T) {
+	current := measured{Fake: consensustest.NewFake(), metrics: []consensus.Metric{{Name: "queue_length", Value: 3}}}
+	other := measured{Fake: consensustest.NewFake(), metrics: []consensus.Metric{
+		{Name: "queue_length", Counter: true, Value: 4, Labels: map[string]string{"peer": "2"}},
+	}}
+	other.SetDown(true)
+	for _, use := range []string{"next", "previous"} {
+		got := gatherFrom(t, func() []chain.Running {
+			return []chain.Running{{Role: "current", Client: current}, {Role: use, Client: other}}
+		})
+		for _, want := range []string{
+			"quorate_consensus_plugin_up 1", "quorate_consensus_queue_length 3",
+			"quorate_" + use + "_consensus_plugin_up 0", "quorate_" + use + "_consensus_queue_length 4",
+		} {
+			if !slices.Contains(got, want) {
+				t.Errorf("%s is missing from %q", want, got)
+			}
+		}
+	}
+}
+
+// only lists c as the only running backend.
+func only(c consensus.Client) func() []chain.Running {
+	return logView{log: MetadataLog{Client: c}}.Running
+}
+
 func gather(t *testing.T, c consensus.Client) []string {
 	t.Helper()
+	return gatherFrom(t, only(c))
+}
+
+// gatherFrom returns the name and value of every series.
+func gatherFrom(t *testing.T, running func() []chain.Running) []string {
+	t.Helper()
 	reg := prometheus.NewRegistry()
-	reg.MustRegister(consensusMetrics{c})
+	reg.MustRegister(consensusMetrics{running})
 	families, err := reg.Gather()
 	if err != nil {
 		t.Error(err)

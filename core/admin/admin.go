@@ -93,10 +93,10 @@ type Option func(*http.ServeMux, *slog.Logger)
 // WithConsensus serves the state of a node's metadata log, and changes to its membership and
 // leadership, below /consensus. applied is the index that the node has applied; reserve permanently
 // reserves the id of a new replica, and refuses one that was used before (rule M1) with
-// ErrInvalidArgument.
-func WithConsensus(node int32, client consensus.Client, applied func() uint64, reserve func(context.Context, consensus.Member) error) Option {
+// ErrInvalidArgument. chain may be nil.
+func WithConsensus(node int32, client consensus.Client, applied func() uint64, reserve func(context.Context, consensus.Member) error, chain Chain) Option {
 	return func(mux *http.ServeMux, log *slog.Logger) {
-		(&consensusAPI{node: node, client: client, applied: applied, reserve: reserve, log: log}).register(mux)
+		(&consensusAPI{node: node, client: client, applied: applied, reserve: reserve, chain: chain, log: log}).register(mux)
 	}
 }
 

@@ -28,6 +28,7 @@ type consensusAPI struct {
 	client  consensus.Client
 	applied func() uint64 // this node's applied index in the metadata log
 	reserve func(context.Context, consensus.Member) error
+	chain   Chain // may be nil
 	log     *slog.Logger
 }
 

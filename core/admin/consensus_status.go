@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/view/switching"
 )
 
 // ConsensusStatus is the response to GET /consensus: one node's view of the metadata log, and the
@@ -20,6 +21,14 @@ type ConsensusStatus struct {
 	Peers   []PeerProgress `json:"peers,omitempty"` // as the leader sees them
 	// Error explains why Replica, Config and Peers are unknown. It is empty otherwise.
 	Error string `json:"error,omitempty"`
+
+	// Name is the current backend's name in the config file; Backend is what its plugin calls itself.
+	Name string `json:"name,omitempty"`
+	// Generation is 0 until the first switch of backends, and grows with each.
+	Generation uint64               `json:"generation"`
+	Backends   []BackendStatus      `json:"backends,omitempty"` // all that run on the node; none on an observer
+	Observers  []switching.Observer `json:"observers,omitempty"`
+	Switch     switching.Status     `json:"switch,omitzero"`
 }
 
 // PluginStatus describes the state of the plugin's process.
@@ -89,36 +98,57 @@ type PeerProgress struct {
 
 func (c *consensusAPI) status(ctx context.Context) ConsensusStatus {
 	d := c.client.Describe()
-	s := ConsensusStatus{Node: c.node, Backend: d.Backend, Version: d.Version, Plugin: c.plugin(ctx, d)}
 	l, _ := c.client.LeaderFor(consensus.Metadata)
-	s.Replica = ReplicaStatus{Role: l.Role.String(), Term: l.Term, Leader: l.Leader, AppliedIndex: c.applied()}
-	st, err := c.client.Status(ctx, consensus.Metadata)
+	s := ConsensusStatus{
+		Node: c.node, Backend: d.Backend, Version: d.Version,
+		Replica: ReplicaStatus{Role: l.Role.String(), Term: l.Term, Leader: l.Leader},
+	}
+	var members consensus.Membership
+	var err error
+	if c.chain != nil && c.chain.Observer() {
+		s.Replica.Role, s.Plugin = observerRole, PluginStatus{State: "none", Capabilities: []string{}}
+	} else {
+		s.Plugin = pluginStatus(d, c.client.Health())
+		s.Plugin.FsyncP99 = c.fsyncP99(ctx)
+		err = c.addReplica(ctx, &s)
+	}
+	if err == nil {
+		members, err = c.client.Members(ctx, consensus.Metadata)
+	}
 	if err != nil {
 		s.Error = err.Error()
-		return s
+	} else {
+		s.Config = configuration(members)
+	}
+	s.Replica.AppliedIndex = c.applied()
+	if c.chain != nil {
+		o := c.chain.Overview(members.Members)
+		s.Name, s.Generation, s.Observers, s.Switch = o.Backend, o.Generation, o.Observers, o.Switch
+		s.Backends = backends(c.chain.Running())
+	}
+	return s
+}
+
+// addReplica adds what the plugin knows about the node's replica and its peers.
+func (c *consensusAPI) addReplica(ctx context.Context, s *ConsensusStatus) error {
+	st, err := c.client.Status(ctx, consensus.Metadata)
+	if err != nil {
+		return err
 	}
 	if st.SyncP99 > 0 {
 		s.Plugin.FsyncP99 = millis(st.SyncP99)
 	}
 	s.Replica = replicaStatus(st)
-	s.Replica.AppliedIndex = c.applied()
 	for _, p := range st.Peers {
 		s.Peers = append(s.Peers, PeerProgress{
 			Replica: p.ReplicaID, Match: p.Match, Next: p.Next, InFlight: p.InflightMessages,
 			Queue: p.QueueLength, Dropped: p.Dropped, LastContact: millis(p.LastContact), State: p.State,
 		})
 	}
-	m, err := c.client.Members(ctx, consensus.Metadata)
-	if err != nil {
-		s.Error = err.Error()
-		return s
-	}
-	s.Config = configuration(m)
-	return s
+	return nil
 }
 
-func (c *consensusAPI) plugin(ctx context.Context, d consensus.Description) PluginStatus {
-	h := c.client.Health()
+func pluginStatus(d consensus.Description, h consensus.Health) PluginStatus {
 	p := PluginStatus{
 		State: h.State, CrashLoop: h.CrashLoop, PID: h.PID, Since: h.Since, Restarts: h.Restarts, LastExit: h.LastExit,
 		LastLines: h.LastLines, CommitP50: millis(h.CommitP50), CommitP99: millis(h.CommitP99),
@@ -128,17 +158,21 @@ func (c *consensusAPI) plugin(ctx context.Context, d consensus.Description) Plug
 	for _, capability := range d.Capabilities {
 		p.Capabilities = append(p.Capabilities, capability.String())
 	}
-	// Backends built with the SDK report their sync times here; others report them in their status.
+	return p
+}
+
+// fsyncP99 returns the sync time that backends built with the SDK report as a metric. Others report it in their status.
+func (c *consensusAPI) fsyncP99(ctx context.Context) (ms float64) {
 	metrics, err := c.client.Metrics(ctx)
 	if err != nil {
-		return p // the backend may have no metrics, or be down
+		return 0 // the backend may have no metrics, or be down
 	}
 	for _, m := range metrics {
 		if m.Name == "log_sync_seconds" && m.Labels["quantile"] == "0.99" {
-			p.FsyncP99 = m.Value * 1000
+			ms = m.Value * 1000
 		}
 	}
-	return p
+	return ms
 }
 
 func replicaStatus(s consensus.Status) ReplicaStatus {

@@ -24,7 +24,7 @@ func muxes(t *testing.T) (map[uint64]http.Handler, *consensustest.FakeCluster) {
 	out := map[uint64]http.Handler{}
 	for id := uint64(1); id <= 3; id++ {
 		mux := http.NewServeMux()
-		WithConsensus(int32(id), c.Replica(id), func() uint64 { return 1 }, ids.take)(mux, slog.New(slog.DiscardHandler))
+		WithConsensus(int32(id), c.Replica(id), func() uint64 { return 1 }, ids.take, nil)(mux, slog.New(slog.DiscardHandler))
 		out[id] = mux
 	}
 	return out, c
@@ -131,7 +131,7 @@ func TestConsensusOfAnotherBackend(t *testing.T) {
 	fake := consensustest.NewFake()
 	fake.Elect(1)
 	mux := http.NewServeMux()
-	WithConsensus(1, unable{fake}, func() uint64 { return 0 }, nil)(mux, slog.New(slog.DiscardHandler))
+	WithConsensus(1, unable{fake}, func() uint64 { return 0 }, nil, nil)(mux, slog.New(slog.DiscardHandler))
 	if code, body := ask(t, mux, http.MethodPost, "/consensus/transfer-leader", "application/json", `{}`); code != http.StatusNotImplemented {
 		t.Errorf("got %d %s", code, body)
 	}
@@ -139,7 +139,7 @@ func TestConsensusOfAnotherBackend(t *testing.T) {
 		t.Errorf("got %+v, want FsyncP99 2.5", s.Plugin)
 	}
 	told := http.NewServeMux()
-	WithConsensus(1, telling{unable{fake}}, func() uint64 { return 0 }, nil)(told, slog.New(slog.DiscardHandler))
+	WithConsensus(1, telling{unable{fake}}, func() uint64 { return 0 }, nil, nil)(told, slog.New(slog.DiscardHandler))
 	if s := status(t, told); s.Plugin.FsyncP99 != 3 {
 		t.Errorf("got fsync p99 %v, want the 3 ms from the status", s.Plugin.FsyncP99)
 	}

@@ -3,7 +3,7 @@
 //	/metrics      Prometheus metrics
 //	/livez        200 while the process can answer
 //	/readyz       200 if every check passes, else 503; one line for each check
-//	/consensus    the state of this node's metadata log and its plugin, as JSON; POST requests
+//	/consensus    the state of this node's metadata log and its plugins, as JSON; POST requests
 //	              below it transfer leadership and change the membership
 //	/debug/pprof  profiles
 //

@@ -32,6 +32,7 @@ func (a *API) describeQuorum(ctx context.Context, s *Session, req *kmsg.Describe
 		resp = kmsg.NewPtrDescribeQuorumResponse()
 		resp.ErrorCode, resp.ErrorMessage = a.verdict("DescribeQuorum", quorumError(err))
 	}
+	a.quorum.Annotate(ctx, req, resp)
 	return resp, nil
 }
 

@@ -19,6 +19,8 @@ type Quorum interface {
 	Status(ctx context.Context) (consensus.Status, error)
 	Members(ctx context.Context) (consensus.Membership, error)
 	ChangeMembers(ctx context.Context, expectConfigIndex uint64, changes []consensus.Change) (consensus.Membership, error)
+	// Annotate adds the state of a switch of backends to the response, if the request asks for it.
+	Annotate(ctx context.Context, req *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQuorumResponse)
 }
 
 // byLeader answers req on the leader of the metadata log, either locally with f or by forwarding

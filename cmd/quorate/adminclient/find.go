@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/kafka"
 	"github.com/quorate/quorate/core/admin"
 	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/view/switching"
 )
 
 const (
@@ -50,18 +51,33 @@ func (n *Nodes) askOthers(ctx context.Context, bootstrap []string, known []admin
 			found = append(found, a.Status)
 		}
 	}
-	return found, err
+	return withoutObservers(found), err
 }
 
-// adminAddresses returns the admin listeners of the live brokers that are not known yet. It returns those that it could
-// find even with an error.
+// withoutObservers keeps a large cluster's table short. If only observers answered, one of them stands for all.
+func withoutObservers(found []admin.ConsensusStatus) []admin.ConsensusStatus {
+	members := slices.DeleteFunc(slices.Clone(found), admin.ConsensusStatus.IsObserver)
+	if len(members) == 0 {
+		return found[:min(1, len(found))]
+	}
+	return members
+}
+
+func knownObserver(statuses []admin.ConsensusStatus, node int32) bool {
+	return slices.ContainsFunc(statuses, func(s admin.ConsensusStatus) bool {
+		return slices.ContainsFunc(s.Observers, func(o switching.Observer) bool { return o.Broker == node })
+	})
+}
+
+// adminAddresses returns the admin listeners of the live brokers that are not known yet, except those of known observers.
+// It returns those that it could find even with an error.
 func adminAddresses(ctx context.Context, adm *kadm.Client, known []admin.ConsensusStatus) ([]string, error) {
 	brokers, err := adm.ListBrokers(ctx)
 	if err != nil {
 		return nil, failure.Explain(err, "")
 	}
 	hosts := map[string]string{} // by broker id
-	brokers = slices.DeleteFunc(brokers, func(b kadm.BrokerDetail) bool { return hasNode(known, b.NodeID) })
+	brokers = slices.DeleteFunc(brokers, func(b kadm.BrokerDetail) bool { return hasNode(known, b.NodeID) || knownObserver(known, b.NodeID) })
 	for _, b := range brokers {
 		hosts[strconv.Itoa(int(b.NodeID))] = b.Host
 	}

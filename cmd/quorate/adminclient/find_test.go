@@ -36,3 +36,13 @@ func TestNodesOfAnotherClusterAreLeftOut(t *testing.T) {
 		t.Error("a node of another cluster is shown")
 	}
 }
+
+func TestWithoutObservers(t *testing.T) {
+	observer := admin.ConsensusStatus{Node: 4, Replica: admin.ReplicaStatus{Role: "observer"}}
+	if got := withoutObservers([]admin.ConsensusStatus{observer, {Node: 1}, observer}); len(got) != 1 || got[0].Node != 1 {
+		t.Errorf("got %+v, want only the member", got)
+	}
+	if got := withoutObservers([]admin.ConsensusStatus{observer, observer}); len(got) != 1 {
+		t.Errorf("got %+v, want one observer, because no member answered", got)
+	}
+}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/output"
 	"github.com/quorate/quorate/core/view/failure"
 	"github.com/quorate/quorate/core/view/health"
+	"github.com/quorate/quorate/core/view/switching"
 )
 
 const (
@@ -42,6 +44,8 @@ func newHealth() *cobra.Command {
   preferred-leaders      warning: every partition is led by the first of its replicas
   same-version           warning: all brokers run the same version
   feature-level          warning: the cluster uses the highest level that all brokers support
+  backend-switch         warning: no switch of the consensus backend is wished or running;
+                         otherwise its step, or why it cannot start or was given up
 
 Exit codes: 0 healthy, with or without warnings; 1 not healthy, or not within --timeout;
 2 wrong usage.`,
@@ -57,7 +61,7 @@ Exit codes: 0 healthy, with or without warnings; 1 not healthy, or not within --
 		if err != nil {
 			return err
 		}
-		if err := out.Print(cmd.OutOrStdout(), report, []string{"rule", "state", "problems"}, healthRows(report)); err != nil {
+		if err := out.Show(cmd.OutOrStdout(), report, func(w io.Writer) error { return printHealth(w, report) }); err != nil {
 			return err
 		}
 		if !report.Healthy {
@@ -102,6 +106,17 @@ func look(ctx context.Context, c *kafka.Connection, client *kgo.Client) health.R
 		return health.Unreachable(failure.Explain(err, ""))
 	}
 	return health.Judge(facts)
+}
+
+func printHealth(w io.Writer, r health.Report) error {
+	if err := output.Table(w, []string{"rule", "state", "problems"}, healthRows(r)); err != nil {
+		return err
+	}
+	if r.Log == nil || len(r.Log.Observers) == 0 {
+		return nil
+	}
+	_, err := fmt.Fprintf(w, "\n%s\n", switching.DescribeObservers(r.Log.Observers))
+	return err
 }
 
 // healthRows gives each problem a line of its own, so that the table fits a terminal.

@@ -1,6 +1,8 @@
 package consensus
 
 import (
+	"io"
+	"slices"
 	"strconv"
 	"time"
 
@@ -10,16 +12,19 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/output"
 	"github.com/quorate/quorate/core/admin"
+	"github.com/quorate/quorate/core/view/switching"
 )
 
 func newStatus(nodes *adminclient.Nodes) *cobra.Command {
 	out := &output.Flag{}
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show the replicas of the metadata log and their plugins",
-		Long: `Show the replicas of the metadata log and their plugins.
+		Short: "Show the replicas of the metadata log, their plugins, and a switch of backends",
+		Long: `Show the replicas of the metadata log and their plugins. Below the table come the observers
+and, during a switch of backends, what is wished, which step runs, whom it waits for, and why
+it cannot start or was given up.
 
-Without --admin, the table also has the nodes that the brokers in ` + cli.BootstrapVariable + ` know.
+Without --admin, the table also has the members that the brokers in ` + cli.BootstrapVariable + ` know.
 JSON and YAML have those only if no other node answers. A node that does not answer is shown
 as the leader sees it: in sync, catching up, silent, or never heard from.`,
 		Example: `  quorate consensus status
@@ -32,7 +37,7 @@ as the leader sees it: in sync, catching up, silent, or never heard from.`,
 		if err != nil {
 			return err
 		}
-		return out.Print(cmd.OutOrStdout(), statuses, statusHeader, statusRows(statuses))
+		return out.Show(cmd.OutOrStdout(), statuses, func(w io.Writer) error { return printStatus(w, statuses) })
 	}
 	return cmd
 }
@@ -61,26 +66,33 @@ func statusRows(statuses []admin.ConsensusStatus) [][]any {
 	for _, s := range statuses {
 		if s.Replica.Role == "leader-ready" {
 			rows = append(rows, peerRows(s, asked)...)
+			rows = append(rows, observerRows(s, statuses)...)
 		}
 	}
 	return rows
 }
 
 func statusRow(s admin.ConsensusStatus, commit uint64) []any {
+	r := s.Replica
+	if s.IsObserver() {
+		return observerRow(switching.Observer{Broker: s.Node, Replica: observerReplica(s), Applied: r.AppliedIndex}, commit, "running")
+	}
 	var drops uint64
 	for _, p := range s.Peers {
 		drops += p.Dropped
 	}
-	state := s.Plugin.State
-	if s.Plugin.CrashLoop {
-		state += " (crash loop)"
-	}
-	r := s.Replica
 	return []any{
 		s.Node, replicaOn(s), r.Role, r.Term, r.LastIndex, r.CommitIndex, r.AppliedIndex, commit - min(commit, r.AppliedIndex), drops,
-		s.Backend + " " + s.Version, short(s.Plugin.SHA256), s.Plugin.PID, s.Plugin.Restarts, state,
+		s.Backend + " " + s.Version, short(s.Plugin.SHA256), s.Plugin.PID, s.Plugin.Restarts, pluginState(s.Plugin),
 		milliseconds(s.Plugin.HopP50), milliseconds(s.Plugin.HopP99), milliseconds(s.Plugin.CommitP99), milliseconds(s.Plugin.FsyncP99),
 	}
+}
+
+func pluginState(p admin.PluginStatus) string {
+	if p.CrashLoop {
+		return p.State + " (crash loop)"
+	}
+	return p.State
 }
 
 // replicaOn returns the id of a node's newest replica. It equals the node id until the node loses a disk.
@@ -114,6 +126,53 @@ func peerRows(leader admin.ConsensusStatus, asked map[uint64]bool) [][]any {
 		rows = append(rows, []any{node, p.Replica, role, "-", p.Match, "-", "-", last - min(last, p.Match), p.Dropped, "-", "-", "-", "-", state, "-", "-", "-", "-"})
 	}
 	return rows
+}
+
+// maxObserverRows is the largest number of observers that get a row without having been asked.
+const maxObserverRows = 7
+
+// observerRows describes the observers that were not asked, as far as the leader knows. In a large cluster only the
+// line below the table lists them.
+func observerRows(leader admin.ConsensusStatus, asked []admin.ConsensusStatus) (rows [][]any) {
+	if len(leader.Observers) > maxObserverRows {
+		return nil
+	}
+	for _, o := range leader.Observers {
+		if slices.ContainsFunc(asked, func(s admin.ConsensusStatus) bool { return s.Node == o.Broker }) {
+			continue
+		}
+		state := "following"
+		if o.Fenced {
+			state = "fenced"
+		}
+		rows = append(rows, observerRow(o, leader.Replica.CommitIndex, state))
+	}
+	return rows
+}
+
+// observerRow formats an observer. Zero stands for unknown in its fields and in commit.
+func observerRow(o switching.Observer, commit uint64, state string) []any {
+	replica, applied, lag := any("-"), any("-"), any("-")
+	if o.Replica > 0 {
+		replica = o.Replica
+	}
+	if o.Applied > 0 {
+		applied = o.Applied
+	}
+	if o.Applied > 0 && commit > 0 {
+		lag = commit - min(commit, o.Applied)
+	}
+	return []any{o.Broker, replica, "observer", "-", "-", "-", applied, lag, "-", "-", "-", "-", "-", state, "-", "-", "-", "-"}
+}
+
+// observerReplica returns the id that quorate consensus promote takes for an observer, or 0.
+func observerReplica(s admin.ConsensusStatus) uint64 {
+	for _, o := range s.Observers {
+		if o.Broker == s.Node {
+			return o.Replica
+		}
+	}
+	return 0
 }
 
 // silentAfter is the silence that is worth showing. The leader normally hears from a peer several times a second.

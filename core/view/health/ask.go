@@ -5,15 +5,24 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/view/switching"
 )
 
-// minISR is the name of the setting.
-const minISR = "min.insync.replicas"
+const (
+	// minISR is the name of the setting.
+	minISR = "min.insync.replicas"
+	// handOverWait is how long a switch of backends may leave the metadata log without a leader before that is reported.
+	handOverWait = 5 * time.Second
+	// handOverPause is the interval between requests meanwhile.
+	handOverPause = 100 * time.Millisecond
+)
 
 // Ask gathers the facts from a reachable cluster.
 func Ask(ctx context.Context, client *kgo.Client) (f Facts, err error) {
@@ -33,7 +42,7 @@ func Ask(ctx context.Context, client *kgo.Client) (f Facts, err error) {
 	if f.MinISR, err = askMinISR(ctx, client, f.Topics); err != nil {
 		return f, fmt.Errorf("request %s: %w", minISR, err)
 	}
-	f.Quorum, f.QuorumError = askQuorum(ctx, client)
+	f.Quorum, f.Log, f.QuorumError = awaitQuorum(ctx, client)
 	f.Versions = map[int32]*kmsg.ApiVersionsResponse{}
 	for _, b := range f.Brokers {
 		if b.IsFenced {
@@ -74,20 +83,43 @@ func askMinISR(ctx context.Context, client *kgo.Client, topics kadm.TopicDetails
 	return found, nil
 }
 
-func askQuorum(ctx context.Context, client *kgo.Client) (*kmsg.DescribeQuorumResponseTopicPartition, error) {
+// awaitQuorum is askQuorum, but waits for the moment without a leader that is part of every switch of backends.
+func awaitQuorum(ctx context.Context, client *kgo.Client) (*kmsg.DescribeQuorumResponseTopicPartition, *switching.Overview, error) {
+	waiting, cancel := context.WithTimeout(ctx, handOverWait)
+	defer cancel()
+	for {
+		quorum, log, err := askQuorum(ctx, client)
+		if log == nil || log.Switch.Step == "" || err == nil && quorum.LeaderID >= 0 {
+			return quorum, log, err
+		}
+		select {
+		case <-waiting.Done():
+			return quorum, log, err
+		case <-time.After(handOverPause):
+		}
+	}
+}
+
+// askQuorum returns the leader's view of the metadata log. It may return an overview even with an error.
+func askQuorum(ctx context.Context, client *kgo.Client) (*kmsg.DescribeQuorumResponseTopicPartition, *switching.Overview, error) {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	topic := kmsg.NewDescribeQuorumRequestTopic()
 	topic.Topic, topic.Partitions = "__cluster_metadata", []kmsg.DescribeQuorumRequestTopicPartition{kmsg.NewDescribeQuorumRequestTopicPartition()}
 	req.Topics = append(req.Topics, topic)
+	switching.Request(req)
 	resp, err := req.RequestWith(ctx, client)
+	if err != nil {
+		return nil, nil, err
+	}
+	log, err := switching.Read(resp)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if err != nil {
-		return nil, err
+		return nil, log, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, errors.New("the response does not include the metadata log")
+		return nil, log, errors.New("the response does not include the metadata log")
 	}
-	return &resp.Topics[0].Partitions[0], nil
+	return &resp.Topics[0].Partitions[0], log, nil
 }

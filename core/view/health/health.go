@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/view/phrase"
+	"github.com/quorate/quorate/core/view/switching"
 )
 
 // State is the result of a rule.
@@ -37,6 +38,8 @@ type Finding struct {
 type Report struct {
 	Healthy  bool      `json:"healthy"`
 	Findings []Finding `json:"rules"`
+	// Log is nil if the brokers are too old to report it.
+	Log *switching.Overview `json:"metadata_log,omitempty"`
 }
 
 // Unreachable is the report on a cluster that does not answer.
@@ -63,6 +66,8 @@ type Facts struct {
 	// Quorum is the metadata log as its leader sees it; QuorumError says why it is nil.
 	Quorum      *kmsg.DescribeQuorumResponseTopicPartition
 	QuorumError error
+	// Log has the observers and the state of a switch of backends. It is nil if the brokers do not report them.
+	Log *switching.Overview
 	// Versions holds the versions that the live brokers support.
 	Versions map[int32]*kmsg.ApiVersionsResponse
 }
@@ -103,11 +108,12 @@ var rules = []struct {
 	})},
 	{"same-version", Warning, sameVersion},
 	{"feature-level", Warning, featureLevel},
+	{"backend-switch", Warning, backendSwitch},
 }
 
 // Judge applies every rule.
 func Judge(f Facts) Report {
-	report := Report{Healthy: true, Findings: []Finding{{Rule: "reachable", State: OK}}}
+	report := Report{Healthy: true, Log: f.Log, Findings: []Finding{{Rule: "reachable", State: OK}}}
 	for _, r := range rules {
 		found := Finding{Rule: r.name, State: OK, Problems: r.check(f)}
 		if len(found.Problems) > 0 {
@@ -200,9 +206,20 @@ func metadataLearners(f Facts) (problems []string) {
 		return nil
 	}
 	for _, o := range f.Quorum.Observers {
+		if f.Log != nil && slices.ContainsFunc(f.Log.Observers, func(b switching.Observer) bool { return b.Broker == o.ReplicaID }) {
+			continue // Kafka's term covers both learners and brokers without a replica
+		}
 		problems = append(problems, fmt.Sprintf("the replica on node %d does not vote: it is joining, or was demoted", o.ReplicaID))
 	}
 	return problems
+}
+
+// backendSwitch reports a switch that is wished or running. The cluster works meanwhile.
+func backendSwitch(f Facts) []string {
+	if f.Log == nil {
+		return nil
+	}
+	return f.Log.Switch.Lines()
 }
 
 // brokersUnfenced requires every known broker to be serving. A broker is known if it is registered

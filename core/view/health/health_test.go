@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/view/switching"
 )
 
 // healthy returns a cluster of three brokers with one partition.
@@ -60,6 +62,16 @@ func TestJudge(t *testing.T) {
 		{"a replica joins", func(f *Facts) {
 			f.Quorum.Observers = []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{ReplicaID: 4}}
 		}, true, []string{"metadata-learners warning: the replica on node 4 does not vote: it is joining, or was demoted"}},
+		{"an observer is no learner", func(f *Facts) {
+			f.Quorum.Observers = []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{ReplicaID: 4}, {ReplicaID: 5}}
+			f.Log = &switching.Overview{Observers: []switching.Observer{{Broker: 4}}}
+		}, true, []string{"metadata-learners warning: the replica on node 5 does not vote: it is joining, or was demoted"}},
+		{"a switch is running", func(f *Facts) {
+			f.Log = &switching.Overview{Switch: switching.Status{From: "a", To: "b", Step: "retire", WaitingFor: []int32{3}}}
+		}, true, []string{"backend-switch warning: switching from a to b: step 6 of 6, retire (stopping the old backend); waiting for node 3"}},
+		{"a switch was given up, and the files were changed back", func(f *Facts) {
+			f.Log = &switching.Overview{Switch: switching.Status{GivenUp: "no leader"}}
+		}, true, nil},
 		{"the leader reports no fetch time for itself", func(f *Facts) {
 			f.Quorum.CurrentVoters[0].LastFetchTimestamp = -1
 			f.Quorum.CurrentVoters[0].LogEndOffset = 5000

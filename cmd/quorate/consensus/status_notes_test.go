@@ -1,0 +1,68 @@
+package consensus
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/core/admin"
+	"github.com/quorate/quorate/core/view/switching"
+)
+
+// inLargeCluster returns a node's status in a cluster of three voters and 47 observers, which node 2 leads.
+func inLargeCluster(node int32, role string) admin.ConsensusStatus {
+	s := admin.ConsensusStatus{Node: node, Replica: admin.ReplicaStatus{Role: role, Leader: 2}}
+	for id := int32(1); id <= 50; id++ {
+		if id <= 3 {
+			s.Config.Members = append(s.Config.Members, admin.Member{Replica: uint64(id), Broker: id, Role: "voter"})
+		} else {
+			s.Observers = append(s.Observers, switching.Observer{Broker: id})
+		}
+	}
+	return s
+}
+
+func TestBelowTheTable(t *testing.T) {
+	stale, leader := inLargeCluster(1, "follower"), inLargeCluster(2, "leader-ready")
+	stale.Switch = switching.Status{Wishes: map[int32]string{1: "mine"}}
+	leader.Switch = switching.Status{From: "etcd-raft", To: "mine", Step: "prepare", WaitingFor: []int32{3}, GivenUp: "it said \x1b[2J"}
+	leader.Backends = []admin.BackendStatus{
+		{Name: "etcd-raft", Use: "current"},
+		{Name: "mine", Use: "next", Generation: 2, Role: "candidate", Plugin: admin.PluginStatus{PID: 77, State: "running"}},
+	}
+	for _, tt := range []struct {
+		name     string
+		statuses []admin.ConsensusStatus
+		want     string
+	}{
+		{"an older release", []admin.ConsensusStatus{{Node: 1}}, ""},
+		{"an observer", []admin.ConsensusStatus{inLargeCluster(9, "observer")}, "members: nodes 1,2,3; node 2 leads\nobservers: nodes 4-50\n"},
+		{"the leader knows best", []admin.ConsensusStatus{stale, leader}, `NODE  ALSO RUNS  AS    GENERATION  ROLE       PID  RESTARTS  STATE
+   2  mine       next           2  candidate   77         0  running
+
+observers: nodes 4-50
+switching from etcd-raft to mine: step 1 of 6, prepare (starting the new backend); waiting for node 3
+the last attempt was given up: it said \x1b[2J
+the cluster works as before; to cancel, change consensus/backend back and send SIGHUP
+`},
+	} {
+		var out strings.Builder
+		err := printStatus(&out, tt.statuses)
+		if _, got, _ := strings.Cut(out.String(), "\n\n"); err != nil || got != tt.want {
+			t.Errorf("%s: got %v and\n%swant\n%s", tt.name, err, got, tt.want)
+		}
+	}
+}
+
+func TestRowsOfObservers(t *testing.T) {
+	leader, asked := inLargeCluster(2, "leader-ready"), inLargeCluster(4, "observer")
+	if rows := statusRows([]admin.ConsensusStatus{leader, asked}); len(rows) != 2 {
+		t.Errorf("a large cluster: got %d rows, want those of the two nodes that were asked", len(rows))
+	}
+	leader.Observers = []switching.Observer{{Broker: 4, Replica: 6}, {Broker: 5, Replica: 7, Applied: 8, Fenced: true}}
+	leader.Replica.CommitIndex, asked.Replica.AppliedIndex, asked.Observers = 10, 9, leader.Observers
+	got := fmt.Sprint(statusRows([]admin.ConsensusStatus{leader, asked})[1:])
+	if want := "[[4 6 observer - - - 9 1 - - - - - running - - - -] [5 7 observer - - - 8 2 - - - - - fenced - - - -]]"; got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
