@@ -37,6 +37,27 @@ groups:
         annotations:
           summary: "the consensus plugin of {{ $labels.instance }} does not stay up"
           action: "`quorate consensus status` shows its last output."
+      - alert: QuorateSwitchStuck
+        expr: max by (job) (quorate_switch_step) > 0
+        for: 10m
+        labels: {severity: warn}
+        annotations:
+          summary: "a switch of the consensus backend is stuck at step {{ $value }} of 6"
+          action: "`quorate consensus status` names the nodes that it waits for. Start them, or remove them."
+      - alert: QuorateSwitchFailing
+        expr: max by (job) (delta(quorate_switch_failed_attempts[15m])) >= 2 and max by (job) (quorate_switch_wishes) > 0
+        for: 5m
+        labels: {severity: warn}
+        annotations:
+          summary: a switch of the consensus backend keeps being given up
+          action: "`quorate consensus status` says why. Fix the cause, or change consensus/backend back."
+      - alert: QuorateSwitchBlocked
+        expr: max by (job) (quorate_switch_wishes) > 0 unless max by (job) (delta(quorate_switch_failed_attempts[15m])) >= 2
+        for: 6h
+        labels: {severity: warn}
+        annotations:
+          summary: "{{ $value }} nodes have asked for another consensus backend for hours"
+          action: "`quorate consensus status` says why no switch starts."
       - alert: QuorateSlowDisk
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(quorate_wal_sync_seconds_bucket[5m]))) > 0.5
         for: 10m

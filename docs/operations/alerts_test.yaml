@@ -78,3 +78,28 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateMixedVersions"}', value: 1}
           - {labels: '{instance="a", alertname="QuorateFileDescriptors"}', value: 1}
+  - name: switches of the consensus backend, in four clusters
+    interval: 1m
+    input_series:
+      - {series: 'quorate_switch_step{job="fine", instance="a"}', values: 0 3 0x400}
+      - {series: 'quorate_switch_wishes{job="fine", instance="a"}', values: 1 3 0x400}
+      - {series: 'quorate_switch_step{job="stuck", instance="a"}', values: 6x400}
+      - {series: 'quorate_switch_step{job="stuck", instance="b"}', values: 6x400}
+      - {series: 'quorate_switch_failed_attempts{job="failing", instance="a"}', values: 0+1x30 30x370}
+      - {series: 'quorate_switch_wishes{job="failing", instance="a"}', values: 3x30 0x370} # then changed back
+      - {series: 'quorate_switch_failed_attempts{job="blocked", instance="a"}', values: 4x400} # long ago
+      - {series: 'quorate_switch_wishes{job="blocked", instance="a"}', values: 2x400}
+    promql_expr_test:
+      - expr: count by (job, alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (job, alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{job="stuck", alertname="QuorateSwitchStuck"}', value: 1}
+          - {labels: '{job="failing", alertname="QuorateSwitchFailing"}', value: 1}
+      - expr: count by (job, alertname) (ALERTS{alertstate="firing"})
+        eval_time: 370m
+        exp_samples:
+          - {labels: '{job="stuck", alertname="QuorateSwitchStuck"}', value: 1}
+          - {labels: '{job="blocked", alertname="QuorateSwitchBlocked"}', value: 1}
