@@ -124,6 +124,8 @@ func (n *Node) Run(ctx context.Context) error {
 	n.log.Info("starting", "version", n.opts.Version, "node", n.cfg.Node.ID, "cluster", n.cfg.Cluster.ID,
 		"backend", logs.Current.Backend, "data_dir", n.cfg.Node.DataDir)
 	datadir.WarnUnsynced(n.log, dir.Path, n.broker.Replica.Commit.Dir)
+	release := n.admitJoiners()
+	defer release()
 	n.broker.Controller.DiskIgnoresCase = dir.IgnoresCase()
 	err = n.withAdmin(ctx, func(ctx context.Context) error {
 		b := &backends{choice: n.choice, dir: dir, certs: n.certs, launched: n.opts.Launched, log: n.log}

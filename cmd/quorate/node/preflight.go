@@ -29,7 +29,7 @@ func sockets(cfg configs.Config) ([]socket, error) {
 	for i, l := range cfg.Listeners {
 		all = append(all, socket{key: "listeners/" + strconv.Itoa(i) + "/bind", bind: l.Bind})
 	}
-	if cfg.Joinable() {
+	if !cfg.Single() {
 		all = append(all, socket{key: "cluster/bind", bind: cfg.Cluster.Bind})
 	}
 	peer, err := currentSocket(cfg)

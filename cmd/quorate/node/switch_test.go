@@ -277,3 +277,12 @@ func TestReloadTakesOnlyTheBackend(t *testing.T) {
 		t.Errorf("got %+v, %v, want solo as the first backend", logs, err)
 	}
 }
+
+func TestSingleNodeStartsWithoutItsClusterPort(t *testing.T) {
+	s := newSite(t)
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	s.must(err)
+	defer taken.Close()
+	s.start(fmt.Sprintf("cluster: {bind: %q}\nconsensus: {backend: solo}", taken.Addr()))
+	s.awaitLog("other nodes cannot join this one")
+}

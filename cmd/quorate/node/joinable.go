@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"net"
 	"strings"
 	"time"
 
@@ -16,6 +17,28 @@ const (
 	addressTimeout = 10 * time.Second
 	addressPause   = time.Second
 )
+
+// admitJoiners binds the cluster listener of a single node ahead of the broker. The node works without other brokers,
+// so an address that it cannot bind is no reason to stop. Call release after the broker has stopped.
+func (n *Node) admitJoiners() (release func()) {
+	s := socket{key: "cluster/bind", bind: n.broker.ClusterBind}
+	if !n.cfg.Single() || s.bind == "" || n.opts.Listen != nil {
+		return func() {}
+	}
+	bound, err := net.Listen("tcp", s.bind)
+	if err != nil {
+		n.log.Warn("other nodes cannot join this one", "error", s.explain(err, n.cfg.Origins[s.key]))
+		n.broker.ClusterBind = ""
+		return func() {}
+	}
+	n.broker.Server.Listen = func(address string) (net.Listener, error) {
+		if address == s.bind {
+			return bound, nil
+		}
+		return net.Listen("tcp", address)
+	}
+	return func() { bound.Close() }
+}
 
 // keepReachable corrects the address at which the metadata log lists a single node. The log may date from
 // a time when the node had no address for others, and a node that joins could not reach it there. It returns
