@@ -32,10 +32,10 @@ func TestDemo(t *testing.T) {
 		{"restart 2", "node 2 started; all replicas are in sync after"},
 		{"pause 1", "node 1 is paused; "},
 		{"heal", "node 1 is reachable again; all replicas"},
-		{"partition 3", "node 3 is cut off from the others; "},
-		{"heal", "node 3 is reachable again; all replicas"},
 		{"kill 7", "there is no node 7"},
 		{"switch hashicorp-raft", "the cluster moved to hashicorp-raft"},
+		{"partition 3", "node 3 is cut off from the others; "},
+		{"heal", "node 3 is reachable again; all replicas"},
 	} {
 		d.input(step.command + "\r")
 		text := d.await(step.want)

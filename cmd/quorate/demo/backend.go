@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -18,16 +19,33 @@ type Plugin struct {
 
 // backend is a consensus backend that the demo's nodes can run.
 type backend struct {
-	name string
+	name string // in the config files
 	path string // of the plugin; empty for a built-in backend
 }
 
-// setting returns the value of consensus/backend.
-func (b backend) setting() string {
-	if b.path != "" {
-		return "external"
+// notInNames matches what the name of a section must not contain.
+var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
+
+// pluginBackend names a plugin's section after the plugin, as far as the config file allows.
+func pluginBackend(p Plugin) backend {
+	name := strings.Trim(notInNames.ReplaceAllString(strings.ToLower(p.Name), "-"), "-")
+	name = name[:min(len(name), 40)] // with room for a prefix and a suffix
+	if name == "" || name == "solo" || name == "external" || slices.Contains(Backends, name) {
+		name = "plugin-" + name
 	}
-	return b.name
+	return backend{name: strings.TrimSuffix(name, "-"), path: p.Path}
+}
+
+func (b backend) sameAs(other backend) bool {
+	return b.path == other.path && (b.path != "" || b.name == other.name)
+}
+
+// namedUnlike renames b if the current backend has its name, as another build of the same plugin does.
+func (b backend) namedUnlike(current backend) backend {
+	if b.name == current.name {
+		b.name += "-2"
+	}
+	return b
 }
 
 // findBackend resolves a name or a path as it was typed. No shell has seen it, so quotes and ~ are handled here.
@@ -50,5 +68,5 @@ func findBackend(ctx context.Context, cfg Config, typed string) (backend, error)
 	if p.MaxMembers != 0 && p.MaxMembers < nodes {
 		return backend{}, fmt.Errorf("the demo needs a backend for %d nodes, but %s supports only %d", nodes, p.Name, p.MaxMembers)
 	}
-	return backend{name: p.Name, path: p.Path}, nil
+	return pluginBackend(p), nil
 }

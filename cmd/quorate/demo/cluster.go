@@ -5,13 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/cmd/quorate/load"
 	"github.com/quorate/quorate/test/lab"
@@ -34,9 +31,12 @@ type cluster struct {
 	lab  *lab.Cluster
 	load *load.Load
 	turn sync.Mutex // held while a command runs, so that shutdown can wait for it
+	// announce, if set, prints each step of a switch as it is reached.
+	announce func(string)
 
 	mu         sync.Mutex
 	backend    backend
+	progress   string // of a running switch
 	conditions map[int]condition
 	resume     map[int]func() error // resumes each paused node
 	isolated   map[int]bool         // nodes that stay cut off until heal, even across restarts
@@ -311,90 +311,4 @@ func (c *cluster) inSync() string {
 	default:
 		return "all replicas"
 	}
-}
-
-// switchTo moves the stopped cluster's metadata to another backend.
-func (c *cluster) switchTo(ctx context.Context, to backend) (string, error) {
-	if to == c.backend {
-		return "", fmt.Errorf("the cluster is already on %s", to.name)
-	}
-	if to.setting() == c.backend.setting() { // all plugins keep their logs in the same directory
-		return "", fmt.Errorf("switch to %s first: one plugin cannot replace another directly", Backends[0])
-	}
-	begun := time.Now()
-	if err := c.reconnect(); err != nil {
-		return "", err
-	}
-	for _, n := range c.lab.Nodes() { // each must have all of the metadata
-		if err := c.unfreeze(n.ID); err != nil {
-			return "", err
-		}
-		if !n.Running() {
-			if err := n.Start(); err != nil {
-				return "", err
-			}
-		}
-		c.setCondition(n.ID, up)
-	}
-	waiting, cancel := context.WithTimeout(ctx, 2*outageTimeout)
-	defer cancel()
-	for _, n := range c.lab.Nodes() {
-		if err := n.AwaitReady(waiting); err != nil {
-			return "", err
-		}
-	}
-	if err := c.move(waiting, to); err != nil {
-		for _, n := range c.lab.Nodes() {
-			if !n.Running() {
-				c.setCondition(n.ID, killed)
-			}
-		}
-		return "", err
-	}
-	return c.rejoined(ctx, begun, "the cluster moved to "+to.name+" with its topics, offsets and groups"), nil
-}
-
-// move exports the metadata of every node, imports it into the other backend and starts
-// the nodes. If the import fails, their config files name the former backend again.
-func (c *cluster) move(ctx context.Context, to backend) error {
-	each := func(do func(n *lab.Node) error) error {
-		var g errgroup.Group
-		for _, n := range c.lab.Nodes() {
-			g.Go(func() error { return do(n) })
-		}
-		return g.Wait()
-	}
-	consensus := func(command string) func(n *lab.Node) error {
-		return func(n *lab.Node) error {
-			file := filepath.Join(c.lab.Dir, fmt.Sprintf("node-%d-to-%s", n.ID, to.setting()))
-			_, problem, err := c.lab.Run(ctx, "consensus", command, "--config", n.ConfigFile(), "--file", file, "--linger", "3s")
-			if err != nil {
-				return fmt.Errorf("%s the metadata of node %d: %w\n%s", command, n.ID, err, problem)
-			}
-			return nil
-		}
-	}
-	if err := each(func(n *lab.Node) error { return n.Stop(ctx) }); err != nil {
-		return err
-	}
-	if err := each(consensus("export")); err != nil {
-		return err
-	}
-	err := c.configure(to)
-	if err == nil {
-		err = each(consensus("import"))
-	}
-	if err != nil {
-		return errors.Join(err, c.configure(c.backend))
-	}
-	c.mu.Lock()
-	c.backend = to
-	c.mu.Unlock()
-	return c.lab.Start(ctx)
-}
-
-// configure writes a backend into the config files of the stopped nodes.
-func (c *cluster) configure(b backend) error {
-	c.lab.External = b.path
-	return c.lab.SetBackend(b.setting())
 }

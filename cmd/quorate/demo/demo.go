@@ -39,7 +39,7 @@ const Manual = `  kill N          end node N with SIGKILL
   partition N     cut node N off from the others; clients still reach it
   heal            resume and reconnect all nodes
   restart N       start node N, after stopping it gracefully if it runs
-  switch BACKEND  move to etcd-raft, hashicorp-raft, or the path of your own plugin
+  switch BACKEND  move to etcd-raft, hashicorp-raft, or the path of your own plugin, under load
   quit            stop the nodes and remove their data`
 
 // errQuit ends a demo.
@@ -85,8 +85,12 @@ func Run(ctx context.Context, cfg Config) (err error) {
 }
 
 func startCluster(ctx context.Context, cfg Config, first backend, folder *scratch.Folder) (*cluster, error) {
+	sections := map[string]lab.Section{}
+	if first.path != "" {
+		sections[first.name] = lab.Section{Path: first.path}
+	}
 	l, err := lab.New(lab.Options{
-		Binary: cfg.Quorate, Dir: folder.Dir, Backend: first.setting(), External: first.path,
+		Binary: cfg.Quorate, Dir: folder.Dir, Backend: first.name, Sections: sections,
 		Nodes: nodes, Proxies: true, Env: []string{folder.Env()},
 		Kafka: map[string]any{"default.replication.factor": nodes, "min.insync.replicas": 2},
 	})

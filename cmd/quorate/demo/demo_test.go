@@ -55,23 +55,23 @@ func TestInSyncNamesOnlyTheReplicasThatAre(t *testing.T) {
 func TestSwitchTakesAPathAsTyped(t *testing.T) {
 	t.Setenv("HOME", "/home/me")
 	var described []string
-	c := &cluster{backend: backend{name: "mine", path: "/mine"}}
+	c := &cluster{backend: backend{name: "etcd-raft"}}
 	c.cfg.Describe = func(_ context.Context, path string) (Plugin, error) {
 		described = append(described, path)
-		return Plugin{Name: "mine", Path: path, MaxMembers: map[string]uint32{"./single": 1}[path]}, nil
+		return Plugin{Name: "mine", Path: path, MaxMembers: 1}, nil
 	}
 	for _, tt := range []struct{ line, want string }{
 		{"switch", "or the path of a plugin"},
-		{"switch /mine", "already on mine"},
+		{"switch Etcd-Raft", "already on etcd-raft"},
 		{"switch ./single", "supports only 1"},
-		{"  Switch  ./My Raft ", "switch to etcd-raft first"},
-		{`switch "~/Raft"`, "switch to etcd-raft first"},
+		{"  Switch  ./My Raft ", "supports only 1"},
+		{`switch "~/Raft"`, "supports only 1"},
 	} {
 		if _, err := c.do(t.Context(), tt.line); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: got %v, want %q", tt.line, err, tt.want)
 		}
 	}
-	if want := []string{"/mine", "./single", "./My Raft", "/home/me/Raft"}; !slices.Equal(described, want) {
+	if want := []string{"./single", "./My Raft", "/home/me/Raft"}; !slices.Equal(described, want) {
 		t.Errorf("described %q, want %q", described, want)
 	}
 }

@@ -8,6 +8,7 @@
 //	command.go   `quorate demo`
 //	demo.go      the demo's life cycle, and parsing of commands
 //	cluster.go   the commands, and the sentence that describes the outcome of each
+//	switch.go    the command that switches the backend
 //	backend.go   built-in backends and plugins, by name or path
 //	watch.go     the state of all nodes
 //	view.go      a state as text

@@ -26,6 +26,7 @@ func printLines(ctx context.Context, cfg Config, c *cluster) error {
 		}
 	}()
 	say := func(text string) { fmt.Fprintf(cfg.Out, "%s  %s\n", time.Now().Format(time.TimeOnly), text) }
+	c.announce = say
 	say(summary(c.look(ctx)))
 	fmt.Fprintln(cfg.Out, "commands:", Help)
 	tick := time.NewTicker(statusInterval)

@@ -36,7 +36,7 @@ func render(s state) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	line("%s  three nodes on %s", title.Render("Quorate"), s.backend)
-	line("")
+	line("%s", s.progress)
 	kept := "none lost"
 	if s.faults != (load.Faults{}) {
 		kept = alarm.Render(fmt.Sprintf("%d lost, %d duplicated", s.faults.Lost, s.faults.Doubled))

@@ -26,6 +26,7 @@ const (
 // state is the cluster at one moment, as its view shows it.
 type state struct {
 	backend    string
+	progress   string // of a running switch
 	perSecond  float64
 	p99        time.Duration
 	total      int
@@ -64,7 +65,7 @@ func (c *cluster) look(ctx context.Context) state {
 	s := state{faults: c.load.Broken()}
 	s.perSecond, s.p99, s.total = c.load.Figures(time.Now())
 	c.mu.Lock()
-	s.backend = c.backend.name
+	s.backend, s.progress = c.backend.name, c.progress
 	for _, n := range c.lab.Nodes() {
 		s.nodes = append(s.nodes, nodeState{id: n.ID, clients: n.Client, condition: c.conditions[n.ID]})
 	}
