@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -13,10 +14,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// shell LINE runs a line in bash. As in a terminal, the directory and the exported variables last.
+// shell LINE runs a line in bash. As in a terminal, the directory and the exported variables last, and $! is the
+// latest background process.
 func shell(ts *testscript.TestScript, neg bool, args []string) {
 	file := ts.Getenv("WORK") + "/.shell" // in a file, so that pgrep does not find the line itself
-	script := "set -o pipefail\n" + args[0] + "\nstatus=$?\nenv -0 >\"$0.env\"\nexit $status\n"
+	line := args[0]
+	if running := ts.BackgroundCmds(); len(running) > 0 {
+		line = strings.ReplaceAll(line, "$!", strconv.Itoa(running[len(running)-1].Process.Pid))
+	}
+	script := "set -o pipefail\n" + line + "\nstatus=$?\nenv -0 >\"$0.env\"\nexit $status\n"
 	ts.Check(os.WriteFile(file, []byte(script), 0o600))
 	switch err := ts.Exec("bash", file); {
 	case err != nil && !neg:

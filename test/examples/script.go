@@ -12,7 +12,7 @@ import (
 // Script is a testscript with more kinds of line:
 //
 //	$ LINE                runs LINE in bash; "! $ LINE" expects it to fail
-//	$ LINE &NAME&         runs LINE in the background, with its output in $WORK/NAME.out
+//	$ LINE &NAME&         runs LINE in the background, with its output in $WORK/NAME.out; LINE may end with "&" itself
 //	map PRINTED ACTUAL    replaces an address or a path in the $ lines below; ACTUAL may name variables
 //	follows PAGE HEADING  promises to run every line of that section, in order
 type Script struct {
@@ -87,6 +87,7 @@ func (s *Script) check() {
 func plainStep(line, background string) string {
 	quoted := strings.ReplaceAll(line, "'", "''")
 	if background != "" {
+		quoted = strings.TrimSuffix(quoted, " &")
 		// No shell stays in between, so that signals arrive.
 		return fmt.Sprintf("exec bash -c 'exec env %s >$WORK/%s.out'%s", quoted, strings.Trim(background, " &"), background)
 	}
