@@ -5,6 +5,7 @@ BACKEND ?= etcd-raft
 SOAK    ?= 6m
 CHAOS   ?= 10m
 ROUNDS  ?= 200
+SWITCHES ?= 50
 SEED    ?= 0
 POINTS  ?= 200
 CUTS    ?= 10000
@@ -22,7 +23,7 @@ TRIMPATH ?= -trimpath
 CGO_ENABLED ?= 0
 GENERATED = '*.pb.go' docs/plugins/rpc tools/proto/baseline.yaml
 
-.PHONY: run build server test test-all unit race integration compat soak chaos crash crash-memory supervise verify verify-full lint api-check breaking generate generate-check fuzz mutate flakes bench bench-consensus bench-go install-tools package clean
+.PHONY: run build server test test-all unit race integration compat soak chaos switch crash crash-memory supervise verify verify-full lint api-check breaking generate generate-check fuzz mutate flakes bench bench-consensus bench-go install-tools package clean
 
 ## run: build, then start one node with an embedded backend on 127.0.0.1:9092
 run: build
@@ -55,7 +56,7 @@ race:
 
 ## integration: test clusters of real processes and the command line
 integration: build
-	$(GO) test -count=1 -tags=integration -timeout 30m -skip '^TestSlowExamples$$' ./test/cluster/... ./test/cli/...
+	$(GO) test -count=1 -tags=integration -timeout 60m -skip '^TestSlowExamples$$' ./test/cluster/... ./test/cli/...
 
 ## compat: run kcat, franz-go and the Java client against a cluster
 compat: build
@@ -72,6 +73,10 @@ supervise: build
 ## chaos: inject random faults into three nodes on each backend; CHAOS=10m, SEED=1 repeats a schedule
 chaos: build
 	$(GO) test -count=1 -tags=integration -timeout 120m -run TestChaos ./test/cluster/... -chaos $(CHAOS) -seed $(SEED) -v
+
+## switch: switch the backend under load, and print how long clients waited; SWITCHES=50
+switch: build
+	QUORATE_BINARY=$(CURDIR)/bin/quorate $(GO) test -count=1 -tags=integration -timeout 120m -v -run '^TestSwitch(UnderLoad|WithManyPartitions)$$' ./test/cluster -switches $(SWITCHES)
 
 ## crash: simulate power failures on a real node, using a mount that loses unsynced writes; POINTS=200, BACKEND=solo|etcd-raft|hashicorp-raft, SEED
 crash: build

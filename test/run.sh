@@ -53,7 +53,7 @@ more  soak      steady load on each backend; SOAK=60s
 
 # Tests of test/cluster by stage; those that are not named run in the stage chaos.
 in_cluster='^Test(KillLeader|Serve)$'
-in_faults='^Test(KillPlugin|KillAll|PauseLeader|PauseController|RollingRestart|ClusterTLS)$'
+in_faults='^Test(KillPlugin|KillAll|PauseLeader|PauseController|RollingRestart|ClusterTLS|SwitchUnderLoad)$'
 in_switch='^TestSwitch'
 in_large='^TestLarge'
 
@@ -229,7 +229,7 @@ stage_security() {
 
 stage_chaos() { integration -skip "$in_cluster|$in_faults|$in_eos|$in_switch|$in_large|^Test(Soak|GroupChurn)$" ./test/cluster; }
 
-stage_switch() { integration -run "$in_switch" ./test/cluster; }
+stage_switch() { integration -run "$in_switch" ./test/cluster -switches "${SWITCHES:-50}"; }
 
 stage_large() { integration -run "$in_large" ./test/cluster; }
 

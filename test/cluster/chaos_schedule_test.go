@@ -6,7 +6,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -89,6 +89,16 @@ func (s *schedule) fault(except int) fault {
 	return kinds[s.random.IntN(len(kinds))]()
 }
 
+// switchBackend draws a wish for the other backend. The switch has a short head start on the faults that follow.
+func (s *schedule) switchBackend() fault {
+	to, ahead := backends[1-slices.Index(backends, s.c.Backend)], s.between(0, 1500*time.Millisecond)
+	return fault{name: fmt.Sprintf("switch to %s %v ahead", to, ahead), do: func(ctx context.Context) (func(context.Context) error, error) {
+		err := s.c.Wish(ctx, to)
+		pause(ctx, ahead)
+		return nil, err
+	}}
+}
+
 func kill(n *lab.Node) fault {
 	return fault{fmt.Sprintf("kill node %d", n.ID), []int{n.ID}, func(context.Context) (func(context.Context) error, error) {
 		return func(context.Context) error { return n.Start() }, n.Kill()
@@ -109,11 +119,7 @@ func killAll(c *lab.Cluster) fault {
 func stop(n *lab.Node) fault {
 	return fault{fmt.Sprintf("stop node %d", n.ID), []int{n.ID}, func(ctx context.Context) (func(context.Context) error, error) {
 		// A process that was started a moment ago has no signal handler yet.
-		err := lab.Await(ctx, fmt.Sprintf("the admin listener of node %d", n.ID), func(ctx context.Context) (bool, string) {
-			conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", n.Admin)
-			return err == nil && conn.Close() == nil, fmt.Sprint(err)
-		})
-		if err != nil {
+		if err := n.AwaitAdmin(ctx); err != nil {
 			return nil, err
 		}
 		return func(context.Context) error { return n.Start() }, n.Stop(ctx)

@@ -30,7 +30,7 @@ const (
 )
 
 // TestChaos injects a seeded schedule of faults into three nodes under producer and consumer load, then repairs
-// everything and checks all guarantees.
+// everything and checks all guarantees. Every third step also begins a switch of the backend.
 func TestChaos(t *testing.T) {
 	for _, backend := range backends {
 		t.Run(backend, func(t *testing.T) { chaos(t, backend) })
@@ -57,13 +57,18 @@ func chaos(t *testing.T, backend string) {
 	must(t, err)
 
 	s := newSchedule(c, seed)
-	for begun := time.Now(); time.Since(begun) < *chaosTime; {
+	for n, begun := 0, time.Now(); time.Since(begun) < *chaosTime; n++ {
 		st := s.next()
+		if n%3 == 0 {
+			st.faults = append([]fault{s.switchBackend()}, st.faults...)
+		}
 		events.record(time.Now(), st)
 		must(t, st.run(ctx))
 		must(t, allAlive(c))
 	}
 	events.record(time.Now(), "all faults are repaired")
+	must(t, c.Wish(ctx, c.Backend)) // ends the pause after a switch that was given up
+	events.record(time.Now(), fmt.Sprint("the log is in generation ", awaitOneBackend(ctx, t, c, c.Backend).Generation))
 	verifyChaos(t, c, w, group)
 	for _, o := range w.Outages() {
 		events.record(o.From, fmt.Sprintf("    outage of partition %d for %v", o.Partition, o.For.Round(time.Millisecond)))
@@ -139,6 +144,7 @@ func verifyChaos(t *testing.T, c *lab.Cluster, w *lab.Workload, group *lab.Consu
 	}
 	must(t, replicasAgree(ctx, c, chaosTopic))
 	must(t, replicasAgree(ctx, c, "__consumer_offsets"))
+	awaitEqualMetadata(ctx, t, c)
 	must(t, allAlive(c))
 	must(t, pluginsAre(ctx, c, 3))
 	must(t, c.Close())

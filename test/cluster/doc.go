@@ -8,5 +8,8 @@
 // refuses and resets connections between nodes. The test name and seed reproduce the faults, but not their exact
 // timing.
 //
+// The tests named TestSwitch change the backend of a running cluster. The plugin in the directory puppet lets them hold
+// or break a switch at a chosen step.
+//
 // The tests need the integration build tag. Run `make integration`, or `make soak` and `make chaos` for longer runs.
 package cluster

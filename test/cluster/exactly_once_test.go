@@ -52,27 +52,9 @@ func exactlyOnce(t *testing.T, backend string) {
 			t.Logf("repeat with -transactions %v -seed %d; timeline:\n%v", *transactionsTime, seed, events)
 		}
 	})
-	c := start(t, lab.Options{Backend: backend, Nodes: 3, Proxies: true, Kafka: map[string]any{
-		"transaction.state.log.num.partitions": 4,
-		"group.consumer.session.timeout.ms":    chainSession.Milliseconds(),
-		"group.consumer.heartbeat.interval.ms": 1000,
-	}})
+	c := start(t, lab.Options{Backend: backend, Nodes: 3, Proxies: true, Kafka: chainSettings()})
 	ctx := within(t, *transactionsTime+4*time.Minute)
-	for _, topic := range append([]string{zombieTopic}, chainTopics...) {
-		must(t, c.CreateTopic(ctx, c.Node(1), topic, chainPartitions, 3, nil))
-	}
-	ch := &chain{bootstrap: c.Bootstrap(), outcome: map[int]string{}}
-	working, stop := context.WithCancel(ctx)
-	defer stop()
-	feeding, full := context.WithCancel(working)
-	var feeders, hops sync.WaitGroup
-	feeders.Go(func() { ch.feed(feeding) })
-	feeders.Go(func() { ch.runZombies(feeding) })
-	for hop := range len(chainTopics) - 1 {
-		for member := range 2 {
-			hops.Go(func() { ch.hop(working, hop, member) })
-		}
-	}
+	ch := startChain(ctx, t, c)
 	s := newSchedule(c, seed)
 	aimed := []fault{ // each node also leads partitions of the chain
 		killCoordinator(c, transactionCoordinator, "feeder"), killCoordinator(c, groupCoordinator, "chain-0"), killPlugin(c.Node(1)),
@@ -92,13 +74,7 @@ func exactlyOnce(t *testing.T, backend string) {
 	for _, n := range c.Nodes() {
 		must(t, n.AwaitReady(ctx))
 	}
-	full()
-	feeders.Wait()
-	ch.settle(ctx, t)
-	ch.awaitEnd(ctx, t)
-	stop()
-	hops.Wait()
-	ch.verify(ctx, t)
+	ch.finish(ctx, t)
 	t.Logf("seed %d, %d transactions fed, %d by hops\n%v", seed, len(ch.outcome), ch.hopped.Load(), events)
 }
 
@@ -113,10 +89,58 @@ const (
 type chain struct {
 	bootstrap []string
 	hopped    atomic.Int64 // committed transactions of the hops
+	failed    atomic.Int64 // transactions of the feeder and the hops that ended with an error
+	arrived   atomic.Bool  // the last hop has committed
+
+	stopFeeders, stopHops func()
 
 	mu      sync.Mutex
 	outcome map[int]string // outcomes of the transactions that feed the first topic
 	zombies []string       // commits of fenced producers that were acknowledged
+}
+
+// chainSettings returns the settings that a cluster needs for a chain.
+func chainSettings() map[string]any {
+	return map[string]any{
+		"transaction.state.log.num.partitions": 4,
+		"group.consumer.session.timeout.ms":    chainSession.Milliseconds(),
+		"group.consumer.heartbeat.interval.ms": 1000,
+	}
+}
+
+// startChain creates the topics and starts the clients.
+func startChain(ctx context.Context, t *testing.T, c *lab.Cluster) *chain {
+	t.Helper()
+	for _, topic := range append([]string{zombieTopic}, chainTopics...) {
+		must(t, c.CreateTopic(ctx, c.Node(1), topic, chainPartitions, 3, nil))
+	}
+	working, stop := context.WithCancel(ctx)
+	t.Cleanup(stop)
+	feeding, full := context.WithCancel(working)
+	var feeders, hops sync.WaitGroup
+	ch := &chain{
+		bootstrap: c.Bootstrap(), outcome: map[int]string{},
+		stopFeeders: func() { full(); feeders.Wait() },
+		stopHops:    func() { stop(); hops.Wait() },
+	}
+	feeders.Go(func() { ch.feed(feeding) })
+	feeders.Go(func() { ch.runZombies(feeding) })
+	for hop := range len(chainTopics) - 1 {
+		for member := range 2 {
+			hops.Go(func() { ch.hop(working, hop, member) })
+		}
+	}
+	return ch
+}
+
+// finish lets every record reach the last topic, stops the clients and checks the guarantees.
+func (ch *chain) finish(ctx context.Context, t *testing.T) {
+	t.Helper()
+	ch.stopFeeders()
+	ch.settle(ctx, t)
+	ch.awaitEnd(ctx, t)
+	ch.stopHops()
+	ch.verify(ctx, t)
 }
 
 func (ch *chain) opts(id string, more ...kgo.Opt) []kgo.Opt {
@@ -147,7 +171,9 @@ func (ch *chain) feed(ctx context.Context) {
 			ch.mu.Lock()
 			ch.outcome[n] = outcome
 			ch.mu.Unlock()
-			healthy = outcome != unknown
+			if healthy = outcome != unknown; !healthy {
+				ch.failed.Add(1)
+			}
 			pause(ctx, 50*time.Millisecond)
 		}
 		client.Close()
@@ -196,7 +222,9 @@ func (ch *chain) hop(ctx context.Context, hop, member int) {
 			panic(err)
 		}
 		for healthy := true; healthy && ctx.Err() == nil; n++ {
-			healthy = ch.hopOnce(ctx, session, chainTopics[hop+1], n%4 != 3)
+			if healthy = ch.hopOnce(ctx, session, chainTopics[hop+1], n%4 != 3); !healthy {
+				ch.failed.Add(1)
+			}
 		}
 		session.Close()
 	}
@@ -222,6 +250,9 @@ func (ch *chain) hopOnce(ctx context.Context, session *kgo.GroupTransactSession,
 	did, err := session.End(ctx, kgo.TransactionEndTry(commit && ok))
 	if did {
 		ch.hopped.Add(1)
+		if to == chainTopics[len(chainTopics)-1] {
+			ch.arrived.Store(true)
+		}
 	}
 	return err == nil && ok
 }

@@ -22,6 +22,9 @@ var backends = []string{"etcd-raft", "hashicorp-raft"}
 
 var binary string
 
+// scratch is a directory for executables, removed at the end.
+var scratch string
+
 var keep = flag.String("keep", "", "keep the data and logs of failed clusters in this directory; empty discards them")
 
 // TestMain builds the binary, unless QUORATE_BINARY names one.
@@ -30,15 +33,16 @@ func TestMain(m *testing.M) {
 }
 
 func run(m *testing.M) int {
-	if binary = os.Getenv("QUORATE_BINARY"); binary != "" {
-		return m.Run()
-	}
 	dir, err := os.MkdirTemp("", "quorate-cluster-test-")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	defer os.RemoveAll(dir)
+	scratch = dir
+	if binary = os.Getenv("QUORATE_BINARY"); binary != "" {
+		return m.Run()
+	}
 	binary = filepath.Join(dir, "quorate")
 	if out, err := exec.Command("go", "build", "-o", binary, "../../cmd/quorate").CombinedOutput(); err != nil {
 		fmt.Fprintf(os.Stderr, "build quorate: %v\n%s", err, out)

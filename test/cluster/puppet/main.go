@@ -1,0 +1,164 @@
+// Command puppet is a consensus plugin for tests. It is a built-in backend under another name, and obeys the order in a
+// control file:
+//
+//	puppet NAME etcd-raft|hashicorp-raft FILE
+//
+// The file may be missing, and is read again whenever it matters. STEP is a step of a switch, as chain.StepOf names it.
+//
+//	no-start     Start fails
+//	no-leader    the log waits for a leader, like that of a joining node
+//	exit STEP    the process exits instead of proposing the step
+//	stop STEP    the process stops itself with SIGSTOP instead of proposing the step
+//	hold STEP    the step and all later proposals wait until the order changes
+//
+// When a proposal meets an order, the puppet writes its broker's id and its own process id to FILE.met.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk"
+	"github.com/quorate/quorate/core/chain"
+	"github.com/quorate/quorate/plugins/etcdraft"
+	"github.com/quorate/quorate/plugins/hashicorpraft"
+)
+
+func main() {
+	builtIn := map[string]func() consensus.Backend{"etcd-raft": etcdraft.New, "hashicorp-raft": hashicorpraft.New}
+	if len(os.Args) != 4 || builtIn[os.Args[2]] == nil {
+		fmt.Fprintln(os.Stderr, "usage: puppet NAME etcd-raft|hashicorp-raft FILE")
+		os.Exit(consensus.ExitConfig)
+	}
+	inner, ok := builtIn[os.Args[2]]().(fullBackend)
+	if !ok {
+		panic("the built-in backend lacks an optional interface")
+	}
+	sdk.Serve(&backend{fullBackend: inner, name: os.Args[1], control: os.Args[3]})
+}
+
+// fullBackend and fullGroup include the optional interfaces, so that the wrappers have them too.
+type (
+	fullBackend interface {
+		consensus.Backend
+		consensus.TLSReloader
+		consensus.Metricser
+	}
+	fullGroup interface {
+		consensus.Group
+		consensus.MembershipChanger
+		consensus.LeadershipTransferer
+	}
+)
+
+type backend struct {
+	fullBackend
+	name, control string
+	broker        int32
+}
+
+// order returns the content of the control file.
+func (b *backend) order() string {
+	content, _ := os.ReadFile(b.control) // a missing file is no order
+	return strings.TrimSpace(string(content))
+}
+
+// Describe renames the backend.
+func (b *backend) Describe() consensus.Description {
+	d := b.fullBackend.Describe()
+	d.Backend = b.name
+	return d
+}
+
+// Start obeys no-start.
+func (b *backend) Start(ctx context.Context, cfg consensus.StartConfig) error {
+	if b.order() == "no-start" {
+		return errors.New("the puppet was told not to start")
+	}
+	b.broker = cfg.BrokerID
+	return b.fullBackend.Start(ctx, cfg)
+}
+
+// OpenGroup obeys no-leader.
+func (b *backend) OpenGroup(ctx context.Context, spec consensus.GroupSpec) (consensus.Group, error) {
+	if b.order() == "no-leader" {
+		spec.Mode = consensus.OpenJoin
+	}
+	opened, err := b.fullBackend.OpenGroup(ctx, spec)
+	if err != nil {
+		return nil, err
+	}
+	inner, ok := opened.(fullGroup)
+	if !ok {
+		panic("the built-in group lacks an optional interface")
+	}
+	// The SDK keeps proposals within the limit, so Propose never blocks.
+	g := &group{fullGroup: inner, b: b, queue: make(chan proposal, b.Describe().Limits.MaxInflightProposals)}
+	go g.run()
+	if failer, ok := opened.(consensus.Failer); ok {
+		return struct {
+			*group
+			consensus.Failer
+		}{g, failer}, nil
+	}
+	return g, nil
+}
+
+type proposal struct {
+	term uint64
+	data []byte
+	done func(consensus.Result)
+}
+
+type group struct {
+	fullGroup
+	b     *backend
+	queue chan proposal
+}
+
+// Propose queues the proposal for run.
+func (g *group) Propose(term uint64, data []byte, done func(consensus.Result)) {
+	g.queue <- proposal{term, data, done}
+}
+
+// run passes proposals on in order, until the process ends.
+func (g *group) run() {
+	for p := range g.queue {
+		if step := chain.StepOf(p.data); step != "" {
+			g.b.obey(step)
+		}
+		g.fullGroup.Propose(p.term, p.data, p.done)
+	}
+}
+
+// obey carries out the order for a step, if there is one.
+func (b *backend) obey(step string) {
+	order := b.order()
+	action, at, _ := strings.Cut(order, " ")
+	if at != step {
+		return
+	}
+	if err := os.WriteFile(b.control+".met", fmt.Appendln(nil, b.broker, os.Getpid()), 0o600); err != nil {
+		slog.Error("cannot report the order", "error", err)
+	}
+	switch action {
+	case "exit":
+		os.Exit(consensus.ExitBug)
+	case "stop":
+		if err := syscall.Kill(os.Getpid(), syscall.SIGSTOP); err != nil {
+			panic(err)
+		}
+	}
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	for b.order() == order {
+		<-tick.C
+	}
+}
