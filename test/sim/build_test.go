@@ -23,12 +23,28 @@ var (
 // sources maps the absolute paths of Go files to their content.
 type sources map[string]string
 
-// brokerSources reads the packages under core.
+// brokerSources reads the packages under core. It makes the parts of a switch's copy so small that
+// the simulation's metadata needs several.
 func brokerSources(t *testing.T) sources {
 	t.Helper()
 	root, err := filepath.Abs("../../core")
 	must(t, err)
-	return readSources(t, root)
+	files := readSources(t, root)
+	files.replace(t, "partBytes = 512 << 10", "partBytes = 300")
+	return files
+}
+
+// replace edits code that must occur exactly once.
+func (files sources) replace(t *testing.T, code, with string) {
+	t.Helper()
+	found := 0
+	for path, text := range files {
+		found += strings.Count(text, code)
+		files[path] = strings.ReplaceAll(text, code, with)
+	}
+	if found != 1 {
+		t.Fatalf("%q occurs %d times under core; update the edit in test/sim", code, found)
+	}
 }
 
 // readSources reads the Go files under root, except tests.

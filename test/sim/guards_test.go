@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/test/sim/cluster"
 	"github.com/quorate/quorate/test/sim/shim"
 )
 
@@ -24,32 +26,78 @@ var guards = []struct{ name, code, without string }{
 	{"commits of former members are refused", "!transactional && req.Generation < 0 && g.state == empty", "$0 || OFF"},
 }
 
+// switchGuards uphold the invariants in core/chain/DESIGN.md. The cases of the sweep whose description
+// contains a text must detect their removal. edits has pairs of code and without, because some
+// conditions back each other up.
+var switchGuards = []struct {
+	name, cases string
+	edits       []string
+}{
+	// One generation may change the image.
+	{"nothing changes during a freeze", "when copy", []string{
+		"if img.Switch.Frozen() {\n\t\tt.turnAway()", "if img.Switch.Frozen() && !OFF {\n\t\tt.turnAway()",
+		"if d.next.Switch.Frozen()", "$0 && !OFF",
+		"bytes.Equal(seen.parts, t.image)", "($0 || OFF && seen.copied)",
+	}},
+	{"the old log ends at its hand-over", "when hand-over", []string{"before != HandedOver &&", "$0 !OFF &&"}},
+	{"the new log begins after the hand-over", "when hand-over", []string{"step == metadata.HandedOver && seen.copied", "(step == metadata.HandedOver || OFF) && seen.copied"}},
+	// A backend takes over only with the whole image.
+	{"the hand-over waits for the copy", "the wished backend", []string{"return p.Copied", "$0 || OFF"}},
+	{"members check the copy", "the wished backend", []string{
+		"!bytes.Equal(sum[:], body)", "$0 && !OFF",
+		"bytes.Equal(seen.parts, t.image)", "($0 || OFF)",
+	}},
+	// The next controller continues from what the logs say.
+	{"a new controller continues a switch", "when freeze", []string{
+		"if now := (stage{term,", "if OFF && term != c.stage.term && img.Switch.Frozen() { return true }; $0",
+	}},
+	// A node finds its generation again, and revives no other.
+	{"a restarted node resumes the next generation", "when hand-over", []string{"case m.state.Next != nil", "$0 && !OFF"}},
+	{"a node records the generation that has begun", "when retire", []string{"m.l.cfg.Node.Save(s); err != nil", "func() error { if OFF && s.Current.Number > 0 { return nil }; return m.l.cfg.Node.Save(s) }(); err != nil"}},
+	{"a discarded generation is not prepared again", "when abort", []string{"s.Highest > max(m.state.Highest,", "s.Highest > max(map[bool]uint64{false: m.state.Highest}[OFF],"}},
+	// A freeze is short, and costs no session.
+	{"a freeze has a time limit", "the wished backend", []string{"case s.elapsed < limit", "$0 || OFF && next.Step == metadata.Frozen"}},
+	{"a new leader that misses the hand-over yields", "when hand-over", []string{"case time.Since(waitingSince) >= handOverPatience", "$0 && !OFF"}},
+	{"heartbeats count during a freeze", "the wished backend", []string{
+		"t.live.hear(b.ID, now)\n\tt.live.apply", "if !OFF || !t.c.images.Current().Switch.Frozen() { t.live.hear(b.ID, now) }\n\tt.live.apply",
+	}},
+}
+
+// allVariants is the number of rounds in which the sweep tries each fault at each moment, short and long.
+const allVariants = 6
+
 var violated = regexp.MustCompile(`invariant ".*" is violated.*`)
 
 // TestGuards tests the simulation: without any one guard, some seed must violate an invariant.
 func TestGuards(t *testing.T) {
 	files := brokerSources(t)
+	switchable := func(name, code, without string) {
+		files.replace(t, code, strings.NewReplacer("$0", code, "OFF", fmt.Sprintf("shim.Removed(%q)", name)).Replace(without))
+	}
 	for _, g := range guards {
-		switchable := strings.NewReplacer("$0", g.code, "OFF", fmt.Sprintf("shim.Removed(%q)", g.name)).Replace(g.without)
-		found := 0
-		for path, text := range files {
-			found += strings.Count(text, g.code)
-			files[path] = strings.ReplaceAll(text, g.code, switchable)
-		}
-		if found != 1 {
-			t.Fatalf("%q occurs %d times under core; update the guard %q", g.code, found, g.name)
+		switchable(g.name, g.code, g.without)
+	}
+	for _, g := range switchGuards {
+		for edit := range slices.Chunk(g.edits, 2) {
+			switchable(g.name, edit[0], edit[1])
 		}
 	}
 	program := build(t, files)
-	for _, g := range guards {
-		t.Run(g.name, func(t *testing.T) {
-			t.Setenv(shim.RemovedVariable, g.name)
-			err := search(t.Context(), program, *from, *seeds)
+	detect := func(name string, s suite, first, count int) {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv(shim.RemovedVariable, name)
+			err := s.search(t.Context(), program, first, count)
 			f, ok := errors.AsType[*failure](err)
 			if !ok || !violated.MatchString(f.output) {
-				t.Fatalf("%d seeds violate no invariant: got %v", *seeds, err)
+				t.Fatalf("%d seeds violate no invariant: got %v", count, err)
 			}
-			t.Logf("seed %s: %s", f.seed, violated.FindString(f.output))
+			t.Logf("%s -seed %s: %s", f.test, f.seed, violated.FindString(f.output))
 		})
+	}
+	for _, g := range switchGuards {
+		detect(g.name, sweep(g.cases), 1, allVariants*cluster.SweepCases())
+	}
+	for _, g := range guards {
+		detect(g.name, randomSeeds, *from, *seeds)
 	}
 }

@@ -18,11 +18,15 @@ var repeats = flag.Int("repeats", 20, "number of seeds that TestRepeat runs twic
 // own, where the failure is examined.
 func TestRepeat(t *testing.T) {
 	program := build(t, brokerSources(t))
-	together := traces(t, program, *from, *repeats)
-	for i, want := range together {
-		t.Run(fmt.Sprint(*from+i), func(t *testing.T) {
+	randomSeeds.repeat(t, program, *from, *repeats)
+	sweep("").repeat(t, program, *from, *repeats/4)
+}
+
+func (s suite) repeat(t *testing.T, program string, first, count int) {
+	for i, want := range s.traces(t, program, first, count) {
+		t.Run(fmt.Sprint(s.test, "-", first+i), func(t *testing.T) {
 			t.Parallel()
-			got := traces(t, program, *from+i, 1)[0]
+			got := s.traces(t, program, first+i, 1)[0]
 			same := 0
 			for same < min(len(got), len(want)) && got[same] == want[same] {
 				same++
@@ -39,11 +43,11 @@ func TestRepeat(t *testing.T) {
 var traceLine = regexp.MustCompile(`(?m)^ +\d+\.\d{4}  .*$`)
 
 // traces runs seeds in one process, and returns the events of each.
-func traces(t *testing.T, program string, first, count int) (all [][]string) {
+func (s suite) traces(t *testing.T, program string, first, count int) (all [][]string) {
 	t.Helper()
-	out, err := worker(t.Context(), program, first, count, "-trace").CombinedOutput()
+	out, err := s.worker(t.Context(), program, first, count, "-trace").CombinedOutput()
 	if err != nil {
-		t.Fatalf("run %d seeds from %d: %v; TestSeeds shows the failure", count, first, err)
+		t.Fatalf("run %d seeds from %d: %v; %s shows the failure", count, first, err, s.test)
 	}
 	for text := range strings.SplitSeq(string(out), "=== RUN") {
 		if events := traceLine.FindAllString(text, -1); events != nil {

@@ -1,43 +1,105 @@
 package cluster
 
 import (
-	"context"
+	"bytes"
 	"fmt"
-	"log/slog"
 	"path/filepath"
 	"slices"
-	"sync"
+	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/test/sim/shim"
 )
 
-// auditor sees each metadata change at the instant that it commits, and checks the disks of the
-// in-sync replicas. It finds a replica that could lose records even if it is never elected.
+// auditor keeps the one history of the metadata: it applies each entry at the instant that the first
+// broker receives it, and holds all brokers to the result. At each change it checks the disks of the
+// in-sync replicas, and so finds a replica that could lose records even if it is never elected.
 type auditor struct {
-	c      *cluster
-	mirror *consensustest.Fake // a copy of the metadata log that no fault affects
+	c *cluster
 
-	mu     sync.Mutex
-	copied int
+	mu      shim.Mutex // held while the disks are read
+	history []position // by index; the first stands for the empty log
+	freeze  freeze     // the latest one
+	aborted time.Time  // when the latest switch was given up
 }
 
-// catchUp copies newly committed entries to the mirror.
-func (a *auditor) catchUp() {
+// position is an entry, and the image after it.
+type position struct {
+	entry    consensus.Entry
+	image    *metadata.Image
+	snapshot []byte // of image, once a broker has shown one
+}
+
+func newAuditor(c *cluster) *auditor {
+	return &auditor{c: c, history: []position{{image: metadata.Empty()}}}
+}
+
+// newest returns the newest image that any broker can have.
+func (a *auditor) newest() *metadata.Image {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, e := range a.c.quorum.Entries()[a.copied:] {
-		a.mirror.Cluster().AppendRaw(e)
-		a.copied++
-	}
+	return a.history[len(a.history)-1].image
 }
 
-func (a *auditor) run(ctx context.Context) {
-	loader := metadata.NewLoader(a.mirror, consensus.Metadata, metadata.DefaultLoaderConfig(), slog.New(slog.DiscardHandler))
-	loader.OnImage("auditor", a.audit)
-	if err := loader.Run(ctx); err != nil {
-		a.c.history.abort(fmt.Errorf("load the metadata log: %w", err))
+// applied checks an entry that a broker receives, and returns the images before and after it.
+func (a *auditor) applied(m *machine, e consensus.Entry) (before, after *metadata.Image) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	last := a.history[len(a.history)-1].image
+	switch {
+	case e.Index <= last.Index:
+		if known := a.history[e.Index].entry; e.Term != known.Term || !bytes.Equal(e.Data, known.Data) {
+			a.c.history.violate(imagesAgree, anyPartition, "%v receives another entry at position %d than an earlier broker (terms %d and %d)", m, e.Index, e.Term, known.Term)
+		}
+		return a.history[e.Index-1].image, a.history[e.Index].image
+	case e.Index > last.Index+1 || e.Term < last.Term:
+		a.c.history.violate(positionsGrow, anyPartition, "%v receives position %d in term %d, but the log ends at %d in term %d", m, e.Index, e.Term, last.Index, last.Term)
+		return last, last
+	}
+	next, err := replay(last, e)
+	if err != nil {
+		a.c.history.violate(imagesAgree, anyPartition, "%v receives an entry at position %d that does not apply: %v", m, e.Index, err)
+		return last, last
+	}
+	e.Data = slices.Clone(e.Data)
+	a.history = append(a.history, position{entry: e, image: next})
+	a.audit(last, next)
+	a.auditSwitch(last, next)
+	return last, next
+}
+
+func replay(img *metadata.Image, e consensus.Entry) (*metadata.Image, error) {
+	d, gate := metadata.NewDelta(img), img.Gate
+	payload, admitted, err := gate.Admit(e)
+	if admitted {
+		var records []metadata.Record
+		if records, err = metadata.DecodeRecords(payload); err == nil {
+			err = d.ReplayAll(records)
+		}
+	}
+	return d.Image(e.Index, gate.Term, gate), err
+}
+
+// shown checks a snapshot that a broker saves or installs.
+func (a *auditor) shown(m *machine, snapshot []byte) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	at, err := metadata.ReadSnapshotHeader(bytes.NewReader(snapshot))
+	if err != nil || at.Index >= uint64(len(a.history)) {
+		a.c.history.violate(imagesAgree, anyPartition, "%v has a snapshot that is unreadable, or ahead of every broker: %v", m, err)
+		return
+	}
+	known := &a.history[at.Index]
+	if known.snapshot == nil {
+		var out bytes.Buffer
+		if err := known.image.WriteSnapshot(&out); err != nil {
+			a.c.history.abort(err)
+		}
+		known.snapshot = out.Bytes()
+	}
+	if !bytes.Equal(snapshot, known.snapshot) {
+		a.c.history.violate(imagesAgree, anyPartition, "%v has a snapshot at position %d that differs from the image there", m, at.Index)
 	}
 }
 

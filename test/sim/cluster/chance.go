@@ -55,3 +55,6 @@ func (p *period) extend(d time.Duration) {
 func (p *period) left() time.Duration {
 	return time.Duration(max(0, p.end.Load()-time.Now().UnixNano()))
 }
+
+// over returns when the period ends or ended, or a time long ago if it never began.
+func (p *period) over() time.Time { return time.Unix(0, p.end.Load()) }

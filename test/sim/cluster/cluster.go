@@ -7,8 +7,6 @@ import (
 	"io"
 	"sync"
 	"time"
-
-	"github.com/quorate/quorate/consensus/consensustest"
 )
 
 const (
@@ -34,6 +32,9 @@ type cluster struct {
 	quorum   *quorum
 	auditor  *auditor
 	machines []*machine
+	ambushes ambushes
+	faulty   period // some fault lasts
+	outage   period // faults may leave the metadata log without a majority
 
 	// Set before the workload starts.
 	began   time.Time
@@ -43,20 +44,25 @@ type cluster struct {
 // Run simulates one seed inside a synctest bubble, and returns the first violated invariant. It
 // then writes the relevant events to w; with verbose it always writes all of them.
 func Run(ctx context.Context, number uint64, w io.Writer, verbose bool) error {
+	return run(ctx, seed(number), newPlan(seed(number)), w, verbose)
+}
+
+func run(ctx context.Context, s seed, p plan, w io.Writer, verbose bool) error {
 	ctx, abort := context.WithCancelCause(ctx)
-	s := seed(number)
-	c := &cluster{seed: s, plan: newPlan(s), trace: &trace{began: time.Now()}, history: newHistory(abort), net: newNetwork(s)}
+	c := &cluster{seed: s, plan: p, trace: &trace{began: time.Now()}, history: newHistory(abort), net: newNetwork(s)}
 	c.trace.add("plan", anyPartition, "seed %d, segments of %s bytes, %v", s, c.plan.segmentBytes, c.plan.settings)
-	c.quorum = &quorum{consensustest.NewFakeCluster(brokers), c.net, c.trace}
-	c.auditor = &auditor{c: c, mirror: consensustest.NewFake()}
+	for _, b := range p.backends {
+		c.trace.add("plan", anyPartition, "%v", b)
+	}
+	c.trace.add("plan", anyPartition, "%s %v (node %d); the learner is node %d", p.bad().name, p.bad().defect, p.bad().defect.host, p.learner)
+	c.quorum, c.auditor = &quorum{net: c.net, trace: c.trace}, newAuditor(c)
 	var running sync.WaitGroup
-	running.Go(func() { c.quorum.run(ctx, s.stream("quorum")) })
 	for host := 1; host <= brokers; host++ {
 		m := newMachine(c, host)
 		c.machines = append(c.machines, m)
 		running.Go(func() { m.run(ctx) })
 	}
-	running.Go(func() { c.auditor.run(ctx) })
+	running.Go(func() { c.auditor.watchFreezes(ctx) })
 	c.exercise(ctx)
 	err := context.Cause(ctx)
 	if v, ok := errors.AsType[*violation](err); verbose {
@@ -78,6 +84,8 @@ func (c *cluster) exercise(ctx context.Context) {
 
 	c.began = time.Now()
 	actors := c.actors(ctx)
+	switches := c.plan.switching || c.plan.trial != nil
+	s, e := &switcher{client: c.newClient(ctx, "switcher"), expected: c.plan.backends[0]}, &editor{client: c.newClient(ctx, "editor")}
 	faulty, calm := context.WithCancel(ctx)
 	var clients sync.WaitGroup
 	for _, a := range actors {
@@ -92,10 +100,25 @@ func (c *cluster) exercise(ctx context.Context) {
 			_ = o.shuffle(ctx) // like any request, it may fail
 		}
 	})
-	c.injectFaults(ctx)
+	if switches {
+		clients.Go(func() { e.run(faulty) })
+	}
+	switch {
+	case c.plan.trial != nil:
+		c.plan.trial.run(ctx, s)
+	case c.plan.switching:
+		s.waver(ctx)
+	default:
+		c.injectFaults(ctx)
+		c.outlastFaults(ctx)
+	}
 	calm()
 	clients.Wait()
 
+	if switches {
+		s.restartAll(ctx)
+		e.insist(ctx, e.checkChanges)
+	}
 	o.insist(ctx, o.converged)
 	o.insist(ctx, o.checkCommits)
 	for _, a := range actors {
@@ -103,6 +126,7 @@ func (c *cluster) exercise(ctx context.Context) {
 	}
 	clients.Wait()
 	o.insist(ctx, o.converged) // the producers have now retried their last batches
+	s.insist(ctx, s.settled)
 }
 
 // actor is a client that repeats a step.

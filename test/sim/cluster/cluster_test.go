@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
+	"strings"
 	"testing"
 	"testing/cryptotest"
 	"testing/synctest"
@@ -13,6 +14,8 @@ import (
 var (
 	from    = flag.Uint64("from", 1, "first seed")
 	seeds   = flag.Uint64("seeds", 0, "number of seeds to run")
+	sweep   = flag.Bool("sweep", false, "run cases of the sweep instead of seeds")
+	only    = flag.String("only", "", "skip the cases of the sweep whose description lacks this text")
 	verbose = flag.Bool("trace", false, "print the whole trace of every seed")
 )
 
@@ -20,16 +23,23 @@ func TestSimulation(t *testing.T) {
 	if *seeds == 0 {
 		t.Skip("the tests of package sim build and run the simulation")
 	}
+	run, random := Run, func(number uint64) uint64 { return number }
+	if *sweep {
+		run, random = Sweep, func(number uint64) uint64 { return uint64(trialOf(number).seed) }
+	}
 	// Collecting garbage only between seeds keeps the collector from reordering goroutines.
 	debug.SetGCPercent(-1)
 	debug.SetMemoryLimit(1 << 30)
 	for number := *from; number < *from+*seeds; number++ {
+		if *sweep && !strings.Contains(trialOf(number).String(), *only) {
+			continue
+		}
 		t.Run(fmt.Sprint(number), func(t *testing.T) {
 			runtime.GC()
 			runtime.GC() // the second collection empties every sync.Pool
-			cryptotest.SetGlobalRandom(t, number)
+			cryptotest.SetGlobalRandom(t, random(number))
 			synctest.Test(t, func(t *testing.T) {
-				if err := Run(t.Context(), number, t.Output(), *verbose); err != nil {
+				if err := run(t.Context(), number, t.Output(), *verbose); err != nil {
 					t.Error(err)
 				}
 			})

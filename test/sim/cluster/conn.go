@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/test/sim/shim"
 )
 
 // packet is data in transit. An empty packet ends the stream.
@@ -37,6 +39,7 @@ func newConn(owner *sockets, port int) *conn {
 }
 
 func (c *conn) Read(p []byte) (int, error) {
+	defer shim.Yield()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for wait := c.nextEvent(); wait > 0; wait = c.nextEvent() {
@@ -84,6 +87,7 @@ func (c *conn) reschedule() {
 }
 
 func (c *conn) Write(p []byte) (int, error) {
+	shim.Yield()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.err != nil || len(p) == 0 {

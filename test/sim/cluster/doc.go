@@ -5,11 +5,13 @@
 // simulated, and a seed decides the settings, the faults, the workload and every latency:
 //
 //	cluster.go      the phases of a run
-//	faults.go       what goes wrong
+//	faults.go       what goes wrong; ambush.go has a switch of backends trigger it
+//	sweep.go        every fault at every step of a switch
 //	history.go      what clients observed, and the invariants that judge it
-//	auditor.go      the invariants that clients cannot observe
-//	machine.go      a host that restarts its broker, with disk.go, network.go and quorum.go
-//	client.go       a Kafka client, used by the producer, consumer, member and operator
+//	auditor.go      the invariants that clients cannot observe, from what each witness.go reports
+//	machine.go      a host that restarts its broker, with disk.go, network.go and generations.go
+//	plugin.go       a consensus plugin of some backend.go, which runs the Raft model of quorum.go
+//	client.go       a Kafka client, used by the producer, consumer, member, operator and editor
 //	trace.go        the timeline that a failure prints
 //
 // Goroutines that wake at the same instant run in an arbitrary order, although the same one for the

@@ -1,43 +1,71 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/quorate/quorate/consensus/consensustest"
 )
 
 // faultKind is one thing that can go wrong with a machine for some time.
 type faultKind struct {
 	text   string // for the trace, with BROKER, NEXT and TIME filled in
+	scope  scope
 	inject func(*machine, time.Duration)
 }
 
-var faultKinds = []faultKind{
-	{"BROKER is stopped for TIME", (*machine).stop},
-	{"BROKER is killed and stays down for TIME", (*machine).kill},
-	{"BROKER loses power for TIME", (*machine).cutPower},
-	{"all brokers lose power, BROKER for TIME and the others for a quarter of that", func(m *machine, d time.Duration) {
-		m.cutPower(d)
-		for _, other := range m.c.machines {
-			other.cutPower(d / 4)
-		}
-	}},
-	{"BROKER is cut off from the other brokers for TIME", (*machine).isolate},
-	{"BROKER is cut off from clients for TIME", (*machine).cutOffClients},
-	{"packets from BROKER to NEXT are held for TIME", func(m *machine, d time.Duration) { m.c.net.cut[m.host][m.next().host].extend(d) }},
-	{"packets from NEXT to BROKER are held for TIME", func(m *machine, d time.Duration) { m.c.net.cut[m.next().host][m.host].extend(d) }},
-	{"the connections of BROKER are reset", func(m *machine, _ time.Duration) { m.c.net.reset(m.host) }},
-	{"the disk of BROKER is slow for TIME", func(m *machine, d time.Duration) { m.drive.slow.extend(d) }},
-	{"the disk of BROKER stalls for TIME", func(m *machine, d time.Duration) { m.drive.stalled.extend(d) }},
-	{"syncs on BROKER fail and lose their pages for TIME", func(m *machine, d time.Duration) { m.drive.broken.extend(d) }},
-	{"BROKER receives no metadata for TIME", func(m *machine, d time.Duration) { m.metadata.lagging.extend(d) }},
-	{"the metadata log loses its leader", func(m *machine, _ time.Duration) { m.c.quorum.Depose() }},
-	{"the next proposal commits, but its outcome is lost", func(m *machine, _ time.Duration) {
-		m.c.quorum.NextOutcome(consensustest.UnknownCommitted)
-	}},
+// scope is what a fault affects.
+type scope int
+
+const (
+	onePlugin scope = iota
+	oneMachine
+	anyMachine
+)
+
+var (
+	stopBroker  = faultKind{"BROKER is stopped for TIME", oneMachine, (*machine).stop}
+	killBroker  = faultKind{"BROKER is killed and stays down for TIME", oneMachine, (*machine).kill}
+	cutPower    = faultKind{"BROKER loses power for TIME", oneMachine, (*machine).cutPower}
+	cutAllPower = faultKind{"all brokers lose power, BROKER for TIME and the others for a quarter of that", anyMachine, (*machine).cutAllPower}
+
+	machineFaults = []faultKind{
+		killBroker, cutPower, cutAllPower,
+		{"BROKER is paused for TIME", oneMachine, (*machine).pause},
+		{"BROKER is cut off from the other brokers for TIME", oneMachine, (*machine).isolate},
+	}
+	pluginFaults = slices.Concat(
+		onEachPlugin("is killed and stays down", (*plugin).kill),
+		onEachPlugin("is paused", func(p *plugin, d time.Duration) { p.paused.extend(d) }),
+		onEachPlugin("is cut off", func(p *plugin, d time.Duration) { p.cut.extend(d) }))
+	otherFaults = []faultKind{
+		stopBroker,
+		{"BROKER is cut off from clients for TIME", oneMachine, (*machine).cutOffClients},
+		{"packets from BROKER to NEXT are held for TIME", anyMachine, func(m *machine, d time.Duration) { m.c.net.cut[m.host][m.next().host].extend(d) }},
+		{"packets from NEXT to BROKER are held for TIME", anyMachine, func(m *machine, d time.Duration) { m.c.net.cut[m.next().host][m.host].extend(d) }},
+		{"the connections of BROKER are reset", oneMachine, func(m *machine, _ time.Duration) { m.c.net.reset(m.host) }},
+		{"the disk of BROKER is slow for TIME", oneMachine, func(m *machine, d time.Duration) { m.drive.slow.extend(d) }},
+		{"the disk of BROKER stalls for TIME", oneMachine, func(m *machine, d time.Duration) { m.drive.stalled.extend(d) }},
+		{"syncs on BROKER fail and lose their pages for TIME", oneMachine, func(m *machine, d time.Duration) { m.drive.broken.extend(d) }},
+		{"BROKER receives no metadata for TIME", anyMachine, func(m *machine, d time.Duration) { m.lagging.extend(d) }},
+		{"the metadata log loses its leader", anyMachine, func(m *machine, _ time.Duration) { m.c.quorum.depose() }},
+		{"the next proposal commits, but its outcome is lost", anyMachine, func(m *machine, _ time.Duration) { m.c.quorum.loseNextOutcome() }},
+	}
+)
+
+// onEachPlugin returns a fault for the old and for the new plugin. Outside a switch they are the same.
+func onEachPlugin(what string, inject func(*plugin, time.Duration)) (kinds []faultKind) {
+	for i, age := range []string{"old", "new"} {
+		kinds = append(kinds, faultKind{"the " + age + " plugin of BROKER " + what + " for TIME", onePlugin, func(m *machine, d time.Duration) {
+			if running := m.c.quorum.of(m); len(running) > 0 {
+				inject(running[min(i, len(running)-1)], d)
+			}
+		}})
+	}
+	return kinds
 }
 
 func (m *machine) next() *machine { return m.c.machines[m.host%brokers] }
@@ -56,9 +84,25 @@ type plan struct {
 	classicGroup  bool
 	reassignments bool
 	faults        []fault // in chronological order
+
+	backends  []*backend // the cluster starts on the first; only the last is bad
+	learner   int        // the host whose replica does not vote, or 0
+	switching bool       // an operator keeps changing the wished backend
+	ambushes  []ambush
+	trial     *trial // replaces the faults and the switching in a run of the sweep
 }
 
-const faultsPerSeed = 10
+func (p plan) good() []*backend { return p.backends[:len(p.backends)-1] }
+func (p plan) bad() *backend    { return p.backends[len(p.backends)-1] }
+
+func (p plan) backend(name string) *backend {
+	return p.backends[slices.IndexFunc(p.backends, func(b *backend) bool { return b.name == name })]
+}
+
+const (
+	faultsPerSeed   = 10
+	ambushesPerSeed = 6 // at most, in a seed with switches
+)
 
 func newPlan(s seed) plan {
 	r := s.stream("plan")
@@ -82,31 +126,79 @@ func newPlan(s seed) plan {
 		classicGroup:  r.IntN(2) == 0,
 		reassignments: r.IntN(3) == 0,
 	}
+	for i, name := range []string{"alpha", "beta", "gamma", "broken"} {
+		p.backends = append(p.backends, newBackend(r, name, peerPort+100*i))
+	}
+	p.bad().defect = oneOf(r, defects(1+r.IntN(brokers))...)
+	kinds := slices.Concat(machineFaults, otherFaults)
+	if p.switching = r.IntN(5) == 0; p.switching {
+		kinds = append(kinds, pluginFaults...)
+		p.learner = oneOf(r, 0, 0, 0, 1+r.IntN(brokers))
+	} else {
+		// The bugs of partitions need a controller that reacts while a fault lasts.
+		p.backends[0].latency, p.backends[0].election, p.backends[0].startup = 5*time.Millisecond, 150*time.Millisecond, 10*time.Millisecond
+	}
 	// Each seed uses only a few kinds, so that rare combinations of them occur repeatedly.
-	kinds := r.Perm(len(faultKinds))[:3+r.IntN(5)]
+	r.Shuffle(len(kinds), func(i, j int) { kinds[i], kinds[j] = kinds[j], kinds[i] })
+	kinds = kinds[:3+r.IntN(5)]
 	at := 300 * time.Millisecond
 	for range faultsPerSeed {
 		at += between(r, 0, oneOf(r, 50*time.Millisecond, time.Second, 3*time.Second))
-		lasts := between(r, 10*time.Millisecond, oneOf(r, 500*time.Millisecond, 4*time.Second))
-		p.faults = append(p.faults, fault{faultKinds[oneOf(r, kinds...)], r.IntN(brokers), at, lasts})
+		p.faults = append(p.faults, fault{oneOf(r, kinds...), r.IntN(brokers), at, duration(r)})
+	}
+	if p.switching {
+		// A switch needs every member, so most of these faults wait for one to start.
+		r.Shuffle(len(p.faults)-1, func(i, j int) { p.faults[i], p.faults[j] = p.faults[j], p.faults[i] })
+		for _, f := range p.faults[:ambushesPerSeed] {
+			a := ambush{faultKind: f.faultKind, point: point{oneOf(r, steps...), moment(r.IntN(int(saving)))}, skip: r.IntN(2), machine: f.machine, lasts: f.lasts}
+			if r.IntN(4) == 0 {
+				a.point = point{oneOf(r, savedSteps...), oneOf(r, saving, saved)}
+			}
+			p.ambushes = append(p.ambushes, a)
+		}
+		p.faults = p.faults[ambushesPerSeed:]
+		slices.SortStableFunc(p.faults, func(a, b fault) int { return cmp.Compare(a.at, b.at) })
 	}
 	return p
 }
 
-// injectFaults follows the plan, and returns when the last fault is over.
+func duration(r *rand.Rand) time.Duration {
+	return between(r, 10*time.Millisecond, oneOf(r, 500*time.Millisecond, 4*time.Second))
+}
+
+// injectFaults follows the plan, and returns when the last fault has struck.
 func (c *cluster) injectFaults(ctx context.Context) {
-	var faulty period
+	c.ambushes.set(c.plan.ambushes...)
+	defer c.ambushes.set()
 	for _, f := range c.plan.faults {
 		if !sleep(ctx, f.at-time.Since(c.began)) {
 			return
 		}
-		m := c.machines[f.machine]
-		words := strings.NewReplacer("BROKER", m.String(), "NEXT", m.next().String(), "TIME", f.lasts.Round(time.Millisecond).String())
-		c.trace.add("FAULT", anyPartition, "%s", words.Replace(f.text))
-		f.inject(m, f.lasts)
-		faulty.extend(f.lasts)
+		c.strike(f.faultKind, c.machines[f.machine], f.lasts)
 	}
-	if sleep(ctx, faulty.left()+retransmission) {
+}
+
+// strike injects a fault, and notes which invariants it excuses.
+func (c *cluster) strike(kind faultKind, m *machine, lasts time.Duration) {
+	words := strings.NewReplacer("BROKER", m.String(), "NEXT", m.next().String(), "TIME", lasts.Round(time.Millisecond).String())
+	c.trace.add("FAULT", anyPartition, "%s", words.Replace(kind.text))
+	// A single fault in a run leaves the other machines and their majority intact.
+	contained := kind.scope != anyMachine && c.plan.trial != nil
+	for _, other := range c.machines {
+		if other == m || !contained {
+			other.disturbed.extend(lasts + retransmission)
+		}
+	}
+	if !contained {
+		c.outage.extend(lasts + retransmission)
+	}
+	c.faulty.extend(lasts + retransmission)
+	kind.inject(m, lasts)
+}
+
+// outlastFaults returns when the last fault is over.
+func (c *cluster) outlastFaults(ctx context.Context) {
+	if sleep(ctx, c.faulty.left()) {
 		c.trace.add("FAULT", anyPartition, "all faults are over")
 	}
 }

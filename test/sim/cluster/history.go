@@ -24,6 +24,15 @@ const (
 	commitsAreDurable     invariant = "committed offsets are durable"
 	brokersStayUp         invariant = "brokers stay up"
 	clusterRecovers       invariant = "the cluster recovers"
+
+	imagesAgree       invariant = "images agree"
+	positionsGrow     invariant = "positions and terms grow"
+	changesAreDurable invariant = "metadata changes are durable"
+	oneBackendRemains invariant = "one backend remains"
+	badBackendFails   invariant = "a bad backend is given up"
+	logsStayDiscarded invariant = "discarded logs stay discarded"
+	freezesEnd        invariant = "a freeze ends in time"
+	freezesFenceNone  invariant = "a freeze fences no broker"
 )
 
 // violation is a broken invariant.

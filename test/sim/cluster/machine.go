@@ -3,14 +3,21 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/quorate/quorate/cmd/quorate/node"
 	"github.com/quorate/quorate/configs"
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/sdk/watched"
 	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/chain"
+	"github.com/quorate/quorate/test/sim/shim"
 )
 
 // restartDelay is how long a machine takes to restart a broker that has exited.
@@ -18,22 +25,30 @@ const restartDelay = 50 * time.Millisecond
 
 // machine is a host that keeps one broker running, as a service manager does.
 type machine struct {
-	c        *cluster
-	host     int
-	cfg      configs.Config
-	drive    *drive
-	metadata *delayedLog
+	c      *cluster
+	host   int
+	cfg    configs.Config
+	drive  *drive
+	stored *generations
 
 	down      period // the broker is not restarted until this period ends
+	lagging   period // its plugins deliver nothing
+	disturbed period // a fault may get the broker fenced
 	powerLost atomic.Bool
 	recovered atomic.Bool             // the latest process has replayed its commit log
 	process   atomic.Pointer[process] // the latest one
 }
 
-// process is one run of a broker.
+// process is one run of a broker, with its plugins.
 type process struct {
-	terminate func() // like SIGTERM
-	kill      func() // like SIGKILL
+	*shim.Process
+	m         *machine
+	alive     context.Context // ends when it is killed
+	terminate func()          // like SIGTERM
+	kill      func()          // like SIGKILL
+	unsaved   atomic.Bool     // its last Save failed
+	wish      watched.Value[*chain.Wish]
+	metadata  atomic.Pointer[witness] // nil until the first plugin runs
 }
 
 func newMachine(c *cluster, host int) *machine {
@@ -46,10 +61,7 @@ func newMachine(c *cluster, host int) *machine {
 		cfg.Cluster.Peers[int32(id)] = address(id, clusterPort).String()
 	}
 	maps.Copy(cfg.Kafka, c.plan.settings)
-	return &machine{
-		c: c, host: host, cfg: cfg, drive: newDrive(),
-		metadata: &delayedLog{Fake: c.quorum.Replica(uint64(host)), seed: c.seed, auditor: c.auditor},
-	}
+	return &machine{c: c, host: host, cfg: cfg, drive: newDrive(), stored: newGenerations(c.plan)}
 }
 
 func (m *machine) String() string { return fmt.Sprintf("broker %d", m.host) }
@@ -78,36 +90,67 @@ func (m *machine) run(ctx context.Context) {
 }
 
 // runBroker runs one process. Goroutines cannot be killed, so a killed process loses its
-// network, disk, metadata and log output at once, and then winds down unobserved.
+// network, disk, plugins and log output at once, and then winds down unobserved.
 func (m *machine) runBroker(ctx context.Context) error {
 	alive, die := context.WithCancel(context.WithoutCancel(ctx))
 	running, terminate := context.WithCancel(alive)
+	p := &process{Process: shim.NewProcess(ctx, m.String()), m: m, alive: alive, terminate: terminate}
 	sockets := &sockets{net: m.c.net, host: m.host}
 	var killed atomic.Bool
-	kill := sync.OnceFunc(func() {
+	p.kill = sync.OnceFunc(func() {
 		killed.Store(true)
+		p.Resume()
 		m.drive.Cut()
-		m.metadata.SetDown(true)
-		sockets.close()
 		die()
+		m.c.quorum.orphan(p)
+		sockets.close()
 	})
-	m.metadata.SetDown(false)
-	m.process.Store(&process{terminate, kill})
-	defer kill()
-	defer context.AfterFunc(ctx, kill)()
+	p.reload()
+	m.process.Store(p)
+	defer p.kill()
+	defer context.AfterFunc(ctx, p.kill)()
 
 	opts := node.Options{
 		Listen: sockets.listen, Dial: sockets.dial, FS: m.drive.mount(alive, m.c.seed, m.host),
 		Ready: func() { m.recovered.Store(true) },
 	}
-	n, err := node.New(m.cfg, opts, m.c.trace.logger(m.String(), &killed))
+	log := m.c.trace.logger(m.String(), &killed)
+	n, err := node.New(m.cfg, opts, log)
 	if err != nil {
 		return err
 	}
-	if err := n.RunBroker(running, core.MetadataLog{Client: m.metadata, ReplicaID: m.metadata.ID()}); !killed.Load() {
+	if err := p.serve(running, n, log); !killed.Load() {
 		return err
 	}
 	return nil
+}
+
+// serve runs the broker and its metadata log, which stops last.
+func (p *process) serve(ctx context.Context, n *node.Node, log *slog.Logger) error {
+	state, mode := p.m.stored.load(), consensus.OpenRecover
+	if state.Current.Number == 0 {
+		mode = consensus.OpenBootstrap
+	}
+	current, err := p.Launch(p.alive, state.Current, mode)
+	if err != nil {
+		return err
+	}
+	metadata := chain.New(chain.Config{
+		BrokerID: int32(p.m.host), ReplicaID: uint64(p.m.host), Node: p, State: state, Current: current,
+		PrepareTimeout: prepareTimeout, FreezeTimeout: freezeTimeout, RetryPause: retryPause,
+	}, log)
+	w := &witness{Client: metadata, chain: metadata, m: p.m}
+	p.metadata.Store(w)
+
+	supervised, stop := context.WithCancel(p.alive)
+	defer stop()
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return metadata.Run(supervised) })
+	g.Go(func() error {
+		defer stop()
+		return n.RunBroker(ctx, core.MetadataLog{Client: w, Chain: metadata, ReplicaID: uint64(p.m.host)})
+	})
+	return g.Wait()
 }
 
 func (m *machine) stop(d time.Duration) {
@@ -120,12 +163,22 @@ func (m *machine) kill(d time.Duration) {
 	m.process.Load().kill()
 }
 
+// pause stops the broker and its plugins, but not the kernel: connections stay open.
+func (m *machine) pause(d time.Duration) { m.process.Load().Pause(d) }
+
 // cutPower differs from kill in that peers hear nothing, and unsynced sectors may be lost.
 func (m *machine) cutPower(d time.Duration) {
 	m.isolate(d)
 	m.cutOffClients(d)
 	m.powerLost.Store(true)
 	m.kill(d)
+}
+
+func (m *machine) cutAllPower(d time.Duration) {
+	m.cutPower(d)
+	for _, other := range m.c.machines {
+		other.cutPower(d / 4)
+	}
 }
 
 func (m *machine) isolate(d time.Duration) {

@@ -1,112 +1,198 @@
 package cluster
 
 import (
-	"context"
-	"math/rand/v2"
+	"cmp"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/consensus/consensustest"
 )
 
-const (
-	quorumTick    = 50 * time.Millisecond
-	commitLatency = 5 * time.Millisecond
-)
-
-// quorum steers the fake metadata log as Raft would behave on the simulated network: a leader
-// commits only while it reaches a majority, and only replicas that it reaches receive entries.
+// quorum is a model of Raft on the simulated network, for all generations of the metadata log.
+// Each plugin has its own log and commit index, so an entry can be on a minority, or committed
+// without the followers' knowledge. The model has no messages: a plugin acts directly on the
+// plugins that it reaches.
 type quorum struct {
-	*consensustest.FakeCluster
 	net   *network
 	trace *trace
+
+	mu          sync.Mutex // also guards all plugins and their directories
+	plugins     []*plugin  // launched and not yet stopped
+	loseOutcome bool       // of the next proposal that commits
 }
 
-func (q *quorum) run(ctx context.Context, r *rand.Rand) {
-	var reached []int
-	for sleep(ctx, between(r, quorumTick/2, 2*quorumTick)) {
-		timedOut, candidate := r.IntN(2) == 0, 1+r.IntN(brokers)
-		leader, term := q.leader()
-		if timedOut && !majority(q.reach(leader)) {
-			leader = q.elect(candidate, term+1)
-		}
-		if now := q.reach(leader); !slices.Equal(now, reached) {
-			reached = now
-			q.replicateTo(reached)
-		}
+// reach returns the plugins of the other members that p can exchange messages with.
+func (q *quorum) reach(p *plugin) (peers []*plugin) {
+	if !p.responsive() {
+		return nil
 	}
-}
-
-func majority(hosts []int) bool { return len(hosts) > brokers/2 }
-
-// elect holds an election, and returns the winner or 0.
-func (q *quorum) elect(candidate int, term uint64) int {
-	if !majority(q.reach(candidate)) {
-		q.Depose()
-		return 0
-	}
-	q.trace.add("quorum", anyPartition, "broker %d leads the metadata log in term %d", candidate, term)
-	q.Elect(uint64(candidate), term)
-	return candidate
-}
-
-func (q *quorum) replicateTo(hosts []int) {
-	for host := 1; host <= brokers; host++ {
-		q.Replica(uint64(host)).SetPaused(!slices.Contains(hosts, host))
-	}
-	if majority(hosts) {
-		q.Release()
-	} else {
-		q.Hold()
-	}
-}
-
-// leader returns 0 if there is none.
-func (q *quorum) leader() (host int, term uint64) {
-	for id := range uint64(brokers) {
-		l, _ := q.Replica(id + 1).LeaderFor(consensus.Metadata)
-		if term = l.Term; l.Role == consensus.LeaderReady {
-			host = int(l.Leader)
+	for _, member := range p.dir.last().members.Members {
+		for _, other := range q.plugins {
+			listens := other.id() == member.ReplicaID && other.backend.address(other.m.host) == member.Address
+			if other != p && listens && other.generation == p.generation && other.responsive() && q.net.connected(p.m.host, other.m.host) {
+				peers = append(peers, other)
+			}
 		}
 	}
-	return host, term
+	return peers
 }
 
-// reach returns the running replicas that a host's replica can reach, including that replica
-// itself.
-func (q *quorum) reach(from int) (hosts []int) {
-	for to := 1; to <= brokers; to++ {
-		if q.running(from) && q.running(to) && q.net.connected(from, to) {
-			hosts = append(hosts, to)
+// of returns the plugins of a machine, oldest generation first.
+func (q *quorum) of(m *machine) []*plugin {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	own := slices.DeleteFunc(slices.Clone(q.plugins), func(p *plugin) bool { return p.m != m })
+	slices.SortFunc(own, func(a, b *plugin) int { return cmp.Compare(a.generation, b.generation) })
+	return own
+}
+
+// orphan ends the plugins of a broker that has died.
+func (q *quorum) orphan(owner *process) {
+	for _, p := range q.of(owner.m) {
+		p.locked(func() { p.exit(consensus.ErrShuttingDown) })
+	}
+}
+
+// depose makes every leader step down.
+func (q *quorum) depose() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, p := range q.plugins {
+		if p.leads() && !p.frozen() {
+			p.follow(consensus.NoLeader, p.dir.term)
 		}
 	}
-	return hosts
 }
 
-func (q *quorum) running(host int) bool {
-	return host != 0 && q.Replica(uint64(host)).Health().State == "running"
+func (q *quorum) loseNextOutcome() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.loseOutcome = true
 }
 
-// delayedLog is a replica of the metadata log whose proposals and deliveries take time.
-type delayedLog struct {
-	*consensustest.Fake
-	seed    seed
-	auditor *auditor
-	lagging period
+// replica is the part of a plugin's state that a crash loses.
+type replica struct {
+	leader   uint64
+	commit   uint64
+	heard    time.Time // from the leader; for a leader, from a majority
+	ready    uint64    // a leader's first entry
+	sequence uint64    // of a leader's last proposal
 }
 
-func (l *delayedLog) Propose(ctx context.Context, p consensus.Proposal) consensus.Result {
-	sleep(ctx, l.seed.latency(commitLatency, int(p.Sequence)))
-	defer l.auditor.catchUp()
-	return l.Fake.Propose(ctx, p)
-}
+func (p *plugin) leads() bool { return p.leader == p.id() }
 
-func (l *delayedLog) Subscribe(ctx context.Context, g consensus.GroupID, from uint64, handle func(consensus.Batch) error) error {
-	return l.Fake.Subscribe(ctx, g, from, func(b consensus.Batch) error {
-		if !sleep(ctx, l.lagging.left()+l.seed.latency(commitLatency, int(l.ID()), int(b.Commit))) {
-			return ctx.Err()
+func (p *plugin) role(id uint64) consensus.MemberRole {
+	for _, member := range p.dir.last().members.Members {
+		if member.ReplicaID == id {
+			return member.Role
 		}
-		return handle(b)
+	}
+	return 0
+}
+
+// majority reports whether p and some of its peers are a majority of the voters.
+func (p *plugin) majority(peers []*plugin) bool {
+	margin := 0
+	for _, member := range p.dir.last().members.Members {
+		switch {
+		case member.Role != consensus.Voter:
+		case member.ReplicaID == p.id() || slices.ContainsFunc(peers, func(other *plugin) bool { return other.id() == member.ReplicaID }):
+			margin++
+		default:
+			margin--
+		}
+	}
+	return margin > 0
+}
+
+func (p *plugin) follow(leader, term uint64) {
+	p.leader, p.dir.term, p.heard = leader, term, time.Now()
+	p.announce()
+}
+
+// campaign holds an election with a pre-vote. Only a leader's chosen successor gets the votes of
+// replicas that still hear from their leader.
+func (p *plugin) campaign(chosen bool) bool {
+	voters := slices.DeleteFunc(p.q.reach(p), func(other *plugin) bool {
+		loyal := other.leads() || other.leader != consensus.NoLeader && time.Since(other.heard) < p.backend.election
+		return loyal && !chosen || !other.dir.behind(p.dir)
 	})
+	if p.role(p.id()) != consensus.Voter || !p.responsive() || !p.majority(voters) || p.backend.defect.kind == electsNoLeader {
+		return false
+	}
+	term := p.dir.term + 1
+	for _, other := range voters {
+		term = max(term, other.dir.term+1)
+	}
+	for _, other := range voters {
+		other.follow(consensus.NoLeader, term)
+	}
+	p.dir.term = term
+	p.ready, p.sequence = p.dir.append(nil), 0
+	p.follow(p.id(), term)
+	p.q.trace.add(p.m.String(), anyPartition, "%v leads in term %d", p, term)
+	p.wake()
+	return true
+}
+
+// send copies a leader's log and commit index to its followers, and returns those that took them.
+func (p *plugin) send(followers []*plugin) (reached []*plugin) {
+	for _, other := range followers {
+		if other.dir.term > p.dir.term {
+			p.follow(consensus.NoLeader, other.dir.term)
+			return nil
+		}
+		other.dir.follow(p.dir)
+		other.learn(max(p.commit, other.dir.snapshot.Index))
+		other.follow(p.id(), p.dir.term)
+		reached = append(reached, other)
+	}
+	return reached
+}
+
+// collect counts the followers' acknowledgements of a leader's log up to index.
+func (p *plugin) collect(followers []*plugin, index uint64) {
+	reachable := p.q.reach(p)
+	if p.majority(slices.DeleteFunc(followers, func(other *plugin) bool { return !slices.Contains(reachable, other) })) {
+		p.heard = time.Now()
+		p.learn(index)
+		p.announce()
+	}
+}
+
+func (p *plugin) learn(commit uint64) {
+	if commit > p.commit {
+		p.commit, p.dir.commit = commit, commit
+		p.signal()
+	}
+}
+
+// transfer hands a leader's role to a voter, or to any voter for NoLeader.
+func (p *plugin) transfer(to uint64) bool {
+	for _, other := range p.send(p.q.reach(p)) {
+		if (to == consensus.NoLeader || to == other.id()) && other.campaign(true) {
+			return true
+		}
+	}
+	return false
+}
+
+// announce shows the host the replica's leadership.
+func (p *plugin) announce() {
+	l := consensus.Leadership{Term: p.dir.term, Leader: p.leader}
+	switch {
+	case p.leads() && p.commit >= p.ready:
+		l.Role, l.ReadyIndex = consensus.LeaderReady, p.ready
+	case p.leads():
+		l.Role = consensus.Leader
+	case p.role(p.id()) == consensus.LearnerMember:
+		l.Role = consensus.Learner
+	}
+	if l != p.shown {
+		p.shown = l
+		close(p.newer)
+		p.newer = make(chan struct{})
+		p.signal()
+	}
 }

@@ -2,7 +2,7 @@
 //
 // The clock of testing/synctest stands still while a goroutine waits for a sync.Mutex, so a slow
 // disk under a contended lock would hang the simulation. The locks here wait on a sync.Cond,
-// which lets time pass.
+// which lets time pass. They are also where the goroutines of a paused broker stop.
 package shim
 
 import (
@@ -23,6 +23,7 @@ type RWMutex struct {
 
 // Lock locks m for writing.
 func (m *RWMutex) Lock() {
+	Yield()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for m.locked {
@@ -58,6 +59,7 @@ func (m *RWMutex) Unlock() {
 
 // RLock locks m for reading.
 func (m *RWMutex) RLock() {
+	Yield()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for m.locked {

@@ -1,0 +1,186 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/chain"
+	"github.com/quorate/quorate/test/sim/shim"
+)
+
+// The limits of a switch are shorter than a real node's. A freeze may still outlast a broker's session.
+const (
+	prepareTimeout = 2 * time.Second
+	freezeTimeout  = 2 * time.Second
+	retryPause     = 500 * time.Millisecond
+)
+
+// generations is what a machine stores about the metadata log: a line of the config file, the
+// chain's state, and the plugins' directories.
+type generations struct {
+	mu          sync.Mutex
+	wished      *backend
+	reloads     uint64
+	state       chain.State
+	directories map[uint64]*directory // by generation; nil once it is discarded
+}
+
+func newGenerations(p plan) *generations {
+	first := chain.Generation{Backend: p.backends[0].name}
+	for host := 1; host <= brokers; host++ {
+		member := consensus.Member{ReplicaID: uint64(host), BrokerID: int32(host), Address: p.backends[0].address(host), Role: consensus.Voter}
+		if host == p.learner {
+			member.Role = consensus.LearnerMember
+		}
+		first.Members = append(first.Members, member)
+	}
+	return &generations{wished: p.backends[0], state: chain.State{Current: first}, directories: map[uint64]*directory{}}
+}
+
+func (g *generations) load() chain.State {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.state
+}
+
+func (g *generations) store(s chain.State) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.state = s
+}
+
+// edit changes the config file. A running broker does not notice.
+func (g *generations) edit(wished *backend) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.wished = wished
+}
+
+// open returns a generation's directory. Only recovery cannot create it.
+func (g *generations) open(generation chain.Generation, mode consensus.OpenMode) (dir *directory, revived bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	dir, known := g.directories[generation.Number]
+	if dir != nil || mode == consensus.OpenRecover {
+		return dir, false
+	}
+	if mode == consensus.OpenJoin {
+		generation.Members = nil
+	}
+	g.directories[generation.Number] = newDirectory(generation.Members)
+	return g.directories[generation.Number], known
+}
+
+// tidy discards the directories that the state does not name.
+func (g *generations) tidy() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, number := range slices.Collect(maps.Keys(g.directories)) {
+		if !names(g.state, number) {
+			g.directories[number] = nil
+		}
+	}
+}
+
+func names(s chain.State, generation uint64) bool {
+	return s.Current.Number == generation || s.Next != nil && s.Next.Number == generation || s.Previous != nil && s.Previous.Number == generation
+}
+
+// reload reads the config file, as at a start or after SIGHUP.
+func (p *process) reload() {
+	g := p.m.stored
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.reloads++
+	wish := chain.Wish{Backend: g.wished.name, Address: g.wished.address(p.m.host), Capabilities: capabilities, MaxMembers: maxMembers, Serial: g.reloads}
+	if g.wished.defect.on(p.m, isMissing) {
+		wish.Problem = "no such file or directory"
+	}
+	p.wish.Set(&wish)
+}
+
+// Wish implements chain.Node.
+func (p *process) Wish() (chain.Wish, <-chan struct{}) {
+	wish, changed := p.wish.Get()
+	return *wish, changed
+}
+
+// Launch implements chain.Node.
+func (p *process) Launch(ctx context.Context, g chain.Generation, mode consensus.OpenMode) (chain.Backend, error) {
+	m, b := p.m, p.m.c.plan.backend(g.Backend)
+	startup := m.c.seed.latency(b.startup, m.host, int(g.Number))
+	if b.defect.on(m, hangsAtStart) {
+		startup = time.Hour
+	}
+	sleep(ctx, startup)
+	shim.Yield()
+	switch {
+	case ctx.Err() != nil || p.alive.Err() != nil:
+		return nil, context.Canceled
+	case b.defect.on(m, doesNotStart):
+		return nil, errors.New("exit status 78")
+	case slices.ContainsFunc(m.c.quorum.of(m), func(other *plugin) bool { return other.backend == b }):
+		return nil, syscall.EADDRINUSE
+	}
+	dir, revived := m.stored.open(g, mode)
+	if dir == nil {
+		return nil, fmt.Errorf("recover generation %d: %w", g.Number, consensus.ErrDataIncompatible)
+	}
+	if revived {
+		m.c.history.violate(logsStayDiscarded, anyPartition, "%v creates generation %d again, and has forgotten its votes and entries", m, g.Number)
+	}
+	return m.c.quorum.launch(p, b, g.Number, dir), nil
+}
+
+// Save implements chain.Node. A fault may strike before the state is durable, or before the directories are discarded.
+func (p *process) Save(s chain.State) (err error) {
+	defer func() { p.unsaved.Store(err != nil) }()
+	m := p.m
+	step := stepOfSave(m.stored.load(), s)
+	survives := func(at moment) bool {
+		if p.alive.Err() == nil {
+			m.c.reached(point{step, at}, m)
+		}
+		sleep(p.alive, m.drive.stalled.left()+m.c.seed.latency(syncLatency, m.host, int(at)))
+		shim.Yield()
+		return p.alive.Err() == nil && m.drive.Fail("sync", "") == nil
+	}
+	if !survives(saving) {
+		return syscall.EIO
+	}
+	m.stored.store(s)
+	m.c.trace.add(m.String(), anyPartition, "saves %s: generation %d is current, %d the highest", step, s.Current.Number, s.Highest)
+	if b := m.c.plan.backend(s.Current.Backend); b.defect.kind != "" {
+		m.c.history.violate(badBackendFails, anyPartition, "%v has switched to a backend that %v", m, b.defect)
+	}
+	if !survives(saved) {
+		return syscall.EIO
+	}
+	for _, running := range m.c.quorum.of(m) {
+		if !names(s, running.generation) {
+			m.c.history.violate(logsStayDiscarded, anyPartition, "%v discards the directory of %v, which still runs", m, running)
+		}
+	}
+	m.stored.tidy()
+	return nil
+}
+
+func stepOfSave(before, after chain.State) string {
+	switch {
+	case after.Next != nil:
+		return chain.StepPrepare
+	case after.Previous != nil:
+		return chain.StepBegin
+	case before.Previous != nil:
+		return chain.StepRetire
+	default:
+		return stepAbort
+	}
+}

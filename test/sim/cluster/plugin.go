@@ -1,0 +1,290 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/chain"
+	"github.com/quorate/quorate/test/sim/shim"
+)
+
+const (
+	heartbeat = 50 * time.Millisecond
+	// stopGrace is how long a host waits for a paused plugin to stop before it kills it.
+	stopGrace = 2 * time.Second
+)
+
+// plugin is a supervised consensus backend: one replica of one generation of the metadata log. Like
+// a host.Host it outlives crashes of its process, but not its broker.
+type plugin struct {
+	q          *quorum
+	m          *machine
+	owner      *process
+	backend    *backend
+	generation uint64
+	dir        *directory
+	rand       *rand.Rand    // for Run
+	work       chan struct{} // capacity 1; makes Run act before its next heartbeat
+
+	down, paused, cut period
+
+	// The fields below are guarded by q.mu.
+	replica
+	up        bool
+	err       error // why the plugin is permanently gone
+	lastExit  string
+	proposals []*proposal // sent by the host and not yet answered
+	shown     consensus.Leadership
+	newer     chan struct{} // closed and replaced when shown changes
+	changed   chan struct{} // closed and replaced whenever a call may be able to continue
+	wanted    uint64
+	wantedNow chan struct{} // closed and replaced when wanted changes
+}
+
+// proposal stays with the plugin when its caller gives up, so it may still be committed.
+type proposal struct {
+	consensus.Proposal
+	index  uint64 // 0 until it is appended
+	result chan consensus.Result
+}
+
+func (q *quorum) launch(owner *process, b *backend, generation uint64, dir *directory) *plugin {
+	p := &plugin{
+		q: q, m: owner.m, owner: owner, backend: b, generation: generation, dir: dir,
+		rand: owner.m.c.seed.stream(fmt.Sprint(owner.m, generation, time.Now().UnixNano())),
+		work: make(chan struct{}, 1), newer: make(chan struct{}), changed: make(chan struct{}), wantedNow: make(chan struct{}),
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.plugins = append(q.plugins, p)
+	p.start()
+	return p
+}
+
+func (p *plugin) String() string   { return fmt.Sprintf("%s@%d", p.backend.name, p.generation) }
+func (p *plugin) id() uint64       { return uint64(p.m.host) }
+func (p *plugin) frozen() bool     { return p.paused.left() > 0 || p.owner.Paused() }
+func (p *plugin) responsive() bool { return p.up && !p.frozen() && p.cut.left() == 0 }
+
+func (p *plugin) locked(f func()) {
+	p.q.mu.Lock()
+	defer p.q.mu.Unlock()
+	f()
+}
+
+func (p *plugin) wake() {
+	select {
+	case p.work <- struct{}{}:
+	default:
+	}
+}
+
+func (p *plugin) signal() {
+	close(p.changed)
+	p.changed = make(chan struct{})
+}
+
+func (p *plugin) start() {
+	p.up, p.commit = true, p.dir.snapshot.Index
+	if p.backend.remembersCommit {
+		p.commit = max(p.commit, p.dir.commit)
+	}
+	p.follow(consensus.NoLeader, p.dir.term)
+	p.signal()
+}
+
+// crash ends the plugin's process.
+func (p *plugin) crash() {
+	for _, waiting := range p.proposals {
+		waiting.result <- consensus.Result{Err: consensus.ErrUnavailable}
+	}
+	p.up, p.replica, p.proposals, p.lastExit = false, replica{}, nil, "signal: killed"
+	p.paused.end.Store(0)
+	p.announce()
+	p.signal()
+}
+
+// exit ends the plugin's process and its supervision.
+func (p *plugin) exit(err error) {
+	if p.err == nil {
+		p.err = err
+		p.crash()
+		p.q.plugins = slices.DeleteFunc(p.q.plugins, func(other *plugin) bool { return other == p })
+	}
+}
+
+func (p *plugin) kill(d time.Duration) {
+	p.down.extend(d)
+	p.locked(p.crash)
+}
+
+// Run implements chain.Backend.
+func (p *plugin) Run(ctx context.Context) (err error) {
+	tick := time.NewTimer(0)
+	defer tick.Stop()
+	for err == nil {
+		select {
+		case <-p.work:
+		case <-tick.C:
+		case <-ctx.Done():
+			p.stop()
+			return nil
+		}
+		shim.Yield()
+		tick.Reset(between(p.rand, heartbeat/2, 3*heartbeat/2))
+		if p.supervise() {
+			p.accept()
+			p.replicate(ctx)
+		}
+		p.locked(func() { err = p.err })
+	}
+	return err
+}
+
+func (p *plugin) stop() {
+	sleep(p.owner.alive, min(p.paused.left(), stopGrace)+between(p.rand, time.Millisecond, p.backend.startup))
+	shim.Yield()
+	p.locked(func() {
+		if p.err == nil {
+			p.q.trace.add(p.m.String(), anyPartition, "%v stops", p)
+		}
+		if p.leads() && !p.frozen() {
+			p.transfer(consensus.NoLeader)
+		}
+		p.exit(consensus.ErrShuttingDown)
+	})
+}
+
+// supervise does what depends on the clock, and reports whether the plugin is a running leader.
+func (p *plugin) supervise() bool {
+	p.q.mu.Lock()
+	defer p.q.mu.Unlock()
+	if !p.up && p.err == nil && p.down.left() == 0 {
+		p.start()
+	}
+	if !p.up || p.frozen() {
+		return false
+	}
+	if time.Since(p.heard) > between(p.rand, p.backend.election, 2*p.backend.election) && (p.leads() || !p.campaign(false)) {
+		p.follow(consensus.NoLeader, p.dir.term)
+	}
+	if every := p.backend.snapshotEvery; p.wanted == 0 && p.commit >= p.dir.snapshot.Index+every {
+		p.want(p.commit)
+	}
+	p.answer()
+	return p.leads()
+}
+
+func (p *plugin) want(index uint64) {
+	p.wanted = index
+	close(p.wantedNow)
+	p.wantedNow = make(chan struct{})
+}
+
+// accept appends the proposals that have arrived.
+func (p *plugin) accept() {
+	var steps []string
+	p.locked(func() {
+		for _, next := range slices.Clone(p.proposals) {
+			if next.index == 0 && p.refusal(next) == nil && !p.frozen() {
+				step := chain.StepOf(next.Data)
+				if data, ok := p.backend.defect.afflict(p, step, next.Data); ok {
+					next.index, p.sequence = p.dir.append(data), next.Sequence
+					steps = append(steps, step)
+				}
+			}
+		}
+	})
+	p.reached(proposed, steps)
+}
+
+func (p *plugin) refusal(next *proposal) error {
+	switch {
+	case !p.leads():
+		return consensus.ErrNotLeader
+	case next.Term != p.dir.term:
+		return consensus.ErrTermMismatch
+	case p.commit < p.ready:
+		return consensus.ErrLeaderNotReady
+	case next.Sequence != p.sequence+1:
+		return consensus.ErrOutOfSequence
+	case len(next.Data) > maxProposalBytes:
+		return consensus.ErrTooLarge
+	}
+	return nil
+}
+
+// answer gives their outcomes to the proposals that have one.
+func (p *plugin) answer() {
+	p.proposals = slices.DeleteFunc(p.proposals, func(next *proposal) bool {
+		switch err := p.refusal(next); {
+		case next.index == 0 && err != nil:
+			next.result <- consensus.Result{Outcome: consensus.Rejected, Err: err}
+		case next.index == 0:
+			return false
+		case !p.leads() || next.Term != p.dir.term:
+			next.result <- consensus.Result{Err: consensus.ErrLeadershipLost}
+		case next.index > p.commit:
+			return false
+		case p.q.loseOutcome:
+			p.q.loseOutcome = false
+			next.result <- consensus.Result{Err: consensus.ErrTimeout}
+		default:
+			next.result <- consensus.Result{Outcome: consensus.Committed, Index: next.index}
+		}
+		return true
+	})
+}
+
+// replicate is a leader's round trip to its followers. They learn of a commit in the next round.
+func (p *plugin) replicate(ctx context.Context) {
+	var (
+		followers   []*plugin
+		term, index uint64
+		steps       []string
+	)
+	travel := func(arrive func()) {
+		sleep(ctx, between(p.rand, p.backend.latency/20, p.backend.latency/2))
+		p.locked(func() {
+			if p.leads() && !p.frozen() {
+				arrive()
+			}
+		})
+	}
+	travel(func() {
+		term, index = p.dir.term, p.dir.last().Index
+		followers = p.q.reach(p)
+		if late := p.rand.IntN(4 * brokers); late < len(followers) && p.majority(slices.Delete(slices.Clone(followers), late, late+1)) {
+			followers = slices.Delete(followers, late, late+1)
+		}
+		followers = p.send(followers)
+	})
+	travel(func() {
+		before := p.commit
+		if term == p.dir.term {
+			p.collect(followers, index)
+		}
+		for i := before + 1; i <= p.commit; i++ {
+			steps = append(steps, chain.StepOf(p.dir.at(i).Data))
+			p.wake()
+		}
+	})
+	p.reached(committed, steps)
+	p.locked(func() {
+		if !p.frozen() {
+			p.answer()
+		}
+	})
+}
+
+func (p *plugin) reached(at moment, steps []string) {
+	for _, step := range steps {
+		if step != "" {
+			p.m.c.reached(point{step, at}, p.m)
+		}
+	}
+}

@@ -1,0 +1,278 @@
+package cluster
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/chain"
+	"github.com/quorate/quorate/test/sim/shim"
+)
+
+// This file is the plugin as its broker sees it: consensus.Client.
+
+const maxProposalBytes = 1 << 20
+
+// await calls done with the lock held until it returns true. Nothing is called while the plugin is paused.
+func (p *plugin) await(ctx context.Context, done func() bool) error {
+	for ctx.Err() == nil {
+		shim.Yield()
+		var changed <-chan struct{}
+		var resumed <-chan time.Time
+		p.locked(func() {
+			if left := p.paused.left(); left > 0 {
+				changed, resumed = p.changed, time.After(left)
+			} else if !done() {
+				changed = p.changed
+			}
+		})
+		if changed == nil {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-resumed:
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err()
+}
+
+// call is a request to the plugin's process.
+func (p *plugin) call(ctx context.Context, f func() error) (err error) {
+	if cause := p.await(ctx, func() bool {
+		if err = consensus.ErrUnavailable; p.up {
+			err = f()
+		}
+		return true
+	}); cause != nil {
+		return fmt.Errorf("%w: %w", consensus.ErrTimeout, cause)
+	}
+	return err
+}
+
+func (p *plugin) Describe() consensus.Description {
+	return consensus.Description{Backend: p.backend.name, Version: "1", Capabilities: capabilities, Limits: consensus.Limits{
+		MaxGroups: 1, MaxMembers: maxMembers, MaxProposalBytes: maxProposalBytes, MaxInflightProposals: 1024, MaxInflightBytes: 64 << 20,
+	}}
+}
+
+func (p *plugin) LeaderFor(consensus.GroupID) (consensus.Leadership, <-chan struct{}) {
+	p.q.mu.Lock()
+	defer p.q.mu.Unlock()
+	return p.shown, p.newer
+}
+
+func (p *plugin) Propose(ctx context.Context, request consensus.Proposal) consensus.Result {
+	shim.Yield()
+	request.Data = slices.Clone(request.Data)
+	sent := &proposal{Proposal: request, result: make(chan consensus.Result, 1)}
+	p.locked(func() {
+		if !p.up {
+			sent.result <- consensus.Result{Outcome: consensus.Rejected, Err: consensus.ErrUnavailable}
+			return
+		}
+		p.proposals = append(p.proposals, sent)
+		p.wake()
+	})
+	select {
+	case result := <-sent.result:
+		return result
+	case <-ctx.Done():
+		return consensus.Result{Err: fmt.Errorf("%w: %w", consensus.ErrTimeout, ctx.Err())}
+	}
+}
+
+func (p *plugin) Subscribe(ctx context.Context, _ consensus.GroupID, from uint64, handle func(consensus.Batch) error) error {
+	for {
+		var batch consensus.Batch
+		var failure error
+		err := p.await(ctx, func() bool {
+			batch, failure = p.read(from)
+			return failure != nil || len(batch.Entries) > 0
+		})
+		if err := cmp.Or(err, failure); err != nil {
+			return err
+		}
+		if !sleep(ctx, p.m.lagging.left()+p.m.c.seed.latency(p.backend.latency, p.m.host, int(batch.Commit))) {
+			return ctx.Err()
+		}
+		shim.Yield()
+		var steps []string
+		for i, e := range batch.Entries {
+			steps = append(steps, chain.StepOf(e.Data))
+			batch.Entries[i] = p.backend.defect.misread(p, steps[i], e)
+		}
+		err = handle(batch)
+		p.reached(delivered, steps)
+		if err != nil {
+			return err
+		}
+		from += uint64(len(batch.Entries))
+	}
+}
+
+func (p *plugin) read(from uint64) (batch consensus.Batch, err error) {
+	switch last := p.dir.last().Index; {
+	case !p.up:
+		return batch, p.err
+	case from <= p.dir.compacted():
+		return batch, fmt.Errorf("read %v from %d: %w", p, from, consensus.ErrCompacted)
+	case from > last+1:
+		return batch, fmt.Errorf("read %v from %d, but it ends at %d: %w", p, from, last, consensus.ErrAheadOfLog)
+	}
+	for index := from; index <= p.commit && len(batch.Entries) < p.backend.batch; index++ {
+		e := p.dir.at(index).Entry
+		e.Data = slices.Clone(e.Data)
+		batch.Entries = append(batch.Entries, e)
+	}
+	batch.Commit = p.commit
+	return batch, nil
+}
+
+func (p *plugin) ReadIndex(ctx context.Context, _ consensus.GroupID) (index, term uint64, err error) {
+	err = p.call(ctx, func() error {
+		if p.shown.Role != consensus.LeaderReady || !p.majority(p.send(p.q.reach(p))) {
+			return consensus.ErrNotLeader
+		}
+		index, term = p.commit, p.dir.term
+		return nil
+	})
+	return index, term, err
+}
+
+func (p *plugin) SaveSnapshot(ctx context.Context, _ consensus.GroupID, m consensus.SnapshotMeta, r io.Reader) error {
+	image, err := io.ReadAll(r)
+	if err != nil {
+		return err
+	}
+	return p.call(ctx, func() error {
+		switch {
+		case m.Index <= p.dir.snapshot.Index:
+			return consensus.ErrSnapshotStale
+		case !p.dir.holds(stored{Entry: consensus.Entry{Index: m.Index, Term: m.Term}}):
+			p.m.c.history.violate(imagesAgree, anyPartition, "%v saves a snapshot of entry %d in term %d, which %v does not hold", p.m, m.Index, m.Term, p)
+			return consensus.ErrInvalidArgument
+		case m.Index > p.commit: // the plugin has restarted since
+			return consensus.ErrInvalidArgument
+		}
+		m.Size = uint64(len(image))
+		p.dir.snapshot, p.dir.image = m, image
+		p.dir.compact(m.Index - min(m.Index, p.backend.retain))
+		p.q.trace.add(p.m.String(), anyPartition, "%v has a snapshot at %d, and entries after %d", p, m.Index, p.dir.compacted())
+		p.want(0)
+		return nil
+	})
+}
+
+func (p *plugin) Snapshot(ctx context.Context, _ consensus.GroupID) (m consensus.SnapshotMeta, r io.ReadCloser, err error) {
+	err = p.call(ctx, func() error {
+		if p.dir.snapshot.Index == 0 {
+			return consensus.ErrNoSnapshot
+		}
+		m, r = p.dir.snapshot, io.NopCloser(bytes.NewReader(p.dir.image))
+		return nil
+	})
+	return m, r, err
+}
+
+func (p *plugin) SnapshotWanted(consensus.GroupID) (uint64, <-chan struct{}) {
+	p.q.mu.Lock()
+	defer p.q.mu.Unlock()
+	return p.wanted, p.wantedNow
+}
+
+func (p *plugin) Members(ctx context.Context, _ consensus.GroupID) (m consensus.Membership, err error) {
+	err = p.call(ctx, func() error {
+		m = p.dir.last().members
+		m.Members, m.Pending = slices.Clone(m.Members), m.ConfigIndex > max(1, p.commit)
+		return nil
+	})
+	return m, err
+}
+
+func (p *plugin) Status(ctx context.Context, _ consensus.GroupID) (s consensus.Status, err error) {
+	err = p.call(ctx, func() error {
+		s = consensus.Status{
+			Leadership: p.shown, FirstIndex: p.dir.compacted() + 1, LastIndex: p.dir.last().Index,
+			CommitIndex: p.commit, SnapshotIndex: p.dir.snapshot.Index,
+		}
+		for _, other := range p.q.reach(p) {
+			if p.leads() {
+				s.Peers = append(s.Peers, consensus.PeerStatus{ReplicaID: other.id(), Match: other.commit, Next: other.commit + 1})
+			}
+		}
+		return nil
+	})
+	return s, err
+}
+
+// ChangeMembers can only add learners, which is all that a switch does.
+func (p *plugin) ChangeMembers(ctx context.Context, g consensus.GroupID, expect uint64, changes []consensus.Change) (consensus.Membership, error) {
+	var index, term uint64
+	err := p.call(ctx, func() error {
+		switch now := p.dir.last().members; {
+		case p.shown.Role != consensus.LeaderReady:
+			return consensus.ErrNotLeader
+		case len(changes) != 1 || changes[0].Op != consensus.AddLearner:
+			return consensus.ErrUnsupported
+		case now.ConfigIndex != expect:
+			return consensus.ErrStaleConfig
+		case now.ConfigIndex > p.commit:
+			return consensus.ErrConfigPending
+		case p.role(changes[0].Member.ReplicaID) != 0:
+			return consensus.ErrInvalidArgument
+		default:
+			added := changes[0].Member
+			added.Role = consensus.LearnerMember
+			index, term = p.dir.configure(append(slices.Clone(now.Members), added)), p.dir.term
+			p.wake()
+			return nil
+		}
+	})
+	if err != nil {
+		return consensus.Membership{}, err
+	}
+	deposed := false
+	if p.await(ctx, func() bool { deposed = !p.leads() || p.dir.term != term; return deposed || p.commit >= index }) != nil || deposed {
+		return consensus.Membership{}, consensus.ErrTimeout
+	}
+	return p.Members(ctx, g)
+}
+
+func (p *plugin) TransferLeadership(ctx context.Context, _ consensus.GroupID, to uint64) error {
+	return p.call(ctx, func() error {
+		switch {
+		case !p.leads():
+			return consensus.ErrNotLeader
+		case !p.transfer(to):
+			return consensus.ErrTimeout
+		}
+		return nil
+	})
+}
+
+func (p *plugin) Metrics(context.Context) ([]consensus.Metric, error) {
+	return nil, consensus.ErrUnsupported
+}
+
+func (p *plugin) ReloadPeerTLS(context.Context, consensus.PeerTLS) error {
+	return consensus.ErrUnsupported
+}
+
+func (p *plugin) Health() consensus.Health {
+	p.q.mu.Lock()
+	defer p.q.mu.Unlock()
+	switch {
+	case p.err != nil:
+		return consensus.Health{State: "failed", LastExit: p.err.Error()}
+	case !p.up:
+		return consensus.Health{State: "backoff", LastExit: p.lastExit}
+	}
+	return consensus.Health{State: "running", LastExit: p.lastExit}
+}

@@ -1,0 +1,132 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/core/chain"
+)
+
+// longFault outlasts every limit of a switch, so that the cluster must get by without its victim.
+const longFault = longestFreeze + time.Second
+
+// trial is one case of the sweep: a switch with a single fault, or to a bad backend.
+type trial struct {
+	seed   seed
+	ambush *ambush
+	defect *defect
+	second bool // another switch precedes it, and this one returns to the first backend
+}
+
+// trials is one round of the sweep. Cases that differ only in the victim share their seed, and
+// so are the same until the fault: each role in both logs is the victim once.
+var trials = func() (all []trial) {
+	group := seed(0)
+	add := func(at point, kind faultKind) {
+		group++
+		for machine := range brokers {
+			if machine == 0 || kind.scope != anyMachine {
+				all = append(all, trial{seed: group, ambush: &ambush{faultKind: kind, point: at, machine: machine}})
+			}
+		}
+	}
+	for _, step := range steps {
+		for _, kind := range slices.Concat(machineFaults, pluginFaults) {
+			add(point{step: step}, kind)
+		}
+	}
+	for _, step := range savedSteps {
+		for _, kind := range []faultKind{killBroker, cutAllPower} {
+			add(point{step, saving}, kind)
+			add(point{step, saved}, kind)
+		}
+	}
+	for _, d := range defects(0) {
+		group++
+		all = append(all, trial{seed: group, defect: &d})
+	}
+	return all
+}()
+
+// SweepCases returns the number of cases in one round of the sweep.
+func SweepCases() int { return len(trials) }
+
+// trialOf returns a case; they count from 1. Six rounds give each fault both durations at each moment.
+func trialOf(number uint64) trial {
+	round, t := (number-1)/uint64(len(trials)), trials[(number-1)%uint64(len(trials))]
+	variant := round + uint64(t.seed)
+	t.seed += seed(round) << 32
+	r := t.seed.stream("trial")
+	t.second = r.IntN(3) == 0
+	if t.defect != nil {
+		t.defect = &defect{t.defect.kind, t.defect.step, 1 + r.IntN(brokers)}
+		return t
+	}
+	t.ambush = new(*t.ambush)
+	if t.ambush.lasts = longFault; variant%2 == 0 || t.ambush.scope == anyMachine {
+		t.ambush.lasts = between(r, 10*time.Millisecond, time.Second)
+	}
+	if t.ambush.moment < saving {
+		t.ambush.moment = moment(variant % uint64(saving))
+		t.ambush.skip = r.IntN(1 + map[string]int{chain.StepPrepare: 1, chain.StepCopy: 3}[t.ambush.step])
+	}
+	return t
+}
+
+// Sweep is like Run, for a case of the sweep.
+func Sweep(ctx context.Context, number uint64, w io.Writer, verbose bool) error {
+	t := trialOf(number)
+	p := newPlan(t.seed)
+	p.trial, p.switching, p.faults, p.ambushes, p.learner = &t, false, nil, nil, 0
+	r := t.seed.stream("backends")
+	p.backends[0] = newBackend(r, p.backends[0].name, p.backends[0].port)
+	if p.bad().defect = (defect{corrupts, chain.StepCopy, 0}); t.defect != nil {
+		p.bad().defect, p.learner = *t.defect, oneOf(r, 0, 1+r.IntN(brokers))
+	}
+	if err := run(ctx, t.seed, p, w, verbose); err != nil {
+		return fmt.Errorf("%v: %w", t, err)
+	}
+	return nil
+}
+
+func (t trial) String() string {
+	if t.defect != nil {
+		return fmt.Sprint("the wished backend ", t.defect)
+	}
+	words := strings.NewReplacer("BROKER", fmt.Sprint("broker ", t.ambush.machine+1), "TIME", t.ambush.lasts.Round(time.Millisecond).String())
+	return fmt.Sprintf("when %s is %v, %s", t.ambush.step, t.ambush.moment, words.Replace(t.ambush.text))
+}
+
+// run returns once the cluster has settled.
+func (t trial) run(ctx context.Context, s *switcher) {
+	target := s.plan.backends[1]
+	if t.second {
+		s.choose(ctx, target)
+		s.insist(ctx, s.settled)
+		target = s.plan.backends[0]
+	}
+	if t.defect != nil {
+		s.wish(ctx, s.plan.bad(), brokers)
+		s.insist(ctx, s.explained)
+		sleep(ctx, between(s.rand, 0, 2*retryPause)) // the wish is withdrawn during the pause or the next attempt
+		s.choose(ctx, s.expected)
+		s.insist(ctx, s.settled)
+		return
+	}
+	s.ambushes.set(*t.ambush)
+	if t.ambush.step == stepAbort {
+		s.wish(ctx, s.plan.bad(), brokers)
+	} else {
+		s.choose(ctx, target)
+	}
+	s.insist(ctx, func(context.Context) error { return s.ambushes.allFired() })
+	if t.ambush.step == stepAbort {
+		s.choose(ctx, target)
+	}
+	s.outlastFaults(ctx)
+	s.insist(ctx, s.settled)
+}
