@@ -45,6 +45,7 @@ type Loader struct {
 	log        *slog.Logger
 	publishers []publisher
 	current    atomic.Pointer[Image]
+	tail       *Tail
 
 	mu      sync.Mutex
 	settled *Image        // the newest image that every publisher has seen
@@ -71,6 +72,7 @@ func NewLoader(client consensus.Client, group consensus.GroupID, cfg LoaderConfi
 		changed: make(chan struct{}),
 	}
 	l.current.Store(l.settled)
+	l.tail = newTail(l.settled)
 	return l
 }
 
@@ -181,7 +183,9 @@ func (l *Loader) apply(b consensus.Batch) error {
 			break
 		}
 	}
-	l.publish(old, d.Image(index, gate.Term, gate), func() { l.ended.add(ended) })
+	img := d.Image(index, gate.Term, gate)
+	l.tail.advance(img, b.Entries[:index-old.Index])
+	l.publish(old, img, func() { l.ended.add(ended) })
 	return end
 }
 
