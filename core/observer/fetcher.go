@@ -1,0 +1,217 @@
+package observer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+)
+
+const (
+	// stayPolls is about how many idle polls an observer spends with one source. Moving on is what
+	// finds out that a source has fallen behind without knowing it, and evens out the members' load.
+	stayPolls = 4
+	// maxGraceDoublings bounds how far the time allowed for a response grows on a slow network.
+	maxGraceDoublings = 4
+	// complainInterval is how often an observer logs that it cannot follow the log.
+	complainInterval = 30 * time.Second
+)
+
+// Reasons to leave a source.
+var (
+	errNoReplica = errors.New("it has no replica of the metadata log")
+	errNoLeader  = errors.New("it does not know of a leader")
+	errBehind    = errors.New("it is behind this node")
+)
+
+// ErrUnknownDisk is returned when the cluster has no record of the partitions in an observer's data
+// directory. The broker would delete them.
+var ErrUnknownDisk = errors.New("this node has partitions, but the cluster does not know its data directory: the node was unregistered, or the metadata was restored from an older backup or lost. To keep the partitions, restore metadata that has this node; otherwise move the data directory aside and start with cluster/join: true")
+
+// fetcher is the state of the goroutine that asks the sources.
+type fetcher struct {
+	*Client
+	sources  *sources
+	download download
+	known    mark // the furthest place that an accepted source has reported
+
+	failures   int       // consecutive requests that did not end at a good source
+	timeouts   int       // since the last prompt response
+	confirmed  time.Time // when a source last named the leader
+	followed   time.Time // when a source was last of use
+	complained time.Time // zero while all is well
+}
+
+func (f *fetcher) run(ctx context.Context) error {
+	f.confirmed, f.followed = time.Now(), time.Now()
+	for ctx.Err() == nil {
+		begun := time.Now()
+		id, ok := f.sources.next(f.memberBrokers(), f.knownBrokers, begun)
+		if !ok {
+			return errors.New("this observer knows no other broker: list one in cluster/peers")
+		}
+		err := f.stay(ctx, id)
+		switch {
+		case errors.Is(err, ErrReplaced), errors.Is(err, ErrUnknownDisk):
+			return err
+		case err == nil || ctx.Err() != nil:
+			continue
+		}
+		f.download = download{}
+		f.leave(id, err)
+		if f.failures++; f.failures > len(f.memberBrokers()) {
+			pause(ctx, f.shortWait()-time.Since(begun))
+		}
+	}
+	return nil
+}
+
+// shortWait is the wait at a source that has yet to prove itself.
+func (f *fetcher) shortWait() time.Duration { return f.cfg.PollWait / 5 }
+
+// stay fetches from one source until it is the next one's turn, or returns why it is of no use.
+func (f *fetcher) stay(ctx context.Context, id int32) error {
+	until := time.Now().Add((stayPolls-1)*f.cfg.PollWait + rand.N(2*f.cfg.PollWait))
+	for wait := f.shortWait(); time.Now().Before(until) || f.download.resume() != nil; wait = f.cfg.PollWait {
+		if err := f.fetch(ctx, id, wait); err != nil {
+			return err
+		}
+		f.failures, f.followed = 0, time.Now()
+		if !f.complained.IsZero() {
+			f.complained = time.Time{}
+			f.log.Info("following the metadata log again", "source", id)
+		}
+	}
+	return nil
+}
+
+// leave handles a source that was of no use. The leader is forgotten only when no member has named
+// it for a while, so that one member that is cut off does not disturb this broker.
+func (f *fetcher) leave(id int32, reason error) {
+	f.log.Debug("leaving a source of the metadata log", "source", id, "reason", reason)
+	patience := 3 * f.cfg.PollWait
+	if time.Since(f.confirmed) >= patience {
+		f.loseLeader()
+	}
+	if time.Since(f.followed) >= patience && time.Since(f.complained) > complainInterval {
+		f.complained = time.Now()
+		f.log.Warn("cannot follow the metadata log; retrying", "source", id, "reason", reason)
+	}
+}
+
+// fetch makes one request and takes what is valid of the response.
+func (f *fetcher) fetch(ctx context.Context, id int32, wait time.Duration) error {
+	req := f.request(wait)
+	resp, bulk, err := f.call(ctx, id, req)
+	if err != nil {
+		return err
+	}
+	if err := f.checkLog(req, resp); err != nil {
+		f.addLeads(resp.Addresses)
+		return err
+	}
+	if resp.Position > f.known.Position && (req.Position > 0 || resp.Piece != nil) {
+		f.known = resp.mark
+	}
+	led := f.adopt(resp.View)
+	if led {
+		f.confirmed = time.Now()
+	}
+	if err := f.take(req.Position, resp.Piece, bulk); err != nil {
+		return err
+	}
+	switch {
+	case resp.Position < req.Position || req.Position == 0 && resp.Piece == nil:
+		return errBehind
+	case !led && f.download.resume() == nil: // a snapshot is worth finishing: all of it is committed
+		return errNoLeader
+	}
+	return nil
+}
+
+func (f *fetcher) request(wait time.Duration) fetchRequest {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	req := fetchRequest{
+		Cluster: f.cfg.ClusterID, Broker: f.cfg.BrokerID, Position: f.backlog.end,
+		Term: f.view.Term, Leader: f.view.Leader, Wait: wait, Resume: f.download.resume(),
+	}
+	if f.backlog.full() { // the Loader is busy, but heartbeats still have to find the leader
+		req.ViewOnly, req.Wait = true, f.shortWait()
+	}
+	return req
+}
+
+// call sends a request. The time allowed for the response doubles whenever every member has
+// exceeded it, because then the network is slow rather than the source silent.
+func (f *fetcher) call(ctx context.Context, id int32, req fetchRequest) (resp fetchResponse, bulk []byte, err error) {
+	doublings := min(f.timeouts/max(len(f.memberBrokers()), 1), maxGraceDoublings)
+	ctx, cancel := context.WithTimeout(ctx, req.Wait+f.cfg.PollWait<<doublings)
+	defer cancel()
+	begun := time.Now()
+	bulk, err = f.peers.Call(ctx, id, fetchLane, fetchCall, req, &resp)
+	if err == nil && resp.Observer {
+		f.addLeads(resp.Addresses)
+		err = errNoReplica
+	}
+	if err != nil {
+		if ctx.Err() != nil {
+			f.timeouts++
+		}
+		f.sources.failed(id, ctx.Err() != nil, time.Now())
+		return resp, nil, err
+	}
+	if time.Since(begun) < req.Wait+f.cfg.PollWait && resp.Leader != consensus.NoLeader {
+		f.timeouts = 0
+	}
+	if resp.Leader != consensus.NoLeader {
+		f.sources.answered(id)
+	} else { // it may be a leftover of an earlier membership
+		f.sources.failed(id, false, time.Now())
+	}
+	return resp, bulk, nil
+}
+
+// checkLog refuses a source whose log is not the one that this node belongs to. The verdict is
+// final only if that log is certainly the cluster's: another member may be a leftover, or behind.
+func (f *fetcher) checkLog(req fetchRequest, resp fetchResponse) error {
+	switch {
+	case !resp.sameLog(f.known) && resp.Leader != consensus.NoLeader:
+		return ErrReplaced
+	case !resp.sameLog(f.known):
+		return errors.New("it has another metadata log")
+	case req.Position > 0 || !f.cfg.HasPartitions || resp.Registered >= f.cfg.ReplicaID:
+		return nil
+	case resp.Leads:
+		return ErrUnknownDisk
+	}
+	return errors.New("it does not know this node")
+}
+
+// take passes a response's data on to the Loader.
+func (f *fetcher) take(position uint64, at *piece, bulk []byte) error {
+	if at == nil {
+		entries, err := decodeEntries(position, bulk)
+		f.enqueue(nil, entries)
+		return err
+	}
+	if at.Index <= position {
+		return fmt.Errorf("its snapshot at %d is not ahead of position %d", at.Index, position)
+	}
+	whole, err := f.download.add(*at, bulk)
+	f.enqueue(whole, nil)
+	return err
+}
+
+// pause waits for d, or until ctx ends.
+func pause(ctx context.Context, d time.Duration) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+}

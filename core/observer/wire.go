@@ -1,0 +1,119 @@
+package observer
+
+import (
+	"encoding/binary"
+	"errors"
+	"time"
+
+	"github.com/quorate/quorate/consensus"
+)
+
+// The calls that a Source answers.
+const (
+	fetchCall     = "observer.fetch"
+	readIndexCall = "observer.read-index"
+)
+
+// The lanes. A fetch waits at its source, so nothing else may use its connection.
+const (
+	fetchLane     = "observer"
+	readIndexLane = "observer-read"
+)
+
+// pieceBytes bounds the data of one response, except that an entry is never split.
+const pieceBytes = 256 << 10
+
+// Generation identifies the real log that the members run.
+type Generation struct {
+	Number  uint64 `json:"number"`
+	Backend string `json:"backend"`
+	// Incarnation names the cluster's last recovery or restore, if any.
+	Incarnation string `json:"incarnation,omitempty"`
+}
+
+// View is what a member knows of the metadata log, besides its entries.
+type View struct {
+	Term        uint64             `json:"term"`
+	Leader      uint64             `json:"leader"` // a replica among Members, or consensus.NoLeader
+	ConfigIndex uint64             `json:"config_index"`
+	Members     []consensus.Member `json:"members"`
+	Addresses   map[int32]string   `json:"addresses"` // the cluster listeners of the members' brokers
+	Generation  Generation         `json:"generation"`
+}
+
+// fetchRequest asks for what follows Position. The source waits until there is something, its
+// leader is not the one named here, or Wait has passed.
+type fetchRequest struct {
+	Cluster  string        `json:"cluster"`
+	Broker   int32         `json:"broker"`
+	Position uint64        `json:"position"`
+	Term     uint64        `json:"term"`
+	Leader   uint64        `json:"leader"`
+	Wait     time.Duration `json:"wait"`
+	ViewOnly bool          `json:"view_only,omitempty"`
+	// Resume asks for the rest of a snapshot.
+	Resume *piece `json:"resume,omitempty"`
+}
+
+// fetchResponse comes with bulk bytes: a piece of a snapshot if Piece is set, and otherwise the
+// entries that follow the request's position.
+type fetchResponse struct {
+	View
+	// Observer is set by a broker that has no replica itself. Only Addresses is valid then.
+	Observer bool `json:"observer,omitempty"`
+	// Leads is set by the leader, once it has applied the entries of earlier terms.
+	Leads bool `json:"leads,omitempty"`
+	mark
+	// Registered is the replica id in the registration of the broker that asks, or 0.
+	Registered uint64 `json:"registered"`
+	Piece      *piece `json:"piece,omitempty"`
+}
+
+// snapshotID identifies the bytes of a snapshot.
+type snapshotID struct {
+	Index    uint64 `json:"index"`
+	Term     uint64 `json:"term"`
+	Size     int    `json:"size"`
+	Checksum uint32 `json:"checksum"` // CRC-32 (IEEE)
+}
+
+// piece is a place in a snapshot.
+type piece struct {
+	snapshotID
+	Offset int `json:"offset"`
+}
+
+// An entry on the wire is term (8) | internal (1) | length (4) | data, in big endian.
+const entryHeader = 8 + 1 + 4
+
+func encodeEntries(entries []consensus.Entry) (out []byte) {
+	for _, e := range entries {
+		internal := byte(0)
+		if e.Internal {
+			internal = 1
+		}
+		out = append(binary.BigEndian.AppendUint64(out, e.Term), internal)
+		out = append(binary.BigEndian.AppendUint32(out, uint32(len(e.Data))), e.Data...)
+	}
+	return out
+}
+
+var errCutShort = errors.New("an entry is cut short")
+
+// decodeEntries decodes the entries that follow a position. Their Data aliases in.
+func decodeEntries(position uint64, in []byte) (entries []consensus.Entry, err error) {
+	for len(in) > 0 {
+		if len(in) < entryHeader {
+			return nil, errCutShort
+		}
+		position++
+		e := consensus.Entry{Index: position, Term: binary.BigEndian.Uint64(in), Internal: in[8] != 0}
+		size := uint64(binary.BigEndian.Uint32(in[9:]))
+		if in = in[entryHeader:]; size > uint64(len(in)) {
+			return nil, errCutShort
+		}
+		e.Data, in = in[:size:size], in[size:]
+		entries = append(entries, e)
+	}
+	return entries, nil
+}
