@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/admin"
@@ -22,6 +23,7 @@ import (
 	"github.com/quorate/quorate/core/interbroker"
 	"github.com/quorate/quorate/core/membership"
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/observer"
 	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/core/server"
 	"github.com/quorate/quorate/core/telemetry"
@@ -45,8 +47,12 @@ type MetadataLog struct {
 	Chain *chain.Log
 	// ReplicaID identifies the replica. Tests may leave it zero.
 	ReplicaID uint64
-	// Settled is set only for a learner that has just joined. The broker requests its
-	// promotion, and calls Settled to record durably that the replica has its final role.
+	// Incarnation names the cluster's last recovery or restore. Joining nodes are told it.
+	Incarnation string
+	// Observer is set if the node has no replica. Client must then be a chain without a backend.
+	Observer *Observer
+	// Settled is set only for an observer, and for a learner that has just joined. The broker requests
+	// the learner's promotion, and calls Settled to record durably that the replica has its final role.
 	Settled func() error
 }
 
@@ -70,6 +76,11 @@ type Broker struct {
 	clients    *server.Server // serves clients
 	cluster    *server.Server // serves other brokers; nil for a single node
 
+	calls     interbroker.Calls
+	steward   *membership.Steward
+	observer  *observer.Client      // nil unless the broker started as an observer
+	candidate *membership.Candidate // likewise
+
 	// registration is set once the sockets are bound, because it announces their addresses.
 	registration atomic.Pointer[controller.Registration]
 	// caughtUp is set when the broker is first unfenced; its image is current from then on.
@@ -92,16 +103,20 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	if metadataLog.Chain != nil {
 		cfg.Controller.Switches = metadataLog.Chain
 	}
-	client := metadataLog.Client
 	b := &Broker{cfg: cfg, consensus: metadataLog, log: log, registry: prometheus.NewRegistry()}
+	b.pool = interbroker.New(cfg.Interbroker, b.peerAddresses, log)
+	if metadataLog.Observer != nil {
+		b.observe(metadataLog.Observer)
+	}
+	client := b.consensus.Client
 	if cfg.Admin != nil {
 		b.registry = cfg.Admin.Metrics()
 	}
 	b.roster = membership.NewRoster(client, log)
 	b.images = metadata.NewLoader(client, consensus.Metadata, metadata.DefaultLoaderConfig(), log)
-	b.pool = interbroker.New(cfg.Interbroker, b.peerAddresses, log)
 	b.controller = controller.New(cfg.Controller, client, b.images, b.pool, log)
 	b.decisions = controller.NewClient(cfg.BrokerID, b.controller, b.pool, b.roster.Leader, b.images, log)
+	b.buildMembership()
 	b.replicas = replica.NewManager(cfg.Replica, b.images, b.pool, b.decisions, b.brokerEpoch, log, b.registry)
 	b.groups = group.New(cfg.Group, b.images, b.replicas, log)
 	b.markers = txn.NewMarkers(b.images, b.replicas, map[string]txn.Offsets{group.OffsetsTopic: b.groups})
@@ -124,7 +139,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 // buildServers creates separate servers for clients and brokers. Brokers are served from the
 // start, clients only once this broker is unfenced.
 func (b *Broker) buildServers() (err error) {
-	apis := api.New(b.cfg.API, b.images, b.replicas, apiController{b.decisions, b.roster.Leader}, b.groups, b.txns, b.markers, annotatedQuorum{quorum{b.consensus.Client, b.roster.Leader, b.pool}, b.logView()}, b.telemetry, b.log)
+	apis := api.New(b.cfg.API, b.images, b.replicas, apiController{b.decisions, b.roster.Leader, b.calls}, b.groups, b.txns, b.markers, annotatedQuorum{b.quorum(), b.logView()}, b.telemetry, b.log)
 	own := b.cfg.Server
 	own.Authentication = b.buildAuthentication()
 	for _, l := range b.cfg.Listeners {
@@ -163,7 +178,7 @@ func (b *Broker) Listen() error {
 	b.registration.Store(controller.NewRegistration(who, b.decisions, b.consensus.Client, b.images, b.log))
 	if b.cfg.Admin != nil {
 		b.cfg.Admin.Attach(b.checks(),
-			admin.WithConsensus(b.cfg.BrokerID, b.consensus.Client, func() uint64 { return b.images.Current().Index }, b.reserveReplica, b.logView()),
+			admin.WithConsensus(b.cfg.BrokerID, operatedLog{b.consensus.Client, b.steward}, func() uint64 { return b.images.Current().Index }, b.reserveReplica, b.logView()),
 			admin.WithSnapshots(b.cfg.BrokerID, b.consensus.Client, b.images))
 	}
 	return nil
@@ -221,6 +236,11 @@ func (b *Broker) peerAddresses(id int32) []string {
 	if peer, ok := b.images.Current().Broker(id); ok && peer.Cluster.Host != "" {
 		a := net.JoinHostPort(peer.Cluster.Host, strconv.Itoa(int(peer.Cluster.Port)))
 		if !slices.Contains(addresses, a) {
+			addresses = append(addresses, a)
+		}
+	}
+	if b.observer != nil { // it has to reach a member before it has any metadata
+		if a := b.observer.Address(id); a != "" && !slices.Contains(addresses, a) {
 			addresses = append(addresses, a)
 		}
 	}
@@ -285,6 +305,15 @@ func (b *Broker) stable(context.Context) error {
 type apiController struct {
 	*controller.Client
 	leader func() (int32, bool)
+	calls  interbroker.Calls
+}
+
+// HandleForwarded implements api.Controller. An Envelope may also hold another broker's call.
+func (c apiController) HandleForwarded(ctx context.Context, req *kmsg.EnvelopeRequest) *kmsg.EnvelopeResponse {
+	if resp := c.calls.Answer(ctx, req); resp != nil {
+		return resp
+	}
+	return c.Client.HandleForwarded(ctx, req)
 }
 
 // Leader implements api.Controller.

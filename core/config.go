@@ -4,8 +4,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -56,6 +54,8 @@ type Config struct {
 	Peers map[int32]string
 	// ReplicaAddress is the host:port at which peers reach this node's metadata log replica.
 	ReplicaAddress string
+	// Role is what the node asks to be when it joins a cluster.
+	Role membership.Role
 	// ClusterServerTLS and ClusterClientTLS secure the traffic between brokers; nil: plaintext.
 	ClusterServerTLS, ClusterClientTLS *tls.Config
 	// ClusterClientTLSNow, if set, replaces ClusterClientTLS and is loaded for every connection.
@@ -82,7 +82,7 @@ type Config struct {
 func (c Config) Member() membership.Node {
 	return membership.Node{
 		BrokerID: c.BrokerID, ClusterID: c.ClusterID, Peers: c.Peers,
-		ReplicaAddress: c.ReplicaAddress, Interbroker: c.filled().Interbroker,
+		ReplicaAddress: c.ReplicaAddress, Role: c.Role, Interbroker: c.filled().Interbroker,
 	}
 }
 
@@ -106,7 +106,7 @@ func (c Config) filled() Config {
 	c.Interbroker.TLSNow = c.ClusterClientTLSNow
 	c.Replica.BrokerID, c.Replica.DataDir = c.BrokerID, c.DataDir
 	c.Controller.BrokerID, c.Controller.ClusterID = c.BrokerID, c.ClusterID
-	c.Controller.Founders = slices.Sorted(maps.Keys(c.Peers))
+	c.Controller.Founders = membership.Founders(c.Peers)
 	c.API.BrokerID, c.Txn.BrokerID = c.BrokerID, c.BrokerID
 	c.Group.Authorization = c.API.Authorization
 	c.Static = c.described()

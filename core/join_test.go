@@ -11,8 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/consensustest"
 	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/interbroker"
 	"github.com/quorate/quorate/core/membership"
+	"github.com/quorate/quorate/core/observer"
 )
 
 // freeAddress returns an address that nothing listens on.
@@ -24,12 +28,77 @@ func freeAddress(t *testing.T) string {
 	return l.Addr().String()
 }
 
+// startJoinable starts a single broker whose backend supports that many members.
+func startJoinable(t *testing.T, address string, maxMembers int) *testBroker {
+	t.Helper()
+	fake := consensustest.NewFakeCluster(maxMembers).Replica(1)
+	fake.Elect(1)
+	for id := 2; id <= maxMembers; id++ {
+		members, err := fake.Members(t.Context(), consensus.Metadata)
+		must(t, err)
+		remove := consensus.Change{Op: consensus.Remove, Member: consensus.Member{ReplicaID: uint64(id)}}
+		_, err = fake.ChangeMembers(t.Context(), consensus.Metadata, members.ConfigIndex, []consensus.Change{remove})
+		must(t, err)
+	}
+	cfg := testConfig(t, 1)
+	cfg.ClusterBind, cfg.ClusterAdvertise, cfg.Peers = address, address, map[int32]string{1: address}
+	return &testBroker{addr: runBroker(t, cfg, fake), log: fake}
+}
+
+// A backend without room gets observers. They read the log on the cluster listener only, because it holds credentials.
+func TestObserver(t *testing.T) {
+	address := freeAddress(t)
+	leader := startJoinable(t, address, 1)
+	ctx := within(t, 30*time.Second)
+	cfg := testConfig(t, 2)
+	cfg.ClusterBind, cfg.ReplicaAddress, cfg.Peers = freeAddress(t), "node:7101", map[int32]string{1: address}
+	cfg.ClusterAdvertise = cfg.ClusterBind
+	admission, err := membership.Join(ctx, cfg.Member(), testLogger(t))
+	must(t, err)
+	if !admission.Observer || admission.Replica != 2 || admission.Generation.Backend != "fake" {
+		t.Fatalf("got %+v, want an observer with replica id 2", admission)
+	}
+	node := &core.Observer{Remember: func(map[int32]string) error { return nil }}
+	b, err := core.New(cfg, core.MetadataLog{Client: consensustest.NewFake(), ReplicaID: admission.Replica, Observer: node}, testLogger(t))
+	must(t, err)
+	must(t, b.Listen())
+	running, stop := context.WithCancel(ctx)
+	ready, done := make(chan struct{}), make(chan error, 1)
+	go func() { done <- b.Run(running, func() { close(ready) }) }()
+	select {
+	case <-ready:
+	case err := <-done:
+		t.Fatalf("the observer stopped: %v", err)
+	}
+	defer func() {
+		stop()
+		must(t, <-done)
+	}()
+
+	addr := b.Addr("clients").String()
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Version = 7
+	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "orders", NumPartitions: 1, ReplicationFactor: 2}}
+	must(t, kerr.ErrorForCode(raw(t, addr, create).(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode))
+	describe := kmsg.NewPtrDescribeQuorumRequest()
+	describe.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	p := raw(t, addr, describe).(*kmsg.DescribeQuorumResponse).Topics[0].Partitions[0]
+	if len(p.CurrentVoters) != 1 || len(p.Observers) != 1 || p.Observers[0].ReplicaID != 2 || p.Observers[0].LogEndOffset < 2 {
+		t.Errorf("got %+v, want one voter, and node 2 as an observer", p)
+	}
+
+	for listener, served := range map[string]bool{address: true, leader.addr: false} {
+		pool := interbroker.New(interbroker.Config{}, func(int32) []string { return []string{listener} }, testLogger(t))
+		if _, err := observer.Ask(ctx, pool, 1, "test"); (err == nil) != served {
+			t.Errorf("a fetch on %s: got %v, want it served only on the cluster listener %s", listener, err, address)
+		}
+		pool.Close()
+	}
+}
+
 func TestJoin(t *testing.T) {
 	address := freeAddress(t)
-	b := startBroker(t, func(c *core.Config) {
-		c.ClusterBind, c.ClusterAdvertise, c.Peers = address, address, map[int32]string{1: address}
-		c.API.RequestTimeout = 2 * time.Second
-	})
+	b := startJoinable(t, address, 9)
 	ctx := within(t, 30*time.Second)
 	log := slog.New(slog.DiscardHandler)
 	newcomer := func(id int32, cluster string) membership.Node {

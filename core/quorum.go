@@ -7,20 +7,31 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/controller"
 	"github.com/quorate/quorate/core/interbroker"
+	"github.com/quorate/quorate/core/membership"
 	"github.com/quorate/quorate/protocol"
 )
 
 // quorum exposes the replicas of the metadata log to the APIs.
 type quorum struct {
-	client consensus.Client
-	leader func() (int32, bool)
-	pool   *interbroker.Pool
+	client     consensus.Client
+	leader     func() (int32, bool)
+	pool       *interbroker.Pool
+	steward    *membership.Steward
+	controller *controller.Controller
+}
+
+func (b *Broker) quorum() quorum {
+	return quorum{b.consensus.Client, b.roster.Leader, b.pool, b.steward, b.controller}
 }
 
 // reserveReplica asks the controller to reserve the id of a replica that an operator adds, so
-// that it is never used twice.
+// that it is never used twice. A running observer's id has been reserved for that purpose.
 func (b *Broker) reserveReplica(ctx context.Context, m consensus.Member) error {
+	if o, ok := b.steward.Observer(b.roster.Members().Members, m.ReplicaID); ok && !o.Fenced {
+		return nil
+	}
 	req := kmsg.NewPtrAddRaftVoterRequest()
 	req.SetVersion(1)
 	req.VoterID, req.VoterDirectoryID = m.BrokerID, protocol.DirectoryID(m.ReplicaID)
@@ -65,7 +76,12 @@ func (q quorum) Members(ctx context.Context) (consensus.Membership, error) {
 	return q.client.Members(ctx, consensus.Metadata)
 }
 
+// Observers implements api.Quorum.
+func (q quorum) Observers(members []consensus.Member) []controller.Observer {
+	return q.controller.Observers(members)
+}
+
 // ChangeMembers implements api.Quorum.
 func (q quorum) ChangeMembers(ctx context.Context, expectConfigIndex uint64, changes []consensus.Change) (consensus.Membership, error) {
-	return q.client.ChangeMembers(ctx, consensus.Metadata, expectConfigIndex, changes)
+	return q.steward.ChangeMembers(ctx, expectConfigIndex, changes)
 }

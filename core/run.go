@@ -5,9 +5,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-
-	"github.com/quorate/quorate/consensus"
-	"github.com/quorate/quorate/core/membership"
 )
 
 // Run serves until ctx ends and then stops cleanly: it hands over its partitions, disconnects
@@ -34,11 +31,9 @@ func (b *Broker) Run(ctx context.Context, ready func()) error {
 	if log := b.consensus.Chain; log != nil {
 		run(func(ctx context.Context) error { return log.Conduct(ctx, b.controller) })
 	}
-	if b.cluster != nil && b.consensus.ReplicaID != 0 {
-		run(b.removalWatch().Run)
-	}
-	if b.consensus.Settled != nil {
-		run(b.promotion().Run)
+	run(b.runMembership)
+	if b.observer != nil {
+		run(b.observer.Run)
 	}
 	if b.cluster != nil {
 		run(b.cluster.Run)
@@ -98,26 +93,6 @@ func (b *Broker) awaitEntry(ctx context.Context) bool {
 		}
 	}
 	return true
-}
-
-func (b *Broker) removalWatch() *membership.RemovalWatch {
-	return &membership.RemovalWatch{
-		Self:       b.cfg.Member(),
-		Replica:    b.consensus.ReplicaID,
-		Leadership: func() (consensus.Leadership, <-chan struct{}) { return b.consensus.LeaderFor(consensus.Metadata) },
-		Log:        b.log,
-	}
-}
-
-func (b *Broker) promotion() *membership.Promotion {
-	return &membership.Promotion{
-		Self:      consensus.Member{ReplicaID: b.consensus.ReplicaID, BrokerID: b.cfg.BrokerID, Address: b.cfg.ReplicaAddress},
-		ClusterID: b.cfg.ClusterID,
-		AskLeader: quorum{b.consensus.Client, b.roster.Leader, b.pool}.AskLeader,
-		Fenced:    b.registration.Load().Fenced,
-		Settled:   b.consensus.Settled,
-		Log:       b.log.With("component", "learner"),
-	}
 }
 
 // hasOthers reports whether another broker could take over partitions.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/controller"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -20,7 +21,8 @@ const metadataTopic = "__cluster_metadata"
 // describeQuorum answers DescribeQuorum (key 55), v0 to v2, as the leader of the metadata log sees
 // it. Terms are reported as leader epochs and indexes as offsets, so a log's end offset is its last
 // index plus one. A replica is identified by its node and directory; a node that has lost its disk
-// has two replicas during the replacement.
+// has two replicas during the replacement. Kafka's observers are the learners, followed by the
+// running brokers that have no replica.
 //
 //	v1  when replicas were last heard from (KIP-836)
 //	v2  error messages; replica endpoints (KIP-853), which are the plugins' peer addresses
@@ -45,13 +47,17 @@ func (a *API) quorumHere(ctx context.Context, req *kmsg.DescribeQuorumRequest) (
 	if err != nil {
 		return nil, err
 	}
+	var observers []controller.Observer
+	if !controller.AsksMembersOnly(req) {
+		observers = a.quorum.Observers(members.Members)
+	}
 	resp := kmsg.NewPtrDescribeQuorumResponse()
 	for _, t := range req.Topics {
 		topic := kmsg.NewDescribeQuorumResponseTopic()
 		topic.Topic = t.Topic
 		for _, p := range t.Partitions {
 			if t.Topic == metadataTopic && p.Partition == 0 {
-				topic.Partitions = append(topic.Partitions, quorumPartition(status, members, time.Now()))
+				topic.Partitions = append(topic.Partitions, quorumPartition(status, members, observers, time.Now()))
 				continue
 			}
 			unknown := kmsg.NewDescribeQuorumResponseTopicPartition()
@@ -65,7 +71,7 @@ func (a *API) quorumHere(ctx context.Context, req *kmsg.DescribeQuorumRequest) (
 	return resp, nil
 }
 
-func quorumPartition(s consensus.Status, members consensus.Membership, now time.Time) kmsg.DescribeQuorumResponseTopicPartition {
+func quorumPartition(s consensus.Status, members consensus.Membership, observers []controller.Observer, now time.Time) kmsg.DescribeQuorumResponseTopicPartition {
 	out := kmsg.NewDescribeQuorumResponseTopicPartition()
 	out.LeaderID, out.LeaderEpoch = -1, int32(s.Leadership.Term)
 	if leader, ok := memberOf(members, s.Leadership.Leader); ok {
@@ -79,6 +85,25 @@ func quorumPartition(s consensus.Status, members consensus.Membership, now time.
 		} else {
 			out.Observers = append(out.Observers, state)
 		}
+	}
+	for _, o := range observers {
+		if !o.Fenced {
+			out.Observers = append(out.Observers, observerState(o, s))
+		}
+	}
+	return out
+}
+
+// observerState returns what an observer's last heartbeat said.
+func observerState(o controller.Observer, s consensus.Status) kmsg.DescribeQuorumResponseTopicPartitionReplicaState {
+	out := kmsg.NewDescribeQuorumResponseTopicPartitionReplicaState()
+	out.ReplicaID, out.ReplicaDirectoryID, out.LogEndOffset = o.Broker, protocol.DirectoryID(o.Replica), -1
+	if o.Heard.IsZero() {
+		return out
+	}
+	out.LogEndOffset, out.LastFetchTimestamp = int64(o.Applied)+1, o.Heard.UnixMilli()
+	if o.Applied >= s.CommitIndex {
+		out.LastCaughtUpTimestamp = out.LastFetchTimestamp
 	}
 	return out
 }

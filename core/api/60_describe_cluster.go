@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/acl"
+	"github.com/quorate/quorate/core/controller"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/protocol"
 )
@@ -38,6 +39,9 @@ func (a *API) describeCluster(_ context.Context, s *Session, req *kmsg.DescribeC
 	img := a.images.Current()
 	resp.ClusterID = img.ClusterID
 	resp.ControllerID = a.controllerID(img)
+	if controllers {
+		controller.SetFormation(&resp.UnknownTags, img)
+	}
 	for b := range img.Brokers() {
 		if b.Fenced && !req.IncludeFencedBrokers {
 			continue

@@ -22,7 +22,7 @@ const catchUpPoll = 50 * time.Millisecond
 // removed, and the new one is added as a learner. It is promoted once it has every entry that was
 // committed when it joined. The replica is identified by its node and directory (see
 // protocol.DirectoryID); without a directory, its id is the node's id. A new replica's id must
-// never have been used.
+// never have been used, except by the observer that it names.
 //
 //	v1  with ack_when_committed=false the response is sent once the replica is a learner,
 //	    and it is not promoted; this is for replicas that have not started yet
@@ -68,6 +68,13 @@ func (a *API) addVoter(ctx context.Context, req *kmsg.AddRaftVoterRequest) (*kms
 	done := kmsg.NewPtrAddRaftVoterResponse()
 	known, isMember := memberOf(members, m.ReplicaID)
 	switch {
+	case !isMember && a.isObserver(members, m):
+		change := consensus.Change{Op: consensus.Promote, Member: m}
+		if req.Version >= 1 && !req.AckWhenCommitted {
+			change.Op = consensus.AddLearner
+		}
+		_, err = a.quorum.ChangeMembers(ctx, members.ConfigIndex, []consensus.Change{change})
+		return done, err
 	case isMember && (known.Role == consensus.Voter || known.BrokerID != m.BrokerID):
 		return nil, protocol.Errorf(protocol.DuplicateVoter, "replica %d is already a %s of node %d", m.ReplicaID, known.Role, known.BrokerID)
 	case !isMember:
@@ -92,12 +99,20 @@ func (a *API) addVoter(ctx context.Context, req *kmsg.AddRaftVoterRequest) (*kms
 	return done, err
 }
 
+// isObserver reports whether m is the replica that a running observer would have.
+func (a *API) isObserver(members consensus.Membership, m consensus.Member) bool {
+	return slices.ContainsFunc(a.quorum.Observers(members.Members), func(o controller.Observer) bool {
+		return o.Broker == m.BrokerID && o.Replica == m.ReplicaID && !o.Fenced
+	})
+}
+
 // mayJoin refuses a second replica of a live node, and reserves the new replica's id. A refusal is
 // passed on unchanged.
 func (a *API) mayJoin(ctx context.Context, req *kmsg.AddRaftVoterRequest, m consensus.Member) (refused *kmsg.AddRaftVoterResponse, err error) {
 	if b, ok := a.images.Current().Broker(m.BrokerID); ok && !b.Fenced && b.Replica != m.ReplicaID {
 		return nil, protocol.Errorf(protocol.DuplicateBrokerRegistration, "node %d is still running with replica %d: stop the node before replacing it, or give the new node an id of its own", b.ID, b.Replica)
 	}
+	req.UnknownTags = kmsg.Tags{} // the controller's own tags are not for clients
 	answer, err := a.controller.Do(ctx, req)
 	if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/controller"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -18,6 +19,9 @@ type Quorum interface {
 	AskLeader(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 	Status(ctx context.Context) (consensus.Status, error)
 	Members(ctx context.Context) (consensus.Membership, error)
+	// Observers returns the brokers that have none of the members. Only the leader knows them.
+	Observers(members []consensus.Member) []controller.Observer
+	// ChangeMembers also accepts an observer's replica id.
 	ChangeMembers(ctx context.Context, expectConfigIndex uint64, changes []consensus.Change) (consensus.Membership, error)
 	// Annotate adds the state of a switch of backends to the response, if the request asks for it.
 	Annotate(ctx context.Context, req *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQuorumResponse)

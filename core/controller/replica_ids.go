@@ -14,11 +14,34 @@ import (
 // eight big-endian bytes.
 const nextReplicaTag = 10002
 
+// anyReplicaTag is the empty tagged field of an AddRaftVoter that accepts a higher id than it names.
+// The response has the id in nextReplicaTag.
+const anyReplicaTag = 10024
+
+// AnyReplicaFrom returns a request that reserves the first unused replica id from least on. Nodes
+// that join together would otherwise all guess the same id.
+func AnyReplicaFrom(node int32, least uint64) *kmsg.AddRaftVoterRequest {
+	req := kmsg.NewPtrAddRaftVoterRequest()
+	req.SetVersion(1)
+	req.VoterID, req.VoterDirectoryID = node, protocol.DirectoryID(least)
+	req.UnknownTags.Set(anyReplicaTag, []byte{})
+	return req
+}
+
+func hasTag(tags *kmsg.Tags, want uint32) (found bool) {
+	tags.Each(func(tag uint32, _ []byte) { found = found || tag == want })
+	return found
+}
+
 // reserveReplica reserves the replica id of an AddRaftVoter request. The id must be unused and is
 // never reused (rule M1). The replica is not added here.
 func (r *round) reserveReplica(req *kmsg.AddRaftVoterRequest) *kmsg.AddRaftVoterResponse {
 	resp := kmsg.NewPtrAddRaftVoterResponse()
 	id, next := ReplicaOf(req.VoterID, req.VoterDirectoryID), r.delta.NextReplicaID()
+	if hasTag(&req.UnknownTags, anyReplicaTag) {
+		id = max(id, next)
+		SetNextReplica(&resp.UnknownTags, id)
+	}
 	if id < next {
 		resp.ErrorCode, resp.ErrorMessage = result(protocol.Errorf(protocol.DuplicateVoter, "replica id %d was used before, and ids are never reused; the next one is %d", id, next))
 		SetNextReplica(&resp.UnknownTags, next)

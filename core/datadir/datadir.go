@@ -240,6 +240,10 @@ func (d *Dir) whole() error {
 	if err := cmp.Or(d.checkRecovered(), d.checkRestored()); err != nil {
 		return err
 	}
+	// An observer, and one that is being promoted, gets the metadata from the cluster.
+	if r, err := ReplicaOf(d.Path, d.id); err == nil && (r.Observes() || r.State == ReplicaAdded) {
+		return nil
+	}
 	g, err := GenerationsOf(d.Path)
 	if err != nil {
 		return err

@@ -45,11 +45,15 @@ type ReplicaState string
 // The states, in order. The log may be missing up to and including ReplicaAdded; after
 // that it must exist.
 const (
-	ReplicaNew     ReplicaState = "new"     // about to bootstrap the cluster
-	ReplicaAdded   ReplicaState = "added"   // the cluster expects it, as a learner
-	ReplicaLearner ReplicaState = "learner" // has opened its log; asks to be promoted
-	ReplicaSettled ReplicaState = "settled"
+	ReplicaObserver ReplicaState = "observer" // has no log; the id only identifies the disk
+	ReplicaNew      ReplicaState = "new"      // about to bootstrap the cluster
+	ReplicaAdded    ReplicaState = "added"    // the cluster expects it, as a learner
+	ReplicaLearner  ReplicaState = "learner"  // has opened its log; asks to be promoted
+	ReplicaSettled  ReplicaState = "settled"
 )
+
+// Observes reports whether the node runs no consensus backend.
+func (r Replica) Observes() bool { return r.State == ReplicaObserver }
 
 // OpenMode is how the log of a replica is opened.
 func (r Replica) OpenMode() consensus.OpenMode {
@@ -111,7 +115,7 @@ func ReplicaOf(path string, id Identity) (Replica, error) {
 
 func (r Replica) valid() bool {
 	origin := r.Origin == Bootstrapped || r.Origin == Joined
-	state := r.State == ReplicaNew || r.State == ReplicaAdded || r.State == ReplicaLearner || r.State == ReplicaSettled
+	state := r.Observes() || r.State == ReplicaNew || r.State == ReplicaAdded || r.State == ReplicaLearner || r.State == ReplicaSettled
 	return r.ID != 0 && origin && state
 }
 

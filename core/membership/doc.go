@@ -1,7 +1,10 @@
 // Package membership manages a node's place among the replicas of the metadata log.
 //
-// A node without a replica calls [CheckFirstStart] to found a cluster, or [Join] to be added to
-// one as a learner. While the broker runs, a [Promotion] turns that learner into a voter, a
-// [Roster] maps replicas to brokers, and a [RemovalWatch] detects that the replica was removed
-// while the node was down.
+// A node with an empty data directory calls [CheckFirstStart] if it is one of the [Founders], and
+// otherwise [Join], to become a learner or an observer. While the broker runs, a [Promotion] turns
+// a learner into a voter, a [Roster] maps replicas to brokers, and a [RemovalWatch] detects that
+// the replica was removed while the node was down.
+//
+// From feature level 4, the leader's [Steward] decides who gets a replica. An observer's
+// [Candidate] starts the one that it is given.
 package membership

@@ -17,6 +17,8 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/controller"
 	"github.com/quorate/quorate/core/interbroker"
+	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/observer"
 	"github.com/quorate/quorate/protocol"
 )
 
@@ -30,8 +32,14 @@ const (
 	// duplicateIDWait is how long to wait while a live broker has this node's id. That broker may be
 	// dead without the controller having noticed.
 	duplicateIDWait = 15 * time.Second
+	// foundingWait is how long to wait for the last founders of a new cluster. Until they have
+	// registered, the cluster is at the first feature level and cannot have observers.
+	foundingWait = 30 * time.Second
 	// firstStartTimeout bounds CheckFirstStart.
 	firstStartTimeout = 2 * time.Second
+
+	// maxReasons bounds the nodes that are named when none knows of a leader.
+	maxReasons = 5
 
 	// controllerEndpoints is DescribeCluster's endpoint type.
 	controllerEndpoints = 2
@@ -45,35 +53,45 @@ type Node struct {
 	Peers map[int32]string
 	// ReplicaAddress is the host:port at which the other nodes dial its replica.
 	ReplicaAddress string
+	// Role is what the node asks to be, from feature level 4.
+	Role Role
+	// Spare is set for one of the peers of a new cluster that is not among its Founders. It does not
+	// join below feature level 4, where there may be no room for it.
+	Spare bool
+	// Check, if set, returns why the node cannot run a replica of a generation.
+	Check func(context.Context, observer.Generation) error
 	// Interbroker configures the connections to the peers.
 	Interbroker interbroker.Config
 	// Waiting, if set, is called with the reason before each retry of Join.
 	Waiting func(reason error)
 }
 
-// Admission is a replica that the cluster expects.
+// Admission is a node's place in the cluster.
 type Admission struct {
-	Replica uint64
-	Members []consensus.Member // members of the metadata log, according to the leader
+	Replica uint64 // identifies the node's disk
+	// Observer is set if the node has no replica. Otherwise the cluster expects it as a learner.
+	Observer bool
+	Members  []consensus.Member // members of the metadata log, according to the leader
+	// Generation is the log that the members run. Its backend is empty below feature level 4.
+	Generation observer.Generation
 }
 
 // errRefused marks an error that a retry would repeat.
 var errRefused = errors.New("refused")
 
-// Join asks the cluster to add a learner for this node, under a replica id that has never been
+// Join asks the cluster to take this node in, under a replica id that has never been
 // used. It looks for the leader among the peers and the brokers that they know, and retries
 // until it succeeds, is refused or ctx ends.
 func Join(ctx context.Context, n Node, log *slog.Logger) (Admission, error) {
 	j := newJoiner(n, log)
 	defer j.pool.Close()
-	begun := time.Now()
 	var lastLogged time.Time
 	for {
 		err := j.attempt(ctx)
 		if err == nil {
 			return j.admission, nil
 		}
-		taken := protocol.CodeOf(err) == protocol.DuplicateBrokerRegistration && time.Since(begun) > duplicateIDWait
+		taken := protocol.CodeOf(err) == protocol.DuplicateBrokerRegistration && time.Since(j.begun) > duplicateIDWait
 		if errors.Is(err, errRefused) || taken {
 			return Admission{}, fmt.Errorf("join cluster %q: %w", n.ClusterID, err)
 		}
@@ -141,6 +159,12 @@ type joiner struct {
 	// changes the map.
 	addresses map[int32]string
 	admission Admission
+
+	begun    time.Time
+	founding time.Time // when the cluster was first seen waiting for its founders
+	// checked is the generation that Check was last asked about, and unfit its answer.
+	checked observer.Generation
+	unfit   error
 }
 
 // seed returns the pool's id for a configured peer. It is not a broker id, because another
@@ -148,7 +172,7 @@ type joiner struct {
 func seed(peer int32) int32 { return -1 - peer }
 
 func newJoiner(n Node, log *slog.Logger) *joiner {
-	j := &joiner{Node: n, log: log.With("component", "join"), addresses: map[int32]string{}}
+	j := &joiner{Node: n, log: log.With("component", "join"), addresses: map[int32]string{}, begun: time.Now()}
 	for id, address := range n.Peers {
 		if id != n.BrokerID {
 			j.addresses[seed(id)] = address
@@ -158,12 +182,97 @@ func newJoiner(n Node, log *slog.Logger) *joiner {
 	return j
 }
 
-// attempt finds the leader, and asks it to add the replica unless it is a member already.
+// attempt finds the leader, and joins in the way that the cluster's feature level calls for.
 func (j *joiner) attempt(ctx context.Context) error {
 	leader, err := j.leader(ctx)
 	if err != nil {
 		return err
 	}
+	formation, err := j.formation(ctx, leader)
+	if formation.Founding && j.founding.IsZero() {
+		j.founding = time.Now()
+	}
+	switch {
+	case err != nil:
+		return err
+	case formation.Level >= metadata.ObserversLevel:
+		return j.beAdmitted(ctx, leader)
+	case formation.Founding && (j.Spare || j.Role == Observer || time.Since(j.founding) < foundingWait):
+		return errors.New("the cluster is new, and not all of its founders have started")
+	case j.Spare || j.Role == Observer:
+		return fmt.Errorf("observers need feature level %d: upgrade every node, then run quorate cluster upgrade", metadata.ObserversLevel)
+	}
+	if err := j.beAdded(ctx, leader); err != nil {
+		return err
+	}
+	// A new leader that was still replaying its log has named an old level, and so no generation.
+	if formation, err = j.formation(ctx, leader); err == nil && formation.Level >= metadata.ObserversLevel {
+		return j.beAdmitted(ctx, leader)
+	}
+	return err
+}
+
+func (j *joiner) formation(ctx context.Context, leader int32) (controller.Formation, error) {
+	cluster, err := j.describe(ctx, leader)
+	if err != nil {
+		return controller.Formation{}, err
+	}
+	return controller.FormationOf(&cluster.UnknownTags), nil
+}
+
+// beAdmitted lets the leader decide whether this node votes or observes.
+func (j *joiner) beAdmitted(ctx context.Context, leader int32) error {
+	req, err := j.application(ctx, leader)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*requestTimeout) // the leader gives up first, and says why
+	defer cancel()
+	var resp admitResponse
+	_, err = j.pool.Call(ctx, leader, interbroker.LaneControl, admitCall, req, &resp)
+	if protocol.CodeOf(err) == protocol.InvalidRequest {
+		return fmt.Errorf("%w: %s", errRefused, messageOf(err))
+	}
+	if err == nil {
+		j.admission = Admission(resp)
+	}
+	return err
+}
+
+// application returns this node's request. A node that cannot run the cluster's backend can still
+// observe.
+func (j *joiner) application(ctx context.Context, leader int32) (admitRequest, error) {
+	req := admitRequest{Cluster: j.ClusterID, Broker: j.BrokerID, Role: Observer}
+	if j.Role == Observer {
+		return req, nil
+	}
+	view, err := j.view(ctx, leader)
+	if err != nil {
+		return req, err
+	}
+	if j.Check != nil && j.checked != view.Generation {
+		j.checked, j.unfit = view.Generation, j.Check(ctx, view.Generation)
+		if j.unfit != nil && j.Role != Voter && ctx.Err() == nil {
+			j.log.Warn("this node cannot run the cluster's consensus backend, and joins as an observer", "backend", view.Generation.Backend, "reason", j.unfit)
+		}
+	}
+	switch {
+	case j.unfit == nil:
+		req.Role, req.Address, req.Backend = j.Role, j.ReplicaAddress, view.Generation.Backend
+	case j.Role == Voter:
+		return req, fmt.Errorf("%w: consensus/role is voter, but %w", errRefused, j.unfit)
+	}
+	return req, nil
+}
+
+func (j *joiner) view(ctx context.Context, leader int32) (observer.View, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return observer.Ask(ctx, j.pool, leader, j.ClusterID)
+}
+
+// beAdded asks the leader to add the replica as a learner, unless it is a member already.
+func (j *joiner) beAdded(ctx context.Context, leader int32) error {
 	if added, err := j.fetchMembers(ctx, leader); added || err != nil {
 		return err
 	}
@@ -180,7 +289,7 @@ func (j *joiner) attempt(ctx context.Context) error {
 // leader finds the broker that leads the metadata log.
 func (j *joiner) leader(ctx context.Context) (int32, error) {
 	var errs []error
-	for _, id := range slices.Sorted(maps.Keys(j.addresses)) {
+	for _, id := range j.order() {
 		cluster, err := j.describe(ctx, id)
 		switch {
 		case err != nil:
@@ -199,7 +308,19 @@ func (j *joiner) leader(ctx context.Context) (int32, error) {
 		}
 		errs = append(errs, fmt.Errorf("%s does not know of a leader", j.addresses[id]))
 	}
+	if extra := len(errs) - maxReasons; extra > 0 {
+		errs = append(errs[:maxReasons], fmt.Errorf("and %d more nodes", extra))
+	}
 	return 0, errors.Join(errs...)
+}
+
+// order returns the seeds and then the discovered brokers, the lowest ids first: those have founded
+// the cluster, while the highest may be joining too.
+func (j *joiner) order() []int32 {
+	ids := slices.Sorted(maps.Keys(j.addresses))
+	seeds, _ := slices.BinarySearch(ids, 0)
+	slices.Reverse(ids[:seeds])
+	return ids
 }
 
 // describe asks a node for the cluster's brokers and their cluster listeners.

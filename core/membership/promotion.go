@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,8 +14,8 @@ import (
 )
 
 const (
-	// maxVoters limits the voting replicas; the rest stay learners. Every voter takes part in every
-	// decision, and more than five gain nothing.
+	// maxVoters limits the voting replicas; further nodes are observers, or learners below feature
+	// level 4. Every voter takes part in every decision, and more than five gain nothing.
 	maxVoters = 5
 	// learnerPause is the time between two steps.
 	learnerPause = 500 * time.Millisecond
@@ -30,6 +31,7 @@ const (
 // only until it succeeds once: a replica that an operator demotes later stays a learner.
 type Promotion struct {
 	Self      consensus.Member
+	Role      Role // Voter ignores the number of voters; Observer never asks for a vote
 	ClusterID string
 	AskLeader func(context.Context, kmsg.Request) (kmsg.Response, error)
 	Fenced    func() bool  // reports whether this broker is fenced
@@ -73,37 +75,38 @@ func (p *Promotion) step(ctx context.Context) (done bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	role, voters, former := p.place(members)
+	self, voters, former := p.place(members)
 	switch {
-	case role == 0:
+	case self.Role == 0:
 		return false, errors.New("this node's replica is not a member of the metadata log")
-	case role != consensus.Voter && voters < maxVoters:
-		return false, p.promote(ctx)
+	case self.Role != consensus.Voter && p.Role != Observer && (voters < maxVoters || p.Role == Voter):
+		return false, p.promote(ctx, self)
 	case len(former) > 0:
 		return false, p.remove(ctx, former[0])
 	}
-	p.Log.Info("this node's replica has finished joining", "replica", p.Self.ReplicaID, "role", role.String())
+	p.Log.Info("this node's replica has finished joining", "replica", p.Self.ReplicaID, "role", self.Role.String())
 	return true, nil
 }
 
-// place returns this replica's role, how many other brokers' replicas vote, and the
+// place returns this replica, how many other brokers' replicas vote, and the
 // other replicas of this broker.
-func (p *Promotion) place(members []consensus.Member) (role consensus.MemberRole, voters int, former []consensus.Member) {
+func (p *Promotion) place(members []consensus.Member) (self consensus.Member, voters int, former []consensus.Member) {
 	for _, m := range members {
 		switch {
 		case m.ReplicaID == p.Self.ReplicaID:
-			role = m.Role
+			self = m
 		case m.BrokerID == p.Self.BrokerID:
 			former = append(former, m)
 		case m.Role == consensus.Voter:
 			voters++
 		}
 	}
-	return role, voters, former
+	return self, voters, former
 }
 
-func (p *Promotion) promote(ctx context.Context) error {
-	req, err := addVoterRequest(p.ClusterID, p.Self)
+func (p *Promotion) promote(ctx context.Context, self consensus.Member) error {
+	self.Address = cmp.Or(self.Address, p.Self.Address) // a switch of backends changes the port
+	req, err := addVoterRequest(p.ClusterID, self)
 	if err != nil {
 		return err
 	}

@@ -28,6 +28,7 @@ func askQuorum(ctx context.Context, request func(context.Context, kmsg.Request) 
 	topic.Topic = metadataLog
 	topic.Partitions = append(topic.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition())
 	req.Topics = append(req.Topics, topic)
+	controller.AskMembersOnly(req)
 	answer, err := request(ctx, req)
 	if err != nil {
 		return nil, err
@@ -114,4 +115,12 @@ func answerError(code int16, message *string) error {
 		return protocol.Errorf(protocol.ErrorCode(code), "%s", protocol.ErrorCode(code))
 	}
 	return protocol.Errorf(protocol.ErrorCode(code), "%s", *message)
+}
+
+// messageOf returns another broker's error without the name of its code.
+func messageOf(err error) string {
+	if message := protocol.MessageOf(err); message != nil {
+		return *message
+	}
+	return err.Error()
 }

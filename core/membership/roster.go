@@ -24,6 +24,7 @@ type Roster struct {
 	client  consensus.Client
 	log     *slog.Logger
 	brokers atomic.Pointer[map[uint64]int32]
+	members atomic.Pointer[consensus.Membership]
 	missing chan struct{} // signals a failed lookup
 }
 
@@ -31,8 +32,12 @@ type Roster struct {
 func NewRoster(client consensus.Client, log *slog.Logger) *Roster {
 	r := &Roster{client: client, log: log.With("component", "members"), missing: make(chan struct{}, 1)}
 	r.brokers.Store(&map[uint64]int32{})
+	r.members.Store(&consensus.Membership{})
 	return r
 }
+
+// Members returns the membership as of the last poll. It must not be changed.
+func (r *Roster) Members() consensus.Membership { return *r.members.Load() }
 
 // Leader returns the broker whose replica leads the metadata log.
 func (r *Roster) Leader() (id int32, ok bool) {
@@ -91,6 +96,7 @@ func (r *Roster) ask(ctx context.Context) error {
 	}
 	if len(next) > 0 { // a joining replica knows no members at first
 		r.brokers.Store(&next)
+		r.members.Store(&now)
 	}
 	return nil
 }

@@ -18,7 +18,10 @@ func newAdd(nodes *adminclient.Nodes) *cobra.Command {
 		Short: "Add a replica of the metadata log as a learner",
 		Long: `Add a replica of the metadata log as a learner: it receives the log, but does not count
 towards the quorum until it is promoted. Replica ids are never reused, not even for the
-same broker after it has lost its disk.`,
+same broker after it has lost its disk.
+
+Give the replica id of a running observer to make that node a learner. A new node needs no
+command: it adds itself when it starts with cluster/join: true.`,
 		Example: `  quorate consensus add 4 --address node4:9193`,
 		Args:    cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {

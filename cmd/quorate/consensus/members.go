@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -38,6 +39,10 @@ func changeMember(cmd *cobra.Command, nodes *adminclient.Nodes, done string, cha
 	var now admin.Configuration
 	if err := nodes.Post(cmd.Context(), leader.Address, "/consensus/members", req, &now); err != nil {
 		return err
+	}
+	wasMember := slices.ContainsFunc(leader.Status.Config.Members, func(m admin.Member) bool { return m.Replica == change.Replica })
+	if change.Op == "remove" && !wasMember {
+		done = "is not a member, so only its broker is left to remove, with quorate broker unregister"
 	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "replica %d %s; the metadata log has %s\n", change.Replica, done, count(now))
 	return err

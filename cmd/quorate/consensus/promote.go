@@ -9,8 +9,11 @@ import (
 
 func newPromote(nodes *adminclient.Nodes) *cobra.Command {
 	return &cobra.Command{
-		Use:     "promote REPLICA",
-		Short:   "Promote a learner that has caught up to a voter",
+		Use:   "promote REPLICA",
+		Short: "Promote an observer, or a learner that has caught up, to a voter",
+		Long: `Promote an observer, or a learner that has caught up, to a voter. An observer must be
+running. It starts the cluster's consensus backend without a restart, and votes once it
+has the log. quorate consensus status shows the replica ids.`,
 		Example: `  quorate consensus promote 4`,
 		Args:    cli.Arguments(1, 1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/core"
 	"github.com/quorate/quorate/core/api"
+	"github.com/quorate/quorate/core/membership"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/settings"
 )
@@ -37,7 +38,7 @@ func brokerConfig(cfg configs.Config, opts Options, certs *certificates.Watcher,
 	if c.Admin, err = adminServer(cfg, opts, certs, log); err != nil {
 		return c, err
 	}
-	c.ReplicaAddress = cfg.Consensus.Peer.Advertise
+	c.ReplicaAddress, c.Role = cfg.Consensus.Peer.Advertise, membership.Role(cfg.Consensus.Role)
 	c.Server.Listen, c.Interbroker.Dial, c.Replica.FS = opts.Listen, opts.Dial, opts.FS
 	c.Replica.Commit.UnsafeTruncate = opts.UnsafeTruncate
 	c.Static = cfg.Static()

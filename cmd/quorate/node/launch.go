@@ -37,13 +37,10 @@ func (n *Node) startFirst(ctx context.Context, spec host.Spec) (chain.Backend, e
 	return host.Launch(ctx, spec, n.log)
 }
 
-// observes reports whether a node runs no backend.
-func observes(datadir.Replica) bool { return false }
-
 // launch opens the data directory's replica of the metadata log. The caller must run the log that it returns.
 func (n *Node) launch(ctx context.Context, b *backends) (*chain.Log, datadir.Replica, error) {
 	n.broker.Admin.Starting("looking for this node in the cluster")
-	replica, members, err := n.replica(ctx, b.dir)
+	replica, members, err := n.replica(ctx, b)
 	if err != nil {
 		return nil, replica, configError(err)
 	}
@@ -56,7 +53,7 @@ func (n *Node) launch(ctx context.Context, b *backends) (*chain.Log, datadir.Rep
 		b.publish(chain.Wish{Backend: logs.Current.Backend, Serial: c.serial})
 	}
 	c := chain.Config{BrokerID: n.cfg.Node.ID, ReplicaID: replica.ID, Node: b, State: logs.State}
-	if !observes(replica) {
+	if !replica.Observes() {
 		current := logs.Current
 		if len(members) > 0 {
 			current.Members = members

@@ -157,7 +157,11 @@ func (n *Node) serve(ctx context.Context, b *backends, log *chain.Log, replica d
 	}
 	g.Go(func() error {
 		defer stopBackends()
-		return n.runBroker(ctx, metadataLog(b.dir, log, replica), func() {
+		metadata, err := b.metadataLog(log, replica)
+		if err != nil {
+			return err
+		}
+		return n.runBroker(ctx, metadata, func() {
 			if err := b.dir.Reserve(); err != nil {
 				n.log.Warn("cannot reserve disk space for the next start, which may fail", "error", err)
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/core/datadir"
+	"github.com/quorate/quorate/core/membership"
 )
 
 // pluginExitTimeout is how long to wait for the backend's port. The plugin of a broker that was just
@@ -39,7 +40,7 @@ func sockets(cfg configs.Config) ([]socket, error) {
 // currentSocket returns the address of the backend that the node starts with, if it has one.
 func currentSocket(cfg configs.Config) ([]socket, error) {
 	replica, err := datadir.ReplicaOf(cfg.Node.DataDir, Identity(cfg))
-	if err != nil || observes(replica) {
+	if err != nil || replica.Observes() || replica.ID == 0 && cfg.Consensus.Role == string(membership.Observer) {
 		return nil, configError(err)
 	}
 	r, err := resolverAtStart(cfg)

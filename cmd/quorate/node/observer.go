@@ -1,0 +1,93 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/quorate/quorate/core"
+	"github.com/quorate/quorate/core/chain"
+	"github.com/quorate/quorate/core/datadir"
+	"github.com/quorate/quorate/core/observer"
+)
+
+// observe describes a node without a replica to its broker.
+func (b *backends) observe(log *chain.Log, replica datadir.Replica) (*core.Observer, error) {
+	hasPartitions, err := b.dir.HasPartitions()
+	if err != nil {
+		return nil, configError(err)
+	}
+	remembered, err := b.dir.Members()
+	if err != nil {
+		b.log.Warn("looking for the cluster only through cluster/peers", "component", "observer", "error", err)
+	}
+	return &core.Observer{
+		HasPartitions: hasPartitions, Remembered: remembered, Remember: b.dir.SetMembers,
+		Check: b.canJoin,
+		Start: func(ctx context.Context, g observer.Generation) error { return b.startReplica(ctx, log, replica, g) },
+	}, nil
+}
+
+// canJoin returns why this node, which has no log yet, cannot run a replica of g.
+func (b *backends) canJoin(ctx context.Context, g observer.Generation) error {
+	if err := b.dir.CheckIncarnation(g.Incarnation); err != nil {
+		return err
+	}
+	r, err := b.resolver(b.get().cfg)
+	if err != nil {
+		return err
+	}
+	r.logs.First = g.Backend // a node's first log listens at consensus/peer
+	d, err := r.merged(chainGeneration(g))
+	if err != nil {
+		return err
+	}
+	_, diagnostics, err := r.describe(ctx, &d)
+	if err != nil {
+		return err
+	}
+	if bad := firstError(diagnostics); bad != nil {
+		return fmt.Errorf("%s: %s", r.cfg.OptionKey(g.Backend, bad.Path), bad.Message)
+	}
+	peer, err := peerOf(r.cfg, d)
+	if err != nil {
+		return err
+	}
+	return peerSocket(d, peer.Listen).check(ctx, r.cfg)
+}
+
+// startReplica gives a running observer its replica. The data directory says so before the backend
+// starts, so that a log which may have taken part in the cluster is never forgotten by a crash.
+func (b *backends) startReplica(ctx context.Context, log *chain.Log, observing datadir.Replica, g observer.Generation) error {
+	added, err := recordAdded(b.dir, observing.ID, g)
+	if err != nil {
+		return err
+	}
+	if err := log.Join(ctx, chainGeneration(g)); err != nil {
+		if ctx.Err() != nil {
+			return err // the backend may be running
+		}
+		// The broker keeps working as an observer, so it must also be able to restart as one.
+		return errors.Join(err, b.dir.SetReplica(observing))
+	}
+	if err := b.dir.SetReplica(added.Opened()); err != nil {
+		b.log.Warn("cannot record that this node's replica has started", "error", err) // recorded again when it has settled
+	}
+	return nil
+}
+
+// recordAdded records a replica that the cluster expects, and first the log that it must open.
+func recordAdded(dir *datadir.Dir, id uint64, g observer.Generation) (datadir.Replica, error) {
+	r := datadir.Replica{ID: id, Origin: datadir.Joined, State: datadir.ReplicaAdded}
+	if g.Backend == "" { // below feature level 4, the config file has to match the cluster
+		return r, dir.SetReplica(r)
+	}
+	if err := dir.SetGenerations(chain.State{Current: chainGeneration(g), Highest: g.Number}); err != nil {
+		return r, err
+	}
+	return r, dir.SetNewReplica(r, g.Incarnation)
+}
+
+func chainGeneration(g observer.Generation) chain.Generation {
+	return chain.Generation{Number: g.Number, Backend: g.Backend}
+}

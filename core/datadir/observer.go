@@ -1,0 +1,73 @@
+package datadir
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+)
+
+// membersFile holds the cluster listeners of the metadata log's members, as an observer last knew
+// them. It is only a hint.
+const membersFile = "members.json"
+
+// Members returns the addresses that SetMembers stored, by broker id, or none.
+func (d *Dir) Members() (addresses map[int32]string, err error) {
+	path := filepath.Join(d.Path, membersFile)
+	content, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(content, &addresses)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", path, bare(err))
+	}
+	return addresses, nil
+}
+
+// SetMembers stores the addresses durably. Only one call may run at a time.
+func (d *Dir) SetMembers(addresses map[int32]string) error {
+	content, err := json.Marshal(addresses)
+	if err != nil {
+		return err
+	}
+	return sdkdir.WriteFile(filepath.Join(d.Path, membersFile), append(content, '\n'))
+}
+
+// HasPartitions reports whether the directory holds any partition.
+func (d *Dir) HasPartitions() (bool, error) {
+	entries, err := os.ReadDir(d.Path)
+	if err != nil {
+		return false, unusable(d.Path, err)
+	}
+	return slices.ContainsFunc(entries, d.isPartition), nil
+}
+
+// SetNewReplica is like SetReplica for a replica that has no log yet, and also records the
+// incarnation of the cluster that it joins.
+func (d *Dir) SetNewReplica(r Replica, incarnation string) error {
+	if err := d.CheckIncarnation(incarnation); err != nil {
+		return err
+	}
+	if !r.valid() {
+		return fmt.Errorf("invalid replica: %+v", r)
+	}
+	id := d.id
+	id.Incarnation = incarnation
+	return d.stampWith(id, r)
+}
+
+// CheckIncarnation fails if the configuration names another incarnation than the cluster's.
+func (d *Dir) CheckIncarnation(cluster string) error {
+	if own := d.id.Incarnation; own != "" && own != cluster {
+		return fmt.Errorf("consensus/incarnation is %q, but the cluster's is %q: remove the setting, and the node takes the cluster's", own, cluster)
+	}
+	return nil
+}
