@@ -1,0 +1,297 @@
+//go:build integration
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate/core/datadir"
+	"github.com/quorate/quorate/test/lab"
+)
+
+// threeCopies are the settings of a cluster of any size from three.
+var threeCopies = map[string]any{"default.replication.factor": 3, "offsets.topic.replication.factor": 3}
+
+// grow starts nodes that join with a role, and waits until they are ready.
+func grow(ctx context.Context, t *testing.T, c *lab.Cluster, count int, role string) []*lab.Node {
+	t.Helper()
+	nodes, err := c.Grow(count, role)
+	must(t, err)
+	must(t, lab.StartNodes(ctx, nodes...))
+	return nodes
+}
+
+// diskOf returns the replica id of a node's data directory.
+func diskOf(t *testing.T, n *lab.Node) string {
+	t.Helper()
+	r, err := datadir.ReplicaOf(n.DataDir(), datadir.Identity{})
+	must(t, err)
+	return fmt.Sprint(r.ID)
+}
+
+// says runs a command, and checks its output and whether it succeeds.
+func says(ctx context.Context, t *testing.T, c *lab.Cluster, succeeds bool, want string, args ...string) {
+	t.Helper()
+	out, errs, err := c.Run(ctx, args...)
+	if (err == nil) != succeeds || !strings.Contains(out+errs, want) {
+		t.Fatalf("quorate %s: %v\n%s%s, want %q", strings.Join(args, " "), err, out, errs, want)
+	}
+}
+
+// awaitQuorum waits until a node describes a quorum with that many voters and caught-up observers, and returns both.
+func awaitQuorum(ctx context.Context, t *testing.T, via *lab.Node, voters, observers int) (voting, observing []int) {
+	t.Helper()
+	client, err := lab.Client(via.Client)
+	must(t, err)
+	defer client.Close()
+	must(t, lab.Await(ctx, fmt.Sprintf("%d voters and %d observers", voters, observers), func(ctx context.Context) (bool, string) {
+		req := kmsg.NewPtrDescribeQuorumRequest()
+		req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+		resp, err := req.RequestWith(ctx, client.SeedBrokers()[0])
+		if err == nil {
+			err = kerr.ErrorForCode(resp.ErrorCode)
+		}
+		if err != nil {
+			return false, err.Error()
+		}
+		p := resp.Topics[0].Partitions[0]
+		voting, observing = nil, nil
+		for _, v := range p.CurrentVoters {
+			voting = append(voting, int(v.ReplicaID))
+		}
+		for _, o := range p.Observers {
+			if o.LogEndOffset == p.HighWatermark {
+				observing = append(observing, int(o.ReplicaID))
+			}
+		}
+		seen := fmt.Sprintf("voters %v, and %v of %d observers caught up", voting, observing, len(p.Observers))
+		return len(voting) == voters && len(observing) == observers && len(p.Observers) == observers, seen
+	}))
+	return voting, observing
+}
+
+func wantNoPlugin(t *testing.T, nodes ...*lab.Node) {
+	t.Helper()
+	for _, n := range nodes {
+		if pids, err := n.PluginPIDs(); err != nil || len(pids) > 0 {
+			t.Errorf("observer %d runs the plugins %v: %v", n.ID, pids, err)
+		}
+	}
+}
+
+// Observers go through every event of a node's life, over TLS and under load.
+func TestObserverLife(t *testing.T) {
+	for i, backend := range backends {
+		t.Run(backend, func(t *testing.T) {
+			c := start(t, lab.Options{Backend: backend, Nodes: 3, ClusterTLS: true})
+			ctx := within(t, 2*time.Minute)
+			observers := grow(ctx, t, c, 3, "observer")
+			a, b, spare := observers[0], observers[1], observers[2]
+			awaitQuorum(ctx, t, a, 3, 3)
+			must(t, c.CreateTopicOn(ctx, faultTopic, faultPartitions, a, b, c.Node(1)))
+			w, err := lab.StartWorkload(ctx, c.Bootstrap(), faultTopic, faultPartitions, faultRate, 1)
+			must(t, err)
+			progress := func() {
+				t.Helper()
+				must(t, b.AwaitTopic(ctx, faultTopic, 3))
+				must(t, w.AwaitProgress(ctx, 100))
+			}
+			progress()
+			says(ctx, t, c, true, "", "consensus", "snapshot", "save", "--local", "--admin", a.Admin, filepath.Join(c.Dir, "from-an-observer.qa"))
+
+			t.Log("an observer restarts")
+			disk := diskOf(t, a)
+			must(t, a.Kill())
+			must(t, lab.StartNodes(ctx, a))
+			progress()
+
+			t.Log("it loses its disk, and the old disk turns up again")
+			must(t, a.Kill())
+			must(t, os.Rename(a.DataDir(), a.DataDir()+".old"))
+			must(t, lab.StartNodes(ctx, a))
+			progress()
+			if diskOf(t, a) == disk {
+				t.Errorf("the new disk has the id %s of the old one", disk)
+			}
+			must(t, a.Stop(ctx))
+			withDisk(t, a, ".old", func() { wantRefusal(ctx, t, a, "has since moved to replica") })
+			must(t, os.RemoveAll(a.DataDir()+".old"))
+			must(t, os.CopyFS(a.DataDir()+".old", os.DirFS(a.DataDir())))
+			must(t, lab.StartNodes(ctx, a))
+			progress()
+
+			t.Log("the cluster switches; the observers' files still name the old backend")
+			for _, n := range c.Nodes()[:3] {
+				must(t, n.SetBackend(backends[1-i]))
+				must(t, n.Reload(ctx))
+			}
+			must(t, c.AwaitBackend(ctx, backends[1-i]))
+			progress()
+			wantNoPlugin(t, observers...)
+
+			t.Log("observers are promoted without a restart")
+			says(ctx, t, c, true, "is a voter now; the metadata log has 4 voters", "consensus", "promote", diskOf(t, a))
+			says(ctx, t, c, true, "4 voters and 1 learner", "consensus", "add", diskOf(t, b), "--broker", fmt.Sprint(b.ID), "--address", b.Raft)
+			awaitQuorum(ctx, t, spare, 4, 2)
+			says(ctx, t, c, true, "5 voters", "consensus", "promote", diskOf(t, b))
+			says(ctx, t, c, true, "", "consensus", "transfer-leader", "--to", diskOf(t, a))
+			must(t, c.CreateTopic(ctx, spare, "led-by-a-former-observer", 1, 1, nil))
+
+			t.Log("a promoted observer restarts, but not from its time as an observer")
+			must(t, a.Kill())
+			withDisk(t, a, ".old", func() { wantRefusal(ctx, t, a, "its replica is a voter of the metadata log") })
+			must(t, lab.StartNodes(ctx, a))
+			awaitMembers(ctx, t, []*lab.Node{a, spare}, 1, 2, 3, 4, 5)
+			progress()
+
+			t.Log("an observer is removed")
+			bootstrap := strings.Join(c.Bootstrap()[:3], ",")
+			says(ctx, t, c, true, "", "topic", "delete", "-b", bootstrap, "led-by-a-former-observer")
+			says(ctx, t, c, false, "stop node 6, then run quorate broker unregister 6", "consensus", "remove", diskOf(t, spare))
+			must(t, spare.Stop(ctx))
+			says(ctx, t, c, true, "only its broker is left to remove", "consensus", "remove", diskOf(t, spare))
+			says(ctx, t, c, true, "unregistered broker 6", "broker", "unregister", "-b", bootstrap, "6")
+			awaitQuorum(ctx, t, b, 5, 0)
+			must(t, w.Stop(ctx))
+			must(t, w.Verify(ctx, a.Client))
+		})
+	}
+}
+
+// withDisk starts a stopped node on another data directory, and puts its own back once f has seen it exit.
+func withDisk(t *testing.T, n *lab.Node, suffix string, f func()) {
+	t.Helper()
+	dir := n.DataDir()
+	must(t, os.Rename(dir, dir+".own"))
+	must(t, os.Rename(dir+suffix, dir))
+	must(t, n.Start())
+	f()
+	must(t, os.Rename(dir, dir+suffix))
+	must(t, os.Rename(dir+".own", dir))
+}
+
+// Ten peers are too many for a backend. The first five found the cluster, and observers take their seats one by one,
+// until the others have outlived every voter that they began with.
+func TestObserversReplaceTheFounders(t *testing.T) {
+	c := start(t, lab.Options{Backend: backends[1], Nodes: 10, Kafka: threeCopies})
+	ctx := within(t, 2*time.Minute)
+	if voters, _ := awaitQuorum(ctx, t, c.Node(10), 5, 5); !slices.Equal(voters, []int{1, 2, 3, 4, 5}) {
+		t.Errorf("the voters are %v, want the five lowest ids", voters)
+	}
+	wantNoPlugin(t, c.Nodes()[5:]...)
+	last := grow(ctx, t, c, 1, "observer")[0] // its seeds are founders
+	for id := 1; id <= 5; id++ {
+		must(t, c.Node(id).Stop(ctx))
+		must(t, c.Forget(id))
+		must(t, lab.Await(ctx, "the removal of a voter", func(ctx context.Context) (bool, string) {
+			_, errs, err := c.Run(ctx, "consensus", "remove", fmt.Sprint(id)) // there may be no leader yet
+			return err == nil, errs
+		}))
+		awaitMembers(ctx, t, []*lab.Node{last}, id+1, id+2, id+3, id+4, id+5)
+	}
+	must(t, lab.Await(ctx, "the last observer to store the members", func(context.Context) (bool, string) {
+		content, err := os.ReadFile(filepath.Join(last.DataDir(), "members.json"))
+		return err == nil && strings.Contains(string(content), c.Node(10).Broker), string(content)
+	}))
+	must(t, last.Kill())
+	must(t, lab.StartNodes(ctx, last))
+	must(t, c.CreateTopic(ctx, last, "after", 6, 3, nil))
+}
+
+// Nodes that start together with the founders take the two free seats and no more. A sixth voter joins after a switch.
+func TestNodesJoinTogether(t *testing.T) {
+	c, err := lab.New(lab.Options{Binary: binary, Dir: clusterDir(t), Backend: backends[1], Nodes: 3, Kafka: threeCopies})
+	must(t, err)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(c.Logs(30))
+		}
+		must(t, c.Close())
+	})
+	ctx := within(t, 2*time.Minute)
+	joiners, err := c.Grow(9, "")
+	must(t, err)
+	for _, n := range append(joiners, c.Node(1), c.Node(2)) {
+		must(t, n.Start())
+	}
+	must(t, lab.Await(ctx, "a joining node to wait for the last founder", func(ctx context.Context) (bool, string) {
+		_, why := joiners[0].Ready(ctx)
+		return strings.Contains(why, "not all of its founders have started"), why
+	}))
+	must(t, c.Node(3).Start())
+	for _, n := range c.Nodes() {
+		must(t, n.AwaitReady(ctx))
+	}
+	voters, _ := awaitQuorum(ctx, t, c.Node(1), 5, 7)
+	awaitMembers(ctx, t, c.Nodes(), voters...)
+
+	must(t, c.Switch(ctx, backends[0]))
+	late, err := c.Grow(1, "voter")
+	must(t, err)
+	must(t, late[0].SetBackend(backends[1])) // it runs the cluster's backend all the same
+	must(t, lab.StartNodes(ctx, late...))
+	awaitMembers(ctx, t, late, append(voters, late[0].ID)...)
+}
+
+// A member that returns with a copy of its disk from before a switch exits instead of waiting for a leader. An observer
+// that runs through an import exits too, and then continues with its partitions.
+func TestOutdatedLogs(t *testing.T) {
+	c := start(t, lab.Options{Backend: backends[0], Nodes: 3})
+	ctx := within(t, 2*time.Minute)
+	members, n := c.Nodes(), c.Node(3)
+	observer := grow(ctx, t, c, 1, "observer")[0]
+	must(t, c.CreateTopicOn(ctx, "kept", 1, observer))
+	w, err := lab.StartWorkload(ctx, c.Bootstrap(), "kept", 1, faultRate, 1)
+	must(t, err)
+	must(t, w.AwaitProgress(ctx, 50))
+	must(t, w.Stop(ctx))
+
+	must(t, n.Stop(ctx))
+	must(t, os.CopyFS(n.DataDir()+".old", os.DirFS(n.DataDir())))
+	must(t, lab.StartNodes(ctx, n))
+	must(t, c.Switch(ctx, backends[1]))
+	must(t, n.Stop(ctx))
+	withDisk(t, n, ".old", func() { wantRefusal(ctx, t, n, "this data directory is an old copy") })
+	must(t, lab.StartNodes(ctx, n))
+
+	for _, m := range members {
+		must(t, m.Stop(ctx))
+	}
+	onMembers := func(verb string) {
+		var g errgroup.Group
+		for _, m := range members {
+			g.Go(func() error {
+				out, errs, err := c.Run(ctx, "consensus", verb, "--config", m.ConfigFile(), "--linger", "3s", "--file", filepath.Join(m.Dir, "export.qa"))
+				if err != nil {
+					return fmt.Errorf("%s on node %d: %w\n%s%s", verb, m.ID, err, out, errs)
+				}
+				return nil
+			})
+		}
+		must(t, g.Wait())
+	}
+	onMembers("export")
+	for _, m := range members {
+		must(t, m.SetBackend(backends[0]))
+	}
+	onMembers("import")
+	must(t, lab.StartNodes(ctx, members...))
+	code, err := observer.AwaitEnd(ctx)
+	must(t, err)
+	if log, _ := observer.Log(); code != 1 || !strings.Contains(log, "restart this node") {
+		t.Fatalf("after an import the observer exited with code %d, want 1 and a message", code)
+	}
+	must(t, lab.StartNodes(ctx, observer))
+	must(t, w.Verify(ctx, observer.Client))
+}
