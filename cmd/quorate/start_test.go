@@ -158,6 +158,25 @@ func start(ctx context.Context, cfg configs.Config, key string) error {
 	return err
 }
 
+// Five of them found the cluster, and the others join.
+func TestMorePeersThanTheBackendSupports(t *testing.T) {
+	t.Chdir(t.TempDir())
+	file := "consensus: { backend: etcd-raft }\ncluster:\n  peers:\n"
+	for i := 1; i <= 50; i++ {
+		file += fmt.Sprintf("    %d: 127.0.0.1:%d\n", i, 7000+i)
+	}
+	if err := os.WriteFile("x.yaml", []byte(file), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cfg, err := configs.Load(configs.Source{Path: "x.yaml"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if problems, err := server.DiagnoseBuiltIn(cfg); err != nil || len(problems) > 0 {
+		t.Errorf("got %v, %v, want no problem", problems, err)
+	}
+}
+
 // Backend and certificate errors that would stop a start are reported like any other problem, with key and line.
 func TestStartupProblemsAreReported(t *testing.T) {
 	t.Chdir(t.TempDir())
@@ -168,10 +187,6 @@ func TestStartupProblemsAreReported(t *testing.T) {
 		}
 	}
 	must(os.WriteFile("x.pem", []byte("no certificate\n"), 0o600))
-	var peers strings.Builder
-	for i := 1; i <= 10; i++ {
-		fmt.Fprintf(&peers, "    %d: 127.0.0.1:%d\n", i, 7000+i)
-	}
 	tests := []struct{ name, file, want string }{
 		{
 			"a lease that the library refuses",
@@ -187,11 +202,6 @@ func TestStartupProblemsAreReported(t *testing.T) {
 			"an election timeout whose multiples overflow",
 			"consensus:\n  backend: hashicorp-raft\n  timing:\n    election_timeout: 2562047h\n",
 			"x.yaml:4:23: consensus/timing/election_timeout: 2562047h0m0s is too long for hashicorp-raft; the maximum is 87600h0m0s",
-		},
-		{
-			"more nodes than the backend supports",
-			"cluster:\n  peers:\n" + peers.String() + "consensus: { backend: etcd-raft }\n",
-			"consensus/peers: has 10 nodes; etcd-raft supports at most 9",
 		},
 		{
 			"a file in place of a directory",

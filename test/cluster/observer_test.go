@@ -140,9 +140,15 @@ func TestObserverLife(t *testing.T) {
 			progress()
 			wantNoPlugin(t, observers...)
 
-			t.Log("observers are promoted without a restart")
+			t.Log("one observer is promoted while it runs, and another across a crash")
 			says(ctx, t, c, true, "is a voter now; the metadata log has 4 voters", "consensus", "promote", diskOf(t, a))
 			says(ctx, t, c, true, "4 voters and 1 learner", "consensus", "add", diskOf(t, b), "--broker", fmt.Sprint(b.ID), "--address", b.Raft)
+			must(t, b.Kill()) // somewhere on its way to becoming a learner
+			must(t, lab.StartNodes(ctx, b))
+			must(t, lab.Await(ctx, "the learner's plugin", func(ctx context.Context) (bool, string) {
+				s, err := b.Consensus(ctx)
+				return s.Plugin.PID != 0 && s.Replica.Role == "learner", fmt.Sprint(s, err)
+			}))
 			awaitQuorum(ctx, t, spare, 4, 2)
 			says(ctx, t, c, true, "5 voters", "consensus", "promote", diskOf(t, b))
 			says(ctx, t, c, true, "", "consensus", "transfer-leader", "--to", diskOf(t, a))
@@ -184,7 +190,7 @@ func withDisk(t *testing.T, n *lab.Node, suffix string, f func()) {
 // Ten peers are too many for a backend. The first five found the cluster, and observers take their seats one by one,
 // until the others have outlived every voter that they began with.
 func TestObserversReplaceTheFounders(t *testing.T) {
-	c := start(t, lab.Options{Backend: backends[1], Nodes: 10, Kafka: threeCopies})
+	c := start(t, lab.Options{Backend: backends[0], Nodes: 10, Kafka: threeCopies})
 	ctx := within(t, 2*time.Minute)
 	if voters, _ := awaitQuorum(ctx, t, c.Node(10), 5, 5); !slices.Equal(voters, []int{1, 2, 3, 4, 5}) {
 		t.Errorf("the voters are %v, want the five lowest ids", voters)

@@ -17,12 +17,13 @@ import (
 // receives an id from the cluster.
 func (n *Node) replica(ctx context.Context, b *backends) (datadir.Replica, []consensus.Member, error) {
 	r, err := datadir.ReplicaOf(b.dir.Path, Identity(n.cfg))
+	founder := slices.Contains(membership.Founders(n.cfg.Cluster.Peers), n.cfg.Node.ID)
 	switch {
 	case err != nil:
-	case r.State == datadir.ReplicaNew:
+	case r.State == datadir.ReplicaNew && founder:
 		return r, n.founders(), nil
 	case r.ID != 0:
-	case n.cfg.Cluster.Join || !slices.Contains(membership.Founders(n.cfg.Cluster.Peers), n.cfg.Node.ID):
+	case n.cfg.Cluster.Join || !founder:
 		return n.join(ctx, b)
 	default:
 		r, err = n.found(ctx, b.dir)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/cmd/quorate/cli"
@@ -14,6 +15,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/datadir"
+	"github.com/quorate/quorate/core/membership"
 )
 
 // LoadConfig loads a configuration and prints its warnings and problems.
@@ -89,7 +91,8 @@ func firstMembers(cfg configs.Config, spec host.Spec) ([]consensus.Member, error
 	if err != nil || replica.ID != 0 || cfg.Cluster.Join {
 		return nil, err
 	}
-	return spec.Groups[0].Members, nil
+	founders := membership.Founders(cfg.Consensus.Peers)
+	return slices.DeleteFunc(spec.Groups[0].Members, func(m consensus.Member) bool { return !slices.Contains(founders, m.BrokerID) }), nil
 }
 
 // below expands the paths of diagnostics to full keys.
