@@ -28,9 +28,11 @@ const hostFD = "3"
 // because they may hold secrets.
 var inheritedEnv = []string{"PATH", "TMPDIR", "TZ", "GOMAXPROCS", "GOMEMLIMIT", "GOTRACEBACK", "QUORATE_PLUGIN_FAULT_DIR"}
 
-// command returns the plugin's unstarted command. The plugin creates its socket in socketDir.
-func (s Spec) command(socketDir string, log *slog.Logger) (*exec.Cmd, error) {
-	cmd := &exec.Cmd{SysProcAttr: &syscall.SysProcAttr{Setpgid: true}} // Ctrl-C should reach only the host
+// command returns the plugin's unstarted command. The plugin creates its socket in socketDir, and is killed
+// when ctx ends.
+func (s Spec) command(ctx context.Context, socketDir string, log *slog.Logger) (*exec.Cmd, error) {
+	cmd := exec.CommandContext(ctx, "")                   // Path is set below, without a search of PATH
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C should reach only the host
 	if s.Name == External {
 		if err := checkExecutable(s.Path, s.Key); err != nil {
 			return nil, err

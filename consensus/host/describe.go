@@ -16,7 +16,7 @@ func Describe(ctx context.Context, spec Spec, log *slog.Logger) (consensus.Descr
 	if err != nil {
 		return consensus.Description{}, nil, specError(err)
 	}
-	p, err := startProcess(spec, log)
+	p, err := startProcess(ctx, spec, log)
 	if err != nil {
 		return consensus.Description{}, nil, judge(err, -1).exitError()
 	}

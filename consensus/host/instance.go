@@ -40,7 +40,7 @@ type instance struct {
 // startInstance brings a backend up: process, start, groups, session. On error it releases everything.
 func (h *Host) startInstance(ctx context.Context) (*instance, *attemptError) {
 	h.state.set(StateStarting, 0)
-	proc, err := startProcess(h.spec, h.pluginLog)
+	proc, err := startProcess(ctx, h.spec, h.pluginLog)
 	if err != nil {
 		return nil, judge(err, -1)
 	}

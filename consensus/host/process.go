@@ -33,13 +33,16 @@ type process struct {
 }
 
 // startProcess starts the plugin, connects to it and forwards its log output to log. On error it releases everything.
-// Errors that require operator action have type *attemptError.
-func startProcess(spec Spec, log *slog.Logger, dial ...grpc.DialOption) (*process, error) {
+// Errors that require operator action have type *attemptError. The end of ctx kills a plugin that is still starting.
+func startProcess(ctx context.Context, spec Spec, log *slog.Logger, dial ...grpc.DialOption) (*process, error) {
 	socketDir, err := prepareRunDir(spec.RunDir)
 	if err != nil {
 		return nil, err
 	}
-	cmd, err := spec.command(socketDir, log)
+	alive, kill := context.WithCancel(context.WithoutCancel(ctx))
+	spare := context.AfterFunc(ctx, kill)
+	defer spare()
+	cmd, err := spec.command(alive, socketDir, log)
 	if err != nil {
 		return nil, err
 	}
@@ -54,6 +57,9 @@ func startProcess(spec Spec, log *slog.Logger, dial ...grpc.DialOption) (*proces
 	_ = read.Close() // the child has its own copy
 	if err != nil {
 		p.reap()
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
 		return nil, p.startFailure(spec, err)
 	}
 	return p, nil

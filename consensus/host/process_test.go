@@ -279,3 +279,27 @@ func TestDescribe(t *testing.T) {
 		t.Errorf("describe wrote %v", files)
 	}
 }
+
+// A switch that is given up must not wait for a plugin that hangs before its handshake.
+func TestLaunchEndsWithItsContext(t *testing.T) {
+	dir := t.TempDir()
+	spec := specIn(dir)
+	spec.Name, spec.Path, spec.Args = External, "/bin/sh", []string{"-c", `: >"$0"; exec sleep 3600`, dir + "/started"}
+	spec.Supervision.StartTimeout = time.Hour
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ended := make(chan error, 1)
+	go func() {
+		_, err := Launch(ctx, spec, discard())
+		ended <- err
+	}()
+	eventually(t, "the plugin's start", func() bool {
+		_, err := os.Stat(dir + "/started")
+		return err == nil
+	})
+	cancel()
+	eventually(t, "the end of Launch", func() bool { return len(ended) > 0 })
+	if err := <-ended; !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v, want the context's error", err)
+	}
+}
