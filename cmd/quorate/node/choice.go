@@ -1,6 +1,9 @@
 package node
 
 import (
+	"errors"
+	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -105,6 +108,9 @@ func (n *Node) reload() {
 		return
 	}
 	fresh, err := n.opts.Reload()
+	if err == nil {
+		err = sameNode(n.cfg, fresh)
+	}
 	if err != nil {
 		n.log.Error("the configuration cannot be reloaded: the old one stays in effect", "error", err)
 		return
@@ -117,4 +123,22 @@ func (n *Node) reload() {
 	if len(keys) > 0 {
 		n.log.Warn("changed settings need a restart", "keys", strings.Join(keys, " "))
 	}
+}
+
+// sameNode refuses a file that is not meant for this node, such as another node's or one that a failed
+// template has emptied. Its backend, which may just be the default, must not start a switch.
+func sameNode(started, fresh configs.Config) error {
+	for _, key := range configs.Changed(started, fresh) {
+		if key == "node/id" || key == "cluster/id" {
+			return fmt.Errorf("%s has changed, so this is the file of another node", key)
+		}
+	}
+	if setsKeys(started) && !setsKeys(fresh) {
+		return errors.New("the config file sets nothing")
+	}
+	return nil
+}
+
+func setsKeys(cfg configs.Config) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(cfg.Origins)), func(o configs.Origin) bool { return o.File != "" })
 }

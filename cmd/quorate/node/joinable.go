@@ -27,8 +27,7 @@ func (n *Node) admitJoiners() (release func()) {
 	}
 	bound, err := net.Listen("tcp", s.bind)
 	if err != nil {
-		n.log.Warn("other nodes cannot join this one", "error", s.explain(err, n.cfg.Origins[s.key]))
-		n.broker.ClusterBind = ""
+		n.unbound, n.broker.ClusterBind = s.explain(err, n.cfg.Origins[s.key]), ""
 		return func() {}
 	}
 	n.broker.Server.Listen = func(address string) (net.Listener, error) {
@@ -38,6 +37,20 @@ func (n *Node) admitJoiners() (release func()) {
 		return net.Listen("tcp", address)
 	}
 	return func() { bound.Close() }
+}
+
+// stayJoinable returns once other nodes can join this one, or ctx ends. It fails if some have joined, and the
+// cluster listener could not be bound.
+func (n *Node) stayJoinable(ctx context.Context, b *backends, log *chain.Log, replica uint64) error {
+	if n.unbound == nil {
+		b.keepReachable(ctx, log, replica)
+		return nil
+	}
+	if m, err := log.Members(ctx, consensus.Metadata); err == nil && len(m.Members) > 1 {
+		return n.unbound
+	}
+	n.log.Warn("other nodes cannot join this one", "error", n.unbound)
+	return nil
 }
 
 // keepReachable corrects the address at which the metadata log lists a single node. The log may date from

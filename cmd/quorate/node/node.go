@@ -83,6 +83,8 @@ type Node struct {
 	broker core.Config
 	certs  *certificates.Watcher
 	log    *slog.Logger
+	// unbound is why a single node has no cluster listener although its file names one.
+	unbound error
 }
 
 // New returns a node for a configuration from configs.Load. It reads certificates, but binds,
@@ -150,10 +152,7 @@ func (n *Node) serve(ctx context.Context, b *backends, log *chain.Log, replica d
 	g.Go(func() error { return log.Run(supervised) })
 	g.Go(func() error { return b.checkWishes(supervised) })
 	if n.cfg.Joinable() {
-		g.Go(func() error {
-			b.keepReachable(supervised, log, replica.ID)
-			return nil
-		})
+		g.Go(func() error { return n.stayJoinable(supervised, b, log, replica.ID) })
 	}
 	g.Go(func() error {
 		defer stopBackends()

@@ -260,8 +260,10 @@ func TestReloadTakesOnlyTheBackend(t *testing.T) {
 	s := newSite(t)
 	s.start("consensus: {backend: solo, options: {log_store: seglog}}")
 	before := s.node.choice.get().serial
-	s.reload("consensus: {backend: sollo}")
-	s.awaitLog("the configuration cannot be reloaded")
+	for file, why := range map[string]string{"consensus: {backend: sollo}": "did you mean", "": "sets nothing", "node: {id: 2}": "file of another node"} {
+		s.reload(file)
+		s.awaitLog(why)
+	}
 	if c := s.node.choice.get(); c.serial != before || c.cfg.Consensus.Backend != "solo" {
 		t.Errorf("a broken file changed the choice to %s", c.cfg.Consensus.Backend)
 	}

@@ -19,16 +19,16 @@ const recheckInterval = 5 * time.Second
 // checkWishes keeps the wish up to date until ctx ends. A check starts processes, so heartbeats only read its result.
 func (b *backends) checkWishes(ctx context.Context) error {
 	for {
-		w, current := b.checkWish(ctx)
-		if ctx.Err() != nil {
-			return nil //nolint:nilerr // the node is stopping
-		}
-		if b.publish(w) {
-			b.logWish(w, current)
-		}
 		var retry <-chan time.Time
-		if w.Problem != "" {
-			retry = time.After(recheckInterval)
+		if c := b.get(); !b.processes.any() { // an observer's wish counts only once it is a member
+			b.publish(chain.Wish{Backend: c.cfg.Consensus.Backend, Problem: notChecked, Serial: c.serial})
+		} else if w, current := b.checkWish(ctx, c); ctx.Err() == nil {
+			if b.publish(w) {
+				b.logWish(w, current)
+			}
+			if w.Problem != "" {
+				retry = time.After(recheckInterval)
+			}
 		}
 		select {
 		case <-ctx.Done():
@@ -43,7 +43,6 @@ func (b *backends) logWish(w chain.Wish, current string) {
 	switch {
 	case w.Problem != "":
 		b.log.Error("the configured consensus backend cannot run on this node", "running", current, "configured", w.Backend, "problem", w.Problem)
-	case current == "":
 	case w.Backend != current:
 		b.log.Info("running another consensus backend than the configured one until all members agree", "running", current, "configured", w.Backend, "address", w.Address)
 	case b.outdated(current):
@@ -51,13 +50,9 @@ func (b *backends) logWish(w chain.Wish, current string) {
 	}
 }
 
-// checkWish returns the wish, and the backend that the node runs. That is empty on an observer, whose wish does not count.
-func (b *backends) checkWish(ctx context.Context) (w chain.Wish, current string) {
-	c := b.get()
+// checkWish returns the wish, and the backend that the node runs.
+func (b *backends) checkWish(ctx context.Context, c chosen) (w chain.Wish, current string) {
 	w = chain.Wish{Backend: c.cfg.Consensus.Backend, Serial: c.serial}
-	if !b.processes.any() {
-		return w, ""
-	}
 	r, err := b.resolver(c.cfg)
 	if err == nil {
 		r.runDir = filepath.Join(c.cfg.Node.DataDir, "run", "check")

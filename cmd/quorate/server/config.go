@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -125,6 +126,9 @@ func ofOptions(cfg configs.Config, diagnostics []consensus.Diagnostic) []consens
 
 // reloadConfig reads a running node's configuration again. Its error is one line for the log.
 func reloadConfig(src configs.Source) (configs.Config, error) {
+	if info, err := os.Stat(src.Path); err == nil && !info.Mode().IsRegular() { // a pipe could block permanently
+		return configs.Config{}, fmt.Errorf("%s is not a regular file, so it can be read only once", src.Path)
+	}
 	cfg, err := configs.Load(src)
 	if problems, ok := errors.AsType[*configs.Problems](err); ok {
 		return cfg, errors.New(strings.Join(problems.Lines(), "; "))
