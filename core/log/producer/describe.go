@@ -1,8 +1,6 @@
 package producer
 
 import (
-	"cmp"
-	"maps"
 	"slices"
 )
 
@@ -20,7 +18,7 @@ type Info struct {
 // Describe returns all known producers, sorted by ID.
 func (ps *State) Describe() []Info {
 	all := make([]Info, 0, len(ps.known))
-	for _, p := range ps.sorted() {
+	for _, p := range ps.known {
 		all = append(all, Info{
 			ID: p.id, Epoch: p.epoch, LastSequence: p.lastSequence(), LastOffset: p.lastOffset(),
 			LastTimestamp: p.timestamp, CoordinatorEpoch: p.coordinatorEpoch, CurrentTxnFirst: p.txnFirst,
@@ -31,7 +29,7 @@ func (ps *State) Describe() []Info {
 
 // Batches returns the remembered batches of a producer, oldest first.
 func (ps *State) Batches(id int64) []Batch {
-	if p := ps.known[id]; p != nil {
+	if p := ps.known.get(id); p != nil {
 		return slices.Clone(p.batches[:p.n])
 	}
 	return nil
@@ -39,7 +37,7 @@ func (ps *State) Batches(id int64) []Batch {
 
 // InTransaction reports whether a producer has an open transaction in the given epoch.
 func (ps *State) InTransaction(id int64, epoch int16) bool {
-	p := ps.known[id]
+	p := ps.known.get(id)
 	return p != nil && p.txnFirst >= 0 && p.epoch == epoch
 }
 
@@ -47,14 +45,10 @@ func (ps *State) InTransaction(id int64, epoch int16) bool {
 // it has no batches, UnknownOffset if all remembered batches are above.
 func (ps *State) LastOffsets(highWatermark int64) map[int64]int64 {
 	last := make(map[int64]int64, len(ps.known))
-	for id, p := range ps.known {
-		last[id] = p.lastBefore(highWatermark)
+	for _, p := range ps.known {
+		last[p.id] = p.lastBefore(highWatermark)
 	}
 	return last
-}
-
-func (ps *State) sorted() []*entry {
-	return slices.SortedFunc(maps.Values(ps.known), func(a, b *entry) int { return cmp.Compare(a.id, b.id) })
 }
 
 // openTransactions returns the first offsets of the transactions that are open.

@@ -30,7 +30,7 @@ func checksum(b []byte) uint32 { return crc32.Checksum(b, castagnoli) }
 func (ps *State) Snapshot() []byte {
 	b := make([]byte, snapshotHeaderSize, snapshotHeaderSize+len(ps.known)*snapshotEntrySize)
 	count := 0
-	for _, p := range ps.sorted() {
+	for _, p := range ps.known {
 		batches := p.batches[:p.n]
 		if p.n == 0 {
 			batches = []Batch{{lastSequence: record.NoSequence, LastOffset: -1, Timestamp: p.timestamp}}
@@ -59,11 +59,11 @@ func (ps *State) Load(b []byte, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	clear(ps.known)
+	ps.known = nil
 	ps.Begin()
 	for _, e := range entries {
 		e.seen = now
-		if old := ps.known[e.id]; old != nil && old.epoch == e.epoch && e.n == 1 && old.n < maxBatches {
+		if old := ps.known.get(e.id); old != nil && old.epoch == e.epoch && e.n == 1 && old.n < maxBatches {
 			batches, n := old.batches, old.n
 			batches[n] = e.batches[0]
 			e.batches, e.n = batches, n+1

@@ -1,7 +1,6 @@
 package producer
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -18,8 +17,8 @@ type Limits struct {
 // State is the state of all producers of a partition.
 type State struct {
 	limits  Limits
-	known   map[int64]*entry // nil until the first producer writes
-	pending []entry          // copies changed by the append being validated
+	known   table
+	pending []entry // copies changed by the append being validated
 	txns    undecided
 }
 
@@ -70,7 +69,7 @@ func (ps *State) Stage(b record.Batch, m Marker, base int64, now time.Time) {
 	case p == nil:
 		ps.pending = append(ps.pending, entry{id: id, epoch: b.ProducerEpoch(), coordinatorEpoch: -1, txnFirst: -1})
 		p = &ps.pending[len(ps.pending)-1]
-	case ps.known[id] == p:
+	case ps.known.get(id) == p:
 		ps.pending = append(ps.pending, *p)
 		p = &ps.pending[len(ps.pending)-1]
 	}
@@ -100,7 +99,7 @@ func (ps *State) Apply(b record.Batch, now time.Time) (aborted AbortedTransactio
 func (ps *State) replay(b record.Batch, m Marker, now time.Time) (before, after int64) {
 	ps.Begin()
 	before = -1
-	if p := ps.known[b.ProducerID()]; p != nil {
+	if p := ps.known.get(b.ProducerID()); p != nil {
 		before = p.txnFirst
 	}
 	ps.Stage(b, m, b.BaseOffset(), now)
@@ -116,7 +115,7 @@ func (ps *State) find(id int64, now time.Time) *entry {
 			return &ps.pending[i]
 		}
 	}
-	p := ps.known[id]
+	p := ps.known.get(id)
 	if p == nil || ps.expired(p, now) {
 		return nil
 	}
@@ -133,7 +132,7 @@ func (ps *State) commit(now time.Time) {
 
 // put stores a copy of a producer's state.
 func (ps *State) put(p *entry, now time.Time) {
-	if old := ps.known[p.id]; old != nil {
+	if old := ps.known.get(p.id); old != nil {
 		*old = *p
 		return
 	}
@@ -141,10 +140,7 @@ func (ps *State) put(p *entry, now time.Time) {
 		ps.evict(now)
 	}
 	fresh := *p
-	if ps.known == nil {
-		ps.known = map[int64]*entry{}
-	}
-	ps.known[p.id] = &fresh
+	ps.known.add(&fresh)
 }
 
 func (ps *State) expired(p *entry, now time.Time) bool {
@@ -153,7 +149,7 @@ func (ps *State) expired(p *entry, now time.Time) bool {
 
 // Expire forgets idle producers without an open transaction.
 func (ps *State) Expire(now time.Time) {
-	maps.DeleteFunc(ps.known, func(_ int64, p *entry) bool { return ps.expired(p, now) })
+	ps.known = slices.DeleteFunc(ps.known, func(p *entry) bool { return ps.expired(p, now) })
 }
 
 // evict frees space by forgetting expired producers or, failing that, the longest-idle sixteenth of
@@ -164,9 +160,11 @@ func (ps *State) evict(now time.Time) {
 	if len(ps.known) < ps.limits.Max {
 		return
 	}
-	oldest := slices.DeleteFunc(slices.Collect(maps.Values(ps.known)), func(p *entry) bool { return p.txnFirst >= 0 })
+	oldest := slices.DeleteFunc(slices.Clone(ps.known), func(p *entry) bool { return p.txnFirst >= 0 })
 	slices.SortFunc(oldest, func(a, b *entry) int { return a.seen.Compare(b.seen) })
+	evicted := map[*entry]bool{}
 	for _, p := range oldest[:min(len(oldest), max(1, len(oldest)/16))] {
-		delete(ps.known, p.id)
+		evicted[p] = true
 	}
+	ps.known = slices.DeleteFunc(ps.known, func(p *entry) bool { return evicted[p] })
 }
