@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -122,11 +123,12 @@ func (m *Manager) open(assigned map[partitionKey]assignment) error {
 			return errors.Join(err, closeAll(fresh))
 		}
 	}
+	added := make(map[partitionKey]*Partition, len(fresh))
 	for _, p := range fresh {
 		p.replication.Restore(highWatermarkOf(m.marks, p))
-		parts = parts.With(p.key, p)
+		added[p.key] = p
 	}
-	m.partitions.Store(&parts)
+	m.partitions.Store(new(parts.WithAll(maps.All(added))))
 	m.opened.Store(true)
 	m.marks = map[checkpointKey]int64{} // partitions assigned later have no checkpoint from the last run
 	return nil

@@ -64,14 +64,26 @@ func (m Map[K, V]) Values() iter.Seq[V] {
 }
 
 // With returns a copy in which key has the value.
-func (m Map[K, V]) With(key K, value V) Map[K, V] {
+func (m Map[K, V]) With(key K, value V) Map[K, V] { return m.with(key, value, nil) }
+
+// WithAll is like With for each entry, but copies each node only once. The discarded copies would lie between the
+// nodes that remain, and keep several times their memory in use.
+func (m Map[K, V]) WithAll(entries iter.Seq2[K, V]) Map[K, V] {
+	copied := map[*node[K, V]]bool{}
+	for key, value := range entries {
+		m = m.with(key, value, copied)
+	}
+	return m
+}
+
+func (m Map[K, V]) with(key K, value V, copied map[*node[K, V]]bool) Map[K, V] {
 	leaf := &node[K, V]{hash: key.Hash(), key: key, value: value}
 	old := m.leaf(leaf.hash)
 	if old.find(key) == nil {
 		m.size++
 	}
 	leaf.next = old.without(key)
-	m.root = m.root.replace(leaf.hash, 0, leaf)
+	m.root = m.root.replace(leaf.hash, 0, leaf, copied)
 	return m
 }
 
@@ -79,7 +91,7 @@ func (m Map[K, V]) With(key K, value V) Map[K, V] {
 func (m Map[K, V]) Without(key K) Map[K, V] {
 	hash := key.Hash()
 	if old := m.leaf(hash); old.find(key) != nil {
-		m.root, m.size = m.root.replace(hash, 0, old.without(key)), m.size-1
+		m.root, m.size = m.root.replace(hash, 0, old.without(key), nil), m.size-1
 	}
 	return m
 }
@@ -133,17 +145,22 @@ func (n *node[K, V]) child(i, shift int) *node[K, V] {
 	return nil
 }
 
-// replace returns a tree in which leaf, which may be nil, holds the keys with the given hash.
-func (n *node[K, V]) replace(hash uint64, shift int, leaf *node[K, V]) *node[K, V] {
+// replace returns a tree in which leaf, which may be nil, holds the keys with the given hash. If copied is not
+// nil, leaf is not either, and copied collects the new branches, which may be changed in place.
+func (n *node[K, V]) replace(hash uint64, shift int, leaf *node[K, V], copied map[*node[K, V]]bool) *node[K, V] {
 	if n == nil || !n.isBranch() && n.hash == hash {
 		return leaf
+	}
+	at := slot(hash, shift)
+	if copied[n] {
+		n.children[at] = n.children[at].replace(hash, shift+levelBits, leaf, copied)
+		return n
 	}
 	children := new([fanout]*node[K, V])
 	for i := range children {
 		children[i] = n.child(i, shift)
 	}
-	at := slot(hash, shift)
-	children[at] = children[at].replace(hash, shift+levelBits, leaf)
+	children[at] = children[at].replace(hash, shift+levelBits, leaf, copied)
 
 	var last *node[K, V]
 	count := 0
@@ -155,7 +172,11 @@ func (n *node[K, V]) replace(hash uint64, shift int, leaf *node[K, V]) *node[K, 
 	if count == 1 && !last.isBranch() {
 		return last
 	}
-	return &node[K, V]{children: children}
+	branch := &node[K, V]{children: children}
+	if copied != nil {
+		copied[branch] = true
+	}
+	return branch
 }
 
 // find searches a leaf.

@@ -31,16 +31,24 @@ func compareWithBuiltIn[K interface {
 	versions, models := []Map[K, int]{{}}, []map[K]int{{}}
 	for step := 1; step < 2000; step++ {
 		m, model, key := versions[step-1], maps.Clone(models[step-1]), K(random.IntN(keys))
-		if random.IntN(2) == 0 {
+		switch kind := random.IntN(20); {
+		case kind == 0:
+			several := map[K]int{}
+			for range 8 {
+				several[K(random.IntN(keys))] = step
+			}
+			m = m.WithAll(maps.All(several))
+			maps.Copy(model, several)
+		case kind < 8:
 			m, model[key] = m.With(key, step), step
-		} else {
+		default:
 			m = m.Without(key)
 			delete(model, key)
 		}
 		versions, models = append(versions, m), append(models, model)
 
 		earlier := random.IntN(step)
-		for _, at := range []int{earlier, step} {
+		for _, at := range []int{earlier, step - 1, step} {
 			if got := maps.Collect(versions[at].All()); !maps.Equal(got, models[at]) || versions[at].Len() != len(got) {
 				t.Fatalf("step %d: version %d has %d keys, %v; want %v", step, at, versions[at].Len(), got, models[at])
 			}
