@@ -54,7 +54,7 @@ func tryCommitted(fsys disk.FS, n int, change func(*wal.CommitConfig), opts ...O
 	}
 	w := &committed{c: c, cfg: cfg}
 	for i := range int32(n) {
-		point, _ := c.Join(wal.Owner{TopicID: [16]byte{1}, Partition: i}, dir(i)).Recovered()
+		point, _ := new(wal.Participant).Join(c, wal.Owner{TopicID: [16]byte{1}, Partition: i}, dir(i)).Recovered()
 		w.points = append(w.points, point)
 		l, err := Open(dir(i), DefaultConfig(), slog.New(slog.DiscardHandler), append(opts, WithFS(fsys), WithTopicID([16]byte{1}), WithCommitter(c, i))...)
 		if err != nil {

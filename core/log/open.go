@@ -90,7 +90,7 @@ func recoverLog(dir string, cfg Config, log *slog.Logger, o options) (*Log, erro
 		if o.topicID == nil {
 			return nil, errors.New("a log with a committer needs a topic id")
 		}
-		r.journal.participant = o.committer.Join(wal.Owner{TopicID: *o.topicID, Partition: o.partition}, dir)
+		r.journal.participant = r.participant.Join(o.committer, wal.Owner{TopicID: *o.topicID, Partition: o.partition}, dir)
 	}
 	if err := r.run(o.topicID); err != nil {
 		return nil, err

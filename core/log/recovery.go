@@ -32,17 +32,18 @@ type recovery struct {
 // logParts holds a log's fixed parts in one allocation. As separate small objects they would be scattered
 // among startup garbage and pin its pages, which adds up with thousands of partitions.
 type logParts struct {
-	log       Log
-	dir       directory
-	health    health
-	journal   journal
-	pub       published
-	reader    reader
-	writer    writer
-	syncer    syncer
-	pruner    pruner
-	hooks     hooks
-	producers producer.State
+	log         Log
+	dir         directory
+	health      health
+	journal     journal
+	pub         published
+	reader      reader
+	writer      writer
+	syncer      syncer
+	pruner      pruner
+	hooks       hooks
+	producers   producer.State
+	participant wal.Participant
 }
 
 func newRecovery(path string, cfg Config, log *slog.Logger, o options) *recovery {

@@ -4,7 +4,7 @@
 //
 // Order of use:
 //  1. [OpenCommitter] replays committed frames into the partitions' segment files.
-//  2. Each partition log calls [Committer.Join], recovers from its [Point], and calls
+//  2. Each partition log calls [Participant.Join], recovers from its [Point], and calls
 //     [Participant.Attach].
 //  3. For each append, the log obtains a [Reservation] before it takes any lock, writes its own
 //     file, and passes the same bytes to [Participant.Append].

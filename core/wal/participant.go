@@ -46,10 +46,11 @@ type Participant struct {
 	notifying  bool   // queued for the notifier
 }
 
-// Join returns the participant for the log in dir, which is about to be opened. Only Recovered and
-// Barrier may be called before Attach.
-func (c *Committer) Join(owner Owner, dir string) *Participant {
-	return &Participant{c: c, owner: owner, dir: dir}
+// Join makes a zero p the participant for the log in dir, which is about to be opened, and returns p. Only
+// Recovered and Barrier may be called before Attach.
+func (p *Participant) Join(c *Committer, owner Owner, dir string) *Participant {
+	p.c, p.owner, p.dir = c, owner, dir
+	return p
 }
 
 // Recovered returns the log's recovery point, or NoPoint, and the end of the last frame that was

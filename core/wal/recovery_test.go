@@ -69,7 +69,7 @@ func TestRecoveredReportsTheEndOfTheReplay(t *testing.T) {
 	withMember(t, func(t *testing.T, m *member) {
 		m.commit(10, 11)
 		c, _ := m.restart(flatLogs{})
-		point, end := c.Join(Owner{}, "/data").Recovered()
+		point, end := new(Participant).Join(c, Owner{}, "/data").Recovered()
 		equal(t, "durable offset", point.Durable, 12)
 		equal(t, "end", end, Place{10, 2 * batchSize})
 	}, WithManualSteps())

@@ -62,7 +62,7 @@ func withSlowRing(t *testing.T, syncTime, writeLatency time.Duration, f func(*te
 		d.writeLatency.Store(int64(writeLatency))
 		c, err := OpenCommitter(cfg, flatLogs{}, slog.New(slog.DiscardHandler), WithCommitFS(d))
 		check(t, err)
-		m := &member{t: t, Participant: c.Join(Owner{}, "/data")}
+		m := &member{t: t, Participant: new(Participant).Join(c, Owner{}, "/data")}
 		check(t, m.Attach(m, NoPoint))
 		f(t, m, d)
 		time.Sleep(time.Minute) // Close would wait for a round on a mutex, which stops the simulated clock

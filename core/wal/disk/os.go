@@ -105,12 +105,16 @@ func (l locks) Close() error { return errors.Join(l[0].Close(), l[1].Close()) }
 
 type osFile struct{ *os.File }
 
-func (f osFile) Size() (int64, error) {
-	info, err := f.Stat()
-	if err != nil {
-		return 0, err
-	}
-	return info.Size(), nil
+// Size avoids os.File.Stat, whose garbage has the size of a producer's state. Startup allocates both for each
+// partition, and the holes would stay.
+func (f osFile) Size() (size int64, err error) {
+	err = f.control("stat", func(fd int) error {
+		var info unix.Stat_t
+		err := unix.Fstat(fd, &info)
+		size = info.Size
+		return err
+	})
+	return size, err
 }
 
 // control calls op with the descriptor and retries if a signal interrupts it.
