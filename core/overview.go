@@ -2,7 +2,6 @@ package core
 
 import (
 	"context"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -78,10 +77,12 @@ func (v logView) observers(img *metadata.Image, members []consensus.Member) (out
 	if len(members) == 0 {
 		return nil
 	}
-	for b := range img.Brokers() {
-		if img.FeatureLevel >= metadata.ObserversLevel && !slices.ContainsFunc(members, func(m consensus.Member) bool { return m.BrokerID == b.ID }) {
-			out = append(out, switching.Observer{Broker: b.ID, Replica: b.Replica, Fenced: b.Fenced})
-		}
+	applied := map[int32]uint64{}
+	for _, o := range v.controller.Observers(members) {
+		applied[o.Broker] = o.Applied
+	}
+	for _, b := range controller.ObserversOf(img, members) {
+		out = append(out, switching.Observer{Broker: b.ID, Replica: b.Replica, Fenced: b.Fenced, Applied: applied[b.ID]})
 	}
 	return out
 }
