@@ -141,6 +141,10 @@ func TestObserverLife(t *testing.T) {
 			wantNoPlugin(t, observers...)
 
 			t.Log("one observer is promoted while it runs, and another across a crash")
+			says(ctx, t, c, false, "must include the name", "consensus", "promote", diskOf(t, a)) // its certificate is for its first disk
+			for _, n := range []*lab.Node{a, b} {
+				must(t, c.Certificates().Issue(fmt.Sprint("node-", n.ID), "replica-"+diskOf(t, n)+".lab"))
+			}
 			says(ctx, t, c, true, "is a voter now; the metadata log has 4 voters", "consensus", "promote", diskOf(t, a))
 			says(ctx, t, c, true, "4 voters and 1 learner", "consensus", "add", diskOf(t, b), "--broker", fmt.Sprint(b.ID), "--address", b.Raft)
 			must(t, b.Kill()) // somewhere on its way to becoming a learner

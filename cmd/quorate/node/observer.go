@@ -2,9 +2,13 @@ package node
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 
+	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/consensus/peertls"
 	"github.com/quorate/quorate/core"
 	"github.com/quorate/quorate/core/chain"
 	"github.com/quorate/quorate/core/datadir"
@@ -49,11 +53,31 @@ func (b *backends) canJoin(ctx context.Context, g observer.Generation) error {
 	if bad := firstError(diagnostics); bad != nil {
 		return fmt.Errorf("%s: %s", r.cfg.OptionKey(g.Backend, bad.Path), bad.Message)
 	}
-	peer, err := peerOf(r.cfg, d)
+	spec, err := hostSpec(r.cfg, d)
 	if err != nil {
 		return err
 	}
-	return peerSocket(d, peer.Listen).check(ctx, r.cfg)
+	replica, err := datadir.ReplicaOf(b.dir.Path, Identity(r.cfg))
+	if err != nil {
+		return err
+	}
+	if err := fitsReplica(spec.Start.Peer.TLS, r.cfg.Cluster.ID, replica.ID); err != nil {
+		return fmt.Errorf("%s: %w", d.tlsKey(), err)
+	}
+	return peerSocket(d, spec.Start.Peer.Listen).check(ctx, r.cfg)
+}
+
+// fitsReplica returns why the members would refuse a certificate from a replica. A node that has
+// yet to join has the id 0.
+func fitsReplica(identity *consensus.PeerTLS, cluster string, replica uint64) error {
+	if identity == nil || replica == 0 {
+		return nil
+	}
+	pair, err := tls.X509KeyPair(identity.Cert, identity.Key)
+	if err != nil {
+		return err
+	}
+	return peertls.CheckReplica(tls.ConnectionState{PeerCertificates: []*x509.Certificate{pair.Leaf}}, cluster, replica, false)
 }
 
 // startReplica gives a running observer its replica. The data directory says so before the backend
