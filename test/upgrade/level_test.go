@@ -75,6 +75,15 @@ func upgradeCommand(c *lab.Cluster) []string {
 	return []string{"cluster", "upgrade", "--bootstrap", strings.Join(c.Bootstrap(), ",")}
 }
 
+// raiseLevel raises the feature level to the newest one.
+func raiseLevel(ctx context.Context, t *testing.T, c *lab.Cluster) {
+	t.Helper()
+	if out, errs, err := c.Run(ctx, upgradeCommand(c)...); err != nil {
+		t.Fatalf("cluster upgrade: %v\n%s%s", err, out, errs)
+	}
+	levels(ctx, t, c, metadata.LatestFeatureLevel)
+}
+
 // refusesUpgrade tries to raise the level too early.
 func refusesUpgrade(ctx context.Context, t *testing.T, c *lab.Cluster, want string) {
 	t.Helper()
@@ -94,7 +103,7 @@ func refusesReleased(ctx context.Context, t *testing.T, n *lab.Node, old string)
 	log, logErr := n.Log()
 	must(t, logErr)
 	if err != nil || code == 0 || !strings.Contains(log, "does not know") {
-		t.Errorf("the released version ended with %d, %v, on a log of level 2", code, err)
+		t.Errorf("the released version ended with %d, %v, on a log of a newer level", code, err)
 	}
 	n.Binary = current
 	must(t, n.Start())

@@ -17,7 +17,7 @@ import (
 
 // Three nodes are upgraded from the first release one at a time, under a producer and a consumer group. One is
 // rolled back midway, as a cautious operator might. In every mix, each version takes a turn as controller. Finally the
-// feature level is raised, which locks out the released version.
+// feature level is raised, which locks out the released version, and the cluster switches to the other backend.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, backend := range []string{"etcd-raft", "hashicorp-raft"} {
@@ -63,18 +63,17 @@ func rollingUpgrade(t *testing.T, backend, old string) {
 	refusesUpgrade(ctx, t, c, "broker 3 only supports levels up to 1: upgrade it first")
 	replace(ctx, t, c, w, 3, current)
 	levels(ctx, t, c, 1)
-	if out, errs, err := c.Run(ctx, upgradeCommand(c)...); err != nil {
-		t.Fatalf("cluster upgrade: %v\n%s%s", err, out, errs)
-	}
-	levels(ctx, t, c, 3)
+	raiseLevel(ctx, t, c)
 	must(t, w.AwaitProgress(ctx, 100))
 	refusesReleased(ctx, t, c.Node(3), old)
+	must(t, c.Switch(ctx, otherBackend(c)))
 
 	verifyWorkload(ctx, t, c, w, group)
 }
 
 // Nodes of the second release and of this version replicate from each other, and one is rolled back.
 // The topic has small segments, which only this version's controller accepts but both must write.
+// A wish for another backend leaves no trace on disk until the feature level is raised.
 func TestRollingUpgradeFromSecondRelease(t *testing.T) {
 	t.Parallel()
 	old := released(t, secondRelease)
@@ -96,12 +95,26 @@ func TestRollingUpgradeFromSecondRelease(t *testing.T) {
 		}))
 	}
 
+	first, second := c.Backend, otherBackend(c)
+	must(t, c.Node(1).SetBackend(second)) // the released version must accept heartbeats of a node with a wish
+	must(t, c.Node(1).Reload(ctx))
 	decideEverywhere(ctx, t, c, "one of three")
-	must(t, c.Node(1).Kill())
-	replace(ctx, t, c, w, 1, old)
-	for _, n := range c.Nodes() {
+	for _, n := range c.Nodes()[1:] {
 		replace(ctx, t, c, w, n.ID, current)
 	}
+	levels(ctx, t, c, 3)
+	must(t, c.Wish(ctx, second))
+	awaitBlockedByLevel(ctx, t, c, first)
+
+	must(t, c.Node(1).Kill())
+	must(t, c.Node(1).SetBackend(first))
+	replace(ctx, t, c, w, 1, old)
+	must(t, c.Node(1).SetBackend(second))
+	replace(ctx, t, c, w, 1, current)
+
+	raiseLevel(ctx, t, c)
+	must(t, c.AwaitBackend(ctx, second))
+	refusesReleasedAfterSwitch(ctx, t, c.Node(2), old, first, second)
 	verifyWorkload(ctx, t, c, w, group)
 }
 

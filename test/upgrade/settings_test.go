@@ -35,6 +35,9 @@ func setEverything(ctx context.Context, t *testing.T, n *lab.Node) {
 		settings, err := settingsOf(ctx, client, r.kind, r.shown)
 		must(t, err)
 		settings = slices.DeleteFunc(settings, func(s kmsg.DescribeConfigsResponseResourceConfig) bool {
+			if s.Name == "cordoned.log.dirs" || s.Name == "reassignment.throttled.rate" { // they need feature level 4
+				return true
+			}
 			return s.ReadOnly || s.Value == nil || s.Source == kmsg.ConfigSourceDynamicTopicConfig
 		})
 		if len(settings) == 0 {
