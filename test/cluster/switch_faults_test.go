@@ -171,6 +171,12 @@ func TestSwitchWithFaultAtEveryStep(t *testing.T) {
 				if tt.fenced {
 					awaitFenced(ctx, t, n)
 				}
+				if tt.fenced && step.name == "begin" { // the node has not seen the new log begin
+					_, err := n.Others()[0].AwaitSwitching(ctx, "that retire waits for the node", func(s lab.Switching) bool {
+						return s.Switch.Step == "retire" && slices.Equal(s.Switch.WaitingFor, []int32{int32(n.ID)})
+					})
+					must(t, err)
+				}
 				must(t, repair(ctx))
 				s := awaitOneBackend(ctx, t, c, to.name)
 				for _, n := range c.Nodes() {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -212,12 +213,13 @@ func TestSwitchFromSoloAndBack(t *testing.T) {
 			replicas := awaitMembers(ctx, t, c.Nodes(), 1, 2, 3)
 
 			must(t, first.Kill()) // the new voters are a majority
-			must(t, l.changes.awaitProgress(ctx))
+			must(t, c.CreateTopicOn(ctx, "without-the-first", 1, added...))
 			must(t, lab.StartNodes(ctx, first))
+			mustRun(ctx, t, c, "topic", "delete", "-b", first.Client, "without-the-first")
 
 			must(t, c.Wish(ctx, "solo"))
-			_, err = first.AwaitSwitching(ctx, "why three members cannot run solo", func(s lab.Switching) bool {
-				return len(s.Switch.Wishes) == 3 && strings.Contains(s.Switch.Blocked, "solo") && strings.Contains(s.Switch.Blocked, "member")
+			_, err = first.AwaitSwitching(ctx, "that it waits for the others", func(s lab.Switching) bool { // they refuse such a file
+				return s.Switch.To == "solo" && s.Switch.Step == "" && slices.Equal(s.Switch.WaitingFor, []int32{2, 3})
 			})
 			must(t, err)
 			for _, n := range added {
@@ -315,4 +317,27 @@ func TestSwitchRefusesMembershipChanges(t *testing.T) {
 	p.order(t, "")
 	awaitOneBackend(ctx, t, c, p.name)
 	awaitMembers(ctx, t, c.Nodes(), 1, 2, 3)
+}
+
+// Changing the line back cancels a switch before its commit point, even while the metadata is frozen.
+func TestSwitchCancelled(t *testing.T) {
+	t.Parallel()
+	p := newPuppet(t, "held", backends[0])
+	c := start(t, lab.Options{Backend: backends[1], Nodes: 3, Sections: map[string]lab.Section{p.name: p.section}})
+	ctx := within(t, time.Minute)
+	l := startTraffic(ctx, t, c, false)
+	for _, step := range []string{"prepare", "copy"} {
+		p.order(t, "hold "+step)
+		must(t, c.Wish(ctx, p.name))
+		p.awaitMet(ctx, t, c)
+		l.switchTo(ctx, t, backends[1])
+		for _, n := range c.Nodes() {
+			_, err := n.AwaitSwitching(ctx, "the first log and no wish", func(s lab.Switching) bool {
+				return s.Generation == 0 && len(s.Switch.Wishes) == 0 && s.Switch.GivenUp == ""
+			})
+			must(t, err)
+		}
+	}
+	l.finish(ctx, t)
+	l.wantNoFailedChange(t)
 }

@@ -23,7 +23,7 @@ var (
 
 // The cluster switches back and forth under a producer, an exactly-once chain and changes of the metadata. No request
 // fails, nothing is lost or duplicated, and the switches leave neither processes nor directories behind. The test
-// then runs as long again without switches, and prints the slowest requests of both halves.
+// then continues without switches, and prints the slowest requests of both periods.
 func TestSwitchUnderLoad(t *testing.T) {
 	settings := chainSettings()
 	settings["group.initial.rebalance.delay.ms"] = 0
@@ -53,7 +53,7 @@ func TestSwitchUnderLoad(t *testing.T) {
 			awaitTidy(ctx, t, c, 3)
 		}
 	})
-	measure("no switch", func() { pause(ctx, took) })
+	measure("no switch", func() { pause(ctx, min(took, 30*time.Second)) })
 
 	if s := awaitOneBackend(ctx, t, c, c.Backend); s.Generation != uint64(*switches) {
 		t.Errorf("the log is in generation %d after %d switches: an attempt was given up", s.Generation, *switches)
