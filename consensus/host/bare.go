@@ -39,7 +39,7 @@ func LaunchBare(ctx context.Context, spec Spec, log *slog.Logger, dial ...grpc.D
 	if err != nil {
 		return nil, specError(err)
 	}
-	proc, err := startProcess(ctx, spec, log.With("plugin", spec.Name), dial...)
+	proc, err := startProcess(ctx, spec, log.With("plugin", spec.Label), dial...)
 	if err != nil {
 		return nil, judge(err, -1).exitError()
 	}

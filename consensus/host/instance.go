@@ -172,9 +172,9 @@ func (i *instance) whyEnded() error {
 		return errors.New(*why)
 	}
 	if crash := i.proc.stderr.crashed(); crash != "" {
-		return fmt.Errorf("the consensus plugin %s has a bug and crashed: %s (%s)", i.host.spec.Name, crash, i.proc.cmd.ProcessState)
+		return fmt.Errorf("the consensus plugin %s has a bug and crashed: %s (%s)", i.host.spec.Label, crash, i.proc.cmd.ProcessState)
 	}
-	return fmt.Errorf("the consensus plugin %s ended: %s", i.host.spec.Name, i.proc.cmd.ProcessState)
+	return fmt.Errorf("the consensus plugin %s ended: %s", i.host.spec.Label, i.proc.cmd.ProcessState)
 }
 
 // stop asks the process to stop, then closes its pipe, then kills it.
