@@ -121,7 +121,7 @@ func (r resolver) define(ctx context.Context, g chain.Generation) (definition, e
 		known.Generation, known.PortOffset = d.Generation, d.PortOffset
 		return known, nil
 	case err != nil:
-		return d, nil
+		return d, err
 	}
 	return d, configError(replacedInPlace(known, plugin))
 }
