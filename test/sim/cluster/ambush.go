@@ -78,7 +78,7 @@ func (all *ambushes) take(at point, where *machine) (due ambush, ok bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for i, a := range all.waiting {
-		victim := where.c.machines[a.machine]
+		victim := where.c.all()[a.machine]
 		switch ofSave := a.moment >= saving || at.moment >= saving; {
 		case a.step != at.step || a.moment > at.moment:
 		case ofSave && (a.moment != at.moment || victim != where):
@@ -99,6 +99,6 @@ func (c *cluster) reached(at point, where *machine) {
 	shim.Yield()
 	if a, ok := c.ambushes.take(at, where); ok {
 		c.trace.add("FAULT", anyPartition, "the step %s is %v on %v", at.step, at.moment, where)
-		c.strike(a.faultKind, c.machines[a.machine], a.lasts)
+		c.strike(a.faultKind, c.all()[a.machine], a.lasts)
 	}
 }

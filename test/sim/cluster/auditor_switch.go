@@ -38,7 +38,7 @@ func (a *auditor) auditSwitch(before, after *metadata.Image) {
 	if was.Step != metadata.NoSwitch && is.Step == metadata.NoSwitch {
 		a.aborted = now
 	}
-	for _, m := range a.c.machines {
+	for _, m := range a.c.all() {
 		old, known := before.Broker(int32(m.host))
 		b, _ := after.Broker(int32(m.host))
 		if known && !old.Fenced && b.Fenced && now.Sub(a.freeze.ended) < aftermath && m.disturbed.over().Add(aftermath).Before(a.freeze.began) {

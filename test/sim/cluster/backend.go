@@ -14,7 +14,7 @@ import (
 
 const (
 	maxMembers = 7
-	peerPort   = 7002 // of the first backend
+	peerPort   = 7002 // of a node's first backend
 	// slowestElection is the longest election timeout. A replica waits for up to twice its timeout.
 	slowestElection = 400 * time.Millisecond
 )
@@ -24,7 +24,7 @@ var capabilities = []consensus.Capability{consensus.CapLearners, consensus.CapLe
 // backend is a kind of plugin. Backends differ in speed and in everything that the contract leaves open.
 type backend struct {
 	name            string
-	port            int
+	port            int           // on a node that began with another backend
 	latency         time.Duration // the longest round trip, and the longest delivery to the broker
 	election        time.Duration
 	startup         time.Duration // the longest start or stop
@@ -47,8 +47,6 @@ func newBackend(r *rand.Rand, name string, port int) *backend {
 		retain:          oneOf[uint64](r, 0, 4),
 	}
 }
-
-func (b *backend) address(host int) string { return address(host, b.port).String() }
 
 func (b *backend) String() string {
 	return fmt.Sprintf("%s: latency %v, election %v, start %v, batches of %d, remembers commit %t, snapshot every %d, retains %d",

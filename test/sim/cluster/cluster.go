@@ -24,17 +24,19 @@ const (
 
 // cluster is one run.
 type cluster struct {
-	seed     seed
-	plan     plan
-	trace    *trace
-	history  *history
-	net      *network
-	quorum   *quorum
-	auditor  *auditor
-	machines []*machine
-	ambushes ambushes
-	faulty   period // some fault lasts
-	outage   period // faults may leave the metadata log without a majority
+	seed          seed
+	plan          plan
+	trace         *trace
+	history       *history
+	net           *network
+	quorum        *quorum
+	auditor       *auditor
+	machines      []*machine
+	guest         *machine // or nil
+	guestMayStart chan struct{}
+	ambushes      ambushes
+	faulty        period // some fault lasts
+	outage        period // faults may leave the metadata log without a majority
 
 	// Set before the workload starts.
 	began   time.Time
@@ -54,13 +56,20 @@ func run(ctx context.Context, s seed, p plan, w io.Writer, verbose bool) error {
 	for _, b := range p.backends {
 		c.trace.add("plan", anyPartition, "%v", b)
 	}
-	c.trace.add("plan", anyPartition, "%s %v (node %d); the learner is node %d", p.bad().name, p.bad().defect, p.bad().defect.host, p.learner)
+	c.trace.add("plan", anyPartition, "%s %v (node %d); the learner is node %d; the guest's role is %q", p.bad().name, p.bad().defect, p.bad().defect.host, p.learner, p.guest)
 	c.quorum, c.auditor = &quorum{net: c.net, trace: c.trace}, newAuditor(c)
 	var running sync.WaitGroup
 	for host := 1; host <= brokers; host++ {
 		m := newMachine(c, host)
 		c.machines = append(c.machines, m)
 		running.Go(func() { m.run(ctx) })
+	}
+	if c.guestMayStart = make(chan struct{}); p.guest != "" {
+		c.guest = newMachine(c, guestHost)
+		running.Go(func() {
+			<-c.guestMayStart
+			c.guest.run(ctx)
+		})
 	}
 	running.Go(func() { c.auditor.watchFreezes(ctx) })
 	c.exercise(ctx)
@@ -81,6 +90,7 @@ func (c *cluster) exercise(ctx context.Context) {
 	o := operator{c.newClient(ctx, "operator")}
 	o.insist(ctx, o.createTopics)
 	o.insist(ctx, o.allInSync)
+	o.admitGuest(ctx)
 
 	c.began = time.Now()
 	actors := c.actors(ctx)

@@ -10,6 +10,7 @@
 //	history.go      what clients observed, and the invariants that judge it
 //	auditor.go      the invariants that clients cannot observe, from what each witness.go reports
 //	machine.go      a host that restarts its broker, with disk.go, network.go and generations.go
+//	guest.go        a fourth machine, which starts as an observer
 //	plugin.go       a consensus plugin of some backend.go, which runs the Raft model of quorum.go
 //	client.go       a Kafka client, used by the producer, consumer, member, operator and editor
 //	trace.go        the timeline that a failure prints

@@ -32,7 +32,7 @@ func (e *editor) run(ctx context.Context) {
 func (e *editor) change(ctx context.Context) error {
 	e.sent++
 	user := fmt.Sprint("u", e.sent)
-	resp, err := call[*kmsg.AlterClientQuotasResponse](ctx, e.client, e.anyBroker(), 1, &kmsg.AlterClientQuotasRequest{
+	resp, err := call[*kmsg.AlterClientQuotasResponse](ctx, e.client, int32(oneOf(e.rand, e.all()...).host), 1, &kmsg.AlterClientQuotasRequest{
 		Entries: []kmsg.AlterClientQuotasRequestEntry{{
 			Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user", Name: &user}},
 			Ops:    []kmsg.AlterClientQuotasRequestEntryOp{{Key: "producer_byte_rate", Value: 1 << 20}},
@@ -52,7 +52,7 @@ func (e *editor) change(ctx context.Context) error {
 
 // checkChanges fails until every broker shows all acknowledged changes, and the cluster takes another.
 func (e *editor) checkChanges(ctx context.Context) error {
-	for _, m := range e.machines {
+	for _, m := range e.all() {
 		resp, err := call[*kmsg.DescribeClientQuotasResponse](ctx, e.client, int32(m.host), 1, kmsg.NewPtrDescribeClientQuotasRequest())
 		if err := cmp.Or(err, errorOf(resp.ErrorCode)); err != nil {
 			return err

@@ -87,6 +87,7 @@ type plan struct {
 
 	backends  []*backend // the cluster starts on the first; only the last is bad
 	learner   int        // the host whose replica does not vote, or 0
+	guest     string     // the role of a fourth node, if there is one
 	switching bool       // an operator keeps changing the wished backend
 	ambushes  []ambush
 	trial     *trial // replaces the faults and the switching in a run of the sweep
@@ -127,13 +128,16 @@ func newPlan(s seed) plan {
 		reassignments: r.IntN(3) == 0,
 	}
 	for i, name := range []string{"alpha", "beta", "gamma", "broken"} {
-		p.backends = append(p.backends, newBackend(r, name, peerPort+100*i))
+		p.backends = append(p.backends, newBackend(r, name, peerPort+100*(i+1)))
 	}
 	p.bad().defect = oneOf(r, defects(1+r.IntN(brokers))...)
-	kinds := slices.Concat(machineFaults, otherFaults)
+	kinds, hosts := slices.Concat(machineFaults, otherFaults), brokers
 	if p.switching = r.IntN(5) == 0; p.switching {
 		kinds = append(kinds, pluginFaults...)
 		p.learner = oneOf(r, 0, 0, 0, 1+r.IntN(brokers))
+		if p.guest = oneOf(r, "", "", staysObserver, mayBePromoted); p.guest != "" {
+			hosts++
+		}
 	} else {
 		// The bugs of partitions need a controller that reacts while a fault lasts.
 		p.backends[0].latency, p.backends[0].election, p.backends[0].startup = 5*time.Millisecond, 150*time.Millisecond, 10*time.Millisecond
@@ -144,7 +148,7 @@ func newPlan(s seed) plan {
 	at := 300 * time.Millisecond
 	for range faultsPerSeed {
 		at += between(r, 0, oneOf(r, 50*time.Millisecond, time.Second, 3*time.Second))
-		p.faults = append(p.faults, fault{oneOf(r, kinds...), r.IntN(brokers), at, duration(r)})
+		p.faults = append(p.faults, fault{oneOf(r, kinds...), r.IntN(hosts), at, duration(r)})
 	}
 	if p.switching {
 		// A switch needs every member, so most of these faults wait for one to start.
@@ -174,7 +178,7 @@ func (c *cluster) injectFaults(ctx context.Context) {
 		if !sleep(ctx, f.at-time.Since(c.began)) {
 			return
 		}
-		c.strike(f.faultKind, c.machines[f.machine], f.lasts)
+		c.strike(f.faultKind, c.all()[f.machine], f.lasts)
 	}
 }
 
@@ -184,7 +188,7 @@ func (c *cluster) strike(kind faultKind, m *machine, lasts time.Duration) {
 	c.trace.add("FAULT", anyPartition, "%s", words.Replace(kind.text))
 	// A single fault in a run leaves the other machines and their majority intact.
 	contained := kind.scope != anyMachine && c.plan.trial != nil
-	for _, other := range c.machines {
+	for _, other := range c.all() {
 		if other == m || !contained {
 			other.disturbed.extend(lasts + retransmission)
 		}

@@ -25,29 +25,53 @@ const (
 // generations is what a machine stores about the metadata log: a line of the config file, the
 // chain's state, and the plugins' directories.
 type generations struct {
+	host int
+
 	mu          sync.Mutex
+	standing    standing
+	members     map[int32]string // an observer's sources
+	first       *backend         // it keeps the configured port
 	wished      *backend
 	reloads     uint64
 	state       chain.State
 	directories map[uint64]*directory // by generation; nil once it is discarded
 }
 
-func newGenerations(p plan) *generations {
+func newGenerations(p plan, host int) *generations {
+	g := &generations{host: host, wished: p.backends[0], directories: map[uint64]*directory{}}
+	if host == guestHost {
+		return g
+	}
 	first := chain.Generation{Backend: p.backends[0].name}
-	for host := 1; host <= brokers; host++ {
-		member := consensus.Member{ReplicaID: uint64(host), BrokerID: int32(host), Address: p.backends[0].address(host), Role: consensus.Voter}
-		if host == p.learner {
+	for id := 1; id <= brokers; id++ {
+		member := consensus.Member{ReplicaID: uint64(id), BrokerID: int32(id), Address: address(id, peerPort).String(), Role: consensus.Voter}
+		if id == p.learner {
 			member.Role = consensus.LearnerMember
 		}
 		first.Members = append(first.Members, member)
 	}
-	return &generations{wished: p.backends[0], state: chain.State{Current: first}, directories: map[uint64]*directory{}}
+	g.standing, g.first, g.state = seated, p.backends[0], chain.State{Current: first}
+	return g
 }
 
-func (g *generations) load() chain.State {
+func (g *generations) load() (chain.State, standing) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.state
+	return g.state, g.standing
+}
+
+// address returns where a backend listens on this machine.
+func (g *generations) address(b *backend) string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.addressLocked(b)
+}
+
+func (g *generations) addressLocked(b *backend) string {
+	if b == g.first {
+		return address(g.host, peerPort).String()
+	}
+	return address(g.host, b.port).String()
 }
 
 func (g *generations) store(s chain.State) {
@@ -99,7 +123,7 @@ func (p *process) reload() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.reloads++
-	wish := chain.Wish{Backend: g.wished.name, Address: g.wished.address(p.m.host), Capabilities: capabilities, MaxMembers: maxMembers, Serial: g.reloads}
+	wish := chain.Wish{Backend: g.wished.name, Address: g.addressLocked(g.wished), Capabilities: capabilities, MaxMembers: maxMembers, Serial: g.reloads}
 	if g.wished.defect.on(p.m, isMissing) {
 		wish.Problem = "no such file or directory"
 	}
@@ -143,7 +167,8 @@ func (p *process) Launch(ctx context.Context, g chain.Generation, mode consensus
 func (p *process) Save(s chain.State) (err error) {
 	defer func() { p.unsaved.Store(err != nil) }()
 	m := p.m
-	step := stepOfSave(m.stored.load(), s)
+	before, _ := m.stored.load()
+	step := stepOfSave(before, s)
 	survives := func(at moment) bool {
 		if p.alive.Err() == nil {
 			m.c.reached(point{step, at}, m)
@@ -180,7 +205,9 @@ func stepOfSave(before, after chain.State) string {
 		return chain.StepBegin
 	case before.Previous != nil:
 		return chain.StepRetire
-	default:
+	case before.Next != nil:
 		return stepAbort
+	default:
+		return "its state"
 	}
 }

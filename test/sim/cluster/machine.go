@@ -48,7 +48,7 @@ type process struct {
 	kill      func()          // like SIGKILL
 	unsaved   atomic.Bool     // its last Save failed
 	wish      watched.Value[*chain.Wish]
-	metadata  atomic.Pointer[witness] // nil until the first plugin runs
+	metadata  atomic.Pointer[witness] // nil while it starts
 }
 
 func newMachine(c *cluster, host int) *machine {
@@ -60,8 +60,12 @@ func newMachine(c *cluster, host int) *machine {
 	for id := 1; id <= brokers; id++ {
 		cfg.Cluster.Peers[int32(id)] = address(id, clusterPort).String()
 	}
+	cfg.Consensus.Peer.Advertise = address(host, peerPort).String()
+	if host == guestHost {
+		cfg.Consensus.Role = c.plan.guest
+	}
 	maps.Copy(cfg.Kafka, c.plan.settings)
-	return &machine{c: c, host: host, cfg: cfg, drive: newDrive(), stored: newGenerations(c.plan)}
+	return &machine{c: c, host: host, cfg: cfg, drive: newDrive(), stored: newGenerations(c.plan, host)}
 }
 
 func (m *machine) String() string { return fmt.Sprintf("broker %d", m.host) }
@@ -127,13 +131,19 @@ func (m *machine) runBroker(ctx context.Context) error {
 
 // serve runs the broker and its metadata log, which stops last.
 func (p *process) serve(ctx context.Context, n *node.Node, log *slog.Logger) error {
-	state, mode := p.m.stored.load(), consensus.OpenRecover
-	if state.Current.Number == 0 {
-		mode = consensus.OpenBootstrap
-	}
-	current, err := p.Launch(p.alive, state.Current, mode)
-	if err != nil {
-		return err
+	state, standing := p.m.stored.load()
+	var current chain.Backend
+	if standing != observing {
+		mode := consensus.OpenRecover
+		if standing == joining {
+			mode = consensus.OpenJoin
+		} else if state.Current.Number == 0 {
+			mode = consensus.OpenBootstrap
+		}
+		var err error
+		if current, err = p.Launch(p.alive, state.Current, mode); err != nil {
+			return err
+		}
 	}
 	metadata := chain.New(chain.Config{
 		BrokerID: int32(p.m.host), ReplicaID: uint64(p.m.host), Node: p, State: state, Current: current,
@@ -141,6 +151,13 @@ func (p *process) serve(ctx context.Context, n *node.Node, log *slog.Logger) err
 	}, log)
 	w := &witness{Client: metadata, chain: metadata, m: p.m}
 	p.metadata.Store(w)
+	replica := core.MetadataLog{Client: w, Chain: metadata, ReplicaID: uint64(p.m.host)}
+	if standing != seated {
+		replica.Settled = func() error { return p.record(func() { p.m.stored.standing = seated }) }
+	}
+	if standing == observing {
+		replica.Observer, w.late = p.observe(metadata), true
+	}
 
 	supervised, stop := context.WithCancel(p.alive)
 	defer stop()
@@ -148,7 +165,7 @@ func (p *process) serve(ctx context.Context, n *node.Node, log *slog.Logger) err
 	g.Go(func() error { return metadata.Run(supervised) })
 	g.Go(func() error {
 		defer stop()
-		return n.RunBroker(ctx, core.MetadataLog{Client: w, Chain: metadata, ReplicaID: uint64(p.m.host)})
+		return n.RunBroker(ctx, replica)
 	})
 	return g.Wait()
 }
@@ -176,13 +193,13 @@ func (m *machine) cutPower(d time.Duration) {
 
 func (m *machine) cutAllPower(d time.Duration) {
 	m.cutPower(d)
-	for _, other := range m.c.machines {
+	for _, other := range m.c.all() {
 		other.cutPower(d / 4)
 	}
 }
 
 func (m *machine) isolate(d time.Duration) {
-	for peer := 1; peer <= brokers; peer++ {
+	for peer := 1; peer <= guestHost; peer++ {
 		if peer != m.host {
 			m.c.net.cut[m.host][peer].extend(d)
 			m.c.net.cut[peer][m.host].extend(d)

@@ -29,7 +29,7 @@ func address(host, port int) *net.TCPAddr {
 // it heals. Connections then resume one by one, so old requests can arrive after newer ones.
 type network struct {
 	seed seed
-	cut  [brokers + 1][brokers + 1]period // indexed by sending and receiving host
+	cut  [guestHost + 1][guestHost + 1]period // indexed by sending and receiving host
 
 	mu        sync.Mutex // also guards all connections
 	listeners map[string]*listener

@@ -26,6 +26,7 @@ type plugin struct {
 	owner      *process
 	backend    *backend
 	generation uint64
+	address    string
 	dir        *directory
 	rand       *rand.Rand    // for Run
 	work       chan struct{} // capacity 1; makes Run act before its next heartbeat
@@ -55,8 +56,9 @@ type proposal struct {
 func (q *quorum) launch(owner *process, b *backend, generation uint64, dir *directory) *plugin {
 	p := &plugin{
 		q: q, m: owner.m, owner: owner, backend: b, generation: generation, dir: dir,
-		rand: owner.m.c.seed.stream(fmt.Sprint(owner.m, generation, time.Now().UnixNano())),
-		work: make(chan struct{}, 1), newer: make(chan struct{}), changed: make(chan struct{}), wantedNow: make(chan struct{}),
+		address: owner.m.stored.address(b),
+		rand:    owner.m.c.seed.stream(fmt.Sprint(owner.m, generation, time.Now().UnixNano())),
+		work:    make(chan struct{}, 1), newer: make(chan struct{}), changed: make(chan struct{}), wantedNow: make(chan struct{}),
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -212,25 +212,23 @@ func (p *plugin) Status(ctx context.Context, _ consensus.GroupID) (s consensus.S
 	return s, err
 }
 
-// ChangeMembers can only add learners, which is all that a switch does.
+// ChangeMembers can only add and promote learners.
 func (p *plugin) ChangeMembers(ctx context.Context, g consensus.GroupID, expect uint64, changes []consensus.Change) (consensus.Membership, error) {
 	var index, term uint64
 	err := p.call(ctx, func() error {
 		switch now := p.dir.last().members; {
 		case p.shown.Role != consensus.LeaderReady:
 			return consensus.ErrNotLeader
-		case len(changes) != 1 || changes[0].Op != consensus.AddLearner:
+		case len(changes) != 1 || changes[0].Op != consensus.AddLearner && changes[0].Op != consensus.Promote:
 			return consensus.ErrUnsupported
 		case now.ConfigIndex != expect:
 			return consensus.ErrStaleConfig
 		case now.ConfigIndex > p.commit:
 			return consensus.ErrConfigPending
-		case p.role(changes[0].Member.ReplicaID) != 0:
+		case (p.role(changes[0].Member.ReplicaID) == 0) != (changes[0].Op == consensus.AddLearner):
 			return consensus.ErrInvalidArgument
 		default:
-			added := changes[0].Member
-			added.Role = consensus.LearnerMember
-			index, term = p.dir.configure(append(slices.Clone(now.Members), added)), p.dir.term
+			index, term = p.dir.configure(changed(now.Members, changes[0])), p.dir.term
 			p.wake()
 			return nil
 		}
@@ -243,6 +241,16 @@ func (p *plugin) ChangeMembers(ctx context.Context, g consensus.GroupID, expect 
 		return consensus.Membership{}, consensus.ErrTimeout
 	}
 	return p.Members(ctx, g)
+}
+
+func changed(members []consensus.Member, c consensus.Change) []consensus.Member {
+	members = slices.Clone(members)
+	if c.Op == consensus.AddLearner {
+		c.Member.Role = consensus.LearnerMember
+		return append(members, c.Member)
+	}
+	members[slices.IndexFunc(members, func(m consensus.Member) bool { return m.ReplicaID == c.Member.ReplicaID })].Role = consensus.Voter
+	return members
 }
 
 func (p *plugin) TransferLeadership(ctx context.Context, _ consensus.GroupID, to uint64) error {

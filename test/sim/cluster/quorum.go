@@ -29,7 +29,7 @@ func (q *quorum) reach(p *plugin) (peers []*plugin) {
 	}
 	for _, member := range p.dir.last().members.Members {
 		for _, other := range q.plugins {
-			listens := other.id() == member.ReplicaID && other.backend.address(other.m.host) == member.Address
+			listens := other.id() == member.ReplicaID && other.address == member.Address
 			if other != p && listens && other.generation == p.generation && other.responsive() && q.net.connected(p.m.host, other.m.host) {
 				peers = append(peers, other)
 			}

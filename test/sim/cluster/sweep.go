@@ -84,6 +84,7 @@ func Sweep(ctx context.Context, number uint64, w io.Writer, verbose bool) error 
 	p.trial, p.switching, p.faults, p.ambushes, p.learner = &t, false, nil, nil, 0
 	r := t.seed.stream("backends")
 	p.backends[0] = newBackend(r, p.backends[0].name, p.backends[0].port)
+	p.guest = oneOf(r, "", "", "", staysObserver)
 	if p.bad().defect = (defect{corrupts, chain.StepCopy, 0}); t.defect != nil {
 		p.bad().defect, p.learner = *t.defect, oneOf(r, 0, 1+r.IntN(brokers))
 	}
@@ -110,7 +111,7 @@ func (t trial) run(ctx context.Context, s *switcher) {
 		target = s.plan.backends[0]
 	}
 	if t.defect != nil {
-		s.wish(ctx, s.plan.bad(), brokers)
+		s.wish(ctx, s.plan.bad(), everywhere)
 		s.insist(ctx, s.explained)
 		sleep(ctx, between(s.rand, 0, 2*retryPause)) // the wish is withdrawn during the pause or the next attempt
 		s.choose(ctx, s.expected)
@@ -119,7 +120,7 @@ func (t trial) run(ctx context.Context, s *switcher) {
 	}
 	s.ambushes.set(*t.ambush)
 	if t.ambush.step == stepAbort {
-		s.wish(ctx, s.plan.bad(), brokers)
+		s.wish(ctx, s.plan.bad(), everywhere)
 	} else {
 		s.choose(ctx, target)
 	}

@@ -18,6 +18,7 @@ type witness struct {
 	consensus.Client
 	chain *chain.Log
 	m     *machine
+	late  bool // the broker started as an observer, which does not read from its chain
 
 	position atomic.Uint64 // of the last entry or snapshot that the broker was given
 }
