@@ -98,6 +98,6 @@ func TestGuards(t *testing.T) {
 		detect(g.name, sweep(g.cases), 1, allVariants*cluster.SweepCases())
 	}
 	for _, g := range guards {
-		detect(g.name, randomSeeds, *from, *seeds)
+		detect(g.name, randomSeeds(""), *from, *seeds)
 	}
 }

@@ -18,7 +18,7 @@ var repeats = flag.Int("repeats", 20, "number of seeds that TestRepeat runs twic
 // own, where the failure is examined.
 func TestRepeat(t *testing.T) {
 	program := build(t, brokerSources(t))
-	randomSeeds.repeat(t, program, *from, *repeats)
+	randomSeeds("").repeat(t, program, *from, *repeats)
 	sweep("").repeat(t, program, *from, *repeats/4)
 }
 

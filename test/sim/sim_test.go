@@ -23,7 +23,7 @@ var (
 	rounds = flag.Int("rounds", 1, "number of rounds of the sweep to run")
 	from   = flag.Int("from", 1, "first seed, or first round of the sweep")
 	seed   = flag.Int("seed", 0, "run only this seed or case of the sweep, and print its whole trace")
-	only   = flag.String("only", "", "run only the cases of the sweep whose description contains this text")
+	only   = flag.String("only", "", `skip the runs whose description lacks this text, such as "with switches" or "when copy"`)
 	keep   = flag.String("keep", "", "write the simulation's executable to this path, for profiling")
 )
 
@@ -36,12 +36,13 @@ type suite struct {
 	args []string // of the simulation's executable
 }
 
-var randomSeeds = suite{test: "TestSeeds"}
+// randomSeeds is the seeds whose description contains a text.
+func randomSeeds(text string) suite { return suite{"TestSeeds", []string{"-only", text}} }
 
 // sweep is the cases of the sweep whose description contains a text.
 func sweep(text string) suite { return suite{"TestSweep", []string{"-sweep", "-only", text}} }
 
-func TestSeeds(t *testing.T) { randomSeeds.run(t, *from, *seeds) }
+func TestSeeds(t *testing.T) { randomSeeds(*only).run(t, *from, *seeds) }
 
 // TestSweep interrupts a switch of backends at each step with each fault, and wishes each kind of bad backend.
 func TestSweep(t *testing.T) {

@@ -15,9 +15,19 @@ var (
 	from    = flag.Uint64("from", 1, "first seed")
 	seeds   = flag.Uint64("seeds", 0, "number of seeds to run")
 	sweep   = flag.Bool("sweep", false, "run cases of the sweep instead of seeds")
-	only    = flag.String("only", "", "skip the cases of the sweep whose description lacks this text")
+	only    = flag.String("only", "", "skip the runs whose description lacks this text")
 	verbose = flag.Bool("trace", false, "print the whole trace of every seed")
 )
+
+func describe(number uint64) string {
+	switch {
+	case *sweep:
+		return trialOf(number).String()
+	case newPlan(seed(number)).switching:
+		return "with switches"
+	}
+	return "on one backend"
+}
 
 func TestSimulation(t *testing.T) {
 	if *seeds == 0 {
@@ -31,7 +41,7 @@ func TestSimulation(t *testing.T) {
 	debug.SetGCPercent(-1)
 	debug.SetMemoryLimit(1 << 30)
 	for number := *from; number < *from+*seeds; number++ {
-		if *sweep && !strings.Contains(trialOf(number).String(), *only) {
+		if !strings.Contains(describe(number), *only) {
 			continue
 		}
 		t.Run(fmt.Sprint(number), func(t *testing.T) {
