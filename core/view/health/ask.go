@@ -42,7 +42,8 @@ func Ask(ctx context.Context, client *kgo.Client) (f Facts, err error) {
 	if f.MinISR, err = askMinISR(ctx, client, f.Topics); err != nil {
 		return f, fmt.Errorf("request %s: %w", minISR, err)
 	}
-	f.Quorum, f.Log, f.QuorumError = awaitQuorum(ctx, client)
+	q := awaitQuorum(ctx, func() quorumAnswer { return askQuorum(ctx, client) })
+	f.Quorum, f.Log, f.QuorumError = q.partition, q.log, q.err
 	f.Versions = map[int32]*kmsg.ApiVersionsResponse{}
 	for _, b := range f.Brokers {
 		if b.IsFenced {
@@ -83,25 +84,31 @@ func askMinISR(ctx context.Context, client *kgo.Client, topics kadm.TopicDetails
 	return found, nil
 }
 
-// awaitQuorum is askQuorum, but waits for the moment without a leader that is part of every switch of backends.
-func awaitQuorum(ctx context.Context, client *kgo.Client) (*kmsg.DescribeQuorumResponseTopicPartition, *switching.Overview, error) {
-	waiting, cancel := context.WithTimeout(ctx, handOverWait)
+// quorumAnswer is the leader's view of the metadata log. It may have an overview even with an error.
+type quorumAnswer struct {
+	partition *kmsg.DescribeQuorumResponseTopicPartition
+	log       *switching.Overview
+	err       error
+}
+
+// awaitQuorum repeats ask during the moment without a leader that is part of every switch of backends.
+func awaitQuorum(ctx context.Context, ask func() quorumAnswer) quorumAnswer {
+	ctx, cancel := context.WithTimeout(ctx, handOverWait)
 	defer cancel()
 	for {
-		quorum, log, err := askQuorum(ctx, client)
-		if log == nil || log.Switch.Step == "" || err == nil && quorum.LeaderID >= 0 {
-			return quorum, log, err
+		q := ask()
+		if q.log == nil || q.log.Switch.Step == "" || q.err == nil && q.partition.LeaderID >= 0 {
+			return q
 		}
 		select {
-		case <-waiting.Done():
-			return quorum, log, err
+		case <-ctx.Done():
+			return q
 		case <-time.After(handOverPause):
 		}
 	}
 }
 
-// askQuorum returns the leader's view of the metadata log. It may return an overview even with an error.
-func askQuorum(ctx context.Context, client *kgo.Client) (*kmsg.DescribeQuorumResponseTopicPartition, *switching.Overview, error) {
+func askQuorum(ctx context.Context, client *kgo.Client) quorumAnswer {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	topic := kmsg.NewDescribeQuorumRequestTopic()
 	topic.Topic, topic.Partitions = "__cluster_metadata", []kmsg.DescribeQuorumRequestTopicPartition{kmsg.NewDescribeQuorumRequestTopicPartition()}
@@ -109,17 +116,17 @@ func askQuorum(ctx context.Context, client *kgo.Client) (*kmsg.DescribeQuorumRes
 	switching.Request(req)
 	resp, err := req.RequestWith(ctx, client)
 	if err != nil {
-		return nil, nil, err
+		return quorumAnswer{err: err}
 	}
 	log, err := switching.Read(resp)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if err != nil {
-		return nil, log, err
+		return quorumAnswer{log: log, err: err}
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, log, errors.New("the response does not include the metadata log")
+		return quorumAnswer{log: log, err: errors.New("the response does not include the metadata log")}
 	}
-	return &resp.Topics[0].Partitions[0], log, nil
+	return quorumAnswer{partition: &resp.Topics[0].Partitions[0], log: log}
 }
