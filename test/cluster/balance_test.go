@@ -174,6 +174,11 @@ func TestRebalanceAndDrainUnderLoad(t *testing.T) {
 		must(t, dead.Start())
 		must(t, dead.AwaitReady(ctx))
 		o.awaitBroker(ctx, int32(dead.ID), false)
+		dirs, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(ctx, client.Broker(dead.ID))
+		must(t, err)
+		if !dirs.Dirs[0].IsCordoned {
+			t.Errorf("DescribeLogDirs v%d shows no cordon", dirs.Version)
+		}
 		must(t, kadm.NewClient(client).FindGroupCoordinators(ctx, "group").Error())
 		o.run(ctx, "cluster rebalance")
 		o.wantEven(ctx, remaining...)
