@@ -7,11 +7,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/core/chain"
 )
 
 // OpenForImport locks the data directory of a node whose metadata is about to be imported into
@@ -103,11 +105,43 @@ func (d *Dir) importMarker() string {
 	return filepath.Join(d.Path, "consensus", d.id.Backend+".import")
 }
 
-// Adopt completes an import by recording the new backend. The former backend's log is kept, so
-// that the change can be undone.
+// Adopt completes an import by recording the new backend, whose log is generation 0. The former
+// backend's log is kept, so that the change can be undone.
 func (d *Dir) Adopt() error {
-	if err := d.stamp(); err != nil {
+	r, err := ReplicaOf(d.Path, d.id)
+	if err != nil {
 		return err
+	}
+	return d.adopt(r)
+}
+
+// ImportAsObserver is the whole import on a node that has no replica in the new log. Call CheckImport first.
+func ImportAsObserver(path string, id Identity) error {
+	d, err := claim(path, id, os.O_CREATE|os.O_RDWR)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	r, err := ReplicaOf(path, id)
+	if err != nil {
+		return err
+	}
+	r.Origin, r.State = Joined, ReplicaObserver
+	return d.adopt(r)
+}
+
+func (d *Dir) adopt(r Replica) error {
+	logs, err := GenerationsOf(d.Path)
+	if err != nil {
+		return err
+	}
+	if err := d.stampAnew(d.id, r); err != nil {
+		return err
+	}
+	// The numbers start again, so a later switch may need the name of a later generation.
+	former := slices.DeleteFunc(logs.All(), func(g chain.Generation) bool { return g.Number == 0 && !r.Observes() })
+	if _, err := d.setAside(former); err != nil {
+		return unusable(d.Path, err)
 	}
 	if err := os.Remove(d.importMarker()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return unusable(d.Path, err)

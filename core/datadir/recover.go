@@ -7,10 +7,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/core/chain"
 )
 
 // incarnationKey is a key of metaFile.
@@ -50,7 +52,8 @@ func IdentityOf(path string) (Identity, error) {
 //	consensus/BACKEND.recovery   the new one
 //	consensus/BACKEND.recovered  the new one is complete; holds its incarnation
 //
-// Complete writes the marker and then replaces the old log, which is kept under another name.
+// Complete writes the marker and then replaces the old log, which is kept under another name. The
+// new log is generation 0, whatever the old one was.
 // If that is interrupted, the node refuses to start until another recovery has finished it.
 type Recovery struct {
 	*Dir
@@ -81,7 +84,7 @@ func OpenForRecovery(path string, id Identity) (r *Recovery, finished string, er
 	return r, finished, nil
 }
 
-// LogDir is where the node's metadata log is.
+// LogDir is the place of generation 0 of the node's metadata log.
 func (d *Dir) LogDir() string { return filepath.Join(d.Path, "consensus", d.id.Backend) }
 
 // NewLogDir makes an empty directory for the new log.
@@ -118,9 +121,7 @@ func (r *Recovery) swap(incarnation string) (kept string, err error) {
 	_, err = os.Stat(built)
 	switch {
 	case err == nil:
-		if kept, err = moveAside(r.LogDir()); err == nil {
-			err = os.Rename(built, r.LogDir())
-		}
+		kept, err = r.replaceLogs(built)
 	case errors.Is(err, fs.ErrNotExist): // it is already in place
 		err = nil
 	}
@@ -134,7 +135,7 @@ func (r *Recovery) swap(incarnation string) (kept string, err error) {
 	id.Incarnation = incarnation
 	replica, err := ReplicaOf(r.Path, id)
 	if err == nil {
-		err = r.stampWith(id, replica.Settled()) // even a learner: it is the only voter now
+		err = r.stampAnew(id, replica.Settled()) // even a learner: it is the only voter now
 	}
 	if err != nil {
 		return kept, err
@@ -143,6 +144,37 @@ func (r *Recovery) swap(incarnation string) (kept string, err error) {
 		return kept, unusable(r.Path, err)
 	}
 	return kept, nil
+}
+
+// replaceLogs sets the log of every generation aside, and then moves built to LogDir. It returns the new path of the
+// current log, if it moved one.
+func (d *Dir) replaceLogs(built string) (kept string, err error) {
+	logs, err := GenerationsOf(d.Path)
+	if err != nil {
+		return "", err
+	}
+	if logs.Current.Backend != "" {
+		if kept, err = d.setAside(logs.All()); err != nil {
+			return kept, err
+		}
+	}
+	if _, err := moveAside(d.LogDir()); err != nil { // left over from an earlier use of the backend
+		return kept, err
+	}
+	if err := sdkdir.Sync(filepath.Dir(built)); err != nil {
+		return kept, err
+	}
+	return kept, os.Rename(built, d.LogDir())
+}
+
+// setAside renames the directories of these generations, and returns the new path of the first.
+func (d *Dir) setAside(generations []chain.Generation) (first string, err error) {
+	for _, g := range slices.Backward(generations) {
+		if first, err = moveAside(LogDirOf(d.Path, g)); err != nil {
+			return "", err
+		}
+	}
+	return first, nil
 }
 
 func (d *Dir) recoveryMarker() string {

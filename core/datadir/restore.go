@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
+	"github.com/quorate/quorate/core/chain"
 	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/wal/disk"
 )
@@ -20,11 +22,14 @@ import (
 //	consensus/BACKEND.restore   the new one
 //	consensus/BACKEND.restored  the new one is complete; holds a Switch
 //
+// BACKEND is the recorded one. The new log is generation 0, whatever the old one was.
+//
 // The nodes switch in two phases. Each calls Prepare, and calls Commit only when it knows that all have
 // prepared. In between, the node refuses to start, so old and new logs never run together. A later
 // restore resolves a prepared switch: it commits if any node has, and abandons it otherwise.
 type Restore struct {
 	*Dir
+	current chain.Generation
 }
 
 // Switch is everything that Commit needs, so that an interrupted restore can be finished.
@@ -34,6 +39,8 @@ type Switch struct {
 	Kept        string // the old log's new name, under consensus/
 	Moves       []Move // in order
 	Committed   bool
+	// From and To are set if the new log has another backend than the old one.
+	From, To string `json:",omitempty"`
 }
 
 // Move renames an entry of the data directory. One of the names must be unique to this move.
@@ -57,8 +64,10 @@ func OpenForRestore(path string, id Identity, readOnly bool) (*Restore, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Restore{d}
-	if err := r.restorable(); err != nil {
+	r := &Restore{Dir: d}
+	logs, err := GenerationsOf(path)
+	r.current = chain.Generation{Number: logs.Current.Number, Backend: id.Backend}
+	if err := cmp.Or(r.restorable(), err); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
 	return r, nil
@@ -73,8 +82,8 @@ func (r *Restore) restorable() error {
 	case from != r.id.Backend:
 		return fmt.Errorf("data directory %s belongs to backend %q, but consensus/backend is %q: restore the previous value, or change backends with quorate consensus import", r.Path, from, r.id.Backend)
 	}
-	if dir := r.LogDir(); !log.IsSymlink(dir) && disk.Separate(disk.OS{}, dir, filepath.Dir(dir)) {
-		return fmt.Errorf("%s is a mount point, so it cannot be set aside: mount the disk at %s instead, with the log in %s below it", dir, filepath.Dir(dir), r.id.Backend)
+	if dir := r.CurrentLogDir(); !log.IsSymlink(dir) && disk.Separate(disk.OS{}, dir, filepath.Dir(dir)) {
+		return fmt.Errorf("%s is a mount point, so it cannot be set aside: mount the disk at %s instead, with the log in %s below it", dir, filepath.Dir(dir), filepath.Base(dir))
 	}
 	return r.checkRecovered()
 }
@@ -85,7 +94,10 @@ func (r *Restore) NewLogDir() (string, error) {
 }
 
 // KeptName returns an unused name for Switch.Kept.
-func (r *Restore) KeptName() string { return filepath.Base(asideName(r.LogDir())) }
+func (r *Restore) KeptName() string { return filepath.Base(asideName(r.CurrentLogDir())) }
+
+// CurrentLogDir is where the log that is replaced is, or would be.
+func (r *Restore) CurrentLogDir() string { return LogDirOf(r.Path, r.current) }
 
 func (r *Restore) builtDir() string { return r.LogDir() + ".restore" }
 
@@ -105,6 +117,14 @@ func (r *Restore) Pending() (*Switch, error) {
 		return nil, fmt.Errorf("%s is damaged: %w; move it aside and restore again on every node", r.restoreMarker(), err)
 	}
 	return s, nil
+}
+
+// MakeLogsDir creates consensus/, which an observer may lack.
+func (r *Restore) MakeLogsDir() error {
+	if err := errors.Join(os.MkdirAll(filepath.Dir(r.LogDir()), 0o700), sdkdir.Sync(r.Path)); err != nil {
+		return unusable(r.Path, err)
+	}
+	return nil
 }
 
 // Prepare records a switch to the new log, which must be complete and closed.
@@ -128,22 +148,43 @@ func (r *Restore) Commit(s Switch) error {
 	if err := r.Prepare(s); err != nil {
 		return err
 	}
-	logs := []Move{{r.id.Backend, s.Kept}, {filepath.Base(r.builtDir()), r.id.Backend}}
-	if _, err := os.Lstat(r.builtDir()); errors.Is(err, fs.ErrNotExist) {
-		logs = nil // the new log is in place
-	}
 	if err := moveAll(r.Path, s.Moves); err != nil {
 		return err
 	}
-	if err := moveAll(filepath.Dir(r.LogDir()), logs); err != nil {
-		return err
+	from := &Restore{Dir: &Dir{Path: r.Path, id: Identity{Backend: cmp.Or(s.From, r.id.Backend)}}}
+	// The marker's name must match the recorded backend at all times, so both markers exist while that changes.
+	if r.id.Backend = cmp.Or(s.To, r.id.Backend); s.To != "" {
+		if err := r.Prepare(s); err != nil {
+			return err
+		}
+	}
+	if err := r.moveLogs(from.builtDir(), s); err != nil {
+		return unusable(r.Path, err)
 	}
 	id := r.id
 	id.Incarnation = s.Incarnation
-	if err := r.stampWith(id, s.Replica); err != nil {
+	if err := r.stampAnew(id, s.Replica); err != nil {
+		return err
+	}
+	r.current = chain.Generation{Backend: id.Backend}
+	if err := from.removeMarker(); err != nil {
 		return err
 	}
 	return r.removeMarker()
+}
+
+// moveLogs puts the new log in place, unless it is there already. An observer has none.
+func (r *Restore) moveLogs(built string, s Switch) error {
+	if _, err := os.Lstat(built); errors.Is(err, fs.ErrNotExist) || s.Replica.Observes() {
+		return nil
+	}
+	if err := moveAll(filepath.Dir(built), []Move{{logName(r.current), s.Kept}}); err != nil {
+		return err
+	}
+	if _, err := r.replaceLogs(built); err != nil {
+		return err
+	}
+	return sdkdir.Sync(filepath.Dir(built))
 }
 
 // moveAll makes the moves that have not been made yet, durably. It never replaces anything.
@@ -161,7 +202,11 @@ func moveAll(dir string, moves []Move) error {
 }
 
 func (r *Restore) removeMarker() error {
-	if err := errors.Join(os.Remove(r.restoreMarker()), sdkdir.Sync(filepath.Dir(r.restoreMarker()))); err != nil {
+	err := os.Remove(r.restoreMarker())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err := errors.Join(err, sdkdir.Sync(filepath.Dir(r.restoreMarker()))); err != nil {
 		return unusable(r.Path, err)
 	}
 	return nil

@@ -55,3 +55,28 @@ func TestInterruptedSwitch(t *testing.T) {
 		}
 	}
 }
+
+// A restore that also changes the backend may be interrupted before or after the new backend is recorded.
+func TestInterruptedSwitchToAnotherBackend(t *testing.T) {
+	old, next := datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "old"}, datadir.Identity{ClusterID: "prod", NodeID: 1, Backend: "new"}
+	s := datadir.Switch{
+		Incarnation: "next", Kept: "old.before", From: "old", To: "new", Committed: true,
+		Replica: datadir.Replica{ID: 1, Origin: datadir.Bootstrapped, State: datadir.ReplicaSettled},
+	}
+	dir := t.TempDir()
+	for _, name := range []string{"old", "old.restore", "new", "new.restore"} { // the last two are left over
+		put(t, filepath.Join(dir, "consensus", name, "log"), name)
+	}
+	for _, recorded := range []datadir.Identity{old, next} {
+		r, err := datadir.OpenForRestore(dir, recorded, false)
+		must(t, err)
+		must(t, r.Commit(s))
+		must(t, r.Close())
+		must(t, datadir.Check(dir, next))
+		markers, err := filepath.Glob(filepath.Join(dir, "consensus", "*.restored"))
+		must(t, err)
+		if log, kept := content(t, filepath.Join(dir, "consensus", "new", "log")), content(t, filepath.Join(dir, "consensus", "old.before", "log")); log != "old.restore" || kept != "old" || len(markers) > 0 {
+			t.Errorf("from %s: the log is %s, %s is kept, and %v are left", recorded.Backend, log, kept, markers)
+		}
+	}
+}

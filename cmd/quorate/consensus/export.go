@@ -14,9 +14,14 @@ func newExport() *cobra.Command {
 		Short: "Write a stopped cluster's metadata to a file, for another backend to import",
 		Long: `Write a stopped cluster's metadata to a file, for another backend to import.
 
-Stop every node first. Then run this on a majority of them at the same time: it starts
+Stop every node first. Then run this on a majority of the voters at the same time: it starts
 their backends without the brokers, waits until they agree on what is committed, and
-writes that to the file. Every node writes the same file.`,
+writes that to the file. Every node writes the same file.
+
+The backend is the one that the node ran last, whatever consensus/backend says. A switch of
+backends must have ended. Observers have nothing to export.
+
+A running cluster needs no export to change backends: change consensus/backend, and reload the nodes.`,
 		Args: cobra.NoArgs,
 	}
 	n.register(cmd)

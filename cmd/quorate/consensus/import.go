@@ -20,7 +20,11 @@ on all of them at the same time, each with the same export: it starts the new ba
 without the brokers, and the leader writes the metadata into the new log. Topics keep
 their ids and records their offsets. Leader epochs, broker epochs and producer ids continue
 far above those of the export, because the partitions' logs may contain later ones. The
-former backend's log stays where it is.
+former backend's log is kept.
+
+The new log's voters are the nodes that would found a cluster with this config file. A member
+that joined later becomes an observer, and an observer needs no import. A running cluster can
+change backends without an export: change consensus/backend, and reload the nodes.
 
 When a node starts, it removes partitions from its disk that the metadata does not assign
 to it. Therefore an export that lacks a partition on this node's disk is refused, for

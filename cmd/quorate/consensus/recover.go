@@ -29,16 +29,17 @@ func newRecover() *cobra.Command {
 		Long: `Recover a cluster that has permanently lost its majority, from one surviving node.
 
 This is the last resort: if a majority of the nodes can be brought back with their disks,
-do that instead. Stop the remaining nodes, then run this on one of them. It reads the
-metadata log on the node's disk, and in the data directories of other survivors if you
-name them. It takes the most recent one, shows what may be lost, and asks twice. Then it
+do that instead. Stop the remaining nodes, then run this on one that is no observer.
+It reads the metadata log on the node's disk, and in the data directories of other survivors
+if you name them. It takes the most recent one, shows what may be lost, and asks twice. Then it
 starts a new log with the same metadata, in which this node is the only voter. Topics keep
 their ids, records their offsets, and groups their committed offsets. Leader epochs, broker
 epochs and producer ids continue far above those that were found, because the partitions'
 logs may contain later ones. The old log is kept next to the new one.
 
 The new log belongs to a new incarnation of the cluster. Nodes that return with their old
-data are refused; move their data directories aside and start them with empty ones.`,
+data are refused; move their data directories aside and start them with empty ones.
+Observers keep their data, and are just started again.`,
 		Example: `  quorate consensus recover --config node3.yaml --dry-run
   quorate consensus recover --config node3.yaml --survivor /mnt/node4/data`,
 		Args: cobra.NoArgs,

@@ -23,7 +23,7 @@ func newSnapshotRestore() *cobra.Command {
 		Short: "Put saved metadata back on a stopped cluster",
 		Long: `Put saved metadata back on a stopped cluster.
 
-Stop every node. Then run this on all of them at the same time, each with the same file.
+Stop every node. Then run this on all of them, observers too, at once and with the same file.
 Topics, settings, users, passwords, ACLs and quotas become what they are in the file: what
 was deleted since comes back, and what was added since goes. Records are not rolled back.
 The nodes compare their disks, and each partition is led by a replica that has all its

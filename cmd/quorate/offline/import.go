@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -8,6 +9,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +20,7 @@ import (
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/datadir"
+	"github.com/quorate/quorate/core/membership"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/replica"
 	"github.com/quorate/quorate/core/view/phrase"
@@ -24,6 +28,14 @@ import (
 
 // Import writes an export into the backend that cfg names. All nodes must do this at the same time.
 func (o Runner) Import(ctx context.Context, cfg configs.Config, file string, dryRun bool, stdout, stderr io.Writer) error {
+	own, err := datadir.ReplicaOf(cfg.Node.DataDir, node.Identity(cfg))
+	if err != nil {
+		return cli.Exit(consensus.ExitConfig, err)
+	}
+	if own.Observes() {
+		_, err := fmt.Fprintf(stdout, "node %d is an observer and needs no import; start it once the voters have finished theirs\n", cfg.Node.ID)
+		return err
+	}
 	img, content, err := backup.ReadExport(file, cfg.Cluster.ID)
 	if err != nil {
 		return cli.Exit(consensus.ExitConfig, err)
@@ -32,10 +44,38 @@ func (o Runner) Import(ctx context.Context, cfg configs.Config, file string, dry
 	if err != nil {
 		return cli.Exit(consensus.ExitConfig, err)
 	}
-	if dryRun {
+	switch {
+	case !slices.Contains(importingNodes(cfg, img), cfg.Node.ID) && img.FeatureLevel >= metadata.ObserversLevel:
+		return becomeObserver(cfg, dryRun, stdout)
+	case dryRun:
 		return wouldImport(stdout, cfg, had, img)
 	}
 	return o.importInto(ctx, cfg, had, img, content, stdout, stderr)
+}
+
+// importingNodes returns the nodes that get a replica of the new log: those that would found a cluster with this
+// config file, except any that have left.
+func importingNodes(cfg configs.Config, img *metadata.Image) []int32 {
+	if img.FeatureLevel < metadata.ObserversLevel {
+		return slices.Sorted(maps.Keys(cfg.Consensus.Peers))
+	}
+	return slices.DeleteFunc(membership.Founders(cfg.Consensus.Peers), func(id int32) bool {
+		_, registered := img.Broker(id)
+		return !registered
+	})
+}
+
+// becomeObserver is the import of a member that joined later. The others know no address for it in the new log.
+func becomeObserver(cfg configs.Config, dryRun bool, stdout io.Writer) error {
+	becomes := "would become"
+	if !dryRun {
+		if err := datadir.ImportAsObserver(cfg.Node.DataDir, node.Identity(cfg)); err != nil {
+			return cli.Exit(consensus.ExitConfig, err)
+		}
+		becomes = "is now"
+	}
+	_, err := fmt.Fprintf(stdout, "node %d is not among the nodes that found the new log, so it %s an observer; quorate consensus promote makes it a voter again\n", cfg.Node.ID, becomes)
+	return err
 }
 
 func (o Runner) importInto(ctx context.Context, cfg configs.Config, had string, img *metadata.Image, content []byte, stdout, stderr io.Writer) error {
@@ -56,11 +96,13 @@ func (o Runner) importInto(ctx context.Context, cfg configs.Config, had string, 
 	if err != nil {
 		return cli.Exit(consensus.ExitConfig, err)
 	}
-	for i := range spec.Groups[0].Members { // nodes keep their replicas' ids
-		m := &spec.Groups[0].Members[i]
-		if b, ok := img.Broker(m.BrokerID); ok && b.Replica != 0 {
+	spec.Groups[0].Members = nil
+	for _, id := range importingNodes(cfg, img) {
+		m := consensus.Member{ReplicaID: uint64(id), BrokerID: id, Address: cfg.Consensus.Peers[id], Role: consensus.Voter}
+		if b, ok := img.Broker(id); ok && b.Replica != 0 { // nodes keep their replicas' ids
 			m.ReplicaID = b.Replica
 		}
+		spec.Groups[0].Members = append(spec.Groups[0].Members, m)
 	}
 	return o.launch(ctx, spec, log, func(ctx context.Context, client consensus.Client) error {
 		arrived, err := metadata.Import(ctx, client, consensus.Metadata, img, log)
@@ -92,8 +134,15 @@ func (o Runner) checkImport(ctx context.Context, cfg configs.Config, file string
 	if had, err = datadir.CheckImport(cfg.Node.DataDir, node.Identity(cfg)); err != nil {
 		return "", err
 	}
+	logs, err := datadir.GenerationsOf(cfg.Node.DataDir)
+	if err := cmp.Or(err, refuseSwitch(cfg.Node.ID, logs, img.Switch)); err != nil {
+		return "", err
+	}
 	if had == cfg.Consensus.Backend {
-		own, err := o.readOwnLog(ctx, cfg, slog.New(slog.DiscardHandler))
+		if logs.Highest > 0 { // an import resets this, so the log is not that of one
+			return "", sameBackendError(cfg)
+		}
+		own, err := o.readOwnLog(ctx, stopped{file: cfg, cfg: cfg, logs: logs}, slog.New(slog.DiscardHandler))
 		if !errors.Is(err, errNeedsPeers) && (err != nil || !own.image.SameIgnoringRaised(img)) {
 			return "", sameBackendError(cfg)
 		}

@@ -30,13 +30,18 @@ type Recovery struct {
 
 // Run recovers the node, or finishes an interrupted recovery.
 func (r *Recovery) Run(ctx context.Context, cfg configs.Config, stdout, stderr io.Writer) error {
-	cfg = quiet(cfg)
-	log, err := newLogger(cfg, stderr)
+	log, err := newLogger(quiet(cfg), stderr)
 	if err != nil {
 		return err
 	}
-	salvager, err := salvagerOf(cfg)
+	n, err := inspect(ctx, quiet(cfg))
 	if err != nil {
+		return cli.Exit(consensus.ExitConfig, err)
+	}
+	if cfg = n.cfg; n.replica.Observes() {
+		return cli.Exit(consensus.ExitConfig, fmt.Errorf("node %d is an observer, and has no metadata log to recover: run this on a voter or a learner; if none is left, use quorate consensus snapshot restore", cfg.Node.ID))
+	}
+	if _, err := salvagerOf(cfg.Consensus.Backend); err != nil {
 		return cli.Exit(consensus.ExitConfig, err)
 	}
 	dir, finished, err := datadir.OpenForRecovery(cfg.Node.DataDir, node.Identity(cfg))
@@ -48,12 +53,12 @@ func (r *Recovery) Run(ctx context.Context, cfg configs.Config, stdout, stderr i
 		_, err := fmt.Fprintf(stdout, "the interrupted recovery is now complete\n%s", nextSteps(cfg, finished))
 		return err
 	}
-	found, err := r.find(salvager, cfg, dir.LogDir())
+	found, observers, err := r.find(n, log)
 	if err != nil {
 		return cli.Exit(consensus.ExitConfig, err)
 	}
 	best := furthest(found)
-	report := newRecoveryReport(cfg, found, best)
+	report := newRecoveryReport(cfg, found, observers, best)
 	report.Archive = r.Archive
 	strays, err := replica.Strays(cfg.Node.DataDir, cfg.Node.ID, best.image)
 	if err != nil {
@@ -67,12 +72,12 @@ func (r *Recovery) Run(ctx context.Context, cfg configs.Config, stdout, stderr i
 }
 
 // find reads what is left of the metadata log.
-func (r *Recovery) find(s consensus.Salvager, cfg configs.Config, log string) ([]survivor, error) {
+func (r *Recovery) find(n stopped, log *slog.Logger) (found []survivor, observers []int32, err error) {
 	if r.Archive == "" {
-		return salvageAll(s, cfg, log, r.Survivors)
+		return n.salvageAll(r.Survivors, log)
 	}
-	archived, err := salvageArchive(cfg, r.Archive)
-	return []survivor{archived}, err
+	archived, err := salvageArchive(n.cfg, r.Archive)
+	return []survivor{archived}, nil, err
 }
 
 // withBrokersFenced returns an image in which no broker counts as running. Otherwise the survivor, when it
@@ -89,12 +94,12 @@ func withBrokersFenced(img *metadata.Image) (*metadata.Image, error) {
 
 // recover builds the new log and replaces the old one with it.
 func (r *Recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir.Recovery, img *metadata.Image, log *slog.Logger, stdout io.Writer) error {
-	img, err := withBrokersFenced(img)
+	img, err := img.AheadOfLogs(time.Now()) // first, because it also ends the freeze of a switch
 	if err != nil {
-		return err
-	}
-	if img, err = img.AheadOfLogs(time.Now()); err != nil {
 		return cli.Exit(consensus.ExitConfig, err)
+	}
+	if img, err = withBrokersFenced(img); err != nil {
+		return err
 	}
 	incarnation, err := newIncarnation()
 	if err != nil {

@@ -37,6 +37,8 @@ type RecoveryReport struct {
 	// Unknown lists the partitions on this node's disk that the metadata does not
 	// assign to it.
 	Unknown []string `json:"partitions_unknown"`
+
+	mayHaveObservers bool
 }
 
 // SurvivorReport describes one surviving copy of the metadata log.
@@ -51,12 +53,13 @@ type SurvivorReport struct {
 	Written   time.Time `json:"last_written"`
 }
 
-func newRecoveryReport(cfg configs.Config, found []survivor, best survivor) RecoveryReport {
+func newRecoveryReport(cfg configs.Config, found []survivor, observers []int32, best survivor) RecoveryReport {
 	r := RecoveryReport{
 		Cluster: cfg.Cluster.ID, Node: cfg.Node.ID, Backend: cfg.Consensus.Backend, From: best.node, Has: backup.Inventory(best.image),
 		Lost: []int32{}, Absent: []string{}, OutOfSync: []string{},
 	}
-	var alive []int32
+	r.mayHaveObservers = best.image.FeatureLevel >= metadata.ObserversLevel
+	alive := slices.Clone(observers)
 	for _, s := range found {
 		alive = append(alive, s.node)
 		r.Survivors = append(r.Survivors, SurvivorReport{
@@ -121,6 +124,9 @@ func (r RecoveryReport) Print(w io.Writer) error {
 	fmt.Fprintf(w, "\nTaken from node %d: %s.\n\nWhat may be lost:\n", r.From, r.Has)
 	for _, line := range r.losses() {
 		fmt.Fprintf(w, "  - %s\n", line)
+	}
+	if r.mayHaveObservers && len(r.Lost) > 0 {
+		fmt.Fprintln(w, "\nAn observer counts as lost here unless --survivor names it. Either way it can be started again, with its records.")
 	}
 	_, err := fmt.Fprintf(w, "\nNode %d becomes the only voter. The lost nodes (%s) must never be started with their old data again.\n\n", r.Node, cmp.Or(phrase.IDs(r.Lost), "none"))
 	return err

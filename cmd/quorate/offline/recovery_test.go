@@ -1,8 +1,13 @@
 package offline
 
 import (
+	"errors"
+	"io/fs"
+	"log/slog"
 	"testing"
 
+	"github.com/quorate/quorate/core/chain"
+	"github.com/quorate/quorate/core/datadir"
 	"github.com/quorate/quorate/core/metadata"
 )
 
@@ -20,6 +25,52 @@ func TestRecoveredBrokersAreFenced(t *testing.T) {
 	for id := range int32(2) {
 		if b, ok := img.Broker(id + 1); !ok || !b.Fenced {
 			t.Errorf("broker %d is %+v, want it fenced", id+1, b)
+		}
+	}
+}
+
+func TestLatestLogThatHasTakenOver(t *testing.T) {
+	before, after := chain.Generation{Number: 1}, chain.Generation{Number: 2}
+	preparing, retiring := chain.State{Current: before, Next: &after}, chain.State{Current: after, Previous: &before}
+	damaged := errors.New("damaged")
+	for _, tt := range []struct {
+		state  chain.State
+		newLog error
+		want   int32 // the generation; 0 for an error
+	}{
+		{preparing, nil, 2},
+		{preparing, chain.ErrNotBegun, 1},
+		{preparing, damaged, 1},
+		{preparing, fs.ErrPermission, 0},
+		{retiring, nil, 2},
+		{retiring, chain.ErrNotBegun, 1},
+		{retiring, damaged, 0},
+	} {
+		got, _ := latest(datadir.Generations{State: tt.state}, slog.New(slog.DiscardHandler), func(g chain.Generation) (survivor, error) {
+			if g.Number == after.Number && tt.newLog != nil {
+				return survivor{}, tt.newLog
+			}
+			return survivor{node: int32(g.Number)}, nil
+		})
+		if got.node != tt.want {
+			t.Errorf("current generation %d, new log %v: read generation %d, want %d", tt.state.Current.Number, tt.newLog, got.node, tt.want)
+		}
+	}
+}
+
+func TestImportWaitsForTheEndOfASwitch(t *testing.T) {
+	logs := datadir.Generations{State: chain.State{Current: chain.Generation{Number: 1}, Previous: &chain.Generation{}, Highest: 1}}
+	for _, tt := range []struct {
+		name    string
+		export  metadata.Switch
+		refused bool
+	}{
+		{"from before the switch", metadata.Switch{}, true},
+		{"from its last step", metadata.Switch{Generation: 1, Highest: 1, Step: metadata.Begun}, true},
+		{"from after it", metadata.Switch{Generation: 1, Highest: 1}, false},
+	} {
+		if err := refuseSwitch(1, logs, tt.export); (err != nil) != tt.refused {
+			t.Errorf("an export %s: got %v", tt.name, err)
 		}
 	}
 }

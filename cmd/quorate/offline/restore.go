@@ -2,19 +2,18 @@ package offline
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/backup"
@@ -42,7 +41,7 @@ type Restore struct {
 
 // Run restores the node together with the others, or makes a dry run.
 func (f *Restore) Run(ctx context.Context, cfg configs.Config, stderr io.Writer) (*RestoreReport, error) {
-	r, err := f.open(quiet(cfg), stderr)
+	r, err := f.open(ctx, quiet(cfg), stderr)
 	if err != nil {
 		return nil, cli.Exit(consensus.ExitConfig, err)
 	}
@@ -55,7 +54,7 @@ func (f *Restore) Run(ctx context.Context, cfg configs.Config, stderr io.Writer)
 }
 
 // open reads the file and locks the data directory.
-func (f *Restore) open(cfg configs.Config, stderr io.Writer) (*restoration, error) {
+func (f *Restore) open(ctx context.Context, cfg configs.Config, stderr io.Writer) (*restoration, error) {
 	log, err := newLogger(cfg, stderr)
 	if err != nil {
 		return nil, err
@@ -68,12 +67,15 @@ func (f *Restore) open(cfg configs.Config, stderr io.Writer) (*restoration, erro
 		f.Keep[i] = strings.TrimSpace(f.Keep[i])
 	}
 	f.Keep, f.Without = slices.Compact(slices.Sorted(slices.Values(f.Keep))), slices.Compact(slices.Sorted(slices.Values(f.Without)))
-	dir, err := datadir.OpenForRestore(cfg.Node.DataDir, node.Identity(cfg), f.DryRun)
+	n, err := inspect(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
-	request := fmt.Sprintf("%x %s %q %v", sha256.Sum256(content), cfg.Consensus.Backend, f.Keep, f.Without)
-	return &restoration{Restore: f, cfg: cfg, log: log, dir: dir, saved: saved, request: request}, nil
+	dir, err := datadir.OpenForRestore(cfg.Node.DataDir, node.Identity(n.cfg), f.DryRun)
+	if err != nil {
+		return nil, err
+	}
+	return &restoration{Restore: f, stopped: n, log: log, dir: dir, saved: saved, sum: sha256.Sum256(content)}, nil
 }
 
 // explain adds what state the node is in, and what to do next.
@@ -98,15 +100,15 @@ const unknownNodesWait = time.Second
 // restoration is one run of `consensus snapshot restore` on one node.
 type restoration struct {
 	*Restore
-	cfg     configs.Config
+	stopped // readState renews it
 	log     *slog.Logger
 	dir     *datadir.Restore
 	saved   *metadata.Image
-	request string
+	sum     [sha256.Size]byte // of the file
 
 	// Set by readState.
 	incarnation string
-	replica     datadir.Replica
+	backend     string          // of the log that was read, which during a switch may not be the recorded one
 	present     *metadata.Image // nil if the log cannot be read
 	position    *restore.Position
 	unreadable  error
@@ -142,16 +144,23 @@ func (r *restoration) readState(ctx context.Context) (err error) {
 	if r.incarnation, err = datadir.IncarnationOf(r.dir.Path, ""); err != nil {
 		return err
 	}
-	if r.replica, err = datadir.ReplicaOf(r.dir.Path, node.Identity(r.cfg)); err != nil {
+	if r.stopped, err = inspect(ctx, r.file); err != nil {
 		return err
 	}
-	own, err := r.readOwnLog(ctx, r.cfg, r.backendLog())
-	if errors.Is(err, metadata.ErrNewer) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		return err // the log is probably intact, and must not be treated as lost
+	if r.replica.Observes() {
+		r.backend, r.present, r.position, r.unreadable = r.file.Consensus.Backend, nil, nil, nil
+		return nil
 	}
-	if r.present, r.position, r.unreadable = nil, nil, err; err == nil {
-		r.present = own.image
-		r.position = &restore.Position{Incarnation: r.incarnation, Term: own.extent.LastTerm, Index: own.extent.LastIndex, BrokerEpoch: own.image.NextBrokerEpoch}
+	own, err := r.readOwnLog(ctx, r.stopped, r.backendLog())
+	if probablyIntact(err) {
+		return err // the log must not be treated as lost
+	}
+	if r.backend, r.present, r.position, r.unreadable = r.cfg.Consensus.Backend, nil, nil, err; err == nil {
+		r.backend, r.present = cmp.Or(own.backend, r.backend), own.image
+		r.position = &restore.Position{
+			Incarnation: r.incarnation, Generation: own.image.Switch.Generation, Term: own.extent.LastTerm, Index: own.extent.LastIndex,
+			BrokerEpoch: own.image.NextBrokerEpoch,
+		}
 	}
 	return ctx.Err()
 }
@@ -176,7 +185,9 @@ func (r *restoration) address() string {
 func (r *restoration) meet() (*restore.Meeting, error) {
 	c := restore.MeetingConfig{
 		Self: restore.Hello{
-			Cluster: r.cfg.Cluster.ID, Node: r.cfg.Node.ID, Address: r.address(), DryRun: r.DryRun, Request: r.request,
+			Cluster: r.cfg.Cluster.ID, Node: r.cfg.Node.ID, Address: r.address(), DryRun: r.DryRun,
+			Options:     fmt.Sprintf("%x %q %v", r.sum, r.Keep, r.Without),
+			Request:     fmt.Sprintf("%x %s %q %v", r.sum, r.cfg.Consensus.Backend, r.Keep, r.Without),
 			Incarnation: r.incarnation, Log: r.position, Nodes: restore.NodesOf(r.saved, r.present),
 		},
 		Without: r.Without, Timeout: r.Timeout, Linger: r.Linger, Grace: unknownNodesWait,
@@ -266,6 +277,7 @@ func (r *restoration) survey() (restore.Survey, error) {
 	s := restore.Survey{
 		Node: r.cfg.Node.ID, Replica: r.replica.ID, Address: r.address(), ReplicaAddress: r.cfg.Consensus.Peer.Advertise,
 		Clock: time.Now(), Log: r.position,
+		Backend: r.backend, Generation: r.logs.Current.Number, Observer: r.replica.Observes(), Role: r.cfg.Consensus.Role,
 	}
 	known := []*metadata.Image{r.saved}
 	if r.present != nil {
@@ -290,11 +302,14 @@ func (r *restoration) apply(ctx context.Context, meeting *restore.Meeting, plan 
 	// Nodes with different plans get different incarnations, and so never form a cluster.
 	sum := sha256.Sum256(append([]byte(meeting.ID()), plan.Snapshot...))
 	s := datadir.Switch{Incarnation: hex.EncodeToString(sum[:6]), Replica: r.replicaIn(plan), Kept: r.dir.KeptName(), Moves: r.moves(&report.Report)}
+	if own := r.cfg.Consensus.Backend; plan.Backend != "" && plan.Backend != own && !s.Replica.Observes() {
+		s.From, s.To = own, plan.Backend
+	}
 	if err := r.build(ctx, meeting, plan, s); err != nil {
 		return fmt.Errorf("create the new log: %w", err)
 	}
 	kept := filepath.Join(filepath.Dir(r.dir.LogDir()), s.Kept)
-	if _, err := os.Lstat(r.dir.LogDir()); err == nil {
+	if _, err := os.Lstat(r.dir.CurrentLogDir()); err == nil && !s.Replica.Observes() {
 		report.FormerLog = kept
 	}
 	if plan.Present != nil {
@@ -316,7 +331,7 @@ func (r *restoration) apply(ctx context.Context, meeting *restore.Meeting, plan 
 	return r.dir.Commit(s)
 }
 
-// replicaIn returns this node's replica of the new log.
+// replicaIn returns this node's replica of the new log, or its identity as an observer.
 func (r *restoration) replicaIn(plan *restore.Plan) datadir.Replica {
 	own := r.replica
 	if own.ID == 0 {
@@ -325,7 +340,9 @@ func (r *restoration) replicaIn(plan *restore.Plan) datadir.Replica {
 		}
 	}
 	b, _ := plan.Image.Broker(r.cfg.Node.ID)
-	own.ID = b.Replica
+	if own.ID = b.Replica; !plan.IsMember(b.ID) {
+		return datadir.Replica{ID: own.ID, Origin: datadir.Joined, State: datadir.ReplicaObserver}
+	}
 	return own.Settled()
 }
 
@@ -348,7 +365,14 @@ func (r *restoration) moves(report *restore.Report) (moves []datadir.Move) {
 
 // build creates the new log. The backend runs until every node has all of it.
 func (r *restoration) build(ctx context.Context, meeting *restore.Meeting, plan *restore.Plan, s datadir.Switch) error {
-	spec, err := node.HostSpec(r.cfg)
+	if s.Replica.Observes() {
+		if err := r.dir.MakeLogsDir(); err != nil {
+			return err
+		}
+		_, err := restore.Exchange(ctx, meeting, restore.Built, struct{}{})
+		return err
+	}
+	spec, err := node.HostSpec(r.configFor(cmp.Or(s.To, r.cfg.Consensus.Backend)))
 	if err != nil {
 		return err
 	}

@@ -12,9 +12,6 @@ import (
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
-// usualVoters is how many replicas vote in a cluster that has grown by itself.
-const usualVoters = 5
-
 // RestoreReport is what `consensus snapshot restore` shows, before or after the restore.
 type RestoreReport struct {
 	Cluster string `json:"cluster"`
@@ -90,6 +87,9 @@ func (r *RestoreReport) printScope(w io.Writer) {
 	case len(r.Absent) > 0:
 		fmt.Fprintf(w, "These nodes do not take part, and cannot return with their old metadata log: %s.\n", phrase.IDs(r.Absent))
 	}
+	if len(r.Observers) > 0 && !r.Partial {
+		fmt.Fprintf(w, "These nodes are observers afterwards, with their partitions but no metadata log: %s.\n", phrase.IDs(r.Observers))
+	}
 	if r.Unreadable != "" {
 		fmt.Fprintf(w, "This node's metadata log cannot be read: %s.\n", r.Unreadable)
 	}
@@ -134,8 +134,8 @@ func (r *RestoreReport) printNextSteps(w io.Writer) {
 	if r.FormerMetadata != "" {
 		fmt.Fprintf(w, "To undo this restore, restore %s.\n", r.FormerMetadata)
 	}
-	if len(r.Nodes) > usualVoters {
-		fmt.Fprintf(w, "All %d nodes vote now; quorate consensus demote makes learners of those beyond %d.\n", len(r.Nodes), usualVoters)
+	if voters := len(r.Nodes) - len(r.Observers); voters > restore.UsualVoters {
+		fmt.Fprintf(w, "%d nodes vote now; quorate consensus demote makes learners of those beyond %d.\n", voters, restore.UsualVoters)
 	}
 	who := "Start the nodes once all have finished. Nodes that join later need"
 	if r.pinned {

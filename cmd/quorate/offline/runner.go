@@ -1,6 +1,9 @@
 // Package offline works on the metadata log of a stopped node: it exports the log, imports it into another backend,
 // recovers it after the loss of a majority, and restores a backup.
 //
+// The backend and the generation of a node's log come from its data directory, and only an import takes its target
+// from the config file. A new log is always generation 0.
+//
 // No operation deletes the former log. Package restore decides what a restore changes, and core/datadir switches
 // between logs safely. Errors carry the exit code of the command.
 package offline
@@ -36,17 +39,30 @@ func (o Runner) Export(ctx context.Context, cfg configs.Config, file string, std
 	if err != nil {
 		return err
 	}
-	dir, err := datadir.OpenExisting(cfg.Node.DataDir, node.Identity(cfg))
+	n, err := inspect(ctx, cfg)
+	if err != nil {
+		return cli.Exit(consensus.ExitConfig, err)
+	}
+	if n.replica.Observes() {
+		return cli.Exit(consensus.ExitConfig, fmt.Errorf("node %d is an observer, and has no metadata log to export: run this on the voters only", cfg.Node.ID))
+	}
+	dir, err := datadir.OpenExisting(cfg.Node.DataDir, node.Identity(n.cfg))
 	if err != nil {
 		return cli.Exit(consensus.ExitConfig, err)
 	}
 	defer dir.Close()
-	spec, err := node.HostSpec(cfg)
+	if next := n.logs.Next; next != nil { // the other nodes may have left this log
+		return cli.Exit(consensus.ExitConfig, switchError(cfg.Node.ID, n.logs.Current.Backend, next.Backend))
+	}
+	spec, byPosition, err := n.currentSpec()
 	if err != nil {
 		return cli.Exit(consensus.ExitConfig, err)
 	}
 	return o.launch(ctx, spec, log, func(ctx context.Context, client consensus.Client) error {
-		img, err := metadata.Export(ctx, client, consensus.Metadata, log)
+		img, err := metadata.Export(ctx, byPosition(client), consensus.Metadata, log)
+		if err == nil && img.Switch.Step != metadata.NoSwitch {
+			return cli.Exit(consensus.ExitConfig, switchError(cfg.Node.ID, img.Switch.From, img.Switch.To))
+		}
 		if err == nil {
 			err = backup.WriteExport(file, img)
 		}

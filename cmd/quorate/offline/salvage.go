@@ -1,22 +1,24 @@
 package offline
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/cmd/quorate/backup"
-	"github.com/quorate/quorate/cmd/quorate/node"
 	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/chain"
 	"github.com/quorate/quorate/core/datadir"
 	"github.com/quorate/quorate/core/metadata"
 )
@@ -25,19 +27,20 @@ import (
 type survivor struct {
 	node    int32
 	dir     string // the node's data directory
+	backend string // of the log that was read
 	written time.Time
 	extent  consensus.Extent
 	image   *metadata.Image
 }
 
 // salvagerOf returns the backend that can read a stopped node's log.
-func salvagerOf(cfg configs.Config) (consensus.Salvager, error) {
-	if newBackend, ok := server.Backends[cfg.Consensus.Backend]; ok {
+func salvagerOf(backend string) (consensus.Salvager, error) {
+	if newBackend, ok := server.Backends[backend]; ok {
 		if s, ok := newBackend().(consensus.Salvager); ok {
 			return s, nil
 		}
 	}
-	return nil, fmt.Errorf("backend %s cannot be recovered by this command, which cannot read its log without its peers; use the backend's own tools, or quorate consensus snapshot restore", cfg.Consensus.Backend)
+	return nil, fmt.Errorf("backend %s cannot be recovered by this command, which cannot read its log without its peers; use the backend's own tools, or quorate consensus snapshot restore", backend)
 }
 
 // salvageArchive takes the metadata from an archive.
@@ -56,60 +59,123 @@ func salvageArchive(cfg configs.Config, file string) (survivor, error) {
 	}, nil
 }
 
-// salvageAll reads this node's log and those in the other data directories.
-func salvageAll(s consensus.Salvager, cfg configs.Config, log string, others []string) ([]survivor, error) {
-	own, err := salvage(s, cfg, survivor{node: cfg.Node.ID, dir: cfg.Node.DataDir}, log)
+// salvageAll reads this node's log and those in the other data directories. It returns the observers among them,
+// which have no log, separately.
+func (n stopped) salvageAll(others []string, log *slog.Logger) (all []survivor, observers []int32, err error) {
+	cfg := n.cfg
+	own, err := n.salvageLatest(survivor{node: cfg.Node.ID, dir: cfg.Node.DataDir}, log)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	all := []survivor{own}
+	all = []survivor{own}
 	for _, dir := range others {
-		id, err := datadir.IdentityOf(dir)
-		switch {
-		case err != nil:
-			return nil, err
-		case id.ClusterID != cfg.Cluster.ID || id.Backend != cfg.Consensus.Backend:
-			return nil, fmt.Errorf("%s belongs to cluster %s and backend %s, not to cluster %s and backend %s: it cannot be used", dir, id.ClusterID, id.Backend, cfg.Cluster.ID, cfg.Consensus.Backend)
-		case id.NodeID == cfg.Node.ID:
-			return nil, fmt.Errorf("%s belongs to node %d itself: --survivor takes the data directories of other nodes", dir, id.NodeID)
-		}
-		ours, err := datadir.IncarnationOf(cfg.Node.DataDir, "")
+		id, observes, err := n.identifySurvivor(dir)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		if id.Incarnation != ours {
-			return nil, fmt.Errorf("%s belongs to incarnation %q of the cluster, this node to %q: it cannot be used", dir, id.Incarnation, ours)
+		if observes {
+			observers = append(observers, id)
+			continue
 		}
-		other, err := salvage(s, cfg, survivor{node: id.NodeID, dir: dir}, filepath.Join(dir, "consensus", id.Backend))
+		other, err := n.salvageLatest(survivor{node: id, dir: dir}, log)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		all = append(all, other)
 	}
-	return all, nil
+	return all, observers, nil
+}
+
+// identifySurvivor returns the node that another data directory belongs to, if it is of this cluster.
+func (n stopped) identifySurvivor(dir string) (_ int32, observes bool, err error) {
+	id, err := datadir.IdentityOf(dir)
+	switch {
+	case err != nil:
+		return 0, false, err
+	case id.ClusterID != n.cfg.Cluster.ID:
+		return 0, false, fmt.Errorf("%s belongs to cluster %s, not to cluster %s: it cannot be used", dir, id.ClusterID, n.cfg.Cluster.ID)
+	case id.NodeID == n.cfg.Node.ID:
+		return 0, false, fmt.Errorf("%s belongs to node %d itself: --survivor takes the data directories of other nodes", dir, id.NodeID)
+	}
+	if replica, err := datadir.ReplicaOf(dir, id); err != nil || replica.Observes() {
+		return id.NodeID, true, err
+	}
+	logs, err := datadir.GenerationsOf(dir)
+	if err != nil {
+		return 0, false, err
+	}
+	if logs.Highest == 0 && n.logs.Highest == 0 && id.Backend != n.cfg.Consensus.Backend { // only one of them took part in an import
+		return 0, false, fmt.Errorf("%s belongs to backend %s, not to backend %s: it cannot be used", dir, id.Backend, n.cfg.Consensus.Backend)
+	}
+	ours, err := datadir.IncarnationOf(n.cfg.Node.DataDir, "")
+	if err == nil && id.Incarnation != ours {
+		err = fmt.Errorf("%s belongs to incarnation %q of the cluster, this node to %q: it cannot be used", dir, id.Incarnation, ours)
+	}
+	return id.NodeID, false, err
+}
+
+// probablyIntact reports whether a log could not be read for a reason that says nothing about the log.
+func probablyIntact(err error) bool {
+	return errors.Is(err, metadata.ErrNewer) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}
+
+// salvageLatest reads the latest generation in a survivor's data directory that has taken over.
+func (n stopped) salvageLatest(who survivor, log *slog.Logger) (survivor, error) {
+	logs, err := datadir.GenerationsOf(who.dir)
+	if err != nil {
+		return who, err
+	}
+	return latest(logs, log, func(g chain.Generation) (survivor, error) { return n.salvage(who, g) })
+}
+
+// latest returns the latest of a node's logs that has taken over. A node that stopped during a switch has two.
+func latest(logs datadir.Generations, log *slog.Logger, read func(chain.Generation) (survivor, error)) (survivor, error) {
+	if logs.Next != nil {
+		s, err := read(*logs.Next)
+		if err == nil || probablyIntact(err) {
+			return s, err
+		}
+		if !errors.Is(err, chain.ErrNotBegun) { // the backend may never have started
+			log.Warn("cannot read the new log of an unfinished switch; using the old log", "error", err)
+		}
+	}
+	s, err := read(logs.Current)
+	if errors.Is(err, chain.ErrNotBegun) && logs.Previous != nil {
+		return read(*logs.Previous)
+	}
+	return s, err
 }
 
 // errNeedsPeers is returned by readOwnLog for a replicated backend that is not a consensus.Salvager.
 var errNeedsPeers = errors.New("this backend's log cannot be read without its peers")
 
 // readOwnLog returns the metadata in a stopped node's log, whose files it leaves untouched.
-func (o Runner) readOwnLog(ctx context.Context, cfg configs.Config, log *slog.Logger) (_ survivor, err error) {
-	own := survivor{node: cfg.Node.ID, dir: cfg.Node.DataDir}
-	dir := filepath.Join(cfg.Node.DataDir, "consensus", cfg.Consensus.Backend)
-	if _, err := os.Stat(dir); err != nil {
-		return own, fmt.Errorf("%s: %w", dir, errors.Unwrap(err))
-	}
-	if s, err := salvagerOf(cfg); err == nil {
-		return salvage(s, cfg, own, dir)
-	}
-	if !cfg.Single() {
-		return own, errNeedsPeers
-	}
-	spec, err := node.HostSpec(cfg)
+func (o Runner) readOwnLog(ctx context.Context, n stopped, log *slog.Logger) (survivor, error) {
+	own, logs := survivor{node: n.cfg.Node.ID, dir: n.cfg.Node.DataDir}, n.logs
+	logs.Current.Backend = n.cfg.Consensus.Backend // a directory without an owner records none
+	return latest(logs, log, func(g chain.Generation) (survivor, error) {
+		dir := datadir.LogDirOf(own.dir, g)
+		if _, err := os.Stat(dir); err != nil {
+			return own, fmt.Errorf("%s: %w", dir, errors.Unwrap(err))
+		}
+		if _, err := salvagerOf(g.Backend); err == nil {
+			return n.salvage(own, g)
+		}
+		if alone := n.cfg.Single() || g.Backend == configs.Solo; !alone || g.Number != logs.Current.Number {
+			return own, errNeedsPeers
+		}
+		return o.readByRunning(ctx, n, own, log)
+	})
+}
+
+// readByRunning reads the log of a cluster's only member by running its backend on a copy.
+func (o Runner) readByRunning(ctx context.Context, n stopped, own survivor, log *slog.Logger) (_ survivor, err error) {
+	spec, byPosition, err := n.currentSpec()
 	if err != nil {
 		return own, err
 	}
-	tmp, err := os.MkdirTemp(filepath.Dir(spec.Start.DataDir), "salvage-*")
+	dir := spec.Start.DataDir
+	tmp, err := os.MkdirTemp(filepath.Dir(dir), "salvage-*")
 	if err != nil {
 		return own, err
 	}
@@ -119,7 +185,7 @@ func (o Runner) readOwnLog(ctx context.Context, cfg configs.Config, log *slog.Lo
 		return own, err
 	}
 	err = Runner{Timeout: o.Timeout}.launch(ctx, spec, log, func(ctx context.Context, client consensus.Client) (err error) {
-		if own.image, err = metadata.Export(ctx, client, consensus.Metadata, log); err == nil {
+		if own.image, err = metadata.Export(ctx, byPosition(client), consensus.Metadata, log); err == nil {
 			own.extent = consensus.Extent{LastTerm: own.image.Term, LastIndex: own.image.Index}
 		}
 		return err
@@ -127,18 +193,24 @@ func (o Runner) readOwnLog(ctx context.Context, cfg configs.Config, log *slog.Lo
 	return own, err
 }
 
-// salvage reads a copy of a log, leaving the survivor's files untouched.
-func salvage(s consensus.Salvager, cfg configs.Config, who survivor, log string) (_ survivor, err error) {
+// salvage reads a copy of one generation's log, leaving the survivor's files untouched.
+func (n stopped) salvage(who survivor, g chain.Generation) (_ survivor, err error) {
+	log := datadir.LogDirOf(who.dir, g)
+	who.backend = g.Backend
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("read the metadata log of node %d in %s: %w", who.node, log, err)
 		}
 	}()
-	options, err := json.Marshal(cfg.Consensus.Options)
+	s, err := salvagerOf(g.Backend)
 	if err != nil {
 		return who, err
 	}
-	tmp, err := os.MkdirTemp(filepath.Join(cfg.Node.DataDir, "consensus"), "salvage-*")
+	options, err := n.optionsOf(g.Backend)
+	if err != nil {
+		return who, err
+	}
+	tmp, err := os.MkdirTemp(filepath.Join(n.cfg.Node.DataDir, "consensus"), "salvage-*")
 	if err != nil {
 		return who, err
 	}
@@ -146,17 +218,23 @@ func salvage(s consensus.Salvager, cfg configs.Config, who survivor, log string)
 	if who.written, err = copyTree(log, tmp); err != nil {
 		return who, err
 	}
-	remains, err := s.Salvage(tmp, options, consensus.Metadata)
+	stored, err := s.Salvage(tmp, options, consensus.Metadata)
 	if err != nil {
 		return who, err
 	}
-	who.extent = remains.Extent()
-	who.image, err = metadata.Salvage(remains)
-	if err = errors.Join(err, remains.Close()); err != nil {
+	remains := stored
+	if g.Number > 0 {
+		remains, err = chain.SuccessorRemains(stored)
+	}
+	if err == nil {
+		who.extent = remains.Extent()
+		who.image, err = metadata.Salvage(remains)
+	}
+	if err = errors.Join(err, stored.Close()); err != nil {
 		return who, err
 	}
-	if who.image.ClusterID != cfg.Cluster.ID {
-		return who, fmt.Errorf("it belongs to cluster %q, not %q", who.image.ClusterID, cfg.Cluster.ID)
+	if who.image.ClusterID != n.cfg.Cluster.ID {
+		return who, fmt.Errorf("it belongs to cluster %q, not %q", who.image.ClusterID, n.cfg.Cluster.ID)
 	}
 	return who, nil
 }
@@ -210,15 +288,12 @@ func copyFile(from, to string) error {
 	return errors.Join(err, out.Close())
 }
 
-// furthest returns the survivor with the most up-to-date log, compared as in an election:
-// by the last entry's term, then by its index.
+// furthest returns the survivor with the most up-to-date log. The generation comes first, because a log that has
+// handed over may hold further elections. Within one, logs are compared as in an election: by the last entry's term,
+// then by its index.
 func furthest(all []survivor) survivor {
-	best := all[0]
-	for _, s := range all[1:] {
-		a, b := s.extent, best.extent
-		if a.LastTerm > b.LastTerm || a.LastTerm == b.LastTerm && a.LastIndex > b.LastIndex {
-			best = s
-		}
-	}
-	return best
+	return slices.MaxFunc(all, func(a, b survivor) int {
+		return cmp.Or(cmp.Compare(a.image.Switch.Generation, b.image.Switch.Generation),
+			cmp.Compare(a.extent.LastTerm, b.extent.LastTerm), cmp.Compare(a.extent.LastIndex, b.extent.LastIndex))
+	})
 }

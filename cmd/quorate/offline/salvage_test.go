@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/metadata"
 )
 
 // Whatever a backend had before it stopped is salvaged: the snapshot, and the entries after it.
@@ -118,8 +119,10 @@ func awaitEntry(ctx context.Context, g consensus.Group, index uint64) error {
 
 func TestFurthest(t *testing.T) {
 	at := func(node int32, term, index uint64) survivor {
-		return survivor{node: node, extent: consensus.Extent{LastTerm: term, LastIndex: index}}
+		return survivor{node: node, extent: consensus.Extent{LastTerm: term, LastIndex: index}, image: metadata.Empty()}
 	}
+	switched := at(2, 3, 12)
+	switched.image.Switch.Generation = 1
 	tests := []struct {
 		name string
 		all  []survivor
@@ -128,6 +131,7 @@ func TestFurthest(t *testing.T) {
 		{"single survivor", []survivor{at(1, 1, 1)}, 1},
 		{"a longer log", []survivor{at(1, 2, 10), at(2, 2, 12)}, 2},
 		{"a later term beats a longer log", []survivor{at(1, 2, 100), at(2, 3, 12)}, 2},
+		{"a later generation beats a later term", []survivor{at(1, 9, 100), switched}, 2},
 		{"this node wins a tie", []survivor{at(3, 2, 10), at(1, 2, 10)}, 3},
 	}
 	for _, tt := range tests {

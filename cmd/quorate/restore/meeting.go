@@ -27,7 +27,9 @@ type Hello struct {
 	Node    int32
 	Address string // of its cluster listener
 	DryRun  bool
-	// Request identifies the file, the backend and the flags, which must be the same everywhere.
+	// Options identifies the file and the flags, which must be the same everywhere.
+	Options string
+	// Request is like Options, but includes the backend. It is compared instead with a version that has no Options.
 	Request string
 	// Incarnation is that of the data directory. It shows whether an interrupted restore was committed.
 	Incarnation string
@@ -268,7 +270,7 @@ func (m *Meeting) hear(h Hello) error {
 		return nil
 	case slices.Contains(m.cfg.Without, h.Node):
 		m.fail(fmt.Errorf("%w: node %d takes part, but --without names it", ErrDisagree, h.Node))
-	case h.Request != self.Request:
+	case h.Options != "" && h.Options != self.Options, h.Options == "" && h.Request != self.Request:
 		m.fail(fmt.Errorf("%w: node %d was given another file, backend, --keep or --without than node %d", ErrDisagree, h.Node, self.Node))
 	}
 	m.met[h.Node] = h

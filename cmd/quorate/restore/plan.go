@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/controller"
 	"github.com/quorate/quorate/core/metadata"
+	"github.com/quorate/quorate/core/settings"
 )
 
 // Input is what a plan depends on. Equal inputs yield equal plans.
@@ -32,8 +33,9 @@ type Plan struct {
 	Snapshot []byte
 	// Present is the metadata that is replaced, or nil if no node can read its log.
 	Present *metadata.Image
-	// Members are the replicas of the new metadata log.
+	// Members are the replicas of the new metadata log, and Backend runs it. The other nodes are observers.
 	Members []consensus.Member
+	Backend string
 
 	in      Input
 	brokers map[int32]metadata.Broker
@@ -67,6 +69,9 @@ func NewPlan(in Input) (*Plan, error) {
 			}
 		}
 	}
+	if err := p.chooseMembers(); err != nil {
+		return nil, err
+	}
 	topics, err := p.topics()
 	if err != nil {
 		return nil, err
@@ -75,7 +80,7 @@ func NewPlan(in Input) (*Plan, error) {
 	for _, t := range topics {
 		records = append(records, p.topicRecords(t)...)
 	}
-	if err := p.build(append(records, otherRecords(in.File)...)); err != nil {
+	if err := p.build(slices.Concat(records, otherRecords(in.File), p.balancingRecords())); err != nil {
 		return nil, err
 	}
 	return p, nil
@@ -88,7 +93,7 @@ func (p *Plan) takesPart(node int32) bool {
 	return slices.ContainsFunc(p.in.Surveys, func(s Survey) bool { return s.Node == node })
 }
 
-// admit makes a node a broker and a voter, with the disk and the address that it has now.
+// admit makes a node a broker, with the disk and the address that it has now.
 func (p *Plan) admit(s Survey) {
 	b := p.brokers[s.Node]
 	b.ID, b.Replica = s.Node, cmp.Or(s.Replica, b.Replica, p.unusedReplica(s.Node))
@@ -98,7 +103,6 @@ func (p *Plan) admit(s Survey) {
 		}
 	}
 	p.brokers[s.Node] = b
-	p.Members = append(p.Members, consensus.Member{ReplicaID: b.Replica, BrokerID: s.Node, Address: s.ReplicaAddress, Role: consensus.Voter})
 }
 
 // unusedReplica returns a replica id for a node that has none: its own id if no other node has that.
@@ -121,7 +125,7 @@ func (p *Plan) unusedReplica(node int32) uint64 {
 func (p *Plan) clusterRecords() []metadata.Record {
 	file, present := p.in.File, p.present()
 	records := []metadata.Record{metadata.ClusterRecord{ID: file.ClusterID}}
-	if level := max(file.FeatureLevel, present.FeatureLevel); level > metadata.FirstFeatureLevel {
+	if level := p.featureLevel(); level > metadata.FirstFeatureLevel {
 		records = append(records, metadata.FeatureLevelRecord{Level: level})
 	}
 	if next := max(file.NextProducerID, present.NextProducerID); next > 0 {
@@ -145,13 +149,34 @@ func otherRecords(file *metadata.Image) []metadata.Record {
 	return slices.DeleteFunc(file.Records(), func(rec metadata.Record) bool {
 		switch rec := rec.(type) {
 		case metadata.ClusterRecord, metadata.FeatureLevelRecord, metadata.RegisterBrokerRecord, metadata.BrokerEpochRecord,
-			metadata.ReplicaIDRecord, metadata.ProducerIDsRecord, metadata.TopicRecord, metadata.PartitionRecord:
+			metadata.ReplicaIDRecord, metadata.ProducerIDsRecord, metadata.TopicRecord, metadata.PartitionRecord, metadata.SwitchRecord:
 			return true
 		case metadata.ConfigRecord:
-			return rec.Resource.Type == metadata.TopicResource
+			return rec.Resource.Type == metadata.TopicResource || isBalancing(rec)
 		}
 		return false
 	})
+}
+
+func isBalancing(rec metadata.ConfigRecord) bool {
+	return rec.Name == settings.Cordon || rec.Name == settings.ReassignmentRate
+}
+
+// balancingRecords returns the cordons and the throttle. Like the brokers and the assignments, they are not rolled back.
+func (p *Plan) balancingRecords() []metadata.Record {
+	return slices.DeleteFunc(cmp.Or(p.Present, p.in.File).Records(), func(rec metadata.Record) bool {
+		c, ok := rec.(metadata.ConfigRecord)
+		return !ok || !isBalancing(c)
+	})
+}
+
+// featureLevel returns the highest level that the cluster is known to have had.
+func (p *Plan) featureLevel() int16 {
+	level := max(p.in.File.FeatureLevel, p.present().FeatureLevel)
+	if slices.ContainsFunc(p.in.Surveys, func(s Survey) bool { return s.Observer }) {
+		return max(level, metadata.ObserversLevel)
+	}
+	return level
 }
 
 // build sets Image. It goes through the encoding, so that the image equals what the new log yields.

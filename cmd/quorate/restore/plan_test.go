@@ -232,7 +232,7 @@ func TestChanges(t *testing.T) {
 }
 
 func TestNewest(t *testing.T) {
-	logs := []*Position{nil, {"old", 9, 900, 5}, {"new", 1, 3, 1001}, {"new", 2, 2, 1000}}
+	logs := []*Position{nil, {"old", 4, 9, 900, 5}, {"new", 0, 1, 3, 1001}, {"new", 0, 2, 2, 1000}}
 	if got := newest(logs, func(p *Position) *Position { return p }); got != 3 {
 		t.Errorf("got log %d, want the one with the latest term of the latest incarnation", got)
 	}

@@ -13,7 +13,9 @@ import (
 // Report describes a plan to the operator of one node.
 type Report struct {
 	Nodes []int32 `json:"nodes"` // that take part
-	// Absent lists the brokers that do not.
+	// Observers lists those of them that get no replica of the new log.
+	Observers []int32 `json:"observers"`
+	// Absent lists the brokers that do not take part.
 	Absent []int32 `json:"absent_nodes"`
 	// Compared is false if no metadata log could be read. Changes then lists everything in the file.
 	Compared bool     `json:"compared"`
@@ -63,11 +65,13 @@ func (p *Plan) Report(node int32) Report {
 	}
 	r := Report{
 		Absent: list(slices.DeleteFunc(slices.Sorted(maps.Keys(p.brokers)), p.takesPart)), Compared: p.Present != nil,
-		Changes: changes(p.present(), p.Image), SetAside: []Directory{}, BroughtBack: []Directory{},
+		Changes: changes(p.present(), p.Image), Observers: []int32{}, SetAside: []Directory{}, BroughtBack: []Directory{},
 		Moved: list(notes.moved), Empty: list(notes.empty), Offline: list(notes.offline), Behind: list(notes.behind),
 	}
 	for _, s := range p.in.Surveys {
-		r.Nodes = append(r.Nodes, s.Node)
+		if r.Nodes = append(r.Nodes, s.Node); !p.IsMember(s.Node) {
+			r.Observers = append(r.Observers, s.Node)
+		}
 		if s.Node != node {
 			continue
 		}

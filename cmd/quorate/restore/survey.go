@@ -22,11 +22,18 @@ type Survey struct {
 	Log            *Position // nil if the metadata log cannot be read
 	Metadata       []byte    // a snapshot of that log
 	Copies         []replica.Copy
+
+	// Backend and Generation are those of the node's log. A node without one names the backend in its config file.
+	Backend    string
+	Generation uint64
+	Observer   bool   // the data directory is an observer's
+	Role       string // consensus/role
 }
 
 // Position says how recent a metadata log is.
 type Position struct {
 	Incarnation string
+	Generation  uint64 // outranks the term, because a log that has handed over may hold further elections
 	Term, Index uint64
 	// BrokerEpoch orders incarnations, whose terms are unrelated: each begins with a higher value.
 	BrokerEpoch int64
@@ -49,7 +56,7 @@ func newest[T any](items []T, logOf func(T) *Position) int {
 	}
 	current := logOf(items[at]).Incarnation
 	return best(func(a, b *Position) bool {
-		return a.Incarnation == current && (b.Incarnation != current || cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index)) > 0)
+		return a.Incarnation == current && (b.Incarnation != current || cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index)) > 0)
 	})
 }
 

@@ -1,0 +1,198 @@
+//go:build integration
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/quorate/quorate/core/datadir"
+	"github.com/quorate/quorate/test/lab"
+)
+
+// offline runs a `quorate consensus` command on stopped nodes, all at once. Each must exit with code and print want.
+func offline(ctx context.Context, t *testing.T, nodes []*lab.Node, code int, want string, args ...string) {
+	t.Helper()
+	g, ctx := errgroup.WithContext(ctx) // the others would wait for the one that failed
+	for _, n := range nodes {
+		g.Go(func() error {
+			cmd := exec.CommandContext(ctx, binary, append([]string{"consensus"}, append(args[:len(args):len(args)], "--config", n.ConfigFile())...)...)
+			cmd.Dir = n.Dir
+			if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), want) {
+				return fmt.Errorf("node %d: %v: %v, want exit code %d and %q:\n%s", n.ID, args, err, code, want, out) //nolint:errorlint // err may be nil
+			}
+			return nil
+		})
+	}
+	must(t, g.Wait())
+}
+
+// endNodes kills every broker, and waits until the plugins have released their ports and files.
+func endNodes(ctx context.Context, t *testing.T, c *lab.Cluster) {
+	t.Helper()
+	for _, n := range c.Nodes() {
+		must(t, n.End())
+	}
+	must(t, lab.Await(ctx, "the plugins to exit", func(context.Context) (bool, string) {
+		pids, err := c.Plugins()
+		return err == nil && len(pids) == 0, fmt.Sprint(pids, err)
+	}))
+}
+
+// awaitRetired waits until nodes have set the first log aside, which they do just after a switch has ended.
+func awaitRetired(ctx context.Context, t *testing.T, nodes []*lab.Node, backend string) {
+	t.Helper()
+	for _, n := range nodes {
+		must(t, lab.Await(ctx, "the old log to be retired", func(context.Context) (bool, string) {
+			_, err := os.Stat(filepath.Join(n.DataDir(), "consensus", backend+".retired"))
+			return err == nil, fmt.Sprint(err)
+		}))
+	}
+}
+
+// wantFirstGeneration checks that nodes have only a plain log of this backend, and no other under a generation's name.
+func wantFirstGeneration(t *testing.T, nodes []*lab.Node, backend string) {
+	t.Helper()
+	for _, n := range nodes {
+		logs, err := datadir.GenerationsOf(n.DataDir())
+		must(t, err)
+		later, err := filepath.Glob(filepath.Join(n.DataDir(), "consensus", "*@[0-9]"))
+		must(t, err)
+		if logs.Current.Backend != backend || logs.Highest != 0 || len(logs.All()) != 1 || len(later) > 0 {
+			t.Errorf("node %d has %+v and %v, want generation 0 of %s", n.ID, logs.State, later, backend)
+		}
+	}
+}
+
+// filledTopic returns a finished workload on a new topic with these replicas.
+func filledTopic(ctx context.Context, t *testing.T, c *lab.Cluster, topic string, replicas ...*lab.Node) *lab.Workload {
+	t.Helper()
+	must(t, c.CreateTopicOn(ctx, topic, 1, replicas...))
+	w, err := lab.StartWorkload(ctx, c.Bootstrap(), topic, 1, 500, 1)
+	must(t, err)
+	must(t, w.AwaitProgress(ctx, 50))
+	must(t, w.Stop(ctx))
+	return w
+}
+
+// Import, restore and recovery each follow a live switch, in a cluster with an observer and a voter that joined later.
+func TestOfflineCommandsAfterASwitch(t *testing.T) {
+	for i, first := range backends {
+		t.Run(first, func(t *testing.T) {
+			second := backends[1-i]
+			c := start(t, lab.Options{Backend: first, Nodes: 3, Kafka: map[string]any{"min.insync.replicas": 1}})
+			ctx, founders := within(t, 2*time.Minute), c.Nodes()
+			observer, err := c.Grow(1, "observer")
+			must(t, err)
+			joiner, err := c.Grow(1, "voter")
+			must(t, err)
+			must(t, lab.StartNodes(ctx, observer[0], joiner[0]))
+			awaitMembers(ctx, t, founders, 1, 2, 3, 5)
+			loads := []*lab.Workload{filledTopic(ctx, t, c, "observed", observer...), filledTopic(ctx, t, c, "joined", joiner...), filledTopic(ctx, t, c, "founded", founders...)}
+			restart := func() {
+				t.Helper()
+				must(t, c.Start(ctx))
+				must(t, c.Node(1).AwaitTopic(ctx, "founded", 3))
+				for _, w := range loads {
+					must(t, w.Verify(ctx, c.Bootstrap()...))
+				}
+			}
+
+			// The files already wish for the first backend again when the second one's log is exported.
+			must(t, c.Switch(ctx, second))
+			loads = append(loads, filledTopic(ctx, t, c, "switched", founders...))
+			awaitRetired(ctx, t, founders[:1], first)
+			endNodes(ctx, t, c)
+			must(t, c.Wish(ctx, first))
+			export := filepath.Join(c.Dir, "metadata.export")
+			offline(ctx, t, founders, 0, "4 topics", "export", "--file", export, "--linger", "2s")
+			offline(ctx, t, observer, 78, "is an observer", "export", "--file", export)
+			offline(ctx, t, founders[:1], 78, "already uses "+second, "import", "--file", export, "--backend", second)
+			leftOver := filepath.Join(c.Node(1).DataDir(), "consensus", first)
+			must(t, os.Rename(leftOver+".retired", leftOver))
+			offline(ctx, t, founders, 0, "imported into "+first, "import", "--file", export, "--linger", "2s")
+			offline(ctx, t, observer, 0, "needs no import", "import", "--file", export)
+			offline(ctx, t, joiner, 0, "is now an observer", "import", "--file", export)
+			wantFirstGeneration(t, c.Nodes()[:3], first)
+			restart()
+
+			must(t, c.Switch(ctx, second))
+			must(t, c.CreateTopicOn(ctx, "mistake", 1, observer...))
+			endNodes(ctx, t, c)
+			offline(ctx, t, c.Nodes(), 0, "mistake", "snapshot", "restore", "--file", export)
+			wantFirstGeneration(t, founders, second)
+			if r, err := datadir.ReplicaOf(observer[0].DataDir(), datadir.Identity{}); err != nil || !r.Observes() {
+				t.Errorf("the observer now has %+v, %v", r, err)
+			}
+			restart()
+
+			must(t, c.Switch(ctx, first))
+			endNodes(ctx, t, c)
+			offline(ctx, t, observer, 78, "is an observer", "recover", "--dry-run")
+			offline(ctx, t, founders[:1], 0, "lost nodes (3,5)", "recover", "--yes", "--i-understand-that-data-may-be-lost",
+				"--survivor", c.Node(2).DataDir(), "--survivor", observer[0].DataDir())
+			wantFirstGeneration(t, founders[:1], first)
+			must(t, lab.StartNodes(ctx, c.Node(1), observer[0]))
+			must(t, c.Node(1).AwaitTopic(ctx, "observed", 1))
+			must(t, loads[0].Verify(ctx, c.Node(1).Client))
+			must(t, loads[2].Verify(ctx, c.Node(1).Client))
+		})
+	}
+}
+
+// rewind makes a stopped node that has switched once look as if it had stopped before it recorded the new log as its own.
+func rewind(t *testing.T, n *lab.Node, from, to string) {
+	t.Helper()
+	old := filepath.Join(n.DataDir(), "consensus", from)
+	must(t, os.Rename(old+".retired", old))
+	file := filepath.Join(n.DataDir(), "meta.properties")
+	content, err := os.ReadFile(file)
+	must(t, err)
+	lines := fmt.Sprintf(`quorate.backend=%s
+quorate.generations={"current":{"number":0,"backend":%[1]q},"next":{"number":1,"backend":%q},"highest":1,"first":%[1]q}`, from, to)
+	must(t, os.WriteFile(file, regexp.MustCompile(`quorate.backend=.*\nquorate.generations=.*`).ReplaceAll(content, []byte(lines)), 0o600))
+}
+
+// Node 1 has a new log that has begun, node 2 has only the old log, and node 3 has finished the switch.
+func TestOfflineCommandsDuringASwitch(t *testing.T) {
+	for i, from := range backends {
+		t.Run(from, func(t *testing.T) {
+			to := backends[1-i]
+			c := start(t, lab.Options{Backend: from, Nodes: 3})
+			ctx, nodes := within(t, 2*time.Minute), c.Nodes()
+			before := filledTopic(ctx, t, c, "before", nodes...)
+			must(t, c.Switch(ctx, to))
+			after := filledTopic(ctx, t, c, "after", nodes...)
+			backup := filepath.Join(c.Dir, "metadata.qa")
+			if out, errs, err := c.Run(ctx, "consensus", "snapshot", "save", backup); err != nil {
+				t.Fatalf("snapshot save: %v\n%s%s", err, out, errs)
+			}
+			awaitRetired(ctx, t, nodes, from)
+			endNodes(ctx, t, c)
+			rewind(t, c.Node(1), from, to)
+			rewind(t, c.Node(2), from, to)
+			must(t, os.RemoveAll(filepath.Join(c.Node(2).DataDir(), "consensus", to+"@1")))
+
+			offline(ctx, t, nodes[:1], 78, "stopped during a switch from "+from, "export", "--file", "unwritten")
+			offline(ctx, t, nodes[:1], 78, "stopped during a switch from "+from, "import", "--file", backup)
+			offline(ctx, t, nodes[:1], 0, "2 topics", "recover", "--dry-run")
+			offline(ctx, t, nodes[1:2], 0, "1 topic ", "recover", "--dry-run")
+			offline(ctx, t, nodes[1:2], 0, "Taken from node 3", "recover", "--dry-run", "--survivor", c.Node(3).DataDir())
+
+			offline(ctx, t, nodes, 0, "No topic, setting", "snapshot", "restore", "--file", backup)
+			wantFirstGeneration(t, nodes, to)
+			must(t, c.Start(ctx))
+			must(t, before.Verify(ctx, c.Bootstrap()...))
+			must(t, after.Verify(ctx, c.Bootstrap()...))
+		})
+	}
+}
