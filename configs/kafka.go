@@ -51,7 +51,9 @@ func kafkaNode(doc string) *node {
 
 // listed reports whether a setting offers a choice: it is a key of this section and has more than
 // one value.
-func listed(s settings.Setting) bool { return s.Key == "" && s.Scope == settings.Anywhere && !s.Fixed() }
+func listed(s settings.Setting) bool {
+	return s.Key == "" && s.Scope == settings.Anywhere && !s.Fixed()
+}
 
 // valueOf says what a setting must look like in the file.
 func valueOf(s settings.Setting) value {

@@ -174,12 +174,15 @@ func TestRebalanceAndDrainUnderLoad(t *testing.T) {
 		must(t, dead.Start())
 		must(t, dead.AwaitReady(ctx))
 		o.awaitBroker(ctx, int32(dead.ID), false)
-		dirs, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(ctx, client.Broker(dead.ID))
+		restarted, err := lab.Client(dead.Client) // the other client's connection to it is dead
+		must(t, err)
+		defer restarted.Close()
+		dirs, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(ctx, restarted.Broker(dead.ID))
 		must(t, err)
 		if !dirs.Dirs[0].IsCordoned {
 			t.Errorf("DescribeLogDirs v%d shows no cordon", dirs.Version)
 		}
-		must(t, kadm.NewClient(client).FindGroupCoordinators(ctx, "group").Error())
+		must(t, kadm.NewClient(restarted).FindGroupCoordinators(ctx, "group").Error())
 		o.run(ctx, "cluster rebalance")
 		o.wantEven(ctx, remaining...)
 

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -25,7 +26,7 @@ func offline(ctx context.Context, t *testing.T, nodes []*lab.Node, code int, wan
 	g, ctx := errgroup.WithContext(ctx) // the others would wait for the one that failed
 	for _, n := range nodes {
 		g.Go(func() error {
-			cmd := exec.CommandContext(ctx, binary, append([]string{"consensus"}, append(args[:len(args):len(args)], "--config", n.ConfigFile())...)...)
+			cmd := exec.CommandContext(ctx, binary, slices.Concat([]string{"consensus"}, args, []string{"--config", n.ConfigFile()})...)
 			cmd.Dir = n.Dir
 			if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), want) {
 				return fmt.Errorf("node %d: %v: %v, want exit code %d and %q:\n%s", n.ID, args, err, code, want, out) //nolint:errorlint // err may be nil
