@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"github.com/quorate/quorate/core"
 	"github.com/quorate/quorate/core/interbroker"
 	"github.com/quorate/quorate/core/membership"
+	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/observer"
 )
 
@@ -29,7 +31,7 @@ func freeAddress(t *testing.T) string {
 }
 
 // startJoinable starts a single broker whose backend supports that many members.
-func startJoinable(t *testing.T, address string, maxMembers int) *testBroker {
+func startJoinable(t *testing.T, address string, maxMembers int, level int16) *testBroker {
 	t.Helper()
 	fake := consensustest.NewFakeCluster(maxMembers).Replica(1)
 	fake.Elect(1)
@@ -40,6 +42,10 @@ func startJoinable(t *testing.T, address string, maxMembers int) *testBroker {
 		_, err = fake.ChangeMembers(t.Context(), consensus.Metadata, members.ConfigIndex, []consensus.Change{remove})
 		must(t, err)
 	}
+	payload, err := metadata.EncodeRecords([]metadata.Record{metadata.ClusterRecord{ID: "test"}, metadata.FeatureLevelRecord{Level: level}})
+	must(t, err)
+	data := consensus.Envelope{ExpectedTerm: 1, Sequence: 1, Payload: payload}.Append(nil)
+	must(t, fake.Propose(t.Context(), consensus.Proposal{Group: consensus.Metadata, Term: 1, Sequence: 1, Data: data}).Err)
 	cfg := testConfig(t, 1)
 	cfg.ClusterBind, cfg.ClusterAdvertise, cfg.Peers = address, address, map[int32]string{1: address}
 	return &testBroker{addr: runBroker(t, cfg, fake), log: fake}
@@ -48,7 +54,7 @@ func startJoinable(t *testing.T, address string, maxMembers int) *testBroker {
 // A backend without room gets observers. They read the log on the cluster listener only, because it holds credentials.
 func TestObserver(t *testing.T) {
 	address := freeAddress(t)
-	leader := startJoinable(t, address, 1)
+	leader := startJoinable(t, address, 1, metadata.ObserversLevel)
 	ctx := within(t, 30*time.Second)
 	cfg := testConfig(t, 2)
 	cfg.ClusterBind, cfg.ReplicaAddress, cfg.Peers = freeAddress(t), "node:7101", map[int32]string{1: address}
@@ -97,8 +103,17 @@ func TestObserver(t *testing.T) {
 }
 
 func TestJoin(t *testing.T) {
+	for _, level := range []int16{metadata.ObserversLevel - 1, metadata.ObserversLevel} {
+		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
+			t.Parallel()
+			testJoin(t, level)
+		})
+	}
+}
+
+func testJoin(t *testing.T, level int16) {
 	address := freeAddress(t)
-	b := startJoinable(t, address, 9)
+	b := startJoinable(t, address, 9, level)
 	ctx := within(t, 30*time.Second)
 	log := slog.New(slog.DiscardHandler)
 	newcomer := func(id int32, cluster string) membership.Node {
@@ -112,6 +127,9 @@ func TestJoin(t *testing.T) {
 	if first.Replica != 2 || len(first.Members) != 2 || first.Members[1].Address != "node:7101" {
 		t.Errorf("got %+v, want replica 2", first)
 	}
+	if named := first.Generation.Backend != ""; named != (level >= metadata.ObserversLevel) {
+		t.Errorf("got the generation %+v at level %d", first.Generation, level)
+	}
 	// The node never started. When it asks again, it gets a new id that replaces the first.
 	second, err := membership.Join(ctx, newcomer(2, "test"), log)
 	must(t, err)
@@ -124,6 +142,14 @@ func TestJoin(t *testing.T) {
 		if _, err := membership.Join(ctx, n, log); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("got %v, want %q", err, name)
 		}
+	}
+	watcher := newcomer(5, "test")
+	waiting, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	watcher.Role, watcher.Waiting = membership.Observer, giveUp
+	got, _ := membership.Join(waiting, watcher, log)
+	if reason := fmt.Sprint(context.Cause(waiting)); got.Observer == strings.Contains(reason, "observers need feature level 4") || got.Observer != (level >= metadata.ObserversLevel) {
+		t.Errorf("an observer at level %d: got %+v, %s", level, got, reason)
 	}
 	impatient, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()

@@ -28,7 +28,7 @@ type Config struct {
 	// HasPartitions makes Run fail with ErrUnknownDisk unless the disk is registered.
 	HasPartitions bool
 	// PollWait is how long an idle fetch waits at its source. A source that takes as long again is
-	// left, so it should be a third of the broker's session timeout.
+	// left, so it should be a third of the broker's session timeout. At most ten seconds are used.
 	PollWait time.Duration
 	// Brokers returns the ids of the brokers that can be reached without Client.Address.
 	Brokers func() []int32
@@ -60,6 +60,7 @@ type Client struct {
 
 // New returns the client of an observer. local is not used before TurnLocal, except for certificates.
 func New(cfg Config, local consensus.Client, peers interbroker.Caller, log *slog.Logger) *Client {
+	cfg.PollWait = min(cfg.PollWait, maxWait)
 	c := &Client{
 		cfg: cfg, local: local, peers: peers, log: log.With("component", "observer"), started: time.Now(),
 		fetched: make(chan struct{}, 1), turned: make(chan struct{}),
