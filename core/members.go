@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/chain"
 	"github.com/quorate/quorate/core/interbroker"
 	"github.com/quorate/quorate/core/membership"
 	"github.com/quorate/quorate/core/observer"
@@ -121,22 +122,24 @@ func (b *Broker) runMembership(ctx context.Context) error {
 
 func (b *Broker) removalWatch() *membership.RemovalWatch {
 	w := &membership.RemovalWatch{
-		Self:       b.cfg.Member(),
-		Replica:    b.consensus.ReplicaID,
-		Leadership: func() (consensus.Leadership, <-chan struct{}) { return b.consensus.LeaderFor(consensus.Metadata) },
-		Brokers:    b.registeredAddresses,
-		Generation: func() uint64 { return 0 },
-		Log:        b.log,
+		Self:        b.cfg.Member(),
+		Replica:     b.consensus.ReplicaID,
+		Leadership:  func() (consensus.Leadership, <-chan struct{}) { return b.consensus.LeaderFor(consensus.Metadata) },
+		Brokers:     b.registeredAddresses,
+		Generations: func() []observer.Generation { return nil },
+		Log:         b.log,
 	}
 	if log := b.consensus.Chain; log != nil {
 		// A promoted observer's client still knows a leader while its replica waits for one.
 		w.Leadership = func() (consensus.Leadership, <-chan struct{}) { return log.LeaderFor(consensus.Metadata) }
-		w.Generation = func() uint64 {
+		w.Generations = func() (all []observer.Generation) {
 			state := log.State()
-			if state.Next != nil {
-				return state.Next.Number
+			for _, g := range []*chain.Generation{&state.Current, state.Next, state.Previous} {
+				if g != nil {
+					all = append(all, observer.Generation{Number: g.Number, Backend: g.Backend})
+				}
 			}
-			return state.Current.Number
+			return all
 		}
 	}
 	return w

@@ -155,6 +155,9 @@ func (a *API) awaitCaughtUp(ctx context.Context, id uint64) error {
 	tick := time.NewTicker(catchUpPoll)
 	defer tick.Stop()
 	for {
+		if !a.quorum.Leads() {
+			return consensus.ErrNotLeader // only a leader knows its peers' progress
+		}
 		for _, p := range s.Peers {
 			if p.ReplicaID == id && p.Match >= goal {
 				return nil

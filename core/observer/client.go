@@ -1,6 +1,7 @@
 package observer
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -163,17 +164,19 @@ func (c *Client) adopt(v View) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	old := c.view
-	if v.Leader == consensus.NoLeader || v.Term < old.Term {
+	// Terms compare only within a generation: the old log holds elections until it is retired.
+	age := cmp.Or(cmp.Compare(v.Generation.Number, old.Generation.Number), cmp.Compare(v.Term, old.Term))
+	if v.Leader == consensus.NoLeader || age < 0 {
 		c.addLeadsLocked(v.Addresses, false)
 		return false
 	}
-	if v.Term == old.Term && v.ConfigIndex < old.ConfigIndex {
+	if age == 0 && v.ConfigIndex < old.ConfigIndex {
 		c.view.Leader = v.Leader // the source has yet to see the latest change of members
 	} else {
 		c.view = v
 		c.addLeadsLocked(v.Addresses, true)
 	}
-	if v.Term != old.Term || v.Leader != old.Leader {
+	if age != 0 || v.Leader != old.Leader {
 		signal(&c.elected)
 	}
 	if !slices.Equal(c.view.Members, old.Members) || !maps.Equal(c.view.Addresses, old.Addresses) {

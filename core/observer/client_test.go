@@ -169,6 +169,17 @@ func TestFollowsThroughASwitch(t *testing.T) {
 	})
 }
 
+// A member that restarts during a switch can name a leader of the old log, whose terms have overtaken the new one's.
+func TestLeaderOfTheNewestGeneration(t *testing.T) {
+	c := New(Config{}, nil, nil, discard)
+	for _, step := range []struct{ generation, term, leader, want uint64 }{{0, 9, 1, 1}, {1, 7, 2, 2}, {0, 10, 3, 2}, {1, 6, 3, 2}, {1, 8, 3, 3}} {
+		c.adopt(View{Generation: Generation{Number: step.generation}, Term: step.term, Leader: step.leader})
+		if lead, _ := c.LeaderFor(consensus.Metadata); lead.Leader != step.want {
+			t.Errorf("after %+v the leader is %d", step, lead.Leader)
+		}
+	}
+}
+
 func TestFindsTheMembers(t *testing.T) {
 	bubble(t, func(t *testing.T, c *cluster) {
 		first := c.observe(8, nil, 1).start()

@@ -51,13 +51,15 @@ func NewSource(cfg SourceConfig, calls interbroker.Calls) *Source {
 
 // View returns what this broker knows of the log; ok is false on an observer.
 func (s *Source) View() (v View, ok bool) {
+	before, _ := s.cfg.Generation()
 	lead, _ := s.cfg.Replica.LeaderFor(consensus.Metadata)
 	// The members are read first. No switch ends without all of them, so a node that finds itself
 	// among them also finds the generation that it has to run.
 	members := s.cfg.Members()
 	v = View{Term: lead.Term, ConfigIndex: members.ConfigIndex, Members: members.Members, Addresses: map[int32]string{}}
 	v.Generation, ok = s.cfg.Generation()
-	if slices.ContainsFunc(v.Members, func(m consensus.Member) bool { return m.ReplicaID == lead.Leader }) {
+	settled := v.Generation == before // otherwise the term may be the previous generation's
+	if settled && slices.ContainsFunc(v.Members, func(m consensus.Member) bool { return m.ReplicaID == lead.Leader }) {
 		v.Leader = lead.Leader
 	}
 	img, _ := s.cfg.Tail.Image()
