@@ -38,7 +38,7 @@ type backend struct {
 func newBackend(r *rand.Rand, name string, port int) *backend {
 	return &backend{
 		name: name, port: port,
-		latency:         oneOf[time.Duration](r, 1, 5, 5, 30) * time.Millisecond,
+		latency:         time.Duration(oneOf(r, 1, 5, 5, 30)) * time.Millisecond,
 		election:        oneOf(r, 150*time.Millisecond, slowestElection),
 		startup:         oneOf(r, 10*time.Millisecond, 200*time.Millisecond),
 		batch:           oneOf(r, 1, 64, 64),
