@@ -57,6 +57,7 @@ var sameLayer = [][2]string{
 	{"consensus/host", "consensus/sdk"},
 	{"consensus/consensustest", "consensus/host"}, // the kit drives backends through the client that the broker uses
 	{"plugins", "plugins/seglog"},
+	{"test/sim/cluster", "test/sim/shim"}, // the simulation pauses a broker at the locks that it is compiled with
 }
 
 // Rules is the complete and authoritative list of import rules.
