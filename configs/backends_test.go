@@ -92,10 +92,14 @@ QUORATE_CONSENSUS__ROLE=observer
 
 func TestJoinable(t *testing.T) {
 	for file, want := range map[string]bool{
-		"node: {id: 1}":                                         false,
-		`cluster: {bind: "127.0.0.1:7001"}`:                     true,
-		`cluster: {peers: {1: "127.0.0.1:7001"}}`:               true,
-		`cluster: {bind: "0.0.0.0:7001", insecure_peers: true}`: false,
+		"node: {id: 1}":                                                         false,
+		`cluster: {bind: "127.0.0.1:7001"}`:                                     true,
+		`cluster: {peers: {1: "127.0.0.1:7001"}}`:                               true,
+		`cluster: {bind: "0.0.0.0:7001", insecure_peers: true}`:                 false,
+		`cluster: {bind: "127.0.0.1:9092"}`:                                     false,
+		`{cluster: {bind: "127.0.0.1:7001"}, kafka: {authorizer.enable: true}}`: false,
+		`{cluster: {bind: "127.0.0.1:7001"}, listeners: [{name: a, bind: "127.0.0.1:1", sasl: [SCRAM-SHA-256]}]}`: false,
+		`{cluster: {bind: "127.0.0.1:7001", insecure_peers: true}, kafka: {authorizer.enable: true}}`:             true,
 	} {
 		if cfg := mustLoad(t, file); cfg.Joinable() != want {
 			t.Errorf("%s: got %t, want %t", file, !want, want)

@@ -17,7 +17,7 @@ func (l *loader) check(c *Config) {
 	l.valueProblems = len(l.problems.List)
 	for _, f := range []func(*Config){
 		l.checkNode, l.checkListeners, l.checkSockets, l.checkPeers, l.checkOwnPorts, l.checkPlaintextPeers, l.checkConsensus,
-		l.checkChoice, l.checkBackends, l.checkKafka, l.checkAdmin, l.checkSASL, l.checkFirstUser, l.checkAuthSettings, l.warnOfBypasses, l.warnOfCredentials,
+		l.checkChoice, l.checkBackends, l.checkKafka, l.checkAdmin, l.checkSASL, l.checkFirstUser, l.checkAuthSettings, l.warnOfBypasses, l.warnOfCredentials, l.warnIfClosed,
 	} {
 		f(c)
 	}
@@ -122,7 +122,7 @@ func (l *loader) checkSockets(c *Config) {
 	for i, x := range c.Listeners {
 		all = append(all, socket{"listeners/" + strconv.Itoa(i) + "/bind", x.Bind})
 	}
-	if c.Joinable() {
+	if !c.Single() {
 		all = append(all, socket{"cluster/bind", c.Cluster.Bind})
 	}
 	if c.Consensus.Backend != Solo {

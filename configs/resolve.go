@@ -15,12 +15,6 @@ const anyPort = "127.0.0.1:0"
 // Single reports whether the cluster is this node alone.
 func (c *Config) Single() bool { return len(c.Cluster.Peers) <= 1 && !c.Cluster.Join }
 
-// Joinable reports whether the node listens for other brokers. A single node does if it has an address for them.
-func (c *Config) Joinable() bool {
-	host, port, err := net.SplitHostPort(c.Cluster.Advertise)
-	return !c.Single() || err == nil && !wildcard(host) && port != "0" && !anyPortOf(c.Cluster.Bind)
-}
-
 // resolve fills in empty values that can be derived from other keys.
 func (c *Config) resolve() {
 	for i := range c.Listeners {
