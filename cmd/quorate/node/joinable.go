@@ -28,6 +28,7 @@ func (n *Node) admitJoiners() (release func()) {
 	bound, err := net.Listen("tcp", s.bind)
 	if err != nil {
 		n.unbound, n.broker.ClusterBind = s.explain(err, n.cfg.Origins[s.key]), ""
+		n.log.Warn("other nodes cannot join this one", "error", n.unbound)
 		return func() {}
 	}
 	n.broker.Server.Listen = func(address string) (net.Listener, error) {
@@ -39,18 +40,26 @@ func (n *Node) admitJoiners() (release func()) {
 	return func() { bound.Close() }
 }
 
-// stayJoinable returns once other nodes can join this one, or ctx ends. It fails if some have joined, and the
-// cluster listener could not be bound.
-func (n *Node) stayJoinable(ctx context.Context, b *backends, log *chain.Log, replica uint64) error {
-	if n.unbound == nil {
-		b.keepReachable(ctx, log, replica)
-		return nil
+// watchForJoiners waits until the cluster of a node whose file names no peers has other brokers, or ctx ends. It fails
+// if those cannot reach the node. Call it once the image is up to date.
+func (n *Node) watchForJoiners(ctx context.Context, log *chain.Log) error {
+	for {
+		img, newer := log.Image()
+		for b := range img.Brokers() {
+			if b.ID == n.cfg.Node.ID {
+				continue
+			}
+			if n.unbound == nil {
+				n.log.Warn("the cluster has grown, but this node's file names no other node: list them in cluster/peers and restart, or it would found a second cluster after losing its disk", "other_node", b.ID)
+			}
+			return n.unbound
+		}
+		select {
+		case <-newer:
+		case <-ctx.Done():
+			return nil
+		}
 	}
-	if m, err := log.Members(ctx, consensus.Metadata); err == nil && len(m.Members) > 1 {
-		return n.unbound
-	}
-	n.log.Warn("other nodes cannot join this one", "error", n.unbound)
-	return nil
 }
 
 // keepReachable corrects the address at which the metadata log lists a single node. The log may date from

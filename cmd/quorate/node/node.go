@@ -152,7 +152,10 @@ func (n *Node) serve(ctx context.Context, b *backends, log *chain.Log, replica d
 	g.Go(func() error { return log.Run(supervised) })
 	g.Go(func() error { return b.checkWishes(supervised) })
 	if n.cfg.Joinable() {
-		g.Go(func() error { return n.stayJoinable(supervised, b, log, replica.ID) })
+		g.Go(func() error {
+			b.keepReachable(supervised, log, replica.ID)
+			return nil
+		})
 	}
 	g.Go(func() error {
 		defer stopBackends()
@@ -168,6 +171,9 @@ func (n *Node) serve(ctx context.Context, b *backends, log *chain.Log, replica d
 				debug.FreeOSMemory() // half of a large node's heap is garbage left by startup
 				return nil
 			})
+			if n.cfg.Single() {
+				g.Go(func() error { return n.watchForJoiners(supervised, log) })
+			}
 			if n.opts.Ready != nil {
 				n.opts.Ready()
 			}
