@@ -67,7 +67,11 @@ func (d *Dir) prepareImport(export string) error {
 	if err != nil {
 		return err
 	}
-	if from == d.id.Backend {
+	r, err := ReplicaOf(d.Path, d.id)
+	if err != nil {
+		return err
+	}
+	if from == d.id.Backend && !r.Observes() {
 		return nil // already imported; the node still helps its peers to finish
 	}
 	log := filepath.Join(d.Path, "consensus", d.id.Backend)
@@ -111,6 +115,9 @@ func (d *Dir) Adopt() error {
 	r, err := ReplicaOf(d.Path, d.id)
 	if err != nil {
 		return err
+	}
+	if r.Observes() {
+		r = r.Settled()
 	}
 	return d.adopt(r)
 }

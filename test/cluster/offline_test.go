@@ -110,8 +110,13 @@ func TestOfflineCommandsAfterASwitch(t *testing.T) {
 
 			// The files already wish for the first backend again when the second one's log is exported.
 			must(t, c.Switch(ctx, second))
-			loads = append(loads, filledTopic(ctx, t, c, "switched", founders...))
+			older := filepath.Join(c.Dir, "older.qa")
+			if out, errs, err := c.Run(ctx, "consensus", "snapshot", "save", older); err != nil {
+				t.Fatalf("snapshot save: %v\n%s%s", err, out, errs)
+			}
+			loads = append(loads, filledTopic(ctx, t, c, "switched", observer...))
 			awaitRetired(ctx, t, founders[:1], first)
+			must(t, observer[0].Stop(ctx)) // a node removes only the partitions that its checkpoint lists
 			endNodes(ctx, t, c)
 			must(t, c.Wish(ctx, first))
 			export := filepath.Join(c.Dir, "metadata.export")
@@ -121,6 +126,7 @@ func TestOfflineCommandsAfterASwitch(t *testing.T) {
 			leftOver := filepath.Join(c.Node(1).DataDir(), "consensus", first)
 			must(t, os.Rename(leftOver+".retired", leftOver))
 			offline(ctx, t, founders, 0, "imported into "+first, "import", "--file", export, "--linger", "2s")
+			offline(ctx, t, observer, 78, "switched-0, topic id", "import", "--file", older)
 			offline(ctx, t, observer, 0, "needs no import", "import", "--file", export)
 			offline(ctx, t, joiner, 0, "is now an observer", "import", "--file", export)
 			wantFirstGeneration(t, c.Nodes()[:3], first)
@@ -196,4 +202,34 @@ func TestOfflineCommandsDuringASwitch(t *testing.T) {
 			must(t, after.Verify(ctx, c.Bootstrap()...))
 		})
 	}
+}
+
+// Another node has joined a node whose config file lists only itself. The two meet in a restore. Then the observer is
+// listed in both files, and so gets a replica of an imported log.
+func TestOfflineCommandsOnAGrownSingleNode(t *testing.T) {
+	c := start(t, lab.Options{Backend: backends[0], Nodes: 1, Joinable: true})
+	ctx, first := within(t, 2*time.Minute), c.Node(1)
+	added, err := c.Grow(1, "observer")
+	must(t, err)
+	must(t, lab.StartNodes(ctx, added...))
+	load := filledTopic(ctx, t, c, "orders", added...)
+	backup := filepath.Join(c.Dir, "metadata.qa")
+	if out, errs, err := c.Run(ctx, "consensus", "snapshot", "save", backup); err != nil {
+		t.Fatalf("snapshot save: %v\n%s%s", err, out, errs)
+	}
+	endNodes(ctx, t, c)
+	offline(ctx, t, c.Nodes(), 0, "observers afterwards", "snapshot", "restore", "--file", backup, "--timeout", "30s")
+
+	incarnation, err := datadir.IncarnationOf(first.DataDir(), "")
+	must(t, err)
+	for _, n := range c.Nodes() {
+		must(t, n.Edit(func(file map[string]any) {
+			file["cluster"] = map[string]any{"id": "lab", "peers": map[int]string{1: first.Broker, 2: added[0].Broker}}
+			file["consensus"] = map[string]any{"backend": backends[1], "incarnation": incarnation, "peers": map[int]string{1: first.Raft, 2: added[0].Raft}}
+		}))
+	}
+	offline(ctx, t, c.Nodes(), 0, "voters are nodes 1,2", "import", "--file", backup, "--linger", "2s", "--timeout", "30s")
+	must(t, c.Start(ctx))
+	awaitMembers(ctx, t, c.Nodes(), 1, 2)
+	must(t, load.Verify(ctx, c.Bootstrap()...))
 }

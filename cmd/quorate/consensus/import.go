@@ -23,8 +23,9 @@ far above those of the export, because the partitions' logs may contain later on
 former backend's log is kept.
 
 The new log's voters are the nodes that would found a cluster with this config file. A member
-that joined later becomes an observer, and an observer needs no import. A running cluster can
-change backends without an export: change consensus/backend, and reload the nodes.
+that joined later becomes an observer. On an observer the command only checks the partitions,
+so run it there first. A running cluster can change backends without an export: change
+consensus/backend, and reload the nodes.
 
 When a node starts, it removes partitions from its disk that the metadata does not assign
 to it. Therefore an export that lacks a partition on this node's disk is refused, for

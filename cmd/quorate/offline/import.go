@@ -26,31 +26,37 @@ import (
 	"github.com/quorate/quorate/core/view/phrase"
 )
 
-// Import writes an export into the backend that cfg names. All nodes must do this at the same time.
+// Import writes an export into the backend that cfg names. All nodes must do this at the same time. On a node that
+// gets no replica of the new log, it only checks that the export has the node's partitions.
 func (o Runner) Import(ctx context.Context, cfg configs.Config, file string, dryRun bool, stdout, stderr io.Writer) error {
-	own, err := datadir.ReplicaOf(cfg.Node.DataDir, node.Identity(cfg))
-	if err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
-	}
-	if own.Observes() {
-		_, err := fmt.Fprintf(stdout, "node %d is an observer and needs no import; start it once the voters have finished theirs\n", cfg.Node.ID)
-		return err
-	}
 	img, content, err := backup.ReadExport(file, cfg.Cluster.ID)
 	if err != nil {
 		return cli.Exit(consensus.ExitConfig, err)
 	}
-	had, err := o.checkImport(ctx, cfg, file, img)
+	own, err := datadir.ReplicaOf(cfg.Node.DataDir, node.Identity(cfg))
 	if err != nil {
 		return cli.Exit(consensus.ExitConfig, err)
 	}
-	switch {
-	case !slices.Contains(importingNodes(cfg, img), cfg.Node.ID) && img.FeatureLevel >= metadata.ObserversLevel:
+	had, err := o.checkImport(ctx, cfg, own, file, img)
+	if err != nil {
+		return cli.Exit(consensus.ExitConfig, err)
+	}
+	voters := importingNodes(cfg, img)
+	switch listed := slices.Contains(voters, cfg.Node.ID); {
+	case own.Observes() && (!listed || cfg.Consensus.Role == "observer"):
+		_, err := fmt.Fprintf(stdout, "node %d is an observer and needs no import; the export has all its partitions\n", cfg.Node.ID)
+		return err
+	case !listed && img.FeatureLevel >= metadata.ObserversLevel:
 		return becomeObserver(cfg, dryRun, stdout)
 	case dryRun:
-		return wouldImport(stdout, cfg, had, img)
+		err = wouldImport(stdout, cfg, had, img)
+	default:
+		err = o.importInto(ctx, cfg, had, img, content, stdout, stderr)
 	}
-	return o.importInto(ctx, cfg, had, img, content, stdout, stderr)
+	if err == nil && len(voters) > 1 {
+		_, err = fmt.Fprintf(stdout, "the new log's voters are nodes %s; each of them must import, and name the same nodes\n", phrase.IDs(voters))
+	}
+	return err
 }
 
 // importingNodes returns the nodes that get a replica of the new log: those that would found a cluster with this
@@ -74,7 +80,8 @@ func becomeObserver(cfg configs.Config, dryRun bool, stdout io.Writer) error {
 		}
 		becomes = "is now"
 	}
-	_, err := fmt.Fprintf(stdout, "node %d is not among the nodes that found the new log, so it %s an observer; quorate consensus promote makes it a voter again\n", cfg.Node.ID, becomes)
+	_, err := fmt.Fprintf(stdout, "node %d is not in its own consensus/peers, so it %s an observer; quorate consensus promote makes it a voter again\n"+
+		"if the other nodes name it as a voter of the new log, list it there instead, and import again on all of them\n", cfg.Node.ID, becomes)
 	return err
 }
 
@@ -130,9 +137,12 @@ func (o Runner) importInto(ctx context.Context, cfg configs.Config, had string, 
 // checkImport makes the checks that an import and its dry run share, and returns the node's present
 // backend. On the same backend, only an import that this node has already finished may be repeated:
 // the other nodes may need its vote to finish theirs.
-func (o Runner) checkImport(ctx context.Context, cfg configs.Config, file string, img *metadata.Image) (had string, err error) {
+func (o Runner) checkImport(ctx context.Context, cfg configs.Config, own datadir.Replica, file string, img *metadata.Image) (had string, err error) {
 	if had, err = datadir.CheckImport(cfg.Node.DataDir, node.Identity(cfg)); err != nil {
 		return "", err
+	}
+	if own.Observes() { // it has no backend
+		return "", refuseStrays(cfg, file, img)
 	}
 	logs, err := datadir.GenerationsOf(cfg.Node.DataDir)
 	if err := cmp.Or(err, refuseSwitch(cfg.Node.ID, logs, img.Switch)); err != nil {
@@ -142,8 +152,8 @@ func (o Runner) checkImport(ctx context.Context, cfg configs.Config, file string
 		if logs.Highest > 0 { // an import resets this, so the log is not that of one
 			return "", sameBackendError(cfg)
 		}
-		own, err := o.readOwnLog(ctx, stopped{file: cfg, cfg: cfg, logs: logs}, slog.New(slog.DiscardHandler))
-		if !errors.Is(err, errNeedsPeers) && (err != nil || !own.image.SameIgnoringRaised(img)) {
+		present, err := o.readOwnLog(ctx, stopped{file: cfg, cfg: cfg, logs: logs}, slog.New(slog.DiscardHandler))
+		if !errors.Is(err, errNeedsPeers) && (err != nil || !present.image.SameIgnoringRaised(img)) {
 			return "", sameBackendError(cfg)
 		}
 	}

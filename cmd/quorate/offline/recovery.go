@@ -65,6 +65,15 @@ func (r *Recovery) Run(ctx context.Context, cfg configs.Config, stdout, stderr i
 		return cli.Exit(consensus.ExitConfig, err)
 	}
 	report.Unknown = strayNames(strays)
+	for _, o := range observers {
+		strays, err := replica.Strays(o.dir, o.node, best.image)
+		if err != nil {
+			return cli.Exit(consensus.ExitConfig, err)
+		}
+		for _, name := range strayNames(strays) {
+			report.UnknownOnObservers = append(report.UnknownOnObservers, fmt.Sprintf("%s on node %d", name, o.node))
+		}
+	}
 	if confirmed, err := r.Confirm(report); err != nil || !confirmed {
 		return err
 	}
@@ -72,7 +81,7 @@ func (r *Recovery) Run(ctx context.Context, cfg configs.Config, stdout, stderr i
 }
 
 // find reads what is left of the metadata log.
-func (r *Recovery) find(n stopped, log *slog.Logger) (found []survivor, observers []int32, err error) {
+func (r *Recovery) find(n stopped, log *slog.Logger) (found []survivor, observers []survivor, err error) {
 	if r.Archive == "" {
 		return n.salvageAll(r.Survivors, log)
 	}

@@ -37,6 +37,8 @@ type RecoveryReport struct {
 	// Unknown lists the partitions on this node's disk that the metadata does not
 	// assign to it.
 	Unknown []string `json:"partitions_unknown"`
+	// UnknownOnObservers is the same for the observers among the survivors.
+	UnknownOnObservers []string `json:"partitions_unknown_on_observers"`
 
 	mayHaveObservers bool
 }
@@ -53,13 +55,16 @@ type SurvivorReport struct {
 	Written   time.Time `json:"last_written"`
 }
 
-func newRecoveryReport(cfg configs.Config, found []survivor, observers []int32, best survivor) RecoveryReport {
+func newRecoveryReport(cfg configs.Config, found, observers []survivor, best survivor) RecoveryReport {
 	r := RecoveryReport{
 		Cluster: cfg.Cluster.ID, Node: cfg.Node.ID, Backend: cfg.Consensus.Backend, From: best.node, Has: backup.Inventory(best.image),
-		Lost: []int32{}, Absent: []string{}, OutOfSync: []string{},
+		Lost: []int32{}, Absent: []string{}, OutOfSync: []string{}, UnknownOnObservers: []string{},
 	}
 	r.mayHaveObservers = best.image.FeatureLevel >= metadata.ObserversLevel
-	alive := slices.Clone(observers)
+	var alive []int32
+	for _, o := range observers {
+		alive = append(alive, o.node)
+	}
 	for _, s := range found {
 		alive = append(alive, s.node)
 		r.Survivors = append(r.Survivors, SurvivorReport{
@@ -126,7 +131,7 @@ func (r RecoveryReport) Print(w io.Writer) error {
 		fmt.Fprintf(w, "  - %s\n", line)
 	}
 	if r.mayHaveObservers && len(r.Lost) > 0 {
-		fmt.Fprintln(w, "\nAn observer counts as lost here unless --survivor names it. Either way it can be started again, with its records.")
+		fmt.Fprintln(w, "\nAn observer counts as lost here unless --survivor names it. It can be started again, but then removes any partition that this\nmetadata does not assign to it. Name it to see those partitions.")
 	}
 	_, err := fmt.Fprintf(w, "\nNode %d becomes the only voter. The lost nodes (%s) must never be started with their old data again.\n\n", r.Node, cmp.Or(phrase.IDs(r.Lost), "none"))
 	return err
@@ -143,6 +148,9 @@ func (r RecoveryReport) losses() []string {
 	}
 	if n := len(r.Unknown); n > 0 {
 		out = append(out, fmt.Sprintf("Access to %s on node %d's disk, which the metadata does not assign to the node. Their directories are kept, and quorate consensus snapshot restore --keep brings them back: %s.", phrase.Plural(n, "partition"), r.Node, some(r.Unknown)))
+	}
+	if n := len(r.UnknownOnObservers); n > 0 {
+		out = append(out, fmt.Sprintf("All records of %s on observers that the metadata does not assign to them. An observer removes such partitions when it starts; to keep them, use quorate consensus snapshot restore --keep instead: %s.", phrase.Plural(n, "partition"), some(r.UnknownOnObservers)))
 	}
 	out = append(out, "Records that were acknowledged with acks=1, or by leaders that are not recorded in this log.")
 	if n := len(r.Absent); n > 0 {

@@ -130,7 +130,7 @@ func (r *restoration) run(ctx context.Context) (*RestoreReport, error) {
 	if err == nil {
 		return report, nil
 	}
-	if absent, ok := errors.AsType[*restore.AbsentError](err); ok && r.DryRun && !r.cfg.Single() {
+	if absent, ok := errors.AsType[*restore.AbsentError](err); ok && r.DryRun && r.hasPeers() {
 		return r.alone(absent)
 	}
 	if !errors.Is(err, restore.ErrDisagree) { // every node finds that out by itself
@@ -151,6 +151,7 @@ func (r *restoration) readState(ctx context.Context) (err error) {
 		r.backend, r.present, r.position, r.unreadable = r.file.Consensus.Backend, nil, nil, nil
 		return nil
 	}
+	r.grown = r.cfg.Joinable() && len(restore.NodesOf(r.saved, nil)) > 1
 	own, err := r.readOwnLog(ctx, r.stopped, r.backendLog())
 	if probablyIntact(err) {
 		return err // the log must not be treated as lost
@@ -174,9 +175,14 @@ func (r *restoration) backendLog() *slog.Logger {
 	return slog.New(slog.DiscardHandler)
 }
 
+// hasPeers reports whether other nodes may take part. Others may have joined a node whose file lists only itself.
+func (r *restoration) hasPeers() bool {
+	return !r.cfg.Single() || r.cfg.Joinable() && (r.present == nil || len(restore.NodesOf(r.saved, r.present)) > 1)
+}
+
 // address returns that of the cluster listener, which a single node does not have.
 func (r *restoration) address() string {
-	if r.cfg.Single() {
+	if !r.hasPeers() {
 		return ""
 	}
 	return r.cfg.Cluster.Advertise
@@ -192,7 +198,7 @@ func (r *restoration) meet() (*restore.Meeting, error) {
 		},
 		Without: r.Without, Timeout: r.Timeout, Linger: r.Linger, Grace: unknownNodesWait,
 	}
-	if !r.cfg.Single() {
+	if r.hasPeers() {
 		var err error
 		if c.ServerTLS, c.ClientTLS, err = node.ClusterTLS(r.cfg); err != nil {
 			return nil, err

@@ -61,7 +61,7 @@ func salvageArchive(cfg configs.Config, file string) (survivor, error) {
 
 // salvageAll reads this node's log and those in the other data directories. It returns the observers among them,
 // which have no log, separately.
-func (n stopped) salvageAll(others []string, log *slog.Logger) (all []survivor, observers []int32, err error) {
+func (n stopped) salvageAll(others []string, log *slog.Logger) (all []survivor, observers []survivor, err error) {
 	cfg := n.cfg
 	own, err := n.salvageLatest(survivor{node: cfg.Node.ID, dir: cfg.Node.DataDir}, log)
 	if err != nil {
@@ -74,7 +74,7 @@ func (n stopped) salvageAll(others []string, log *slog.Logger) (all []survivor, 
 			return nil, nil, err
 		}
 		if observes {
-			observers = append(observers, id)
+			observers = append(observers, survivor{node: id, dir: dir})
 			continue
 		}
 		other, err := n.salvageLatest(survivor{node: id, dir: dir}, log)
@@ -161,7 +161,7 @@ func (o Runner) readOwnLog(ctx context.Context, n stopped, log *slog.Logger) (su
 		if _, err := salvagerOf(g.Backend); err == nil {
 			return n.salvage(own, g)
 		}
-		if alone := n.cfg.Single() || g.Backend == configs.Solo; !alone || g.Number != logs.Current.Number {
+		if alone := n.cfg.Single() && !n.grown || g.Backend == configs.Solo; !alone || g.Number != logs.Current.Number {
 			return own, errNeedsPeers
 		}
 		return o.readByRunning(ctx, n, own, log)

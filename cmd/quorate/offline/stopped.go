@@ -20,6 +20,7 @@ type stopped struct {
 	cfg     configs.Config // with the backend of the data
 	logs    datadir.Generations
 	replica datadir.Replica
+	grown   bool // other nodes are known to have joined, whatever the file lists
 }
 
 // inspect reads what a node's data directory records. It takes no lock.
