@@ -72,6 +72,31 @@ func TestLeavesABadSource(t *testing.T) {
 	}
 }
 
+// stuck is a replica whose plugin hangs: it keeps naming itself as the leader.
+type stuck struct{ consensus.Client }
+
+func (stuck) LeaderFor(consensus.GroupID) (consensus.Leadership, <-chan struct{}) {
+	return consensus.Leadership{Term: 1, Leader: 1, Role: consensus.LeaderReady}, nil
+}
+
+func TestFindsTheNewLeaderWithinASession(t *testing.T) {
+	bubble(t, func(t *testing.T, c *cluster) {
+		c.serve(1, stuck{c.log.Replica(1)})
+		var nodes []*node
+		for id := range int32(20) {
+			nodes = append(nodes, c.observe(10+id, nil, 1).start())
+		}
+		c.log.Replica(1).SetPaused(true)
+		c.elect(2)
+		time.Sleep(3*pollWait - atOnce)
+		for _, n := range nodes {
+			if got := n.leader(); got != 2 {
+				t.Fatalf("when its session ends, an observer takes %d for the leader, want 2", got)
+			}
+		}
+	})
+}
+
 func TestIdleObserversAreCheapAndSpread(t *testing.T) {
 	bubble(t, func(t *testing.T, c *cluster) {
 		const observers, seconds = 30, 30
@@ -79,7 +104,7 @@ func TestIdleObserversAreCheapAndSpread(t *testing.T) {
 			c.observe(10+id, nil, 1).start()
 		}
 		for _, led := range []bool{true, false} {
-			most := 3 // requests per observer and second
+			most := 4 // requests per observer and second
 			if !led {
 				c.log.Depose()
 				most = 11

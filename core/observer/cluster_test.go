@@ -72,7 +72,8 @@ func registration(id int32, epoch int64) metadata.Record {
 // serve runs a broker on a member's or an observer's client.
 func (c *cluster) serve(id int32, client consensus.Client) *broker {
 	b := &broker{calls: interbroker.Calls{}, images: metadata.NewLoader(client, consensus.Metadata, metadata.DefaultLoaderConfig(), discard)}
-	_, member := client.(*consensustest.Fake)
+	_, observes := client.(counted)
+	member := !observes
 	if member {
 		go b.images.Run(c.t.Context())
 	}

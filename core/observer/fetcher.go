@@ -11,9 +11,10 @@ import (
 )
 
 const (
-	// stayPolls is about how many idle polls an observer spends with one source. Moving on is what
-	// finds out that a source has fallen behind without knowing it, and evens out the members' load.
-	stayPolls = 4
+	// stayPolls is the most idle polls that an observer spends with one source. Moving on evens out
+	// the members' load, and finds out that a source is out of date without knowing it. That must
+	// happen within a session, because such a source may name a leader that has been replaced.
+	stayPolls = 2
 	// maxGraceDoublings bounds how far the time allowed for a response grows on a slow network.
 	maxGraceDoublings = 4
 	// complainInterval is how often an observer logs that it cannot follow the log.
@@ -74,7 +75,7 @@ func (f *fetcher) shortWait() time.Duration { return f.cfg.PollWait / 5 }
 
 // stay fetches from one source until it is the next one's turn, or returns why it is of no use.
 func (f *fetcher) stay(ctx context.Context, id int32) error {
-	until := time.Now().Add((stayPolls-1)*f.cfg.PollWait + rand.N(2*f.cfg.PollWait))
+	until := time.Now().Add((stayPolls-1)*f.cfg.PollWait + rand.N(f.cfg.PollWait))
 	for wait := f.shortWait(); time.Now().Before(until) || f.download.resume() != nil; wait = f.cfg.PollWait {
 		if err := f.fetch(ctx, id, wait); err != nil {
 			return err
