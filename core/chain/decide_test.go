@@ -150,10 +150,10 @@ func TestGivingUp(t *testing.T) {
 func TestAttemptsPause(t *testing.T) {
 	s := wishing(t)
 	s.step(t, StepPrepare)
-	for _, seconds := range []time.Duration{5, 10, 20, 40, 80, 160, 300, 300} {
+	for _, seconds := range []int{5, 10, 20, 40, 80, 160, 300, 300} {
 		s.elapsed = s.cfg.PrepareTimeout
 		s.step(t, stepAbort)
-		s.elapsed = seconds*time.Second - 1
+		s.elapsed = time.Duration(seconds)*time.Second - 1
 		if status := s.waits(t, ""); !strings.Contains(status.GivenUp, "did not elect a leader") {
 			t.Fatalf("during the pause: %+v, want the reason", status)
 		}
