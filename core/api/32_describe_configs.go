@@ -134,7 +134,8 @@ func subscriptionConfigs(set map[string]string) (all []kmsg.DescribeConfigsRespo
 func described(def settings.Setting, value string, source metadata.ConfigSource, synonyms []metadata.ConfigSynonym) kmsg.DescribeConfigsResponseResourceConfig {
 	c := kmsg.NewDescribeConfigsResponseResourceConfig()
 	c.Name, c.Source = def.Name, kmsg.ConfigSource(source)
-	if value != "" || def.Type == settings.List || source != metadata.SourceDefault {
+	// Tools write back what they were shown, so an unset setting that not every resource accepts is null.
+	if source != metadata.SourceDefault || def.Scope == settings.Anywhere && (value != "" || def.Type == settings.List) {
 		c.Value = &value
 	}
 	c.IsDefault = source == metadata.SourceDefault
