@@ -10,7 +10,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
@@ -133,8 +132,9 @@ func refusedByHand(l *lab) {
 func checkHandshake(l *lab) {
 	ctx, cancel := context.WithTimeout(l.ctx, l.opts.Patience)
 	defer cancel()
-	sockets := filepath.Join(l.cluster.dir, "s")
-	l.must(os.Mkdir(sockets, 0o700))
+	sockets, err := os.MkdirTemp("", "q") // the cluster's directory may be too deep for a socket
+	l.must(err)
+	defer os.RemoveAll(sockets)
 	id, err := host.NewIdentity(elliptic.P521())
 	l.must(err)
 	cmd, err := byHand(ctx, l, append(host.Greeting(sockets), "PLUGIN_CLIENT_CERT="+string(id.PEM))...)
