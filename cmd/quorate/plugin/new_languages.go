@@ -62,7 +62,7 @@ func (p *project) planGo() error {
 		return cli.Usagef("the name %s is taken by Go or by a dependency; try my-%[1]s", p.Name)
 	}
 	p.Module = cmp.Or(p.Module, "example.org/"+p.Name)
-	if err := p.findQuorate(); err != nil {
+	if err := p.findQuorate(cli.Version()); err != nil {
 		return err
 	}
 	if p.Executable = p.Name; p.Name == p.Package {
@@ -78,11 +78,11 @@ func (p *project) planGo() error {
 }
 
 // findQuorate decides which Quorate the module depends on: a version for a release, or the source tree for a local
-// build.
-func (p *project) findQuorate() error {
+// build. A commit's pseudo-version is the last resort, because the commit may never have been published.
+func (p *project) findQuorate(version string) error {
 	p.Version = "v0.0.0"
-	if p.Source == "" && released.MatchString(cli.Version()) {
-		p.Version = cli.Version()
+	if p.Source == "" && released.MatchString(version) && !untagged.MatchString(version) {
+		p.Version = version
 		return nil
 	}
 	if p.Source == "" {
@@ -91,7 +91,12 @@ func (p *project) findQuorate() error {
 			return err
 		}
 		for ; !isQuorate(dir); dir = filepath.Dir(dir) {
-			if dir == filepath.Dir(dir) {
+			switch {
+			case dir != filepath.Dir(dir):
+			case pseudoVersion.MatchString(version):
+				p.Version = version
+				return nil
+			default:
 				return cli.Usagef("this binary is not a release, so the module needs Quorate's repository: name its directory with --source")
 			}
 		}
@@ -104,7 +109,12 @@ func (p *project) findQuorate() error {
 	return err
 }
 
-var released = regexp.MustCompile(`^v\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$`)
+var (
+	released = regexp.MustCompile(`^v\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$`)
+	// untagged matches the commit at the end of a version from Go, git describe or the Makefile.
+	untagged      = regexp.MustCompile(`[-.]g?[0-9a-f]{7,}$`)
+	pseudoVersion = regexp.MustCompile(`[-.]\d{14}-[0-9a-f]{12}$`)
+)
 
 func isQuorate(dir string) bool {
 	content, err := os.ReadFile(filepath.Join(dir, "go.mod"))

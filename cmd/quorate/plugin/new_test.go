@@ -60,3 +60,28 @@ func TestPluginNewRefusesWhatWouldNotBuild(t *testing.T) {
 		}
 	}
 }
+
+func TestPluginNewDependsOnWhatCanBeFetched(t *testing.T) {
+	const checkout, refused = "v0.0.0", ""
+	versions := []struct{ version, inside, outside string }{
+		{"v1.2.3", "v1.2.3", "v1.2.3"},
+		{"v1.2.3-rc.1", "v1.2.3-rc.1", "v1.2.3-rc.1"},
+		{"v0.0.0-20261229063222-d5fddd5cb8e3", checkout, "v0.0.0-20261229063222-d5fddd5cb8e3"},
+		{"v0.0.0-20261229063222-d5fddd5cb8e3+dirty", checkout, refused},
+		{"v0.0.0-20261229.e31ba03e", checkout, refused},
+		{"v1.2.3-4-ge31ba03e", checkout, refused},
+	}
+	check := func(version, want string) {
+		var p project
+		if err := p.findQuorate(version); (err != nil) != (want == refused) || err == nil && (p.Version != want || (p.Source != "") != (want == checkout)) {
+			t.Errorf("%s: got version %q, source %q, %v; want %q", version, p.Version, p.Source, err, want)
+		}
+	}
+	for _, v := range versions {
+		check(v.version, v.inside)
+	}
+	t.Chdir(t.TempDir())
+	for _, v := range versions {
+		check(v.version, v.outside)
+	}
+}
