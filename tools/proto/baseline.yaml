@@ -1561,6 +1561,13 @@ file:
             typeName: .quorate.metadata.v1.ClientQuota
             oneofIndex: 0
             jsonName: clientQuota
+          - name: switch
+            number: 17
+            label: LABEL_OPTIONAL
+            type: TYPE_MESSAGE
+            typeName: .quorate.metadata.v1.Switch
+            oneofIndex: 0
+            jsonName: switch
         oneofDecl:
           - name: kind
       - name: Endpoint
@@ -1983,6 +1990,77 @@ file:
             label: LABEL_OPTIONAL
             type: TYPE_DOUBLE
             jsonName: rate
+      - name: Switch
+        field:
+          - name: generation
+            number: 1
+            label: LABEL_OPTIONAL
+            type: TYPE_UINT64
+            jsonName: generation
+          - name: highest
+            number: 2
+            label: LABEL_OPTIONAL
+            type: TYPE_UINT64
+            jsonName: highest
+          - name: step
+            number: 3
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: step
+          - name: from
+            number: 4
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: from
+          - name: to
+            number: 5
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: to
+          - name: members
+            number: 6
+            label: LABEL_REPEATED
+            type: TYPE_MESSAGE
+            typeName: .quorate.metadata.v1.Switch.Member
+            jsonName: members
+          - name: wishes
+            number: 7
+            label: LABEL_OPTIONAL
+            type: TYPE_FIXED64
+            jsonName: wishes
+          - name: failures
+            number: 8
+            label: LABEL_OPTIONAL
+            type: TYPE_INT32
+            jsonName: failures
+          - name: given_up
+            number: 9
+            label: LABEL_OPTIONAL
+            type: TYPE_STRING
+            jsonName: givenUp
+        nestedType:
+          - name: Member
+            field:
+              - name: replica
+                number: 1
+                label: LABEL_OPTIONAL
+                type: TYPE_UINT64
+                jsonName: replica
+              - name: broker
+                number: 2
+                label: LABEL_OPTIONAL
+                type: TYPE_INT32
+                jsonName: broker
+              - name: address
+                number: 3
+                label: LABEL_OPTIONAL
+                type: TYPE_STRING
+                jsonName: address
+              - name: role
+                number: 4
+                label: LABEL_OPTIONAL
+                type: TYPE_INT32
+                jsonName: role
     options:
       goPackage: github.com/quorate/quorate/core/metadata/metadatapb
     syntax: proto3
