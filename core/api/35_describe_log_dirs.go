@@ -5,15 +5,20 @@ import (
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/view/storage"
 )
 
 // describeLogDirs answers DescribeLogDirs (key 35), v1 to v5: this broker's only log directory,
-// with either the requested replicas or all replicas.
+// with either the requested replicas or all replicas. It also carries the calls of package storage.
 //
 //	v3  an error for the whole request
 //	v4  the size of the file system and its free space (KIP-827)
 //	v5  is_cordoned (KIP-1066)
-func (a *API) describeLogDirs(_ context.Context, _ *Session, req *kmsg.DescribeLogDirsRequest) (*kmsg.DescribeLogDirsResponse, error) {
+func (a *API) describeLogDirs(ctx context.Context, s *Session, req *kmsg.DescribeLogDirsRequest) (*kmsg.DescribeLogDirsResponse, error) {
+	if name, args := storage.Requested(req); name != "" {
+		return answerStorage(ctx, a.access(s, a.images.Current()), name, args), nil
+	}
 	type partition struct {
 		topic  string
 		number int32

@@ -23,6 +23,7 @@ type followerRole struct {
 	// Guarded by mu.
 	reported            reported // the last position sent to the leader
 	leaderHighWatermark int64    // the highest high watermark received in this epoch, or -1
+	rescue              rescue
 }
 
 // enterEpoch fences appends from earlier epochs and forgets the previous leader. The caller holds mu.
@@ -82,9 +83,22 @@ func (r *followerRole) lastEpoch() int32 {
 	return r.log.EpochAt(end - 1)
 }
 
-// follow applies the leader's response to a fetch from pos. An error means that the partition must
-// pause; a disk error also fails the manager.
+// follow applies the leader's response to a fetch from pos, after setting aside the records that it would remove and that
+// may have been committed. An error means that the partition must pause; a disk error also fails the manager.
 func (r *followerRole) follow(pos position, resp *kmsg.FetchResponseTopicPartition) error {
+	err := r.applyResponse(pos, resp)
+	unsaved, ok := errors.AsType[*unsavedError](err)
+	if !ok {
+		return err
+	}
+	if err := r.save(unsaved); err != nil {
+		return err
+	}
+	return r.applyResponse(pos, resp)
+}
+
+// applyResponse is follow, but returns an *unsavedError instead of setting records aside.
+func (r *followerRole) applyResponse(pos position, resp *kmsg.FetchResponseTopicPartition) error {
 	defer r.positionChanged()
 	// Reserve may wait for the disk, so it must not hold mu, which durability callbacks need.
 	room, err := r.log.Reserve(len(resp.RecordBatches), r.reportMeanwhile)
@@ -150,6 +164,9 @@ func (r *followerRole) followLocked(pos position, resp *kmsg.FetchResponseTopicP
 		defer r.subscribers.notifyAll()
 		return unmoved, r.truncate(resp)
 	}
+	if err := r.checkLeaderStart(resp.LogStartOffset); err != nil {
+		return unmoved, err
+	}
 	if len(resp.RecordBatches) > 0 {
 		if err := r.copyBatches(pos, resp.RecordBatches, room); err != nil {
 			return unmoved, err
@@ -194,7 +211,7 @@ func upToEpoch(batches []byte, epoch int32) []byte {
 
 // followError fails the partition for a local disk error, and returns other errors unchanged.
 func (r *followerRole) followError(err error) error {
-	for _, refused := range []error{errDiverged, log.ErrNotContiguous, log.ErrFencedEpoch} {
+	for _, refused := range []error{errDiverged, errNotAside, log.ErrNotContiguous, log.ErrFencedEpoch} {
 		if errors.Is(err, refused) {
 			return err
 		}

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -11,19 +12,32 @@ import (
 var errDiverged = errors.New("replica and leader disagree about committed records")
 
 // truncate cuts the log at the end of the diverging epoch, on the leader or locally, whichever is
-// earlier. If the logs still differ, the next fetch reveals it (KIP-595).
+// earlier. If the logs still differ, the next fetch reveals it (KIP-595). Records that may have been committed
+// are set aside first.
 func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 	epoch, leaderEnd := resp.DivergingEpoch.Epoch, resp.DivergingEpoch.EndOffset
 	to := min(leaderEnd, r.log.End())
 	if _, local, ok := r.log.EndOffsetForEpoch(epoch); ok {
 		to = min(to, local)
 	}
-	if to < r.highWatermark.Load() {
-		// Compaction may have removed earlier records in favor of those being truncated.
-		all := to < r.log.Start() || r.log.Gaps()
+	mark, reason := r.highWatermark.Load(), r.suspicion()
+	// Compaction may have removed earlier records in favor of the committed ones being truncated.
+	all := to < mark && (to < r.log.Start() || r.log.Gaps())
+	if to < mark {
 		if err := r.checkDiscard(to, all); err != nil {
 			return err
 		}
+		reason = cmp.Or(reason, r.leaderLacks())
+	}
+	from := to
+	if to <= resp.LogStartOffset {
+		from = r.log.Start() // the leader has none of the earlier records either, and this log will adopt its start
+	}
+	if err := r.requireAside(from, reason); err != nil {
+		return err
+	}
+	if to < mark {
+		r.logger.Warn("discarding committed records that the leader has lost", "from", to, "high_watermark", mark, "end", r.log.End())
 		if all {
 			// A crash between these steps leaves an empty log; see lacksAll.
 			if err := r.log.SetStart(r.log.End()); err != nil {
@@ -41,6 +55,7 @@ func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 		return err
 	}
 	r.highWatermark.Store(min(r.highWatermark.Load(), r.log.End())) // End < to after a cut inside a batch
+	r.rescue.saved.end, r.rescue.saved.lastEpoch = min(r.rescue.saved.end, r.log.End()), r.lastEpoch()
 	return nil
 }
 
@@ -51,6 +66,9 @@ func (r *followerRole) resetTo(leaderStart int64) error {
 	if leaderStart <= end && r.log.Start() < end {
 		return fmt.Errorf("%w: the leader refuses offset %d of %s although its log starts at %d", errDiverged, end, r, leaderStart)
 	}
+	if err := r.requireAside(r.log.Start(), r.suspicion()); err != nil {
+		return err
+	}
 	if leaderStart < r.highWatermark.Load() {
 		if err := r.lowerHighWatermark(leaderStart); err != nil {
 			return err
@@ -60,6 +78,7 @@ func (r *followerRole) resetTo(leaderStart int64) error {
 	if err := r.log.Reset(leaderStart); err != nil {
 		return err
 	}
+	r.rescue = rescue{}
 	r.chores.Emptied(leaderStart)
 	r.highWatermark.Store(leaderStart)
 	return nil
@@ -72,13 +91,13 @@ func (r *followerRole) checkDiscard(to int64, all bool) error {
 	mark, l := r.highWatermark.Load(), r.current()
 	switch {
 	case !l.mayLose() && r.lastEpoch() >= l.uncleanEpoch:
+		r.rescue.disputed = true
 		return fmt.Errorf("%w: %s: the leader is missing committed records from offset %d up to %d, and this broker may hold the only copy; "+
-			"to discard them, set unclean.leader.election.enable=true on the topic, or stop this broker, move %s away and restart it",
+			"to set them aside and follow the leader, set unclean.leader.election.enable=true on the topic, or stop this broker, move %s away and restart it",
 			errDiverged, r, to, mark, r.dir)
 	case all && l.inISR(r.m.cfg.BrokerID):
 		return fmt.Errorf("%w: %s will be copied from scratch once this broker has left its ISR", errDiverged, r)
 	}
-	r.logger.Warn("discarding committed records that the leader has lost", "from", to, "high_watermark", mark, "end", r.log.End())
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/quorate/quorate/core/aside"
 	"github.com/quorate/quorate/core/log/filecache"
 	"github.com/quorate/quorate/core/log/pagecache"
 	"github.com/quorate/quorate/core/loglet"
@@ -47,6 +48,7 @@ type Manager struct {
 	partitions  atomic.Pointer[partitionMap]
 	opened      atomic.Bool                   // the logs of the first image are open
 	committer   atomic.Pointer[wal.Committer] // nil until the first image
+	aside       *aside.Store
 	housekeeper *housekeeping.Keeper
 	following   *following
 	quotas      quotas
@@ -95,6 +97,7 @@ func NewManager(cfg Config, images metadata.Images, peers Peers, isr ISRChanger,
 		m.adopted = true
 		m.brokerEpoch = func() int64 { return -1 }
 	}
+	m.aside = aside.New(cfg.fs(), cfg.DataDir, m.log)
 	m.assignments = newAssignments(&m.cfg)
 	m.partitions.Store(&partitionMap{})
 	m.metrics = newMetrics(m, reg)

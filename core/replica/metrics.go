@@ -85,6 +85,7 @@ func newMetrics(m *Manager, reg prometheus.Registerer) *metrics {
 	ms.stages()
 	if reg != nil {
 		countFiles(m.files, reg)
+		reg.MustRegister(m.aside)
 		reg.MustRegister(ms.isrShrinks, ms.isrExpands, ms.fetchErrors, ms.fetchLag, ms.reports, ms.appends, ms.appendedBytes, ms.throttledBytes, ms.produceStages, ms.fetchStages)
 		for _, g := range []struct {
 			name, help string

@@ -51,6 +51,7 @@ func newHealth() *cobra.Command {
   topic-backends         warning: the backends that topics need run on every broker
   topic-replication      warning: every partition is on the mechanism that quorate.replication
                          asks for; otherwise why it is not
+  nothing-aside          warning: no broker has set records aside; otherwise which, and their size
 
 Exit codes: 0 healthy, with or without warnings; 1 not healthy, or not within --timeout;
 2 wrong usage.`,

@@ -25,6 +25,7 @@ const (
 	MetadataFile   = "partition.metadata"
 	CheckpointFile = "log-checkpoint"
 	CleanFile      = "clean-shutdown"
+	AsideFile      = "aside.json" // why the directory was set aside
 )
 
 // Name returns Kafka's path for a file named after an offset: 20 digits and the suffix.

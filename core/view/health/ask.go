@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/quorate/quorate/core/view/replication"
+	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
@@ -52,15 +54,20 @@ func Ask(ctx context.Context, client *kgo.Client) (f Facts, err error) {
 	q := awaitQuorum(ctx, func() quorumAnswer { return askQuorum(ctx, client) })
 	f.Quorum, f.Log, f.QuorumError = q.partition, q.log, q.err
 	f.Versions = map[int32]*kmsg.ApiVersionsResponse{}
+	var live []int32
 	for _, b := range f.Brokers {
 		if b.IsFenced {
 			continue
 		}
 		if v, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, client.Broker(int(b.NodeID))); err == nil {
 			f.Versions[b.NodeID] = v // the broker rules will soon report a broker that has since gone down
+			live = append(live, b.NodeID)
 		}
 	}
-	return f, ctx.Err()
+	err = ctx.Err() // a disk that uses up the remaining time is a finding, and does not hide the others
+	slices.Sort(live)
+	f.Storage = storage.Ask(ctx, live, func(id int) kmsg.Requestor { return client.Broker(id) })
+	return f, err
 }
 
 func askMinISR(ctx context.Context, client *kgo.Client, topics kadm.TopicDetails) (map[string]int, error) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/core/view/phrase"
 	"github.com/quorate/quorate/core/view/replication"
+	"github.com/quorate/quorate/core/view/storage"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
@@ -43,6 +44,8 @@ type Report struct {
 	Log *switching.Overview `json:"metadata_log,omitempty"`
 	// Loglets replicate the consensus topics.
 	Loglets []replication.Loglet `json:"loglets,omitempty"`
+	// Storage is what the live brokers report about their disks.
+	Storage []storage.Report `json:"storage,omitempty"`
 }
 
 // Unreachable is the report on a cluster that does not answer.
@@ -75,6 +78,8 @@ type Facts struct {
 	Log *switching.Overview
 	// Versions holds the versions that the live brokers support.
 	Versions map[int32]*kmsg.ApiVersionsResponse
+	// Storage holds the reports of the live brokers, by id.
+	Storage []storage.Report
 }
 
 // rules lists all rules, most urgent first.
@@ -113,11 +118,12 @@ var rules = []struct {
 	{"loglet-members", Warning, logletMembers},
 	{"topic-backends", Warning, topicBackends},
 	{"topic-replication", Warning, topicReplication},
+	{"nothing-aside", Warning, nothingAside},
 }
 
 // Judge applies every rule.
 func Judge(f Facts) Report {
-	report := Report{Healthy: true, Log: f.Log, Loglets: f.Replication.Loglets, Findings: []Finding{{Rule: "reachable", State: OK}}}
+	report := Report{Healthy: true, Log: f.Log, Loglets: f.Replication.Loglets, Storage: f.Storage, Findings: []Finding{{Rule: "reachable", State: OK}}}
 	for _, r := range rules {
 		found := Finding{Rule: r.name, State: OK, Problems: r.check(f)}
 		if len(found.Problems) > 0 {

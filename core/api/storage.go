@@ -1,0 +1,67 @@
+package api
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/protocol"
+)
+
+// storageCall answers one call of package storage. The client may describe the cluster; the call checks any further
+// permission itself.
+type storageCall struct {
+	name   string
+	answer func(ctx context.Context, c access, args []byte) ([]byte, error)
+}
+
+var storageCalls = []storageCall{
+	onStorage(storage.Describe, describeStorage),
+	onStorage(storage.ListAside, listAside),
+	onStorage(storage.ReadAside, readAside),
+	onStorage(storage.RemoveAside, removeAside),
+}
+
+func onStorage[Req, Resp any](call storage.Call[Req, Resp], f func(context.Context, access, Req) (Resp, error)) storageCall {
+	return storageCall{string(call), func(ctx context.Context, c access, args []byte) ([]byte, error) {
+		var req Req
+		if err := json.Unmarshal(args, &req); err != nil {
+			return nil, protocol.Errorf(protocol.InvalidRequest, "decode the arguments of %s: %.200v", string(call), err)
+		}
+		resp, err := f(ctx, c, req)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(resp)
+	}}
+}
+
+// answerStorage answers an unknown call with an empty body, as an older broker does.
+func answerStorage(ctx context.Context, c access, name string, args []byte) *kmsg.DescribeLogDirsResponse {
+	for _, call := range storageCalls {
+		if call.name != name {
+			continue
+		}
+		result, err := call.answer(ctx, c, args)
+		if refused, ok := errors.AsType[*protocol.Error](err); ok {
+			return storage.Response(int16(refused.Code), []byte(refused.Message))
+		}
+		if err != nil {
+			return storage.Response(int16(protocol.KafkaStorageError), []byte(err.Error()))
+		}
+		return storage.Response(0, result)
+	}
+	return storage.Response(0, nil)
+}
+
+func describeStorage(_ context.Context, c access, _ struct{}) (storage.Report, error) {
+	report := storage.Report{Broker: c.api.cfg.BrokerID}
+	entries, err := c.api.replicas.Aside().List()
+	if report.Aside = storage.Summarize(entries); err != nil {
+		report.Error = err.Error()
+	}
+	return report, nil
+}

@@ -1,0 +1,96 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"time"
+)
+
+// errNotAside is returned when a follower keeps records because it could not set them aside.
+var errNotAside = errors.New("records that the leader lacks stay in the log until they can be set aside")
+
+// asideRetry is the time between attempts to set records aside, each of which may read all of them.
+const asideRetry = 5 * time.Second
+
+// suffix identifies the last records of a log.
+type suffix struct {
+	from, end int64
+	lastEpoch int32
+}
+
+// rescue is what a follower knows about records that its leader lacks. localReplica.mu guards it.
+type rescue struct {
+	disputed bool   // it has refused to discard committed records, and has not matched a leader since
+	saved    suffix // lies aside already
+	failure  error  // of the last attempt
+	failedAt time.Time
+}
+
+// unsavedError interrupts the handling of a response before it has changed anything, so that the records can be copied
+// without the mutex.
+type unsavedError struct {
+	suffix
+	reason string
+}
+
+func (e *unsavedError) Error() string { return errNotAside.Error() }
+func (e *unsavedError) Unwrap() error { return errNotAside }
+
+// suspicion returns why the leader may lack committed records of this log even above its high watermark, whose
+// checkpoint may be stale, or "". The caller holds mu.
+func (r *followerRole) suspicion() string {
+	switch l, last := r.current(), r.lastEpoch(); {
+	case last < 0:
+	case last < l.uncleanEpoch:
+		return fmt.Sprintf("an election in leader epoch %d chose a replica that may lack these records", l.uncleanEpoch)
+	case last > l.epoch:
+		return fmt.Sprintf("the log has reached leader epoch %d, but the metadata only %d", last, l.epoch)
+	case r.rescue.disputed:
+		return r.leaderLacks()
+	}
+	return ""
+}
+
+func (r *followerRole) leaderLacks() string {
+	return fmt.Sprintf("the leader, broker %d, lacked committed records", r.current().leader)
+}
+
+// requireAside returns nil if the records from an offset on lie aside, or if there is no reason to keep them. The caller
+// holds mu.
+func (r *followerRole) requireAside(from int64, reason string) error {
+	s, saved := suffix{max(from, r.log.Start()), r.log.End(), r.lastEpoch()}, r.rescue.saved
+	switch {
+	case reason == "" || s.from >= s.end:
+		return nil
+	case saved.end == s.end && saved.lastEpoch == s.lastEpoch && saved.from <= s.from:
+		return nil
+	case r.rescue.failure != nil && time.Since(r.rescue.failedAt) < asideRetry:
+		return r.rescue.failure
+	}
+	return &unsavedError{s, reason}
+}
+
+// checkLeaderStart is called when the leader accepts a fetch. A leader whose log starts at this one's end has compared
+// nothing, so what it has deleted may have been other records. The caller holds mu.
+func (r *followerRole) checkLeaderStart(leaderStart int64) error {
+	if leaderStart >= r.log.End() && (r.rescue.disputed || !r.current().inISR(r.m.cfg.BrokerID)) {
+		if err := r.requireAside(r.log.Start(), r.suspicion()); err != nil {
+			return err
+		}
+	}
+	r.rescue.disputed = false
+	return nil
+}
+
+func (r *followerRole) save(u *unsavedError) error {
+	r.reportMeanwhile()
+	err := r.setAside(u.from, u.end, u.reason)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err != nil {
+		r.rescue.failure, r.rescue.failedAt = fmt.Errorf("%w: %w", errNotAside, err), time.Now()
+	} else {
+		r.rescue.failure, r.rescue.saved = nil, u.suffix
+	}
+	return r.rescue.failure
+}

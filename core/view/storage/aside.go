@@ -1,0 +1,88 @@
+package storage
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// The calls for what lies aside.
+const (
+	// ListAside returns the next entries after a name, and none at the end of the list.
+	ListAside Call[string, []Aside] = "aside.list"
+	// ReadAside returns the next batches of an entry.
+	ReadAside Call[Cursor, Page] = "aside.read"
+	// RemoveAside permanently deletes the entry with a name.
+	RemoveAside Call[string, struct{}] = "aside.remove"
+)
+
+// Kind says what an entry consists of.
+type Kind string
+
+// The kinds of entries.
+const (
+	Partition  Kind = "partition"   // a partition's whole directory
+	Records    Kind = "records"     // a range of a partition's log
+	Files      Kind = "files"       // copies of files, which may be damaged
+	BackendLog Kind = "backend-log" // in the format of a consensus backend
+)
+
+// Aside is something that a node has taken out of use without deleting it.
+type Aside struct {
+	// Name is its path in the data directory.
+	Name string `json:"name"`
+	Kind Kind   `json:"kind"`
+	// Topic is empty unless the entry belongs to one partition.
+	Topic     string    `json:"topic,omitempty"`
+	TopicID   string    `json:"topic_id,omitempty"`
+	Partition int32     `json:"partition"`
+	Offsets   *Range    `json:"offsets,omitempty"` // nil if unknown
+	Bytes     int64     `json:"bytes,omitempty"`
+	Time      time.Time `json:"time,omitzero"`
+	Reason    string    `json:"reason"`
+}
+
+// Range is the offsets from Start up to, but not including, End.
+type Range struct {
+	Start int64 `json:"start"`
+	End   int64 `json:"end"`
+}
+
+// summarized is how many entries an AsideSummary names.
+const summarized = 20
+
+// AsideSummary is all that lies aside on one node.
+type AsideSummary struct {
+	Entries int     `json:"entries"`
+	Bytes   int64   `json:"bytes"`
+	Largest []Aside `json:"largest,omitempty"`
+}
+
+// Summarize adds up entries.
+func Summarize(entries []Aside) AsideSummary {
+	bySize := slices.SortedStableFunc(slices.Values(entries), func(a, b Aside) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	s := AsideSummary{Entries: len(entries), Largest: bySize[:min(len(bySize), summarized)]}
+	for _, e := range entries {
+		s.Bytes += e.Bytes
+	}
+	return s
+}
+
+// Cursor is a place in an entry. With only a name, it is the entry's beginning.
+type Cursor struct {
+	Name     string `json:"name"`
+	Segment  int64  `json:"segment"`  // base offset
+	Position int64  `json:"position"` // bytes
+}
+
+// Page is a part of an entry.
+type Page struct {
+	// Batches are whole, and their checksums match.
+	Batches []byte `json:"batches"`
+	// Start is the log start offset. Records before it had been deleted, although Batches may hold some.
+	Start int64 `json:"start"`
+	// Skipped is the number of damaged bytes that were left out.
+	Skipped int64 `json:"skipped"`
+	// Next is nil at the end.
+	Next *Cursor `json:"next"`
+}
