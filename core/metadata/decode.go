@@ -64,7 +64,7 @@ func decodeRecord(r *metadatapb.Record) (Record, error) {
 		return decodeRegisterBroker(k.RegisterBroker)
 	case *metadatapb.Record_BrokerChange:
 		c := k.BrokerChange
-		return BrokerChangeRecord{ID: c.GetId(), Epoch: c.GetEpoch(), Fenced: c.Fenced, InControlledShutdown: c.InControlledShutdown}, nil
+		return BrokerChangeRecord{ID: c.GetId(), Epoch: c.GetEpoch(), Fenced: c.Fenced, InControlledShutdown: c.InControlledShutdown, Stamp: c.GetStamp()}, nil
 	case *metadatapb.Record_UnregisterBroker:
 		return UnregisterBrokerRecord{ID: k.UnregisterBroker.GetId(), Epoch: k.UnregisterBroker.GetEpoch()}, nil
 	case *metadatapb.Record_BrokerEpoch:
@@ -99,7 +99,7 @@ func decodeTopicRecord(r *metadatapb.Record) (Record, error) {
 		p := k.Partition
 		id, err := decodeUUID(p.GetTopicId())
 		return PartitionRecord{
-			TopicID: id, Partition: p.GetPartition(), Replicas: p.GetReplicas(), ISR: p.GetIsr(),
+			TopicID: id, Partition: p.GetPartition(), Replicas: p.GetReplicas(), ISR: p.GetIsr(), ELR: p.GetElr(),
 			Leader: p.GetLeader(), LeaderEpoch: p.GetLeaderEpoch(), PartitionEpoch: p.GetPartitionEpoch(),
 			Adding: p.GetReassignment().GetAdding(), Removing: p.GetReassignment().GetRemoving(), UncleanEpoch: p.GetUncleanEpoch(),
 			Slot: decodeSlot(p.GetSlot()),
@@ -110,7 +110,7 @@ func decodeTopicRecord(r *metadatapb.Record) (Record, error) {
 		return PartitionChangeRecord{
 			TopicID: id, Partition: c.GetPartition(), Leader: c.Leader, ISR: c.GetIsr(), Replicas: c.GetReplicas(),
 			Reassignment: decodeReassignment(c.GetReassignment()), Unclean: c.GetUnclean(),
-			Slot: decodeSlot(c.GetSlot()), MinLeaderEpoch: c.GetMinLeaderEpoch(),
+			Slot: decodeSlot(c.GetSlot()), MinLeaderEpoch: c.GetMinLeaderEpoch(), ELR: decodeEligible(c.GetElr()),
 		}, err
 	case *metadatapb.Record_RemoveTopic:
 		id, err := decodeUUID(k.RemoveTopic.GetId())
@@ -139,7 +139,7 @@ func decodeRegisterBroker(r *metadatapb.RegisterBroker) (Record, error) {
 	rec := RegisterBrokerRecord{
 		ID: r.GetId(), Epoch: r.GetEpoch(), Incarnation: incarnation, Rack: r.GetRack(),
 		Cluster: decodeEndpoint(r.GetCluster()), Fenced: r.GetFenced(), InControlledShutdown: r.GetInControlledShutdown(),
-		Replica: r.GetReplica(), FeatureLevel: level,
+		Replica: r.GetReplica(), FeatureLevel: level, Stamp: r.GetStamp(),
 	}
 	for _, e := range r.GetListeners() {
 		rec.Listeners = append(rec.Listeners, decodeEndpoint(e))
@@ -159,6 +159,13 @@ func decodeReassignment(r *metadatapb.Reassignment) *Reassignment {
 		return nil
 	}
 	return &Reassignment{Adding: r.GetAdding(), Removing: r.GetRemoving()}
+}
+
+func decodeEligible(e *metadatapb.Eligible) *Eligible {
+	if e == nil {
+		return nil
+	}
+	return &Eligible{Replicas: e.GetReplicas()}
 }
 
 func decodeEndpoint(e *metadatapb.Endpoint) Endpoint {

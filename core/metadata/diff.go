@@ -151,6 +151,7 @@ func describe(i *Image) map[object]fields {
 			{"cluster listener", endpoints(b.Cluster)},
 			{"fenced", fmt.Sprint(b.Fenced)},
 			{"in controlled shutdown", fmt.Sprint(b.InControlledShutdown)},
+			{"stamp", fmt.Sprint(b.Stamp)},
 		}
 	}
 	for t := range i.Topics() {
@@ -163,6 +164,7 @@ func describe(i *Image) map[object]fields {
 				{"leader epoch", fmt.Sprint(p.LeaderEpoch)},
 				{"partition epoch", fmt.Sprint(p.PartitionEpoch)},
 				{"unclean epoch", fmt.Sprint(p.UncleanEpoch)},
+				{"eligible leaders", fmt.Sprint(p.ELR)},
 				{"adding", fmt.Sprint(p.Adding)},
 				{"removing", fmt.Sprint(p.Removing)},
 			}

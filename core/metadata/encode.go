@@ -47,7 +47,7 @@ func encodeRecord(rec Record) (*metadatapb.Record, error) {
 		return &metadatapb.Record{Kind: &metadatapb.Record_RegisterBroker{RegisterBroker: encodeRegisterBroker(rec)}}, nil
 	case BrokerChangeRecord:
 		return &metadatapb.Record{Kind: &metadatapb.Record_BrokerChange{BrokerChange: &metadatapb.BrokerChange{
-			Id: rec.ID, Epoch: rec.Epoch, Fenced: rec.Fenced, InControlledShutdown: rec.InControlledShutdown,
+			Id: rec.ID, Epoch: rec.Epoch, Fenced: rec.Fenced, InControlledShutdown: rec.InControlledShutdown, Stamp: rec.Stamp,
 		}}}, nil
 	case UnregisterBrokerRecord:
 		return &metadatapb.Record{Kind: &metadatapb.Record_UnregisterBroker{UnregisterBroker: &metadatapb.UnregisterBroker{Id: rec.ID, Epoch: rec.Epoch}}}, nil
@@ -80,7 +80,7 @@ func encodeTopicRecord(rec Record) (*metadatapb.Record, error) {
 		return &metadatapb.Record{Kind: &metadatapb.Record_Topic{Topic: &metadatapb.Topic{Name: rec.Name, Id: rec.ID[:]}}}, nil
 	case PartitionRecord:
 		return &metadatapb.Record{Kind: &metadatapb.Record_Partition{Partition: &metadatapb.Partition{
-			TopicId: rec.TopicID[:], Partition: rec.Partition, Replicas: rec.Replicas, Isr: rec.ISR,
+			TopicId: rec.TopicID[:], Partition: rec.Partition, Replicas: rec.Replicas, Isr: rec.ISR, Elr: rec.ELR,
 			Leader: rec.Leader, LeaderEpoch: rec.LeaderEpoch, PartitionEpoch: rec.PartitionEpoch,
 			Reassignment: encodeMoving(rec.Adding, rec.Removing), UncleanEpoch: rec.UncleanEpoch, Slot: encodeSlot(rec.Slot),
 		}}}, nil
@@ -88,7 +88,7 @@ func encodeTopicRecord(rec Record) (*metadatapb.Record, error) {
 		return &metadatapb.Record{Kind: &metadatapb.Record_PartitionChange{PartitionChange: &metadatapb.PartitionChange{
 			TopicId: rec.TopicID[:], Partition: rec.Partition, Leader: rec.Leader, Isr: rec.ISR, Replicas: rec.Replicas,
 			Reassignment: encodeReassignment(rec.Reassignment), Unclean: rec.Unclean,
-			Slot: encodeSlot(rec.Slot), MinLeaderEpoch: rec.MinLeaderEpoch,
+			Slot: encodeSlot(rec.Slot), MinLeaderEpoch: rec.MinLeaderEpoch, Elr: encodeEligible(rec.ELR),
 		}}}, nil
 	case RemoveTopicRecord:
 		return &metadatapb.Record{Kind: &metadatapb.Record_RemoveTopic{RemoveTopic: &metadatapb.RemoveTopic{Id: rec.ID[:]}}}, nil
@@ -105,7 +105,7 @@ func encodeRegisterBroker(rec RegisterBrokerRecord) *metadatapb.RegisterBroker {
 	out := &metadatapb.RegisterBroker{
 		Id: rec.ID, Epoch: rec.Epoch, Incarnation: rec.Incarnation[:], Rack: rec.Rack,
 		Cluster: encodeEndpoint(rec.Cluster), Fenced: rec.Fenced, InControlledShutdown: rec.InControlledShutdown,
-		Replica: rec.Replica, FeatureLevel: int32(rec.FeatureLevel),
+		Replica: rec.Replica, FeatureLevel: int32(rec.FeatureLevel), Stamp: rec.Stamp,
 	}
 	for _, e := range rec.Listeners {
 		out.Listeners = append(out.Listeners, encodeEndpoint(e))
@@ -118,6 +118,13 @@ func encodeReassignment(r *Reassignment) *metadatapb.Reassignment {
 		return nil
 	}
 	return &metadatapb.Reassignment{Adding: r.Adding, Removing: r.Removing}
+}
+
+func encodeEligible(e *Eligible) *metadatapb.Eligible {
+	if e == nil {
+		return nil
+	}
+	return &metadatapb.Eligible{Replicas: e.Replicas}
 }
 
 // encodeMoving encodes a partition's reassignment. It returns nil if there is none.

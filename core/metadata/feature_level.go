@@ -17,7 +17,7 @@ const (
 	// FirstFeatureLevel is the level of a log that does not name one.
 	FirstFeatureLevel int16 = 1
 	// LatestFeatureLevel is the highest level that this version supports.
-	LatestFeatureLevel int16 = 5
+	LatestFeatureLevel int16 = 6
 	// UncleanElectionLevel is the first level at which PartitionChangeRecord.Unclean may be set.
 	UncleanElectionLevel int16 = 2
 	// TransactionsLevel is the first level at which brokers write transaction markers for each other.
@@ -41,6 +41,9 @@ const (
 	DelegationLevel int16 = 5
 	// ShareGroupsLevel is the first level with share groups and with settings per group.
 	ShareGroupsLevel int16 = 5
+	// DiskSafetyLevel is the first level at which the cluster recognizes empty, foreign and outdated disks, and
+	// elections compare the replicas' logs.
+	DiskSafetyLevel int16 = 6
 )
 
 // FeatureName is the name of the feature level in Kafka's protocol.
@@ -71,6 +74,11 @@ var neededLevel = map[protoreflect.FullName]int16{
 	"quorate.metadata.v1.Partition.slot":                   LogletsLevel,
 	"quorate.metadata.v1.PartitionChange.slot":             LogletsLevel,
 	"quorate.metadata.v1.PartitionChange.min_leader_epoch": LogletsLevel,
+	"quorate.metadata.v1.RegisterBroker.stamp":             DiskSafetyLevel,
+	"quorate.metadata.v1.BrokerChange.stamp":               DiskSafetyLevel,
+	"quorate.metadata.v1.Partition.elr":                    DiskSafetyLevel,
+	"quorate.metadata.v1.PartitionChange.elr":              DiskSafetyLevel,
+	"quorate.metadata.v1.Eligible.replicas":                DiskSafetyLevel,
 }
 
 // NeededFeatureLevel returns the lowest level at which rec may be written.

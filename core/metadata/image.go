@@ -73,6 +73,9 @@ type Broker struct {
 	FeatureLevel int16
 	// Offers are the backends that it can run for topics.
 	Offers []Offer
+	// Stamp is the highest value known of a counter that the broker keeps beside its partitions. A disk with a
+	// lower one is an older copy.
+	Stamp uint64
 }
 
 // Endpoint is a listener as clients or brokers dial it.
@@ -104,7 +107,13 @@ type Partition struct {
 	Adding, Removing []int32
 	// Slot is nil unless the partition is on a loglet or joining one.
 	Slot *Slot
+	// ELR lists the eligible leader replicas (KIP-966). They have left the ISR, but nothing has been committed
+	// since: the high watermark stands still while there are any.
+	ELR []int32
 }
+
+// Candidates returns the replicas that were given every committed record: the ISR and the ELR.
+func (p *Partition) Candidates() []int32 { return slices.Concat(p.ISR, p.ELR) }
 
 // ConfigResource identifies the owner of a configuration.
 type ConfigResource struct {

@@ -54,6 +54,7 @@ func (i *Image) appendBrokers(records []Record) []Record {
 		records = append(records, RegisterBrokerRecord{
 			ID: b.ID, Epoch: b.Epoch, Incarnation: b.Incarnation, Rack: b.Rack, Listeners: b.Listeners,
 			Cluster: b.Cluster, Fenced: b.Fenced, InControlledShutdown: b.InControlledShutdown, Replica: b.Replica, FeatureLevel: b.FeatureLevel,
+			Stamp: b.Stamp,
 		})
 		if len(b.Offers) > 0 {
 			records = append(records, OffersRecord{Broker: b.ID, Offers: b.Offers})
@@ -84,7 +85,7 @@ func (i *Image) appendTopics(records []Record) []Record {
 		records = append(records, TopicRecord{Name: t.Name, ID: t.ID})
 		for n, p := range t.Partitions {
 			records = append(records, PartitionRecord{
-				TopicID: t.ID, Partition: int32(n), Replicas: p.Replicas, ISR: p.ISR,
+				TopicID: t.ID, Partition: int32(n), Replicas: p.Replicas, ISR: p.ISR, ELR: p.ELR,
 				Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
 				Adding: p.Adding, Removing: p.Removing, UncleanEpoch: p.UncleanEpoch, Slot: p.Slot,
 			})

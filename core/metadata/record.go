@@ -30,6 +30,7 @@ type RegisterBrokerRecord struct {
 	InControlledShutdown bool
 	Replica              uint64 // metadata log replica id; 0 if not reported
 	FeatureLevel         int16  // the highest level that the broker supports; 0 if not reported
+	Stamp                uint64 // see Broker.Stamp
 }
 
 // BrokerChangeRecord changes a registration. Nil fields stay as they are.
@@ -38,6 +39,7 @@ type BrokerChangeRecord struct {
 	Epoch                int64 // the broker's current epoch
 	Fenced               *bool
 	InControlledShutdown *bool
+	Stamp                uint64 // raises Broker.Stamp
 }
 
 // UnregisterBrokerRecord removes a registration.
@@ -75,6 +77,7 @@ type PartitionRecord struct {
 	Adding, Removing []int32
 	UncleanEpoch     int32 // zero except in snapshots
 	Slot             *Slot // nil except in snapshots
+	ELR              []int32
 }
 
 // PartitionChangeRecord changes a partition: its partition epoch grows, and so does its leader
@@ -92,7 +95,13 @@ type PartitionChangeRecord struct {
 	Slot *Slot
 	// MinLeaderEpoch raises the leader epoch even if the leader stays. Like Slot, it needs LogletsLevel.
 	MinLeaderEpoch int32
+	// ELR replaces the eligible leader replicas. It needs DiskSafetyLevel. Even without it, a replica that joins the
+	// ISR or is removed leaves the ELR.
+	ELR *Eligible
 }
+
+// Eligible lists a partition's eligible leader replicas.
+type Eligible struct{ Replicas []int32 }
 
 // Reassignment is the remaining work of a partition reassignment.
 type Reassignment struct{ Adding, Removing []int32 }

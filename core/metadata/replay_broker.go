@@ -29,6 +29,7 @@ func (d *Delta) replayRegisterBroker(rec RegisterBrokerRecord) error {
 		Replica:              rec.Replica,
 		FeatureLevel:         rec.FeatureLevel,
 		Offers:               d.next.Offers(rec.ID),
+		Stamp:                rec.Stamp,
 	}
 	d.next.NextBrokerEpoch = rec.Epoch + 1
 	d.next.NextReplicaID = max(d.next.NextReplicaID, rec.Replica+1, uint64(rec.ID)+1) // the first replicas use their brokers' ids
@@ -41,6 +42,7 @@ func (d *Delta) replayBrokerChange(rec BrokerChangeRecord) error {
 		return fmt.Errorf("replay broker change: %w", err)
 	}
 	changed := *b
+	changed.Stamp = max(b.Stamp, rec.Stamp)
 	if rec.Fenced != nil {
 		changed.Fenced = *rec.Fenced
 	}

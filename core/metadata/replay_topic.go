@@ -39,6 +39,7 @@ func (d *Delta) replayPartition(rec PartitionRecord) error {
 		Removing:       rec.Removing,
 		Slot:           rec.Slot,
 	}
+	p.ELR = p.eligibleAmong(rec.ELR)
 	err := d.moveSlot(nil, p.Slot)
 	if err == nil {
 		err = cmp.Or(p.check(), d.checkMembers(p))
@@ -81,8 +82,22 @@ func (d *Delta) replayPartitionChange(rec PartitionChangeRecord) error {
 	if err != nil {
 		return fmt.Errorf("replay partition change %s-%d: %w", rec.TopicID, rec.Partition, err)
 	}
+	if rec.ELR != nil {
+		p.ELR = rec.ELR.Replicas
+	}
+	p.ELR = p.eligibleAmong(p.ELR)
 	d.mutableTopic(rec.TopicID).Partitions[rec.Partition] = &p
 	return nil
+}
+
+// eligibleAmong returns those of ids that can be in the ELR, in order of preference.
+func (p *Partition) eligibleAmong(ids []int32) (elr []int32) {
+	for _, id := range p.Replicas {
+		if slices.Contains(ids, id) && !slices.Contains(p.ISR, id) && !p.OnLoglet() {
+			elr = append(elr, id)
+		}
+	}
+	return elr
 }
 
 // check verifies the partition invariants that every reader relies on.

@@ -579,7 +579,9 @@ type RegisterBroker struct {
 	// has lost it comes back with another. 0 if not reported.
 	Replica uint64 `protobuf:"varint,9,opt,name=replica,proto3" json:"replica,omitempty"`
 	// The highest feature level that the broker supports. 0 if not reported.
-	FeatureLevel  int32 `protobuf:"varint,10,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
+	FeatureLevel int32 `protobuf:"varint,10,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
+	// The highest stamp that the broker's disk is known to have reached.
+	Stamp         uint64 `protobuf:"varint,11,opt,name=stamp,proto3" json:"stamp,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -684,6 +686,13 @@ func (x *RegisterBroker) GetFeatureLevel() int32 {
 	return 0
 }
 
+func (x *RegisterBroker) GetStamp() uint64 {
+	if x != nil {
+		return x.Stamp
+	}
+	return 0
+}
+
 // BrokerChange changes a registered broker.
 type BrokerChange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -695,8 +704,10 @@ type BrokerChange struct {
 	Fenced *bool `protobuf:"varint,3,opt,name=fenced,proto3,oneof" json:"fenced,omitempty"`
 	// Absent: unchanged.
 	InControlledShutdown *bool `protobuf:"varint,4,opt,name=in_controlled_shutdown,json=inControlledShutdown,proto3,oneof" json:"in_controlled_shutdown,omitempty"`
-	unknownFields        protoimpl.UnknownFields
-	sizeCache            protoimpl.SizeCache
+	// The stamp of its disk grows at least to this value.
+	Stamp         uint64 `protobuf:"varint,5,opt,name=stamp,proto3" json:"stamp,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BrokerChange) Reset() {
@@ -755,6 +766,13 @@ func (x *BrokerChange) GetInControlledShutdown() bool {
 		return *x.InControlledShutdown
 	}
 	return false
+}
+
+func (x *BrokerChange) GetStamp() uint64 {
+	if x != nil {
+		return x.Stamp
+	}
+	return 0
 }
 
 // UnregisterBroker removes a broker.
@@ -890,7 +908,9 @@ type Partition struct {
 	// except in snapshots.
 	UncleanEpoch int32 `protobuf:"varint,9,opt,name=unclean_epoch,json=uncleanEpoch,proto3" json:"unclean_epoch,omitempty"`
 	// Its place in a loglet, if any. Set only in snapshots.
-	Slot          *Slot `protobuf:"bytes,10,opt,name=slot,proto3" json:"slot,omitempty"`
+	Slot *Slot `protobuf:"bytes,10,opt,name=slot,proto3" json:"slot,omitempty"`
+	// Eligible leader replicas (KIP-966): outside the ISR, but nothing was committed without them.
+	Elr           []int32 `protobuf:"varint,11,rep,packed,name=elr,proto3" json:"elr,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -995,6 +1015,59 @@ func (x *Partition) GetSlot() *Slot {
 	return nil
 }
 
+func (x *Partition) GetElr() []int32 {
+	if x != nil {
+		return x.Elr
+	}
+	return nil
+}
+
+// Eligible lists a partition's eligible leader replicas.
+type Eligible struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Those that are in the ISR, or are not replicas, are ignored.
+	Replicas      []int32 `protobuf:"varint,1,rep,packed,name=replicas,proto3" json:"replicas,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Eligible) Reset() {
+	*x = Eligible{}
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Eligible) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Eligible) ProtoMessage() {}
+
+func (x *Eligible) ProtoReflect() protoreflect.Message {
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Eligible.ProtoReflect.Descriptor instead.
+func (*Eligible) Descriptor() ([]byte, []int) {
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *Eligible) GetReplicas() []int32 {
+	if x != nil {
+		return x.Replicas
+	}
+	return nil
+}
+
 // Reassignment is a change of replicas that is under way (KIP-455).
 type Reassignment struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1008,7 +1081,7 @@ type Reassignment struct {
 
 func (x *Reassignment) Reset() {
 	*x = Reassignment{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[8]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1020,7 +1093,7 @@ func (x *Reassignment) String() string {
 func (*Reassignment) ProtoMessage() {}
 
 func (x *Reassignment) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[8]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1033,7 +1106,7 @@ func (x *Reassignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reassignment.ProtoReflect.Descriptor instead.
 func (*Reassignment) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{8}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Reassignment) GetAdding() []int32 {
@@ -1073,13 +1146,15 @@ type PartitionChange struct {
 	Slot *Slot `protobuf:"bytes,8,opt,name=slot,proto3" json:"slot,omitempty"`
 	// The leader epoch grows at least to this value.
 	MinLeaderEpoch int32 `protobuf:"varint,9,opt,name=min_leader_epoch,json=minLeaderEpoch,proto3" json:"min_leader_epoch,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Absent: unchanged.
+	Elr           *Eligible `protobuf:"bytes,10,opt,name=elr,proto3" json:"elr,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PartitionChange) Reset() {
 	*x = PartitionChange{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[9]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1091,7 +1166,7 @@ func (x *PartitionChange) String() string {
 func (*PartitionChange) ProtoMessage() {}
 
 func (x *PartitionChange) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[9]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1104,7 +1179,7 @@ func (x *PartitionChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PartitionChange.ProtoReflect.Descriptor instead.
 func (*PartitionChange) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{9}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PartitionChange) GetTopicId() []byte {
@@ -1170,6 +1245,13 @@ func (x *PartitionChange) GetMinLeaderEpoch() int32 {
 	return 0
 }
 
+func (x *PartitionChange) GetElr() *Eligible {
+	if x != nil {
+		return x.Elr
+	}
+	return nil
+}
+
 // RemoveTopic removes a topic.
 type RemoveTopic struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1181,7 +1263,7 @@ type RemoveTopic struct {
 
 func (x *RemoveTopic) Reset() {
 	*x = RemoveTopic{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[10]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1193,7 +1275,7 @@ func (x *RemoveTopic) String() string {
 func (*RemoveTopic) ProtoMessage() {}
 
 func (x *RemoveTopic) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[10]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1206,7 +1288,7 @@ func (x *RemoveTopic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveTopic.ProtoReflect.Descriptor instead.
 func (*RemoveTopic) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{10}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RemoveTopic) GetId() []byte {
@@ -1233,7 +1315,7 @@ type Config struct {
 
 func (x *Config) Reset() {
 	*x = Config{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[11]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1245,7 +1327,7 @@ func (x *Config) String() string {
 func (*Config) ProtoMessage() {}
 
 func (x *Config) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[11]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1258,7 +1340,7 @@ func (x *Config) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Config.ProtoReflect.Descriptor instead.
 func (*Config) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{11}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Config) GetResourceType() int32 {
@@ -1304,7 +1386,7 @@ type ProducerIds struct {
 
 func (x *ProducerIds) Reset() {
 	*x = ProducerIds{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[12]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1316,7 +1398,7 @@ func (x *ProducerIds) String() string {
 func (*ProducerIds) ProtoMessage() {}
 
 func (x *ProducerIds) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[12]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1329,7 +1411,7 @@ func (x *ProducerIds) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProducerIds.ProtoReflect.Descriptor instead.
 func (*ProducerIds) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{12}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ProducerIds) GetBrokerId() int32 {
@@ -1364,7 +1446,7 @@ type Cluster struct {
 
 func (x *Cluster) Reset() {
 	*x = Cluster{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[13]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1376,7 +1458,7 @@ func (x *Cluster) String() string {
 func (*Cluster) ProtoMessage() {}
 
 func (x *Cluster) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[13]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1389,7 +1471,7 @@ func (x *Cluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cluster.ProtoReflect.Descriptor instead.
 func (*Cluster) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{13}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Cluster) GetId() string {
@@ -1410,7 +1492,7 @@ type BrokerEpoch struct {
 
 func (x *BrokerEpoch) Reset() {
 	*x = BrokerEpoch{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[14]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1422,7 +1504,7 @@ func (x *BrokerEpoch) String() string {
 func (*BrokerEpoch) ProtoMessage() {}
 
 func (x *BrokerEpoch) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[14]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1435,7 +1517,7 @@ func (x *BrokerEpoch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BrokerEpoch.ProtoReflect.Descriptor instead.
 func (*BrokerEpoch) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{14}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *BrokerEpoch) GetNext() int64 {
@@ -1456,7 +1538,7 @@ type ReplicaId struct {
 
 func (x *ReplicaId) Reset() {
 	*x = ReplicaId{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[15]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1468,7 +1550,7 @@ func (x *ReplicaId) String() string {
 func (*ReplicaId) ProtoMessage() {}
 
 func (x *ReplicaId) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[15]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1481,7 +1563,7 @@ func (x *ReplicaId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaId.ProtoReflect.Descriptor instead.
 func (*ReplicaId) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{15}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ReplicaId) GetNext() uint64 {
@@ -1503,7 +1585,7 @@ type FeatureLevel struct {
 
 func (x *FeatureLevel) Reset() {
 	*x = FeatureLevel{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[16]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1515,7 +1597,7 @@ func (x *FeatureLevel) String() string {
 func (*FeatureLevel) ProtoMessage() {}
 
 func (x *FeatureLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[16]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1528,7 +1610,7 @@ func (x *FeatureLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FeatureLevel.ProtoReflect.Descriptor instead.
 func (*FeatureLevel) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{16}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *FeatureLevel) GetLevel() int32 {
@@ -1561,7 +1643,7 @@ type ScramCredential struct {
 
 func (x *ScramCredential) Reset() {
 	*x = ScramCredential{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[17]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1573,7 +1655,7 @@ func (x *ScramCredential) String() string {
 func (*ScramCredential) ProtoMessage() {}
 
 func (x *ScramCredential) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[17]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1586,7 +1668,7 @@ func (x *ScramCredential) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScramCredential.ProtoReflect.Descriptor instead.
 func (*ScramCredential) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{17}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ScramCredential) GetUser() string {
@@ -1663,7 +1745,7 @@ type Acl struct {
 
 func (x *Acl) Reset() {
 	*x = Acl{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[18]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1675,7 +1757,7 @@ func (x *Acl) String() string {
 func (*Acl) ProtoMessage() {}
 
 func (x *Acl) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[18]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1688,7 +1770,7 @@ func (x *Acl) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Acl.ProtoReflect.Descriptor instead.
 func (*Acl) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{18}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Acl) GetResourceType() int32 {
@@ -1768,7 +1850,7 @@ type ClientQuota struct {
 
 func (x *ClientQuota) Reset() {
 	*x = ClientQuota{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[19]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1780,7 +1862,7 @@ func (x *ClientQuota) String() string {
 func (*ClientQuota) ProtoMessage() {}
 
 func (x *ClientQuota) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[19]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1793,7 +1875,7 @@ func (x *ClientQuota) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClientQuota.ProtoReflect.Descriptor instead.
 func (*ClientQuota) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{19}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ClientQuota) GetUserScope() int32 {
@@ -1865,7 +1947,7 @@ type Switch struct {
 
 func (x *Switch) Reset() {
 	*x = Switch{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[20]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1877,7 +1959,7 @@ func (x *Switch) String() string {
 func (*Switch) ProtoMessage() {}
 
 func (x *Switch) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[20]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1890,7 +1972,7 @@ func (x *Switch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Switch.ProtoReflect.Descriptor instead.
 func (*Switch) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{20}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Switch) GetGeneration() uint64 {
@@ -1969,7 +2051,7 @@ type Offers struct {
 
 func (x *Offers) Reset() {
 	*x = Offers{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[21]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1981,7 +2063,7 @@ func (x *Offers) String() string {
 func (*Offers) ProtoMessage() {}
 
 func (x *Offers) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[21]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1994,7 +2076,7 @@ func (x *Offers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offers.ProtoReflect.Descriptor instead.
 func (*Offers) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{21}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Offers) GetBroker() int32 {
@@ -2042,7 +2124,7 @@ type Loglet struct {
 
 func (x *Loglet) Reset() {
 	*x = Loglet{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[22]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2054,7 +2136,7 @@ func (x *Loglet) String() string {
 func (*Loglet) ProtoMessage() {}
 
 func (x *Loglet) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[22]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2067,7 +2149,7 @@ func (x *Loglet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loglet.ProtoReflect.Descriptor instead.
 func (*Loglet) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{22}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Loglet) GetId() uint64 {
@@ -2151,7 +2233,7 @@ type RemoveLoglet struct {
 
 func (x *RemoveLoglet) Reset() {
 	*x = RemoveLoglet{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[23]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2163,7 +2245,7 @@ func (x *RemoveLoglet) String() string {
 func (*RemoveLoglet) ProtoMessage() {}
 
 func (x *RemoveLoglet) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[23]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2176,7 +2258,7 @@ func (x *RemoveLoglet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveLoglet.ProtoReflect.Descriptor instead.
 func (*RemoveLoglet) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{23}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RemoveLoglet) GetId() uint64 {
@@ -2197,7 +2279,7 @@ type LogletId struct {
 
 func (x *LogletId) Reset() {
 	*x = LogletId{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[24]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2209,7 +2291,7 @@ func (x *LogletId) String() string {
 func (*LogletId) ProtoMessage() {}
 
 func (x *LogletId) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[24]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2222,7 +2304,7 @@ func (x *LogletId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogletId.ProtoReflect.Descriptor instead.
 func (*LogletId) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{24}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *LogletId) GetNext() uint64 {
@@ -2249,7 +2331,7 @@ type Slot struct {
 
 func (x *Slot) Reset() {
 	*x = Slot{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[25]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2261,7 +2343,7 @@ func (x *Slot) String() string {
 func (*Slot) ProtoMessage() {}
 
 func (x *Slot) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[25]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2274,7 +2356,7 @@ func (x *Slot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Slot.ProtoReflect.Descriptor instead.
 func (*Slot) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{25}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Slot) GetLoglet() uint64 {
@@ -2322,7 +2404,7 @@ type Switch_Member struct {
 
 func (x *Switch_Member) Reset() {
 	*x = Switch_Member{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[26]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2334,7 +2416,7 @@ func (x *Switch_Member) String() string {
 func (*Switch_Member) ProtoMessage() {}
 
 func (x *Switch_Member) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[26]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2347,7 +2429,7 @@ func (x *Switch_Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Switch_Member.ProtoReflect.Descriptor instead.
 func (*Switch_Member) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{20, 0}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{21, 0}
 }
 
 func (x *Switch_Member) GetReplica() uint64 {
@@ -2399,7 +2481,7 @@ type Offers_Offer struct {
 
 func (x *Offers_Offer) Reset() {
 	*x = Offers_Offer{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[27]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2411,7 +2493,7 @@ func (x *Offers_Offer) String() string {
 func (*Offers_Offer) ProtoMessage() {}
 
 func (x *Offers_Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[27]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2424,7 +2506,7 @@ func (x *Offers_Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offers_Offer.ProtoReflect.Descriptor instead.
 func (*Offers_Offer) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{21, 0}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{22, 0}
 }
 
 func (x *Offers_Offer) GetBackend() string {
@@ -2484,7 +2566,7 @@ type Loglet_Member struct {
 
 func (x *Loglet_Member) Reset() {
 	*x = Loglet_Member{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[28]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2496,7 +2578,7 @@ func (x *Loglet_Member) String() string {
 func (*Loglet_Member) ProtoMessage() {}
 
 func (x *Loglet_Member) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[28]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2509,7 +2591,7 @@ func (x *Loglet_Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loglet_Member.ProtoReflect.Descriptor instead.
 func (*Loglet_Member) Descriptor() ([]byte, []int) {
-	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{22, 0}
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{23, 0}
 }
 
 func (x *Loglet_Member) GetReplica() uint64 {
@@ -2569,7 +2651,7 @@ const file_core_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04host\x18\x02 \x01(\tR\x04host\x12\x12\n" +
 	"\x04port\x18\x03 \x01(\x05R\x04port\x12\x1a\n" +
-	"\bsecurity\x18\x04 \x01(\tR\bsecurity\"\xef\x02\n" +
+	"\bsecurity\x18\x04 \x01(\tR\bsecurity\"\x85\x03\n" +
 	"\x0eRegisterBroker\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x05R\x02id\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12 \n" +
@@ -2581,12 +2663,14 @@ const file_core_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\x16in_controlled_shutdown\x18\b \x01(\bR\x14inControlledShutdown\x12\x18\n" +
 	"\areplica\x18\t \x01(\x04R\areplica\x12#\n" +
 	"\rfeature_level\x18\n" +
-	" \x01(\x05R\ffeatureLevel\"\xb2\x01\n" +
+	" \x01(\x05R\ffeatureLevel\x12\x14\n" +
+	"\x05stamp\x18\v \x01(\x04R\x05stamp\"\xc8\x01\n" +
 	"\fBrokerChange\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x05R\x02id\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12\x1b\n" +
 	"\x06fenced\x18\x03 \x01(\bH\x00R\x06fenced\x88\x01\x01\x129\n" +
-	"\x16in_controlled_shutdown\x18\x04 \x01(\bH\x01R\x14inControlledShutdown\x88\x01\x01B\t\n" +
+	"\x16in_controlled_shutdown\x18\x04 \x01(\bH\x01R\x14inControlledShutdown\x88\x01\x01\x12\x14\n" +
+	"\x05stamp\x18\x05 \x01(\x04R\x05stampB\t\n" +
 	"\a_fencedB\x19\n" +
 	"\x17_in_controlled_shutdown\"8\n" +
 	"\x10UnregisterBroker\x12\x0e\n" +
@@ -2594,7 +2678,7 @@ const file_core_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\"+\n" +
 	"\x05Topic\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\fR\x02id\"\xf1\x02\n" +
+	"\x02id\x18\x02 \x01(\fR\x02id\"\x83\x03\n" +
 	"\tPartition\x12\x19\n" +
 	"\btopic_id\x18\x01 \x01(\fR\atopicId\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\x05R\tpartition\x12\x1a\n" +
@@ -2606,10 +2690,13 @@ const file_core_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\freassignment\x18\b \x01(\v2!.quorate.metadata.v1.ReassignmentR\freassignment\x12#\n" +
 	"\runclean_epoch\x18\t \x01(\x05R\funcleanEpoch\x12-\n" +
 	"\x04slot\x18\n" +
-	" \x01(\v2\x19.quorate.metadata.v1.SlotR\x04slot\"B\n" +
+	" \x01(\v2\x19.quorate.metadata.v1.SlotR\x04slot\x12\x10\n" +
+	"\x03elr\x18\v \x03(\x05R\x03elr\"&\n" +
+	"\bEligible\x12\x1a\n" +
+	"\breplicas\x18\x01 \x03(\x05R\breplicas\"B\n" +
 	"\fReassignment\x12\x16\n" +
 	"\x06adding\x18\x01 \x03(\x05R\x06adding\x12\x1a\n" +
-	"\bremoving\x18\x02 \x03(\x05R\bremoving\"\xda\x02\n" +
+	"\bremoving\x18\x02 \x03(\x05R\bremoving\"\x8b\x03\n" +
 	"\x0fPartitionChange\x12\x19\n" +
 	"\btopic_id\x18\x01 \x01(\fR\atopicId\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\x05R\tpartition\x12\x1b\n" +
@@ -2619,7 +2706,9 @@ const file_core_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\freassignment\x18\x06 \x01(\v2!.quorate.metadata.v1.ReassignmentR\freassignment\x12\x18\n" +
 	"\aunclean\x18\a \x01(\bR\aunclean\x12-\n" +
 	"\x04slot\x18\b \x01(\v2\x19.quorate.metadata.v1.SlotR\x04slot\x12(\n" +
-	"\x10min_leader_epoch\x18\t \x01(\x05R\x0eminLeaderEpochB\t\n" +
+	"\x10min_leader_epoch\x18\t \x01(\x05R\x0eminLeaderEpoch\x12/\n" +
+	"\x03elr\x18\n" +
+	" \x01(\v2\x1d.quorate.metadata.v1.EligibleR\x03elrB\t\n" +
 	"\a_leader\"\x1d\n" +
 	"\vRemoveTopic\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\"\x8b\x01\n" +
@@ -2739,7 +2828,7 @@ func file_core_metadata_metadatapb_records_proto_rawDescGZIP() []byte {
 	return file_core_metadata_metadatapb_records_proto_rawDescData
 }
 
-var file_core_metadata_metadatapb_records_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_core_metadata_metadatapb_records_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_core_metadata_metadatapb_records_proto_goTypes = []any{
 	(*RecordBatch)(nil),      // 0: quorate.metadata.v1.RecordBatch
 	(*Record)(nil),           // 1: quorate.metadata.v1.Record
@@ -2749,27 +2838,28 @@ var file_core_metadata_metadatapb_records_proto_goTypes = []any{
 	(*UnregisterBroker)(nil), // 5: quorate.metadata.v1.UnregisterBroker
 	(*Topic)(nil),            // 6: quorate.metadata.v1.Topic
 	(*Partition)(nil),        // 7: quorate.metadata.v1.Partition
-	(*Reassignment)(nil),     // 8: quorate.metadata.v1.Reassignment
-	(*PartitionChange)(nil),  // 9: quorate.metadata.v1.PartitionChange
-	(*RemoveTopic)(nil),      // 10: quorate.metadata.v1.RemoveTopic
-	(*Config)(nil),           // 11: quorate.metadata.v1.Config
-	(*ProducerIds)(nil),      // 12: quorate.metadata.v1.ProducerIds
-	(*Cluster)(nil),          // 13: quorate.metadata.v1.Cluster
-	(*BrokerEpoch)(nil),      // 14: quorate.metadata.v1.BrokerEpoch
-	(*ReplicaId)(nil),        // 15: quorate.metadata.v1.ReplicaId
-	(*FeatureLevel)(nil),     // 16: quorate.metadata.v1.FeatureLevel
-	(*ScramCredential)(nil),  // 17: quorate.metadata.v1.ScramCredential
-	(*Acl)(nil),              // 18: quorate.metadata.v1.Acl
-	(*ClientQuota)(nil),      // 19: quorate.metadata.v1.ClientQuota
-	(*Switch)(nil),           // 20: quorate.metadata.v1.Switch
-	(*Offers)(nil),           // 21: quorate.metadata.v1.Offers
-	(*Loglet)(nil),           // 22: quorate.metadata.v1.Loglet
-	(*RemoveLoglet)(nil),     // 23: quorate.metadata.v1.RemoveLoglet
-	(*LogletId)(nil),         // 24: quorate.metadata.v1.LogletId
-	(*Slot)(nil),             // 25: quorate.metadata.v1.Slot
-	(*Switch_Member)(nil),    // 26: quorate.metadata.v1.Switch.Member
-	(*Offers_Offer)(nil),     // 27: quorate.metadata.v1.Offers.Offer
-	(*Loglet_Member)(nil),    // 28: quorate.metadata.v1.Loglet.Member
+	(*Eligible)(nil),         // 8: quorate.metadata.v1.Eligible
+	(*Reassignment)(nil),     // 9: quorate.metadata.v1.Reassignment
+	(*PartitionChange)(nil),  // 10: quorate.metadata.v1.PartitionChange
+	(*RemoveTopic)(nil),      // 11: quorate.metadata.v1.RemoveTopic
+	(*Config)(nil),           // 12: quorate.metadata.v1.Config
+	(*ProducerIds)(nil),      // 13: quorate.metadata.v1.ProducerIds
+	(*Cluster)(nil),          // 14: quorate.metadata.v1.Cluster
+	(*BrokerEpoch)(nil),      // 15: quorate.metadata.v1.BrokerEpoch
+	(*ReplicaId)(nil),        // 16: quorate.metadata.v1.ReplicaId
+	(*FeatureLevel)(nil),     // 17: quorate.metadata.v1.FeatureLevel
+	(*ScramCredential)(nil),  // 18: quorate.metadata.v1.ScramCredential
+	(*Acl)(nil),              // 19: quorate.metadata.v1.Acl
+	(*ClientQuota)(nil),      // 20: quorate.metadata.v1.ClientQuota
+	(*Switch)(nil),           // 21: quorate.metadata.v1.Switch
+	(*Offers)(nil),           // 22: quorate.metadata.v1.Offers
+	(*Loglet)(nil),           // 23: quorate.metadata.v1.Loglet
+	(*RemoveLoglet)(nil),     // 24: quorate.metadata.v1.RemoveLoglet
+	(*LogletId)(nil),         // 25: quorate.metadata.v1.LogletId
+	(*Slot)(nil),             // 26: quorate.metadata.v1.Slot
+	(*Switch_Member)(nil),    // 27: quorate.metadata.v1.Switch.Member
+	(*Offers_Offer)(nil),     // 28: quorate.metadata.v1.Offers.Offer
+	(*Loglet_Member)(nil),    // 29: quorate.metadata.v1.Loglet.Member
 }
 var file_core_metadata_metadatapb_records_proto_depIdxs = []int32{
 	1,  // 0: quorate.metadata.v1.RecordBatch.records:type_name -> quorate.metadata.v1.Record
@@ -2778,36 +2868,37 @@ var file_core_metadata_metadatapb_records_proto_depIdxs = []int32{
 	5,  // 3: quorate.metadata.v1.Record.unregister_broker:type_name -> quorate.metadata.v1.UnregisterBroker
 	6,  // 4: quorate.metadata.v1.Record.topic:type_name -> quorate.metadata.v1.Topic
 	7,  // 5: quorate.metadata.v1.Record.partition:type_name -> quorate.metadata.v1.Partition
-	9,  // 6: quorate.metadata.v1.Record.partition_change:type_name -> quorate.metadata.v1.PartitionChange
-	10, // 7: quorate.metadata.v1.Record.remove_topic:type_name -> quorate.metadata.v1.RemoveTopic
-	11, // 8: quorate.metadata.v1.Record.config:type_name -> quorate.metadata.v1.Config
-	12, // 9: quorate.metadata.v1.Record.producer_ids:type_name -> quorate.metadata.v1.ProducerIds
-	13, // 10: quorate.metadata.v1.Record.cluster:type_name -> quorate.metadata.v1.Cluster
-	14, // 11: quorate.metadata.v1.Record.broker_epoch:type_name -> quorate.metadata.v1.BrokerEpoch
-	15, // 12: quorate.metadata.v1.Record.replica_id:type_name -> quorate.metadata.v1.ReplicaId
-	16, // 13: quorate.metadata.v1.Record.feature_level:type_name -> quorate.metadata.v1.FeatureLevel
-	17, // 14: quorate.metadata.v1.Record.scram_credential:type_name -> quorate.metadata.v1.ScramCredential
-	18, // 15: quorate.metadata.v1.Record.acl:type_name -> quorate.metadata.v1.Acl
-	19, // 16: quorate.metadata.v1.Record.client_quota:type_name -> quorate.metadata.v1.ClientQuota
-	20, // 17: quorate.metadata.v1.Record.switch:type_name -> quorate.metadata.v1.Switch
-	21, // 18: quorate.metadata.v1.Record.offers:type_name -> quorate.metadata.v1.Offers
-	22, // 19: quorate.metadata.v1.Record.loglet:type_name -> quorate.metadata.v1.Loglet
-	23, // 20: quorate.metadata.v1.Record.remove_loglet:type_name -> quorate.metadata.v1.RemoveLoglet
-	24, // 21: quorate.metadata.v1.Record.loglet_id:type_name -> quorate.metadata.v1.LogletId
+	10, // 6: quorate.metadata.v1.Record.partition_change:type_name -> quorate.metadata.v1.PartitionChange
+	11, // 7: quorate.metadata.v1.Record.remove_topic:type_name -> quorate.metadata.v1.RemoveTopic
+	12, // 8: quorate.metadata.v1.Record.config:type_name -> quorate.metadata.v1.Config
+	13, // 9: quorate.metadata.v1.Record.producer_ids:type_name -> quorate.metadata.v1.ProducerIds
+	14, // 10: quorate.metadata.v1.Record.cluster:type_name -> quorate.metadata.v1.Cluster
+	15, // 11: quorate.metadata.v1.Record.broker_epoch:type_name -> quorate.metadata.v1.BrokerEpoch
+	16, // 12: quorate.metadata.v1.Record.replica_id:type_name -> quorate.metadata.v1.ReplicaId
+	17, // 13: quorate.metadata.v1.Record.feature_level:type_name -> quorate.metadata.v1.FeatureLevel
+	18, // 14: quorate.metadata.v1.Record.scram_credential:type_name -> quorate.metadata.v1.ScramCredential
+	19, // 15: quorate.metadata.v1.Record.acl:type_name -> quorate.metadata.v1.Acl
+	20, // 16: quorate.metadata.v1.Record.client_quota:type_name -> quorate.metadata.v1.ClientQuota
+	21, // 17: quorate.metadata.v1.Record.switch:type_name -> quorate.metadata.v1.Switch
+	22, // 18: quorate.metadata.v1.Record.offers:type_name -> quorate.metadata.v1.Offers
+	23, // 19: quorate.metadata.v1.Record.loglet:type_name -> quorate.metadata.v1.Loglet
+	24, // 20: quorate.metadata.v1.Record.remove_loglet:type_name -> quorate.metadata.v1.RemoveLoglet
+	25, // 21: quorate.metadata.v1.Record.loglet_id:type_name -> quorate.metadata.v1.LogletId
 	2,  // 22: quorate.metadata.v1.RegisterBroker.listeners:type_name -> quorate.metadata.v1.Endpoint
 	2,  // 23: quorate.metadata.v1.RegisterBroker.cluster:type_name -> quorate.metadata.v1.Endpoint
-	8,  // 24: quorate.metadata.v1.Partition.reassignment:type_name -> quorate.metadata.v1.Reassignment
-	25, // 25: quorate.metadata.v1.Partition.slot:type_name -> quorate.metadata.v1.Slot
-	8,  // 26: quorate.metadata.v1.PartitionChange.reassignment:type_name -> quorate.metadata.v1.Reassignment
-	25, // 27: quorate.metadata.v1.PartitionChange.slot:type_name -> quorate.metadata.v1.Slot
-	26, // 28: quorate.metadata.v1.Switch.members:type_name -> quorate.metadata.v1.Switch.Member
-	27, // 29: quorate.metadata.v1.Offers.offers:type_name -> quorate.metadata.v1.Offers.Offer
-	28, // 30: quorate.metadata.v1.Loglet.members:type_name -> quorate.metadata.v1.Loglet.Member
-	31, // [31:31] is the sub-list for method output_type
-	31, // [31:31] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	9,  // 24: quorate.metadata.v1.Partition.reassignment:type_name -> quorate.metadata.v1.Reassignment
+	26, // 25: quorate.metadata.v1.Partition.slot:type_name -> quorate.metadata.v1.Slot
+	9,  // 26: quorate.metadata.v1.PartitionChange.reassignment:type_name -> quorate.metadata.v1.Reassignment
+	26, // 27: quorate.metadata.v1.PartitionChange.slot:type_name -> quorate.metadata.v1.Slot
+	8,  // 28: quorate.metadata.v1.PartitionChange.elr:type_name -> quorate.metadata.v1.Eligible
+	27, // 29: quorate.metadata.v1.Switch.members:type_name -> quorate.metadata.v1.Switch.Member
+	28, // 30: quorate.metadata.v1.Offers.offers:type_name -> quorate.metadata.v1.Offers.Offer
+	29, // 31: quorate.metadata.v1.Loglet.members:type_name -> quorate.metadata.v1.Loglet.Member
+	32, // [32:32] is the sub-list for method output_type
+	32, // [32:32] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_core_metadata_metadatapb_records_proto_init() }
@@ -2839,15 +2930,15 @@ func file_core_metadata_metadatapb_records_proto_init() {
 		(*Record_LogletId)(nil),
 	}
 	file_core_metadata_metadatapb_records_proto_msgTypes[4].OneofWrappers = []any{}
-	file_core_metadata_metadatapb_records_proto_msgTypes[9].OneofWrappers = []any{}
-	file_core_metadata_metadatapb_records_proto_msgTypes[11].OneofWrappers = []any{}
+	file_core_metadata_metadatapb_records_proto_msgTypes[10].OneofWrappers = []any{}
+	file_core_metadata_metadatapb_records_proto_msgTypes[12].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_core_metadata_metadatapb_records_proto_rawDesc), len(file_core_metadata_metadatapb_records_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   29,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
