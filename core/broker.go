@@ -21,6 +21,7 @@ import (
 	page "github.com/quorate/quorate/core/console/consensus"
 	"github.com/quorate/quorate/core/controller"
 	"github.com/quorate/quorate/core/delegate"
+	"github.com/quorate/quorate/core/election"
 	"github.com/quorate/quorate/core/exporter"
 	"github.com/quorate/quorate/core/group"
 	"github.com/quorate/quorate/core/history"
@@ -142,6 +143,8 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.buildMembership()
 	b.buildDelegates()
 	b.replicas = replica.NewManager(cfg.Replica, b.images, b.pool, b.decisions, b.brokerEpoch, log, b.registry)
+	b.replicas.UseElections(controller.Reporter{Client: b.decisions, Peers: b.pool})
+	interbroker.Handle(b.calls, election.ReportCall, b.controller.HearCopies)
 	b.buildLoglets()
 	b.groups = group.New(cfg.Group, b.images, b.replicas, log)
 	b.buildShares()
@@ -233,7 +236,7 @@ func (b *Broker) Addr(listener string) net.Addr { return b.clients.Addr(listener
 
 // identity returns what this broker registers with the controller.
 func (b *Broker) identity() (controller.RegistrationConfig, error) {
-	who := controller.RegistrationConfig{Config: b.cfg.Controller, Rack: b.cfg.Rack, Ready: b.replicas.Ready(), Replica: b.consensus.ReplicaID}
+	who := controller.RegistrationConfig{Config: b.cfg.Controller, Rack: b.cfg.Rack, Ready: b.replicas.Ready(), Stamp: b.replicas.Stamp, Replica: b.consensus.ReplicaID}
 	for _, l := range b.cfg.Listeners {
 		e := metadata.Endpoint{Name: l.Name, Host: l.Host, Port: l.Port, Security: securityOf(l.TLS != nil)}
 		if len(l.SASL) > 0 {

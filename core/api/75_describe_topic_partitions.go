@@ -88,7 +88,7 @@ func (a *API) describePartitions(img *metadata.Image, t *metadata.Topic, from, t
 		part := kmsg.DescribeTopicPartitionsResponseTopicPartition{
 			Partition: int32(from + i), LeaderID: leader, LeaderEpoch: epoch,
 			Replicas: p.Replicas, ISR: withLeader(p, leader), OfflineReplicas: offline(img, p.Replicas),
-			EligibleLeaderReplicas: []int32{}, LastKnownELR: []int32{}, // the Java client fails on null
+			EligibleLeaderReplicas: append([]int32{}, p.ELR...), LastKnownELR: []int32{}, // the Java client fails on null
 		}
 		if _, ok := endpointOf(img, leader, listener); !ok {
 			part.LeaderID = metadata.NoLeader

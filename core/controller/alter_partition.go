@@ -40,7 +40,11 @@ func (r *round) alterOne(leader int32, topic metadata.UUID, requested kmsg.Alter
 		for n, m := range members {
 			isr[n] = m.BrokerID
 		}
-		err = r.stage(metadata.PartitionChangeRecord{TopicID: topic, Partition: requested.Partition, ISR: isr})
+		rec := metadata.PartitionChangeRecord{TopicID: topic, Partition: requested.Partition, ISR: isr}
+		if p := r.delta.Partition(topic, requested.Partition); len(p.ELR) > 0 && slices.Equal(isr, p.ISR) {
+			rec.ELR = &metadata.Eligible{} // the ISR meets the leader's minimum
+		}
+		err = r.stage(rec)
 	}
 	out.ErrorCode, _ = result(err)
 	if p := r.delta.Partition(topic, requested.Partition); p != nil {

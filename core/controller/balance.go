@@ -60,7 +60,8 @@ func (r *round) returnLeaders(limit int) int {
 	return len(changes)
 }
 
-// preferredIsReady reports whether the first replica could lead the partition now.
+// preferredIsReady reports whether the first replica could take over the partition now. Without a leader, its
+// place in the ISR proves nothing.
 func (r *round) preferredIsReady(p *metadata.Partition) bool {
-	return r.nextLeader(p.Replicas[:1], p.ISR) != metadata.NoLeader
+	return p.Leader != metadata.NoLeader && r.nextLeader(p.Replicas[:1], p.ISR) != metadata.NoLeader
 }

@@ -40,12 +40,10 @@ func (r *round) repairAll() {
 	var changes []metadata.PartitionChangeRecord
 	for _, topic := range topics {
 		for n, p := range topic.Partitions {
-			unclean := func() bool { return r.topicConfig(topic.Name).UncleanLeaderElection() }
 			if p.OnLoglet() {
 				continue
 			}
-			if rec, changed := repair(p, alive, unclean); changed {
-				rec.TopicID, rec.Partition, rec.Unclean = topic.ID, int32(n), r.unclean(p, rec.Leader)
+			if rec, changed := (elector{r}).change(topic, int32(n), alive, false); changed {
 				changes = append(changes, rec)
 			}
 		}

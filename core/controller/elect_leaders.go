@@ -71,7 +71,7 @@ func electionResult(partition int32, err error) kmsg.ElectLeadersResponseTopicPa
 }
 
 // electOne runs one election. A preferred election moves leadership to the first replica if it is
-// in sync. An unclean election gives a leaderless partition to any live replica, losing the
+// in sync. An unclean election gives a leaderless partition to the most complete live replica, losing the
 // records that the replica lacks.
 func (r *round) electOne(topic string, partition int32, election int8, alive map[int32]bool) error {
 	t, ok := r.delta.Topic(topic)
@@ -99,11 +99,9 @@ func (r *round) electOne(topic string, partition int32, election int8, alive map
 		if p.Leader != metadata.NoLeader {
 			return errNoElection()
 		}
-		change, _ := repair(p, alive, func() bool { return true })
-		if change.Leader == nil {
+		if rec, _ = (elector{r}).change(t, partition, alive, true); rec.Leader == nil {
 			return protocol.Errorf(protocol.EligibleLeadersNotAvailable, "No replica of %s-%d is alive: %v.", topic, partition, p.Replicas)
 		}
-		rec.Leader, rec.ISR, rec.Unclean = change.Leader, change.ISR, r.unclean(p, change.Leader)
 		r.t.c.log.Warn("unclean leader election on request", "topic", topic, "partition", partition, "leader", *rec.Leader, "isr_before", p.ISR)
 	default:
 		return protocol.Errorf(protocol.InvalidRequest, "Unknown election type %d", election)

@@ -18,6 +18,7 @@ func (t *term) noteHeartbeat(req *kmsg.BrokerHeartbeatRequest, now time.Time) km
 	}
 	t.live.hear(b.ID, now)
 	t.live.apply(b.ID, req.CurrentMetadataOffset)
+	t.live.noteStamp(req)
 	t.live.support(b.ID, advertisedLevel(req))
 	status := t.c.cfg.switches().Heard(b.ID, switchMessage(&req.UnknownTags))
 	if b.Fenced || b.InControlledShutdown || req.WantFence || req.WantShutdown {

@@ -150,7 +150,7 @@ func (r *round) reassigned(topic string, p *metadata.Partition) bool {
 		}
 	}
 	staying := without(p.ISR, p.Removing)
-	return r.nextLeader(staying, staying) != metadata.NoLeader && !r.dropsMajority(topic, p, staying, len(p.Replicas)-len(p.Removing))
+	return p.Leader != metadata.NoLeader && r.nextLeader(staying, staying) != metadata.NoLeader && !r.dropsMajority(topic, p, staying, len(p.Replicas)-len(p.Removing))
 }
 
 // dropsMajority reports whether removing replicas would leave a topic that asks for a backend with complete copies on

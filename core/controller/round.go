@@ -60,7 +60,11 @@ func (r *round) topicConfig(topic string) metadata.TopicConfig {
 func (r *round) decideAll(asks []*ask) (rest []*ask) {
 	for n, a := range asks {
 		if r.bytes >= maxProposalBytes {
-			return asks[n:]
+			return append(rest, asks[n:]...)
+		}
+		if (elector{r}).postpones(a.req) {
+			rest = append(rest, a)
+			continue
 		}
 		from := len(r.steps)
 		var d decision
@@ -71,15 +75,16 @@ func (r *round) decideAll(asks []*ask) (rest []*ask) {
 		}
 		r.replies = append(r.replies, reply{ask: a, resp: d.resp, err: d.err, from: from, to: len(r.steps), visible: d.visible})
 	}
-	return nil
+	return rest
 }
 
 // stage adds records that belong together, so that later decisions see them. The error, a
 // *protocol.Error, means that the records cannot be written; nothing has changed in that case.
 func (r *round) stage(records ...metadata.Record) error {
 	size := 0
-	for _, rec := range records {
-		size += metadata.EncodedSize(rec)
+	for n, rec := range records {
+		records[n] = r.complete(rec)
+		size += metadata.EncodedSize(records[n])
 	}
 	if size > maxStepBytes {
 		return protocol.Errorf(protocol.PolicyViolation, "the request needs %d bytes of metadata at once, but the limit is %d: split the request", size, maxStepBytes)
@@ -100,6 +105,21 @@ func (r *round) stage(records ...metadata.Record) error {
 	}
 	r.steps, r.sizes, r.bytes = append(r.steps, records), append(r.sizes, size), r.bytes+size
 	return nil
+}
+
+// complete adds what every record of its kind must carry, whichever decision it comes from.
+func (r *round) complete(rec metadata.Record) metadata.Record {
+	switch rec := rec.(type) {
+	case metadata.PartitionChangeRecord:
+		return elector{r}.withELR(rec)
+	case metadata.RegisterBrokerRecord:
+		rec.Stamp = r.t.live.stampOf(r.delta, rec.ID)
+		return rec
+	case metadata.BrokerChangeRecord:
+		rec.Stamp = r.t.live.stampOf(r.delta, rec.ID)
+		return rec
+	}
+	return rec
 }
 
 // payloads packs the steps into proposals.

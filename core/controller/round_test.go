@@ -66,7 +66,7 @@ func testRound(img *metadata.Image, change ...func(*Config)) *round {
 		f(&cfg)
 	}
 	c := New(cfg, nil, nil, nil, slog.New(slog.DiscardHandler))
-	t := &term{c: c, number: 1, readyIndex: 5, live: newLiveness(cfg, epoch0), registered: map[int32]uint64{}}
+	t := &term{c: c, number: 1, readyIndex: 5, live: newLiveness(cfg, epoch0), polls: newPolls(cfg.SessionTimeout), registered: map[int32]uint64{}}
 	r := newRound(t, img, epoch0)
 	r.random = rand.New(rand.NewPCG(1, 2))
 	return r

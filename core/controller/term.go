@@ -18,7 +18,7 @@ const (
 )
 
 // term is one term as the active controller. Its goroutine, in run, owns everything but the
-// mailbox, steps, over, live and pressure.
+// mailbox, steps, over, live, polls and pressure.
 //
 // A round decides all waiting requests, on the committed image plus what the round has decided so
 // far, and reconciles. Its records are proposed by one goroutine at a time; meanwhile requests
@@ -32,9 +32,10 @@ type term struct {
 	steps   chan *ask     // steps of a switch of backends
 	over    chan struct{} // closed when the term takes no more requests
 	live    *liveness
+	polls   *polls
 	// pressure is written by the proposer and read by request goroutines.
 	pressure pressure
-	poke     chan struct{} // capacity 1; signals a probe result
+	poke     chan struct{} // capacity 1; signals a probe result or a report for polls
 
 	sequence   uint64 // sequence number of the last proposal
 	waiting    []*ask
@@ -60,6 +61,7 @@ func newTerm(c *Controller, lead consensus.Leadership, img *metadata.Image) *ter
 		steps:      make(chan *ask),
 		over:       make(chan struct{}),
 		live:       newLiveness(c.cfg, time.Now()),
+		polls:      newPolls(c.cfg.SessionTimeout),
 		poke:       make(chan struct{}, 1),
 		sequence:   img.Gate.Sequence,
 		landed:     make(chan flight, 1),
@@ -178,6 +180,9 @@ func (t *term) startRound(ctx context.Context) {
 	if img.Switch.Frozen() {
 		t.turnAway()
 		return
+	}
+	if t.polls.due(img, now) {
+		t.reconciled, t.repaired = nil, repaired{}
 	}
 	balance, learned := t.balance.due(img, t.live, now), t.live.takeLearned()
 	if len(t.waiting) == 0 && img == t.reconciled && !t.live.anyExpired(img, now) && !balance && !learned {

@@ -70,6 +70,7 @@ func (m *Manager) checkpoint() error {
 		return err
 	}
 	m.checkpointed = &parts
+	wake(m.doubts.stale) // copies of the disk are outdated now
 	return nil
 }
 

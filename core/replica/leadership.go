@@ -17,6 +17,7 @@ type leadership struct {
 	uncleanEpoch   int32 // the last epoch started by an unclean election, or 0
 	replicas, isr  []int32
 	adding         []int32 // replicas that a reassignment is still adding
+	hasELR         bool    // see metadata.Partition.ELR
 	mine           bool    // this broker leads
 	// epochStart is the log's end when this broker became the leader, or 0 on a follower.
 	epochStart int64
@@ -39,6 +40,7 @@ func leadershipOf(self int32, a assignment) *leadership {
 		replicas:       part.Replicas,
 		isr:            part.ISR,
 		adding:         part.Adding,
+		hasELR:         len(part.ELR) > 0,
 		mine:           part.Leader == self,
 		settings:       a.settings,
 		slot:           part.Slot,

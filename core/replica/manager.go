@@ -51,6 +51,8 @@ type Manager struct {
 	aside       *aside.Store
 	housekeeper *housekeeping.Keeper
 	following   *following
+	doubts      *doubts
+	leaderless  *leaderless
 	quotas      quotas
 	encoding    recompression
 	isrChanges  *partitionSet[*leaderRole]
@@ -100,6 +102,7 @@ func NewManager(cfg Config, images metadata.Images, peers Peers, isr ISRChanger,
 	m.aside = aside.New(cfg.fs(), cfg.DataDir, m.log)
 	m.assignments = newAssignments(&m.cfg)
 	m.partitions.Store(&partitionMap{})
+	m.doubts, m.leaderless = newDoubts(&m.cfg, &m.partitions), newLeaderless(m)
 	m.metrics = newMetrics(m, reg)
 	m.housekeeper = housekeeping.New(housekeeping.Config{
 		FS: cfg.fs(), DataDir: cfg.DataDir, Files: m.files, Logs: m.allChores,

@@ -39,7 +39,7 @@ func (m *Manager) reconcile(img *metadata.Image) {
 	m.quotas.set(m.cfg.brokerConfig(img))
 	r := m.assignments.advance(img)
 	removed, slots := m.remove(r.removed) // before opening: a recreated topic has the same directory
-	if err := m.open(r.changed); err != nil {
+	if err := m.open(img, r.changed); err != nil {
 		m.fail(err)
 		return
 	}
@@ -53,7 +53,10 @@ func (m *Manager) reconcile(img *metadata.Image) {
 		p.applied, changed = applied{a.part, a.settings}, append(changed, p)
 		slots = p.apply(leadershipOf(m.cfg.BrokerID, a), now, slots)
 	}
-	m.following.update(append(removed, changed...))
+	touched := slices.Concat(removed, changed)
+	m.doubts.update(img, touched)
+	m.leaderless.add(changed)
+	m.following.update(touched)
 	if m.loglets != nil {
 		m.loglets.Update(img, slots)
 	}
@@ -105,7 +108,13 @@ func (m *Manager) remove(keys []partitionKey) (removed []*Partition, slots []log
 
 // open opens the logs of the partitions that are new here, a few at a time, and publishes them.
 // For the first image, assigned holds every replica.
-func (m *Manager) open(assigned map[partitionKey]assignment) error {
+func (m *Manager) open(img *metadata.Image, assigned map[partitionKey]assignment) (err error) {
+	var startup *inspection
+	if !m.opened.Load() {
+		if startup, err = m.doubts.inspect(img, assigned, m.log); err != nil {
+			return err
+		}
+	}
 	if err := m.prepareDirectory(assigned); err != nil {
 		return err
 	}
@@ -118,6 +127,11 @@ func (m *Manager) open(assigned map[partitionKey]assignment) error {
 	}
 	if err := m.openLogs(fresh, assigned); err != nil {
 		return errors.Join(err, closeAll(fresh))
+	}
+	if startup != nil {
+		if err := startup.checkEnds(fresh, assigned, m.marks); err != nil {
+			return errors.Join(err, closeAll(fresh))
+		}
 	}
 	// Saving writes the points of all logs, and an empty log recovers as fast without one.
 	if slices.ContainsFunc(fresh, func(p *Partition) bool { return p.log.End() > 0 }) {

@@ -41,7 +41,8 @@ func (m *Manager) Run(ctx context.Context) error {
 // then on, this broker can lead.
 func (m *Manager) Ready() <-chan struct{} { return m.ready }
 
-// runAdoption applies the current image once it is known to contain this broker's registration.
+// runAdoption applies the current image once it is known to contain this broker's registration. From then
+// on it reports the replicas that have no leader.
 func (m *Manager) runAdoption(ctx context.Context) error {
 	tick := time.NewTicker(adoptInterval)
 	defer tick.Stop()
@@ -52,7 +53,10 @@ func (m *Manager) runAdoption(ctx context.Context) error {
 		case <-tick.C:
 		}
 		if m.adopt() {
+			tick.Stop()
+			m.leaderless.report(ctx) // first, so that the round that unfences this broker can also elect it
 			close(m.ready)
+			m.leaderless.run(ctx)
 			return nil
 		}
 	}
@@ -84,9 +88,13 @@ func (m *Manager) runCheckpoints(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
-		}
-		if err := m.checkpoint(); err != nil {
-			return err
+			if err := m.checkpoint(); err != nil {
+				return err
+			}
+		case <-m.doubts.stale:
+			if err := m.doubts.save(); err != nil {
+				return err
+			}
 		}
 	}
 }
@@ -117,6 +125,9 @@ func (m *Manager) close() error {
 	}
 	if cerr := committer.Close(); !m.storage.Load() {
 		err = errors.Join(err, cerr) // after a disk failure it would only repeat that error
+	}
+	if err == nil && m.opened.Load() && !m.storage.Load() {
+		return m.doubts.saveStopped()
 	}
 	return err
 }

@@ -20,6 +20,7 @@ type View struct {
 	// The partition as the controller has committed it.
 	Leader         int32
 	Replicas, ISR  []int32
+	HasELR         bool // replicas outside the ISR may be elected, so nothing may be committed
 	PartitionEpoch int32
 
 	// The leader's log.
@@ -78,7 +79,7 @@ func (t *Tracker) Decide(v *View) Decision {
 		}
 	}
 	d := Decision{HighWatermark: v.HighWatermark}
-	if len(v.ISR) >= v.MinISR {
+	if len(v.ISR) >= v.MinISR && !v.HasELR {
 		d.HighWatermark, d.Delayed = max(v.HighWatermark, replicated), delayed
 	}
 	switch {
@@ -86,6 +87,8 @@ func (t *Tracker) Decide(v *View) Decision {
 		d.ISR = slices.Concat(v.ISR, join)
 	case len(leave) > 0:
 		d.ISR = slices.DeleteFunc(slices.Clone(v.ISR), func(id int32) bool { return slices.Contains(leave, id) })
+	case v.HasELR && len(v.ISR) >= v.MinISR:
+		d.ISR = v.ISR // confirming the ISR clears the ELR
 	}
 	return d
 }
