@@ -42,6 +42,7 @@ func everyRecord() map[string]metadata.Record {
 		"unclean partition":   metadata.PartitionRecord{TopicID: orders, Partition: 1, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1, UncleanEpoch: 1},
 		"unclean election":    metadata.PartitionChangeRecord{TopicID: orders, Leader: new(int32(1)), Unclean: true},
 		"topic removal":       metadata.RemoveTopicRecord{ID: orders},
+		"tombstone":           metadata.TombstoneRecord{TopicID: orders, Partition: 1, Broker: 1, PartitionEpoch: 1},
 		"config":              metadata.ConfigRecord{Resource: resource, Name: "n", Value: new("v")},
 		"producer ids":        metadata.ProducerIDsRecord{BrokerID: 1, BrokerEpoch: 1, NextProducerID: 1000},
 		"credential":          metadata.ScramCredentialRecord{User: "a", Mechanism: metadata.ScramSHA256},

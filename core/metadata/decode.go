@@ -122,6 +122,8 @@ func decodeTopicRecord(r *metadatapb.Record) (Record, error) {
 		}
 		resource := ConfigResource{Type: ResourceType(c.GetResourceType()), Name: c.GetResourceName()}
 		return ConfigRecord{Resource: resource, Name: c.GetName(), Value: c.Value}, nil
+	case *metadatapb.Record_Tombstone:
+		return decodeTombstone(k.Tombstone)
 	default:
 		return decodeLogletRecord(r)
 	}

@@ -80,6 +80,8 @@ func (d *Delta) Replay(rec Record) error {
 		return d.replayPartitionChange(rec)
 	case RemoveTopicRecord:
 		return d.replayRemoveTopic(rec)
+	case TombstoneRecord:
+		return d.replayTombstone(rec)
 	case ConfigRecord:
 		return d.replayConfig(rec)
 	case ProducerIDsRecord:

@@ -16,7 +16,8 @@ var (
 	payments = UUID{2}
 )
 
-var imageEqual = cmp.Options{cmp.Exporter(func(reflect.Type) bool { return true }), cmpopts.EquateEmpty()}
+// imageEqual compares the replicated state.
+var imageEqual = cmp.Options{cmp.Exporter(func(reflect.Type) bool { return true }), cmpopts.EquateEmpty(), cmpopts.IgnoreFields(Image{}, "witnessed")}
 
 // baseRecords creates three brokers and the topic "orders" with two partitions.
 func baseRecords() []Record {

@@ -96,6 +96,8 @@ func encodeTopicRecord(rec Record) (*metadatapb.Record, error) {
 		return &metadatapb.Record{Kind: &metadatapb.Record_Config{Config: &metadatapb.Config{
 			ResourceType: int32(rec.Resource.Type), ResourceName: rec.Resource.Name, Name: rec.Name, Value: rec.Value,
 		}}}, nil
+	case TombstoneRecord:
+		return encodeTombstone(rec), nil
 	default:
 		return encodeLogletRecord(rec)
 	}

@@ -79,6 +79,7 @@ var neededLevel = map[protoreflect.FullName]int16{
 	"quorate.metadata.v1.Partition.elr":                    DiskSafetyLevel,
 	"quorate.metadata.v1.PartitionChange.elr":              DiskSafetyLevel,
 	"quorate.metadata.v1.Eligible.replicas":                DiskSafetyLevel,
+	"quorate.metadata.v1.Record.tombstone":                 DiskSafetyLevel,
 }
 
 // NeededFeatureLevel returns the lowest level at which rec may be written.

@@ -42,6 +42,8 @@ type Image struct {
 	nextLoglet consensus.GroupID // 0 if there has never been one
 	// Topics' overrides are kept apart, so that listing the other resources does not visit them.
 	topicConfigs, groupConfigs, otherConfigs configs
+	// witnessed holds the tombstones from below DiskSafetyLevel. No snapshot has them, so they differ between nodes.
+	tombstones, witnessed *tombstones
 
 	// NextProducerID is the first unallocated producer id.
 	NextProducerID int64

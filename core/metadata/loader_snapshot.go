@@ -19,6 +19,7 @@ func (l *Loader) install(ctx context.Context) error {
 		switch {
 		case err == nil && img.Index > l.Current().Index:
 			l.log.Info("metadata snapshot installed", "index", img.Index, "term", img.Term)
+			img.witnessed = l.Current().witnessed
 			l.tail.advance(img, nil)
 			l.publish(l.Current(), img, func() { l.ended.restart(img.Gate) })
 			return nil

@@ -87,6 +87,7 @@ func (d *Delta) replayPartitionChange(rec PartitionChangeRecord) error {
 	}
 	p.ELR = p.eligibleAmong(p.ELR)
 	d.mutableTopic(rec.TopicID).Partitions[rec.Partition] = &p
+	d.buryReplicas(rec, old, &p)
 	return nil
 }
 
@@ -143,6 +144,7 @@ func (d *Delta) replayRemoveTopic(rec RemoveTopicRecord) error {
 	}
 	d.next.topics, d.next.names = d.next.topics.Without(t.ID), d.next.names.Without(topicName(t.Name))
 	d.putConfig(ConfigResource{Type: TopicResource, Name: t.Name}, nil)
+	d.addTombstone(TombstoneRecord{TopicID: t.ID, Partition: WholeTopic})
 	return nil
 }
 

@@ -28,11 +28,12 @@ var layers = []struct {
 	packages []string
 }{
 	{0, []string{"protocol", "protocol/record", "consensus", "consensus/sdk/datadir", "consensus/sdk/lobby", "consensus/sdk/tlsalert"}},
-	{0.3, []string{"core/settings", "core/acl", "core/quota", "core/view/failure", "core/view/phrase", "core/view/replication", "core/view/switching"}},
+	{0.3, []string{"core/settings", "core/acl", "core/quota", "core/view/failure", "core/view/phrase", "core/view/replication", "core/view/storage", "core/view/switching"}},
 	{0.35, []string{"core/wal/disk", "core/wal/hugepage", "core/log/producer", "core/log/compaction", "core/view"}},
 	{0.4, []string{"core/view/records", "core/wal", "core/log/logfile", "core/log/filecache", "core/log/pagecache"}},
 	{0.5, []string{"core/log", "core/metadata", "consensus/consensuspb", "consensus/peertls", "consensus/sdk/queue", "consensus/sdk/logqueue", "consensus/sdk/watched", "consensus/sdk/options", "consensus/sdk/faults", "consensus/sdk/detector", "consensus/sdk/groups", "consensus/sdk/metrics", "consensus/consensustest/links", "consensus/consensustest/ports", "consensus/consensustest/syncgate", "core/metadata/metadatapb"}},
 	{0.6, []string{"core/election"}},
+	{0.65, []string{"core/aside"}},
 	{0.7, []string{"core/share/progress", "core/chain", "core/loglet"}},
 	{1, []string{"core/datadir", "core/replica", "core/telemetry", "core/auth", "core/interbroker", "consensus/internal/wire", "consensus/sdk/snapshot", "consensus/sdk/seglog", "consensus/sdk/peers"}},
 	{1.5, []string{"consensus/sdk/logstore"}},

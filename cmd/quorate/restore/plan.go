@@ -147,13 +147,13 @@ func (p *Plan) clusterRecords() []metadata.Record {
 }
 
 // otherRecords returns what a restore takes from the file unchanged: everything but brokers, topics,
-// loglets and counters. Brokers repeat their offers when they start.
+// loglets, tombstones and counters. Brokers repeat their offers when they start.
 func otherRecords(file *metadata.Image) []metadata.Record {
 	return slices.DeleteFunc(file.Records(), func(rec metadata.Record) bool {
 		switch rec := rec.(type) {
 		case metadata.ClusterRecord, metadata.FeatureLevelRecord, metadata.RegisterBrokerRecord, metadata.BrokerEpochRecord,
 			metadata.ReplicaIDRecord, metadata.ProducerIDsRecord, metadata.TopicRecord, metadata.PartitionRecord, metadata.SwitchRecord,
-			metadata.OffersRecord, metadata.LogletRecord, metadata.LogletIDRecord:
+			metadata.OffersRecord, metadata.LogletRecord, metadata.LogletIDRecord, metadata.TombstoneRecord:
 			return true
 		case metadata.ConfigRecord:
 			return rec.Resource.Type == metadata.TopicResource || isBalancing(rec)

@@ -101,6 +101,7 @@ type Record struct {
 	//	*Record_Loglet
 	//	*Record_RemoveLoglet
 	//	*Record_LogletId
+	//	*Record_Tombstone
 	Kind          isRecord_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -332,6 +333,15 @@ func (x *Record) GetLogletId() *LogletId {
 	return nil
 }
 
+func (x *Record) GetTombstone() *Tombstone {
+	if x != nil {
+		if x, ok := x.Kind.(*Record_Tombstone); ok {
+			return x.Tombstone
+		}
+	}
+	return nil
+}
+
 type isRecord_Kind interface {
 	isRecord_Kind()
 }
@@ -441,6 +451,11 @@ type Record_LogletId struct {
 	LogletId *LogletId `protobuf:"bytes,21,opt,name=loglet_id,json=logletId,proto3,oneof"`
 }
 
+type Record_Tombstone struct {
+	// The trace of a deleted topic or a finished move; in snapshots only.
+	Tombstone *Tombstone `protobuf:"bytes,22,opt,name=tombstone,proto3,oneof"`
+}
+
 func (*Record_RegisterBroker) isRecord_Kind() {}
 
 func (*Record_BrokerChange) isRecord_Kind() {}
@@ -482,6 +497,8 @@ func (*Record_Loglet) isRecord_Kind() {}
 func (*Record_RemoveLoglet) isRecord_Kind() {}
 
 func (*Record_LogletId) isRecord_Kind() {}
+
+func (*Record_Tombstone) isRecord_Kind() {}
 
 // Endpoint is the advertised address of a listener.
 type Endpoint struct {
@@ -2387,6 +2404,79 @@ func (x *Slot) GetOffset() int64 {
 	return 0
 }
 
+// Tombstone is the trace of a decision to delete records; in snapshots only.
+type Tombstone struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The topic's id, 16 bytes.
+	TopicId []byte `protobuf:"bytes,1,opt,name=topic_id,json=topicId,proto3" json:"topic_id,omitempty"`
+	// The partition that was taken from a broker, or -1 if the topic was deleted.
+	Partition int32 `protobuf:"zigzag32,2,opt,name=partition,proto3" json:"partition,omitempty"`
+	// The broker that lost its replica.
+	Broker int32 `protobuf:"varint,3,opt,name=broker,proto3" json:"broker,omitempty"`
+	// The first partition epoch without that replica.
+	PartitionEpoch int32 `protobuf:"varint,4,opt,name=partition_epoch,json=partitionEpoch,proto3" json:"partition_epoch,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *Tombstone) Reset() {
+	*x = Tombstone{}
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Tombstone) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Tombstone) ProtoMessage() {}
+
+func (x *Tombstone) ProtoReflect() protoreflect.Message {
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
+func (*Tombstone) Descriptor() ([]byte, []int) {
+	return file_core_metadata_metadatapb_records_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *Tombstone) GetTopicId() []byte {
+	if x != nil {
+		return x.TopicId
+	}
+	return nil
+}
+
+func (x *Tombstone) GetPartition() int32 {
+	if x != nil {
+		return x.Partition
+	}
+	return 0
+}
+
+func (x *Tombstone) GetBroker() int32 {
+	if x != nil {
+		return x.Broker
+	}
+	return 0
+}
+
+func (x *Tombstone) GetPartitionEpoch() int32 {
+	if x != nil {
+		return x.PartitionEpoch
+	}
+	return 0
+}
+
 // Member is a replica of the metadata log.
 type Switch_Member struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2404,7 +2494,7 @@ type Switch_Member struct {
 
 func (x *Switch_Member) Reset() {
 	*x = Switch_Member{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[27]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2416,7 +2506,7 @@ func (x *Switch_Member) String() string {
 func (*Switch_Member) ProtoMessage() {}
 
 func (x *Switch_Member) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[27]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2481,7 +2571,7 @@ type Offers_Offer struct {
 
 func (x *Offers_Offer) Reset() {
 	*x = Offers_Offer{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[28]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2493,7 +2583,7 @@ func (x *Offers_Offer) String() string {
 func (*Offers_Offer) ProtoMessage() {}
 
 func (x *Offers_Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[28]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2566,7 +2656,7 @@ type Loglet_Member struct {
 
 func (x *Loglet_Member) Reset() {
 	*x = Loglet_Member{}
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[29]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2578,7 +2668,7 @@ func (x *Loglet_Member) String() string {
 func (*Loglet_Member) ProtoMessage() {}
 
 func (x *Loglet_Member) ProtoReflect() protoreflect.Message {
-	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[29]
+	mi := &file_core_metadata_metadatapb_records_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2621,7 +2711,7 @@ const file_core_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\n" +
 	"&core/metadata/metadatapb/records.proto\x12\x13quorate.metadata.v1\"D\n" +
 	"\vRecordBatch\x125\n" +
-	"\arecords\x18\x01 \x03(\v2\x1b.quorate.metadata.v1.RecordR\arecords\"\x8d\v\n" +
+	"\arecords\x18\x01 \x03(\v2\x1b.quorate.metadata.v1.RecordR\arecords\"\xcd\v\n" +
 	"\x06Record\x12N\n" +
 	"\x0fregister_broker\x18\x01 \x01(\v2#.quorate.metadata.v1.RegisterBrokerH\x00R\x0eregisterBroker\x12H\n" +
 	"\rbroker_change\x18\x02 \x01(\v2!.quorate.metadata.v1.BrokerChangeH\x00R\fbrokerChange\x12T\n" +
@@ -2645,7 +2735,8 @@ const file_core_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\x06offers\x18\x12 \x01(\v2\x1b.quorate.metadata.v1.OffersH\x00R\x06offers\x125\n" +
 	"\x06loglet\x18\x13 \x01(\v2\x1b.quorate.metadata.v1.LogletH\x00R\x06loglet\x12H\n" +
 	"\rremove_loglet\x18\x14 \x01(\v2!.quorate.metadata.v1.RemoveLogletH\x00R\fremoveLoglet\x12<\n" +
-	"\tloglet_id\x18\x15 \x01(\v2\x1d.quorate.metadata.v1.LogletIdH\x00R\blogletIdB\x06\n" +
+	"\tloglet_id\x18\x15 \x01(\v2\x1d.quorate.metadata.v1.LogletIdH\x00R\blogletId\x12>\n" +
+	"\ttombstone\x18\x16 \x01(\v2\x1e.quorate.metadata.v1.TombstoneH\x00R\ttombstoneB\x06\n" +
 	"\x04kind\"b\n" +
 	"\bEndpoint\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -2814,7 +2905,12 @@ const file_core_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\x06loglet\x18\x01 \x01(\x04R\x06loglet\x12\x14\n" +
 	"\x05stage\x18\x02 \x01(\x05R\x05stage\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\rR\x06number\x12\x16\n" +
-	"\x06offset\x18\x04 \x01(\x03R\x06offsetB5Z3github.com/quorate/quorate/core/metadata/metadatapbb\x06proto3"
+	"\x06offset\x18\x04 \x01(\x03R\x06offset\"\x85\x01\n" +
+	"\tTombstone\x12\x19\n" +
+	"\btopic_id\x18\x01 \x01(\fR\atopicId\x12\x1c\n" +
+	"\tpartition\x18\x02 \x01(\x11R\tpartition\x12\x16\n" +
+	"\x06broker\x18\x03 \x01(\x05R\x06broker\x12'\n" +
+	"\x0fpartition_epoch\x18\x04 \x01(\x05R\x0epartitionEpochB5Z3github.com/quorate/quorate/core/metadata/metadatapbb\x06proto3"
 
 var (
 	file_core_metadata_metadatapb_records_proto_rawDescOnce sync.Once
@@ -2828,7 +2924,7 @@ func file_core_metadata_metadatapb_records_proto_rawDescGZIP() []byte {
 	return file_core_metadata_metadatapb_records_proto_rawDescData
 }
 
-var file_core_metadata_metadatapb_records_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_core_metadata_metadatapb_records_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_core_metadata_metadatapb_records_proto_goTypes = []any{
 	(*RecordBatch)(nil),      // 0: quorate.metadata.v1.RecordBatch
 	(*Record)(nil),           // 1: quorate.metadata.v1.Record
@@ -2857,9 +2953,10 @@ var file_core_metadata_metadatapb_records_proto_goTypes = []any{
 	(*RemoveLoglet)(nil),     // 24: quorate.metadata.v1.RemoveLoglet
 	(*LogletId)(nil),         // 25: quorate.metadata.v1.LogletId
 	(*Slot)(nil),             // 26: quorate.metadata.v1.Slot
-	(*Switch_Member)(nil),    // 27: quorate.metadata.v1.Switch.Member
-	(*Offers_Offer)(nil),     // 28: quorate.metadata.v1.Offers.Offer
-	(*Loglet_Member)(nil),    // 29: quorate.metadata.v1.Loglet.Member
+	(*Tombstone)(nil),        // 27: quorate.metadata.v1.Tombstone
+	(*Switch_Member)(nil),    // 28: quorate.metadata.v1.Switch.Member
+	(*Offers_Offer)(nil),     // 29: quorate.metadata.v1.Offers.Offer
+	(*Loglet_Member)(nil),    // 30: quorate.metadata.v1.Loglet.Member
 }
 var file_core_metadata_metadatapb_records_proto_depIdxs = []int32{
 	1,  // 0: quorate.metadata.v1.RecordBatch.records:type_name -> quorate.metadata.v1.Record
@@ -2884,21 +2981,22 @@ var file_core_metadata_metadatapb_records_proto_depIdxs = []int32{
 	23, // 19: quorate.metadata.v1.Record.loglet:type_name -> quorate.metadata.v1.Loglet
 	24, // 20: quorate.metadata.v1.Record.remove_loglet:type_name -> quorate.metadata.v1.RemoveLoglet
 	25, // 21: quorate.metadata.v1.Record.loglet_id:type_name -> quorate.metadata.v1.LogletId
-	2,  // 22: quorate.metadata.v1.RegisterBroker.listeners:type_name -> quorate.metadata.v1.Endpoint
-	2,  // 23: quorate.metadata.v1.RegisterBroker.cluster:type_name -> quorate.metadata.v1.Endpoint
-	9,  // 24: quorate.metadata.v1.Partition.reassignment:type_name -> quorate.metadata.v1.Reassignment
-	26, // 25: quorate.metadata.v1.Partition.slot:type_name -> quorate.metadata.v1.Slot
-	9,  // 26: quorate.metadata.v1.PartitionChange.reassignment:type_name -> quorate.metadata.v1.Reassignment
-	26, // 27: quorate.metadata.v1.PartitionChange.slot:type_name -> quorate.metadata.v1.Slot
-	8,  // 28: quorate.metadata.v1.PartitionChange.elr:type_name -> quorate.metadata.v1.Eligible
-	27, // 29: quorate.metadata.v1.Switch.members:type_name -> quorate.metadata.v1.Switch.Member
-	28, // 30: quorate.metadata.v1.Offers.offers:type_name -> quorate.metadata.v1.Offers.Offer
-	29, // 31: quorate.metadata.v1.Loglet.members:type_name -> quorate.metadata.v1.Loglet.Member
-	32, // [32:32] is the sub-list for method output_type
-	32, // [32:32] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	27, // 22: quorate.metadata.v1.Record.tombstone:type_name -> quorate.metadata.v1.Tombstone
+	2,  // 23: quorate.metadata.v1.RegisterBroker.listeners:type_name -> quorate.metadata.v1.Endpoint
+	2,  // 24: quorate.metadata.v1.RegisterBroker.cluster:type_name -> quorate.metadata.v1.Endpoint
+	9,  // 25: quorate.metadata.v1.Partition.reassignment:type_name -> quorate.metadata.v1.Reassignment
+	26, // 26: quorate.metadata.v1.Partition.slot:type_name -> quorate.metadata.v1.Slot
+	9,  // 27: quorate.metadata.v1.PartitionChange.reassignment:type_name -> quorate.metadata.v1.Reassignment
+	26, // 28: quorate.metadata.v1.PartitionChange.slot:type_name -> quorate.metadata.v1.Slot
+	8,  // 29: quorate.metadata.v1.PartitionChange.elr:type_name -> quorate.metadata.v1.Eligible
+	28, // 30: quorate.metadata.v1.Switch.members:type_name -> quorate.metadata.v1.Switch.Member
+	29, // 31: quorate.metadata.v1.Offers.offers:type_name -> quorate.metadata.v1.Offers.Offer
+	30, // 32: quorate.metadata.v1.Loglet.members:type_name -> quorate.metadata.v1.Loglet.Member
+	33, // [33:33] is the sub-list for method output_type
+	33, // [33:33] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_core_metadata_metadatapb_records_proto_init() }
@@ -2928,6 +3026,7 @@ func file_core_metadata_metadatapb_records_proto_init() {
 		(*Record_Loglet)(nil),
 		(*Record_RemoveLoglet)(nil),
 		(*Record_LogletId)(nil),
+		(*Record_Tombstone)(nil),
 	}
 	file_core_metadata_metadatapb_records_proto_msgTypes[4].OneofWrappers = []any{}
 	file_core_metadata_metadatapb_records_proto_msgTypes[10].OneofWrappers = []any{}
@@ -2938,7 +3037,7 @@ func file_core_metadata_metadatapb_records_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_core_metadata_metadatapb_records_proto_rawDesc), len(file_core_metadata_metadatapb_records_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   30,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
