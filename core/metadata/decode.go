@@ -59,12 +59,13 @@ func refuseUnknown(m protoreflect.Message) (err error) {
 func decodeRecord(r *metadatapb.Record) (Record, error) {
 	switch k := r.GetKind().(type) {
 	case *metadatapb.Record_Cluster:
-		return ClusterRecord{ID: k.Cluster.GetId()}, nil
+		return ClusterRecord{ID: k.Cluster.GetId(), Founding: k.Cluster.GetFounding()}, nil
 	case *metadatapb.Record_RegisterBroker:
 		return decodeRegisterBroker(k.RegisterBroker)
 	case *metadatapb.Record_BrokerChange:
 		c := k.BrokerChange
-		return BrokerChangeRecord{ID: c.GetId(), Epoch: c.GetEpoch(), Fenced: c.Fenced, InControlledShutdown: c.InControlledShutdown, Stamp: c.GetStamp()}, nil
+		directory, err := decodeOptionalUUID(c.GetDirectory())
+		return BrokerChangeRecord{ID: c.GetId(), Epoch: c.GetEpoch(), Fenced: c.Fenced, InControlledShutdown: c.InControlledShutdown, Stamp: c.GetStamp(), Directory: directory}, err
 	case *metadatapb.Record_UnregisterBroker:
 		return UnregisterBrokerRecord{ID: k.UnregisterBroker.GetId(), Epoch: k.UnregisterBroker.GetEpoch()}, nil
 	case *metadatapb.Record_BrokerEpoch:
@@ -146,7 +147,15 @@ func decodeRegisterBroker(r *metadatapb.RegisterBroker) (Record, error) {
 	for _, e := range r.GetListeners() {
 		rec.Listeners = append(rec.Listeners, decodeEndpoint(e))
 	}
-	return rec, nil
+	rec.Directory, err = decodeOptionalUUID(r.GetDirectory())
+	return rec, err
+}
+
+func decodeOptionalUUID(b []byte) (UUID, error) {
+	if len(b) == 0 {
+		return UUID{}, nil
+	}
+	return decodeUUID(b)
 }
 
 func decodeLevel(level int32) (int16, error) {

@@ -134,6 +134,7 @@ func describe(i *Image) map[object]fields {
 	out := map[object]fields{
 		{rank: rankCluster}: {
 			{"id", i.ClusterID},
+			{"founding", i.Founding},
 			{"next broker epoch", fmt.Sprint(i.NextBrokerEpoch)},
 			{"next replica id", fmt.Sprint(i.NextReplicaID)},
 			{"feature level", fmt.Sprint(i.FeatureLevel)},
@@ -145,6 +146,7 @@ func describe(i *Image) map[object]fields {
 			{"epoch", fmt.Sprint(b.Epoch)},
 			{"incarnation", b.Incarnation.String()},
 			{"replica", fmt.Sprint(b.Replica)},
+			{"directory", b.Directory.String()},
 			{"feature level", fmt.Sprint(b.FeatureLevel)},
 			{"rack", b.Rack},
 			{"listeners", endpoints(b.Listeners...)},

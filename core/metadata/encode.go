@@ -42,12 +42,13 @@ func EncodedSize(rec Record) int {
 func encodeRecord(rec Record) (*metadatapb.Record, error) {
 	switch rec := rec.(type) {
 	case ClusterRecord:
-		return &metadatapb.Record{Kind: &metadatapb.Record_Cluster{Cluster: &metadatapb.Cluster{Id: rec.ID}}}, nil
+		return &metadatapb.Record{Kind: &metadatapb.Record_Cluster{Cluster: &metadatapb.Cluster{Id: rec.ID, Founding: rec.Founding}}}, nil
 	case RegisterBrokerRecord:
 		return &metadatapb.Record{Kind: &metadatapb.Record_RegisterBroker{RegisterBroker: encodeRegisterBroker(rec)}}, nil
 	case BrokerChangeRecord:
 		return &metadatapb.Record{Kind: &metadatapb.Record_BrokerChange{BrokerChange: &metadatapb.BrokerChange{
 			Id: rec.ID, Epoch: rec.Epoch, Fenced: rec.Fenced, InControlledShutdown: rec.InControlledShutdown, Stamp: rec.Stamp,
+			Directory: encodeOptionalUUID(rec.Directory),
 		}}}, nil
 	case UnregisterBrokerRecord:
 		return &metadatapb.Record{Kind: &metadatapb.Record_UnregisterBroker{UnregisterBroker: &metadatapb.UnregisterBroker{Id: rec.ID, Epoch: rec.Epoch}}}, nil
@@ -105,7 +106,7 @@ func encodeTopicRecord(rec Record) (*metadatapb.Record, error) {
 
 func encodeRegisterBroker(rec RegisterBrokerRecord) *metadatapb.RegisterBroker {
 	out := &metadatapb.RegisterBroker{
-		Id: rec.ID, Epoch: rec.Epoch, Incarnation: rec.Incarnation[:], Rack: rec.Rack,
+		Id: rec.ID, Epoch: rec.Epoch, Incarnation: rec.Incarnation[:], Rack: rec.Rack, Directory: encodeOptionalUUID(rec.Directory),
 		Cluster: encodeEndpoint(rec.Cluster), Fenced: rec.Fenced, InControlledShutdown: rec.InControlledShutdown,
 		Replica: rec.Replica, FeatureLevel: int32(rec.FeatureLevel), Stamp: rec.Stamp,
 	}
@@ -113,6 +114,13 @@ func encodeRegisterBroker(rec RegisterBrokerRecord) *metadatapb.RegisterBroker {
 		out.Listeners = append(out.Listeners, encodeEndpoint(e))
 	}
 	return out
+}
+
+func encodeOptionalUUID(id UUID) []byte {
+	if id == (UUID{}) {
+		return nil
+	}
+	return id[:]
 }
 
 func encodeReassignment(r *Reassignment) *metadatapb.Reassignment {

@@ -27,6 +27,8 @@ type Image struct {
 	Gate consensus.Gate
 
 	ClusterID string
+	// Founding is random, and tells clusters with the same id apart. It is empty below DiskSafetyLevel.
+	Founding string
 	// FeatureLevel determines what may be written to the metadata log.
 	FeatureLevel int16
 	// Switch says which consensus backend's log may change the image.
@@ -68,9 +70,11 @@ type Broker struct {
 	// Fenced brokers lead nothing and are not shown to clients.
 	Fenced               bool
 	InControlledShutdown bool
-	// Replica is the broker's replica of the metadata log, or 0 if not reported. It also identifies the
-	// disk: a broker that lost its disk comes back with a new replica id and without its partitions.
+	// Replica is the broker's replica of the metadata log, or 0 if not reported. A broker that lost its
+	// disk, or only that log, comes back with a new one.
 	Replica uint64
+	// Directory identifies its data directory, or is zero if not reported.
+	Directory UUID
 	// FeatureLevel is the highest level that the broker's version supports, or 0 if not reported.
 	FeatureLevel int16
 	// Offers are the backends that it can run for topics.
@@ -79,6 +83,9 @@ type Broker struct {
 	// lower one is an older copy.
 	Stamp uint64
 }
+
+// SameDirectory reports whether the broker is known to have this data directory, and so its partitions.
+func (b *Broker) SameDirectory(id UUID) bool { return id != UUID{} && id == b.Directory }
 
 // Endpoint is a listener as clients or brokers dial it.
 type Endpoint struct {

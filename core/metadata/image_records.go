@@ -37,6 +37,9 @@ func (i *Image) content() []Record {
 	if i.FeatureLevel > FirstFeatureLevel {
 		records = append(records, FeatureLevelRecord{Level: i.FeatureLevel})
 	}
+	if i.Founding != "" { // after the level that it needs
+		records = append(records, ClusterRecord{ID: i.ClusterID, Founding: i.Founding})
+	}
 	records = i.appendBrokers(records)
 	records = i.appendLoglets(records)
 	records = i.appendTopics(records)
@@ -53,7 +56,7 @@ func (i *Image) appendBrokers(records []Record) []Record {
 	byEpoch := func(a, b *Broker) int { return cmp.Compare(a.Epoch, b.Epoch) }
 	for _, b := range slices.SortedFunc(i.Brokers(), byEpoch) {
 		records = append(records, RegisterBrokerRecord{
-			ID: b.ID, Epoch: b.Epoch, Incarnation: b.Incarnation, Rack: b.Rack, Listeners: b.Listeners,
+			ID: b.ID, Epoch: b.Epoch, Incarnation: b.Incarnation, Directory: b.Directory, Rack: b.Rack, Listeners: b.Listeners,
 			Cluster: b.Cluster, Fenced: b.Fenced, InControlledShutdown: b.InControlledShutdown, Replica: b.Replica, FeatureLevel: b.FeatureLevel,
 			Stamp: b.Stamp,
 		})

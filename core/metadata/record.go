@@ -14,7 +14,10 @@ import (
 type Record interface{ isRecord() }
 
 // ClusterRecord names the cluster. It is the first record of a log.
-type ClusterRecord struct{ ID string }
+type ClusterRecord struct {
+	ID       string
+	Founding string // empty: unchanged
+}
 
 // RegisterBrokerRecord registers a broker's process, replacing an earlier registration of the same
 // id if there is one.
@@ -30,6 +33,7 @@ type RegisterBrokerRecord struct {
 	InControlledShutdown bool
 	Replica              uint64 // metadata log replica id; 0 if not reported
 	FeatureLevel         int16  // the highest level that the broker supports; 0 if not reported
+	Directory            UUID   // zero if not reported
 	Stamp                uint64 // see Broker.Stamp
 }
 
@@ -39,6 +43,7 @@ type BrokerChangeRecord struct {
 	Epoch                int64 // the broker's current epoch
 	Fenced               *bool
 	InControlledShutdown *bool
+	Directory            UUID   // zero: unchanged
 	Stamp                uint64 // raises Broker.Stamp
 }
 

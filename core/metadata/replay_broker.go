@@ -1,6 +1,9 @@
 package metadata
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+)
 
 func (d *Delta) replayCluster(rec ClusterRecord) error {
 	if rec.ID == "" {
@@ -9,9 +12,12 @@ func (d *Delta) replayCluster(rec ClusterRecord) error {
 	if d.next.ClusterID != "" && d.next.ClusterID != rec.ID {
 		return fmt.Errorf("replay cluster: id %q does not match the current id %q", rec.ID, d.next.ClusterID)
 	}
-	d.next.ClusterID = rec.ID
+	d.next.ClusterID, d.next.Founding = rec.ID, cmp.Or(rec.Founding, d.next.Founding)
 	return nil
 }
+
+// Founding is Image.Founding.
+func (d *Delta) Founding() string { return d.next.Founding }
 
 func (d *Delta) replayRegisterBroker(rec RegisterBrokerRecord) error {
 	if rec.ID < 0 || rec.Epoch < d.next.NextBrokerEpoch {
@@ -27,6 +33,7 @@ func (d *Delta) replayRegisterBroker(rec RegisterBrokerRecord) error {
 		Fenced:               rec.Fenced,
 		InControlledShutdown: rec.InControlledShutdown,
 		Replica:              rec.Replica,
+		Directory:            rec.Directory,
 		FeatureLevel:         rec.FeatureLevel,
 		Offers:               d.next.Offers(rec.ID),
 		Stamp:                rec.Stamp,
@@ -42,6 +49,7 @@ func (d *Delta) replayBrokerChange(rec BrokerChangeRecord) error {
 		return fmt.Errorf("replay broker change: %w", err)
 	}
 	changed := *b
+	changed.Directory = cmp.Or(rec.Directory, b.Directory)
 	changed.Stamp = max(b.Stamp, rec.Stamp)
 	if rec.Fenced != nil {
 		changed.Fenced = *rec.Fenced

@@ -598,7 +598,9 @@ type RegisterBroker struct {
 	// The highest feature level that the broker supports. 0 if not reported.
 	FeatureLevel int32 `protobuf:"varint,10,opt,name=feature_level,json=featureLevel,proto3" json:"feature_level,omitempty"`
 	// The highest stamp that the broker's disk is known to have reached.
-	Stamp         uint64 `protobuf:"varint,11,opt,name=stamp,proto3" json:"stamp,omitempty"`
+	Stamp uint64 `protobuf:"varint,11,opt,name=stamp,proto3" json:"stamp,omitempty"`
+	// Sixteen random bytes that identify its data directory. Empty if not reported.
+	Directory     []byte `protobuf:"bytes,12,opt,name=directory,proto3" json:"directory,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -710,6 +712,13 @@ func (x *RegisterBroker) GetStamp() uint64 {
 	return 0
 }
 
+func (x *RegisterBroker) GetDirectory() []byte {
+	if x != nil {
+		return x.Directory
+	}
+	return nil
+}
+
 // BrokerChange changes a registered broker.
 type BrokerChange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -722,7 +731,9 @@ type BrokerChange struct {
 	// Absent: unchanged.
 	InControlledShutdown *bool `protobuf:"varint,4,opt,name=in_controlled_shutdown,json=inControlledShutdown,proto3,oneof" json:"in_controlled_shutdown,omitempty"`
 	// The stamp of its disk grows at least to this value.
-	Stamp         uint64 `protobuf:"varint,5,opt,name=stamp,proto3" json:"stamp,omitempty"`
+	Stamp uint64 `protobuf:"varint,5,opt,name=stamp,proto3" json:"stamp,omitempty"`
+	// Its data directory, if it registered without one. Empty: unchanged.
+	Directory     []byte `protobuf:"bytes,6,opt,name=directory,proto3" json:"directory,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -790,6 +801,13 @@ func (x *BrokerChange) GetStamp() uint64 {
 		return x.Stamp
 	}
 	return 0
+}
+
+func (x *BrokerChange) GetDirectory() []byte {
+	if x != nil {
+		return x.Directory
+	}
+	return nil
 }
 
 // UnregisterBroker removes a broker.
@@ -1456,7 +1474,9 @@ func (x *ProducerIds) GetNextProducerId() int64 {
 type Cluster struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The id; it never changes.
-	Id            string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// A random name that tells clusters with the same id apart. Empty: unchanged.
+	Founding      string `protobuf:"bytes,2,opt,name=founding,proto3" json:"founding,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1494,6 +1514,13 @@ func (*Cluster) Descriptor() ([]byte, []int) {
 func (x *Cluster) GetId() string {
 	if x != nil {
 		return x.Id
+	}
+	return ""
+}
+
+func (x *Cluster) GetFounding() string {
+	if x != nil {
+		return x.Founding
 	}
 	return ""
 }
@@ -2742,7 +2769,7 @@ const file_core_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04host\x18\x02 \x01(\tR\x04host\x12\x12\n" +
 	"\x04port\x18\x03 \x01(\x05R\x04port\x12\x1a\n" +
-	"\bsecurity\x18\x04 \x01(\tR\bsecurity\"\x85\x03\n" +
+	"\bsecurity\x18\x04 \x01(\tR\bsecurity\"\xa3\x03\n" +
 	"\x0eRegisterBroker\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x05R\x02id\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12 \n" +
@@ -2755,13 +2782,15 @@ const file_core_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\areplica\x18\t \x01(\x04R\areplica\x12#\n" +
 	"\rfeature_level\x18\n" +
 	" \x01(\x05R\ffeatureLevel\x12\x14\n" +
-	"\x05stamp\x18\v \x01(\x04R\x05stamp\"\xc8\x01\n" +
+	"\x05stamp\x18\v \x01(\x04R\x05stamp\x12\x1c\n" +
+	"\tdirectory\x18\f \x01(\fR\tdirectory\"\xe6\x01\n" +
 	"\fBrokerChange\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x05R\x02id\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x03R\x05epoch\x12\x1b\n" +
 	"\x06fenced\x18\x03 \x01(\bH\x00R\x06fenced\x88\x01\x01\x129\n" +
 	"\x16in_controlled_shutdown\x18\x04 \x01(\bH\x01R\x14inControlledShutdown\x88\x01\x01\x12\x14\n" +
-	"\x05stamp\x18\x05 \x01(\x04R\x05stampB\t\n" +
+	"\x05stamp\x18\x05 \x01(\x04R\x05stamp\x12\x1c\n" +
+	"\tdirectory\x18\x06 \x01(\fR\tdirectoryB\t\n" +
 	"\a_fencedB\x19\n" +
 	"\x17_in_controlled_shutdown\"8\n" +
 	"\x10UnregisterBroker\x12\x0e\n" +
@@ -2812,9 +2841,10 @@ const file_core_metadata_metadatapb_records_proto_rawDesc = "" +
 	"\vProducerIds\x12\x1b\n" +
 	"\tbroker_id\x18\x01 \x01(\x05R\bbrokerId\x12!\n" +
 	"\fbroker_epoch\x18\x02 \x01(\x03R\vbrokerEpoch\x12(\n" +
-	"\x10next_producer_id\x18\x03 \x01(\x03R\x0enextProducerId\"\x19\n" +
+	"\x10next_producer_id\x18\x03 \x01(\x03R\x0enextProducerId\"5\n" +
 	"\aCluster\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"!\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
+	"\bfounding\x18\x02 \x01(\tR\bfounding\"!\n" +
 	"\vBrokerEpoch\x12\x12\n" +
 	"\x04next\x18\x01 \x01(\x03R\x04next\"\x1f\n" +
 	"\tReplicaId\x12\x12\n" +
