@@ -26,6 +26,7 @@ import (
 	"github.com/quorate/quorate/core/group"
 	"github.com/quorate/quorate/core/history"
 	"github.com/quorate/quorate/core/interbroker"
+	"github.com/quorate/quorate/core/locator"
 	"github.com/quorate/quorate/core/loglet"
 	"github.com/quorate/quorate/core/membership"
 	"github.com/quorate/quorate/core/metadata"
@@ -90,6 +91,7 @@ type Broker struct {
 
 	calls     interbroker.Calls
 	delegates *delegate.Dialer
+	locator   *locator.Locator // nil without a chain or a cluster listener
 	steward   *membership.Steward
 	observer  *observer.Client      // nil unless the broker started as an observer
 	candidate *membership.Candidate // likewise
@@ -142,6 +144,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	b.decisions = controller.NewClient(cfg.BrokerID, b.controller, b.pool, b.roster.Leader, b.images, log)
 	b.buildMembership()
 	b.buildDelegates()
+	b.buildLocator()
 	b.replicas = replica.NewManager(cfg.Replica, b.images, b.pool, b.decisions, b.brokerEpoch, log, b.registry)
 	b.replicas.UseElections(controller.Reporter{Client: b.decisions, Peers: b.pool})
 	interbroker.Handle(b.calls, election.ReportCall, b.controller.HearCopies)
@@ -279,6 +282,11 @@ func (b *Broker) peerAddresses(id int32) []string {
 	var addresses []string
 	if a := b.cfg.Peers[id]; a != "" {
 		addresses = append(addresses, a)
+	}
+	if b.locator != nil { // a broker that has moved cannot register while there is no controller
+		if a := b.locator.Listener(id); a != "" && !slices.Contains(addresses, a) {
+			addresses = append(addresses, a)
+		}
 	}
 	if peer, ok := b.images.Current().Broker(id); ok && peer.Cluster.Host != "" {
 		a := net.JoinHostPort(peer.Cluster.Host, strconv.Itoa(int(peer.Cluster.Port)))

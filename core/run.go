@@ -38,6 +38,9 @@ func (b *Broker) Run(ctx context.Context, ready func()) error {
 	if b.observer != nil {
 		run(b.observer.Run)
 	}
+	if b.locator != nil {
+		run(b.locator.Run)
+	}
 	if b.cluster != nil {
 		run(b.cluster.Run)
 	}

@@ -188,7 +188,7 @@ func (g *group) addressOf(replica uint64) (string, bool) {
 	if !known {
 		return "", false
 	}
-	address, err := g.addresses().ServerAddr(server.ID)
+	address, err := g.book.ServerAddr(server.ID)
 	return string(address), err == nil
 }
 

@@ -38,6 +38,7 @@ type group struct {
 	store     *store
 	snapshots *snapshots
 	peers     *peers
+	book      addressBook
 	transport *transport
 	raft      *raft.Raft
 	proposer  *proposer

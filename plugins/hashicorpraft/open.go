@@ -104,10 +104,10 @@ func (g *group) bootstrap() error {
 // launch starts the library and the group's goroutines.
 func (g *group) launch() error {
 	log := logger{to: g.log, terse: g.forTopics()}
-	book := g.addresses()
-	layer := g.b.streams.open(g.spec.ID, book.owner, g.suspect)
+	g.book = g.addresses()
+	layer := g.b.streams.open(g.spec.ID, g.book.owner, g.suspect)
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		ServerAddressProvider: book, Logger: log, Stream: layer, MaxPool: maxPool,
+		ServerAddressProvider: g.book, Logger: log, Stream: layer, MaxPool: maxPool,
 		Timeout: rpcTimeout(g.b.cfg.Timing), MsgpackUseNewTimeFormat: true,
 	})
 	g.transport = newTransport(network, g.self, layer, g.peers, g, g.b.cfg.Timing.ElectionTimeout)

@@ -36,7 +36,7 @@ var layers = []struct {
 	{0.65, []string{"core/aside"}},
 	{0.7, []string{"core/share/progress", "core/chain", "core/loglet"}},
 	{1, []string{"core/datadir", "core/replica", "core/telemetry", "core/auth", "core/interbroker", "consensus/internal/wire", "consensus/sdk/snapshot", "consensus/sdk/seglog", "consensus/sdk/peers"}},
-	{1.5, []string{"consensus/sdk/logstore"}},
+	{1.5, []string{"core/locator", "consensus/sdk/logstore"}},
 	{2, []string{"core/coordinator", "core/controller", "consensus/sdk", "consensus/host", "consensus/consensustest"}},
 	{2.5, []string{"core/observer", "consensus/sdk/replicated"}},
 	{3, []string{"core/membership", "core/group", "core/share", "core/txn"}},

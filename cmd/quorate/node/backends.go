@@ -27,6 +27,7 @@ type backends struct {
 	certs     *certificates.Watcher
 	launched  func(host.Spec, consensus.Description) // may be nil
 	log       *slog.Logger
+	builtIn   map[string]func() consensus.Backend
 	processes processes
 
 	// remembering orders the updates of the definitions' file.
@@ -82,7 +83,11 @@ func (b *backends) launch(ctx context.Context, g chain.Generation, mode consensu
 	}
 	unwatch := watchPluginTLS(d.tlsKey(), tls, spec.Start.Peer.TLS, b.certs, backend)
 	b.askForCheck()
-	return running{Backend: backend, stopped: func() {
+	addresses := []string{p.advertise}
+	if listed, ok := cfg.Consensus.Peers[cfg.Node.ID]; ok && g.Number == 0 {
+		addresses = append(addresses, listed)
+	}
+	return running{Backend: backend, addresses: addresses, stopped: func() {
 		unwatch()
 		b.processes.remove(p)
 		b.tidy()
@@ -200,7 +205,19 @@ func (b *backends) tidy() {
 // running is a launched backend.
 type running struct {
 	chain.Backend
-	stopped func()
+	addresses []string
+	stopped   func()
+}
+
+// Addresses implements locator.Backend.
+func (r running) Addresses() []string { return r.addresses }
+
+// Redirect implements locator.Backend.
+func (r running) Redirect(ctx context.Context, g consensus.GroupID, members []consensus.Member) error {
+	if h, ok := r.Backend.(*host.Host); ok {
+		return h.Redirect(ctx, g, members)
+	}
+	return consensus.ErrUnsupported
 }
 
 func (r running) Run(ctx context.Context) error {
