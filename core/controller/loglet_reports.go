@@ -85,6 +85,8 @@ func (r *round) takeReport(report *loglet.Report) error {
 	if s := report.Standing; s != nil {
 		if l, ok := r.delta.Loglet(s.Loglet); ok && r.hasDisk(l, b.ID) {
 			r.takeStanding(b.ID, l, s)
+		} else if ok {
+			r.noteOrphan(b.ID, l, s)
 		}
 	}
 	return nil
@@ -118,11 +120,18 @@ func (r *round) takeStanding(broker int32, l *metadata.Loglet, s *loglet.Standin
 	}
 	r.changeLoglet(l, next, r.alive())
 	l, _ = r.delta.Loglet(l.ID)
-	if !s.Leads {
+	if !s.Leads || len(s.Copies) > 0 {
 		r.noteOrphan(broker, l, s)
 	}
+	restarted := func(id int32) bool {
+		epoch, known := s.Epochs[id]
+		b, registered := r.delta.Broker(id)
+		return known && registered && b.Epoch != epoch
+	}
 	for _, sealed := range s.Sealed {
-		r.release(l, sealed)
+		if !slices.ContainsFunc(sealed.Holders, restarted) { // otherwise the leader counts again
+			r.release(l, sealed)
+		}
 	}
 }
 

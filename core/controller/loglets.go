@@ -37,9 +37,7 @@ func (r *round) outdated(l *metadata.Loglet) string {
 
 // hasDisk reports whether a broker is a member of a loglet, and still has the disk with which it became one.
 func (r *round) hasDisk(l *metadata.Loglet, id int32) bool {
-	m, member := l.Member(id)
-	b, registered := r.delta.Broker(id)
-	return member && registered && b.Replica == m.ReplicaID
+	return r.delta.HasDisk(l, id)
 }
 
 // changeLoglet commits next in place of l, less the members that are down. As in an ISR, the last members in sync stay.

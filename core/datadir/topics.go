@@ -6,8 +6,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/quorate/quorate/consensus"
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
 	"github.com/quorate/quorate/core/log"
 )
@@ -38,6 +41,26 @@ func (t TopicsDir) Data() string { return filepath.Join(t.current(), "data") }
 
 // Groups is where the host lists the backend's groups.
 func (t TopicsDir) Groups() string { return filepath.Join(t.current(), "groups") }
+
+// GroupIDs returns the groups that the host has listed, in order.
+func (t TopicsDir) GroupIDs() (ids []consensus.GroupID, _ error) {
+	files, err := os.ReadDir(t.Groups())
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	for _, f := range files {
+		if id, err := strconv.ParseUint(f.Name(), 10, 64); err == nil {
+			ids = append(ids, consensus.GroupID(id))
+		}
+	}
+	slices.Sort(ids)
+	return ids, nil
+}
+
+// Labels is the file that says which partitions a group carries.
+func (t TopicsDir) Labels(g consensus.GroupID) string {
+	return filepath.Join(t.Groups(), fmt.Sprint(uint64(g), ".labels"))
+}
 
 // Definition is the file that records how the backend is run.
 func (t TopicsDir) Definition() string { return filepath.Join(t.current(), "definition.json") }
@@ -73,6 +96,12 @@ func (t TopicsDir) Discard() error {
 	return nil
 }
 
+// SetAside is like Discard, but keeps the data under another name.
+func (t TopicsDir) SetAside() error {
+	_, err := moveAside(t.current())
+	return errors.Join(err, sdkdir.Sync(t.Root))
+}
+
 // TopicBackendsOf returns the names of the backends that have data for topics in a data directory.
 func TopicBackendsOf(path string) (backends []string, err error) {
 	entries, err := os.ReadDir(logPath(path, ""))
@@ -101,8 +130,7 @@ func (d *Dir) setAsideTopics() error {
 	}
 	for _, backend := range backends {
 		t := TopicsDir{logPath(d.Path, backend+TopicsMark)}
-		_, err := moveAside(t.current())
-		if err = errors.Join(err, sdkdir.Sync(t.Root)); err != nil {
+		if err := t.SetAside(); err != nil {
 			return unusable(d.Path, err)
 		}
 	}

@@ -28,6 +28,7 @@ const (
 type checkpoint struct {
 	position
 	snapshot []byte
+	partial  bool           // the member lacks a partition, so the snapshot is wrong and is never saved
 	ends     []partitionEnd // of the partitions that have grown since the previous checkpoint
 	at       time.Time      // when this member applied it
 }
@@ -176,7 +177,7 @@ func (c *checkpoints) save(ctx context.Context) error {
 	next, ok := c.merged(0, min(c.synced, c.stable))
 	backend := c.backend
 	c.mu.Unlock()
-	if !ok || backend == nil {
+	if !ok || backend == nil || next.partial {
 		return nil
 	}
 	meta := consensus.SnapshotMeta{Index: next.index, Term: next.gate.Term, Format: snapshotFormat}

@@ -9,15 +9,17 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/election"
 	"github.com/quorate/quorate/core/metadata"
 )
 
 // diary is a Partition that notes what it is asked to do. Every byte counts as a record.
 type diary struct {
-	mu      sync.Mutex
-	end     int64
-	calls   []string
-	syncErr error
+	mu         sync.Mutex
+	end        int64
+	calls      []string
+	syncErr    error
+	restoreErr error
 }
 
 func (d *diary) note(format string, args ...any) {
@@ -40,7 +42,7 @@ func (d *diary) want(t *testing.T, calls ...string) {
 func (d *diary) Restore(end int64) error {
 	d.end = end
 	d.note("restore %d", end)
-	return nil
+	return d.restoreErr
 }
 
 func (d *diary) Commit(batches []byte) (int64, error) {
@@ -63,6 +65,13 @@ func (d *diary) Sync(_ context.Context, end int64) error {
 	d.note("sync %d", end)
 	return d.syncErr
 }
+
+func (d *diary) Salvage(batches []byte) error {
+	d.note("salvage %s", batches)
+	return nil
+}
+
+func (d *diary) Copy() election.Copy { return election.Copy{End: d.end} }
 
 func (d *diary) Committed() int64 { return d.end }
 func (d *diary) Settle(end int64) { d.note("settle %d", end) }

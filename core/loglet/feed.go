@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
@@ -26,11 +28,48 @@ type delivery struct {
 // A feed opens a loglet's group and delivers its log in order, across restarts of the backend.
 type feed struct {
 	process *process
-	loglet  func() *metadata.Loglet
+	loglet  func() (*metadata.Image, *metadata.Loglet)
 	log     *slog.Logger
 	out     chan delivery
 
-	next uint64 // the index to deliver next
+	next   uint64 // the index to deliver next
+	opened atomic.Pointer[opening]
+}
+
+// An opening is the members with which a backend has opened the group. It keeps them until it stops.
+type opening struct {
+	backend *Backend
+	members []consensus.Member
+}
+
+// GroupSpec returns how to open a loglet's group that has data. No member is ever behind a snapshot, so nothing is kept
+// below it.
+func GroupSpec(g consensus.GroupID) consensus.GroupSpec {
+	return consensus.GroupSpec{ID: g, Name: fmt.Sprint("loglet-", g), Mode: consensus.OpenRecover, Tuning: consensus.GroupTuning{RetainEntries: 1, RetainBytes: 1}}
+}
+
+// spec returns how to open the group now. Once it is formed, a member that has lost its log must not create it again,
+// and the members are wherever their brokers last offered the backend.
+func (f *feed) spec() consensus.GroupSpec {
+	img, l := f.loglet()
+	spec := GroupSpec(l.ID)
+	if spec.Members = slices.Clone(l.Members); !l.Formed {
+		spec.Mode = consensus.OpenBootstrap
+		return spec
+	}
+	for n, m := range l.Members {
+		if offer, _ := img.Offer(m.BrokerID, l.Backend); offer.Address != "" {
+			spec.Members[n].Address = offer.Address
+		}
+	}
+	return spec
+}
+
+// misdirected reports whether members have moved since the running backend opened the group. Any goroutine may call it.
+func (f *feed) misdirected() bool {
+	running, _ := f.process.backend.Get()
+	o := f.opened.Load()
+	return o != nil && o.backend == running && !slices.Equal(o.members, f.spec().Members)
 }
 
 // A lender is a Backend that can reuse a batch's memory once the next batch has been accepted. That is safe because
@@ -64,15 +103,10 @@ func (f *feed) run(ctx context.Context) {
 }
 
 // follow delivers until it fails.
-func (f *feed) follow(ctx context.Context, backend Backend) error {
-	l := f.loglet()
-	// No member is ever behind a snapshot, so nothing is kept below it.
-	spec := consensus.GroupSpec{
-		ID: l.ID, Name: fmt.Sprint("loglet-", l.ID), Mode: consensus.OpenBootstrap, Members: l.Members,
-		Tuning: consensus.GroupTuning{RetainEntries: 1, RetainBytes: 1},
-	}
-	if l.Formed { // a member that has lost its log must not vote again
-		spec.Mode = consensus.OpenRecover
+func (f *feed) follow(ctx context.Context, running *Backend) error {
+	backend, spec := *running, f.spec()
+	if o := f.opened.Load(); o == nil || o.backend != running {
+		f.opened.Store(&opening{running, spec.Members})
 	}
 	err := backend.OpenGroup(ctx, spec)
 	if errors.Is(err, consensus.ErrGroupNotFound) || errors.Is(err, consensus.ErrDataIncompatible) {
@@ -87,11 +121,11 @@ func (f *feed) follow(ctx context.Context, backend Backend) error {
 	}
 	for err == nil {
 		// Loading the snapshot even if the log reaches further back keeps a restart short.
-		if err = f.deliverSnapshot(ctx, backend, l.ID); err != nil {
+		if err = f.deliverSnapshot(ctx, backend, spec.ID); err != nil {
 			break
 		}
 		from := f.next
-		err = subscribe(ctx, l.ID, from, func(b consensus.Batch) error {
+		err = subscribe(ctx, spec.ID, from, func(b consensus.Batch) error {
 			if len(b.Entries) == 0 {
 				return nil
 			}
@@ -110,33 +144,38 @@ func (f *feed) follow(ctx context.Context, backend Backend) error {
 
 // deliverSnapshot delivers the group's snapshot if it is ahead of what has been delivered.
 func (f *feed) deliverSnapshot(ctx context.Context, backend Backend, group consensus.GroupID) error {
-	meta, r, err := backend.Snapshot(ctx, group)
+	snap, err := readSnapshot(backend.Snapshot(ctx, group))
+	if err != nil || snap.index < f.next {
+		return err
+	}
+	f.next = snap.index + 1
+	return f.deliver(ctx, delivery{snapshot: &snap})
+}
+
+// readSnapshot takes the result of opening a group's snapshot. If there is none, it returns one at index 0.
+func readSnapshot(meta consensus.SnapshotMeta, r io.ReadCloser, err error) (snapshot, error) {
 	if errors.Is(err, consensus.ErrNoSnapshot) {
-		return nil
+		return snapshot{}, nil
 	}
 	if err != nil {
-		return err
+		return snapshot{}, err
 	}
 	defer r.Close()
-	if meta.Index < f.next {
-		return nil
-	}
 	data, err := io.ReadAll(io.LimitReader(r, maxSnapshotBytes))
 	if errors.Is(err, consensus.ErrSnapshotInvalid) {
-		return damaged{err}
+		return snapshot{}, damaged{err}
 	}
 	if err != nil {
-		return err
+		return snapshot{}, err
 	}
 	snap, err := decodeSnapshot(data)
 	if err == nil && (meta.Format != snapshotFormat || snap.index != meta.Index) {
 		err = fmt.Errorf("the snapshot at index %d has format %q and index %d", meta.Index, meta.Format, snap.index)
 	}
 	if err != nil {
-		return damaged{err}
+		return snapshot{}, damaged{err}
 	}
-	f.next = snap.index + 1
-	return f.deliver(ctx, delivery{snapshot: &snap})
+	return snap, nil
 }
 
 func (f *feed) deliver(ctx context.Context, d delivery) error {

@@ -1,6 +1,7 @@
 package loglet
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -31,6 +32,7 @@ type slot struct {
 	end         int64  // the offset after its last committed record
 	sealed      uint64 // the index of its seal, or 0
 	sealedTerms int32  // position.terms at that index
+	lacking     bool   // the log is incomplete, so nothing but the seal is applied
 }
 
 // machine applies a loglet's entries to its partitions. Apart from skipping partitions that have left, it depends on
@@ -46,11 +48,12 @@ type machine struct {
 	deleting bool             // a DeleteRecords request waits for the next checkpoint
 	leaving  map[uint32]*slot
 	effects  effects
+	lack     error // why the first slot was lacking; from then on the state is no longer that of the other members
 }
 
 // effects are what the member has to act on after applying.
 type effects struct {
-	sealed      []*slot
+	closed      []*slot // sealed or lacking
 	checkpoints []checkpoint
 }
 
@@ -70,12 +73,35 @@ func (m *machine) change(c Change) (added *slot, err error) {
 	s := m.slots[number]
 	if s == nil {
 		s = &slot{end: c.Slot.Offset}
-		m.slots[number], added, err = s, s, c.Partition.Restore(s.end)
+		m.slots[number], added, err = s, s, m.tolerate(s, c.Partition.Restore(s.end))
 	}
 	if s.Change = c; c.Slot.Stage == metadata.Leaving {
 		m.leaving[number] = s
 	}
 	return added, err
+}
+
+// tolerate confines ErrIncomplete to its slot, and returns any other error. Members that each lack another partition
+// can then still seal them all.
+func (m *machine) tolerate(s *slot, err error) error {
+	if !errors.Is(err, ErrIncomplete) {
+		return err
+	}
+	s.lacking, m.lack = true, cmp.Or(m.lack, err)
+	m.effects.closed = append(m.effects.closed, s)
+	return nil
+}
+
+// lacks returns the slots for Progress.Lacks. The list starts with 0, which is no slot, so that it is not empty once
+// those partitions have left.
+func (m *machine) lacks() []uint32 {
+	numbers := []uint32{0}
+	for _, s := range byNumber(m.slots) {
+		if s.lacking {
+			numbers = append(numbers, s.Slot.Number)
+		}
+	}
+	return numbers
 }
 
 // byNumber returns slots in order, so that their files are touched in a repeatable order.
@@ -130,7 +156,7 @@ func (m *machine) beginTerm() error {
 
 func (m *machine) cut() error {
 	for _, s := range byNumber(m.slots) {
-		if s.sealed != 0 {
+		if s.sealed != 0 || s.lacking {
 			continue
 		}
 		if err := s.Partition.Cut(s.end, m.terms); err != nil {
@@ -158,15 +184,17 @@ func (m *machine) applyOp(o op) (err error) {
 	s := m.slots[o.slot]
 	switch {
 	case s == nil || s.sealed != 0:
+	case s.lacking && o.kind != opSeal:
 	case o.kind == opAppend:
 		m.dirty[o.slot] = s
 		s.end, err = s.Partition.Commit(o.data)
+		err = m.tolerate(s, err)
 	case o.kind == opStart:
 		m.dirty[o.slot], m.deleting = s, true
 		err = s.Partition.MoveStart(int64(binary.BigEndian.Uint64(o.data)), m.index)
 	case o.kind == opSeal:
 		s.sealed, s.sealedTerms = m.index, m.terms
-		m.effects.sealed = append(m.effects.sealed, s)
+		m.effects.closed = append(m.effects.closed, s)
 	}
 	return err
 }
@@ -181,7 +209,7 @@ func (m *machine) records() (n int64) {
 
 // checkpoint captures the state after the current entry.
 func (m *machine) checkpoint() checkpoint {
-	c := checkpoint{position: m.position, snapshot: m.snapshot().encode()}
+	c := checkpoint{position: m.position, snapshot: m.snapshot().encode(), partial: m.lack != nil}
 	for _, s := range byNumber(m.dirty) {
 		c.ends = append(c.ends, partitionEnd{s.Partition, s.end})
 	}
@@ -211,7 +239,7 @@ func (m *machine) restore(snap snapshot) error {
 			continue
 		}
 		s.end, s.sealed, s.sealedTerms = state.end, state.sealed, state.sealedTerms
-		if err := s.Partition.Restore(s.end); err != nil {
+		if err := m.tolerate(s, s.Partition.Restore(s.end)); err != nil {
 			return err
 		}
 	}

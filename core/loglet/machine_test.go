@@ -88,6 +88,20 @@ func TestRestoreContinuesACheckpoint(t *testing.T) {
 	partitions[3].want(t)
 }
 
+func TestIncompletePartitionIsOnlySealed(t *testing.T) {
+	m, partitions := machineWith(t, 2)
+	partitions[0].restoreErr = ErrIncomplete
+	if err := m.restore(snapshot{slots: []slotState{{number: 1, end: 20}}}); err != nil {
+		t.Fatal(err)
+	}
+	mustApply(t, m, entry(1, 1, 1, appendOf(1, "a"), appendOf(2, "b"), op{kind: opSeal, slot: 1}, op{kind: opCheckpoint}))
+	partitions[0].want(t, "restore 20")
+	partitions[1].want(t, "cut 10 in 0", "cut 10 in 1", "commit b")
+	if partial := m.effects.checkpoints[0].partial; !partial || m.slots[1].sealed != 1 || !reflect.DeepEqual(m.lacks(), []uint32{0, 1}) {
+		t.Errorf("partial %t, sealed at %d, lacks %v; want true, 1, slot 1", partial, m.slots[1].sealed, m.lacks())
+	}
+}
+
 // The bytes are those of docs/formats/loglet.md, and stay readable.
 func TestFormats(t *testing.T) {
 	got := hex.EncodeToString(entry(0, 2, 3, appendOf(5, "ab"), op{kind: opCheckpoint}).Data)

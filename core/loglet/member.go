@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/election"
 	"github.com/quorate/quorate/core/metadata"
 )
 
@@ -18,6 +21,8 @@ type member struct {
 	*shared
 	id  consensus.GroupID
 	log *slog.Logger
+	// former reports that the broker has a new replica id, and so no seat. See runFormer.
+	former bool
 
 	// Safe for concurrent use.
 	inbox       inbox
@@ -39,6 +44,8 @@ type member struct {
 	view    View
 	term    *term // nil unless this broker has begun to lead the backend's current term
 	outbox  outbox
+	spell   *spell // nil while there is a leader
+	labeled uint32 // machine.known when the labels were stored
 }
 
 // inbox holds the images that a member has yet to see, merged.
@@ -71,10 +78,10 @@ func (in *inbox) take() (*metadata.Image, *metadata.Loglet, map[uint32]Change) {
 	return in.img, in.loglet, changes
 }
 
-func (in *inbox) newest() *metadata.Loglet {
+func (in *inbox) newest() (*metadata.Image, *metadata.Loglet) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	return in.loglet
+	return in.img, in.loglet
 }
 
 func newMember(s *shared, l *metadata.Loglet, p *process) *member {
@@ -83,6 +90,8 @@ func newMember(s *shared, l *metadata.Loglet, p *process) *member {
 		poke: make(chan struct{}, 1), roster: newRoster(&s.cfg, l), machine: newMachine(), view: View{Leader: metadata.NoLeader},
 		outbox: newOutbox(),
 	}
+	self, _ := l.Member(s.cfg.BrokerID)
+	m.former = self.ReplicaID != s.cfg.ReplicaID
 	m.inbox.kick = make(chan struct{}, 1)
 	m.feed = feed{process: p, loglet: m.inbox.newest, log: m.log, out: make(chan delivery)}
 	m.checkpoints = checkpoints{group: l.ID, log: m.log, kick: make(chan struct{}, 1), progress: func() { wake(m.poke) }}
@@ -95,14 +104,18 @@ func (m *member) run(ctx context.Context) {
 	defer helpers.Wait()
 	defer m.endTerm()
 	failed := make(chan error, 1)
-	helpers.Go(func() { m.feed.run(ctx) })
+	if m.takeImage(); m.rolledBack() {
+		m.fail(errors.New("its data directory is an older copy"))
+	} else {
+		helpers.Go(func() { m.feed.run(ctx) })
+	}
+	helpers.Go(func() { m.outbox.toProcess.run(ctx, maxRescue) })
 	helpers.Go(func() { failed <- m.checkpoints.run(ctx) })
 	for _, e := range []*caller{m.outbox.toLeader, m.outbox.toController, m.outbox.toBackend} {
 		helpers.Go(func() { e.run(ctx, m.cfg.silentAfter()) })
 	}
 	tick := time.NewTicker(m.cfg.ReportInterval)
 	defer tick.Stop()
-	m.takeImage()
 	for review := true; ; {
 		lead, changed := m.leadership()
 		review = m.applyPending() || review
@@ -131,6 +144,11 @@ func (m *member) run(ctx context.Context) {
 	}
 }
 
+// rolledBack reports whether the group may have forgotten votes and entries. It must then stay closed.
+func (m *member) rolledBack() bool {
+	return slices.ContainsFunc(byNumber(m.machine.slots), func(s *slot) bool { return s.Partition.Copy().Doubt == election.RolledBack })
+}
+
 func (m *member) leadership() (consensus.Leadership, <-chan struct{}) {
 	if m.backend == nil {
 		return consensus.Leadership{}, nil
@@ -150,24 +168,28 @@ func (m *member) takeImage() {
 	var changes map[uint32]Change
 	m.img, m.loglet, changes = m.inbox.take()
 	m.machine.known = m.loglet.Slots
-	for _, c := range changes {
-		added, err := m.machine.change(c)
+	m.roster.see(m.img, m.loglet)
+	for _, number := range slices.Sorted(maps.Keys(changes)) {
+		added, err := m.machine.change(changes[number])
 		if m.fail(err); added != nil && m.broken == nil {
 			m.show(added)
 		}
 	}
+	m.label()
 }
 
 func (m *member) take(d delivery) {
 	if m.pending = d; d.backend != nil {
 		m.backend = d.backend
 		m.checkpoints.use(d.backend)
+		m.label()
 	}
 	m.fail(d.err)
 }
 
-// applyPending applies as much of the last delivery as the image allows. It reports whether a partition was sealed.
-func (m *member) applyPending() (sealed bool) {
+// applyPending applies as much of the last delivery as the image allows. It reports whether a partition was sealed
+// or found lacking.
+func (m *member) applyPending() (closed bool) {
 	var err error
 	if snap := m.pending.snapshot; snap != nil {
 		if err = m.machine.restore(*snap); err == nil {
@@ -189,14 +211,14 @@ func (m *member) applyPending() (sealed bool) {
 	}
 	got := m.machine.effects
 	m.machine.effects = effects{}
-	for _, s := range got.sealed {
+	for _, s := range got.closed {
 		m.show(s)
 	}
 	for _, c := range got.checkpoints {
 		m.checkpoints.add(c, time.Now())
 	}
 	m.roster.advance(m.machine.position)
-	return len(got.sealed) > 0
+	return len(got.closed) > 0
 }
 
 // follow begins and ends terms, and shows the partitions who leads. It reports whether that has changed.
@@ -237,6 +259,9 @@ func (m *member) show(s *slot) {
 		if view.Pipeline = nil; view.Terms != s.sealedTerms {
 			view = View{Terms: s.sealedTerms, Leader: metadata.NoLeader}
 		}
+	}
+	if s.lacking {
+		view.Leader, view.Pipeline = metadata.NoLeader, nil
 	}
 	s.Partition.Show(view)
 }

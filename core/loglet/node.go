@@ -18,7 +18,16 @@ type Node interface {
 	Stored() ([]string, error)
 	// Discard removes that directory. The backend has stopped.
 	Discard(backend string) error
+	// SetAside is like Discard, but keeps the data for the operator.
+	SetAside(backend string) error
+	// Groups returns the groups in that directory, by id.
+	Groups(backend string) ([]StoredGroup, error)
+	// Salvager returns nil if a backend's logs cannot be read without its peers.
+	Salvager(backend string) Salvager
 }
+
+// A Salvager calls Salvage for a group of a backend that has stopped.
+type Salvager func(g consensus.GroupID, sink Sink) error
 
 // Backend is a launched backend whose groups come and go. *host.Host implements it.
 type Backend interface {
@@ -30,8 +39,6 @@ type Backend interface {
 	OpenGroup(ctx context.Context, spec consensus.GroupSpec) error
 	// DestroyGroup removes a group and its data, if there is any.
 	DestroyGroup(ctx context.Context, g consensus.GroupID) error
-	// Groups returns the groups that have data, open or not.
-	Groups(ctx context.Context) ([]consensus.GroupID, error)
 	// Run supervises the backend until ctx ends or it fails permanently, and stops it.
 	Run(ctx context.Context) error
 }

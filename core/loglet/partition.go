@@ -2,9 +2,15 @@ package loglet
 
 import (
 	"context"
+	"errors"
 
+	"github.com/quorate/quorate/core/election"
 	"github.com/quorate/quorate/core/metadata"
 )
+
+// ErrIncomplete is returned by Restore and Commit if the log lacks records that the backend no longer has. The member
+// continues without that partition.
+var ErrIncomplete = errors.New("the replica has lost records")
 
 // Partition is a partition's log, as a member drives it. Once the partition has left the loglet, every method does
 // nothing and succeeds.
@@ -30,6 +36,10 @@ type Partition interface {
 	Committed() int64
 	// Settle says that every member has the records before end durably.
 	Settle(end int64)
+	// Salvage is like Commit for batches that may not be committed. It leaves the high watermark alone.
+	Salvage(batches []byte) error
+	// Copy describes the log.
+	Copy() election.Copy
 }
 
 // A View is a partition's leadership as far as this member has applied the log.

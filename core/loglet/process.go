@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,6 +19,9 @@ const (
 	maxRelaunchPause = 30 * time.Second
 )
 
+// errandPause lets the members of several loglets share one stop of their backend.
+const errandPause = 50 * time.Millisecond
+
 // A process keeps one backend running for the loglets that use it. Its failure does not stop the broker: the other
 // members carry on, and the partitions return to in-sync replicas.
 type process struct {
@@ -25,20 +29,21 @@ type process struct {
 	node    Node
 	log     *slog.Logger
 	trouble func(err error) // reports a failure, or nil after a launch
-	// gone reports whether a group's loglet has been removed and its member has stopped.
-	gone func(consensus.GroupID) bool
+	// spent reports whether a group may be destroyed.
+	spent func(StoredGroup) bool
 
 	backend watched.Value[*Backend] // nil while it is not running
 	stop    atomic.Pointer[context.CancelCauseFunc]
 	removed chan struct{} // a loglet has been removed
+	errands chan func()   // see whileStopped
 }
 
 // await returns the backend once it runs; ok is false if ctx ends first.
-func (p *process) await(ctx context.Context) (_ Backend, ok bool) {
+func (p *process) await(ctx context.Context) (_ *Backend, ok bool) {
 	for ctx.Err() == nil {
 		backend, changed := p.backend.Get()
 		if backend != nil {
-			return *backend, true
+			return backend, true
 		}
 		select {
 		case <-changed:
@@ -50,9 +55,14 @@ func (p *process) await(ctx context.Context) (_ Backend, ok bool) {
 
 // run returns when ctx has ended and the backend has stopped.
 func (p *process) run(ctx context.Context) {
-	for pause := minRelaunchPause; ; pause = min(2*pause, maxRelaunchPause) {
+	for pause := minRelaunchPause; ctx.Err() == nil; {
 		launched := time.Now()
-		err := p.launch(ctx)
+		errand, err := p.launch(ctx)
+		if errand != nil {
+			errand()
+			p.runErrands(ctx, errandPause)
+			continue
+		}
 		if ctx.Err() != nil {
 			return
 		}
@@ -61,29 +71,61 @@ func (p *process) run(ctx context.Context) {
 		}
 		p.log.Error("the consensus backend for topics has failed", "error", err, "retry_in", pause)
 		p.trouble(err)
-		rest(ctx, pause, nil)
+		p.runErrands(ctx, pause)
+		pause = min(2*pause, maxRelaunchPause)
 	}
 }
 
-func (p *process) launch(ctx context.Context) error {
+// launch runs the backend until it fails, or an errand needs it to stop.
+func (p *process) launch(ctx context.Context) (errand func(), _ error) {
 	backend, err := p.node.Launch(ctx, p.name)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	p.trouble(nil)
 	p.backend.Set(&backend)
 	defer p.backend.Set(nil)
 	ctx, cancel := context.WithCancelCause(ctx)
 	p.stop.Store(&cancel)
-	tidied := make(chan struct{})
-	go func() {
-		defer close(tidied)
-		p.keepTidy(ctx, backend)
-	}()
+	var helpers sync.WaitGroup
+	helpers.Go(func() { p.keepTidy(ctx, backend) })
+	helpers.Go(func() {
+		select {
+		case errand = <-p.errands:
+			cancel(nil)
+		case <-ctx.Done():
+		}
+	})
 	err = backend.Run(ctx)
 	cancel(errors.New("it has stopped"))
-	<-tidied
-	return cmp.Or(err, context.Cause(ctx))
+	helpers.Wait()
+	return errand, cmp.Or(err, context.Cause(ctx))
+}
+
+// whileStopped stops the backend, calls f, and lets run launch it again. It returns false if ctx ends before f begins.
+func (p *process) whileStopped(ctx context.Context, f func()) bool {
+	done := make(chan struct{})
+	select {
+	case p.errands <- func() { f(); close(done) }:
+		<-done
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// runErrands returns once there has been none for d.
+func (p *process) runErrands(ctx context.Context, d time.Duration) {
+	for {
+		select {
+		case errand := <-p.errands:
+			errand()
+		case <-time.After(d):
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // restart stops the backend, and lets run launch it again. That ends its leaderships.
@@ -111,10 +153,10 @@ func (p *process) keepTidy(ctx context.Context, backend Backend) {
 }
 
 func (p *process) tidy(ctx context.Context, backend Backend) error {
-	groups, err := backend.Groups(ctx)
+	groups, err := p.node.Groups(p.name)
 	for _, g := range groups {
-		if p.gone(g) {
-			err = errors.Join(err, backend.DestroyGroup(ctx, g))
+		if p.spent(g) {
+			err = errors.Join(err, backend.DestroyGroup(ctx, g.ID))
 		}
 	}
 	return err

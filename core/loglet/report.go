@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/election"
 	"github.com/quorate/quorate/core/metadata"
 )
 
@@ -43,10 +44,20 @@ type Standing struct {
 	Stays  bool     `json:"stays,omitempty"` // it cannot hand over to the preferred leader
 	Ending string   `json:"ending,omitempty"`
 	Sealed []Sealed `json:"sealed,omitempty"`
+	// Epochs has the broker epochs in which the holders reported. A disk may lose records across a restart.
+	Epochs map[int32]int64 `json:"epochs,omitempty"`
 
-	// From another member.
-	Records   int64 `json:"records,omitempty"`   // committed, in all its partitions; an unclean election prefers the most
-	Abandoned bool  `json:"abandoned,omitempty"` // there has been no leader for Config.MaxLagTime
+	// From a member without a leader, or a leader that lacks a partition.
+	Records   int64      `json:"records,omitempty"`   // committed, in all its partitions; counts if some member sends no Copies
+	Abandoned bool       `json:"abandoned,omitempty"` // there has been no leader for Config.MaxLagTime
+	Copies    []SlotCopy `json:"copies,omitempty"`    // by slot
+	Unread    bool       `json:"unread,omitempty"`    // the backend's log may have records that Copies does not count yet
+}
+
+// A SlotCopy is a member's log of one partition.
+type SlotCopy struct {
+	Slot uint32 `json:"slot"`
+	election.Copy
 }
 
 // Sealed names the brokers that have every record of a sealed partition durably.
@@ -80,6 +91,10 @@ type Progress struct {
 	Bytes   int64             `json:"bytes"`  // in the entries up to Applied
 	Synced  uint64            `json:"synced"` // its partitions are durable up to this index
 	Broken  string            `json:"broken,omitempty"`
+	// Lacks lists, in order, the slots to which Broken applies. If it is empty, Broken applies to all.
+	Lacks []uint32 `json:"lacks,omitempty"`
+	// Epoch is the broker's, or 0 from an earlier version.
+	Epoch int64 `json:"epoch,omitempty"`
 	// Fenced is the index of the member's image if that shows the leader as down, which a leader that is cut off
 	// from the metadata cannot see.
 	Fenced uint64 `json:"fenced,omitempty"`

@@ -17,11 +17,10 @@ const maxHandOvers = 3
 
 // outbox holds a member's calls to its leader, the controller and the backend, and what decides when they are due.
 type outbox struct {
-	toLeader, toController, toBackend *caller
+	toLeader, toController, toBackend, toProcess *caller
 
 	due        bool      // a report is due even if nothing has been synced
 	synced     uint64    // in the last report
-	leaderless time.Time // since when no leader has been known
 	applied    uint64    // at the last review
 	stuck      time.Time // since when the backend's leader has been this member, unready and not applying
 	hidden     time.Time // since when this member has led while clients are not told of its broker
@@ -30,7 +29,7 @@ type outbox struct {
 }
 
 func newOutbox() outbox {
-	return outbox{toLeader: newCaller(), toController: newCaller(), toBackend: newCaller(), refusals: new(atomic.Int32)}
+	return outbox{toLeader: newCaller(), toController: newCaller(), toBackend: newCaller(), toProcess: newCaller(), refusals: new(atomic.Int32)}
 }
 
 // since returns for how long a condition has held, and keeps its start in began.
@@ -49,24 +48,23 @@ func since(began *time.Time, holds bool, now time.Time) time.Duration {
 // because the next review says it again.
 func (m *member) review(lead consensus.Leadership, now time.Time) {
 	backlog := m.checkpoints.backlog()
-	progress := Progress{
-		Loglet: m.id, Broker: m.cfg.BrokerID, Replica: m.cfg.ReplicaID,
-		Applied: m.machine.index, Bytes: m.machine.bytes, Synced: backlog.synced,
-	}
-	if m.broken != nil {
-		progress.Broken = m.broken.Error()
-	}
+	progress := m.progress(backlog.synced)
 	due := m.outbox.due || backlog.synced != m.outbox.synced
 	m.outbox.due, m.outbox.synced = false, backlog.synced
-	leaderless := since(&m.outbox.leaderless, m.view.Leader == metadata.NoLeader, now)
+	orphaned := m.reviewSpell(now) != nil
 	var inSync []int32
 	switch {
 	case m.view.Pipeline != nil:
-		inSync = m.reviewAsLeader(progress, backlog, now)
+		inSync = m.reviewAsLeader(progress, backlog, orphaned, now)
 	case due:
 		m.reportProgress(progress)
-		if leaderless >= 2*m.cfg.ReportInterval { // longer than an ordinary election
-			m.tellController(Standing{Loglet: m.id, Terms: m.machine.terms, Records: m.machine.records(), Abandoned: leaderless > m.cfg.MaxLagTime})
+		if orphaned {
+			s := Standing{Loglet: m.id, Terms: m.machine.terms}
+			m.describeOrphan(&s, now)
+			m.tellController(s)
+		}
+		if orphaned && m.view.Leader == metadata.NoLeader {
+			m.rescue(now)
 		}
 	}
 	m.handOver(lead, inSync, now)
@@ -75,6 +73,19 @@ func (m *member) review(lead consensus.Leadership, now time.Time) {
 		Applied: m.machine.index, AppliedBytes: m.machine.bytes, RetainedBytes: m.machine.bytes - backlog.saved.bytes, Broken: progress.Broken,
 	}
 	m.status.Store(&status)
+}
+
+func (m *member) progress(synced uint64) Progress {
+	p := Progress{
+		Loglet: m.id, Broker: m.cfg.BrokerID, Replica: m.cfg.ReplicaID, Epoch: m.brokerEpoch(),
+		Applied: m.machine.index, Bytes: m.machine.bytes, Synced: synced,
+	}
+	if m.broken != nil {
+		p.Broken = m.broken.Error()
+	} else if m.machine.lack != nil {
+		p.Broken, p.Lacks = m.machine.lack.Error(), m.machine.lacks()
+	}
+	return p
 }
 
 // reportProgress sends a follower's progress, and learns what is stable.
@@ -101,7 +112,7 @@ func (m *member) reportProgress(progress Progress) {
 }
 
 // reviewAsLeader tells the controller whatever the image lacks. It returns the members in sync.
-func (m *member) reviewAsLeader(own Progress, backlog backlog, now time.Time) (inSync []int32) {
+func (m *member) reviewAsLeader(own Progress, backlog backlog, orphaned bool, now time.Time) (inSync []int32) {
 	m.roster.hear(own, now)
 	o := m.roster.outlook(now)
 	m.outlook.Store(&o)
@@ -119,7 +130,12 @@ func (m *member) reviewAsLeader(own Progress, backlog backlog, now time.Time) (i
 	m.term.pipeline.block(unsavedBytes/2 > m.cfg.MaxLagBytes)
 
 	l := m.loglet
-	s := Standing{Loglet: m.id, Terms: m.machine.terms, Leads: true, InSync: inSync, Sealed: m.sealed(now)}
+	s := Standing{Loglet: m.id, Terms: m.machine.terms, Leads: true, InSync: inSync}
+	s.Epochs = m.roster.epochs() // first: a member may restart in between
+	s.Sealed = m.sealed(now)
+	if orphaned {
+		m.describeOrphan(&s, now)
+	}
 	s.Stays = l.Returning && m.outbox.refusals.Load() >= maxHandOvers
 	if l.Ending == "" {
 		s.Ending = m.roster.whyEnd(o, unsavedBytes, unsavedFor)
@@ -137,7 +153,7 @@ func (m *member) sealed(now time.Time) (sealed []Sealed) {
 		if s.sealed == 0 || len(sealed) == MaxReported {
 			continue
 		}
-		holders, enough, all := m.roster.holders(s.sealed)
+		holders, enough, all := m.roster.holders(s.Slot.Number, s.sealed, now)
 		if enough && (all || now.Sub(m.term.sealing[s.Slot.Number]) >= m.cfg.ReportInterval) {
 			sealed = append(sealed, Sealed{Topic: s.Topic, Partition: s.Index, Slot: s.Slot.Number, Holders: holders})
 		}
@@ -146,9 +162,12 @@ func (m *member) sealed(now time.Time) (sealed []Sealed) {
 }
 
 func (m *member) tellController(s Standing) {
+	spell := m.spell
 	m.outbox.toController.post(func(ctx context.Context) {
 		if err := m.report(ctx, Report{Standing: &s}); err != nil {
 			m.log.Debug("cannot report a loglet to the controller", "error", err)
+		} else if spell != nil {
+			spell.heard.Store(true)
 		}
 	})
 }
@@ -178,6 +197,9 @@ func (m *member) handOver(lead consensus.Leadership, inSync []int32, now time.Ti
 		why = "proposals are not committed"
 	case m.loglet.Returning && slices.Contains(others, preferred.BrokerID):
 		to, why = preferred.ReplicaID, "it is the preferred leader"
+	case len(others) > 0 && m.machine.lack != nil:
+		other, _ := m.loglet.Member(others[0])
+		to, why = other.ReplicaID, "this broker lacks a partition"
 	case len(others) > 0 && unlisted:
 		other, _ := m.loglet.Member(others[0])
 		to, why = other.ReplicaID, "clients cannot find this broker"

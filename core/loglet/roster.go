@@ -21,11 +21,13 @@ type roster struct {
 
 type peer struct {
 	Progress
-	reported bool
-	heard    time.Time
-	caughtUp time.Time // when the leader had applied as much as the member has now
-	lagBytes int64
-	inSync   bool
+	gone       bool  // its disk has been replaced, or its broker unregistered
+	registered int64 // its broker's epoch in the image
+	reported   bool
+	heard      time.Time
+	caughtUp   time.Time // when the leader had applied as much as the member has now
+	lagBytes   int64
+	inSync     bool
 	// The leader had applied mark at markedAt. Under load a member is never level with the leader, so it is
 	// measured against the recent past.
 	mark     uint64
@@ -41,6 +43,40 @@ func newRoster(cfg *Config, l *metadata.Loglet) *roster {
 		}
 	}
 	return r
+}
+
+// see notes what an image says about the members' brokers.
+func (r *roster) see(img *metadata.Image, l *metadata.Loglet) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, p := range r.members {
+		p.gone = !img.HasDisk(l, p.Broker)
+		if b, ok := img.Broker(p.Broker); ok {
+			p.registered = b.Epoch
+		}
+	}
+}
+
+// epochs returns Standing.Epochs.
+func (r *roster) epochs() map[int32]int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	epochs := map[int32]int64{}
+	for _, p := range r.members {
+		if p.Epoch != 0 {
+			epochs[p.Broker] = p.Epoch
+		}
+	}
+	return epochs
+}
+
+// restarted reports whether the member's report is from before its broker's last start.
+func (p *peer) restarted() bool { return p.Epoch != 0 && p.Epoch < p.registered }
+
+// unable reports whether the member will never have all records of a slot.
+func (p *peer) unable(slot uint32) bool {
+	_, lacks := slices.BinarySearch(p.Lacks, slot)
+	return p.gone || lacks || p.Broken != "" && len(p.Lacks) == 0
 }
 
 // begin starts a term. The members in sync are presumed to be so until their reports are due.
@@ -62,7 +98,9 @@ func (r *roster) hear(report Progress, now time.Time) bool {
 		return false
 	}
 	p := r.members[n]
-	report.Synced = max(report.Synced, p.Synced) // a restarted member knows less than it has synced
+	if report.Epoch == p.Epoch { // after a restart, it has to show again what it holds
+		report.Synced = max(report.Synced, p.Synced)
+	}
 	p.Progress, p.reported, p.heard = report, true, now
 	p.lagBytes = max(0, r.own.Bytes-p.Bytes)
 	switch {
@@ -98,31 +136,37 @@ func (r *roster) outlook(now time.Time) Outlook {
 		case lag.Silent > r.cfg.silentAfter():
 			lag.Bytes, lag.Time = max(0, r.own.Bytes-p.Bytes), now.Sub(p.caughtUp)
 		}
-		p.inSync = p.inSync && p.Broken == "" && lag.Silent <= r.cfg.silentAfter() && lag.Time <= r.cfg.behindAfter()
+		p.inSync = p.inSync && !p.gone && p.Broken == "" && lag.Silent <= r.cfg.silentAfter() && lag.Time <= r.cfg.behindAfter()
 		lag.InSync = p.inSync
 		o.Stable, o.Members = min(o.Stable, p.Synced), append(o.Members, lag)
 	}
 	return o
 }
 
-// holders returns the members that have synced up to an index. enough reports that they are a majority, or all that
-// can still sync; all reports that no member in sync is missing.
-func (r *roster) holders(index uint64) (ids []int32, enough, all bool) {
+// holders returns the members that have synced a slot up to an index; all reports that no member in sync is missing.
+//
+// enough reports that they are a majority. Members that are unable to hold the slot make up for missing holders once no
+// other can be heard: they get their copies back only after the release. A member that is merely silent does not,
+// because its backend's log may be the second copy of a record.
+func (r *roster) holders(slot uint32, index uint64, now time.Time) (ids []int32, enough, all bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	able := 0
+	unable, awaited := 0, false
 	all = true
 	for _, p := range r.members {
-		if p.Broken != "" {
-			continue
-		}
-		if able++; p.Synced >= index {
+		synced := p.Synced >= index
+		switch {
+		case p.unable(slot):
+			unable++
+		case synced && !p.restarted():
 			ids = append(ids, p.Broker)
-		} else if p.inSync {
-			all = false
+		default:
+			all = all && !p.inSync
+			awaited = awaited || now.Sub(p.heard) <= r.cfg.silentAfter()
 		}
 	}
-	return ids, len(ids) > 0 && len(ids) >= min(able, metadata.Majority(len(r.members))), all
+	majority := metadata.Majority(len(r.members))
+	return ids, len(ids) >= majority || len(ids) > 0 && len(ids)+unable >= majority && !awaited, all
 }
 
 // slowest returns the broker that has synced the least.
@@ -142,7 +186,7 @@ func (r *roster) slowest() int32 {
 func (r *roster) syncedBy(index uint64, awaited func(broker int32) bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return !slices.ContainsFunc(r.members, func(p *peer) bool { return p.Synced < index && awaited(p.Broker) })
+	return !slices.ContainsFunc(r.members, func(p *peer) bool { return p.Synced < index && !p.gone && awaited(p.Broker) })
 }
 
 // fencedAfter reports whether a member has seen the leader as down in an image after this index.

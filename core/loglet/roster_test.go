@@ -70,7 +70,7 @@ func TestStableAndHolders(t *testing.T) {
 	r := newLed(1, 2, 3)
 	want := func(stable uint64, holders []int32, enough, all bool) {
 		t.Helper()
-		gotHolders, gotEnough, gotAll := r.holders(10)
+		gotHolders, gotEnough, gotAll := r.holders(1, 10, r.now)
 		if got := r.outlook(r.now).Stable; got != stable || !slices.Equal(gotHolders, holders) || gotEnough != enough || gotAll != all {
 			t.Errorf("stable %d, holders %v, enough %t, all %t; want %d, %v, %t, %t", got, gotHolders, gotEnough, gotAll, stable, holders, enough, all)
 		}
@@ -88,6 +88,39 @@ func TestStableAndHolders(t *testing.T) {
 		r.hear(Progress{Broker: id, Replica: uint64(id), Broken: "its log is gone"}, r.now)
 	}
 	want(10, []int32{1}, true, true)
+}
+
+func TestWhoASealWaitsFor(t *testing.T) {
+	type state func(*peer)
+	var (
+		holds        state = func(p *peer) { p.Synced = 10 }
+		behind       state = func(*peer) {}
+		silent       state = func(p *peer) { p.heard = time.Time{} }
+		replaced     state = func(p *peer) { p.Synced, p.gone = 10, true }
+		restarted    state = func(p *peer) { p.Synced, p.Epoch, p.registered = 10, 4, 5 }
+		lacksIt      state = func(p *peer) { p.Synced, p.Broken, p.Lacks = 10, "lost", []uint32{0, 1} }
+		lacksAnother state = func(p *peer) { p.Synced, p.Broken, p.Lacks = 10, "lost", []uint32{0, 2} }
+	)
+	for name, tt := range map[string]struct {
+		members []state
+		want    []int32 // nil: it waits
+	}{
+		"not for a replaced disk":                      {[]state{holds, lacksIt, replaced}, []int32{1}},
+		"not for a silent member beside a lacking one": {[]state{holds, lacksIt, silent}, []int32{1}},
+		"for a member that is catching up":             {[]state{holds, behind, replaced}, nil},
+		"for one of two silent members":                {[]state{holds, silent, silent}, nil},
+		"for a new report after a restart":             {[]state{holds, restarted, silent}, nil},
+		"for the only member that may have it":         {[]state{lacksIt, lacksIt, silent}, nil},
+		"another partition is no obstacle":             {[]state{lacksIt, lacksAnother, lacksAnother}, []int32{2, 3}},
+	} {
+		r := newLed()
+		for n, set := range tt.members {
+			set(r.members[n])
+		}
+		if got, enough, _ := r.holders(1, 10, r.now); enough != (tt.want != nil) || enough && !slices.Equal(got, tt.want) {
+			t.Errorf("%s: holders %v, enough %t; want %v", name, got, enough, tt.want)
+		}
+	}
 }
 
 func TestWhyEnd(t *testing.T) {

@@ -1,6 +1,7 @@
 package loglet
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -46,6 +47,7 @@ type Set struct {
 type setState struct {
 	img     *metadata.Image // nil before the first
 	members map[consensus.GroupID]*member
+	unborn  consensus.GroupID // the next loglet in the first image
 }
 
 // NewSet returns a set without members; it starts nothing. cfg must be valid. brokerEpoch returns the epoch of this
@@ -72,9 +74,9 @@ func (s *Set) Update(img *metadata.Image, changes []Change) {
 	for _, c := range changes {
 		byLoglet[c.Slot.Loglet] = append(byLoglet[c.Slot.Loglet], c)
 	}
-	next := &setState{img: img, members: map[consensus.GroupID]*member{}}
+	next := &setState{img: img, unborn: cmp.Or(old.unborn, img.NextLoglet()), members: map[consensus.GroupID]*member{}}
 	for l := range img.Loglets() {
-		if self, ok := l.Member(s.cfg.BrokerID); !ok || self.ReplicaID != s.cfg.ReplicaID {
+		if _, ok := l.Member(s.cfg.BrokerID); !ok {
 			continue
 		}
 		m := old.members[l.ID]
@@ -99,7 +101,7 @@ func (s *Set) process(backend string) *process {
 	defer s.mu.Unlock()
 	if s.processes[backend] == nil {
 		s.processes[backend] = &process{
-			name: backend, node: s.node, log: s.log.With("backend", backend), removed: make(chan struct{}, 1),
+			name: backend, node: s.node, log: s.log.With("backend", backend), removed: make(chan struct{}, 1), errands: make(chan func()),
 			trouble: func(err error) { s.offers.note(backend, err) },
 		}
 	}
@@ -110,6 +112,8 @@ func (s *Set) process(backend string) *process {
 func (s *Set) Run(ctx context.Context) error {
 	var offering sync.WaitGroup
 	defer offering.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	offering.Go(func() { s.offers.run(ctx) })
 	running := newSupervisor(s)
 	defer running.stop()
@@ -118,7 +122,9 @@ func (s *Set) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-s.kick:
-			running.match(ctx, s.state.Load())
+			if err := running.match(ctx, s.state.Load()); err != nil {
+				return err
+			}
 		}
 	}
 }

@@ -2,12 +2,14 @@ package loglet
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/quorate/quorate/consensus"
+	"github.com/quorate/quorate/core/metadata"
 )
 
 // supervisor starts and stops members and backends to match the image. The goroutine in Set.Run owns it.
@@ -17,6 +19,8 @@ type supervisor struct {
 	processes map[string]*task
 	// matched is the last state whose departed members have all stopped.
 	matched atomic.Pointer[setState]
+	// drained holds the groups whose members, when they stopped, had left no record in the backend's log alone.
+	drained sync.Map
 }
 
 // A task is a goroutine that can be stopped.
@@ -41,20 +45,35 @@ func newSupervisor(set *Set) *supervisor {
 	return &supervisor{set: set, members: map[consensus.GroupID]*task{}, processes: map[string]*task{}}
 }
 
-func (s *supervisor) match(ctx context.Context, state *setState) {
+func (s *supervisor) match(ctx context.Context, state *setState) error {
+	last := s.matched.Load()
+	if last == nil {
+		if err := s.setAsideUnborn(state.unborn); err != nil {
+			return err
+		}
+	}
 	for id, t := range s.members {
 		if state.members[id] == nil {
 			t.stop()
 			delete(s.members, id)
+			if spell := last.members[id].spell; spell != nil && spell.complete.Load() {
+				s.drained.Store(id, true)
+			}
 		}
 	}
 	s.matched.Store(state)
 	needed := map[string]bool{}
 	for _, id := range slices.Sorted(maps.Keys(state.members)) {
 		m := state.members[id]
+		if m.former {
+			if s.members[id] == nil {
+				s.members[id] = start(ctx, m.runFormer)
+			}
+			continue
+		}
 		p := m.feed.process
 		if needed[p.name] = true; s.processes[p.name] == nil {
-			p.gone = s.gone
+			p.spent = s.spent
 			s.processes[p.name] = start(ctx, p.run)
 		}
 		if wake(p.removed); s.members[id] == nil {
@@ -67,27 +86,64 @@ func (s *supervisor) match(ctx context.Context, state *setState) {
 			delete(s.processes, name)
 		}
 	}
-	s.discard(needed)
+	for _, name := range s.stored() {
+		if needed[name] {
+			continue
+		}
+		if err := s.clearAway(name, state.img); err != nil { // it only takes up space
+			s.set.log.Warn("cannot remove the data of a backend that no longer carries topics", "backend", name, "error", err)
+		}
+	}
+	if len(needed) == 0 {
+		s.drained.Clear()
+	}
+	return nil
 }
 
-// gone reports whether a group has no member here and never will have. Only members create groups, and they start
-// after matched is stored.
-func (s *supervisor) gone(g consensus.GroupID) bool { return s.matched.Load().members[g] == nil }
-
-// discard removes the directories of the backends that are not needed. What it leaves behind only takes up space.
-func (s *supervisor) discard(needed map[string]bool) {
+func (s *supervisor) stored() []string {
 	stored, err := s.set.node.Stored()
 	if err != nil {
 		s.set.log.Warn("cannot list the backends that carry topics", "error", err)
 	}
-	for _, name := range stored {
-		if needed[name] {
-			continue
+	return stored
+}
+
+// setAsideUnborn sets aside the directories that hold a group which the metadata has yet to create. The metadata has
+// gone back, and will give that id to another loglet.
+func (s *supervisor) setAsideUnborn(unborn consensus.GroupID) error {
+	for _, name := range s.stored() {
+		groups, err := s.set.node.Groups(name)
+		if err != nil {
+			return fmt.Errorf("list the loglets of %s: %w", name, err)
 		}
-		if err := s.set.node.Discard(name); err != nil {
-			s.set.log.Warn("cannot remove the data of a backend that no longer carries topics", "backend", name, "error", err)
+		if slices.ContainsFunc(groups, func(g StoredGroup) bool { return g.ID >= unborn }) {
+			s.set.log.Warn("setting aside a backend's logs for topics, which are newer than the metadata", "backend", name)
+			if err := s.set.node.SetAside(name); err != nil {
+				return fmt.Errorf("set aside the loglets of %s: %w", name, err)
+			}
 		}
 	}
+	return nil
+}
+
+// spent reports whether a group's member has stopped, and its log is known to be of no further use.
+func (s *supervisor) spent(g StoredGroup) bool {
+	img := s.matched.Load().img
+	_, drained := s.drained.Load(g.ID)
+	return g.removed(img) && (drained || g.released(img))
+}
+
+// clearAway takes the directory of a stopped backend out of use, once all its loglets have been removed.
+func (s *supervisor) clearAway(name string, img *metadata.Image) error {
+	groups, err := s.set.node.Groups(name)
+	switch {
+	case err != nil || slices.ContainsFunc(groups, func(g StoredGroup) bool { return !g.removed(img) }):
+		return err
+	case slices.ContainsFunc(groups, func(g StoredGroup) bool { return !s.spent(g) }):
+		s.set.log.Warn("setting aside a backend's logs for topics, because partitions have left them without a seal", "backend", name)
+		return s.set.node.SetAside(name)
+	}
+	return s.set.node.Discard(name)
 }
 
 // stop waits for everything; the context of match has ended.

@@ -126,6 +126,16 @@ func (i *Image) Loglet(id consensus.GroupID) (*Loglet, bool) {
 	return l, ok
 }
 
+// HasDisk reports whether a broker is a member of l, and still has the disk with which it became one.
+func (i *Image) HasDisk(l *Loglet, broker int32) bool {
+	m, member := l.Member(broker)
+	b, registered := i.Broker(broker)
+	return member && registered && b.Replica == m.ReplicaID
+}
+
+// HasDisk is Image.HasDisk.
+func (d *Delta) HasDisk(l *Loglet, broker int32) bool { return d.next.HasDisk(l, broker) }
+
 // Loglets yields every loglet, in order of their ids.
 func (i *Image) Loglets() iter.Seq[*Loglet] {
 	return func(yield func(*Loglet) bool) {

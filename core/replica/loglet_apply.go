@@ -39,7 +39,7 @@ func (c carried) Restore(end int64) error {
 	moved := false
 	err := c.attached(func(r *onLoglet) error {
 		if r.log.End() < end {
-			return fmt.Errorf("its log ends at offset %d, but had synced up to %d", r.log.End(), end)
+			return fmt.Errorf("%w: its log ends at offset %d, but had synced up to %d", loglet.ErrIncomplete, r.log.End(), end)
 		}
 		r.settled.Store(end)
 		moved = r.raiseHighWatermark(end)
@@ -84,13 +84,9 @@ func (r *onLoglet) store(batches []byte) (end int64, err error) {
 	return end, nil
 }
 
-// appendCommitted checks the CRCs again, so that a faulty backend cannot corrupt the log.
 func (r *onLoglet) appendCommitted(batches []byte) (end int64, err error) {
-	if err := record.Validate(batches, record.Limits{AllowControl: true}); err != nil {
-		return 0, fmt.Errorf("records from the backend: %w", err)
-	}
-	if base := record.Batch(batches).BaseOffset(); base != r.log.End() {
-		return 0, fmt.Errorf("its log ends at offset %d, but the backend's continues at %d", r.log.End(), base)
+	if err := checkFromBackend(r.log, batches); err != nil {
+		return 0, err
 	}
 	room, err := r.log.Reserve(len(batches), nil) // never waits, because the commit log is not used
 	if err != nil {
@@ -99,6 +95,17 @@ func (r *onLoglet) appendCommitted(batches []byte) (end int64, err error) {
 	a, err := r.log.AppendAsFollower(batches, &room)
 	r.m.metrics.follower.count(len(batches))
 	return a.End, err
+}
+
+// checkFromBackend checks that batches continue l. It checks the CRCs again, so that a faulty backend cannot corrupt l.
+func checkFromBackend(l *log.Log, batches []byte) error {
+	if err := record.Validate(batches, record.Limits{AllowControl: true}); err != nil {
+		return fmt.Errorf("records from the backend: %w", err)
+	}
+	if base := record.Batch(batches).BaseOffset(); base != l.End() {
+		return fmt.Errorf("%w: its log ends at offset %d, but the backend's continues at %d", loglet.ErrIncomplete, l.End(), base)
+	}
+	return nil
 }
 
 // Cut implements loglet.Partition. It deposes the leader first, so that none of its appends follows the cut, and

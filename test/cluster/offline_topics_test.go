@@ -100,8 +100,8 @@ func TestTopicsThroughOfflineCommands(t *testing.T) {
 	}
 
 	t.Log("a restore replaces them")
-	stop(c.Nodes()...)
-	offline(ctx, t, c.Nodes(), 0, "before a restore: alone-0, founded-0, mixed-0.", "snapshot", "restore", "--file", older)
+	endNodes(ctx, t, c)
+	offline(ctx, t, c.Nodes(), 0, "return to it: alone-0, founded-0, mixed-0.", "snapshot", "restore", "--file", older)
 	must(t, c.Start(ctx))
 	progress()
 	restored := savedOnLoglets(ctx, t, c, newer, topics...)
@@ -115,7 +115,7 @@ func TestTopicsThroughOfflineCommands(t *testing.T) {
 	}
 
 	t.Log("so does a recovery, in which the observer takes no part")
-	must(t, c.AwaitSameLogs(ctx, topics...)) // a recovery keeps only what has reached the partitions
+	must(t, c.AwaitSameLogs(ctx, topics...)) // a recovery keeps only what has reached the survivors
 	endNodes(ctx, t, c)
 	offline(ctx, t, founders[:1], 0, "that a consensus backend replicated", "recover", "--yes", "--i-understand-that-data-may-be-lost", "--survivor", observer[0].DataDir())
 	must(t, lab.StartNodes(ctx, c.Node(1), observer[0]))

@@ -144,7 +144,7 @@ func (n *Node) Run(ctx context.Context) error {
 	defer release()
 	n.broker.Controller.DiskIgnoresCase = dir.IgnoresCase()
 	err = n.withAdmin(ctx, func(ctx context.Context) error {
-		b := &backends{choice: n.choice, dir: dir, certs: n.certs, launched: n.opts.Launched, log: n.log}
+		b := &backends{choice: n.choice, dir: dir, certs: n.certs, launched: n.opts.Launched, builtIn: n.opts.BuiltIn, log: n.log}
 		log, replica, err := n.launch(ctx, b)
 		if err != nil {
 			return err

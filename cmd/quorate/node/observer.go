@@ -47,6 +47,7 @@ func (b *backends) enter(incarnation string, hasPartitions bool) error {
 			return err
 		}
 	}
+	b.keepCommitted()
 	return b.dir.Observe(incarnation)
 }
 

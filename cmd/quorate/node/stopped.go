@@ -56,10 +56,14 @@ func CurrentSpec(cfg configs.Config) (host.Spec, chain.Generation, error) {
 // ReplayCommitLog is [replica.ReplayCommitLog] for a stopped node whose data directory the caller has
 // locked.
 func ReplayCommitLog(cfg configs.Config, unsafeTruncate bool, log *slog.Logger, images ...*metadata.Image) error {
+	return replica.ReplayCommitLog(stoppedReplicas(cfg, unsafeTruncate), log, images...)
+}
+
+func stoppedReplicas(cfg configs.Config, unsafeTruncate bool) replica.Config {
 	c := core.DefaultConfig()
 	applyKafka(&c, cfg.Kafka.Values())
 	c.Replica.DataDir, c.Replica.Commit.UnsafeTruncate = cfg.Node.DataDir, unsafeTruncate
-	return replica.ReplayCommitLog(c.Replica, log, images...)
+	return c.Replica
 }
 
 // ClusterTLS returns both sides of the TLS between brokers, for commands that use a stopped node's

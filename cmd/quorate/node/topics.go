@@ -82,20 +82,21 @@ func (t *topics) Launch(ctx context.Context, name string) (loglet.Backend, error
 	if err != nil {
 		return nil, err
 	}
-	h, unwatch, err := t.launch(ctx, name, c.definition)
+	launched, unwatch, err := t.launch(ctx, name, c.definition)
 	if err != nil {
 		t.release(name)
 		return nil, err
 	}
-	return carrier{Host: h, stopped: func() {
+	launched.stopped = func() {
 		unwatch()
 		t.release(name)
 		t.choice.askForSurvey() // a reload may have changed its address
-	}}, nil
+	}
+	return launched, nil
 }
 
 // launch starts a backend, and passes it renewed certificates until unwatch is called.
-func (t *topics) launch(ctx context.Context, name string, d definition) (_ *host.Host, unwatch func(), _ error) {
+func (t *topics) launch(ctx context.Context, name string, d definition) (_ *carrier, unwatch func(), _ error) {
 	cfg := t.choice.get().cfg
 	peer, err := d.topicsPeer(cfg)
 	if err != nil {
@@ -109,6 +110,14 @@ func (t *topics) launch(ctx context.Context, name string, d definition) (_ *host
 	if err := s.check(ctx, cfg); err != nil {
 		return nil, nil, err
 	}
+	stamp, older, err := dir.Stamp()
+	if err == nil && older { // its groups have forgotten votes and entries
+		t.log.Warn("setting aside a backend's logs for topics, which are an older copy", "directory", dir.Root)
+		err = dir.SetAside()
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("check the directory for topics: %w", err)
+	}
 	if err := t.prepare(dir, d); err != nil {
 		return nil, nil, err
 	}
@@ -119,7 +128,8 @@ func (t *topics) launch(ctx context.Context, name string, d definition) (_ *host
 	if t.launched != nil {
 		t.launched(spec, h.Describe())
 	}
-	return h, watchPluginTLS(d.tlsKey(), peer.TLS, spec.Start.Peer.TLS, t.certs, h), nil
+	c := &carrier{Host: h, dir: dir, stamp: stamp, grown: make(chan struct{}, 1), log: t.log}
+	return c, watchPluginTLS(d.tlsKey(), peer.TLS, spec.Start.Peer.TLS, t.certs, h), nil
 }
 
 func (t *topics) spec(cfg configs.Config, name string, d definition, peer configs.Peer) (host.Spec, datadir.TopicsDir, error) {
@@ -169,15 +179,4 @@ func (t *topics) Discard(name string) error {
 	}
 	defer t.choice.askForSurvey() // the remembered definition no longer counts
 	return dir.Discard()
-}
-
-// carrier is a backend that has been launched for topics.
-type carrier struct {
-	*host.Host
-	stopped func()
-}
-
-func (c carrier) Run(ctx context.Context) error {
-	defer c.stopped()
-	return c.Host.Run(ctx)
 }

@@ -147,7 +147,7 @@ func TestTopicsOutliveTheirSection(t *testing.T) {
 		topics = s.topicsOf(tt.file)
 		s.awaitOffer(topics, "mine", tt.offer)
 		b, stop = s.launchTopics(topics, "mine")
-		if groups, err := b.Groups(t.Context()); err != nil || !slices.Equal(groups, []consensus.GroupID{2}) || b.Describe().Backend != "multi" {
+		if groups, err := topics.Groups("mine"); err != nil || len(groups) != 1 || groups[0].ID != 2 || b.Describe().Backend != "multi" {
 			t.Errorf("got the groups %v, %v of %s, want group 2 of the first plugin", groups, err, b.Describe().Backend)
 		}
 		stop()

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 
-	"github.com/quorate/quorate/cmd/quorate/restore"
+	"github.com/quorate/quorate/cmd/quorate/node"
+	"github.com/quorate/quorate/cmd/quorate/server"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/core/datadir"
 	"github.com/quorate/quorate/core/metadata"
@@ -49,7 +51,7 @@ func isLater(a, b *metadata.Image) bool {
 	return a.NextBrokerEpoch > b.NextBrokerEpoch || a.NextBrokerEpoch == b.NextBrokerEpoch && a.Index > b.Index
 }
 
-// refuseUnknownBackends is the check of a node that has no log to compare with. Its next start would remove the data of
+// refuseUnknownBackends is the check of a node that has no log to compare with. Its next start would remove or set aside the data of
 // a backend that has no loglet on it.
 func refuseUnknownBackends(cfg configs.Config, file string, img *metadata.Image, stored []string) error {
 	for l := range img.Loglets() {
@@ -64,16 +66,43 @@ func refuseUnknownBackends(cfg configs.Config, file string, img *metadata.Image,
 		cfg.Node.ID, stored[0], datadir.TopicsMark, file)
 }
 
-// leaveLoglets returns the image that a recovery continues with, given the nodes that keep their data.
-func leaveLoglets(img *metadata.Image, keeping []survivor) (_ *metadata.Image, err error) {
-	if !img.HasLoglets() {
-		return img, nil
-	}
+// surveyCopies returns the partitions of the nodes that keep their data, as they will be once each node has replayed its
+// logs. It leaves their files untouched, and works in scratch.
+func surveyCopies(img *metadata.Image, keeping []survivor, scratch string, log *slog.Logger) (_ map[int32][]replica.Copy, err error) {
 	copies := map[int32][]replica.Copy{}
 	for _, s := range keeping {
-		if copies[s.node], err = replica.Copies(s.dir, img); err != nil {
+		var made []string
+		logs := topicLogs(s.dir, log, img)
+		logs.Copy = func(dir string) (string, error) {
+			tmp, err := os.MkdirTemp(scratch, "salvage-*")
+			if err == nil {
+				made = append(made, tmp)
+				_, err = copyTree(dir, tmp)
+			}
+			return tmp, err
+		}
+		copies[s.node], err = replica.CopiesAfterReplay(s.dir, log, logs.Read, img)
+		for _, tmp := range made {
+			err = errors.Join(err, os.RemoveAll(tmp))
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
-	return restore.LeaveLoglets(img, copies), nil
+	return copies, nil
+}
+
+func topicLogs(dataDir string, log *slog.Logger, images ...*metadata.Image) *node.TopicLogs {
+	return &node.TopicLogs{DataDir: dataDir, BuiltIn: server.Backends, Images: images, Log: log}
+}
+
+// keepCommitted completes a node's partitions before a recovery sets aside its backends' logs.
+func keepCommitted(cfg configs.Config, img *metadata.Image, log *slog.Logger) error {
+	if stored, err := datadir.TopicBackendsOf(cfg.Node.DataDir); err != nil || len(stored) == 0 {
+		return err
+	}
+	if err := topicLogs(cfg.Node.DataDir, log, img).Replay(cfg, false); err != nil {
+		return fmt.Errorf("complete the partitions from the backends' logs: %w; the metadata was not changed; to recover without their last records, move consensus/*%s out of the data directory", err, datadir.TopicsMark)
+	}
+	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/backup"
 	"github.com/quorate/quorate/cmd/quorate/cli"
 	"github.com/quorate/quorate/cmd/quorate/node"
+	"github.com/quorate/quorate/cmd/quorate/restore"
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/datadir"
@@ -74,14 +75,33 @@ func (r *Recovery) Run(ctx context.Context, cfg configs.Config, stdout, stderr i
 			report.UnknownOnObservers = append(report.UnknownOnObservers, fmt.Sprintf("%s on node %d", name, o.node))
 		}
 	}
-	img, err := leaveLoglets(best.image, append(observers, survivor{node: cfg.Node.ID, dir: cfg.Node.DataDir}))
+	copies, err := surveyCopies(best.image, append(observers, survivor{node: cfg.Node.ID, dir: cfg.Node.DataDir}), cfg.Node.DataDir, log)
 	if err != nil {
 		return cli.Exit(consensus.ExitConfig, err)
 	}
 	if confirmed, err := r.Confirm(report); err != nil || !confirmed {
 		return err
 	}
+	img, err := recovered(best.image, copies)
+	if err != nil {
+		return err
+	}
+	if err := keepCommitted(cfg, best.image, log); err != nil {
+		return err
+	}
 	return r.recover(ctx, cfg, dir, img, log, stdout)
+}
+
+// recovered returns the image that the new log starts with.
+func recovered(img *metadata.Image, copies map[int32][]replica.Copy) (*metadata.Image, error) {
+	img, err := restore.LeaveLoglets(img, copies).AheadOfLogs(time.Now()) // first, because it also ends the freeze of a switch
+	if err != nil {
+		return nil, cli.Exit(consensus.ExitConfig, err)
+	}
+	if img, err = restore.PreferComplete(img, copies); err != nil {
+		return nil, err
+	}
+	return withBrokersFenced(img)
 }
 
 // find reads what is left of the metadata log.
@@ -107,13 +127,6 @@ func withBrokersFenced(img *metadata.Image) (*metadata.Image, error) {
 
 // recover builds the new log and replaces the old one with it.
 func (r *Recovery) recover(ctx context.Context, cfg configs.Config, dir *datadir.Recovery, img *metadata.Image, log *slog.Logger, stdout io.Writer) error {
-	img, err := img.AheadOfLogs(time.Now()) // first, because it also ends the freeze of a switch
-	if err != nil {
-		return cli.Exit(consensus.ExitConfig, err)
-	}
-	if img, err = withBrokersFenced(img); err != nil {
-		return err
-	}
 	incarnation, err := newIncarnation()
 	if err != nil {
 		return err

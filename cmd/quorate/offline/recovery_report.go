@@ -97,7 +97,7 @@ func (r *RecoveryReport) addPartitions(img *metadata.Image, alive []int32) {
 			switch {
 			case !among(p.Replicas):
 				r.Absent = append(r.Absent, name)
-			case !among(p.ISR):
+			case !among(p.Candidates()):
 				r.OutOfSync = append(r.OutOfSync, name)
 			case p.OnLoglet():
 				r.OnBackend = append(r.OnBackend, name)
@@ -165,7 +165,7 @@ func (r RecoveryReport) losses() []string {
 		out = append(out, fmt.Sprintf("The newest records of %s whose surviving replicas were not in sync. These partitions stay without a leader: %s.", phrase.Plural(n, "partition"), some(r.OutOfSync)))
 	}
 	if n := len(r.OnBackend); n > 0 {
-		out = append(out, fmt.Sprintf("The newest records of %s that a consensus backend replicated: a majority acknowledged them, and the survivors keep only what had reached their partitions: %s.", phrase.Plural(n, "partition"), some(r.OnBackend)))
+		out = append(out, fmt.Sprintf("The newest records of %s that a consensus backend replicated: a majority acknowledged them, and the survivors keep only what had reached their disks: %s.", phrase.Plural(n, "partition"), some(r.OnBackend)))
 	}
 	return out
 }

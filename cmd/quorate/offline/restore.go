@@ -112,6 +112,8 @@ type restoration struct {
 	present     *metadata.Image // nil if the log cannot be read
 	position    *restore.Position
 	unreadable  error
+
+	unreadTopics []string // see node.TopicLogs.Unread
 }
 
 func (r *restoration) run(ctx context.Context) (*RestoreReport, error) {
@@ -217,11 +219,7 @@ func (r *restoration) together(ctx context.Context, meeting *restore.Meeting) (*
 	if err := r.resume(ctx, nodes); err != nil {
 		return nil, err
 	}
-	own, err := r.survey()
-	if err != nil {
-		return nil, err
-	}
-	surveys, err := restore.Exchange(ctx, meeting, restore.Surveyed, own)
+	surveys, err := r.surveyAll(ctx, meeting)
 	if err != nil {
 		return nil, err
 	}
@@ -278,28 +276,49 @@ func (r *restoration) resolvePending(nodes []restore.Hello) error {
 	return nil
 }
 
-// survey describes this node's disk. A real run first completes the partitions from the commit log.
+// surveyAll returns the surveys of all nodes. A real run first completes the partitions from the commit log and from
+// the backends' logs for topics.
+func (r *restoration) surveyAll(ctx context.Context, meeting *restore.Meeting) ([]restore.Survey, error) {
+	if !r.DryRun {
+		logs := topicLogs(r.dir.Path, r.log, r.images()...)
+		stop := logs.RunWithPeers(ctx, r.file, r.dir.Dir, r.Timeout/4, r.backendLog())
+		defer stop()
+		if err := logs.Replay(r.cfg, r.UnsafeTruncate); err != nil {
+			return nil, err
+		}
+		r.unreadTopics = logs.Unread
+	}
+	own, err := r.survey()
+	if err != nil {
+		return nil, err
+	}
+	return restore.Exchange(ctx, meeting, restore.Surveyed, own)
+}
+
+// images returns the metadata that this node knows, the most recent last.
+func (r *restoration) images() []*metadata.Image {
+	if r.present == nil {
+		return []*metadata.Image{r.saved}
+	}
+	return []*metadata.Image{r.saved, r.present}
+}
+
+// survey describes this node's disk.
 func (r *restoration) survey() (restore.Survey, error) {
 	s := restore.Survey{
 		Node: r.cfg.Node.ID, Replica: r.replica.ID, Address: r.address(), ReplicaAddress: r.cfg.Consensus.Peer.Advertise,
 		Clock: time.Now(), Log: r.position,
 		Backend: r.backend, Generation: r.logs.Current.Number, Observer: r.replica.Observes(), Role: r.cfg.Consensus.Role,
 	}
-	known := []*metadata.Image{r.saved}
 	if r.present != nil {
 		var b bytes.Buffer
 		if err := r.present.WriteSnapshot(&b); err != nil {
 			return s, err
 		}
-		s.Metadata, known = b.Bytes(), append(known, r.present)
-	}
-	if !r.DryRun {
-		if err := node.ReplayCommitLog(r.cfg, r.UnsafeTruncate, r.log, known...); err != nil {
-			return s, err
-		}
+		s.Metadata = b.Bytes()
 	}
 	var err error
-	s.Copies, err = replica.Copies(r.dir.Path, known...)
+	s.Copies, err = replica.Copies(r.dir.Path, r.images()...)
 	return s, err
 }
 

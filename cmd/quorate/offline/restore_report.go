@@ -23,6 +23,8 @@ type RestoreReport struct {
 	Has     string `json:"has"`
 	// Unreadable says why this node's metadata log cannot be read.
 	Unreadable string `json:"unreadable_log,omitempty"`
+	// UnreadTopics says which of this node's backend logs for topics could not be replayed, and why.
+	UnreadTopics []string `json:"unread_topic_logs,omitempty"`
 	restore.Report
 
 	Incarnation    string `json:"incarnation,omitempty"`
@@ -35,7 +37,7 @@ type RestoreReport struct {
 func (r *restoration) newReport(plan *restore.Plan) *RestoreReport {
 	report := &RestoreReport{
 		Cluster: r.cfg.Cluster.ID, Node: r.cfg.Node.ID, File: r.File, DryRun: r.DryRun, Has: backup.Inventory(plan.Image),
-		Report: plan.Report(r.cfg.Node.ID), pinned: r.cfg.Consensus.Incarnation != "",
+		Report: plan.Report(r.cfg.Node.ID), UnreadTopics: r.unreadTopics, pinned: r.cfg.Consensus.Incarnation != "",
 	}
 	if r.unreadable != nil {
 		report.Unreadable = r.unreadable.Error()
@@ -63,8 +65,8 @@ func (r *RestoreReport) Print(w io.Writer) error {
 		{r.Empty, "Partitions that start empty, because no node has their records"},
 		{r.Offline, "Partitions without a leader, because only a lost node may have their records"},
 		{r.Behind, "Partitions whose newest records may be on a lost node or disk only"},
-		{r.OnBackend, "Partitions that return to their consensus backend without its log. Unless every node stopped cleanly, records of the last seconds may be only there; " +
-			"to keep those, start the cluster and stop it before a restore"},
+		{r.OnBackend, "Partitions that start on in-sync replicas with the records of their consensus backend, and then return to it"},
+		{r.UnreadTopics, "Logs for topics that this node has set aside unread. After a crash, their last records survive only if another node has read its copy"},
 	} {
 		if len(note.partitions) > 0 {
 			fmt.Fprintf(&b, "\n%s: %s.\n", note.text, some(note.partitions))

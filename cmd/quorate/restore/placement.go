@@ -81,7 +81,10 @@ func mayBeBehind(copies []held, present *metadata.Partition, absent []int32) boo
 	if present == nil {
 		return len(absent) > 0
 	}
-	return !slices.ContainsFunc(copies, func(c held) bool { return slices.Contains(present.ISR, c.node) })
+	if present.OnLoglet() && len(copies) >= metadata.Majority(len(present.Replicas)) {
+		return false
+	}
+	return !slices.ContainsFunc(copies, func(c held) bool { return slices.Contains(present.Candidates(), c.node) })
 }
 
 // candidates returns at most one copy per node, the furthest first. Copies that were set aside or put
@@ -113,10 +116,10 @@ func complete(copies []held, present *metadata.Partition) []int32 {
 	}
 	best := copies[0]
 	// A deposed leader's unacknowledged records may have a later epoch than the records that its successor
-	// acknowledged at the same offsets. Only the ISR tells those apart. A loglet's leader has every
+	// acknowledged at the same offsets. Only the ISR and the ELR tell those apart. A loglet's leader has every
 	// committed record before it appends, whereas a member in sync may have yet to apply them.
 	if present != nil && !present.OnLoglet() && best.LastEpoch < present.LeaderEpoch {
-		at := slices.IndexFunc(copies, func(c held) bool { return slices.Contains(present.ISR, c.node) })
+		at := slices.IndexFunc(copies, func(c held) bool { return slices.Contains(present.Candidates(), c.node) })
 		if at >= 0 && copies[at].LastEpoch < best.LastEpoch && copies[at].End >= committed && copies[at].Own {
 			best = copies[at]
 		}

@@ -1,0 +1,265 @@
+//go:build integration
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/quorate/quorate/test/lab"
+)
+
+// tally is a cluster with topics of one partition, and counts what was acknowledged in each.
+type tally struct {
+	*lab.Cluster
+	t       *testing.T
+	written map[string]int
+}
+
+// withTally runs a test on each backend. They run together, because they mostly wait for timeouts.
+func withTally(t *testing.T, opts lab.Options, test func(ctx context.Context, t *testing.T, c tally)) {
+	for _, backend := range backends {
+		t.Run(backend, func(t *testing.T) {
+			t.Parallel()
+			opts := opts
+			opts.Backend = backend
+			test(within(t, 30*time.Second), t, tally{start(t, opts), t, map[string]int{}})
+		})
+	}
+}
+
+func (c tally) create(ctx context.Context, topic, mechanism string, replicas ...*lab.Node) {
+	c.t.Helper()
+	must(c.t, c.CreateTopicOn(ctx, topic, 1, replicas...))
+	must(c.t, c.Move(ctx, mechanism, topic))
+	c.written[topic] = 0
+}
+
+func (c tally) live() (addresses []string) {
+	for _, id := range runningIDs(c.Cluster) {
+		addresses = append(addresses, c.Node(id).Client)
+	}
+	return addresses
+}
+
+// write adds 100 records to every topic.
+func (c tally) write(ctx context.Context) {
+	c.t.Helper()
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.live()...), kgo.MetadataMinAge(100*time.Millisecond),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }))
+	must(c.t, err)
+	defer client.Close()
+	defer context.AfterFunc(ctx, client.Close)() // an idempotent producer does not give up by itself
+	var records []*kgo.Record
+	for topic, count := range c.written {
+		for n := range 100 {
+			records = append(records, &kgo.Record{Topic: topic, Value: fmt.Append(nil, topic, count+n)})
+		}
+		c.written[topic] += 100
+	}
+	must(c.t, client.ProduceSync(ctx, records...).FirstErr())
+}
+
+// verify waits until every topic serves exactly what was written.
+func (c tally) verify(ctx context.Context) {
+	c.t.Helper()
+	for topic, count := range c.written {
+		must(c.t, lab.Await(ctx, fmt.Sprint(count, " records in ", topic), func(ctx context.Context) (bool, string) {
+			ctx, cancel := context.WithTimeout(ctx, lab.Slack*time.Second)
+			defer cancel()
+			records, err := lab.ReadPartition(ctx, c.live(), topic, 0)
+			for n, r := range records {
+				if want := fmt.Sprint(topic, n); string(r.Value) != want {
+					c.t.Fatalf("record %d is %q, want %q", n, r.Value, want)
+				}
+			}
+			return err == nil && len(records) == count, fmt.Sprint(len(records), err)
+		}))
+	}
+}
+
+// carriedWithHistory creates topics that share a loglet, and have records that the backend's log does not.
+func (c tally) carriedWithHistory(ctx context.Context, topics ...string) {
+	c.t.Helper()
+	for _, topic := range topics {
+		c.create(ctx, topic, lab.ISR, c.Nodes()...)
+	}
+	c.write(ctx)
+	must(c.t, c.Move(ctx, c.Backend, topics...))
+	c.write(ctx)
+}
+
+func (c tally) awaitLog(ctx context.Context, n *lab.Node, want string) {
+	c.t.Helper()
+	must(c.t, lab.Await(ctx, fmt.Sprintf("node %d to log %q", n.ID, want), func(context.Context) (bool, string) {
+		logged, err := n.Log()
+		return strings.Contains(logged, want), fmt.Sprint(err)
+	}))
+}
+
+// noCheckpoints keeps records out of the partitions' files, so that only the backend has them after a crash.
+var noCheckpoints = map[string]any{"checkpoint_interval": "1h"}
+
+func TestDiskLogletEndsAroundAReplacedMember(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 3}, func(ctx context.Context, t *testing.T, c tally) {
+		c.carriedWithHistory(ctx, "a", "b", "c")
+		endNodes(ctx, t, c.Cluster)
+		must(t, replaceNode(c.Node(3), ""))
+		must(t, os.RemoveAll(filepath.Join(c.Node(1).DataDir(), "a-0")))
+		must(t, os.RemoveAll(filepath.Join(c.Node(2).DataDir(), "b-0")))
+		must(t, c.Start(ctx))
+		c.write(ctx)
+		awaitReplicated(ctx, t, c.Cluster, "a", "b", "c")
+		c.verify(ctx)
+	})
+}
+
+func TestDiskOlderBackendDirectoryDoesNotVote(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 3}, func(ctx context.Context, t *testing.T, c tally) {
+		c.olderCopyDoesNotVote(ctx, c.Nodes(), c.Node(3).TopicsDir(c.Backend))
+	})
+}
+
+func TestOlderObserverDoesNotVoteInALoglet(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 1, Joinable: true}, func(ctx context.Context, t *testing.T, c tally) {
+		members := grow(ctx, t, c.Cluster, 3, "observer")
+		c.olderCopyDoesNotVote(ctx, members, members[2].DataDir())
+	})
+}
+
+// olderCopyDoesNotVote rolls back a directory of the third member, which could then elect the second without the last records.
+func (c tally) olderCopyDoesNotVote(ctx context.Context, members []*lab.Node, dir string) {
+	t, complete, behind, older := c.t, members[0], members[1], members[2]
+	c.create(ctx, "a", c.Backend, members...)
+	c.write(ctx)
+	must(t, older.Stop(ctx))
+	saved := filepath.Join(c.Dir, "saved")
+	must(t, exec.CommandContext(ctx, "cp", "-a", dir, saved).Run())
+	must(t, lab.StartNodes(ctx, older))
+	must(t, behind.Stop(ctx))
+	c.write(ctx)
+	must(t, older.Stop(ctx))
+	must(t, complete.End())
+	must(t, os.RemoveAll(dir))
+	must(t, os.Rename(saved, dir))
+	must(t, lab.StartNodes(ctx, behind, older))
+	c.awaitLog(ctx, older, "older copy")
+	must(t, lab.StartNodes(ctx, complete))
+	c.write(ctx)
+	awaitReplicated(ctx, t, c.Cluster, "a")
+	c.verify(ctx)
+}
+
+// Neither the backup nor any metadata log knows that the topic is on a backend.
+func TestDiskRestoreAfterACrashKeepsConsensusTopics(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 3, TopicLimits: noCheckpoints}, func(ctx context.Context, t *testing.T, c tally) {
+		c.create(ctx, "plain", lab.ISR, c.Nodes()...)
+		c.create(ctx, "carried", lab.ISR, c.Nodes()...)
+		file := filepath.Join(c.Dir, "metadata.qa")
+		says(ctx, t, c.Cluster, true, "", "consensus", "snapshot", "save", file)
+		c.write(ctx)
+		must(t, c.Move(ctx, c.Backend, "carried"))
+		c.write(ctx)
+		endNodes(ctx, t, c.Cluster)
+		for _, n := range c.Nodes() {
+			must(t, os.RemoveAll(filepath.Join(n.DataDir(), "consensus", c.Backend)))
+		}
+		offline(ctx, t, c.Nodes(), 0, "Restored", "snapshot", "restore", "--file", file)
+		must(t, c.Start(ctx))
+		c.write(ctx)
+		c.verify(ctx)
+	})
+}
+
+func TestDiskRecoverPrefersCompleteCopies(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 3, TopicLimits: noCheckpoints}, func(ctx context.Context, t *testing.T, c tally) {
+		stale, observers := c.Node(3), grow(ctx, t, c.Cluster, 2, "observer")
+		c.create(ctx, "plain", lab.ISR, stale, observers[0], observers[1])
+		c.create(ctx, "carried", c.Backend, stale, observers[0], observers[1])
+		c.write(ctx)
+		must(t, stale.Kill())
+		c.write(ctx)
+		endNodes(ctx, t, c.Cluster)
+		offline(ctx, t, []*lab.Node{stale}, 0, "recovered", "recover", "--yes", "--i-understand-that-data-may-be-lost",
+			"--survivor", observers[0].DataDir(), "--survivor", observers[1].DataDir())
+		must(t, lab.StartNodes(ctx, stale))
+		must(t, stale.AwaitPartitions(ctx, "to wait for the observers", func(p lab.Partition) bool { return p.Leader < 0 && len(p.ISR) == 2 }, "plain", "carried"))
+		must(t, lab.StartNodes(ctx, observers...))
+		c.write(ctx)
+		c.verify(ctx)
+	})
+}
+
+func TestDiskUncleanElectionReadsTheBackendsLog(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 1, Joinable: true, TopicLimits: noCheckpoints}, func(ctx context.Context, t *testing.T, c tally) {
+		survivor, lost := c.Node(1), grow(ctx, t, c.Cluster, 2, "observer")
+		c.create(ctx, "a", c.Backend, lost[0], lost[1], survivor)
+		must(t, lost[1].Stop(ctx))
+		c.write(ctx)
+		endNodes(ctx, t, c.Cluster)
+		must(t, lab.StartNodes(ctx, survivor))
+		must(t, c.SetReplication(ctx, lab.ISR, "a")) // one replica is no majority
+		must(t, lab.Await(ctx, "an unclean election", func(ctx context.Context) (bool, string) {
+			out, errs, err := c.Run(ctx, "topic", "elect", "a", "--unclean", "-b", survivor.Client)
+			return err == nil && strings.Contains(out, "1 partition"), out + errs
+		}))
+		c.write(ctx)
+		c.verify(ctx)
+	})
+}
+
+// The cluster has switched its backend and replaced a disk, and has a voter and an observer that no other file names.
+func TestDiskNewAddresses(t *testing.T) {
+	withTally(t, lab.Options{Nodes: 3, TopicLimits: noCheckpoints}, func(ctx context.Context, t *testing.T, c tally) {
+		other := backends[0]
+		if other == c.Backend {
+			other = backends[1]
+		}
+		must(t, c.Switch(ctx, other))
+		must(t, c.Node(3).Stop(ctx))
+		must(t, replaceNode(c.Node(3), ""))
+		must(t, lab.StartNodes(ctx, c.Node(3)))
+		voter, observer := grow(ctx, t, c.Cluster, 1, "voter")[0], grow(ctx, t, c.Cluster, 1, "observer")[0]
+		awaitQuorum(ctx, t, c.Node(1), 4, 1)
+		c.create(ctx, "plain", lab.ISR, c.Node(1), voter, observer)
+		c.create(ctx, "carried", other, observer, voter, c.Node(3))
+		c.write(ctx)
+		move := func(nodes ...*lab.Node) {
+			t.Helper()
+			must(t, c.Readdress(nodes...))
+			for _, founder := range c.Nodes()[:2] {
+				must(t, founder.Edit(withoutPeers(voter.ID, observer.ID)))
+			}
+			must(t, lab.StartNodes(ctx, nodes...))
+			c.write(ctx)
+			awaitReplicated(ctx, t, c.Cluster, "plain", "carried")
+			c.verify(ctx)
+		}
+		endNodes(ctx, t, c.Cluster)
+		move(c.Nodes()...)
+		must(t, voter.Stop(ctx))
+		move(voter)
+		must(t, lab.Await(ctx, "the log to have the new address", func(ctx context.Context) (bool, string) {
+			status, err := c.Node(1).Consensus(ctx)
+			return strings.Contains(fmt.Sprint(status.Configuration), voter.Raft), fmt.Sprint(status.Configuration, err)
+		}))
+	})
+}
+
+func withoutPeers(ids ...int) func(file map[string]any) {
+	return func(file map[string]any) {
+		for _, section := range []string{"cluster", "consensus"} {
+			for _, id := range ids {
+				delete(file[section].(map[string]any)["peers"].(map[any]any), id)
+			}
+		}
+	}
+}
