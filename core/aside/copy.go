@@ -178,6 +178,13 @@ func (s *Store) checkRoom(size int64) error {
 
 // create makes an entry of what fill writes into a directory.
 func (s *Store) create(o Origin, n note, fill func(dir string) error) (name string, err error) {
+	if name, err = s.build(o, n, fill); err == nil {
+		s.announce(name, n.Reason)
+	}
+	return name, err
+}
+
+func (s *Store) build(o Origin, n note, fill func(dir string) error) (name string, err error) {
 	n.Name = copyName(o)
 	dir := s.path(n.Name + unfinishedSuffix)
 	for _, step := range []func() error{
@@ -191,7 +198,6 @@ func (s *Store) create(o Origin, n note, fill func(dir string) error) (name stri
 			return "", fmt.Errorf("set aside %s: %w", o, errors.Join(err, s.fs.RemoveAll(dir)))
 		}
 	}
-	s.announce(n)
 	return n.Name, nil
 }
 

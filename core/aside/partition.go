@@ -37,7 +37,7 @@ func (s *Store) move(o Origin, n note) (string, error) {
 	if err := s.rename(o.String(), n.Name); err != nil {
 		return "", fmt.Errorf("set aside %s: %w", o, err)
 	}
-	s.announce(n)
+	s.announce(n.Name, n.Reason)
 	return n.Name, nil
 }
 

@@ -85,6 +85,6 @@ func (s *Store) readNote(name string) (n note, ok bool) {
 
 func (s *Store) path(name string) string { return filepath.Join(s.dir, name) }
 
-func (s *Store) announce(n note) {
-	s.log.Warn("set records aside; see quorate aside list", "entry", n.Name, "kind", n.Kind, "reason", n.Reason)
+func (s *Store) announce(name, reason string) {
+	s.log.Warn("set records aside; see quorate aside list", "entry", name, "reason", reason)
 }

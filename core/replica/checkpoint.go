@@ -56,9 +56,13 @@ func (m *Manager) checkpoint() error {
 	m.checkpointing.Lock()
 	defer m.checkpointing.Unlock()
 	opened := m.opened.Load() // until then, the file is the record of which directories are ours
+	covered := m.newcomers.size()
 	parts := *m.partitions.Load()
-	if !opened || m.checkpointed != nil && parts == *m.checkpointed && allCheckpointed(parts) {
+	if !opened {
 		return nil
+	}
+	if m.checkpointed != nil && parts == *m.checkpointed && allCheckpointed(parts) {
+		return m.newcomers.drop(covered)
 	}
 	m.checkpointed = nil // until the write succeeds, the partitions' values are not those on disk
 	marks := make(map[checkpointKey]int64, parts.Len())
@@ -71,7 +75,7 @@ func (m *Manager) checkpoint() error {
 	}
 	m.checkpointed = &parts
 	wake(m.doubts.stale) // copies of the disk are outdated now
-	return nil
+	return m.newcomers.drop(covered)
 }
 
 func allCheckpointed(parts partitionMap) bool {

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/quorate/quorate/core/aside"
 	"github.com/quorate/quorate/core/log/inspect"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/wal/disk"
@@ -282,7 +283,7 @@ func TestParsePartitionDir(t *testing.T) {
 		{"orders-3.abc.deleted", "", 0, false},
 	}
 	for _, tt := range tests {
-		topic, partition, ok := parsePartitionDir(tt.name)
+		topic, partition, ok := aside.ParsePartition(tt.name)
 		if topic != tt.topic || partition != tt.partition || ok != tt.ok {
 			t.Errorf("%q is %q, %d, %v; want %q, %d, %v", tt.name, topic, partition, ok, tt.topic, tt.partition, tt.ok)
 		}

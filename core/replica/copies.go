@@ -92,7 +92,7 @@ func ReplayCommitLog(cfg Config, logger *slog.Logger, images ...*metadata.Image)
 				dirs[wal.Owner{TopicID: c.TopicID, Partition: c.Partition}] = filepath.Join(cfg.DataDir, c.Dir)
 			}
 		}
-		committer, err := wal.OpenCommitter(cfg.commit(), directoriesOf(dirs), logger)
+		committer, err := openCommitLog(cfg, dirs, logger)
 		if err != nil {
 			return err
 		}

@@ -3,25 +3,26 @@ package replica
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"path/filepath"
 	"slices"
-	"syscall"
 
 	sdkdir "github.com/quorate/quorate/consensus/sdk/datadir"
-	"github.com/quorate/quorate/core/log"
-	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/wal"
 )
 
-// prepareDirectory makes the data directory ready for the first image, once: it
-// reads the high watermarks of the last run, and removes the directories of
-// partitions that were deleted or moved away while this broker was down.
+// prepareDirectory makes the data directory ready for the logs of the assigned partitions that are not open yet.
 func (m *Manager) prepareDirectory(assigned map[partitionKey]assignment) error {
-	if m.marks != nil {
-		return nil
+	if m.marks == nil {
+		if err := m.recoverDirectory(assigned); err != nil {
+			return err
+		}
 	}
+	return m.tenancy.admit(assigned, *m.partitions.Load(), m.opened.Load(), m.marks)
+}
+
+// recoverDirectory reads what the last run has left, and compares it with the first image.
+func (m *Manager) recoverDirectory(assigned map[partitionKey]assignment) error {
 	if err := m.cfg.fs().MkdirAll(m.cfg.DataDir); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
 	}
@@ -32,14 +33,30 @@ func (m *Manager) prepareDirectory(assigned map[partitionKey]assignment) error {
 	if err := m.disownStrays(assigned, marks); err != nil {
 		return err
 	}
-	if err := m.removeStrays(assigned, marks); err != nil {
+	recent, err := m.newcomers.read()
+	if err != nil {
 		return err
 	}
-	if err := m.openCommitter(assigned); err != nil {
+	own := maps.Clone(marks)
+	for _, key := range recent {
+		own[key] = marks[key]
+	}
+	if m.tenancy, err = openTenancy(&m.cfg, m.aside, m.doubts); err != nil {
+		return err
+	}
+	c, err := takeCensus(m.tenancy, m.assignments.img, assigned, own, m.log)
+	if err != nil {
+		return err
+	}
+	if err := c.deleteRecorded(); err != nil {
+		return err
+	}
+	m.housekeeper.RemoveLeftovers()
+	if err := m.openCommitter(c); err != nil {
 		return err
 	}
 	m.marks = marks
-	return nil
+	return c.setRestAside()
 }
 
 // keepStraysFile is in the data directory from KeepStrays until the next start has acted on it.
@@ -67,10 +84,6 @@ func (m *Manager) disownStrays(assigned map[partitionKey]assignment, marks map[c
 	})
 	if len(marks) < had {
 		m.log.Warn("keeping the directories of partitions that the metadata does not assign to this broker", "partitions", had-len(marks))
-		// A start replays the commit log only into the partitions that are assigned.
-		if err := ReplayCommitLog(m.cfg, m.log); err != nil {
-			m.log.Warn("cannot replay the commit log; partitions that the metadata lacks may be missing their last records", "error", err)
-		}
 		if err := writeCheckpoint(m.cfg.fs(), m.cfg.DataDir, marks); err != nil {
 			return err
 		}
@@ -79,12 +92,13 @@ func (m *Manager) disownStrays(assigned map[partitionKey]assignment, marks map[c
 }
 
 // openCommitter opens the commit log, which brings the logs on disk up to date.
-func (m *Manager) openCommitter(assigned map[partitionKey]assignment) error {
-	dirs := make(map[wal.Owner]string, len(assigned))
-	for key, a := range assigned {
-		dirs[wal.Owner{TopicID: key.topic, Partition: key.partition}] = m.partitionDir(a.topic.Name, key.partition)
+func (m *Manager) openCommitter(c *census) (err error) {
+	defer func() { err = errors.Join(err, c.closeCatchments()) }()
+	dirs, err := c.replayTargets()
+	if err != nil {
+		return err
 	}
-	committer, err := wal.OpenCommitter(m.cfg.commit(), directoriesOf(dirs), m.log, wal.WithCommitFS(m.cfg.fs()), wal.WithCommitMetrics(m.registerer))
+	committer, err := openCommitLog(m.cfg, dirs, m.log, wal.WithCommitMetrics(m.registerer))
 	m.committer.Store(committer)
 	return err
 }
@@ -92,64 +106,4 @@ func (m *Manager) openCommitter(assigned map[partitionKey]assignment) error {
 // partitionDir returns the directory of a replica's log.
 func (m *Manager) partitionDir(topic string, partition int32) string {
 	return filepath.Join(m.cfg.DataDir, fmt.Sprintf("%s-%d", topic, partition))
-}
-
-// removeStrays removes the partitions that this broker had in its last run, according to marks, and
-// no longer has. It sets aside whatever occupies the name of an assigned partition: a recreated topic
-// cannot be distinguished from a damaged partition.metadata. Everything else may be an operator's copy,
-// and is left alone.
-func (m *Manager) removeStrays(assigned map[partitionKey]assignment, marks map[checkpointKey]int64) error {
-	wanted := make(map[string]metadata.UUID, len(assigned))
-	for key, a := range assigned {
-		wanted[m.partitionDir(a.topic.Name, key.partition)] = key.topic
-	}
-	entries, err := listPartitions(m.cfg.fs(), m.cfg.DataDir)
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		id, isWanted := wanted[e.dir]
-		_, own := marks[e.key()]
-		switch {
-		case e.aside || isWanted && e.id == id || log.IsSymlink(e.dir):
-		case isWanted && (e.err == nil || errors.Is(e.err, syscall.ENOTDIR)):
-			err = m.setAside(e.dir)
-		case isWanted:
-			err = fmt.Errorf("read topic id of %s: %w", e.dir, e.err)
-		case own && e.err == nil:
-			m.log.Info("removing a partition that was deleted or moved away", "topic", e.topic, "partition", e.partition, "topic_id", e.id)
-			if err = m.cfg.fs().Rename(e.dir, log.GoneName(e.dir)); err != nil {
-				err = fmt.Errorf("remove stray partition: %w", err)
-			}
-		default:
-			m.log.Info("ignoring a directory that is not a partition of this broker", "directory", e.dir)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	m.housekeeper.RemoveLeftovers()
-	return nil
-}
-
-// vacate makes room for a partition that is assigned while the broker runs. The broker has not created
-// whatever has that name, so it is set aside, unless it is an empty directory or a link to one.
-func (m *Manager) vacate(dir string) error {
-	names, err := m.cfg.fs().ReadDir(dir)
-	switch {
-	case err == nil && len(names) == 0, errors.Is(err, fs.ErrNotExist) && !log.IsSymlink(dir):
-		return nil
-	case err == nil, errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ENOTDIR):
-		return m.setAside(dir)
-	}
-	return fmt.Errorf("look for an earlier %s: %w", dir, err)
-}
-
-func (m *Manager) setAside(dir string) error {
-	to := log.StrayName(dir)
-	if err := m.cfg.fs().Rename(dir, to); err != nil {
-		return fmt.Errorf("set aside %s, whose name a partition needs: %w", dir, err)
-	}
-	m.log.Warn("setting aside a directory whose name another partition needs; it is never removed", "from", dir, "directory", to)
-	return nil
 }

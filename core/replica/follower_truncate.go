@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/quorate/quorate/core/election"
 )
 
 // errDiverged marks a disagreement with the leader that truncation must not resolve.
@@ -39,11 +41,7 @@ func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 	if to < mark {
 		r.logger.Warn("discarding committed records that the leader has lost", "from", to, "high_watermark", mark, "end", r.log.End())
 		if all {
-			// A crash between these steps leaves an empty log; see lacksAll.
-			if err := r.log.SetStart(r.log.End()); err != nil {
-				return err
-			}
-			return r.resetTo(resp.LogStartOffset)
+			return r.discardAll(resp.LogStartOffset)
 		}
 		if err := r.lowerHighWatermark(to); err != nil {
 			return err
@@ -57,6 +55,19 @@ func (r *followerRole) truncate(resp *kmsg.FetchResponseTopicPartition) error {
 	r.highWatermark.Store(min(r.highWatermark.Load(), r.log.End())) // End < to after a cut inside a batch
 	r.rescue.saved.end, r.rescue.saved.lastEpoch = min(r.rescue.saved.end, r.log.End()), r.lastEpoch()
 	return nil
+}
+
+// discardAll empties the log, so that it is copied from scratch. The replica may still be eligible to lead, so it
+// first records the loss.
+func (r *followerRole) discardAll(leaderStart int64) error {
+	if err := r.m.doubts.raise(r.key, election.Truncated); err != nil {
+		return err
+	}
+	// A crash between these steps leaves an empty log; see lacksAll.
+	if err := r.log.SetStart(r.log.End()); err != nil {
+		return err
+	}
+	return r.resetTo(leaderStart)
 }
 
 // resetTo restarts the log at the leader's start, because this follower fell behind the leader's
@@ -92,8 +103,8 @@ func (r *followerRole) checkDiscard(to int64, all bool) error {
 	switch {
 	case !l.mayLose() && r.lastEpoch() >= l.uncleanEpoch:
 		r.rescue.disputed = true
-		return fmt.Errorf("%w: %s: the leader is missing committed records from offset %d up to %d, and this broker may hold the only copy; "+
-			"to set them aside and follow the leader, set unclean.leader.election.enable=true on the topic, or stop this broker, move %s away and restart it",
+		return fmt.Errorf("%w: %s: the leader is missing committed records from offset %d up to %d, and this broker may hold the only copy, in %s; "+
+			"to set them aside and follow the leader, set unclean.leader.election.enable=true on the topic until this broker is in sync",
 			errDiverged, r, to, mark, r.dir)
 	case all && l.inISR(r.m.cfg.BrokerID):
 		return fmt.Errorf("%w: %s will be copied from scratch once this broker has left its ISR", errDiverged, r)

@@ -43,7 +43,9 @@ type Manager struct {
 	checkpointing sync.Mutex              // taken after a partition's mutex
 	checkpointed  *partitionMap           // the partitions in the last checkpoint; guarded by checkpointing
 	marks         map[checkpointKey]int64 // from the last run, until the logs are open; guarded by turn
-	assignments   assignments             // guarded by turn
+	tenancy       *tenancy                // nil until the first image; guarded by turn
+	newcomers     *newcomers
+	assignments   assignments // guarded by turn
 
 	partitions  atomic.Pointer[partitionMap]
 	opened      atomic.Bool                   // the logs of the first image are open
@@ -100,6 +102,7 @@ func NewManager(cfg Config, images metadata.Images, peers Peers, isr ISRChanger,
 		m.brokerEpoch = func() int64 { return -1 }
 	}
 	m.aside = aside.New(cfg.fs(), cfg.DataDir, m.log)
+	m.newcomers = newNewcomers(cfg.fs(), cfg.DataDir)
 	m.assignments = newAssignments(&m.cfg)
 	m.partitions.Store(&partitionMap{})
 	m.doubts, m.leaderless = newDoubts(&m.cfg, &m.partitions), newLeaderless(m)

@@ -4,9 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -74,13 +72,13 @@ func (m *Manager) current(img *metadata.Image) bool {
 	return m.adopted
 }
 
-// remove deletes the partitions that are no longer assigned.
+// remove deletes the partitions that are no longer assigned, or sets them aside if no decision to delete them is recorded.
 func (m *Manager) remove(keys []partitionKey) (removed []*Partition, slots []loglet.Change) {
 	if len(keys) == 0 {
 		return nil, nil
 	}
 	parts := *m.partitions.Load()
-	var gone []string
+	var leaving []departure
 	for _, key := range keys {
 		p, _ := parts.Get(key)
 		parts, removed = parts.Without(key), append(removed, p)
@@ -88,11 +86,14 @@ func (m *Manager) remove(keys []partitionKey) (removed []*Partition, slots []log
 		if l := p.leadership.Load(); l != nil && l.mine {
 			m.tell(p.topic, key.partition, false, l.epoch)
 		}
-		p.logger.Info("deleting replica", "end", p.log.End())
 		p.retire()
-		gone = append(gone, log.GoneName(p.dir))
-		if err := p.log.DiscardAs(gone[len(gone)-1]); err != nil {
-			p.fail(fmt.Errorf("delete %s: %w", p, err))
+		leaving = append(leaving, p.departure())
+	}
+	var gone []string
+	for i, reason := range reasonsToKeep(m.assignments.img, m.cfg.BrokerID, leaving) {
+		dirs, err := m.tenancy.evict(removed[i], reason)
+		if gone = append(gone, dirs...); err != nil {
+			removed[i].fail(fmt.Errorf("remove %s: %w", removed[i], err))
 		}
 	}
 	m.partitions.Store(&parts)
@@ -146,8 +147,9 @@ func (m *Manager) open(img *metadata.Image, assigned map[partitionKey]assignment
 	}
 	m.partitions.Store(new(parts.WithAll(maps.All(added))))
 	m.opened.Store(true)
+	err = m.newcomers.add(fresh, m.marks)
 	m.marks = map[checkpointKey]int64{} // partitions assigned later have no checkpoint from the last run
-	return nil
+	return err
 }
 
 // openLogs opens the logs on a few workers. A goroutine for each log would have to grow a new stack.
@@ -172,14 +174,6 @@ func (m *Manager) openLogs(parts []*Partition, assigned map[partitionKey]assignm
 }
 
 func (m *Manager) openLog(p *Partition, a assignment) error {
-	if p.topic != filepath.Base(p.topic) || strings.HasPrefix(p.topic, ".") && strings.Trim(p.topic, ".") == "" {
-		return fmt.Errorf("open %s: the topic name is not a valid directory name", p)
-	}
-	if m.opened.Load() {
-		if err := m.vacate(p.dir); err != nil {
-			return err
-		}
-	}
 	opts := []log.Option{
 		log.WithTopicID(p.key.topic), log.WithFS(m.cfg.fs()), log.WithFiles(m.files), log.WithPageCache(m.pages),
 		log.WithCommitter(m.committer.Load(), p.key.partition), log.WithOnDurable(p.committed),

@@ -8,9 +8,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
+	"github.com/quorate/quorate/core/aside"
 	"github.com/quorate/quorate/core/log"
 	"github.com/quorate/quorate/core/log/logfile"
 	"github.com/quorate/quorate/core/metadata"
@@ -18,7 +18,7 @@ import (
 )
 
 // Stray is a partition of a broker that an image does not assign to that broker. If the broker starts
-// with that image, the directory is removed, or set aside if another topic has the same name.
+// with that image, the directory is set aside, or removed if the image records that decision.
 type Stray struct {
 	Topic     string
 	Partition int32
@@ -103,30 +103,17 @@ func listPartitions(fsys disk.FS, dataDir string) (out []listed, err error) {
 		return nil, fmt.Errorf("list data directory: %w", err)
 	}
 	for _, name := range names {
-		former, aside := log.NameBeforeStray(name)
-		topic, partition, ok := parsePartitionDir(cmp.Or(former, name))
+		former, stray := log.NameBeforeStray(name)
+		topic, partition, ok := aside.ParsePartition(cmp.Or(former, name))
 		if !ok {
 			continue
 		}
 		dir := filepath.Join(dataDir, name)
 		if id, ok, err := logfile.ReadTopicID(fsys, dir); ok || err != nil {
-			out = append(out, listed{dir: dir, topic: topic, partition: partition, aside: aside, id: id, err: err})
+			out = append(out, listed{dir: dir, topic: topic, partition: partition, aside: stray, id: id, err: err})
 		}
 	}
 	return out, nil
-}
-
-// parsePartitionDir splits "orders-3". The topic may have dashes of its own.
-func parsePartitionDir(name string) (topic string, partition int32, ok bool) {
-	at := strings.LastIndexByte(name, '-')
-	if at <= 0 {
-		return "", 0, false
-	}
-	n, err := strconv.ParseUint(name[at+1:], 10, 31)
-	if err != nil || name[at+1:] != strconv.FormatUint(n, 10) {
-		return "", 0, false
-	}
-	return name[:at], int32(n), true
 }
 
 func sizeOf(dir string) (bytes int64, err error) {

@@ -37,7 +37,8 @@ type commitMetrics struct {
 
 // WithCommitMetrics registers the commit log's metrics with reg.
 func WithCommitMetrics(reg prometheus.Registerer) CommitOption {
-	return func(o *commitOptions) { o.metrics = newCommitMetrics(reg) }
+	metrics := newCommitMetrics(reg) // once, so that the option can serve a second attempt to open
+	return func(o *commitOptions) { o.metrics = metrics }
 }
 
 func newCommitMetrics(reg prometheus.Registerer) *commitMetrics {
