@@ -21,6 +21,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/cmd/quorate/acl"
+	"github.com/quorate/quorate/cmd/quorate/aside"
 	"github.com/quorate/quorate/cmd/quorate/bench"
 	"github.com/quorate/quorate/cmd/quorate/broker"
 	"github.com/quorate/quorate/cmd/quorate/cli"
@@ -65,6 +66,6 @@ func rootFor(args []string) *cobra.Command {
 	return cli.NewRoot(serve, server.NewProbe(), setup.NewInit(), setup.NewCertificate(), config.NewCommand(),
 		topic.NewCommand(), produce.NewCommand(), consume.NewCommand(), group.NewCommand(), txn.NewCommand(),
 		user.NewCommand(), acl.NewCommand(), quota.NewCommand(),
-		broker.NewCommand(), cluster.NewCommand(), consensus.NewCommand(), log.NewCommand(),
+		broker.NewCommand(), cluster.NewCommand(), consensus.NewCommand(), log.NewCommand(), aside.NewCommand(),
 		plugin.NewCommand(), bench.NewCommand(), demo.NewCommand(), compare.NewCommand(), cli.NewVersion())
 }

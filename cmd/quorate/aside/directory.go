@@ -1,0 +1,46 @@
+package aside
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/core/aside"
+	"github.com/quorate/quorate/core/datadir"
+	"github.com/quorate/quorate/core/view/storage"
+	"github.com/quorate/quorate/core/wal/disk"
+)
+
+// directory is a node's data directory. Only a removal locks it, so a read-only copy can be listed and read.
+type directory struct {
+	path  string
+	id    datadir.Identity
+	store *aside.Store
+}
+
+func openDirectory(path string) (directory, error) {
+	if path == "" {
+		return directory{}, cli.Usagef("--data-dir needs a directory")
+	}
+	id, err := datadir.IdentityOf(path)
+	return directory{path, id, aside.New(disk.OS{}, path, slog.New(slog.DiscardHandler))}, err
+}
+
+func (d directory) list(context.Context) ([]storage.Aside, error) { return d.store.List() }
+
+func (d directory) read(_ context.Context, e storage.Aside, at storage.Cursor) (storage.Page, error) {
+	return d.store.Read(e, at)
+}
+
+func (d directory) remove(_ context.Context, name string) error {
+	locked, err := datadir.OpenExisting(d.path, d.id)
+	if err != nil {
+		return err
+	}
+	erase, err := d.store.Detach(name)
+	if err == nil {
+		err = erase()
+	}
+	return errors.Join(err, locked.Close())
+}

@@ -1,0 +1,64 @@
+package aside
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/quorate/quorate/cmd/quorate/cli"
+	"github.com/quorate/quorate/cmd/quorate/output"
+	"github.com/quorate/quorate/core/view/failure"
+	"github.com/quorate/quorate/core/view/phrase"
+)
+
+func newRemove(where *location) *cobra.Command {
+	var all bool
+	cmd := &cobra.Command{
+		Use:   "remove [NAME...]",
+		Short: "Permanently delete what lies aside",
+		Long: `Permanently delete what lies aside. With ACLs, this needs the Alter permission on the cluster
+and the Delete permission on the topic.`,
+		Args: cli.Arguments(0, -1),
+		RunE: func(cmd *cobra.Command, names []string) error {
+			if all == (len(names) > 0) {
+				return cli.Usagef("remove needs either names from quorate aside list, or --all")
+			}
+			return where.with(cmd, func(inv *inventory) error {
+				chosen, err := inv.choose(names)
+				if err != nil {
+					return err
+				}
+				return remove(cmd, chosen)
+			})
+		},
+	}
+	cmd.Flags().BoolVar(&all, "all", false, "delete everything that quorate aside list shows")
+	return cmd
+}
+
+// choose returns the named entries, or all if there are no names.
+func (inv *inventory) choose(names []string) (chosen []entry, err error) {
+	if len(names) == 0 {
+		return inv.entries, inv.failed
+	}
+	for _, name := range cli.Unique(names) {
+		e, err := inv.find(name)
+		if err != nil {
+			return nil, err
+		}
+		chosen = append(chosen, e)
+	}
+	return chosen, nil
+}
+
+func remove(cmd *cobra.Command, entries []entry) error {
+	for _, e := range entries {
+		if err := e.on.remove(cmd.Context(), e.Name); err != nil {
+			return failure.Of(fmt.Sprintf("remove %s from node %d", e.Name, e.Node), err)
+		}
+		if err := output.Line(cmd.OutOrStdout(), "removed %s from node %d (%s)", e.Name, e.Node, phrase.Bytes(e.Bytes)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
