@@ -28,7 +28,7 @@ func main() {
 }
 
 func run(module, dir, release string) error {
-	current, err := loadAPI(module, "./consensus/...", "./protocol/...")
+	current, err := loadAPI(module, "./consensus/...", "./protocol/...", "./plugins/...")
 	if err != nil {
 		return err
 	}
