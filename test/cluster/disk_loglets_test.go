@@ -249,7 +249,7 @@ func TestDiskNewAddresses(t *testing.T) {
 		move(voter)
 		must(t, lab.Await(ctx, "the log to have the new address", func(ctx context.Context) (bool, string) {
 			status, err := c.Node(1).Consensus(ctx)
-			return strings.Contains(fmt.Sprint(status.Configuration), voter.Raft), fmt.Sprint(status.Configuration, err)
+			return strings.Contains(fmt.Sprint(status), voter.Raft), fmt.Sprint(status, err)
 		}))
 	})
 }
