@@ -53,6 +53,7 @@ type node struct {
 	id    int32
 	dir   string
 	epoch atomic.Int64
+	stamp uint64 // for its next registration
 	dead  atomic.Bool
 	m     *Manager
 	stop  context.CancelFunc
@@ -94,7 +95,7 @@ func (c *cluster) start(id int32) {
 		c.t.Fatalf("config: %v", err)
 	}
 	epoch := c.image.Load().NextBrokerEpoch
-	c.commit(metadata.RegisterBrokerRecord{ID: id, Epoch: epoch, Incarnation: metadata.UUID{byte(id), byte(epoch)}, Fenced: true})
+	c.commit(metadata.RegisterBrokerRecord{ID: id, Epoch: epoch, Incarnation: metadata.UUID{byte(id), byte(epoch)}, Fenced: true, Stamp: n.stamp})
 	n.epoch.Store(epoch)
 	n.metrics = prometheus.NewRegistry()
 	m := NewManager(cfg, nodeImages{c}, peersOf{n}, isrOf{n}, n.epoch.Load, slog.New(slog.DiscardHandler), n.metrics)
