@@ -25,6 +25,7 @@ import (
 	"github.com/quorate/quorate/core/exporter"
 	"github.com/quorate/quorate/core/group"
 	"github.com/quorate/quorate/core/history"
+	"github.com/quorate/quorate/core/identity"
 	"github.com/quorate/quorate/core/interbroker"
 	"github.com/quorate/quorate/core/locator"
 	"github.com/quorate/quorate/core/loglet"
@@ -55,7 +56,9 @@ type MetadataLog struct {
 	Chain *chain.Log
 	// ReplicaID identifies the replica. Tests may leave it zero.
 	ReplicaID uint64
-	// Incarnation names the cluster's last recovery or restore. Joining nodes are told it.
+	// Identity has admitted the data directory, and holds the cluster listener. Tests may leave it nil.
+	Identity *identity.Keeper
+	// Incarnation names the cluster's founding, or its last recovery or restore. Joining nodes are told it.
 	Incarnation string
 	// Observer is set if the node has no replica. Client must then be a chain without a backend.
 	Observer *Observer
@@ -112,7 +115,7 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	if err != nil {
 		return nil, err
 	}
-	cfg = cfg.filled().within(limit, log)
+	cfg = cfg.filled().within(limit, log).identified(metadataLog.Identity)
 	if cfg.Controller.Incarnation == (metadata.UUID{}) {
 		cfg.Controller.Incarnation = metadata.UUID(uuid.New())
 	}
@@ -158,6 +161,9 @@ func New(cfg Config, metadataLog MetadataLog, log *slog.Logger) (*Broker, error)
 	if metadataLog.Chain != nil {
 		b.images.OnImage("chain", metadataLog.Chain.OnImage)
 	}
+	if metadataLog.Identity != nil {
+		b.images.OnImage("identity", metadataLog.Identity.OnImage)
+	}
 	b.images.OnImage("telemetry", b.telemetry.OnImage)
 	b.images.OnImage("replica", b.replicas.OnImage)
 	b.images.OnImage("group", b.groups.OnImage)
@@ -200,7 +206,11 @@ func (b *Broker) buildServers() (err error) {
 		own.BrokerHungUp, own.Clients = b.controller.Suspect, b.clients
 		own.MaxRequestBytes = max(own.MaxRequestBytes, maxClusterRequestBytes) + envelopeBytes
 		own.Listeners = []server.ListenerConfig{{Name: clusterListener, Kind: server.Cluster, Bind: b.cfg.ClusterBind, TLS: b.cfg.ClusterServerTLS}}
-		if b.cluster, err = server.New(own, apis, b.log, prometheus.WrapRegistererWith(prometheus.Labels{"kind": "cluster"}, b.registry)); err != nil {
+		handler := server.Handler(apis)
+		if keeper := b.consensus.Identity; keeper != nil {
+			own.Listen, handler = keeper.Listen, keeper.Guard(apis)
+		}
+		if b.cluster, err = server.New(own, handler, b.log, prometheus.WrapRegistererWith(prometheus.Labels{"kind": "cluster"}, b.registry)); err != nil {
 			return err
 		}
 	}
@@ -340,8 +350,13 @@ func (b *Broker) opened(context.Context) error {
 	return errors.New("this broker is opening its partition logs, and scanning them if it did not shut down cleanly")
 }
 
-// led fails while this node knows no leader of the metadata log.
+// led fails while this node knows no leader of the metadata log, or its peers have another log.
 func (b *Broker) led(context.Context) error {
+	if keeper := b.consensus.Identity; keeper != nil {
+		if err := keeper.Check(); err != nil {
+			return err
+		}
+	}
 	if _, ok := b.roster.Leader(); !ok {
 		return errors.New("this node does not know of a leader for the metadata log")
 	}

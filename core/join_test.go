@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -156,50 +155,5 @@ func testJoin(t *testing.T, level int16) {
 	defer cancel()
 	if got, err := membership.Join(impatient, newcomer(1, "test"), log); err == nil {
 		t.Errorf("a node that is alive was replaced: %+v", got)
-	}
-}
-
-func TestCheckFirstStart(t *testing.T) {
-	address := freeAddress(t)
-	b := startBroker(t, func(c *core.Config) {
-		c.ClusterBind, c.ClusterAdvertise, c.Peers = address, address, map[int32]string{1: address}
-	})
-	ctx := within(t, 30*time.Second)
-	req := kmsg.NewPtrDescribeClusterRequest()
-	resp, err := req.RequestWith(ctx, b.client(t))
-	must(t, err)
-	must(t, kerr.ErrorForCode(resp.ErrorCode))
-	waiting, threeFounders := freeAddress(t), consensustest.NewFakeCluster(3).Replica(1)
-	threeFounders.Elect(1)
-	cfg := testConfig(t, 1)
-	cfg.ClusterBind, cfg.ClusterAdvertise, cfg.Peers = waiting, waiting, map[int32]string{1: waiting}
-	runBroker(t, cfg, threeFounders)
-	var lookups atomic.Int32
-	lateName := interbroker.Config{Dial: func(ctx context.Context, address string) (net.Conn, error) {
-		if lookups.Add(1) < 3 {
-			return nil, &net.DNSError{Err: "no such host", Name: "node3", IsNotFound: true}
-		}
-		return new(net.Dialer).DialContext(ctx, "tcp", address)
-	}}
-	tests := []struct {
-		name string
-		self membership.Node
-		want string
-	}{
-		{name: "not a founder", self: membership.Node{BrokerID: 2, ClusterID: "test", Peers: map[int32]string{2: freeAddress(t), 3: address}}, want: "not one of its founders"},
-		{name: "a late founder", self: membership.Node{BrokerID: 2, ClusterID: "test", Peers: map[int32]string{3: waiting}}},
-		{name: "its peer's name resolves late", self: membership.Node{BrokerID: 1, ClusterID: "test", Peers: map[int32]string{3: address}, Interbroker: lateName}, want: "may have voted"},
-		{name: "known", self: membership.Node{BrokerID: 1, ClusterID: "test", Peers: map[int32]string{1: freeAddress(t), 3: address}}, want: "set cluster/join: true"},
-		{name: "another cluster", self: membership.Node{BrokerID: 2, ClusterID: "prod", Peers: map[int32]string{3: address}}, want: `nodes of cluster "test", but cluster/id is "prod"`},
-		{name: "no peer is reachable", self: membership.Node{BrokerID: 1, ClusterID: "test", Peers: map[int32]string{3: freeAddress(t)}}},
-		{name: "alone", self: membership.Node{BrokerID: 1, ClusterID: "test", Peers: map[int32]string{1: address}}},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			err := membership.CheckFirstStart(ctx, tt.self, slog.New(slog.DiscardHandler))
-			if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
-				t.Errorf("got %v, want %q", err, tt.want)
-			}
-		})
 	}
 }

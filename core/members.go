@@ -29,8 +29,12 @@ type Observer struct {
 
 // observe puts an observer's client in front of the metadata log, which has no backend yet.
 func (b *Broker) observe(node *Observer) {
+	var first uint64
+	if keeper := b.consensus.Identity; keeper != nil {
+		first = keeper.Identity().FirstReplica
+	}
 	b.observer = observer.New(observer.Config{
-		ClusterID: b.cfg.ClusterID, BrokerID: b.cfg.BrokerID, ReplicaID: b.consensus.ReplicaID,
+		ClusterID: b.cfg.ClusterID, BrokerID: b.cfg.BrokerID, ReplicaID: b.consensus.ReplicaID, FirstReplicaID: first,
 		HasPartitions: node.HasPartitions, Remembered: node.Remembered, Remember: node.Remember, Enter: node.Enter,
 		PollWait: b.cfg.Controller.SessionTimeout / 3,
 		Brokers: func() []int32 {

@@ -35,6 +35,9 @@ func (b *Broker) Run(ctx context.Context, ready func()) error {
 		run(func(ctx context.Context) error { return log.Conduct(ctx, b.controller) })
 	}
 	run(b.runMembership)
+	if b.consensus.Identity != nil {
+		run(b.keepIdentity)
+	}
 	if b.observer != nil {
 		run(b.observer.Run)
 	}

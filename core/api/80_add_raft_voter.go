@@ -112,6 +112,11 @@ func (a *API) mayJoin(ctx context.Context, req *kmsg.AddRaftVoterRequest, m cons
 	if b, ok := a.images.Current().Broker(m.BrokerID); ok && !b.Fenced && b.Replica != m.ReplicaID {
 		return nil, protocol.Errorf(protocol.DuplicateBrokerRegistration, "node %d is still running with replica %d: stop the node before replacing it, or give the new node an id of its own", b.ID, b.Replica)
 	}
+	if b, ok := a.images.Current().Broker(m.BrokerID); ok && b.Replica != m.ReplicaID {
+		if err := controller.CheckDiskLoss(a.images.Current(), b.ID); err != nil { // before its former replica is removed
+			return nil, err
+		}
+	}
 	req.UnknownTags = kmsg.Tags{} // the controller's own tags are not for clients
 	answer, err := a.controller.Do(ctx, req)
 	if err != nil {

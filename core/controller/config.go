@@ -19,6 +19,11 @@ type Config struct {
 	Founders []int32
 	// ClusterID names the cluster; a metadata log that belongs to another cluster is refused.
 	ClusterID string
+	// Directory identifies this broker's data directory, and Founding is recorded if the cluster has none. Both may be zero.
+	Directory metadata.UUID
+	Founding  string
+	// Chartered reports that no founder can be of an earlier release, so that a new log begins at the latest feature level.
+	Chartered bool
 	// Switches is nil if the consensus backend cannot be switched.
 	Switches Switches
 	// Offers returns the backends that this broker can run for topics, even before the metadata lists them. It may

@@ -11,8 +11,8 @@ import (
 // not up leave ISRs and lead nothing; partitions without a leader get one. It is level-triggered:
 // whatever the image looks like, it converges on the same state, after which it does nothing.
 func (r *round) reconcile() {
-	if r.delta.ClusterID() == "" {
-		r.must(metadata.ClusterRecord{ID: r.cfg.ClusterID})
+	for _, rec := range clusterRecords(r.delta, r.cfg) {
+		r.must(rec)
 	}
 	r.raiseFirstLevel()
 	for b := range r.delta.Brokers() {

@@ -21,7 +21,8 @@ func (t *term) noteHeartbeat(req *kmsg.BrokerHeartbeatRequest, now time.Time) km
 	t.live.noteStamp(req)
 	t.live.support(b.ID, advertisedLevel(req))
 	status := t.c.cfg.switches().Heard(b.ID, switchMessage(&req.UnknownTags))
-	if b.Fenced || b.InControlledShutdown || req.WantFence || req.WantShutdown {
+	_, unrecorded := newDirectory(t.c.images.Current().FeatureLevel, b, req)
+	if unrecorded || b.Fenced || b.InControlledShutdown || req.WantFence || req.WantShutdown {
 		return nil
 	}
 	resp := kmsg.NewPtrBrokerHeartbeatResponse()
@@ -64,7 +65,11 @@ func (r *round) commitState(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequest
 		change.Fenced = new(false)
 		r.t.c.log.Info("broker unfenced", "broker", b.ID, "epoch", b.Epoch)
 	}
-	if change.Fenced != nil || change.InControlledShutdown != nil {
+	directory, unrecorded := newDirectory(r.delta.FeatureLevel(), b, req)
+	if unrecorded {
+		change.Directory = directory
+	}
+	if unrecorded || change.Fenced != nil || change.InControlledShutdown != nil {
 		if err := r.stage(change); err != nil {
 			return err
 		}

@@ -48,7 +48,7 @@ func keepers(img *metadata.Image, p *metadata.Partition) (ids []int32) {
 // refuses it. As leader it would make its followers truncate acknowledged records.
 func (r *round) forgetLostDisk(rec metadata.RegisterBrokerRecord) error {
 	b, ok := r.delta.Broker(rec.ID)
-	if !ok || b.Replica == 0 || rec.Replica == b.Replica {
+	if !ok || b.Replica == 0 || rec.Replica == b.Replica || b.SameDirectory(rec.Directory) {
 		return nil
 	}
 	img := r.delta.Snapshot()

@@ -59,6 +59,7 @@ func (r *round) registerBroker(req *kmsg.BrokerRegistrationRequest) decision {
 // registration returns the record of a registration, and whether it is already in effect.
 func (r *round) registration(req *kmsg.BrokerRegistrationRequest) (rec metadata.RegisterBrokerRecord, known bool, err error) {
 	rec = registrationRecord(req, r.delta.NextBrokerEpoch())
+	rec.Directory = directoryAt(r.delta.FeatureLevel(), &req.UnknownTags)
 	if r.delta.FeatureLevel() > metadata.FirstFeatureLevel {
 		_, rec.FeatureLevel = registeredLevels(req)
 	}
@@ -74,6 +75,9 @@ func (r *round) registration(req *kmsg.BrokerRegistrationRequest) (rec metadata.
 	b, ok := r.delta.Broker(rec.ID)
 	if !ok {
 		return rec, false, nil
+	}
+	if err := refuseClaim(b, rec); err != nil {
+		return rec, false, err
 	}
 	if rec.Replica != 0 && rec.Replica < b.Replica {
 		return rec, false, protocol.Errorf(protocol.InvalidVoterKey, "this data directory belongs to replica %d; broker %d has since moved to replica %d: start it with its newer data directory, or move this one aside and start with cluster/join: true", rec.Replica, rec.ID, b.Replica)

@@ -255,6 +255,7 @@ func (r *Registration) registrationRequest() *kmsg.BrokerRegistrationRequest {
 		req.LogDirs = [][16]byte{protocol.DirectoryID(r.cfg.Replica)}
 	}
 	req.Features = features()
+	setDirectory(&req.UnknownTags, r.cfg.Directory)
 	if r.cfg.Rack != "" {
 		req.Rack = &r.cfg.Rack
 	}
@@ -280,6 +281,7 @@ func (r *Registration) beat(ctx context.Context) error {
 	req.BrokerID, req.BrokerEpoch = r.cfg.BrokerID, r.Epoch()
 	req.CurrentMetadataOffset = int64(r.images.Current().Index)
 	advertiseLevel(req)
+	setDirectory(&req.UnknownTags, r.cfg.Directory)
 	report, _ := r.cfg.switches().Report()
 	setSwitchMessage(&req.UnknownTags, report)
 	req.WantShutdown = r.Leaving()

@@ -28,9 +28,11 @@ type Identity struct {
 	// Backend is the backend that the configuration names. Check and Open accept a directory whose log has
 	// another; everything else requires this one.
 	Backend string
-	// Incarnation identifies a recovered cluster, and is empty before the first recovery. A
-	// directory that has one keeps it.
+	// Incarnation names the cluster's founding, or its last recovery or restore. It is empty in a cluster that an
+	// earlier release founded. A directory that has one keeps it.
 	Incarnation string
+	// MayRejoin accepts a directory whose replica has lost its log. The caller must then check MissingLog.
+	MayRejoin bool
 }
 
 // Dir is a data directory that this process has locked.
@@ -250,7 +252,7 @@ func (d *Dir) whole() error {
 		return err
 	}
 	// An observer, and one that is being promoted, gets the metadata from the cluster.
-	if r, err := ReplicaOf(d.Path, d.id); err == nil && (r.Observes() || r.State == ReplicaAdded) {
+	if r, err := ReplicaOf(d.Path, d.id); err == nil && (r.Observes() || r.State == ReplicaAdded || d.id.MayRejoin && r.needsLog()) {
 		return nil
 	}
 	g, err := GenerationsOf(d.Path)

@@ -15,13 +15,15 @@ import (
 	"github.com/quorate/quorate/protocol"
 )
 
-// admitCall asks the leader to take in a node with an empty data directory.
+// admitCall asks the leader to take in a node that has no usable replica.
 const admitCall = "members.admit"
 
 type admitRequest struct {
 	Cluster string `json:"cluster"`
 	Broker  int32  `json:"broker"`
 	Role    Role   `json:"role"`
+	// Directory is the registered one if the node still has its partitions.
+	Directory metadata.UUID `json:"directory,omitzero"`
 	// Address is where the node would run Backend. Both are empty for an observer.
 	Address string `json:"address,omitempty"`
 	Backend string `json:"backend,omitempty"`
@@ -46,6 +48,9 @@ func (s *Steward) admit(ctx context.Context, req admitRequest) (resp admitRespon
 	if resp.Replica, err = s.newReplicaID(ctx, req.Broker); err != nil {
 		return resp, err
 	}
+	if err := s.mayAdmit(req); err != nil { // a new leader's image may have been behind until that commit
+		return resp, err
+	}
 	err = s.inTurn(ctx, func(members consensus.Membership) error {
 		members, err := s.place(ctx, members, req, resp.Replica)
 		_, member := find(members.Members, resp.Replica)
@@ -63,6 +68,7 @@ func (s *Steward) admit(ctx context.Context, req admitRequest) (resp admitRespon
 	return resp, nil
 }
 
+// mayAdmit makes every check that could refuse the node later, because the removal of its previous replica cannot be undone.
 func (s *Steward) mayAdmit(req admitRequest) error {
 	img := s.cfg.Images.Current()
 	generation, _ := s.cfg.Generation()
@@ -78,6 +84,10 @@ func (s *Steward) mayAdmit(req admitRequest) error {
 		return protocol.Errorf(protocol.RequestTimedOut, "the cluster has switched to the backend %s", generation.Backend)
 	case registered && !b.Fenced:
 		return protocol.Errorf(protocol.DuplicateBrokerRegistration, "node %d is still running with replica %d: stop the node before replacing it, or give the new node an id of its own", b.ID, b.Replica)
+	case registered && req.Address != "" && slices.ContainsFunc(s.cfg.Members().Members, func(m consensus.Member) bool { return m.Address == req.Address && m.BrokerID != req.Broker }):
+		return protocol.Errorf(protocol.InvalidRequest, "another member has the address %s: correct consensus/peer", req.Address)
+	case registered && !b.SameDirectory(req.Directory):
+		return controller.CheckDiskLoss(img, req.Broker)
 	}
 	return nil
 }
@@ -99,7 +109,7 @@ func (s *Steward) newReplicaID(ctx context.Context, broker int32) (uint64, error
 	return controller.NextReplica(&resp.UnknownTags), answerError(resp.ErrorCode, resp.ErrorMessage)
 }
 
-// place removes the node's previous replicas, whose disks are gone, and adds the new one if it is to
+// place removes the node's previous replicas, whose logs are gone, and adds the new one if it is to
 // vote. A voter that has lost its disk gets its seat back, because no observer can take it meanwhile.
 // If the backend's members are fixed, it observes instead, and its lost replica stays until a switch.
 func (s *Steward) place(ctx context.Context, members consensus.Membership, req admitRequest, replica uint64) (_ consensus.Membership, err error) {

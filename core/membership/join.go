@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,8 +49,14 @@ type Node struct {
 	ClusterID string
 	// Peers are the addresses of cluster listeners by node id. This node's own entry is ignored.
 	Peers map[int32]string
+	// Elsewhere, if set, returns more such addresses.
+	Elsewhere func() map[int32]string
+	// Directory identifies the node's data directory.
+	Directory metadata.UUID
 	// ReplicaAddress is the host:port at which the other nodes dial its replica.
 	ReplicaAddress string
+	// AddressFor, if set, returns the address for a backend that has one of its own, or "".
+	AddressFor func(observer.Generation) string
 	// Role is what the node asks to be, from feature level 4.
 	Role Role
 	// Spare is set for one of the peers of a new cluster that is not among its Founders. It does not
@@ -82,29 +89,38 @@ var errRefused = errors.New("refused")
 func Join(ctx context.Context, n Node, log *slog.Logger) (Admission, error) {
 	j := newJoiner(n, log)
 	defer j.pool.Close()
+	if err := j.retry(ctx, j.attempt); err != nil {
+		return Admission{}, fmt.Errorf("join cluster %q: %w", n.ClusterID, err)
+	}
+	return j.admission, nil
+}
+
+// retry repeats attempt until it succeeds, is refused or ctx ends.
+func (j *joiner) retry(ctx context.Context, attempt func(context.Context) error) error {
 	var lastLogged time.Time
-	for {
-		err := j.attempt(ctx)
-		if err == nil {
-			return j.admission, nil
+	loggedLoss := false
+	for free := time.Now(); ; {
+		err := attempt(ctx)
+		if protocol.CodeOf(err) != protocol.DuplicateBrokerRegistration {
+			free = time.Now()
 		}
-		taken := protocol.CodeOf(err) == protocol.DuplicateBrokerRegistration && time.Since(j.begun) > duplicateIDWait
-		if errors.Is(err, errRefused) || taken {
-			return Admission{}, fmt.Errorf("join cluster %q: %w", n.ClusterID, err)
+		if err == nil || errors.Is(err, errRefused) || time.Since(free) > duplicateIDWait {
+			return err
 		}
-		if n.Waiting != nil {
-			n.Waiting(err)
+		if j.Waiting != nil {
+			j.Waiting(err)
 		}
-		if time.Since(lastLogged) > joinLogInterval {
-			lastLogged = time.Now()
-			j.log.Warn("waiting to join the cluster; retrying", "cluster", n.ClusterID, "reason", err)
+		loss := protocol.CodeOf(err) == protocol.IneligibleReplica // only an operator can end this wait
+		if time.Since(lastLogged) > joinLogInterval || loss && !loggedLoss {
+			lastLogged, loggedLoss = time.Now(), loss
+			j.log.Warn("waiting to join the cluster; retrying", "cluster", j.ClusterID, "reason", err)
 		}
 		timer := time.NewTimer(joinPause)
 		select {
 		case <-timer.C:
 		case <-ctx.Done():
 			timer.Stop()
-			return Admission{}, fmt.Errorf("join cluster %q: %w", n.ClusterID, ctx.Err())
+			return ctx.Err()
 		}
 	}
 }
@@ -120,7 +136,6 @@ type joiner struct {
 	addresses map[int32]string
 	admission Admission
 
-	begun    time.Time
 	founding time.Time // when the cluster was first seen waiting for its founders
 	// checked is the generation that Check was last asked about, and unfit its answer.
 	checked observer.Generation
@@ -132,14 +147,22 @@ type joiner struct {
 func seed(peer int32) int32 { return -1 - peer }
 
 func newJoiner(n Node, log *slog.Logger) *joiner {
-	j := &joiner{Node: n, log: log.With("component", "join"), addresses: map[int32]string{}, begun: time.Now()}
+	j := &joiner{Node: n, log: log.With("component", "join"), addresses: map[int32]string{}}
 	for id, address := range n.Peers {
 		if id != n.BrokerID {
 			j.addresses[seed(id)] = address
 		}
 	}
-	j.pool = interbroker.New(n.Interbroker, func(id int32) []string { return []string{j.addresses[id]} }, slog.New(slog.DiscardHandler))
+	j.pool = interbroker.New(n.Interbroker, j.resolve, slog.New(slog.DiscardHandler))
 	return j
+}
+
+// resolve returns a node's addresses. A broker may be reachable only at the configured one.
+func (j *joiner) resolve(id int32) []string {
+	if configured := j.Peers[id]; configured != "" && configured != j.addresses[id] {
+		return []string{j.addresses[id], configured}
+	}
+	return []string{j.addresses[id]}
 }
 
 // attempt finds the leader, and joins in the way that the cluster's feature level calls for.
@@ -202,7 +225,7 @@ func (j *joiner) beAdmitted(ctx context.Context, leader int32) error {
 // application returns this node's request. A node that cannot run the cluster's backend can still
 // observe.
 func (j *joiner) application(ctx context.Context, leader int32) (admitRequest, error) {
-	req := admitRequest{Cluster: j.ClusterID, Broker: j.BrokerID, Role: Observer}
+	req := admitRequest{Cluster: j.ClusterID, Broker: j.BrokerID, Directory: j.Directory, Role: Observer}
 	if j.Role == Observer {
 		return req, nil
 	}
@@ -219,6 +242,9 @@ func (j *joiner) application(ctx context.Context, leader int32) (admitRequest, e
 	switch {
 	case j.unfit == nil:
 		req.Role, req.Address, req.Backend = j.Role, j.ReplicaAddress, view.Generation.Backend
+		if j.AddressFor != nil {
+			req.Address = cmp.Or(j.AddressFor(view.Generation), req.Address)
+		}
 	case j.Role == Voter:
 		return req, fmt.Errorf("%w: consensus/role is voter, but %w", errRefused, j.unfit)
 	}
@@ -248,6 +274,16 @@ func (j *joiner) beAdded(ctx context.Context, leader int32) error {
 
 // leader finds the broker that leads the metadata log.
 func (j *joiner) leader(ctx context.Context) (int32, error) {
+	if j.Elsewhere != nil {
+		for id, address := range j.Elsewhere() {
+			if id != j.BrokerID && address != "" {
+				j.addresses[id] = address
+			}
+		}
+	}
+	if len(j.addresses) == 0 {
+		return 0, errors.New("this node knows no other: list one in cluster/peers")
+	}
 	var errs []error
 	for _, id := range j.order() {
 		cluster, err := j.describe(ctx, id)

@@ -22,12 +22,12 @@ type seats struct {
 	lost    bool                 // a voter was removed, and there have been too few since
 }
 
-// note takes the present membership.
+// note takes the present membership. A learner that is there at the first look may be joining too.
 func (s *seats) note(now consensus.Membership, at time.Time) {
 	joining := map[uint64]time.Time{}
 	for _, m := range now.Members {
 		since, known := s.joining[m.ReplicaID]
-		if _, old := find(s.members.Members, m.ReplicaID); !old && len(s.members.Members) > 0 {
+		if _, old := find(s.members.Members, m.ReplicaID); !old {
 			since, known = at, true
 		}
 		if known && m.Role != consensus.Voter {

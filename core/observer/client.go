@@ -24,8 +24,8 @@ const (
 type Config struct {
 	ClusterID string
 	BrokerID  int32
-	// ReplicaID identifies the node's disk.
-	ReplicaID uint64
+	// ReplicaID identifies the node's disk. FirstReplicaID, if set, is an earlier id under which it may still be registered.
+	ReplicaID, FirstReplicaID uint64
 	// HasPartitions makes Run fail with ErrUnknownDisk unless the disk is registered.
 	HasPartitions bool
 	// PollWait is how long an idle fetch waits at its source. A source that takes as long again is

@@ -1,6 +1,7 @@
 package observer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -190,7 +191,7 @@ func (f *fetcher) checkLog(req fetchRequest, resp fetchResponse) error {
 		return ErrReplaced
 	case !resp.sameLog(f.known):
 		return errors.New("it has another metadata log")
-	case req.Position > 0 || !f.cfg.HasPartitions || resp.Registered >= f.cfg.ReplicaID:
+	case req.Position > 0 || !f.cfg.HasPartitions || resp.Registered >= cmp.Or(f.cfg.FirstReplicaID, f.cfg.ReplicaID):
 		return nil
 	case resp.Leads:
 		return ErrUnknownDisk

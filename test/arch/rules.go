@@ -41,7 +41,7 @@ var layers = []struct {
 	{2.5, []string{"core/observer", "consensus/sdk/replicated"}},
 	{3, []string{"core/membership", "core/group", "core/share", "core/txn"}},
 	{3.5, []string{"core/server"}},
-	{3.6, []string{"core/delegate"}},
+	{3.6, []string{"core/delegate", "core/identity"}},
 	{3.7, []string{"core/history"}},
 	{3.8, []string{"core/exporter"}},
 	{4, []string{"core/api", "core/admin"}},

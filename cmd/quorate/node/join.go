@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,28 +10,46 @@ import (
 	"github.com/quorate/quorate/core"
 	"github.com/quorate/quorate/core/chain"
 	"github.com/quorate/quorate/core/datadir"
+	"github.com/quorate/quorate/core/identity"
 	"github.com/quorate/quorate/core/membership"
+	"github.com/quorate/quorate/core/observer"
 	"github.com/quorate/quorate/core/view/switching"
 )
 
-// replica returns the data directory's replica, and the members to open a new log with. It creates
-// the replica if the directory has none: a founding node uses its own id, and a joining node
-// receives an id from the cluster.
-func (n *Node) replica(ctx context.Context, b *backends) (datadir.Replica, []consensus.Member, error) {
-	r, err := datadir.ReplicaOf(b.dir.Path, Identity(n.cfg))
-	founder := slices.Contains(membership.Founders(n.cfg.Cluster.Peers), n.cfg.Node.ID)
-	switch {
-	case err != nil:
-	case r.State == datadir.ReplicaNew && founder:
-		return r, n.founders(), nil
-	case r.ID != 0:
-	case n.cfg.Cluster.Join || !founder:
-		return n.join(ctx, b)
-	default:
-		r, err = n.found(ctx, b.dir)
-		return r, n.founders(), err
+// Enter is [identity.Enter] for a caller of RunBroker.
+func (n *Node) Enter(ctx context.Context, dir identity.Directory, local identity.Local) (*identity.Keeper, error) {
+	return identity.Enter(ctx, n.entrant(), dir, local, n.log)
+}
+
+func (n *Node) entrant() identity.Config {
+	cfg := n.broker.Identity()
+	cfg.Join = n.cfg.Cluster.Join
+	cfg.Waiting = func(reason error) {
+		n.broker.Admin.Starting(fmt.Sprintf("waiting to join cluster %s: %v", cfg.ClusterID, reason))
 	}
-	return r, nil, err
+	return cfg
+}
+
+// local returns what the data directory says about itself.
+func (n *Node) local(dir *datadir.Dir) (l identity.Local, err error) {
+	r, err := datadir.ReplicaOf(dir.Path, Identity(n.cfg))
+	if err != nil {
+		return l, err
+	}
+	logs, err := datadir.GenerationsOf(dir.Path)
+	if err != nil {
+		return l, err
+	}
+	missing, err := dir.MissingLog()
+	if err != nil {
+		return l, err
+	}
+	l = identity.Local{Replica: r.ID, Observer: r.Observes(), Backend: logs.Current.Backend, Fault: cmp.Or(n.opts.Fault, missing)}
+	if l.Observer {
+		l.Addresses, _ = dir.Members() // only a hint; observe reports the error
+	}
+	l.Incarnation, err = dir.Incarnation()
+	return l, err
 }
 
 // founders returns the first members of a new cluster.
@@ -41,40 +60,57 @@ func (n *Node) founders() (members []consensus.Member) {
 	return members
 }
 
-func (n *Node) found(ctx context.Context, dir *datadir.Dir) (datadir.Replica, error) {
-	self := n.broker.Member()
-	if self.Role == membership.Observer {
-		return datadir.Replica{}, fmt.Errorf("consensus/role is observer, but nodes %v of cluster/peers found the cluster as voters: leave node %d out of the others' cluster/peers, and give it cluster/join: true",
-			membership.Founders(n.cfg.Cluster.Peers), self.BrokerID)
-	}
-	if err := membership.CheckFirstStart(ctx, self, n.log); err != nil {
-		return datadir.Replica{}, err
-	}
-	r := datadir.Replica{ID: uint64(self.BrokerID), Origin: datadir.Bootstrapped, State: datadir.ReplicaNew}
-	return r, dir.SetReplica(r)
+// seat records a node's place in its data directory. It implements identity.Directory.
+type seat struct {
+	*backends
+	node    int32
+	members []consensus.Member // of the log that the node has just been admitted to
 }
 
-func (n *Node) join(ctx context.Context, b *backends) (datadir.Replica, []consensus.Member, error) {
-	self := n.broker.Member()
-	self.Spare, self.Check = !n.cfg.Cluster.Join, b.canJoin
-	self.Waiting = func(reason error) {
-		n.broker.Admin.Starting(fmt.Sprintf("waiting to join cluster %s: %v", self.ClusterID, reason))
-	}
-	admission, err := membership.Join(ctx, self, n.log)
+// Found implements identity.Directory.
+func (s *seat) Found(incarnation string) error {
+	return s.dir.SetNewReplica(datadir.Replica{ID: uint64(s.node), Origin: datadir.Bootstrapped, State: datadir.ReplicaNew}, incarnation)
+}
+
+// CanRun implements identity.Directory.
+func (s *seat) CanRun(ctx context.Context, g observer.Generation) error { return s.canJoin(ctx, g) }
+
+// addressFor returns where a new replica of g would be reached. CanRun reports the errors.
+func (s *seat) addressFor(g observer.Generation) string {
+	r, err := s.resolver(s.get().cfg)
 	if err != nil {
-		return datadir.Replica{}, nil, err
+		return ""
 	}
-	if admission.Observer {
-		n.log.Info("the cluster expects this node as an observer", "component", "join", "replica", admission.Replica)
-		if slices.ContainsFunc(admission.Members, func(m consensus.Member) bool { return m.BrokerID == self.BrokerID }) {
-			n.log.Warn("this node cannot vote again yet", "component", "join", "reason", switching.DescribeLostVoter(self.BrokerID))
-		}
-		r := datadir.Replica{ID: admission.Replica, Origin: datadir.Joined, State: datadir.ReplicaObserver}
-		return r, nil, b.dir.SetReplica(r)
+	r.logs.First = g.Backend
+	d, _ := r.merged(chainGeneration(g))
+	peer, _ := peerOf(r.cfg, d)
+	return peer.Advertise
+}
+
+// Join implements identity.Directory.
+func (s *seat) Join(a membership.Admission) error {
+	kept, err := s.dir.SetAsideLogs()
+	if len(kept) > 0 {
+		s.log.Warn("the metadata log of this node's former replica was set aside", "component", "join", "kept_in", kept)
 	}
-	n.log.Info("the cluster expects this node", "component", "join", "replica", admission.Replica, "members", len(admission.Members))
-	r, err := recordAdded(b.dir, admission.Replica, admission.Generation)
-	return r, admission.Members, err
+	if err != nil {
+		return err
+	}
+	if !a.Observer {
+		s.log.Info("the cluster expects this node", "component", "join", "replica", a.Replica, "members", len(a.Members))
+		s.members = a.Members
+		_, err := recordAdded(s.dir, a.Replica, a.Generation)
+		return err
+	}
+	s.log.Info("the cluster expects this node as an observer", "component", "join", "replica", a.Replica)
+	if slices.ContainsFunc(a.Members, func(m consensus.Member) bool { return m.BrokerID == s.node }) {
+		s.log.Warn("this node cannot vote again yet", "component", "join", "reason", switching.DescribeLostVoter(s.node))
+	}
+	r := datadir.Replica{ID: a.Replica, Origin: datadir.Joined, State: datadir.ReplicaObserver}
+	if s.dir.CheckIncarnation(a.Generation.Incarnation) == nil {
+		return s.dir.SetNewReplica(r, a.Generation.Incarnation)
+	}
+	return s.dir.SetReplica(r) // an observer can follow another incarnation than its file names
 }
 
 // metadataLog describes an opened replica, or an observer, to the broker.

@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
 	"github.com/quorate/quorate/core/chain"
 	"github.com/quorate/quorate/core/datadir"
+	"github.com/quorate/quorate/core/identity"
+	"github.com/quorate/quorate/core/membership"
 )
 
 // inProcess is the backend of Options.InProcess.
@@ -37,12 +40,46 @@ func (n *Node) startFirst(ctx context.Context, spec host.Spec) (chain.Backend, e
 	return host.Launch(ctx, spec, n.log)
 }
 
-// launch opens the data directory's replica of the metadata log. The caller must run the log that it returns.
-func (n *Node) launch(ctx context.Context, b *backends) (*chain.Log, datadir.Replica, error) {
+// takePart finds the node's place in the cluster, and runs it there.
+func (n *Node) takePart(ctx context.Context, b *backends) error {
+	local, err := n.local(b.dir)
+	if err != nil {
+		return configError(err)
+	}
+	place := &seat{backends: b, node: n.cfg.Node.ID}
+	self := n.entrant()
+	self.AddressFor = place.addressFor
 	n.broker.Admin.Starting("looking for this node in the cluster")
-	replica, members, err := n.replica(ctx, b)
+	keeper, err := identity.Enter(ctx, self, place, local, n.log)
+	if err != nil {
+		return configError(err)
+	}
+	defer keeper.Close(ctx)
+	log, replica, err := n.launch(ctx, b, keeper, place.members)
+	cause := err
+	if exit, ok := errors.AsType[*host.ExitError](err); ok && exit.Code == consensus.ExitStorage && replica.OpenMode() == consensus.OpenRecover {
+		cause = fmt.Errorf("%w: %w", identity.ErrLogUnreadable, err)
+	}
+	if err == nil {
+		err = n.serve(ctx, b, keeper, log, replica)
+		cause = err
+	}
+	// One rejoin per start: a disk that spoils every log must not use up replica ids.
+	if again := keeper.Again(cause); again != nil && local.Fault == nil {
+		return again
+	}
+	return err
+}
+
+// launch opens the data directory's replica of the metadata log. members are those of a log that the node has just been
+// admitted to. The caller must run the log that it returns.
+func (n *Node) launch(ctx context.Context, b *backends, keeper *identity.Keeper, members []consensus.Member) (*chain.Log, datadir.Replica, error) {
+	replica, err := datadir.ReplicaOf(b.dir.Path, Identity(n.cfg))
 	if err != nil {
 		return nil, replica, configError(err)
+	}
+	if replica.State == datadir.ReplicaNew && slices.Contains(membership.Founders(n.cfg.Cluster.Peers), n.cfg.Node.ID) {
+		members = n.founders()
 	}
 	b.tidy() // the last run may have ended before it could
 	logs, err := datadir.GenerationsOf(b.dir.Path)
@@ -66,6 +103,12 @@ func (n *Node) launch(ctx context.Context, b *backends) (*chain.Log, datadir.Rep
 			return nil, replica, errors.Join(configError(err), stopBackend(ctx, c.Current))
 		}
 	}
+	log := chain.New(c, n.log)
+	if c.Current != nil {
+		if err := keeper.CheckLog(ctx, log); err != nil {
+			return nil, replica, errors.Join(err, stopBackend(ctx, c.Current))
+		}
+	}
 	n.broker.Admin.Starting("the broker is starting")
-	return chain.New(c, n.log), replica, nil
+	return log, replica, nil
 }

@@ -5,7 +5,7 @@
 //
 //  1. Check the data directory and every address, without writing anything (preflight.go).
 //  2. Lock the data directory and open the admin listener (admin.go).
-//  3. Found or join the cluster if necessary, and launch the consensus plugin (launch.go).
+//  3. Found, resume, join or rejoin, as package identity decides (join.go), and launch the consensus plugin (launch.go).
 //  4. Run the broker.
 //
 // Package chain switches between backends. This package tells it which backend the config file chooses
@@ -35,6 +35,7 @@ import (
 	"github.com/quorate/quorate/core"
 	"github.com/quorate/quorate/core/chain"
 	"github.com/quorate/quorate/core/datadir"
+	"github.com/quorate/quorate/core/identity"
 	"github.com/quorate/quorate/core/loglet"
 	"github.com/quorate/quorate/core/wal/disk"
 )
@@ -45,6 +46,8 @@ type Options struct {
 	Version string
 	// UnsafeTruncate truncates damaged logs at the damage instead of refusing to start.
 	UnsafeTruncate bool
+	// Fault is that of the *identity.RestartError with which the previous Run ended.
+	Fault error
 	// InProcess, if set, runs in this process and without supervision, if the node starts with that backend.
 	// It exists to measure what the plugin process costs.
 	InProcess consensus.Backend
@@ -112,6 +115,9 @@ func New(cfg configs.Config, opts Options, log *slog.Logger) (*Node, error) {
 	return &Node{cfg: cfg, choice: newChoice(cfg), opts: opts, broker: broker, certs: certs, log: log}, nil
 }
 
+// Config returns the configuration, with the backends as they were last reloaded.
+func (n *Node) Config() configs.Config { return n.choice.get().cfg }
+
 // Readiness returns a handler that answers every request like /readyz of the admin listener.
 func (n *Node) Readiness() http.Handler { return http.HandlerFunc(n.broker.Admin.ServeReadiness) }
 
@@ -120,12 +126,20 @@ func Identity(cfg configs.Config) datadir.Identity {
 	return datadir.Identity{ClusterID: cfg.Cluster.ID, NodeID: cfg.Node.ID, Backend: cfg.Consensus.Backend, Incarnation: cfg.Consensus.Incarnation}
 }
 
-// Run runs the node until it fails or ctx ends. It returns nil after a clean stop.
+// identityAtStart also accepts a directory that has lost its metadata log, if other nodes may have one.
+func identityAtStart(cfg configs.Config) datadir.Identity {
+	id := Identity(cfg)
+	id.MayRejoin = cfg.Joinable()
+	return id
+}
+
+// Run runs the node until it fails or ctx ends. It returns nil after a clean stop. After an *identity.RestartError, the
+// caller should run a new Node.
 func (n *Node) Run(ctx context.Context) error {
 	if err := preflight(ctx, n.cfg); err != nil {
 		return err
 	}
-	dir, err := datadir.Open(n.cfg.Node.DataDir, Identity(n.cfg))
+	dir, err := datadir.Open(n.cfg.Node.DataDir, identityAtStart(n.cfg))
 	if err != nil {
 		return configError(err)
 	}
@@ -145,11 +159,7 @@ func (n *Node) Run(ctx context.Context) error {
 	n.broker.Controller.DiskIgnoresCase = dir.IgnoresCase()
 	err = n.withAdmin(ctx, func(ctx context.Context) error {
 		b := &backends{choice: n.choice, dir: dir, certs: n.certs, launched: n.opts.Launched, builtIn: n.opts.BuiltIn, log: n.log}
-		log, replica, err := n.launch(ctx, b)
-		if err != nil {
-			return err
-		}
-		return n.serve(ctx, b, log, replica)
+		return n.takePart(ctx, b)
 	})
 	if err == nil {
 		n.log.Info("stopped")
@@ -159,7 +169,7 @@ func (n *Node) Run(ctx context.Context) error {
 
 // serve runs the broker and supervises the backends. They stop last, because the broker
 // needs them to hand over its partitions.
-func (n *Node) serve(ctx context.Context, b *backends, log *chain.Log, replica datadir.Replica) error {
+func (n *Node) serve(ctx context.Context, b *backends, keeper *identity.Keeper, log *chain.Log, replica datadir.Replica) error {
 	supervised, stopBackends := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopBackends()
 	g, ctx := errgroup.WithContext(ctx)
@@ -179,7 +189,7 @@ func (n *Node) serve(ctx context.Context, b *backends, log *chain.Log, replica d
 		if err != nil {
 			return err
 		}
-		metadata.Topics = topics
+		metadata.Topics, metadata.Identity = topics, keeper
 		return n.runBroker(ctx, metadata, func() {
 			if err := b.dir.Reserve(); err != nil {
 				n.log.Warn("cannot reserve disk space for the next start, which may fail", "error", err)

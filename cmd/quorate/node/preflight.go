@@ -66,7 +66,7 @@ func peerSocket(d definition, listen string) socket {
 // preflight checks the data directory and briefly binds every address, so that problems are
 // reported before anything is started or written.
 func preflight(ctx context.Context, cfg configs.Config) error {
-	id := Identity(cfg)
+	id := identityAtStart(cfg)
 	if err := datadir.Check(cfg.Node.DataDir, id); err != nil {
 		return configError(err)
 	}

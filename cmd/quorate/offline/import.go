@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/core/datadir"
+	"github.com/quorate/quorate/core/identity"
 	"github.com/quorate/quorate/core/membership"
 	"github.com/quorate/quorate/core/metadata"
 	"github.com/quorate/quorate/core/replica"
@@ -121,6 +122,9 @@ func (o Runner) importInto(ctx context.Context, cfg configs.Config, had string, 
 		}
 		if err != nil {
 			return fmt.Errorf("import: %w", err)
+		}
+		if err := identity.ForgetLog(ctx, dir.Path); err != nil {
+			return err
 		}
 		if err := dir.Adopt(); err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/cmd/quorate/node"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/identity"
 	"github.com/quorate/quorate/core/membership"
 	"github.com/quorate/quorate/core/wal"
 )
@@ -17,7 +18,7 @@ import (
 func nodeError(err error) error {
 	_, misconfigured := errors.AsType[*node.ConfigError](err)
 	switch {
-	case misconfigured, membership.Excluded(err), isNewer(err), errors.Is(err, wal.ErrDamaged):
+	case misconfigured, membership.Excluded(err), errors.Is(err, identity.ErrRefused), isNewer(err), errors.Is(err, wal.ErrDamaged):
 		return cli.Exit(consensus.ExitConfig, err) // a restart would fail the same way
 	case errors.Is(err, wal.ErrFailed), diskFailed(err):
 		return cli.Exit(consensus.ExitStorage, err) // regardless of which component hit it
@@ -61,7 +62,7 @@ func WithExitCode(err error) error {
 func replaceAdvice(err error) string {
 	for _, damaged := range []error{consensus.ErrStorageFailed, consensus.ErrSnapshotInvalid, consensus.ErrDataIncompatible} {
 		if errors.Is(err, damaged) {
-			return "; if a file is damaged and a majority of the nodes is alive, move the data directory aside and start with cluster/join: true; otherwise see quorate consensus recover and quorate consensus snapshot restore"
+			return "; if a file is damaged and a majority of the nodes is alive, move consensus/ out of the data directory and start again; otherwise see quorate consensus recover and quorate consensus snapshot restore"
 		}
 	}
 	return ""

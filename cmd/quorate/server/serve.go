@@ -4,8 +4,10 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 
 	"github.com/spf13/cobra"
 
@@ -14,6 +16,7 @@ import (
 	"github.com/quorate/quorate/configs"
 	"github.com/quorate/quorate/consensus"
 	"github.com/quorate/quorate/consensus/host"
+	"github.com/quorate/quorate/core/identity"
 )
 
 // NewServe returns the serve command. tools is the command that runs the full quorate, for the greeting of --dev.
@@ -95,14 +98,26 @@ func serve(ctx context.Context, cfg configs.Config, src configs.Source, d *daemo
 	opts.Version, opts.Hangups, opts.DroppedLogLines = cli.Version(), d.hangups, d.stderr.Lost
 	opts.BuiltIn = Backends
 	opts.Launched = func(spec host.Spec, plugin consensus.Description) { warnUncertified(spec, plugin.Backend, log) }
-	n, err := node.New(cfg, opts, log)
-	if err != nil {
-		return nodeError(err)
+	for ctx.Err() == nil {
+		n, err := node.New(cfg, opts, log)
+		if err == nil {
+			err = runNode(ctx, n, src, log)
+		}
+		again, ok := errors.AsType[*identity.RestartError](err)
+		if !ok {
+			return nodeError(err)
+		}
+		log.Warn("starting again", "reason", again.Reason)
+		cfg, opts.Fault = n.Config(), again.Fault
 	}
+	return nil
+}
+
+func runNode(ctx context.Context, n *node.Node, src configs.Source, log *slog.Logger) error {
 	if configs.InContainer(src.Env) {
 		defer answerProbes(n.Readiness(), log)()
 	}
-	return nodeError(n.Run(ctx))
+	return n.Run(ctx)
 }
 
 // greeting returns a function that prints the first steps once a --dev node is serving.

@@ -1,0 +1,136 @@
+package identity
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"github.com/quorate/quorate/protocol"
+)
+
+const (
+	foundCall = "identity.found"
+	// foundingPrefix tells the incarnation of a founding from that of a recovery or restore.
+	foundingPrefix = "f-"
+)
+
+func newFounding() string { return foundingPrefix + randomID() }
+
+// founded reports whether the incarnation began with empty directories and a charter.
+func (o origin) founded() bool { return strings.HasPrefix(o.Incarnation, foundingPrefix) }
+
+// rebuilt reports whether the incarnation began with a recovery or restore.
+func (o origin) rebuilt() bool { return o.Incarnation != "" && !o.founded() }
+
+// seats are the directories of the founders. That of a founder who was absent is zero.
+type seats map[int32]uuid.UUID
+
+// charter is what the founders agree on, by single-decree Paxos (Lamport, "Paxos Made Simple", section 2.2).
+type charter struct {
+	Founding string `json:"founding"`
+	Seats    seats  `json:"seats"`
+}
+
+type ballot struct {
+	Round uint64 `json:"round"`
+	By    string `json:"by"` // random, so that no ballot is used twice, even after a crash
+}
+
+func (b ballot) less(c ballot) bool {
+	return cmp.Or(cmp.Compare(b.Round, c.Round), cmp.Compare(b.By, c.By)) < 0
+}
+
+// acceptor is a founder's durable part in the agreement.
+type acceptor struct {
+	Promised ballot   `json:"promised"`
+	Accepted ballot   `json:"accepted,omitzero"`
+	Charter  *charter `json:"charter,omitempty"`
+}
+
+// proposal asks for a promise, or with a charter for its acceptance.
+type proposal struct {
+	Ballot  ballot   `json:"ballot"`
+	Charter *charter `json:"charter,omitempty"`
+}
+
+func (a acceptor) after(p proposal) acceptor {
+	if p.Ballot.less(a.Promised) {
+		return a
+	}
+	if a.Promised = p.Ballot; p.Charter != nil {
+		a.Accepted, a.Charter = p.Ballot, p.Charter
+	}
+	return a
+}
+
+type vote struct {
+	acceptor
+	Directory uuid.UUID `json:"directory"`
+}
+
+// vote answers a proposal.
+func (w *witness) vote(ctx context.Context, p proposal) (v vote, err error) {
+	w.file.update(func(s *state) {
+		if s.Replica != 0 || s.Seats != nil {
+			err = protocol.Errorf(protocol.InvalidRequest, "node %d already belongs to a cluster", s.Node)
+			return
+		}
+		s.Vote = s.Vote.after(p)
+		v = vote{s.Vote, s.Directory}
+	})
+	if err != nil {
+		return v, err
+	}
+	return v, w.file.save(ctx)
+}
+
+var errNoAgreement = errors.New("the founders have not agreed yet")
+
+// proposer tries to get a charter chosen.
+type proposer struct {
+	founders []int32
+	ask      func(ctx context.Context, node int32, p proposal) (vote, error)
+	round    uint64 // the highest that it has seen
+}
+
+// propose runs one ballot among the founders that are present. The charter that it returns may be an earlier ballot's.
+func (p *proposer) propose(ctx context.Context, present []int32) (charter, error) {
+	p.round++
+	b := ballot{Round: p.round, By: randomID()}
+	promises, err := p.poll(ctx, present, proposal{Ballot: b})
+	if err != nil {
+		return charter{}, err
+	}
+	chosen, highest := charter{Founding: newFounding(), Seats: seats{}}, ballot{}
+	for _, node := range p.founders {
+		chosen.Seats[node] = promises[node].Directory
+	}
+	for _, node := range p.founders {
+		if v := promises[node]; v.Charter != nil && highest.less(v.Accepted) {
+			chosen, highest = *v.Charter, v.Accepted
+		}
+	}
+	_, err = p.poll(ctx, present, proposal{Ballot: b, Charter: &chosen})
+	return chosen, err
+}
+
+// poll returns the votes for a proposal, if they are a majority.
+func (p *proposer) poll(ctx context.Context, present []int32, ask proposal) (map[int32]vote, error) {
+	votes, failure := map[int32]vote{}, errNoAgreement
+	for _, node := range slices.Sorted(slices.Values(present)) {
+		v, err := p.ask(ctx, node, ask)
+		if err != nil {
+			failure = err
+		} else if p.round = max(p.round, v.Promised.Round); v.Promised == ask.Ballot {
+			votes[node] = v
+		}
+	}
+	if 2*len(votes) <= len(p.founders) {
+		return nil, failure
+	}
+	return votes, nil
+}

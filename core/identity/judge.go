@@ -1,0 +1,127 @@
+package identity
+
+import (
+	"fmt"
+	"slices"
+)
+
+// card is what a node tells a peer in a greeting, and in the answer to one.
+type card struct {
+	Cluster string `json:"cluster"`
+	origin
+	memory         // of itself; the history is durable
+	Address string `json:"address,omitempty"`
+	// Seen is its memory of the peer.
+	Seen memory `json:"seen,omitzero"`
+
+	Observer bool `json:"observer,omitempty"`
+	Running  bool `json:"running,omitempty"` // its consensus backends may be running
+	Led      bool `json:"led,omitempty"`     // it knows a leader of the metadata log
+	Retired  bool `json:"retired,omitempty"` // its replica will not be started again
+
+	Position position `json:"position,omitzero"`
+	// Lead is an early entry of the node's term, if it leads the metadata log.
+	Lead    position `json:"lead,omitzero"`
+	Members members  `json:"members,omitempty"`
+	Seats   seats    `json:"seats,omitempty"`
+	// Founders are the nodes with which it would found a cluster, if its directory is empty.
+	Founders []int32 `json:"founders,omitempty"`
+}
+
+// standing is what a node makes of a peer.
+type standing int
+
+const (
+	unasked  standing = iota
+	silent            // it may be running
+	down              // nothing listens, so it will greet this node before it starts a backend
+	earlier           // its release has no identities
+	empty             // its directory, or this node's, has no replica
+	foreign           // it belongs to another founding
+	outdated          // its directory is an older copy, or was replaced
+	diverged          // it is part of a working cluster that has lost what this node has
+	current
+)
+
+func (s standing) answered() bool { return s > down }
+
+// judge returns the standing of peer in the eyes of self. self.Seen must date from before peer made its card, because a
+// card that was overtaken on its way looks like an older copy's.
+func judge(self, peer card) standing {
+	seen := self.Seen
+	switch {
+	case self.Replica == 0 || peer.Replica == 0:
+		return empty
+	case areForeign(self, peer):
+		return foreign
+	case peer.Retired || isReplaced(self, peer):
+		return outdated
+	case seen.Node == peer.Node && seen.Replica == peer.Replica && !peer.History.includes(seen.History):
+		return judgeCopy(self, peer)
+	case peer.Lead.displaces(self.Position) && speaksFor(peer, self):
+		return diverged
+	}
+	return current
+}
+
+// areForeign reports whether two nodes belong to different clusters. If neither has a founding yet, they do when each
+// remembers another directory in the other's place.
+func areForeign(a, b card) bool {
+	if a.Cluster != b.Cluster || a.differs(b.origin) {
+		return true
+	}
+	mistakes := func(a, b card) bool { return a.Seen.Node == b.Node && a.Seen.Directory != b.Directory }
+	proven := a.Incarnation != "" || a.Founding != "" && b.Founding != ""
+	return !proven && mistakes(a, b) && mistakes(b, a) && (a.Seen.Replica == b.Replica || b.Seen.Replica == a.Replica)
+}
+
+// isReplaced reports whether self knows peer's node with a later replica, or its replica in another directory.
+func isReplaced(self, peer card) bool {
+	if seen := self.Seen; seen.Node == peer.Node && (seen.Replica > peer.Replica || seen.Replica == peer.Replica && seen.Directory != peer.Directory) {
+		return true
+	}
+	later := func(m member) bool { return m.Node == peer.Node && m.Replica > peer.Replica }
+	return !peer.Observer && !self.Members.has(peer.Replica) && slices.ContainsFunc(self.Members, later)
+}
+
+// judgeCopy judges a peer that runs on an older copy. Once the copy has helped a cluster to continue without self, it is
+// too late to take it out: self is then the one that does not fit.
+func judgeCopy(self, peer card) standing {
+	from, led := peer.History.fork(self.Seen.History)
+	switch {
+	case peer.Observer || !led && !peer.Led || self.Led && !self.Observer || !speaksFor(peer, self):
+		return outdated
+	case self.Position.Index > from:
+		return diverged
+	}
+	return current // the copy had all that self has
+}
+
+// speaksFor reports whether peer's majority is one that self has to accept. A copy from before the cluster grew can have
+// a majority of its own.
+func speaksFor(peer, self card) bool {
+	if self.Observer {
+		return len(peer.Members.voters()) >= len(self.Members.voters())
+	}
+	return peer.Members.has(self.Replica)
+}
+
+// accusation returns why self must give up its replica, given a peer's card, or "".
+func accusation(self, peer card) string {
+	switch {
+	case self.Retired || judge(peer, self) != outdated:
+		return ""
+	case peer.Observer && self.Members.onlyVoter(self.Replica):
+		return "" // there is no better log to copy; the observer refuses to follow this one
+	case !isReplaced(peer, self):
+		return fmt.Sprintf("this data directory is an old copy: node %d has seen replica %d in a later state", peer.Node, self.Replica)
+	case peer.Seen.Replica == self.Replica && peer.Seen.Directory != self.Directory:
+		return fmt.Sprintf("node %d knows replica %d with data directory %s, but this one is %s", peer.Node, self.Replica, peer.Seen.Directory, self.Directory)
+	}
+	return fmt.Sprintf("node %d knows this node with a later replica than %d", peer.Node, self.Replica)
+}
+
+// supersedes reports whether m is a later state of a node than old.
+func (m memory) supersedes(old memory) bool {
+	return m.Replica > old.Replica || m.Replica == old.Replica && m.Directory == old.Directory && m.History.includes(old.History)
+}

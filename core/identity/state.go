@@ -1,0 +1,115 @@
+package identity
+
+import (
+	"cmp"
+	"encoding/hex"
+	"maps"
+	"slices"
+
+	"github.com/google/uuid"
+)
+
+// maxPeers bounds the nodes that a node remembers.
+const maxPeers = 4096
+
+// state is the content of the file. docs/formats/identity.md describes the fields.
+type state struct {
+	Version   int       `json:"version"`
+	Node      int32     `json:"node"`
+	Directory uuid.UUID `json:"directory"`
+	origin
+	Replica uint64  `json:"replica,omitempty"`
+	Former  uint64  `json:"former,omitempty"`
+	History history `json:"history"`
+
+	Position position `json:"position,omitzero"`
+	StoredBy string   `json:"stored_by,omitempty"`
+
+	Members members          `json:"members,omitempty"`
+	Peers   map[int32]memory `json:"peers,omitempty"`
+
+	Seats  seats    `json:"seats,omitempty"`
+	Vote   acceptor `json:"vote,omitzero"`
+	Beside bool     `json:"beside,omitempty"`
+
+	Retired  string `json:"retired,omitempty"`
+	Stranded string `json:"stranded,omitempty"`
+}
+
+// origin tells clusters of the same name apart.
+type origin struct {
+	// Incarnation is what the consensus backends know. It is empty in a cluster that an earlier release founded.
+	Incarnation string `json:"incarnation,omitempty"`
+	// Founding is the random id of the cluster, or empty while this node does not know it.
+	Founding string `json:"founding,omitempty"`
+}
+
+func (o origin) differs(p origin) bool {
+	return o.Incarnation != p.Incarnation || o.Founding != "" && p.Founding != "" && o.Founding != p.Founding
+}
+
+func (o origin) name() string { return cmp.Or(o.Incarnation, o.Founding, "unnamed") }
+
+// memory is the latest state in which a node has seen a peer.
+type memory struct {
+	Node      int32     `json:"node"`
+	Directory uuid.UUID `json:"directory"`
+	Replica   uint64    `json:"replica"` // 0: the directory is empty, or the peer was never seen
+	History   history   `json:"history"`
+}
+
+// member is a replica of the metadata log.
+type member struct {
+	Node    int32  `json:"node"`
+	Replica uint64 `json:"replica"`
+	Voter   bool   `json:"voter,omitempty"`
+	Address string `json:"address,omitempty"` // of the node's cluster listener
+}
+
+type members []member
+
+func (ms members) has(replica uint64) bool {
+	return slices.ContainsFunc(ms, func(m member) bool { return m.Replica == replica })
+}
+
+func (ms members) voters() members {
+	return slices.DeleteFunc(slices.Clone(ms), func(m member) bool { return !m.Voter })
+}
+
+// onlyVoter reports whether there is no majority without a replica, whichever nodes run.
+func (ms members) onlyVoter(replica uint64) bool {
+	voters := ms.voters()
+	return len(voters) == 1 && voters.has(replica)
+}
+
+// enter forgets what describes another incarnation of the cluster.
+func (s *state) enter(incarnation string) {
+	if s.Incarnation != incarnation {
+		*s = state{Version: s.Version, Node: s.Node, Directory: s.Directory, Replica: s.Replica, History: s.History}
+		s.Incarnation = incarnation
+	}
+}
+
+// become forgets what describes another replica.
+func (s *state) become(replica uint64) {
+	if s.Replica != replica {
+		s.Former, s.Replica = cmp.Or(s.Former, s.Replica), replica
+		s.Position, s.StoredBy, s.Retired, s.Vote, s.Beside = position{}, "", "", acceptor{}, false
+	}
+}
+
+// remember replaces the memory of a peer.
+func (s *state) remember(m memory) {
+	if _, known := s.Peers[m.Node]; known || len(s.Peers) < maxPeers {
+		peers := make(map[int32]memory, len(s.Peers)+1)
+		maps.Copy(peers, s.Peers)
+		peers[m.Node] = m
+		s.Peers = peers
+	}
+}
+
+// randomID returns 16 hexadecimal digits.
+func randomID() string {
+	id := uuid.New()
+	return hex.EncodeToString(id[8:])
+}
