@@ -159,6 +159,19 @@ tests:
             exp_annotations:
               summary: a disk of a has only 4% free
               action: Free some space now. The node stops when the disk is full.
+  - name: records lie aside until they are removed
+    interval: 1m
+    input_series:
+      - {series: 'quorate_aside_entries{instance="a"}', values: 0 2 2 0}
+    alert_rule_test:
+      - alertname: QuorateRecordsAside
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warn, instance: a}
+            exp_annotations:
+              summary: a has set records aside, which may be their only copy
+              action: "`quorate aside list` says why. Produce again what is missing, then remove the entries."
+      - {alertname: QuorateRecordsAside, eval_time: 3m, exp_alerts: []}
   - name: a group falls behind, as two nodes report
     interval: 1m
     input_series:

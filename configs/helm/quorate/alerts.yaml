@@ -103,6 +103,12 @@ groups:
         annotations:
           summary: "a disk of {{ $labels.instance }} has only {{ $value | humanizePercentage }} free"
           action: Free some space now. The node stops when the disk is full.
+      - alert: QuorateRecordsAside
+        expr: quorate_aside_entries > 0
+        labels: {severity: warn}
+        annotations:
+          summary: "{{ $labels.instance }} has set records aside, which may be their only copy"
+          action: "`quorate aside list` says why. Produce again what is missing, then remove the entries."
       - alert: QuorateConsumerLag
         # The age already says for how long a group has been behind; the range ignores a moment's lag on old records.
         expr: max without (instance) (min_over_time(quorate_consumergroup_lag_seconds[5m])) > 600
