@@ -42,6 +42,12 @@ func randomSeeds(text string) suite { return suite{"TestSeeds", []string{"-only"
 // sweep is the cases of the sweep whose description contains a text.
 func sweep(text string) suite { return suite{"TestSweep", []string{"-sweep", "-only", text}} }
 
+// disks is the runs with bad disks whose description contains a text.
+func disks(text string) suite { return suite{"TestDisks", []string{"-disks", "-only", text}} }
+
+// TestDisks founds clusters, and then empties, rolls back, swaps and corrupts their disks.
+func TestDisks(t *testing.T) { disks(*only).run(t, *from, *seeds) }
+
 func TestSeeds(t *testing.T) { randomSeeds(*only).run(t, *from, *seeds) }
 
 // TestSweep interrupts a switch of backends and a move of topics at each step with each fault, and wishes each kind of bad backend.

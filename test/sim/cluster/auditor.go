@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"cmp"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -18,10 +19,11 @@ import (
 type auditor struct {
 	c *cluster
 
-	mu      shim.Mutex // held while the disks are read
-	history []position // by index; the first stands for the empty log
-	freeze  freeze     // the latest one
-	aborted time.Time  // when the latest switch was given up
+	mu       shim.Mutex // held while the disks are read
+	history  []position // by index; the first stands for the empty log
+	founding string     // of the cluster that the history belongs to
+	freeze   freeze     // the latest one
+	aborted  time.Time  // when the latest switch was given up
 }
 
 // position is an entry, and the image after it.
@@ -33,6 +35,24 @@ type position struct {
 
 func newAuditor(c *cluster) *auditor {
 	return &auditor{c: c, history: []position{{image: metadata.Empty()}}}
+}
+
+// follows reports whether a process belongs to the cluster. Only bad disks may be of another founding.
+func (a *auditor) follows(p *process) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.founding = cmp.Or(a.founding, p.founding)
+	if a.founding != p.founding && !p.m.spoiled.Load() {
+		a.c.history.violate(oneFounding, anyPartition, "%v belongs to founding %s, and another node to %s", p.m, p.founding, a.founding)
+	}
+	return a.founding == p.founding && !a.c.history.excused.Load()
+}
+
+// forget prepares for a new cluster on the same machines.
+func (a *auditor) forget() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.founding, a.history = "", a.history[:1]
 }
 
 // newest returns the newest image that any broker can have.
@@ -114,7 +134,7 @@ func (a *auditor) audit(before, after *metadata.Image) {
 		if was == nil || reflect.DeepEqual(was, is) {
 			continue
 		}
-		a.c.trace.add("metadata", p, "partition %d has leader %d in epoch %d, ISR %v, replicas %v, slot %+v", p, is.Leader, is.LeaderEpoch, is.ISR, is.Replicas, is.Slot)
+		a.c.trace.add("metadata", p, "partition %d has leader %d in epoch %d, ISR %v, ELR %v, replicas %v, slot %+v", p, is.Leader, is.LeaderEpoch, is.ISR, is.ELR, is.Replicas, is.Slot)
 		if is.LeaderEpoch < was.LeaderEpoch {
 			a.c.history.violate(offsetsGrow, p, "the epoch of partition %d falls from %d to %d", p, was.LeaderEpoch, is.LeaderEpoch)
 		}
@@ -122,11 +142,22 @@ func (a *auditor) audit(before, after *metadata.Image) {
 			a.c.history.led(p, is.LeaderEpoch, is.Leader)
 		}
 		for _, m := range a.c.all() {
-			// On a loglet the ISR only informs: the backend's log holds what a member has not applied.
-			if id := int32(m.host); !was.OnLoglet() && slices.Contains(was.ISR, id) || !is.OnLoglet() && slices.Contains(is.ISR, id) {
+			if m.mustBeComplete(is) || !m.spoiled.Load() && m.mustBeComplete(was) {
 				a.auditReplica(m, p)
 			}
 		}
+	}
+}
+
+// mustBeComplete reports whether the metadata relies on a machine to have every committed record.
+func (m *machine) mustBeComplete(p *metadata.Partition) bool {
+	switch id := int32(m.host); {
+	case p.OnLoglet(): // the backend's log holds what a member has not applied
+		return false
+	case !m.spoiled.Load():
+		return slices.Contains(p.Candidates(), id)
+	default:
+		return !m.c.plan.mishap.is(rots|blocks) && p.Leader != metadata.NoLeader && slices.Contains(p.ISR, id)
 	}
 }
 
@@ -139,6 +170,6 @@ func (a *auditor) auditReplica(m *machine, p int32) {
 		a.c.history.violate(inSyncIsComplete, p, "partition %d is unreadable on %v: %v", p, m, err)
 	}
 	if offset, lost, ok := a.c.history.firstMissing(p, log); ok {
-		a.c.history.violate(inSyncIsComplete, p, "%v is in the ISR of partition %d without %q at offset %d", m, p, lost.value, offset)
+		a.c.history.violate(inSyncIsComplete, p, "%v is in the ISR or ELR of partition %d without %q at offset %d", m, p, lost.value, offset)
 	}
 }

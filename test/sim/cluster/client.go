@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -51,6 +52,9 @@ func (c *client) pause(ctx context.Context, most time.Duration) bool {
 func call[Response kmsg.Response](ctx context.Context, c *client, broker int32, version int16, req kmsg.Request) (Response, error) {
 	req.SetVersion(version)
 	resp := req.ResponseKind().(Response) //nolint:errcheck // a mismatch is a bug in the caller
+	if broker > 0 && c.net.refusesClients[broker].Load() {
+		return resp, syscall.ECONNREFUSED
+	}
 	if c.conns[broker] == nil {
 		ctx, cancel := context.WithTimeout(ctx, retransmission)
 		defer cancel()

@@ -92,6 +92,11 @@ func run(ctx context.Context, s seed, p plan, w io.Writer, verbose bool) error {
 // nothing.
 func (c *cluster) exercise(ctx context.Context) {
 	o := operator{c.newClient(ctx, "operator")}
+	var incident *incident
+	if c.plan.mishap != nil {
+		incident = c.newIncident(ctx)
+		incident.found(ctx)
+	}
 	o.insist(ctx, o.createTopics)
 	o.insist(ctx, o.allInSync)
 	o.admitGuest(ctx)
@@ -120,10 +125,14 @@ func (c *cluster) exercise(ctx context.Context) {
 			_ = o.shuffle(ctx) // like any request, it may fail
 		}
 	})
-	if switches {
+	edits := switches || incident != nil && o.rand.IntN(2) == 0
+	if edits {
 		clients.Go(func() { e.run(faulty) })
 	}
+	recovers := true
 	switch {
+	case incident != nil:
+		recovers = incident.run(ctx, s)
 	case c.plan.trial != nil && moves:
 		c.plan.trial.move(ctx, mover)
 	case c.plan.trial != nil:
@@ -136,6 +145,9 @@ func (c *cluster) exercise(ctx context.Context) {
 	}
 	calm()
 	clients.Wait()
+	if !recovers {
+		return
+	}
 
 	if moves {
 		o.insist(ctx, o.converged)
@@ -144,7 +156,7 @@ func (c *cluster) exercise(ctx context.Context) {
 	if switches || moves {
 		s.restartAll(ctx)
 	}
-	if switches {
+	if edits {
 		e.insist(ctx, e.checkChanges)
 	}
 	o.insist(ctx, o.converged)

@@ -15,6 +15,7 @@ var (
 	from    = flag.Uint64("from", 1, "first seed")
 	seeds   = flag.Uint64("seeds", 0, "number of seeds to run")
 	sweep   = flag.Bool("sweep", false, "run cases of the sweep instead of seeds")
+	disks   = flag.Bool("disks", false, "run the series with bad disks instead of seeds")
 	only    = flag.String("only", "", "skip the runs whose description lacks this text")
 	verbose = flag.Bool("trace", false, "print the whole trace of every seed")
 )
@@ -22,6 +23,9 @@ var (
 func describe(number uint64) string {
 	if *sweep {
 		return trialOf(number).String()
+	}
+	if *disks {
+		return diskPlan(seed(number)).String()
 	}
 	return newPlan(seed(number)).String()
 }
@@ -33,6 +37,9 @@ func TestSimulation(t *testing.T) {
 	run, random := Run, func(number uint64) uint64 { return number }
 	if *sweep {
 		run, random = Sweep, func(number uint64) uint64 { return uint64(trialOf(number).seed) }
+	}
+	if *disks {
+		run = Disks
 	}
 	// Collecting garbage only between seeds keeps the collector from reordering goroutines.
 	debug.SetGCPercent(-1)

@@ -33,19 +33,14 @@ type drive struct {
 }
 
 func newDrive() *drive {
-	d := &drive{}
-	d.erase()
-	return d
-}
-
-func (d *drive) erase() {
-	d.FS = disktest.New()
+	d := &drive{FS: disktest.New()}
 	d.Fail = func(op, _ string) error {
 		if op == "sync" && d.broken.left() > 0 && !d.failed.Swap(true) {
 			return syscall.EIO
 		}
 		return nil
 	}
+	return d
 }
 
 // mount returns the drive as a process sees it. Its syncs stop waiting when alive ends.

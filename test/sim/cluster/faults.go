@@ -91,7 +91,8 @@ type plan struct {
 	switching bool       // an operator keeps changing the wished backend
 	ambushes  []ambush
 	moves     moves
-	trial     *trial // replaces the faults and the switching in a run of the sweep
+	trial     *trial  // replaces the faults and the switching in a run of the sweep
+	mishap    *mishap // likewise in the series of Disks
 }
 
 // String returns the description that -only searches.
@@ -99,6 +100,9 @@ func (p plan) String() string {
 	text := "on one backend"
 	if p.switching {
 		text = "with switches"
+	}
+	if p.mishap != nil {
+		text = p.mishap.text
 	}
 	for _, part := range []struct {
 		applies bool

@@ -27,32 +27,21 @@ const (
 type generations struct {
 	host int
 
-	mu          sync.Mutex
+	mu      sync.Mutex
+	wished  *backend
+	reloads uint64
+	place
+}
+
+// place is the part of generations that is in the data directory.
+type place struct {
 	standing    standing
+	incarnation string
 	replicaID   uint64
 	members     map[int32]string // an observer's sources
 	first       *backend         // it keeps the configured port
-	wished      *backend
-	reloads     uint64
 	state       chain.State
 	directories map[uint64]*directory // by generation; nil once it is discarded
-}
-
-func newGenerations(p plan, host int) *generations {
-	g := &generations{host: host, replicaID: uint64(host), wished: p.backends[0], directories: map[uint64]*directory{}}
-	if host == guestHost {
-		return g
-	}
-	first := chain.Generation{Backend: p.backends[0].name}
-	for id := 1; id <= brokers; id++ {
-		member := consensus.Member{ReplicaID: uint64(id), BrokerID: int32(id), Address: address(id, peerPort).String(), Role: consensus.Voter}
-		if id == p.learner {
-			member.Role = consensus.LearnerMember
-		}
-		first.Members = append(first.Members, member)
-	}
-	g.standing, g.first, g.state = seated, p.backends[0], chain.State{Current: first}
-	return g
 }
 
 func (g *generations) load() (chain.State, standing) {

@@ -24,10 +24,10 @@ const (
 type standing int
 
 const (
-	observing standing = iota
-	joining            // it has a replica, and has yet to ask for its vote
+	blank standing = iota // its disk is empty
+	observing
+	joining // it has a replica, and has yet to ask for its vote
 	seated
-	blank // it has lost its disk, and has no replica id yet
 )
 
 // all returns the machines and the guest, if there is one.

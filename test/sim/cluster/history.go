@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/protocol/record"
@@ -41,6 +42,11 @@ const (
 	logletsAreRemoved   invariant = "unused loglets are removed"
 	deletedStaysGone    invariant = "deleted records stay deleted"
 	transactionsHold    invariant = "transactions are atomic"
+
+	oneFounding      invariant = "there is one founding"
+	goodDisksResume  invariant = "good disks keep their replicas"
+	othersServe      invariant = "two good disks serve"
+	survivorsAreKept invariant = "surviving copies are kept"
 )
 
 // violation is a broken invariant.
@@ -109,7 +115,8 @@ type partitionHistory struct {
 
 // history checks observations against each other, and ends the run at the first violation.
 type history struct {
-	abort func(error)
+	abort   func(error)
+	excused atomic.Bool // too many disks are bad for the promises to hold
 
 	mu         sync.Mutex
 	partitions [partitions]partitionHistory
@@ -117,14 +124,26 @@ type history struct {
 
 func newHistory(abort func(error)) *history {
 	h := &history{abort: abort}
-	for p := range h.partitions {
-		h.partitions[p] = partitionHistory{promises: map[int64]promise{}, leaders: map[int32]int32{}, writers: map[string]int32{}, committed: -1}
-	}
+	h.forget()
 	return h
 }
 
+func (h *history) forget() {
+	for p := range h.partitions {
+		h.partitions[p] = partitionHistory{promises: map[int64]promise{}, leaders: map[int32]int32{}, writers: map[string]int32{}, committed: -1}
+	}
+}
+
 func (h *history) violate(i invariant, partition int32, format string, args ...any) {
-	h.abort(&violation{i, partition, fmt.Sprintf(format, args...)})
+	if !h.excused.Load() {
+		h.abort(&violation{i, partition, fmt.Sprintf(format, args...)})
+	}
+}
+
+func (h *history) hasPromised(p int32, e entry) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.partitions[p].promises[e.offset].value == e.value
 }
 
 // promised records that a value was acknowledged or consumed at an offset.

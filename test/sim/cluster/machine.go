@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -18,6 +19,7 @@ import (
 	"github.com/quorate/quorate/consensus/sdk/watched"
 	"github.com/quorate/quorate/core"
 	"github.com/quorate/quorate/core/chain"
+	"github.com/quorate/quorate/core/identity"
 	"github.com/quorate/quorate/test/sim/shim"
 )
 
@@ -38,6 +40,10 @@ type machine struct {
 	logletsLagging period // they deliver no entries of loglets
 	disturbed      period // a fault may get the broker fenced
 	powerLost      atomic.Bool
+	held           atomic.Bool             // the operator keeps the broker from starting
+	busy           atomic.Bool             // a process runs, or is winding down
+	spoiled        atomic.Bool             // a mishap has struck its disk
+	fault          error                   // why the next process must give up its replica
 	doomed         atomic.Bool             // its disk is replaced before the next start
 	recovered      atomic.Bool             // the latest process has replayed its commit log
 	process        atomic.Pointer[process] // the latest one
@@ -48,6 +54,7 @@ type process struct {
 	*shim.Process
 	m         *machine
 	replicaID uint64
+	founding  string
 	carriers  ailments        // of all its plugins for topics
 	alive     context.Context // ends when it is killed
 	terminate func()          // like SIGTERM
@@ -71,7 +78,9 @@ func newMachine(c *cluster, host int) *machine {
 		cfg.Consensus.Role = c.plan.guest
 	}
 	maps.Copy(cfg.Kafka, c.plan.settings)
-	return &machine{c: c, host: host, cfg: cfg, drive: newDrive(), stored: newGenerations(c.plan, host), groups: newGroupStore()}
+	m := &machine{c: c, host: host, cfg: cfg, drive: newDrive(), stored: &generations{host: host, wished: c.plan.backends[0]}, groups: newGroupStore()}
+	m.held.Store(c.plan.mishap != nil && host != guestHost)
+	return m
 }
 
 func (m *machine) String() string { return fmt.Sprintf("broker %d", m.host) }
@@ -80,7 +89,7 @@ func (m *machine) String() string { return fmt.Sprintf("broker %d", m.host) }
 func (m *machine) run(ctx context.Context) {
 	r := m.c.seed.stream(m.String())
 	for sleep(ctx, m.down.left()+between(r, restartDelay/2, restartDelay)) {
-		if m.down.left() > 0 {
+		if m.down.left() > 0 || m.held.Load() {
 			continue
 		}
 		if m.doomed.Swap(false) {
@@ -95,16 +104,29 @@ func (m *machine) run(ctx context.Context) {
 		m.c.trace.add(m.String(), anyPartition, "starts")
 		if err := m.runBroker(ctx); err != nil {
 			m.c.trace.add(m.String(), anyPartition, "exits: %v", err)
-			if !m.drive.failed.Load() {
-				m.c.history.violate(brokersStayUp, anyPartition, "%v exited although its disk works: %v", m, err)
-			}
+			m.exited(err)
 		}
+	}
+}
+
+func (m *machine) exited(err error) {
+	again, restarts := errors.AsType[*identity.RestartError](err)
+	switch excused := m.spoiled.Load() || m.c.history.excused.Load(); {
+	case excused && restarts:
+		m.fault = again.Fault
+	case excused && errors.Is(err, identity.ErrRefused):
+		m.down.extend(time.Second)
+	case !m.drive.failed.Load():
+		m.down.extend(time.Second)
+		m.c.history.violate(brokersStayUp, anyPartition, "%v exited although its disk works: %v", m, err)
 	}
 }
 
 // runBroker runs one process. Goroutines cannot be killed, so a killed process loses its
 // network, disk, plugins and log output at once, and then winds down unobserved.
 func (m *machine) runBroker(ctx context.Context) error {
+	m.busy.Store(true)
+	defer m.busy.Store(false)
 	alive, die := context.WithCancel(context.WithoutCancel(ctx))
 	running, terminate := context.WithCancel(alive)
 	p := &process{Process: shim.NewProcess(ctx, m.String()), m: m, alive: alive, terminate: terminate}
@@ -132,34 +154,47 @@ func (m *machine) runBroker(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err = p.identify(running, sockets, log); err == nil {
-		err = p.serve(running, n, log)
-	} else if running.Err() != nil {
-		return nil
+	if err := p.takePart(running, n, log); !killed.Load() {
+		return err
 	}
-	if killed.Load() {
-		return nil
+	return nil
+}
+
+// takePart finds the disk's place in the cluster, and runs the broker there.
+func (p *process) takePart(ctx context.Context, n *node.Node, log *slog.Logger) error {
+	local := seat{p}.local(p.m.fault)
+	p.m.fault = nil
+	keeper, err := n.Enter(ctx, seat{p}, local)
+	if err != nil && ctx.Err() != nil {
+		return nil //nolint:nilerr // it was told to stop
+	}
+	if err != nil {
+		return err
+	}
+	defer keeper.Close(ctx)
+	p.replicaID, p.founding = p.m.stored.replicaID, p.m.stored.incarnation
+	err = p.serve(ctx, n, keeper, log)
+	if again := keeper.Again(err); again != nil {
+		return again
 	}
 	return err
 }
 
 // checkLogged notices a member that has given up. The cluster would recover, and so hide the cause.
 func (m *machine) checkLogged(message string) {
-	if strings.HasPrefix(message, "cannot apply a loglet") && !m.drive.failed.Load() {
+	if strings.HasPrefix(message, "cannot apply a loglet") && !m.drive.failed.Load() && !m.spoiled.Load() {
 		m.c.history.violate(membersKeepApplying, anyPartition, "%v cannot apply a loglet although its disk works", m)
 	}
 }
 
 // serve runs the broker and its metadata log, which stops last.
-func (p *process) serve(ctx context.Context, n *node.Node, log *slog.Logger) error {
+func (p *process) serve(ctx context.Context, n *node.Node, keeper *identity.Keeper, log *slog.Logger) error {
 	state, standing := p.m.stored.load()
 	var current chain.Backend
 	if standing != observing {
 		mode := consensus.OpenRecover
 		if standing == joining {
 			mode = consensus.OpenJoin
-		} else if state.Current.Number == 0 {
-			mode = consensus.OpenBootstrap
 		}
 		var err error
 		if current, err = p.Launch(p.alive, state.Current, mode); err != nil {
@@ -170,9 +205,17 @@ func (p *process) serve(ctx context.Context, n *node.Node, log *slog.Logger) err
 		BrokerID: int32(p.m.host), ReplicaID: p.replicaID, Node: p, State: state, Current: current,
 		PrepareTimeout: prepareTimeout, FreezeTimeout: freezeTimeout, RetryPause: retryPause,
 	}, log)
+	if current != nil {
+		if err := keeper.CheckLog(ctx, metadata); err != nil {
+			return err
+		}
+	}
 	w := &witness{Client: metadata, chain: metadata, m: p.m}
 	p.metadata.Store(w)
-	replica := core.MetadataLog{Client: w, Chain: metadata, ReplicaID: p.replicaID, Topics: topicNode{p}}
+	replica := core.MetadataLog{Client: w, Chain: metadata, ReplicaID: p.replicaID, Topics: topicNode{p}, Identity: keeper, Incarnation: p.founding}
+	if !p.m.c.auditor.follows(p) {
+		replica.Client = metadata
+	}
 	if standing != seated {
 		replica.Settled = func() error { return p.record(func() { p.m.stored.standing = seated }) }
 	}

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -28,8 +29,9 @@ func address(host, port int) *net.TCPAddr {
 // network behaves like TCP: each connection keeps its order, and a cut link delays data until
 // it heals. Connections then resume one by one, so old requests can arrive after newer ones.
 type network struct {
-	seed seed
-	cut  [guestHost + 1][guestHost + 1]period // indexed by sending and receiving host
+	seed           seed
+	cut            [guestHost + 1][guestHost + 1]period // indexed by sending and receiving host
+	refusesClients [guestHost + 1]atomic.Bool
 
 	mu        sync.Mutex // also guards all connections
 	listeners map[string]*listener

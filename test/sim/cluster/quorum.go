@@ -29,7 +29,7 @@ func (q *quorum) reach(p *plugin) (peers []*plugin) {
 	}
 	for _, member := range p.dir.last().members.Members {
 		for _, other := range q.plugins {
-			listens := other.id() == member.ReplicaID && other.address == member.Address
+			listens := other.id() == member.ReplicaID && other.address == member.Address && other.owner.founding == p.owner.founding
 			if other != p && listens && other.group == p.group && other.generation == p.generation && other.responsive() && q.net.connected(p.m.host, other.m.host) {
 				peers = append(peers, other)
 			}

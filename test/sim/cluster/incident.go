@@ -1,0 +1,211 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+const (
+	// together is the longest pause between the starts of nodes that are started together.
+	together = time.Second
+	// apart is longer than any node waits for another.
+	apart = 10 * time.Second
+	// copyAge is the least age of an older copy. A broker records its progress with each checkpoint.
+	copyAge = 1500 * time.Millisecond
+)
+
+// incident is the operator under whom the plan's mishap happens.
+type incident struct {
+	*client
+	*mishap
+	victims    []*machine
+	partition  target // that a mishap of one partition strikes
+	replicated int64  // every replica of it has the records before this offset
+	// The disks by host: of an earlier founding, from a while before the mishap, and from just before it.
+	strangers, older, latest map[int]volume
+}
+
+func (c *cluster) newIncident(ctx context.Context) *incident {
+	i := &incident{client: c.newClient(ctx, "caretaker"), mishap: c.plan.mishap}
+	i.victims = i.shuffled(c.machines)[:i.mishap.victims]
+	i.partition = oneOf(i.rand, target{topic, 0}, target{topic, 1}, target{offsetsTopic, 0})
+	return i
+}
+
+// found starts the empty machines in any order, and interrupts some.
+func (i *incident) found(ctx context.Context) {
+	if i.is(needsStranger) {
+		i.start(ctx, i.machines, together)
+		i.insist(ctx, operator{i.client}.createTopics)
+		for range 8 { // so that its log would outrank the next cluster's
+			i.quorum.depose(false)
+			sleep(ctx, time.Second)
+		}
+		i.stop(ctx, i.machines, time.Millisecond)
+		i.strangers = i.copyVolumes()
+		for _, m := range i.machines {
+			i.empty(m)
+		}
+		i.auditor.forget()
+		i.history.forget()
+	}
+	for _, m := range i.shuffled(i.machines) {
+		i.start(ctx, []*machine{m}, oneOf(i.rand, 150*time.Millisecond, together, apart))
+		if i.rand.IntN(3) == 0 {
+			i.stop(ctx, []*machine{m}, time.Millisecond)
+			i.start(ctx, []*machine{m}, time.Millisecond)
+		}
+	}
+}
+
+// prepare lets the cluster work, copies its disks, and lets it work again.
+func (i *incident) prepare(ctx context.Context, s *switcher, inspector *inspector) {
+	o := operator{i.client}
+	if i.rand.IntN(4) == 0 {
+		s.choose(ctx, i.plan.backends[1])
+		s.insist(ctx, s.settled)
+	}
+	sleep(ctx, between(i.rand, time.Second, 2*time.Second))
+	if entries, err := i.machines[0].drive.entries(i.partitionDir()); err == nil {
+		i.replicated = int64(len(entries))
+	}
+	var resting []*machine
+	if i.is(outdates|fatal) && i.rand.IntN(2) == 0 {
+		resting = i.victims
+	}
+	i.stop(ctx, resting, time.Millisecond)
+	i.older = i.copyVolumes()
+	i.start(ctx, resting, time.Millisecond)
+	o.insist(ctx, o.allInSync)
+	if i.is(fatal) {
+		inspector.insist(ctx, inspector.addTopic)
+	}
+	sleep(ctx, between(i.rand, copyAge, 2*copyAge))
+}
+
+// run reports whether the cluster is expected to recover.
+func (i *incident) run(ctx context.Context, s *switcher) bool {
+	inspector := &inspector{client: i.newClient(ctx, "inspector")}
+	defer i.excuse()()
+	i.prepare(ctx, s, inspector)
+	var stopped []*machine
+	if !i.is(strikesRunning) {
+		stopped = oneOf(i.rand, i.victims, i.all(), i.all(), i.all())
+	}
+	if i.stop(ctx, stopped, oneOf(i.rand, time.Millisecond, 300*time.Millisecond, 3*time.Second)); ctx.Err() != nil {
+		return false
+	}
+	i.latest = i.copyVolumes()
+	for _, m := range i.victims {
+		i.trace.add("FAULT", anyPartition, "%s: %v, %v", i.text, m, i.partition)
+		m.spoiled.Store(true)
+		i.spoil(i, m)
+	}
+	if i.is(fatal) {
+		left := inspector.survivors()
+		i.history.excused.Store(true)
+		i.restart(ctx, stopped)
+		sleep(ctx, apart)
+		inspector.checkKept(left)
+		return false
+	}
+	if i.is(blocks) {
+		i.unreachable(true) // clients would take a second cluster for the first
+		i.restart(ctx, stopped)
+		sleep(ctx, apart/2)
+	} else {
+		i.restart(ctx, stopped)
+		inspector.insist(ctx, inspector.served)
+	}
+	i.help(ctx)
+	return true
+}
+
+func (i *incident) restart(ctx context.Context, stopped []*machine) {
+	if i.is(staysDown) {
+		stopped = slices.DeleteFunc(slices.Clone(stopped), func(m *machine) bool { return m.spoiled.Load() })
+	}
+	gap := oneOf(i.rand, time.Millisecond, together, apart)
+	if i.is(outdates) {
+		gap = min(gap, together)
+	}
+	i.start(ctx, stopped, gap)
+}
+
+func (i *incident) help(ctx context.Context) {
+	if i.mend == nil {
+		return
+	}
+	if i.stop(ctx, i.victims, time.Millisecond); ctx.Err() != nil {
+		return
+	}
+	for _, m := range i.victims {
+		i.trace.add(i.name, anyPartition, "mends %v", m)
+		i.mend(i, m)
+	}
+	i.unreachable(false)
+	i.start(ctx, i.victims, together)
+}
+
+func (i *incident) unreachable(now bool) {
+	for _, m := range i.victims {
+		i.net.refusesClients[m.host].Store(now)
+	}
+}
+
+// excuse suspends the invariants that need healthy machines, until the returned function is called.
+func (i *incident) excuse() (end func()) {
+	until := func(t time.Time) {
+		i.outage.end.Store(t.UnixNano())
+		for _, m := range i.all() {
+			m.disturbed.end.Store(t.UnixNano())
+		}
+	}
+	until(time.Now().Add(time.Hour))
+	return func() { until(time.Now()) }
+}
+
+// stop ends brokers in any order and in any way, and returns when they are gone.
+func (i *incident) stop(ctx context.Context, machines []*machine, gap time.Duration) {
+	ways := []faultKind{stopBroker, killBroker, cutPower}
+	if i.is(syncsLazily) { // only the victim may lose its page cache
+		ways = ways[:2]
+	}
+	ways = oneOf(i.rand, ways, ways[:1], ways[1:2])
+	for _, m := range i.shuffled(machines) {
+		if m.held.Store(true); m.busy.Load() {
+			i.strike(oneOf(i.rand, ways...), m, 0)
+		}
+		sleep(ctx, between(i.rand, 0, gap))
+	}
+	for _, m := range machines {
+		for m.busy.Load() && ctx.Err() == nil {
+			sleep(ctx, restartDelay)
+		}
+		if m.powerLost.Swap(false) {
+			m.drive.Crash(i.rand)
+		}
+	}
+}
+
+func (i *incident) start(ctx context.Context, machines []*machine, gap time.Duration) {
+	for _, m := range i.shuffled(machines) {
+		m.held.Store(false)
+		sleep(ctx, between(i.rand, 0, gap))
+	}
+}
+
+func (i *incident) shuffled(machines []*machine) []*machine {
+	machines = slices.Clone(machines)
+	i.rand.Shuffle(len(machines), func(a, b int) { machines[a], machines[b] = machines[b], machines[a] })
+	return machines
+}
+
+func (i *incident) copyVolumes() map[int]volume {
+	volumes := map[int]volume{}
+	for _, m := range i.machines {
+		volumes[m.host] = m.copyVolume()
+	}
+	return volumes
+}

@@ -1,0 +1,110 @@
+package cluster
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/quorate/quorate/protocol"
+	"github.com/quorate/quorate/protocol/record"
+)
+
+// laterTopic is created after the disks were copied.
+const laterTopic = "later"
+
+// inspector checks what a mishap has left.
+type inspector struct {
+	*client
+	sent int
+}
+
+// served fails until every partition takes a write, and returns all records up to it.
+func (in *inspector) served(ctx context.Context) error {
+	broker := in.anyBroker()
+	described, err := in.describe(ctx, broker, topic)
+	for _, p := range described {
+		err = cmp.Or(err, in.serves(ctx, p.Partition, p.Leader, p.LeaderEpoch))
+	}
+	if err != nil {
+		return &violation{othersServe, anyPartition, fmt.Sprintf("through broker %d: %v", broker, err)}
+	}
+	return nil
+}
+
+func (in *inspector) serves(ctx context.Context, partition, leader, epoch int32) error {
+	if leader < 0 {
+		return refusal(protocol.LeaderNotAvailable)
+	}
+	in.sent++
+	value := fmt.Sprint("i-", in.sent)
+	offset, err := in.produce(ctx, leader, target{topic, partition}, -1, record.NewBuilder(), value)
+	if err != nil {
+		return err
+	}
+	in.history.promised(acknowledgedIsDurable, partition, offset, value)
+	reader := &consumer{client: in.client, partition: partition, leader: leader, epoch: epoch}
+	for before := int64(-1); reader.position <= offset; {
+		if before == reader.position {
+			return fmt.Errorf("broker %d returns nothing at offset %d of partition %d", leader, before, partition)
+		}
+		before = reader.position
+		if err := reader.fetch(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (in *inspector) addTopic(ctx context.Context) error {
+	if err := in.create(ctx, laterTopic, 1, replicationSetting, isr, "durability.sync", "always"); err != nil && !refused(err, protocol.TopicAlreadyExists) {
+		return err
+	}
+	t, _ := in.auditor.newest().Topic(laterTopic)
+	_, err := in.produce(ctx, max(1, t.Partitions[0].Leader), target{laterTopic, 0}, -1, record.NewBuilder(), "later")
+	return err
+}
+
+// survivor is a batch of acknowledged records that some disk still has.
+type survivor struct {
+	target
+	record.Batch
+}
+
+func (in *inspector) survivors() (left []survivor) {
+	for _, m := range in.machines {
+		for _, t := range []target{{topic, 0}, {topic, 1}, {laterTopic, 0}} {
+			batches, _ := m.drive.batches(filepath.Join(dataDir, t.String())) // what cannot be read has not survived
+			for b, err := range record.Split(batches) {
+				entries, damaged := decodeEntries(b)
+				if err != nil || damaged != nil {
+					break
+				}
+				if t.topic == laterTopic || in.history.hasPromised(t.partition, entries[0]) {
+					left = append(left, survivor{t, b})
+				}
+			}
+		}
+	}
+	return left
+}
+
+// checkKept verifies that each batch is still in some partition, or lies aside. The commit log counts only on a
+// machine whose broker has not replayed it.
+func (in *inspector) checkKept(left []survivor) {
+	var all []byte
+	for _, m := range in.machines {
+		for name, content := range m.drive.Files() {
+			if strings.HasSuffix(name, ".log") || strings.Contains(name, "aside") || !m.recovered.Load() {
+				all = append(all, content...)
+			}
+		}
+	}
+	for _, s := range left {
+		if !bytes.Contains(all, s.Batch) {
+			in.history.abort(&violation{survivorsAreKept, s.traced(), fmt.Sprintf("no disk has offset %d of %v in epoch %d any more", s.BaseOffset(), s.target, s.LeaderEpoch())})
+		}
+	}
+}
